@@ -103,6 +103,16 @@ static int run_copy(struct snapshot *x, int down, uint64_t step_ms)
     return down;
 }
 
+/* False if `node` may no longer lose its data: a partition that a client has created meanwhile has no
+ * replica on the peer, and would be left with one of three. */
+static bool let_peer_lag(struct storm *s, int node, int peer)
+{
+    int broker = node - BROKER(0);
+    size_t replicas = broker > 0 ? flotilla_folders(s->f, broker) : 0;
+    if (cut_power(s, peer)) flotilla_run(s->f, LAG_MS);
+    return broker <= 0 || peer == node || flotilla_folders(s->f, broker) <= replicas;
+}
+
 static bool roll_back(struct storm *s, const int32_t *a)
 {
     int role = a[1];
@@ -112,7 +122,10 @@ static bool roll_back(struct storm *s, const int32_t *a)
         return false;
     if (role == OF_BROKER) storm_loses_one(s, x->node);
     int down = some_node(s, role);
-    if (cut_power(s, down)) flotilla_run(s->f, LAG_MS);
+    if (!let_peer_lag(s, x->node, down)) {
+        storm_starts_again(s, down, RETRY_MS);
+        return false;
+    }
     cut_power(s, x->node);
     if (role == OF_BROKER) storm_loses_one(s, x->node);
     flotilla_restore_snapshot(s->f, x->node, x->disk);
