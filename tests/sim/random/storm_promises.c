@@ -210,13 +210,16 @@ static void the_high_watermark_never_falls(struct promises *p, const struct seen
     k->high_watermark = x->high_watermark;
 }
 
-/* I6, P2: also across restarts, unless a replayed connection has brought an old commit index. */
+/* I6, P2: also across restarts, unless a replayed connection has brought an old commit index. The
+ * follower keeps that read floor, even if it meets a real leader only much later. */
 static void a_follower_serves_no_less_than_before(struct promises *p, const struct seen_now *x)
 {
     struct highest_watermark *k = &promises_group(p, x->facts.id.raft_group)->watermarks[x->node];
-    if (k->replica_id != x->facts.id.replica_id || x->high_watermark >= k->offset)
+    bool may_have_old_floor = x->replica->read_floor.term != 0 && storm_has_replayed_lately(p->s);
+    if (k->replica_id != x->facts.id.replica_id || x->high_watermark >= k->offset ||
+        may_have_old_floor)
         *k = (struct highest_watermark){ x->facts.id.replica_id, x->high_watermark };
-    else if (replica_keeps_up(x->replica) && !storm_has_replayed_lately(p->s))
+    else if (replica_keeps_up(x->replica))
         BROKEN(p, "a follower serves a lower high watermark: %s, %" PRIu64 " after %" PRIu64,
                x->folder, x->high_watermark, k->offset);
 }
