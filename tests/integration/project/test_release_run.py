@@ -54,7 +54,7 @@ def test_two_runs_at_once_keep_each_others_outcomes_outside_the_results(tmp_path
 def test_after_a_fix_every_older_part_is_listed_and_the_full_tier_runs_again(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(sys, "path", sys.path.copy())
     release = runpy.run_path(str(ROOT / "tests/release"))
-    assert {"full", "seeds-10000"} <= {part.name for part in release["PARTS"] if part.needs_final_sources}
+    assert {"full-pytest", "seeds-10000"} <= {part.name for part in release["PARTS"] if part.needs_final_sources}
     parts = [shell("full", "true", needs_final_sources=True), shell("soak", "true"), shell("untouched", "true")]
     assert all(opened(parts, tmp_path).run(part, "one") for part in parts[:2])
 
@@ -74,6 +74,15 @@ def test_after_a_fix_every_older_part_is_listed_and_the_full_tier_runs_again(tmp
     assert not run.run(shell("soak", "false"), "two")
     release["publish"](run)
     assert provenance.report({"release": results.load("release")}, run.sources.digest) == page
+
+
+def test_the_release_runs_each_part_of_the_full_tier_once(monkeypatch):
+    monkeypatch.setattr(sys, "path", sys.path.copy())
+    parts = runpy.run_path(str(ROOT / "tests/release"))["PARTS"]
+    commands = [command for part in parts if part.needs_final_sources for command in part.commands]
+    named = [name for command in commands if command[:3] == ["tests/run", "--full", "--only"] for name in command[3:]]
+    listing = subprocess.run([ROOT / "tests/run", "--list"], capture_output=True, text=True, check=True).stdout
+    assert sorted([*named, "65-kubernetes"]) == sorted(line.split()[0] for line in listing.splitlines())
 
 
 def test_a_call_stops_when_the_sources_change(tmp_path, monkeypatch):
@@ -206,7 +215,7 @@ def test_the_list_forgets_no_outcome(tmp_path):
 def test_the_list_has_the_faults_and_the_benchmarks():
     listed = subprocess.run([ROOT / "tests/release", "--list"], text=True, capture_output=True, check=True).stdout
     names = {row.split()[0] for row in listed.splitlines()}
-    assert {"full", "faults-features", "bench-summary", "bench-features"} <= names
+    assert {"full-arm64", "faults-features", "bench-summary", "bench-features"} <= names
 
 
 def test_every_saved_benchmark_is_measured_again(monkeypatch):
