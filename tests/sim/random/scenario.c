@@ -258,29 +258,36 @@ static bool node_read(const char *word, int32_t *out)
     return false;
 }
 
-static const struct verb *verb_find(const char *word, const struct verbs *all, size_t n)
+static bool arguments_read(struct deed *d, const char *text)
 {
-    for (size_t i = 0; word != NULL && i < n; i++)
-        for (size_t j = 0; j < all[i].n; j++)
-            if (strcmp(all[i].at[j].name, word) == 0) return &all[i].at[j];
-    return NULL;
-}
-
-static bool deed_read(struct deed *d, char **rest, const struct verbs *all, size_t n)
-{
-    d->verb = verb_find(strtok_r(NULL, " \n", rest), all, n);
-    if (d->verb == NULL) return false;
+    char copy[LINE_SIZE], *rest;
+    snprintf(copy, sizeof copy, "%s", text);
+    char *word = strtok_r(copy, " \n", &rest);
     for (int i = 0; i < ARGUMENTS_MAX; i++) {
         const struct argument *a = &d->verb->arguments[i];
         int64_t number = 0;
         if (a->kind == ARGUMENT_NONE) break;
-        char *word = strtok_r(NULL, " \n", rest);
         if (is_name(a) ? !node_read(word, &d->arguments[i]) : !number_read(word, &number))
             return false;
         if (!is_name(a)) d->arguments[i] = (int32_t)number;
         if (a->kind == ARGUMENT_NODE && d->arguments[i] == HOST_CLIENT) return false;
+        word = strtok_r(NULL, " \n", &rest);
     }
-    return strtok_r(NULL, " \n", rest) == NULL;
+    return word == NULL;
+}
+
+/* Two parts may have a verb of the same name, if the kinds of their arguments differ. */
+static bool deed_read(struct deed *d, char **rest, const struct verbs *all, size_t n)
+{
+    const char *name = strtok_r(NULL, " \n", rest), *arguments = strtok_r(NULL, "\n", rest);
+    for (size_t i = 0; name != NULL && i < n; i++)
+        for (size_t j = 0; j < all[i].n; j++) {
+            *d = (struct deed){ .at_ms = d->at_ms, .verb = &all[i].at[j] };
+            if (strcmp(d->verb->name, name) == 0 &&
+                arguments_read(d, arguments != NULL ? arguments : ""))
+                return true;
+        }
+    return false;
 }
 
 static bool setting_read(struct scenario *s, const char *word, char **rest)

@@ -134,6 +134,31 @@ TEST(what_was_once_cut_short_ends_well)
     globfree(&found);
 }
 
+TEST(the_text_of_a_seed_reads_as_the_same_faults)
+{
+    size_t n;
+    const struct verbs *verbs = storm_verbs(&n);
+    for (uint64_t seed = 1; seed <= 2000; seed++) {
+        struct scenario drawn, parsed;
+        char text[16384];
+        FILE *file = fmemopen(text, sizeof text, "w+");
+        scenario_draw(&drawn, seed, verbs, n);
+        scenario_write(&drawn, file);
+        rewind(file);
+        assert_true(scenario_read(&parsed, file, "seed", verbs, n));
+        assert_int_equal(parsed.n, drawn.n);
+        for (size_t i = 0; i < drawn.n; i++) {
+            assert_ptr_equal(parsed.deeds[i].verb, drawn.deeds[i].verb);
+            assert_int_equal(parsed.deeds[i].at_ms, drawn.deeds[i].at_ms);
+            assert_memory_equal(parsed.deeds[i].arguments, drawn.deeds[i].arguments,
+                                sizeof drawn.deeds[i].arguments);
+        }
+        fclose(file);
+        scenario_free(&parsed);
+        scenario_free(&drawn);
+    }
+}
+
 /* ---- one of them alone ---- */
 
 static int one_scenario(char *path)
