@@ -32,7 +32,7 @@ struct incarnation {
     struct sim_identity_node *identity;
     enum status opened;
     struct err err;
-    bool is_stopped;
+    bool is_stopping, is_stopped;
 };
 
 struct node_of_flotilla {
@@ -354,6 +354,7 @@ static void on_stopped(void *arg)
 static void program_stop(void *arg)
 {
     struct incarnation *run = arg;
+    run->is_stopping = true;
     if (run->broker != NULL)
         broker_stop(run->broker, on_stopped, run);
     else
@@ -615,6 +616,10 @@ int flotilla_leader(struct flotilla *f)
 static bool node_is_ready(struct flotilla *f, int node, char reason[256])
 {
     struct incarnation *run = f->nodes[node].run;
+    if (run->is_stopping) { /* The parts that would answer may be freed already. */
+        snprintf(reason, 256, "stopping");
+        return false;
+    }
     return run->broker != NULL ? broker_is_ready(run->broker, reason)
                                : controller_is_ready(run->controller, reason);
 }
@@ -852,7 +857,7 @@ void flotilla_print(struct flotilla *f)
         }
         bool ready = node_is_ready(f, i, reason);
         fprintf(stderr, "  %s: %s\n", f->nodes[i].name, ready ? "ready" : reason);
-        if (!is_controller(i))
+        if (!is_controller(i) && !f->nodes[i].run->is_stopping)
             catalog_each(f->nodes[i].run->broker->catalog, print_partition, NULL);
     }
     sim_print_tail(f->sim, 60);

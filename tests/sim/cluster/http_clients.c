@@ -27,6 +27,8 @@ static void start(struct http_client *c, struct sim_http_request q, json_t *take
     char *text = take_body != NULL ? json_dumps(take_body, JSON_COMPACT) : NULL;
     q.broker = 1 + dice(c, flotilla_brokers(c->workload->f));
     q.body = slice_of_text(text);
+    c->operation = q.sqs_operation != NULL ? q.sqs_operation : "REST";
+    c->broker = q.broker;
     c->on_response = on_response;
     c->requested_ms = http_now_ms(c->workload);
     c->disconnect_ms = misbehaves(c, 10) ? c->requested_ms + dice(c, 300) : INT64_MAX;
@@ -254,10 +256,18 @@ static void read_log(struct http_client *c)
 
 /* ---- users who exceed their ACLs ---- */
 
+/* A stopping broker ends a poll without messages, also before the leader's denial has reached it. */
+static bool is_poll_ended_by_stop(const struct http_client *c, const json_t *body)
+{
+    return strcmp(c->operation, "ReceiveMessage") == 0 && json_object_size(body) == 0 &&
+           !flotilla_node_is_ready(c->workload->f, BROKER(c->broker));
+}
+
 static void on_trespassed(struct http_client *c, int status, json_t *body)
 {
-    if (status == 200)
-        HTTP_FAIL(c->workload, "H5: HTTP permits what the ACLs deny: %s", json_dumps(body, 0));
+    if (status == 200 && !is_poll_ended_by_stop(c, body))
+        HTTP_FAIL(c->workload, "H5: HTTP permits what the ACLs deny: %s at broker %d: %s",
+                  c->operation, c->broker, json_dumps(body, 0));
     c->workload->tally.denied += status == 403;
     pause_up_to(c, 600);
 }

@@ -51,6 +51,8 @@ struct http_client {
     void (*next)(struct http_client *c); /* NULL: `begin` */
     void (*on_response)(struct http_client *c, int status, json_t *body);
     struct sim_http *request;
+    const char *operation; /* of the request; "REST" if it is none of SQS */
+    int broker;
     int64_t requested_ms, resume_ms, disconnect_ms;
     int64_t position; /* a sender's first message in flight, or a reader's offset */
     int visibility_s;
