@@ -2,6 +2,7 @@
  * producers were told with what the target and the check topic hold in the end. */
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "broker/broker.h"
 #include "broker/partition/partition_impl.h"
@@ -35,6 +36,12 @@ static void visit_replicas(struct visit *v)
         const struct broker *b = flotilla_broker(v->w->f, n);
         if (b != NULL) catalog_each(b->catalog, visit_partition, v);
     }
+}
+
+/* Other workloads have staging topics too. */
+static bool is_of_this_workload(const struct partition *p)
+{
+    return strcmp(p->spec.topic, STAGING_TOPIC) == 0;
 }
 
 static const struct staging_state *state_of(const struct partition *p)
@@ -91,7 +98,7 @@ static void inspect(struct visit *v, struct partition *p)
         kafka_fail(w->k, "Q9: the replicas of partition %d differ at index %" PRIu64,
                    p->spec.id.partition, facts.applied_index);
     if (first != NULL) return;
-    note_pending(&w->producers[p->spec.id.partition], p);
+    if (is_of_this_workload(p)) note_pending(&w->producers[p->spec.id.partition], p);
     first = malloc(sizeof *first);
     ASSERT(first != NULL);
     *first = seen;
@@ -127,7 +134,8 @@ void staging_inspection_stop(struct staging_workload *w)
 /* The forwarder needs the log for as long as an intent is open. */
 static void note_if_drained(struct visit *v, struct partition *p)
 {
-    if (partition_answers(p) && extensions_first_needed_offset(p) == UINT64_MAX)
+    if (is_of_this_workload(p) && partition_answers(p) &&
+        extensions_first_needed_offset(p) == UINT64_MAX)
         v->drained |= 1u << p->spec.id.partition;
 }
 
