@@ -259,6 +259,15 @@ static bool end_gone(struct storm *s, struct sim_disk *d)
     return true;
 }
 
+/* Few segments hold the entries that came with a vote. */
+static bool some_end_gone(struct storm *s, struct sim_disk *d)
+{
+    enum { TRIES = 8 };
+    for (int i = 0; i < TRIES; i++)
+        if (end_gone(s, d)) return true;
+    return false;
+}
+
 /* Every replica that had a hard state must then be replaced. */
 static bool journal_gone(struct storm *s, struct sim_disk *d)
 {
@@ -300,7 +309,7 @@ static bool lose_votes(struct storm *s, const int32_t *a)
 static bool lose_end(struct storm *s, const int32_t *a)
 {
     (void)a;
-    return while_away(s, end_gone);
+    return while_away(s, some_end_gone);
 }
 
 static bool lose_journal(struct storm *s, const int32_t *a)
