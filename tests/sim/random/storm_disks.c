@@ -14,7 +14,7 @@
 #include "proto/gen/disk.h"
 #include "proto/record_batch.h"
 
-enum { BLOCK_BYTES = 4096, HEAD_BYTES = 32, VALUE_BYTES = 36, CRC_BYTES = 4, END_BYTES = 32 << 10 };
+enum { BLOCK_BYTES = 4096, HEAD_BYTES = 32, VALUE_BYTES = 36, CRC_BYTES = 4 };
 enum { BATCH_CRC_AT = 17 /* in a record batch */ };
 
 /* ---- hard states ---- */
@@ -157,6 +157,7 @@ bool disks_have_journaled(struct flotilla *f, int node, const struct rlog_id *id
 struct search {
     const struct sim_disk *disk;
     const char *value;
+    size_t tail_bytes;
     bool found;
 };
 
@@ -191,7 +192,7 @@ static void look_in_file(void *arg, const char *path, size_t bytes)
     if (s->found || !is_log(path)) return;
     const uint8_t *at = sim_disk_peek_durable(s->disk, path, &n);
     if (at == NULL) return;
-    size_t skipped = n > END_BYTES ? n - END_BYTES : 0;
+    size_t skipped = n > s->tail_bytes ? n - s->tail_bytes : 0;
     s->found = has_value(at + skipped, n - skipped, s->value);
 }
 
@@ -200,9 +201,9 @@ static bool frame_has_value(struct slice body, const void *value)
     return has_value(body.at, body.n, value);
 }
 
-bool disks_have_value(struct flotilla *f, int node, const char *value)
+bool disks_have_value(struct flotilla *f, int node, const char *value, size_t tail_bytes)
 {
-    struct search s = { .disk = flotilla_disk(f, node), .value = value };
+    struct search s = { .disk = flotilla_disk(f, node), .value = value, .tail_bytes = tail_bytes };
     sim_disk_walk(s.disk, look_in_file, &s);
     return s.found || journal_has(f, node, frame_has_value, value);
 }

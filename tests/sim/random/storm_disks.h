@@ -47,8 +47,8 @@ struct disk_segment {
 };
 struct disk_segment disks_segment(struct flotilla *f, int node, const char *folder,
                                   uint64_t raft_group, uint64_t segment_first);
-/* Whether a record with this value stands near the end of some log file, or in the journal. */
-bool disks_have_value(struct flotilla *f, int node, const char *value);
+/* Whether a record with this value is in the last `tail_bytes` of some log file, or in the journal. */
+bool disks_have_value(struct flotilla *f, int node, const char *value, size_t tail_bytes);
 
 /* One of the files that match, by the world's dice; false: there is none. */
 struct some_file {

@@ -598,19 +598,28 @@ static bool is_trimmed(struct storm *s, int32_t partition, int64_t offset)
     return false;
 }
 
+/* Counts up to two. */
+static int disks_with(struct flotilla *f, const char *value, size_t tail_bytes)
+{
+    int disks = 0;
+    for (int i = 1; i <= flotilla_brokers(f) && disks < 2; i++)
+        disks += disks_have_value(f, BROKER(i), value, tail_bytes);
+    return disks;
+}
+
 /* I5, P1. What was sent before a folder was lost may have been there, which excuses that one disk. */
 static void what_is_acknowledged_is_on_two_disks(void *arg, const struct kafka_writer *w,
                                                  uint64_t value)
 {
     struct promises *p = arg;
     char text[64];
-    int disks = 0;
     int writer = writer_number(p->s, w);
     if (writer < 0 || !is_worth_a_look(p, writer, value)) return;
     int needed = value < p->written_at_loss[writer] ? 1 : 2;
     snprintf(text, sizeof text, "%s/%" PRIu64, kafka_writer_name(w), value);
-    for (int i = 1; i <= flotilla_brokers(p->s->f) && disks < 2; i++)
-        disks += disks_have_value(p->s->f, BROKER(i), text);
+    /* A new record is near the end of its log. A repeated one may lie anywhere. */
+    int disks = disks_with(p->s->f, text, KIB(32));
+    if (disks < needed) disks = disks_with(p->s->f, text, SIZE_MAX);
     /* The response to a repeated batch may come after its record has left the disks. */
     if (disks < needed && !storm_bucket_has_value(p->s, text) &&
         !is_trimmed(p->s, writer % STORM_PARTITIONS, kafka_writer_offset(w, value)))
