@@ -614,6 +614,29 @@ static bool reject_below_match(struct guard *g, struct raft_message *m)
     return true;
 }
 
+/* libraft probes one index further back for each rejection, so a deposed leader with a thousand
+ * uncommitted entries would need a thousand round trips. The guard doubles the distance instead.
+ * That resends at most as many entries as conflict. It stays within the leader's log, so that it
+ * never causes a snapshot. */
+static bool conflict_search(struct guard *g, struct raft_message *m)
+{
+    struct raft_append_entries_result *a = &m->append_entries_result;
+    if (!guard_is_leader(g) || !is_current(g, m) || server_find(g, m->server_id) == NULL)
+        return false;
+    const struct raft_progress *p = progress_of(g, m->server_id);
+    uint64_t *first = &anchor_of(g, m->server_id)->conflict_index;
+    if (a->rejected == 0) *first = 0;
+    if (a->rejected == 0 || p->state != PROGRESS_PROBE || a->rejected != p->next_index - 1 ||
+        a->last_log_index != a->rejected - 1)
+        return false;
+    if (*first < a->rejected) *first = a->rejected;
+    uint64_t skip = *first - a->rejected, lowest = g->raft->trail.offset + 1;
+    if (lowest < p->match_index) lowest = p->match_index;
+    if (skip == 0 || a->last_log_index <= lowest) return false;
+    a->last_log_index = a->last_log_index - lowest > skip ? a->last_log_index - skip : lowest;
+    return true;
+}
+
 static bool result_index(struct guard *g, struct raft_message *m)
 {
     const struct raft_append_entries_result *a = &m->append_entries_result;
@@ -662,6 +685,7 @@ static const struct receive_row {
     { GUARD_RESULT_INDEX, TYPE(RAFT_APPEND_ENTRIES_RESULT), result_index, GUARD_DROPPED },
     { GUARD_REJECT_BELOW_MATCH, TYPE(RAFT_APPEND_ENTRIES_RESULT), reject_below_match,
       GUARD_STEPPED },
+    { GUARD_CONFLICT_SEARCH, TYPE(RAFT_APPEND_ENTRIES_RESULT), conflict_search, GUARD_STEPPED },
 };
 
 static bool is_about(const struct receive_row *row, const struct raft_message *m)

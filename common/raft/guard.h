@@ -55,6 +55,7 @@
     X(STALE_RESULT, "L30", "correct: initialise the response to an outdated leader")               \
     /* -- results at a leader -- */                                                                \
     X(REJECT_BELOW_MATCH, "L8", "correct: resend entries that a follower has lost")                \
+    X(CONFLICT_SEARCH, "L36", "correct: skip back over a follower's conflicting entries")          \
     X(RESULT_INDEX, "L8", "drop: acknowledges entries beyond the end of the log")                  \
     X(SNAPSHOT_MOVED, "L22", "correct: restart a snapshot that has been superseded")               \
     /* -- our own calls -- */                                                                      \
@@ -97,10 +98,11 @@ enum guard_verdict {
     GUARD_FAILED,  /* libraft refused (guard->rv); after a RECEIVE: close and start from disk */
 };
 
-/* An InstallSnapshot that a peer still has not answered for; leader only. */
+/* What a leader remembers of a peer, beyond libraft's progress. */
 struct guard_anchor {
     uint64_t replica_id;
-    uint64_t index;
+    uint64_t index;          /* of an InstallSnapshot that it has not answered */
+    uint64_t conflict_index; /* the first probe that it has rejected since it last accepted one */
 };
 
 struct guard {

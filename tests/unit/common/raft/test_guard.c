@@ -791,6 +791,47 @@ TEST(a_follower_that_lost_acknowledged_entries_gets_them_again)
     follower_loses_entries(8);
 }
 
+/* Rejects each probe above `last_equal`. Returns their number, and leaves the one that it accepts. */
+static int when_probes_conflict(struct engine *e, uint64_t peer, uint64_t last_equal)
+{
+    int probes = 0;
+    when_acknowledged(e, peer, BASE + 1);
+    receive(e, result(peer, 2, BASE + 1, BASE)); /* The leader starts again at its log's end. */
+    for (uint64_t prev = guard_last_index(&e->guard); prev > last_equal; probes++) {
+        assert_int_equal(receive(e, result(peer, 2, prev, prev - 1)), GUARD_STEPPED);
+        assert_null(sent(e, peer, RAFT_INSTALL_SNAPSHOT));
+        prev = sent(e, peer, RAFT_APPEND_ENTRIES)->append_entries.prev_log_index;
+    }
+    return probes;
+}
+
+TEST(a_long_conflict_takes_few_probes)
+{
+    struct engine e;
+    given_leader(&e, "1v 2v 3v", 1, "1");
+    when_submitted_and_stored(&e, 2000);
+    assert_int_equal(when_probes_conflict(&e, 3, 1400), 10);
+    uint64_t prev = sent(&e, 3, RAFT_APPEND_ENTRIES)->append_entries.prev_log_index;
+    assert_in_range(prev, 1400 - 600, 1400);
+    engine_close(&e);
+}
+
+TEST(the_search_for_a_conflict_causes_no_snapshot)
+{
+    struct engine e;
+    given_leader(&e, "1v 2v 3v", 1, "1");
+    when_submitted_and_stored(&e, 30);
+    for (uint64_t i = 4; i <= 34; i++) when_acknowledged(&e, 2, i);
+    struct guard_trim t = { .index = 20,
+                            .base = 10,
+                            .configuration_index = 2,
+                            .configuration = change_bytes(&e, "1v 2v 3v") };
+    assert_int_equal(guard_trim(&e.guard, e.now, &t, &e.u), GUARD_STEPPED);
+    assert_int_equal(when_probes_conflict(&e, 3, 11), 5);
+    assert_int_equal(sent(&e, 3, RAFT_APPEND_ENTRIES)->append_entries.prev_log_index, 11);
+    engine_close(&e);
+}
+
 TEST(a_peer_cannot_acknowledge_what_was_never_appended)
 {
     struct engine e;
