@@ -44,7 +44,8 @@ def test_a_producer_waits_at_a_full_queue_and_each_job_arrives_once(start_cluste
         producer.produce("jobs", job, on_delivery=lambda error, _: errors.append(error))
     await_problem(cluster, "queue_full")
     assert producer.flush(0) >= 60
-    assert "The queue is full" in cluster.run("produce", "jobs", "--timeout", "2s", stdin="refused\n").stderr
+    refusal = cluster.run("produce", "jobs", "--timeout", "2s", stdin="refused\n").stderr
+    assert "The queue is full" in refusal and "raise that limit. 0 records were written" in refusal
     done = work(cluster, len(jobs))
     assert (done if is_idempotent else sorted(done)) == jobs
     assert (producer.flush(120), errors) == (0, [None] * len(jobs))

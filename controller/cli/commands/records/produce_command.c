@@ -11,6 +11,7 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/base/assert.h"
 #include "common/compress/recompress.h"
@@ -183,8 +184,11 @@ static void acknowledged(struct producing *p, struct lane *lane, uint32_t n, int
 
 static int give_up(struct producing *p, int32_t partition, enum cli_exit exit, const char *why)
 {
-    return cli_fail(p->cli, exit, "%s-%d: %s; %" PRIu64 " records were written", p->topic,
-                    partition, why, p->written);
+    /* A broker's message can be a complete sentence. */
+    size_t n = strlen(why);
+    const char *separator = n > 0 && why[n - 1] == '.' ? "" : ";";
+    return cli_fail(p->cli, exit, "%s-%d: %s%s %" PRIu64 " records were written", p->topic,
+                    partition, why, separator, p->written);
 }
 
 /* TOO_LARGE: nothing of it is written, and with fewer records it may be. */
