@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/config/text.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/operation.h"
 #include "proto/status_code.h"
@@ -74,15 +75,21 @@ int order_send(struct cli *cli, const struct admin_command_request *q, const cha
     if (r.error_code != 0)
         return cli_fail_with(cli, failure_of_code(r.error_code), what, r.error_message);
     bool waits = await != NULL && args_has(cli->args, "wait");
-    int failed = waits ? await_cluster(cli, await) : CLI_DONE;
-    if (failed != CLI_DONE) return failed;
     struct slice said =
         r.message.n > 0 ? r.message : slice_of_text("the controllers accepted the request");
+    /* The message describes work that has only begun, so it is printed before the wait. */
+    int failed = CLI_DONE;
+    if (!cli->is_json) {
+        struct config_text text = { 0 };
+        config_text_add(&text, "%s: %.*s\n", what, (int)said.n, (const char *)said.at);
+        failed = cli_print(cli, config_text_take(&text));
+    }
+    if (failed == CLI_DONE && waits) failed = await_cluster(cli, await);
+    if (failed != CLI_DONE) return failed;
     return cli_done(cli,
                     json_pack("{s:o, s:o, s:I}", "what", show_text(slice_of_text(what)), "message",
                               show_text(r.message), "version", (json_int_t)r.version),
-                    "%s: %.*s\n%s", what, (int)said.n, (const char *)said.at,
-                    waits ? "Finished.\n" : "");
+                    "%s", waits ? "Finished.\n" : "");
 }
 
 int order_preview(struct cli *cli, const struct admin_command_request *q, const char *action,

@@ -540,6 +540,21 @@ TEST(wait_gives_up_with_what_is_missing)
     assert_string_equal(s->fake.out, "");
 }
 
+TEST(replace_prints_the_response_of_the_controllers_before_it_waits)
+{
+    struct story *s = *state;
+    s->command_message = "its lost replicas are being re-created";
+    s->settled_after = 1000;
+    assert_int_equal(flotilla(&s->fake, "broker replace 3 --wait -t 700ms"), CLI_TIMED_OUT);
+    assert_string_equal(s->fake.out, "broker 3: its lost replicas are being re-created\n");
+    assert_int_equal(flotilla(&s->fake, "broker replace 3 --wait -t 700ms -o json"), CLI_TIMED_OUT);
+    assert_null(strstr(s->fake.out, "re-created"));
+    s->settled_after = 0;
+    assert_int_equal(flotilla(&s->fake, "broker replace 3 --wait"), CLI_DONE);
+    assert_string_equal(s->fake.out,
+                        "broker 3: its lost replicas are being re-created\nFinished.\n");
+}
+
 TEST(wait_outlasts_a_return_of_leadership_that_is_due_before_its_timeout)
 {
     struct story *s = *state;
