@@ -35,12 +35,15 @@ void judge_commit_of_given(struct hand *m)
     }
 }
 
-/* Another has it, or had it until its session is over. */
+/* Another member has the instance id, or had it and its session is not over. A new coordinator starts
+ * every session again. */
 static void a_name_is_taken_by_somebody(struct hand *m)
 {
     const struct crew *c = m->crew;
     uint64_t now_ms = sim_now_ms(c->sim);
-    bool is_taken = c->named_ms != 0 && c->named_ms + MODERN_SESSION_MS + GHOST_MS > now_ms;
+    bool is_coordinator_new = desk_post(m)->unsteady_ms + MODERN_SESSION_MS + SLACK_MS > m->sent_ms;
+    bool is_taken = c->named_ms != 0 &&
+                    (c->named_ms + MODERN_SESSION_MS + GHOST_MS > now_ms || is_coordinator_new);
     for (const struct hand *o = c->members; o < c->members + CREW; o++)
         is_taken |= o != m && o->is_on && o->instance != NULL;
     if (m->instance == NULL || !is_taken)
