@@ -119,6 +119,8 @@ void storm_judge_log(struct storm *s, const char *topic, int32_t partition,
 /* No record of a topic that is not compacted leaves its log by itself. */
 bool storm_keeps_all(const struct storm *s);
 bool storm_has_replayed_lately(const struct storm *s);
+/* Whether a vote from before that node's rollback may still decide an election. */
+bool storm_has_rolled_back_lately(const struct storm *s, int node);
 /* Deletes a topic, if it is there. */
 void storm_drop(struct storm *s, const char *topic);
 /* Whether one broker may lose what it was trusted with: every partition has all its replicas, and nobody

@@ -11,13 +11,14 @@
 #include "tests/sim/random/storm.h"
 
 enum { OF_BROKER, OF_CONTROLLER, ROLES };
-enum { AGING_MS = 9000, LAG_MS = 1500, RESTARTS = 3, RETRY_MS = 100 };
+enum { AGING_MS = 9000, LAG_MS = 1500, RESTARTS = 3, RETRY_MS = 100, ELECTION_MAX_MS = 2000 };
 
 struct snapshot {
     struct storm *storm;
     int node;
     int runs_at; /* `node`, or FLOTILLA_CLONE */
     struct sim_disk *disk;
+    uint64_t restored_ms;      /* in place of its node; 0: never */
     struct greeting first_run; /* of a node that starts from it */
 };
 
@@ -129,6 +130,7 @@ static bool roll_back(struct storm *s, const int32_t *a)
     cut_power(s, x->node);
     if (role == OF_BROKER) storm_loses_one(s, x->node);
     flotilla_restore_snapshot(s->f, x->node, x->disk);
+    x->restored_ms = sim_now_ms(s->sim);
     x->runs_at = x->node;
     down = run_copy(x, down, (uint64_t)a[0]);
     bool was_noticed = has_verdict(x);
@@ -138,6 +140,14 @@ static bool roll_back(struct storm *s, const int32_t *a)
         storm_wipes_controller(s, x->node);
     storm_starts_again(s, down, RETRY_MS);
     return was_noticed;
+}
+
+bool storm_has_rolled_back_lately(const struct storm *s, int node)
+{
+    if (s->copies == NULL) return false;
+    const struct snapshot *x = &s->copies->of[node < BROKER(1) ? OF_CONTROLLER : OF_BROKER];
+    return x->node == node && x->restored_ms != 0 &&
+           sim_now_ms(s->sim) < x->restored_ms + ELECTION_MAX_MS;
 }
 
 static bool clone_node(struct storm *s, const int32_t *a)
@@ -162,6 +172,7 @@ static void begin(struct storm *s)
 static void end(struct storm *s)
 {
     free(s->copies);
+    s->copies = NULL;
 }
 
 static const struct verb verbs[] = {

@@ -84,7 +84,9 @@ static void who_leads_was_elected_and_alone(struct promises *p, const struct see
         if (m->role != MEMBER_VOTER) continue;
         voters++;
         bool is_known = disks_promise(p->s->f, node, f->id.raft_group, m->replica_id, &d);
-        bool was_lost = d.term == 0 && node == storm_loser(p->s); /* a moment after it had voted */
+        /* Its disk was replaced a moment after it had voted. */
+        bool was_lost =
+            (d.term == 0 && node == storm_loser(p->s)) || storm_has_rolled_back_lately(p->s, node);
         votes += !is_known || was_lost || d.term > f->term ||
                  (d.term == f->term && d.vote == f->id.replica_id);
     }
