@@ -791,6 +791,15 @@ TEST(a_follower_that_lost_acknowledged_entries_gets_them_again)
     follower_loses_entries(8);
 }
 
+/* A checkpoint at index 20 that keeps the entries after 10. */
+static struct guard_trim trim_at_20(struct engine *e)
+{
+    return (struct guard_trim){ .index = 20,
+                                .base = 10,
+                                .configuration_index = 2,
+                                .configuration = change_bytes(e, "1v 2v 3v") };
+}
+
 /* Rejects each probe above `last_equal`. Returns their number, and leaves the one that it accepts. */
 static int when_probes_conflict(struct engine *e, uint64_t peer, uint64_t last_equal)
 {
@@ -822,10 +831,7 @@ TEST(the_search_for_a_conflict_causes_no_snapshot)
     given_leader(&e, "1v 2v 3v", 1, "1");
     when_submitted_and_stored(&e, 30);
     for (uint64_t i = 4; i <= 34; i++) when_acknowledged(&e, 2, i);
-    struct guard_trim t = { .index = 20,
-                            .base = 10,
-                            .configuration_index = 2,
-                            .configuration = change_bytes(&e, "1v 2v 3v") };
+    struct guard_trim t = trim_at_20(&e);
     assert_int_equal(guard_trim(&e.guard, e.now, &t, &e.u), GUARD_STEPPED);
     assert_int_equal(when_probes_conflict(&e, 3, 11), 5);
     assert_int_equal(sent(&e, 3, RAFT_APPEND_ENTRIES)->append_entries.prev_log_index, 11);
@@ -853,10 +859,7 @@ TEST(a_snapshot_pointer_follows_when_the_leaders_checkpoint_moves_on)
     given_leader(&e, "1v 2v 3v", 1, "1");
     when_submitted_and_stored(&e, 30);
     for (uint64_t i = 4; i <= 34; i++) when_acknowledged(&e, 2, i);
-    struct guard_trim t = { .index = 20,
-                            .base = 10,
-                            .configuration_index = 2,
-                            .configuration = change_bytes(&e, "1v 2v 3v") };
+    struct guard_trim t = trim_at_20(&e);
     assert_int_equal(guard_trim(&e.guard, e.now, &t, &e.u), GUARD_STEPPED);
     receive(&e, result(3, 2, 3, 2)); /* far behind: gets the pointer */
     e.now += 100;
@@ -1126,10 +1129,7 @@ TEST(the_log_is_trimmed_only_within_commit_storage_and_window)
     given_leader(&e, "1v 2v 3v", 1, "1");
     when_submitted_and_stored(&e, 30);
     for (uint64_t i = 4; i <= 30; i++) when_acknowledged(&e, 2, i);
-    struct guard_trim t = { .index = 20,
-                            .base = 10,
-                            .configuration_index = 2,
-                            .configuration = change_bytes(&e, "1v 2v 3v") };
+    struct guard_trim t = trim_at_20(&e);
     struct guard_trim refused[] = { t, t, t, t, t, t };
     refused[0].index = 31;               /* not committed */
     refused[1].base = 20 - OVERLAP + 1;  /* the window's entries would be gone */
