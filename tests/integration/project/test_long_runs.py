@@ -41,7 +41,7 @@ exit "${status:-0}"
 FUZZER = """#!/bin/sh
 cd "$TESTS_BUILD"
 case "$*" in
-    *-max_total_time=*) call=fuzz; touch found/config/new ;;
+    *-max_total_time=*) call=fuzz; touch found/config/new 2> /dev/null ;;
     *-set_cover_merge=*) call=merge ;;
     *) exec test -e fixed ;;
 esac
@@ -146,8 +146,9 @@ def fuzz(tmp_path):
     (tmp_path / "corpus/config").mkdir(parents=True)
     (tmp_path / "corpus/config/named").touch()
 
-    def run(minutes, digest="one"):
-        words = ["--target", "config", "--enough", "1e-9", "--minutes", str(minutes)]
+    def run(minutes=None, digest="one"):
+        duration = ["--quick"] if minutes is None else ["--enough", "1e-9", "--minutes", str(minutes)]
+        words = ["--target", "config", *duration]
         return start(tmp_path, "tests/fuzz/run", *words, digest=digest).wait(120)
 
     return run
@@ -172,3 +173,11 @@ def test_fuzzing_fails_until_the_input_that_it_found_passes(fuzz, tmp_path, call
     assert fuzz(minutes=5) == 1
     (tmp_path / "fixed").touch()
     assert fuzz(minutes=5) == 0
+
+
+def test_quick_fuzzing_fails_until_the_input_that_it_found_passes(fuzz, tmp_path):
+    (tmp_path / "bug").write_text("fuzz")
+    assert fuzz() == 1
+    assert fuzz() == 1
+    (tmp_path / "fixed").touch()
+    assert fuzz() == 0
