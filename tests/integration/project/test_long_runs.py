@@ -132,6 +132,24 @@ def test_seeds_of_an_interrupted_simulation_neither_count_nor_run_on_other_sourc
     assert simulation.saved_runs() == [(76, 100, [])]
 
 
+def test_a_failed_seed_fails_the_simulation_of_other_sources_until_it_passes(simulation):
+    simulation.set(fail=7)
+    assert simulation.run() == 1
+    for digest, rare in (("two", 101), ("two", 101), ("three", 201)):
+        simulation.set(rare=rare)
+        assert simulation.run(digest=digest) == 1
+    simulation.set(fail=0)
+    assert simulation.run(digest="three") == 0
+
+
+def test_a_seed_that_failed_before_an_interruption_runs_again_on_other_sources(simulation):
+    simulation.set(fail=7)
+    simulation.interrupt_at(60)
+    simulation.set(rare=76)
+    assert simulation.run(digest="two") == 1
+    assert simulation.saved_runs() == [(76, 101, ["7"])]
+
+
 def test_the_first_seed_can_be_raised_but_not_lowered(simulation):
     simulation.set(rare=501)
     assert simulation.run("--first", "501") == 0

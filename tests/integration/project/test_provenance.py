@@ -75,8 +75,8 @@ def test_a_failed_seed_must_pass_as_a_seed_and_as_its_saved_scenario(tmp_path, m
     program = tmp_path / "simulator"
     program.write_text(f"#!/bin/sh\n{check}\n")
     program.chmod(0o755)
-    runs = [{"seeds": 5, "failed": {}}, {"seeds": 5, "failed": {"7": "lost"}, "scenarios": {"7": ["9 lose-broker 3"]}}]
-    assert runpy.run_path(str(ROOT / "tests/sim/run"))["still_failing"](program, runs) == failing
+    scenarios = {"7": ["9 lose-broker 3"]}
+    assert runpy.run_path(str(ROOT / "tests/sim/run"))["still_failing"](program, scenarios) == failing
 
 
 @pytest.mark.parametrize(("built", "is_accepted"), [("1.2.0", True), ("1.2.0-dev", False), ("1.1.0", False)])
