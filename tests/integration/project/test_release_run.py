@@ -178,6 +178,7 @@ main = runpy.run_path(sys.argv.pop(1))["main"]
 release = main.__globals__
 release["ROOT"] = release["LOGS"] = release["results"].FOLDER = pathlib.Path.cwd()
 release["results"].commit = release["release_number"] = lambda: "one"
+release["results"].write = lambda: None
 release["PARTS"] = [release["alone"]("slow", 5, "sh slow")]
 main()
 """
@@ -198,10 +199,29 @@ def test_a_hangup_or_a_kill_lets_the_running_part_clean_up(tmp_path, number):
     assert not (tmp_path / "slow.outcome").exists()
 
 
-def test_a_release_refuses_a_filter_of_tests(tmp_path):
+@pytest.mark.parametrize("name", ["PYTEST_ADDOPTS", "TESTS_CYCLES", "ASAN_OPTIONS"])
+def test_a_release_refuses_a_variable_that_weakens_tests(tmp_path, name):
     done = subprocess.run([sys.executable, "-B", "-c", ONE_SLOW_PART, ROOT / "tests/release"], cwd=tmp_path,
-                          env={"PYTEST_ADDOPTS": "-k good"}, capture_output=True, text=True, check=False)
-    assert done.returncode == 2 and "unset PYTEST_ADDOPTS" in done.stderr
+                          env={name: "0"}, capture_output=True, text=True, check=False)
+    assert done.returncode == 2 and f"unset {name}" in done.stderr
+
+
+def test_the_fresh_seeds_of_a_release_change_only_with_the_product(tmp_path):
+    (tmp_path / "slow").write_text('echo "$TESTS_SEED" >> seeds; false')
+    for dockerfile in ("one", "one", "two"):
+        (tmp_path / "Dockerfile").write_text(dockerfile)
+        subprocess.run([sys.executable, "-B", "-c", ONE_SLOW_PART, ROOT / "tests/release"], cwd=tmp_path,
+                       env={"PATH": os.defpath}, check=True)
+    first, repeated, changed = map(int, (tmp_path / "seeds").read_text().splitlines())
+    assert first == repeated != changed
+
+
+def test_the_parts_of_the_clients_build_the_programs_first(monkeypatch):
+    """Most of those scripts take the programs as they are."""
+    monkeypatch.setattr(sys, "path", sys.path.copy())
+    parts = runpy.run_path(str(ROOT / "tests/release"))["PARTS"]
+    clients = [part for part in parts if any(command[0].startswith("tests/clients/") for command in part.commands)]
+    assert clients and all("build_preset release programs" in part.commands[0][-1] for part in clients)
 
 
 def test_the_list_forgets_no_outcome(tmp_path):
