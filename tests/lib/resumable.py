@@ -52,8 +52,10 @@ class Outcome:
     version: str  # of the release
     digest: str
     commit: str
-    minutes: float
+    minutes: float  # of all calls on these sources since the part last passed
     results: list[str]  # the names of the result files that the part wrote
+    failures: int = 0  # the calls that have failed on these sources
+    is_finished: bool = True  # False while the part runs, and after it was interrupted or forgotten
 
 
 class Run:
@@ -67,9 +69,11 @@ class Run:
 
     @property
     def outcomes(self) -> dict[str, Outcome]:
-        files = {part.name: self._outcome_file(part.name) for part in self.parts}
-        saved = {name: Outcome(**json.loads(file.read_bytes())) for name, file in files.items() if file.exists()}
-        return {name: outcome for name, outcome in saved.items() if outcome.version == self.sources.version}
+        saved = {part.name: self._load(part.name) for part in self.parts}
+        return {name: outcome for name, outcome in saved.items() if outcome and outcome.is_finished}
+
+    def has_started(self, name: str) -> bool:
+        return self._load(name) is not None
 
     def log_of(self, part: Part) -> Path:
         return self.logs / f"{part.name}.log"
@@ -85,24 +89,34 @@ class Run:
         return [part for part in self.parts if part.name in names]
 
     def forget(self, names: Sequence[str]) -> None:
+        """The parts count as not run. The number of their failures stays."""
         for name in names:
-            self._outcome_file(name).unlink(missing_ok=True)
+            if outcome := self._load(name):
+                self._save(name, _unfinished(outcome))
 
     def run(self, part: Part, commit: str) -> bool:
         """A part that is interrupted counts as not run."""
         self.logs.mkdir(parents=True, exist_ok=True)
         with self._locked_log(part) as log, self._set_aside(part):
-            self.forget([part.name])
+            earlier = self._load(part.name)
+            if not earlier or earlier.digest != self.sources.digest:
+                earlier = Outcome(False, self.sources.version, self.sources.digest, commit, 0, [], is_finished=False)
+                log.truncate(0)  # A rerun on the same sources must not erase the only record of a rare fault.
+            earlier = _unfinished(earlier)
+            self._save(part.name, earlier)
             before, begun = self._result_times(), time.monotonic()
             overrun_max = BEHIND_OVERRUN_MAX if part.sharing is Sharing.BEHIND else OVERRUN_MAX
             deadline = begun + overrun_max * part.minutes * 60
-            has_passed = all(self._execute(command, log, deadline) for command in part.commands)
+            try:
+                has_passed = all(self._execute(command, log, deadline) for command in part.commands)
+            finally:
+                minutes = round(earlier.minutes + (time.monotonic() - begun) / 60, 1)
+                self._save(part.name, dataclasses.replace(earlier, minutes=minutes))
             written = sorted(name for name, _ in self._result_times().items() - before.items())
-            minutes = round((time.monotonic() - begun) / 60, 1)
             # A command may have built sources that were edited while the part ran.
             digest = self.sources.digest if provenance.digest(self.root) == self.sources.digest else provenance.MIXED
-            outcome = Outcome(has_passed, self.sources.version, digest, commit, minutes, written)
-            self._save(part.name, outcome)
+            failures = earlier.failures + (not has_passed)
+            self._save(part.name, Outcome(has_passed, self.sources.version, digest, commit, minutes, written, failures))
         return has_passed
 
     def orphaned_results(self) -> list[Path]:
@@ -126,7 +140,6 @@ class Run:
                 fcntl.flock(log, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
                 sys.exit(f"The part {part.name} is still running. Stop the processes that have {log.name} open.")
-            log.truncate(0)
             yield log
 
     @contextlib.contextmanager
@@ -158,10 +171,22 @@ class Run:
     def _outcome_file(self, name: str) -> Path:
         return self.logs / f"{name}.outcome"
 
+    def _load(self, name: str) -> Outcome | None:
+        file = self._outcome_file(name)
+        outcome = Outcome(**json.loads(file.read_bytes())) if file.exists() else None
+        return outcome if outcome and outcome.version == self.sources.version else None
+
     def _save(self, name: str, outcome: Outcome) -> None:
         new = self._outcome_file(name).with_suffix(".new")
         new.write_text(json.dumps(dataclasses.asdict(outcome)) + "\n", encoding="utf-8")
         new.rename(self._outcome_file(name))
+
+
+def _unfinished(outcome: Outcome) -> Outcome:
+    """What the next call of the part starts from."""
+    least = int(outcome.is_finished and not outcome.has_passed)  # An older file has no count of failures.
+    return dataclasses.replace(outcome, has_passed=False, is_finished=False, failures=max(outcome.failures, least),
+                               minutes=0 if outcome.has_passed else outcome.minutes)
 
 
 def _stop(process: subprocess.Popen[bytes]) -> None:

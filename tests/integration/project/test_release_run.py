@@ -1,15 +1,18 @@
 """tests/release goes on where it stopped, and keeps only the results that it wrote."""
 
 import fcntl
+import json
 import os
 import runpy
 import shutil
 import signal
 import subprocess
 import sys
+import types
 
 import pytest
 import results
+import resumable
 from cluster import ROOT, eventually
 from publishing import provenance, result_summary
 from resumable import Part, Run, Sources
@@ -111,6 +114,80 @@ def test_the_result_of_a_part_that_had_nothing_left_to_do_is_kept_after_a_fix(tm
     assert opened([part], tmp_path).orphaned_results() == []
 
 
+@pytest.fixture
+def published(tmp_path, monkeypatch):
+    """Publishes the outcomes of a run, and returns the outcome of each row in the table."""
+    monkeypatch.setattr(sys, "path", sys.path.copy())
+    monkeypatch.setattr(results, "FOLDER", tmp_path / "results")
+    monkeypatch.setattr(results, "write", lambda: None)
+    publish = runpy.run_path(str(ROOT / "tests/release"))["publish"]
+
+    def rows(run):
+        publish(run)
+        return {row[0]: row[1] for row in results.load("release")["table"][1:]}
+
+    return rows
+
+
+def test_a_pass_after_a_failure_on_the_same_sources_keeps_its_log_and_is_published_as_such(tmp_path, published):
+    failing, passing = shell("flaky", "echo lost a record; false"), shell("flaky", "true")
+    run = opened([passing], tmp_path)
+    assert not run.run(failing, "one")
+    run.forget(["flaky"])
+    assert run.run(passing, "two")
+    assert published(run) == {"flaky": "passed after 1 failed"}
+    assert "\nlost a record\n" in run.log_of(passing).read_text()
+
+    (tmp_path / "CMakeLists.txt").write_text("a fix")
+    run = opened([passing], tmp_path)
+    assert run.run(passing, "three")
+    assert published(run) == {"flaky": "passed"}
+    assert "lost" not in run.log_of(passing).read_text()
+
+
+def test_the_minutes_of_a_part_add_up_until_it_passes(tmp_path, monkeypatch):
+    clock = types.SimpleNamespace(now=0, monotonic=lambda: clock.now)
+    endings = iter([KeyboardInterrupt, False, True, True])
+
+    def execute_for_a_minute(*_):
+        clock.now += 60
+        if (ending := next(endings)) is KeyboardInterrupt:
+            raise ending
+        return ending
+
+    monkeypatch.setattr(resumable, "time", clock)
+    monkeypatch.setattr(Run, "_execute", execute_for_a_minute)
+    part = shell("seeds", "true")
+    run = opened([part], tmp_path)
+    with pytest.raises(KeyboardInterrupt):
+        run.run(part, "one")
+    assert run.outcomes == {}
+    assert not run.run(part, "one") and run.run(part, "one")
+    assert (run.outcomes["seeds"].minutes, run.outcomes["seeds"].failures) == (3, 1)
+
+    run.forget(["seeds"])
+    assert run.run(part, "one")
+    assert run.outcomes["seeds"].minutes == 1
+
+
+def test_another_build_directory_replaces_only_the_published_rows_of_its_parts(tmp_path, published):
+    parts = [shell(name, "true") for name in ("kept", "broken", "redone")]
+    first = opened(parts, tmp_path)
+    assert all(first.run(part, "one") for part in parts)
+    published(first)
+
+    second = Run(parts, tmp_path, tmp_path / "other", first.results, first.sources)
+    assert not second.run(shell("broken", "false"), "two") and second.run(parts[2], "two")
+    second.forget(["redone"])
+    assert published(second) == {"kept": "passed", "broken": "failed"}
+    assert provenance.report({"release": results.load("release")}, first.sources.digest).endswith(
+        "sources: `broken`, `redone`.")
+    assert second.remaining() == parts
+
+    next_release = Run(parts, tmp_path, tmp_path / "next", first.results, Sources("1.1.0", first.sources.digest))
+    assert published(next_release) == {}
+
+
 def test_a_part_stops_at_its_first_failing_command(tmp_path):
     part = Part("two", 1, [["false"], ["touch", "reached"]])
     assert not opened([part], tmp_path).run(part, "one")
@@ -196,7 +273,7 @@ def test_a_hangup_or_a_kill_lets_the_running_part_clean_up(tmp_path, number):
         release.send_signal(number)
         assert release.wait(120) == 128 + number
     assert (tmp_path / "cleaned").exists()
-    assert not (tmp_path / "slow.outcome").exists()
+    assert not json.loads((tmp_path / "slow.outcome").read_text())["has_passed"]
 
 
 @pytest.mark.parametrize("name", ["PYTEST_ADDOPTS", "TESTS_CYCLES", "ASAN_OPTIONS"])
