@@ -22,12 +22,21 @@ def remove_directories_of(item):
             shutil.rmtree(directory, ignore_errors=True)
 
 
+def fail_if_skipped_in_a_release(report):
+    """A release must not count a test that could not run as passed; see tests/run --help."""
+    if report.skipped and "TESTS_MAY_SKIP" in os.environ and not hasattr(report, "wasxfail"):
+        report.outcome, report.longrepr = "failed", f"TESTS_MAY_SKIP is set. {report.longrepr[2]}"
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_make_collect_report():
+    fail_if_skipped_in_a_release((yield).get_result())
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item):
     report = (yield).get_result()
-    # A release must not count a test that could not run as passed; see tests/run --help.
-    if report.skipped and "TESTS_MAY_SKIP" in os.environ and not hasattr(report, "wasxfail"):
-        report.outcome, report.longrepr = "failed", f"TESTS_MAY_SKIP is set. {report.longrepr[2]}"
+    fail_if_skipped_in_a_release(report)
     if report.failed:
         item.stash[HAS_FAILED] = True
     elif report.when == "teardown" and HAS_FAILED not in item.stash:

@@ -231,13 +231,40 @@ def test_a_part_that_still_runs_is_not_started_again(tmp_path):
     assert "started" in run.log_of(part).read_text()
 
 
-@pytest.mark.parametrize(("variables", "status"), [({}, 0), ({"TESTS_MAY_SKIP": ""}, 1)])
-def test_a_skipped_test_fails_only_a_release(tmp_path, variables, status):
-    shutil.copy(ROOT / "tests/conftest.py", tmp_path)
-    (tmp_path / "test_one.py").write_text("import pytest\ndef test_one():\n    pytest.skip('it needs a disk')\n")
-    done = subprocess.run([sys.executable, "-B", "-m", "pytest", "-rfs"], cwd=tmp_path, capture_output=True, text=True,
+def run_pytest(directory, source, **variables):
+    shutil.copy(ROOT / "tests/conftest.py", directory)
+    (directory / "test_one.py").write_text(f"import pytest\n{source}\n")
+    (directory / "test_other.py").write_text("def test_other(): pass\n")
+    return subprocess.run([sys.executable, "-B", "-m", "pytest", "-rfs", "--basetemp", directory / "work"],
+                          cwd=directory, capture_output=True, text=True,
                           env={"PYTHONPATH": str(ROOT / "tests/lib"), **variables}, check=False)
-    assert done.returncode == status and "it needs a disk" in done.stdout
+
+
+@pytest.mark.parametrize("source", ["def test_one(): pytest.skip('it needs a disk')",
+                                    "pytest.importorskip('missing', reason='it needs a disk')"])
+@pytest.mark.parametrize(("variables", "passes"), [({}, True), ({"TESTS_MAY_SKIP": ""}, False)])
+def test_a_skipped_test_or_file_fails_only_a_release(tmp_path, source, variables, passes):
+    done = run_pytest(tmp_path, source, **variables)
+    assert (done.returncode == 0) == passes and "it needs a disk" in done.stdout
+
+
+FAILING_IN_EACH_PHASE = """
+@pytest.fixture(params=["never", "setup", "call", "teardown"])
+def failing(request, tmp_path):
+    (tmp_path / "cluster").mkdir()
+    (tmp_path / "cluster" / request.param).touch()
+    assert request.param != "setup"
+    yield request.param
+    assert request.param != "teardown"
+
+def test_one(failing):
+    assert failing != "call"
+"""
+
+
+def test_only_a_test_that_passed_loses_its_directories(tmp_path):
+    run_pytest(tmp_path, FAILING_IN_EACH_PHASE)
+    assert {path.name for path in tmp_path.glob("work/*/cluster/*")} == {"setup", "call", "teardown"}
 
 
 def test_only_the_parts_that_fit_into_the_time_start(tmp_path, monkeypatch):
