@@ -13,13 +13,12 @@ from cluster import TestCluster
 HAS_FAILED = pytest.StashKey[bool]()
 
 
-def remove_directories_of(item):
+def remove_directories_in(path):
     """Where a file system discards blocks at each unlink, removing the files of all tests at the end takes minutes.
 
-    tmp_path itself stays, so that no later test gets the same path."""
-    if "tmp_path" in item.funcargs:
-        for directory in item.funcargs["tmp_path"].glob("*/"):
-            shutil.rmtree(directory, ignore_errors=True)
+    The path itself stays, so that no later test gets the same one."""
+    for directory in path.glob("*/"):
+        shutil.rmtree(directory, ignore_errors=True)
 
 
 def fail_if_skipped_in_a_release(report):
@@ -39,8 +38,16 @@ def pytest_runtest_makereport(item):
     fail_if_skipped_in_a_release(report)
     if report.failed:
         item.stash[HAS_FAILED] = True
-    elif report.when == "teardown" and HAS_FAILED not in item.stash:
-        remove_directories_of(item)
+    elif report.when == "teardown" and HAS_FAILED not in item.stash and "tmp_path" in item.funcargs:
+        remove_directories_in(item.funcargs["tmp_path"])
+
+
+@pytest.fixture(scope="module", autouse=True)
+def earlier_files_leave_no_directories(request, tmp_path_factory):
+    """Removes what the tests of a file have shared when the next file begins, so that a failed teardown keeps it too."""
+    if not request.session.testsfailed:
+        for path in tmp_path_factory.getbasetemp().iterdir():
+            remove_directories_in(path)
 
 
 def librdkafka_clients():

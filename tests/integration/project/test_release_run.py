@@ -267,6 +267,27 @@ def test_only_a_test_that_passed_loses_its_directories(tmp_path):
     assert {path.name for path in tmp_path.glob("work/*/cluster/*")} == {"setup", "call", "teardown"}
 
 
+SHARED_BY_A_FILE = """
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory):
+    cluster = tmp_path_factory.mktemp("shared") / "cluster"
+    cluster.mkdir()
+    yield cluster
+    assert {stops_cleanly}
+
+@pytest.mark.parametrize("turn", [1, 2])
+def test_one(shared, turn):
+    assert shared.exists()
+"""
+
+
+@pytest.mark.parametrize("stops_cleanly", [True, False])
+def test_the_directories_of_a_file_stay_only_after_a_failure(tmp_path, stops_cleanly):
+    done = run_pytest(tmp_path, SHARED_BY_A_FILE.format(stops_cleanly=stops_cleanly))
+    assert "3 passed" in done.stdout
+    assert (tmp_path / "work/shared0/cluster").exists() != stops_cleanly
+
+
 def test_only_the_parts_that_fit_into_the_time_start(tmp_path, monkeypatch):
     monkeypatch.setattr(results, "commit", lambda: "one")
     monkeypatch.setattr(sys, "path", sys.path.copy())
