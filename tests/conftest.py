@@ -44,7 +44,7 @@ def pytest_runtest_makereport(item):
 
 @pytest.fixture(scope="module", autouse=True)
 def earlier_files_leave_no_directories(request, tmp_path_factory):
-    """Removes what the tests of a file have shared when the next file begins, so that a failed teardown keeps it too."""
+    """What the tests of a file have shared is removed when the next file begins, so a failed teardown keeps it."""
     if not request.session.testsfailed:
         for path in tmp_path_factory.getbasetemp().iterdir():
             remove_directories_in(path)
