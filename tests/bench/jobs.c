@@ -10,14 +10,21 @@
  *
  * A message begins with the time of its sending, from which the latency until its receipt follows.
  * Any error exits with 2. */
-#include <amqp.h>
-#include <amqp_tcp_socket.h>
 #include <arpa/inet.h>
 #include <inttypes.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <unistd.h>
+
+/* rabbitmq-c 0.12 moved its headers, and warns of the old names. */
+#if __has_include(<rabbitmq-c/amqp.h>)
+#include <rabbitmq-c/amqp.h>
+#include <rabbitmq-c/tcp_socket.h>
+#else
+#include <amqp.h>
+#include <amqp_tcp_socket.h>
+#endif
 
 #include "proto/gen/api.h"
 #include "proto/gen/produce.h"
