@@ -115,7 +115,6 @@ class Scene:
             "controller1": [controller.address("control")],
         }
         self.descriptors = {name: cluster.descriptors(name) for name in self.framed}
-        self.trickle = Trickle(self.kafka)
         self.http = {"broker1": broker.address("http"), "controller1": controller.address("http")}
 
     def ports(self):
@@ -159,11 +158,9 @@ def watched_cluster(tmp_path_factory):
             cluster.flotilla("topic", "create", topic, "--partitions", partitions, "--wait")
         scene = Scene(cluster)
         scales = Scales(scene, ("broker1", "controller1"))
-        scene.trickle.start()
         scales.start()
         yield scene, scales
         scales.is_done = True
-        scene.trickle.join()
     resource.setrlimit(resource.RLIMIT_NOFILE, limits)
 
 
@@ -409,27 +406,14 @@ def test_wide_fetches_that_wait_use_bounded_memory(scene):
             time.sleep(0.2)
 
 
-class Trickle(threading.Thread):
-    """Clients that send a byte a second, and are answered in the end."""
-
-    def __init__(self, address, count=20):
-        super().__init__(daemon=True)
-        self.clients = [Connection(address, 60) for _ in range(count)]
-        self.answered = 0
-
-    def run(self):
-        frame = struct.pack(">ihhih", 10, 18, 0, 7, -1)
-        for at in range(len(frame)):
-            for c in self.clients:
-                c.send_raw(frame[at : at + 1])
+@pytest.mark.ci
+def test_clients_that_send_a_byte_a_second_get_a_response(start_cluster):
+    """A broker that is short of memory closes such clients, so this one has a cluster of its own."""
+    address = start_cluster()["broker1"].address("kafka")
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(Connection(address, 60)) for _ in range(20)]
+        for byte in struct.pack(">ihhih", 10, 18, 0, 7, -1):
+            for c in clients:
+                c.send_raw(bytes([byte]))
             time.sleep(1)
-        for c in self.clients:
-            self.answered += c.receive()[:6] == struct.pack(">ih", 7, 0)
-            c.socket.close()
-
-
-def test_clients_that_send_a_byte_a_second_get_a_response(scene):
-    scene.trickle.join(60)
-    assert scene.trickle.answered == len(scene.trickle.clients), (
-        f"{scene.trickle.answered} of {len(scene.trickle.clients)} were answered"
-    )
+        assert {c.receive()[:6] for c in clients} == {struct.pack(">ih", 7, 0)}
