@@ -68,6 +68,10 @@ class BucketFlotilla(systems.Flotilla):
         key = 'remote_transferred_bytes_total{operation="get"}'
         return sum(self.cluster.metrics(broker.name).get(key, 0) for broker in self.cluster.brokers())
 
+    def uploads_of_brokers(self) -> float:
+        key = 'remote_requests_total{operation="put",outcome="ok"}'
+        return sum(self.cluster.metrics(broker.name).get(key, 0) for broker in self.cluster.brokers())
+
     def remote_status(self, topic: str) -> list[dict[str, Any]]:
         return self.cluster.ask("remote", "status", topic)["topics"][0]["partitions"]
 
@@ -147,8 +151,17 @@ class Tiered(Tiering):
         self.system.wait_until_quiet()
         return figures | {"cpu_s_per_gb": (self.system.cpu_s() - cpu_before_s) / figures["gb"]}
 
+    def wait_for_bucket(self) -> None:
+        """A new cluster takes some seconds to claim its bucket, and uploads nothing before that."""
+        system = self.system
+        system.create_topic("first", system.brokers, TIERED)
+        topics.produce_to_all(system.bootstrap, "first")
+        eventually("each leader has written its marker", lambda: system.uploads_of_brokers() >= system.brokers,
+                   TIMEOUT_S, 0.5)
+
     def write_tiered(self) -> Figures:
         system = self.system
+        self.wait_for_bucket()
         system.create_topic(self.name, 1, TIERED | {"local.retention.bytes": self.local_bytes,
                                                     "segment.bytes": self.segment_bytes})
         cpu_before_s, store_before_s, before = system.cpu_s(), system.store_cpu_s(), system.requests()
