@@ -95,7 +95,7 @@ def save(name, command, begun, table, **more):
                "date": datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%d"),
                "minutes": round((time.monotonic() - begun) / 60, 1), "machine": machine(), "table": table, **more}
     FOLDER.mkdir(exist_ok=True)
-    with locked():
+    with locked(FOLDER):
         (FOLDER / f"{name}.json").write_text(json.dumps(content, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
         write()
 
@@ -106,9 +106,9 @@ def digest_with_rows_of(*names: str) -> str:
 
 
 @contextlib.contextmanager
-def locked() -> Iterator[None]:
+def locked(directory: Path) -> Iterator[None]:
     """Runs that save at the same time would otherwise read each other's half-written files."""
-    descriptor = os.open(FOLDER, os.O_RDONLY)
+    descriptor = os.open(directory, os.O_RDONLY)
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX)
         yield
@@ -226,7 +226,7 @@ def write():
     for path, text in generated_files().items():
         if text is None:
             path.unlink()
-        else:
+        elif not path.exists() or text != path.read_text(encoding="utf-8"):  # Other runs may be reading the page.
             path.parent.mkdir(exist_ok=True)
             path.write_text(text, encoding="utf-8")
 

@@ -8,13 +8,13 @@ import json
 import os
 import signal
 import subprocess
-import sys
 import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import TextIO
 
 from publishing import provenance
+from results import locked
 
 STOP_S = 30
 OVERRUN_MAX = 3  # a part that takes this many times its estimate has hung
@@ -38,6 +38,15 @@ class Part:
     adds_to: Sequence[str] = ()  # results that its commands would add to; they are removed first
     sharing: Sharing = Sharing.ALONE
     needs_final_sources: bool = False  # It must run again after any change of the product.
+    writes: Sequence[str] = ()  # the names of the result files that its commands save
+
+    def conflicts_with(self, other: "Part") -> bool:
+        """A command reads a result when it starts and saves it later, so two at once lose or repeat rows."""
+        return Sharing.ALONE in (self.sharing, other.sharing) or bool(set(self.writes) & set(other.writes))
+
+
+class BusyError(Exception):
+    """A part cannot start yet, because it or a part that conflicts with it is running."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -53,7 +62,7 @@ class Outcome:
     digest: str
     commit: str
     minutes: float  # of all calls on these sources since the part last passed
-    results: list[str]  # the names of the result files that the part wrote
+    results: list[str]  # the names of the result files that the part saves
     failures: int = 0  # the calls that have failed on these sources
     is_finished: bool = True  # False while the part runs, and after it was interrupted or forgotten
 
@@ -61,8 +70,8 @@ class Outcome:
 class Run:
     """The parts run in `root`, log to `logs`, and write their figures to `results`.
 
-    Each outcome is a file beside its log, so several processes can run different parts at once. Outcomes of another
-    version do not count."""
+    Each outcome is a file beside its log, so several processes can run parts at once unless they conflict. Outcomes
+    of another version do not count."""
 
     def __init__(self, parts: Sequence[Part], root: Path, logs: Path, results: Path, sources: Sources) -> None:
         self.parts, self.root, self.logs, self.results, self.sources = parts, root, logs, results, sources
@@ -95,7 +104,7 @@ class Run:
                 self._save(name, _unfinished(outcome))
 
     def run(self, part: Part, commit: str) -> bool:
-        """A part that is interrupted counts as not run."""
+        """A part that is interrupted counts as not run. Raises BusyError without changing anything."""
         self.logs.mkdir(parents=True, exist_ok=True)
         with self._locked_log(part) as log, self._set_aside(part):
             earlier = self._load(part.name)
@@ -104,7 +113,7 @@ class Run:
                 log.truncate(0)  # A rerun on the same sources must not erase the only record of a rare fault.
             earlier = _unfinished(earlier)
             self._save(part.name, earlier)
-            before, begun = self._result_times(), time.monotonic()
+            begun = time.monotonic()
             overrun_max = BEHIND_OVERRUN_MAX if part.sharing is Sharing.BEHIND else OVERRUN_MAX
             deadline = begun + overrun_max * part.minutes * 60
             try:
@@ -112,35 +121,56 @@ class Run:
             finally:
                 minutes = round(earlier.minutes + (time.monotonic() - begun) / 60, 1)
                 self._save(part.name, dataclasses.replace(earlier, minutes=minutes))
-            written = sorted(name for name, _ in self._result_times().items() - before.items())
             # A command may have built sources that were edited while the part ran.
             digest = self.sources.digest if provenance.digest(self.root) == self.sources.digest else provenance.MIXED
             failures = earlier.failures + (not has_passed)
-            self._save(part.name, Outcome(has_passed, self.sources.version, digest, commit, minutes, written, failures))
+            self._save(part.name, Outcome(has_passed, self.sources.version, digest, commit, minutes, [*part.writes],
+                                          failures))
         return has_passed
 
     def orphaned_results(self) -> list[Path]:
-        """The results that no part wrote, of sources on which no part ran. That is known when every part has passed.
-
-        A part that adds up its work passes without writing anything if an earlier call has done that work."""
+        """The results that no part saves, of sources on which no part ran. That is known when every part has passed."""
         assert not self.remaining()
-        written = {name for outcome in self.outcomes.values() for name in outcome.results}
+        written = {name for part in self.parts for name in part.writes}
         others = sorted(path for path in self.results.glob("*.json") if path.stem not in written)
         digests = {self.sources.digest, *(outcome.digest for outcome in self.outcomes.values())}
         return [path for path in others if json.loads(path.read_bytes()).get("digest") not in digests]
 
-    def _result_times(self) -> dict[str, int]:
-        return {path.stem: path.stat().st_mtime_ns for path in self.results.glob("*.json")}
+    def lost_results(self) -> dict[Path, list[Part]]:
+        """The results that are missing or older than the parts that save them, each with those parts.
+
+        A checkout by git can revert a result, while the outcome in the build directory stays."""
+        assert not self.remaining()
+        lost, stale = {}, self.stale()
+        for name in sorted({name for part in self.parts for name in part.writes}):
+            path, writers = self.results / f"{name}.json", [part for part in self.parts if name in part.writes]
+            if not path.exists() or not (any(part in stale for part in writers) or self._is_present(path)):
+                lost[path] = writers
+        return lost
+
+    def _is_present(self, result: Path) -> bool:
+        # A command saves MIXED if it keeps a row that it no longer measures. No rerun changes that; the page lists it.
+        return provenance.row_digests(json.loads(result.read_bytes())) <= {self.sources.digest, provenance.MIXED}
 
     @contextlib.contextmanager
     def _locked_log(self, part: Part) -> Iterator[TextIO]:
         """The part's commands inherit the lock with their output, so it outlasts a run that is killed."""
         with self.log_of(part).open("a", encoding="utf-8") as log:
-            try:
+            with locked(self.logs):  # Two conflicting parts must not both find that the other one is idle.
+                for other in (part, *filter(part.conflicts_with, self.parts)):
+                    self._require_idle(other)
                 fcntl.flock(log, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
-                sys.exit(f"The part {part.name} is still running. Stop the processes that have {log.name} open.")
             yield log
+
+    def _require_idle(self, part: Part) -> None:
+        try:
+            with self.log_of(part).open("rb") as log:
+                fcntl.flock(log, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except FileNotFoundError:
+            return
+        except BlockingIOError:
+            raise BusyError(f"the part {part.name} is still running. Wait for it, or stop the processes that have "
+                            f"{self.log_of(part)} open.") from None
 
     @contextlib.contextmanager
     def _set_aside(self, part: Part) -> Iterator[None]:

@@ -1,5 +1,6 @@
 """tests/release goes on where it stopped, and keeps only the results that it wrote."""
 
+import dataclasses
 import fcntl
 import json
 import os
@@ -15,7 +16,7 @@ import results
 import resumable
 from cluster import ROOT, eventually
 from publishing import provenance, result_summary
-from resumable import Part, Run, Sources
+from resumable import BusyError, Part, Run, Sources
 
 
 def shell(name, script, minutes=1, **more):
@@ -202,11 +203,10 @@ def test_a_part_that_hangs_is_stopped_and_fails(tmp_path):
 
 
 def test_results_of_earlier_runs_are_neither_added_to_nor_kept(tmp_path):
-    part = shell("seeds", "echo new >> results/sums.json", adds_to=["sums"])
+    part = shell("seeds", "echo new >> results/sums.json", writes=["sums"], adds_to=["sums"])
     run = opened([part], tmp_path)
     for name in ("sums", "old"):
         (tmp_path / f"results/{name}.json").write_text("{}")
-        os.utime(tmp_path / f"results/{name}.json", (0, 0))
     assert run.run(part, "one")
     assert (tmp_path / "results/sums.json").read_text() == "new\n"
     assert run.orphaned_results() == [tmp_path / "results/old.json"]
@@ -224,7 +224,7 @@ def test_a_part_that_still_runs_is_not_started_again(tmp_path):
     part = shell("once", "echo started | tee -a starts")
     run = opened([part], tmp_path)
     assert run.run(part, "one")
-    with run.log_of(part).open() as log, pytest.raises(SystemExit, match="still running"):
+    with run.log_of(part).open() as log, pytest.raises(BusyError, match="still running"):
         fcntl.flock(log, fcntl.LOCK_EX)
         run.run(part, "two")
     assert (tmp_path / "starts").read_text() == "started\n"
@@ -373,6 +373,12 @@ def test_every_saved_benchmark_is_measured_again(monkeypatch):
     assert measured == {path.stem for path in results.FOLDER.glob("bench-*.json")}
 
 
+def test_the_parts_name_every_saved_result(monkeypatch):
+    monkeypatch.setattr(sys, "path", sys.path.copy())
+    named = {name for part in runpy.run_path(str(ROOT / "tests/release"))["PARTS"] for name in part.writes}
+    assert named == {path.stem for path in results.FOLDER.glob("*.json")} - {"release"}
+
+
 def test_one_command_measures_the_whole_summary(monkeypatch):
     monkeypatch.setattr(sys, "path", sys.path.copy())
     parts = {part.name: part for part in runpy.run_path(str(ROOT / "tests/release"))["PARTS"]}
@@ -391,3 +397,120 @@ def test_a_summary_from_two_runs_or_beside_a_cold_kafka_is_refused():
         [flaw] = result_summary.flaws({"write": good, "read": good | change})
         assert reason in flaw
     assert result_summary.flaws({"write": good | {"commit": "one-dirty"}}) == ["write names no exact commit"]
+
+
+@pytest.fixture
+def release(tmp_path, monkeypatch):
+    """The names in tests/release. Each part only appends its name to the file `ran`."""
+    monkeypatch.setattr(sys, "path", sys.path.copy())
+    monkeypatch.setattr(os, "environ", {"PATH": os.defpath})
+    names = runpy.run_path(str(ROOT / "tests/release"))["main"].__globals__
+    parts = [dataclasses.replace(part, commands=[["sh", "-c", f"echo {part.name} >> ran"]]) for part in names["PARTS"]]
+    run = opened(parts, tmp_path)
+    run.logs.mkdir()
+    (tmp_path / "ran").touch()
+    names.update(ROOT=tmp_path, LOGS=run.logs, PARTS=parts, release_number=lambda: run.sources.version,
+                 handle_signals=lambda: None)
+    for name, value in {"FOLDER": run.results, "DIGEST": run.sources.digest, "commit": lambda: "one",
+                        "write": lambda: None, "check_release": lambda: None}.items():
+        monkeypatch.setattr(results, name, value)
+
+    def call(*words):
+        monkeypatch.setattr(sys, "argv", ["tests/release", *words])
+        return names["main"]()
+
+    return types.SimpleNamespace(call=call, run=run, parts={part.name: part for part in parts},
+                                 run_parts=names["run_parts"], ran=lambda: (tmp_path / "ran").read_text().split())
+
+
+@pytest.mark.parametrize(("running", "wanted", "started"), [
+    ("faults-storm", ["faults-features", "churn"], ["churn"]),
+    ("seeds-2000", ["seeds-4000", "crashes"], ["crashes"]),
+    ("kubernetes", ["kubernetes", "churn"], ["churn"]),
+    ("fuzz", ["bench-summary"], []),
+    ("bench-summary", ["fuzz"], []),
+])
+def test_a_call_leaves_out_the_parts_that_conflict_with_a_running_one(release, capsys, running, wanted, started):
+    with release.run.log_of(release.parts[running]).open("a") as log:
+        fcntl.flock(log, fcntl.LOCK_EX)
+        assert release.call("--only", *wanted) == 1
+    assert release.ran() == started
+    assert f"{running} is still running" in capsys.readouterr().out
+    assert release.call("--only", *wanted) == 0
+
+
+def test_a_part_that_another_call_has_passed_meanwhile_is_not_repeated(release):
+    planned = [release.parts["churn"]]
+    assert release.call("--only", "churn") == 0
+    release.run_parts(release.run, planned, minutes=10)
+    assert release.ran() == ["churn"]
+
+
+@pytest.mark.parametrize("redo", ["stale", "all"])
+def test_redo_keeps_the_outcomes_of_the_parts_that_only_leaves_out(release, tmp_path, redo):
+    assert release.call("--only", "kubernetes", "churn") == 0
+    (tmp_path / "CMakeLists.txt").write_text("a fix")
+    assert release.call("--redo", redo, "--only", "churn") == 0
+    assert release.ran() == ["kubernetes", "churn", "churn"]
+    assert release.run.outcomes.keys() == {"kubernetes", "churn"}
+
+
+def test_redo_refuses_a_part_that_only_leaves_out(release):
+    assert release.call("--only", "kubernetes") == 0
+    with pytest.raises(SystemExit):
+        release.call("--redo", "kubernetes", "--only", "churn")
+    assert release.run.outcomes.keys() == {"kubernetes"}
+
+
+@pytest.fixture
+def finished(release):
+    """Every part has passed, and every result is of the present sources."""
+    assert all(release.run.run(part, "one") for part in release.parts.values())
+    for path in ROOT.glob("tests/results/*.json"):
+        (release.run.results / path.name).write_text(json.dumps({"digest": release.run.sources.digest}))
+    assert release.call() == 0
+    return release
+
+
+@pytest.mark.parametrize("damage", ["deleted", "older", "older row"])
+def test_a_release_fails_if_the_result_of_a_passed_part_was_lost(finished, damage):
+    """A checkout by git reverts the results, but not the outcomes in the build directory."""
+    path, present = finished.run.results / "faults.json", {"digest": finished.run.sources.digest}
+    older = {"digest": "older"}
+    path.write_text(json.dumps(older if damage == "older" else present | {"kinds": {"kill": older, "pause": present}}))
+    if damage == "deleted":
+        path.unlink()
+    with pytest.raises(SystemExit, match="faults.json .* --redo faults-processes faults-machines"):
+        finished.call()
+    assert path.exists() == (damage != "deleted")
+
+
+def test_only_a_release_that_passes_deletes_older_results(finished, monkeypatch):
+    orphan = finished.run.results / "bench-tiny.json"
+    orphan.write_text('{"digest": "older"}')
+    with monkeypatch.context() as patch, pytest.raises(SystemExit, match="not steady"):
+        patch.setattr(results, "check_release", lambda: sys.exit("not steady"))
+        finished.call()
+    assert orphan.exists()
+    assert finished.call() == 0 and not orphan.exists()
+
+
+def test_a_finished_release_accepts_a_stale_part_and_keeps_its_results(finished, tmp_path):
+    before = set(finished.run.results.iterdir())
+    (tmp_path / "CMakeLists.txt").write_text("a fix")
+    run = opened(finished.run.parts, tmp_path)
+    assert all(run.run(part, "two") for part in run.remaining())
+    (run.results / "sim.json").write_text(json.dumps({"digest": run.sources.digest}))
+    assert finished.call() == 0
+    assert set(run.results.iterdir()) == before
+
+
+def test_saving_a_result_does_not_rewrite_a_page_that_stays_the_same(tmp_path, monkeypatch):
+    """Other parts read the pages meanwhile, and a page is empty for a moment while it is rewritten."""
+    same, changed = tmp_path / "same.md", tmp_path / "changed.md"
+    for page in (same, changed):
+        page.write_text("old")
+        os.utime(page, (0, 0))
+    monkeypatch.setattr(results, "generated_files", lambda: {same: "old", changed: "new"})
+    results.write()
+    assert (same.stat().st_mtime, changed.read_text()) == (0, "new")

@@ -28,10 +28,14 @@ def digest(root: Path) -> str:
     return total.hexdigest()[:12]
 
 
+def row_digests(saved: Result) -> set[str]:
+    rows = saved["kinds"].values() if "kinds" in saved else [saved]
+    return {str(row.get("digest", UNKNOWN)) for row in rows}
+
+
 def digest_of(saved: Result) -> str:
     """The digest that all rows of a result share, or MIXED."""
-    rows = saved["kinds"].values() if "kinds" in saved else [saved]
-    digests = {str(row.get("digest", UNKNOWN)) for row in rows}
+    digests = row_digests(saved)
     return digests.pop() if len(digests) == 1 else MIXED
 
 
