@@ -142,6 +142,12 @@ static void serve_fetch(struct exchange *x)
     struct fetch_request q;
     struct fetch_partition_result partition;
     fetch_request_decode(&x->request, x->version, &x->arena, &q);
+    /* This source opens no session, but a corrupted response can name one. */
+    if (q.session_epoch > 0) {
+        struct fetch_response unknown = { .error_code = KAFKA_FETCH_SESSION_ID_NOT_FOUND };
+        fetch_response_encode(&x->response, x->version, &unknown);
+        return;
+    }
     const struct fetch_partition *p = q.topics.at->partitions.at;
     struct piece *pieces = arena_array(&x->arena, s->log.n + 1, sizeof *pieces);
     fetch_partition_result_init(&partition);
