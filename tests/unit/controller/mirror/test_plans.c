@@ -1,4 +1,5 @@
 /* The pure decisions, for what a simulated Flotilla source never reports. */
+#include <math.h>
 #include <string.h>
 
 #include "common/base/feature_level.h"
@@ -374,6 +375,24 @@ TEST(deny_acl_that_cannot_be_stored_is_counted)
                                  &arena, &rows, &refusals));
     assert_true(rows.n == 1 && refusals.denials == 1);
     expect_words(refusals.texts[0], "no-type");
+}
+
+/* The controllers could not apply a command with such a quota. */
+TEST(quota_that_is_not_a_number_is_refused)
+{
+    struct describe_client_quotas_entity user = { slice_of_text("user"), slice_of_text("ann") };
+    struct describe_client_quotas_value values[] = {
+        { slice_of_text("request_percentage"), NAN },
+        { slice_of_text("producer_byte_rate"), 1000 },
+    };
+    struct describe_client_quotas_entry entry = { .entity = { .at = &user, .n = 1 },
+                                                  .values = { .at = values, .n = 2 } };
+    struct describe_client_quotas_response source = { .entries = { .at = &entry, .n = 1 } };
+    struct stored_quota_array rows;
+    struct mirror_refusals refusals;
+    assert_true(mirror_quotas_plan(&source, &arena, &rows, &refusals));
+    assert_true(rows.n == 1 && rows.at->value == 1000 && refusals.count == 1);
+    expect_words(refusals.texts[0], "request_percentage of user ann");
 }
 
 TEST_FIXTURE(set_up, tear_down)
