@@ -31,10 +31,10 @@ V0_1 = Release("0.1.0", "a702a08e", feature_level=1)
 V0_2 = Release("0.2.0", "5b90ed31", feature_level=2)
 V0_3 = Release("0.3.0", "bc0d0c27", feature_level=3)
 V0_4 = Release("0.4.0", "864ecd32", feature_level=4)
-V0_5 = Release("0.5.0", "", feature_level=5)
-RELEASES = (V0_1, V0_2, V0_3, V0_4)  # those before this build
-RECORDED = (*RELEASES, V0_5)
-NEWEST_LEVEL = 5  # of this build
+V0_5 = Release("0.5.0", "e50d7fa8", feature_level=5)
+RELEASES = (V0_1, V0_2, V0_3, V0_4, V0_5)  # those before this build
+RECORDED = RELEASES
+NEWEST_LEVEL = 6  # of this build
 
 
 class ReleaseError(Exception):
