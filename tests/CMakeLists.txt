@@ -1,7 +1,7 @@
 # Tests are found by file list (see docs/development/testing.md):
 #   unit/<folder>/test_x.c    program test_<folder>_x
 #   sim/<folder>/test_x.c     program sim_x
-#   fuzz/fuzz_x.c             program fuzz_x, corpus in fuzz/corpus/x/; a slow one says /* runs: 200 */
+#   fuzz/fuzz_x.c             program fuzz_x, with fuzz/corpus/x/ and x.inputs; a slow one says /* runs: 200 */
 #   bench|clients|faults/x.c  program bench_x, clients_x, faults_x: tools of scripts, no tests of ctest
 #   lib/c, sim/<folder>/*.c   helpers: libraries testlib, sim and the three harnesses
 #   fuzz/x.c                  helpers of fuzz targets: library inventor
@@ -132,7 +132,8 @@ foreach(target ${fuzz_targets})
         if(NOT runs)
             set(runs 2000)
         endif()
-        add_test(NAME fuzz/${name} COMMAND fuzz_${name} -runs=${runs} tests/fuzz/corpus/${name}
+        file(GLOB corpus CONFIGURE_DEPENDS fuzz/corpus/${name} fuzz/corpus/${name}.inputs) # one may be missing
+        add_test(NAME fuzz/${name} COMMAND fuzz_${name} -runs=${runs} ${corpus}
                  WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
         set_tests_properties(fuzz/${name} PROPERTIES LABELS fuzz TIMEOUT ${hangs_s} ENVIRONMENT "${test_environment}")
     endif()

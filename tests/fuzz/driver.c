@@ -3,12 +3,14 @@
  *
  *   fuzz_x [-runs=N] [-seed=S] file-or-folder...
  *
- * N bounds the mutations, and the files that have a hash for a name: a slow target has hundreds.
+ * A file TARGET.inputs holds what libFuzzer found, one input on each line: HASH BASE64.
+ * N bounds the mutations, and those inputs: a slow target has hundreds.
  * The mutations follow from the seed alone: a run that fails is repeated by its command line. The
  * input at work is kept in ./fuzz-last-<program> only when the target crashes (a signal or a
  * sanitizer's exit), which is the moment one wants it. */
 #include <dirent.h>
 #include <fcntl.h>
+#include <openssl/evp.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -42,7 +44,7 @@ struct input {
 
 struct corpus {
     struct input inputs[INPUTS_MAX];
-    bool is_found[INPUTS_MAX]; /* by libFuzzer, which names it by its SHA-1 */
+    bool is_found[INPUTS_MAX]; /* by libFuzzer */
     size_t n;
 };
 
@@ -82,21 +84,51 @@ static void run(struct input in)
 
 /* ---- the corpus ------------------------------------------------------------------------------ */
 
+_Noreturn static void give_up(const char *path, const char *why)
+{
+    fprintf(stderr, "fuzz: %s: %s\n", path, why);
+    exit(2);
+}
+
+static void add_input(const char *path, struct input take_in, bool is_found)
+{
+    if (corpus.n == INPUTS_MAX) give_up(path, "too many inputs");
+    corpus.is_found[corpus.n] = is_found;
+    corpus.inputs[corpus.n++] = take_in;
+}
+
+static void add_found_inputs(const char *path, FILE *f)
+{
+    char *line = NULL;
+    for (size_t capacity = 0; getline(&line, &capacity, f) > 0;) {
+        const char *text = line + strcspn(line, " ");
+        text += strspn(text, " ");
+        size_t length = strcspn(text, "\r\n"), padding = length - strcspn(text, "=\r\n");
+        uint8_t *bytes = malloc(length + 1);
+        if (!bytes) abort();
+        int size = EVP_DecodeBlock(bytes, (const uint8_t *)text, (int)length);
+        if (size < (int)padding) give_up(path, "a line is not HASH BASE64");
+        add_input(path, (struct input){ bytes, (size_t)size - padding }, true);
+    }
+    free(line);
+}
+
 static void add_file(const char *path)
 {
     FILE *f = fopen(path, "rb");
-    if (!f || corpus.n == INPUTS_MAX) {
-        fprintf(stderr, "fuzz: %s: %s\n", path, f ? "too many inputs" : "cannot be read");
-        exit(2);
+    if (!f) give_up(path, "cannot be read");
+    const char *extension = strrchr(path, '.');
+    if (extension != NULL && strcmp(extension, ".inputs") == 0) {
+        add_found_inputs(path, f);
+    } else {
+        struct input in = { malloc(INPUT_BYTES_MAX), 0 };
+        if (!in.bytes) abort();
+        in.size = fread(in.bytes, 1, INPUT_BYTES_MAX, f);
+        uint8_t *fit = realloc(in.bytes, in.size ? in.size : 1);
+        in.bytes = fit ? fit : in.bytes;
+        add_input(path, in, false);
     }
-    struct input in = { malloc(INPUT_BYTES_MAX), 0 };
-    if (!in.bytes) abort();
-    in.size = fread(in.bytes, 1, INPUT_BYTES_MAX, f);
     fclose(f);
-    uint8_t *fit = realloc(in.bytes, in.size ? in.size : 1);
-    in.bytes = fit ? fit : in.bytes;
-    corpus.is_found[corpus.n] = strspn(basename(path), "0123456789abcdef") == 40;
-    corpus.inputs[corpus.n++] = in;
 }
 
 static int by_name(const struct dirent **a, const struct dirent **b)
