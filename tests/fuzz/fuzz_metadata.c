@@ -4,7 +4,6 @@
  * applied or rejected, alike on every controller, and what comes of it can be planned from and told to
  * brokers.
  * input   a script: names of commands */
-#include <math.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
@@ -39,23 +38,12 @@ const char *script_verb(size_t i)
     return strcmp(name, "unknown") != 0 ? name : NULL;
 }
 
-/* SQLite stores NaN as NULL, which the table refuses, so the controller would stop. No committed
- * command has that value: a quota from a client or from a mirror's source must pass
- * quota_value_check, and a restore copies rows that the table has held. */
-static void replace_nan(const struct stored_quota_array *rows)
-{
-    for (uint32_t i = 0; i < rows->n; i++)
-        if (isnan(rows->at[i].value)) rows->at[i].value = INFINITY;
-}
-
 static struct buf *entry_of(struct inventor *v, const struct script_line *line)
 {
     const struct message_type *type = message_type_find("metadata_command");
     inventor_begin(v, line->seed, 0);
     const struct metadata_command *command =
         inventor_make(v, type, type->version_max, (int)line->verb + 1);
-    if (command->kind == METADATA_COMMAND_ALTER_QUOTAS)
-        replace_nan(&command->alter_quotas.upsertions);
     inventor_print(type, type->version_max, command);
     return codec_encode(message_type_find("metadata_entry"), type->version_max,
                         &(struct metadata_entry){ .command = *command });

@@ -1,3 +1,4 @@
+#include <math.h>
 #include <stdio.h>
 
 #include "common/base/rng.h"
@@ -105,6 +106,21 @@ static void change_anything(struct fixture *f, struct rng *rng)
     case 2: change_quota(f, number, deletes); break;
     default: change_revocation(f, number, deletes);
     }
+}
+
+TEST(quota_that_is_not_a_number_is_refused_with_its_whole_command)
+{
+    struct fixture f;
+    begin_at(&f, FEATURE_LEVEL_NEWEST);
+    struct quota_entity entity = { .user = { .match = QUOTA_NAMED, .name = slice_of_text("u") } };
+    struct stored_quota rows[] = { access_quota_to_row(&entity, QUOTA_PRODUCER_BYTE_RATE, 1),
+                                   access_quota_to_row(&entity, QUOTA_REQUEST_PERCENTAGE, NAN) };
+    struct metadata_command c = command_of(METADATA_COMMAND_ALTER_QUOTAS);
+    c.alter_quotas.upsertions = (struct stored_quota_array){ .at = rows, .n = 2 };
+    uint64_t version = access_version(store_access(f.store));
+    assert_int_equal(apply(&f, &c), STATUS_INVALID);
+    assert_int_equal(access_version(store_access(f.store)), version);
+    fixture_close(&f);
 }
 
 TEST(deltas_give_the_same_tables_as_reading_them_whole)
