@@ -186,6 +186,15 @@ if(EXISTS ${GENERATE} AND schemas)
                        COMMENT "proto/schema -> C" VERBATIM)
 endif()
 
+# controller/cli/interface/*.commands -> the tables of the commands, and "controller/cli/gen/commands.h"
+set(cli_gen ${PROJECT_BINARY_DIR}/gen/controller/cli/gen)
+set(cli_generate ${PROJECT_SOURCE_DIR}/controller/cli/interface/generate.py)
+file(GLOB cli_interface CONFIGURE_DEPENDS controller/cli/interface/*.commands)
+add_custom_command(OUTPUT ${cli_gen}/commands.h ${cli_gen}/commands.c ${cli_gen}/shared.c
+                   COMMAND ${Python3_EXECUTABLE} -B ${cli_generate} ${cli_gen} ${cli_interface}
+                   DEPENDS ${cli_generate} ${cli_interface}
+                   COMMENT "controller/cli/interface -> C" VERBATIM)
+
 # ---------------------------------------------------------------------------------------------
 # Which way things may point. A library may include what stands in its LIBS, and nothing else.
 # ---------------------------------------------------------------------------------------------
@@ -258,7 +267,7 @@ flotilla_library(decode                DIR controller/decode     LIBS proto conf
 flotilla_library(decode_helper         DIR controller/decode/helper LIBS protobuf_shim decode regex PkgConfig::CRYPTO PkgConfig::PCRE2)
 
 flotilla_library(cli_format      DIR controller/cli/format               LIBS storage rpc tls config PkgConfig::JANSSON PkgConfig::SMARTCOLS)
-flotilla_library(cli_arguments   DIR controller/cli/arguments            LIBS cli_format)
+flotilla_library(cli_arguments   DIR controller/cli/arguments SOURCES ${cli_gen}/shared.c LIBS cli_format)
 flotilla_library(cli_files       DIR controller/cli/files                LIBS cli_format)
 flotilla_library(cli_record_text DIR controller/cli/records              LIBS cli_format)
 flotilla_library(cli_views       DIR controller/cli/views                LIBS cli_format remote health)
@@ -276,7 +285,7 @@ flotilla_library(cli_queues      DIR controller/cli/commands/queues      LIBS cl
 flotilla_library(cli_mirror      DIR controller/cli/commands/mirror      LIBS cli_group cli_records cli_security controller_inventory)
 flotilla_library(cli_remote      DIR controller/cli/commands/remote      LIBS cli_client)
 flotilla_library(cli_schema      DIR controller/cli/commands/schema      LIBS cli_client)
-flotilla_library(cli             DIR controller/cli                      LIBS cli_cluster cli_local cli_mirror cli_queues cli_remote cli_schema cli_security cli_transaction)
+flotilla_library(cli             DIR controller/cli SOURCES ${cli_gen}/commands.c LIBS cli_cluster cli_local cli_mirror cli_queues cli_remote cli_schema cli_security cli_transaction)
 
 set(install_script controller/cli/commands/cluster/install.sh)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${install_script})

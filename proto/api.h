@@ -13,6 +13,7 @@ struct api {
     int16_t version_min, version_max; /* what is decoded, answered, encoded */
     int16_t advertised_min;           /* below version_min where clients test for old versions */
     int16_t flexible_from;            /* WIRE_NEVER if none is */
+    bool has_kafka_codes;             /* else its error codes are those of status_code.h */
 };
 
 /* NULL if the key is unknown. */

@@ -182,7 +182,6 @@ static void fetch_answer(struct fetch *f)
     struct request *r = f->request;
     for (uint32_t i = 0; i < f->parts_n; i++) {
         const struct fetch_partition_result *result = f->parts[i].result;
-        request_count_error(r, result->error_code);
         topic_traffic_add(f->broker->traffic, f->parts[i].topic_name, f->parts[i].topic_id,
                           result->index,
                           (struct traffic){ .fetched_bytes =
@@ -194,9 +193,7 @@ static void fetch_answer(struct fetch *f)
     fetch_session_answer(f->broker->fetch_sessions, &r->principal, &f->q, request_version(r), &f->a,
                          env_now_ms(f->broker->env));
     park_idle_parts(f);
-    if (f->a.topics.n == 0) request_count_error(r, f->a.error_code); /* its session's */
-    request_begin_answer(r, &w);
-    fetch_response_encode(&w, request_version(r), &f->a);
+    request_encode_response(r, &w, &f->a);
     fetch_close(f); /* the answer holds its own references */
     request_answer(r, &w);
 }

@@ -8,7 +8,8 @@
 #include "broker/context/context.h"
 
 struct forward_api {
-    /* Encodes "this did not happen in time" for every item. False: over the memory budget. */
+    /* Encodes "this did not happen in time" for every item. False: over the memory budget.
+     * NULL if the response has an error code of its own. */
     bool (*fail)(struct request *r, struct writer *w, const char *why);
     bool has_timeout;
     size_t timeout_position; /* of timeout_ms in the decoded request */

@@ -149,10 +149,8 @@ static void respond(struct queue_call *take_c)
                           (struct traffic){ .fetched_bytes = records_size_bytes(&a->batches) });
     }
     a->error_message = slice_of_text(text_of(a->error_code));
-    request_count_error(r, a->error_code);
     struct writer w;
-    request_begin_answer(r, &w);
-    queue_response_encode(&w, request_version(r), a);
+    request_encode_response(r, &w, a);
     share_acquired_close(&take_c->leased);
     env_defer_cancel(&take_c->resume);
     request_answer(r, &w);

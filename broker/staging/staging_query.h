@@ -7,9 +7,6 @@
 #include "broker/partition/partition.h"
 #include "proto/gen/staged_messages.h"
 
-/* Offsets in one request, and messages in one response. */
-enum { STAGED_QUERY_MAX = 10000 };
-
 struct staged_query {
     /* Within the limits above. A command has at least one offset, and none is negative. */
     const struct staged_messages_request *request;

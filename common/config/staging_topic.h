@@ -22,6 +22,8 @@
 
 /* The ceiling of every duration above: 100 years, so that no sum of times overflows. */
 #define STAGING_TIME_MAX_MS (INT64_C(36500) * 24 * 3600 * 1000)
+/* Offsets in one StagedMessages request, and messages in its response. */
+enum { STAGED_QUERY_MAX = 10000 };
 
 /* Record headers. The first five are the producer's, and the broker adds the others. */
 #define HEADER_DELAY_MS "flotilla-delay-ms"

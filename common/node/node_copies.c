@@ -100,12 +100,7 @@ void node_handle_read_entries(struct request *take_r)
 
 static void on_answered(struct host_answer *a, const struct read_entries_response *response)
 {
-    struct request *r = CONTAINER_OF(a, struct answering, answer)->request;
-    struct writer w;
-    request_count_error(r, response->error_code);
-    request_begin_answer(r, &w);
-    read_entries_response_encode(&w, request_version(r), response);
-    request_answer(r, &w);
+    REQUEST_RESPOND(CONTAINER_OF(a, struct answering, answer)->request, read_entries, response);
 }
 
 static void on_gone(struct request *r)

@@ -1,27 +1,6 @@
 #include "controller/cli/cli_main.h"
 
-extern const struct command topic_commands[];
-extern const struct command cluster_commands[];
-extern const struct command cert_commands[];
-extern const struct command broker_commands[];
-extern const struct command controller_commands[];
-extern const struct command partition_commands[];
-extern const struct command dlq_commands[];
-extern const struct command group_commands[];
-extern const struct command transaction_commands[];
-extern const struct command staged_commands[];
-extern const struct command mirror_commands[];
-extern const struct command migrate_commands[];
-extern const struct command remote_commands[];
-extern const struct command schema_commands[];
-extern const struct command user_commands[];
-extern const struct command user_key_commands[];
-extern const struct command acl_commands[];
-extern const struct command quota_commands[];
-extern const struct command record_commands[];
-extern const struct command local_commands[];
-extern const struct command profile_commands[];
-extern const struct command debug_commands[];
+#include "controller/cli/gen/commands.h"
 
 const struct command_group command_groups[] = {
     { "topic", "Create, inspect, change and delete topics", topic_commands, NULL },

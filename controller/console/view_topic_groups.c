@@ -2,18 +2,15 @@
  * assigned one of its partitions. Kafka has no request for that, so each coordinator is asked about
  * all of its groups, a batch at a time. Groups that the user may not describe are left out. */
 #include "common/base/assert.h"
-#include "common/config/internal_topic.h"
-#include "controller/cli/client/brokers.h"
+#include "controller/cli/client/groups.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/views/streams_view.h"
 #include "controller/console/views.h"
 #include "proto/gen/api.h"
-#include "proto/gen/list_groups.h"
 #include "proto/kafka_error.h"
 
 enum { BATCH_GROUPS = 200, REQUEST_MS = 8000 };
 
-static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5);
 static const struct exchange offset_fetch = EXCHANGE(API_OFFSET_FETCH, 8);
 static const struct exchange describe_classic = EXCHANGE(API_DESCRIBE_GROUPS, 5);
 static const struct exchange describe_consumer = EXCHANGE(API_CONSUMER_GROUP_DESCRIBE, 0);
@@ -25,6 +22,7 @@ struct search {
     struct brokers *brokers;
     struct slice topic;
     int32_t coordinator;
+    json_t *rows;
     json_t *found;    /* its keys are the ids of the groups that read the topic */
     bool is_complete; /* false once a coordinator has failed to answer for a group */
 };
@@ -158,19 +156,18 @@ static void search_type(struct search *s, const struct list_groups_group_array *
     }
 }
 
-static void search_coordinator(struct search *s, json_t *rows)
+static void search_coordinator(void *arg, int32_t coordinator,
+                               const struct list_groups_group_array *groups)
 {
-    struct list_groups_request q;
-    struct list_groups_response r;
-    list_groups_request_init(&q);
-    if (!ask(s, &list_groups, &q, &r) || !is_described(s, r.error_code)) return;
+    struct search *s = arg;
+    s->coordinator = coordinator;
     json_object_clear(s->found);
     for (size_t i = 0; i < sizeof group_types / sizeof *group_types; i++)
-        search_type(s, &r.groups, &group_types[i]);
-    for (uint32_t i = 0; i < r.groups.n; i++) {
-        const struct list_groups_group *g = &r.groups.at[i];
+        search_type(s, groups, &group_types[i]);
+    for (uint32_t i = 0; i < groups->n; i++) {
+        const struct list_groups_group *g = &groups->at[i];
         if (json_object_getn(s->found, (const char *)g->group_id.at, g->group_id.n) != NULL)
-            json_array_append_new(rows,
+            json_array_append_new(s->rows,
                                   json_pack("{s:o, s:o, s:o}", "group", show_text(g->group_id),
                                             "state", show_text(g->group_state), "type",
                                             show_text(g->group_type)));
@@ -180,29 +177,24 @@ static void search_coordinator(struct search *s, json_t *rows)
 int view_topic_groups(struct cli *cli, const json_t *parameters)
 {
     enum cli_exit exit;
-    struct int32_array coordinators;
-    struct topic_place place;
-    struct err err;
+    struct group_listing listing = { .request_ms = REQUEST_MS, .visit = search_coordinator };
     const char *topic = view_topic(cli, parameters);
     if (topic == NULL) return CLI_USAGE;
     struct brokers *b = cli_brokers(cli, &exit);
     if (b == NULL) return exit;
     int failed =
-        brokers_all(b, loop_now_ms(&cli->loop) + cli->timeout_ms, &cli->arena, &coordinators);
+        brokers_all(b, loop_now_ms(&cli->loop) + cli->timeout_ms, &cli->arena, &listing.brokers);
     if (failed != CLI_DONE) return failed;
     struct search s = {
         .cli = cli,
         .brokers = b,
         .topic = slice_of_text(topic),
         .found = json_object(),
-        .is_complete = brokers_see(b, CONSUMER_OFFSETS_TOPIC, loop_now_ms(&cli->loop), &cli->arena,
-                                   &place, &err),
+        .rows = json_array(),
+        .is_complete = true,
     };
-    json_t *rows = json_array();
-    for (uint32_t i = 0; i < coordinators.n; i++) {
-        s.coordinator = coordinators.at[i];
-        search_coordinator(&s, rows);
-    }
+    listing.arg = &s;
+    if (!groups_each(cli, b, &listing, NULL)) s.is_complete = false;
     json_decref(s.found);
-    return view_print(cli, json_pack("{s:o, s:b}", "groups", rows, "is_complete", s.is_complete));
+    return view_print(cli, json_pack("{s:o, s:b}", "groups", s.rows, "is_complete", s.is_complete));
 }

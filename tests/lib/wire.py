@@ -39,9 +39,11 @@ def _generator():
     spec = importlib.util.spec_from_file_location("generate", ROOT / "proto/generate.py")
     module = importlib.util.module_from_spec(spec)
     keep, sys.dont_write_bytecode = sys.dont_write_bytecode, True
+    sys.path.append(str(ROOT / "proto"))  # for the generator's own modules
     try:
         spec.loader.exec_module(module)
     finally:
+        sys.path.pop()
         sys.dont_write_bytecode = keep
     return module
 

@@ -1,5 +1,5 @@
-/* command -- one thing that flotilla does: its words, options, help and function. The commands of a
- * group stand in one file, as one table; ../cli_main.c lists the groups. */
+/* command -- one thing that flotilla does: its words, options, help and function. The tables are
+ * generated from ../interface, and ../cli_main.c lists the groups. */
 #ifndef FLOTILLA_CLI_COMMAND_H
 #define FLOTILLA_CLI_COMMAND_H
 

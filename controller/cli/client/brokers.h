@@ -17,14 +17,6 @@
 
 struct brokers;
 
-/* Options of commands that use brokers. */
-#define BROKERS_OPTIONS                                                                            \
-    { .name = "listener",                                                                          \
-      .kind = OPTION_TEXT,                                                                         \
-      .value = "NAME",                                                                             \
-      .help = "the brokers' listener to use when the controllers name the brokers. "               \
-              "Default: the first kafka listener" }
-
 /* NULL: no broker is known; it was said why. */
 struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit);
 /* The brokers of a mirror's source, with which versions are negotiated. Those of another cluster than

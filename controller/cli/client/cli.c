@@ -102,6 +102,12 @@ int cli_flush(struct cli *cli)
 {
     errno = 0;
     if (fflush(cli->opts->out) == 0 && !ferror(cli->opts->out)) return CLI_DONE;
+    /* The exit status of --wait tells whether the change has finished, even if the reader has left
+     * after the first line. */
+    if (errno == EPIPE && args_has_option(cli->args, "wait") && args_has(cli->args, "wait")) {
+        clearerr(cli->opts->out);
+        return CLI_DONE;
+    }
     if (errno == EPIPE) return CLI_FAILED; /* as `head`, when it has enough: no news to anybody */
     return cli_fail(cli, CLI_FAILED, "cannot write to standard output: %s",
                     errno != 0 ? strerror(errno) : "the output is incomplete");

@@ -8,7 +8,6 @@ struct leader_question {
     int32_t partition;
     const struct exchange *exchange;
     const void *request;
-    int16_t (*code_of)(const void *response);
     struct slice (*message_of)(const void *response); /* NULL if the response has none */
     bool may_have_run_twice; /* a result: an earlier attempt had an unknown outcome */
 };

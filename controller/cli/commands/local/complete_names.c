@@ -173,10 +173,9 @@ static void copy_option(struct cli *cli, const struct command_line *line, const 
 static void ask_cluster(struct cli *cli, const struct command_line *line, enum name_kind kind,
                         const char *typed)
 {
-    static const struct option options[] = { BROKERS_OPTIONS, { 0 } };
     const struct command command = { .name = "list",
                                      .is_read_only = true,
-                                     .options = options,
+                                     .options = shared_listener_options,
                                      .run = kind == NAME_TOPIC ? run_for_topics : run_for_groups };
     struct args args = { .command = &command, .positionals = { typed }, .positionals_n = 1 };
     struct cli_opts opts = *cli->opts;

@@ -385,7 +385,8 @@ static enum listing list_groups(struct remote *r, struct arena *a, struct listed
         out->at = all;
         for (uint32_t i = 0; i < response->groups.n; i++)
             all[out->n++] = (struct listed_group){ response->groups.at[i].group_id,
-                                                   response->groups.at[i].group_type, node_id };
+                                                   response->groups.at[i].group_type,
+                                                   response->groups.at[i].group_state, node_id };
     }
     if (out->n > 1) qsort(out->at, out->n, sizeof *out->at, compare_groups);
     return LISTING_COMPLETE;

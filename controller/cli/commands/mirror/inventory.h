@@ -76,6 +76,7 @@ bool inventory_is_tiered(const struct topic_settings *settings);
 
 struct listed_group {
     struct slice id, type; /* the type is empty before Kafka 3.8 */
+    struct slice state;    /* empty before Kafka 2.6 */
     int32_t coordinator;
 };
 

@@ -9,7 +9,6 @@
 #include "proto/config_resource.h"
 #include "proto/gen/api.h"
 #include "proto/gen/incremental_alter_configs.h"
-#include "proto/gen/list_groups.h"
 #include "proto/mirror_selection.h"
 
 enum operation { OPERATION_SET, OPERATION_DELETE };
@@ -17,25 +16,15 @@ enum operation { OPERATION_SET, OPERATION_DELETE };
 static bool may_have_consumers(const struct mirror_return *r, struct remote *standby,
                                struct arena *a, struct err *why)
 {
-    const struct list_groups_request request = { 0 };
-    if (remote_refresh(standby, why) != STATUS_OK) return true;
-    const struct broker_request *calls = remote_ask_each(standby, API_LIST_GROUPS, 5, &request, a);
-    for (uint32_t b = 0; b < standby->metadata.brokers.n; b++) {
-        const struct list_groups_response *listed = calls[b].response;
-        if (listed == NULL || listed->error_code != 0) {
-            err_set(why, "broker %d of the standby does not list its groups", calls[b].node_id);
-            return true;
-        }
-        for (uint32_t i = 0; i < listed->groups.n; i++) {
-            const struct list_groups_group *g = &listed->groups.at[i];
-            if (slice_equal_text(g->group_state, "Empty") ||
-                slice_equal_text(g->group_state, "Dead") ||
-                !mirror_selects_group(&r->forward.selection, g->group_id))
-                continue;
-            err_set(why, "group %s still has members on the standby; stop them",
-                    arena_text(a, g->group_id));
-            return true;
-        }
+    struct listed_groups groups;
+    if (!inventory_groups(standby, a, &groups, why)) return true;
+    for (size_t i = 0; i < groups.n; i++) {
+        const struct listed_group *g = &groups.at[i];
+        if (slice_equal_text(g->state, "Empty") || slice_equal_text(g->state, "Dead") ||
+            !mirror_selects_group(&r->forward.selection, g->id))
+            continue;
+        err_set(why, "group %s still has members on the standby; stop them", arena_text(a, g->id));
+        return true;
     }
     return false;
 }

@@ -6,8 +6,6 @@
 #include "controller/cli/client/command_config.h"
 #include "controller/cli/client/token_options.h"
 
-static const struct option options[] = { SOURCE_OPTIONS };
-
 /* The files whose bytes a source borrows while it is put together. */
 struct source_files {
     struct client_properties properties;
@@ -16,8 +14,8 @@ struct source_files {
 
 bool source_options_are_given(const struct args *args)
 {
-    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
-        if (args_has(args, options[i].name)) return true;
+    for (const struct option *o = shared_source_options; o->name != NULL; o++)
+        if (args_has(args, o->name)) return true;
     return false;
 }
 

@@ -8,24 +8,6 @@
 #include "controller/cli/commands/records/record_filter.h"
 #include "controller/cli/records/record_format.h"
 
-#define RECORD_DECODING_OPTIONS                                                                    \
-    { .name = "decode",                                                                            \
-      .kind = OPTION_FLAG,                                                                         \
-      .help = "detect the format of keys and values, and print them as text or JSON. "             \
-              "What cannot be decoded is printed as hex, with a warning. "                         \
-              "The format options, a schema file and --registry imply it" },                       \
-        { .name = "key-format",                                                                    \
-          .kind = OPTION_CHOICE,                                                                   \
-          .value = "FORMAT",                                                                       \
-          .choices = FORMAT_CHOICES,                                                               \
-          .help = "decode keys in this format. Default: auto" },                                   \
-        { .name = "value-format",                                                                  \
-          .kind = OPTION_CHOICE,                                                                   \
-          .value = "FORMAT",                                                                       \
-          .choices = FORMAT_CHOICES,                                                               \
-          .help = "decode values in this format. Default: auto" },                                 \
-        SCHEMA_FILE_OPTIONS, REGISTRY_OPTIONS
-
 struct record_printer {
     struct record_decoding decoding; /* its decoder is NULL unless an option needs one */
     bool is_decoding; /* an option asks for it, or the command runs for the console */
@@ -46,7 +28,7 @@ void record_printer_print(struct record_printer *p, const char *topic, int32_t p
 
 /* ---- for commands that print more than the record ---- */
 
-/* As record_printer_open, for a command that has only RECORD_DECODING_OPTIONS. */
+/* As record_printer_open, for a command that has only the set `decoding`. */
 int record_printer_open_decoding(struct record_printer *p, struct cli *cli);
 /* The record with its key and value as they are printed. Valid until the next call. */
 struct record record_printer_decode(struct record_printer *p, const char *topic, int32_t partition,

@@ -16,7 +16,7 @@
 #define CERT_CA_FILE "ca.pem"
 #define CERT_CA_KEY_FILE "ca-key.pem"
 
-enum { CERT_HOSTS_MAX = 36, CERT_PATH_SIZE = 4096 };
+enum { CERT_HOSTS_MAX = 36, CERT_PATH_SIZE = 4096, CA_DAYS = 3650 };
 
 struct cert_directory {
     struct env *env;

@@ -10,13 +10,11 @@
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/commands/topic/queue_hold.h"
 #include "proto/gen/api.h"
-#include "proto/gen/list_groups.h"
 #include "proto/gen/offset_commit.h"
 #include "proto/gen/offset_fetch.h"
 
 enum { LIST_TIMEOUT_MS = 5000 };
 
-static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5);
 static const struct exchange offset_fetch = EXCHANGE(API_OFFSET_FETCH, 7);
 static const struct exchange offset_commit = EXCHANGE(API_OFFSET_COMMIT, 8);
 
@@ -98,22 +96,11 @@ static void plan_group(struct group_rewind *r, const char *group, bool has_membe
     }
 }
 
-static void plan_groups_of(struct group_rewind *r, int32_t broker)
+static void plan_groups(void *arg, int32_t broker, const struct list_groups_group_array *groups)
 {
-    struct list_groups_request q;
-    struct list_groups_response response;
-    struct err err;
-    list_groups_request_init(&q);
-    enum status s = brokers_ask(r->brokers, broker, &list_groups, &q, LIST_TIMEOUT_MS,
-                                &r->cli->arena, &response, &err);
-    if (s != STATUS_OK || response.error_code != 0) {
-        cli_warn(r->cli, "cannot list the groups of broker %d: %s", broker,
-                 s != STATUS_OK ? err.text : failure_of_kafka(response.error_code).text);
-        r->is_incomplete = true;
-        return;
-    }
-    for (uint32_t i = 0; i < response.groups.n; i++) {
-        const struct list_groups_group *g = &response.groups.at[i];
+    struct group_rewind *r = arg;
+    for (uint32_t i = 0; i < groups->n; i++) {
+        const struct list_groups_group *g = &groups->at[i];
         if (slice_equal_text(g->group_type, "share")) {
             ARRAY_APPEND(&r->share_groups, g->group_id);
             continue;
@@ -126,47 +113,21 @@ static void plan_groups_of(struct group_rewind *r, int32_t broker)
 }
 
 /* No broker lists the groups of a partition without a leader, and they may return later. */
-static void plan_coordinators(struct group_rewind *r,
-                              const struct cluster_status_partition_array *all)
-{
-    for (uint32_t i = 0; i < all->n; i++) {
-        int32_t leader = all->at[i].leader_broker_id;
-        uint32_t first = 0;
-        while (all->at[first].leader_broker_id != leader) first++;
-        if (first < i) continue;
-        r->is_incomplete |= leader < 0;
-        if (leader < 0)
-            cli_warn(r->cli,
-                     "cannot list all groups, because " CONSUMER_OFFSETS_TOPIC "-%d has no leader",
-                     all->at[i].partition);
-        else
-            plan_groups_of(r, leader);
-    }
-}
-
 static void plan(struct group_rewind *r)
 {
     struct cli *cli = r->cli;
-    struct slice name = slice_of_text(CONSUMER_OFFSETS_TOPIC);
-    struct cluster_status_response status;
-    struct int32_array ids;
-    struct err err;
+    struct group_listing listing = { .request_ms = LIST_TIMEOUT_MS,
+                                     .visit = plan_groups,
+                                     .arg = r };
+    struct err gap;
     enum cli_exit ignored;
-    enum status s =
-        admin_cluster_status(cli_controllers(cli), &(struct string_array){ .at = &name, .n = 1 },
-                             cli->timeout_ms, &cli->arena, &status, &err);
-    if (s == STATUS_OK && status.error_code != 0 &&
-        failure_of_code(status.error_code).exit == CLI_NOT_FOUND)
-        return;
-    if (s != STATUS_OK || status.error_code != 0)
-        cli_warn(cli, "cannot find the groups' coordinators: %s",
-                 s != STATUS_OK ? err.text : failure_of_code(status.error_code).text);
-    else
-        r->brokers = cli_brokers(cli, &ignored);
+    r->brokers = cli_brokers(cli, &ignored);
     r->is_incomplete =
         r->brokers == NULL || brokers_all(r->brokers, loop_now_ms(&cli->loop) + cli->timeout_ms,
-                                          &cli->arena, &ids) != CLI_DONE;
-    if (!r->is_incomplete) plan_coordinators(r, &status.partitions);
+                                          &cli->arena, &listing.brokers) != CLI_DONE;
+    if (r->is_incomplete || groups_each(cli, r->brokers, &listing, &gap)) return;
+    cli_warn(cli, "cannot list all groups: %s", gap.text);
+    r->is_incomplete = true;
 }
 
 static void move_back(struct group_rewind *r, const struct group_move *m)
