@@ -21,6 +21,8 @@ option(FLOTILLA_TESTS "Build the tests and the examples" ON)
 option(FLOTILLA_FUZZ "Build fuzz targets with libFuzzer (clang) instead of the replaying driver" OFF)
 set(FLOTILLA_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize= (address,undefined or thread)")
 option(FLOTILLA_MUTANTS "Build in the mutations of tests/mutants/pairs, to prove that the tests detect them" OFF)
+string(COMPARE EQUAL "${CMAKE_BUILD_TYPE}" "" has_no_build_type)
+option(FLOTILLA_QUICK "Build sooner: little debug information, and less optimization outside the broker" ${has_no_build_type})
 
 # ---------------------------------------------------------------------------------------------
 # How everything is compiled
@@ -37,6 +39,9 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 # Our ASSERT is always on and looks at no NDEBUG; -g so that a core of a release tells the story.
 set(CMAKE_C_FLAGS_RELEASE "-O2 -g")
+if(FLOTILLA_QUICK)
+    set(CMAKE_C_FLAGS_RELEASE -O2)
+endif()
 # Tests need lines, not variables, which cost a quarter of the compiler's time. For a debugger: -DCMAKE_C_FLAGS=-g.
 set(CMAKE_C_FLAGS_DEBUG "-O1 -fno-omit-frame-pointer")
 string(PREPEND CMAKE_C_FLAGS "-g1 ")
@@ -120,6 +125,29 @@ add_library(protobuf_shim STATIC ${protobuf_sources})
 set_target_properties(protobuf_shim PROPERTIES CXX_STANDARD 17
                       COMPILE_OPTIONS "-O1;-Wall;-fstack-protector-strong")
 target_link_libraries(protobuf_shim PRIVATE PkgConfig::PROTOBUF)
+if(FLOTILLA_QUICK) # libprotobuf itself does most of the work
+    target_compile_options(protobuf_shim PRIVATE -O0)
+    target_precompile_headers(protobuf_shim PRIVATE controller/decode/helper/protobuf_shim.hpp)
+endif()
+
+# FLOTILLA_QUICK leaves the optimization of all that the broker links as it is.
+function(build_quickly library folder)
+    set(header ${PROJECT_SOURCE_DIR}/configs/cmake/precompiled.h)
+    if(NOT FLOTILLA_QUICK)
+        if(FLOTILLA_SANITIZE) # CI then notices a name that collides with that header
+            target_compile_options(${library} PRIVATE --include=${header})
+        endif()
+        return()
+    endif()
+    if(library STREQUAL base)
+        target_precompile_headers(${library} PRIVATE ${header})
+    else()
+        target_precompile_headers(${library} REUSE_FROM base)
+    endif()
+    if(folder MATCHES "^controller" AND CMAKE_BUILD_TYPE STREQUAL Release)
+        target_compile_options(${library} PRIVATE -O1)
+    endif()
+endfunction()
 
 # ---------------------------------------------------------------------------------------------
 # flotilla_library(name DIR folder [ONLY regex] [NOT regex] [SOURCES ...] [LIBS ...])
@@ -149,6 +177,7 @@ function(flotilla_library name)
                               ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)
         target_link_libraries(${name} PUBLIC ${arg_LIBS})
         set_property(GLOBAL APPEND PROPERTY FLOTILLA_LIBRARIES ${name})
+        build_quickly(${name} ${arg_DIR})
     else()
         add_library(${name} INTERFACE)
         target_link_libraries(${name} INTERFACE ${arg_LIBS})

@@ -19,6 +19,9 @@ set(hangs_s 600) # a test that takes so long hangs; a busy machine is no failure
 set(hangs_behind_s 3600) # of those that get only what other parts leave of the processors (run)
 set(test_environment "ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1"
                      "UBSAN_OPTIONS=print_stacktrace=1")
+if(FLOTILLA_QUICK) # as in the default tier of tests/run
+    list(APPEND test_environment SIM_SEEDS_MAX=2)
+endif()
 
 # The libraries named in a "links:" comment of a source file. rdkafka is Debian's librdkafka, and a
 # file that needs it is left out where it is missing: only tests/run installs it.
