@@ -155,7 +155,7 @@ static enum status begin_segment(struct rlog_incoming *in)
 }
 
 /* P13: of small batches a segment has millions. */
-static enum status write_records(struct rlog_incoming *in)
+static enum status write_received(struct rlog_incoming *in)
 {
     char path[STORAGE_PATH_SIZE];
     uint64_t first = segment_first(in->segment);
@@ -173,7 +173,7 @@ static enum status end_segment(struct rlog_incoming *in)
     segment_path(path, in->incoming, first, SEGMENT_LOG);
     durable_sync(in->env, in->files.log, path);
     segment_path(path, in->incoming, first, SEGMENT_INDEX);
-    enum status s = write_records(in);
+    enum status s = write_received(in);
     if (s == STATUS_OK) durable_sync(in->env, in->files.index, path);
     segment_files_close(&in->files);
     return s;
@@ -251,7 +251,7 @@ enum status rlog_incoming_append(struct rlog_incoming *in, const struct entry *e
 {
     enum status s = in->is_broken ? STATUS_CONFLICT : STATUS_OK;
     for (size_t i = 0; i < n && s == STATUS_OK; i++) s = append_one(in, &entries[i], err);
-    if (s == STATUS_OK && in->run.n > 0) s = write_records(in);
+    if (s == STATUS_OK && in->run.n > 0) s = write_received(in);
     if (s == STATUS_DISK_FULL || s == STATUS_DENIED)
         err_set(err, "%s: %s", in->incoming, env_failure_reason(in->env, s));
     in->is_broken |= s != STATUS_OK;

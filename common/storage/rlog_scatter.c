@@ -79,8 +79,8 @@ static enum status note_damage(struct scatter_run *run, enum status result, uint
     return result;
 }
 
-static enum status read_records(struct scatter_run *run, const struct pinned_segment *s,
-                                uint64_t from, size_t n, struct index_record *out)
+static enum status read_scattered(struct scatter_run *run, const struct pinned_segment *s,
+                                  uint64_t from, size_t n, struct index_record *out)
 {
     return note_damage(run, segment_read_records(&s->view, s->files.index, from, n, out, &run->err),
                        from, n);
@@ -104,7 +104,7 @@ static enum status window_seek(struct scatter_run *run, const struct place *p)
     w->n = 0;
     while (high - low > WINDOW_RECORDS / 4) {
         uint64_t middle = low + (high - low) / 2;
-        enum status result = read_records(run, s, middle, 1, w->records);
+        enum status result = read_scattered(run, s, middle, 1, w->records);
         if (result != STATUS_OK) return result;
         if (w->records->offset + w->records->count > p->offset)
             high = middle;
@@ -112,7 +112,7 @@ static enum status window_seek(struct scatter_run *run, const struct place *p)
             low = middle + 1;
     }
     size_t n = s->end_index - low < WINDOW_RECORDS ? s->end_index - low : WINDOW_RECORDS;
-    enum status result = read_records(run, s, low, n, w->records);
+    enum status result = read_scattered(run, s, low, n, w->records);
     if (result != STATUS_OK) return result;
     w->segment = s;
     w->first_index = low;

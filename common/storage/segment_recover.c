@@ -122,8 +122,8 @@ static uint64_t records_room(const struct segment_recovery *sr)
 }
 
 /* Records [from, from + n) as bytes. */
-static enum status read_raw(struct segment_recovery *sr, uint64_t from, size_t n, uint8_t *bytes,
-                            struct err *err)
+static enum status read_file(struct segment_recovery *sr, uint64_t from, size_t n, uint8_t *bytes,
+                             struct err *err)
 {
     size_t got;
     uint64_t position = index_position(sr->view.head.first_index, from);
@@ -143,7 +143,7 @@ static enum status find_seal(struct segment_recovery *sr, struct err *err)
     sr->seal_n = 0;
     for (uint64_t end = records_room(sr); end > 0;) {
         size_t n = end < RECORDS_AT_ONCE ? end : RECORDS_AT_ONCE;
-        enum status s = read_raw(sr, first + end - n, n, bytes, err);
+        enum status s = read_file(sr, first + end - n, n, bytes, err);
         if (s != STATUS_OK) return s;
         for (size_t i = n; i > 0; i--) {
             if (index_record_decode(sr->view.head.raft_group, first + end - n + i - 1,
@@ -262,7 +262,7 @@ static enum status look_sealed(struct segment_recovery *sr, struct window *w, st
         uint64_t from = c->index;
         size_t n = from >= room_end ? 0 : room_end - from;
         if (n > RECORDS_AT_ONCE) n = RECORDS_AT_ONCE;
-        if (n > 0) s = read_raw(sr, from, n, bytes, err);
+        if (n > 0) s = read_file(sr, from, n, bytes, err);
         if (n == 0 && s == STATUS_OK) s = fill_hole(sr, w, c, err);
         for (size_t i = 0; i < n && c->index < end && s == STATUS_OK; i++) {
             struct index_record record;

@@ -22,7 +22,7 @@ def test_wait_reports_the_change_although_its_reader_has_left(shared_cluster):
     assert exit_status_without_reader(shared_cluster, "topic", "grow", "piped", "9", "--wait") == 0
     assert len(shared_cluster.topic("piped")["partitions"]) == 9
     assert exit_status_without_reader(shared_cluster, "topic", "delete", "piped", "--wait") == 0
-    assert exit_status_without_reader(shared_cluster, "topic", "list") == 1
+    assert exit_status_without_reader(shared_cluster, "broker", "list") == 1
 
 
 def test_grow_warns_if_a_coordinator_partition_has_no_leader(start_cluster):

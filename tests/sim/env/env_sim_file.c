@@ -291,7 +291,7 @@ static void write_lies(struct sim_file *f, struct verdict v, uint8_t *bytes, siz
     }
 }
 
-static enum status write_bytes(struct sim_file *f, struct verdict v, uint8_t *bytes, size_t n,
+static enum status store_bytes(struct sim_file *f, struct verdict v, uint8_t *bytes, size_t n,
                                uint64_t position)
 {
     struct rng *dice = &f->env->sim->dice_disk;
@@ -338,7 +338,7 @@ static enum status file_writev(struct env_file *file, const struct slice *pieces
     if (!v.refused) wait_for_bandwidth(f->env, n);
     sim_mix(f->env->sim, position, n);
     sim_mix_bytes(f->env->sim, bytes, n);
-    enum status s = write_bytes(f, v, bytes, n, position);
+    enum status s = store_bytes(f, v, bytes, n, position);
     free(bytes);
     return s;
 }
