@@ -83,35 +83,7 @@ endif()
 # ---------------------------------------------------------------------------------------------
 # What comes from outside (tests/lib/deps installs it on Debian)
 # ---------------------------------------------------------------------------------------------
-pkg_check_modules(RAFT IMPORTED_TARGET raft)
-if(NOT RAFT_FOUND OR RAFT_VERSION VERSION_LESS 0.22 OR RAFT_VERSION VERSION_GREATER_EQUAL 0.23)
-    if(NOT RAFT_FOUND)
-        set(RAFT_VERSION "none")
-    endif()
-    message(FATAL_ERROR
-        "Flotilla needs libraft 0.22.x and found ${RAFT_VERSION}: libraft 0.15 commits entries of "
-        "earlier terms by counting replicas, which loses acknowledged records, and other versions "
-        "have another raft_step interface. It is libraft-dev in Debian trixie and in "
-        "bookworm-backports; tests/lib/deps installs it from there, and the Dockerfile builds "
-        "where neither is at hand.")
-endif()
-pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
-pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
-pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
-pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3)
-pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
-pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
-pkg_check_modules(SMARTCOLS REQUIRED IMPORTED_TARGET smartcols)
-pkg_check_modules(CODECS REQUIRED IMPORTED_TARGET liblz4 libzstd snappy zlib)
-# Not through pkg-config, which needs seconds for each query where RE2 depends on Abseil.
-find_library(RE2_LIBRARY re2 REQUIRED)
-pkg_check_modules(PROTOBUF REQUIRED IMPORTED_TARGET protobuf) # only for flotilla-schema-helper
-pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8) # likewise
-pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto>=3.0)
-pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl>=3.0)
-pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET cjose)
-pkg_check_modules(CURL REQUIRED libcurl>=7.85) # only its headers: common/curl loads it when needed
-pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
+include(configs/cmake/dependencies.cmake)
 
 # RE2 and libprotobuf have only a C++ interface. Their wrappers are built like the libraries themselves,
 # without our C warnings and sanitizers, and programs are still linked by the C compiler.
@@ -228,7 +200,7 @@ add_custom_command(OUTPUT ${cli_gen}/commands.h ${cli_gen}/commands.c ${cli_gen}
 # Which way things may point. A library may include what stands in its LIBS, and nothing else.
 # ---------------------------------------------------------------------------------------------
 flotilla_library(base     DIR common/base SOURCES ${mutation_runtime}  LIBS PkgConfig::ISAL)
-flotilla_library(compress DIR common/compress                          LIBS base PkgConfig::CODECS)
+flotilla_library(compress DIR common/compress                          LIBS base PkgConfig::LZ4 PkgConfig::ZSTD PkgConfig::SNAPPY PkgConfig::ZLIB)
 flotilla_library(config   DIR common/config                            LIBS base PkgConfig::YAML)
 flotilla_library(proto    DIR proto SOURCES ${generated}               LIBS base)
 flotilla_library(health   DIR common/health                            LIBS proto)

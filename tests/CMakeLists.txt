@@ -8,7 +8,6 @@
 #   ../examples/x.c           program x
 # Test programs link one shared library. Tools, and fuzz targets under libFuzzer, are linked
 # statically and name their libraries in one comment line: /* links: rpc rdkafka */
-pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 pkg_check_modules(RDKAFKA IMPORTED_TARGET rdkafka)
 pkg_check_modules(RABBITMQ IMPORTED_TARGET librabbitmq)
 include_directories(${PROJECT_SOURCE_DIR})
