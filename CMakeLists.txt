@@ -96,7 +96,7 @@ file(GLOB protobuf_sources CONFIGURE_DEPENDS controller/decode/helper/*.cc)
 add_library(protobuf_shim STATIC ${protobuf_sources})
 set_target_properties(protobuf_shim PROPERTIES CXX_STANDARD 17
                       COMPILE_OPTIONS "-O1;-Wall;-fstack-protector-strong")
-target_link_libraries(protobuf_shim PRIVATE PkgConfig::PROTOBUF)
+target_link_libraries(protobuf_shim PRIVATE ${PROTOBUF_TARGET})
 if(FLOTILLA_QUICK) # libprotobuf itself does most of the work
     target_compile_options(protobuf_shim PRIVATE -O0)
     target_precompile_headers(protobuf_shim PRIVATE controller/decode/helper/protobuf_shim.hpp)

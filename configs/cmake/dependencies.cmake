@@ -75,10 +75,19 @@ if(NOT RE2_LIBRARY)
     report_unusable(re2 libre2-dev "not found")
 endif()
 
-require_module(PROTOBUF protobuf libprotobuf-dev) # only for flotilla-schema-helper
-find_path(PROTOBUF_PARSER_INCLUDE_DIR google/protobuf/compiler/parser.h HINTS ${PROTOBUF_INCLUDEDIR})
-if(NOT PROTOBUF_PARSER_INCLUDE_DIR)
-    report_unusable(google/protobuf/compiler/parser.h libprotoc-dev "not found")
+# Only flotilla-schema-helper uses libprotobuf. The versions that depend on Abseil have a CMake package,
+# which avoids pkg-config too. A conda environment that is merely on the PATH is not searched.
+find_package(protobuf CONFIG QUIET NO_SYSTEM_ENVIRONMENT_PATH)
+if(protobuf_FOUND AND TARGET absl::strings)
+    message(STATUS "Found protobuf, version ${protobuf_VERSION}")
+    set(PROTOBUF_TARGET protobuf::libprotobuf)
+else()
+    require_module(PROTOBUF protobuf>=3.12 libprotobuf-dev) # optional fields in proto3
+    set(PROTOBUF_TARGET PkgConfig::PROTOBUF)
+    find_path(PROTOBUF_PARSER_INCLUDE_DIR google/protobuf/compiler/parser.h HINTS ${PROTOBUF_INCLUDEDIR})
+    if(NOT PROTOBUF_PARSER_INCLUDE_DIR)
+        report_unusable(google/protobuf/compiler/parser.h libprotoc-dev "not found")
+    endif()
 endif()
 
 if(unusable_libraries)

@@ -31,14 +31,14 @@ std::string type_of(const Field *field)
     if (field->is_map())
         return "map<" + type_of(message->map_key()) + ", " + type_of(message->map_value()) + ">";
     return (field->is_repeated() ? "repeated " : "") + std::string(field->type_name()) +
-           (message != nullptr ? " " + message->full_name() : "");
+           (message != nullptr ? " " + full_name_of(message) : "");
 }
 
 // The shim keeps the name that a field was declared with in json_name.
 std::string place_of(const Field *field)
 {
-    if (field->is_extension()) return field->full_name();
-    return field->containing_type()->full_name() + "." + field->json_name();
+    if (field->is_extension()) return full_name_of(field);
+    return full_name_of(field->containing_type()) + "." + std::string(field->json_name());
 }
 
 // Whether the reader still has the writer's oneof, possibly under another name.
@@ -81,7 +81,7 @@ struct checker {
         if (writer->options().map_entry()) return;
         const pb::Descriptor *reader = pool.FindMessageTypeByName(writer->full_name());
         if (reader == nullptr)
-            return fail("MESSAGE_REMOVED", writer->full_name(),
+            return fail("MESSAGE_REMOVED", full_name_of(writer),
                         reader_name + " lacks this message");
         queue(reader, writer);
         for (int i = 0; i < writer->nested_type_count(); i++)
@@ -129,7 +129,7 @@ struct checker {
         if (oneof != nullptr && (read == nullptr || read->real_containing_oneof() == nullptr) &&
             has_oneof(reader, oneof))
             fail("ONEOF_FIELD_REMOVED", place_of(written),
-                 reader_name + " lacks this field of the oneof " + oneof->name());
+                 reader_name + " lacks this field of the oneof " + name_of(oneof));
         if (const char *rule = read != nullptr ? compare_types(read, written) : nullptr)
             fail(rule, place_of(read),
                  "field " + std::to_string(read->number()) + " is " + type_of(written) + " in " +
@@ -150,9 +150,10 @@ struct checker {
             return fail(writer->FindOneofByName(oneof->name()) != nullptr
                             ? "FIELD_MOVED_TO_EXISTING_ONEOF"
                             : "MULTIPLE_FIELDS_MOVED_TO_ONEOF",
-                        oneof->full_name(),
-                        writer_name + " can set both " + first->json_name() + " and " +
-                            written->json_name() + ", and " + reader_name + " keeps only one");
+                        full_name_of(oneof),
+                        writer_name + " can set both " + std::string(first->json_name()) + " and " +
+                            std::string(written->json_name()) + ", and " + reader_name +
+                            " keeps only one");
         }
     }
 
@@ -180,7 +181,7 @@ void protobuf_schema_compare(const protobuf_shim *reader, const protobuf_shim *w
                              const protobuf_reporter *reporter)
 {
     checker c{ *reporter };
-    const std::string &read = reader->last->package(), &written = writer->last->package();
+    const std::string read(reader->last->package()), written(writer->last->package());
     if (read != written)
         return c.fail("PACKAGE_CHANGED", "",
                       "the package is \"" + written + "\" in " + c.writer_name + " and \"" + read +

@@ -1,9 +1,10 @@
 #include "controller/decode/helper/protobuf_encode.h"
 
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
-#include <google/protobuf/stubs/strutil.h>
 #include <google/protobuf/util/field_mask_util.h>
 #include <google/protobuf/util/time_util.h>
+
+#include <charconv>
 
 #include "controller/decode/helper/protobuf_json.hpp"
 #include "controller/decode/helper/protobuf_shim.hpp"
@@ -31,7 +32,7 @@ std::string serialize(const pb::Message &m)
         pb::io::StringOutputStream stream(&bytes);
         pb::io::CodedOutputStream coded(&stream);
         coded.SetSerializationDeterministic(true);
-        m.SerializePartialToCodedStream(&coded);
+        (void)m.SerializePartialToCodedStream(&coded);
     }
     return bytes;
 }
@@ -68,7 +69,7 @@ bool parse_timestamp(const std::string &text, pb::Timestamp *out)
 // TimeUtil accepts malformed durations, such as 1.-5s.
 bool parse_duration(const std::string &text, pb::Duration *out)
 {
-    if (!pb::HasSuffixString(text, "s")) return false;
+    if (!ends_with(text, "s")) return false;
     const int sign = text[0] == '-' ? -1 : 1;
     std::string whole = text.substr(sign < 0, text.size() - 1 - (sign < 0)), fraction;
     if (size_t point = whole.find('.'); point != whole.npos) {
@@ -77,7 +78,8 @@ bool parse_duration(const std::string &text, pb::Duration *out)
     }
     int64_t seconds = 0;
     if ((whole + fraction).find_first_not_of(DIGITS) != text.npos || fraction.size() > NANOS_DIGITS ||
-        !pb::safe_strto64(whole, &seconds) || seconds > TimeUtil::kDurationMaxSeconds)
+        std::from_chars(whole.data(), whole.data() + whole.size(), seconds).ec != std::errc() ||
+        seconds > TimeUtil::kDurationMaxSeconds)
         return false;
     fraction.resize(NANOS_DIGITS, '0');
     out->set_seconds(sign * seconds);
@@ -109,9 +111,9 @@ struct encoder {
     bool symbol(pb::Message *m, const Field *f, const json_node *node)
     {
         const pb::EnumDescriptor *type = f->enum_type();
-        const bool is_open = f->file()->syntax() == pb::FileDescriptor::SYNTAX_PROTO3;
+        const bool is_open = compat::is_proto3(f->file());
         const pb::EnumValueDescriptor *named = type->FindValueByName(text_of(node));
-        const auto renamed = shim->renamed_values.find(type->name() + "." + text_of(node));
+        const auto renamed = shim->renamed_values.find(name_of(type) + "." + text_of(node));
         if (named == nullptr && renamed != shim->renamed_values.end())
             named = type->FindValueByName(renamed->second);
         int64_t number = 0;
@@ -120,8 +122,8 @@ struct encoder {
         if (json_node_signed(node, 4, &number, nullptr) &&
             (is_open || type->FindValueByNumber(number) != nullptr))
             return PUT(EnumValue, number);
-        std::string wanted = "one of " + type->value(0)->name();
-        for (int i = 1; i < type->value_count(); i++) wanted += ", " + type->value(i)->name();
+        std::string wanted = "one of " + name_of(type->value(0));
+        for (int i = 1; i < type->value_count(); i++) wanted += ", " + name_of(type->value(i));
         return expected(node, wanted);
     }
 
@@ -131,7 +133,7 @@ struct encoder {
         if (node->kind != JSON_NODE_STRING) return expected(node, "a string");
         if (f->type() != Field::TYPE_BYTES) return PUT(String, text);
         if (text.find('\0') == text.npos &&
-            (pb::Base64Unescape(text, &bytes) || pb::WebSafeBase64Unescape(text, &bytes)))
+            (compat::Base64Unescape(text, &bytes) || compat::WebSafeBase64Unescape(text, &bytes)))
             return PUT(String, bytes);
         return expected(node, "bytes in base64");
     }
@@ -195,9 +197,9 @@ struct encoder {
     }
 
     // The shim keeps the name that the schema wrote in json_name.
-    const std::string &written_name(const Field *f)
+    std::string written_name(const Field *f)
     {
-        return f->file()->pool() == &shim->pool ? f->json_name() : f->name();
+        return std::string(f->file()->pool() == &shim->pool ? f->json_name() : f->name());
     }
 
     const Field *find_field(const Type *type, const std::string &name)
@@ -208,7 +210,7 @@ struct encoder {
         }
         for (int i = 0; i < type->field_count(); i++)
             if (written_name(type->field(i)) == name) return type->field(i);
-        const auto own = shim->json_names.find(type->full_name() + " " + name);
+        const auto own = shim->json_names.find(full_name_of(type) + " " + name);
         if (own != shim->json_names.end()) return type->FindFieldByNumber(own->second);
         for (int i = 0; i < type->field_count(); i++)
             if (camel_case(written_name(type->field(i))) == name) return type->field(i);
@@ -224,13 +226,14 @@ struct encoder {
                                   "the original has fields that its schema lacks, and a copy would "
                                   "lose them; remove this member to accept that");
         if (f == nullptr)
-            return json_node_fail(node, error, "%s has no such field", m->GetTypeName().c_str());
+            return json_node_fail(node, error, "%s has no such field",
+                                  full_name_of(m->GetDescriptor()).c_str());
         if (!seen->insert(f).second) return json_node_fail(node, error, "it occurs twice");
         if (node->kind == JSON_NODE_NULL && !takes_null(f)) return true;
         const pb::OneofDescriptor *oneof = f->real_containing_oneof();
         if (oneof != nullptr && m->GetReflection()->HasOneof(*m, oneof))
             return json_node_fail(node, error, "another field of the oneof %s is set already",
-                                  oneof->name().c_str());
+                                  name_of(oneof).c_str());
         return field(m, f, node);
     }
 
@@ -322,7 +325,7 @@ const Type *find_message(const std::vector<const Type *> &all, const std::string
     std::vector<const Type *> found;
     for (const Type *type : all) {
         if (type->full_name() == name) return type;
-        if (pb::HasSuffixString(type->full_name(), "." + name)) found.push_back(type);
+        if (ends_with(full_name_of(type), "." + name)) found.push_back(type);
     }
     return found.size() == 1 ? found[0] : nullptr;
 }
@@ -351,7 +354,7 @@ size_t protobuf_select(protobuf_shim *s, const char *name, protobuf_default othe
     const std::string wanted = protobuf_escaped_text(name + (name[0] == '.'));
     s->type = name[0] == '\0' && has_default ? all[0] : find_message(all, wanted);
     if (s->type != nullptr) return find_indexes(s, s->type, indexes);
-    for (const Type *type : all) names += (names.empty() ? "" : ", ") + type->full_name();
+    for (const Type *type : all) names += (names.empty() ? "" : ", ") + full_name_of(type);
     names = protobuf_written_text(names);
     if (all.empty())
         err_set(err, "it defines no message");

@@ -1,16 +1,15 @@
 #include "controller/decode/helper/protobuf_json.hpp"
 
-#include <google/protobuf/stubs/strutil.h>
 #include <google/protobuf/unknown_field_set.h>
 #include <google/protobuf/util/field_mask_util.h>
 #include <google/protobuf/util/time_util.h>
+#include <google/protobuf/wire_format.h>
 
 #include <cmath>
 #include <map>
 
+#include "controller/decode/helper/protobuf_compat.hpp"
 #include "controller/decode/helper/protobuf_names.hpp"
-
-namespace pb = google::protobuf;
 
 namespace
 {
@@ -27,8 +26,7 @@ std::string json_string(const std::string &text)
     static const std::string special = "\"\\\n\r\t", letters = "\"\\nrt";
     std::string out = "\"";
     for (size_t i = 0; i < text.size(); i++) {
-        size_t end =
-            i + pb::internal::UTF8SpnStructurallyValid({ text.data() + i, text.size() - i });
+        size_t end = i + compat::utf8_prefix_bytes(text.data() + i, text.size() - i);
         for (; i < end; i++) {
             auto c = static_cast<unsigned char>(text[i]);
             if (c >= ' ' && c != '"' && c != '\\')
@@ -36,18 +34,11 @@ std::string json_string(const std::string &text)
             else if (special.find(text[i]) != std::string::npos)
                 out += { '\\', letters[special.find(text[i])] };
             else
-                out += pb::StrCat("\\u", pb::strings::Hex(c, pb::strings::ZERO_PAD_4));
+                out += { '\\', 'u', '0', '0', "01"[c / 16], "0123456789abcdef"[c % 16] };
         }
         if (i < text.size()) out += "\\ufffd";
     }
     return out + '"';
-}
-
-std::string base64(const std::string &bytes)
-{
-    std::string text;
-    pb::Base64Escape(bytes, &text);
-    return text;
 }
 
 std::string real(double value, const std::string &digits)
@@ -61,7 +52,7 @@ std::string symbol(const pb::EnumDescriptor *type, int number)
     if (type->full_name() == "google.protobuf.NullValue") return "null";
     const pb::EnumValueDescriptor *known = type->FindValueByNumber(number);
     if (known == nullptr || type->is_placeholder()) return std::to_string(number);
-    return json_string(protobuf_written_text(known->name()));
+    return json_string(protobuf_written_text(name_of(known)));
 }
 
 std::string scalar(const pb::Message &m, const Field *f, int index)
@@ -73,11 +64,13 @@ std::string scalar(const pb::Message &m, const Field *f, int index)
     case Field::CPPTYPE_UINT32: return std::to_string(GET(UInt32));
     case Field::CPPTYPE_INT64: return json_string(std::to_string(GET(Int64)));
     case Field::CPPTYPE_UINT64: return json_string(std::to_string(GET(UInt64)));
-    case Field::CPPTYPE_FLOAT: return real(GET(Float), pb::SimpleFtoa(GET(Float)));
-    case Field::CPPTYPE_DOUBLE: return real(GET(Double), pb::SimpleDtoa(GET(Double)));
+    case Field::CPPTYPE_FLOAT: return real(GET(Float), compat::SimpleFtoa(GET(Float)));
+    case Field::CPPTYPE_DOUBLE: return real(GET(Double), compat::SimpleDtoa(GET(Double)));
     case Field::CPPTYPE_BOOL: return GET(Bool) ? "true" : "false";
     case Field::CPPTYPE_ENUM: return symbol(f->enum_type(), GET(EnumValue));
-    default: return json_string(f->type() == Field::TYPE_BYTES ? base64(GET(String)) : GET(String));
+    default:
+        return json_string(f->type() == Field::TYPE_BYTES ? compat::Base64Escape(GET(String))
+                                                          : GET(String));
     }
 #undef GET
 }
@@ -117,7 +110,7 @@ std::vector<const Field *> shown_fields(const pb::Message &m)
 {
     const pb::Descriptor *type = m.GetDescriptor();
     std::vector<const Field *> fields;
-    if (type->file()->syntax() != pb::FileDescriptor::SYNTAX_PROTO3) {
+    if (!compat::is_proto3(type->file())) {
         m.GetReflection()->ListFields(m, &fields);
         return fields;
     }
@@ -185,9 +178,9 @@ struct printer : protobuf_json {
     void members(const pb::Message &m)
     {
         for (const Field *f : shown_fields(m)) {
-            name(json_string(f->is_extension()           ? '[' + protobuf_written_text(f->full_name()) + ']'
-                             : f->file()->pool() == pool ? f->json_name()
-                                                         : f->name()));
+            name(json_string(f->is_extension()           ? '[' + protobuf_written_text(full_name_of(f)) + ']'
+                             : f->file()->pool() == pool ? std::string(f->json_name())
+                                                         : name_of(f)));
             field(m, f);
         }
     }
@@ -248,9 +241,8 @@ struct printer : protobuf_json {
 
     void count_unknown(const pb::Message &m)
     {
-        std::string bytes;
-        m.GetReflection()->GetUnknownFields(m).SerializeToString(&bytes);
-        unknown_bytes += bytes.size();
+        unknown_bytes += google::protobuf::internal::WireFormat::ComputeUnknownFieldsSize(
+            m.GetReflection()->GetUnknownFields(m));
     }
 
     void message(const pb::Message &m)
@@ -281,7 +273,8 @@ bool protobuf_has_special_form(const pb::Descriptor *type)
     if (own == nullptr || own->field_count() != type->field_count()) return false;
     for (int i = 0; i < own->field_count(); i++) {
         const Field *a = own->field(i), *b = type->field(i);
-        if (a->number() != b->number() || a->type() != b->type() || a->label() != b->label())
+        if (a->number() != b->number() || a->type() != b->type() ||
+            a->is_repeated() != b->is_repeated() || a->is_required() != b->is_required())
             return false;
     }
     return true;

@@ -3,10 +3,11 @@
 #include <functional>
 #include <set>
 
+#include "controller/decode/helper/protobuf_compat.hpp"
+
 namespace
 {
 
-namespace pb = google::protobuf;
 using std::string;
 
 // An escape is the marker, a payload and an underscore. Only one payload stands for any text.
@@ -42,10 +43,39 @@ void for_each_string(pb::Message *m,
                 continue;
             }
             string value = is_list ? r->GetRepeatedString(*m, f, i) : r->GetString(*m, f);
-            visit(m, f->name(), &value);
+            visit(m, name_of(f), &value);
             is_list ? r->SetRepeatedString(m, f, i, value) : r->SetString(m, f, value);
         }
     }
+}
+
+using OptionName = pb::UninterpretedOption::NamePart;
+
+// Calls `visit` for the first part of each uninterpreted option's name, at any depth.
+void for_each_option(pb::Message *m, void (*visit)(OptionName *))
+{
+    if (m->GetDescriptor() == pb::UninterpretedOption::descriptor()) {
+        auto *option = static_cast<pb::UninterpretedOption *>(m);
+        if (option->name_size() > 0) visit(option->mutable_name(0));
+        return;
+    }
+    const pb::Reflection *r = m->GetReflection();
+    std::vector<const pb::FieldDescriptor *> fields;
+    r->ListFields(*m, &fields);
+    for (const pb::FieldDescriptor *f : fields) {
+        if (f->message_type() == nullptr) continue;
+        if (!f->is_repeated()) for_each_option(r->MutableMessage(m, f), visit);
+        for (int i = 0; f->is_repeated() && i < r->FieldSize(*m, f); i++)
+            for_each_option(r->MutableRepeatedMessage(m, f, i), visit);
+    }
+}
+
+// Later versions of libprotobuf keep an option that they do not know only if it is an extension.
+void hide_unknown_option(OptionName *name)
+{
+    if (name->is_extension() || protobuf_is_known_option(name->name_part())) return;
+    name->set_name_part(protobuf_hidden_name(name->name_part()));
+    name->set_is_extension(true);
 }
 
 struct enum_separation {
@@ -95,6 +125,16 @@ string protobuf_escaped_text(const string &text)
     return out;
 }
 
+string protobuf_hidden_name(const string &name)
+{
+    return name + escape("");
+}
+
+bool protobuf_is_hidden(const string &name)
+{
+    return ends_with(name, escape(""));
+}
+
 string protobuf_written_text(const string &text)
 {
     string out;
@@ -107,6 +147,21 @@ string protobuf_written_text(const string &text)
         from = end + 1;
     }
     return out.append(text, from);
+}
+
+bool protobuf_is_known_option(const string &name)
+{
+    static const std::set<string> known = {
+        "allow_alias", "cc_enable_arenas", "cc_generic_services", "csharp_namespace", "ctype",
+        "deprecated", "go_package", "idempotency_level", "java_generate_equals_and_hash",
+        "java_generic_services", "java_multiple_files", "java_outer_classname", "java_package",
+        "java_string_check_utf8", "jstype", "lazy", "map_entry", "message_set_wire_format",
+        "no_standard_descriptor_accessor", "objc_class_prefix", "optimize_for", "packed",
+        "php_class_prefix", "php_metadata_namespace", "php_namespace", "py_generic_services",
+        "ruby_package", "swift_prefix", "uninterpreted_option", "unverified_lazy", "weak",
+    };
+    if (name == "php_generic_services") return !PROTOBUF_USES_ABSEIL; // later versions dropped it
+    return known.count(name) > 0;
 }
 
 void protobuf_names_escape(pb::FileDescriptorProto *file, const pb::DescriptorPool &pool,
@@ -123,10 +178,14 @@ void protobuf_names_escape(pb::FileDescriptorProto *file, const pb::DescriptorPo
         const auto found = renamed->find(type.substr(type.rfind('.') + 1) + "." + *value);
         if (found != renamed->end()) *value = found->second;
     });
+    if (PROTOBUF_USES_ABSEIL) for_each_option(file, hide_unknown_option);
 }
 
 void protobuf_names_restore(pb::FileDescriptorProto *file)
 {
+    for_each_option(file, [](OptionName *name) {
+        if (protobuf_is_hidden(name->name_part())) name->set_is_extension(false);
+    });
     for_each_string(file, [](pb::Message *, const string &, string *value) {
         *value = protobuf_written_text(*value);
     });

@@ -17,10 +17,18 @@ using renamed_enum_values = std::map<std::string, std::string>;
 
 // Escapes every name in a .proto file, or one full name.
 std::string protobuf_escaped_text(const std::string &text);
+// Escapes a valid name, so that libprotobuf does not recognize it.
+std::string protobuf_hidden_name(const std::string &name);
+bool protobuf_is_hidden(const std::string &name);
 // Removes all escapes from any text.
 std::string protobuf_written_text(const std::string &text);
 // A schema must not have one of its own, because it would be taken for the schema without it.
 bool protobuf_has_escape(const std::string &text);
+
+// Whether libprotobuf 3.21 defines an option of this name. Later versions would interpret more
+// options, and so print them in another order, which would change fingerprints. For those
+// versions, the names of all other options are therefore hidden.
+bool protobuf_is_known_option(const std::string &name);
 
 // Prepares a file for the pool. Other invalid names stay, so that the pool reports them.
 void protobuf_names_escape(google::protobuf::FileDescriptorProto *file,

@@ -1,6 +1,5 @@
 // Prints a schema as a .proto file. libprotobuf's DebugString does not serve: its output may change
 // with the library's version, and it cannot print an option whose definition is missing.
-#include <google/protobuf/stubs/strutil.h>
 #include <google/protobuf/text_format.h>
 
 #include <algorithm>
@@ -11,7 +10,7 @@
 namespace
 {
 
-using Field = pb::FieldDescriptorProto;
+using FieldProto = pb::FieldDescriptorProto;
 using Message = pb::DescriptorProto;
 using std::string;
 using std::to_string;
@@ -21,7 +20,14 @@ constexpr int debug_redact_number = 16; // an option of fields that libprotobuf 
 
 string literal(const string &text)
 {
-    return '"' + pb::CEscape(text) + '"';
+    return '"' + compat::CEscape(text) + '"';
+}
+
+string join(const strings &parts, const char *separator)
+{
+    string result;
+    for (size_t i = 0; i < parts.size(); i++) result += (i > 0 ? separator : "") + parts[i];
+    return result;
 }
 
 string default_json_name(const string &name)
@@ -43,8 +49,8 @@ void restore_names(const Message &written, const string &scope, Message *built)
         restore_names(written.nested_type(i), prefix, built->mutable_nested_type(i));
     }
     for (int i = 0; i < written.field_size(); i++) {
-        const Field &from = written.field(i);
-        Field *field = built->mutable_field(i);
+        const FieldProto &from = written.field(i);
+        FieldProto *field = built->mutable_field(i);
         field->set_name(from.name());
         field->set_json_name(from.json_name().empty() ? default_json_name(from.name())
                                                       : from.json_name());
@@ -59,7 +65,7 @@ string value_of(const pb::UninterpretedOption &option)
 {
     if (option.has_positive_int_value()) return to_string(option.positive_int_value());
     if (option.has_negative_int_value()) return to_string(option.negative_int_value());
-    if (option.has_double_value()) return pb::SimpleDtoa(option.double_value());
+    if (option.has_double_value()) return compat::SimpleDtoa(option.double_value());
     if (option.has_string_value()) return literal(option.string_value());
     if (option.has_aggregate_value()) return "{ " + option.aggregate_value() + " }";
     return option.identifier_value();
@@ -68,9 +74,13 @@ string value_of(const pb::UninterpretedOption &option)
 string text_of(const pb::UninterpretedOption &option)
 {
     strings parts;
-    for (const auto &part : option.name())
-        parts.push_back(part.is_extension() ? "(" + part.name_part() + ")" : part.name_part());
-    return pb::Join(parts, ".") + " = " + value_of(option);
+    for (const auto &part : option.name()) {
+        if (protobuf_is_hidden(part.name_part()))
+            parts.push_back(protobuf_written_text(part.name_part()));
+        else
+            parts.push_back(part.is_extension() ? "(" + part.name_part() + ")" : part.name_part());
+    }
+    return join(parts, ".") + " = " + value_of(option);
 }
 
 string text_of(const pb::Message &options, const pb::FieldDescriptor *field, int index)
@@ -78,9 +88,9 @@ string text_of(const pb::Message &options, const pb::FieldDescriptor *field, int
     if (field->number() == pb::FileOptions::kUninterpretedOptionFieldNumber &&
         !field->is_extension()) {
         pb::UninterpretedOption option;
-        option.ParsePartialFromString(options.GetReflection()
-                                          ->GetRepeatedMessage(options, field, index)
-                                          .SerializePartialAsString());
+        (void)option.ParsePartialFromString(options.GetReflection()
+                                                ->GetRepeatedMessage(options, field, index)
+                                                .SerializePartialAsString());
         return text_of(option);
     }
     pb::TextFormat::Printer printer;
@@ -88,7 +98,7 @@ string text_of(const pb::Message &options, const pb::FieldDescriptor *field, int
     printer.SetSingleLineMode(true);
     printer.SetHideUnknownFields(true);
     printer.PrintFieldValueToString(options, field, index, &value);
-    return (field->is_extension() ? "(" + field->full_name() + ")" : field->name()) + " = " +
+    return (field->is_extension() ? "(" + full_name_of(field) + ")" : name_of(field)) + " = " +
            (field->message_type() != nullptr ? "{ " + value + "}" : value);
 }
 
@@ -102,10 +112,11 @@ strings options_of(protobuf_shim *s, const pb::Message &built)
         type != nullptr && type->file()->name() == built.GetDescriptor()->file()->name();
     std::unique_ptr<pb::Message> options(is_builtin ? s->factory.GetPrototype(type)->New()
                                                     : built.New());
-    options->ParsePartialFromString(built.SerializePartialAsString());
+    (void)options->ParsePartialFromString(built.SerializePartialAsString());
     std::vector<const pb::FieldDescriptor *> fields;
     options->GetReflection()->ListFields(*options, &fields);
     for (const pb::FieldDescriptor *field : fields) {
+        if (!field->is_extension() && !protobuf_is_known_option(name_of(field))) continue;
         if (!field->is_repeated()) result.push_back(text_of(*options, field, -1));
         for (int i = 0;
              field->is_repeated() && i < options->GetReflection()->FieldSize(*options, field); i++)
@@ -119,13 +130,13 @@ bool is_lost_from_descriptor(const string &option)
 {
     for (const char *name : { "lazy ", "unverified_lazy ", "weak ", "message_set_wire_format ",
                               "php_generic_services " })
-        if (pb::HasPrefixString(option, name)) return true;
-    return option[0] == '(' && !pb::HasPrefixString(option, "(confluent.");
+        if (starts_with(option, name)) return true;
+    return option[0] == '(' && !starts_with(option, "(confluent.");
 }
 
 string bracketed(const strings &options)
 {
-    return options.empty() ? "" : " [" + pb::Join(options, ", ") + "]";
+    return options.empty() ? "" : " [" + join(options, ", ") + "]";
 }
 
 string range(int first, int last)
@@ -133,11 +144,11 @@ string range(int first, int last)
     return to_string(first) + (last > first ? " to " + to_string(last) : "");
 }
 
-string type_of(const Field &field)
+string type_of(const FieldProto &field)
 {
     return field.has_type_name()
                ? field.type_name()
-               : pb::FieldDescriptor::TypeName(pb::FieldDescriptor::Type(field.type()));
+               : string(pb::FieldDescriptor::TypeName(pb::FieldDescriptor::Type(field.type())));
 }
 
 // ---- declarations ----
@@ -154,12 +165,12 @@ struct scope {
         for (const Message &message : messages) unprinted[prefix + message.name()] = &message;
     }
 
-    const Message *take_type_of(const Field &field)
+    const Message *take_type_of(const FieldProto &field)
     {
         auto found = unprinted.find(field.type_name());
         if (found == unprinted.end()) return nullptr;
         const Message *type = found->second;
-        if (field.type() != Field::TYPE_GROUP && (spells_entries || !type->options().map_entry()))
+        if (field.type() != FieldProto::TYPE_GROUP && (spells_entries || !type->options().map_entry()))
             return nullptr;
         unprinted.erase(found);
         return type;
@@ -223,13 +234,13 @@ struct file_printer {
     }
 
     // Confluent's registry prints groups last, and the extensions of one message together.
-    std::vector<const Field *> ordered_fields(const pb::RepeatedPtrField<Field> &list) const
+    std::vector<const FieldProto *> ordered_fields(const pb::RepeatedPtrField<FieldProto> &list) const
     {
-        std::vector<const Field *> fields = ordered(list);
+        std::vector<const FieldProto *> fields = ordered(list);
         if (is_loose())
-            std::stable_sort(fields.begin(), fields.end(), [](const Field *a, const Field *b) {
+            std::stable_sort(fields.begin(), fields.end(), [](const FieldProto *a, const FieldProto *b) {
                 if (a->extendee() != b->extendee()) return a->extendee() < b->extendee();
-                return a->type() != Field::TYPE_GROUP && b->type() == Field::TYPE_GROUP;
+                return a->type() != FieldProto::TYPE_GROUP && b->type() == FieldProto::TYPE_GROUP;
             });
         return fields;
     }
@@ -259,39 +270,40 @@ struct file_printer {
         for (const string &option : kept_options(options)) line("option " + option + ";");
     }
 
-    strings field_options(const Field &field) const
+    strings field_options(const FieldProto &field) const
     {
         strings options = kept_options(field.options());
-        const pb::UnknownFieldSet &unknown = field.options().unknown_fields();
+        pb::UnknownFieldSet unknown; // all options, whichever of them this libprotobuf knows
+        (void)unknown.ParseFromString(field.options().SerializePartialAsString());
         for (int i = 0; i < unknown.field_count(); i++)
             if (unknown.field(i).number() == debug_redact_number &&
                 unknown.field(i).type() == pb::UnknownField::TYPE_VARINT)
                 options.push_back(string("debug_redact = ") +
                                   (unknown.field(i).varint() != 0 ? "true" : "false"));
         string value = field.default_value(); // that of bytes is escaped already
-        if (field.type() == Field::TYPE_STRING) value = literal(value);
-        if (field.type() == Field::TYPE_BYTES) value = '"' + value + '"';
+        if (field.type() == FieldProto::TYPE_STRING) value = literal(value);
+        if (field.type() == FieldProto::TYPE_BYTES) value = '"' + value + '"';
         if (field.has_default_value()) options.push_back("default = " + value);
         if (!field.has_extendee() && field.json_name() != default_json_name(field.name()))
             options.push_back("json_name = " + literal(field.json_name()));
         return options;
     }
 
-    string label_of(const Field &field) const
+    string label_of(const FieldProto &field) const
     {
-        if (field.label() == Field::LABEL_REPEATED) return "repeated ";
-        if (field.label() == Field::LABEL_REQUIRED) return "required ";
+        if (field.label() == FieldProto::LABEL_REPEATED) return "repeated ";
+        if (field.label() == FieldProto::LABEL_REQUIRED) return "required ";
         return field.proto3_optional() || !(is_proto3 || field.has_oneof_index()) ? "optional "
                                                                                   : "";
     }
 
-    void print_field(const Field &field, scope *in)
+    void print_field(const FieldProto &field, scope *in)
     {
         const string tail = " = " + to_string(field.number()) + bracketed(field_options(field));
         const Message *own = in->take_type_of(field);
         if (own == nullptr)
             line(label_of(field) + type_of(field) + " " + field.name() + tail + ";");
-        else if (field.type() == Field::TYPE_GROUP)
+        else if (field.type() == FieldProto::TYPE_GROUP)
             print_message(label_of(field) + "group " + own->name() + tail, *own, in->prefix);
         else
             line("map<" + type_of(own->field(0)) + ", " + type_of(own->field(1)) + "> " +
@@ -301,9 +313,9 @@ struct file_printer {
     // Oneofs follow the other fields, as in the text that Confluent's Java client sends.
     void print_fields(const Message &message, scope *in)
     {
-        std::vector<std::vector<const Field *>> members(message.oneof_decl_size());
+        std::vector<std::vector<const FieldProto *>> members(message.oneof_decl_size());
         std::vector<int> oneofs;
-        for (const Field *field : ordered_fields(message.field())) {
+        for (const FieldProto *field : ordered_fields(message.field())) {
             if (!field->has_oneof_index() || field->proto3_optional()) {
                 print_field(*field, in);
                 continue;
@@ -314,7 +326,7 @@ struct file_printer {
         for (int index : oneofs) {
             open("oneof " + message.oneof_decl(index).name());
             print_options(message.oneof_decl(index).options());
-            for (const Field *field : members[index]) print_field(*field, in);
+            for (const FieldProto *field : members[index]) print_field(*field, in);
             close();
         }
     }
@@ -338,7 +350,7 @@ struct file_printer {
     template <class Parent>
     void print_types(const Parent &parent, const pb::RepeatedPtrField<Message> &messages, scope *in)
     {
-        for (const Field *field : ordered_fields(parent.extension())) {
+        for (const FieldProto *field : ordered_fields(parent.extension())) {
             open("extend " + field->extendee());
             print_field(*field, in);
             close();
@@ -397,7 +409,7 @@ struct file_printer {
             imports[i] = "import public " + literal(file.dependency(i));
         if (is_loose()) // Confluent's registry prints public imports last
             std::stable_partition(imports.begin(), imports.end(), [](const string &text) {
-                return !pb::HasPrefixString(text, "import public ");
+                return !starts_with(text, "import public ");
             });
         statements(imports);
         print_options(file.options());
@@ -428,7 +440,7 @@ const char *protobuf_schema_print(protobuf_shim *s, protobuf_form form)
         restore_names(s->written.message_type(i), prefix, file.mutable_message_type(i));
     if (form == PROTOBUF_DESCRIPTOR) {
         protobuf_names_restore(&file);
-        pb::Base64Escape(file.SerializePartialAsString(), &s->text);
+        s->text = compat::Base64Escape(file.SerializePartialAsString());
     } else {
         file_printer printer{ s, form, file.syntax() == "proto3" };
         printer.print_file(file, prefix);

@@ -5,7 +5,6 @@
 #include <google/protobuf/dynamic_message.h>
 #include <google/protobuf/io/tokenizer.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
-#include <google/protobuf/stubs/strutil.h>
 #include <unistd.h>
 
 #include <set>
@@ -16,6 +15,17 @@ namespace
 {
 
 int no_memory_status;
+
+constexpr char no_editions[] = "Protobuf editions are not supported, only proto2 and proto3";
+
+std::string replace_all(const std::string &text, std::string_view old, std::string_view with)
+{
+    std::string out;
+    size_t from = 0;
+    for (size_t at; (at = text.find(old, from)) != text.npos; from = at + old.size())
+        out.append(text, from, at - from).append(with);
+    return out.append(text, from);
+}
 
 // The parser recurses without a limit, and needs memory in the square of the depth.
 bool is_shallow(protobuf_shim *s, const std::string &source)
@@ -42,17 +52,22 @@ bool parse(protobuf_shim *s, std::string source, pb::FileDescriptorProto *file)
     // libprotobuf 3.21 rejects these as values of options, which play no part in decoding.
     // It accepts them as defaults, which a second space keeps from being replaced.
     for (const char *value : { "default=-inf", "default = -inf" })
-        source = pb::StringReplace(source, value, "default =  -inf", true);
+        source = replace_all(source, value, "default =  -inf");
     for (const char *value : { "=-inf", "= -inf", "=-nan", "= -nan" })
-        source = pb::StringReplace(source, value, "= inf", true);
-    if (has_edition(s, source))
-        return s->fail("Protobuf editions are not supported, only proto2 and proto3");
+        source = replace_all(source, value, "= inf");
+    if (has_edition(s, source)) return s->fail(no_editions);
+    // Later parsers reject this option, which Confluent's clients and our own printer write.
+    const bool hides_option = PROTOBUF_USES_ABSEIL && source.find("option map_entry") != source.npos;
+    if (hides_option)
+        source = replace_all(source, "option map_entry", "option " + protobuf_hidden_name("map_entry"));
     pb::io::ArrayInputStream input(source.data(), source.size());
     pb::io::Tokenizer tokens(&input, s);
     pb::compiler::Parser parser;
     parser.RecordErrorsTo(s);
     file->Clear();
-    return is_shallow(s, source) && parser.Parse(&tokens, file);
+    if (!is_shallow(s, source) || !parser.Parse(&tokens, file)) return false;
+    if (hides_option) protobuf_names_restore(file);
+    return true;
 }
 
 // Escapes could change a valid file, as in "reserved -5 to-1", so they are the second attempt.
@@ -71,7 +86,7 @@ std::string missing_imports(const pb::FileDescriptor *file)
     for (int i = 0; i < file->dependency_count(); i++)
         if (file->pool()->FindFileByName(file->dependency(i)->name()) == nullptr)
             names += (names.empty() ? "; no reference or file was given for " : ", ") +
-                     file->dependency(i)->name();
+                     name_of(file->dependency(i));
     return names;
 }
 
@@ -81,7 +96,7 @@ bool has_all_types(protobuf_shim *s, const pb::Descriptor *type)
     for (int i = 0; i < type->field_count(); i++) {
         const pb::Descriptor *inner = type->field(i)->message_type();
         if (inner != nullptr && inner->is_placeholder())
-            return s->fail("the type " + inner->full_name() + " is not defined" +
+            return s->fail("the type " + full_name_of(inner) + " is not defined" +
                            missing_imports(type->file()));
     }
     for (int i = 0; i < type->nested_type_count(); i++)
@@ -91,8 +106,8 @@ bool has_all_types(protobuf_shim *s, const pb::Descriptor *type)
 
 std::string folded(const std::string &name)
 {
-    std::string result = pb::StringReplace(name, "_", "", true);
-    pb::LowerString(&result);
+    std::string result = replace_all(name, "_", "");
+    for (char &c : result) c = tolower(static_cast<unsigned char>(c));
     return result;
 }
 
@@ -109,7 +124,7 @@ void append_number(pb::DescriptorProto *type, pb::FieldDescriptorProto *field)
     const std::string number = std::to_string(field->number()), suffix = "Entry";
     const std::string type_name = field->type_name().substr(field->type_name().rfind('.') + 1);
     field->mutable_name()->append(number);
-    if (!pb::HasSuffixString(type_name, suffix)) return;
+    if (!ends_with(type_name, suffix)) return;
     for (pb::DescriptorProto &inner : *type->mutable_nested_type()) {
         if (inner.name() != type_name || !(inner.options().map_entry() || is_declared_entry(inner)))
             continue;
@@ -218,7 +233,7 @@ protobuf_json decode_as(protobuf_shim *s, const pb::Descriptor *type, const void
 {
     std::unique_ptr<pb::Message> message(s->factory.GetPrototype(type)->New());
     if (!message->ParseFromArray(payload, n))
-        return { "", "the record is not a valid " + protobuf_written_text(type->full_name()) };
+        return { "", "the record is not a valid " + protobuf_written_text(full_name_of(type)) };
     protobuf_json json = protobuf_json_of(*message, &s->factory, s->depth_max);
     if (!json.problem.empty()) json.problem.insert(0, "the record cannot be shown as JSON: ");
     return json;
@@ -251,10 +266,11 @@ bool protobuf_shim_add(protobuf_shim *s, const char *name, const void *text, siz
     pb::FileDescriptorProto file;
     s->text.clear();
     std::string source(static_cast<const char *>(text), n), serialized;
-    s->is_descriptor = pb::Base64Unescape(source, &serialized) && file.ParseFromString(serialized);
+    s->is_descriptor = compat::Base64Unescape(source, &serialized) && file.ParseFromString(serialized);
     if (protobuf_has_escape(s->is_descriptor ? serialized : source))
         return s->fail("it has a name that Flotilla reserves");
     if (!s->is_descriptor && !parse_any_package(s, source, &file)) return false;
+    if (file.syntax() == "editions") return s->fail(no_editions);
     file.clear_source_code_info();
     if (s->keeps_options) s->written = file;
     if (s->pool.FindFileByName(name) == nullptr)
@@ -292,7 +308,7 @@ bool protobuf_shim_decode_selected(protobuf_shim *s, const void *payload, size_t
 
 const char *protobuf_shim_type(const protobuf_shim *s)
 {
-    s->type_name = protobuf_written_text(s->type->full_name());
+    s->type_name = protobuf_written_text(full_name_of(s->type));
     return s->type_name.c_str();
 }
 

@@ -9,10 +9,9 @@
 #include <map>
 #include <set>
 
+#include "controller/decode/helper/protobuf_compat.hpp"
 #include "controller/decode/helper/protobuf_names.hpp"
 #include "controller/decode/helper/protobuf_shim.h"
-
-namespace pb = google::protobuf;
 
 struct protobuf_shim final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
     const char *(*builtin)(const char *name) = nullptr;
@@ -35,7 +34,7 @@ struct protobuf_shim final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCo
     bool declares(const pb::Descriptor *nested) const
     {
         return !nested->options().map_entry() || is_descriptor ||
-               declared_entries.count(nested->full_name()) > 0;
+               declared_entries.count(full_name_of(nested)) > 0;
     }
 
     // Keeps the first reason.
@@ -45,16 +44,26 @@ struct protobuf_shim final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCo
         return false;
     }
 
-    void AddError(int line, int column, const std::string &message) override
+#if PROTOBUF_USES_ABSEIL
+#define ON_ERROR RecordError
+    using error_text = absl::string_view;
+#else
+#define ON_ERROR AddError
+    using error_text = const std::string &;
+#endif
+
+    void ON_ERROR(int line, int column, error_text message) override
     {
-        fail("line " + std::to_string(line + 1) + ": " + message);
+        fail("line " + std::to_string(line + 1) + ": " + std::string(message));
     }
 
-    void AddError(const std::string &file, const std::string &element, const pb::Message *,
-                  ErrorLocation, const std::string &message) override
+    void ON_ERROR(error_text file, error_text element, const pb::Message *, ErrorLocation,
+                  error_text message) override
     {
-        fail(element == file ? message : element + ": " + message);
+        fail((element == file ? "" : std::string(element) + ": ") + std::string(message));
     }
+
+#undef ON_ERROR
 };
 
 #endif

@@ -57,6 +57,8 @@ TEST(options_of_newer_versions_are_accepted)
 TEST(edition_is_rejected_by_name)
 {
     assert_non_null(strstr(shown("edition = '2023'; message M {}", OUTER, BYTES("")), "editions"));
+    const char *descriptor_of_edition_2023 = "YghlZGl0aW9uc3DoBw==";
+    assert_non_null(strstr(shown(descriptor_of_edition_2023, OUTER, BYTES("")), "not supported"));
 }
 
 TEST(message_indexes_count_declared_messages_unless_only_another_one_fits)

@@ -189,6 +189,26 @@ TEST(protobuf_normal_form_keeps_every_declaration)
     }
 }
 
+static void assert_protobuf_text_has(const char *schema, const char *expected)
+{
+    struct described d;
+    char text[4096];
+    describe(PROTOBUF, schema, &d);
+    slice_to_text(d.is.text, text, sizeof text);
+    if (strstr(text, expected) == NULL) fail_msg("\"%s\" is not in: %s", expected, text);
+}
+
+/* The fingerprint is that of the text. tests/parts/68-current-protobuf runs this with a later one. */
+TEST(options_that_libprotobuf_3_21_lacks_are_printed_alike_by_every_version)
+{
+    assert_protobuf_text_has(
+        MESSAGE("bool a = 1 [(x) = 1, retention = RETENTION_SOURCE, debug_redact = true];"),
+        "[(x) = 1, retention = RETENTION_SOURCE, debug_redact = true]");
+    /* The descriptor of a field with the options deprecated, debug_redact and retention. */
+    assert_protobuf_text_has("IhgKAU0SEwoBYRgBIAEoCEIIGAGAAQGIAQFiBnByb3RvMw==",
+                             "[deprecated = true, debug_redact = true]");
+}
+
 TEST(text_of_a_descriptor_keeps_the_indexes_of_nested_messages)
 {
     struct described d;
