@@ -2,6 +2,7 @@
 #
 #   cmake --install build/release     the programs, man pages, shell completion, the manual and examples
 #   cpack --preset release            a .deb and a .tar.gz in build/release/packages
+#   configs/package/build-tarball     all steps for a .tar.gz that runs on glibc 2.34
 #
 # The components "deb" and "tarball" hold what only that package has.
 set(here ${CMAKE_CURRENT_LIST_DIR})
@@ -45,6 +46,8 @@ function(carry_libraries component wanted)
                   set(programs \"$<TARGET_FILE:flotilla>;$<TARGET_FILE:flotilla-broker>;$<TARGET_FILE:flotilla-controller>\")
                   list(APPEND programs \"$<TARGET_FILE:flotilla-schema-helper>\")
                   set(private_libraries ${private_libraries})
+                  set(compiler \"${CMAKE_C_COMPILER}\")
+                  set(build_directory \"${PROJECT_BINARY_DIR}/gen\")
                   include(\"${here}/carry_libraries.cmake\")"
             COMPONENT ${component} EXCLUDE_FROM_ALL)
 endfunction()

@@ -3,6 +3,7 @@ if(CPACK_GENERATOR STREQUAL DEB)
     set(own_component deb)
 else()
     set(own_component tarball)
+    set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_LIST_DIR}/check_symbol_versions.cmake)
 endif()
 set(CPACK_INSTALL_CMAKE_PROJECTS ${CPACK_FLOTILLA_BUILD_DIRECTORY} flotilla Unspecified /
                                  ${CPACK_FLOTILLA_BUILD_DIRECTORY} flotilla ${own_component} /)

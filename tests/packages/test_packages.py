@@ -73,13 +73,13 @@ def assert_key_set_is_requested(debian, controller):
             node.wait()
 
 
-def test_the_tarball_needs_only_glibc_and_can_be_moved(debian):
+def test_the_tarball_needs_only_the_c_and_cxx_runtimes_and_can_be_moved(debian):
     (tarball,) = PACKAGES.glob("*.tar.gz")
     (debian.root / "opt/some where").mkdir()
     run("tar", "-xzf", tarball, "--strip-components=1", "-C", debian.root / "opt/some where")
     for program in ("flotilla", "flotilla-broker", "flotilla-controller", "flotilla-schema-helper"):
         from_system = re.findall(r"(\S+) => /(?!opt/)", debian.run("ldd", f"/opt/some where/bin/{program}"))
-        assert set(from_system) <= {"libc.so.6", "libm.so.6"}
+        assert set(from_system) <= {"libc.so.6", "libm.so.6", "libstdc++.so.6", "libgcc_s.so.1"}
     assert (debian.root / "opt/some where/share/doc/flotilla/licences/libuv1").exists() or \
            (debian.root / "opt/some where/share/doc/flotilla/licences/libuv1t64").exists()
     assert_dev_works([*debian.prefix, "/opt/some where/bin/flotilla"], "/tmp/dev")

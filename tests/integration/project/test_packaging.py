@@ -100,3 +100,18 @@ def test_the_installed_manual_has_no_dead_link_and_its_user_pages_keep_all_of_th
         installed = manual / page.relative_to(ROOT / "docs")
         assert len(local_links(installed)) == len(local_links(page)), page
     assert os.access(manual / "examples/queues/outbox.py", os.X_OK)
+
+
+@pytest.mark.parametrize(("version", "is_too_new"), [("GLIBC_2.34", False), ("GLIBC_2.4", False), ("GLIBC_2.35", True),
+                                                     ("GLIBC_ABI_DT_RELR", True), ("GLIBCXX_3.4.30", True)])
+def test_packaging_names_a_symbol_version_that_is_too_new_and_can_refuse_it(tmp_path, version, is_too_new):
+    (tmp_path / "bin").mkdir()
+    (tmp_path / "versions").write_text(f"{version} {{ global: *; }};")
+    compile_c = ("cc", "-shared", "-fPIC", "-nostdlib", "-xc", "-", "-xnone", "-o")
+    run(*compile_c, "libsystem.so", "-Wl,--version-script=versions", input="void f(void) {}", cwd=tmp_path)
+    run(*compile_c, "bin/program", "libsystem.so", input="void f(void); void g(void) { f(); }", cwd=tmp_path)
+    for portable in ("OFF", "ON"):
+        done = subprocess.run(["cmake", f"-DCPACK_TEMPORARY_DIRECTORY={tmp_path}", f"-DCPACK_FLOTILLA_PORTABLE={portable}",
+                               "-P", PACKAGE / "check_symbol_versions.cmake"], capture_output=True, text=True, check=False)
+        assert (f"bin/program needs {version}" in done.stderr) == is_too_new
+        assert (done.returncode != 0) == (is_too_new and portable == "ON")
