@@ -11,6 +11,9 @@
 pkg_check_modules(RDKAFKA IMPORTED_TARGET rdkafka)
 pkg_check_modules(RABBITMQ IMPORTED_TARGET librabbitmq)
 include_directories(${PROJECT_SOURCE_DIR})
+if(CMOCKA_VERSION VERSION_GREATER_EQUAL 2)
+    include_directories(BEFORE SYSTEM lib/cmocka2)
+endif()
 string(REPLACE " -g" "" CMAKE_C_FLAGS_RELEASE "${CMAKE_C_FLAGS_RELEASE}") # tests need only line numbers
 
 set(logic_libs broker controller cli)
