@@ -16,12 +16,14 @@ def configure(directory, versions, *options):
     """Returns what CMake refuses, and why. A version of None hides the library."""
     for name, version in versions.items():
         requires = "" if version else "Requires: a-library-that-is-not-installed\n"
-        (directory / f"{name}.pc").write_text(f"Name: {name}\nDescription: stand-in\nVersion: {version or ''}\n{requires}")
+        text = f"Name: {name}\nDescription: stand-in\nVersion: {version or ''}\n{requires}"
+        (directory / f"{name}.pc").write_text(text)
     done = subprocess.run(["cmake", "-S", ROOT, "-B", directory / "build", "-GNinja", "-DFLOTILLA_TESTS=OFF", *options],
                           env=os.environ | {"PKG_CONFIG_PATH": str(directory)}, capture_output=True, text=True,
                           check=False)
     refused = dict(re.findall(r"^ +([^\s>=]+)\S*: (.*) \(Debian package: \S+\)$", done.stderr, re.M))
-    assert (done.returncode != 0) == ("run tests/lib/deps" in " ".join(done.stderr.split())) == bool(refused), done.stderr
+    has_advice = "run tests/lib/deps" in " ".join(done.stderr.split())
+    assert (done.returncode != 0) == has_advice == bool(refused), done.stderr
     return refused
 
 

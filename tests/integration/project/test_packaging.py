@@ -111,7 +111,8 @@ def test_packaging_names_a_symbol_version_that_is_too_new_and_can_refuse_it(tmp_
     run(*compile_c, "libsystem.so", "-Wl,--version-script=versions", input="void f(void) {}", cwd=tmp_path)
     run(*compile_c, "bin/program", "libsystem.so", input="void f(void); void g(void) { f(); }", cwd=tmp_path)
     for portable in ("OFF", "ON"):
-        done = subprocess.run(["cmake", f"-DCPACK_TEMPORARY_DIRECTORY={tmp_path}", f"-DCPACK_FLOTILLA_PORTABLE={portable}",
-                               "-P", PACKAGE / "check_symbol_versions.cmake"], capture_output=True, text=True, check=False)
+        options = (f"-DCPACK_TEMPORARY_DIRECTORY={tmp_path}", f"-DCPACK_FLOTILLA_PORTABLE={portable}")
+        done = subprocess.run(["cmake", *options, "-P", PACKAGE / "check_symbol_versions.cmake"],
+                              capture_output=True, text=True, check=False)
         assert (f"bin/program needs {version}" in done.stderr) == is_too_new
         assert (done.returncode != 0) == (is_too_new and portable == "ON")
