@@ -45,25 +45,24 @@ struct protobuf_shim final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCo
     }
 
 #if PROTOBUF_USES_ABSEIL
-#define ON_ERROR RecordError
-    using error_text = absl::string_view;
+    void RecordError(int line, int column, absl::string_view message) override
 #else
-#define ON_ERROR AddError
-    using error_text = const std::string &;
+    void AddError(int line, int column, const std::string &message) override
 #endif
-
-    void ON_ERROR(int line, int column, error_text message) override
     {
         fail("line " + std::to_string(line + 1) + ": " + std::string(message));
     }
 
-    void ON_ERROR(error_text file, error_text element, const pb::Message *, ErrorLocation,
-                  error_text message) override
+#if PROTOBUF_USES_ABSEIL
+    void RecordError(absl::string_view file, absl::string_view element, const pb::Message *,
+                     ErrorLocation, absl::string_view message) override
+#else
+    void AddError(const std::string &file, const std::string &element, const pb::Message *,
+                  ErrorLocation, const std::string &message) override
+#endif
     {
         fail((element == file ? "" : std::string(element) + ": ") + std::string(message));
     }
-
-#undef ON_ERROR
 };
 
 #endif
