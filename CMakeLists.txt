@@ -94,12 +94,12 @@ set_target_properties(re2_shim PROPERTIES CXX_STANDARD 17
 target_link_libraries(re2_shim PRIVATE ${RE2_LIBRARY})
 file(GLOB protobuf_sources CONFIGURE_DEPENDS controller/decode/helper/*.cc)
 add_library(protobuf_shim STATIC ${protobuf_sources})
-set_target_properties(protobuf_shim PROPERTIES CXX_STANDARD 17
+# Most of the time for each file would go to libprotobuf's headers, so they are compiled as one.
+set_target_properties(protobuf_shim PROPERTIES CXX_STANDARD 17 UNITY_BUILD ON
                       COMPILE_OPTIONS "-O1;-Wall;-fstack-protector-strong")
 target_link_libraries(protobuf_shim PRIVATE ${PROTOBUF_TARGET})
 if(FLOTILLA_QUICK) # libprotobuf itself does most of the work
     target_compile_options(protobuf_shim PRIVATE -O0)
-    target_precompile_headers(protobuf_shim PRIVATE controller/decode/helper/protobuf_shim.hpp)
 endif()
 
 # FLOTILLA_QUICK leaves the optimization of all that the broker links as it is.
@@ -117,7 +117,7 @@ function(build_quickly library folder)
         target_precompile_headers(${library} REUSE_FROM base)
     endif()
     if(folder MATCHES "^controller" AND CMAKE_BUILD_TYPE STREQUAL Release)
-        target_compile_options(${library} PRIVATE -O1)
+        target_compile_options(${library} PRIVATE -Og)
     endif()
 endfunction()
 

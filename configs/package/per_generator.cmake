@@ -1,4 +1,8 @@
 # cpack reads this file once for each package. It selects its install components and names it.
+if(CPACK_FLOTILLA_QUICK)
+    message(FATAL_ERROR "This is a quick build, which is not fully optimized. "
+                        "For packages, first run: cmake --preset release && cmake --build --preset release")
+endif()
 if(CPACK_GENERATOR STREQUAL DEB)
     set(own_component deb)
 else()
