@@ -5,12 +5,25 @@ import gc
 import itertools
 import os
 import shutil
+import subprocess
+import time
 from pathlib import Path
 
 import pytest
-from cluster import TestCluster
+from cluster import ROOT, TestCluster
 
 HAS_FAILED = pytest.StashKey[bool]()
+
+
+def adopt_clean_environment() -> None:
+    """tests/run has done this already, but pytest may be started directly."""
+    listing = subprocess.check_output([ROOT / "tests/lib/environment", "env", "-0"])
+    os.environ.clear()
+    os.environb.update(variable.split(b"=", 1) for variable in listing.split(b"\0")[:-1])
+    time.tzset()
+
+
+adopt_clean_environment()
 
 
 def remove_directories_in(path):

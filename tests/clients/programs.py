@@ -10,7 +10,7 @@ import subprocess
 from dataclasses import dataclass, field
 from pathlib import Path
 from servers.apache_kafka import jars
-from cluster import build_bin
+from cluster import WITH_PROXY, build_bin
 
 HERE = Path(__file__).resolve().parent
 
@@ -34,7 +34,7 @@ class Client:
 
 
 def run(*words, **more):
-    done = subprocess.run([str(word) for word in words], text=True, capture_output=True, check=False, **more)
+    done = subprocess.run([WITH_PROXY, *map(str, words)], text=True, capture_output=True, check=False, **more)
     if done.returncode:
         raise Missing(f"{' '.join(map(str, words[:3]))} failed: {(done.stderr or done.stdout).strip()[-300:]}")
     return done.stdout

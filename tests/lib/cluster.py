@@ -44,6 +44,7 @@ ClusterError = local_cluster.ClusterError
 HOST = local_cluster.HOST
 
 
+WITH_PROXY = ROOT / "tests/lib/with-proxy"  # precedes a command that downloads
 PRESET = os.environ.get("TESTS_PRESET", "release")
 
 

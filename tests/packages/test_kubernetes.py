@@ -5,7 +5,7 @@ import subprocess
 import sys
 
 import pytest
-from cluster import ROOT
+from cluster import ROOT, WITH_PROXY
 from hosts import chart
 from release import V0_3
 
@@ -28,7 +28,7 @@ kubectl()
 
 def test_the_manifests_fit_the_api_schema(tmp_path):
     subprocess.run([sys.executable, "-m", "venv", tmp_path], check=True)
-    subprocess.run([tmp_path / "bin/pip", "install", "--quiet", VALIDATOR], check=True)
+    subprocess.run([WITH_PROXY, tmp_path / "bin/pip", "install", "--quiet", VALIDATOR], check=True)
     validate = [tmp_path / "bin/kubernetes-validate", "--strict", "--kubernetes-version", "1.31"]
     subprocess.run([*validate, MANIFESTS / "broker.yaml", MANIFESTS / "controller.yaml"], check=True)
 

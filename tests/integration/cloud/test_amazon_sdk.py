@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 from cloud_checks import await_bucket, msk_properties, run_cli
+from cluster import WITH_PROXY
 from programs import built
 from servers.buckets import KEY_ID, SECRET, BucketCluster
 from servers.cloud import SOURCES, FakeMsk, IdentityService, Request, RoleStore, decode_msk_token
@@ -24,7 +25,7 @@ def call_sdk(*calls: list[Any]) -> list[str]:
     installed = folder / " ".join(REQUIREMENTS)
     if not installed.exists():
         subprocess.run([sys.executable, "-m", "venv", "--clear", folder], check=True)
-        subprocess.run([folder / "bin/pip", "install", "-q", "--no-compile", *REQUIREMENTS], check=True)
+        subprocess.run([WITH_PROXY, folder / "bin/pip", "install", "-q", "--no-compile", *REQUIREMENTS], check=True)
         installed.touch()
     return json.loads(subprocess.check_output([folder / "bin/python", Path(__file__).with_name("amazon_sdk.py")],
                                               input=json.dumps(calls), text=True, env=NO_LOOKUPS))

@@ -6,7 +6,7 @@ import re
 import subprocess
 
 import pytest
-from cluster import ROOT, TestCluster, build_bin
+from cluster import ROOT, WITH_PROXY, TestCluster, build_bin
 
 PAGES = sorted(page.name for page in (ROOT / "docs/queues").glob("*.md") if page.name not in ("README.md", "sqs.md"))
 STEP = re.compile(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```)?", re.M | re.S)
@@ -21,7 +21,7 @@ def python_bin():
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not installed.exists() or installed.read_text() != requirements.read_text():
             subprocess.run(["/usr/bin/python3", "-m", "venv", "--clear", folder], check=True)
-            subprocess.run([folder / "bin/pip", "install", "--quiet", "-r", requirements], check=True)
+            subprocess.run([WITH_PROXY, folder / "bin/pip", "install", "--quiet", "-r", requirements], check=True)
             installed.write_text(requirements.read_text())
     return folder / "bin"
 

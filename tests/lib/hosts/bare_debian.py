@@ -8,6 +8,8 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
+from cluster import WITH_PROXY
+
 HOST_CODENAME = re.findall(r"^VERSION_CODENAME=(\w+)", Path("/etc/os-release").read_text(), re.M)[0]
 ENVIRONMENT = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root",
                "DEBIAN_FRONTEND": "noninteractive", "LC_ALL": "C.UTF-8"}
@@ -45,7 +47,7 @@ def bootstrapped(root: Path, codename: str, *options: str) -> Iterator[Debian]:
     """It uses the host's package mirror. After a failure the directory stays."""
     query = ["apt-get", "indextargets", "--format", "$(REPO_URI)", "Origin: Debian", f"Codename: {HOST_CODENAME}"]
     mirror = subprocess.run(query, check=True, text=True, stdout=subprocess.PIPE).stdout.split()[0]
-    subprocess.run(["debootstrap", "--variant=minbase", *options, codename, root, mirror], check=True,
+    subprocess.run([WITH_PROXY, "debootstrap", "--variant=minbase", *options, codename, root, mirror], check=True,
                    stdout=subprocess.DEVNULL, env=os.environ | {"TMPDIR": "/tmp"})
     shutil.copy("/etc/hosts", root / "etc")
     yield Debian(root)

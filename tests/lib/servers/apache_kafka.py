@@ -20,7 +20,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).parents[1]))
-from cluster import HOST, ROOT, ClusterError, build_bin, eventually, free_ports  # noqa: E402
+from cluster import HOST, ROOT, WITH_PROXY, ClusterError, build_bin, eventually, free_ports  # noqa: E402
 from wire import Connection, WireError  # noqa: E402
 
 CLUSTER_ID = "RmxvdGlsbGEtdGVzdHM0Mg"  # any 16 bytes, in base64
@@ -37,7 +37,7 @@ def jars(profile):
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not folder.exists():
             new = folder.with_suffix(".new")
-            subprocess.run(["mvn", "-q", "-B", "-f", str(ROOT / "tests/clients/java/pom.xml"), "-P", profile,
+            subprocess.run([WITH_PROXY, "mvn", "-q", "-B", "-f", str(ROOT / "tests/clients/java/pom.xml"), "-P", profile,
                             "dependency:copy-dependencies", "-DincludeScope=runtime", f"-DoutputDirectory={new}"],
                            check=True)
             new.rename(folder)

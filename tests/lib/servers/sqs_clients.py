@@ -17,7 +17,7 @@ from typing import Any
 from unittest import mock
 from urllib.parse import urlsplit
 
-from cluster import build_bin, eventually
+from cluster import WITH_PROXY, build_bin, eventually
 
 SDK = ("boto3==1.40.0", "botocore==1.40.0", "s3transfer==0.13.1")
 SDK_DEPENDENCIES = ("jmespath==1.0.1", "python-dateutil==2.9.0.post0", "six==1.17.0", "urllib3==2.5.0")
@@ -36,8 +36,8 @@ def sdk_directories() -> tuple[str, str]:
         if not installed.exists():
             subprocess.run([sys.executable, "-m", "venv", "--clear", folder], check=True)
             for name, packages in (("sdk", SDK), ("dependencies", SDK_DEPENDENCIES)):
-                subprocess.run([folder / "bin/pip", "install", "-q", "--no-deps", "--target", folder / name, *packages],
-                               check=True)
+                subprocess.run([WITH_PROXY, folder / "bin/pip", "install", "-q", "--no-deps", "--target", folder / name,
+                                *packages], check=True)
             installed.touch()
     return str(folder / "sdk"), str(folder / "dependencies")
 

@@ -7,7 +7,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from cluster import ROOT
+from cluster import ROOT, WITH_PROXY
 
 from web.browser import DESKTOP, PHONE, Browser
 
@@ -38,8 +38,8 @@ def axe_source() -> str:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not installed.exists() or installed.read_text() != wanted:
             shutil.copytree(pinned, tools, dirs_exist_ok=True)
-            subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier"],
-                           cwd=tools, stdin=subprocess.DEVNULL, check=True, timeout=300)
+            subprocess.run([WITH_PROXY, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund",
+                            "--no-update-notifier"], cwd=tools, stdin=subprocess.DEVNULL, check=True, timeout=300)
             installed.write_text(wanted)
     return (tools / "node_modules/axe-core/axe.min.js").read_text()
 
