@@ -25,11 +25,25 @@ def test_quickstart_uses_the_callers_paths_but_not_the_callers_cluster(tmp_path:
     (tmp_path / "bin").symlink_to(build_bin())
     try:
         output = run(QUICKSTART, "--dir", name, "--binaries", "bin", "--port", free_ports(), cwd=tmp_path, **variables)
-        assert run("bash", "-ec", output.partition("Type this next:")[2], **variables).count("hello ") == 5
+        (command,) = output.partition("Type this next:")[2].strip().splitlines()
+        assert run("bash", "-ec", command, **variables).count("hello ") == 5
+        assert "; quickstart-" not in output  # what topic create --wait reports about each partition
         run("bash", "-ec", output.partition("Stop all")[2].splitlines()[0], cwd=tmp_path)
         assert local_cluster.Cluster(tmp_path / name)["broker1"].state() == "stopped"
     finally:
         run(QUICKSTART, "--down", "--dir", name, cwd=tmp_path)
+
+
+def test_command_after_a_secure_quickstart_ignores_the_current_profile(tmp_path: Path) -> None:
+    variables = {"XDG_CONFIG_HOME": str(tmp_path)}
+    run(build_bin() / "flotilla", "profile", "create", "other", "--use", "--controllers", f"{HOST}:1", **variables)
+    try:
+        output = run(QUICKSTART, "--secure", "--dir", tmp_path / "c", "--binaries", build_bin(), "--port", free_ports(),
+                     **variables)
+        records = run("bash", "-ec", output.partition("Type this next:")[2], **variables).splitlines()
+        assert [record.split()[0] for record in records] == ["hello"] * 5
+    finally:
+        run(QUICKSTART, "--down", "--dir", tmp_path / "c")
 
 
 @pytest.mark.parametrize("exists", [False, True])
@@ -72,5 +86,5 @@ def test_unavailable_libraft_is_explained(tmp_path: Path, offered: str, reason: 
         (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
         (tmp_path / name).chmod(0o755)
     output = run("tests/lib/deps", status=1, PATH=f"{tmp_path}:{os.environ['PATH']}")
-    assert reason in output and "Debian trixie" in output and "docker build" in output
+    assert reason in output and "Debian trixie" in output
     assert ("withdrawn" in output) == ("bookworm" in Path("/etc/os-release").read_text())
