@@ -111,13 +111,16 @@ function(build_quickly library folder)
         endif()
         return()
     endif()
-    if(library STREQUAL base)
-        target_precompile_headers(${library} PRIVATE ${header})
-    else()
-        target_precompile_headers(${library} REUSE_FROM base)
-    endif()
+    # A precompiled header fits only one level of optimization, so each level's first library makes it.
+    set(maker base)
     if(folder MATCHES "^controller" AND CMAKE_BUILD_TYPE STREQUAL Release)
         target_compile_options(${library} PRIVATE -Og)
+        set(maker controller_plan)
+    endif()
+    if(library STREQUAL maker)
+        target_precompile_headers(${library} PRIVATE ${header})
+    else()
+        target_precompile_headers(${library} REUSE_FROM ${maker})
     endif()
 endfunction()
 
@@ -189,7 +192,7 @@ endif()
 
 # controller/cli/interface/*.commands -> the tables of the commands, and "controller/cli/gen/commands.h"
 set(cli_gen ${PROJECT_BINARY_DIR}/gen/controller/cli/gen)
-set(cli_generate ${PROJECT_SOURCE_DIR}/controller/cli/interface/generate.py)
+set(cli_generate ${PROJECT_SOURCE_DIR}/controller/cli/interface/generate_tables.py)
 file(GLOB cli_interface CONFIGURE_DEPENDS controller/cli/interface/*.commands)
 add_custom_command(OUTPUT ${cli_gen}/commands.h ${cli_gen}/commands.c ${cli_gen}/shared.c
                    COMMAND ${Python3_EXECUTABLE} -B ${cli_generate} ${cli_gen} ${cli_interface}

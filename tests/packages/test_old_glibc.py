@@ -8,7 +8,7 @@ import shutil
 import subprocess
 
 import pytest
-from cluster import ROOT, build_bin
+from cluster import ROOT, WITH_PROXY, build_bin
 from hosts import bare_debian
 from servers.dev_cluster import assert_round_trip, dev_process, read_addresses, run_against
 from servers.identity_provider import write_certificate
@@ -39,8 +39,8 @@ def old_system(tmp_path):
     if not bare_debian.is_possible() or not shutil.which("micromamba"):
         pytest.skip("this needs root for a chroot, and micromamba")
     conda, root = tmp_path / "conda", tmp_path / "root"
-    run("micromamba", "create", "-q", "-y", "-p", conda, "--override-channels", "-c", "conda-forge", "--no-deps",
-        "sysroot_linux-64=2.34", "libstdcxx-ng=11.2.0", "libgcc-ng=11.2.0")
+    run(WITH_PROXY, "micromamba", "create", "-q", "-y", "-p", conda, "--override-channels", "-c", "conda-forge",
+        "--no-deps", "sysroot_linux-64=2.34", "libstdcxx-ng=11.2.0", "libgcc-ng=11.2.0")
     shutil.copytree(conda / "x86_64-conda-linux-gnu/sysroot/lib64", root / "lib64")
     for library in ("libstdc++.so.6", "libgcc_s.so.1"):
         shutil.copy(conda / "lib" / library, root / "lib64")

@@ -6,14 +6,15 @@ import sys
 import pytest
 from cluster import ROOT
 
+GENERATOR = ROOT / "controller/cli/interface/generate_tables.py"
 SHARED = "options yes\n    -y --yes: do not ask\n"
 
 
 def generate(directory, text):
     (directory / "shared.commands").write_text(SHARED)
     (directory / "toy.commands").write_text(text)
-    return subprocess.run([sys.executable, ROOT / "controller/cli/interface/generate.py", "out", "shared.commands",
-                           "toy.commands"], cwd=directory, text=True, capture_output=True, check=False)
+    return subprocess.run([sys.executable, GENERATOR, "out", "shared.commands", "toy.commands"],
+                          cwd=directory, text=True, capture_output=True, check=False)
 
 
 @pytest.mark.parametrize(("line", "problem"), [

@@ -15,7 +15,7 @@ def configure(build, *options):
     for row in json.loads((build / "compile_commands.json").read_text()):
         if not row["file"].endswith(".c"):
             continue
-        library = re.search(r"CMakeFiles/([\w-]+)\.dir", row["command"])[1]
+        library = re.search(r"-o CMakeFiles/([\w-]+)\.dir", row["command"])[1]
         flags[library] = tuple(re.findall(rf" (-{letter}\w?)(?= )", row["command"])[-1] for letter in "Og")
     return flags
 

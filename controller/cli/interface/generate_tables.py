@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Turns the *.commands files into the tables of arguments/command.h.
 
-    generate.py OUTPUT_DIRECTORY FILE...
+    generate_tables.py OUTPUT_DIRECTORY FILE...
 
 README.md beside this file describes the input. The output is:
 
