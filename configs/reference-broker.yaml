@@ -43,6 +43,12 @@ machine: ""
 #     is a wildcard address.
 #     Allowed: HOST:PORT, as in 10.0.0.1:9092 or "[::1]:9092". Default: the same as bind.
 #
+#   advertised_for
+#     Comma-separated entries NETWORK=HOST:PORT. A client is told the address of the first entry
+#     whose network contains its IP address, instead of advertised. Other brokers still name
+#     advertised, so use it only with a single broker, as flotilla dev does.
+#     Allowed: text of 0 to 511 bytes.
+#
 #   authentication
 #     Ways in which clients of this kafka listener may authenticate: mtls for a client
 #     certificate, and SASL mechanisms. If the list is empty, every client is User:ANONYMOUS.
@@ -82,6 +88,7 @@ listeners:
     kind: kafka
     bind: 127.0.0.1:9092
     advertised: 127.0.0.1:9092
+    advertised_for: ""
     authentication: []
     tls.enabled: false
     tls.cert: ""
@@ -93,6 +100,7 @@ listeners:
     kind: control
     bind: 127.0.0.1:9093
     advertised: 127.0.0.1:9093
+    advertised_for: ""
     authentication: []
     tls.enabled: false
     tls.cert: ""

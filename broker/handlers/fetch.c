@@ -18,6 +18,7 @@
 #include <stdlib.h>
 
 #include "broker/context/context.h"
+#include "broker/handlers/advertised.h"
 #include "broker/handlers/fetch_budget.h"
 #include "broker/handlers/fetch_records.h"
 #include "broker/handlers/fetch_session.h"
@@ -170,6 +171,7 @@ static void hint_endpoint(struct fetch *f, int32_t leader_id)
         if (f->a.node_endpoints.at[i].node_id == leader_id) return;
     }
     struct fetch_node_endpoint *e = &f->a.node_endpoints.at[f->a.node_endpoints.n++];
+    cl = advertised_listener(f->request, leader_id, cl);
     fetch_node_endpoint_init(e);
     e->node_id = leader_id;
     e->host = slice_of_text(cl->host);

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/handlers/advertised.h"
 #include "broker/share/share_limits.h"
 #include "broker/share/share_service.h"
 #include "common/base/feature_level.h"
@@ -136,6 +137,7 @@ uint32_t share_request_endpoints(struct share_request *sr, struct share_endpoint
         if (l == NULL || known < n) continue;
         if (*out == NULL) *out = arena_array(&sr->request->arena, sr->parts_n, sizeof **out);
         if (*out == NULL) break;
+        l = advertised_listener(sr->request, b->node_id, l);
         (*out)[n++] = (struct share_endpoint){
             .node_id = b->node_id,
             .port = l->port,

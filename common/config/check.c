@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/config/advertised_for.h"
 #include "common/config/state.h"
 
 static struct slice address_slice(const struct config_address *a, char text[LIMIT_ADDRESS])
@@ -168,12 +169,23 @@ static bool complete_listener(struct config *c, int i, struct err *err)
     return true;
 }
 
+static bool check_advertised_for(struct config *c, int i, struct err *err)
+{
+    struct config_slot slot =
+        config_slot_of(c, config_option_find(c->program, "listeners.x.advertised_for"), i);
+    struct slice entry;
+    const char *why = NULL;
+    return advertised_for_check(c->values.broker.listeners.item[i].advertised_for, &entry, &why) ||
+           config_refuse(c, &slot, entry, err, "%s; expected NETWORK=HOST:PORT", why);
+}
+
 static bool complete_listeners(struct config *c, struct err *err)
 {
     struct config_listeners *all = &c->values.broker.listeners;
     size_t of_kind[2] = { 0 };
     for (size_t i = 0; i < all->count; i++) {
-        if (!complete_listener(c, (int)i, err)) return false;
+        if (!complete_listener(c, (int)i, err) || !check_advertised_for(c, (int)i, err))
+            return false;
         of_kind[all->item[i].kind]++;
     }
     if (of_kind[CONFIG_LISTENER_KAFKA] == 0)

@@ -46,7 +46,8 @@ struct config_listener {
     char name[CONFIG_NAME_SIZE];
     enum config_listener_kind kind;
     struct config_address bind;
-    struct config_address advertised; /* what others are told; never a wildcard */
+    struct config_address advertised;      /* what others are told; never a wildcard */
+    char advertised_for[CONFIG_TEXT_SIZE]; /* see advertised_for.h */
     struct config_server_tls tls;
     char client_ca[CONFIG_TEXT_SIZE]; /* set exactly if authentication includes mtls */
     unsigned authentication; /* enum config_authentication, or-ed; 0 = clients are anonymous */

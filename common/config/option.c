@@ -80,6 +80,11 @@ const struct config_option config_options[] = {
       OF_LISTENER(advertised),
       .help = "Address that clients or nodes using this listener are told to connect to. "
               "Required if bind is a wildcard address." },
+    { "listeners.*.advertised_for", OPTIONAL_TEXT, OF_LISTENER(advertised_for),
+      .help =
+          "Comma-separated entries NETWORK=HOST:PORT. A client is told the address of the first "
+          "entry whose network contains its IP address, instead of advertised. Other brokers "
+          "still name advertised, so use it only with a single broker, as flotilla dev does." },
     { "listeners.*.authentication", CONFIG_FLAGS, .names = authentication_names, .preset = "",
       OF_LISTENER(authentication),
       .help =
