@@ -19,6 +19,7 @@ EXEMPT = "tests/lint/exempt.txt"
 UNTYPED_JAVASCRIPT = "tests/lint/javascript/untyped.txt"
 SOURCE_DIRECTORIES = (".ci", "broker", "common", "configs", "controller", "docs", "examples", "proto", "tests")
 SKIPPED_DIRECTORIES = {"corpus", "golden", "node_modules", "target", "__pycache__"}
+TESTS = ("tests/", "examples/testing/test_")
 TYPED_TEST_TOOLS = ("tests/lint/", "tests/mutants/", "tests/lib/named_tests.py")
 
 
@@ -72,7 +73,7 @@ def main(arguments: list[str]) -> str | None:
         case ["exempt"]:
             return "\n".join(exempt_problems(EXEMPT) + exempt_problems(UNTYPED_JAVASCRIPT)) or None
         case ["typed"]:
-            sources = [name for name in checked if not name.startswith("tests/") or name.startswith(TYPED_TEST_TOOLS)]
+            sources = [name for name in checked if not name.startswith(TESTS) or name.startswith(TYPED_TEST_TOOLS)]
             print(*(name for name in sources if language(name) == "python"), sep="\n")
         case ["python" | "shell" | "c" as wanted]:
             print(*(name for name in checked if language(name) == wanted), sep="\n")

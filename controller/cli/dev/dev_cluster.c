@@ -2,14 +2,17 @@
  *
  * 1. Choose the ports, and wait for the advertised address if a file supplies it.
  * 2. Start the controller and wait until it is ready; then do the same for the broker.
- * 3. Wait for a signal.
- * 4. Stop the broker, then the controller.
+ * 3. Run the command of --init, unless it has already succeeded in this data directory.
+ * 4. Report that the cluster is ready, and wait for a signal.
+ * 5. Stop that command, the broker, and then the controller.
  *
- * A signal, or the exit of a server, skips to step 4. A second signal kills both servers. */
+ * A signal, the exit of a server, or a failure of the command skips to step 5. A second signal
+ * kills what still runs. */
 #include "controller/cli/dev/dev_cluster.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
@@ -24,6 +27,7 @@
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 #include "common/config/address.h"
+#include "controller/cli/dev/client_networks.h"
 #include "controller/cli/dev/server.h"
 
 #define LOOPBACK "127.0.0.1"
@@ -42,7 +46,7 @@ enum { FILE_CHECK_MS = 20, SLOW_START_MS = 3000 };
 
 struct dev_cluster {
     const struct dev_cluster_opts *opts;
-    struct server controller, broker;
+    struct server controller, broker, init;
     struct config_address bind, web; /* only their hosts are used */
     uint16_t ports[PORTS];
     /* Bound but not listening: the servers can bind the ports, and the kernel gives them to no one else. */
@@ -50,6 +54,7 @@ struct dev_cluster {
     size_t reservations_n;
     struct dev_addresses addresses;
     char advertised[DEV_ADDRESS_SIZE];
+    char local_http_api[DEV_ADDRESS_SIZE]; /* its URL on this machine */
     int signal_fd;
     unsigned stop_signals;
 };
@@ -178,6 +183,7 @@ static bool wait_for_event(struct dev_cluster *d, int timeout_ms)
     server_read_status(&d->broker);
     server_reap(&d->controller);
     server_reap(&d->broker);
+    server_reap(&d->init);
     return events != 0;
 }
 
@@ -231,9 +237,12 @@ static void find_http_api(struct dev_cluster *d)
     struct config_address address;
     if (listen == NULL) listen = bound_address(d, PORT_HTTP_API, text);
     if (!config_address_parse(slice_of_text(listen), &address, &why)) return;
-    const char *host = config_address_is_wildcard(&address) ? d->web.host : address.host;
-    snprintf(d->addresses.http_api, DEV_ADDRESS_SIZE, "%s://%s",
-             broker_has_https(d) ? "https" : "http", host_port_text(host, address.port, text));
+    const char *scheme = broker_has_https(d) ? "https" : "http";
+    bool is_wildcard = config_address_is_wildcard(&address);
+    snprintf(d->addresses.http_api, DEV_ADDRESS_SIZE, "%s://%s", scheme,
+             host_port_text(is_wildcard ? d->web.host : address.host, address.port, text));
+    snprintf(d->local_http_api, DEV_ADDRESS_SIZE, "%s://%s", scheme,
+             host_port_text(is_wildcard ? LOOPBACK : address.host, address.port, text));
 }
 
 static void find_links(struct dev_cluster *d)
@@ -249,6 +258,30 @@ static void find_links(struct dev_cluster *d)
                  host_port_text(d->web.host, d->ports[PORT_REGISTRY], address));
     snprintf(d->addresses.metrics, DEV_ADDRESS_SIZE, "http://%s/metrics",
              host_port_text(d->web.host, d->ports[PORT_BROKER_HTTP], address));
+}
+
+/* A loopback address for clients may be a port that a container publishes on its host. The broker
+ * then registers the address that works on this machine, and tells each client its own. Not with
+ * TLS, where the certificate has to name the address. */
+static void advertise(struct dev_cluster *d)
+{
+    struct server *b = &d->broker;
+    struct config_address published;
+    char address[LIMIT_ADDRESS], networks[CONFIG_TEXT_SIZE];
+    const char *why = NULL;
+    server_set(b, "listeners.kafka.advertised=%s", d->advertised);
+    if (!config_address_parse(slice_of_text(d->advertised), &published, &why) ||
+        !config_address_is_loopback(&published) || broker_setting(d, "tls.") != NULL ||
+        broker_setting(d, "listeners.kafka.advertised=") != NULL)
+        return;
+    if (config_address_is_wildcard(&d->bind)) {
+        client_networks_describe(d->ports[PORT_KAFKA], d->advertised, networks);
+        server_set(b, "listeners.kafka.advertised=" LOOPBACK ":%u", d->ports[PORT_KAFKA]);
+        server_set(b, "listeners.kafka.advertised_for=%s", networks);
+    } else if (config_address_is_loopback(&d->bind) && published.port != d->ports[PORT_KAFKA]) {
+        server_set(b, "listeners.kafka.advertised=%s", bound_address(d, PORT_KAFKA, address));
+        server_set(b, "listeners.kafka.advertised_for=::/0=%s", d->advertised);
+    }
 }
 
 static void configure(struct dev_cluster *d)
@@ -276,7 +309,7 @@ static void configure(struct dev_cluster *d)
     server_set(b, "data=%s/broker", o->directory);
     server_set(b, "controllers=%s", bound_address(d, PORT_CONTROLLER, address));
     server_set(b, "listeners.kafka.bind=%s", bound_address(d, PORT_KAFKA, address));
-    server_set(b, "listeners.kafka.advertised=%s", d->advertised);
+    advertise(d);
     server_set(b, "listeners.control.bind=%s", bound_address(d, PORT_CONTROL, address));
     server_set(b, "http=%s", bound_address(d, PORT_BROKER_HTTP, address));
     server_set(b, "http_api.listen=%s", bound_address(d, PORT_HTTP_API, address));
@@ -303,8 +336,52 @@ static bool start_until_ready(struct dev_cluster *d, struct server *s, struct er
     return server_is_ready(s);
 }
 
+static bool is_serving(const struct dev_cluster *d)
+{
+    return d->stop_signals == 0 && d->controller.pid != 0 && d->broker.pid != 0;
+}
+
+static bool create_file(const char *path, struct err *err)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    if (fd < 0)
+        err_set(err, "cannot create %s: %s", path, strerror(errno));
+    else
+        close(fd);
+    return fd >= 0;
+}
+
+static bool initialize(struct dev_cluster *d, struct err *err)
+{
+    const struct dev_cluster_opts *o = d->opts;
+    char marker[PATH_MAX];
+    if (o->init_command == NULL) return true;
+    snprintf(marker, sizeof marker, "%s/initialized", o->directory);
+    if (access(marker, F_OK) == 0) {
+        o->on_init_skipped(o->arg, marker);
+        return true;
+    }
+    server_set(&d->init, "FLOTILLA_CONTROLLERS=" LOOPBACK ":%u", d->ports[PORT_CONTROLLER]);
+    server_set(&d->init, "AWS_ENDPOINT_URL_SQS=%s", d->local_http_api);
+    if (!server_start_shell(&d->init, o->init_command, o->environment, err)) return false;
+    while (is_serving(d) && d->init.pid != 0) wait_for_event(d, -1);
+    int status = d->init.wait_status;
+    if (d->init.pid == 0 && status == 0) return create_file(marker, err) && is_serving(d);
+    if (is_serving(d))
+        err_set(err, "the command of --init %s %d; the next start runs it again on the same data",
+                WIFEXITED(status) ? "exited with status" : "was ended by signal",
+                WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
+    return false;
+}
+
+static void remove_ready_file(const struct dev_cluster *d)
+{
+    if (d->opts->ready_file != NULL) unlink(d->opts->ready_file);
+}
+
 static void serve(struct dev_cluster *d, struct err *err)
 {
+    remove_ready_file(d);
     if (!choose_ports(d, err)) return;
     choose_bootstrap_address(d);
     choose_web_host(d);
@@ -314,16 +391,18 @@ static void serve(struct dev_cluster *d, struct err *err)
     d->addresses.controller_port = d->ports[PORT_CONTROLLER];
     find_links(d);
     find_http_api(d);
+    if (!initialize(d, err)) return;
+    if (d->opts->ready_file != NULL && !create_file(d->opts->ready_file, err)) return;
     d->opts->on_ready(d->opts->arg, &d->addresses);
-    while (d->stop_signals == 0 && d->controller.pid != 0 && d->broker.pid != 0)
-        wait_for_event(d, -1);
+    while (is_serving(d)) wait_for_event(d, -1);
+    remove_ready_file(d);
 }
 
 static void stop(struct dev_cluster *d, struct server *s)
 {
-    if (s->pid != 0) kill(s->pid, SIGTERM);
+    server_signal(s, SIGTERM);
     while (s->pid != 0) {
-        if (d->stop_signals > 1) kill(s->pid, SIGKILL);
+        if (d->stop_signals > 1) server_signal(s, SIGKILL);
         wait_for_event(d, -1);
     }
 }
@@ -360,9 +439,11 @@ bool dev_cluster_run(const struct dev_cluster_opts *opts, struct err *err)
     }
     server_init(&d.controller, "flotilla-controller");
     server_init(&d.broker, "flotilla-broker");
+    server_init(&d.init, "the command of --init");
 
     serve(&d, err);
     bool was_asked_to_stop = d.stop_signals > 0;
+    stop(&d, &d.init);
     stop(&d, &d.broker);
     stop(&d, &d.controller);
 
@@ -372,6 +453,7 @@ bool dev_cluster_run(const struct dev_cluster_opts *opts, struct err *err)
         err_set(err, "the controller or the broker was stopped by another process");
     server_close(&d.controller);
     server_close(&d.broker);
+    server_close(&d.init);
     close(d.signal_fd);
     for (size_t i = 0; i < d.reservations_n; i++) close(d.reservations[i]);
     return err->text[0] == '\0';

@@ -35,15 +35,18 @@ struct dev_cluster_opts {
     const char *const *broker_settings; /* KEY=VALUE */
     size_t broker_settings_n;
     const char *controller_config_file; /* may be NULL */
+    const char *init_command;           /* for sh, before the first on_ready; may be NULL */
+    const char *ready_file;             /* exists while the cluster is ready; may be NULL */
     bool is_verbose;
     char *const *environment;
     void (*on_waiting)(void *arg, const char *what);
+    void (*on_init_skipped)(void *arg, const char *marker_path);
     void (*on_ready)(void *arg, const struct dev_addresses *addresses);
     void *arg;
 };
 
 /* Returns true after SIGINT, SIGTERM or SIGHUP, once both servers have stopped cleanly. Returns false
- * if a server cannot start or exits by itself. No child is left either way. */
+ * if a server cannot start or exits by itself, or init_command fails. No child is left either way. */
 bool dev_cluster_run(const struct dev_cluster_opts *opts, struct err *err);
 
 #endif

@@ -44,16 +44,23 @@ void server_set(struct server *s, const char *format, ...)
     s->settings[i] = setting;
 }
 
-static bool find_program(const char *program, char path[PATH_MAX], struct err *err)
+static bool find_own_directory(const char *program, char directory[PATH_MAX], struct err *err)
 {
-    char directory[PATH_MAX] = "";
-    ssize_t length = readlink("/proc/self/exe", directory, sizeof directory - 1);
+    memset(directory, 0, PATH_MAX);
+    ssize_t length = readlink("/proc/self/exe", directory, PATH_MAX - 1);
     char *slash = length > 0 ? strrchr(directory, '/') : NULL;
     if (slash == NULL) {
         err_set(err, "cannot find %s, because /proc is not mounted", program);
         return false;
     }
     *slash = '\0';
+    return true;
+}
+
+static bool find_program(const char *program, char path[PATH_MAX], struct err *err)
+{
+    char directory[PATH_MAX];
+    if (!find_own_directory(program, directory, err)) return false;
     if (snprintf(path, PATH_MAX, "%s/%s", directory, program) < PATH_MAX && access(path, X_OK) == 0)
         return true;
     err_set(err, "cannot run %s: %s; install it in the same directory as flotilla", path,
@@ -84,17 +91,20 @@ static bool starts_with(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-static char **child_environment(char *const *environment, char *notify_variable)
+/* The environment without the variables that have one of these prefixes, and with those of `added`. */
+static char **child_environment(char *const *environment, const char *const *prefixes,
+                                char *const *added, size_t added_n)
 {
     size_t n = 0;
     while (environment[n] != NULL) n++;
-    char **out = (char **)calloc(n + 2, sizeof *out);
+    char **out = (char **)calloc(n + added_n + 1, sizeof *out);
     ASSERT(out != NULL);
-    out[0] = notify_variable;
-    for (size_t i = 0, kept = 1; i < n; i++)
-        if (!starts_with(environment[i], "FLOTILLA_") && !starts_with(environment[i], "KAFKA_") &&
-            !starts_with(environment[i], "NOTIFY_SOCKET="))
-            out[kept++] = environment[i];
+    memcpy((void *)out, (const void *)added, added_n * sizeof *out);
+    for (size_t i = 0, kept = added_n; i < n; i++) {
+        const char *const *prefix = prefixes;
+        while (*prefix != NULL && !starts_with(environment[i], *prefix)) prefix++;
+        if (*prefix == NULL) out[kept++] = environment[i];
+    }
     return out;
 }
 
@@ -109,8 +119,20 @@ _Noreturn static void run_child(pid_t parent, char *const *argv, char *const *en
     _exit(EXIT_CANNOT_RUN);
 }
 
+static bool spawn(struct server *s, char *const *argv, char **take_environment, struct err *err)
+{
+    pid_t parent = getpid();
+    pid_t pid = fork();
+    if (pid == 0) run_child(parent, argv, take_environment);
+    if (pid < 0) err_set(err, "cannot start %s: %s", s->program, strerror(errno));
+    if (pid > 0) s->pid = pid;
+    free((void *)take_environment);
+    return pid > 0;
+}
+
 bool server_start(struct server *s, char *const *environment, struct err *err)
 {
+    static const char *const dropped[] = { "FLOTILLA_", "KAFKA_", "NOTIFY_SOCKET=", NULL };
     char path[PATH_MAX];
     char notify_variable[NOTIFY_VARIABLE_SIZE];
     char set_flag[] = "--set";
@@ -126,14 +148,29 @@ bool server_start(struct server *s, char *const *environment, struct err *err)
         argv[(2 * s->settings_n) + 1] = config_flag;
         argv[(2 * s->settings_n) + 2] = (char *)s->config_file;
     }
-    char **variables = child_environment(environment, notify_variable);
-    pid_t parent = getpid();
-    pid_t pid = fork();
-    if (pid == 0) run_child(parent, argv, variables);
-    if (pid < 0) err_set(err, "cannot start %s: %s", s->program, strerror(errno));
-    if (pid > 0) s->pid = pid;
-    free((void *)variables);
-    return pid > 0;
+    char *added[] = { notify_variable };
+    return spawn(s, argv, child_environment(environment, dropped, added, 1), err);
+}
+
+bool server_start_shell(struct server *s, const char *command, char *const *environment,
+                        struct err *err)
+{
+    static const char *const dropped[] = { "FLOTILLA_",
+                                           "AWS_ENDPOINT_URL_SQS=", "NOTIFY_SOCKET=", NULL };
+    char shell[] = "/bin/sh";
+    char flag[] = "-c";
+    /* Standard output is reserved for the addresses, which a test may parse. */
+    char prelude[] = "PATH=$0:$PATH exec /bin/sh -ec \"$1\" --init </dev/null >&2";
+    char directory[PATH_MAX];
+    char *argv[] = { shell, flag, prelude, directory, (char *)command, NULL };
+    return find_own_directory("flotilla", directory, err) &&
+           spawn(s, argv, child_environment(environment, dropped, s->settings, s->settings_n), err);
+}
+
+void server_signal(const struct server *s, int signal_number)
+{
+    /* The process group does not exist until the child has called setsid. */
+    if (s->pid != 0 && kill(-s->pid, signal_number) != 0) kill(s->pid, signal_number);
 }
 
 void server_read_status(struct server *s)

@@ -1,8 +1,8 @@
-/* A controller or broker that runs as a child process.
+/* A controller, a broker or the command of --init, which runs as a child process.
  *
  * The child has a session of its own, so Ctrl-C reaches only the parent, which can then stop its
- * children in order. The child receives SIGTERM if the parent dies. It reports its state through
- * the sd_notify protocol. */
+ * children in order. The child receives SIGTERM if the parent dies. A server reports its state
+ * through the sd_notify protocol. */
 #ifndef FLOTILLA_DEV_SERVER_H
 #define FLOTILLA_DEV_SERVER_H
 
@@ -32,6 +32,12 @@ void server_close(struct server *s);
 __attribute__((format(printf, 2, 3))) void server_set(struct server *s, const char *format, ...);
 /* Runs the program that is installed beside this one, without the FLOTILLA_* and KAFKA_* variables. */
 bool server_start(struct server *s, char *const *environment, struct err *err);
+/* Runs a command with sh -e instead. The settings replace the FLOTILLA_* variables of its environment,
+ * this program's directory leads its PATH, and its output goes to standard error. */
+bool server_start_shell(struct server *s, const char *command, char *const *environment,
+                        struct err *err);
+/* Signals the process and those that it has started, if it runs. */
+void server_signal(const struct server *s, int signal_number);
 void server_read_status(struct server *s);
 bool server_is_ready(const struct server *s);
 /* Collects the exit status, if the process has exited. */

@@ -1,0 +1,88 @@
+"""The address that flotilla dev tells each client, in a network namespace that is laid out like a container's."""
+
+import json
+import socket
+import subprocess
+import sys
+
+import pytest
+from cluster import ROOT, build_bin
+from servers.dev_cluster import assert_round_trip, dev_process, read_addresses
+from wire import Connection
+
+FLOTILLA = [build_bin() / "flotilla"]
+OWN, GATEWAY, NEIGHBOUR, FAR = "10.9.0.2", "10.9.0.1", "10.9.0.3", "192.168.65.1"
+# A local route lets a client bind an address that no interface has.
+NETWORK = f"""
+ip link set lo up
+ip link add eth0 type veth peer name outside
+ip link set outside up
+ip link set eth0 up
+ip address add {OWN}/24 dev eth0
+ip route add default via {GATEWAY}
+for address in {GATEWAY} {NEIGHBOUR} {FAR}; do ip route add local $address dev lo; done
+exec "$@"
+"""
+ASK = """
+import json, sys
+from cluster import eventually
+from wire import Connection
+told = {}
+for source in sys.argv[2:]:
+    with Connection(("127.0.0.1" if source == "127.0.0.1" else sys.argv[1]) + ":9092", 120, source) as c:
+        def coordinator():
+            found = c.ask("FindCoordinator", 3, key="billing", key_type=0)
+            return found["error_code"] == 0 and found
+        named = [*c.ask("Metadata", 12, topics=[])["brokers"], *c.ask("DescribeCluster", 0)["brokers"],
+                 *(listener for listener in c.ask("ClusterStatus", 0)["brokers"][0]["listeners"]
+                   if listener["name"] == "kafka"),
+                 eventually("the group has a coordinator", coordinator, 120)]
+    told[source] = " ".join({f"{broker['host']}:{broker['port']}" for broker in named})
+print(json.dumps(told))
+"""
+
+
+@pytest.mark.parametrize(("words", "inside", "neighbour", "others"), [
+    ([], "127.0.0.1:9092", f"{OWN}:9092", "127.0.0.1:9092"),
+    (["--advertise", "localhost:19092"], "127.0.0.1:9092", f"{OWN}:9092", "localhost:19092"),
+    (["--advertise", "kafka.example:443"], *["kafka.example:443"] * 3),
+    (["--set", "listeners.kafka.advertised=localhost:19092"], *["localhost:19092"] * 3),
+])
+def test_each_client_is_told_an_address_that_it_can_reach(tmp_path, words, inside, neighbour, others):
+    namespace = ["unshare", "--map-root-user", "--net", "sh", "-ec", NETWORK, "sh"]
+    if subprocess.run([*namespace, "true"], check=False).returncode != 0:
+        pytest.skip("network namespaces with veth devices are not available")
+    expected = {"127.0.0.1": inside, NEIGHBOUR: neighbour, GATEWAY: others, OWN: others, FAR: others}
+    with dev_process([*namespace, *FLOTILLA], "--dir", tmp_path, "--bind", "0.0.0.0", *words) as dev:
+        read_addresses(dev)
+        enter = ["nsenter", "--target", str(dev.pid), "--user", "--net", "--preserve-credentials"]
+        told = subprocess.check_output([*enter, sys.executable, "-B", "-c", ASK, OWN, *expected],
+                                       cwd=ROOT / "tests/lib")
+    assert json.loads(told) == expected
+
+
+def test_the_cli_works_although_the_advertised_port_exists_only_outside(tmp_path):
+    with socket.socket() as published:
+        published.bind(("127.0.0.1", 0))
+        port = published.getsockname()[1]
+        with dev_process(FLOTILLA, "--port", 0, "--dir", tmp_path, "--advertise", f"127.0.0.1:{port}") as dev:
+            addresses = read_addresses(dev)
+            assert_round_trip(FLOTILLA, addresses)
+            status = subprocess.check_output([*FLOTILLA, "cluster", "status", "--json", "-c", addresses["controllers"]])
+            with Connection(json.loads(status)["brokers"][0]["listeners"]["kafka"], 120) as connection:
+                assert connection.ask("Metadata", 12, topics=[])["brokers"][0]["port"] == port
+
+
+@pytest.mark.parametrize(("entry", "reason"), [
+    ("10.0.0.0/8", "has no '='"),
+    ("example.org=a:1", "is not an IP address"),
+    ("10.0.0.0/8=a", "port"),
+    ("10.0.0.0/8=0.0.0.0:1", "names a wildcard address"),
+])
+def test_an_invalid_entry_of_advertised_for_is_named(entry, reason):
+    setting = f"listeners.kafka.advertised_for=::1=a:1,{entry}"
+    done = subprocess.run([build_bin() / "flotilla-broker", "--print-config", "--set", setting],
+                          capture_output=True, text=True, check=False)
+    assert done.returncode == 2
+    assert entry in done.stderr
+    assert reason in done.stderr
