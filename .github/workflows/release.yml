@@ -64,9 +64,11 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - name: Build the image, which runs the unit tests
+      - name: Run the unit tests on the image's build, and build the image
         run: |
           image=flotilla:${GITHUB_REF_NAME#v}
+          docker build --tag flotilla-unit-tests --target unit-tests --build-arg COMMIT="$(git rev-parse HEAD)" .
+          docker run --rm flotilla-unit-tests
           docker build --tag "$image" --build-arg COMMIT="$(git rev-parse HEAD)" .
           docker run --rm "$image" flotilla --version
           docker save --output "$RUNNER_TEMP/flotilla-image.tar" "$image"

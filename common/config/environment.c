@@ -44,6 +44,8 @@ static const char *const command_variables[] = {
     "FLOTILLA_OAUTH_CA",
     "FLOTILLA_AWS_CREDENTIALS",
     "FLOTILLA_TOKEN_PROXY",
+    "FLOTILLA_DEV_INIT",
+    "FLOTILLA_DEV_OPTIONS",
 };
 
 static bool is_of_command(struct slice variable)
