@@ -95,6 +95,7 @@ static const struct node_program node_program = {
     .on_unsupported = on_unsupported,
     .check_address = admission_check_address,
     .may_greet = admission_may_greet,
+    .check_advertised = admission_check_advertised,
     .list_witnesses = admission_list_witnesses,
     .on_admitted = on_admitted,
     .on_check = admission_on_check,

@@ -371,6 +371,11 @@ void link_move(struct link *k, const struct env_address *to)
     if (!k->is_closing && (k->opts.mode == LINK_KEEP_UP || !was_down)) link_dial_in_this_turn(k);
 }
 
+void link_set_mode(struct link *k, enum link_mode mode)
+{
+    k->opts.mode = mode;
+}
+
 /* ---- writing ---- */
 
 static void on_stuck_check(struct env_timer *t)

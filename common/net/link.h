@@ -134,6 +134,8 @@ void link_redial_now(struct link *k);
 void link_cut(struct link *k);
 /* The peer has another address from now on: cuts and dials it. Nothing if it is the same. */
 void link_move(struct link *k, const struct env_address *to);
+/* Takes effect when the link next goes down or is moved. */
+void link_set_mode(struct link *k, enum link_mode mode);
 
 /* In HELLO: the peer is who it should be -> UP, on_up comes in this turn. */
 void link_accept(struct link *k);

@@ -280,9 +280,21 @@ static uint64_t peer_grace_ms(void *owner, struct process_id p)
 
 /* ---- rows of every program ---- */
 
-static const char *may_greet(void *arg, const struct greeting *theirs, const struct caller *caller)
+/* An outdated caller is rejected as such, because that makes it check its data directory. */
+static const char *may_greet(void *hello, const struct greeting *theirs,
+                             const struct caller *caller)
 {
-    return node_check_hello(arg, theirs, caller);
+    struct request *r = hello;
+    struct node *n = node_of(r);
+    const struct hello_request *q = REQUEST_DECODED(r, hello);
+    const struct greeting *seen = acquaintances_latest_run(n->known, theirs);
+    const char *why = NULL;
+    if (!caller->said_hello && q->port != 0 && q->standing == STANDING_MEMBER &&
+        uuid_equal(theirs->cluster_id, n->identity.cluster_id) &&
+        (seen == NULL || !greeting_is_outdated(theirs, seen)) &&
+        node_is_authentic(n, theirs->process, caller))
+        why = n->program->check_advertised(n->owner, q);
+    return why != NULL ? why : node_check_hello(n, theirs, caller);
 }
 
 void node_handle_hello(struct request *take_r)
@@ -295,7 +307,7 @@ void node_handle_hello(struct request *take_r)
         witness_respond(n->witness, take_r);
         return;
     }
-    if (!hello_answer(take_r, &n->identity, n->known, may_greet, n, &theirs, &news)) return;
+    if (!hello_answer(take_r, &n->identity, n->known, may_greet, take_r, &theirs, &news)) return;
     if (news == GREETING_REBOOTED || news == GREETING_OTHER_FOLDER) {
         service_cut_callers(n->service, &theirs);
         host_peer_down(n->host, theirs.process, true);

@@ -21,6 +21,7 @@
 struct bucket;
 struct config_remote;
 struct directory_check;
+struct hello_request;
 struct hello_testimony;
 struct node;
 struct witness;
@@ -39,6 +40,10 @@ struct node_program {
      * certificate have been checked (node_checks.h). */
     const char *(*may_greet)(void *owner, const struct greeting *theirs,
                              const struct caller *caller);
+    /* Why the address that the caller advertises rules it out, or NULL. A copy of the whole cluster
+     * differs from its original only in its addresses. It has no side effects. A program that
+     * never becomes a member needs none. */
+    const char *(*check_advertised)(void *owner, const struct hello_request *hello);
     /* A hello was accepted, on their link or on ours. */
     void (*on_greeted)(void *owner, const struct greeting *theirs, enum greeting_news news);
     void (*on_peer_up)(void *owner, struct process_id p);

@@ -36,6 +36,7 @@ struct controller_link {
     struct greeting theirs;
     struct err refusal; /* the last one that was said */
     bool is_refused;    /* by the controller there, with these words */
+    bool is_former;     /* it was learned, and is no member's address any more */
 };
 
 struct client {
@@ -141,9 +142,23 @@ static const char *refuses(const struct client *c, const struct greeting *theirs
     return c->opts.refuses != NULL ? c->opts.refuses(c->opts.owner, theirs) : NULL;
 }
 
+/* A former address may belong to the cluster from which this one was copied. */
+static void set_former(struct controller_link *cl, bool is_former)
+{
+    if (cl->is_former == is_former) return;
+    cl->is_former = is_former;
+    cl->process.node_id = -1;
+    bool keeps_up = !is_former && cl->client->opts.self != NULL;
+    link_set_mode(cl->link, keeps_up ? LINK_KEEP_UP : LINK_ON_DEMAND);
+    link_cut(cl->link);
+    if (keeps_up) link_redial_now(cl->link);
+}
+
 /* Without room, one that came later and is no member any more gives its place. */
 void client_learn(struct client *c, const struct env_address *members, size_t n)
 {
+    for (size_t i = c->given_n; i < c->links_n && !c->is_closing; i++)
+        set_former(&c->links[i], !is_among(link_address(c->links[i].link), members, n));
     for (size_t i = 0; i < c->links_n && !c->is_closing; i++)
         if (link_is_up(c->links[i].link) && refuses(c, &c->links[i].theirs) != NULL)
             link_cut(c->links[i].link);
@@ -154,17 +169,21 @@ void client_learn(struct client *c, const struct env_address *members, size_t n)
             continue;
         }
         size_t old = c->given_n;
-        while (old < c->links_n && is_among(link_address(c->links[old].link), members, n)) old++;
+        while (old < c->links_n && !c->links[old].is_former) old++;
         if (old == c->links_n) return;
-        c->links[old].process.node_id = -1;
         link_move(c->links[old].link, &members[i]);
+        set_former(&c->links[old], false);
     }
 }
 
 static void on_connected(void *owner, struct link *k)
 {
     struct controller_link *cl = owner;
-    hello_start(&cl->hello, k);
+    cl->hello.is_learned = cl >= cl->client->links + cl->client->given_n;
+    if (cl->is_former)
+        link_reject(k, STATUS_CANCELED);
+    else
+        hello_start(&cl->hello, k);
 }
 
 static void log_in(void *owner, struct link *k)
@@ -331,6 +350,7 @@ static bool is_doubtful(const struct ask *a, const struct link *k)
 
 static void try(struct ask *a)
 {
+    while (a->client->links[a->at].is_former) a->at = (a->at + 1) % a->client->links_n;
     struct link *k = a->client->links[a->at].link;
     struct writer w;
     bool needs_login =
@@ -531,6 +551,7 @@ const char *client_refusal(const struct client *c)
 {
     const char *why = NULL;
     for (size_t i = 0; i < c->links_n; i++) {
+        if (c->links[i].is_former) continue;
         if (link_is_up(c->links[i].link)) return NULL;
         if (c->links[i].is_refused) why = c->links[i].refusal.text;
         if (why == NULL) why = link_tls_problem(c->links[i].link);

@@ -38,7 +38,8 @@ struct client_opts {
 };
 
 struct client *client_new(const struct client_opts *opts);
-/* Where the members are now, whatever the opts said: those that it does not know yet are asked, too. */
+/* Where the members are now, whatever the opts said: those that it does not know yet are asked, too.
+ * An address that was learned earlier, and is not among them, is no longer dialed. */
 void client_learn(struct client *c, const struct env_address *members, size_t n);
 /* Every ask is called back with CANCELED; then on_closed. Then client_free. */
 void client_close(struct client *c, void (*on_closed)(void *arg), void *arg);

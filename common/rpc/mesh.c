@@ -242,6 +242,7 @@ void mesh_free(struct mesh *m)
 static void on_connected(void *owner, struct link *k)
 {
     struct peer *p = owner;
+    p->hello.is_learned = !is_same_place(link_address(k), &p->also);
     hello_start(&p->hello, k);
 }
 

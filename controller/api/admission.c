@@ -153,6 +153,47 @@ const char *admission_may_greet(void *owner, const struct greeting *theirs,
     return why;
 }
 
+static bool has_broker_moved(struct controller *c, const struct hello_request *q, struct arena *a)
+{
+    struct broker_row row;
+    if (query_broker(metadata_group_store(c->metadata), a, q->me.node_id, &row) != STATUS_OK)
+        return false;
+    for (size_t i = 0; i < row.listeners_n; i++)
+        if (strcmp(row.listeners[i].name, "control") == 0)
+            return !node_advertises(q, row.listeners[i].host, row.listeners[i].port);
+    return false;
+}
+
+static bool has_controller_moved(struct controller *c, const struct hello_request *q,
+                                 struct arena *a)
+{
+    struct controller_rows rows = { .n = 0 };
+    (void)query_controllers(metadata_group_store(c->metadata), a, &rows);
+    for (size_t i = 0; i < rows.n; i++)
+        if (uuid_equal(rows.at[i].folder_id, q->me.folder_id))
+            return !node_advertises(q, rows.at[i].host, rows.at[i].port) &&
+                   !node_is_configured(q, &c->config->controllers);
+    return false;
+}
+
+static bool has_moved(struct controller *c, const struct hello_request *q)
+{
+    struct arena arena;
+    arena_init(&arena, MIB(1));
+    bool result = q->me.role == NODE_ROLE_BROKER ? has_broker_moved(c, q, &arena)
+                                                 : has_controller_moved(c, q, &arena);
+    arena_close(&arena);
+    return result;
+}
+
+/* Only the configurations tell a node that has moved from a node of a copy of this cluster. */
+const char *admission_check_advertised(void *owner, const struct hello_request *hello)
+{
+    return hello->is_learned && has_moved(owner, hello)
+               ? "it has a new address, and its `controllers` does not list this controller. Add it there, unless that node belongs to a copy of this cluster"
+               : NULL;
+}
+
 /* ---- checks of data directories ---- */
 
 void admission_list_witnesses(void *owner)
@@ -229,7 +270,7 @@ void admission_on_check(void *owner, struct request *hello, struct hello_testimo
     const struct hello_request *q = REQUEST_DECODED(hello, hello);
     struct greeting theirs = greeting_of(&q->me);
     if (theirs.process.role == PROCESS_BROKER) show_registration(c, &theirs, out);
-    if (q->disputed_by.n > 0) note_dispute(c, hello, &theirs);
+    if (q->disputed_by.n > 0 && !has_moved(c, q)) note_dispute(c, hello, &theirs);
     if (q->standing != STANDING_OUTDATED) return;
     if (theirs.process.role == PROCESS_BROKER) /* it is listed once, as outdated */
         outsiders_note_broker(&c->outsiders, &theirs, hello->caller->address, NULL, 0);

@@ -476,7 +476,8 @@ static bool run_recovery(struct flotilla *f, int node, struct recovery x, char t
     ASSERT(!flotilla_is_alive(f, node));
     text[0] = '\0';
     n->run = NULL;
-    sim_process_restart(n->process);
+    if (n->has_run) sim_process_restart(n->process);
+    n->has_run = true;
     sim_process_call(n->process, recovery_begin, &x);
     if (!flotilla_run_until(f, has_recovered, &x, STOP_MS)) abort();
     flotilla_run(f, 50);

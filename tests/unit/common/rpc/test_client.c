@@ -583,3 +583,20 @@ TEST(a_broker_where_a_controller_should_be_is_not_asked)
 }
 
 TEST_FIXTURE(setup, teardown)
+
+/* That address may belong to the cluster from which this one was copied. */
+TEST(a_former_member_is_no_longer_greeted)
+{
+    struct asker *s = *state;
+    struct env_address former = { .host = "p4", .port = PARTY_PORT };
+    asker_open(s, true);
+    client_learn(s->client, &former, 1);
+    world_run(s->w, 100);
+    client_learn(s->client, NULL, 0);
+    party_add(s->w, 4, 4);
+    world_run(s->w, 5000);
+    assert_null(acquaintances_find(s->known, party_id(s->w, 4)));
+    client_learn(s->client, &former, 1);
+    world_run(s->w, 5000);
+    assert_non_null(acquaintances_find(s->known, party_id(s->w, 4)));
+}
