@@ -17,7 +17,10 @@ static void add_broker(struct problems *ps, const struct cluster_status_outdated
                       "broker %s neither votes nor serves: its data directory is an outdated copy",
                       id))
         return;
-    if (o->undecided.n > 0) {
+    if (o->newer_copy >= 0) {
+        remedy_act(ps, REMEDY_REPAIR, REMEDY_BROKER(o->newer_copy),
+                   "first follow the remedy for broker %d, whose copy is newer", o->newer_copy);
+    } else if (o->undecided.n > 0) {
         remedy_act(ps, REMEDY_START, REMEDY_BROKER(-1),
                    "first start the other brokers of %s, and let them catch up",
                    problems_copy(ps, o->undecided));

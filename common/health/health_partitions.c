@@ -30,14 +30,23 @@ replica_in_state(const struct cluster_status_partition *p, const char *state)
     return NULL;
 }
 
+/* Such a replica is not lost, so a last resort would give up its records for nothing. */
+static bool advise_outdated(struct examined *x)
+{
+    for (uint32_t i = 0; i < x->p->replicas.n; i++) {
+        int32_t broker = x->p->replicas.at[i].broker_id;
+        if (!health_is_outdated(x->status, NODE_ROLE_BROKER, broker)) continue;
+        remedy_act(x->ps, REMEDY_REPAIR, REMEDY_BROKER(broker),
+                   "follow the remedy for the outdated data directory of broker %d", broker);
+        return true;
+    }
+    return false;
+}
+
 static void advise_return(struct examined *x)
 {
     const struct cluster_status_replica *away = replica_in_state(x->p, "away");
-    if (away != NULL && health_is_outdated(x->status, NODE_ROLE_BROKER, away->broker_id))
-        remedy_act(x->ps, REMEDY_REPAIR, REMEDY_BROKER(away->broker_id),
-                   "follow the remedy for the outdated data directory of broker %d",
-                   away->broker_id);
-    else if (away != NULL)
+    if (away != NULL)
         remedy_act(x->ps, REMEDY_START, REMEDY_BROKER(away->broker_id),
                    "start broker %d, or repair the connection to it", away->broker_id);
     else
@@ -109,6 +118,7 @@ static void check_verdict(struct examined *x)
     if (!problems_add(x->ps, code, name_of(x), "%s: %s%.*s", name_of(x),
                       p->last_resort != NULL ? "no quorum, " : "", SLICE_ARGS(why)))
         return;
+    if (advise_outdated(x)) return;
     advise_return(x);
     advise_last_resort(x);
 }

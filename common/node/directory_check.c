@@ -21,6 +21,7 @@
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 #include "common/node/verdict.h"
+#include "common/node/witness.h"
 #include "proto/gen/api.h"
 
 enum { ROUND_MS = 2000, PAUSE_MS = 500 };
@@ -349,6 +350,7 @@ static void begin_round(struct directory_check *c)
     struct hello_request q = hello_request_of(&n->identity);
     ASSERT(c->awaited == 0);
     q.is_check = true;
+    q.ran_until_ms = witness_ran_until_ms(n->witness);
     q.disputed_by = slice_of_text(c->accusers > 0 ? c->disputed_by : "");
     c->accusers = 0;
     c->has_silent_witness = false;

@@ -13,6 +13,7 @@ enum { RUNS_MAX = 4 * (LIMIT_BROKERS + LIMIT_CONTROLLERS) };
 enum {
     SOLE_AFTER_MS = 2000, /* every running peer has connected again by then */
     ACCUSATION_KEPT_MS = 10000,
+    UNSAVED_AGE_MAX_S = 10,
 };
 
 /* The running member that this node has last found outdated. */
@@ -29,6 +30,8 @@ struct witness {
     struct env_job job;
     struct accusation of_broker, of_controller;
     uint64_t is_in_doubt_until_ms;
+    uint64_t age;    /* of this node's own directory, */
+    int64_t aged_ms; /* and the wall clock when it reached that age; 0: unknown */
     bool needs_last_save;
     struct env_deferred closed;
     void (*on_closed)(void *arg);
@@ -53,6 +56,11 @@ static enum status load(struct witness *w)
         struct greeting run = hello_greeting_of_run(&file.runs.at[i]);
         acquaintances_learn(w->node->known, &run);
     }
+    if (s == STATUS_OK && file.aged_ms > 0) {
+        uint64_t unsaved_s = w->age > file.age ? w->age - file.age : 0;
+        if (unsaved_s > UNSAVED_AGE_MAX_S) unsaved_s = UNSAVED_AGE_MAX_S;
+        w->aged_ms = file.aged_ms + ((int64_t)unsaved_s * 1000);
+    }
     arena_close(&arena);
     return s;
 }
@@ -62,6 +70,7 @@ struct witness *witness_new(struct node *n)
     struct witness *w = calloc(1, sizeof *w);
     ASSERT(w != NULL);
     w->node = n;
+    w->age = n->identity.age;
     path_join(w->path, n->identity.folder, "peers");
     enum status s = load(w);
     if (s != STATUS_OK && s != STATUS_NOT_FOUND)
@@ -96,7 +105,10 @@ static struct buf *encode(const struct witness *w)
     struct writer out;
     arena_init(&arena, FILE_BYTES_MAX);
     writer_init(&out, NULL);
-    hello_peers_file_encode(&out, 0, &(struct hello_peers_file){ .runs = all_runs(w, &arena) });
+    hello_peers_file_encode(&out, 0,
+                            &(struct hello_peers_file){ .runs = all_runs(w, &arena),
+                                                        .age = w->age,
+                                                        .aged_ms = w->aged_ms });
     struct buf *body = writer_finish_buf(&out),
                *file = durable_seal(MAGIC, FORMAT, buf_slice(body));
     buf_unref(body);
@@ -130,8 +142,15 @@ static void on_written(struct env_job *job)
     if (w->on_closed != NULL) env_defer(w->node->env, &w->closed, continue_closing);
 }
 
+int64_t witness_ran_until_ms(const struct witness *w)
+{
+    return w->aged_ms;
+}
+
 void witness_save(struct witness *w)
 {
+    if (w->age != w->node->identity.age) w->aged_ms = env_wall_ms(w->node->env);
+    w->age = w->node->identity.age;
     if (w->saving != NULL || uuid_is_zero(w->node->identity.cluster_id)) return;
     struct buf *file = encode(w);
     if (w->saved != NULL && slice_equal(buf_slice(file), buf_slice(w->saved))) {

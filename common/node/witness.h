@@ -12,6 +12,9 @@
 struct witness *witness_new(struct node *n);
 /* Writes the file in the background, if anything has changed. */
 void witness_save(struct witness *w);
+/* The wall clock, to about a second, when this node's directory last aged. For a snapshot, that is
+ * when it was taken. 0 if it is unknown. */
+int64_t witness_ran_until_ms(const struct witness *w);
 /* Saves for the last time. */
 void witness_close(struct witness *w, void (*on_closed)(void *arg), void *arg);
 void witness_free(struct witness *w);

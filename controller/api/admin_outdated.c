@@ -13,6 +13,8 @@
 #include "proto/gen/hello.h"
 
 enum { SETTLE_MS = 10000, POLL_MS = 100 };
+/* Snapshots of one instant can seem this far apart. */
+enum { SAME_TIME_MS = 2000 };
 
 struct resolution {
     struct admin_command *command;
@@ -139,7 +141,7 @@ static enum status check_broker(struct resolution *r, const struct outdated_node
     const struct dependents *needed = &r->dependents[DEPENDENCE_NEEDED];
     const struct dependents *unknown = &r->dependents[DEPENDENCE_UNKNOWN];
     int32_t id = r->node.node_id;
-    outdated_dependents(c, id, r->dependents);
+    const struct outdated_node *newer = outdated_dependents(c, id, r->dependents);
     if (r->decision == HELLO_DECISION_ACCEPT &&
         !uuid_equal(registration_of(c, r->node).folder_id, node->folder_id)) {
         err_set(
@@ -154,6 +156,14 @@ static enum status check_broker(struct resolution *r, const struct outdated_node
             why,
             "Other replicas of %s are offline or behind. Start their brokers first, or add --force if they are lost.",
             unknown->names);
+        return STATUS_BUSY;
+    }
+    if (newer != NULL && r->decision == HELLO_DECISION_ACCEPT &&
+        newer->ran_until_ms - SAME_TIME_MS > node->ran_until_ms) {
+        err_set(
+            why,
+            "Broker %d has a newer copy of the same partitions, whose records would be lost. Run `flotilla broker accept %d` first, or add --force.",
+            newer->process.node_id, newer->process.node_id);
         return STATUS_BUSY;
     }
     if (needed->n > 0 && r->decision == HELLO_DECISION_REPLACE) {

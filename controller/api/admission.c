@@ -278,6 +278,7 @@ void admission_on_check(void *owner, struct request *hello, struct hello_testimo
         outdated_nodes_note(&c->outdated, &theirs, hello->caller, env_now_ms(c->env));
     if (node == NULL) return;
     node->port = q->port;
+    node->ran_until_ms = q->ran_until_ms;
     if (node->decision == HELLO_DECISION_ACCEPT &&
         !outdated_list_assigned(c, theirs.process.node_id, &hello->arena, &out->assigned))
         return;

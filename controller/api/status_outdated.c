@@ -39,8 +39,29 @@ static bool stays_out(void *arg, int32_t broker)
     return broker == s->broker || node->decision != HELLO_DECISION_ACCEPT;
 }
 
-void outdated_dependents(struct controller *c, int32_t broker, struct dependents out[DEPENDENCES])
+static const struct outdated_node *copy_on(struct controller *c, int32_t broker)
 {
+    return outdated_nodes_find(&c->outdated, (struct process_id){ broker, PROCESS_BROKER }, NULL);
+}
+
+/* The first copies that are accepted form the majority, so the newest must be among them. */
+static const struct outdated_node *newest_copy(struct controller *c,
+                                               const struct wanted_partition *p,
+                                               const struct outdated_node *newest)
+{
+    for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++) {
+        const struct outdated_node *other = copy_on(c, r->broker);
+        if (r->voter && r->fate != FATE_LOST && is_outdated(c, r->broker) &&
+            other->decision == HELLO_DECISION_NONE && other->ran_until_ms > newest->ran_until_ms)
+            newest = other;
+    }
+    return newest;
+}
+
+const struct outdated_node *outdated_dependents(struct controller *c, int32_t broker,
+                                                struct dependents out[DEPENDENCES])
+{
+    const struct outdated_node *own = copy_on(c, broker), *newest = own;
     enum { NUMBERS_BYTES = 40 };
     struct seen seen;
     struct dependence_query q = { reconciler_wanted(c->reconciler), &seen, broker, stays_out,
@@ -52,6 +73,7 @@ void outdated_dependents(struct controller *c, int32_t broker, struct dependents
         const struct wanted_partition *p = &q.wanted->partitions[i];
         enum dependence d = dependence_of(&q, p);
         if (d == DEPENDENCE_NONE) continue;
+        newest = newest_copy(c, p, newest);
         size_t used = strlen(out[d].names), left = sizeof out[d].names - used;
         out[d].n++;
         if (strlen(p->topic) + NUMBERS_BYTES > left)
@@ -65,6 +87,7 @@ void outdated_dependents(struct controller *c, int32_t broker, struct dependents
         if (unnamed[d] > 0)
             snprintf(out[d].names + used, sizeof out[d].names - used, " and %u more", unnamed[d]);
     }
+    return newest != own ? newest : NULL;
 }
 
 static bool list_running_voters(struct controller *c, const struct wanted_partition *p,
@@ -127,7 +150,8 @@ static bool describe(struct controller *c, struct arena *arena, const struct out
     out->is_clone = outdated_has_original(c, node->process) ||
                     outdated_nodes_find(&c->outdated, node->process, NULL) != node;
     if (out->is_clone || node->process.role != PROCESS_BROKER) return true;
-    outdated_dependents(c, out->node_id, all);
+    const struct outdated_node *newer = outdated_dependents(c, out->node_id, all);
+    if (newer != NULL) out->newer_copy = newer->process.node_id;
     out->needed_by = arena_slice(arena, slice_of_text(all[DEPENDENCE_NEEDED].names));
     out->undecided = arena_slice(arena, slice_of_text(all[DEPENDENCE_UNKNOWN].names));
     return !slice_is_null(out->needed_by) && !slice_is_null(out->undecided);

@@ -21,6 +21,7 @@ struct outdated_node {
     char ip[48];
     uint16_t port;                   /* of its control listener */
     char disputed_by[LIMIT_ADDRESS]; /* only for a node that is still a member */
+    int64_t ran_until_ms;            /* wall clock when the copy was made; 0: unknown */
     uint64_t heard_ms;
     uint8_t decision; /* enum hello_decision, while the operator's command waits */
 };

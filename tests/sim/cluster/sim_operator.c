@@ -182,7 +182,14 @@ static bool is_concerned(const struct sim_operator *o, const json_t *problem)
     return !o->only_restores_redundancy || flag_of(problem, "forbids_stop");
 }
 
-enum risk { RISK_NONE, RISK_OF_LOSS };
+enum risk { RISK_NONE, RISK_OF_LOSS, RISK_UNWEIGHED };
+
+static bool has_risk(const json_t *remedy, enum risk risk)
+{
+    static const char condition[] = "only if";
+    if (risk != RISK_UNWEIGHED) return flag_of(remedy, "is_lossy") == (risk == RISK_OF_LOSS);
+    return strncmp(text_of(remedy, "description"), condition, strlen(condition)) != 0;
+}
 
 static bool follow_first(struct sim_operator *o, const json_t *status, enum risk risk)
 {
@@ -190,8 +197,7 @@ static bool follow_first(struct sim_operator *o, const json_t *status, enum risk
     for (size_t i = 0; (p = problem_at(status, i)) != NULL; i++) {
         const json_t *remedies = is_concerned(o, p) ? json_object_get(p, "remedies") : NULL;
         for (size_t j = 0; (remedy = json_array_get(remedies, j)) != NULL; j++)
-            if (flag_of(remedy, "is_lossy") == (risk == RISK_OF_LOSS) && follow(o, remedy))
-                return true;
+            if (has_risk(remedy, risk) && follow(o, remedy)) return true;
     }
     return false;
 }
@@ -202,7 +208,9 @@ bool operator_step(struct sim_operator *o)
     bool is_clear = true;
     for (size_t i = 0; problem_at(status, i) != NULL; i++)
         is_clear &= !is_concerned(o, problem_at(status, i));
-    if (!follow_first(o, status, RISK_NONE) && o->may_lose_records)
+    if (o->follows_printed_order)
+        follow_first(o, status, RISK_UNWEIGHED);
+    else if (!follow_first(o, status, RISK_NONE) && o->may_lose_records)
         follow_first(o, status, RISK_OF_LOSS);
     json_decref(status);
     return is_clear;

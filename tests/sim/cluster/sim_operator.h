@@ -13,7 +13,10 @@
 struct sim_operator {
     struct flotilla *f;
     struct sysadmin *admin;
-    bool may_lose_records;         /* it follows a lossy remedy when no other is left */
+    bool may_lose_records; /* it follows a lossy remedy when no other is left */
+    /* It takes the first remedy that does anything, lossy or not. It only skips those that begin
+     * with "only if", because it knows of no such condition. */
+    bool follows_printed_order;
     bool only_restores_redundancy; /* it ignores the problems that do not forbid a stop */
     uint32_t lost_nodes;           /* that it cannot start: bit 1 << node */
     /* Starting a node needs no help. This does any other action, and returns whether that changed

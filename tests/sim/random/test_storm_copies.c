@@ -513,7 +513,7 @@ TEST(newer_copies_stay_recoverable_after_a_former_sole_voter_is_accepted)
     for (int i = 0; i < BROKERS; i++) flotilla_restore_snapshot(w.f, BROKER(1 + i), snapshots[i]);
     flotilla_start_all(w.f);
     flotilla_run(w.f, 10000);
-    WANT(w.f, operator_runs(&o, "broker accept 3") == 0);
+    WANT(w.f, operator_runs(&o, "broker accept 3 --force") == 0);
     flotilla_run(w.f, 10000);
     WANT(w.f, operator_runs(&o, "broker replace 1") != 0);
     for (int n = 1; n <= 2; n++) WANT(w.f, operator_runs(&o, "broker accept %d", n) == 0);
@@ -618,6 +618,40 @@ static void restore_all(void *arg, uint64_t seed)
 TEST(cluster_returns_from_snapshots_of_all_nodes)
 {
     sim_for_seeds(1, 6, restore_all, NULL);
+}
+
+/* The brokers' snapshots are a few seconds apart, and they are restored at different times. */
+static void follow_printed_order(void *arg, uint64_t seed)
+{
+    struct world w = world_new(seed, 1);
+    struct sim_operator o = { .f = w.f, .admin = w.admin, .follows_printed_order = true };
+    struct sim_disk *snapshots[BROKERS + 1] = { 0 };
+    int newest = 1 + (int)(seed % BROKERS), oldest = 1 + (newest % BROKERS);
+    flotilla_run(w.f, 5000);
+    for (int i = 0; i < BROKERS; i++) {
+        int n = 1 + ((newest + i) % BROKERS);
+        flotilla_run(w.f, 2000 + sim_random(w.sim, 3000));
+        if (n == newest) read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+        flotilla_run(w.f, 500);
+        snapshots[n] = snapshot_of(&w, BROKER(n));
+    }
+    for (int n = 1; n <= BROKERS; n++) {
+        flotilla_run(w.f, AGING_MS);
+        take_down(&w, BROKER(n));
+        flotilla_restore_snapshot(w.f, BROKER(n), snapshots[n]);
+    }
+    flotilla_start_all(w.f);
+    flotilla_run(w.f, 10000);
+    WANT(w.f, operator_runs(&o, "broker accept %d", oldest) != 0);
+    assert_non_null(strstr(o.error, "has a newer copy"));
+    if (!operator_resolves(&o, 5 * PATIENCE_MS)) fail_msg("%s (%s)", o.problem, o.error);
+    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    world_free(&w);
+}
+
+TEST(remedies_in_their_printed_order_keep_the_newest_snapshot)
+{
+    sim_for_seeds(1, 6, follow_printed_order, NULL);
 }
 
 /* Its directory is not behind any run of its own, but its replicas have been given up. */
