@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/group/log_cuts.h"
 #include "broker/partition/partition_remote.h"
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
@@ -67,6 +68,7 @@ static void serve_high_watermark(void *owner, struct partition *p, struct slice 
         struct partition_facts facts;
         partition_facts(p, &facts);
         write_int64(&w, (int64_t)facts.log_start_offset);
+        log_cuts_write(&w, p);
     }
     leader_reply(caller, KAFKA_NONE, writer_finish_buf(&w));
 }

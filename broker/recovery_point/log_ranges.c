@@ -5,6 +5,7 @@
 struct range_lookup {
     struct offset_key key;
     struct log_range range;
+    struct log_cuts cuts;
     struct log_ranges *owner; /* NULL once the call has ended */
     struct leader_call call;
     UT_hash_handle hh;
@@ -24,6 +25,7 @@ static void on_reply(struct leader_call *call, enum kafka_error error, struct sl
     struct reader r = reader_of(reply);
     int64_t end_offset = read_int64(&r);
     int64_t start_offset = reply.n > sizeof end_offset ? read_int64(&r) : -1;
+    log_cuts_read(&r, &l->cuts);
     if (error == KAFKA_NONE && reader_ok(&r))
         l->range = (struct log_range){ start_offset, end_offset };
     l->owner = NULL;
@@ -54,6 +56,12 @@ struct log_range log_ranges_get(const struct log_ranges *s, struct offset_key ke
 {
     const struct range_lookup *l = find(s, key);
     return l != NULL ? l->range : (struct log_range){ -1, -1 };
+}
+
+void log_ranges_limit(const struct log_ranges *s, struct offset_key key, struct ledger_offset *o)
+{
+    const struct range_lookup *l = find(s, key);
+    if (l != NULL && l->range.end_offset >= 0) log_cuts_limit(&l->cuts, o);
 }
 
 void log_ranges_close(struct log_ranges *s)

@@ -6,6 +6,7 @@
 #define FLOTILLA_BROKER_RECOVERY_POINT_LOG_RANGES_H
 
 #include "broker/coordinator/leader_channel.h"
+#include "broker/group/log_cuts.h"
 #include "broker/recovery_point/held_offsets.h"
 
 struct log_ranges {
@@ -28,6 +29,8 @@ struct log_range {
 /* If the arena is full, the range stays unknown. */
 void log_ranges_ask(struct log_ranges *s, struct offset_key key);
 struct log_range log_ranges_get(const struct log_ranges *s, struct offset_key key);
+/* Moves a committed offset back if that log has lost its end since the commit. */
+void log_ranges_limit(const struct log_ranges *s, struct offset_key key, struct ledger_offset *o);
 /* Cancels the calls that still run. */
 void log_ranges_close(struct log_ranges *s);
 

@@ -300,6 +300,7 @@ static void put_offset(struct ledger *l, const struct coordinator_key_offset_com
         .is_copy = value->is_copy,
         .is_provisional = value->is_provisional,
         .source_offset = value->source_offset,
+        .partition_term = value->partition_term,
         .metadata = text_copy(value->metadata),
     };
     l->bytes += offset_bytes(g, t, o);
@@ -566,6 +567,7 @@ static void save_offset(struct writer *w, const struct frozen_part *x,
                                          .topic_id = o->topic_id,
                                          .is_copy = o->is_copy,
                                          .is_provisional = o->is_provisional,
+                                         .partition_term = o->partition_term,
                                          .source_offset = o->source_offset };
     struct stored s = { .key = { .kind = COORDINATOR_KEY_OFFSET_COMMIT,
                                  .offset_commit = { x->group_id, x->topic, o->partition } },

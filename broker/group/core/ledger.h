@@ -27,6 +27,7 @@ struct ledger_offset {
     bool is_copy; /* a mirror or a restore wrote it; never set below feature level 4 */
     /* A client committed it on a standby, whose copy of the source's offset is then beside it. */
     bool is_provisional;
+    uint32_t partition_term; /* when a client committed it; 0: unknown */
     int64_t source_offset;
 };
 

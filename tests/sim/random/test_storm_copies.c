@@ -15,6 +15,7 @@
 #include "proto/gen/api.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
+#include "tests/sim/cluster/mirror_offsets.h"
 #include "tests/sim/cluster/sim_operator.h"
 
 enum { BROKERS = 3, AGING_MS = 13000, CHECK_MS = 2100, PATIENCE_MS = 60000 };
@@ -652,6 +653,53 @@ static void follow_printed_order(void *arg, uint64_t seed)
 TEST(remedies_in_their_printed_order_keep_the_newest_snapshot)
 {
     sim_for_seeds(1, 6, follow_printed_order, NULL);
+}
+
+static void produce(struct world *w, uint32_t n)
+{
+    for (int i = 0; i < 100; i++, flotilla_run(w->f, 200))
+        if (blocking_produce_values(w->k, "single", 0, 0, n) == 0) return;
+    fail_msg("the partition takes no records");
+}
+
+/* Odd seeds restore the broker and accept it. Even seeds restore its logs and recover the partition. */
+static void shorten_log(void *arg, uint64_t seed)
+{
+    struct world w = world_new(seed, 1);
+    struct served_cluster c = { w.f, w.k, w.admin };
+    struct sim_operator o = { .f = w.f, .admin = w.admin, .may_lose_records = true };
+    mirror_offsets_commit(&c, "early", "orders", 0, 0);
+    WANT(w.f, operator_runs(&o, "topic create single --place 3 --wait") == 0);
+    produce(&w, 10);
+    flotilla_stop(w.f, BROKER(3));
+    w.snapshot = snapshot_of(&w, BROKER(3));
+    bring_up(&w, BROKER(3));
+    produce(&w, 40);
+    flotilla_run(w.f, LOG_AGING_MS);
+    mirror_offsets_commit(&c, "early", "single", 0, 5);
+    mirror_offsets_commit(&c, "ahead", "single", 0, 50);
+    flotilla_stop(w.f, BROKER(3));
+    if (seed % 2 == 1)
+        flotilla_restore_snapshot(w.f, BROKER(3), w.snapshot);
+    else
+        restore_logs(&w, BROKER(3));
+    bring_up(&w, BROKER(3));
+    flotilla_run(w.f, 10000);
+    if (!operator_resolves(&o, 5 * PATIENCE_MS)) fail_msg("%s (%s)", o.problem, o.error);
+
+    produce(&w, 50);
+    mirror_offsets_commit(&c, "later", "single", 0, 50);
+    restart_role(&w, BROKER(1), BROKERS);
+    WANT(w.f, operator_resolves(&o, PATIENCE_MS));
+    assert_int_equal(mirror_offsets_read(&c, "ahead", "single", 0), 10);
+    assert_int_equal(mirror_offsets_read(&c, "early", "single", 0), 5);
+    assert_int_equal(mirror_offsets_read(&c, "later", "single", 0), 50);
+    world_free(&w);
+}
+
+TEST(group_resumes_where_the_log_lost_its_end)
+{
+    sim_for_seeds(1, 4, shorten_log, NULL);
 }
 
 /* Its directory is not behind any run of its own, but its replicas have been given up. */

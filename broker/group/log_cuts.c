@@ -1,0 +1,54 @@
+#include "broker/group/log_cuts.h"
+
+#include "common/raft/host.h"
+
+/* The lost end of the log may have had terms of its own, which make the skip look shorter. */
+enum { SKIPPED_TERMS_MIN = REFOUND_TERMS_MISSED_MAX / 2 };
+
+void log_cuts_write(struct writer *w, struct partition *p)
+{
+    struct rlog *log = replica_log(partition_replica(p));
+    const struct rlog_term_run *runs;
+    struct partition_facts facts;
+    size_t written = 0;
+    partition_facts(p, &facts);
+    for (size_t i = log != NULL ? rlog_term_runs(log, &runs) : 0;
+         i-- > 0 && written < LOG_CUTS_MAX;) {
+        uint32_t term = runs[i].term, found;
+        uint64_t offset;
+        /* Retention may have dropped the terms before the first one that is known. */
+        if (term - (i > 0 ? runs[i - 1].term : 0) < SKIPPED_TERMS_MIN ||
+            !partition_epoch_end(p, term - 1, &found, &offset))
+            continue;
+        write_uint32(w, term);
+        write_uint64(w, offset > facts.log_start_offset ? offset : facts.log_start_offset);
+        written++;
+    }
+}
+
+void log_cuts_read(struct reader *r, struct log_cuts *out)
+{
+    for (out->n = 0; out->n < LOG_CUTS_MAX && reader_ok(r) && reader_left(r) > 0; out->n++) {
+        out->at[out->n].term = read_uint32(r);
+        out->at[out->n].offset = read_int64(r);
+    }
+}
+
+/* Below feature level 6, only the leader epoch that some clients send dates a commit. */
+bool log_cuts_may_follow(const struct ledger_offset *o, uint32_t term)
+{
+    int64_t committed_in = o->partition_term;
+    if (o->leader_epoch > committed_in) committed_in = o->leader_epoch;
+    return committed_in > 0 && term - committed_in >= SKIPPED_TERMS_MIN && !o->is_copy &&
+           !o->is_provisional;
+}
+
+void log_cuts_limit(const struct log_cuts *cuts, struct ledger_offset *o)
+{
+    const struct ledger_offset committed = *o;
+    for (const struct log_cut *cut = cuts->at; cut < cuts->at + cuts->n; cut++) {
+        if (!log_cuts_may_follow(&committed, cut->term) || o->offset <= cut->offset) continue;
+        o->offset = cut->offset;
+        o->leader_epoch = -1;
+    }
+}
