@@ -84,6 +84,7 @@ static void open_parts(struct agent *a)
                                                      .host = a->opts.node->host,
                                                      .cluster = a->opts.cluster,
                                                      .image = a->image,
+                                                     .fence = a->fence,
                                                      .traffic = a->opts.traffic,
                                                      .identity = &a->opts.node->identity,
                                                      .config = a->opts.config,

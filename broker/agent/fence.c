@@ -253,6 +253,11 @@ void fence_heard(struct fence_post *f, uint32_t term)
     f->applied_index = 0;
 }
 
+struct fence fence_newest(const struct fence_post *f)
+{
+    return (struct fence){ .term = f->term, .applied_index = f->applied_index };
+}
+
 static bool is_newer(const struct fence_post *f, const struct fence_pass *p)
 {
     return p->term != f->term ? p->term > f->term : p->applied_index > f->applied_index;

@@ -42,6 +42,9 @@ enum status fence_check(const struct fence_post *f, struct uuid cluster_id,
  * durable: after a restart it is heard again. */
 void fence_heard(struct fence_post *f, uint32_t term);
 
+/* The newest place that was seen, without its cluster id. */
+struct fence fence_newest(const struct fence_post *f);
+
 struct fence_pass {
     uint32_t term;
     uint64_t applied_index;

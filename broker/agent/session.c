@@ -22,6 +22,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/agent/fence.h"
 #include "broker/agent/report.h"
 #include "broker/agent/traffic_report.h"
 #include "common/base/assert.h"
@@ -241,6 +242,16 @@ static bool is_outlived(const struct session *s, int16_t error_code, uint32_t te
     return error_code == 0 && (term < cluster_term(s->opts.cluster) || term < s->term_heard);
 }
 
+/* Shows whether the controllers have lost committed metadata. The cached image is written with a
+ * delay, so after a restart the fence may be ahead of it. */
+static struct fence newest_known(const struct session *s)
+{
+    struct fence obeyed = fence_newest(s->opts.fence);
+    struct fence cached = { .term = cluster_term(s->opts.cluster),
+                            .applied_index = cluster_version(s->opts.cluster) };
+    return obeyed.applied_index > cached.applied_index ? obeyed : cached;
+}
+
 /* ---- 1, 2: registering ---- */
 
 static void register_start(struct session *s)
@@ -287,6 +298,8 @@ static void register_encode(struct ask *a, struct writer *w)
     q.software_version = slice_of_text(version);
     q.feature_level_min = FEATURE_LEVEL_OLDEST;
     q.feature_level_max = q.me.feature_level_max;
+    q.known_term = newest_known(s).term;
+    q.known_index = newest_known(s).applied_index;
     broker_register_request_encode(w, 0, &q);
 }
 
@@ -612,6 +625,8 @@ static void poll_encode(struct ask *a, struct writer *w)
     q.access_version = access != NULL ? access_version(access) : 0;
     q.lacks_credentials = access != NULL && access_lacks_credentials(access);
     q.lacks_mirror_secrets = cluster_lacks_mirror_secrets(s->opts.cluster);
+    q.known_term = newest_known(s).term;
+    q.known_index = newest_known(s).applied_index;
     get_topic_metadata_request_encode(w, 0, &q);
 }
 

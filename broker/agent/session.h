@@ -19,6 +19,7 @@
 #include "common/rpc/client.h"
 
 struct broker_heartbeat_request;
+struct fence_post;
 struct session;
 struct topic_traffic;
 
@@ -31,6 +32,7 @@ struct session_opts {
     const struct host *host;
     struct cluster *cluster;
     const struct image_file *image;
+    const struct fence_post *fence;
     struct topic_traffic *traffic;
     struct identity *identity; /* learns the cluster's id at the first registration */
     const struct config_broker *config;

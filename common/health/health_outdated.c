@@ -92,8 +92,24 @@ static void add_disputed(struct problems *ps, const struct cluster_status_disput
                witness);
 }
 
+static void add_lost_metadata(struct problems *ps, const struct cluster_status_response *s)
+{
+    int32_t broker = s->later_metadata_broker;
+    if (!problems_add(ps, PROBLEM_METADATA_OUTDATED, "",
+                      "the controllers run from an outdated copy: broker %d knows later metadata",
+                      broker))
+        return;
+    remedy_act(ps, REMEDY_REPAIR, REMEDY_CONTROLLER(s->leader_id),
+               "stop the controllers, and run flotilla-controller --recover%s on controller %d",
+               s->controllers.n == 1 ? " --force" : "", s->leader_id);
+    remedy_act(ps, REMEDY_STOP, REMEDY_BROKER(broker),
+               "only if broker %d comes from another copy of this cluster, stop it instead",
+               broker);
+}
+
 void health_of_outdated(struct problems *ps, const struct cluster_status_response *s)
 {
+    if (s->later_metadata_broker >= 0) add_lost_metadata(ps, s);
     for (uint32_t i = 0; i < s->disputed_nodes.n; i++) {
         const struct cluster_status_disputed_node *d = &s->disputed_nodes.at[i];
         if (!health_is_outdated(s, d->role, d->node_id)) add_disputed(ps, d);

@@ -74,7 +74,7 @@ static void advise_last_resort(struct examined *x)
 {
     struct problems *ps = x->ps;
     const struct cluster_status_last_resort *r = x->p->last_resort;
-    if (r == NULL) return;
+    if (r == NULL || x->status->later_metadata_broker >= 0) return;
     if (r->recover_from < 0 && !x->p->is_deleting && is_only_log_short(x)) advise_short_log(x);
     const char *topic = problems_copy(ps, x->p->topic);
     if (r->recover_from >= 0)

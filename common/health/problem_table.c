@@ -108,6 +108,15 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Run `flotilla controller replace`.",
         .page = "operations/restore-snapshots.md",
     },
+    [PROBLEM_METADATA_OUTDATED] = {
+        "metadata_outdated", PROBLEM_SEVERITY_CRITICAL, "cluster",
+        .forbids_stop = true,
+        .meaning = "The controllers run from a snapshot, and lack changes that a broker knows. "
+                   "They reject that broker and new partitions. The broker serves from its "
+                   "cached metadata.",
+        .remedy = "Stop the controllers, and run `flotilla-controller --recover` on one.",
+        .page = "operations/restore-snapshots.md",
+    },
     [PROBLEM_NODE_CLONED] = {
         "node_cloned", PROBLEM_SEVERITY_WARNING, "address",
         .meaning = "A second process runs from a copy of a node's data directory, and is kept out.",

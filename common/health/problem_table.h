@@ -28,6 +28,7 @@ enum problem_code {
     /* Copies of data directories */
     PROBLEM_BROKER_OUTDATED,
     PROBLEM_CONTROLLER_OUTDATED,
+    PROBLEM_METADATA_OUTDATED,
     PROBLEM_NODE_CLONED,
     PROBLEM_NODE_DISPUTED,
 

@@ -90,6 +90,7 @@ static bool add_leftover_topics(struct controller *c, struct arena *arena,
 bool status_add_outsiders(struct controller *c, struct arena *arena,
                           struct cluster_status_response *out)
 {
+    out->later_metadata_broker = missed_changes_witness(c->reconciler);
     return add_missing_controllers(c, arena, &out->missing_controllers) &&
            add_missed_topics(c, arena, &out->missed_topics) && add_leftover_topics(c, arena, out) &&
            add_rejected_brokers(c, arena, &out->rejected_brokers);

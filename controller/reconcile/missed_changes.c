@@ -70,7 +70,52 @@ bool reconciler_may_be_outdated(struct reconciler *r, const struct wanted_partit
     return orphans_may_supersede(&r->all, p, &seen, why);
 }
 
+/* ---- controllers that have lost their last entries ---- */
+
+static bool lacks_entry(const struct reconciler *r, uint32_t term, uint64_t index)
+{
+    /* An index further ahead comes from another recovery, whose changes show as orphans. */
+    enum { LOST_ENTRIES_MAX = 100000 };
+    struct metadata_group *g = r->opts.metadata;
+    struct rlog *log = metadata_group_leads(g) ? replica_log(metadata_group_replica(g)) : NULL;
+    struct rlog_facts facts;
+    if (log == NULL || term == 0 || term > metadata_group_term(g)) return false;
+    rlog_facts(log, &facts);
+    if (index > facts.last_index) return index - facts.last_index < LOST_ENTRIES_MAX;
+    return rlog_term(log, index) > term;
+}
+
+static void explain_loss(int32_t broker, struct err *why)
+{
+    err_set(why,
+            "The controllers run from an outdated copy: broker %d knows later metadata. Stop them, "
+            "and run flotilla-controller --recover on one.",
+            (int)broker);
+}
+
+bool missed_changes_admit_broker(struct reconciler *r, int32_t broker, uint32_t term,
+                                 uint64_t index, struct err *why)
+{
+    enum { KEPT_MS = 10000 }; /* the broker asks again far sooner */
+    if (!lacks_entry(r, term, index)) return true;
+    r->witness = broker;
+    r->witness_until_ms = reconciler_now_ms(r) + KEPT_MS;
+    explain_loss(broker, why);
+    return false;
+}
+
+int32_t missed_changes_witness(const struct reconciler *r)
+{
+    return reconciler_now_ms(r) < r->witness_until_ms ? r->witness : -1;
+}
+
 /* ---- the guard ---- */
+
+static bool draws_raft_groups(const struct metadata_command *c)
+{
+    return c->kind == METADATA_COMMAND_CREATE_TOPIC || c->kind == METADATA_COMMAND_RESTORE_TOPIC ||
+           c->kind == METADATA_COMMAND_CREATE_PARTITIONS;
+}
 
 static bool refuse_for(const struct orphan *o, struct err *why)
 {
@@ -155,6 +200,10 @@ static bool may_grow(struct reconciler *r, const struct metadata_command_create_
 
 static bool admits(void *reconciler, const struct metadata_command *c, struct err *why)
 {
+    if (draws_raft_groups(c) && missed_changes_witness(reconciler) >= 0) {
+        explain_loss(missed_changes_witness(reconciler), why);
+        return false;
+    }
     if (!refound_has_happened(store_of(reconciler))) return true;
     if (c->kind == METADATA_COMMAND_CREATE_TOPIC)
         return may_create(reconciler, c->create_topic.name, c->create_topic.topic_id, why);

@@ -33,6 +33,8 @@ struct reconciler {
     struct ailments ailments;
     struct rebalance rebalance;
     struct orphans *orphans; /* owned by the sessions */
+    int32_t witness;         /* see missed_changes_witness */
+    uint64_t witness_until_ms;
     struct wanted_cache *cache;
     struct wanted all; /* what reconciler_wanted returned last */
     struct worklist worklist;

@@ -702,6 +702,43 @@ TEST(group_resumes_where_the_log_lost_its_end)
     sim_for_seeds(1, 4, shorten_log, NULL);
 }
 
+/* The snapshot is too recent for any witness. Odd seeds also restart the brokers. */
+static void restore_recent_controller(void *arg, uint64_t seed)
+{
+    struct world w = world_new(seed, 1);
+    struct sim_operator o = { .f = w.f, .admin = w.admin };
+    char text[2048];
+    w.snapshot = snapshot_of(&w, CONTROLLER(1));
+    create(w.k, "between", 1, BROKERS);
+    flotilla_kill(w.f, CONTROLLER(1), SIM_KILL);
+    for (int n = 1; n <= BROKERS && seed % 2 == 1; n++) flotilla_kill(w.f, BROKER(n), SIM_KILL);
+    flotilla_restore_snapshot(w.f, CONTROLLER(1), w.snapshot);
+    flotilla_start_all(w.f);
+    WANT(w.f, operator_awaits(&o, PROBLEM_METADATA_OUTDATED));
+    WANT(w.f, operator_runs(&o, "topic create next --place 1,2,3") != 0);
+    assert_non_null(strstr(o.error, "--recover"));
+    WANT(w.f, kafka_writer_run(w.replicated, 3, PATIENCE_MS));
+
+    take_down(&w, CONTROLLER(1));
+    WANT(w.f, flotilla_force_recover(w.f, CONTROLLER(1), text));
+    bring_up(&w, CONTROLLER(1));
+    if (!operator_resolves(&o, 2 * PATIENCE_MS)) fail_msg("%s (%s)", o.problem, o.error);
+    create(w.k, "next", 1, BROKERS);
+    WANT(w.f, operator_resolves(&o, PATIENCE_MS) && flotilla_hosted(w.f, 1) == 3);
+    /* Brokers that were killed may not have stored its name, so it may be adopted under another. */
+    if (seed % 2 == 0)
+        WANT(w.f,
+             kafka_writer_run(kafka_writer_new(w.k, "b", "between", 0, brisk), 3, PATIENCE_MS));
+    WANT(w.f, kafka_writer_run(kafka_writer_new(w.k, "n", "next", 0, brisk), 3, PATIENCE_MS));
+    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    world_free(&w);
+}
+
+TEST(controller_that_has_lost_its_last_entries_draws_no_id_before_its_recovery)
+{
+    sim_for_seeds(1, 4, restore_recent_controller, NULL);
+}
+
 /* Its directory is not behind any run of its own, but its replicas have been given up. */
 TEST(machine_that_returns_after_its_replacement_stays_out)
 {

@@ -16,6 +16,7 @@ static struct found evaluate(struct cluster_status_response s, enum problem_code
     struct cluster_status_broker active = { .node_id = 1, .state = slice_of_text("active") };
     struct arena arena;
     if (s.brokers.n == 0) s.brokers = (struct cluster_status_broker_array){ .at = &active, .n = 1 };
+    s.later_metadata_broker = -1;
     arena_init(&arena, SIZE_MAX);
     assert_true(health_evaluate(&s, HEALTH_FIRST_PAGE, &arena));
     struct found f = { .count = problems_count(&s.problems, slice_of_text(problem_row(code)->code)),
