@@ -11,6 +11,9 @@ static const uint64_t term_leap = UINT64_C(1) << 20;
 /* Half of what it can count: the rest is for what comes until somebody trims. */
 static const uint64_t entries_max = UINT64_C(1) << 31;
 
+/* As guard_anchor.doubted_index: the search has skipped back, and has no acknowledgement yet. */
+#define DOUBT_NEXT UINT64_MAX
+
 /* What libraft's own encoder sends (its message.h); results of version > 1 tell pre-votes apart. */
 enum { VERSION_REQUEST_VOTE = 2, VERSION_RESULT = 2 };
 
@@ -509,9 +512,14 @@ static bool change_unconfirmed(struct guard *g, struct raft_message *m)
     return guard_term_at(g, a->prev_log_index) == a->prev_log_term;
 }
 
+/* A trimmed entry is gone, but terms never fall: it had at most that of the first entry left. */
 static bool contradicts(const struct guard *g, uint64_t index, uint64_t term)
 {
-    uint64_t ours = guard_term_at(g, index);
+    uint64_t ours = guard_term_at(g, index), offset = g->raft->trail.offset;
+    if (ours == 0 && index <= offset && offset <= g->commit) {
+        uint64_t most = guard_term_at(g, offset < g->commit ? offset + 1 : offset);
+        return most != 0 && term > most;
+    }
     return index <= g->commit && ours != 0 && ours != term;
 }
 
@@ -614,26 +622,49 @@ static bool reject_below_match(struct guard *g, struct raft_message *m)
     return true;
 }
 
+/* A probe that has skipped back may lie below the follower's log. The follower then acknowledges its
+ * commit index without a comparison (prev_committed), which is false if its history has diverged.
+ * Such an acknowledgement is no match, and the next probe is just above it. Its repetitions are
+ * ignored until that probe has a response. */
+static bool doubt_match(struct guard *g, struct raft_append_entries_result *a,
+                        struct raft_progress *p, struct guard_anchor *anchor)
+{
+    uint64_t index = a->last_log_index;
+    if (anchor->doubted_index == DOUBT_NEXT)
+        anchor->doubted_index = index >= p->next_index ? index : 0;
+    if (p->state != PROGRESS_PROBE || index > anchor->doubted_index || index == guard_last_index(g))
+        anchor->doubted_index = 0;
+    if (anchor->doubted_index == 0) return false;
+    if (p->next_index < index + 2) p->next_index = index + 2;
+    a->last_log_index = p->match_index;
+    return true;
+}
+
 /* libraft probes one index further back for each rejection, so a deposed leader with a thousand
- * uncommitted entries would need a thousand round trips. The guard doubles the distance instead.
- * That resends at most as many entries as conflict. It stays within the leader's log, so that it
- * never causes a snapshot. */
+ * uncommitted entries would need a thousand round trips. The guard doubles the distance instead,
+ * and so may go about as far below the last common entry as there are conflicting ones. It stays
+ * within the leader's log, but not within the follower's: see doubt_match. */
 static bool conflict_search(struct guard *g, struct raft_message *m)
 {
     struct raft_append_entries_result *a = &m->append_entries_result;
     if (!guard_is_leader(g) || !is_current(g, m) || server_find(g, m->server_id) == NULL)
         return false;
     const struct raft_progress *p = progress_of(g, m->server_id);
-    uint64_t *first = &anchor_of(g, m->server_id)->conflict_index;
-    if (a->rejected == 0) *first = 0;
-    if (a->rejected == 0 || p->state != PROGRESS_PROBE || a->rejected != p->next_index - 1 ||
-        a->last_log_index != a->rejected - 1)
-        return false;
+    struct guard_anchor *anchor = anchor_of(g, m->server_id);
+    uint64_t *first = &anchor->conflict_index;
+    if (a->rejected == 0) {
+        *first = 0;
+        return doubt_match(g, a, progress_of(g, m->server_id), anchor);
+    }
+    if (p->state != PROGRESS_PROBE || a->rejected != p->next_index - 1) return false;
+    anchor->doubted_index = 0;
+    if (a->last_log_index != a->rejected - 1) return false;
     if (*first < a->rejected) *first = a->rejected;
     uint64_t skip = *first - a->rejected, lowest = g->raft->trail.offset + 1;
     if (lowest < p->match_index) lowest = p->match_index;
     if (skip == 0 || a->last_log_index <= lowest) return false;
     a->last_log_index = a->last_log_index - lowest > skip ? a->last_log_index - skip : lowest;
+    anchor->doubted_index = DOUBT_NEXT;
     return true;
 }
 

@@ -103,6 +103,7 @@ struct guard_anchor {
     uint64_t replica_id;
     uint64_t index;          /* of an InstallSnapshot that it has not answered */
     uint64_t conflict_index; /* the first probe that it has rejected since it last accepted one */
+    uint64_t doubted_index;  /* acknowledgements up to it are no match; 0: all are */
 };
 
 struct guard {

@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/raft/install_private.h"
+#include "proto/replica_problem.h"
 
 static void copy_runs(struct install *in, const struct read_entries_run_array *from)
 {
@@ -112,9 +113,7 @@ const char *install_take_facts(struct install *in, const struct read_entries_fac
     uint64_t committed = committed_here(r);
     if (keep < committed && committed >= f->base_index && committed <= f->checkpoint.index) {
         replica_fail(r, STATUS_CONFLICT,
-                     "divergent logs: entry %" PRIu64
-                     " is committed here, but the leader has a different entry",
-                     committed);
+                     "divergent logs: " REPLICA_PROBLEM_DIVERGED " at index %" PRIu64, committed);
         return "divergent logs";
     }
     keep_own_runs(in, keep);

@@ -465,6 +465,22 @@ TEST(an_append_from_below_our_log_begins_behind_what_is_committed)
     engine_close(&e);
 }
 
+/* The leader runs from an accepted snapshot, and its whole log lies below ours. */
+TEST(a_later_term_below_our_log_contradicts_what_is_committed)
+{
+    struct engine e;
+    engine_new(&e, 1);
+    struct guard_start s = founded(&e, "1v 2v 3v", 2, "1 1 2 2"); /* 21..24 above a base of 20 */
+    s.index = 20;
+    s.start_index = 21;
+    e.guard.commit = 22;
+    assert_int_equal(guard_start(&e.guard, e.now, &s, &e.u), GUARD_STEPPED);
+    assert_int_equal(receive(&e, append(&e, 2, 10002, 9, 1, "10002")), GUARD_STOP);
+    assert_int_equal(receive(&e, append(&e, 2, 10002, 10, 10002, "")), GUARD_STOP);
+    assert_int_equal(e.hits.n[GUARD_COMMITTED_CONFLICT], 2);
+    engine_close(&e);
+}
+
 /* A full disk cost the end of its log; what was committed is remembered all the same. */
 TEST(an_append_from_below_our_log_begins_at_its_end_where_more_was_committed)
 {
@@ -822,6 +838,41 @@ TEST(a_long_conflict_takes_few_probes)
     assert_int_equal(when_probes_conflict(&e, 3, 1400), 10);
     uint64_t prev = sent(&e, 3, RAFT_APPEND_ENTRIES)->append_entries.prev_log_index;
     assert_in_range(prev, 1400 - 600, 1400);
+    engine_close(&e);
+}
+
+/* The probe has skipped below the follower's log, so the follower responds with its commit index. */
+TEST(the_first_acknowledgement_after_a_skip_is_probed_before_it_counts)
+{
+    struct engine e;
+    given_leader(&e, "1v 2v 3v", 1, "1");
+    when_submitted_and_stored(&e, 2000);
+    when_probes_conflict(&e, 3, 1400);
+    uint64_t commit_index = raft_commit_index(e.guard.raft);
+    for (int repeated = 0; repeated < 2; repeated++) {
+        assert_int_equal(receive(&e, result(3, 2, 0, 1400)), GUARD_STEPPED);
+        assert_int_equal(guard_match(&e.guard, 3), 0);
+        assert_int_equal(raft_commit_index(e.guard.raft), commit_index);
+    }
+    e.now += 100;
+    when_timer_expires(&e);
+    assert_int_equal(sent(&e, 3, RAFT_APPEND_ENTRIES)->append_entries.prev_log_index, 1401);
+    assert_int_equal(receive(&e, result(3, 2, 1401, 1400)), GUARD_STEPPED);
+    assert_int_equal(sent(&e, 3, RAFT_APPEND_ENTRIES)->append_entries.prev_log_index, 1400);
+    when_acknowledged(&e, 3, 1400);
+    assert_int_equal(guard_match(&e.guard, 3), 1400);
+    engine_close(&e);
+}
+
+TEST(an_acknowledgement_of_the_probe_itself_counts_at_once)
+{
+    struct engine e;
+    given_leader(&e, "1v 2v 3v", 1, "1");
+    when_submitted_and_stored(&e, 2000);
+    when_probes_conflict(&e, 3, 1400);
+    uint64_t probe = sent(&e, 3, RAFT_APPEND_ENTRIES)->append_entries.prev_log_index;
+    when_acknowledged(&e, 3, probe);
+    assert_int_equal(guard_match(&e.guard, 3), probe);
     engine_close(&e);
 }
 
