@@ -9,6 +9,8 @@
 #define REPLICA_PROBLEM_DIVERGED "the leader contradicts a committed entry"
 /* The log is intact, but ends below its durable end. */
 #define REPLICA_PROBLEM_SHORT_LOG " was durable"
+/* Among a broker's unknown directories: it begins the reason why one cannot be erased. */
+#define REPLICA_PROBLEM_NOT_ERASED "deleted replica not erased"
 
 static inline bool replica_problem_is(const char *problem, const char *phrase)
 {

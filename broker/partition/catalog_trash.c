@@ -22,6 +22,7 @@
 
 #include "broker/partition/catalog_impl.h"
 #include "common/base/assert.h"
+#include "proto/replica_problem.h"
 
 enum { FILES_AT_ONCE = 8, RENAMES_AT_ONCE = 256, RETRY_MS = 10000 };
 
@@ -278,7 +279,7 @@ static void retry_later(struct trash *t)
     struct err problem;
     path_join(folder, parent_of(t), t->name);
     env_failure_explain(t->catalog->env, t->result, folder, &problem);
-    err_wrap(&problem, "deleted replica not erased");
+    err_wrap(&problem, REPLICA_PROBLEM_NOT_ERASED);
     set_problem(t, problem.text);
     if (!t->catalog->is_quiet) env_timer_start(t->catalog->env, &t->grace, RETRY_MS, on_grace);
 }

@@ -22,6 +22,7 @@ struct cleaning {
     uint64_t purge_offset; /* not 0: the run is a purge, as in struct rlog_compaction */
     /* Segments below this index are due but still needed by Raft; 0: none are. */
     uint64_t release_index;
+    enum status failure; /* of the last run, if its work is still to be done */
 };
 
 /* What a partition remembers between two checks. */
@@ -29,6 +30,8 @@ struct cleaning_state {
     uint64_t active_first_index; /* identifies the active segment; 0: not seen yet */
     int64_t active_since_ms;     /* monotonic; negative if the segment is older than that clock */
     uint64_t rests_until_ms;     /* after a run that failed or changed nothing */
+    enum status failure;         /* of the last run that was not canceled, */
+    uint64_t failing_since_ms;   /* and when the first of those failures in a row came */
     /* The segment that holds both deleted and live records, and since when (0: none does). */
     uint64_t partial_offset_base, partial_since_ms;
     uint64_t purge_offset;    /* as in struct cleaning_log */

@@ -15,7 +15,7 @@ enum {
     KEYS_MAX = 3 << 19,  /* three quarters of 2^21 places of 24 bytes: 48 MiB */
     LOOK_SOON_MS = 1000, /* while a partition waits for Raft to release its segments */
     REST_CANCELED_MS = 5 * 1000,
-    REST_FAILED_MS = 10 * 60 * 1000,
+    REST_FAILED_MAX_MS = 10 * 60 * 1000, /* the pause doubles up to it */
 };
 
 struct compactor {
@@ -30,6 +30,7 @@ struct compactor {
     char name[LIMIT_TOPIC_NAME + 16];
     uint64_t begun_ms;
     struct compactor_facts facts;
+    struct err failure; /* of some partition at the last look; empty: of none */
 };
 
 static void on_look(struct env_timer *t);
@@ -70,6 +71,11 @@ struct compactor_facts compactor_facts(const struct compactor *c)
     return c->facts;
 }
 
+const char *compactor_failure(const struct compactor *c)
+{
+    return c->failure.text[0] != '\0' ? c->failure.text : NULL;
+}
+
 /* ---- 1 whose turn it is ---- */
 
 struct choice {
@@ -77,6 +83,7 @@ struct choice {
     struct partition *partition; /* NULL: nobody's */
     struct cleaning plan;
     bool is_any_waiting;
+    struct err *failure;
 };
 
 static bool is_needier(const struct cleaning *a, const struct cleaning *b)
@@ -89,6 +96,9 @@ static void look_at(void *arg, struct partition *p)
     struct choice *best = arg;
     if (partition_spec(p)->config.is_compacted) partition_roll_if_due(p, best->wall_ms);
     struct cleaning plan = partition_cleaning(p, best->wall_ms);
+    if (plan.failure != STATUS_OK)
+        err_set(best->failure, "compaction of %s-%" PRId32 " failed: %s", partition_spec(p)->topic,
+                partition_spec(p)->id.partition, status_text(plan.failure));
     if (plan.release_index != 0) {
         replica_release_below(partition_replica(p), plan.release_index);
         best->is_any_waiting = true;
@@ -146,7 +156,8 @@ static void begin(struct compactor *c, const struct choice *chosen)
 static void on_look(struct env_timer *t)
 {
     struct compactor *c = CONTAINER_OF(t, struct compactor, look);
-    struct choice best = { .wall_ms = env_wall_ms(c->env) };
+    struct choice best = { .wall_ms = env_wall_ms(c->env), .failure = &c->failure };
+    c->failure.text[0] = '\0';
     catalog_each(c->catalog, look_at, &best);
     if (best.partition != NULL)
         begin(c, &best);
@@ -189,10 +200,11 @@ static void on_compacted(struct replica_compaction *run, enum status result)
     c->is_running = false;
     trace_run(c, result);
     count(&c->facts, &run->log, result);
-    bool has_failed = result != STATUS_OK && result != STATUS_CANCELED;
+    uint64_t rest_ms = REST_CANCELED_MS + (p != NULL ? partition_note_cleaning(p, result) : 0);
+    if (result == STATUS_OK || result == STATUS_CANCELED) rest_ms = REST_CANCELED_MS;
     if (p != NULL && result == STATUS_OK && run->log.purge_offset != 0)
         partition_purged(p, run->log.purge_offset);
     else if (p != NULL && (result != STATUS_OK || run->log.tally.segments == 0))
-        partition_rest_cleaning(p, has_failed ? REST_FAILED_MS : REST_CANCELED_MS);
+        partition_rest_cleaning(p, rest_ms < REST_FAILED_MAX_MS ? rest_ms : REST_FAILED_MAX_MS);
     look_again(c, 0); /* another one may be due */
 }

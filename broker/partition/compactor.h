@@ -22,5 +22,7 @@ struct compactor *compactor_new(struct env *env, const struct catalog *catalog, 
 void compactor_stop(struct compactor *c);
 void compactor_free(struct compactor *c);
 struct compactor_facts compactor_facts(const struct compactor *c);
+/* Why the compaction or purge of some partition has failed and is still due, or NULL. */
+const char *compactor_failure(const struct compactor *c);
 
 #endif

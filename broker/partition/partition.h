@@ -308,6 +308,8 @@ void partition_roll_if_due(struct partition *p, int64_t wall_ms);
 struct cleaning partition_cleaning(const struct partition *p, int64_t wall_ms);
 /* It failed: nothing is due for so long. */
 void partition_rest_cleaning(struct partition *p, uint64_t ms);
+/* Records the result of a run. Returns for how long runs have been failing. */
+uint64_t partition_note_cleaning(struct partition *p, enum status result);
 /* A purge has erased the records below this offset. */
 void partition_purged(struct partition *p, uint64_t offset);
 

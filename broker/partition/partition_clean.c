@@ -285,8 +285,9 @@ struct cleaning partition_cleaning(const struct partition *p, int64_t wall_ms)
 {
     struct rlog *log = log_of(p);
     bool may_have_work = p->spec.config.is_compacted || p->cleaning.purge_offset != 0;
-    if (log == NULL || !may_have_work || env_now_ms(p->shard->env) < p->cleaning.rests_until_ms)
-        return (struct cleaning){ .below_index = 0 };
+    if (log == NULL || !may_have_work) return (struct cleaning){ .below_index = 0 };
+    if (env_now_ms(p->shard->env) < p->cleaning.rests_until_ms)
+        return (struct cleaning){ .failure = p->cleaning.failure };
     struct rlog_facts facts;
     rlog_facts(log, &facts);
     struct cleaning_log of = { .clean_offset = facts.clean_offset,
@@ -300,7 +301,16 @@ struct cleaning partition_cleaning(const struct partition *p, int64_t wall_ms)
     of.segments = segments;
     struct cleaning plan = cleaning_plan(&of, &config, wall_ms);
     free(segments);
+    if (plan.below_index != 0) plan.failure = p->cleaning.failure;
     return plan;
+}
+
+uint64_t partition_note_cleaning(struct partition *p, enum status result)
+{
+    uint64_t now_ms = env_now_ms(p->shard->env);
+    if (p->cleaning.failure == STATUS_OK) p->cleaning.failing_since_ms = now_ms;
+    if (result != STATUS_CANCELED) p->cleaning.failure = result;
+    return now_ms - p->cleaning.failing_since_ms;
 }
 
 void partition_rest_cleaning(struct partition *p, uint64_t ms)

@@ -77,6 +77,15 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Free some space.",
         .page = "operations/disk-full.md",
     },
+    [PROBLEM_BROKER_CLEANUP_FAILING] = {
+        "broker_cleanup_failing", PROBLEM_SEVERITY_ERROR, "broker",
+        .feature_level = FEATURE_LEVEL_6,
+        .meaning = "A compaction, a checkpoint or the erasure of a deleted replica has failed, so "
+                   "deleted records stay on the broker's disk, and may still be readable.",
+        .remedy = "Free some space, or repair what the message names. The broker retries within "
+                  "ten minutes.",
+        .page = "operations/disk-full.md",
+    },
     [PROBLEM_BROKER_SLOW] = {
         "broker_slow", PROBLEM_SEVERITY_ERROR, "broker",
         .forbids_stop = true,

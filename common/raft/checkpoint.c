@@ -15,10 +15,11 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/raft/health.h"
 #include "common/raft/replica_private.h"
 
 enum { OVERLAP = REPLICA_OVERLAP_ENTRIES };
-enum { RETRY_MS = 1000, QUIET_MS = 60000 };
+enum { RETRY_MS = 1000, QUIET_MS = 60000, LISTED_MS = 30000 };
 /* A leader whose followers sync faster is ahead of its disk for as long as anybody writes: after so long its
  * writers wait for one sync. Not for one that is late: then it hands over (host_watch.c). */
 enum { STARVES_MS = 7000 };
@@ -131,18 +132,30 @@ static void later_again(struct replica *r)
         env_spawn(r->host->env, &c->forgetting, ENV_JOB_OTHER, forget_work, on_forgotten);
 }
 
-/* Nothing is deleted without a checkpoint, and a full disk is reported elsewhere. Call it before
- * later_again: a failure that repeats is logged once. */
-static void log_if_denied(const struct replica *r, enum status result)
+/* Nothing is deleted without a checkpoint. Call it before later_again: the first failure is logged,
+ * and one that repeats is listed in the status. */
+static void note_failure(const struct replica *r, enum status result)
 {
-    struct env *env = r->host->env;
-    uint64_t last_ms = r->checkpoint.rests_until_ms;
+    struct host *h = r->host;
+    uint64_t last_ms = r->checkpoint.rests_until_ms, now_ms = env_now_ms(h->env);
     struct err cause;
-    if (result != STATUS_DENIED || (last_ms != 0 && env_now_ms(env) < last_ms + QUIET_MS)) return;
-    env_failure_explain(env, result, r->spec.folder, &cause);
-    TRACE_WARN(env->trace,
-               "checkpoint failed, old segments stay until it succeeds replica=%s error=\"%s\"",
-               r->name, cause.text);
+    if (result != STATUS_DENIED && result != STATUS_DISK_FULL && result != STATUS_IO) return;
+    env_failure_explain(h->env, result, r->spec.folder, &cause);
+    if (last_ms != 0 && now_ms < last_ms + QUIET_MS) {
+        h->failed_checkpoint.raft_group = r->key.raft_group;
+        h->failed_checkpoint.until_ms = now_ms + LISTED_MS;
+        err_set(&h->failed_checkpoint.why, "checkpoint failed: %s", cause.text);
+    } else if (result != STATUS_DISK_FULL) { /* a full disk is logged elsewhere */
+        TRACE_WARN(h->env->trace,
+                   "checkpoint failed, old segments stay until it succeeds replica=%s error=\"%s\"",
+                   r->name, cause.text);
+    }
+}
+
+const char *host_checkpoint_failure(const struct host *h)
+{
+    return env_now_ms(h->env) < h->failed_checkpoint.until_ms ? h->failed_checkpoint.why.text
+                                                              : NULL;
 }
 
 void checkpoint_forget_applied(struct replica *r)
@@ -229,7 +242,7 @@ static void on_state(struct state_checkpoint *op, enum status result)
     struct checkpoint *c = CONTAINER_OF(op, struct checkpoint, state);
     struct replica *r = CONTAINER_OF(c, struct replica, checkpoint);
     if (result != STATUS_OK || r->log == NULL || r->stopped_why != STATUS_OK) {
-        log_if_denied(r, result);
+        note_failure(r, result);
         later_again(r);
         return;
     }
@@ -315,10 +328,12 @@ static void on_log(struct rlog_checkpoint_op *op, enum status result)
     struct checkpoint *c = CONTAINER_OF(op, struct checkpoint, log);
     struct replica *r = CONTAINER_OF(c, struct replica, checkpoint);
     if (result != STATUS_OK) {
-        log_if_denied(r, result);
+        note_failure(r, result);
         later_again(r);
         return;
     }
+    if (r->host->failed_checkpoint.raft_group == r->key.raft_group)
+        r->host->failed_checkpoint.until_ms = 0;
     r->trim_is_due = true;
     finish(r);
 }

@@ -53,6 +53,12 @@ struct host {
     struct stall last_stall; /* also one that interrupted those turns */
 
     struct env_timer watch_timer;
+    uint64_t vote_sync_ms, log_sync_ms; /* how long the running syncs have been watched */
+    struct {
+        uint64_t raft_group;
+        uint64_t until_ms; /* while it counts as failing */
+        struct err why;
+    } failed_checkpoint;
     uint64_t log_ends_ms; /* when record_log_ends last ran */
     bool is_disk_hung;    /* its hard states' sync is late, */
     bool is_sync_late;    /* or that of records: it was said */

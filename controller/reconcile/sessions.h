@@ -54,8 +54,9 @@ struct session_facts {
     size_t leaderships;
     bool is_disk_low;
     enum slow_reason slow_reason;
-    uint64_t image_version;  /* of the metadata that it serves from */
-    uint64_t access_version; /* of the access tables that it enforces and has on disk */
+    char cleanup_failure[256]; /* as in BrokerHeartbeat */
+    uint64_t image_version;    /* of the metadata that it serves from */
+    uint64_t access_version;   /* of the access tables that it enforces and has on disk */
     bool is_shutting_down;
     int32_t feature_level_max;
     struct failing_group_array failing_groups;

@@ -5,7 +5,7 @@
 #include "broker/broker.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
-#include "tests/sim/cluster/flotilla_sysadmin.h"
+#include "tests/sim/cluster/sim_operator.h"
 
 enum { PARTITIONS = 30, DESCRIPTORS = 40, WRITERS = 10 };
 
@@ -186,6 +186,45 @@ TEST(a_directory_that_cannot_be_renamed_is_erased_despite_a_restart)
     end(f, k);
 }
 
+/* Heals the disk in between. */
+static void expect_failing_cleanup(struct flotilla *f, const char *cause)
+{
+    struct sim_operator o = { .f = f, .admin = sysadmin_new(f, "admin") };
+    WANT(f, operator_awaits(&o, PROBLEM_BROKER_CLEANUP_FAILING));
+    flotilla_run(f, 40000);
+    assert_int_not_equal(operator_runs(&o, "cluster status --check"), 0);
+    WANT(f, operator_sees(&o, PROBLEM_BROKER_CLEANUP_FAILING));
+    if (strstr(o.problem, cause) == NULL) fail_msg("the status says: %s", o.problem);
+    sim_disk_heal(flotilla_disk(f, BROKER(1)));
+    WANT(f, operator_resolves(&o, 300000));
+    sysadmin_free(o.admin);
+}
+
+TEST(a_failed_compaction_is_a_problem_until_it_succeeds)
+{
+    struct flotilla *f = start_cluster(1, 1);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
+    sim_disk_fail_always(flotilla_disk(f, BROKER(1)), SIM_OP_CREATE, "data/partitions/*/*.[0-9]*.*",
+                         SIM_FAULT_FULL, 0);
+    WANT(f, kafka_create_compacted(k, "users", 20000, NULL) == 0);
+    kafka_writer_keys(kafka_writer_new(k, "w", "users", 0, (struct sim_range){ 200, 400 }), 3);
+    expect_failing_cleanup(f, "compaction of users-0 failed");
+    end(f, k);
+}
+
+TEST(a_failed_checkpoint_is_a_problem_until_it_succeeds)
+{
+    struct flotilla *f = start_cluster(1, 1);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
+    const char *const settings[] = { "retention.ms", "2000", NULL };
+    WANT(f, kafka_create_configured(k, "orders", 1, settings, 20000, NULL) == 0);
+    sim_disk_fail_always(flotilla_disk(f, BROKER(1)), SIM_OP_CREATE,
+                         "data/partitions/*/partition.meta*", SIM_FAULT_DENIED, 0);
+    kafka_writer_new(k, "w", "orders", 0, (struct sim_range){ 200, 400 });
+    expect_failing_cleanup(f, "checkpoint failed");
+    end(f, k);
+}
+
 TEST(a_failed_erase_is_reported_until_it_succeeds)
 {
     struct flotilla *f = start_cluster(1, 1);
@@ -198,7 +237,7 @@ TEST(a_failed_erase_is_reported_until_it_succeeds)
     flotilla_run(f, 25000);
     assert_int_equal(catalog_strangers(flotilla_broker(f, 1)->catalog, &reported), 1);
     assert_non_null(strstr(reported[0], "not erased: data/trash/"));
-    sim_disk_heal(disk);
+    expect_failing_cleanup(f, "not erased: data/trash/");
     await_no_folders(f);
     flotilla_run(f, 100);
     assert_int_equal(catalog_strangers(flotilla_broker(f, 1)->catalog, &reported), 0);
