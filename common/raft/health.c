@@ -6,7 +6,8 @@
  *    they probe it.
  * 2. It compares each round trip with those to its other peers and with its own stalls
  *    (delay_meter.h). A suspect peer loses its grace, and a slow one is told so.
- * 3. It compares its own disk syncs with those that its peers report.
+ * 3. It compares its own disk syncs with those that its peers report, and under load also with
+ *    those of the peers that write the same records.
  * 4. It is slow if its disk is, or if most of its peers, and at least two, find it slow. One bad link
  *    between two brokers therefore blames neither. Only a minority of the brokers can become slow.
  *    Delays that its load would cause on any broker do not count (saturation.h).
@@ -27,6 +28,9 @@ enum {
     STALL_MIN_MS = 50,
     TRANSFERS_MAX = 256,
     SATURATED_PERIODS = 4,
+    /* Of peer_health.traffic, which settles at twice the bytes of a period. */
+    BUSY_TRAFFIC_MIN = 512 << 10,
+    BUSY_TRAFFIC_DIVISOR = 8,
 };
 
 static uint64_t least(uint64_t a, uint64_t b)
@@ -258,12 +262,28 @@ static uint64_t median_ms(const struct host *h, const struct peer *except, peer_
     return values[n / 2];
 }
 
+/* A full disk queue is slow beside an idle broker, but leaderships can move only to the other
+ * replicas. Returns the upper median of the peers with the most traffic, or 0 without any load. */
+static uint64_t busy_peers_sync_ms(const struct host *h)
+{
+    uint64_t values[LIMIT_BROKERS], most = 0;
+    size_t n = 0;
+    for (const struct peer *p = h->peers; p != NULL; p = p->hh.next)
+        most = greatest(most, p->health.traffic);
+    if (most < BUSY_TRAFFIC_MIN) return 0;
+    for (const struct peer *p = h->peers; p != NULL && n < LIMIT_BROKERS; p = p->hh.next)
+        if (p->health.traffic >= most / BUSY_TRAFFIC_DIVISOR) values[n++] = sync_of(h, p);
+    qsort(values, n, sizeof *values, by_value);
+    return values[n / 2];
+}
+
 /* A stall of this process lengthens whatever it measures. */
 static void judge(struct host *h, struct delay_meter *meter, struct delay_sample sample,
                   const struct peer *except, peer_measure *measure)
 {
     if (sample.delay_ms >= floor_ms(h))
-        sample.peers_ms = greatest(median_ms(h, except, measure), peak_ms(&h->health.stall));
+        sample.peers_ms = greatest(greatest(sample.peers_ms, median_ms(h, except, measure)),
+                                   peak_ms(&h->health.stall));
     delay_meter_add(meter, sample, now_ms(h), h->options.election_timeout_ms);
 }
 
@@ -298,12 +318,14 @@ static void end_period(struct host *h)
     struct health *x = &h->health;
     uint64_t sync_ms = x->sync.current_ms;
     struct delay_sample sample = { .delay_ms = sync_ms,
+                                   .peers_ms = busy_peers_sync_ms(h),
                                    .duration_ms = greatest(sync_ms, PERIOD_MS) };
     judge(h, &x->disk, sample, NULL, sync_of);
     peak_end_period(&x->stall);
     peak_end_period(&x->sync);
     for (struct peer *p = h->peers; p != NULL; p = p->hh.next) {
         peak_end_period(&p->health.peak);
+        p->health.traffic /= 2;
         if (p->health.saturated_periods > 0) p->health.saturated_periods--;
     }
     x->period_began_ms = now_ms(h);

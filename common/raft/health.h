@@ -29,6 +29,7 @@ struct peer_health {
     bool has_sample;  /* the next tick judges `round_trip_ms` */
     uint64_t round_trip_ms, sampled_ms;
     uint64_t judged_ms; /* the meter has accounted for the time up to here */
+    uint64_t traffic;   /* bytes of frames in both directions, halved every period */
     struct recent_peak peak;
     struct delay_meter meter;
     uint64_t suspected_ms; /* when the meter last became suspect */

@@ -581,6 +581,7 @@ enum status host_receive(struct host *h, struct process_id from, struct piece fr
         if (from.role == h->options.self.role) {
             lag_receive(h, p, &decoded);
             health_receive(h, p, &decoded);
+            p->health.traffic += frame.slice.n;
             pulse_receive(h, p, &decoded);
         }
         s = receive_messages(h, from, &decoded, &rd);

@@ -25,10 +25,13 @@ void host_watch_begin(struct host *h)
     env_timer_start_coarse(h->env, &h->watch_timer, WATCH_MS, on_watch);
 }
 
-/* A process that is short of CPU time is slow to begin and to end a sync, however fast its disk is. */
-static uint64_t disk_age_ms(const struct host *h, uint64_t sync_age_us)
+/* A process that is short of CPU time is slow to begin and to end a sync, however fast its disk is.
+ * A pause of the process says nothing about the disk, so it counts as little more than one tick. */
+static uint64_t disk_age_ms(const struct host *h, uint64_t sync_age_us, uint64_t *watched_ms)
 {
     uint64_t age_ms = sync_age_us / 1000, grace_ms = lag_own_process_grace_ms(h);
+    if (age_ms > *watched_ms + (2 * WATCH_MS)) age_ms = *watched_ms + (2 * WATCH_MS);
+    *watched_ms = age_ms;
     return age_ms > grace_ms ? age_ms - grace_ms : 0;
 }
 
@@ -42,7 +45,7 @@ static void move_all_away(struct host *h)
  * record is durable here meanwhile, and nobody else would say why. */
 static void look_at_records(struct host *h)
 {
-    uint64_t age_ms = disk_age_ms(h, rlog_sync_age_us(&h->shard));
+    uint64_t age_ms = disk_age_ms(h, rlog_sync_age_us(&h->shard), &h->log_sync_ms);
     if (age_ms > MOVE_AWAY_MS && !h->is_sync_late)
         TRACE_WARN(h->env->trace,
                    "log sync is slow, replicas on this node are falling behind directory=%s "
@@ -107,7 +110,7 @@ static void record_log_ends(struct host *h)
 static void on_watch(struct env_timer *t)
 {
     struct host *h = CONTAINER_OF(t, struct host, watch_timer);
-    uint64_t age_ms = disk_age_ms(h, hard_state_sync_age_us(h->shard.hard_state));
+    uint64_t age_ms = disk_age_ms(h, hard_state_sync_age_us(h->shard.hard_state), &h->vote_sync_ms);
     env_timer_start_coarse(h->env, t, WATCH_MS, on_watch);
     record_log_ends(h);
     /* P6: an old copy that ran where nobody heard it must not overtake what is remembered of the real one. */

@@ -135,6 +135,7 @@ static void flush(struct host *h, struct peer *p, struct frame *f)
         h->messages_sent += frame_messages(f);
         frame_finish(f, h->options.boot, p->generation, h->options.account, &m);
         h->health.frame_bytes += m.size_bytes;
+        p->health.traffic += m.size_bytes;
         enum status s = h->options.send_frame(h->options.owner, p->id, m.at, m.n);
         free(m.at); /* the pieces' references are gone with the call */
         p->is_blocked = s != STATUS_OK;

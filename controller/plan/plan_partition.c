@@ -161,6 +161,29 @@ static bool founding_voter_is_gone(const struct planning *g, const struct wanted
     return false;
 }
 
+static bool has_just_run(const struct planning *g, struct attempt_key key)
+{
+    enum { ELECTION_MS = 10000 };
+    const struct attempt *t = attempts_find(g->a, key);
+    return t != NULL && (t->state == ATTEMPT_RUNNING ||
+                         (t->state == ATTEMPT_DONE && g->now_ms < t->ended_ms + ELECTION_MS));
+}
+
+/* A new partition is no outage, unless its first election takes too long. */
+static bool is_starting(const struct planning *g, const struct wanted_partition *p)
+{
+    bool is_new = false;
+    for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++) {
+        const struct seen_broker *b = seen_broker_find(g->s, r->broker);
+        if (!r->founder) continue;
+        if (r->refound_from != 0 || r->fate != FATE_STAYS || b == NULL || !b->connected)
+            return false;
+        is_new |= !r->created || has_just_run(g, (struct attempt_key){ p->raft_group, r->replica_id,
+                                                                       ACTION_START });
+    }
+    return is_new && !p->founded && !p->deleting;
+}
+
 static void tell_leaderless(struct planning *g, const struct wanted_partition *p)
 {
     size_t voters = 0, running = 0, intact = 0;
@@ -171,7 +194,10 @@ static void tell_leaderless(struct planning *g, const struct wanted_partition *p
         running += runs(g, p, &p->replicas[i]);
         intact += is_intact(g, p, &p->replicas[i]);
     }
-    if (running > voters / 2 || intact > voters / 2)
+    struct attempt_key transfer = { p->raft_group, 0, ACTION_ADD_STANDBY };
+    if (is_starting(g, p) || (running > voters / 2 && has_just_run(g, transfer)))
+        planning_waits(g, "wait for the election of a leader");
+    else if (running > voters / 2 || intact > voters / 2)
         planning_blocked(g, "no leader yet: %zu of %zu voters online", running, voters);
     else if (orphans_may_supersede(g->w, p, g->s, &why))
         planning_blocked(g, "%s", why.text);

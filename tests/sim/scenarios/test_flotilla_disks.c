@@ -219,3 +219,21 @@ TEST(the_reserve_is_room_for_one_start_and_is_made_again)
     }
     flotilla_free(f);
 }
+
+/* The sync ends soon after the pause, but the watch's timer comes first. */
+TEST(a_pause_during_a_sync_is_not_a_hung_disk)
+{
+    enum { PAUSE_MS = 50000 };
+    struct flotilla *f = begin(1, 1, 1);
+    struct sim_process *broker = flotilla_process(f, BROKER(1));
+    sim_disk_fail_always(flotilla_disk(f, BROKER(1)), SIM_OP_SYNC, "data/hard-state",
+                         SIM_FAULT_STUCK, sim_now_ms(flotilla_sim(f)) + PAUSE_MS + 4000);
+    flotilla_run(f, 2000);
+    sim_process_pause(broker);
+    flotilla_run(f, PAUSE_MS);
+    sim_process_resume(broker);
+    flotilla_run(f, 5000);
+    assert_int_equal(flotilla_deaths(f), 0);
+    flotilla_settle(f, 20000);
+    flotilla_free(f);
+}

@@ -10,7 +10,7 @@
 #include "common/raft/replica_private.h"
 #include "tests/sim/cluster/blocking_client.h"
 #include "tests/sim/cluster/flotilla_story.h"
-#include "tests/sim/cluster/flotilla_sysadmin.h"
+#include "tests/sim/cluster/sim_operator.h"
 
 enum { BROKERS = 3, PARTITIONS_MAX = 6, SICK = 1, TIMEOUT_MS = 60000 };
 enum { ONSET_MS = 10000, WATCHED_S = 20 };
@@ -370,5 +370,23 @@ TEST(a_broker_with_a_narrower_uplink_hands_over_whenever_the_load_returns)
     struct scene s;
     load_begin(&s, 1, 1);
     assert_true(verdicts_under_load(&s, 50000) >= 2);
+    scene_end(&s);
+}
+
+/* Idle brokers have fast syncs, but the leadership could move only to an equally loaded replica. */
+TEST(loaded_disks_are_not_slow_beside_idle_ones)
+{
+    enum { ALL_BROKERS = 6 };
+    struct scene s = { .f = begin(1, 1, ALL_BROKERS) };
+    s.producer = kafka_new(s.f, "producer", (int[]){ 1, 2, 3, 0 });
+    s.admin = sysadmin_new(s.f, "operator");
+    struct sim_operator o = { .f = s.f, .admin = s.admin };
+    WANT(s.f, operator_runs(&o, "topic create t --place 1,2,3 --wait") == 0);
+    for (int n = 1; n <= BROKERS; n++) sicken(&s, n, &slow_disk);
+    for (int i = 0; i < 40; i++) {
+        assert_int_equal(blocking_produce_values(s.producer, "t", 0, 0, 4 * HOT_RECORDS), 0);
+        for (int n = 1; n <= BROKERS; n++)
+            assert_int_equal(host_slow_reason(flotilla_node(s.f, BROKER(n))->host), SLOW_NONE);
+    }
     scene_end(&s);
 }

@@ -54,6 +54,27 @@ TEST(a_start_that_failed_waits_for_its_back_off_and_says_so)
     scene_close(&s);
 }
 
+TEST(a_new_partition_is_blocked_only_if_its_first_election_takes_long)
+{
+    struct scene s;
+    struct verdict v;
+    scene_init(&s, 3);
+    struct wanted_partition *p = scene_partition(&s, "1@1:F 2@2:F 3@3:F");
+    scene_explain(&s, 0, &v);
+    assert_int_equal(v.kind, VERDICT_WORKING);
+    scene_do(&s, NULL);
+    scene_has(&s, 1, "1:R");
+    scene_has(&s, 2, "2:R");
+    scene_has(&s, 3, "3:R");
+    for (size_t i = 0; i < p->n; i++) p->replicas[i].created = true;
+    scene_explain(&s, 0, &v);
+    assert_int_equal(v.kind, VERDICT_WORKING);
+    s.now_ms += 10000;
+    scene_explain(&s, 0, &v);
+    assert_int_equal(v.kind, VERDICT_BLOCKED);
+    scene_close(&s);
+}
+
 TEST(a_leader_with_an_own_entry_is_recorded_as_founded)
 {
     struct scene s;
