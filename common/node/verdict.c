@@ -63,10 +63,9 @@ static void remove_file(const struct identity *self, const char *name)
 static bool holds_node_state(const char *name)
 {
     static const char *const names[] = {
-        "fence",       "fence.twin",      "founding",       "founding.twin",
-        "hard-state",  "image",           "image.log",      "metadata",
-        "metadata.db", "metadata.db-wal", "partitions",     "producer-ids",
-        "refound",     "restore.db",      "restore.db-wal", "trash",
+        "fence",   "fence.twin", "founding",       "founding.twin",   "hard-state",
+        "image",   "image.log",  "metadata.db",    "metadata.db-wal", "producer-ids",
+        "refound", "restore.db", "restore.db-wal",
     };
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(name, names[i]) == 0) return true;
@@ -109,18 +108,52 @@ static enum status erase_in(struct env *env, const char *directory, bool (*match
     return s;
 }
 
+static bool is_not_of_the_file_system(const char *name)
+{
+    return strcmp(name, "lost+found") != 0 && name[0] != '.';
+}
+
+/* These may be mount points or symbolic links, which are emptied and stay. */
+static enum status erase_directories(const struct identity *self)
+{
+    static const char *const names[] = { "metadata", "partitions", "trash" };
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        char path[STORAGE_PATH_SIZE];
+        path_join(path, self->folder, names[i]);
+        if (env_path_exists(self->env, path) == STATUS_NOT_FOUND) continue;
+        enum status s = erase_in(self->env, path, is_not_of_the_file_system);
+        if (s != STATUS_OK) return s;
+        if (env_path_remove_folder(self->env, path) != STATUS_OK)
+            durable_sync_folder(self->env, path);
+    }
+    return STATUS_OK;
+}
+
+/* A start would take a directory that has stayed for replicas whose votes are lost. */
+static enum status create_hard_state(const struct identity *self, struct err *err)
+{
+    char path[STORAGE_PATH_SIZE];
+    struct hard_state *hs = NULL;
+    path_join(path, self->folder, "hard-state");
+    enum status s = hard_state_open(self->env, path, true, &hs, err);
+    if (s == STATUS_OK) hard_state_close(hs);
+    return s;
+}
+
 enum status verdict_apply_replace(struct identity *self, struct err *err)
 {
     struct directory_verdict v;
     if (!verdict_read(self, &v) || v.decision != HELLO_DECISION_REPLACE) return STATUS_OK;
     TRACE_WARN(self->env->trace, "erasing the outdated data, as the operator decided directory=%s",
                self->folder);
-    enum status s = erase_in(self->env, self->folder, holds_node_state);
+    enum status s = erase_directories(self);
+    if (s == STATUS_OK) s = erase_in(self->env, self->folder, holds_node_state);
     if (s != STATUS_OK) {
         env_failure_explain(self->env, s, self->folder, err);
         return s;
     }
     s = identity_renew(self, err);
+    if (s == STATUS_OK) s = create_hard_state(self, err);
     if (s == STATUS_OK) remove_file(self, FILE_NAME);
     return s;
 }

@@ -96,7 +96,7 @@ enum status metadata_group_open(const struct metadata_group_opts *opts, struct m
     snprintf(g->folder, sizeof g->folder, "%s/metadata", opts->data_folder);
     snprintf(path, sizeof path, "%s/metadata.db", opts->data_folder);
     enum status s = store_open(g->env, path, &g->store, err);
-    if (s == STATUS_CORRUPT && err != NULL) {
+    if (s == STATUS_CORRUPT && err != NULL && strstr(err->text, STORE_WAL_IS_OLDER) == NULL) {
         struct err cause = *err;
         err_set(err, "%s. To recover: " STORE_DAMAGE_ADVICE, cause.text);
     }

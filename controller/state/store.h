@@ -25,6 +25,8 @@
 #define STORE_DAMAGE_ADVICE                                                                        \
     "if other controllers are running, restart this one with an empty data "                       \
     "directory; otherwise move metadata.db* away and run it once with --recover"
+/* Part of an error that has its own advice. */
+#define STORE_WAL_IS_OLDER "is older than the database"
 
 struct access;
 struct store;

@@ -328,3 +328,42 @@ def test_all_nodes_return_from_snapshots_of_different_times(start_cluster, contr
     write(cluster, "later", "new")
     assert read(cluster, "orders") == ["old", "broker1", "broker2", "broker3"]
     assert read(cluster, "later") == ["old", "new"]
+
+
+def test_replacement_empties_a_linked_partitions_directory_and_keeps_it(start_cluster):
+    cluster = start_cluster(1, 3)
+    restored = cluster["broker3"]
+    create(cluster, "orders", "1,2,3")
+    outdate(cluster, restored)
+    restore(restored)
+    volume = restored.folder / "volume"
+    (restored.data / "partitions").rename(volume)
+    (restored.data / "partitions").symlink_to(volume)
+    (volume / "lost+found").mkdir()
+    old = {path.name for path in volume.iterdir()}
+    restored.start()
+    wait_advice(cluster, "flotilla broker replace 3")
+
+    cluster.flotilla("broker", "replace", 3, "--wait")
+    wait_healthy(cluster)
+    new = {path.name for path in volume.iterdir()}
+    assert new & old == {"lost+found"} and len(new) == len(old)
+
+
+def test_controller_names_the_wal_that_a_copy_in_two_passes_left_behind(start_cluster):
+    cluster = start_cluster(1, 1)
+    controller = cluster["controller1"]
+    snapshot(controller)
+    create(cluster, "orders", "1")
+    controller.stop()
+    shutil.copytree(controller.data, controller.folder / "snapshot", dirs_exist_ok=True)
+    restore(controller)
+    controller.start()
+    eventually("it exits", lambda: controller.state() == "exited")
+    advice = controller.log_tail(1)
+    assert "metadata.db-wal" in advice and "remove only that file" in advice and "metadata.db*" not in advice
+
+    (controller.data / "metadata.db-wal").unlink()
+    controller.start()
+    wait_healthy(cluster)
+    assert read(cluster, "orders") == ["old"]
