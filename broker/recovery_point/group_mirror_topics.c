@@ -199,6 +199,17 @@ static struct barrier_observation start_of(const struct job_item *item, struct d
     return start;
 }
 
+/* A purge or a trim moves a share group's start offset, and queue retention then deletes the records
+ * below it. After a promotion the operator may clear the source out, so that offset stays where it was
+ * last seen, or at `start`. A consumer group's offset moves only by a commit, and is still followed. */
+static int64_t offset_to_follow(const struct job_item *item, const struct cluster_topic *t,
+                                const struct source_offset *o, int64_t start)
+{
+    if (!item->job->is_share || t->mirror->phase < MIRROR_PHASE_ENDING) return o->offset;
+    const struct held_offset *h = mirrored_offset(item->group, t, o->partition);
+    return h != NULL ? h->barrier.latest.offset : start;
+}
+
 static void observe_offset(struct job_item *item, struct desk *d, const struct source_offset *o)
 {
     const struct group_mirror *m = item->job->mirror;
@@ -207,13 +218,13 @@ static void observe_offset(struct job_item *item, struct desk *d, const struct s
     char topic[LIMIT_TOPIC_NAME + 1];
     if (exists && source_offset_is_of(o, t)) {
         if (group_mirror_partition_is_local(m, d, item->group->id, t, o->partition)) return;
-        struct barrier_observation seen = { o->offset, o->metadata, item->job->asked_ms,
-                                            mirror_now_ms(m) };
+        struct barrier_observation start = start_of(item, d, t, o->partition);
+        struct barrier_observation seen = { offset_to_follow(item, t, o, start.offset), o->metadata,
+                                            item->job->asked_ms, mirror_now_ms(m) };
         /* Below feature level 4, readers would not get the log start for 0. */
         held_offsets_observe(&item->group->offsets,
                              (struct offset_key){ t->topic_id, o->partition },
-                             has_feature_level_4(m) ? start_of(item, d, t, o->partition) : seen,
-                             seen);
+                             has_feature_level_4(m) ? start : seen, seen);
     } else if (o->offset != BARRIER_DELETED && is_still_to_come(m, o)) {
         job_item_hold(item, MIRROR_GROUP_STATE_WAITING_FOR_RECORDS,
                       "the group is at offset %lld of %s-%d at the source, and %s",

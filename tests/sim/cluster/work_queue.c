@@ -72,15 +72,18 @@ static uint32_t run_worker(struct work_queue *q, int32_t jobs_max)
     return jobs;
 }
 
-void work_queue_step(struct work_queue *q)
+void work_queue_add_job(struct work_queue *q)
 {
     char value[24];
-    if (dice(q, 2) == 0) {
-        snprintf(value, sizeof value, "%zu", q->jobs.n);
-        staged_send(q->at->client, WORK_QUEUE_JOBS, (struct staged_record){ .value = value });
-        int64_t sent_ms = (int64_t)sim_now_ms(q->at->client->sim);
-        ARRAY_APPEND(&q->jobs, (struct job){ .results_due = 1, .sent_ms = sent_ms });
-    }
+    snprintf(value, sizeof value, "%zu", q->jobs.n);
+    staged_send(q->at->client, WORK_QUEUE_JOBS, (struct staged_record){ .value = value });
+    int64_t sent_ms = (int64_t)sim_now_ms(q->at->client->sim);
+    ARRAY_APPEND(&q->jobs, (struct job){ .results_due = 1, .sent_ms = sent_ms });
+}
+
+void work_queue_step(struct work_queue *q)
+{
+    if (dice(q, 2) == 0) work_queue_add_job(q);
     if (q->replayed_ms == 0 && dice(q, 5) == 0) run_worker(q, 1 + (int32_t)dice(q, 4));
 }
 

@@ -19,6 +19,7 @@ struct work_queue *work_queue_new(struct served_cluster *at);
 void work_queue_enable_queue_retention(struct work_queue *q);
 void work_queue_free(struct work_queue *q);
 
+void work_queue_add_job(struct work_queue *q);
 /* May add a job, and may let a worker finish part of the backlog. */
 void work_queue_step(struct work_queue *q);
 /* A trial worker accepts jobs on the standby without doing them. It may die as a member. */

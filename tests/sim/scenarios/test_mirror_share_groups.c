@@ -35,6 +35,7 @@ TEST(share_group_keeps_waiting_after_a_restart)
     share_consumer_reset(&original, 4);
     EVENTUALLY(start_offset() == 4);
     write_result_that_is_not_copied();
+    flotilla_run(t.target.f, 1000); /* until the broker has the pause on its disk */
     share_consumer_reset(&original, 8);
     restart_standby();
     assert_int_equal(start_offset(), 4);
@@ -61,6 +62,28 @@ TEST(deleted_share_group_is_deleted_here_and_frees_its_id)
     assert_int_equal(start_offset(), -1);
     mirror_offsets_commit(SOURCE, "s", "t", 0, 3);
     EVENTUALLY(mirror_offsets_read(TARGET, "s", "t", 0) == 3);
+}
+
+TEST(start_offset_does_not_follow_the_source_after_a_promotion)
+{
+    copy_start_offset(4);
+    promote_one_topic();
+    share_consumer_reset(&original, 10);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(start_offset(), 4);
+    assert_in_range(describe()->offsets_age_ms, 0, THREE_ROUNDS_MS);
+    restart_standby();
+    share_consumer_join(&copy);
+    assert_int_equal(share_consumer_accept(&copy, 10), 6);
+}
+
+TEST(share_group_that_is_first_seen_after_a_promotion_skips_nothing)
+{
+    promote();
+    share_consumer_reset(&original, 10);
+    EVENTUALLY(start_offset() >= 0);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(start_offset(), 0);
 }
 
 /* ---- drills ---- */
