@@ -1,6 +1,7 @@
 /* Staged messages and group settings across promotions, failovers, returns and restores. */
 #include "common/base/feature_level.h"
 #include "common/security/acl.h"
+#include "common/storage/durable.h"
 #include "proto/config_resource.h"
 #include "proto/gen/alter_share_group_offsets.h"
 #include "proto/gen/create_acls.h"
@@ -275,6 +276,77 @@ TEST(deleted_staging_topic_delivers_only_when_the_operator_asks)
 TEST(deleted_staging_topic_delivers_nothing_after_its_mirror_is_deleted)
 {
     switch_after_a_deletion("mirror delete m --keep-topics --yes");
+}
+
+static void require_at_source(const char *command)
+{
+    struct sim_operator op = { SOURCE->f, .admin = SOURCE->admin };
+    if (operator_runs(&op, "%s", command) != 0) fail_msg("%s: %s", command, op.error);
+}
+
+static void mirror_an_sqs_queue(void)
+{
+    begin_queue();
+    require_at_source("topic create mail --wait --config " TOPIC_QUEUE_GROUP "=mail.sqs");
+    require("mirror create m " SOURCE_PREFIX "broker1:9092 --standby --wait --timeout 60s");
+    assert_string_equal(local_topic("mail")->config.queue_group, "mail.sqs");
+}
+
+TEST(copy_of_a_deleted_sqs_queue_keeps_its_records_but_is_no_queue)
+{
+    mirror_an_sqs_queue();
+    assert_int_equal(produce_one(SOURCE, "mail"), 0);
+    await_end(TARGET, "mail", 1);
+    require_at_source("topic delete mail --yes --wait");
+    require("mirror promote m --wait --yes --timeout 60s");
+    assert_string_equal(local_topic("mail")->config.queue_group, "");
+    assert_int_equal(blocking_log_end(TARGET->client, "mail", 0), 1);
+}
+
+#define RETURN "mirror return m --to " SOURCE_PREFIX "controller1:9190 --tails /tails"
+
+TEST(queues_that_were_deleted_on_the_standby_stop_the_return)
+{
+    mirror_an_sqs_queue();
+    require("mirror failover m --yes --timeout 40s");
+    require("topic delete mail later --yes --wait");
+    expect_failure(RETURN " --dry-run", "2 blockers");
+    require_at_source("topic delete mail later --yes --wait");
+    require(RETURN " --dry-run");
+}
+
+static bool is_saved(struct uuid topic_id, const char *suffix, const char *value)
+{
+    char id[UUID_TEXT_SIZE];
+    struct buf *file;
+    uuid_to_text(topic_id, id);
+    assert_int_equal(durable_read(sim_process_env(sysadmin_process(TARGET->admin)),
+                                  arena_printf(&arena, "/tails/jobs.%s.%s", id, suffix), MIB(1),
+                                  &file),
+                     STATUS_OK);
+    bool is_found = contains(buf_slice(file), arena_printf(&arena, "\"%s\"", value));
+    buf_unref(file);
+    return is_found;
+}
+
+TEST(return_keeps_the_old_deliveries_of_copied_messages_out_of_the_file_to_replay)
+{
+    begin_queue();
+    require("mirror create m " SOURCE_PREFIX "broker1:9092 --standby --wait --timeout 60s");
+    const char *canceled = stage(SOURCE, "canceled", HEADER_DELAY_MS, "30000");
+    for (int i = 0; i < 40; i++) /* the old cluster delivers these during the return */
+        stage(SOURCE, "wanted", HEADER_DELAY_MS, arena_printf(&arena, "%d", 30000 + 1000 * i));
+    await_copy();
+    require("mirror failover m --yes --timeout 40s");
+    stage(TARGET, NULL, HEADER_CANCEL, canceled);
+    stage(SOURCE, "uncopied", HEADER_DELAY_MS, "0");
+    flotilla_run(TARGET->f, 35000);
+    struct uuid topic_id = local_topic("jobs")->mirror->source_topic_id;
+    require(RETURN " --yes --timeout 90s");
+    assert_true(is_saved(topic_id, "jsonl", "uncopied"));
+    assert_false(is_saved(topic_id, "jsonl", "canceled"));
+    assert_false(is_saved(topic_id, "jsonl", "wanted"));
+    assert_true(is_saved(topic_id, "repeated", "canceled"));
 }
 
 TEST(drill_that_rejects_jobs_raises_no_alarm_and_leaves_no_dead_letter)

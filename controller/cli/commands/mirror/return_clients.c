@@ -8,7 +8,7 @@
 #include "controller/cli/commands/mirror/verify.h"
 #include "proto/mirror_selection.h"
 
-static enum finding_kind blocker_unless_forced(const struct mirror_return *r)
+enum finding_kind return_blocker_unless_forced(const struct mirror_return *r)
 {
     return args_has(r->cli->args, "force") ? FINDING_WARNING : FINDING_BLOCKER;
 }
@@ -36,7 +36,7 @@ static void plan_group(struct mirror_return *r, const struct listed_group *g, js
             : "The mirror leaves it out, so use --force, and set its offsets afterwards with flotilla group reset";
     struct slice reported = SLICE_NULL;
     if (failure != NULL) {
-        findings_add(&r->plan, blocker_unless_forced(r), "groups", group,
+        findings_add(&r->plan, return_blocker_unless_forced(r), "groups", group,
                      "its offsets cannot be read: %s", failure);
         return;
     }
@@ -48,7 +48,7 @@ static void plan_group(struct mirror_return *r, const struct listed_group *g, js
             (is_share && has_offset_in(theirs, topic)))
             continue;
         reported = topic;
-        findings_add(&r->plan, blocker_unless_forced(r), "groups", group,
+        findings_add(&r->plan, return_blocker_unless_forced(r), "groups", group,
                      "it would lose its offsets in topic %s, and may then skip records. %s",
                      arena_text(&r->arena, topic), remedy);
     }
@@ -74,7 +74,7 @@ void return_plan_groups(struct mirror_return *r, struct remote *primary, struct 
     struct string_array all_topics = copied_topics(r, standby);
     if (!inventory_groups(primary, &r->arena, &ours, &err) ||
         !inventory_groups(standby, &r->arena, &theirs, &err)) {
-        findings_add(&r->plan, blocker_unless_forced(r), "groups", NULL, "%s", err.text);
+        findings_add(&r->plan, return_blocker_unless_forced(r), "groups", NULL, "%s", err.text);
         return;
     }
     struct listed_group *copied = arena_array(&r->arena, ours.n, sizeof *copied);
@@ -121,7 +121,7 @@ static void plan_acls(struct mirror_return *r, struct remote *primary, struct re
         acl_binding_text(&acl, text);
         bool allows = acl.permission == ACL_PERMISSION_ALLOW;
         findings_add(
-            &r->plan, allows ? blocker_unless_forced(r) : FINDING_WARNING, "acls", text,
+            &r->plan, allows ? return_blocker_unless_forced(r) : FINDING_WARNING, "acls", text,
             "only the primary has it. If it was revoked, delete it there with flotilla acl delete; otherwise add it on the standby, or use --force");
     }
 }
@@ -136,7 +136,7 @@ static bool read_quotas(struct mirror_return *r, struct remote *cluster,
     struct err err;
     if (inventory_quotas(cluster, &r->arena, &response, &err))
         return mirror_quotas_plan(&response, &r->arena, out, &refusals);
-    findings_add(&r->plan, blocker_unless_forced(r), "quotas", NULL, "%s", err.text);
+    findings_add(&r->plan, return_blocker_unless_forced(r), "quotas", NULL, "%s", err.text);
     return false;
 }
 
@@ -149,7 +149,7 @@ static void plan_quotas(struct mirror_return *r, struct remote *primary, struct 
         if (theirs.n == 0 || bsearch(&ours.at[i], theirs.at, theirs.n, sizeof *theirs.at,
                                      stored_quota_compare) == NULL)
             findings_add(
-                &r->plan, blocker_unless_forced(r), "quotas",
+                &r->plan, return_blocker_unless_forced(r), "quotas",
                 verify_quota_name(&r->arena, &ours.at[i]),
                 "only the primary has it. If it was lifted, delete it there with flotilla quota delete; otherwise set it on the standby, or use --force");
 }
@@ -179,12 +179,12 @@ static void plan_users(struct mirror_return *r, struct remote *primary, struct r
                                                  .user_excludes =
                                                      &r->forward.selection.user_excludes,
                                                  .missing_kind = FINDING_WARNING,
-                                                 .extra_kind = blocker_unless_forced(r) };
+                                                 .extra_kind = return_blocker_unless_forced(r) };
     if (theirs == NULL || !access_keys_compare(&keys, &r->plan, &err)) {
-        findings_add(&r->plan, blocker_unless_forced(r), "users", NULL, "%s", err.text);
+        findings_add(&r->plan, return_blocker_unless_forced(r), "users", NULL, "%s", err.text);
     } else {
         report_missing_users(
-            r, ours, theirs, blocker_unless_forced(r),
+            r, ours, theirs, return_blocker_unless_forced(r),
             "only the primary has it. If it was revoked, delete it there with flotilla user delete; otherwise create it on the standby, or use --force");
         report_missing_users(
             r, theirs, ours, FINDING_WARNING,

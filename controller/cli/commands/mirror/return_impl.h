@@ -8,8 +8,10 @@
 
 #include "controller/cli/client/offsets.h"
 #include "controller/cli/commands/mirror/findings.h"
+#include "controller/cli/commands/mirror/inventory.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/remote.h"
+#include "proto/record.h"
 
 /* How far earlier runs have come. */
 enum return_stage {
@@ -36,7 +38,9 @@ struct mirror_return {
     enum return_stage stage;
     bool has_reverse_mirror, expects_tails;
     struct findings plan;
-    json_t *saved_tails;
+    struct topic_settings *staging; /* of the staging topics that the standby's mirror had copied */
+    size_t staging_n;
+    json_t *saved_tails, *saved_repeats;
 };
 
 /* ---- return_session.c ---- */
@@ -66,11 +70,23 @@ int64_t *return_find_tail_starts(struct mirror_return *r, struct offsets *primar
 int return_compare_logs(struct remote *standby, struct offsets *primary, int64_t *starts,
                         bool *is_certain);
 
-/* ---- return_clients.c; both add to the plan ---- */
+/* ---- return_clients.c ---- */
 
+enum finding_kind return_blocker_unless_forced(const struct mirror_return *r);
+/* Both add to the plan. */
 void return_plan_groups(struct mirror_return *r, struct remote *primary, struct remote *standby,
                         const struct string_array *recopied_topics);
 void return_plan_access(struct mirror_return *r, struct remote *primary, struct remote *standby);
+
+/* ---- return_deliveries.c ---- */
+
+/* Fills in r->staging, and may add blockers to the plan. */
+void return_read_staging_topics(struct mirror_return *r, struct remote *standby);
+/* For each partition of the staging topics that write to `target`, the offset below which the standby had
+ * their messages. The array is in r->arena, and empty for any other topic. */
+struct int64_array return_staged_ends(struct mirror_return *r, const char *target);
+/* Whether a broker has written the record for such a message. */
+bool return_is_repeated(const struct int64_array *staged_ends, const struct record *record);
 
 /* ---- return_standby.c ---- */
 

@@ -289,6 +289,18 @@ static const int64_t *plan_tail_starts(struct planning *p, const char *name, uin
     return starts;
 }
 
+static void warn_of_replay(struct planning *p, const char *name)
+{
+    if (return_staged_ends(p->r, name).n > 0)
+        findings_add(
+            &p->r->plan, FINDING_WARNING, "topics", name,
+            "the primary's deliveries of staged messages that the standby had too are saved apart, in a .repeated file. Do not replay it, because the standby has delivered or canceled those messages, or holds them");
+    if (may_be_compacted(p, name))
+        findings_add(
+            &p->r->plan, FINDING_WARNING, "topics", name,
+            "compacted, so replaying its file would overwrite newer values. First remove the keys that were written since the switch");
+}
+
 static void plan_tails(struct planning *p, const char *name, uint32_t n)
 {
     struct mirror_return *r = p->r;
@@ -334,6 +346,7 @@ static void plan_tails(struct planning *p, const char *name, uint32_t n)
                      "compacted, so it is copied again if the standby may have removed tombstones");
     else
         findings_add(&r->plan, FINDING_NOTE, "topics", name, "continued without a new copy");
+    if (has_diverged) warn_of_replay(p, name);
 }
 
 /* The mirror of the primary that copies the topic now, or NULL. */
@@ -403,6 +416,26 @@ static void plan_topic(struct planning *p, const struct metadata_topic_result *t
         plan_tails(p, name, ours->partitions.n);
 }
 
+/* The standby may have deleted it. An ordinary topic then only takes space, but a queue would run
+ * jobs that were withdrawn. */
+static void plan_kept_topic(struct planning *p, const struct metadata_topic_result *t)
+{
+    struct mirror_return *r = p->r;
+    const char *name = arena_text(&r->arena, t->name);
+    struct topic_settings settings;
+    bool delivers = is_staging_topic(t->topic_id);
+    struct arena outer = scratch_begin(p->primary.cli);
+    delivers = delivers || read_settings(&p->primary, name, &settings) != CLI_DONE ||
+               inventory_setting(&settings, TOPIC_QUEUE_GROUP).n > 0;
+    scratch_end(p->primary.cli, outer);
+    if (delivers)
+        findings_add(
+            &r->plan, return_blocker_unless_forced(r), "topics", name,
+            "only the primary has it, and would deliver its messages. If it was deleted on the standby, delete it on the primary with flotilla topic delete; otherwise use --force");
+    else
+        findings_add(&r->plan, FINDING_NOTE, "topics", name, "only on the primary, and kept");
+}
+
 static void plan_topics(struct planning *p)
 {
     struct mirror_return *r = p->r;
@@ -414,8 +447,7 @@ static void plan_topics(struct planning *p)
         const struct metadata_topic_result *t = &p->primary.metadata.topics.at[i];
         if (inventory_is_copied(&r->forward.selection, t) &&
             remote_topic(&p->standby, t->name) == NULL)
-            findings_add(&r->plan, FINDING_NOTE, "topics", arena_text(&r->arena, t->name),
-                         "only on the primary, and kept");
+            plan_kept_topic(p, t);
     }
     left_behind_hidden_topics(&p->standby, &r->forward.selection, FINDING_BLOCKER, &r->plan);
     left_behind_staging_topics(&p->standby, &r->forward.selection, FINDING_BLOCKER, &r->plan);
@@ -486,6 +518,7 @@ static int plan_copy(struct planning *p, struct cli *cli)
         return cli_fail(cli, (enum cli_exit)result,
                         "the --source options must say how the primary reaches the standby");
     p->standby.name = "the standby";
+    return_read_staging_topics(p->r, &p->standby);
     plan_topics(p);
     return_plan_groups(p->r, &p->primary, &p->standby,
                        &(struct string_array){ .at = p->recopied.at,

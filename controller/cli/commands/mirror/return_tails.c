@@ -1,5 +1,6 @@
 /* Saves what only the primary has of a diverged topic, as `flotilla consume -o json` prints it. The
- * file's name has the topic's id, which a new copy changes, so no later return overwrites it. */
+ * file's name has the topic's id, which a new copy changes, so no later return overwrites it.
+ * Records that must not be replayed (return_deliveries.c) go to a second file. */
 #include "common/base/assert.h"
 #include "common/config/staging_topic.h"
 #include "common/storage/durable.h"
@@ -8,11 +9,19 @@
 #include "controller/cli/commands/records/record_commands.h"
 #include "controller/cli/records/record_view.h"
 
-struct tail_file {
-    const char *topic;
+enum tail_part { TAIL_TO_REPLAY, TAIL_REPEATED, TAIL_PARTS };
+
+struct tail_output {
+    const char *path, *temporary;
     struct env_file *file;
     uint64_t size_bytes;
     int64_t records;
+};
+
+struct tail_file {
+    const char *topic;
+    struct tail_output parts[TAIL_PARTS];
+    struct int64_array staged_ends;
     bool is_complete;
     int64_t copied_from,
         copied_end;     /* the partition's offsets that came from the standby, which has them */
@@ -62,9 +71,11 @@ static bool write_record(void *arg, struct consume_range *range, const struct re
     char *line = json_dumps(tree, JSON_COMPACT);
     ASSERT(line != NULL);
     const struct slice pieces[] = { slice_of_text(line), slice_of_text("\n") };
-    if (f->status == STATUS_OK) f->status = env_file_writev(f->file, pieces, 2, f->size_bytes);
-    f->size_bytes += pieces[0].n + 1;
-    f->records++;
+    struct tail_output *o =
+        &f->parts[return_is_repeated(&f->staged_ends, record) ? TAIL_REPEATED : TAIL_TO_REPLAY];
+    if (f->status == STATUS_OK) f->status = env_file_writev(o->file, pieces, 2, o->size_bytes);
+    o->size_bytes += pieces[0].n + 1;
+    o->records++;
     free(line);
     json_decref(tree);
     return f->status == STATUS_OK;
@@ -122,50 +133,72 @@ static int write_tails(struct mirror_return *r, struct cli *cli,
 }
 
 /* The request to copy the topic again can fail, and its file is then written once more. */
-static bool is_listed(const struct mirror_return *r, const char *path)
+static bool is_listed(const json_t *saved, const char *path)
 {
     json_t *file = show_text(slice_of_text(path));
     bool is_found = false;
-    for (size_t i = 0; i < json_array_size(r->saved_tails); i++)
-        is_found |= json_equal(json_object_get(json_array_get(r->saved_tails, i), "file"), file);
+    for (size_t i = 0; i < json_array_size(saved); i++)
+        is_found |= json_equal(json_object_get(json_array_get(saved, i), "file"), file);
     json_decref(file);
     return is_found;
+}
+
+static int report_part(struct mirror_return *r, struct cli *cli, const struct tail_file *f,
+                       enum tail_part part)
+{
+    const struct tail_output *o = &f->parts[part];
+    json_t *saved = part == TAIL_TO_REPLAY ? r->saved_tails : r->saved_repeats;
+    if (o->records == 0 || is_listed(saved, o->path)) return CLI_DONE;
+    json_array_append_new(saved, json_pack("{s:s, s:I, s:o}", "topic", f->topic, "records",
+                                           (json_int_t)o->records, "file",
+                                           show_text(slice_of_text(o->path))));
+    cli_progress(cli, NULL);
+    if (cli->is_json) return CLI_DONE;
+    return cli_done(cli, NULL, "saved %lld record%s of topic %s in %s%s\n", (long long)o->records,
+                    o->records == 1 ? "" : "s", f->topic, o->path,
+                    part == TAIL_REPEATED ? "; do not replay that file" : "");
+}
+
+/* Publishes the file if it is complete and has records. */
+static void close_part(struct env *env, const char *directory, struct tail_file *f,
+                       const struct tail_output *o)
+{
+    if (o->file == NULL) return;
+    bool is_kept = f->is_complete && o->records > 0;
+    if (is_kept && f->status == STATUS_OK) f->status = env_file_datasync(o->file);
+    env_file_close(o->file);
+    if (is_kept && f->status == STATUS_OK) f->status = env_path_rename(env, o->temporary, o->path);
+    if (is_kept && f->status == STATUS_OK) f->status = env_path_sync_folder(env, directory);
+    env_path_unlink(env, o->temporary);
 }
 
 int return_save_tails(struct mirror_return *r, struct cli *cli,
                       const struct describe_mirrors_topic *t, bool *is_saved, struct err *why)
 {
+    static const char *const suffixes[TAIL_PARTS] = { "jsonl", "repeated" };
     struct env *env = cli->opts->env;
     struct tail_file f = { .topic = arena_text(&r->arena, t->name) };
     char id[UUID_TEXT_SIZE];
     uuid_to_text(t->topic_id, id);
-    const char *path =
-        arena_printf(&r->arena, "%s/%.200s.%s.jsonl", r->tails_directory, f.topic, id);
-    const char *temporary = arena_printf(&r->arena, "%s.tmp", path);
+    f.staged_ends = return_staged_ends(r, f.topic);
     int result = return_prepare_directory(r, cli);
     if (result != CLI_DONE) return result;
-    env_path_unlink(env, temporary);
-    f.status =
-        env_file_open(env, temporary, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_PRIVATE, &f.file);
-    if (f.status == STATUS_OK) {
-        result = write_tails(r, cli, t, &f, why);
-        if (f.status == STATUS_OK) f.status = env_file_datasync(f.file);
-        env_file_close(f.file);
+    for (size_t i = 0; i < TAIL_PARTS && f.status == STATUS_OK; i++) {
+        struct tail_output *o = &f.parts[i];
+        o->path = arena_printf(&r->arena, "%s/%.200s.%s.%s", r->tails_directory, f.topic, id,
+                               suffixes[i]);
+        o->temporary = arena_printf(&r->arena, "%s.tmp", o->path);
+        env_path_unlink(env, o->temporary);
+        f.status = env_file_open(env, o->temporary,
+                                 ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_PRIVATE, &o->file);
     }
-    bool has_tail = f.is_complete && f.records > 0;
-    if (has_tail && f.status == STATUS_OK) f.status = env_path_rename(env, temporary, path);
-    if (has_tail && f.status == STATUS_OK) f.status = env_path_sync_folder(env, r->tails_directory);
-    env_path_unlink(env, temporary);
+    if (f.status == STATUS_OK) result = write_tails(r, cli, t, &f, why);
+    for (size_t i = 0; i < TAIL_PARTS; i++) close_part(env, r->tails_directory, &f, &f.parts[i]);
     if (f.status != STATUS_OK)
-        return cli_fail(cli, CLI_FAILED, "cannot write %s: %s; topic %s keeps its records", path,
-                        status_text(f.status), f.topic);
+        return cli_fail(cli, CLI_FAILED, "cannot write %s: %s; topic %s keeps its records",
+                        f.parts[TAIL_TO_REPLAY].path, status_text(f.status), f.topic);
     *is_saved = f.is_complete;
-    if (!has_tail || is_listed(r, path)) return result;
-    json_array_append_new(r->saved_tails,
-                          json_pack("{s:s, s:I, s:o}", "topic", f.topic, "records",
-                                    (json_int_t)f.records, "file", show_text(slice_of_text(path))));
-    cli_progress(cli, NULL);
-    if (cli->is_json) return CLI_DONE;
-    return cli_done(cli, NULL, "saved %lld record%s of topic %s in %s\n", (long long)f.records,
-                    f.records == 1 ? "" : "s", f.topic, path);
+    for (enum tail_part part = 0; part < TAIL_PARTS && f.is_complete && result == CLI_DONE; part++)
+        result = report_part(r, cli, &f, part);
+    return result;
 }
