@@ -230,3 +230,39 @@ def test_standby_that_trims_after_the_promotion_is_copied_again_unless_it_has_a_
     assert done.returncode == int(has_tail), done.stderr
     assert records(west, "jobs") == expected
     assert east.ask("mirror", "list") == []
+
+
+def test_a_primary_that_is_in_use_stops_the_return_and_the_failover_can_be_discarded(east, west, tmp_path):
+    def blockers(*options):
+        done = go_back(east, west, tmp_path, "--yes", *options)
+        assert done.returncode == 1 and "mirror delete east" in done.stdout
+        return [(row["area"], row["subject"]) for row in json.loads(done.stdout)["findings"]
+                if row["kind"] == "blocker"]
+
+    fill(east, "orders")
+    east.flotilla("group", "reset", "billing", "orders", "--to", 2)
+    fail_over(east, west)
+    west.flotilla("produce", "orders", stdin="only a test\n")
+    with GroupMember(east.bootstrap, "billing", "orders", []) as consumer:
+        eventually("the consumer runs", lambda: consumer.count == 8, 120)
+        assert blockers("--timeout", "12s") == [("groups", "billing")]
+    with SteadyProducer("shop", "orders", {"bootstrap.servers": east.bootstrap}) as producer:
+        producer.wait_until_flowing()
+        assert blockers("--force", *PATIENCE) == [("producers", "orders")]
+    assert east.ask("mirror", "list") == []
+
+    west.flotilla("mirror", "delete", "east")
+    west.flotilla("topic", "delete", "orders", "--wait")
+    west.flotilla("mirror", "create", "east", east.bootstrap, "--standby", "--wait", *PATIENCE)
+    wait_copied(east, west, "orders")
+    eventually("the check passes", lambda: west.flotilla("mirror", "status", "east", "--check"), 120)
+    eventually("the group follows the primary", lambda: west.ask("group", "describe", "billing")["partitions"]
+               [0]["committed"] == 10, 120)
+
+
+def test_the_return_warns_against_replaying_the_tail_of_a_compacted_topic(east, west, tmp_path):
+    fill(east, "prices", 10, "--config", "cleanup.policy=compact")
+    fail_over(east, west)
+    east.flotilla("produce", "prices", "--key", "=", stdin="k1=old\n")
+    findings = json.loads(go_back(east, west, tmp_path, "--dry-run").stdout)["findings"]
+    assert ("warning", "prices") in [(row["kind"], row["subject"]) for row in findings if "replay" in row["detail"]]

@@ -60,6 +60,9 @@ int return_inspect_primary(struct mirror_return *r, struct cli *cli);
 /* NULL if the mirror has no topic of that name. */
 const struct describe_mirrors_topic *return_topic_in(const struct describe_mirrors_mirror *m,
                                                      struct slice name);
+/* The first offset of the source's partition that the mirror had not copied at its switch. */
+int64_t return_switch_offset(const struct describe_mirrors_mirror *m, struct slice topic,
+                             int32_t partition);
 /* For each partition of a topic that is open on the primary, the offset below which the standby has
  * copied that log. It is lower than the switch offset if the primary has lost records that were copied.
  * The array is in r->arena. NULL: a partition is unavailable, and `err` names it. */
@@ -88,8 +91,15 @@ struct int64_array return_staged_ends(struct mirror_return *r, const char *targe
 /* Whether a broker has written the record for such a message. */
 bool return_is_repeated(const struct int64_array *staged_ends, const struct record *record);
 
+/* ---- return_usage.c ---- */
+
+/* Adds a blocker for each application that still uses the primary. It can take a minute. */
+int return_plan_usage(struct mirror_return *r, struct remote *primary);
+
 /* ---- return_standby.c ---- */
 
+/* Whether the mirror selects the group, and it has members. */
+bool return_group_is_active(const struct mirror_return *r, const struct listed_group *g);
 /* Waits until no selected group has members. */
 int return_await_consumers(struct mirror_return *r, struct cli *cli);
 int return_pause_deliveries(struct mirror_return *r, struct cli *cli);

@@ -37,9 +37,8 @@ const struct describe_mirrors_topic *return_topic_in(const struct describe_mirro
     return bsearch(&name, m->topics.at, m->topics.n, sizeof *m->topics.at, compare_name);
 }
 
-/* The first offset of the source's partition that the mirror had not copied at its switch. */
-static int64_t switch_offset_of(const struct describe_mirrors_mirror *m, struct slice topic,
-                                int32_t partition)
+int64_t return_switch_offset(const struct describe_mirrors_mirror *m, struct slice topic,
+                             int32_t partition)
 {
     const struct describe_mirrors_topic *t = return_topic_in(m, topic);
     if (t == NULL || (uint32_t)partition >= t->partitions.n) return 0;
@@ -87,7 +86,7 @@ int64_t *return_find_tail_starts(struct mirror_return *r, struct offsets *primar
     uint32_t n = primary->place.partitions_n;
     int64_t *starts = arena_array(&r->arena, n, sizeof *starts);
     for (uint32_t i = 0; i < n; i++) {
-        starts[i] = switch_offset_of(&r->forward, slice_of_text(primary->topic), (int32_t)i);
+        starts[i] = return_switch_offset(&r->forward, slice_of_text(primary->topic), (int32_t)i);
         if (starts[i] == 0) continue;
         const struct mirror_partition_report *report = copy->partitions.at[i].report;
         if (report == NULL) {
@@ -277,7 +276,7 @@ static const int64_t *plan_tail_starts(struct planning *p, const char *name, uin
     else
         err_set(&why, "the primary does not serve it; see flotilla cluster status there");
     for (uint32_t i = 0; i < n; i++)
-        forks[i] = switch_offset_of(&p->r->forward, slice_of_text(name), (int32_t)i);
+        forks[i] = return_switch_offset(&p->r->forward, slice_of_text(name), (int32_t)i);
     if (starts != NULL && return_compare_logs(&p->standby, &at, forks, has_diverged) != CLI_DONE) {
         err_set(&why, "its records cannot be compared with the standby's");
         starts = NULL;
@@ -317,7 +316,7 @@ static void plan_tails(struct planning *p, const char *name, uint32_t n)
             return;
         }
         has_diverged |=
-            ends[i].offset != switch_offset_of(&r->forward, ends[i].topic, ends[i].partition);
+            ends[i].offset != return_switch_offset(&r->forward, ends[i].topic, ends[i].partition);
         if (ends[i].offset > starts[i]) tail_offsets += ends[i].offset - starts[i];
     }
     /* The standby may have no record left by which the reverse mirror could tell these logs apart. */
@@ -542,6 +541,8 @@ int return_inspect_primary(struct mirror_return *r, struct cli *cli)
             arena_text(&r->arena, p.primary.metadata.cluster_id), r->name,
             arena_text(&r->arena, r->forward.source_cluster_id));
     if (result == CLI_DONE) result = find_stage(&p, cli);
+    if (result == CLI_DONE && r->stage == RETURN_NOT_BEGUN)
+        result = return_plan_usage(r, &p.primary);
     if (result == CLI_DONE && r->stage < RETURN_PROMOTING) result = plan_copy(&p, cli);
     remote_close(&p.standby);
     remote_close(&p.primary);

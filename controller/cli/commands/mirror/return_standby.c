@@ -13,6 +13,12 @@
 
 enum operation { OPERATION_SET, OPERATION_DELETE };
 
+bool return_group_is_active(const struct mirror_return *r, const struct listed_group *g)
+{
+    return !slice_equal_text(g->state, "Empty") && !slice_equal_text(g->state, "Dead") &&
+           mirror_selects_group(&r->forward.selection, g->id);
+}
+
 static bool may_have_consumers(const struct mirror_return *r, struct remote *standby,
                                struct arena *a, struct err *why)
 {
@@ -20,9 +26,7 @@ static bool may_have_consumers(const struct mirror_return *r, struct remote *sta
     if (!inventory_groups(standby, a, &groups, why)) return true;
     for (size_t i = 0; i < groups.n; i++) {
         const struct listed_group *g = &groups.at[i];
-        if (slice_equal_text(g->state, "Empty") || slice_equal_text(g->state, "Dead") ||
-            !mirror_selects_group(&r->forward.selection, g->id))
-            continue;
+        if (!return_group_is_active(r, g)) continue;
         err_set(why, "group %s still has members on the standby; stop them", arena_text(a, g->id));
         return true;
     }
