@@ -351,8 +351,11 @@ static bool resume_group(struct group_mirror *m, struct desk *d, struct slice id
     bool is_accepted = is_listed(g) && g->absent_listings == 0 && !group_has_local_members(d, id) &&
                        (stored == NULL || stored->pending == NULL) &&
                        !group_mirror_is_released(group_mirror_goal(m), id);
-    group_mirror_write_mark(m, d, id,
-                            is_accepted ? MIRROR_MARK_COPYING : desk_mark(d, m->since_version, id));
+    enum mirror_mark mark = is_accepted ? MIRROR_MARK_COPYING : desk_mark(d, m->since_version, id);
+    struct mirror_mark_value value = group_mirror_mark_value(m, d, id, mark);
+    /* The local offsets stay until the source's are stored, and the source may be lost by now. */
+    value.has_diverged |= is_accepted;
+    desk_write_mark(d, m->since_version, id, &value);
     if (!is_accepted) return false;
     forget_offsets(m->all, g);
     m->next_round_ms = 0;

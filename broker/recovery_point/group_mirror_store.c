@@ -276,6 +276,9 @@ static void write_changes(struct group_store *s, struct desk *d)
     ASSERT(!is_settled(mark));
     bool needs_mark = !is_being_copied(mark) && g->offsets != NULL;
     if (needs_mark) mark = MIRROR_MARK_COPYING;
+    /* The first copy after a resumption ends the divergence. */
+    needs_mark |= mark == MIRROR_MARK_COPYING && g->usage.is_observed &&
+                  desk_mark_value(d, s->pass->mirror->since_version, g->id).has_diverged;
     s->share.items = arena_array(&s->pass->arena, HASH_COUNT(g->offsets), sizeof *s->share.items);
     g->clamped_offsets = 0;
     HASH_ITER(hh, g->offsets, h, next)

@@ -44,6 +44,25 @@ TEST(divergence_outlasts_a_restart_and_the_loss_of_the_source)
     EVENTUALLY(copied("t") == 4 && findings().n == 0);
 }
 
+TEST(divergence_outlasts_a_resumption_that_the_lost_source_cannot_serve)
+{
+    commit(TARGET, "t", 9);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    commit(SOURCE, "t", 4);
+    EVENTUALLY(contains(findings(), "group_diverged: group g"));
+    flotilla_kill(t.source.f, BROKER(1), SIM_POWER_LOSS);
+    act_on_groups(ALTER_MIRROR_ACTION_RESUME_GROUPS, "g");
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    expect_words(findings(), "group_diverged: group g");
+    restart_standby();
+    expect_words(findings(), "group_diverged: group g");
+    flotilla_start(t.source.f, BROKER(1));
+    EVENTUALLY(copied("t") == 4 && findings().n == 0);
+    flotilla_kill(t.source.f, BROKER(1), SIM_POWER_LOSS);
+    restart_standby();
+    assert_false(contains(findings(), "group_diverged"));
+}
+
 TEST(move_at_the_source_while_the_coordinator_is_down_is_a_divergence)
 {
     EVENTUALLY(heartbeat(TARGET, JOIN) == 0);

@@ -32,13 +32,14 @@ static bool are_copied(const struct describe_mirrors_mirror *m, const struct str
 {
     for (uint32_t i = 0; i < m->groups.n; i++) {
         const struct mirror_group_report *g = &m->groups.at[i];
-        if (g->state == MIRROR_GROUP_STATE_COPYING ||
+        bool is_diverged = g->conflict == MIRROR_GROUP_CONFLICT_GROUP_DIVERGED;
+        if ((g->state == MIRROR_GROUP_STATE_COPYING && !is_diverged) ||
             !mirror_patterns_match(patterns, g->group_id) ||
             !mirror_selects_group(&m->selection, g->group_id))
             continue;
         err_set(why, "group %.*s is %s; the source must have it, and no client may use it here",
                 (int)g->group_id.n, g->group_id.n > 0 ? (const char *)g->group_id.at : "",
-                mirror_group_state_text(g->state));
+                is_diverged ? "diverged" : mirror_group_state_text(g->state));
         return false;
     }
     return !mirror_view_is_incomplete(m, why);
@@ -72,6 +73,11 @@ int resume_groups_run(struct cli *cli, const char *mirror)
     int result = mirror_describe(cli, mirror, MIRROR_GROUPS, &cli->arena, &m);
     if (result == CLI_DONE && m.is_paused)
         return cli_fail(cli, CLI_FAILED, "mirror %s is paused; resume it first", mirror);
+    if (result == CLI_DONE && m.reason != MIRROR_REASON_NONE)
+        return cli_fail(
+            cli, CLI_FAILED,
+            "the source's offsets cannot be read (%s). If the source is lost, set the group's offsets with flotilla group reset after the failover",
+            mirror_reason_text(m.reason));
     for (uint32_t i = 0; i < q.groups.n && result == CLI_DONE; i++)
         result = check_pattern(cli, &m, q.groups.at[i]);
     if (result != CLI_DONE) return result;
