@@ -76,6 +76,19 @@ static void take_source(const struct taking *x)
 
 /* ---- topics ---- */
 
+/* The exclusion would also leave the topic out of the return, which is the remedy then. */
+static bool awaits_return(const struct taking *x)
+{
+    return x->m->are_groups_released || (x->m->is_standby && !x->is_copying);
+}
+
+static const char *return_advice(const struct taking *x)
+{
+    return x->m->is_standby && !x->is_copying
+               ? "; this standby copies nothing until `flotilla mirror return` has finished"
+               : "";
+}
+
 static void take_promoted_topic(const struct taking *x, const struct describe_mirrors_topic *t)
 {
     const enum mirror_item_kind kind = MIRROR_ITEM_KIND_TOPIC;
@@ -85,12 +98,11 @@ static void take_promoted_topic(const struct taking *x, const struct describe_mi
     }
     mirror_inventory_not_copied(x->inv, kind, t->name, "source_written",
                                 "the source has %" PRId64
-                                " offsets that were not copied before the promotion%s%s",
+                                " offsets that were not copied before the promotion%s%s%s",
                                 t->uncopied_offsets,
                                 t->uncopied_ranges.n > 0 ? ", as partition:offsets " : "",
-                                text_of(x, t->uncopied_ranges));
-    /* After a failover, the exclusion would also leave the topic out of the return. */
-    if (!x->m->are_groups_released) advise_exclusion(x, "--exclude-topic", t->name);
+                                text_of(x, t->uncopied_ranges), return_advice(x));
+    if (!awaits_return(x)) advise_exclusion(x, "--exclude-topic", t->name);
 }
 
 static void take_failing_topic(const struct taking *x, const struct describe_mirrors_topic *t)
@@ -163,7 +175,7 @@ static void take_successor(const struct taking *x, const struct describe_mirrors
     else if (x->is_copying)
         mirror_inventory_advise(x->inv, REMEDY_GIVES_UP_DATA, "topic", "delete",
                                 text_of(x, t->name), NULL);
-    else
+    else if (!x->m->is_standby)
         advise_exclusion(x, "--exclude-topic", t->name);
 }
 
@@ -189,8 +201,9 @@ static void take_topics(const struct taking *x)
     for (uint32_t i = 0; i < m->late_topics.n; i++) {
         mirror_inventory_not_copied(
             x->inv, MIRROR_ITEM_KIND_TOPIC, m->late_topics.at[i], "source_written",
-            "the source has this topic, but it was not copied before the promotion");
-        if (!m->are_groups_released) advise_exclusion(x, "--exclude-topic", m->late_topics.at[i]);
+            "the source has this topic, but it was not copied before the promotion%s",
+            return_advice(x));
+        if (!awaits_return(x)) advise_exclusion(x, "--exclude-topic", m->late_topics.at[i]);
     }
 }
 

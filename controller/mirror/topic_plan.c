@@ -136,7 +136,9 @@ bool topic_plan_is_returned(const struct stored_mirror *m,
         /* The mirror that `m` reverses has ended earlier, and explains no later records. */
         bool is_predecessor = m->is_reverse && copy->phase == MIRROR_PHASE_ENDED &&
                               theirs->at[i].created_ms < m->created_ms;
-        if (!is_predecessor) return true;
+        /* A standby must follow the source again once that is writable. */
+        bool is_overdue = m->is_standby && copy->phase == MIRROR_PHASE_ENDED;
+        if (!is_predecessor && !is_overdue) return true;
     }
     return false;
 }

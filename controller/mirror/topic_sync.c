@@ -171,9 +171,10 @@ static void compare_copy(struct topic_sync *s, const struct mirror_topic_row *ro
     struct watched_topic *t = mirror_watch_topic(s->watch, row->name);
     const struct kafka_topic *source = source_of(s->watch, row->name);
     t->round = s->round;
+    const struct stored_mirror *m = &s->watch->row.stored;
     if (row->stored.phase == MIRROR_PHASE_ENDED && s->theirs != NULL)
-        t->is_returned |= topic_plan_is_returned(&s->watch->row.stored, &s->theirs->mirrors,
-                                                 row->name, row->topic_id);
+        t->is_returned = (t->is_returned && !m->is_standby) ||
+                         topic_plan_is_returned(m, &s->theirs->mirrors, row->name, row->topic_id);
     enum source_presence presence = topic_plan_presence(row, source);
     /* A source that copies the topic back may have deleted its own for that. */
     t->is_recreated = presence == SOURCE_LACKS_TOPIC && source->error_code == 0 && !t->is_returned;
@@ -442,6 +443,7 @@ static bool has_source_grown(const struct mirror_watch *w, const struct mirror_t
     };
     char ranges[8];
     return (t->is_recreated && row->stored.phase == MIRROR_PHASE_ENDED) ||
+           (t->is_returned && w->row.stored.is_standby) ||
            status_plan_uncopied(&observed, ranges, sizeof ranges) > 0;
 }
 
