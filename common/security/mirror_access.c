@@ -1,5 +1,6 @@
 #include "common/security/mirror_access.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 
 #include "common/security/access_rows.h"
@@ -62,6 +63,16 @@ bool mirror_selects_acl(const struct mirror_selection *s, int8_t resource_type, 
     return is_topic ? mirror_selects_topic(s, name) : mirror_selects_group(s, name);
 }
 
+/* Redpanda and Confluent also apply ACLs to groups and roles. Such a row could be stored here, but the
+ * members would get what it denies them. */
+static bool is_disarmed(const struct acl_binding *acl, struct err *why)
+{
+    const struct slice type = slice_of_text("User:");
+    err_set(why, "only a User: principal can match here, so deny each member at the source");
+    return acl->permission == ACL_PERMISSION_DENY &&
+           (acl->principal.n < type.n || !slice_equal(slice_of(acl->principal.at, type.n), type));
+}
+
 static void add_acl(const struct describe_acls_resource *r, const struct describe_acls_entry *e,
                     struct arena *a, struct stored_acl_array *rows,
                     struct mirror_refusals *refusals)
@@ -76,7 +87,7 @@ static void add_acl(const struct describe_acls_resource *r, const struct describ
         .permission = (enum acl_permission)e->permission,
     };
     struct err err;
-    if (acl_binding_check(&acl, &err) == STATUS_OK) {
+    if (acl_binding_check(&acl, &err) == STATUS_OK && !is_disarmed(&acl, &err)) {
         rows->at[rows->n++] = access_acl_to_row(&acl);
         return;
     }
@@ -166,4 +177,62 @@ bool mirror_quotas_plan(const struct describe_client_quotas_response *source, st
         add_quotas(&source->entries.at[i], a, rows, refusals);
     rows->n = sort_unique(rows->at, rows->n, sizeof *rows->at, stored_quota_compare);
     return true;
+}
+
+/* ---- users ---- */
+
+static struct slice percent_decode(struct slice name, struct arena *a)
+{
+    uint8_t *out = memchr(name.at, '%', name.n) != NULL ? arena_alloc(a, name.n) : NULL;
+    size_t n = 0;
+    for (size_t i = 0; out != NULL && i < name.n; i++) {
+        out[n++] = name.at[i];
+        if (name.at[i] != '%') continue;
+        if (i + 2 >= name.n || !isxdigit(name.at[i + 1]) || !isxdigit(name.at[i + 2]))
+            return SLICE_NULL;
+        const char digits[] = { (char)name.at[i + 1], (char)name.at[i + 2], '\0' };
+        out[n - 1] = (uint8_t)strtol(digits, NULL, 16);
+        i += 2;
+    }
+    return out != NULL ? slice_of(out, n) : SLICE_NULL;
+}
+
+static bool has_user(const struct describe_user_scram_credentials_result_array *users,
+                     struct slice name)
+{
+    for (uint32_t i = 0; i < users->n; i++)
+        if (users->at[i].error_code == 0 && slice_equal(users->at[i].user, name)) return true;
+    return false;
+}
+
+/* A null slice unless the listed name could be the encoding of another. */
+static struct slice decoded_name(const struct describe_user_scram_credentials_result_array *listed,
+                                 uint32_t i, struct arena *a)
+{
+    struct slice name = listed->at[i].user;
+    if (name.n > 0) name = percent_decode(name, a);
+    return name.n > 0 && !has_user(listed, name) ? name : SLICE_NULL;
+}
+
+bool mirror_users_doubt(const struct describe_user_scram_credentials_result_array *listed,
+                        struct arena *a, struct describe_user_scram_credentials_request *out)
+{
+    *out = (struct describe_user_scram_credentials_request){
+        .users.at = arena_array(a, listed->n, sizeof *out->users.at)
+    };
+    for (uint32_t i = 0; out->users.at != NULL && i < listed->n; i++) {
+        struct slice name = decoded_name(listed, i, a);
+        if (name.n > 0) out->users.at[out->users.n++].name = name;
+    }
+    return out->users.n > 0;
+}
+
+void mirror_users_rename(struct describe_user_scram_credentials_result_array *listed,
+                         const struct describe_user_scram_credentials_response *by_name,
+                         struct arena *a)
+{
+    for (uint32_t i = 0; by_name != NULL && i < listed->n; i++) {
+        struct slice name = decoded_name(listed, i, a);
+        if (name.n > 0 && has_user(&by_name->results, name)) listed->at[i].user = name;
+    }
 }

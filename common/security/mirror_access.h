@@ -6,6 +6,7 @@
 #include "proto/gen/access_tables.h"
 #include "proto/gen/describe_acls.h"
 #include "proto/gen/describe_client_quotas.h"
+#include "proto/gen/describe_user_scram_credentials.h"
 #include "proto/gen/mirror_tables.h"
 
 enum { MIRROR_REFUSALS_SHOWN = 20 };
@@ -33,5 +34,14 @@ bool mirror_quotas_plan(const struct describe_client_quotas_response *source, st
 /* The order of the tables, for qsort and bsearch. A quota's value does not count, nor does `mirror`. */
 int stored_acl_compare(const void *left, const void *right);
 int stored_quota_compare(const void *left, const void *right);
+
+/* Kafka with ZooKeeper lists `app@corp` as `app%40corp`, but knows it by its real name. The first function
+ * makes a request for the decoded names, and returns false if there are none. The second renames the
+ * users that the response has confirmed. `by_name` may be NULL. */
+bool mirror_users_doubt(const struct describe_user_scram_credentials_result_array *listed,
+                        struct arena *a, struct describe_user_scram_credentials_request *out);
+void mirror_users_rename(struct describe_user_scram_credentials_result_array *listed,
+                         const struct describe_user_scram_credentials_response *by_name,
+                         struct arena *a);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/security/access.h"
+#include "common/security/mirror_access.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_user_scram_credentials.h"
 #include "proto/kafka_error.h"
@@ -11,7 +12,8 @@ struct user_check {
     struct mirror_watch *watch;
     bool is_running;
     uint64_t started_ms, due_ms;
-    struct describe_user_scram_credentials_request request;
+    struct describe_user_scram_credentials_request request, by_name;
+    struct describe_user_scram_credentials_response *listing; /* while `by_name` is asked */
     struct kafka_call call;
     struct arena response_arena;
     /* The last response. */
@@ -55,10 +57,9 @@ static const char *refusal_of(enum status result,
     return a->error_code != 0 ? "the source refuses to list its users" : NULL;
 }
 
-static void on_listed(struct kafka_call *call, enum status result, void *response)
+static void finish(struct user_check *c, enum status result,
+                   const struct describe_user_scram_credentials_response *a)
 {
-    struct user_check *c = CONTAINER_OF(call, struct user_check, call);
-    const struct describe_user_scram_credentials_response *a = response;
     bool is_final =
         result == STATUS_OK || result == STATUS_UNSUPPORTED_VERSION || result == STATUS_TOO_BIG;
     c->is_running = false;
@@ -72,6 +73,29 @@ static void on_listed(struct kafka_call *call, enum status result, void *respons
     c->users.n = 0;
     if (c->refusal == NULL) c->users = a->results;
     c->lists_access_keys = c->refusal == NULL && a->lists_access_keys;
+}
+
+static void on_named(struct kafka_call *call, enum status result, void *response)
+{
+    struct user_check *c = CONTAINER_OF(call, struct user_check, call);
+    mirror_users_rename(&c->listing->results, response, &c->response_arena);
+    finish(c, result, c->listing);
+}
+
+static void on_listed(struct kafka_call *call, enum status result, void *response)
+{
+    struct user_check *c = CONTAINER_OF(call, struct user_check, call);
+    c->listing = response;
+    if (result != STATUS_OK || c->watch->is_closing ||
+        !mirror_users_doubt(&c->listing->results, &c->response_arena, &c->by_name)) {
+        finish(c, result, response);
+        return;
+    }
+    c->call = (struct kafka_call){ .api_key = API_DESCRIBE_USER_SCRAM_CREDENTIALS,
+                                   .request = &c->by_name,
+                                   .response_arena = &c->response_arena,
+                                   .cb = on_named };
+    kafka_call_start(c->watch->client, &c->call);
 }
 
 void user_check_step(struct user_check *c)

@@ -1,5 +1,7 @@
 """The options of docs/reference/sources.md, against mocks of the products that it describes."""
 
+import re
+
 import pytest
 from cluster import TestCluster, eventually
 from servers.hosted_sources import HostedSource, ScramLogin, denied, offering, plain_login
@@ -8,6 +10,7 @@ from servers.mirrors import PATIENCE, SMALL, fill, records
 REDPANDA_VERSIONS = offering({"Metadata": 8, "Fetch": 11, "ListOffsets": 4, "OffsetFetch": 7, "FindCoordinator": 3,
                               "ListGroups": 4, "DescribeLogDirs": 2, "DescribeUserScramCredentials": -1})
 CANARY, CANARY_GROUP = "__amazon_msk_canary", "amazon.msk.canary.group.broker-1"
+DENY, ALLOW = 2, 3
 
 
 @pytest.fixture(scope="module")
@@ -118,3 +121,50 @@ def test_group_settings_that_the_source_cannot_list_are_copied_or_fail_the_check
         eventually("the setting is copied", lambda: "23456" in target.flotilla("group", "config", "billing"), 120)
         eventually("the check fails",
                    lambda: "group hidden" in target.run("mirror", "status", "m", "--check").stderr, 120)
+
+
+def test_a_deny_for_a_group_or_a_role_stops_the_migration(source, target):
+    def rules(_request, response):
+        response.update(error_code=0, resources=[{"type": 2, "name": "orders", "pattern_type": 3, "acls": [
+            {"principal": principal, "host": "*", "operation": 3, "permission": permission}
+            for principal, permission in (("Group:contractors", DENY), ("RedpandaRole:interns", DENY),
+                                          ("Group:staff", ALLOW))]}])
+
+    with HostedSource(source.bootstrap, DescribeAcls=rules) as redpanda:
+        dry_run = target.flotilla("migrate", redpanda.bootstrap, "--dry-run")
+        assert all(name in dry_run for name in ("Group:contractors", "RedpandaRole:interns", "Group:staff"))
+        done = target.run("migrate", redpanda.bootstrap, "--yes", *PATIENCE)
+        assert done.returncode == 1 and re.search("difference.*Group:contractors", done.stdout)
+        assert "acl_refused" in target.run("mirror", "status", "migration", "--check").stderr
+
+
+def test_the_dry_run_names_group_defaults_that_differ_and_no_setting_that_is_copied(start_cluster, target):
+    def other_default(_request, response):
+        for result in response["results"]:
+            for config in result["configs"]:
+                if config["name"] in ("share.delivery.count.limit", "streams.num.standby.replicas"):
+                    config["value"] = "3"
+
+    source = start_cluster(settings=SMALL)
+    fill(source, "jobs")
+    source.flotilla("group", "reset", "workers", "jobs", "--share", "--to", 4, "--yes")
+    source.flotilla("group", "config", "workers", "--set", "share.record.lock.duration.ms=23456")
+    with HostedSource(source.bootstrap, DescribeConfigs=other_default) as kafka:
+        dry_run = target.flotilla("migrate", kafka.bootstrap, "--dry-run")
+    assert "share.delivery.count.limit" in dry_run
+    assert "share.record.lock.duration.ms" not in dry_run and "streams." not in dry_run
+
+
+def test_user_names_that_zookeeper_lists_percent_encoded_are_compared_by_their_real_names(start_cluster, target):
+    def encode_listing(request, response):
+        for result in [] if request["users"] else response["results"]:
+            result["user"] = result["user"].replace("@", "%40")
+
+    source = start_cluster(settings=SMALL)
+    fill(source, "orders")
+    for cluster in (source, target):
+        for user in ("app@corp", "really%41"):
+            cluster.flotilla("user", "create", user, stdin="a long password\n")
+    with HostedSource(source.bootstrap, DescribeUserScramCredentials=encode_listing) as kafka:
+        target.flotilla("migrate", kafka.bootstrap, "--no-promote", *PATIENCE)
+        eventually("the check passes", lambda: target.flotilla("mirror", "status", "migration", "--check"), 120)

@@ -125,8 +125,9 @@ def test_dry_run_lists_what_does_not_carry_over_and_changes_neither_cluster(sour
     assert set(findings(checks, "blocker")) == {("topics", "d-both"), ("topics", "d-typo")}
     assert set(findings(checks, "warning")) >= {
         ("settings", "d-kept"), ("topics", "d-later"), ("users", "dora"), ("acls", "User:CN=app,O=shop"),
-        ("transactions", "d-kept-writer"), ("groups", "d-wide"), ("groups", "d-tuned"), ("groups", "d-twice"),
+        ("transactions", "d-kept-writer"), ("groups", "d-wide"), ("groups", "d-twice"),
         ("brokers", "group.max.size")}
+    assert ("groups", "d-tuned") not in findings(checks, "warning")  # its setting is copied
     assert checks["topics"] == 3
     assert 0 < checks["bytes"] == checks["needed_bytes"] < checks["free_bytes"]
     one_topic = ("migrate", source.bootstrap, "--topic", "d-kept", "--dry-run")

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/security/acl.h"
+#include "common/security/mirror_access.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "proto/config_resource.h"
 #include "proto/gen/api.h"
@@ -489,8 +490,15 @@ json_t *inventory_users(struct remote *r, struct err *err)
         ask_any(r, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &request, &arena, err);
     if (response != NULL && is_accepted(r, response->error_code, response->error_message, err))
         users = json_object();
-    for (uint32_t i = 0; users != NULL && i < response->results.n; i++) {
-        const struct describe_user_scram_credentials_result *user = &response->results.at[i];
+    struct describe_user_scram_credentials_result_array listed = { 0 };
+    if (users != NULL) listed = response->results;
+    if (mirror_users_doubt(&listed, &arena, &request))
+        mirror_users_rename(&listed,
+                            ask_any(r, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &request, &arena,
+                                    err),
+                            &arena);
+    for (uint32_t i = 0; i < listed.n; i++) {
+        const struct describe_user_scram_credentials_result *user = &listed.at[i];
         json_int_t mechanisms = 0;
         for (uint32_t j = 0; j < user->credentials.n; j++)
             mechanisms |= 1 << (user->credentials.at[j].mechanism & 7);

@@ -6,6 +6,7 @@
 #include "controller/cli/commands/mirror/extra_acls.h"
 #include "controller/cli/commands/mirror/passwords.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
+#include "controller/cli/views/dead_rule.h"
 
 static bool is_enforcing(const struct inspection *x)
 {
@@ -29,6 +30,10 @@ static void check_principals(struct inspection *x, const struct stored_acl_array
 {
     for (uint32_t i = 0; i < acls->n; i++) {
         const char *principal = text_of(x, acls->at[i].principal);
+        if (!principal_has_known_type(acls->at[i].principal))
+            findings_add(
+                x->findings, FINDING_WARNING, "acls", principal,
+                "only a User: principal can match here, so its members lose what it allows; allow each of them");
         if (strncmp(principal, "User:", 5) != 0 || strcmp(principal, ACL_ANY_USER) == 0 ||
             json_object_get(x->acl_users, principal + 5) != NULL)
             continue;

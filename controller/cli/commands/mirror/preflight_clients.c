@@ -1,4 +1,7 @@
 /* The preflight checks of what clients would notice: groups, transactions and broker settings. */
+#include <strings.h>
+
+#include "common/config/group.h"
 #include "controller/cli/commands/mirror/group_offsets.h"
 #include "controller/cli/commands/mirror/left_behind.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
@@ -26,18 +29,43 @@ static struct describe_configs_result_array describe(struct remote *r, int32_t n
 
 /* ---- groups ---- */
 
-static void report_group_settings(struct inspection *x, const struct describe_configs_result *r)
+static const struct describe_configs_config *setting_of(const struct describe_configs_result *r,
+                                                        const char *name)
 {
-    const char *id = text_of(x, r->name);
-    if (r->error_code == KAFKA_GROUP_AUTHORIZATION_FAILED)
+    for (uint32_t i = 0; r != NULL && i < r->configs.n; i++)
+        if (slice_equal_text(r->configs.at[i].name, name) && r->configs.at[i].value.n > 0)
+            return &r->configs.at[i];
+    return NULL;
+}
+
+/* A group's own settings are copied, but its defaults are not. `local` may be NULL. */
+static void report_group_settings(struct inspection *x, const struct listed_group *g,
+                                  const struct describe_configs_result *source,
+                                  const struct describe_configs_result *local)
+{
+    const char *id = text_of(x, g->id),
+               *prefix = arena_printf(&x->arena, "%s.", text_of(x, g->type));
+    if (source->error_code == KAFKA_GROUP_AUTHORIZATION_FAILED)
         findings_add(x->findings, FINDING_NOTE, "groups", id,
-                     "group settings are not copied, and listing them needs DescribeConfigs on the "
-                     "group");
-    for (uint32_t i = 0; i < r->configs.n; i++)
-        if (r->configs.at[i].source == CONFIG_SOURCE_GROUP)
+                     "copying its settings needs DescribeConfigs on the group");
+    for (uint32_t i = 0; i < source->configs.n; i++) {
+        const struct describe_configs_config *c = &source->configs.at[i];
+        const struct group_option *o = group_option_find(c->name);
+        if (c->source == CONFIG_SOURCE_GROUP && o == NULL)
             findings_add(x->findings, FINDING_WARNING, "groups", id,
-                         "the group setting %s is not copied; see flotilla group config",
-                         text_of(x, r->configs.at[i].name));
+                         "the group setting %s is not copied, because Flotilla does not have it",
+                         text_of(x, c->name));
+        if (c->source == CONFIG_SOURCE_GROUP || o == NULL || c->value.n == 0 ||
+            strncasecmp(o->name, prefix, strlen(prefix)) != 0)
+            continue;
+        const struct describe_configs_config *here = setting_of(local, o->name);
+        const char *value = here != NULL ? text_of(x, here->value) : o->preset;
+        if (!slice_equal_text(c->value, value))
+            findings_add(
+                x->findings, FINDING_WARNING, "groups", id,
+                "the source's default %s=%s is not copied, and it is %s here; set it on the group at the source",
+                o->name, text_of(x, c->value), value);
+    }
 }
 
 /* A source without group types has no group settings. */
@@ -55,7 +83,14 @@ static void check_group_settings(struct inspection *x, const struct listed_group
         arena_init(&scratch, SIZE_MAX / 2);
         struct describe_configs_result_array results =
             describe(x->source, groups->at[0].coordinator, resources, n, &scratch);
-        for (uint32_t i = 0; i < results.n; i++) report_group_settings(x, &results.at[i]);
+        struct describe_configs_result_array local =
+            describe(x->local, BROKERS_ANY, resources, n, &scratch);
+        for (uint32_t i = 0; i < results.n; i++) {
+            const struct listed_group *g = inventory_group(groups, results.at[i].name);
+            bool is_same = i < local.n && slice_equal(local.at[i].name, results.at[i].name);
+            if (g != NULL)
+                report_group_settings(x, g, &results.at[i], is_same ? &local.at[i] : NULL);
+        }
         arena_close(&scratch);
     }
 }
@@ -181,15 +216,6 @@ static const struct describe_configs_result *describe_broker(struct inspection *
     };
     struct describe_configs_result_array results = describe(r, node_id, &broker, 1, &x->arena);
     return results.n == 1 && results.at[0].error_code == 0 ? results.at : NULL;
-}
-
-static const struct describe_configs_config *setting_of(const struct describe_configs_result *r,
-                                                        const char *name)
-{
-    for (uint32_t i = 0; i < r->configs.n; i++)
-        if (slice_equal_text(r->configs.at[i].name, name) && r->configs.at[i].value.n > 0)
-            return &r->configs.at[i];
-    return NULL;
 }
 
 /* Kafka leaves a period in milliseconds unset if it is given in a larger unit. NULL if it is unknown. */
