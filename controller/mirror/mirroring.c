@@ -3,6 +3,7 @@
 #include "controller/mirror/mirroring.h"
 
 #include "common/base/assert.h"
+#include "controller/mirror/defaults_check.h"
 #include "controller/mirror/mirror_watch.h"
 #include "controller/mirror/recovery_point.h"
 #include "controller/mirror/schema_checks.h"
@@ -156,6 +157,7 @@ static void on_timer(struct env_timer *t)
         staging_check_step(w->staging_check);
         user_check_step(w->user_check);
         visibility_check_step(w->visibility_check);
+        defaults_check_step(w->defaults_check);
         source_ends_step(w->source_ends);
         promotion_step(w);
         schema_sync_step(w->schema_sync);

@@ -163,6 +163,34 @@ TEST(topic_that_is_copied_again_keeps_its_local_settings)
     assert_int_equal(local_topic("t")->config.local_retention_ms, 5000);
 }
 
+TEST(standby_needs_the_topic_defaults_of_its_source_wherever_they_are_set)
+{
+    const struct flotilla_opts source = {
+        ONE_BROKER, .broker_sets = { "log.retention.ms=1d", "log.retention.bytes=1GiB" }
+    };
+    const struct flotilla_opts target = { ONE_BROKER, .broker_sets = { "log.retention.ms=1d" } };
+    mirror_story_begin(9, &source, &target);
+    struct sim_operator there = { .f = t.source.f, .admin = t.source.admin };
+    struct sim_operator here = { .f = t.target.f,
+                                 .admin = t.target.admin,
+                                 .may_lose_records = true };
+    fill(SOURCE, "t", 1);
+    start_mirror("", "");
+    EVENTUALLY(check_passes(MIRROR_MAX_AGE_MS)); /* a migration may change the defaults */
+    assert_int_equal(operator_runs(&here, "mirror update m --standby"), 0);
+    EVENTUALLY(has_states("log.retention.bytes", "not_copied "));
+    assert_true(has_states("log.retention.ms", ""));
+    assert_true(operator_resolves(&here, PATIENCE_MS));
+
+    assert_int_equal(operator_runs(&there, "cluster config set log.retention.ms -- -1"), 0);
+    EVENTUALLY(has_states("log.retention.ms", "not_copied "));
+    assert_true(operator_resolves(&here, PATIENCE_MS));
+    EVENTUALLY(check_passes(MIRROR_MAX_AGE_MS));
+
+    assert_int_equal(operator_runs(&here, "cluster config set log.cleanup.policy compact"), 0);
+    EVENTUALLY(has_states("log.cleanup.policy", "not_copied "));
+}
+
 /* The test's own count of the source's records is the reference, and not the mirror's view. */
 TEST(check_passes_only_with_the_records_of_the_current_topic)
 {

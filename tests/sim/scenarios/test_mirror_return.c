@@ -66,6 +66,43 @@ TEST(records_that_the_standby_has_trimmed_do_not_stop_the_return)
     assert_int_equal(blocking_log_end(PRIMARY->client, "t", 0), 20);
 }
 
+static int check_standby(void)
+{
+    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
+    return operator_runs(&op, "mirror status m --check");
+}
+
+TEST(standby_fails_its_check_until_an_interrupted_return_is_finished)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(PRIMARY, "t", 1);
+    create_standby();
+    fail_over();
+    assert_int_equal(produce_one(STANDBY, "t"), 0);
+    require(STANDBY, RETURN " --no-promote");
+    flotilla_run(STANDBY->f, TWO_ROUNDS_MS);
+    assert_int_equal(check_standby(), 0);
+    require(PRIMARY, "mirror promote m-return --wait --yes --timeout 60s");
+    assert_int_equal(produce_one(PRIMARY, "t"), 0);
+    EVENTUALLY(check_standby() == 1);
+    expect_words(findings(), "flotilla mirror return");
+    require(STANDBY, RETURN);
+    assert_int_equal(check_standby(), 0);
+}
+
+TEST(default_that_differs_stops_the_return)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(PRIMARY, "t", 1);
+    create_standby();
+    fail_over();
+    require(STANDBY, "cluster config set log.retention.ms 1d");
+    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
+    assert_int_equal(operator_runs(&op, RETURN), 1);
+    expect_words(slice_of_text(op.error), "1 blocker");
+    require(STANDBY, RETURN " --force");
+}
+
 TEST(resumed_return_accepts_a_share_group_whose_topic_has_grown)
 {
     mirror_story_begin(1, NULL, NULL);

@@ -56,7 +56,8 @@ bool mirror_view_is_incomplete(const struct describe_mirrors_mirror *m, struct e
         const struct mirror_item *item = &inv.items.at[i];
         if (item->state == MIRROR_ITEM_STATE_PENDING && pending == NULL) pending = item;
         /* Such an item can leave the ages of others unknown for good. */
-        if (item->state == MIRROR_ITEM_STATE_NOT_COPIED && item->kind != MIRROR_ITEM_KIND_USER)
+        if (item->state == MIRROR_ITEM_STATE_NOT_COPIED && item->kind != MIRROR_ITEM_KIND_USER &&
+            item->kind != MIRROR_ITEM_KIND_DEFAULT_SETTING)
             can_complete = false;
     }
     for (uint32_t i = 0; i < m->topics.n; i++)

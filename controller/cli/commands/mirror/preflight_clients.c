@@ -2,6 +2,7 @@
 #include <strings.h>
 
 #include "common/config/group.h"
+#include "controller/cli/commands/mirror/broker_settings.h"
 #include "controller/cli/commands/mirror/group_offsets.h"
 #include "controller/cli/commands/mirror/left_behind.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
@@ -12,7 +13,7 @@
 #include "proto/kafka_error.h"
 #include "proto/mirror_selection.h"
 
-enum { CONFIG_SOURCE_DEFAULT = 5, CONFIG_SOURCE_GROUP = 8, GROUPS_PER_REQUEST = 200 };
+enum { CONFIG_SOURCE_GROUP = 8, GROUPS_PER_REQUEST = 200 };
 
 /* Empty without a response, as from a Kafka that does not know the resources' type. */
 static struct describe_configs_result_array describe(struct remote *r, int32_t node_id,
@@ -206,61 +207,6 @@ void preflight_check_transactions(struct inspection *x)
 
 /* ---- broker settings ---- */
 
-static const struct describe_configs_result *describe_broker(struct inspection *x, struct remote *r)
-{
-    if (r->metadata.brokers.n == 0) return NULL;
-    int32_t node_id = r->metadata.brokers.at[0].node_id;
-    struct describe_configs_resource broker = {
-        CONFIG_RESOURCE_BROKER, slice_of_text(arena_printf(&x->arena, "%d", node_id)),
-        .keys.is_null = true
-    };
-    struct describe_configs_result_array results = describe(r, node_id, &broker, 1, &x->arena);
-    return results.n == 1 && results.at[0].error_code == 0 ? results.at : NULL;
-}
-
-/* Kafka leaves a period in milliseconds unset if it is given in a larger unit. NULL if it is unknown. */
-static const char *topic_default(struct inspection *x, const struct describe_configs_result *broker,
-                                 const char *name)
-{
-    static const struct {
-        const char *name, *coarser;
-        long long unit_ms;
-    } periods[] = {
-        { "log.retention.ms", "log.retention.minutes", 60000 },
-        { "log.retention.ms", "log.retention.hours", 3600000 },
-        { "log.roll.ms", "log.roll.hours", 3600000 },
-    };
-    const struct describe_configs_config *found = setting_of(broker, name);
-    if (found != NULL) return text_of(x, found->value);
-    for (size_t i = 0; i < sizeof periods / sizeof *periods; i++) {
-        found = strcmp(periods[i].name, name) == 0 ? setting_of(broker, periods[i].coarser) : NULL;
-        if (found == NULL) continue;
-        long long count = strtoll(text_of(x, found->value), NULL, 10);
-        return arena_printf(&x->arena, "%lld",
-                            count < 0 || count > INT32_MAX ? -1 : count * periods[i].unit_ms);
-    }
-    return NULL;
-}
-
-/* The copied topics inherit the source's defaults, but those that are created later do not. */
-static void check_topic_defaults(struct inspection *x, const struct describe_configs_result *source,
-                                 const struct describe_configs_result *local)
-{
-    for (size_t i = 0; i < topic_options_count(); i++) {
-        const struct topic_option *o = topic_option(i);
-        if (o->broker_option == NULL || o->support != TOPIC_OPTION_HONOURED ||
-            !mirror_setting_is_copied(o))
-            continue;
-        const char *there = topic_default(x, source, o->broker_option),
-                   *here = topic_default(x, local, o->broker_option);
-        if (there != NULL && here != NULL && strcmp(there, here) != 0)
-            findings_add(
-                x->findings, FINDING_WARNING, "brokers", o->broker_option,
-                "topics that are created later get %s=%s here, but %s at the source; see flotilla cluster config",
-                o->name, here, there);
-    }
-}
-
 void preflight_check_broker_settings(struct inspection *x)
 {
     static const struct {
@@ -276,24 +222,28 @@ void preflight_check_broker_settings(struct inspection *x)
         { .name = "group.max.size", .has_other_default = true },
         { .name = "transaction.max.timeout.ms", .has_other_default = true },
     };
-    const struct describe_configs_result *source = describe_broker(x, x->source);
-    const struct describe_configs_result *local = describe_broker(x, x->local);
-    if (source == NULL || local == NULL) {
+    const struct topic_settings source = broker_settings_read(x->source, &x->arena);
+    const struct topic_settings local = broker_settings_read(x->local, &x->arena);
+    if (source.n == 0 || local.n == 0) {
         findings_add(
             x->findings, FINDING_NOTE, "brokers", NULL,
             "broker settings, such as the default retention, are not copied, and comparing them needs DescribeConfigs on "
             "both clusters");
         return;
     }
-    check_topic_defaults(x, source, local);
+    /* The copied topics inherit the source's defaults, but those that are created later do not. */
+    broker_settings_compare_defaults(&(struct defaults_comparison){ &source, &local,
+                                                                    "at the source", "here",
+                                                                    FINDING_WARNING,
+                                                                    "see flotilla cluster config" },
+                                     x->findings);
     for (size_t i = 0; i < sizeof noticed / sizeof *noticed; i++) {
-        const struct describe_configs_config *there = setting_of(source, noticed[i].name);
-        const struct describe_configs_config *here = setting_of(local, noticed[i].name);
-        if (there == NULL || here == NULL || slice_equal(there->value, here->value) ||
-            (there->source == CONFIG_SOURCE_DEFAULT && noticed[i].has_other_default))
-            continue;
-        findings_add(x->findings, FINDING_WARNING, "brokers", noticed[i].name,
-                     "%s at the source, but %s here; broker settings are not copied",
-                     text_of(x, there->value), text_of(x, here->value));
+        struct slice here = inventory_setting(&local, noticed[i].name);
+        for (const struct source_setting *s = source.at; s < source.at + source.n; s++)
+            if (slice_equal_text(s->name, noticed[i].name) && s->value.n > 0 && here.n > 0 &&
+                !slice_equal(s->value, here) && !(s->is_default && noticed[i].has_other_default))
+                findings_add(x->findings, FINDING_WARNING, "brokers", noticed[i].name,
+                             "%s at the source, but %s here; broker settings are not copied",
+                             text_of(x, s->value), text_of(x, here));
     }
 }

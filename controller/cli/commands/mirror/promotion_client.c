@@ -21,10 +21,10 @@ static bool cannot_complete(const struct mirror_item *item)
            (item->kind == MIRROR_ITEM_KIND_TOPIC && mirror_item_needs_repair(item));
 }
 
-/* A user can still be created after the promotion, and a consumer can still move. */
+/* After the promotion, a user can still be created, a default set, and a consumer moved. */
 static bool can_follow_later(const struct mirror_item *item)
 {
-    return item->kind == MIRROR_ITEM_KIND_USER ||
+    return item->kind == MIRROR_ITEM_KIND_USER || item->kind == MIRROR_ITEM_KIND_DEFAULT_SETTING ||
            slice_equal_text(item->reason, "consumer_left_behind");
 }
 

@@ -5,6 +5,7 @@
 #include "common/base/feature_level.h"
 #include "common/config/staging_topic.h"
 #include "controller/cli/client/scratch.h"
+#include "controller/cli/commands/mirror/broker_settings.h"
 #include "controller/cli/commands/mirror/inventory.h"
 #include "controller/cli/commands/mirror/left_behind.h"
 #include "controller/cli/commands/mirror/log_fork.h"
@@ -510,6 +511,22 @@ static int plan_creation(struct mirror_return *r, struct cli *cli)
     return result == CLI_DONE ? mirror_alter(cli, &trial, NULL) : result;
 }
 
+/* A topic that was created on the standby keeps that cluster's defaults, such as its retention. */
+static void plan_defaults(struct planning *p)
+{
+    const struct topic_settings theirs = broker_settings_read(&p->standby, &p->r->arena);
+    const struct topic_settings ours = broker_settings_read(&p->primary, &p->r->arena);
+    const struct defaults_comparison c = {
+        &theirs,
+        &ours,
+        "on the standby",
+        "on the primary",
+        return_blocker_unless_forced(p->r),
+        "the standby's topics keep its value. Correct either with flotilla cluster config set, or use --force"
+    };
+    broker_settings_compare_defaults(&c, &p->r->plan);
+}
+
 static int plan_copy(struct planning *p, struct cli *cli)
 {
     int result = remote_open_source(&p->standby, cli, p->r->source, p->r->standby_id);
@@ -524,6 +541,7 @@ static int plan_copy(struct planning *p, struct cli *cli)
                                                .n = (uint32_t)p->recopied.n });
     ARRAY_FREE(&p->recopied);
     return_plan_access(p->r, &p->primary, &p->standby);
+    plan_defaults(p);
     if (p->r->expects_tails && args_has(cli->args, "dry-run"))
         result = return_try_directory(p->r, cli);
     return result == CLI_DONE ? plan_creation(p->r, cli) : result;
