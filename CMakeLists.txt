@@ -254,7 +254,7 @@ flotilla_library(broker                DIR broker                LIBS broker_han
 flotilla_library(http_api_server       DIR broker/http           LIBS broker_rest broker_sqs net_http bridge)
 
 flotilla_library(controller_plan       DIR controller/plan       LIBS proto)
-flotilla_library(controller_inventory  DIR controller/inventory  LIBS proto)
+flotilla_library(controller_inventory  DIR controller/inventory  LIBS security PkgConfig::JANSSON)
 flotilla_library(controller_state      DIR controller/state      LIBS controller_plan node PkgConfig::SQLITE)
 flotilla_library(controller_bootstrap  DIR controller/bootstrap  LIBS controller_state config)
 flotilla_library(controller_reconcile  DIR controller/reconcile  LIBS controller_state config)

@@ -279,6 +279,8 @@ static void take_schemas(const struct taking *x)
     struct slice failure = c != NULL && x->is_copying ? c->error : SLICE_NULL;
     for (uint32_t i = 0; c != NULL && failure.n == 0 && i < c->findings.n; i++)
         if (c->findings.at[i].kind == serious) failure = c->findings.at[i].detail;
+    for (uint32_t i = 0; i < x->m->items.n; i++)
+        if (x->m->items.at[i].kind == kind) return; /* they are neither copied nor excluded */
     if (x->m->registry_url.n == 0)
         mirror_inventory_add(x->inv, kind, ALL, MIRROR_ITEM_STATE_LEFT_OUT);
     else if (failure.n > 0)

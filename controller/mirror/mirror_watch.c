@@ -7,6 +7,7 @@
 #include "common/config/staging_topic.h"
 #include "common/security/audit.h"
 #include "controller/mirror/defaults_check.h"
+#include "controller/mirror/registry_check.h"
 #include "controller/mirror/schema_sync.h"
 #include "controller/mirror/source_probe.h"
 #include "controller/mirror/staging_check.h"
@@ -240,6 +241,7 @@ struct mirror_watch *mirror_watch_new(struct mirroring *m, const struct mirror_r
     w->staging_check = staging_check_new(w);
     w->user_check = user_check_new(w);
     w->visibility_check = visibility_check_new(w);
+    w->registry_check = registry_check_new(w);
     w->defaults_check = defaults_check_new(w);
     return w;
 }
@@ -260,6 +262,7 @@ void mirror_watch_free(struct mirror_watch *w)
     staging_check_free(w->staging_check);
     user_check_free(w->user_check);
     visibility_check_free(w->visibility_check);
+    registry_check_free(w->registry_check);
     defaults_check_free(w->defaults_check);
     source_ends_free(w->source_ends);
     struct watched_topic *t = w->watched;

@@ -6,6 +6,7 @@
 #include "controller/mirror/defaults_check.h"
 #include "controller/mirror/mirror_watch.h"
 #include "controller/mirror/recovery_point.h"
+#include "controller/mirror/registry_check.h"
 #include "controller/mirror/schema_checks.h"
 #include "controller/mirror/schema_sync.h"
 #include "controller/mirror/staging_check.h"
@@ -157,6 +158,7 @@ static void on_timer(struct env_timer *t)
         staging_check_step(w->staging_check);
         user_check_step(w->user_check);
         visibility_check_step(w->visibility_check);
+        registry_check_step(w->registry_check);
         defaults_check_step(w->defaults_check);
         source_ends_step(w->source_ends);
         promotion_step(w);

@@ -168,3 +168,19 @@ def test_user_names_that_zookeeper_lists_percent_encoded_are_compared_by_their_r
     with HostedSource(source.bootstrap, DescribeUserScramCredentials=encode_listing) as kafka:
         target.flotilla("migrate", kafka.bootstrap, "--no-promote", *PATIENCE)
         eventually("the check passes", lambda: target.flotilla("mirror", "status", "migration", "--check"), 120)
+
+
+def test_a_source_that_is_no_flotilla_gets_none_of_flotillas_requests(source, target):
+    class Kafka(HostedSource):
+        def answered(self, request):
+            api_keys.add(int.from_bytes(request[:2], "big"))
+            return super().answered(request)
+
+    def without_features(_request, response):
+        response.update(supported_features=[], finalized_features=[])
+
+    api_keys = set()
+    with Kafka(source.bootstrap, ApiVersions=without_features) as kafka:
+        target.flotilla("migrate", kafka.bootstrap, "--no-promote", *PATIENCE)
+        eventually("the check passes", lambda: target.flotilla("mirror", "status", "migration", "--check"), 120)
+    assert 0 < max(api_keys) < 1000

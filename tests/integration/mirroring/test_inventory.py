@@ -93,3 +93,28 @@ def test_dry_runs_and_a_promotion_without_the_source_change_nothing(source, stan
     assert "flotilla mirror failover east" in standby.run("mirror", "promote", "east").stderr
     wait_topic(standby, "east", "orders", state="mirroring")
     assert re.search(r"records \d+ s old.*offsets \d+ s old", standby.run("mirror", "failover", "east").stderr)
+
+
+def test_schemas_that_nobody_has_excluded_fail_the_check_and_stop_a_return(source, standby, tmp_path):
+    def register(cluster):
+        (tmp_path / "orders-value.avsc").write_text('"string"')
+        cluster.flotilla("schema", "register", tmp_path / "orders-value.avsc")
+
+    register(source)
+    eventually("the check names the subject", lambda: "orders-value" in check(standby).stderr, 120)
+    assert "orders-value" in standby.run("mirror", "verify", "east", "--catch-up", "1s").stdout
+    standby.flotilla("mirror", "update", "east", "--no-source-registry")
+    eventually("the check passes", lambda: check(standby).returncode == 0, 120)
+
+    standby.flotilla("mirror", "update", "east", "--exclude-topic", "")
+    standby.flotilla("mirror", "failover", "east")
+    register(standby)
+    done = standby.run("mirror", "return", "east", "--to", source.controller_addresses, "--dry-run")
+    assert done.returncode == 1 and "--source-registry" in done.stdout
+
+
+def test_a_failover_by_name_says_that_the_groups_still_wait_for_the_source(start_cluster, source):
+    target = start_cluster(settings=SMALL)
+    target.flotilla("mirror", "create", "east", source.bootstrap, "--wait", *PATIENCE)
+    done = target.run("mirror", "failover", "east", "orders", "scratch")
+    assert done.returncode == 0 and "flotilla mirror failover east`" in done.stderr

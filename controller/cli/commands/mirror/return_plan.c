@@ -486,8 +486,9 @@ static int find_stage(struct planning *p, struct cli *cli)
 }
 
 /* The reverse mirror copies what the standby's mirror had copied. */
-static int plan_creation(struct mirror_return *r, struct cli *cli)
+static int plan_creation(struct mirror_return *r, struct remote *standby, struct cli *cli)
 {
+    struct err subject;
     struct alter_mirror_request *q = &r->creation;
     *q = mirror_request(cli, ALTER_MIRROR_ACTION_CREATE, r->reverse_name);
     q->source = arena_alloc(&r->arena, sizeof *q->source);
@@ -504,6 +505,12 @@ static int plan_creation(struct mirror_return *r, struct cli *cli)
         findings_add(
             &r->plan, FINDING_BLOCKER, "schemas", NULL,
             "the mirror copies schemas; give the standby's registry with --source-registry");
+    else if (q->registry == NULL && r->stage == RETURN_NOT_BEGUN &&
+             source_registry_is_omitted(standby, q->selection, &subject))
+        findings_add(
+            &r->plan, FINDING_BLOCKER, "schemas", NULL,
+            "the standby's registry has %s. Give it with --source-registry, or leave the schemas out with flotilla mirror update %s --no-source-registry",
+            subject.text, r->name);
     if (r->has_reverse_mirror) return CLI_DONE;
     struct alter_mirror_request trial = *q;
     trial.validate_only = true;
@@ -544,7 +551,7 @@ static int plan_copy(struct planning *p, struct cli *cli)
     plan_defaults(p);
     if (p->r->expects_tails && args_has(cli->args, "dry-run"))
         result = return_try_directory(p->r, cli);
-    return result == CLI_DONE ? plan_creation(p->r, cli) : result;
+    return result == CLI_DONE ? plan_creation(p->r, &p->standby, cli) : result;
 }
 
 int return_inspect_primary(struct mirror_return *r, struct cli *cli)

@@ -7,6 +7,8 @@
 #include "controller/cli/client/builtin_registry.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
+#include "controller/inventory/mirror_subjects.h"
+#include "proto/gen/api.h"
 #include "proto/mirror_selection.h"
 
 enum { POLL_MS = 100, HTTP_OK = 200 };
@@ -118,9 +120,33 @@ int source_registry_check(struct cli *cli, const struct alter_mirror_request *q,
     return CLI_DONE;
 }
 
+bool source_registry_is_omitted(struct remote *source, const struct mirror_selection *selection,
+                                struct err *subject)
+{
+    struct schema_registry_request request = mirror_subjects_request();
+    struct broker_request q = { API_SCHEMA_REGISTRY, 0, BROKERS_ANY, .request = &request };
+    struct api_versions_request features = mirror_features_request();
+    struct broker_request probe = { API_API_VERSIONS, MIRROR_FEATURES_VERSION, BROKERS_ANY,
+                                    .request = &features };
+    if (mirror_excludes_schemas(selection)) return false;
+    remote_start(source, &probe, &source->cli->arena);
+    brokers_wait(source->brokers);
+    if (!mirror_features_have_registry(probe.response)) return false;
+    remote_start(source, &q, &source->cli->arena);
+    brokers_wait(source->brokers);
+    return q.response != NULL && mirror_subjects_find(selection, q.response, subject);
+}
+
 static void suggest_registry(struct inspection *x)
 {
-    struct slice topic = slice_of_text("_schemas");
+    struct slice topic = slice_of_text(MIRROR_SCHEMAS_TOPIC);
+    struct err subject;
+    if (!x->verify->skips[VERIFY_SCHEMAS] &&
+        source_registry_is_omitted(x->source, x->creation->selection, &subject))
+        findings_add(
+            x->findings, FINDING_BLOCKER, "schemas", NULL,
+            "the source's registry has %s; copy its schemas with --source-registry URL, or leave them out with --exclude-topic " MIRROR_SCHEMAS_TOPIC,
+            subject.text);
     if (remote_topic(x->source, topic) != NULL &&
         mirror_selects_topic(x->creation->selection, topic))
         findings_add(

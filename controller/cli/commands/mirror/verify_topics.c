@@ -51,7 +51,9 @@ static void check_mirror_topic(struct verification *v, const struct describe_mir
 static bool is_compared_setting(const struct verification *v, const struct mirror_item *item)
 {
     return (item->kind == MIRROR_ITEM_KIND_GROUP_SETTING && !v->opts.skips[VERIFY_GROUPS]) ||
-           item->kind == MIRROR_ITEM_KIND_DEFAULT_SETTING;
+           item->kind == MIRROR_ITEM_KIND_DEFAULT_SETTING ||
+           (item->kind == MIRROR_ITEM_KIND_SCHEMA && v->mirror.registry_url.n == 0 &&
+            !v->opts.skips[VERIFY_SCHEMAS]);
 }
 
 /* Adds what the controllers know, and this command does not compare itself. */
@@ -69,7 +71,8 @@ static void report_inventory(struct verification *v, enum verify_area area)
                          inventory_view_advice(&inv, item));
         } else if (area == VERIFY_SETTINGS && is_compared_setting(v, item) &&
                    mirror_item_fails_check(item, MIRROR_MAX_AGE_MS)) {
-            findings_add(v->findings, FINDING_DIFFERENCE, "settings", NULL, "%s",
+            findings_add(v->findings, FINDING_DIFFERENCE,
+                         item->kind == MIRROR_ITEM_KIND_SCHEMA ? "schemas" : "settings", NULL, "%s",
                          inventory_view_advice(&inv, item));
             v->may_yet_agree = true;
         }

@@ -1,0 +1,54 @@
+#include "controller/inventory/mirror_subjects.h"
+
+#include <jansson.h>
+
+#include "common/base/feature_level.h"
+#include "common/base/trace.h"
+#include "common/base/version.h"
+#include "common/security/subject_topic.h"
+#include "proto/kafka_features.h"
+#include "proto/mirror_selection.h"
+
+bool mirror_excludes_schemas(const struct mirror_selection *s)
+{
+    return mirror_excludes_topic(s, slice_of_text(MIRROR_SCHEMAS_TOPIC));
+}
+
+struct api_versions_request mirror_features_request(void)
+{
+    return (struct api_versions_request){ .client_software_name = slice_of_text("flotilla"),
+                                          .client_software_version =
+                                              slice_of_text(FLOTILLA_VERSION),
+                                          .node_id = -1 };
+}
+
+bool mirror_features_have_registry(const struct api_versions_response *a)
+{
+    for (uint32_t i = 0; a != NULL && i < a->finalized_features.n; i++)
+        if (slice_equal_text(a->finalized_features.at[i].name, FLOTILLA_FEATURE))
+            return a->finalized_features.at[i].version_max_level >= FEATURE_LEVEL_4;
+    return false;
+}
+
+/* Records can still name the schema of a subject that was deleted, but not permanently. */
+struct schema_registry_request mirror_subjects_request(void)
+{
+    return (struct schema_registry_request){ slice_of_text("GET"),
+                                             slice_of_text("/subjects?deleted=true"),
+                                             slice_of_text("") };
+}
+
+bool mirror_subjects_find(const struct mirror_selection *s,
+                          const struct schema_registry_response *a, struct err *found)
+{
+    json_t *subjects = json_loadb((const char *)a->body.at, a->body.n, 0, NULL);
+    bool is_found = false;
+    for (size_t i = 0; i < json_array_size(subjects) && !is_found; i++) {
+        struct slice subject = slice_of_text(json_string_value(json_array_get(subjects, i)));
+        char text[TRACE_ESCAPED_SIZE];
+        is_found = subject.n > 0 && mirror_selects_topic(s, subject_topic(subject));
+        if (is_found) err_set(found, "the subject %s", trace_escape(subject, text));
+    }
+    json_decref(subjects);
+    return is_found;
+}
