@@ -7,6 +7,8 @@
  * 4. Upload the safe offsets (backup_object.h). That does not wait for step 3, so new groups and rewinds
  *    reach the bucket whatever holds up the records.
  *
+ * A second barrier, which leaves the compacted topics out, tells those how far they may upload.
+ *
  * A new coordinator takes the safe offsets from the bucket. Below feature level 4 the leaders cannot be
  * asked, and every offset counts as safe. */
 #include <stdlib.h>
@@ -57,10 +59,12 @@ struct offsets_uploader {
     const struct coordinator_opts *opts;
     struct shard_backup *shards;
     struct env_timer timer, wake;
-    int64_t round_ms;               /* when the present round began */
-    struct upload_barrier *barrier; /* NULL unless one runs */
-    int64_t barrier_ms;             /* when the latest one began */
-    struct err delay;               /* of the barrier */
+    int64_t round_ms;                         /* when the present round began */
+    struct upload_barrier *barrier;           /* NULL unless one runs */
+    int64_t barrier_ms;                       /* when the latest one began */
+    struct err delay;                         /* of the barrier */
+    struct upload_barrier *compacted_barrier; /* NULL unless one runs */
+    int64_t compacted_barrier_ms;
     uint64_t backup_version;
     struct backup_jobs jobs;
     int64_t jobs_ms[BACKUP_JOBS_MAX]; /* when each was first seen, by serial number */
@@ -177,7 +181,31 @@ static void start_barrier_if_needed(struct offsets_uploader *u)
     }
     if (!is_needed) return;
     u->barrier_ms = now_ms(u);
-    u->barrier = upload_barrier_start(u->opts, wake, u);
+    u->barrier = upload_barrier_start(u->opts, AWAIT_ALL_TOPICS, wake, u);
+}
+
+/* It does not wait for the backup of the metadata, because uploads do not depend on the controllers. */
+static void advance_compacted_barrier(struct offsets_uploader *u)
+{
+    enum compacted_wait wait = tiering_compacted_wait(u->tiering);
+    int64_t age_ms = now_ms(u) - u->compacted_barrier_ms;
+    struct err ignored;
+    if (u->compacted_barrier == NULL) {
+        if (wait == COMPACTED_NOT_WAITING || age_ms < POLL_MIN_MS) return;
+        tiering_note_compacted_ends(u->tiering);
+        u->compacted_barrier_ms = now_ms(u);
+        u->compacted_barrier = upload_barrier_start(u->opts, AWAIT_UNCOMPACTED_TOPICS, wake, u);
+    } else {
+        uint64_t pause_ms = (uint64_t)u->opts->remote->upload_every_ms / POLLS_PER_INTERVAL;
+        if (wait == COMPACTED_OVERDUE)
+            upload_barrier_hurry(u->compacted_barrier, POLL_MIN_MS);
+        else
+            upload_barrier_poll(u->compacted_barrier, POLL_MIN_MS + pause_ms);
+    }
+    if (!upload_barrier_is_passed(u->compacted_barrier, UINT64_MAX, &ignored)) return;
+    tiering_open_compacted_ends(u->tiering);
+    upload_barrier_free(u->compacted_barrier);
+    u->compacted_barrier = NULL;
 }
 
 /* ---- step 1 ---- */
@@ -258,7 +286,8 @@ void offsets_uploader_forget(struct offsets_uploader *u, int32_t number)
 static void forget_all(struct offsets_uploader *u)
 {
     upload_barrier_free(u->barrier);
-    u->barrier = NULL;
+    upload_barrier_free(u->compacted_barrier);
+    u->barrier = u->compacted_barrier = NULL;
     while (u->shards != NULL) offsets_uploader_forget(u, u->shards->number);
 }
 
@@ -276,6 +305,7 @@ static void advance(struct offsets_uploader *u)
     }
     if (!owns_bucket(u) || now_ms(u) < u->round_ms) return;
     if (u->round_ms <= now_ms(u) - u->opts->remote->upload_every_ms) u->round_ms = now_ms(u);
+    advance_compacted_barrier(u);
     end_barrier_if_passed(u);
     for (struct desk *d = NULL; (d = coordinator_next_desk(u->coordinator, d)) != NULL;) {
         advance_upload(backup_of(u, d));
@@ -353,7 +383,7 @@ void offsets_uploader_note_job(struct offsets_uploader *u, const struct backup_j
         u->round_ms = now_ms(u) + 1;
     }
     if (u->barrier != NULL)
-        upload_barrier_hurry(u->barrier);
+        upload_barrier_hurry(u->barrier, 0);
     else
         u->barrier_ms = BARRIER_NEVER; /* log starts need not wait for the next round */
 }

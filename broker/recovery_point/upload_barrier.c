@@ -29,6 +29,7 @@ struct awaited_partition {
 
 struct upload_barrier {
     const struct coordinator_opts *opts;
+    enum awaited_topics topics;
     void (*on_polled)(void *arg);
     void *arg;
     struct list awaited;
@@ -40,9 +41,10 @@ struct upload_barrier {
     uint64_t needed_version; /* for step 4 */
 };
 
-static bool uploads(const struct cluster_topic *t)
+static bool is_awaited(const struct upload_barrier *b, const struct cluster_topic *t)
 {
-    return t != NULL && !t->is_deleting && t->config.is_tiered && !t->config.is_upload_disabled;
+    return t != NULL && !t->is_deleting && t->config.is_tiered && !t->config.is_upload_disabled &&
+           (b->topics == AWAIT_ALL_TOPICS || !t->config.is_compacted);
 }
 
 static void drop(struct awaited_partition *take_p)
@@ -106,7 +108,7 @@ static void ask(struct awaited_partition *p)
 static void add_topic(void *barrier, const struct cluster_topic *t)
 {
     struct upload_barrier *b = barrier;
-    for (size_t i = 0; uploads(t) && i < t->partitions_n; i++) {
+    for (size_t i = 0; is_awaited(b, t) && i < t->partitions_n; i++) {
         struct awaited_partition *p = malloc(sizeof *p);
         ASSERT(p != NULL);
         *p = (struct awaited_partition){ .barrier = b,
@@ -140,7 +142,7 @@ void upload_barrier_poll(struct upload_barrier *b, uint64_t pause_ms)
     LIST_FOR_EACH_SAFE(node, &b->awaited)
     {
         struct awaited_partition *p = LIST_ENTRY(node, struct awaited_partition, node);
-        p->is_calling = uploads(cluster_topic_by_id(cluster, p->call.topic_id));
+        p->is_calling = is_awaited(b, cluster_topic_by_id(cluster, p->call.topic_id));
         b->calls_n += p->is_calling;
         if (p->is_calling)
             ask(p);
@@ -150,21 +152,24 @@ void upload_barrier_poll(struct upload_barrier *b, uint64_t pause_ms)
 }
 
 struct upload_barrier *upload_barrier_start(const struct coordinator_opts *opts,
+                                            enum awaited_topics topics,
                                             void (*on_polled)(void *arg), void *arg)
 {
     struct upload_barrier *b = malloc(sizeof *b);
     ASSERT(b != NULL);
-    *b = (struct upload_barrier){ .opts = opts, .on_polled = on_polled, .arg = arg };
+    *b = (struct upload_barrier){
+        .opts = opts, .topics = topics, .on_polled = on_polled, .arg = arg
+    };
     list_init(&b->awaited);
     list_partitions(b);
     upload_barrier_poll(b, 0);
     return b;
 }
 
-void upload_barrier_hurry(struct upload_barrier *b)
+void upload_barrier_hurry(struct upload_barrier *b, uint64_t pause_ms)
 {
     b->is_urgent = true;
-    upload_barrier_poll(b, 0);
+    upload_barrier_poll(b, pause_ms);
 }
 
 void upload_barrier_free(struct upload_barrier *b)

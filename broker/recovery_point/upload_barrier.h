@@ -10,15 +10,18 @@
 
 struct upload_barrier;
 
+enum awaited_topics { AWAIT_ALL_TOPICS, AWAIT_UNCOMPACTED_TOPICS };
+
 /* `on_polled` runs when the leaders have responded or timed out, and must not free the barrier. */
 struct upload_barrier *upload_barrier_start(const struct coordinator_opts *opts,
+                                            enum awaited_topics topics,
                                             void (*on_polled)(void *arg), void *arg);
 /* Accepts NULL. */
 void upload_barrier_free(struct upload_barrier *b);
 /* Asks the leaders that were behind again, unless that was done within `pause_ms`. */
 void upload_barrier_poll(struct upload_barrier *b, uint64_t pause_ms);
-/* Asks them at once, and makes them upload up to their targets without waiting for their interval. */
-void upload_barrier_hurry(struct upload_barrier *b);
+/* The same, and it makes them upload up to their targets without waiting for their interval. */
+void upload_barrier_hurry(struct upload_barrier *b, uint64_t pause_ms);
 /* `backup_version` is that of the metadata in the bucket. If it returns false, `why` has the cause. */
 bool upload_barrier_is_passed(const struct upload_barrier *b, uint64_t backup_version,
                               struct err *why);

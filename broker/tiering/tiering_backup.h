@@ -16,6 +16,15 @@ bool tiering_holds_log_starts(const struct tiering_service *s);
 /* The bucket has all records that the cluster had before this monotonic time. */
 void tiering_open_log_starts(struct tiering_service *s, int64_t uploaded_until_ms);
 
+/* A job can keep its position in a compacted topic, so such records are uploaded only after those that the
+ * other topics had at the time. */
+enum compacted_wait { COMPACTED_NOT_WAITING, COMPACTED_WAITING, COMPACTED_OVERDUE };
+/* The most urgent wait among the partitions that this broker leads. */
+enum compacted_wait tiering_compacted_wait(const struct tiering_service *s);
+/* The first notes the present ends of all those partitions, and the second lets them upload up to there. */
+void tiering_note_compacted_ends(struct tiering_service *s);
+void tiering_open_compacted_ends(struct tiering_service *s);
+
 /* Works on the job. Returns false unless this replica serves as the leader of a tiered partition. The
  * texts are valid in this iteration of the event loop. */
 bool tiering_backup_report(struct partition *p, const struct backup_job *job,

@@ -1,7 +1,8 @@
 /* The leader of a tiered partition carries out the planner's steps, one at a time:
  *
  * 1. Gather a view of the manifest, the log and the topic's settings, and plan (tiering_plan.h).
- * 2. For an upload, build and send the object (upload.c).
+ * 2. For an upload, build and send the object (upload.c). A compacted topic first waits until the other
+ *    topics are uploaded.
  * 3. Propose the entry, wait until it is applied, and plan again.
  *
  * After a failed upload it backs off, and the janitor deletes the object in case it has arrived. A
@@ -16,7 +17,9 @@
 #include "broker/partition/partition_import.h"
 #include "broker/partition/retention.h"
 #include "broker/tiering/future_records.h"
+#include "broker/tiering/tiering_backup.h"
 #include "broker/tiering/tiering_impl.h"
+#include "common/base/feature_level.h"
 
 enum {
     PROPOSAL_RETRY_MS = 100,
@@ -62,6 +65,9 @@ struct tiering_leader {
     struct lag_mark marks[LAG_MARKS_MAX];
     size_t marks_n;
     struct future_records future;
+    /* Of a compacted topic. The bucket has the other topics' records from before `safe_end_offset`. */
+    enum compacted_wait wait;
+    uint64_t noted_end_offset, safe_end_offset;
 };
 
 static void advance(struct tiering_leader *l);
@@ -379,7 +385,8 @@ static bool is_waiting_for_turn(const struct tiering_leader *l)
 /* The failures of other partitions count for one that has not had its turn. */
 static const struct upload_outage *outage_ahead(const struct tiering_leader *l)
 {
-    return l->failure.text == NULL && is_waiting_for_turn(l) ? outage_find(l->tp->service) : NULL;
+    bool is_waiting = is_waiting_for_turn(l) || l->wait != COMPACTED_NOT_WAITING;
+    return l->failure.text == NULL && is_waiting ? outage_find(l->tp->service) : NULL;
 }
 
 static struct tiering_view view_of(struct tiering_leader *l, const struct rlog *log,
@@ -435,10 +442,34 @@ static void sleep_until_due(struct tiering_leader *l, const struct tiering_view 
         env_timer_start(env, &l->timer, v->upload_every_ms - v->lag_ms, on_timer);
 }
 
+/* Ends a compacted topic's object at the safe offset. Returns false if that leaves nothing to upload.
+ * Compaction waits for the upload, so a low disk or a long outage ends the wait. */
+static bool limit_to_safe_end(struct tiering_leader *l, const struct tiering_view *v,
+                              struct upload_plan *plan)
+{
+    const struct cluster *cluster = l->tp->service->opts.cluster;
+    if (!v->config->is_compacted || v->is_disk_low || v->lag_ms >= TIERING_OUTAGE_MS ||
+        cluster_feature_level(cluster) < FEATURE_LEVEL_4 || cluster_restore_id(cluster) != 0)
+        return true;
+    uint64_t end_offset = v->manifest->chain.end_offset;
+    if (end_offset < l->safe_end_offset) end_offset = l->safe_end_offset;
+    if (plan->end_offset_max > end_offset) plan->end_offset_max = end_offset;
+    if (end_offset >= plan->end_offset_min) return true;
+    /* An object that is only full must not make all other partitions upload small ones. */
+    bool is_due = v->is_hurried || v->has_inherited_backlog || v->lag_ms >= v->upload_every_ms ||
+                  plan->generation != v->manifest->chain.generation;
+    l->wait = is_due ? COMPACTED_OVERDUE : COMPACTED_WAITING;
+    uint64_t until_lag_ms =
+        is_due || v->upload_every_ms > TIERING_OUTAGE_MS ? TIERING_OUTAGE_MS : v->upload_every_ms;
+    env_timer_start(tiered_env(l->tp), &l->timer, until_lag_ms - v->lag_ms, on_timer);
+    return false;
+}
+
 static void take_step(struct tiering_leader *l, const struct tiering_view *v)
 {
     struct tiering_step step = tiering_plan(v);
     l->has_probed = false;
+    l->wait = COMPACTED_NOT_WAITING;
     if (l->wants_release && !manifest_needs_recovery(v->manifest, v->term)) {
         l->entry = tiering_plan_release(v);
         propose(l);
@@ -453,6 +484,7 @@ static void take_step(struct tiering_leader *l, const struct tiering_view *v)
         propose(l);
         return;
     case TIERING_UPLOAD:
+        if (!limit_to_safe_end(l, v, &step.upload)) return;
         l->state = LEADER_UPLOADING;
         l->upload_kind = step.upload.kind;
         l->prefers_rebuild = step.upload.generation != v->manifest->rebuild.generation;
@@ -525,6 +557,39 @@ void tiering_leader_hurry(struct tiering_leader *l, uint64_t end_offset)
     tiering_leader_wake(l);
 }
 
+enum compacted_wait tiering_compacted_wait(const struct tiering_service *s)
+{
+    enum compacted_wait wait = COMPACTED_NOT_WAITING;
+    LIST_FOR_EACH(node, &s->leaders)
+    {
+        const struct tiering_leader *l =
+            LIST_ENTRY(node, struct tiered_partition, leader_node)->leader;
+        if (l->wait > wait) wait = l->wait;
+    }
+    return wait;
+}
+
+/* Also those that do not wait yet, so that one barrier in each interval serves them all. */
+void tiering_note_compacted_ends(struct tiering_service *s)
+{
+    LIST_FOR_EACH(node, &s->leaders)
+    {
+        struct tiering_leader *l = LIST_ENTRY(node, struct tiered_partition, leader_node)->leader;
+        l->noted_end_offset = l->stable_offset;
+    }
+}
+
+void tiering_open_compacted_ends(struct tiering_service *s)
+{
+    LIST_FOR_EACH(node, &s->leaders)
+    {
+        struct tiering_leader *l = LIST_ENTRY(node, struct tiered_partition, leader_node)->leader;
+        l->safe_end_offset = l->noted_end_offset;
+        if (l->wait != COMPACTED_NOT_WAITING) tiering_leader_wake(l);
+        l->wait = COMPACTED_NOT_WAITING;
+    }
+}
+
 uint64_t tiering_leader_upload_now(struct tiering_leader *l, uint64_t serial)
 {
     if (serial > l->job_serial) {
@@ -563,6 +628,10 @@ const char *tiering_leader_error(const struct tiering_leader *l)
     if (is_held_up_by_transaction(l))
         return "an open transaction keeps all later records out of the bucket; see `flotilla "
                "transaction list`";
+    if (l->wait == COMPACTED_OVERDUE &&
+        tiering_leader_lag_ms(l) >=
+            (uint64_t)l->tp->service->opts.config->upload_every_ms + TRANSACTION_SHOWN_MS)
+        return "a compacted topic is uploaded after the others, and one of those is behind";
     const char *attempt = l->upload != NULL ? upload_failure(l->upload) : "";
     return attempt[0] != '\0' ? attempt : NULL;
 }

@@ -3,6 +3,7 @@
 #include "broker/coordinator/coordinator_shard.h"
 #include "broker/recovery_point/backup_table.h"
 #include "broker/share/share_impl.h"
+#include "broker/tiering/tiering_plan.h"
 #include "common/remote/backup_keys.h"
 #include "proto/gen/delete_groups.h"
 #include "tests/lib/c/test.h"
@@ -68,6 +69,41 @@ static void delete_job(void)
 static int64_t wall_ms(void)
 {
     return env_wall_ms(sim_process_env(kafka_process(HERE->client)));
+}
+
+/* A source connector of Kafka Connect keeps its position in such a topic. */
+static void store_a_position_after_results_that_are_not_uploaded(void)
+{
+    create_tiered("positions", "compact");
+    upload_objects("positions", 1);
+    write_results_that_are_not_uploaded();
+    upload_objects("positions", 1);
+}
+
+TEST(compacted_topic_waits_for_the_results_also_under_a_new_leader)
+{
+    store_a_position_after_results_that_are_not_uploaded();
+    restart();
+    lose_and_restore(0);
+    assert_string_equal(readable(HERE, "out"), "[0,10)");
+    assert_string_equal(readable(HERE, "positions"), "[0,10)");
+}
+
+TEST(compacted_topic_is_uploaded_once_the_results_are)
+{
+    store_a_position_after_results_that_are_not_uploaded();
+    intercept(NULL, NULL);
+    flotilla_run(HERE->f, 3 * GRACE_MS);
+    lose_and_restore(0);
+    assert_string_equal(readable(HERE, "positions"), "[0,20)");
+}
+
+TEST(compacted_topic_stops_waiting_for_the_results_after_an_hour)
+{
+    store_a_position_after_results_that_are_not_uploaded();
+    flotilla_run(HERE->f, TIERING_OUTAGE_MS + GRACE_MS);
+    lose_and_restore(0);
+    assert_string_equal(readable(HERE, "positions"), "[0,20)");
 }
 
 TEST(purge_waits_for_the_results_also_under_a_new_leader)
