@@ -155,7 +155,8 @@ def test_return_names_the_groups_and_users_that_only_one_cluster_has(east, west,
     east.flotilla("group", "reset", "unharmed", "idle", "--to", 2)
     east.flotilla("user", "create", "revoked", stdin="a long password\n")
     west.flotilla("user", "create", "new", stdin="a long password\n")
-    assert findings() == {("blocker", "late"), ("blocker", "revoked"), ("warning", "new")}
+    assert findings() == {("blocker", "late"), ("blocker", "revoked"), ("warning", "new"), ("warning", "unharmed")}
+    east.flotilla("group", "delete", "unharmed")
     assert {kind for kind, _ in findings("--force")} == {"warning"}
     west.flotilla("group", "reset", "late", "orders", "--to", "beginning")
     east.flotilla("user", "delete", "revoked")
