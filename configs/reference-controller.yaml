@@ -357,7 +357,8 @@ remote.backup_key_file: ""
 remote.upload_rate: 0
 
 # Longest time for which records and metadata wait for their upload; offsets can wait twice as
-# long. A restore loses about this much. A shorter time costs more requests.
+# long, and a compacted topic an hour longer while another topic is behind. A restore loses
+# about this much. A shorter time costs more requests.
 # Allowed: 100ms to 1d, in ms, s, m, h or d.
 remote.upload_every: 5m
 

@@ -448,7 +448,8 @@ static bool limit_to_safe_end(struct tiering_leader *l, const struct tiering_vie
                               struct upload_plan *plan)
 {
     const struct cluster *cluster = l->tp->service->opts.cluster;
-    if (!v->config->is_compacted || v->is_disk_low || v->lag_ms >= TIERING_OUTAGE_MS ||
+    uint64_t lag_max_ms = v->upload_every_ms + TIERING_OUTAGE_MS;
+    if (!v->config->is_compacted || v->is_disk_low || v->lag_ms >= lag_max_ms ||
         cluster_feature_level(cluster) < FEATURE_LEVEL_4 || cluster_restore_id(cluster) != 0)
         return true;
     uint64_t end_offset = v->manifest->chain.end_offset;
@@ -459,8 +460,7 @@ static bool limit_to_safe_end(struct tiering_leader *l, const struct tiering_vie
     bool is_due = v->is_hurried || v->has_inherited_backlog || v->lag_ms >= v->upload_every_ms ||
                   plan->generation != v->manifest->chain.generation;
     l->wait = is_due ? COMPACTED_OVERDUE : COMPACTED_WAITING;
-    uint64_t until_lag_ms =
-        is_due || v->upload_every_ms > TIERING_OUTAGE_MS ? TIERING_OUTAGE_MS : v->upload_every_ms;
+    uint64_t until_lag_ms = is_due ? lag_max_ms : v->upload_every_ms;
     env_timer_start(tiered_env(l->tp), &l->timer, until_lag_ms - v->lag_ms, on_timer);
     return false;
 }

@@ -447,8 +447,8 @@ const struct config_option config_options[] = {
     { "remote.upload_every", CONFIG_DURATION, 100, DAYS(1), .preset = "5m",
       OF_BOTH(remote.upload_every_ms),
       .help = "Longest time for which records and metadata wait for their upload; offsets can "
-              "wait twice as long. A restore loses about this much. A shorter time costs more "
-              "requests." },
+              "wait twice as long, and a compacted topic an hour longer while another topic is "
+              "behind. A restore loses about this much. A shorter time costs more requests." },
     { "remote.list_every", CONFIG_DURATION, SECONDS(1), DAYS(365), .preset = "24h",
       OF_BOTH(remote.list_every_ms),
       .help =

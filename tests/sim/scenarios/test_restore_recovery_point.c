@@ -106,6 +106,20 @@ TEST(compacted_topic_stops_waiting_for_the_results_after_an_hour)
     assert_string_equal(readable(HERE, "positions"), "[0,20)");
 }
 
+TEST(compacted_topic_waits_also_if_uploads_are_an_hour_apart)
+{
+    static const char *const hourly[] = { "remote.upload_every=1h", NULL };
+    store_a_position_after_results_that_are_not_uploaded();
+    kill_all(HERE);
+    flotilla_reconfigure(HERE->f, BROKER(1), hourly);
+    start_all(HERE);
+    flotilla_run(HERE->f, TIERING_OUTAGE_MS + GRACE_MS);
+    kill_all(HERE);
+    flotilla_reconfigure(HERE->f, BROKER(1), NULL);
+    lose_and_restore(0);
+    assert_string_equal(readable(HERE, "positions"), "[0,10)");
+}
+
 TEST(purge_waits_for_the_results_also_under_a_new_leader)
 {
     write_results_that_are_not_uploaded();
