@@ -289,8 +289,8 @@ static const char *may_greet(void *hello, const struct greeting *theirs,
     const struct hello_request *q = REQUEST_DECODED(r, hello);
     const struct greeting *seen = acquaintances_latest_run(n->known, theirs);
     const char *why = NULL;
-    if (!caller->said_hello && q->port != 0 && q->standing == STANDING_MEMBER &&
-        uuid_equal(theirs->cluster_id, n->identity.cluster_id) &&
+    if (n->program->check_advertised != NULL && !caller->said_hello && q->port != 0 &&
+        q->standing == STANDING_MEMBER && uuid_equal(theirs->cluster_id, n->identity.cluster_id) &&
         (seen == NULL || !greeting_is_outdated(theirs, seen)) &&
         node_is_authentic(n, theirs->process, caller))
         why = n->program->check_advertised(n->owner, q);

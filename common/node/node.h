@@ -41,8 +41,8 @@ struct node_program {
     const char *(*may_greet)(void *owner, const struct greeting *theirs,
                              const struct caller *caller);
     /* Why the address that the caller advertises rules it out, or NULL. A copy of the whole cluster
-     * differs from its original only in its addresses. It has no side effects. A program that
-     * never becomes a member needs none. */
+     * differs from its original only in its addresses. It may list the caller as rejected, but
+     * remembers no run of it. A program may have none. */
     const char *(*check_advertised)(void *owner, const struct hello_request *hello);
     /* A hello was accepted, on their link or on ours. */
     void (*on_greeted)(void *owner, const struct greeting *theirs, enum greeting_news news);

@@ -1,5 +1,7 @@
 #include "controller/api/admission.h"
 
+#include <stdio.h>
+
 #include "common/net/allow.h"
 #include "common/node/directory_check.h"
 #include "common/node/node_checks.h"
@@ -189,9 +191,21 @@ static bool has_moved(struct controller *c, const struct hello_request *q)
 /* Only the configurations tell a node that has moved from a node of a copy of this cluster. */
 const char *admission_check_advertised(void *owner, const struct hello_request *hello)
 {
-    return hello->is_learned && has_moved(owner, hello)
-               ? "it has a new address, and its `controllers` does not list this controller. Add it there, unless that node belongs to a copy of this cluster"
-               : NULL;
+    static const char why[] =
+        "it has a new address, and its `controllers` does not list this controller. Add it there, unless that node belongs to a copy of this cluster";
+    struct controller *c = owner;
+    struct session_facts session;
+    if (!hello->is_learned || !has_moved(c, hello)) return NULL;
+    /* While the broker of that id runs, the caller is a copy, which is no problem of this cluster. */
+    if (hello->me.role == NODE_ROLE_BROKER && metadata_group_leads(c->metadata) &&
+        !(sessions_find(c->sessions, hello->me.node_id, &session) && session.is_alive)) {
+        struct greeting theirs = greeting_of(&hello->me);
+        char address[LIMIT_ADDRESS];
+        snprintf(address, sizeof address, "%.*s:%u", (int)hello->host.n,
+                 (const char *)hello->host.at, hello->port);
+        outsiders_note_broker(&c->outsiders, &theirs, address, why, env_now_ms(c->env));
+    }
+    return why;
 }
 
 /* ---- checks of data directories ---- */

@@ -39,3 +39,21 @@ def test_discover_says_that_a_new_cluster_needs_all_controllers(start_cluster):
         controller.start()
     eventually("the right cause", lambda: "2 of 3 controllers responded, and none is bootstrapped"
                in cluster.run("controller", "discover", "--timeout", "1s").stderr)
+
+
+def test_a_moved_broker_that_the_leader_refuses_is_listed_with_the_reason(start_cluster):
+    cluster = start_cluster(3, 1)
+    leader, broker = cluster.leading_controller(), cluster["broker1"]
+    seed = next(node for node in cluster.controllers() if node is not leader)
+    moved = f"broker1:listeners.control.bind=127.0.0.2:{broker.port('control')}"
+    broker.stop()
+    cluster.change(settings=[f"broker1:controllers=[{seed.address('control')}]", moved])
+    broker.start()
+    eventually("the status names the cause", lambda: any(
+        problem["code"] == "broker_rejected" and "does not list this controller" in problem["message"]
+        for problem in cluster.cluster_status()["problems"]))
+
+    broker.stop()
+    cluster.change(settings=[moved])
+    broker.start()
+    eventually("the broker is admitted", lambda: cluster.run("cluster", "status", "--check").returncode == 0, 60)
