@@ -22,7 +22,7 @@ option(FLOTILLA_FUZZ "Build fuzz targets with libFuzzer (clang) instead of the r
 set(FLOTILLA_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize= (address,undefined or thread)")
 option(FLOTILLA_MUTANTS "Build in the mutations of tests/mutants/pairs, to prove that the tests detect them" OFF)
 string(COMPARE EQUAL "${CMAKE_BUILD_TYPE}" "" has_no_build_type)
-option(FLOTILLA_QUICK "Build sooner: little debug information, and less optimization outside the broker" ${has_no_build_type})
+option(FLOTILLA_QUICK "Build sooner: little debug information, and no optimization outside the broker" ${has_no_build_type})
 
 # ---------------------------------------------------------------------------------------------
 # How everything is compiled
@@ -114,7 +114,7 @@ function(build_quickly library folder)
     # A precompiled header fits only one level of optimization, so each level's first library makes it.
     set(maker base)
     if(folder MATCHES "^controller" AND CMAKE_BUILD_TYPE STREQUAL Release)
-        target_compile_options(${library} PRIVATE -Og)
+        target_compile_options(${library} PRIVATE -O0 -Wp,-U_FORTIFY_SOURCE)
         set(maker controller_plan)
     endif()
     if(library STREQUAL maker)
@@ -290,6 +290,12 @@ flotilla_library(cli_mirror      DIR controller/cli/commands/mirror      LIBS cl
 flotilla_library(cli_remote      DIR controller/cli/commands/remote      LIBS cli_client)
 flotilla_library(cli_schema      DIR controller/cli/commands/schema      LIBS cli_client)
 flotilla_library(cli             DIR controller/cli SOURCES ${cli_gen}/commands.c LIBS cli_cluster cli_local cli_mirror cli_queues cli_remote cli_schema cli_security cli_transaction)
+
+if(FLOTILLA_QUICK) # the generated files are many and small, and their names cannot collide
+    file(GLOB proto_by_hand proto/*.c)
+    set_source_files_properties(${proto_by_hand} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+    set_target_properties(proto PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 16)
+endif()
 
 set(install_script controller/cli/commands/cluster/install.sh)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${install_script})

@@ -26,7 +26,7 @@ def test_quick_build_optimizes_the_broker_and_the_preset_restores_the_rest(tmp_p
     of_broker = set(re.findall(r"libflotilla_(\w+)\.a", link))
     assert {"proto", "raft", "broker_handlers"} <= of_broker
     assert {quick[library] for library in of_broker} == {("-O2", "-g1")}
-    assert quick["cli_client"] == ("-Og", "-g1")
+    assert quick["cli_client"] == ("-O0", "-g1")
     refused = subprocess.run(["cpack", "-G", "TGZ"], cwd=tmp_path, text=True, capture_output=True, check=False)
     assert refused.returncode != 0
     assert "This is a quick build" in refused.stderr
