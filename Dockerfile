@@ -42,5 +42,5 @@ RUN install -D -m 644 -t /usr/share/flotilla/etc /etc/flotilla/*
 USER flotilla
 WORKDIR /var/lib/flotilla
 VOLUME /var/lib/flotilla
-EXPOSE 9092 8081 8082
+EXPOSE 9092 8081 8082 9645
 CMD ["/usr/local/bin/flotilla-start"]

@@ -215,7 +215,7 @@ static bool is_harmless(const char *name)
         "lock",      "identity.new", "lost+found",
         "@eaDir",    "#recycle",     "#snapshot",
         "~snapshot", "$RECYCLE.BIN", "System Volume Information",
-        "Thumbs.db", "desktop.ini",
+        "Thumbs.db", "desktop.ini",  "flotilla-data", /* of flotilla dev, in the image's volume */
     };
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         if (strcmp(name, names[i]) == 0) return true;

@@ -10,13 +10,13 @@ from testcontainers.core.container import DockerContainer
 @pytest.fixture(scope="session")
 def bootstrap() -> Iterator[str]:
     container = DockerContainer("flotilla").with_exposed_ports(9092)
-    container.with_env("FLOTILLA_DEV_OPTIONS", "--advertise-file /tmp/address")
+    container.with_env("FLOTILLA_DEV_OPTIONS", "--advertise-file /dev/shm/address")
     container.with_env("FLOTILLA_DEV_INIT", "flotilla topic create orders")
     with container:
         address = f"{container.get_container_host_ip()}:{container.get_exposed_port(9092)}"
-        # This also ends if the container exits.
-        wait = f"echo {address} > /tmp/address; until flotilla-ready; do sleep 0.1; done"
-        assert container.exec(["sh", "-c", wait]).exit_code == 0, container.get_logs()
+        # This also ends if the container exits. After a restart, write the new address again.
+        wait = f"echo {address} > /dev/shm/address; until flotilla-ready; do sleep 0.1; done"
+        assert container.exec(["timeout", "120", "sh", "-c", wait]).exit_code == 0, container.get_logs()
         yield address
 
 

@@ -12,7 +12,6 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
@@ -260,9 +259,10 @@ static void find_links(struct dev_cluster *d)
              host_port_text(d->web.host, d->ports[PORT_BROKER_HTTP], address));
 }
 
-/* A loopback address for clients may be a port that a container publishes on its host. The broker
- * then registers the address that works on this machine, and tells each client its own. Not with
- * TLS, where the certificate has to name the address. */
+/* The address for clients may work only from outside: it is a port that a container publishes, or a
+ * Service that waits for this cluster to be ready. The broker then registers the address that works
+ * on this machine, and tells each client its own. Not with TLS, where the certificate has to name
+ * the address. */
 static void advertise(struct dev_cluster *d)
 {
     struct server *b = &d->broker;
@@ -271,16 +271,20 @@ static void advertise(struct dev_cluster *d)
     const char *why = NULL;
     server_set(b, "listeners.kafka.advertised=%s", d->advertised);
     if (!config_address_parse(slice_of_text(d->advertised), &published, &why) ||
-        !config_address_is_loopback(&published) || broker_setting(d, "tls.") != NULL ||
+        config_address_is_wildcard(&published) || broker_setting(d, "tls.") != NULL ||
         broker_setting(d, "listeners.kafka.advertised=") != NULL)
         return;
+    bool is_local = config_address_is_loopback(&published);
+    if (snprintf(networks, sizeof networks, "::/0=%s", d->advertised) >= (int)sizeof networks)
+        return;
     if (config_address_is_wildcard(&d->bind)) {
-        client_networks_describe(d->ports[PORT_KAFKA], d->advertised, networks);
+        if (is_local) client_networks_describe(d->ports[PORT_KAFKA], d->advertised, networks);
         server_set(b, "listeners.kafka.advertised=" LOOPBACK ":%u", d->ports[PORT_KAFKA]);
         server_set(b, "listeners.kafka.advertised_for=%s", networks);
-    } else if (config_address_is_loopback(&d->bind) && published.port != d->ports[PORT_KAFKA]) {
+    } else if (is_local && config_address_is_loopback(&d->bind) &&
+               published.port != d->ports[PORT_KAFKA]) {
         server_set(b, "listeners.kafka.advertised=%s", bound_address(d, PORT_KAFKA, address));
-        server_set(b, "listeners.kafka.advertised_for=::/0=%s", d->advertised);
+        server_set(b, "listeners.kafka.advertised_for=%s", networks);
     }
 }
 
@@ -341,32 +345,47 @@ static bool is_serving(const struct dev_cluster *d)
     return d->stop_signals == 0 && d->controller.pid != 0 && d->broker.pid != 0;
 }
 
-static bool create_file(const char *path, struct err *err)
+static bool create_file(const char *path, const char *text, struct err *err)
 {
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
-    if (fd < 0)
-        err_set(err, "cannot create %s: %s", path, strerror(errno));
-    else
-        close(fd);
-    return fd >= 0;
+    FILE *f = fopen(path, "we");
+    bool is_written = f != NULL && fputs(text, f) >= 0;
+    if (f != NULL && fclose(f) != 0) is_written = false;
+    if (!is_written) err_set(err, "cannot create %s: %s", path, strerror(errno));
+    return is_written;
 }
 
+static bool file_has_text(const char *path, const char *text)
+{
+    FILE *f = fopen(path, "re");
+    if (f == NULL) return false;
+    while (*text != '\0' && getc(f) == (unsigned char)*text) text++;
+    bool is_equal = *text == '\0' && getc(f) == EOF;
+    fclose(f);
+    return is_equal;
+}
+
+/* The marker holds the command that last succeeded, so a changed command runs again. */
 static bool initialize(struct dev_cluster *d, struct err *err)
 {
     const struct dev_cluster_opts *o = d->opts;
     char marker[PATH_MAX];
     if (o->init_command == NULL) return true;
     snprintf(marker, sizeof marker, "%s/initialized", o->directory);
-    if (access(marker, F_OK) == 0) {
+    if (file_has_text(marker, o->init_command)) {
         o->on_init_skipped(o->arg, marker);
         return true;
     }
     server_set(&d->init, "FLOTILLA_CONTROLLERS=" LOOPBACK ":%u", d->ports[PORT_CONTROLLER]);
     server_set(&d->init, "AWS_ENDPOINT_URL_SQS=%s", d->local_http_api);
     if (!server_start_shell(&d->init, o->init_command, o->environment, err)) return false;
-    while (is_serving(d) && d->init.pid != 0) wait_for_event(d, -1);
+    for (int quiet_ms = SLOW_START_MS; is_serving(d) && d->init.pid != 0;) {
+        if (wait_for_event(d, quiet_ms)) continue;
+        o->on_waiting(o->arg, "the command of --init");
+        quiet_ms = -1;
+    }
     int status = d->init.wait_status;
-    if (d->init.pid == 0 && status == 0) return create_file(marker, err) && is_serving(d);
+    if (d->init.pid == 0 && status == 0)
+        return create_file(marker, o->init_command, err) && is_serving(d);
     if (is_serving(d))
         err_set(err, "the command of --init %s %d; the next start runs it again on the same data",
                 WIFEXITED(status) ? "exited with status" : "was ended by signal",
@@ -392,7 +411,7 @@ static void serve(struct dev_cluster *d, struct err *err)
     find_links(d);
     find_http_api(d);
     if (!initialize(d, err)) return;
-    if (d->opts->ready_file != NULL && !create_file(d->opts->ready_file, err)) return;
+    if (d->opts->ready_file != NULL && !create_file(d->opts->ready_file, "", err)) return;
     d->opts->on_ready(d->opts->arg, &d->addresses);
     while (is_serving(d)) wait_for_event(d, -1);
     remove_ready_file(d);

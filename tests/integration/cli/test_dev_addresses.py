@@ -61,6 +61,17 @@ def test_each_client_is_told_an_address_that_it_can_reach(tmp_path, words, insid
     assert json.loads(told) == expected
 
 
+def test_the_init_command_writes_although_the_advertised_name_does_not_work_yet(tmp_path):
+    namespace = ["unshare", "--map-root-user", "--net", "sh", "-ec", 'ip link set lo up; exec "$@"', "sh"]
+    if subprocess.run([*namespace, "true"], check=False).returncode != 0:
+        pytest.skip("network namespaces are not available")
+    init = "flotilla topic create orders; echo seed | flotilla produce orders; flotilla consume orders > read"
+    with dev_process([*namespace, *FLOTILLA], "--dir", "data", "--bind", "0.0.0.0", "--advertise", f"{FAR}:9092",
+                     "--init", init, cwd=tmp_path) as dev:
+        read_addresses(dev)
+    assert (tmp_path / "read").read_text() == "seed\n"
+
+
 def test_the_cli_works_although_the_advertised_port_exists_only_outside(tmp_path):
     with socket.socket() as published:
         published.bind(("127.0.0.1", 0))

@@ -59,18 +59,19 @@ def test_a_failed_command_fails_the_start_and_runs_again_until_it_has_succeeded(
     assert f"the command of --init {message}" in done.stderr
     assert not (tmp_path / "ready").exists()
 
-    for run in ("second", "third"):
+    for run, is_skipped in (("second", False), ("second", True), ("changed", False)):
         with dev_process(FLOTILLA, *words, f"echo {run} >> runs", cwd=tmp_path, stderr=subprocess.PIPE) as dev:
             read_addresses(dev)
             dev.terminate()
-            assert ("--init is skipped" in dev.stderr.read()) == (run == "third")
-    assert (tmp_path / "runs").read_text() == "first\nsecond\n"
+            assert ("--init is skipped" in dev.stderr.read()) == is_skipped
+    assert (tmp_path / "runs").read_text() == "first\nsecond\nchanged\n"
 
 
 def test_a_signal_stops_the_command_and_its_children(tmp_path):
     with dev_process(FLOTILLA, "--port", 0, "--dir", tmp_path, "--init", "sleep 3600 & echo child $!; wait",
                      stderr=subprocess.PIPE) as dev:
         child = next(line.split()[1] for line in dev.stderr if line.startswith("child "))
+        assert any("waiting for the command of --init" in line for line in dev.stderr)
         dev.terminate()
         assert dev.stdout.read() == ""
         assert dev.wait(120) == 0

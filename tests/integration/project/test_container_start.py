@@ -54,6 +54,7 @@ def image(tmp_path):
 @pytest.mark.parametrize(("variables", "file"), [
     ({}, None),
     ({}, "var/lib/flotilla/lost+found/1"),
+    ({}, "var/lib/flotilla/lock"),
     ({}, "var/lib/flotilla/flotilla-data/dev/broker/identity"),
     ({"FLOTILLA_SERVICE_HOST": "10.0.0.1", "FLOTILLA_BROKER_SERVICE_PORT_KAFKA": "9092",
       "FLOTILLA_PORT": "tcp://10.0.0.1:9092", "FLOTILLA_PORT_9092_TCP_ADDR": "10.0.0.1",
@@ -79,6 +80,8 @@ def test_a_container_without_signs_of_a_node_runs_dev(image, variables, file):
     ({"FLOTILLA_LISTENERS__KAFKA__AUTHENTICATION": "SCRAM-SHA-512"}, None, ""),
     ({"FLOTILLA_LISTEN": "127.0.0.1:9190"}, None, "FLOTILLA_LISTEN is set"),
     ({"KAFKA_LISTENERS": "SASL_SSL://:9092"}, None, "KAFKA_LISTENERS is set"),
+    ({"KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN"}, None, "KAFKA_SASL_ENABLED_MECHANISMS is set"),
+    ({"FLOTILLA_TLS__CERTIFICATE": "/a.pem"}, None, "FLOTILLA_TLS__CERTIFICATE is set"),
     ({}, "etc/flotilla/broker.yaml", "etc/flotilla differs"),
     ({}, "etc/flotilla/controller.yaml", "etc/flotilla differs"),
     ({}, "etc/flotilla/tls/key.pem", "etc/flotilla differs"),
@@ -93,6 +96,37 @@ def test_a_container_with_a_part_of_a_node_fails_and_names_it(image, variables, 
     assert (status, out) == (2, "")
     assert "starting a broker, not flotilla dev, because " in err.splitlines()[0]
     assert sign in err.splitlines()[0]
+    assert "FLOTILLA_DEV_OPTIONS='--set KEY=VALUE'" in err
+
+
+def test_a_new_node_starts_beside_the_data_of_dev(start_cluster):
+    cluster = start_cluster()
+    cluster.down(wipe=False)
+    for node in cluster.nodes.values():
+        shutil.rmtree(node.data)
+        (node.data / "flotilla-data/dev").mkdir(parents=True)
+    cluster.up()
+    assert cluster.ask("topic", "create", "orders", "--wait")
+
+
+def test_another_port_is_refused_with_the_way_that_works_and_another_directory_is_used(image):
+    status, _, err = image.run({"FLOTILLA_DEV_OPTIONS": "--port 19092"})
+    assert status == 2
+    assert "--advertise localhost:PORT" in err
+    assert image.run({"FLOTILLA_DEV_OPTIONS": "--dir=/data --http-port 1"})[1].count("--dir") == 1
+
+
+def test_a_changed_script_from_windows_runs_again(image):
+    (image.bin / "flotilla").unlink()
+    (image.bin / "flotilla").symlink_to(build_bin() / "flotilla")
+    for word in ("first", "first", "second"):
+        script = f"\ufeff#!/bin/bash\r\nset -o pipefail\r\necho {word} >> runs\r\n"
+        (image.root / "etc/flotilla-init.sh").write_bytes(script.encode())
+        with image.start({"FLOTILLA_DEV_OPTIONS": "--bind 127.0.0.1 --port 0",
+                          "FLOTILLA_DEV_INIT": "echo \"it's\" '$x' >> runs"}) as dev:
+            assert "is ready" in dev.stdout.readline()
+            dev.terminate()
+    assert (image.root / "runs").read_text() == "first\nit's $x\nsecond\nit's $x\n"
 
 
 def test_a_missing_volume_is_no_evidence_of_an_empty_one(image):
@@ -133,10 +167,13 @@ def test_the_health_check_passes_after_the_init_script_and_until_the_stop(image)
     assert not image.is_ready()
 
 
-def test_a_failing_line_of_the_init_script_fails_the_start(image):
+@pytest.mark.parametrize("is_in_file", [True, False])
+def test_a_failing_line_of_the_init_script_fails_the_start(image, is_in_file):
     (image.bin / "flotilla").unlink()
     (image.bin / "flotilla").symlink_to(build_bin() / "flotilla")
-    (image.root / "etc/flotilla-init.sh").write_text("flotilla topic describe missing | cat\ntrue\n")
-    status, out, err = image.run({"FLOTILLA_DEV_OPTIONS": "--bind 127.0.0.1 --port 0", "FLOTILLA_DEV_INIT": "true"})
+    failing = "flotilla topic describe missing | cat\ntrue\n"
+    (image.root / "etc/flotilla-init.sh").write_text(failing if is_in_file else "true")
+    status, out, err = image.run({"FLOTILLA_DEV_OPTIONS": "--bind 127.0.0.1 --port 0",
+                                  "FLOTILLA_DEV_INIT": "true" if is_in_file else failing})
     assert (status, out) == (1, "")
     assert "the command of --init exited with status 4" in err

@@ -39,6 +39,7 @@ class System:
     def run(self, command: str, status: int) -> str:
         (self.directory / "calls").write_text("")
         variables = dict.fromkeys(["PATH", "HOME", "TMPDIR"], str(self.directory))
+        variables["CDPATH"] = "."  # cd then prints the directory
         variables["TESTS_BUILD"] = f"{self.directory}/build"
         done = subprocess.run(["bash", "-c", command], cwd=ROOT, env=variables, text=True, stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)

@@ -3,7 +3,7 @@
 # restarts the services. Run it as root, on a machine that has the Debian package. A configuration
 # file that it replaces is kept with a numbered suffix.
 set -eu
-cd "$(dirname "$0")"
+CDPATH='' cd "$(dirname "$0")"
 etc=/etc/flotilla
 
 fail()
