@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/broker.h"
+#include "broker/tiering/tiering_impl.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/tiered_cluster.h"
@@ -45,17 +46,33 @@ TEST(a_queued_upload_does_not_keep_uploaded_records_on_a_low_disk)
     tiered_free(t);
 }
 
+static int closed_chains(struct tiered *t)
+{
+    int n = 0;
+    for (int32_t p = 0; p < PARTITIONS; p++)
+        n += tiering_manifest(tiered_replica(t, 1, p))->is_closed;
+    return n;
+}
+
 TEST(a_queued_upload_shows_the_outage_and_lets_a_low_disk_be_compacted)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){
         .brokers = 1, .partitions = PARTITIONS, .settings = { "cleanup.policy", "compact" } });
     queue_uploads_behind(t, SIM_BUCKET_HANG);
     TIERED_AWAIT(t, strstr(status_of(t, PARTITIONS - 1).error, "cannot upload") != NULL);
-    assert_string_equal(tiered_status(t).error, status_of(t, PARTITIONS - 1).error);
-    assert_false(tiered_manifest(t)->is_closed);
+    /* Compacted partitions queue in no fixed order, and only running uploads await their own error. */
+    int without_error = 0;
+    for (int32_t p = 0; p < PARTITIONS; p++) {
+        if (status_of(t, p).error[0] == '\0')
+            without_error++;
+        else
+            assert_string_equal(status_of(t, p).error, status_of(t, PARTITIONS - 1).error);
+    }
+    assert_in_range(without_error, 0, UPLOADS_RUNNING_MAX);
+    assert_int_equal(closed_chains(t), 0);
     leave_little_room(t->f, 1);
     flotilla_run(t->f, 20000);
-    assert_true(tiered_manifest(t)->is_closed);
+    assert_in_range(closed_chains(t), PARTITIONS - UPLOADS_RUNNING_MAX, PARTITIONS);
     tiered_free(t);
 }
 
