@@ -38,7 +38,8 @@ endif()
 # common/raft/guard.c asserts this version.
 require_module(RAFT raft=0.22.1 libraft-dev
     "Flotilla follows the raft_step interface and the memory ownership rules of exactly this"
-    "version. Debian trixie and bookworm-backports have it. Elsewhere, build the tag v0.22.1 of"
+    "version, and libraft 0.15 loses acknowledged records."
+    "Debian trixie and bookworm-backports have it. Elsewhere, build the tag v0.22.1 of"
     "https://github.com/cowsql/raft and add its lib/pkgconfig directory to PKG_CONFIG_PATH.")
 require_module(UV         libuv>=1.19           libuv1-dev)           # uv_handle_type_name
 require_module(ISAL       libisal               libisal-dev)
