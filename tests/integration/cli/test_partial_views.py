@@ -31,7 +31,8 @@ def test_grow_warns_if_a_coordinator_partition_has_no_leader(start_cluster):
     cluster.flotilla("produce", "input", stdin="record\n")
     cluster.flotilla("consume", "input", "--group", "readers")
     grow = ("topic", "grow", "input", 2, "--dry-run")
-    assert "could not check" not in cluster.run(*grow).stderr
+    # The consumer needed only one coordinator partition, so the others may still be starting.
+    eventually("grow can check every group", lambda: "could not check" not in cluster.run(*grow).stderr)
 
     def listed_brokers():
         with Connection(cluster["broker1"].address("kafka")) as connection:
