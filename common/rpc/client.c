@@ -176,9 +176,17 @@ void client_learn(struct client *c, const struct env_address *members, size_t n)
     }
 }
 
+static uint64_t seed_draw(const struct client *c)
+{
+    for (size_t i = 0; i < c->given_n; i++)
+        if (link_is_up(c->links[i].link)) return c->links[i].theirs.draw;
+    return 0;
+}
+
 static void on_connected(void *owner, struct link *k)
 {
     struct controller_link *cl = owner;
+    cl->hello.seed_draw = seed_draw(cl->client);
     cl->hello.is_learned = cl >= cl->client->links + cl->client->given_n;
     if (cl->is_former)
         link_reject(k, STATUS_CANCELED);

@@ -15,7 +15,8 @@ enum { HELLO_VERSION_MIN = 1, HELLO_VERSION_MAX = 1 };
 struct hello {
     const struct identity *self;
     struct acquaintances *known;
-    bool is_learned; /* the link's address comes from the metadata, not from the configuration */
+    bool is_learned;    /* the link's address comes from the metadata, not from the configuration */
+    uint64_t seed_draw; /* of a controller that is connected at a configured address; 0: none */
     /* Called once. OK: `theirs` was judged good, *news says what it brought. Else the link's status,
      * UNSUPPORTED_VERSION, DENIED (the other side refused us), FENCED, CONFLICT, NOT_READY (one
      * side is not a member; see enum standing): err has the text. */

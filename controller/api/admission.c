@@ -188,14 +188,32 @@ static bool has_moved(struct controller *c, const struct hello_request *q)
     return result;
 }
 
+/* The controllers of a copy have restarted, so their incarnation ids are unknown here. */
+static bool is_seed_a_member(struct controller *c, const struct hello_request *q)
+{
+    struct controller_rows rows = { .n = 0 };
+    struct arena arena;
+    bool is_member = q->seed_draw == c->node.identity.draw;
+    arena_init(&arena, MIB(1));
+    (void)query_controllers(metadata_group_store(c->metadata), &arena, &rows);
+    for (size_t i = 0; i < rows.n; i++) {
+        const struct greeting *run =
+            acquaintances_find(c->node.known,
+                               (struct process_id){ rows.at[i].node_id, PROCESS_CONTROLLER });
+        is_member |= run != NULL && run->draw == q->seed_draw;
+    }
+    arena_close(&arena);
+    return is_member && q->seed_draw != 0;
+}
+
 /* Only the configurations tell a node that has moved from a node of a copy of this cluster. */
 const char *admission_check_advertised(void *owner, const struct hello_request *hello)
 {
     static const char why[] =
-        "it has a new address, and its `controllers` does not list this controller. Add it there, unless that node belongs to a copy of this cluster";
+        "it has a new address, and its `controllers` lists no running controller of this cluster. Add this one, unless that node belongs to a copy of this cluster";
     struct controller *c = owner;
     struct session_facts session;
-    if (!hello->is_learned || !has_moved(c, hello)) return NULL;
+    if (!hello->is_learned || !has_moved(c, hello) || is_seed_a_member(c, hello)) return NULL;
     /* While the broker of that id runs, the caller is a copy, which is no problem of this cluster. */
     if (hello->me.role == NODE_ROLE_BROKER && metadata_group_leads(c->metadata) &&
         !(sessions_find(c->sessions, hello->me.node_id, &session) && session.is_alive)) {

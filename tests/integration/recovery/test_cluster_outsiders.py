@@ -41,19 +41,34 @@ def test_discover_says_that_a_new_cluster_needs_all_controllers(start_cluster):
                in cluster.run("controller", "discover", "--timeout", "1s").stderr)
 
 
-def test_a_moved_broker_that_the_leader_refuses_is_listed_with_the_reason(start_cluster):
-    cluster = start_cluster(3, 1)
-    leader, broker = cluster.leading_controller(), cluster["broker1"]
-    seed = next(node for node in cluster.controllers() if node is not leader)
-    moved = f"broker1:listeners.control.bind=127.0.0.2:{broker.port('control')}"
+def move_broker(cluster, seed):
+    broker = cluster["broker1"]
     broker.stop()
-    cluster.change(settings=[f"broker1:controllers=[{seed.address('control')}]", moved])
+    cluster.change(settings=[f"broker1:controllers=[{seed.address('control')}]",
+                             f"broker1:listeners.control.bind=127.0.0.2:{broker.port('control')}"])
     broker.start()
-    eventually("the status names the cause", lambda: any(
-        problem["code"] == "broker_rejected" and "does not list this controller" in problem["message"]
-        for problem in cluster.cluster_status()["problems"]))
 
-    broker.stop()
-    cluster.change(settings=[moved])
-    broker.start()
-    eventually("the broker is admitted", lambda: cluster.run("cluster", "status", "--check").returncode == 0, 60)
+
+def is_registered_at_new_address(cluster):
+    return cluster.cluster_status()["brokers"][0]["listeners"]["control"].startswith("127.0.0.2:")
+
+
+def test_a_moved_broker_is_admitted_if_it_lists_only_a_follower(start_cluster):
+    cluster = start_cluster(3, 1)
+    leader = cluster.leading_controller()
+    move_broker(cluster, next(node for node in cluster.controllers() if node is not leader))
+    eventually("the broker is admitted", lambda: is_registered_at_new_address(cluster), 60)
+
+
+def test_a_moved_broker_whose_only_controller_is_down_is_listed_with_the_reason(start_cluster):
+    cluster = start_cluster(3, 1)
+    leader = cluster.leading_controller()
+    seed = next(node for node in cluster.controllers() if node is not leader)
+    seed.stop()
+    move_broker(cluster, seed)
+    eventually("the status names the cause", lambda: any(
+        problem["code"] == "broker_rejected" and "lists no running controller" in problem["message"]
+        for problem in cluster.cluster_status()["problems"]))
+    assert not is_registered_at_new_address(cluster)
+    seed.start()
+    eventually("the broker is admitted", lambda: is_registered_at_new_address(cluster), 60)
