@@ -39,8 +39,7 @@ bool log_cuts_may_follow(const struct ledger_offset *o, uint32_t term)
 {
     int64_t committed_in = o->partition_term;
     if (o->leader_epoch > committed_in) committed_in = o->leader_epoch;
-    return committed_in > 0 && term - committed_in >= SKIPPED_TERMS_MIN && !o->is_copy &&
-           !o->is_provisional;
+    return committed_in > 0 && term - committed_in >= SKIPPED_TERMS_MIN && !o->is_provisional;
 }
 
 void log_cuts_limit(const struct log_cuts *cuts, struct ledger_offset *o)

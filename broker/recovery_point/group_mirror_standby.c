@@ -147,7 +147,9 @@ void standby_settle_commits(struct desk *d, struct slice id)
         for (uint32_t i = 0; i < t->offsets_n && batch.n < OFFSET_BATCH_MAX; i++) {
             struct ledger_offset o = standby_resolve(opts->cluster, g->id, t->offsets[i]);
             if (o.is_provisional == t->offsets[i].is_provisional) continue;
-            struct offset_commit_value v = offset_copy(opts, o.topic_id, o.offset, o.metadata);
+            struct offset_commit_value v =
+                offset_copy(opts, (struct offset_key){ o.topic_id, o.partition }, o.offset,
+                            o.metadata);
             v.is_copy = o.is_copy;
             offset_batch_add(&batch, g->id, t->name, o.partition, v);
         }

@@ -256,7 +256,7 @@ static void plan_offset(struct group_store *s, struct desk *d, struct destinatio
     const struct coordinator_opts *opts = &d->coordinator->opts;
     struct slice id = s->group->id, topic = slice_of_text(to.topic->name);
     struct offset_commit_value v =
-        offset_copy(opts, h->key.topic_id, clamp(s, to, h), barrier_metadata(&h->barrier.safe));
+        offset_copy(opts, h->key, clamp(s, to, h), barrier_metadata(&h->barrier.safe));
     /* A write would discard the offset of a local transaction. */
     if (v.offset < 0 || ledger_is_pending(ledger_group(d->ledger, id), topic, h->key.partition)) {
         s->safe_ms = BARRIER_NEVER;

@@ -3,6 +3,7 @@
 #define FLOTILLA_BROKER_RECOVERY_POINT_OFFSET_BATCH_H
 
 #include "broker/group/coordinator.h"
+#include "broker/recovery_point/log_ranges.h"
 #include "common/base/barrier.h"
 #include "common/base/feature_level.h"
 
@@ -16,16 +17,20 @@ struct offset_batch {
 
 /* Another cluster's leader epochs mean nothing here, and would stall or rewind a Java consumer. */
 static inline struct offset_commit_value offset_copy(const struct coordinator_opts *opts,
-                                                     struct uuid topic_id, int64_t offset,
+                                                     struct offset_key key, int64_t offset,
                                                      struct slice metadata)
 {
     bool is_copy = cluster_feature_level(opts->cluster) >= FEATURE_LEVEL_4;
+    const struct cluster_topic *t = cluster_topic_by_id(opts->cluster, key.topic_id);
+    const struct cluster_partition *p = t != NULL ? cluster_partition(t, key.partition) : NULL;
+    bool has_term = p != NULL && cluster_feature_level(opts->cluster) >= FEATURE_LEVEL_6;
     return (struct offset_commit_value){ .offset = offset,
                                          .leader_epoch = -1,
                                          .metadata = metadata,
                                          .commit_timestamp_ms = env_wall_ms(opts->env),
                                          .expire_timestamp_ms = -1,
-                                         .topic_id = topic_id,
+                                         .topic_id = key.topic_id,
+                                         .partition_term = has_term ? p->leader_term : 0,
                                          .is_copy = is_copy };
 }
 

@@ -168,7 +168,8 @@ static void write_committed(struct offsets_loader *l, struct desk *d,
         if (ledger_offset(ledger_group(d->ledger, g->group_id), topic, o->partition) != NULL)
             continue;
         offset_batch_add(&batch, g->group_id, topic, o->partition,
-                         offset_copy(opts_of(l), o->topic_id, clamped(l, o), o->metadata));
+                         offset_copy(opts_of(l), (struct offset_key){ o->topic_id, o->partition },
+                                     clamped(l, o), o->metadata));
         if (batch.n < OFFSET_BATCH_MAX) continue;
         coordinator_write_start(d, &begin_write(l)->committed, batch.records, batch.n);
         batch.n = 0;

@@ -4,6 +4,7 @@
 #include "proto/gen/init_producer_id.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/consumed_log.h"
+#include "tests/sim/cluster/mirror_offsets.h"
 #include "tests/sim/cluster/mirror_story.h"
 #include "tests/sim/cluster/sim_operator.h"
 
@@ -156,6 +157,16 @@ static void rewrite_on_the_standby(uint32_t rewritten)
     copy_twenty_offsets(STANDBY);
     fail_over();
     recover_from_broker_1(STANDBY, rewritten);
+}
+
+TEST(copied_offset_is_limited_to_where_the_promoted_log_lost_its_end)
+{
+    copy_twenty_offsets(STANDBY);
+    mirror_offsets_commit(PRIMARY, "idle", "t", 0, 20);
+    EVENTUALLY(mirror_offsets_read(STANDBY, "idle", "t", 0) == 20);
+    fail_over();
+    recover_from_broker_1(STANDBY, 30);
+    assert_int_equal(mirror_offsets_read(STANDBY, "idle", "t", 0), 10);
 }
 
 static void expect_return_to_save(int records)
