@@ -61,7 +61,7 @@ def change(cluster, name, step):
 
 
 def delete(cluster, name):
-    """A switch keeps a topic or a user that one side has deleted, as the manual says, so those stay here."""
+    """A switch keeps a topic that one side has deleted, as the manual says, so those stay here."""
     cluster.flotilla("group", "delete", f"{name}-readers")
     cluster.flotilla("group", "config", f"{name}-workers", "--unset", "share.delivery.count.limit")
     cluster.flotilla("topic", "config", f"{name}-log", "--unset", "retention.ms")
@@ -69,6 +69,7 @@ def delete(cluster, name):
                      *(row["id"] for row in cluster.ask("staged", "list", f"{name}-later")["messages"]))
     cluster.flotilla("acl", "delete", f"{name}-reader", "--operation", "read", "--topic", "any")
     cluster.flotilla("quota", "delete", "--for-user", f"{name}-limited")
+    cluster.flotilla("user", "delete", f"{name}-user")
     registry_of(cluster).ok("DELETE", f"/subjects/{name}-value")
     cluster.sqs().delete_queue(QueueUrl=cluster.sqs().get_queue_url(QueueName=f"{name}-queue")["QueueUrl"])
 
@@ -139,6 +140,8 @@ def test_a_switch_and_its_return_change_nothing_that_no_check_has_named(tmp_path
             add(east, name)
         west.flotilla("mirror", "create", "east", east.bootstrap, "--standby", "--wait", *PATIENCE,
                       "--source-registry", registry_of(east).url)
+        for name in ("first", "second"):
+            west.flotilla("user", "create", f"{name}-user", stdin=PASSWORD)
         change(east, "kept", 1)
         delete(east, "first")
         add(east, "third")

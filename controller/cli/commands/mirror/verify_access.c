@@ -181,6 +181,25 @@ static void verify_access_keys(struct verification *v)
     if (!access_keys_compare(&keys, v->findings, &err)) report_unchecked(v, "users", &err);
 }
 
+/* Users are not copied, so neither is their deletion, and a switch would let them in again. */
+static void report_standby_users(struct verification *v, const json_t *source, json_t *local)
+{
+    const char *user;
+    const json_t *mechanisms;
+    void *next;
+    if (!v->mirror.is_standby || v->mirror.phase == MIRROR_PHASE_ENDED) return;
+    json_object_foreach_safe(local, next, user, mechanisms)
+    {
+        if (json_object_get(source, user) != NULL || slice_equal_text(v->mirror.user, user) ||
+            mirror_patterns_match(&v->mirror.selection.user_excludes, slice_of_text(user)))
+            continue;
+        findings_add(
+            v->findings, FINDING_DIFFERENCE, "users", user,
+            "only the standby has it. If the primary has deleted it, run flotilla user delete here; otherwise run flotilla mirror update --exclude-user");
+        json_object_del(local, user);
+    }
+}
+
 void verify_users(struct verification *v)
 {
     struct err err;
@@ -203,6 +222,7 @@ void verify_users(struct verification *v)
                          here == 0 ? "missing here" : "lacks a SCRAM mechanism here");
     }
     if (local != NULL) {
+        report_standby_users(v, source, local);
         passwords_compare(v->remotes[SIDE_SOURCE], source, local, FINDING_DIFFERENCE, v->findings);
         verify_access_keys(v);
     }
