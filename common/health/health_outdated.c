@@ -13,9 +13,10 @@ bool health_is_outdated(const struct cluster_status_response *s, enum node_role 
 static void add_broker(struct problems *ps, const struct cluster_status_outdated_node *o,
                        const char *id)
 {
-    if (!problems_add(ps, PROBLEM_BROKER_OUTDATED, id,
-                      "broker %s neither votes nor serves: its data directory is an outdated copy",
-                      id))
+    if (!problems_add(
+            ps, PROBLEM_BROKER_OUTDATED, id,
+            "broker %s at %s neither votes nor serves: its data directory is an outdated copy", id,
+            problems_copy(ps, o->address)))
         return;
     if (o->newer_copy >= 0) {
         remedy_act(ps, REMEDY_REPAIR, REMEDY_BROKER(o->newer_copy),
@@ -100,8 +101,11 @@ static void add_lost_metadata(struct problems *ps, const struct cluster_status_r
                       broker))
         return;
     remedy_act(ps, REMEDY_REPAIR, REMEDY_CONTROLLER(s->leader_id),
-               "stop the controllers, and run flotilla-controller --recover%s on controller %d",
-               s->controllers.n == 1 ? " --force" : "", s->leader_id);
+               "stop the controllers, and run flotilla-controller --recover%s on controller %d%s",
+               s->controllers.n == 1 ? " --force" : "", s->leader_id,
+               s->controllers.n == 1
+                   ? ""
+                   : ". Then start the others with empty data directories, and add them");
     remedy_act(ps, REMEDY_STOP, REMEDY_BROKER(broker),
                "only if broker %d comes from another copy of this cluster, stop it instead",
                broker);

@@ -30,6 +30,23 @@ replica_in_state(const struct cluster_status_partition *p, const char *state)
     return NULL;
 }
 
+/* Restored copies that ran together have elected a leader, which lacks this replica's records. */
+static bool advise_diverged(struct examined *x)
+{
+    for (uint32_t i = 0; i < x->p->replicas.n && x->p->leader_broker_id < 0; i++) {
+        const struct cluster_status_replica *r = &x->p->replicas.at[i];
+        if (!replica_problem_is(problems_copy(x->ps, r->problem), REPLICA_PROBLEM_DIVERGED))
+            continue;
+        const char *broker = problems_text(x->ps, "%d", r->broker_id);
+        remedy_run(x->ps, &(struct remedy_command){
+                              "keep the committed records that the other replicas lack",
+                              "partition recover", .operands = { name_of(x) },
+                              .options = { "--from", broker, "--force" }, .is_lossy = true });
+        return true;
+    }
+    return false;
+}
+
 /* Such a replica is not lost, so a last resort would give up its records for nothing. */
 static bool advise_outdated(struct examined *x)
 {
@@ -118,9 +135,10 @@ static void check_verdict(struct examined *x)
     if (!problems_add(x->ps, code, name_of(x), "%s: %s%.*s", name_of(x),
                       p->last_resort != NULL ? "no quorum, " : "", SLICE_ARGS(why)))
         return;
+    bool has_diverged = advise_diverged(x);
     if (advise_outdated(x)) return;
     advise_return(x);
-    advise_last_resort(x);
+    if (!has_diverged) advise_last_resort(x);
 }
 
 static void add_damaged(struct examined *x, const struct cluster_status_replica *r)

@@ -123,7 +123,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .meaning = "The controllers run from a snapshot, and lack changes that a broker knows. "
                    "They reject that broker and new partitions. The broker serves from its "
                    "cached metadata.",
-        .remedy = "Stop the controllers, and run `flotilla-controller --recover` on one.",
+        .remedy = "Stop the controllers, and run `flotilla-controller --recover` on one. Then start the others with empty data directories, and add them.",
         .page = "operations/restore-snapshots.md",
     },
     [PROBLEM_NODE_CLONED] = {

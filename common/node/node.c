@@ -8,6 +8,7 @@
  * 3 on_mesh_closed     no link is left, nobody calls back
  * 4 on_service_closed  connections gone: node_free */
 #include "common/node/node.h"
+#include "common/node/heartbeat_writer.h"
 
 #include <stdio.h>
 
@@ -227,7 +228,10 @@ enum status node_open(struct node *n, const struct node_opts *opts, struct err *
         n->bucket = bucket_new(&(struct bucket_opts){ .env = n->env,
                                                       .config = opts->remote,
                                                       .metrics = n->metrics,
-                                                      .cluster_id = &n->identity.cluster_id });
+                                                      .cluster_id = &n->identity.cluster_id,
+                                                      .name_writer = heartbeat_name_writer,
+                                                      .knows_writer = heartbeat_knows_writer,
+                                                      .arg = n });
     n->witness = witness_new(n);
     n->check = directory_check_new(n);
     node_metrics_open(n);

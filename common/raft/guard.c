@@ -520,7 +520,7 @@ static bool contradicts(const struct guard *g, uint64_t index, uint64_t term)
         uint64_t most = guard_term_at(g, offset < g->commit ? offset + 1 : offset);
         return most != 0 && term > most;
     }
-    return index <= g->commit && ours != 0 && ours != term;
+    return (index <= g->commit || index <= g->earlier_commit) && ours != 0 && ours != term;
 }
 
 /* libraft checks against its own commit index, which begins anew at every start. */

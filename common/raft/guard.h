@@ -109,6 +109,7 @@ struct guard_anchor {
 struct guard {
     struct raft *raft;
     uint64_t commit;          /* replica's own running maximum, kept by the replica; 0 before */
+    uint64_t earlier_commit;  /* an index that was committed before the start; 0: none is known */
     uint32_t window;          /* entries in flight to one peer; overlap W = window + 1 */
     uint32_t quorum_grace_ms; /* a leader's next timeout waits so much longer for a majority */
     enum guard_rule last;     /* that hit last */

@@ -441,6 +441,19 @@ static bool is_first_of_newborn(const struct replica *r)
            c->members[0].replica_id == r->key.replica_id && c->members[0].role == MEMBER_VOTER;
 }
 
+/* A durable end that was stored with a term or a vote lies before that term's entries. One within them
+ * was raised by record_log_ends, and so is committed. Only restored copies can contradict it. */
+static uint64_t earlier_commit(const struct replica *r)
+{
+    struct hard_state_value v;
+    struct replica_facts facts;
+    replica_facts(r, &facts);
+    bool is_known = !uuid_is_zero(facts.id.topic_id) &&
+                    hard_state_get(r->host->shard.hard_state, r->key.raft_group, r->key.replica_id,
+                                   &v) == STATUS_OK;
+    return is_known && guard_term_at(&r->guard, v.durable_end) == v.term ? v.durable_end : 0;
+}
+
 static enum guard_verdict start(struct replica *r)
 {
     struct rlog_facts log;
@@ -460,6 +473,7 @@ static enum guard_verdict start(struct replica *r)
     enum guard_verdict v = guard_start(&r->guard, env_now_ms(r->host->env), &s, &r->update);
     free(s.entries);
     free(below);
+    if (v == GUARD_STEPPED) r->guard.earlier_commit = earlier_commit(r);
     return v;
 }
 

@@ -12,11 +12,17 @@
 #include "common/config/remote.h"
 #include "common/remote/bucket.h"
 
+struct owner_heartbeat;
+
 struct bucket_opts {
     struct env *env; /* has an object_store */
     const struct config_remote *config;
     struct metrics *metrics;
     const struct uuid *cluster_id; /* read when needed; zero until the node has joined */
+    /* A copy of the cluster has its id, so a heartbeat names its writer. Both are NULL in a tool. */
+    void (*name_writer)(void *arg, struct owner_heartbeat *beat);
+    bool (*knows_writer)(void *arg, const struct owner_heartbeat *beat);
+    void *arg;
 };
 
 struct bucket *bucket_new(const struct bucket_opts *opts);

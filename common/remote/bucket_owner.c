@@ -9,6 +9,9 @@
  *    If-None-Match and return to step 2. Reading it tells whether this node has won. The leader also
  *    writes its own object again if that has vanished.
  *
+ * Before a process first takes its own cluster for the owner, it reads the heartbeat, because a copy of
+ * the cluster has the same id. If it does not know the writer, the heartbeat must first stand still.
+ *
  * A failed request ends the check and leaves the known owner unchanged. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -134,12 +137,58 @@ static bool may_take_over(const struct bucket *b)
            (b->role.claim_number_max == 0 || c->number <= b->role.claim_number_max);
 }
 
+/* A cluster that was restored from snapshots waits here once. A copy beside its original stays here,
+ * also while the original is down later. */
+static void on_writer_read(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct bucket *b = bucket_of(request);
+    struct owner_check *c = &b->owner;
+    struct owner_heartbeat beat;
+    uint64_t now_ms = env_now_ms(b->opts.env);
+    if (result->outcome != BUCKET_OK && !bucket_is_damage(result->outcome)) {
+        c->watched_ms = 0;
+        finish(b, result->outcome, result->message);
+        return;
+    }
+    c->is_original = result->outcome != BUCKET_OK || !owner_heartbeat_parse(result->body, &beat) ||
+                     !uuid_equal(beat.cluster_id, *b->opts.cluster_id) || beat.boot == 0 ||
+                     b->opts.knows_writer(b->opts.arg, &beat);
+    if (!c->is_original) {
+        c->has_seen_rival |= c->watched_ms != 0 && beat.nonce != c->watched_nonce;
+        if (c->watched_ms == 0) c->watched_ms = now_ms;
+        c->watched_nonce = beat.nonce;
+        c->is_original =
+            !c->has_seen_rival && now_ms - c->watched_ms > 2 * (uint64_t)beat.interval_ms;
+    }
+    if (c->is_original)
+        read_owner(b, c->number);
+    else if (c->has_seen_rival)
+        finish(
+            b, BUCKET_REJECTED,
+            "another copy of this cluster has been writing to the prefix, so this node does not; "
+            "remove `remote` from the copy, or restart this node once the other one is gone for good");
+    else
+        finish(b, BUCKET_UNAVAILABLE,
+               "checking that no other copy of this cluster writes to the prefix");
+}
+
+static bool may_be_copy(const struct bucket *b, struct uuid owner)
+{
+    const struct owner_check *c = &b->owner;
+    return uuid_equal(owner, *b->opts.cluster_id) && !c->is_original && !c->has_put &&
+           c->known.ownership != BUCKET_OWNER_SELF && b->opts.knows_writer != NULL;
+}
+
 static void on_owner_read(struct bucket_request *request, const struct bucket_result *result)
 {
     struct bucket *b = bucket_of(request);
     struct owner_check *c = &b->owner;
     struct uuid cluster_id;
-    if (result->outcome == BUCKET_OK && parse_owner(result->body, &cluster_id)) {
+    bool is_intact = result->outcome == BUCKET_OK && parse_owner(result->body, &cluster_id);
+    if (is_intact && may_be_copy(b, cluster_id)) {
+        request->cb = on_writer_read;
+        owner_heartbeat_get(b, request);
+    } else if (is_intact) {
         set_owner(b, cluster_id);
         read_owner(b, c->number + 1);
     } else if (result->outcome == BUCKET_OK) {

@@ -34,8 +34,11 @@ struct owner_check {
     char fenced_message[OBJECT_MESSAGE_SIZE];
     struct env_timer timer;
     struct bucket_request request;
-    uint64_t number; /* the highest that the running check has seen */
-    bool has_put;    /* the running check has tried to create an owner object */
+    uint64_t number;     /* the highest that the running check has seen */
+    bool has_put;        /* the running check has tried to create an owner object */
+    bool is_original;    /* no other cluster with this id was running when this process looked */
+    bool has_seen_rival; /* a heartbeat of an unknown writer has changed */
+    uint64_t watched_nonce, watched_ms; /* of such a heartbeat, and since when; 0: none */
     void (*on_claimed)(void *arg, enum bucket_outcome outcome, const char *message);
     void *on_claimed_arg;
 };

@@ -53,6 +53,7 @@ static void write_heartbeat(struct bucket *b)
                                     .interval_ms = interval_ms(b) };
     struct writer w;
     env_random(b->opts.env, &beat.nonce, sizeof beat.nonce);
+    if (b->opts.name_writer != NULL) b->opts.name_writer(b->opts.arg, &beat);
     writer_init(&w, NULL);
     owner_heartbeat_encode(&w, 0, &beat);
     struct buf *half = writer_finish_buf(&w);

@@ -53,9 +53,19 @@ static bool copy_quota_texts(struct arena *a, struct stored_quota_array *rows)
     return true;
 }
 
-static bool applies_to_any(const struct stored_acl *row, const struct mirror_topic_rows *topics)
+static bool applies_to(const struct stored_acl *row, const struct mirror_topic_rows *topics,
+                       size_t i)
 {
-    /* The names that begin with a prefix follow it directly. */
+    if (i == topics->n) return false;
+    struct slice name = slice_of_text(topics->at[i].name);
+    if (row->pattern_type == ACL_PATTERN_PREFIXED && name.n > row->resource_name.n)
+        name.n = row->resource_name.n;
+    return slice_equal(name, row->resource_name);
+}
+
+/* The names that begin with a prefix follow it directly. */
+static size_t first_candidate(const struct stored_acl *row, const struct mirror_topic_rows *topics)
+{
     size_t low = 0, high = topics->n;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
@@ -64,11 +74,22 @@ static bool applies_to_any(const struct stored_acl *row, const struct mirror_top
         else
             high = middle;
     }
-    if (low == topics->n) return false;
-    struct slice name = slice_of_text(topics->at[low].name);
-    if (row->pattern_type == ACL_PATTERN_PREFIXED && name.n > row->resource_name.n)
-        name.n = row->resource_name.n;
-    return slice_equal(name, row->resource_name);
+    return low;
+}
+
+static bool applies_to_any(const struct stored_acl *row, const struct mirror_topic_rows *topics)
+{
+    return applies_to(row, topics, first_candidate(row, topics));
+}
+
+/* Clearing promoted topics out of the old cluster must not change who may use them here. */
+static bool applies_only_to_promoted(const struct stored_acl *row,
+                                     const struct mirror_topic_rows *topics)
+{
+    size_t first = first_candidate(row, topics), i = first;
+    for (; applies_to(row, topics, i); i++)
+        if (topics->at[i].stored.phase != MIRROR_PHASE_ENDED) return false;
+    return row->resource_type == ACL_RESOURCE_TOPIC && i > first;
 }
 
 bool access_plan_keeps_acl(const struct stored_mirror *mirror, const struct source_losses *l,
@@ -96,10 +117,12 @@ struct acl_planning {
     const struct mirror_topic_rows *topics;
     const struct stored_acl_array *source, *local;
     struct metadata_command_alter_acls *out;
+    bool adopts;
 };
 
 static bool should_outlive_mark(const struct acl_planning *p, const struct stored_acl *row)
 {
+    if (applies_only_to_promoted(row, p->topics)) return true;
     return !mirror_selects_acl(&p->mirror->selection, row->resource_type, row->pattern_type,
                                row->resource_name) &&
            (row->resource_type == ACL_RESOURCE_GROUP || applies_to_any(row, p->topics));
@@ -113,7 +136,7 @@ static void plan_acl_pass(const struct acl_planning *p, enum acl_permission crea
         struct stored_acl row = p->source->at[i];
         row.mirror = p->mirror->name;
         const struct stored_acl *before = find_acl(p->local, &row);
-        bool is_new = before == NULL || (before->mirror.n == 0 && mirror_adopts_rules(p->mirror));
+        bool is_new = before == NULL || (before->mirror.n == 0 && p->adopts);
         if (row.permission == (int8_t)created && is_new) creations->at[creations->n++] = row;
     }
     for (uint32_t i = 0; i < p->local->n && has_room(deletions->n, creations->n); i++) {
@@ -130,11 +153,13 @@ static void plan_acl_pass(const struct acl_planning *p, enum acl_permission crea
     }
 }
 
-bool access_plan_acls(const struct stored_mirror *mirror, const struct mirror_topic_rows *topics,
-                      const struct stored_acl_array *source, const struct stored_acl_array *local,
-                      struct arena *a, struct metadata_command_alter_acls *out)
+bool access_plan_acls(const struct stored_mirror *mirror, int32_t feature_level,
+                      const struct mirror_topic_rows *topics, const struct stored_acl_array *source,
+                      const struct stored_acl_array *local, struct arena *a,
+                      struct metadata_command_alter_acls *out)
 {
-    const struct acl_planning p = { mirror, topics, source, local, out };
+    const struct acl_planning p = { mirror, topics, source,
+                                    local,  out,    mirror_adopts_rules(mirror, feature_level) };
     if (!stored_acl_array_init(&out->deletions, a, ACCESS_PLAN_CHANGES_MAX) ||
         !stored_acl_array_init(&out->creations, a, ACCESS_PLAN_CHANGES_MAX))
         return false;
@@ -150,7 +175,8 @@ static const struct stored_quota *find_quota(const struct stored_quota_array *ro
     return rows->n > 0 ? bsearch(row, rows->at, rows->n, sizeof *row, stored_quota_compare) : NULL;
 }
 
-bool access_plan_quotas(const struct stored_mirror *mirror, const struct stored_quota_array *source,
+bool access_plan_quotas(const struct stored_mirror *mirror, int32_t feature_level,
+                        const struct stored_quota_array *source,
                         const struct stored_quota_array *local, struct arena *a,
                         struct metadata_command_alter_quotas *out, size_t *overridden)
 {
@@ -166,7 +192,8 @@ bool access_plan_quotas(const struct stored_mirror *mirror, const struct stored_
     for (uint32_t i = 0; i < source->n; i++) {
         struct stored_quota row = source->at[i];
         const struct stored_quota *before = find_quota(local, &row);
-        bool is_new = before == NULL || (before->mirror.n == 0 && mirror_adopts_rules(mirror));
+        bool is_new =
+            before == NULL || (before->mirror.n == 0 && mirror_adopts_rules(mirror, feature_level));
         if (!is_new && before->value == row.value) continue;
         row.mirror = mirror->name;
         if (!is_new && !slice_equal(before->mirror, mirror->name))

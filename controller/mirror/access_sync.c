@@ -263,8 +263,9 @@ static bool plan_quotas(struct access_sync *s, const struct describe_client_quot
     size_t overridden;
     s->command.kind = METADATA_COMMAND_ALTER_QUOTAS;
     if (!mirror_quotas_plan(a, &s->arena, &rows, &refusals) ||
-        !access_plan_quotas(&s->watch->row.stored, &rows, &local_tables(s)->quotas, &s->arena, x,
-                            &overridden)) {
+        !access_plan_quotas(&s->watch->row.stored,
+                            store_feature_level(mirror_watch_store(s->watch)), &rows,
+                            &local_tables(s)->quotas, &s->arena, x, &overridden)) {
         text_list_add(&s->notes, "quotas are not copied: the source has too many");
         s->watch->are_quotas_outdated = true;
         return false;
@@ -338,12 +339,21 @@ static void commit_groups(struct group_settings_sync *groups)
         on_groups_done(groups);
 }
 
+/* The settings do not tell which topics a group reads, so it may be in use here. */
+static bool has_promoted_topic(const struct mirror_watch *w)
+{
+    for (size_t i = 0; i < w->topics.n; i++)
+        if (w->topics.at[i].stored.phase == MIRROR_PHASE_ENDED) return true;
+    return false;
+}
+
 static void on_topics_for_groups(struct kafka_refresh *refresh, enum status result)
 {
     struct access_sync *s = CONTAINER_OF(refresh, struct access_sync, refresh);
     struct source_losses losses;
     s->groups.is_incomplete = !find_losses(s, result, &losses);
-    if (!s->groups.is_incomplete && source_is_emptied(&losses)) s->groups.removals.n = 0;
+    if (!s->groups.is_incomplete && (source_is_emptied(&losses) || has_promoted_topic(s->watch)))
+        s->groups.removals.n = 0;
     commit_groups(&s->groups);
 }
 
@@ -437,7 +447,8 @@ static bool plan_acls(struct access_sync *s, const struct stored_acl_array *loca
     struct mirror_watch *w = s->watch;
     struct metadata_command_alter_acls *x = &s->command.alter_acls;
     s->command.kind = METADATA_COMMAND_ALTER_ACLS;
-    if (!access_plan_acls(&w->row.stored, &w->topics, &s->acls, local, &s->arena, x))
+    if (!access_plan_acls(&w->row.stored, store_feature_level(mirror_watch_store(w)), &w->topics,
+                          &s->acls, local, &s->arena, x))
         return fail_for_size(s);
     return x->deletions.n + x->creations.n > 0;
 }

@@ -1,6 +1,7 @@
 #include "controller/plan/dependence.h"
 
 #include "controller/plan/seen.h"
+#include "proto/replica_problem.h"
 
 static const struct seen_leader *serving_leader(const struct dependence_query *q,
                                                 const struct wanted_partition *p)
@@ -45,6 +46,12 @@ static bool is_forgotten_voter(const struct dependence_query *q, const struct wa
     return false;
 }
 
+/* A diverged replica is stopped, but has committed records that the copies lack. */
+static bool may_have_records(const struct seen_replica *x)
+{
+    return x->state != SEEN_FAULTY || replica_problem_is(x->problem, REPLICA_PROBLEM_DIVERGED);
+}
+
 enum dependence dependence_of(const struct dependence_query *q, const struct wanted_partition *p)
 {
     size_t voters = 0, running = 0, awaited = 0;
@@ -60,7 +67,7 @@ enum dependence dependence_of(const struct dependence_query *q, const struct wan
             continue;
         if (b != NULL && b->connected && x != NULL && seen_runs(x))
             running++;
-        else if (b == NULL || !b->connected || (x != NULL && x->state != SEEN_FAULTY))
+        else if (b == NULL || !b->connected || (x != NULL && may_have_records(x)))
             awaited++;
     }
     if (!is_hosted || p->deleting) return DEPENDENCE_NONE;

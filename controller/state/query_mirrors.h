@@ -4,6 +4,7 @@
 #ifndef FLOTILLA_CONTROLLER_STATE_QUERY_MIRRORS_H
 #define FLOTILLA_CONTROLLER_STATE_QUERY_MIRRORS_H
 
+#include "common/base/feature_level.h"
 #include "controller/plan/mirror_steps.h"
 #include "controller/state/query.h"
 #include "controller/state/store.h"
@@ -68,11 +69,11 @@ struct slice query_mirror_steered_name(struct store *s, const struct mirror_topi
 /* Whether the copy may be deleted without a promotion, because the source has deleted its topic. */
 bool mirror_topic_is_orphan(struct store *s, const struct stored_mirror_topic *t);
 
-/* On the way back, a standby's own ACLs and quotas are from when it was in use. It marks those that the
- * source has too, and then follows their changes. */
-static inline bool mirror_adopts_rules(const struct stored_mirror *m)
+/* A standby's own ACLs and quotas may be from when it was in use, or from an earlier mirror. It marks
+ * those that the source has too, and then follows their changes. */
+static inline bool mirror_adopts_rules(const struct stored_mirror *m, int32_t feature_level)
 {
-    return m->is_standby && m->is_reverse;
+    return m->is_standby && (m->is_reverse || feature_level >= FEATURE_LEVEL_6);
 }
 /* False unless it is a staging topic whose target exists. */
 bool query_staging_target(struct store *s, struct arena *a, struct uuid topic_id,

@@ -267,3 +267,24 @@ def test_the_return_warns_against_replaying_the_tail_of_a_compacted_topic(east, 
     east.flotilla("produce", "prices", "--key", "=", stdin="k1=old\n")
     findings = json.loads(go_back(east, west, tmp_path, "--dry-run").stdout)["findings"]
     assert ("warning", "prices") in [(row["kind"], row["subject"]) for row in findings if "replay" in row["detail"]]
+
+
+def test_the_return_names_what_the_primary_changed_after_the_last_reading(east, west, tmp_path):
+    fill(east, "orders", 10, "--config", "retention.ms=1d")
+    grant = ("reader", "--operation", "read", "--topic", "orders")
+    east.flotilla("acl", "add", *grant)
+    east.flotilla("quota", "set", "--for-user", "limited", "producer_byte_rate=1MiB")
+    west.flotilla("mirror", "create", "east", east.bootstrap, "--standby", "--wait", *PATIENCE)
+    eventually("the quota is copied", lambda: "limited" in west.flotilla("quota", "list"), 120)
+    west.flotilla("mirror", "failover", "east")
+    east.flotilla("acl", "delete", *grant)
+    east.flotilla("quota", "set", "--for-user", "limited", "producer_byte_rate=2MiB")
+    east.flotilla("topic", "config", "orders", "--set", "retention.ms=-1")
+    east.flotilla("topic", "create", "jobs", "--config", "flotilla.queue.retention=true", "--wait")
+
+    def findings():
+        rows = json.loads(go_back(east, west, tmp_path, "--dry-run").stdout)["findings"]
+        return {(row["kind"], row["area"]) for row in rows}
+
+    expected = {("warning", "acls"), ("warning", "quotas"), ("warning", "settings"), ("blocker", "topics")}
+    eventually("the plan names each change", lambda: expected <= findings(), 120)

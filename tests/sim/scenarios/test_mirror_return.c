@@ -104,6 +104,44 @@ TEST(default_that_differs_stops_the_return)
     require(STANDBY, RETURN " --force");
 }
 
+static bool has_acl(struct served_cluster *c, const char *user, const char *topic)
+{
+    struct sim_operator op = { c->f, .admin = c->admin };
+    return operator_runs(&op, "acl delete %s --operation read --topic %s --dry-run", user, topic) == 0;
+}
+
+TEST(standby_that_was_created_again_follows_the_acls_of_its_earlier_mirror)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(PRIMARY, "t", 1);
+    require(PRIMARY, "acl add reader --operation read --topic t");
+    create_standby();
+    EVENTUALLY(has_acl(STANDBY, "reader", "t"));
+    fail_over();
+    require(STANDBY, "mirror delete m --yes");
+    require(STANDBY, "topic delete t --yes --wait");
+    create_standby();
+    flotilla_run(STANDBY->f, TWO_ROUNDS_MS);
+    require(PRIMARY, "acl delete reader --operation read --topic t --yes");
+    EVENTUALLY(!has_acl(STANDBY, "reader", "t"));
+}
+
+TEST(old_cluster_removes_no_acl_of_a_topic_that_was_promoted_by_name)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(PRIMARY, "moved", 1);
+    fill(PRIMARY, "copied", 1);
+    require(PRIMARY, "acl add reader --operation read --topic moved");
+    require(PRIMARY, "acl add reader --operation read --topic copied");
+    require(STANDBY, "mirror create m " SOURCE_PREFIX "broker1:9092 --wait --timeout 60s");
+    EVENTUALLY(has_acl(STANDBY, "reader", "copied"));
+    require(STANDBY, "mirror promote m moved --wait --yes --timeout 60s");
+    require(PRIMARY, "acl delete reader --operation read --topic moved --yes");
+    require(PRIMARY, "acl delete reader --operation read --topic copied --yes");
+    EVENTUALLY(!has_acl(STANDBY, "reader", "copied"));
+    assert_true(has_acl(STANDBY, "reader", "moved"));
+}
+
 TEST(resumed_return_accepts_a_share_group_whose_topic_has_grown)
 {
     mirror_story_begin(1, NULL, NULL);

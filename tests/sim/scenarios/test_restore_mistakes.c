@@ -73,6 +73,44 @@ TEST(a_former_owner_that_deletes_its_topic_does_not_mark_that_of_its_successor)
     assert_null(sim_bucket_find(bucket, marker));
 }
 
+static void start_copy_of_disks(uint64_t later_ms)
+{
+    const struct flotilla_opts opts = story_options(1, 1);
+    struct flotilla *copy = flotilla_new_beside(HERE->f, "other-", &opts);
+    flotilla_restore_snapshot(copy, CONTROLLER(1), flotilla_disk(HERE->f, CONTROLLER(1)));
+    flotilla_restore_snapshot(copy, BROKER(1), flotilla_disk(HERE->f, BROKER(1)));
+    clusters_cut(HERE->f, copy);
+    flotilla_run(HERE->f, later_ms);
+    *OTHER = served_cluster_start(copy);
+}
+
+TEST(a_copy_of_the_disks_deletes_nothing_in_the_bucket_of_its_original)
+{
+    begin_with_events("delete");
+    const char *marker = arena_printf(&arena, "%s/deleted", prefix_of("events"));
+    start_copy_of_disks(30000);
+    EVENTUALLY(strstr(health_of(OTHER, CONTROLLER(1)).message, "another copy") != NULL);
+    EVENTUALLY(strstr(health_of(OTHER, BROKER(1)).message, "another copy") != NULL);
+    assert_int_equal(kafka_delete_topic(OTHER->client, "events", PATIENCE_MS, NULL), 0);
+    kill_all(HERE);
+    flotilla_run(HERE->f, GRACE_MS + PATIENCE_MS);
+    assert_null(sim_bucket_find(bucket, marker));
+    start_all(HERE);
+    upload_objects("events", 1);
+    assert_int_equal(health_of(HERE, CONTROLLER(1)).outcome, BUCKET_OK);
+}
+
+TEST(a_copy_of_the_disks_takes_the_place_of_a_lost_original)
+{
+    begin_with_events("delete");
+    start_copy_of_disks(30000);
+    kill_all(HERE);
+    kill_all(OTHER);
+    start_all(OTHER);
+    EVENTUALLY(bucket_owner(flotilla_node(OTHER->f, BROKER(1))->bucket).ownership ==
+               BUCKET_OWNER_SELF);
+}
+
 TEST(an_abandoned_restore_does_not_take_the_bucket_back_from_the_next_attempt)
 {
     begin_with_events("delete");

@@ -129,6 +129,18 @@ static void plan_acls(struct mirror_return *r, struct remote *primary, struct re
             &r->plan, allows ? return_blocker_unless_forced(r) : FINDING_WARNING, "acls", text,
             "only the primary has it. If it was revoked, delete it there with flotilla acl delete; otherwise add it on the standby, or use --force");
     }
+    for (uint32_t i = 0; i < theirs.n && !r->forward.skips_acls; i++) {
+        struct acl_binding acl = access_acl_from_row(&theirs.at[i]);
+        char text[ACL_BINDING_TEXT_SIZE];
+        if (acl.permission != ACL_PERMISSION_ALLOW ||
+            (ours.n > 0 &&
+             bsearch(&theirs.at[i], ours.at, ours.n, sizeof *ours.at, stored_acl_compare) != NULL))
+            continue;
+        acl_binding_text(&acl, text);
+        findings_add(
+            &r->plan, FINDING_WARNING, "acls", text,
+            "the primary gets it. If the primary had revoked it, first delete it on the standby");
+    }
 }
 
 /* ---- quotas ---- */
@@ -150,13 +162,19 @@ static void plan_quotas(struct mirror_return *r, struct remote *primary, struct 
 {
     struct stored_quota_array ours, theirs;
     if (!read_quotas(r, primary, &ours) || !read_quotas(r, standby, &theirs)) return;
-    for (uint32_t i = 0; i < ours.n; i++)
-        if (theirs.n == 0 || bsearch(&ours.at[i], theirs.at, theirs.n, sizeof *theirs.at,
-                                     stored_quota_compare) == NULL)
+    for (uint32_t i = 0; i < ours.n; i++) {
+        const struct stored_quota *q = &ours.at[i];
+        const struct stored_quota *other =
+            theirs.n > 0 ? bsearch(q, theirs.at, theirs.n, sizeof *q, stored_quota_compare) : NULL;
+        if (other == NULL)
             findings_add(
                 &r->plan, return_blocker_unless_forced(r), "quotas",
-                verify_quota_name(&r->arena, &ours.at[i]),
+                verify_quota_name(&r->arena, q),
                 "only the primary has it. If it was lifted, delete it there with flotilla quota delete; otherwise set it on the standby, or use --force");
+        else if (other->value != q->value)
+            findings_add(&r->plan, FINDING_WARNING, "quotas", verify_quota_name(&r->arena, q),
+                         "%.15g on the primary, but %.15g on the standby", q->value, other->value);
+    }
 }
 
 /* ---- users ---- */

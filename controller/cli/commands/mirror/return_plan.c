@@ -371,6 +371,29 @@ static bool has_withdrawn_messages(struct planning *p, const struct describe_mir
            slice_equal_text(inventory_setting(&settings, STAGING_DELIVER_PAUSED), "true");
 }
 
+/* The primary may have changed them after the mirror's last reading, which only the operator knows. */
+static void plan_settings(struct planning *p, const char *name)
+{
+    struct topic_settings ours = { .topic = slice_of_text(name) }, theirs = ours;
+    static const char *const deleting[] = { "retention.ms", "retention.bytes", "cleanup.policy" };
+    struct cli *cli = p->primary.cli;
+    struct arena outer = scratch_begin(cli);
+    inventory_settings(&p->primary, &ours, 1, &cli->arena);
+    inventory_settings(&p->standby, &theirs, 1, &cli->arena);
+    for (size_t i = 0;
+         i < sizeof deleting / sizeof *deleting && ours.failure == NULL && theirs.failure == NULL;
+         i++) {
+        struct slice before = inventory_setting(&ours, deleting[i]);
+        struct slice after = inventory_setting(&theirs, deleting[i]);
+        if (!slice_equal(before, after))
+            findings_add(
+                &p->r->plan, FINDING_WARNING, "settings", name,
+                "%s is %s on the primary, but %s on the standby. To keep the primary's, first set it on the standby",
+                deleting[i], arena_text(&cli->arena, before), arena_text(&cli->arena, after));
+    }
+    scratch_end(cli, outer);
+}
+
 static void plan_topic(struct planning *p, const struct metadata_topic_result *theirs)
 {
     struct mirror_return *r = p->r;
@@ -414,6 +437,7 @@ static void plan_topic(struct planning *p, const struct metadata_topic_result *t
             ours->partitions.n);
     else
         plan_tails(p, name, ours->partitions.n);
+    if (is_original && copier == NULL && r->stage == RETURN_NOT_BEGUN) plan_settings(p, name);
 }
 
 /* The standby may have deleted it. An ordinary topic then only takes space, but a queue would run
@@ -426,7 +450,8 @@ static void plan_kept_topic(struct planning *p, const struct metadata_topic_resu
     bool delivers = is_staging_topic(t->topic_id);
     struct arena outer = scratch_begin(p->primary.cli);
     delivers = delivers || read_settings(&p->primary, name, &settings) != CLI_DONE ||
-               inventory_setting(&settings, TOPIC_QUEUE_GROUP).n > 0;
+               inventory_setting(&settings, TOPIC_QUEUE_GROUP).n > 0 ||
+               slice_equal_text(inventory_setting(&settings, TOPIC_QUEUE_RETENTION), "true");
     scratch_end(p->primary.cli, outer);
     if (delivers)
         findings_add(
