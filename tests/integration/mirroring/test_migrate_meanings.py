@@ -38,6 +38,13 @@ def test_a_topic_keeps_its_definition_and_the_defaults_of_the_source(start_clust
     assert shown in target.ask("topic", "config", "ledger")
 
 
+def test_a_default_of_the_groups_at_the_source_is_named(start_cluster):
+    source = start_cluster(settings=[*SMALL, "brokers:group.consumer.session.timeout.ms=50000"])
+    fill(source, "ledger")
+    report = start_cluster(settings=SMALL).flotilla("migrate", source.bootstrap, "--dry-run", *PATIENCE)
+    assert "consumer.session.timeout.ms=50000" in report
+
+
 @pytest.fixture
 def keeping_source(start_cluster):
     """It reports a retention of a week, and keeps a record that is a month old."""

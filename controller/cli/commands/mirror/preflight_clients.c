@@ -207,6 +207,26 @@ void preflight_check_transactions(struct inspection *x)
 
 /* ---- broker settings ---- */
 
+/* A mirror copies only a group's own settings. */
+static void check_group_defaults(struct inspection *x, const struct topic_settings *source,
+                                 const struct topic_settings *local)
+{
+    for (size_t i = 0; i < group_options_count(); i++) {
+        const struct group_option *o = group_option(i);
+        if (o->broker_option == NULL) continue;
+        struct slice here = inventory_setting(local, o->broker_option);
+        if (here.n == 0) here = slice_of_text(o->preset);
+        for (const struct source_setting *s = source->at; s < source->at + source->n; s++)
+            if (slice_equal_text(s->name, o->broker_option) && !s->is_default && s->value.n > 0 &&
+                !slice_equal(s->value, here))
+                findings_add(
+                    x->findings, FINDING_WARNING, "brokers", o->broker_option,
+                    "groups get this default at the source, but not here; for each group that needs it, run "
+                    "flotilla group config GROUP --set %s=%s",
+                    o->name, text_of(x, s->value));
+    }
+}
+
 void preflight_check_broker_settings(struct inspection *x)
 {
     static const struct {
@@ -237,6 +257,7 @@ void preflight_check_broker_settings(struct inspection *x)
                                                                     FINDING_WARNING,
                                                                     "see flotilla cluster config" },
                                      x->findings);
+    check_group_defaults(x, &source, &local);
     for (size_t i = 0; i < sizeof noticed / sizeof *noticed; i++) {
         struct slice here = inventory_setting(&local, noticed[i].name);
         for (const struct source_setting *s = source.at; s < source.at + source.n; s++)
