@@ -292,8 +292,8 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [PROBLEM_STREAMS_GROUP_NOT_READY] = {
         "streams_group_not_ready", PROBLEM_SEVERITY_WARNING, "group",
         .meaning = "A Kafka Streams application cannot start: a topic is missing or has the wrong "
-                   "partition count, or the topology is invalid. It stays listed for five minutes "
-                   "after its last attempt.",
+                   "partition count, or the topology is invalid. Or it runs with a changelog that "
+                   "is not compacted. It stays listed for five minutes after its last attempt.",
         .remedy = "Correct what the message names, and start the application again.",
         .page = "reference/streams-groups.md",
     },

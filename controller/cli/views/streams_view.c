@@ -190,8 +190,7 @@ bool streams_growth_conflicts(const struct streams_group_describe_group *g, stru
         if (has_topic(changelogs, topic) || has_topic(&s->repartition_source_topics, topic))
             return true;
         if (!has_name(&s->source_topics, topic)) continue;
-        if (s->repartition_sink_topics.n > 0 ||
-            (changelogs->n > 0 && changelogs->at[0].partitions < partitions) || count_inputs(s) > 1)
+        if ((changelogs->n > 0 && changelogs->at[0].partitions < partitions) || count_inputs(s) > 1)
             return true;
     }
     return false;
