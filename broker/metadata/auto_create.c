@@ -11,7 +11,8 @@
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
 
-enum { VERSION = 5, TIMEOUT_MS = 15000 };
+/* Before version 6, the controller does not reject a request over controller_mutation_rate. */
+enum { VERSION = 6, TIMEOUT_MS = 15000 };
 
 struct creation {
     struct auto_create *all;
@@ -21,7 +22,8 @@ struct creation {
     struct authorizer_origin origin;
     struct uuid request_id;
     bool is_for_dead_letters, is_tiered, has_queue_retention;
-    struct buf *body;                         /* the CreateTopics request */
+    struct buf *client_id; /* for quotas; NULL if the broker creates the topic as itself */
+    struct buf *body;      /* the CreateTopics request */
     void (*cb)(void *arg, const char *error); /* may be NULL */
     void *arg;
     struct ask ask;
@@ -82,6 +84,8 @@ static struct creation *creation_new(struct auto_create *a, struct slice name,
     if (asked_by != NULL && internal_topic_named(name) == INTERNAL_TOPIC_NONE) {
         c->principal = asked_by->principal;
         c->origin = request_origin(asked_by);
+        if (!slice_is_null(asked_by->header.client_id))
+            c->client_id = buf_copy(NULL, asked_by->header.client_id);
     } else {
         principal_init_node(&c->principal,
                             (struct process_id){ a->config->node_id, PROCESS_BROKER });
@@ -225,6 +229,7 @@ static void encode(struct ask *a, struct writer *w)
     q.authorization_mode = (int8_t)c->origin.mode;
     q.is_super_user = c->origin.is_super_user;
     q.client_address = slice_of_text(c->client_address);
+    if (c->client_id != NULL) q.client_id = buf_slice(c->client_id);
     q.listener = slice_of_text("");
     q.api_key = API_CREATE_TOPICS;
     q.api_version = VERSION;
@@ -294,6 +299,7 @@ static void on_answer(struct ask *a, enum status result, struct reader *body)
     }
     if (c->cb != NULL) c->cb(c->arg, err.text[0] != '\0' ? err.text : NULL);
     buf_unref(c->body);
+    buf_unref(c->client_id);
     list_remove(&c->node);
     c->all->n--;
     free(c);
