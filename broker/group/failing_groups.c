@@ -36,14 +36,17 @@ void failing_groups_note(struct coordinator *c, struct slice group_id, enum grou
         if (*at < ' ' || *at > '~' || *at == '"') *at = '?';
     if (i < f->n) return;
     f->at[f->n++].group_id = buf_copy(NULL, group_id);
-    TRACE_WARN(c->opts.env->trace, "streams group cannot start consumer_group=%s reason=\"%s\"",
+    TRACE_WARN(c->opts.env->trace, "streams group needs a repair consumer_group=%s reason=\"%s\"",
                trace_escape(group_id, name), f->at[i].reason.text);
 }
 
-void failing_groups_note_ready(struct coordinator *c, struct slice group_id)
+void failing_groups_note_ready(struct coordinator *c, struct slice group_id, const char *risk)
 {
     uint32_t i = find(&c->failing, group_id);
-    if (i < c->failing.n && c->failing.at[i].failure == FAILURE_NOT_READY)
+    if (i < c->failing.n && c->failing.at[i].failure != FAILURE_NOT_READY) return;
+    if (risk != NULL)
+        failing_groups_note(c, group_id, FAILURE_NOT_READY, risk);
+    else if (i < c->failing.n)
         remove_at(&c->failing, i);
 }
 

@@ -1,8 +1,10 @@
-/* The streams groups of this broker whose applications cannot start, for the table of problems.
+/* The streams groups of this broker whose applications cannot start, or will lose state, for the
+ * table of problems.
  *
- * Such an application usually exits within seconds, and one with an invalid topology never has a
- * group. An entry therefore outlives the members. It ends when the group runs, is deleted or moves
- * to another coordinator, or five minutes after the last attempt. Owned by struct coordinator. */
+ * An application that cannot start usually exits within seconds, and one with an invalid topology
+ * never has a group. An entry therefore outlives the members. It ends when the group runs without a
+ * risk, is deleted or moves to another coordinator, or five minutes after the last attempt. Owned by
+ * struct coordinator. */
 #ifndef FLOTILLA_BROKER_GROUP_FAILING_GROUPS_H
 #define FLOTILLA_BROKER_GROUP_FAILING_GROUPS_H
 
@@ -27,8 +29,8 @@ struct failing_groups {
 
 void failing_groups_note(struct coordinator *c, struct slice group_id, enum group_failure failure,
                          const char *reason);
-/* Ends a FAILURE_NOT_READY. */
-void failing_groups_note_ready(struct coordinator *c, struct slice group_id);
+/* Ends a FAILURE_NOT_READY, unless the running group has a `risk` to report instead. */
+void failing_groups_note_ready(struct coordinator *c, struct slice group_id, const char *risk);
 void failing_groups_forget(struct coordinator *c, struct slice group_id);
 /* Lists as many as fit into the arena. */
 void failing_groups_report(struct coordinator *c, struct arena *a, struct failing_group_array *out);

@@ -52,6 +52,8 @@ void streams_group_created(struct streams_group *g, const char *error, uint64_t 
 bool streams_group_awaits_topics(struct streams_group *g);
 /* Returns true with the reason if the application cannot run until an operator acts. */
 bool streams_group_is_blocked(const struct streams_group *g, struct err *reason);
+/* Why the state of an application that can run is at risk, or NULL. */
+const char *streams_group_risk(const struct streams_group *g);
 
 /* A client never learns the end offset of a task of which one changelog gives it no record, so the
  * coordinator measures it. This calls `measure` for the member's warm-up tasks for which that is due.

@@ -30,6 +30,7 @@ struct streams_member {
     uint64_t measurement_due_ms;
     uint64_t tasks_hash; /* of the last task lists, which are not read twice; 0: there were none */
     bool is_in_sync;     /* the reported tasks are the assigned ones */
+    bool is_restoring;   /* it has reported the end offset of an active task */
     bool must_stop;      /* it was a member when a shutdown was requested, and still is */
     bool is_tracked;     /* see streams_member_track */
     struct task_copy *copies; /* its entries in the group's lists, while it is tracked */
@@ -109,6 +110,11 @@ void streams_member_close(struct modern_group *group, struct modern_member *memb
 /* streams_warmup.c */
 bool streams_member_is_caught_up(const struct streams_member *m, struct topic_partition task,
                                  int64_t acceptable_lag);
+/* Whether its last report shows that it is not caught up. */
+bool streams_member_lags(const struct streams_member *m, struct topic_partition task,
+                         int64_t acceptable_lag);
+/* Call it after a change of the member's end offsets or assigned tasks. */
+void streams_member_note_restores(struct streams_member *m);
 bool streams_member_has_warmed_up(const struct streams_group *g, struct streams_member *m);
 
 /* streams_topics.c */

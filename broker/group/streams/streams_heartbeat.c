@@ -232,6 +232,7 @@ static bool advance(struct streams_group *g, struct streams_member *m,
                                          .is_forced = joins || has_moved };
     bool is_changed = streams_reconcile(g, m, &progress, now_ms);
     if (is_changed) compare_tasks(m);
+    if (joins || is_changed || !q->task_end_offsets.is_null) streams_member_note_restores(m);
     if (q->shutdown_application) request_shutdown(g, m);
     bool sends_tasks = joins || is_changed || !m->is_in_sync;
     /* A member that has not reported to this coordinator gets its tasks once. If that response is

@@ -50,13 +50,14 @@ static bool put_statuses(const struct streams_group *g, const struct streams_mem
     bool fits = streams_status_array_init(&h->a.status, h->arena, STATUSES_MAX);
     h->a.status.n = 0;
     if (fits && delay != NULL) fits = add_status(h, STREAMS_ASSIGNMENT_DELAYED, delay);
-    if (fits && g->layout.status != STREAMS_READY && !streams_awaits_metadata(g)) {
-        streams_layout_detail(g, &detail);
-        fits = add_status(h, g->layout.status, detail.text);
-    }
+    /* A client throws on wrong topics before it sees the shutdown, and starts another thread to
+     * request the shutdown again. So a shutdown hides the status of the topics. */
     if (fits && g->members_to_stop > 0) {
         err_set(&detail, STREAMS_SHUTDOWN_DETAIL, g->shutdown_member);
         fits = add_status(h, STREAMS_SHUTDOWN_APPLICATION, detail.text);
+    } else if (fits && g->layout.status != STREAMS_READY && !streams_awaits_metadata(g)) {
+        streams_layout_detail(g, &detail);
+        fits = add_status(h, g->layout.status, detail.text);
     }
     return fits && (h->version < 1 || add_missing_tags(g, m, h));
 }
@@ -85,11 +86,13 @@ bool streams_respond(struct streams_group *g, struct streams_member *m, struct s
     struct streams_group_heartbeat_response *a = &h->a;
     struct streams_task_ids_array *lists[ROLES] = { &a->active_tasks, &a->standby_tasks,
                                                     &a->warmup_tasks };
-    bool warms_up = streams_tasks(m, STAGE_ASSIGNED, ROLE_WARMUP)->n > 0;
+    /* The assignor must learn soon which owners still restore, and when they have finished. */
+    bool reports_often =
+        g->has_warmups || m->is_restoring || streams_tasks(m, STAGE_ASSIGNED, ROLE_WARMUP)->n > 0;
     a->member_epoch = m->base.epoch;
     a->heartbeat_interval_ms = heartbeat_interval_ms(g, m);
     a->task_offset_interval_ms =
-        at_most(settings->task_offset_interval_ms, warms_up ? WARMUP_INTERVAL_MS : INT32_MAX);
+        at_most(settings->task_offset_interval_ms, reports_often ? WARMUP_INTERVAL_MS : INT32_MAX);
     a->acceptable_recovery_lag = settings->acceptable_lag;
     for (enum task_role role = 0; sends_tasks && role < ROLES; role++)
         if (!task_set_write(streams_tasks(m, STAGE_ASSIGNED, role), g->topology, h->arena,

@@ -80,7 +80,8 @@ static bool is_caught_up(const struct round *r, struct streams_member *m,
 {
     if (kind == TASK_STATE_ON_DISK) return false;
     if (kind == TASK_STATE_ACTIVE)
-        return m->tasks_hash == 0 || streams_role(m, STAGE_REPORTED, task) != ROLES;
+        return (m->tasks_hash == 0 || streams_role(m, STAGE_REPORTED, task) != ROLES) &&
+               !streams_member_lags(m, task, r->settings->acceptable_lag);
     return m->base.epoch > 0 && streams_role(m, STAGE_ASSIGNED, task) != ROLES &&
            streams_member_is_caught_up(m, task, r->settings->acceptable_lag);
 }
@@ -92,12 +93,12 @@ static void put_state(struct round *r, int32_t member, struct topic_partition ta
     const struct task_placement *placement = placement_of(r, task);
     if (placement == NULL || (!placement->is_stateful && kind != TASK_STATE_ON_DISK)) return;
     int64_t offset = task_offsets_get(&m->offsets, task);
-    ARRAY_APPEND(&r->states,
-                 (struct task_state){ .task = (uint32_t)(placement - r->a.tasks),
-                                      .member = member,
-                                      .kind = kind,
-                                      .offset = offset == TASK_OFFSET_UNKNOWN ? 0 : offset,
-                                      .is_caught_up = is_caught_up(r, m, task, kind) });
+    ARRAY_APPEND(&r->states, (struct task_state){
+                                 .task = (uint32_t)(placement - r->a.tasks),
+                                 .member = member,
+                                 .kind = kind,
+                                 .offset = offset == TASK_OFFSET_UNKNOWN || offset < 0 ? 0 : offset,
+                                 .is_caught_up = is_caught_up(r, m, task, kind) });
 }
 
 static void put_states(struct round *r, int32_t member)
@@ -147,6 +148,7 @@ static void run_assignor(struct round *r)
     r->a.states_n = (uint32_t)r->states.n;
     r->a.standbys = (uint32_t)r->settings->standbys;
     r->a.warmups_max = (uint32_t)r->settings->warmups;
+    r->a.acceptable_lag = r->settings->acceptable_lag;
     task_assignor_run(&r->a);
     for (uint32_t i = 0; i < t->subtopologies_n; i++)
         for (uint32_t partition = 0; partition < t->subtopologies[i].tasks; partition++)

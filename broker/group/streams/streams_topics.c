@@ -51,6 +51,12 @@ bool streams_group_is_blocked(const struct streams_group *g, struct err *reason)
     return !lacks_internal_topics(g) || g->creation_error.text[0] != '\0';
 }
 
+const char *streams_group_risk(const struct streams_group *g)
+{
+    const char *detail = g->layout.detail.text;
+    return g->layout.status == STREAMS_READY && detail[0] != '\0' ? detail : NULL;
+}
+
 /* An empty topic of that name would keep the mirror from copying the application's state. */
 static bool is_left_to_mirror(const struct cluster *cluster, struct slice topic, struct err *err)
 {

@@ -19,6 +19,24 @@ bool streams_member_is_caught_up(const struct streams_member *m, struct topic_pa
     return end != TASK_OFFSET_UNKNOWN && (end <= offset || end - offset <= acceptable_lag);
 }
 
+/* A member reports the end offset of an active task only while it restores that task. */
+bool streams_member_lags(const struct streams_member *m, struct topic_partition task,
+                         int64_t acceptable_lag)
+{
+    return reported_end(m, task) != TASK_OFFSET_UNKNOWN &&
+           !streams_member_is_caught_up(m, task, acceptable_lag);
+}
+
+void streams_member_note_restores(struct streams_member *m)
+{
+    m->is_restoring = false;
+    for (size_t i = 0; i < m->end_offsets.n && !m->is_restoring; i++) {
+        struct topic_partition task =
+            task_of(m->end_offsets.at[i].subtopology, m->end_offsets.at[i].partition);
+        m->is_restoring = streams_role(m, STAGE_ASSIGNED, task) == ROLE_ACTIVE;
+    }
+}
+
 bool streams_member_has_warmed_up(const struct streams_group *g, struct streams_member *m)
 {
     const struct partition_set *set = streams_tasks(m, STAGE_TARGET, ROLE_WARMUP);

@@ -15,6 +15,8 @@ struct process {
     uint32_t first_member, members_n;
     uint32_t full_members; /* its first so many have reached their quota */
     uint32_t actives, standbys;
+    uint32_t extras; /* so many more of its members get a task beyond the quota */
+    bool is_tied;    /* and one more, if it takes one of the plan's tied extras */
 };
 
 struct plan {
@@ -28,9 +30,9 @@ struct plan {
     uint32_t tags_n; /* no member has a later one */
     uint32_t warmups_left;
     double lightest; /* no process would have fewer standbys per member if it got one more */
-    /* The tasks that are being placed. Each member gets `quota`, and `extras` more get one more. */
+    /* The tasks that are being placed. Each member gets `quota`, and some get an extra one. */
     struct task_placement **batch;
-    uint32_t batch_n, quota, extras;
+    uint32_t batch_n, quota, tied_extras;
 };
 
 static struct process *process_of(const struct plan *p, int32_t member)
@@ -54,11 +56,24 @@ static const uint32_t *order_by_key(struct plan *p, const uint32_t *keys, uint32
 
 /* ---- active tasks ---- */
 
+static bool take_extra(struct plan *p, struct process *process)
+{
+    if (process->extras > 0) {
+        process->extras--;
+        return true;
+    }
+    if (!process->is_tied || p->tied_extras == 0) return false;
+    process->is_tied = false;
+    p->tied_extras--;
+    return true;
+}
+
 static bool try_activate(struct plan *p, struct task_placement *t, int32_t member)
 {
     if (t->active != TASK_NO_MEMBER || member == TASK_NO_MEMBER) return false;
-    if (p->actives[member] >= p->quota + (p->extras > 0)) return false;
-    if (p->actives[member]++ == p->quota) p->extras--;
+    if (p->actives[member] > p->quota) return false;
+    if (p->actives[member] == p->quota && !take_extra(p, process_of(p, member))) return false;
+    p->actives[member]++;
     process_of(p, member)->actives++;
     t->active = member;
     return true;
@@ -84,6 +99,38 @@ static int by_rank(const void *x, const void *y)
     return order != 0 ? order : COMPARE(a->index, b->index);
 }
 
+/* Each extra task goes to the process with the fewest tasks per member. Among processes that are tied
+ * for the last ones, the first to ask wins, so that a tie moves no task. */
+static void share_extras(struct plan *p, uint32_t extras)
+{
+    struct ranked *seats = arena_array(&p->arena, p->a->members_n, sizeof *seats);
+    for (uint32_t i = 0; i < p->processes_n; i++) {
+        struct process *process = &p->processes[i];
+        process->full_members = process->extras = 0;
+        process->is_tied = false;
+        for (uint32_t k = 0; k < process->members_n; k++)
+            seats[process->first_member + k] = (struct ranked){ (double)k / process->members_n, i };
+    }
+    qsort(seats, p->a->members_n, sizeof *seats, by_rank);
+    uint32_t i = 0;
+    for (; seats[i].rank < seats[extras].rank; i++) p->processes[seats[i].index].extras++;
+    p->tied_extras = extras - i;
+    for (; i < p->a->members_n && seats[i].rank <= seats[extras].rank; i++)
+        p->processes[seats[i].index].is_tied = true;
+    for (uint32_t m = 0; m < p->a->members_n; m++) {
+        bool fits = p->actives[m] <= p->quota || take_extra(p, process_of(p, (int32_t)m));
+        ASSERT(fits); /* more tasks never shrink the share of a process */
+    }
+}
+
+static bool has_room(const struct plan *p, int32_t member, const uint32_t *previous_n)
+{
+    const struct process *process = process_of(p, member);
+    uint32_t share =
+        process->members_n * p->quota + process->extras + (process->is_tied && p->tied_extras > 0);
+    return previous_n[p->a->members[member].process] < share;
+}
+
 /* 0, or more the better the state that a process with room for the task has. */
 static uint32_t ease_of_moving(const struct plan *p, const struct task_placement *t,
                                const uint32_t *previous_n)
@@ -91,7 +138,7 @@ static uint32_t ease_of_moving(const struct plan *p, const struct task_placement
     for (uint32_t i = 0; i < t->states_n; i++) {
         const struct task_state *s = &t->states[i];
         if (process_of(p, s->member) != process_of(p, t->previous) &&
-            (s->kind == TASK_STATE_WARMUP || previous_n[s->member] < p->quota))
+            (s->kind == TASK_STATE_WARMUP || has_room(p, s->member, previous_n)))
             return 1 + s->kind;
     }
     return 0;
@@ -102,9 +149,10 @@ static uint32_t ease_of_moving(const struct plan *p, const struct task_placement
 static void keep_previous(struct plan *p)
 {
     uint32_t *ranks = arena_array(&p->arena, p->batch_n, sizeof *ranks);
-    uint32_t *previous_n = arena_array(&p->arena, p->a->members_n, sizeof *previous_n);
+    uint32_t *previous_n = arena_array(&p->arena, p->processes_n, sizeof *previous_n);
     for (uint32_t i = 0; i < p->batch_n; i++)
-        if (p->batch[i]->previous != TASK_NO_MEMBER) previous_n[p->batch[i]->previous]++;
+        if (p->batch[i]->previous != TASK_NO_MEMBER)
+            previous_n[p->a->members[p->batch[i]->previous].process]++;
     for (uint32_t i = 0; i < p->batch_n; i++) {
         const struct task_placement *t = p->batch[i];
         ASSERT((uint32_t)t->partition < p->a->tasks_n);
@@ -145,9 +193,9 @@ static void deal(struct plan *p, uint32_t level)
         for (uint32_t i = 0; i < n; i++) {
             while (next < p->batch_n && p->batch[next]->active != TASK_NO_MEMBER) next++;
             if (next == p->batch_n) return;
-            bool has_room = try_activate(p, p->batch[next], (int32_t)open[i].index);
-            ASSERT(has_room); /* the quotas add up to the number of tasks */
-            if (p->actives[open[i].index] < level) open[still_open++] = open[i];
+            if (try_activate(p, p->batch[next], (int32_t)open[i].index) &&
+                p->actives[open[i].index] < level)
+                open[still_open++] = open[i];
         }
         n = still_open;
     }
@@ -163,9 +211,7 @@ static void place_actives(struct plan *p, enum batch batch)
         if (p->a->tasks[i].is_stateful == (batch == STATEFUL))
             p->batch[p->batch_n++] = &p->a->tasks[i];
     p->quota = total / p->a->members_n;
-    p->extras = total % p->a->members_n;
-    for (uint32_t m = 0; m < p->a->members_n; m++) p->extras -= p->actives[m] > p->quota;
-    for (uint32_t i = 0; i < p->processes_n; i++) p->processes[i].full_members = 0;
+    share_extras(p, total % p->a->members_n);
     keep_previous(p);
     follow_state(p, TASK_STATE_WARMUP);
     follow_state(p, TASK_STATE_ACTIVE);
@@ -190,6 +236,19 @@ static int32_t lagging_standby(const struct plan *p, const struct task_placement
     return standby;
 }
 
+/* No member can run the task yet. An owner that still restores it keeps it only with a head start. */
+static int32_t leading_owner(const struct plan *p, const struct task_placement *t)
+{
+    if (t->states_n == 0 || t->states[0].kind != TASK_STATE_ACTIVE) return TASK_NO_MEMBER;
+    int64_t rival = 0;
+    for (uint32_t i = 0; i < t->states_n; i++)
+        if (process_of(p, t->states[i].member) == process_of(p, t->active) &&
+            t->states[i].offset > rival)
+            rival = t->states[i].offset;
+    bool leads = t->states[0].offset - rival > p->a->acceptable_lag;
+    return leads ? t->states[0].member : TASK_NO_MEMBER;
+}
+
 /* The member that should run the task until its destination has caught up, if one is needed. */
 static int32_t interim_owner(const struct plan *p, const struct task_placement *t)
 {
@@ -202,7 +261,8 @@ static int32_t interim_owner(const struct plan *p, const struct task_placement *
         if (process_of(p, s->member) == process_of(p, t->active)) return TASK_NO_MEMBER;
         if (owner == TASK_NO_MEMBER) owner = s->member;
     }
-    return owner == TASK_NO_MEMBER && t->previous == TASK_NO_MEMBER ? lagging_standby(p, t) : owner;
+    if (owner != TASK_NO_MEMBER) return owner;
+    return t->previous == TASK_NO_MEMBER ? lagging_standby(p, t) : leading_owner(p, t);
 }
 
 static bool is_warming_up(const struct plan *p, const struct task_placement *t)

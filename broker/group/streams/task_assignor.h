@@ -1,7 +1,9 @@
 /* Assigns the tasks of a streams group. It is a pure function with these goals, in order:
  *
  * 1. No process has two copies of a task.
- * 2. The members' numbers of active tasks differ by at most one, and so do those of stateful ones.
+ * 2. The processes share the active tasks in proportion to their members, and none gets a second
+ *    task while another has none. The members' numbers differ by at most one. The same holds for the
+ *    stateful tasks alone.
  * 3. Active tasks stay where their state is.
  * 4. The copies of a task differ in their tags, and the processes share the standbys evenly.
  *
@@ -30,7 +32,7 @@ struct task_state {
     uint32_t task;
     int32_t member;
     enum task_state_kind kind;
-    int64_t offset;
+    int64_t offset;    /* not negative */
     bool is_caught_up; /* the member could run the task without a pause */
 };
 
@@ -58,6 +60,7 @@ struct task_assignment {
     const struct task_state *states; /* in any order */
     uint32_t members_n, tasks_n, states_n;
     uint32_t standbys, warmups_max;
+    int64_t acceptable_lag;
 };
 
 /* There must be a member. */

@@ -30,6 +30,8 @@ struct topology_topic {
     int32_t partitions;          /* that the topology needs; set by topology_derive */
     int32_t existing_partitions; /* 0: the topic is missing; set by topology_derive */
     /* private */
+    bool is_settled;      /* an existing topic has decided its count */
+    bool is_unconfigured; /* it exists without any setting, although the topology declares some */
     uint32_t unordered_writers;
     bool is_reached;
     UT_hash_handle hh;
@@ -84,11 +86,11 @@ enum streams_status_code {
 
 struct topology_layout {
     enum streams_status_code status; /* READY, or one of the three about topics */
-    struct err detail;
-    uint64_t tasks;     /* at most LIMIT_STREAMS_TASKS if the status is READY */
-    uint64_t hash;      /* of the partition counts; 0 unless the status is READY */
-    bool is_too_large;  /* the detail names the limit */
-    bool has_changelog; /* one exists already, so members may have local state */
+    struct err detail;               /* with READY: empty, or why the state is at risk */
+    uint64_t tasks;                  /* at most LIMIT_STREAMS_TASKS if the status is READY */
+    uint64_t hash;                   /* of the partition counts; 0 unless the status is READY */
+    bool is_too_large;               /* the detail names the limit */
+    bool has_changelog;              /* one exists already, so members may have local state */
 };
 /* Derives the counts of all topics and tasks from the cluster's topics. */
 void topology_derive(struct topology *t, const struct cluster *cluster,

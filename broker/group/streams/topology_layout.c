@@ -1,7 +1,9 @@
 /* Derives the partition counts of a topology:
  *
  * 1. Every source must exist.
- * 2. A repartition topic has its declared count, or that of the widest input of its writers.
+ * 2. A repartition topic has its declared count. Without one, it follows the existing changelogs of
+ *    its reader, or else keeps its existing count, because the classic client and Kafka's versions
+ *    all derive different ones. Only a new topic gets the count of the widest input of its writers.
  * 3. The topics of a copartition group get equal counts.
  * 4. A subtopology has as many tasks, and its changelogs as many partitions, as its widest input.
  * 5. Existing internal topics must have exactly these counts.
@@ -56,7 +58,8 @@ static void widen(const struct topology_edges *edges, enum topology_topic_kind k
 {
     for (uint32_t i = 0; i < edges->n; i++) {
         struct topology_topic *topic = edges->at[i].topic;
-        if (topic->kind == kind && topic->partitions < partitions) topic->partitions = partitions;
+        if (topic->kind == kind && !topic->is_settled && topic->partitions < partitions)
+            topic->partitions = partitions;
     }
 }
 
@@ -72,6 +75,33 @@ static struct topology_topic *copartitioned(const struct subtopology *s,
 static bool has_fixed_count(const struct topology_topic *topic)
 {
     return topic->kind == TOPOLOGY_SOURCE || topic->info->partitions > 0;
+}
+
+/* A repartition topic can be replaced without a loss of state, and a changelog cannot. */
+static void follow_changelogs(const struct subtopology *s)
+{
+    int32_t logged = 0;
+    for (uint32_t i = 0; i < s->changelogs.n; i++) {
+        const struct topology_topic *topic = s->changelogs.at[i].topic;
+        if (topic->kind == TOPOLOGY_CHANGELOG && !topic->is_unconfigured &&
+            topic->existing_partitions > logged)
+            logged = topic->existing_partitions;
+    }
+    bool fits = widest_input(s) == logged;
+    for (uint32_t i = 0; logged > 0 && i < s->inputs.n; i++) {
+        struct topology_topic *topic = s->inputs.at[i].topic;
+        if (has_fixed_count(topic) || (fits && topic->is_settled)) continue;
+        topic->partitions = logged;
+        topic->is_settled = true;
+    }
+}
+
+/* The topic of a copartition group whose count is hardest to change decides for the others. */
+static bool outranks(const struct topology_topic *topic, const struct topology_topic *model)
+{
+    if (has_fixed_count(topic)) return true;
+    if (topic->is_settled != model->is_settled) return topic->is_settled;
+    return topic->partitions > model->partitions;
 }
 
 /* Applications get these texts in an exception, and some match Kafka's wording. */
@@ -101,7 +131,7 @@ static void copartition(enum copartition_step step, const struct subtopology *s,
     const struct topology_topic *model = copartitioned(s, group, 0);
     for (uint32_t i = 1; i < n && !has_fixed_count(model); i++) {
         const struct topology_topic *topic = copartitioned(s, group, i);
-        if (has_fixed_count(topic) || topic->partitions > model->partitions) model = topic;
+        if (outranks(topic, model)) model = topic;
     }
     for (uint32_t i = 0; i < n; i++) {
         struct topology_topic *topic = copartitioned(s, group, i);
@@ -134,6 +164,26 @@ static void count_tasks(struct topology *t, struct topology_layout *out)
                 out->tasks, LIMIT_STREAMS_TASKS);
 }
 
+static void report_counts(const struct topology *t, enum topology_topic_kind kind,
+                          struct topology_layout *out)
+{
+    for (const struct topology_topic *topic = t->topics; topic != NULL; topic = topic->hh.next) {
+        int32_t existing = topic->existing_partitions;
+        if (topic->kind != kind || existing == 0 || existing == topic->partitions) continue;
+        const char *advice =
+            "Its state fits only the old count. Return to that, or reset the application and delete its state.dir.";
+        if (kind == TOPOLOGY_REPARTITION)
+            advice =
+                "Stop the application and delete only that topic. Its unprocessed records are lost.";
+        else if (topic->is_unconfigured)
+            advice =
+                "It has no settings. If it was created automatically, stop the application and delete only that topic.";
+        err_set(fail(out, STREAMS_INCORRECTLY_PARTITIONED_TOPICS),
+                "Internal topic %.*s has %d partitions, but the topology needs %d. %s", NAME(topic),
+                existing, topic->partitions, advice);
+    }
+}
+
 static void compare_with_existing(const struct topology *t, struct topology_layout *out)
 {
     uint64_t hash = 0;
@@ -141,26 +191,49 @@ static void compare_with_existing(const struct topology *t, struct topology_layo
         if (topic->existing_partitions == 0) continue;
         hash += streams_hash((uint64_t)topic->partitions, topic->name);
         out->has_changelog |= topic->kind == TOPOLOGY_CHANGELOG;
-        if (topic->existing_partitions != topic->partitions)
-            err_set(
-                fail(out, STREAMS_INCORRECTLY_PARTITIONED_TOPICS),
-                "Internal topic %.*s has %d partitions, but the topology needs %d. Reset the application, or give it a new application.id.",
-                NAME(topic), topic->existing_partitions, topic->partitions);
     }
+    report_counts(t, TOPOLOGY_CHANGELOG, out); /* first, because its remedy covers the other */
+    report_counts(t, TOPOLOGY_REPARTITION, out);
     report_missing(t, STREAMS_MISSING_INTERNAL_TOPICS, out);
     if (out->status == STREAMS_READY) out->hash = hash | 1;
+}
+
+static bool declares_compaction(const struct topology_topic *topic)
+{
+    const struct streams_key_value_array *configs = &topic->info->topic_configs;
+    for (uint32_t i = 0; i < configs->n; i++)
+        if (slice_equal_text(configs->at[i].key, "cleanup.policy"))
+            return !slice_equal_text(configs->at[i].value, "delete");
+    return false;
+}
+
+/* A producer's Metadata request can create a deleted changelog before the coordinator does. */
+static void read_existing(struct topology_topic *topic, const struct cluster_topic *existing,
+                          struct topology_layout *out)
+{
+    topic->existing_partitions = existing != NULL ? (int32_t)existing->partitions_n : 0;
+    topic->partitions = topic->info != NULL ? topic->info->partitions : topic->existing_partitions;
+    topic->is_settled = topic->is_unconfigured = false;
+    if (existing == NULL || has_fixed_count(topic)) return;
+    topic->is_unconfigured = existing->configs_n == 0 && topic->info->topic_configs.n > 0;
+    if (topic->kind == TOPOLOGY_REPARTITION) {
+        topic->partitions = topic->existing_partitions;
+        topic->is_settled = true;
+    } else if (!existing->config.is_compacted && declares_compaction(topic)) {
+        err_set(
+            &out->detail,
+            "Changelog %.*s is not compacted, so retention erases state. Set its cleanup.policy to compact. If it was deleted, its earlier state is lost.",
+            NAME(topic));
+    }
 }
 
 void topology_derive(struct topology *t, const struct cluster *cluster, struct topology_layout *out)
 {
     *out = (struct topology_layout){ .status = STREAMS_READY };
-    for (struct topology_topic *topic = t->topics; topic != NULL; topic = topic->hh.next) {
-        const struct cluster_topic *existing = cluster_topic_by_name(cluster, topic->name);
-        topic->existing_partitions = existing != NULL ? (int32_t)existing->partitions_n : 0;
-        topic->partitions =
-            topic->info != NULL ? topic->info->partitions : topic->existing_partitions;
-    }
+    for (struct topology_topic *topic = t->topics; topic != NULL; topic = topic->hh.next)
+        read_existing(topic, cluster_topic_by_name(cluster, topic->name), out);
     report_missing(t, STREAMS_MISSING_SOURCE_TOPICS, out);
+    for (uint32_t i = 0; i < t->subtopologies_n; i++) follow_changelogs(&t->subtopologies[i]);
     for (uint32_t i = 0; i < t->subtopologies_n; i++)
         widen(&t->writers_first[i]->sinks, TOPOLOGY_REPARTITION, widest_input(t->writers_first[i]));
     for (enum copartition_step step = ADOPT; step <= CHECK; step++)

@@ -413,6 +413,10 @@ static const char *violation(const struct streams_workload *w)
         for (int role = 0; role < ROLES; role++) all[role] |= t->runs[role];
         endpoints[t->process] |= t->runs[ACTIVE];
     }
+    for (int i = 0; i < PROCESSES; i++) {
+        int surplus = __builtin_popcount(endpoints[i]) - TASKS / PROCESSES;
+        if (surplus < 0 || surplus > 1) return "S6: the processes are not in balance";
+    }
     if (all[ACTIVE] != ALL) return "S6: a task does not run";
     if (all[STANDBY] != STATEFUL || all[WARMUP] != 0)
         return "S6: a standby is missing, or a warm-up does not end";

@@ -76,6 +76,27 @@ TEST(after_the_initial_delay_a_task_returns_to_its_local_state)
     }
 }
 
+TEST(a_returning_process_gets_its_tasks_at_once_from_an_owner_that_still_restores_them)
+{
+    enum { SHARE = 6, END = 1000000 };
+    struct streams_task_offset restored[SHARE], ends[SHARE];
+    for (int32_t i = 0; i < SHARE; i++) {
+        restored[i] = (struct streams_task_offset){ slice_of_text("0"), i, 1000 };
+        ends[i] = (struct streams_task_offset){ slice_of_text("0"), i, END };
+    }
+    begin(2 * SHARE);
+    settle(&a, NULL);
+    a.task_offsets = (struct streams_task_offset_array){ .at = restored, .n = SHARE };
+    a.task_end_offsets = (struct streams_task_offset_array){ .at = ends, .n = SHARE };
+    b.task_offsets = a.task_end_offsets;
+    assert_int_equal(fixture_beat(&f, &a).task_offset_interval_ms, 1000);
+    settle(&a, &b);
+    assert_true(count(b.active_tasks) == SHARE && count(b.warmup_tasks) == 0);
+    assert_int_equal(b.active_tasks.at[0].partitions.at[SHARE - 1], SHARE - 1);
+    assert_int_equal(fixture_beat(&f, &a).task_offset_interval_ms, 60000);
+    fixture_close(&f);
+}
+
 TEST(a_shutdown_survives_a_failover_and_ends_with_a_temporary_leave)
 {
     begin(2);
@@ -93,6 +114,18 @@ TEST(a_shutdown_survives_a_failover_and_ends_with_a_temporary_leave)
     assert_false(gets_status(&b, STREAMS_SHUTDOWN_APPLICATION));
     fixture_fail_over(&f);
     assert_false(gets_status(&b, STREAMS_SHUTDOWN_APPLICATION));
+    fixture_close(&f);
+}
+
+TEST(a_member_that_requests_a_shutdown_because_of_wrong_topics_is_only_told_to_stop)
+{
+    begin(2);
+    fixture_topic(&f, "wide", 3, 3);
+    a.topology->subtopologies.at[0].source_topics.at[0] = slice_of_text("wide");
+    assert_true(gets_status(&a, STREAMS_INCORRECTLY_PARTITIONED_TOPICS));
+    a.shutdown_application = true;
+    assert_false(gets_status(&a, STREAMS_INCORRECTLY_PARTITIONED_TOPICS));
+    assert_true(gets_status(&a, STREAMS_SHUTDOWN_APPLICATION));
     fixture_close(&f);
 }
 

@@ -71,6 +71,20 @@ static uint32_t run_again(void)
     return warmups;
 }
 
+/* Without its last task, no process has more tasks per member than another. */
+static void check_processes(const int *tasks_of_member)
+{
+    int counts[MEMBERS] = { 0 }, threads[MEMBERS] = { 0 };
+    uint32_t last = members[a.members_n - 1].process;
+    for (uint32_t m = 0; m < a.members_n; m++) {
+        counts[members[m].process] += tasks_of_member[m];
+        threads[members[m].process]++;
+    }
+    for (uint32_t from = 0; from <= last; from++)
+        for (uint32_t to = 0; to <= last; to++)
+            assert_true((counts[from] - 1) * threads[to] <= counts[to] * threads[from]);
+}
+
 static void check_balance(void)
 {
     int all[MEMBERS] = { 0 }, stateful[MEMBERS] = { 0 };
@@ -84,6 +98,8 @@ static void check_balance(void)
     for (uint32_t m = 0; m < a.members_n; m++)
         for (uint32_t k = 0; k < a.members_n; k++)
             assert_true(all[m] - all[k] <= 1 && stateful[m] - stateful[k] <= 1);
+    check_processes(all);
+    check_processes(stateful);
 }
 
 static void draw_group(struct rng *rng)
@@ -125,6 +141,70 @@ TEST(fewer_tasks_than_members_spread_over_the_processes)
     task_assignor_run(&a);
     for (int i = 0; i < 6; i++) counts[members[tasks[i].active].process]++;
     assert_true(counts[0] == 2 && counts[1] == 2 && counts[2] == 2);
+}
+
+/* The first process has the members below `first_n`, and all tasks. */
+static void begin_with_one_process(uint32_t first_n, uint32_t second_n, uint32_t tasks_n)
+{
+    a = (struct task_assignment){ members,
+                                  tasks,
+                                  states,
+                                  .members_n = first_n,
+                                  .tasks_n = tasks_n,
+                                  .warmups_max = 2,
+                                  .acceptable_lag = 10 };
+    for (uint32_t m = 0; m < MEMBERS; m++)
+        members[m] = (struct task_member){ m >= first_n, .can_warm_up = true };
+    for (int32_t i = 0; i < TASKS; i++)
+        tasks[i] = (struct task_placement){ i, true, .previous = TASK_NO_MEMBER };
+    task_assignor_run(&a);
+    a.members_n += second_n;
+}
+
+static uint32_t share_of_second_process(uint32_t first_n, uint32_t second_n, uint32_t tasks_n)
+{
+    uint32_t share = 0;
+    begin_with_one_process(first_n, second_n, tasks_n);
+    for (int runs = 0; run_again() > 0; runs++) assert_true(runs < TASKS);
+    for (uint32_t i = 0; i < tasks_n; i++) share += members[tasks[i].active].process;
+    return share;
+}
+
+TEST(a_second_process_gets_tasks_although_the_first_has_a_member_for_each)
+{
+    assert_int_equal(share_of_second_process(4, 4, 4), 2);
+    assert_int_equal(share_of_second_process(8, 1, 4), 1);
+    assert_int_equal(share_of_second_process(4, 4, 12), 6);
+    assert_int_equal(share_of_second_process(2, 4, 9), 6);
+}
+
+TEST(a_task_waits_at_its_owner_only_if_that_runs_it_or_has_a_head_start)
+{
+    struct rng rng = { 2 };
+    for (int group = 0; group < 200; group++) {
+        begin_with_one_process(1, 1, 2);
+        bool runs = rng_below(&rng, 2);
+        int64_t restored = (int64_t)rng_below(&rng, 40), on_disk = (int64_t)rng_below(&rng, 40);
+        for (uint32_t i = 0; i < 2; i++) {
+            tasks[i].previous = 0;
+            states[a.states_n++] = (struct task_state){ i, 0, TASK_STATE_ACTIVE, restored, runs };
+        }
+        states[a.states_n++] = (struct task_state){ 0, 1, TASK_STATE_ON_DISK, on_disk, false };
+        task_assignor_run(&a);
+        bool waits = runs || restored > on_disk + a.acceptable_lag;
+        assert_int_equal(waits ? tasks[0].warmup : tasks[0].active, 1);
+        assert_int_equal(tasks[1].active, 0);
+    }
+}
+
+TEST(a_returning_process_with_spare_members_gets_the_tasks_on_its_disk)
+{
+    begin_with_one_process(4, 4, 4);
+    for (uint32_t i = 0; i < 4; i++) tasks[i].previous = tasks[i].active;
+    for (uint32_t i = 0; i < 2; i++)
+        states[a.states_n++] = (struct task_state){ i, 4, TASK_STATE_ON_DISK, 100, false };
+    task_assignor_run(&a);
+    for (uint32_t i = 0; i < 4; i++) assert_int_equal(members[tasks[i].active].process, i < 2);
 }
 
 TEST(new_processes_end_up_with_their_share_of_the_standbys)
