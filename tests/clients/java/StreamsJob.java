@@ -16,7 +16,8 @@ import org.apache.kafka.streams.state.QueryableStoreTypes;
 
 /**
  * StreamsJob PROPERTIES: counts the words of ID-in, joins each count with the table ID-labels, and writes "COUNT LABEL" to
- * ID-out. ID is the application.id. The word "poison" shuts the application down.
+ * ID-out. ID is job.topics, or the application.id. The word "poison" shuts the application down. With job.joined.topic, the
+ * topology also joins that topic with the labels, and drops the result.
  *
  * A word on standard input is an interactive query, and the end of the input closes the process.
  */
@@ -26,7 +27,7 @@ public final class StreamsJob {
         settings.load(new FileReader(args[0]));
         settings.put("default.key.serde", Serdes.StringSerde.class);
         settings.put("default.value.serde", Serdes.StringSerde.class);
-        String id = settings.getProperty("application.id");
+        String id = settings.getProperty("job.topics", settings.getProperty("application.id"));
 
         StreamsBuilder job = new StreamsBuilder();
         KTable<String, String> labels = job.table(id + "-labels", Materialized.as("labels"));
@@ -36,6 +37,8 @@ public final class StreamsJob {
                 .toStream()
                 .leftJoin(labels, (count, label) -> count + " " + label)
                 .to(id + "-out");
+        String joined = settings.getProperty("job.joined.topic");
+        if (joined != null) job.<String, String>stream(joined).join(labels, (value, label) -> label);
 
         try (KafkaStreams streams = new KafkaStreams(job.build(), settings)) {
             streams.setUncaughtExceptionHandler(e -> StreamThreadExceptionResponse.SHUTDOWN_APPLICATION);

@@ -1,4 +1,4 @@
-"""The internal topics of streams groups: those that exist already, those that are deleted, and the quota of new ones."""
+"""The internal topics of streams groups: existing ones, deleted ones, and the quota of new ones."""
 
 import pytest
 from cluster import eventually
@@ -61,6 +61,10 @@ def await_tasks(member, count):
     eventually(f"{count} tasks run", lambda: member.beat() and len(member.tasks["active"]) == count, TIMEOUT_S)
 
 
+def await_tasks_or(a, text):
+    eventually("tasks or a refusal", lambda: a.beat() and (a.tasks["active"] or text in str(a.statuses)), TIMEOUT_S)
+
+
 @pytest.mark.parametrize(("group", "topology", "existing", "created"), [
     ("unequal", joining, {"in": 3, "table": 2, "keys": 2, "sums": 2, "log": 2}, {}),
     ("foreign", foreign_key, {"in": 1, "table": 2, "keys": 2, "answers": 1, "sums": 2, "log": 2}, {}),
@@ -69,7 +73,7 @@ def await_tasks(member, count):
     ("partner", two_streams, {"in": 3, "table": 3, "keys": 2}, {"sums": 2})])
 def test_existing_internal_topics_decide_the_counts(shared_cluster, c, group, topology, existing, created):
     a = prepare(shared_cluster, c, group, topology, existing)
-    eventually("tasks or a refusal", lambda: a.beat() and (a.tasks["active"] or WRONG_PARTITIONS in a.statuses), TIMEOUT_S)
+    await_tasks_or(a, "partitions")
     assert WRONG_PARTITIONS not in a.statuses
     for name, count in created.items():
         assert eventually(f"{name} has leaders", lambda n=name: partition_count(c, f"{group}-{n}"), TIMEOUT_S) == count
@@ -104,7 +108,8 @@ def replace_automatically(cluster, c, topic):
     """As the application's producer does, if it notices the deletion before the next heartbeat."""
 
     def error(creates):
-        return c.ask("Metadata", 9, topics=[{"name": topic}], allow_auto_topic_creation=creates)["topics"][0]["error_code"]
+        response = c.ask("Metadata", 9, topics=[{"name": topic}], allow_auto_topic_creation=creates)
+        return response["topics"][0]["error_code"]
 
     cluster.flotilla("topic", "delete", topic, "--wait")
     eventually("the broker knows of the deletion", lambda: error(False) == UNKNOWN_TOPIC, TIMEOUT_S)
@@ -150,7 +155,7 @@ def test_internal_topics_wait_for_the_mutation_quota(start_cluster, entity):
     with Connection(cluster.bootstrap, TIMEOUT_S) as c:
         a = prepare(cluster, c, "costly", counting, {"in": 2})
         cluster.flotilla("quota", "set", *entity, "controller_mutation_rate=0.001")
-        eventually("tasks or a refusal", lambda: a.beat() and (a.tasks["active"] or "quota" in str(a.statuses)), TIMEOUT_S)
+        await_tasks_or(a, "quota")
         assert "controller_mutation_rate" in a.statuses[MISSING_INTERNAL]
         cluster.flotilla("quota", "delete", *entity)
         await_tasks(a, 4)

@@ -21,9 +21,9 @@ TIMEOUT_S = 240
 def class_path() -> str:
     libraries = jars("streams-4.4")
     classes = Path(libraries).parents[1] / "classes-streams"
-    source = ROOT / "tests/clients/java/StreamsJob.java"
+    sources = [ROOT / f"tests/clients/java/{name}.java" for name in ("StreamsJob", "StreamsJoins")]
     subprocess.run(
-        ["javac", *(f"-J{flag}" for flag in JVM), "-proc:none", "-d", classes, "-cp", libraries, source], check=True
+        ["javac", *(f"-J{flag}" for flag in JVM), "-proc:none", "-d", classes, "-cp", libraries, *sources], check=True
     )
     return f"{classes}:{libraries}"
 
@@ -33,7 +33,9 @@ class Process:
 
     Its name is the host of its endpoint, where nothing listens."""
 
-    def __init__(self, directory: Path, bootstrap: str, job: str, settings: dict[str, object]) -> None:
+    def __init__(
+        self, directory: Path, bootstrap: str, job: str, settings: dict[str, object], program: str = "StreamsJob"
+    ) -> None:
         directory.mkdir(exist_ok=True)
         settings = {
             "application.id": job,
@@ -48,7 +50,7 @@ class Process:
         self.log = directory / "log"
         flags = [*JVM, f"-Djava.io.tmpdir={directory}", "-Dorg.slf4j.simpleLogger.showDateTime=true"]
         with self.log.open("a") as log:
-            self.java = subprocess.Popen(["java", *flags, "-cp", class_path(), "StreamsJob", directory / "properties"],
+            self.java = subprocess.Popen(["java", *flags, "-cp", class_path(), program, directory / "properties"],
                                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True)
 
     def query(self, word: str) -> str:
