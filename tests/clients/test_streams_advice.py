@@ -77,7 +77,7 @@ def test_joins_of_unequal_topics_keep_their_totals_from_the_classic_protocol_and
         cluster.flotilla("topic", "create", topic, "--partitions", partitions, "--wait")
     classic = {"group.protocol": "classic", "session.timeout.ms": 10_000}
     for number, settings in enumerate((classic, {}, classic), 1):
-        run_round(tmp_path / "a", cluster.bootstrap, number, settings)
+        run_round(tmp_path / "a", cluster.bootstrap, number, settings | {"job.orders.first": "true"})
         await_empty(cluster, "joins")
 
 

@@ -12,6 +12,8 @@ import org.apache.kafka.streams.kstream.KTable;
  *
  * The values of "clicks" are keys of the table "pages", and those of the table "orders" are foreign keys of "customers". The
  * joined values are counted. The end of standard input closes the process.
+ *
+ * job.orders.first changes the ids of the subtopologies, on which the counts that the classic client derives depend.
  */
 public final class StreamsJoins {
     public static void main(String[] args) throws IOException {
@@ -21,6 +23,21 @@ public final class StreamsJoins {
         settings.put("default.value.serde", Serdes.StringSerde.class);
 
         StreamsBuilder job = new StreamsBuilder();
+        boolean ordersFirst = settings.containsKey("job.orders.first");
+        if (ordersFirst) countOrders(job);
+        countClicks(job);
+        if (!ordersFirst) countOrders(job);
+
+        try (KafkaStreams streams = new KafkaStreams(job.build(), settings)) {
+            streams.setStateListener((state, before) -> {
+                if (state == KafkaStreams.State.ERROR) Runtime.getRuntime().halt(3);
+            });
+            streams.start();
+            System.in.readAllBytes();
+        }
+    }
+
+    private static void countClicks(StreamsBuilder job) {
         KTable<String, String> pages = job.table("pages");
         job.<String, String>stream("clicks")
                 .selectKey((key, page) -> page)
@@ -30,6 +47,9 @@ public final class StreamsJoins {
                 .toStream()
                 .mapValues(count -> count.toString())
                 .to("totals");
+    }
+
+    private static void countOrders(StreamsBuilder job) {
         KTable<String, String> orders = job.table("orders"), customers = job.table("customers");
         orders.join(customers, customer -> customer, (customer, name) -> name)
                 .groupBy((order, name) -> KeyValue.pair(name, order))
@@ -37,13 +57,5 @@ public final class StreamsJoins {
                 .toStream()
                 .mapValues(count -> count.toString())
                 .to("totals");
-
-        try (KafkaStreams streams = new KafkaStreams(job.build(), settings)) {
-            streams.setStateListener((state, before) -> {
-                if (state == KafkaStreams.State.ERROR) Runtime.getRuntime().halt(3);
-            });
-            streams.start();
-            System.in.readAllBytes();
-        }
     }
 }
