@@ -297,6 +297,16 @@ TEST(each_fault_of_a_node_is_named_and_its_remedy_ends_it)
     sim_for_seeds(0, FAULTS, one_fault, NULL);
 }
 
+TEST(new_partitions_do_not_fail_the_check)
+{
+    begin_with(1, usual_options());
+    for (int i = 0; i < 5; i++) {
+        RUN("topic create new%d --partitions 3 --replication 3", i);
+        if (!is_healthy()) fail_msg("%s", op.problem);
+    }
+    end_scene();
+}
+
 /* At most one fault loses data, because two can take a majority. */
 static void several_faults(void *arg, uint64_t seed)
 {
