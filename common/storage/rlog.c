@@ -214,6 +214,7 @@ static struct rlog_segment_facts facts_of(const struct segment *s)
         .offset_end = s->offset_end,
         .size_bytes = s->size_bytes,
         .barrier_bytes = s->barrier_bytes,
+        .state_bytes = s->state_bytes,
         .timestamp_max_ms = is_untimed ? s->untimed_append_ms : s->timestamp_max_ms,
         .timestamp_first_ms = s->timestamp_first_ms,
         .delete_horizon_ms = s->delete_horizon_ms,

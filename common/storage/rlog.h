@@ -23,6 +23,7 @@
 #include "common/storage/hard_state.h"
 
 struct journal;
+struct offset_set;
 struct rlog;
 struct tail_budget; /* one per shard: bytes that logs keep only to serve readers from memory */
 
@@ -370,6 +371,9 @@ struct rlog_compaction {
     /* Not 0: the run is a purge. It erases the records below this offset, which must not exceed the
      * log start offset, and keeps all others whatever their keys. */
     uint64_t purge_offset;
+    /* Not NULL: the run erases the records at these offsets, and like a purge ignores keys. The set
+     * must not change before the callback. */
+    const struct offset_set *discarded;
     /* Where consumers reach the end of the log. An expired tombstone stays while it is the last
      * record before this offset. 0: no record is treated as the last. */
     uint64_t last_stable_offset;
@@ -435,6 +439,7 @@ struct rlog_segment_facts {
     uint64_t offset_base, offset_end;
     uint64_t size_bytes;
     uint64_t barrier_bytes;     /* the part of them that is Raft's padding */
+    uint64_t state_bytes;       /* the part that is other entries without records */
     int64_t timestamp_max_ms;   /* of records without a timestamp: when the last was appended */
     int64_t timestamp_first_ms; /* as in struct segment */
     int64_t delete_horizon_ms;  /* likewise */

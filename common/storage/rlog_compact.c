@@ -18,7 +18,8 @@
  * took, and its jobs come behind all others at the disk.
  *
  * A purge skips step 2, takes only the segments that hold offsets below the purge offset, and leaves
- * the clean offset unchanged.
+ * the clean offset unchanged. A run that erases discarded offsets does the same with all its segments,
+ * and does not read those that lose every record.
  *
  * Before a step of 2 or 3 reads a segment that was never compacted, the run asks its owner for the
  * aborted transactions there, one window of offsets at a time. Purges drop aborted batches too,
@@ -225,9 +226,29 @@ static bool is_purge(const struct compaction_run *run)
     return run->op->purge_offset != 0;
 }
 
+static bool ignores_keys(const struct compaction_run *run)
+{
+    return is_purge(run) || run->op->discarded != NULL;
+}
+
+/* Whether the run erases every record in [from, end). */
+static bool erases_all(const struct compaction_run *run, uint64_t from, uint64_t end)
+{
+    return run->op->discarded != NULL &&
+           offset_set_count(run->op->discarded, from, end) == end - from;
+}
+
+/* At most so many of its bytes reach the new file. */
+static uint64_t surviving_bytes(const struct compaction_run *run, const struct segment *s)
+{
+    return erases_all(run, s->head.base_offset, s->offset_end) ? 0 : s->size_bytes;
+}
+
+/* Where no record survives, no record's age is blurred. */
 static bool joins_group(const struct compaction_run *run, uint64_t bytes, const struct segment *s)
 {
-    return bytes + s->size_bytes <= rlog_segment_bytes(run->log) &&
+    if (erases_all(run, run->inputs[run->group]->head.base_offset, s->offset_end)) return true;
+    return bytes + surviving_bytes(run, s) <= rlog_segment_bytes(run->log) &&
            compacted_same_period(&run->log->options, run->group_timestamp_ms, s->timestamp_max_ms);
 }
 
@@ -235,9 +256,9 @@ static bool joins_group(const struct compaction_run *run, uint64_t bytes, const 
  * name the next horizon, or it would be due for ever. */
 static bool may_stay(const struct compaction_run *run, const struct segment *s)
 {
-    if (!is_purge(run) && s->delete_horizon_ms == DELETE_HORIZON_AT_NEXT_RECORD)
+    if (!ignores_keys(run) && s->delete_horizon_ms == DELETE_HORIZON_AT_NEXT_RECORD)
         return s->offset_end >= run->op->last_stable_offset;
-    return s->generation > 0 && (is_purge(run) || s->delete_horizon_ms >= run->op->now_ms);
+    return s->generation > 0 && (ignores_keys(run) || s->delete_horizon_ms >= run->op->now_ms);
 }
 
 /* The next ones that fit into one file. */
@@ -247,7 +268,7 @@ static void begin_group(struct compaction_run *run)
     size_t i = run->group;
     run->group_timestamp_ms = -1;
     for (; i < run->inputs_n && (i == run->group || joins_group(run, bytes, run->inputs[i])); i++) {
-        bytes += run->inputs[i]->size_bytes;
+        bytes += surviving_bytes(run, run->inputs[i]);
         if (run->inputs[i]->timestamp_max_ms > run->group_timestamp_ms)
             run->group_timestamp_ms = run->inputs[i]->timestamp_max_ms;
     }
@@ -266,12 +287,14 @@ static void begin_group(struct compaction_run *run)
 static void begin_to_sift(struct compaction_run *run)
 {
     uint64_t end = is_purge(run) ? run->op->purge_offset : run->keys_end;
+    if (run->op->discarded != NULL && !is_purge(run)) end = UINT64_MAX;
     while (run->inputs_n > run->group && run->inputs[run->inputs_n - 1]->head.base_offset >= end)
         leave_input(run, --run->inputs_n);
     run->sieve = (struct sieve){ .aborted = &run->aborted,
                                  .keys = run->keys,
-                                 .keys_end = is_purge(run) ? 0 : run->keys_end,
+                                 .keys_end = ignores_keys(run) ? 0 : run->keys_end,
                                  .purge_offset = run->op->purge_offset,
+                                 .discarded = run->op->discarded,
                                  .now_ms = run->op->now_ms,
                                  .delete_retention_ms = run->op->delete_retention_ms };
     run->stage = SIFT;
@@ -284,7 +307,7 @@ static void learn_next(struct compaction_run *run)
     if (run->view.env != NULL && run->next_index == run->end_index) i++;
     if (i < run->group) i = run->group;
     while (i < run->inputs_n && run->inputs[i]->offset_end <= run->clean_offset) i++;
-    if (i == run->inputs_n || run->keys_are_full || is_purge(run)) {
+    if (i == run->inputs_n || run->keys_are_full || ignores_keys(run)) {
         begin_to_sift(run);
         env_timer_start_us(run->log->env, &run->next, 0, on_next);
         return;
@@ -398,6 +421,10 @@ static enum status read_step(struct compaction_run *run, take_batch take)
 {
     struct segment_files files;
     size_t bytes = 0;
+    if (run->end_offset < run->place_end && erases_all(run, run->next_offset, run->end_offset)) {
+        run->next_index = run->end_index;
+        return STATUS_OK;
+    }
     enum status s = segment_view_open(&run->view, ENV_OPEN_READ, &files);
     run->looked_at = (struct rlog_range){ run->next_index, run->next_index + 1 };
     if (s != STATUS_OK) return segment_unopened(&run->view, s, &run->op->err);
@@ -468,7 +495,7 @@ static enum status begin_file(struct compaction_run *run)
     v.head.term_before = 0;
     v.head.timestamp_max_before = -1;
     enum status s = compacted_begin(&run->writer, &v);
-    run->writer.horizon_min_ms = is_purge(run) ? 0 : run->op->now_ms;
+    run->writer.horizon_min_ms = ignores_keys(run) ? 0 : run->op->now_ms;
     return s;
 }
 

@@ -122,6 +122,7 @@ void rlog_cut(struct rlog *l, uint64_t index)
     s->n = index - segment_first(s);
     s->size_bytes = first.position;
     if (s->barrier_bytes > s->size_bytes) s->barrier_bytes = s->size_bytes;
+    if (s->state_bytes > s->size_bytes) s->state_bytes = s->size_bytes;
     s->offset_end = first.offset;
     rlog_count_size(l);
 

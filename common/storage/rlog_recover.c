@@ -506,6 +506,7 @@ static void take_over(struct look *k)
         s->n = sr->n;
         s->size_bytes = sr->size_bytes;
         s->barrier_bytes = sr->barrier_bytes;
+        s->state_bytes = sr->state_bytes;
         s->offset_end = sr->offset_end;
         s->timestamp_max_ms = sr->timestamp_max_ms;
         s->timestamp_first_ms = sr->timestamp_first_ms;

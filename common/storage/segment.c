@@ -46,6 +46,7 @@ void segment_add(struct segment *s, const struct entry *e)
     s->n++;
     s->size_bytes += e->length_bytes;
     if (e->type == ENTRY_BARRIER) s->barrier_bytes += e->length_bytes;
+    if (e->count == 0 && e->type != ENTRY_BARRIER) s->state_bytes += e->length_bytes;
     s->offset_end = entry_offset_end(e);
     if (e->count > 0 && s->timestamp_first_ms < 0) s->timestamp_first_ms = e->timestamp_max_ms;
     if (e->count > 0 && e->timestamp_max_ms > s->timestamp_max_ms)

@@ -24,6 +24,7 @@ struct segment {
     uint64_t offset_end;
     uint64_t size_bytes;
     uint64_t barrier_bytes; /* of those; an estimate after a cut, or if a start did not scan it */
+    uint64_t state_bytes;   /* likewise, of the other entries without offsets */
     /* Of entries with offsets; -1 = none. If they have no timestamps, a finished segment has the time
      * of its last append here. After a cut an upper bound */
     int64_t timestamp_max_ms;

@@ -232,6 +232,8 @@ static enum status accept(struct segment_recovery *sr, struct cursor *c,
     if (record->count > 0 && record->timestamp_max_ms > sr->timestamp_max_ms)
         sr->timestamp_max_ms = record->timestamp_max_ms;
     if (record->type == ENTRY_BARRIER) sr->barrier_bytes += record->length_bytes;
+    if (record->count == 0 && record->type != ENTRY_BARRIER)
+        sr->state_bytes += record->length_bytes;
     enum status s = sr->on_entry(sr, c->index, record, err);
     c->index++;
     c->position += record->length_bytes;
@@ -343,7 +345,7 @@ static enum status look_whole(struct segment_recovery *sr, struct window *w, str
      * where its records are damaged. */
     uint64_t sealed_end = sr->end != 0 ? sr->end : head->first_index + records_room(sr);
     sr->timestamp_max_ms = sr->timestamp_first_ms = -1;
-    sr->barrier_bytes = 0;
+    sr->barrier_bytes = sr->state_bytes = 0;
     s = look_sealed(sr, w, &c, sealed_end, err);
     sr->sealed_n = c.index - head->first_index;
     sr->sealed_bytes = c.position;
@@ -371,6 +373,7 @@ static bool look_at_ends(struct segment_recovery *sr)
     sr->offset_end = last.offset + last.count;
     uint64_t offsets = sr->offset_end - sr->view.head.base_offset;
     sr->barrier_bytes = sr->n > offsets ? (sr->n - offsets) * BATCH_HEADER_BYTES : 0;
+    sr->state_bytes = sr->barrier_bytes;
     sr->term_last = last.term;
     sr->timestamp_max_ms = sr->timestamp_first_ms = -1; /* the next header knows the largest */
     return true;

@@ -36,6 +36,7 @@ struct segment_recovery {
     uint32_t term_last;
     int64_t timestamp_max_ms;
     uint64_t barrier_bytes;          /* a lower bound unless it was scanned */
+    uint64_t state_bytes;            /* an estimate unless it was scanned */
     int64_t timestamp_first_ms;      /* if it was scanned */
     uint64_t log_bytes, index_bytes; /* of the files */
     bool head_is_bad;                /* missing, short or damaged */

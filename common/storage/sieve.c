@@ -94,6 +94,7 @@ static bool stays(const struct sieve *s, const struct record_batch *batch, const
 {
     uint64_t last, offset = (uint64_t)r->offset;
     if (offset < s->purge_offset) return false;
+    if (s->discarded != NULL && offset_set_has(s->discarded, offset)) return false;
     if (offset >= s->keys_end || slice_is_null(r->key)) return true;
     if (key_map_find(s->keys, r->key, &last) && offset < last) return false;
     if (r->offset + 1 == record_batch_offset_end(batch) && sieve_spares_last_record(s, batch))
@@ -230,12 +231,16 @@ static void drop_unopened(const struct record_batch *batch, bool keep_place, str
     if (keep_place) out->batch = empty_batch(batch);
 }
 
-/* A purge only opens the batch that holds the purge offset. Returns false for that batch. */
+/* Without a map, only a batch that loses some of its offsets is opened. Returns false for that. */
 static bool purge_unopened(const struct sieve *s, const struct record_batch *batch, bool keep_place,
                            struct sieved *out)
 {
-    bool is_kept = (uint64_t)batch->base_offset >= s->purge_offset;
-    if (!is_kept && (uint64_t)record_batch_offset_end(batch) > s->purge_offset) return false;
+    uint64_t base = (uint64_t)batch->base_offset, end = (uint64_t)record_batch_offset_end(batch);
+    uint64_t from = base > s->purge_offset ? base : s->purge_offset;
+    uint64_t left = from < end ? end - from : 0;
+    if (s->discarded != NULL) left -= offset_set_count(s->discarded, from, end);
+    bool is_kept = left == end - base;
+    if (!is_kept && left > 0) return false;
     if (is_kept)
         out->records_n = out->kept_n = (uint64_t)batch->count;
     else
@@ -256,7 +261,8 @@ enum status sieve_batch(struct sieve *s, const struct record_batch *batch, bool 
         drop_unopened(batch, keep_place, out);
         return STATUS_OK;
     }
-    if (s->purge_offset != 0 && purge_unopened(s, batch, keep_place, out)) return STATUS_OK;
+    bool is_by_offset = s->purge_offset != 0 || s->discarded != NULL;
+    if (is_by_offset && purge_unopened(s, batch, keep_place, out)) return STATUS_OK;
     enum status result = open_records(batch, &plain);
     if (result == STATUS_OK) {
         result = sift(s, batch, plain.bytes, keep_place, out);

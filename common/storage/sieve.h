@@ -1,6 +1,6 @@
 /* sieve -- one batch through a compaction: which of its records stay. Pure.
  * goes    a record whose key stands again further on, among the records that the map knows; and a
- *         tombstone (no value) whose time is over; a record below purge_offset; the batches
+ *         tombstone (no value) whose time is over; a record below purge_offset or in `discarded`; the batches
  *         of aborted transactions, unopened; and markers, because no state is ever read from them again
  * stays   everything else, at its offset: also what has no key, and what cannot be opened; nobody can
  *         say that it was replaced. A marker that ends a file stays whole, because sarama
@@ -12,6 +12,7 @@
 #ifndef FLOTILLA_STORAGE_SIEVE_H
 #define FLOTILLA_STORAGE_SIEVE_H
 
+#include "common/base/offset_set.h"
 #include "common/storage/aborted_txn.h"
 #include "common/storage/key_map.h"
 #include "proto/record_batch.h"
@@ -27,8 +28,9 @@ bool aborted_set_has(const struct aborted_set *set, const struct record_batch *b
 struct sieve {
     const struct aborted_set *aborted; /* may be NULL */
     const struct key_map *keys;
-    uint64_t keys_end;     /* records from here on are not in the map: they stay */
-    uint64_t purge_offset; /* not 0: a purge, which has no map */
+    uint64_t keys_end;                  /* records from here on are not in the map: they stay */
+    uint64_t purge_offset;              /* not 0: a purge, which has no map */
+    const struct offset_set *discarded; /* not NULL: there is no map either */
     int64_t now_ms;
     int64_t delete_retention_ms;
     bool has_deleted; /* a batch so far may have what a tombstone deletes */
