@@ -393,6 +393,29 @@ static uint64_t first_needed_offset(const void *state)
     return first;
 }
 
+static int by_offset(const void *left, const void *right)
+{
+    uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
+    return (a > b) - (a < b);
+}
+
+static void add_needed_offsets(const void *state, struct offset_set *out)
+{
+    const struct forwarding *x = state;
+    for (const struct open_intent *o = NULL; (o = forward_state_next(&x->state, o)) != NULL;) {
+        struct offset_set items = { 0 };
+        uint64_t *offsets = calloc(o->intent.n + 1, sizeof *offsets);
+        ASSERT(offsets != NULL);
+        for (uint32_t i = 0; i < o->intent.n; i++) offsets[i] = o->intent.items[i].offset;
+        qsort(offsets, o->intent.n, sizeof *offsets, by_offset);
+        for (uint32_t i = 0; i < o->intent.n; i++)
+            offset_set_append(&items, offsets[i], offsets[i] + 1);
+        offset_set_add_all(out, &items);
+        offset_set_close(&items);
+        free(offsets);
+    }
+}
+
 uint64_t forwarder_first_open_offset(const struct partition *p)
 {
     const struct forwarding *x = partition_extension(p, EXTENSION_FORWARD);
@@ -418,6 +441,7 @@ static const struct extension_type extension = {
     .lead = lead,
     .resign = resign,
     .first_needed_offset = first_needed_offset,
+    .add_needed_offsets = add_needed_offsets,
 };
 
 /* ---- the metric ---- */

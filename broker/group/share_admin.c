@@ -96,12 +96,14 @@ static enum kafka_error copy_item(struct share_group *g, const struct cluster_to
     if (used->is_deleting) return is_deletion ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     if (used->is_provisional)
         share_topics_set_source(&g->topics, used, item->partition,
-                                is_deletion ? 0 : item->start_offset);
+                                is_deletion ? 0 : item->start_offset, item->finished);
     if (g->members.n > 0) return used->is_provisional ? KAFKA_NONE : KAFKA_NON_EMPTY_GROUP;
-    if (is_deletion)
+    if (is_deletion) {
         share_topics_delete(&g->topics, used);
-    else
-        share_topics_reset(&g->topics, cluster_of(g), t, item->partition, item->start_offset);
+        return KAFKA_NONE;
+    }
+    share_topics_reset(&g->topics, cluster_of(g), t, item->partition, item->start_offset);
+    share_topics_keep_finished(&g->topics, used, item->partition, item->finished);
     return KAFKA_NONE;
 }
 
@@ -220,14 +222,16 @@ struct share_presence share_group_presence(struct desk *d, struct slice group_id
     struct share_group *g = NULL;
     enum kafka_error error = share_group_open(d, group_id, &g);
     if (error != KAFKA_NONE)
-        return (struct share_presence){ error != KAFKA_GROUP_ID_NOT_FOUND, -1 };
+        return (struct share_presence){ .exists = error != KAFKA_GROUP_ID_NOT_FOUND,
+                                        .source_offset = -1 };
     const struct share_topic *known = share_topics_find(&g->topics, slice_of_text(t->name));
     if (known == NULL || known->is_deleting || !uuid_equal(known->topic_id, t->topic_id) ||
         (uint32_t)partition >= known->slots_n)
-        return (struct share_presence){ false, -1 };
-    return (struct share_presence){ true, known->is_provisional
-                                              ? known->slots[partition].source_offset
-                                              : -1 };
+        return (struct share_presence){ .source_offset = -1 };
+    const struct share_slot *slot = &known->slots[partition];
+    return (struct share_presence){ true, known->is_provisional ? slot->source_offset : -1,
+                                    slot->source_finished != NULL ? buf_slice(slot->source_finished)
+                                                                  : SLICE_NULL };
 }
 
 /* ---- the group ---- */

@@ -57,6 +57,7 @@ static struct share_call call_of(const struct share_calls_opts *opts, const stru
     call.action = slot->start_offset == SHARE_START_UNLESS_KNOWN ? SHARE_ACTION_INITIALIZE
                                                                  : SHARE_ACTION_RESET;
     call.start_offset = slot->start_offset;
+    if (slot->finished != NULL) call.finished = buf_slice(slot->finished);
     if (slot->start_offset < 0) set_default_start(opts, &call);
     return call;
 }

@@ -63,6 +63,7 @@ struct share_offsets_item {
      * the partition's leader confirms it. GROUP_MAX_SIZE_REACHED: the same, once the partition has
      * room for another group. */
     enum kafka_error error;
+    struct slice finished; /* only for a copy: as in struct share_slot */
 };
 
 struct share_offsets_change {
@@ -104,8 +105,9 @@ uint32_t share_group_size(const struct desk *d, struct slice group_id);
 enum kafka_error share_group_open(struct desk *d, struct slice group_id, struct share_group **out);
 /* The group's delivery state in one partition. */
 struct share_presence {
-    bool exists;           /* true also if that cannot be told now */
-    int64_t source_offset; /* -1 unless it is provisional */
+    bool exists;                  /* true also if that cannot be told now */
+    int64_t source_offset;        /* -1 unless it is provisional */
+    struct slice source_finished; /* as in struct share_slot */
 };
 struct share_presence share_group_presence(struct desk *d, struct slice group_id,
                                            const struct cluster_topic *t, int32_t partition);

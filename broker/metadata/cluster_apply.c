@@ -10,6 +10,7 @@
 #include "broker/metadata/cluster_impl.h"
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
+#include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
 #include "common/config/topic.h"
 
@@ -61,6 +62,14 @@ static void set_if_known(struct topic_config *config, const char *name, const ch
     topic_config_apply(config, slice_of_text(name), slice_of_text(value));
 }
 
+static bool is_created_by_sqs(const struct cluster_topic *t)
+{
+    for (size_t i = 0; i < t->configs_n; i++)
+        if (strcmp(t->configs[i].name, SQS_SETTING_CREATED) == 0)
+            return strcmp(t->configs[i].value, "0") != 0;
+    return false;
+}
+
 static void topic_configure(const struct cluster *c, struct cluster_topic *t)
 {
     t->config = c->defaults;
@@ -73,6 +82,8 @@ static void topic_configure(const struct cluster *c, struct cluster_topic *t)
         t->config.is_compacted = false;
         t->config.is_deleted = true;
     }
+    if (is_created_by_sqs(t) && !t->is_internal && !is_staging_topic(t->topic_id))
+        topic_config_protect_sqs_queue(&t->config);
 }
 
 /* A staging topic is backed up whenever its target is tiered. */

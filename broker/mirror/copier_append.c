@@ -275,6 +275,9 @@ static enum status append_batches(struct copier *c, size_t *appended_bytes)
         if (b->action == SOURCE_BATCH_NONE) *b = source_batches_next(&f->batches);
         if (b->shows_compaction && may_have_missed_tombstones(c))
             return copier_block(c, MIRROR_REASON_TOMBSTONES_MISSED, b->from_offset);
+        /* As with a higher log start, only their results can stand in for the jobs of a hole. */
+        if (b->shows_compaction && partition_spec(c->partition)->config.has_queue_retention)
+            c->gap_ms = mirror_now_ms(c->service);
         if (b->action == SOURCE_BATCH_COPY && !check_current(c)) return STATUS_BUSY;
         switch (b->action) {
         case SOURCE_BATCH_NONE:

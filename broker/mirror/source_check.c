@@ -28,8 +28,8 @@ static int32_t last_epoch(const struct copier *c)
 static int64_t retention_ms_of(const struct copier *c)
 {
     const struct topic_config *config = &partition_spec(c->partition)->config;
-    return config->has_queue_retention || config->retention_ms < 0 ? INT64_MAX
-                                                                   : config->retention_ms;
+    bool keeps_all = config->has_queue_retention && !config->expires_unfinished;
+    return keeps_all || config->retention_ms < 0 ? INT64_MAX : config->retention_ms;
 }
 
 /* A reverse mirror continues a log that may have been purged further than the source's, whose groups
@@ -86,7 +86,7 @@ static void take_epoch_end(struct copier *c,
                         "The source's leader does not know leader epoch %d, which was copied.",
                         epoch);
     } else if (result->leader_epoch < epoch && result->end_offset >= log_end &&
-               partition_spec(c->partition)->config.is_compacted) {
+               topic_config_may_compact(&partition_spec(c->partition)->config)) {
         /* A new replica learns epochs from batches, and compaction may have left none of this one.
          * The comparison of the last batch tells that from a divergence. */
         c->has_forgotten_epoch = true;

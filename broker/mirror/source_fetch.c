@@ -163,7 +163,7 @@ static enum source_match match_last_batch(const struct copier *c,
     if (result->last_stable_offset < last->end_offset) return SOURCE_MATCH_DIFFERS;
     return source_batches_match_original(
         records, last, result->log_start_offset > start ? result->log_start_offset : start,
-        spec->config.is_compacted || is_staging_topic(spec->id.topic_id));
+        topic_config_may_compact(&spec->config) || is_staging_topic(spec->id.topic_id));
 }
 
 static bool take_comparison(struct source_session *s, struct copier *c,

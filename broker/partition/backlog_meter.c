@@ -9,6 +9,7 @@ void backlog_meter_init(struct backlog_meter *m, uint64_t limit_bytes, uint64_t 
     m->limit_bytes = limit_bytes;
     m->marks[0] = (struct backlog_mark){ .offset = start_offset };
     m->n = 1;
+    m->counted_bytes = m->counted_ms = 0;
 }
 
 uint64_t backlog_meter_end_offset(const struct backlog_meter *m)
@@ -25,8 +26,9 @@ void backlog_meter_add(struct backlog_meter *m, uint64_t end_offset, uint64_t si
         m->n--;
     } else if (m->n == BACKLOG_MARKS_MAX) {
         m->n--;
-        memmove(m->marks, m->marks + 1, m->n * sizeof *m->marks);
+        memmove(m->marks + 1, m->marks + 2, (m->n - 1) * sizeof *m->marks);
     }
+    m->counted_bytes += size_bytes;
     m->marks[m->n++] = (struct backlog_mark){ end_offset, end.position + size_bytes };
 }
 
@@ -40,4 +42,19 @@ uint64_t backlog_meter_bytes_from(const struct backlog_meter *m, uint64_t offset
     const struct backlog_mark *low = &m->marks[i - 1], *high = &m->marks[i];
     double share = (double)(high->offset - offset) / (double)(high->offset - low->offset);
     return bytes + (uint64_t)(share * (double)(high->position - low->position));
+}
+
+uint64_t backlog_meter_bytes_of(const struct backlog_meter *m, uint64_t from, uint64_t end,
+                                backlog_counter *count, const void *arg)
+{
+    double bytes = 0;
+    for (const struct backlog_mark *high = m->marks + 1; high < m->marks + m->n; high++) {
+        const struct backlog_mark *low = high - 1;
+        uint64_t first = from > low->offset ? from : low->offset;
+        uint64_t last = end < high->offset ? end : high->offset;
+        if (first >= last) continue;
+        bytes += (double)count(arg, first, last) * (double)(high->position - low->position) /
+                 (double)(high->offset - low->offset);
+    }
+    return (uint64_t)bytes;
 }

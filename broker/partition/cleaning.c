@@ -102,6 +102,85 @@ static struct cleaning plan_compaction(const struct cleaning_log *log,
     return plan;
 }
 
+/* ---- queues ---- */
+
+enum { QUEUE_GAIN_MIN_BYTES = 1 << 20, LOW_DISK_DIVISOR = 8 };
+
+uint64_t cleaning_queue_gain_min_bytes(const struct topic_config *config, bool is_disk_low)
+{
+    int64_t bytes = QUEUE_GAIN_MIN_BYTES;
+    if (config->segment_bytes / 2 < bytes) bytes = config->segment_bytes / 2;
+    if (config->retention_bytes >= 0 && config->retention_bytes / 4 < bytes)
+        bytes = config->retention_bytes / 4;
+    return 1 + (uint64_t)bytes / (is_disk_low ? LOW_DISK_DIVISOR : 1);
+}
+
+static uint64_t record_bytes(const struct rlog_segment_facts *s)
+{
+    uint64_t other_bytes = s->barrier_bytes + s->state_bytes;
+    return s->offset_end > s->offset_base && s->size_bytes > other_bytes
+               ? s->size_bytes - other_bytes
+               : 0;
+}
+
+static uint64_t erased_from(const struct rlog_segment_facts *s, const struct offset_set *erased)
+{
+    return s->is_compacted ? offset_set_count(erased, s->offset_base, s->offset_end) : 0;
+}
+
+static uint64_t share_of_records(const struct rlog_segment_facts *s,
+                                 const struct offset_set *erased, uint64_t records)
+{
+    uint64_t held = s->offset_end - s->offset_base - erased_from(s, erased);
+    if (records == 0 || held == 0) return 0;
+    if (records >= held) return record_bytes(s);
+    return (uint64_t)((double)record_bytes(s) * (double)records / (double)held);
+}
+
+uint64_t cleaning_bytes_of(const struct rlog_segment_facts *s, const struct offset_set *erased,
+                           const struct offset_set *offsets)
+{
+    return share_of_records(s, erased, offset_set_count(offsets, s->offset_base, s->offset_end));
+}
+
+/* The run that gains the most beyond what it copies. It reads every compacted segment, so it cannot
+ * end among those. Copying no more than it gains bounds the extra writes by those of the producers. */
+size_t cleaning_queue_segments(const struct cleaning_log *log, const struct topic_config *config)
+{
+    uint64_t gain = 0, copied = 0, best_profit = 0;
+    uint64_t gain_min = cleaning_queue_gain_min_bytes(config, log->is_disk_low);
+    size_t best = 0;
+    for (size_t i = 0; i < log->n && log->segments[i].offset_end <= log->last_stable_offset; i++) {
+        const struct rlog_segment_facts *s = &log->segments[i];
+        uint64_t left = s->offset_end - s->offset_base -
+                        offset_set_count(log->discarded, s->offset_base, s->offset_end);
+        uint64_t left_bytes = share_of_records(s, log->erased, left);
+        gain += s->state_bytes + record_bytes(s) - left_bytes;
+        copied += left_bytes;
+        uint64_t cost = copied / (log->is_disk_low ? LOW_DISK_DIVISOR : 1);
+        if (i + 1 < log->n && log->segments[i + 1].is_compacted) continue;
+        if (gain < gain_min || gain <= cost + best_profit) continue;
+        best_profit = gain - cost;
+        best = i + 1;
+    }
+    return best;
+}
+
+static struct cleaning plan_queue(const struct cleaning_log *log, const struct topic_config *config)
+{
+    struct cleaning_log part = *log;
+    part.n--;
+    size_t wanted = cleaning_queue_segments(&part, config);
+    if (wanted == 0) return (struct cleaning){ .below_index = 0 };
+    struct cleaning plan = { .is_late = true, .discarded = log->discarded };
+    part.n = wanted;
+    while (part.n > 0 && log->segments[part.n - 1].last_index >= log->below_index) part.n--;
+    if (part.n < wanted) plan.release_index = log->segments[wanted - 1].last_index + 1;
+    size_t now = cleaning_queue_segments(&part, config);
+    if (now > 0) plan.below_index = log->segments[now - 1].last_index + 1;
+    return plan;
+}
+
 /* The finished segment with offsets on both sides of the purge offset, or NULL. */
 static const struct rlog_segment_facts *segment_to_purge(const struct cleaning_log *log)
 {
@@ -118,9 +197,11 @@ struct cleaning cleaning_plan(const struct cleaning_log *log, const struct topic
     if (purged != NULL && purged->last_index < log->below_index)
         return (struct cleaning){ .below_index = purged->last_index + 1,
                                   .is_late = true,
-                                  .purge_offset = log->purge_offset };
+                                  .purge_offset = log->purge_offset,
+                                  .discarded = log->discarded };
     struct cleaning plan = { .below_index = 0 };
     if (config->is_compacted) plan = plan_compaction(log, config, now_ms);
+    if (log->discarded != NULL) plan = plan_queue(log, config);
     if (purged != NULL && purged->last_index >= plan.release_index)
         plan.release_index = purged->last_index + 1;
     return plan;

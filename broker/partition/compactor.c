@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/partition/partition_queue.h"
 #include "common/base/assert.h"
 
 enum {
@@ -16,16 +17,19 @@ enum {
     LOOK_SOON_MS = 1000, /* while a partition waits for Raft to release its segments */
     REST_CANCELED_MS = 5 * 1000,
     REST_FAILED_MAX_MS = 10 * 60 * 1000, /* the pause doubles up to it */
+    /* Only this run can free the disk of a queue, so it may use most of the space that others leave. */
+    QUEUE_RESERVE_DIVISOR = 8,
 };
 
 struct compactor {
     struct env *env;
-    const struct catalog *catalog;
+    struct catalog *catalog;
     uint64_t look_ms;
     struct env_timer look;
     bool is_stopped, is_running;
     struct replica_compaction run;
     struct aborted_lookup aborted;
+    struct offset_set discarded;     /* the run's copy */
     uint64_t raft_group, replica_id; /* of the run */
     char name[LIMIT_TOPIC_NAME + 16];
     uint64_t begun_ms;
@@ -41,20 +45,27 @@ static void look_again(struct compactor *c, uint64_t ms)
     if (!c->is_stopped) env_timer_start(c->env, &c->look, ms, on_look);
 }
 
-struct compactor *compactor_new(struct env *env, const struct catalog *catalog, uint64_t look_ms)
+struct compactor *compactor_new(struct env *env, struct catalog *catalog, uint64_t look_ms)
 {
     struct compactor *c = calloc(1, sizeof *c);
     ASSERT(c != NULL);
     c->env = env;
     c->catalog = catalog;
     c->look_ms = look_ms;
+    catalog_shard(catalog)->compactor = c;
     look_again(c, look_ms);
     return c;
+}
+
+void compactor_wake(struct compactor *c)
+{
+    if (!c->is_running) look_again(c, 0);
 }
 
 void compactor_stop(struct compactor *c)
 {
     c->is_stopped = true;
+    catalog_shard(c->catalog)->compactor = NULL;
     env_timer_stop(c->env, &c->look);
     if (c->is_running) replica_compact_stop(&c->run);
 }
@@ -63,6 +74,7 @@ void compactor_free(struct compactor *c)
 {
     if (c == NULL) return;
     env_timer_stop(c->env, &c->look);
+    offset_set_close(&c->discarded);
     free(c);
 }
 
@@ -150,6 +162,11 @@ static void begin(struct compactor *c, const struct choice *chosen)
                  .leaves_bytes = catalog_disk_to_leave(c->catalog) },
         .cb = on_compacted,
     };
+    if (chosen->plan.discarded != NULL) {
+        offset_set_add_all(&c->discarded, chosen->plan.discarded);
+        c->run.log.discarded = &c->discarded;
+        c->run.log.leaves_bytes /= QUEUE_RESERVE_DIVISOR;
+    }
     replica_compact_start(partition_replica(chosen->partition), &c->run);
 }
 
@@ -202,6 +219,9 @@ static void on_compacted(struct replica_compaction *run, enum status result)
     count(&c->facts, &run->log, result);
     uint64_t rest_ms = REST_CANCELED_MS + (p != NULL ? partition_note_cleaning(p, result) : 0);
     if (result == STATUS_OK || result == STATUS_CANCELED) rest_ms = REST_CANCELED_MS;
+    if (p != NULL && result == STATUS_OK && run->log.purge_offset == 0)
+        partition_note_erased(p, &c->discarded);
+    offset_set_close(&c->discarded);
     if (p != NULL && result == STATUS_OK && run->log.purge_offset != 0)
         partition_purged(p, run->log.purge_offset);
     else if (p != NULL && (result != STATUS_OK || run->log.tally.segments == 0))

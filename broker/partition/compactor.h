@@ -1,6 +1,6 @@
 /* compactor -- compacts the partitions of this broker whose cleanup.policy says so, one after the other:
  * those past a deadline first, then those with the highest dirty ratio. It also runs the purges that
- * erase records below the log start offset, for any cleanup.policy.
+ * erase records below the log start offset, for any cleanup.policy, and erases what queues have discarded.
  * pace    looks every look_ms, and again at once after one that was done; the work itself rests half of
  *         the time, behind everybody else at the disk (common/storage)
  * life    compactor_new -> compactor_stop, before the replicas are closed -> compactor_free, after
@@ -18,7 +18,9 @@ struct compactor_facts { /* since the start */
     uint64_t records_gone;
 };
 
-struct compactor *compactor_new(struct env *env, const struct catalog *catalog, uint64_t look_ms);
+struct compactor *compactor_new(struct env *env, struct catalog *catalog, uint64_t look_ms);
+/* Some partition has work, so it looks now instead of after look_ms. */
+void compactor_wake(struct compactor *c);
 void compactor_stop(struct compactor *c);
 void compactor_free(struct compactor *c);
 struct compactor_facts compactor_facts(const struct compactor *c);

@@ -88,10 +88,11 @@ void partition_set_topic_name(struct partition *p, const char *name)
 void partition_configure(struct partition *p, const struct topic_config *config)
 {
     bool was_queue = p->spec.config.has_queue_retention;
+    bool ends_expiry = p->spec.config.expires_unfinished && !config->expires_unfinished;
     p->spec.config = *config;
     if (is_staging_topic(p->spec.id.topic_id)) staging_topic_force_config(&p->spec.config);
     if (p->replica != NULL) replica_set_options(p->replica, partition_log_options(config));
-    if (p->spec.config.has_queue_retention && !was_queue) queue_on_enabled(p);
+    if (p->spec.config.has_queue_retention && (!was_queue || ends_expiry)) queue_on_enabled(p);
 }
 
 void partition_found(struct partition *p)

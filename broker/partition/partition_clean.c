@@ -3,6 +3,7 @@
  * replica's own matter). */
 #include <stdlib.h>
 
+#include "broker/partition/compactor.h"
 #include "broker/partition/partition_impl.h"
 #include "broker/partition/partition_queue.h"
 
@@ -104,6 +105,46 @@ static void schedule_purge(struct partition *p, struct rlog *log, int64_t wall_m
     if (partial.first_index == rlog_active_segment(log).first_index) rlog_roll(log);
 }
 
+/* ---- compacting a queue ---- */
+
+/* While the log start offset moves, it frees the disk without any copying. A follower's checks are not
+ * in step with the leader's, so one unchanged offset proves nothing. */
+static bool needs_queue_compaction(const struct partition *p)
+{
+    const struct topic_config *config = &p->spec.config;
+    if (!config->has_queue_retention || !config->is_deleted ||
+        shard_feature_level(p->shard) < FEATURE_LEVEL_6)
+        return false;
+    return p->cleaning.unchanged_checks >= 2 ||
+           offset_set_end(partition_discarded(p)) > p->log_start_offset;
+}
+
+static void describe_queue(const struct partition *p, struct cleaning_log *out)
+{
+    out->discarded = partition_discarded(p);
+    out->erased = &p->cleaning.erased;
+    out->is_disk_low = p->shard->is_disk_low;
+}
+
+static void schedule_queue_compaction(struct partition *p, struct rlog *log)
+{
+    struct cleaning_state *c = &p->cleaning;
+    c->unchanged_checks =
+        c->checked_start_offset == p->log_start_offset ? c->unchanged_checks + 1 : 0;
+    c->checked_start_offset = p->log_start_offset;
+    if (p->log_start_offset >= offset_set_end(&c->erased)) offset_set_close(&c->erased);
+    if (!needs_queue_compaction(p)) return;
+    /* The active segment of a busy queue always ends above the last stable offset. */
+    struct cleaning_log of = { .last_stable_offset = UINT64_MAX };
+    struct rlog_segment_facts *segments = rlog_all_segments(log, &of.n);
+    of.segments = segments;
+    describe_queue(p, &of);
+    size_t n = cleaning_queue_segments(&of, &p->spec.config);
+    free(segments);
+    if (n == of.n) rlog_roll(log);
+    if (n > 0 && p->shard->compactor != NULL) compactor_wake(p->shard->compactor);
+}
+
 /* ---- retention ---- */
 
 static void on_retained(struct partition_trim *t, enum status result)
@@ -119,11 +160,7 @@ static uint64_t early_log_start(struct partition *p, uint64_t unneeded_offset)
     p->cleaning.unneeded_offset = unneeded_offset;
     if (append_check_place(p) == STATUS_DISK_FULL) return unneeded_offset;
     if (unneeded_offset < start) start = unneeded_offset;
-    void *state;
-    const struct remote_log *remote = remote_log_of(p, &state);
-    if (remote == NULL || !p->spec.config.is_tiered || p->spec.config.is_upload_disabled)
-        return start;
-    uint64_t uploaded_offset = remote->uploaded_end_offset(state);
+    uint64_t uploaded_offset = partition_queue_uploaded_offset(p);
     return uploaded_offset < start ? uploaded_offset : start;
 }
 
@@ -159,12 +196,26 @@ uint64_t partition_offsets_beyond_retention(const struct partition *p,
  * uploaded yet. Retention therefore gives an upload until the next check. */
 static uint64_t start_after_upload(struct partition *p, uint64_t start)
 {
-    uint64_t previous = p->cleaning.unneeded_offset;
-    p->cleaning.unneeded_offset = start;
+    uint64_t previous = p->cleaning.expired_offset;
+    p->cleaning.expired_offset = start;
     void *state;
     const struct remote_log *remote = remote_log_of(p, &state);
     return remote != NULL && previous < start && remote->hurry_before_trim(p, start) ? previous
                                                                                      : start;
+}
+
+/* Unlike ordinary retention, it ignores retention.bytes. The share groups finish and count the records
+ * below the new log start offset. */
+static void expire_unfinished(struct partition *p, int64_t wall_ms)
+{
+    if (queue_has_missed_setting(p)) return; /* the period may have been removed */
+    struct topic_config limits = topic_config_default();
+    limits.retention_ms = p->spec.config.retention_ms;
+    uint64_t start = p->log_start_offset + partition_offsets_beyond_retention(p, &limits, wall_ms);
+    uint64_t stable = partition_last_stable_offset(p), needed = extensions_first_needed_offset(p);
+    if (stable < start) start = stable;
+    if (needed < start) start = needed;
+    partition_retain_from(p, start_after_upload(p, start));
 }
 
 /* Where the leader wants the log to start. */
@@ -193,10 +244,13 @@ void partition_retain(struct partition *p, int64_t wall_ms)
     roll_if_emptied(p, log);
     drop_deleted_segments(p, log);
     if (!extensions_replace_retention(p)) schedule_purge(p, log, wall_ms);
+    schedule_queue_compaction(p, log);
     void *state;
     const struct remote_log *remote = remote_log_of(p, &state);
     if (remote != NULL) remote->on_retention_check(state);
     if (!p->is_serving || p->is_retaining || partition_is_restoring(p)) return;
+    if (p->spec.config.expires_unfinished && p->spec.config.is_deleted)
+        expire_unfinished(p, wall_ms);
     uint64_t start = wanted_log_start(p, wall_ms);
     if (p->spec.config.has_queue_retention || partition_extension(p, EXTENSION_SHARE) != NULL)
         queue_on_retention_check(p, start);
@@ -264,6 +318,7 @@ void partition_roll_if_due(struct partition *p, int64_t wall_ms)
 /* How long a leader keeps entries for an offline follower: no longer than a deadline allows. */
 static uint64_t follower_wait_ms(const struct partition *p)
 {
+    if (p->spec.config.has_queue_retention && p->shard->is_disk_low) return 0;
     return p->cleaning.purge_offset != 0 ? 0 : (uint64_t)p->spec.config.max_compaction_lag_ms;
 }
 
@@ -284,7 +339,8 @@ static void hold_back_for_uploads(const struct partition *p, struct cleaning_log
 struct cleaning partition_cleaning(const struct partition *p, int64_t wall_ms)
 {
     struct rlog *log = log_of(p);
-    bool may_have_work = p->spec.config.is_compacted || p->cleaning.purge_offset != 0;
+    bool is_queue = needs_queue_compaction(p);
+    bool may_have_work = is_queue || p->spec.config.is_compacted || p->cleaning.purge_offset != 0;
     if (log == NULL || !may_have_work) return (struct cleaning){ .below_index = 0 };
     if (env_now_ms(p->shard->env) < p->cleaning.rests_until_ms)
         return (struct cleaning){ .failure = p->cleaning.failure };
@@ -297,6 +353,7 @@ struct cleaning partition_cleaning(const struct partition *p, int64_t wall_ms)
                                .purge_offset = p->cleaning.purge_offset };
     struct topic_config config = p->spec.config;
     hold_back_for_uploads(p, &of, &config);
+    if (is_queue) describe_queue(p, &of);
     struct rlog_segment_facts *segments = rlog_all_segments(log, &of.n);
     of.segments = segments;
     struct cleaning plan = cleaning_plan(&of, &config, wall_ms);

@@ -1,6 +1,7 @@
 #include "broker/partition/partition_extension.h"
 
 #include "broker/partition/partition_impl.h"
+#include "broker/partition/partition_queue.h"
 #include "common/base/assert.h"
 #include "common/raft/sleep.h"
 #include "proto/txn_marker.h"
@@ -76,6 +77,7 @@ static void destroy(struct partition *p, size_t kind)
 void extensions_close(struct partition *p)
 {
     resign_all(p);
+    offset_set_close(&p->cleaning.erased); /* a snapshot brings other segments */
     for (size_t kind = 0; kind < EXTENSION_KINDS; kind++)
         if (p->extensions[kind] != NULL && type_of(p, kind)->section != SECTION_TRAILER)
             destroy(p, kind);
@@ -229,6 +231,22 @@ uint64_t extensions_first_needed_offset(const struct partition *p)
         if (offset < first) first = offset;
     }
     return first;
+}
+
+void partition_queue_add_pinned(const struct partition *p, struct offset_set *out)
+{
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++)
+        if (p->extensions[kind] != NULL && type_of(p, kind)->add_needed_offsets != NULL)
+            type_of(p, kind)->add_needed_offsets(p->extensions[kind], out);
+}
+
+uint64_t extensions_count_needed_offsets(const struct partition *p, uint64_t from, uint64_t end)
+{
+    uint64_t count = 0;
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++)
+        if (p->extensions[kind] != NULL && type_of(p, kind)->count_needed_offsets != NULL)
+            count += type_of(p, kind)->count_needed_offsets(p->extensions[kind], from, end);
+    return count;
 }
 
 bool extensions_are_importing(const struct partition *p)

@@ -79,6 +79,10 @@ struct extension_type {
     /* Optional. Retention keeps the records from this offset on; UINT64_MAX if none is needed.
      * DeleteRecords may pass it. */
     uint64_t (*first_needed_offset)(const void *state);
+    /* Optional, and at most one of the two. Not every record from that offset on is needed, but only
+     * those that the first adds to the set, or that the second counts in [from, end). */
+    void (*add_needed_offsets)(const void *state, struct offset_set *out);
+    uint64_t (*count_needed_offsets)(const void *state, uint64_t from, uint64_t end);
     /* The log start offset follows the first needed offset, whatever the retention settings. No
      * purge rewrites a segment, so internal entries stay readable while their segment exists. */
     bool replaces_retention;

@@ -117,6 +117,7 @@ enum status extensions_apply_entry(struct partition *p, const struct entry *e,
 enum status extensions_apply_batch(struct partition *p, const struct record_batch *b);
 void extensions_apply_log_start(struct partition *p);
 uint64_t extensions_first_needed_offset(const struct partition *p);
+uint64_t extensions_count_needed_offsets(const struct partition *p, uint64_t from, uint64_t end);
 bool extensions_are_importing(const struct partition *p);
 bool extensions_replace_retention(const struct partition *p);
 /* NULL if the partition lacks the extension, or its state is empty. */
@@ -149,7 +150,8 @@ struct rlog_segment_facts *partition_retained_segments(const struct partition *p
 void queue_count_batch(struct partition *p, const struct entry *e);
 /* DISK_FULL, with a reason, if the backlog has no room for the batch. */
 enum status queue_admit(struct partition *p, struct partition_append *a);
-/* These three call the functions of struct queue_readers. */
+/* These four call the functions of struct queue_readers. */
+bool queue_has_missed_setting(const struct partition *p);
 uint64_t queue_first_unfinished_offset(struct partition *p);
 void queue_on_retention_check(struct partition *p, uint64_t deletable_offset);
 void queue_on_enabled(struct partition *p);

@@ -8,6 +8,8 @@
 /* Forwarded records and open transactions may fill this multiple of the limit. Otherwise producers
  * could starve the former, and read_committed workers would wait for a transaction that waits for them. */
 enum { BEGUN_WORK_LIMITS = 2 };
+/* A reset or a replay enlarges the backlog without an append, so a count is not trusted for longer. */
+enum { RECOUNT_MS = 1000 };
 
 static bool has_log(const struct partition *p)
 {
@@ -46,12 +48,16 @@ void queue_on_enabled(struct partition *p)
     readers->on_enabled(state);
 }
 
-bool partition_may_be_queue(const struct partition *p)
+bool queue_has_missed_setting(const struct partition *p)
 {
     const void *state = partition_extension(p, EXTENSION_SHARE);
-    return p->spec.config.has_queue_retention ||
-           (state != NULL &&
-            extension_type_of(p, EXTENSION_SHARE)->queue_readers->has_missed_setting(state));
+    return state != NULL &&
+           extension_type_of(p, EXTENSION_SHARE)->queue_readers->has_missed_setting(state);
+}
+
+bool partition_may_be_queue(const struct partition *p)
+{
+    return p->spec.config.has_queue_retention || queue_has_missed_setting(p);
 }
 
 uint64_t partition_queue_expired_offset(const struct partition *p)
@@ -72,6 +78,50 @@ bool partition_queue_is_overdue(const struct partition *p, uint64_t offset)
     if (p->spec.config.retention_ms >= 0) limits.retention_ms = p->spec.config.retention_ms;
     return offset < p->log_start_offset +
                         partition_offsets_beyond_retention(p, &limits, env_wall_ms(p->shard->env));
+}
+
+/* ---- discarding ---- */
+
+bool partition_queue_has_low_disk(const struct partition *p)
+{
+    return append_check_place(p) == STATUS_DISK_FULL;
+}
+
+uint64_t partition_queue_uploaded_offset(const struct partition *p)
+{
+    void *state;
+    const struct remote_log *remote = remote_log_of(p, &state);
+    bool waits = remote != NULL && p->spec.config.is_tiered && !p->spec.config.is_upload_disabled &&
+                 !partition_queue_has_low_disk(p);
+    return waits ? remote->uploaded_end_offset(state) : UINT64_MAX;
+}
+
+bool partition_queue_is_worth_discarding(const struct partition *p,
+                                         const struct offset_set *offsets)
+{
+    if (offsets->n == 0 || !has_log(p)) return false;
+    size_t n;
+    uint64_t bytes = 0;
+    struct rlog_segment_facts *segments = rlog_all_segments(replica_log(p->replica), &n);
+    for (size_t i = 0; i < n; i++)
+        bytes += cleaning_bytes_of(&segments[i], &p->cleaning.erased, offsets);
+    free(segments);
+    return bytes >= cleaning_queue_gain_min_bytes(&p->spec.config, partition_queue_has_low_disk(p));
+}
+
+const struct offset_set *partition_discarded(const struct partition *p)
+{
+    static const struct offset_set none;
+    const void *state = partition_extension(p, EXTENSION_SHARE);
+    const struct queue_readers *readers =
+        state != NULL ? extension_type_of(p, EXTENSION_SHARE)->queue_readers : NULL;
+    return readers != NULL ? readers->discarded(state) : &none;
+}
+
+void partition_note_erased(struct partition *p, struct offset_set *take_offsets)
+{
+    offset_set_add_all(&p->cleaning.erased, take_offsets);
+    offset_set_close(take_offsets);
 }
 
 /* ---- the size limit ---- */
@@ -133,18 +183,75 @@ void queue_count_batch(struct partition *p, const struct entry *e)
         backlog_meter_add(meter_of(p), entry_offset_end(e), e->piece.slice.n);
 }
 
+struct needed_records {
+    const struct partition *partition;
+    struct offset_set offsets;
+};
+
+static uint64_t count_needed(const void *arg, uint64_t from, uint64_t end)
+{
+    const struct needed_records *needed = arg;
+    return offset_set_count(&needed->offsets, from, end) +
+           extensions_count_needed_offsets(needed->partition, from, end);
+}
+
+/* A compacted segment has hardly any finished records, so its size is more accurate than the meter. */
+static uint64_t count_unfinished_bytes(struct partition *p, uint64_t from)
+{
+    struct needed_records needed = { .partition = p };
+    partition_queue_add_pinned(p, &needed.offsets);
+    if (p->staged_limit_bytes == 0) {
+        void *state;
+        const struct queue_readers *readers = readers_of(p, &state);
+        readers->add_unfinished(state, &needed.offsets);
+    }
+    size_t n;
+    uint64_t bytes = 0;
+    const struct backlog_meter *m = meter_of(p);
+    struct rlog_segment_facts *segments = rlog_all_segments(replica_log(p->replica), &n);
+    for (const struct rlog_segment_facts *s = segments; s < segments + n && s->is_compacted; s++) {
+        if (s->offset_end <= from ||
+            offset_set_count(&p->cleaning.erased, s->offset_base, s->offset_end) == 0)
+            continue;
+        bytes += backlog_meter_bytes_of(m, from, s->offset_base, count_needed, &needed) +
+                 cleaning_bytes_of(s, &p->cleaning.erased, &needed.offsets);
+        from = s->offset_end;
+    }
+    bytes += backlog_meter_bytes_of(m, from, UINT64_MAX, count_needed, &needed);
+    free(segments);
+    offset_set_close(&needed.offsets);
+    return bytes;
+}
+
+/* Returns an upper bound as long as that is below `enough_bytes`. Below feature level 6 the finished
+ * records behind an unfinished one stay on a queue's disks, and so they count. */
+static uint64_t unfinished_bytes(struct partition *p, uint64_t from, uint64_t enough_bytes)
+{
+    struct backlog_meter *m = meter_of(p);
+    uint64_t bytes = backlog_meter_bytes_from(m, from), now_ms = env_now_ms(p->shard->env);
+    if (bytes < enough_bytes ||
+        (p->staged_limit_bytes == 0 && shard_feature_level(p->shard) < FEATURE_LEVEL_6))
+        return bytes;
+    if (m->counted_ms == 0 || now_ms - m->counted_ms >= RECOUNT_MS ||
+        m->counted_bytes >= enough_bytes) {
+        m->counted_bytes = count_unfinished_bytes(p, from);
+        m->counted_ms = now_ms;
+    }
+    return m->counted_bytes;
+}
+
 static uint64_t backlog_bytes(struct partition *p)
 {
     uint64_t offset =
         p->staged_limit_bytes > 0 ? p->high_watermark : queue_first_unfinished_offset(p);
     uint64_t needed = extensions_first_needed_offset(p);
     if (needed < offset) offset = needed > p->log_start_offset ? needed : p->log_start_offset;
-    uint64_t bytes = backlog_meter_bytes_from(meter_of(p), offset);
+    uint64_t bytes = 0, limit_bytes = limit_bytes_of(p);
     LIST_FOR_EACH(node, &p->inflight)
     {
         bytes += LIST_ENTRY(node, struct inflight, node)->proposal.piece.slice.n;
     }
-    return bytes;
+    return bytes + unfinished_bytes(p, offset, bytes < limit_bytes ? limit_bytes - bytes : 0);
 }
 
 /* An empty queue takes one batch of any size. */

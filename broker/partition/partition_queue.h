@@ -10,10 +10,14 @@
 struct queue_readers {
     /* Every share group has finished the records below it. At least the log start offset. */
     uint64_t (*first_unfinished_offset)(const void *state);
+    /* Adds the offsets that some share group has not finished, up to UINT64_MAX. */
+    void (*add_unfinished)(const void *state, struct offset_set *out);
+    /* On every replica: the offsets whose records compaction may remove. */
+    const struct offset_set *(*discarded)(const void *state);
     /* Nothing else needs the records below the offset. The extension may pass it, or a lower one,
      * to partition_retain_from, now or later. */
     void (*on_retention_check)(void *state, uint64_t deletable_offset);
-    /* Queue retention has been turned on while this replica leads. */
+    /* Queue retention has been turned on, or its expiry off, while this replica leads. */
     void (*on_enabled)(void *state);
     /* An earlier leader has seen queue retention in newer metadata than this broker has. */
     bool (*has_missed_setting)(const void *state);
@@ -26,7 +30,7 @@ uint64_t partition_next_log_start(const struct partition *p);
 /* Whether this replica's retention, and not DeleteRecords, chose the current log start offset. */
 bool partition_starts_by_retention(const struct partition *p);
 
-/* Limits the backlog of a staging topic, which begins at its oldest pending message. -1: no limit. It is
+/* Limits the backlog of a staging topic, which is the size of its pending messages. -1: no limit. It is
  * not replicated, so it is set before each append. */
 void partition_limit_staged(struct partition *p, int64_t limit_bytes);
 /* DISK_FULL, with a reason, at that limit. The staging extension applies it only to batches with
@@ -40,5 +44,21 @@ bool partition_queue_is_full(struct partition *p);
 uint64_t partition_queue_expired_offset(const struct partition *p);
 /* Whether keeping the record is a burden: it is older than retention.ms, or a disk is low. */
 bool partition_queue_is_overdue(const struct partition *p, uint64_t offset);
+
+/* ---- finished records behind unfinished ones ---- */
+
+/* Adds the records that the partition's other extensions need. */
+void partition_queue_add_pinned(const struct partition *p, struct offset_set *out);
+/* Whether some voter's disk is low. */
+bool partition_queue_has_low_disk(const struct partition *p);
+/* The records from this offset on wait for their upload; UINT64_MAX if none has to. */
+uint64_t partition_queue_uploaded_offset(const struct partition *p);
+/* Whether the records at these offsets are large enough for a compaction. */
+bool partition_queue_is_worth_discarding(const struct partition *p,
+                                         const struct offset_set *offsets);
+/* On every replica. Never NULL, and valid until the next entry is applied. */
+const struct offset_set *partition_discarded(const struct partition *p);
+/* On every replica: no compacted segment has these offsets any more. */
+void partition_note_erased(struct partition *p, struct offset_set *take_offsets);
 
 #endif

@@ -501,6 +501,9 @@ static void tick_mirror(struct group_mirror *m)
     if (goal->phase >= MIRROR_PHASE_ENDING && !goal->are_groups_released)
         open_barrier(m, INT64_MAX);
     mirrored_groups_store(m);
+    /* The promotion waits for a round that begins after its confirmation. */
+    if (goal->phase == MIRROR_PHASE_PROMOTING && !m->was_promoting) m->next_round_ms = 0;
+    m->was_promoting = goal->phase == MIRROR_PHASE_PROMOTING;
     if (goal->is_paused || m->client == NULL) return;
     /* No client may have needed a coordinator so far. */
     if (coordinator_topic_metadata(&c->topic) == NULL && !goal->are_groups_released)

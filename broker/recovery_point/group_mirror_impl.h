@@ -94,6 +94,7 @@ struct group_mirror {
     /* A round is a listing and the periodic jobs that it makes. */
     uint32_t round_tasks; /* those that have not ended; 0 between rounds */
     uint64_t next_round_ms;
+    bool was_promoting;                 /* at the last tick */
     struct err round_error, last_error; /* the first of this round, and of the last one */
     int64_t covered_ms;                 /* -1: no round has succeeded */
     int64_t round_start_ms, covered_start_ms;
@@ -245,6 +246,7 @@ struct source_offset {
     int32_t partition;
     int64_t offset; /* BARRIER_DELETED: only the copy has one */
     struct slice metadata;
+    struct slice finished; /* of a share group: encoded offsets above `offset` */
     bool has_topic;       /* the source had a topic of that name after it had returned the offset */
     struct uuid topic_id; /* of that topic */
 };

@@ -14,14 +14,19 @@
 #include "broker/recovery_point/group_mirror_impl.h"
 #include "broker/recovery_point/log_ranges.h"
 #include "common/base/assert.h"
+#include "common/base/crc32c.h"
+#include "common/base/offset_set.h"
 
 enum { END_CALL_MS = 1000, GROUPS_PER_PASS = 100 };
+/* The finished offsets of all partitions of a share group. Its record can hold them twice. */
+enum { GROUP_FINISHED_BYTES_MAX = 256 << 10 };
 
 struct group_store {
     struct store_pass *pass;
     struct mirrored_group *group;
-    int64_t safe_ms; /* of what is written; BARRIER_NEVER if an offset is left out */
-    size_t writes;   /* in flight */
+    int64_t safe_ms;       /* of what is written; BARRIER_NEVER if an offset is left out */
+    size_t finished_bytes; /* of the partitions that step 3 has visited */
+    size_t writes;         /* in flight */
     void (*next_step)(struct group_store *s, struct desk *d);
     struct share_offsets_change share;
 };
@@ -74,6 +79,15 @@ static bool is_beyond_end(struct destination to, const struct held_offset *h, in
            group_mirror_limit(to.topic, h->key.partition, offset) > to.end_offset;
 }
 
+/* A takeover needs the records that a share group has finished above its start offset too. */
+static int64_t latest_end(const struct held_offset *h)
+{
+    struct offset_set finished = offset_set_decode(barrier_metadata(&h->finished.latest));
+    int64_t end = (int64_t)offset_set_end(&finished);
+    offset_set_close(&finished);
+    return end > h->barrier.latest.offset ? end : h->barrier.latest.offset;
+}
+
 static void pass_add(struct store_pass *p, struct desk *d, struct mirrored_group *g)
 {
     struct group_store *s = &p->groups[p->groups_n++];
@@ -81,7 +95,7 @@ static void pass_add(struct store_pass *p, struct desk *d, struct mirrored_group
     g->is_storing = true;
     for (const struct held_offset *h = g->offsets; h != NULL; h = h->hh.next) {
         const struct barrier *b = &h->barrier;
-        int64_t offset = p->takeover != MIRROR_MARK_NONE ? b->latest.offset : b->safe.offset;
+        int64_t offset = p->takeover != MIRROR_MARK_NONE ? latest_end(h) : b->safe.offset;
         if (is_beyond_end(destination_of(s, d, h), h, offset)) log_ranges_ask(&p->ends, h->key);
     }
 }
@@ -91,11 +105,11 @@ static bool prepare_takeover(struct group_store *s, struct desk *d)
     for (const struct held_offset *h = s->group->offsets; h != NULL; h = h->hh.next) {
         struct destination to = destination_of(s, d, h);
         struct err why;
-        if (!is_beyond_end(to, h, h->barrier.latest.offset)) continue;
+        if (!is_beyond_end(to, h, latest_end(h))) continue;
         err_set(
             &why,
             "the group is at offset %lld of %s-%d at the source, and the copy has not reached it",
-            (long long)h->barrier.latest.offset, to.topic->name, h->key.partition);
+            (long long)latest_end(h), to.topic->name, h->key.partition);
         mirrored_group_set_state(s->group, MIRROR_GROUP_STATE_WAITING_FOR_RECORDS, why.text);
         return false;
     }
@@ -195,6 +209,7 @@ static void on_share_reset(struct share_wait *w, enum kafka_error result)
         if (result == KAFKA_NONE && x->error != KAFKA_REQUEST_TIMED_OUT) result = x->error;
         bool is_stored = result == KAFKA_NONE && x->start_offset != BARRIER_DELETED;
         if (h != NULL) h->stored_offset = is_stored ? x->start_offset : -1;
+        if (h != NULL) h->stored_finished_crc = crc32c(0, x->finished.at, x->finished.n);
     }
     if (result != KAFKA_NONE) fail(s, result);
     s->writes--;
@@ -226,16 +241,37 @@ static int64_t clamp(struct group_store *s, struct destination to, const struct 
     return to.stored != NULL || to.share.exists ? -1 : 0;
 }
 
+/* The offsets from the end entry on are local ones, which the source's group has not finished. */
+static struct slice safe_finished(struct group_store *s, struct destination to,
+                                  const struct held_offset *h)
+{
+    struct offset_set all = offset_set_decode(barrier_metadata(&h->finished.safe));
+    int64_t end = group_mirror_limit(to.topic, h->key.partition, (int64_t)offset_set_end(&all));
+    struct buf *bytes =
+        offset_set_encode(&all, (uint64_t)end, GROUP_FINISHED_BYTES_MAX - s->finished_bytes);
+    struct slice finished =
+        bytes != NULL ? arena_slice(&s->pass->arena, buf_slice(bytes)) : slice_of("", 0);
+    s->finished_bytes += finished.n;
+    buf_unref(bytes);
+    offset_set_close(&all);
+    return finished;
+}
+
 static void plan_start_offset(struct group_store *s, struct desk *d, struct destination to,
                               const struct held_offset *h)
 {
     int64_t offset = clamp(s, to, h);
     bool is_standby = cluster_standby_of(d->coordinator->opts.cluster, to.topic) != NULL;
     int64_t stored_offset = is_standby ? to.share.source_offset : h->stored_offset;
-    if (offset < 0 || (to.share.exists && offset == stored_offset)) return;
+    struct slice finished = offset != BARRIER_DELETED ? safe_finished(s, to, h) : slice_of("", 0);
+    struct slice source = to.share.source_finished;
+    bool has_finished =
+        is_standby ? finished.n == source.n && (source.n == 0 || slice_equal(finished, source))
+                   : crc32c(0, finished.at, finished.n) == h->stored_finished_crc;
+    if (offset < 0 || (to.share.exists && offset == stored_offset && has_finished)) return;
     s->share.items[s->share.n++] =
         (struct share_offsets_item){ arena_slice(&s->pass->arena, slice_of_text(to.topic->name)),
-                                     h->key.partition, offset, KAFKA_NONE };
+                                     h->key.partition, offset, KAFKA_NONE, finished };
 }
 
 /* A copy is also written again halfway through its retention, so that the offsets of a released group

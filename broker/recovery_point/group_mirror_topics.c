@@ -210,6 +210,25 @@ static int64_t offset_to_follow(const struct job_item *item, const struct cluste
     return h != NULL ? h->barrier.latest.offset : start;
 }
 
+/* Like the start offset, it stays where it was once the topic is promoted. */
+static void observe_finished(const struct job_item *item, struct desk *d,
+                             const struct cluster_topic *t, const struct source_offset *o,
+                             struct barrier_observation start)
+{
+    const struct group_mirror *m = item->job->mirror;
+    struct held_offset *h = mirrored_offset(item->group, t, o->partition);
+    if (!item->job->is_share || cluster_feature_level(mirror_opts(m)->cluster) < FEATURE_LEVEL_6)
+        return;
+    start.metadata = share_group_presence(d, item->group->id, t, o->partition).source_finished;
+    struct barrier_observation seen = { o->offset, o->finished, item->job->asked_ms,
+                                        mirror_now_ms(m) };
+    if (o->offset == BARRIER_DELETED || t->mirror->phase >= MIRROR_PHASE_ENDING) {
+        if (h->has_finished) return;
+        seen = start;
+    }
+    held_offset_observe_finished(h, start, seen);
+}
+
 static void observe_offset(struct job_item *item, struct desk *d, const struct source_offset *o)
 {
     const struct group_mirror *m = item->job->mirror;
@@ -225,6 +244,7 @@ static void observe_offset(struct job_item *item, struct desk *d, const struct s
         held_offsets_observe(&item->group->offsets,
                              (struct offset_key){ t->topic_id, o->partition },
                              has_feature_level_4(m) ? start : seen, seen);
+        observe_finished(item, d, t, o, start);
     } else if (o->offset != BARRIER_DELETED && is_still_to_come(m, o)) {
         job_item_hold(item, MIRROR_GROUP_STATE_WAITING_FOR_RECORDS,
                       "the group is at offset %lld of %s-%d at the source, and %s",

@@ -15,8 +15,14 @@ struct offset_key {
 struct held_offset {
     struct offset_key key;
     struct barrier barrier;
-    int64_t stored_offset;   /* the last one that the owner has written; -1: unknown */
-    int64_t deleted_wall_ms; /* when a backup first had its deletion; otherwise 0 */
+    /* What a mirrored share group has finished above that offset. The metadata are the encoded offsets
+     * (common/base/offset_set.h). The position is the number of all finished offsets, so that it falls
+     * with a rewind. */
+    struct barrier finished;
+    bool has_finished;
+    uint32_t stored_finished_crc; /* goes with stored_offset */
+    int64_t stored_offset;        /* the last one that the owner has written; -1: unknown */
+    int64_t deleted_wall_ms;      /* when a backup first had its deletion; otherwise 0 */
     UT_hash_handle hh;
 };
 
@@ -25,6 +31,10 @@ struct held_offset *held_offsets_find(struct held_offset *table, struct offset_k
 struct held_offset *held_offsets_observe(struct held_offset **table, struct offset_key key,
                                          struct barrier_observation start,
                                          struct barrier_observation o);
+/* Each observation is a start offset, with the finished offsets above it as its metadata. `start` is safe
+ * if nothing was observed before. */
+void held_offset_observe_finished(struct held_offset *h, struct barrier_observation start,
+                                  struct barrier_observation o);
 /* Returns whether a safe position has moved. */
 bool held_offsets_open(struct held_offset *table, int64_t copied_until_ms);
 /* The time up to which the safe positions are complete, if the latest ones are so at observed_ms. */

@@ -65,6 +65,24 @@ static void describe(struct served_call *c, const struct share_delivery *d)
     c->reply.has_work = share_delivery_has_work(d);
 }
 
+/* Only what has committed, and nothing from the first dead letter on that is not written yet. */
+static void list_finished(struct served_call *c, const struct share_delivery *d)
+{
+    const struct share_group_state *g = d->state;
+    struct offset_set unfinished = { 0 };
+    if (c->request.finished_bytes_max <= 0) return;
+    for (const struct share_range *r = g->ranges.at; r < g->ranges.at + g->ranges.n; r++)
+        offset_set_append(&unfinished, (uint64_t)r->first_offset, (uint64_t)r->end_offset);
+    struct offset_set finished =
+        offset_set_complement(&unfinished, (uint64_t)c->reply.start_offset, (uint64_t)g->frontier);
+    struct buf *bytes = offset_set_encode(&finished, share_first_unwritten_dead_letter(d),
+                                          (size_t)c->request.finished_bytes_max);
+    if (bytes != NULL) c->reply.finished = arena_slice(&c->arena, buf_slice(bytes));
+    buf_unref(bytes);
+    offset_set_close(&finished);
+    offset_set_close(&unfinished);
+}
+
 static enum share_record_status status_of(const struct share_record *r)
 {
     if (share_record_is_held(r)) return SHARE_RECORD_STATUS_ACQUIRED;
@@ -139,6 +157,61 @@ static enum share_change_kind change_kind_of(enum share_action action)
     return action == SHARE_ACTION_RESET ? SHARE_CHANGE_KIND_RESET : SHARE_CHANGE_KIND_DELETE;
 }
 
+/* What the source of a mirror has finished within this log, as far as a group's state can hold the
+ * records in between. */
+static struct offset_set copied_finished(const struct served_call *c, uint64_t start_offset)
+{
+    if (c->request.action != SHARE_ACTION_RESET) return (struct offset_set){ 0 };
+    struct offset_set named = offset_set_decode(c->request.finished);
+    uint64_t end = partition_high_watermark(c->partition);
+    struct offset_set unfinished = offset_set_complement(&named, start_offset, end);
+    uint64_t limit = offset_set_end_of_first(&unfinished, SHARE_UNFINISHED_MAX);
+    struct offset_set finished =
+        offset_set_complement(&unfinished, start_offset, limit < end ? limit : end);
+    offset_set_close(&unfinished);
+    offset_set_close(&named);
+    return finished;
+}
+
+/* The new state has a row for each record that is left before the last finished or discarded one. */
+static bool has_room_for(const struct served_call *c, const struct share_partition *sp,
+                         uint64_t start_offset, const struct offset_set *finished)
+{
+    const struct share_delivery *d = share_partition_delivery(sp, c->request.group_id);
+    if (c->request.action == SHARE_ACTION_DELETE ||
+        (c->request.action == SHARE_ACTION_INITIALIZE && d != NULL))
+        return true;
+    struct offset_set gone = { 0 };
+    offset_set_add_all(&gone, finished);
+    offset_set_add_all(&gone, &sp->state.discarded);
+    uint64_t end = offset_set_end(&gone);
+    uint64_t rows =
+        end > start_offset ? end - start_offset - offset_set_count(&gone, start_offset, end) : 0;
+    offset_set_close(&gone);
+    size_t others = sp->unfinished - (d != NULL ? share_window_unfinished(&d->window) : 0);
+    return rows == 0 || others + rows <= SHARE_PARTITION_UNFINISHED_MAX;
+}
+
+static void write_replacement(struct served_call *c, struct share_partition *sp, int64_t offset,
+                              const struct offset_set *finished)
+{
+    struct share_ranges ranges = { 0 };
+    for (size_t i = 0; i < finished->n; i++)
+        share_ranges_append(&ranges,
+                            (struct share_range){ .first_offset = (int64_t)finished->at[i].first,
+                                                  .end_offset = (int64_t)finished->at[i].end,
+                                                  .outcome = SHARE_OUTCOME_FINISHED });
+    share_writer_replace(&sp->writer, &(struct share_change){
+                                          .kind = change_kind_of(c->request.action),
+                                          .group_id = c->request.group_id,
+                                          .epoch = c->request.state_epoch,
+                                          .start_offset = offset,
+                                          .ranges = { .at = ranges.at, .n = (uint32_t)ranges.n },
+                                      });
+    free(ranges.at);
+    share_writer_wait(&sp->writer, &c->commit);
+}
+
 static void replace_state(struct served_call *c, int64_t offset)
 {
     struct partition_facts facts;
@@ -156,13 +229,12 @@ static void replace_state(struct served_call *c, int64_t offset)
         offset = (int64_t)facts.high_watermark;
     int64_t start_offset = (int64_t)partition_next_log_start(c->partition);
     if (offset < start_offset) offset = start_offset;
-    share_writer_replace(&sp->writer, &(struct share_change){
-                                          .kind = change_kind_of(c->request.action),
-                                          .group_id = c->request.group_id,
-                                          .epoch = c->request.state_epoch,
-                                          .start_offset = offset,
-                                      });
-    share_writer_wait(&sp->writer, &c->commit);
+    struct offset_set finished = copied_finished(c, (uint64_t)offset);
+    if (has_room_for(c, sp, (uint64_t)offset, &finished))
+        write_replacement(c, sp, offset, &finished);
+    else
+        call_end(c, KAFKA_GROUP_MAX_SIZE_REACHED);
+    offset_set_close(&finished);
 }
 
 static void on_found(struct partition_find *find, enum status result)
@@ -221,7 +293,8 @@ static void select_replayable(struct served_call *c, const struct share_delivery
     if (offsets->n > 0) qsort(offsets->at, offsets->n, sizeof *offsets->at, by_offset);
     for (uint32_t i = 0; i < offsets->n; i++) {
         int64_t offset = offsets->at[i];
-        if (offset < log_start_offset)
+        if (offset < log_start_offset ||
+            offset_set_has(&d->owner->state.discarded, (uint64_t)offset))
             c->reply.expired++;
         else if (is_finished(d, offset) && (kept == 0 || offsets->at[kept - 1] != offset))
             offsets->at[kept++] = offset;
@@ -247,6 +320,10 @@ static void serve_replay(struct served_call *c, struct share_delivery *d, int64_
                  LEADER_REPLY_RETRY); /* a repeated call must not report success before the first */
         return;
     }
+    if (share_writer_is_discarding(&d->owner->writer)) {
+        call_end(c, LEADER_REPLY_RETRY); /* that entry decides which records are left */
+        return;
+    }
     select_replayable(c, d, log_start_offset);
     if (offsets->n == 0 || offsets->n > share_delivery_room(d)) {
         describe(c, d);
@@ -269,6 +346,7 @@ static void serve_replay(struct served_call *c, struct share_delivery *d, int64_
 static void serve(struct served_call *c)
 {
     struct share_delivery *d = share_delivery_find(c->partition, c->request.group_id);
+    c->reply.discarded_end_offset = (int64_t)offset_set_end(partition_discarded(c->partition));
     switch (c->request.action) {
     case SHARE_ACTION_INITIALIZE:
     case SHARE_ACTION_RESET:
@@ -281,6 +359,7 @@ static void serve(struct served_call *c)
         if (d == NULL) break;
         describe(c, d);
         list_records(c, d);
+        list_finished(c, d);
         break;
     }
     call_end(c, KAFKA_NONE);

@@ -115,6 +115,7 @@ static enum status apply_entry(void *state, const struct internal_batch *b, uint
         sp->state.metadata_version = entry.metadata_version;
     if (s == STATUS_OK && entry.changes.n == 0 && entry.metadata_version > sp->state.queue_version)
         sp->state.queue_version = entry.metadata_version;
+    if (s == STATUS_OK) share_state_discard(&sp->state, entry.discarded);
     for (uint32_t i = 0; s == STATUS_OK && i < entry.changes.n; i++) {
         if (share_change_is_valid(&entry.changes.at[i]))
             share_partition_apply(sp, &entry.changes.at[i], b->timestamp_ms);
@@ -123,6 +124,13 @@ static enum status apply_entry(void *state, const struct internal_batch *b, uint
     }
     arena_close(&arena);
     return s;
+}
+
+static void apply_log_start(void *state, uint64_t offset)
+{
+    struct share_partition *sp = state;
+    if (offset >= offset_set_end(&sp->state.discarded)) offset_set_close(&sp->state.discarded);
+    if (share_partition_leads(sp)) share_retention_note_log_start(sp, offset);
 }
 
 static void *create(void *owner, struct partition *p)
@@ -162,6 +170,7 @@ const struct extension_type share_extension = {
     .create = create,
     .destroy = destroy,
     .apply_entry = apply_entry,
+    .apply_log_start = apply_log_start,
     .save = save,
     .load = load,
     .lead = on_lead,

@@ -1,13 +1,15 @@
 /* Deletes the finished records of a topic with queue retention:
  *
- * 1. A retention check names the offset below which the partition needs no record.
+ * 1. A retention check names the offset below which the partition needs no record, and a higher one
+ *    below which it needs only some.
  * 2. The leader asks partition 0 for its groups. A group without members has no state in a
  *    partition that was added later, but will start at its beginning.
  * 3. If the partition was a mirror's copy, the leader asks each group's coordinator whether the
  *    group's progress is final. A switch does not wait for the coordinators to undo the drills.
  * 4. The leader asks each partition of __consumer_offsets for the lowest committed offset. Consumer
  *    groups keep their unread records for as long as ordinary retention would.
- * 5. The leader proposes the log start offset, no higher than what all groups have finished by now.
+ * 5. The leader proposes the log start offset, no higher than what all groups have finished by now. It
+ *    discards the finished records between that and the higher offset (share_discard.h).
  *
  * If a call fails or leadership ends, nothing is deleted, and a later check starts again. A failure
  * in step 4 still deletes the finished records that ordinary retention would delete. */
@@ -62,11 +64,14 @@ static uint64_t first_unfinished_offset(const void *state)
 static void delete_below(struct share_partition *sp, uint64_t offset)
 {
     const struct topic_config *config = &partition_spec(sp->partition)->config;
+    uint64_t discard_end_offset = offset;
+    offset = lower(offset, sp->retention.start_offset_max);
     offset = lower(offset, first_unfinished_offset(sp));
     offset = lower(offset, share_writer_lowest_offset(&sp->writer));
     offset = lower(offset, forwarder_first_open_offset(sp->partition));
-    if (config->has_queue_retention && config->is_deleted)
-        partition_retain_from(sp->partition, offset);
+    if (!config->has_queue_retention || !config->is_deleted) return;
+    partition_retain_from(sp->partition, offset);
+    share_discard_below(sp, discard_end_offset);
 }
 
 /* ---- step 4 ---- */
@@ -123,6 +128,8 @@ static void delete_if_read(struct share_partition *sp)
 {
     struct share_retention *r = &sp->retention;
     r->expired_offset = lower(r->deletable_offset, partition_queue_expired_offset(sp->partition));
+    if (partition_spec(sp->partition)->config.keeps_finished)
+        r->deletable_offset = r->expired_offset;
     ask_for_commits(sp, 0);
 }
 
@@ -338,10 +345,42 @@ static void on_retention_check(void *state, uint64_t deletable_offset)
     if (!partition_spec(p)->config.has_queue_retention) return;
     if (!sp->retention.has_marked_queue) mark_queue(sp);
     watch_progress(sp);
+    struct partition_facts facts;
+    partition_facts(p, &facts);
+    sp->retention.log_start_offset = facts.log_start_offset;
+    sp->retention.start_offset_max = deletable_offset;
+    uint64_t discard_end_offset = share_discard_plan(sp);
+    if (discard_end_offset > deletable_offset) deletable_offset = discard_end_offset;
     if (partition_spec(p)->id.partition == 0)
         delete_if_final(sp, deletable_offset);
     else if (partition_next_log_start(p) < partition_high_watermark(p))
         ask_for_groups(sp, deletable_offset);
+}
+
+/* A queue's group has no state before the first receive, and so cannot count what expires. */
+void share_retention_note_log_start(struct share_partition *sp, uint64_t offset)
+{
+    const struct partition_spec *spec = partition_spec(sp->partition);
+    struct slice group_id = slice_of_text(spec->config.queue_group);
+    char group[GROUP_ID_LABEL_SIZE];
+    uint64_t previous = sp->retention.log_start_offset;
+    sp->retention.log_start_offset = offset;
+    if (!spec->config.expires_unfinished || !is_absent(sp, group_id) ||
+        !partition_starts_by_retention(sp->partition))
+        return;
+    group_id_label(group_id, group);
+    *metric_counter(sp->service->counter_families[SHARE_COUNT_EXPIRED],
+                    (const char *const[]){ group, spec->topic }) += offset - previous;
+}
+
+static void add_unfinished(const void *state, struct offset_set *out)
+{
+    share_discard_add_unfinished(state, out);
+}
+
+static const struct offset_set *discarded(const void *state)
+{
+    return &((const struct share_partition *)state)->state.discarded;
 }
 
 void share_retention_resign(struct share_partition *sp)
@@ -351,11 +390,14 @@ void share_retention_resign(struct share_partition *sp)
     env_timer_stop(sp->service->opts.env, &r->timer);
     buf_unref(r->absent_group);
     buf_unref(r->asked_group);
+    share_discard_close(&r->discard);
     *r = (struct share_retention){ 0 };
 }
 
 const struct queue_readers share_queue_readers = {
     .first_unfinished_offset = first_unfinished_offset,
+    .add_unfinished = add_unfinished,
+    .discarded = discarded,
     .on_retention_check = on_retention_check,
     .on_enabled = mark_queue,
     .has_missed_setting = has_missed_setting,

@@ -7,6 +7,7 @@
 
 #include "broker/coordinator/leader_channel.h"
 #include "broker/partition/partition_queue.h"
+#include "broker/share/share_discard.h"
 
 struct share_partition;
 
@@ -16,10 +17,13 @@ struct share_retention {
     bool is_calling;
     bool has_marked_queue;     /* in this term */
     uint64_t deletable_offset; /* when the first call began; consumer groups lower it */
-    uint64_t expired_offset;   /* consumer groups hold back no record below it */
-    struct buf *asked_group;   /* the id in the last call to a coordinator; may be NULL */
-    struct buf *absent_group;  /* the id of one that had no state here; may be NULL */
-    struct env_timer timer;    /* repeats the call while there is one */
+    uint64_t start_offset_max; /* the log start offset stays at or below it */
+    uint64_t log_start_offset; /* as of the last check or change */
+    struct share_discard discard;
+    uint64_t expired_offset;  /* consumer groups hold back no record below it */
+    struct buf *asked_group;  /* the id in the last call to a coordinator; may be NULL */
+    struct buf *absent_group; /* the id of one that had no state here; may be NULL */
+    struct env_timer timer;   /* repeats the call while there is one */
     /* The first unfinished offset at the last retention check. */
     uint64_t checked_offset;
     bool was_overdue;
@@ -34,6 +38,8 @@ struct share_holder {
 struct share_holder share_retention_holder(const struct share_partition *sp);
 
 extern const struct queue_readers share_queue_readers;
+/* The log start offset has moved there. */
+void share_retention_note_log_start(struct share_partition *sp, uint64_t offset);
 void share_retention_resign(struct share_partition *sp);
 /* The handler of LEADER_CALL_SHARE_GROUPS. */
 void share_retention_serve_groups(void *service, struct partition *p, struct slice body,

@@ -69,6 +69,7 @@ void share_state_close(struct share_state *s)
 {
     while (s->groups != NULL) group_remove(s, s->groups);
     s->metadata_version = s->queue_version = 0;
+    offset_set_close(&s->discarded);
 }
 
 /* Forgets the deleted groups that are old, and younger ones if `newcomer` needs their room. */
@@ -167,7 +168,7 @@ static void update(struct share_group_state *g, const struct share_range_array *
 
 enum status share_entry_read(struct slice payload, struct arena *arena, struct share_entry *out)
 {
-    if (payload.n == 0 || payload.at[0] > SHARE_FORMAT_HOLDS) return STATUS_MALFORMED;
+    if (payload.n == 0 || payload.at[0] > SHARE_FORMAT_DISCARDS) return STATUS_MALFORMED;
     struct reader r = reader_of(payload);
     share_entry_decode(&r, payload.at[0], arena, out);
     return reader_done(&r);
@@ -204,6 +205,27 @@ static void replace(struct share_group_state *g, const struct share_change *chan
     g->deleted_at_ms = change->kind == SHARE_CHANGE_KIND_DELETE ? time_ms : -1;
 }
 
+/* A group that starts among discarded records has only the others to do. */
+static void finish_discarded(struct share_group_state *g, const struct offset_set *discarded)
+{
+    struct share_ranges finished = { 0 };
+    for (size_t i = 0; i < discarded->n; i++)
+        share_ranges_append(&finished,
+                            (struct share_range){ .first_offset = (int64_t)discarded->at[i].first,
+                                                  .end_offset = (int64_t)discarded->at[i].end,
+                                                  .outcome = SHARE_OUTCOME_FINISHED });
+    update(g, &(struct share_range_array){ .at = finished.at, .n = (uint32_t)finished.n });
+    free(finished.at);
+}
+
+void share_state_discard(struct share_state *s, struct slice encoded)
+{
+    if (encoded.n == 0) return;
+    struct offset_set more = offset_set_decode(encoded);
+    offset_set_add_all(&s->discarded, &more);
+    offset_set_close(&more);
+}
+
 enum share_effect share_state_apply(struct share_state *s, const struct share_change *change,
                                     int64_t time_ms)
 {
@@ -224,6 +246,8 @@ enum share_effect share_state_apply(struct share_state *s, const struct share_ch
     g->state_epoch = change->epoch;
     if (keeps_state) return SHARE_IGNORED;
     replace(g, change, time_ms);
+    if (change->kind == SHARE_CHANGE_KIND_RESET) update(g, &change->ranges);
+    if (!is_deleted(g)) finish_discarded(g, &s->discarded);
     return SHARE_REPLACED;
 }
 
@@ -231,6 +255,7 @@ enum share_effect share_state_apply(struct share_state *s, const struct share_ch
 
 static uint8_t format_of(const struct share_state *s)
 {
+    if (s->discarded.n > 0) return SHARE_FORMAT_DISCARDS;
     if (s->queue_version != 0) return SHARE_FORMAT_HOLDS;
     for (const struct share_group_state *g = s->groups; g != NULL; g = g->hh.next) {
         for (size_t i = 0; i < g->ranges.n; i++)
@@ -246,6 +271,8 @@ struct buf *share_state_save(const struct share_state *s)
     snapshot.version = format_of(s);
     snapshot.metadata_version = s->metadata_version;
     snapshot.queue_version = s->queue_version;
+    struct buf *discarded = offset_set_encode(&s->discarded, UINT64_MAX, SIZE_MAX);
+    if (discarded != NULL) snapshot.discarded = buf_slice(discarded);
     snapshot.groups.at = calloc(HASH_COUNT(s->groups) + 1, sizeof *snapshot.groups.at);
     ASSERT(snapshot.groups.at != NULL);
     for (const struct share_group_state *g = s->groups; g != NULL; g = g->hh.next)
@@ -261,6 +288,7 @@ struct buf *share_state_save(const struct share_state *s)
     writer_init(&w, NULL);
     share_snapshot_encode(&w, snapshot.version, &snapshot);
     free(snapshot.groups.at);
+    buf_unref(discarded);
     struct buf *bytes = writer_finish_buf(&w);
     ASSERT(bytes != NULL);
     return bytes;
@@ -299,7 +327,7 @@ enum status share_state_load(struct share_state *s, struct slice bytes)
 {
     share_state_close(s);
     if (bytes.n == 0) return STATUS_OK;
-    if (bytes.at[0] > SHARE_FORMAT_HOLDS) return STATUS_MALFORMED;
+    if (bytes.at[0] > SHARE_FORMAT_DISCARDS) return STATUS_MALFORMED;
     struct arena arena;
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
     struct reader r = reader_of(bytes);
@@ -308,6 +336,7 @@ enum status share_state_load(struct share_state *s, struct slice bytes)
     bool is_valid = reader_done(&r) == STATUS_OK;
     s->metadata_version = snapshot.metadata_version;
     s->queue_version = snapshot.queue_version;
+    if (is_valid) share_state_discard(s, snapshot.discarded);
     for (uint32_t i = 0; is_valid && i < snapshot.groups.n; i++)
         is_valid = load_group(s, &snapshot.groups.at[i]);
     is_valid = is_valid && snapshot.version == format_of(s);

@@ -12,6 +12,7 @@
 #include "broker/share/share_array.h"
 #include "broker/share/share_limits.h"
 #include "common/base/hash_table.h"
+#include "common/base/offset_set.h"
 
 struct share_group_state {
     struct slice group_id;
@@ -37,6 +38,9 @@ struct share_state {
     uint64_t metadata_version;
     /* Metadata in which a leader has seen that the topic has queue retention; 0 if none has. */
     uint64_t queue_version;
+    /* Every group has finished these records, and no reset or replay brings them back, because any
+     * replica may have compacted them away. */
+    struct offset_set discarded;
 };
 
 void share_state_close(struct share_state *s);
@@ -64,7 +68,7 @@ static inline bool share_outcome_is_hold(enum share_outcome outcome)
 
 /* Entries and snapshots without holds or a queue_version keep version 0, which is smaller and older
  * brokers can read. */
-enum { SHARE_FORMAT_HOLDS = 1 };
+enum { SHARE_FORMAT_HOLDS = 1, SHARE_FORMAT_DISCARDS = 2 };
 
 /* Decodes the payload of an ENTRY_SHARE. */
 enum status share_entry_read(struct slice payload, struct arena *arena, struct share_entry *out);
@@ -80,6 +84,9 @@ enum share_effect {
 /* Applies a valid change of an entry that was written at time_ms. */
 enum share_effect share_state_apply(struct share_state *s, const struct share_change *change,
                                     int64_t time_ms);
+
+/* Applies the `discarded` of an entry. */
+void share_state_discard(struct share_state *s, struct slice encoded);
 
 struct buf *share_state_save(const struct share_state *s);
 /* Replaces everything. No bytes mean an empty state, and MALFORMED leaves it empty. */

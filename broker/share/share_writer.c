@@ -31,7 +31,8 @@ struct share_write {
     size_t changes_n, changes_capacity;
     size_t size_bytes;
     uint8_t format;
-    bool is_queue_mark; /* it takes no changes */
+    bool is_queue_mark;    /* it takes no changes */
+    struct buf *discarded; /* may be NULL */
     struct proposal proposal;
     struct list commits;
 };
@@ -58,6 +59,7 @@ static void write_end(struct share_write *take_write, enum status result)
         free(take_write->changes[i].ranges.at);
     }
     free(take_write->changes);
+    buf_unref(take_write->discarded);
     free(take_write);
 }
 
@@ -111,13 +113,26 @@ void share_writer_begin_atomic(struct share_writer *w)
 
 void share_writer_replace(struct share_writer *w, const struct share_change *change)
 {
-    ASSERT(change->kind != SHARE_CHANGE_KIND_UPDATE && change->ranges.n == 0);
-    (void)add_change(write_below(w, ENTRY_BYTES_ENOUGH), change);
+    ASSERT(change->kind != SHARE_CHANGE_KIND_UPDATE &&
+           change->ranges.n <= SHARE_UNFINISHED_MAX + 1);
+    struct share_write *write = write_below(w, ENTRY_BYTES_ENOUGH);
+    struct queued_change *queued = add_change(write, change);
+    for (uint32_t i = 0; i < change->ranges.n; i++)
+        share_ranges_append(&queued->ranges, change->ranges.at[i]);
+    write->size_bytes += queued->ranges.n * RANGE_BYTES;
 }
 
 void share_writer_mark_queue(struct share_writer *w)
 {
     write_below(w, 0)->is_queue_mark = true;
+}
+
+void share_writer_discard(struct share_writer *w, struct buf *take_offsets)
+{
+    struct share_write *write = write_below(w, 0);
+    write->is_queue_mark = true;
+    write->format = SHARE_FORMAT_DISCARDS;
+    write->discarded = take_offsets;
 }
 
 static bool is_continued_by(const struct queued_change *queued, struct slice group_id,
@@ -151,15 +166,19 @@ void share_writer_wait(struct share_writer *w, struct share_commit *c)
     list_push_back(&LIST_ENTRY(w->queued.prev, struct share_write, node)->commits, &c->node);
 }
 
-static uint64_t lowest_offset_in(const struct list *writes, uint64_t lowest)
+enum counted_changes { ALL_CHANGES, NO_UPDATES };
+
+static uint64_t lowest_offset_in(const struct list *writes, enum counted_changes counted,
+                                 uint64_t lowest)
 {
     LIST_FOR_EACH(node, writes)
     {
         const struct share_write *write = LIST_ENTRY(node, struct share_write, node);
         for (size_t i = 0; i < write->changes_n; i++) {
             const struct queued_change *c = &write->changes[i];
-            int64_t offset =
-                c->ranges.n > 0 ? c->ranges.at[0].first_offset : c->change.start_offset;
+            bool is_update = c->change.kind == SHARE_CHANGE_KIND_UPDATE;
+            if (is_update && counted == NO_UPDATES) continue;
+            int64_t offset = is_update ? c->ranges.at[0].first_offset : c->change.start_offset;
             if ((uint64_t)offset < lowest) lowest = (uint64_t)offset;
         }
     }
@@ -168,7 +187,28 @@ static uint64_t lowest_offset_in(const struct list *writes, uint64_t lowest)
 
 uint64_t share_writer_lowest_offset(const struct share_writer *w)
 {
-    return lowest_offset_in(&w->proposed, lowest_offset_in(&w->queued, UINT64_MAX));
+    return lowest_offset_in(&w->proposed, ALL_CHANGES,
+                            lowest_offset_in(&w->queued, ALL_CHANGES, UINT64_MAX));
+}
+
+uint64_t share_writer_lowest_reset_offset(const struct share_writer *w)
+{
+    return lowest_offset_in(&w->proposed, NO_UPDATES,
+                            lowest_offset_in(&w->queued, NO_UPDATES, UINT64_MAX));
+}
+
+static bool has_discard(const struct list *writes)
+{
+    LIST_FOR_EACH(node, writes)
+    {
+        if (LIST_ENTRY(node, struct share_write, node)->discarded != NULL) return true;
+    }
+    return false;
+}
+
+bool share_writer_is_discarding(const struct share_writer *w)
+{
+    return has_discard(&w->proposed) || has_discard(&w->queued);
 }
 
 /* ---- proposing ---- */
@@ -179,6 +219,7 @@ static struct buf *encode(const struct share_write *write, uint64_t metadata_ver
     share_entry_init(&entry);
     entry.version = write->format;
     entry.metadata_version = metadata_version;
+    if (write->discarded != NULL) entry.discarded = buf_slice(write->discarded);
     entry.changes.at = calloc(write->changes_n + 1, sizeof *entry.changes.at);
     ASSERT(entry.changes.at != NULL);
     for (size_t i = 0; i < write->changes_n; i++) {

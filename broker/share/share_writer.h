@@ -35,15 +35,21 @@ void share_writer_abandon(struct share_writer *w);
 
 /* The lowest offset that a change which is not applied yet can make unfinished, or UINT64_MAX. */
 uint64_t share_writer_lowest_offset(const struct share_writer *w);
+/* The same without the updates. */
+uint64_t share_writer_lowest_reset_offset(const struct share_writer *w);
+/* Whether an entry of share_writer_discard is not applied yet. */
+bool share_writer_is_discarding(const struct share_writer *w);
 
 /* The updates that follow, up to one per unfinished record of one group, get the same entry. */
 void share_writer_begin_atomic(struct share_writer *w);
 void share_writer_update(struct share_writer *w, struct slice group_id, int64_t generation,
                          struct share_range range);
-/* A change without ranges: initialize, reset or delete. */
+/* Initialize, reset or delete. Only a reset may have ranges. */
 void share_writer_replace(struct share_writer *w, const struct share_change *change);
 /* An entry without changes, which sets the state's queue_version. */
 void share_writer_mark_queue(struct share_writer *w);
+/* Such an entry that also discards these encoded offsets. Feature level 6. */
+void share_writer_discard(struct share_writer *w, struct buf *take_offsets);
 /* Call it in the same loop iteration as a change. */
 void share_writer_wait(struct share_writer *w, struct share_commit *c);
 

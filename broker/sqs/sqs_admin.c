@@ -118,6 +118,11 @@ static bool plan_backlog_limit(struct sqs_request *r, const struct topic_config 
     bool ends_queue_retention =
         c->has_queue_retention && wanted->has_number[SQS_RETENTION_MS] &&
         wanted->numbers[SQS_RETENTION_MS] != r->queue.attributes.numbers[SQS_RETENTION_MS];
+    /* A queue that SQS has created keeps queue retention, and its limit, with any period. */
+    if (ends_queue_retention && r->queue.attributes.numbers[SQS_CREATED_MS] != 0) {
+        sqs_settings_add_number(out, "retention.bytes", c->retention_bytes, &r->arena);
+        return true;
+    }
     if (ends_queue_retention) sqs_settings_add(out, "retention.bytes", "-1");
     return !ends_queue_retention || c->retention_bytes < 0 ||
            sqs_fail(

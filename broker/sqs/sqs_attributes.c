@@ -15,8 +15,8 @@
 #define DEAD_LETTER_TOPIC "errors.deadletterqueue.topic.name"
 #define DELIVERY_LIMIT "share.delivery.count.limit"
 
-enum { SECOND_MS = 1000, RETENTION_MAX_MS = SQS_RETENTION_MAX_S * SECOND_MS };
-enum { REDRIVE_BYTES_MAX = 4096, SEGMENTS_PER_PERIOD = 4 /* only whole ones expire */ };
+enum { SECOND_MS = 1000, RETENTION_MAX_MS = SQS_PERIOD_MAX_MS };
+enum { REDRIVE_BYTES_MAX = 4096, SEGMENTS_PER_PERIOD = SQS_SEGMENTS_PER_PERIOD };
 
 /* clang-format off */
 static const struct number {
@@ -112,7 +112,8 @@ static int64_t load_setting(const struct cluster_topic *topic, enum sqs_number i
 
 static int64_t load_retention_ms(const struct topic_config *c)
 {
-    bool expires = c->is_deleted && !c->has_queue_retention && c->retention_ms >= 0;
+    bool expires =
+        c->is_deleted && (!c->has_queue_retention || c->expires_unfinished) && c->retention_ms >= 0;
     return expires && c->retention_ms < RETENTION_MAX_MS ? c->retention_ms : RETENTION_MAX_MS;
 }
 
@@ -120,7 +121,7 @@ static int64_t load_retention_ms(const struct topic_config *c)
 static bool is_retention_foreign(const struct cluster_topic *topic)
 {
     const struct topic_config *c = &topic->config;
-    if (load_setting(topic, SQS_CREATED_MS) == 0) return true;
+    if (load_setting(topic, SQS_CREATED_MS) == 0 || c->keeps_finished) return true;
     return !c->has_queue_retention && (load_retention_ms(c) == RETENTION_MAX_MS ||
                                        c->segment_ms != c->retention_ms / SEGMENTS_PER_PERIOD);
 }

@@ -83,6 +83,37 @@ uint64_t message_states_next_pending(const struct message_states *m, uint64_t fr
     return end;
 }
 
+/* Of the slots [from, end) of a page. */
+static uint32_t count_in(const struct state_page *page, uint32_t from, uint32_t end)
+{
+    enum { WORD_SLOTS = 32 };
+    if (end - from == STATE_PAGE_OFFSETS) return page->pending;
+    uint32_t count = 0;
+    while (from < end) {
+        if (from % WORD_SLOTS != 0 || end - from < WORD_SLOTS) {
+            count += state_in(page->bits, from++) != MESSAGE_FINISHED;
+            continue;
+        }
+        uint64_t word;
+        memcpy(&word, page->bits + from / 4, sizeof word);
+        count += (uint32_t)__builtin_popcountll((word | word >> 1) & UINT64_C(0x5555555555555555));
+        from += WORD_SLOTS;
+    }
+    return count;
+}
+
+uint64_t message_states_count_pending(const struct message_states *m, uint64_t from, uint64_t end)
+{
+    uint64_t count = 0;
+    for (size_t i = position_of(m, from / STATE_PAGE_OFFSETS); i < m->pages_n; i++) {
+        uint64_t base = m->pages[i].number * STATE_PAGE_OFFSETS;
+        if (base >= end || from >= end) break;
+        uint64_t slots = end - base < STATE_PAGE_OFFSETS ? end - base : STATE_PAGE_OFFSETS;
+        count += count_in(&m->pages[i], from > base ? (uint32_t)(from - base) : 0, (uint32_t)slots);
+    }
+    return count;
+}
+
 uint64_t message_states_first_pending(const struct message_states *m)
 {
     return message_states_next_pending(m, 0, UINT64_MAX);

@@ -37,6 +37,7 @@ void message_states_set(struct message_states *m, uint64_t offset, enum message_
 uint64_t message_states_finish_range(struct message_states *m, uint64_t from, uint64_t end);
 /* The first pending offset in [from, end), or else `end`. */
 uint64_t message_states_next_pending(const struct message_states *m, uint64_t from, uint64_t end);
+uint64_t message_states_count_pending(const struct message_states *m, uint64_t from, uint64_t end);
 /* UINT64_MAX if none is pending. */
 uint64_t message_states_first_pending(const struct message_states *m);
 /* Adds a page of a state file behind the others. Returns false if it cannot be there. */

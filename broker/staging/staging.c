@@ -203,6 +203,12 @@ static uint64_t first_needed_offset(const void *extension)
     return message_states_first_pending(&x->state.messages);
 }
 
+static uint64_t count_needed_offsets(const void *extension, uint64_t from, uint64_t end)
+{
+    const struct staging_partition *x = extension;
+    return message_states_count_pending(&x->state.messages, from, end);
+}
+
 static const struct extension_type extension_type = {
     .entry_type = ENTRY_TIMERS,
     .section = SECTION_STAGING,
@@ -221,6 +227,7 @@ static const struct extension_type extension_type = {
     .check_import = check_import,
     .apply_import_end = apply_import_end,
     .first_needed_offset = first_needed_offset,
+    .count_needed_offsets = count_needed_offsets,
     .replaces_retention = true,
 };
 

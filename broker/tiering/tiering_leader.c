@@ -15,6 +15,7 @@
 
 #include "broker/metadata/cluster_restore.h"
 #include "broker/partition/partition_import.h"
+#include "broker/partition/partition_queue.h"
 #include "broker/partition/retention.h"
 #include "broker/tiering/future_records.h"
 #include "broker/tiering/tiering_backup.h"
@@ -413,6 +414,7 @@ static struct tiering_view view_of(struct tiering_leader *l, const struct rlog *
         .last_stable_offset = facts.last_stable_offset,
         .high_watermark = facts.high_watermark,
         .clean_offset = log_facts.clean_offset,
+        .discarded_end_offset = offset_set_end(partition_discarded(tp->partition)),
         .local_bytes = log_facts.size_bytes,
         .expired_offset = expired_offset(l, log, config),
         .needed_offset = partition_first_locally_needed_offset(tp->partition),

@@ -67,7 +67,7 @@ static uint64_t next_generation(const struct tiering_view *v)
 static bool can_upload_again(const struct tiering_view *v, uint64_t first_offset)
 {
     return !v->config->is_compacted && first_offset >= local_start_offset(v) &&
-           first_offset >= v->clean_offset;
+           first_offset >= v->clean_offset && first_offset >= v->discarded_end_offset;
 }
 
 /* Where the local part of the damaged object begins. */

@@ -26,7 +26,8 @@ struct tiering_view {
 
     /* The leader's log. */
     uint64_t log_start_offset, last_stable_offset, high_watermark;
-    uint64_t clean_offset; /* compaction has rewritten the records below it */
+    uint64_t clean_offset;         /* compaction has rewritten the records below it */
+    uint64_t discarded_end_offset; /* a queue may have lost finished records below it */
     uint64_t local_bytes;
     uint64_t expired_offset; /* where local.retention.* would let the local log start */
     uint64_t needed_offset;  /* which the local start offset must not pass */

@@ -14,4 +14,9 @@
 #define SQS_SETTING_VISIBILITY SQS_SETTING_PREFIX "visibility.ms"
 #define SQS_SETTING_WAIT SQS_SETTING_PREFIX "wait.ms"
 
+/* SQS has no value for "never", so its longest retention period stands for that. */
+enum { SQS_PERIOD_MAX_MS = 14 * 24 * 3600 * 1000 };
+/* Only whole segments expire, so a period comes with this fraction of it as segment.ms. */
+enum { SQS_SEGMENTS_PER_PERIOD = 4 };
+
 #endif

@@ -715,6 +715,20 @@ void topic_config_apply(struct topic_config *c, struct slice name, struct slice 
     if (c->retention_bytes < 0) c->retention_bytes = -1;
 }
 
+void topic_config_protect_sqs_queue(struct topic_config *c)
+{
+    if (c->has_queue_retention) return;
+    if (c->is_compacted) { /* it cannot have queue retention */
+        c->retention_bytes = -1;
+        return;
+    }
+    c->has_queue_retention = true;
+    c->expires_unfinished = c->retention_ms >= 0 && c->retention_ms < SQS_PERIOD_MAX_MS;
+    /* An operator who has replaced the settings of SQS may have readers without committed offsets. */
+    c->keeps_finished =
+        !c->expires_unfinished || c->segment_ms != c->retention_ms / SQS_SEGMENTS_PER_PERIOD;
+}
+
 enum status topic_config_check(const struct topic_config *c, struct err *err)
 {
     if (c->has_queue_retention && c->is_compacted) {

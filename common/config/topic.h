@@ -63,9 +63,12 @@ struct topic_config {
     bool is_deleted, is_compacted; /* cleanup.policy */
     bool is_dead_letter_topic;     /* errors.deadletterqueue.group.enable */
     bool has_queue_retention;      /* flotilla.queue.retention */
-    bool is_tiered;                /* remote.storage.enable */
-    bool is_upload_disabled;       /* remote.log.copy.disable */
-    bool deletes_on_disable;       /* remote.log.delete.on.disable */
+    /* These two qualify queue retention, and are set only by topic_config_protect_sqs_queue. */
+    bool expires_unfinished; /* retention.ms finishes older records */
+    bool keeps_finished;     /* finished records stay as long as in an ordinary topic */
+    bool is_tiered;          /* remote.storage.enable */
+    bool is_upload_disabled; /* remote.log.copy.disable */
+    bool deletes_on_disable; /* remote.log.delete.on.disable */
     bool validates_keys, validates_values;
     enum subject_strategy key_strategy, value_strategy;
     char queue_group[TOPIC_QUEUE_GROUP_BYTES_MAX + 1]; /* "": the topic is no queue */
@@ -160,6 +163,14 @@ int32_t topic_value_feature_level(const struct topic_option *option, const char 
 struct topic_config topic_config_default(void);
 /* Applies a stored value. A name or value that this build does not know changes nothing. */
 void topic_config_apply(struct topic_config *c, struct slice name, struct slice value);
+/* For a topic that SQS has created, after all stored values. It has queue retention whatever
+ * flotilla.queue.retention says, and "false" only lets retention.ms expire its messages. */
+void topic_config_protect_sqs_queue(struct topic_config *c);
+/* Whether finished or superseded records may be missing above the log start offset. */
+static inline bool topic_config_may_compact(const struct topic_config *c)
+{
+    return c->is_compacted || c->has_queue_retention;
+}
 /* Checks the settings against each other. Returns INVALID with the reason in `err`. */
 enum status topic_config_check(const struct topic_config *c, struct err *err);
 /* The value in `c` as text. It is the default for a setting that has no effect. */

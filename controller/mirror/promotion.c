@@ -1,6 +1,7 @@
 /* A confirmed promotion ends in these steps:
  *
- * 1. Compare topics, settings, ACLs and quotas once more, until nothing is left to change.
+ * 1. Compare topics, settings, ACLs and quotas once more, until nothing is left to change. Wait for
+ *    the coordinators to copy the progress of the source's groups once more.
  * 2. Wait until every topic that is being promoted is ready (promotion_plan.h), and then copy the
  *    schemas once more.
  * 3. Commit the phase `ending` for all of them at once, with the source's ends. A cancellation that is
@@ -11,15 +12,38 @@
 #include "controller/mirror/mirror_watch.h"
 
 #include "common/base/assert.h"
+#include "controller/mirror/group_status.h"
 #include "controller/mirror/promotion_plan.h"
 #include "controller/mirror/schema_sync.h"
 #include "controller/mirror/staging_check.h"
+#include "proto/gen/api.h"
+
+/* A group that cannot be copied must not prevent the promotion. */
+enum { GROUPS_WAIT_MAX_MS = 10000 };
 
 static const struct watched_topic *find_uncreated(const struct mirror_watch *w)
 {
     for (const struct watched_topic *t = w->watched; t != NULL; t = t->hh.next)
         if (mirror_watch_lacks(w, t)) return t;
     return NULL;
+}
+
+/* Share groups stop following the source with the promotion, and would repeat what they had finished
+ * since the last round. Only a Flotilla reports all of that, so other migrations are not delayed. */
+static bool awaits_groups(const struct mirror_watch *w)
+{
+    int64_t waited_ms = mirror_watch_age_ms(w, w->confirmed_ms);
+    if (waited_ms < 0 || waited_ms >= GROUPS_WAIT_MAX_MS || w->client == NULL ||
+        kafka_client_version(w->client, API_DESCRIBE_MIRRORS) < 0)
+        return false;
+    for (size_t i = 0; i < broker_reports_count(w->all->reports); i++) {
+        const struct mirror_report_coordinator *c = group_status_of_broker(w, i);
+        if (c != NULL && c->partitions > 0 &&
+            (c->offsets_age_ms < 0 ||
+             c->offsets_age_ms + broker_reports_age_ms(w->all->reports, i) > waited_ms))
+            return true;
+    }
+    return false;
 }
 
 bool promotion_is_held_back(const struct mirror_watch *w, struct err *why)
@@ -42,8 +66,12 @@ bool promotion_is_held_back(const struct mirror_watch *w, struct err *why)
         err_set(why, "topics and settings are being compared once more");
     else if (is_whole && w->access_settled_ms < w->confirmed_ms)
         err_set(why, "ACLs and quotas are being compared once more");
+    else if (staging_check_holds_back(w, why) || schema_sync_holds_back(w->schema_sync, why))
+        return true;
+    else if (awaits_groups(w))
+        err_set(why, "the progress of groups is being copied once more");
     else
-        return staging_check_holds_back(w, why) || schema_sync_holds_back(w->schema_sync, why);
+        return false;
     return true;
 }
 

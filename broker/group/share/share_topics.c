@@ -40,8 +40,24 @@ static struct share_topic *topic_add(struct share_topics *all, struct uuid topic
     return t;
 }
 
+static struct slice slice_or_empty(const struct buf *b)
+{
+    return b != NULL ? buf_slice(b) : slice_of("", 0);
+}
+
+static void set_finished(struct share_topics *all, struct buf **field, struct slice finished)
+{
+    all->bytes = all->bytes - slice_or_empty(*field).n + finished.n;
+    buf_unref(*field);
+    *field = finished.n > 0 ? buf_copy(NULL, finished) : NULL;
+}
+
 static void topic_remove(struct share_topics *all, struct share_topic *t)
 {
+    for (uint32_t i = 0; i < t->slots_n; i++) {
+        set_finished(all, &t->slots[i].finished, SLICE_NULL);
+        set_finished(all, &t->slots[i].source_finished, SLICE_NULL);
+    }
     HASH_DELETE(by_id, all->by_id, t);
     HASH_DELETE(by_name, all->by_name, t);
     all->pending_n -= t->pending_n;
@@ -78,6 +94,8 @@ static void slot_set(struct share_topics *all, struct share_topic *t, uint32_t p
     if ((slot->state == SHARE_SLOT_READY) != (to.state == SHARE_SLOT_READY)) all->ready_version++;
     all->is_dirty = true;
     to.source_offset = slot->source_offset;
+    to.source_finished = slot->source_finished;
+    set_finished(all, &slot->finished, SLICE_NULL);
     *slot = to;
 }
 
@@ -139,6 +157,13 @@ void share_topics_reset(struct share_topics *all, const struct cluster *c,
              (struct share_slot){ .state = SHARE_SLOT_PENDING, .start_offset = start_offset });
 }
 
+void share_topics_keep_finished(struct share_topics *all, const struct share_topic *topic,
+                                int32_t partition, struct slice finished)
+{
+    ASSERT(topic->slots[partition].state == SHARE_SLOT_PENDING);
+    set_finished(all, &topic->slots[partition].finished, finished);
+}
+
 void share_topics_open_queue(struct share_topics *all, const struct cluster *c,
                              const struct cluster_topic *topic, int32_t partition)
 {
@@ -170,15 +195,19 @@ void share_topics_set_provisional(struct share_topics *all, const struct share_t
     struct share_topic *t = find_id(all, topic->topic_id);
     if (t->is_provisional == is_provisional) return;
     t->is_provisional = is_provisional;
-    for (uint32_t i = 0; i < t->slots_n; i++) t->slots[i].source_offset = 0;
+    for (uint32_t i = 0; i < t->slots_n; i++) {
+        t->slots[i].source_offset = 0;
+        set_finished(all, &t->slots[i].source_finished, SLICE_NULL);
+    }
     all->is_dirty = true;
 }
 
 void share_topics_set_source(struct share_topics *all, const struct share_topic *topic,
-                             int32_t partition, int64_t source_offset)
+                             int32_t partition, int64_t source_offset, struct slice finished)
 {
     ASSERT(topic->is_provisional && (uint32_t)partition < topic->slots_n);
     topic->slots[partition].source_offset = source_offset;
+    set_finished(all, &topic->slots[partition].source_finished, finished);
     all->is_dirty = true;
 }
 
@@ -186,10 +215,12 @@ void share_topics_undo_drill(struct share_topics *all)
 {
     for (struct share_topic *t = all->by_id; t != NULL; t = t->by_id.next) {
         if (!t->is_provisional || t->is_deleting) continue;
-        for (uint32_t i = 0; i < t->slots_n; i++)
+        for (uint32_t i = 0; i < t->slots_n; i++) {
             slot_set(all, t, i,
                      (struct share_slot){ .state = SHARE_SLOT_PENDING,
                                           .start_offset = t->slots[i].source_offset });
+            set_finished(all, &t->slots[i].finished, slice_or_empty(t->slots[i].source_finished));
+        }
     }
 }
 
@@ -243,6 +274,12 @@ static void load_slots(struct share_topics *all, const struct share_stored_topic
         if (i < from->source_offsets.n)
             t->slots[from->partitions.at[i]].source_offset = from->source_offsets.at[i];
     }
+    for (uint32_t i = 0; i < from->finished.n; i++) {
+        const struct share_stored_finished *x = &from->finished.at[i];
+        if ((uint32_t)x->partition >= t->slots_n) continue;
+        set_finished(all, &t->slots[x->partition].finished, x->pending);
+        set_finished(all, &t->slots[x->partition].source_finished, x->source);
+    }
 }
 
 static void load_deleting(struct share_topics *all, const struct share_deleted_topic *from)
@@ -273,6 +310,7 @@ static void store_slots(const struct share_topic *t, enum share_slot_state state
     to.partitions.at = arena_array(a, t->slots_n, sizeof *to.partitions.at);
     to.start_offsets.at = arena_array(a, t->pending_n, sizeof *to.start_offsets.at);
     to.source_offsets.at = arena_array(a, t->slots_n, sizeof *to.source_offsets.at);
+    to.finished.at = arena_array(a, t->slots_n, sizeof *to.finished.at);
     for (uint32_t i = 0; i < t->slots_n; i++) {
         if (t->slots[i].state != state) continue;
         to.partitions.at[to.partitions.n++] = (int32_t)i;
@@ -280,6 +318,10 @@ static void store_slots(const struct share_topic *t, enum share_slot_state state
             to.source_offsets.at[to.source_offsets.n++] = t->slots[i].source_offset;
         if (state == SHARE_SLOT_PENDING)
             to.start_offsets.at[to.start_offsets.n++] = t->slots[i].start_offset;
+        if (t->slots[i].finished != NULL || t->slots[i].source_finished != NULL)
+            to.finished.at[to.finished.n++] =
+                (struct share_stored_finished){ (int32_t)i, slice_or_empty(t->slots[i].finished),
+                                                slice_or_empty(t->slots[i].source_finished) };
     }
     if (to.partitions.n > 0) out->at[out->n++] = to;
 }

@@ -28,6 +28,9 @@ struct share_slot {
     bool is_refused;       /* it is PENDING, and its leader had no room for the group; not stored */
     int64_t start_offset;  /* while it is PENDING, unless the topic's state is being deleted */
     int64_t source_offset; /* of a provisional topic: the source's safe start offset, or 0 */
+    /* What a mirror's source has finished above each of the two, encoded (common/base/offset_set.h).
+     * Either may be NULL. Feature level 6. */
+    struct buf *finished, *source_finished;
 };
 
 struct share_topic {
@@ -74,6 +77,9 @@ void share_topics_initialize(struct share_topics *all, const struct cluster *c,
 /* Also initializes the topic's other partitions. Its state must not be being deleted. */
 void share_topics_reset(struct share_topics *all, const struct cluster *c,
                         const struct cluster_topic *topic, int32_t partition, int64_t start_offset);
+/* After share_topics_reset: these encoded offsets stay finished. */
+void share_topics_keep_finished(struct share_topics *all, const struct share_topic *topic,
+                                int32_t partition, struct slice finished);
 /* Initializes a queue's partitions. The named one is asked even if it is READY, because a forced
  * recovery may have lost its state. The topic's state must not be being deleted. */
 void share_topics_open_queue(struct share_topics *all, const struct cluster *c,
@@ -83,7 +89,7 @@ void share_topics_delete(struct share_topics *all, const struct share_topic *top
 void share_topics_set_provisional(struct share_topics *all, const struct share_topic *topic,
                                   bool is_provisional);
 void share_topics_set_source(struct share_topics *all, const struct share_topic *topic,
-                             int32_t partition, int64_t source_offset);
+                             int32_t partition, int64_t source_offset, struct slice finished);
 /* Resets the provisional topics to their source offsets. */
 void share_topics_undo_drill(struct share_topics *all);
 /* The leader has carried out what is pending for the partition. */

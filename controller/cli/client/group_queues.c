@@ -1,6 +1,7 @@
 #include "controller/cli/client/group_queues.h"
 
 #include "common/base/assert.h"
+#include "common/config/sqs_queue.h"
 #include "common/config/topic.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/share_groups.h"
@@ -66,7 +67,15 @@ bool group_queues_has_setting(struct cli *cli, struct brokers *b, struct slice t
 
 bool group_queues_keeps_jobs(struct cli *cli, struct brokers *b, struct slice topic)
 {
-    return group_queues_has_setting(cli, b, topic, TOPIC_QUEUE_RETENTION, "true");
+    struct arena outer = scratch_begin(cli);
+    const struct describe_configs_config *x = setting_of(cli, b, topic, TOPIC_QUEUE_RETENTION);
+    bool keeps_jobs = x != NULL && slice_equal_text(x->value, "true");
+    if (!keeps_jobs && x != NULL && x->source == SOURCE_TOPIC) {
+        x = setting_of(cli, b, topic, SQS_SETTING_CREATED);
+        keeps_jobs = x != NULL && !slice_equal_text(x->value, "0");
+    }
+    scratch_end(cli, outer);
+    return keeps_jobs;
 }
 
 bool group_queues_is_unprotected(struct cli *cli, struct brokers *b, struct slice topic)

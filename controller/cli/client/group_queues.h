@@ -7,7 +7,7 @@
 
 bool group_queues_has_setting(struct cli *cli, struct brokers *b, struct slice topic,
                               const char *name, const char *value);
-/* Whether the topic has flotilla.queue.retention. */
+/* Whether the topic has flotilla.queue.retention, or SQS has created it. */
 bool group_queues_keeps_jobs(struct cli *cli, struct brokers *b, struct slice topic);
 /* Whether the topic is known to set neither value of it, so that no queue moves a job there. */
 bool group_queues_is_unprotected(struct cli *cli, struct brokers *b, struct slice topic);

@@ -99,10 +99,14 @@ static bool try_acknowledge(struct attempt *x, struct uuid topic_id,
     int8_t type = x->consumer->rejects ? REJECT : ACCEPT;
     struct share_acknowledge_partition p = { 0 };
     share_acknowledge_acknowledgement_array_init(&p.acknowledgements, &x->arena, ranges->n);
-    for (uint32_t i = 0; i < ranges->n; i++)
-        p.acknowledgements.at[i] = (struct share_acknowledge_acknowledgement){
-            ranges->at[i].first_offset, ranges->at[i].last_offset, { .at = &type, .n = 1 }
+    p.acknowledgements.n = 0;
+    for (uint32_t i = 0; i < ranges->n; i++) {
+        int64_t first = ranges->at[i].first_offset + (i == 0 && x->consumer->leaves_first);
+        if (first > ranges->at[i].last_offset) continue;
+        p.acknowledgements.at[p.acknowledgements.n++] = (struct share_acknowledge_acknowledgement){
+            first, ranges->at[i].last_offset, { .at = &type, .n = 1 }
         };
+    }
     struct share_acknowledge_topic topic = { topic_id, { .at = &p, .n = 1 } };
     struct share_acknowledge_request q = { .group_id = x->group,
                                            .member_id = x->member,

@@ -11,7 +11,8 @@ struct share_consumer {
     const char *group, *topic, *member;
     void (*process)(void *arg, const char *value); /* may be NULL */
     void *arg;
-    bool rejects; /* the records, where it would accept them */
+    bool rejects;      /* the records, where it would accept them */
+    bool leaves_first; /* the first record that it gets stays unfinished */
 };
 
 /* Returns when the partition is assigned. The member sends no further heartbeats. */

@@ -162,7 +162,7 @@ void share_history_judge(struct share_queue *q, int64_t end_offset)
         bool is_expired = offset < q->log_start_offset && !fate->was_finished_in_log;
         bool is_replaced = q->is_compacted && offset + SHARE_KEYS < end_offset;
         if (fate->awaits_redelivery && q->reset.is_acknowledged && fate->dead_letters == 0 &&
-            offset >= q->log_start_offset && !is_replaced)
+            offset >= q->log_start_offset && !is_replaced && !fate->was_discarded)
             BROKEN(q, offset, "Q3: a record is not delivered again after a reset");
         bool is_skipped = fate->may_be_reset && offset < q->reset.offset;
         if (!fate->may_be_accepted && fate->dead_letters == 0 && !is_skipped) {

@@ -117,6 +117,22 @@ static void check_jobs_are_kept(const struct share_queue *q, const struct share_
                    q->topic, facts.log_start_offset, q->group);
 }
 
+/* Q11 for the records above the log start offset */
+static void check_discarded(struct share_queue *q, const struct share_view *view)
+{
+    const struct offset_set *discarded = partition_discarded(view->partition);
+    for (int64_t offset = q->log_start_offset; offset < (int64_t)offset_set_end(discarded);
+         offset++) {
+        if (!offset_set_has(discarded, (uint64_t)offset)) continue;
+        if (offset >= view->state->frontier || share_group_range_at(view->state, offset) != NULL)
+            SHARE_FAIL(q->workload,
+                       "Q11: %s has discarded offset %" PRId64 ", which %s has not finished",
+                       q->topic, offset, q->group);
+        q->workload->tally.discarded += !share_fate_of(q, offset)->was_discarded;
+        share_fate_of(q, offset)->was_discarded = true;
+    }
+}
+
 /* For Q3 */
 static void note_finished(struct share_queue *q, const struct share_group_state *g)
 {
@@ -127,8 +143,16 @@ static void note_finished(struct share_queue *q, const struct share_group_state 
     }
 }
 
-/* Q13. A reset or a replay can enlarge the backlog, so it counts from the furthest that the groups
- * have ever been. Q11 checks that a full queue drops nothing. */
+static int64_t count_never_finished(struct share_queue *q, int64_t end_offset)
+{
+    int64_t n = 0;
+    for (int64_t offset = q->finished_offset; offset < end_offset; offset++)
+        n += offset >= q->log_start_offset && !share_fate_of(q, offset)->was_finished_in_log;
+    return n;
+}
+
+/* Q13. A reset or a replay can enlarge the backlog, so it counts only the jobs that a group has never
+ * finished. Q11 checks that a full queue drops nothing. */
 static void check_size_limit(struct share_workload *w, int broker)
 {
     const struct broker *b = flotilla_broker(w->f, broker);
@@ -138,12 +162,13 @@ static void check_size_limit(struct share_workload *w, int broker)
     if (sp == NULL || !share_partition_leads(sp)) return;
     int64_t end = (int64_t)partition_high_watermark(p);
     bool is_drained = forwarder_first_open_offset(p) == UINT64_MAX;
-    for (const struct share_queue *q = w->queues; q < w->queues + SHARE_QUEUES; q++) {
+    for (struct share_queue *q = w->queues; q < w->queues + SHARE_QUEUES; q++) {
         const struct share_group_state *g = share_state_find(&sp->state, slice_of_text(q->group));
         if (!q->keeps_jobs) continue;
-        if (end - q->finished_offset > BACKLOG_JOBS_MAX)
-            SHARE_FAIL(w, "Q13: %s has taken %" PRId64 " jobs beyond those that %s has finished",
-                       q->topic, end - q->finished_offset, q->group);
+        int64_t unfinished = count_never_finished(q, end);
+        if (unfinished > BACKLOG_JOBS_MAX)
+            SHARE_FAIL(w, "Q13: %s has taken %" PRId64 " jobs that %s has not finished", q->topic,
+                       unfinished, q->group);
         is_drained &= g != NULL && g->ranges.n == 0 && g->frontier == end;
     }
     if (!partition_queue_is_full(p)) return;
@@ -163,6 +188,7 @@ static void look_at(struct share_inspector *in, struct share_queue *q, int broke
     if (view.state == NULL) return;
     check_ranges(q, view.state, facts.applied_index);
     if (q->keeps_jobs) check_jobs_are_kept(q, &view);
+    check_discarded(q, &view);
     note_finished(q, view.state);
 }
 

@@ -14,6 +14,8 @@
 #include "tests/sim/cluster/share_workload_private.h"
 
 enum { VERSION = 2, HELD_MAX = 64, ANSWER_MS = 2000, POISON_EVERY = 23 };
+/* In a queue, the first attempt at some jobs is renewed while many later ones finish. */
+enum { SLOW_EVERY = 61, SLOW_MS = 6000 };
 
 struct share_worker {
     struct share_queue *queue;
@@ -25,6 +27,7 @@ struct share_worker {
     struct share_held held[HELD_MAX];
     size_t held_n;
     bool is_renewing, is_stopping;
+    uint64_t slow_until_ms;
     struct share_exchange exchange;
     struct kafka_request request;
     struct env_timer timer;
@@ -45,6 +48,11 @@ static uint64_t dice(const struct share_worker *m, uint64_t below)
 static bool misbehaves(const struct share_worker *m, unsigned percent)
 {
     return !workload_of(m)->is_ending && dice(m, 100) < percent;
+}
+
+static bool is_slow(const struct share_worker *m)
+{
+    return !workload_of(m)->is_ending && sim_now_ms(workload_of(m)->sim) < m->slow_until_ms;
 }
 
 static void step_after(struct share_worker *m, uint64_t delay_ms)
@@ -102,6 +110,8 @@ static void take_records(struct share_worker *m, const struct share_fetch_partit
                                                       .count = range->delivery_count,
                                                       .decision = decide(m, offset) };
             share_history_delivered(m->queue, &m->exchange, &m->held[m->held_n++]);
+            if (m->queue->keeps_jobs && offset % SLOW_EVERY == 5 && range->delivery_count == 1)
+                m->slow_until_ms = sim_now_ms(workload_of(m)->sim) + SLOW_MS;
         }
     }
 }
@@ -175,7 +185,7 @@ static void on_acknowledged(struct kafka_request *r, enum status result, struct 
         const struct share_acknowledge_partition_result *p = a.topics.at->partitions.at;
         take_ack_result(m, p->error_code);
         if (accept_error(m, p->error_code, p->current_leader.leader_id))
-            step_after(m, m->is_renewing ? dice(m, SHARE_LOCK_MS) : 0);
+            step_after(m, m->is_renewing ? dice(m, SHARE_LOCK_MS / (is_slow(m) ? 2 : 1)) : 0);
     }
     arena_close(&arena);
 }
@@ -291,7 +301,8 @@ static bool send_replay(struct share_worker *m)
 static void on_step(struct env_timer *t)
 {
     struct share_worker *m = CONTAINER_OF(t, struct share_worker, timer);
-    m->is_renewing = m->held_n > 0 && misbehaves(m, 3);
+    if (m->held_n == 0) m->slow_until_ms = 0;
+    m->is_renewing = m->held_n > 0 && (is_slow(m) || misbehaves(m, 3));
     if (m->held_n == 0) {
         if (!misbehaves(m, 2) || !send_replay(m)) send_fetch(m);
     } else if (m->is_renewing || dice(m, 3) == 0) {

@@ -21,6 +21,7 @@ struct share_workload;
 struct share_tally {
     uint64_t accepted, retried, dead_letters, replayed, resets;
     uint64_t expired, compacted; /* records that left the log before they were finished */
+    uint64_t discarded;          /* finished records of a queue that followed an unfinished one */
     uint64_t seen_full;          /* how often the inspector has found the queue full */
 };
 

@@ -36,6 +36,7 @@ struct share_fate {
     bool may_be_reset;        /* which drops a dead letter that has no intent yet */
     bool awaits_redelivery;   /* it was accepted before a reset to its offset or an earlier one */
     bool was_finished_in_log; /* so retention is not the reason */
+    bool was_discarded;       /* so no reset brings it back */
     int dead_letters;
     /* The highest committed count that the inspector has seen, and at which Raft index. */
     int16_t committed_count;

@@ -63,6 +63,7 @@ static void judge(struct storm *s)
     tally_corner(s->tally, "share groups reset", tally.resets);
     tally_corner(s->tally, "share records expired", tally.expired);
     tally_corner(s->tally, "share records compacted", tally.compacted);
+    tally_corner(s->tally, "finished jobs discarded", tally.discarded);
 }
 
 static void clear_away(struct storm *s)

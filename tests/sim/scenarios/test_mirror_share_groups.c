@@ -1,5 +1,6 @@
 /* The start offsets of share groups in a mirror, and trial workers on a standby. */
 #include "tests/lib/c/test.h"
+#include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/mirrored_group_story.h"
 #include "tests/sim/cluster/share_admin.h"
 #include "tests/sim/cluster/share_consumer.h"
@@ -168,6 +169,129 @@ TEST(promoted_share_group_keeps_its_progress)
     delete_mirror_and_keep_topics();
     flotilla_run(t.target.f, THREE_ROUNDS_MS);
     assert_int_equal(start_offset(), 10);
+}
+
+/* ---- jobs that finished after an unfinished one ---- */
+
+enum { JOBS = 500 };
+
+/* Adds so many jobs, and finishes all that the cluster has except the first. */
+static void finish_all_but_the_first(struct served_cluster *at, int32_t added, uint32_t expected)
+{
+    struct share_consumer c = { at, "s", "t", .member = "m", .leaves_first = true };
+    for (; added > 0; added -= 10)
+        assert_int_equal(blocking_produce_values(at->client, "t", 0, 0, 10), 0);
+    share_consumer_join(&c);
+    assert_int_equal(share_consumer_accept(&c, JOBS), expected);
+    share_consumer_leave(&c);
+}
+
+static void expect_jobs(struct served_cluster *at, uint32_t expected)
+{
+    struct share_consumer c = { at, "s", "t", .member = "m" };
+    share_consumer_join(&c);
+    assert_int_equal(share_consumer_accept(&c, 2 * JOBS), expected);
+}
+
+static void return_to_the_source(bool is_standby)
+{
+    EVENTUALLY(describe()->phase == MIRROR_PHASE_ENDED);
+    finish_all_but_the_first(TARGET, 20, 21);
+
+    struct alter_mirror_request q = creation_from(TARGET);
+    q.is_reverse = true;
+    q.is_standby = is_standby;
+    mirror_admin_require(SOURCE, &q);
+    flotilla_run(t.source.f, THREE_ROUNDS_MS);
+    q = step_of(ALTER_MIRROR_ACTION_PROMOTE, "");
+    mirror_admin_require(SOURCE, &q);
+    EVENTUALLY(mirror_admin_describe(SOURCE, &arena)->phase == MIRROR_PHASE_ENDED);
+    expect_jobs(SOURCE, 1);
+}
+
+static void switch_and_return(bool is_standby)
+{
+    copy_start_offset(0);
+    if (is_standby) become_standby();
+    finish_all_but_the_first(SOURCE, JOBS - 10, JOBS);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    promote();
+    return_to_the_source(is_standby);
+}
+
+TEST(migration_and_return_repeat_no_finished_job)
+{
+    switch_and_return(false);
+}
+
+TEST(switch_to_a_standby_and_return_repeat_no_finished_job)
+{
+    switch_and_return(true);
+}
+
+TEST(promotion_waits_for_the_jobs_that_were_finished_just_before_it)
+{
+    become_standby();
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    EVENTUALLY(describe()->offsets_age_ms < 1500);
+    share_consumer_reset(&original, 0);
+    finish_all_but_the_first(SOURCE, 0, 10);
+    promote();
+    expect_jobs(TARGET, 1);
+}
+
+TEST(switch_and_return_repeat_no_job_of_a_queue_that_has_discarded_them)
+{
+    share_admin_configure_topic(t.source.client, "t",
+                                (const char *const[]){ TOPIC_QUEUE_RETENTION, "true",
+                                                       "retention.bytes", "20000", NULL });
+    mirror_offsets_delete_group(SOURCE, "g");
+    copy_start_offset(0);
+    become_standby();
+    finish_all_but_the_first(SOURCE, JOBS - 10, JOBS);
+    flotilla_run(t.source.f, 900000);
+    struct consumed_log log = consumed_log_read(t.source.client, "t", 0, ISOLATION_COMMITTED);
+    assert_int_equal(log.records.n, 1);
+    consumed_log_close(&log);
+    promote();
+    return_to_the_source(true);
+}
+
+TEST(drill_is_undone_to_the_finished_jobs_of_the_source_after_a_restart)
+{
+    copy_start_offset(0);
+    become_standby();
+    finish_all_but_the_first(SOURCE, 0, 10);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    expect_jobs(TARGET, 1);
+    clusters_cut(t.source.f, t.target.f);
+    restart_standby();
+    fail_over();
+    expect_jobs(TARGET, 1);
+}
+
+TEST(finished_jobs_wait_for_their_results_like_the_start_offset)
+{
+    copy_start_offset(0);
+    become_standby();
+    write_result_that_is_not_copied();
+    finish_all_but_the_first(SOURCE, 0, 10);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    fail_over();
+    expect_jobs(TARGET, 10);
+}
+
+TEST(rewind_at_the_source_brings_finished_jobs_back_at_once)
+{
+    copy_start_offset(0);
+    become_standby();
+    finish_all_but_the_first(SOURCE, 0, 10);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    write_result_that_is_not_copied();
+    share_consumer_reset(&original, 0);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    fail_over();
+    expect_jobs(TARGET, 10);
 }
 
 /* ---- queue retention ---- */

@@ -471,6 +471,132 @@ TEST(a_consumer_group_does_not_fill_a_queue)
     assert_false(partition_queue_is_full(leading(s, 0)));
 }
 
+/* ---- finished records behind unfinished ones ---- */
+
+/* Under this limit, 1,000 bytes are worth a compaction. Offsets 0 and 50 of 100 stay unfinished. */
+static void finish_all_but_two(struct scene *s)
+{
+    struct share_member a = member_of(s, "a");
+    set(s, "retention.bytes", "4000");
+    configure(s, SETTINGS("share.record.lock.duration.ms", "600000"));
+    append_batch(s, 0, batch_of(s, "a", CODEC_NONE));
+    append_many(s, 'b', 99);
+    take(&a);
+    assert_int_equal(ack_range(&a, 1, 49, "A"), KAFKA_NONE);
+    assert_int_equal(ack_range(&a, 51, 99, "A"), KAFKA_NONE);
+}
+
+/* Fetch ends a gap with a marker, whose key has four bytes. */
+static void count_record(void *n, const struct record *r)
+{
+    *(size_t *)n += r->key.n != 4;
+}
+
+static size_t settled_records(struct scene *s)
+{
+    size_t n = 0;
+    flotilla_run(s->f, 3 * (uint64_t)SEVERAL_CHECKS_MS);
+    share_admin_read(s->k, "t", 0, count_record, &n);
+    return n;
+}
+
+TEST(a_rewind_among_discarded_records_gets_and_counts_only_those_that_are_left)
+{
+    struct scene *s = *state;
+    struct share_member b = member_of(s, "b");
+    struct share_reply reply;
+    finish_all_but_two(s);
+    assert_int_equal(settled_records(s), 2);
+    fail_over(s);
+    struct share_call replay = { .action = SHARE_ACTION_REPLAY,
+                                 .group_id = slice_of_text("g"),
+                                 .offsets = { .at = &(int64_t){ 7 }, .n = 1 } };
+    assert_int_equal(share_admin_call(s->k, "t", 0, &replay, &reply), KAFKA_NONE);
+    assert_true(reply.replayed == 0 && reply.expired == 1);
+    assert_int_equal(change(s, SHARE_ACTION_INITIALIZE, "new", 0, EARLIEST), 0);
+    assert_int_equal(change(s, SHARE_ACTION_RESET, "g", 0, 10), 50);
+    assert_int_equal(describe_state(s).lag, 1);
+    assert_string_equal(take(&b), "50x1");
+    assert_int_equal(operator_runs(&op, "group reset other t --share --offsets 0=10 --yes"), 1);
+    assert_non_null(strstr(op.error, "has removed finished jobs below offset 100"));
+}
+
+/* Slow commits let the reset arrive before, during and after the entry that discards. */
+TEST(a_reset_that_races_with_discarding_keeps_the_records_that_it_counts)
+{
+    struct scene *s = *state;
+    set(s, "retention.bytes", "4000");
+    for (uint64_t wait_ms = 0; wait_ms <= 1600; wait_ms += 110) {
+        struct share_member a = member_of(s, "a");
+        int64_t first = change(s, SHARE_ACTION_RESET, "g", 0, LATEST);
+        append_many(s, 'b', 100);
+        take(&a);
+        assert_int_equal(ack_range(&a, first + 1, first + 99, "A"), KAFKA_NONE);
+        share_admin_delay_commits(s->k, 300);
+        flotilla_run(s->f, wait_ms);
+        change(s, SHARE_ACTION_RESET, "g", 0, first);
+        share_admin_delay_commits(s->k, 0);
+        flotilla_run(s->f, SEVERAL_CHECKS_MS);
+        uint64_t discarded =
+            offset_set_count(partition_discarded(leading(s, 0)), (uint64_t)first, UINT64_MAX);
+        assert_int_equal(describe_state(s).lag, 100 - discarded);
+    }
+}
+
+TEST(other_groups_keep_their_records_behind_an_unfinished_one)
+{
+    struct scene *s = *state;
+    change(s, SHARE_ACTION_INITIALIZE, "slow", 0, EARLIEST);
+    RUN("group reset audit t --partition 0 --to beginning --yes");
+    finish_all_but_two(s);
+    change(s, SHARE_ACTION_RESET, "slow", 0, 90);
+    assert_int_equal(settled_records(s), 100);
+    RUN("group reset audit t --partition 0 --to end --yes");
+    assert_int_equal(settled_records(s), 12);
+}
+
+TEST(an_open_transaction_keeps_the_finished_records_that_follow_it)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    set(s, "retention.bytes", "4000");
+    find_coordinator(s, 1, "open");
+    struct producer open = producer_new(s, "open", KIP890);
+    append(s, "a");
+    send_record(&open, 0, "b");
+    append_many(s, 'c', 98);
+    take(&a);
+    assert_int_equal(ack_range(&a, 1, 99, "A"), KAFKA_NONE);
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    assert_int_equal(partition_discarded(leading(s, 0))->n, 0);
+    assert_int_equal(end(&open, COMMIT), KAFKA_NONE);
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    assert_true(offset_set_has(partition_discarded(leading(s, 0)), 1));
+}
+
+TEST(an_idempotent_producer_continues_after_its_batches_were_compacted_away)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    set(s, "retention.bytes", "4000");
+    struct kafka_writer *w = kafka_writer_new(s->k, "w", "t", 0, (struct sim_range){ 1, 2 });
+    assert_true(kafka_writer_run(w, 25, SETTLE_MS));
+    kafka_writer_stop(w);
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    int64_t end = kafka_writer_end(w);
+    take(&a);
+    assert_int_equal(ack_range(&a, 1, end - 1, "A"), KAFKA_NONE);
+    assert_int_equal(settled_records(s), 1);
+    for (int n = 1; n <= BROKERS; n++) {
+        flotilla_stop(s->f, BROKER(n));
+        flotilla_start(s->f, BROKER(n));
+        flotilla_settle(s->f, SETTLE_MS);
+    }
+    kafka_writer_go_on(w);
+    assert_true(kafka_writer_run(w, 1, SETTLE_MS));
+    kafka_writer_stop(w);
+}
+
 /* ---- the size limit ---- */
 
 TEST(a_full_queue_stalls_its_producer_until_records_are_acknowledged)

@@ -208,6 +208,24 @@ TEST(queue_retention_keeps_unfinished_objects_and_uploads_before_it_deletes)
     assert_int_equal(partition_next_log_start(replica_of(s, 0)), 5);
 }
 
+TEST(a_queue_uploads_finished_records_before_it_discards_them)
+{
+    struct scene *s = *state;
+    struct share_member a = patient_member(s);
+    share_admin_configure_topic(s->k, "t",
+                                SETTINGS(TOPIC_QUEUE_RETENTION, "true", "retention.bytes", "4000",
+                                         "local.retention.ms", "-2"));
+    sim_bucket_options(bucket)->percent[SIM_BUCKET_FAIL] = 100;
+    append_many(s, 'a', 100);
+    take(&a);
+    assert_int_equal(ack_range(&a, 1, 99, "A"), KAFKA_NONE);
+    flotilla_run(s->f, 5000);
+    assert_int_equal(partition_discarded(replica_of(s, 0))->n, 0);
+    sim_bucket_options(bucket)->percent[SIM_BUCKET_FAIL] = 0;
+    flotilla_run(s->f, WAIT_MS);
+    assert_int_equal(offset_set_count(partition_discarded(replica_of(s, 0)), 0, 100), 99);
+}
+
 static bool is_tiered(struct scene *s, const char *topic)
 {
     struct uuid id = share_admin_topic_id(s->k, topic);

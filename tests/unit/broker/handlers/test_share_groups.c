@@ -58,7 +58,7 @@ static struct share_group_describe_group describe(struct scene *s)
 static struct describe_share_group_offsets_topic_result_array all_offsets(struct scene *s)
 {
     struct describe_share_group_offsets_group g = { slice_of_text("g"), { .is_null = true } };
-    struct describe_share_group_offsets_request q = { { .at = &g, .n = 1 } };
+    struct describe_share_group_offsets_request q = { .groups = { .at = &g, .n = 1 } };
     struct describe_share_group_offsets_response a;
     assert_true(ask(s, "describe_share_group_offsets", 1, &q, &a));
     assert_int_equal(a.groups.at->error_code, 0);
@@ -359,7 +359,7 @@ TEST(describing_offsets_stops_at_the_memory_limit_of_a_request)
     int32_t *zeros = calloc(PARTITIONS_MAX + 1, sizeof *zeros);
     struct describe_share_group_offsets_topic topic = { name, { .at = zeros, .n = 2 } };
     struct describe_share_group_offsets_group group = { id, { .at = &topic, .n = 1 } };
-    struct describe_share_group_offsets_request q = { { .at = &group, .n = 1 } };
+    struct describe_share_group_offsets_request q = { .groups = { .at = &group, .n = 1 } };
     struct describe_share_group_offsets_response a;
     assert_true(ask(s, "describe_share_group_offsets", 1, &q, &a));
     assert_int_equal(a.groups.at->topics.at->partitions.at[1].start_offset, 5);

@@ -17,8 +17,8 @@ static void check_limit(uint64_t limit_bytes)
         for (uint64_t from = 0; from < end; from += 37) {
             uint64_t exact = positions[end] - positions[from],
                      measured = backlog_meter_bytes_from(&m, from);
-            assert_true(measured <= exact + error_bytes);
-            assert_true(measured + error_bytes >= exact || measured > 2 * limit_bytes);
+            if (measured > 2 * limit_bytes && exact > 2 * limit_bytes) continue;
+            assert_true(measured <= exact + error_bytes && measured + error_bytes >= exact);
         }
     }
 }

@@ -1,0 +1,118 @@
+#include "broker/share/share_discard.h"
+
+#include "broker/share/share_impl.h"
+#include "common/base/feature_level.h"
+
+static uint64_t lower(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+void share_discard_close(struct share_discard *x)
+{
+    offset_set_close(&x->needed);
+    offset_set_close(&x->kept);
+}
+
+static void add_from(struct offset_set *out, uint64_t offset)
+{
+    struct offset_set rest = { 0 };
+    offset_set_append(&rest, offset, UINT64_MAX);
+    offset_set_add_all(out, &rest);
+    offset_set_close(&rest);
+}
+
+/* Unlike the replicated state, the window also has the records of a replay that has not committed. */
+static void add_group(const struct share_delivery *d, struct offset_set *out)
+{
+    struct offset_set own = { 0 };
+    for (size_t i = 0; i < d->window.n && d->window.records[i].offset < d->state->frontier; i++) {
+        const struct share_record *r = &d->window.records[i];
+        if (r->phase != SHARE_FINISHED)
+            offset_set_append(&own, (uint64_t)r->offset, (uint64_t)r->offset + 1);
+    }
+    offset_set_append(&own, (uint64_t)d->state->frontier, UINT64_MAX);
+    offset_set_add_all(out, &own);
+    offset_set_close(&own);
+}
+
+void share_discard_add_unfinished(const struct share_partition *sp, struct offset_set *out)
+{
+    struct share_holder holder = share_retention_holder(sp);
+    if (holder.group_id.n == 0 || share_partition_delivery(sp, holder.group_id) == NULL)
+        add_from(out, holder.offset);
+    for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
+        add_group(d, out);
+    add_from(out, share_writer_lowest_reset_offset(&sp->writer));
+}
+
+static void add_needed(const struct share_partition *sp, struct offset_set *out)
+{
+    struct partition_facts facts;
+    partition_facts(sp->partition, &facts);
+    share_discard_add_unfinished(sp, out);
+    partition_queue_add_pinned(sp->partition, out);
+    add_from(out, facts.last_stable_offset);
+}
+
+/* What may go below the offset, or nothing if that gains too little. A reset makes a group's state
+ * of the records that stay between the others, so their number has the same limit. */
+static struct offset_set choose(const struct share_partition *sp, uint64_t end_offset)
+{
+    const struct offset_set *kept = &sp->retention.discard.kept;
+    end_offset = lower(end_offset, offset_set_end_of_first(kept, SHARE_UNFINISHED_MAX));
+    struct offset_set chosen = offset_set_complement(kept, 0, end_offset);
+    struct offset_set old = { 0 };
+    offset_set_add_all(&old, kept);
+    offset_set_add_all(&old, &sp->state.discarded);
+    /* The log start offset will take the records before the first unfinished one. */
+    struct offset_set gain =
+        offset_set_complement(&old, share_retention_holder(sp).offset, end_offset);
+    if (!partition_queue_is_worth_discarding(sp->partition, &gain)) offset_set_close(&chosen);
+    offset_set_close(&gain);
+    offset_set_close(&old);
+    return chosen;
+}
+
+/* As with the log start offset, a finished record stays until the next check unless a disk is low. */
+uint64_t share_discard_plan(struct share_partition *sp)
+{
+    struct share_discard *x = &sp->retention.discard;
+    if (cluster_feature_level(sp->service->opts.cluster) < FEATURE_LEVEL_6) return 0;
+    offset_set_close(&x->kept);
+    x->kept = x->needed;
+    x->needed = (struct offset_set){ 0 };
+    if (x->kept.n == 0) add_from(&x->kept, 0);
+    if (partition_queue_has_low_disk(sp->partition)) offset_set_close(&x->kept);
+    add_needed(sp, &x->needed);
+    offset_set_add_all(&x->kept, &x->needed);
+    struct offset_set chosen = choose(sp, partition_queue_uploaded_offset(sp->partition));
+    x->end_offset = offset_set_end(&chosen);
+    offset_set_close(&chosen);
+    return x->end_offset;
+}
+
+static void assert_finished(const struct share_partition *sp, const struct offset_set *chosen)
+{
+    for (const struct share_group_state *g = NULL; (g = share_state_next(&sp->state, g)) != NULL;) {
+        ASSERT(offset_set_end(chosen) <= (uint64_t)g->frontier);
+        for (const struct share_range *r = g->ranges.at; r < g->ranges.at + g->ranges.n; r++)
+            ASSERT(offset_set_count(chosen, (uint64_t)r->first_offset, (uint64_t)r->end_offset) ==
+                   0);
+    }
+}
+
+void share_discard_below(struct share_partition *sp, uint64_t end_offset)
+{
+    struct share_discard *x = &sp->retention.discard;
+    if (x->end_offset == 0 || partition_check_writable(sp->partition) != STATUS_OK ||
+        share_writer_is_discarding(&sp->writer))
+        return;
+    add_needed(sp, &x->kept); /* a group may have been created or rewound since the check */
+    struct offset_set chosen = choose(sp, lower(end_offset, x->end_offset));
+    if (chosen.n > 0) {
+        assert_finished(sp, &chosen);
+        share_writer_discard(&sp->writer, offset_set_encode(&chosen, UINT64_MAX, SIZE_MAX));
+    }
+    offset_set_close(&chosen);
+}

@@ -1,0 +1,417 @@
+/* Compares an SQS queue with a plain set of messages: its disk use (Q14), its size limit (Q15) and the
+ * expiry of its messages (Q16). docs/development/simulation.md states the invariants. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/context/context.h"
+#include "broker/partition/catalog.h"
+#include "common/base/metrics.h"
+#include "tests/lib/c/test.h"
+#include "tests/sim/cluster/share_admin.h"
+#include "tests/sim/cluster/sim_http.h"
+#include "tests/sim/cluster/two_clusters.h"
+#include "tests/sim/env/env_sim_disk.h"
+
+enum {
+    BROKERS = 3,
+    MESSAGES_MAX = 4000,
+    BODY_BYTES = 30000,
+    CHECK_MS = 1000,
+    PATIENCE_MS = 60000,
+    SETTLE_MS = 20000,
+    HIDDEN_S = 40000,
+    PERIOD_MS = 120000,
+    /* Compaction waits until it gains a megabyte, and as much as it copies. */
+    SLACK_BYTES = 3 << 19,
+};
+
+enum job_fate { FINISHED, WAITING, IN_FLIGHT };
+
+/* A message's body begins with its number. */
+static struct {
+    struct job {
+        enum job_fate fate;
+        uint64_t sent_ms;
+        char handle[160];
+    } at[MESSAGES_MAX];
+    int n;
+} model;
+
+static struct served_cluster cluster;
+static json_t *response;
+
+static uint64_t draw(uint64_t below)
+{
+    return sim_random(flotilla_sim(cluster.f), below);
+}
+
+static uint64_t now_ms(void)
+{
+    return sim_now_ms(flotilla_sim(cluster.f));
+}
+
+static int count(enum job_fate fate)
+{
+    int n = 0;
+    for (int i = 0; i < model.n; i++) n += model.at[i].fate == fate;
+    return n;
+}
+
+static uint64_t unfinished_bytes(void)
+{
+    return (uint64_t)(count(WAITING) + count(IN_FLIGHT)) * BODY_BYTES;
+}
+
+/* ---- the client and the operator ---- */
+
+static int call(const char *operation, json_t *take_parameters)
+{
+    json_object_set_new(take_parameters, "QueueUrl", json_string("jobs"));
+    char *body = json_dumps(take_parameters, 0);
+    struct sim_http *h =
+        sim_http_start(cluster.f, &(struct sim_http_request){ .broker = 1 + (int)draw(BROKERS),
+                                                              .sqs_operation = operation,
+                                                              .body = slice_of_text(body) });
+    int status = sim_http_wait(h);
+    json_decref(response);
+    response = json_incref(sim_http_json(h));
+    sim_http_free(h);
+    json_decref(take_parameters);
+    free(body);
+    return status;
+}
+
+static void succeed(const char *operation, json_t *take_parameters)
+{
+    if (call(operation, take_parameters) != 200)
+        fail_msg("%s: %s", operation, json_dumps(response, 0));
+}
+
+static bool try_send(int delay_s)
+{
+    static char body[BODY_BYTES + 1];
+    assert_true(model.n < MESSAGES_MAX);
+    snprintf(body, sizeof body, "%-*d", BODY_BYTES, model.n);
+    uint64_t sent_ms = now_ms();
+    if (call("SendMessage", json_pack("{s:s,s:i}", "MessageBody", body, "DelaySeconds", delay_s)) !=
+        200)
+        return false;
+    model.at[model.n++] = (struct job){ .fate = WAITING, .sent_ms = sent_ms };
+    return true;
+}
+
+static void send_one(void)
+{
+    if (!try_send(0)) fail_msg("Q15: a send fails: %s", json_dumps(response, 0));
+}
+
+/* NULL if the queue delivers nothing. */
+static struct job *receive(void)
+{
+    succeed("ReceiveMessage",
+            json_pack("{s:i,s:i}", "VisibilityTimeout", HIDDEN_S, "WaitTimeSeconds", 5));
+    const json_t *got = json_array_get(json_object_get(response, "Messages"), 0);
+    if (got == NULL) return NULL;
+    const char *body = json_string_value(json_object_get(got, "Body"));
+    struct job *m = &model.at[strtol(body, NULL, 10)];
+    assert_int_equal(strlen(body), BODY_BYTES);
+    if (m->fate != WAITING) fail_msg("Q2: message %td is delivered again", m - model.at);
+    m->fate = IN_FLIGHT;
+    snprintf(m->handle, sizeof m->handle, "%s",
+             json_string_value(json_object_get(got, "ReceiptHandle")));
+    return m;
+}
+
+static void delete_message(struct job *m)
+{
+    assert_non_null(m);
+    succeed("DeleteMessage", json_pack("{s:s}", "ReceiptHandle", m->handle));
+    m->fate = FINISHED;
+}
+
+static void hide_for(const struct job *m, int seconds)
+{
+    succeed("ChangeMessageVisibility",
+            json_pack("{s:s,s:i}", "ReceiptHandle", m->handle, "VisibilityTimeout", seconds));
+}
+
+static void pass_through(int n)
+{
+    for (int i = 0; i < n; i++) {
+        send_one();
+        delete_message(receive());
+    }
+}
+
+static void leave_one_in_flight(void)
+{
+    send_one();
+    assert_non_null(receive());
+}
+
+static void set_limit(const char *bytes)
+{
+    share_admin_configure_topic(cluster.client, "jobs",
+                                (const char *const[]){ "retention.bytes", bytes, NULL });
+}
+
+static void set_period(const char *seconds)
+{
+    succeed("SetQueueAttributes",
+            json_pack("{s:{s:s}}", "Attributes", "MessageRetentionPeriod", seconds));
+    flotilla_run(cluster.f, CHECK_MS);
+}
+
+/* An empty disk makes the broker's replica come back through a snapshot transfer. */
+static void disturb_a_broker(void)
+{
+    int node = BROKER(1 + (int)draw(BROKERS));
+    flotilla_kill(cluster.f, node, SIM_POWER_LOSS);
+    if (draw(2) == 0) flotilla_wipe(cluster.f, node);
+    flotilla_start(cluster.f, node);
+    flotilla_run(cluster.f, PATIENCE_MS);
+    flotilla_settle(cluster.f, PATIENCE_MS);
+}
+
+static void begin(uint64_t seed, const char *broker_setting)
+{
+    model.n = 0;
+    cluster = served_cluster_start(
+        flotilla_new(seed,
+                     &(struct flotilla_opts){ .controllers = 1,
+                                              .brokers = BROKERS,
+                                              .controller_sets = { "replace_after=10s" },
+                                              .broker_sets = { "offsets.topic.num.partitions=1",
+                                                               "log.retention.check.interval.ms=1s",
+                                                               broker_setting } }));
+    succeed("CreateQueue", json_pack("{s:s}", "QueueName", "jobs"));
+    flotilla_run(cluster.f, 3000);
+}
+
+/* ---- the checks ---- */
+
+static struct rlog *log_at(int broker)
+{
+    const struct partition *p =
+        catalog_find(flotilla_broker(cluster.f, broker)->catalog,
+                     share_admin_topic_id(cluster.client, "jobs"), 0, CATALOG_ANY_RAFT_GROUP);
+    assert_non_null(p);
+    return replica_log(partition_replica(p));
+}
+
+static void check_disk_use(void)
+{
+    flotilla_run(cluster.f, SETTLE_MS);
+    for (int n = 1; n <= BROKERS; n++) {
+        struct rlog_facts facts;
+        rlog_facts(log_at(n), &facts);
+        if (facts.size_bytes > 2 * unfinished_bytes() + SLACK_BYTES)
+            fail_msg("Q14: broker %d has %llu bytes for %llu unfinished ones", n,
+                     (unsigned long long)facts.size_bytes, (unsigned long long)unfinished_bytes());
+    }
+}
+
+/* The queue delivers exactly the unfinished messages of the model. */
+static void drain_and_end(void)
+{
+    for (struct job *m = model.at; m < model.at + model.n; m++) {
+        if (m->fate != IN_FLIGHT) continue;
+        hide_for(m, 0);
+        m->fate = WAITING;
+    }
+    for (struct job *m; (m = receive()) != NULL;) delete_message(m);
+    if (count(WAITING) > 0) fail_msg("Q11: %d messages are lost", count(WAITING));
+    json_decref(response);
+    response = NULL;
+    served_cluster_free(&cluster);
+}
+
+/* ---- disk use ---- */
+
+TEST(one_message_in_flight_keeps_at_most_three_segments)
+{
+    begin(1, "log.segment.bytes=1MiB");
+    leave_one_in_flight();
+    pass_through(400);
+    check_disk_use();
+    for (int n = 1; n <= BROKERS; n++) {
+        size_t segments_n;
+        free(rlog_all_segments(log_at(n), &segments_n));
+        assert_in_range(segments_n, 1, 3);
+    }
+    drain_and_end();
+}
+
+static void run_at_random(void *arg, uint64_t seed)
+{
+    begin(seed, seed % 2 == 0 ? "log.segment.bytes=1MiB" : NULL);
+    for (int round = 0; round < 4; round++) {
+        for (int step = 0; step < 100; step++) {
+            send_one();
+            struct job *m = draw(30) > 0 ? receive() : NULL;
+            if (m != NULL && draw(12) > 0) delete_message(m);
+            m = &model.at[draw((uint64_t)model.n)];
+            if (m->fate == IN_FLIGHT) delete_message(m);
+            if (draw(40) == 0) flotilla_run(cluster.f, draw(3 * (uint64_t)CHECK_MS));
+            if (draw(100) == 0) disturb_a_broker();
+        }
+        check_disk_use();
+    }
+    drain_and_end();
+}
+
+TEST(disk_use_follows_the_unfinished_messages_through_crashes_and_snapshot_transfers)
+{
+    sim_for_seeds(1, 2, run_at_random, NULL);
+}
+
+TEST(the_delivery_state_of_one_message_does_not_grow_the_log)
+{
+    begin(1, NULL);
+    set_limit("200000"); /* compaction then begins at a quarter of that */
+    leave_one_in_flight();
+    for (int i = 0; i < 2000; i++) hide_for(model.at, HIDDEN_S);
+    flotilla_run(cluster.f, SETTLE_MS);
+    for (int n = 1; n <= BROKERS; n++) {
+        struct rlog_facts facts;
+        rlog_facts(log_at(n), &facts);
+        assert_in_range(facts.size_bytes, BODY_BYTES, 150000);
+    }
+    drain_and_end();
+}
+
+static void leave_free(int broker, uint64_t bytes)
+{
+    struct sim_disk *d = flotilla_disk(cluster.f, BROKER(broker));
+    sim_disk_set_others(d, 0);
+    sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d) - bytes);
+}
+
+TEST(finished_messages_behind_one_in_flight_make_room_on_low_disks)
+{
+    begin(1, "low_disk=4MiB");
+    leave_one_in_flight();
+    share_admin_configure_topic(cluster.client, "jobs",
+                                (const char *const[]){ "cleanup.policy", "", NULL });
+    pass_through(200);
+    for (int n = 1; n <= BROKERS; n++) leave_free(n, MIB(2));
+    flotilla_run(cluster.f, SETTLE_MS);
+    assert_false(try_send(0));
+    share_admin_configure_topic(cluster.client, "jobs",
+                                (const char *const[]){ "cleanup.policy", "delete", NULL });
+    check_disk_use();
+    pass_through(10);
+    drain_and_end();
+}
+
+/* ---- the size limit ---- */
+
+static void send_until_full(uint64_t limit_bytes)
+{
+    while (try_send(0))
+        if (unfinished_bytes() > limit_bytes + limit_bytes / 4)
+            fail_msg("Q15: the queue has taken %llu bytes", (unsigned long long)unfinished_bytes());
+    if (unfinished_bytes() < limit_bytes - limit_bytes / 4)
+        fail_msg("Q15: the queue is full at %llu bytes", (unsigned long long)unfinished_bytes());
+}
+
+static void fill_at_random(void *arg, uint64_t seed)
+{
+    begin(seed, "log.segment.bytes=1MiB");
+    if (seed % 2 == 0) set_period("345600");
+    set_limit("1500000");
+    if (seed % 2 == 1) set_period("345600");
+    for (int round = 0; round < 3; round++) {
+        for (uint64_t n = 1 + draw(8); n > 0; n--) {
+            leave_one_in_flight();
+            pass_through((int)draw(30));
+        }
+        if (round == 1) disturb_a_broker();
+        send_until_full(1500000);
+        check_disk_use();
+        while (count(WAITING) > 0) delete_message(receive());
+    }
+    drain_and_end();
+}
+
+TEST(the_size_limit_counts_unfinished_messages_and_deletes_none_despite_a_period)
+{
+    sim_for_seeds(1, 2, fill_at_random, NULL);
+}
+
+TEST(one_long_delay_does_not_block_later_delayed_messages)
+{
+    begin(1, NULL);
+    set_limit("300000");
+    assert_true(try_send(900));
+    for (int i = 0; i < 30; i++) {
+        assert_true(try_send(1));
+        delete_message(receive());
+    }
+    flotilla_run(cluster.f, 900000);
+    drain_and_end();
+}
+
+/* ---- expiry ---- */
+
+static int expired_total(void)
+{
+    static const char series[] = "share_records_expired_total{group=\"jobs.sqs\",topic=\"jobs\"} ";
+    long total = 0;
+    for (int n = 1; n <= BROKERS; n++) {
+        struct metrics_text text = { 0 };
+        metrics_render_family(flotilla_broker(cluster.f, n)->node.metrics,
+                              "share_records_expired_total", &text);
+        const char *line = text.at != NULL ? strstr(text.at, series) : NULL;
+        if (line != NULL) total += strtol(line + strlen(series), NULL, 10);
+        metrics_text_free(&text);
+    }
+    return (int)total;
+}
+
+/* Messages expire oldest first, each between one period and two after it was sent. */
+static void check_expiry(int *expired)
+{
+    int total = expired_total();
+    for (struct job *m = model.at; m < model.at + model.n; m++) {
+        if (m->fate != WAITING) continue;
+        uint64_t age_ms = now_ms() - m->sent_ms;
+        if (*expired < total ? age_ms < PERIOD_MS : age_ms > 2 * (uint64_t)PERIOD_MS)
+            fail_msg("Q16: %d messages have expired, and one is %llu ms old", total,
+                     (unsigned long long)age_ms);
+        if (*expired == total) continue;
+        m->fate = FINISHED;
+        ++*expired;
+    }
+    assert_int_equal(*expired, total);
+}
+
+static void expire_at_random(void *arg, uint64_t seed)
+{
+    int expired = 0;
+    begin(seed, NULL);
+    set_period("120");
+    if (seed % 2 == 0) { /* otherwise the queue's group has no state until the end */
+        leave_one_in_flight();
+        pass_through(100);
+        check_disk_use();
+        hide_for(model.at, 0);
+        model.at->fate = WAITING;
+    }
+    for (int step = 0; step < 40; step++) {
+        for (uint64_t n = draw(3); n > 0; n--) send_one();
+        flotilla_run(cluster.f, draw(20000));
+        check_expiry(&expired);
+    }
+    set_period("1209600");
+    flotilla_run(cluster.f, 3 * (uint64_t)CHECK_MS);
+    check_expiry(&expired);
+    assert_true(expired > 0 && count(WAITING) > 0);
+    flotilla_run(cluster.f, 3 * (uint64_t)PERIOD_MS);
+    drain_and_end();
+}
+
+TEST(a_retention_period_finishes_and_counts_exactly_the_old_messages)
+{
+    sim_for_seeds(1, 2, expire_at_random, NULL);
+}
