@@ -236,7 +236,7 @@ static void merge_source_only(struct comparison *c, const struct record *r)
         stream_restart(&c->streams[SIDE_SOURCE], r->offset, r->offset);
     } else if (c->opts.is_compacted) {
         suspect_add(c, r->key);
-    } else {
+    } else if (!c->opts.may_discard[SIDE_LOCAL]) {
         tally(&c->result.missing, r->offset);
     }
 }
@@ -256,7 +256,7 @@ static void merge(struct comparison *c, const struct record *source, const struc
         merge_source_only(c, source);
     } else if (c->opts.is_compacted) {
         suspect_add(c, local->key);
-    } else {
+    } else if (!c->opts.may_discard[SIDE_SOURCE]) {
         tally(&c->result.extra, local->offset);
     }
 }

@@ -17,6 +17,7 @@ struct comparison_opts {
     int64_t end[SIDES];    /* the local end is not above the source's */
     int64_t resume_offset; /* an earlier run has found the records below it equal */
     bool is_compacted;
+    bool may_discard[SIDES]; /* the side is or was a working queue, which removes finished jobs */
     /* How many more keys may be remembered. Comparisons that run together share this count. All but one
      * of them must have a reserve, and wait while no more than that is left. */
     size_t *keys_left;

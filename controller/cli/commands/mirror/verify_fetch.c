@@ -65,7 +65,7 @@ static const char *why_no_gap(const struct partition_check *p, enum side side, i
         return "its reads from its bucket may be slow or failing";
     if (newest->error_code != 0) return "it does not say whether it has any";
     if (newest->offset >= offset) return "ListOffsets says that it has some";
-    if (!p->is_compacted && comparison_has_records(p->comparison, !side))
+    if (!p->is_compacted && !p->may_discard[side] && comparison_has_records(p->comparison, !side))
         return "the other cluster has some";
     return NULL;
 }

@@ -7,6 +7,8 @@
 
 #include "controller/cli/commands/mirror/records_check.h"
 
+#include "common/config/sqs_queue.h"
+
 enum { PAUSE_MS = 200 };
 
 static void add_partitions(struct records_check *c, const struct topic_settings *source,
@@ -15,12 +17,16 @@ static void add_partitions(struct records_check *c, const struct topic_settings 
     const struct describe_mirrors_topic *t = verification_topic(c->v, local->topic);
     const struct metadata_topic_result *there = remote_topic(c->v->remotes[SIDE_SOURCE], t->name);
     struct topic_config config = inventory_config(local);
+    bool is_queue =
+        config.has_queue_retention || !slice_is_null(inventory_setting(local, SQS_SETTING_CREATED));
+    bool has_worked_here = c->v->mirror.is_reverse || t->state == DESCRIBE_MIRRORS_STATE_PROMOTED;
     for (uint32_t i = 0; i < t->partitions.n && i < there->partitions.n; i++) {
         const struct describe_mirrors_partition *p = &t->partitions.at[i];
         c->partitions[c->n++] = (struct partition_check){
             .topic = t,
             .partition = p->partition,
             .is_compacted = config.is_compacted,
+            .may_discard = { is_queue, is_queue && has_worked_here },
             .may_be_tiered = { source->failure != NULL || inventory_is_tiered(source),
                                inventory_is_tiered(local) },
             .tombstone_retention_ms = config.delete_retention_ms,

@@ -116,6 +116,7 @@ static void begin_comparison(struct records_check *c, struct partition_check *p)
                                     .keys_left = &c->keys_left,
                                     .keys_reserved = KEYS_RESERVED };
     memcpy(opts.start, p->start, sizeof opts.start);
+    memcpy(opts.may_discard, p->may_discard, sizeof opts.may_discard);
     memcpy(opts.end, p->end, sizeof opts.end);
     env_random(c->v->cli->opts->env, &opts.secret, sizeof opts.secret);
     p->comparison = comparison_new(&opts);

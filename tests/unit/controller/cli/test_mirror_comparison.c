@@ -324,3 +324,12 @@ TEST(a_random_copy_passes_exactly_if_a_failover_would_restore_every_key)
         log_close(&logs[SIDE_LOCAL]);
     }
 }
+
+TEST(only_the_side_that_has_worked_a_queue_may_lack_its_finished_jobs)
+{
+    struct comparison_opts queue = { .may_discard = { [SIDE_SOURCE] = true } };
+    expect(queue, "0:a 3:d", "0:a,b,c 3:d", "equal 2");
+    expect(queue, "0:a,b,c 3:d", "0:a 3:d", "equal 2 missing 2@1");
+    queue.may_discard[SIDE_LOCAL] = true;
+    expect(queue, "0:a,b,c 3:d", "0:a 3:x", "equal 1 changed 1@3");
+}
