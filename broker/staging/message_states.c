@@ -96,7 +96,11 @@ static uint32_t count_in(const struct state_page *page, uint32_t from, uint32_t 
         }
         uint64_t word;
         memcpy(&word, page->bits + from / 4, sizeof word);
-        count += (uint32_t)__builtin_popcountll((word | word >> 1) & UINT64_C(0x5555555555555555));
+        /* One bit for each pending slot, summed within nibbles, bytes and then the word. */
+        word = (word | word >> 1) & UINT64_C(0x5555555555555555);
+        word = (word + (word >> 2)) & UINT64_C(0x3333333333333333);
+        word = (word + (word >> 4)) & UINT64_C(0x0f0f0f0f0f0f0f0f);
+        count += (uint32_t)(word * UINT64_C(0x0101010101010101) >> 56);
         from += WORD_SLOTS;
     }
     return count;
