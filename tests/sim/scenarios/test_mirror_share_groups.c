@@ -232,6 +232,7 @@ TEST(switch_to_a_standby_and_return_repeat_no_finished_job)
 TEST(promotion_waits_for_the_jobs_that_were_finished_just_before_it)
 {
     become_standby();
+    steer(ALTER_MIRROR_ACTION_HOLD, "");
     flotilla_run(t.target.f, THREE_ROUNDS_MS);
     EVENTUALLY(describe()->offsets_age_ms < 1500);
     share_consumer_reset(&original, 0);

@@ -5,7 +5,9 @@
 
 #include "broker/context/context.h"
 #include "broker/partition/catalog.h"
+#include "common/base/feature_level.h"
 #include "common/base/metrics.h"
+#include "controller/controller.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/share_admin.h"
 #include "tests/sim/cluster/sim_http.h"
@@ -301,6 +303,35 @@ TEST(finished_messages_behind_one_in_flight_make_room_on_low_disks)
                                 (const char *const[]){ "cleanup.policy", "delete", NULL });
     check_disk_use();
     pass_through(10);
+    drain_and_end();
+}
+
+TEST(below_feature_level_6_nothing_is_discarded_and_the_limit_deletes_no_message)
+{
+    struct flotilla *f =
+        flotilla_new(1, &(struct flotilla_opts){
+                            .controllers = 3,
+                            .brokers = BROKERS,
+                            .broker_sets = { "offsets.topic.num.partitions=1",
+                                             "log.segment.bytes=1MiB",
+                                             "log.retention.check.interval.ms=1s" } });
+    flotilla_start_all(f);
+    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_5;
+    flotilla_settle(f, PATIENCE_MS);
+    cluster = (struct served_cluster){ f, kafka_new(f, "client", (int[]){ 1, 2, 3, 0 }),
+                                       sysadmin_new(f, "admin") };
+    model.n = 0;
+    succeed("CreateQueue", json_pack("{s:s,s:{s:s}}", "QueueName", "jobs", "Attributes",
+                                     "MessageRetentionPeriod", "345600"));
+    set_limit("1500000");
+    leave_one_in_flight();
+    pass_through(45);
+    flotilla_run(f, SETTLE_MS);
+    while (try_send(0)) assert_in_range(count(WAITING), 1, 10);
+    flotilla_run(f, SETTLE_MS);
+    struct rlog_facts facts;
+    rlog_facts(log_at(1), &facts);
+    assert_true(facts.size_bytes > (uint64_t)model.n * BODY_BYTES);
     drain_and_end();
 }
 
