@@ -84,12 +84,14 @@ struct slice arena_slice(struct arena *a, struct slice s)
 
 char *arena_printf(struct arena *a, const char *format, ...)
 {
+    char short_text[128]; /* most texts are formatted only once */
     va_list args;
     va_start(args, format);
-    int n = vsnprintf(NULL, 0, format, args);
+    int n = vsnprintf(short_text, sizeof short_text, format, args);
     va_end(args);
     char *text = n < 0 ? NULL : arena_alloc(a, (size_t)n + 1);
     if (text == NULL) return NULL;
+    if ((size_t)n < sizeof short_text) return memcpy(text, short_text, (size_t)n + 1);
     va_start(args, format);
     vsnprintf(text, (size_t)n + 1, format, args);
     va_end(args);
