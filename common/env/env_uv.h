@@ -47,6 +47,8 @@ struct env *env_uv_files(void);
 /* The latest log lines, from malloc. */
 char *env_uv_recent_log(struct env_uv *u);
 
+/* The threads that RLIMIT_NPROC and the cgroups allow this process; UINT_MAX without a limit. */
+unsigned env_uv_threads_max(void);
 /* The cores that this process may use, by its affinity mask and the CPU quota of its cgroups. */
 unsigned env_uv_cores(void);
 unsigned env_uv_default_io_threads(unsigned cores);

@@ -130,6 +130,7 @@ void env_uv_watch_end(struct env_uv *u);
 
 /* env_uv_cores.c: whole cores, at least 1; UINT_MAX without a quota */
 unsigned env_uv_cgroup_cores(const char *membership_file, const char *mount);
+unsigned env_uv_cgroup_threads(const char *membership_file, const char *mount);
 
 /* env_uv_job.c */
 void env_uv_jobs_init(struct env_uv *u);

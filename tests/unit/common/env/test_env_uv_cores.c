@@ -36,6 +36,26 @@ TEST(smallest_quota_on_the_way_to_the_root_counts)
     assert_int_equal(env_path_unlink(f->env, fixture_path(f, "pod/cpu.max")), STATUS_OK);
 }
 
+static unsigned threads_as_member_of(struct fixture *f, const char *cgroups)
+{
+    put(f, "membership", cgroups);
+    return env_uv_cgroup_threads(fixture_path(f, "membership"), f->folder);
+}
+
+TEST(smallest_limit_on_threads_counts_in_both_versions)
+{
+    struct fixture *f = *state;
+    assert_int_equal(env_path_make_folder(f->env, fixture_path(f, "pids")), STATUS_OK);
+    put(f, "pids.max", "max\n");
+    assert_int_equal(threads_as_member_of(f, "0::/pids/broker\n"), UINT_MAX);
+    put(f, "pids.max", "2048\n");
+    put(f, "pids/pids.max", "1024\n");
+    assert_int_equal(threads_as_member_of(f, "0::/\n"), 2048);
+    assert_int_equal(threads_as_member_of(f, "0::/pids/broker\n"), 1024);
+    assert_int_equal(threads_as_member_of(f, "3:cpu:/\n2:pids:/pod\n"), 1024);
+    assert_int_equal(env_path_unlink(f->env, fixture_path(f, "pids/pids.max")), STATUS_OK);
+}
+
 TEST(quota_of_cgroup_version_1_counts)
 {
     struct fixture *f = *state;
