@@ -2,15 +2,40 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 /* Bounds the work of matching a request's names with a message's attributes. */
 enum { NAMES_MAX = 256 };
+
+static bool is_surrogate(const char *at, const char *second_digits)
+{
+    return at[0] == '\\' && at[1] == 'u' && (at[2] == 'd' || at[2] == 'D') &&
+           strspn(at + 3, second_digits) > 0 && strspn(at + 4, "0123456789abcdefABCDEF") >= 2;
+}
+
+/* jansson refuses half of a surrogate pair, which would fail a whole batch. U+FFFE takes its place,
+ * which no message may contain either, so that only its entry fails. */
+static json_t *parse_with_lone_surrogates(struct slice body, json_error_t *why)
+{
+    char *text = strndup((const char *)body.at, body.n);
+    for (char *at = text; at != NULL && (at = strchr(at, '\\')) != NULL && at[1] != '\0'; at += 2) {
+        if (is_surrogate(at, "89abAB") && is_surrogate(at + 6, "cdefCDEF"))
+            at += 6;
+        else if (is_surrogate(at, "89abcdefABCDEF"))
+            memcpy(at + 2, (const char[]){ 'f', 'f', 'f', 'e' }, 4);
+    }
+    json_t *in =
+        text != NULL && strlen(text) == body.n ? json_loads(text, JSON_ALLOW_NUL, why) : NULL;
+    free(text);
+    return in;
+}
 
 json_t *sqs_json_parse(struct slice body, struct sqs_error *e)
 {
     json_error_t why;
     if (body.n == 0) return json_object();
     json_t *in = json_loadb((const char *)body.at, body.n, JSON_ALLOW_NUL, &why);
+    if (in == NULL) in = parse_with_lone_surrogates(body, &why);
     if (json_is_object(in)) return in;
     sqs_fail(e, SQS_MALFORMED, "The body is not a valid JSON request: %s.",
              in != NULL ? "it is an array" : why.text);
