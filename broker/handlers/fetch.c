@@ -28,6 +28,7 @@
 #include "broker/handlers/target.h"
 #include "broker/metadata/topic_traffic.h"
 #include "broker/partition/partition_remote.h"
+#include "common/rpc/gate.h"
 #include "common/rpc/throttle.h"
 #include "proto/gen/fetch.h"
 
@@ -946,6 +947,7 @@ void handle_fetch(struct request *take_r)
     int32_t quota_bytes = request_fetch_bytes_max(take_r);
     f->is_throttled = quota_bytes == 0;
     if (f->q.max_wait_ms < 0 || f->is_throttled) f->q.max_wait_ms = 0;
+    f->q.max_wait_ms = gate_limit_wait_ms(f->request, f->q.max_wait_ms);
     if (f->q.max_bytes > quota_bytes) f->q.max_bytes = quota_bytes;
     if (f->q.max_bytes > ANSWER_BYTES_MAX) f->q.max_bytes = ANSWER_BYTES_MAX; /* P13 */
     if (f->q.min_bytes > f->q.max_bytes) f->q.min_bytes = f->q.max_bytes;     /* more never comes */

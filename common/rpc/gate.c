@@ -351,6 +351,22 @@ static void review_sessions(struct gate *g)
                              "the user was deleted or is in deny_principals");
         if (s->state == SESSION_ENDED) connection_close(s->connection);
     }
+    if (g->on_change != NULL) g->on_change(g->on_change_arg);
+}
+
+void gate_watch(struct gate *g, void (*on_change)(void *arg), void *arg)
+{
+    g->on_change = on_change;
+    g->on_change_arg = arg;
+}
+
+int32_t gate_limit_wait_ms(const struct request *r, int32_t wait_ms)
+{
+    const struct gate_session *s = r->caller != NULL ? r->caller->session : NULL;
+    if (s == NULL || s->expires_us == 0) return wait_ms;
+    int64_t left_ms = ((int64_t)s->expires_us - (int64_t)env_now_us(s->gate->env)) / 1000;
+    if (left_ms < 0) left_ms = 0;
+    return left_ms < wait_ms ? (int32_t)left_ms : wait_ms;
 }
 
 void gate_set_access(struct gate *g, const struct access *access)

@@ -35,6 +35,10 @@ struct authenticator *gate_authenticator(const struct gate *g);
 void gate_configure(struct gate *g, const struct gate_settings *settings);
 /* Refreshes the token verifier, and closes the connections of principals that are now denied. */
 void gate_reload(struct gate *g);
+/* Has the gate call back whenever the users, keys or denied principals may have changed. */
+void gate_watch(struct gate *g, void (*on_change)(void *arg), void *arg);
+/* Shortens a wait for records, so that it ends before the caller's session expires. */
+int32_t gate_limit_wait_ms(const struct request *r, int32_t wait_ms);
 
 /* Rows of every program. */
 void gate_handle_sasl_handshake(struct request *take_r);

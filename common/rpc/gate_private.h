@@ -36,6 +36,8 @@ struct gate {
     size_t pending_n;
     struct trace_ration log;
     uint64_t *ended_total[SESSION_ENDS];
+    void (*on_change)(void *arg); /* may be NULL */
+    void *on_change_arg;
     struct env_deferred closed;
     void (*on_closed)(void *arg);
     void *on_closed_arg;
