@@ -1,6 +1,115 @@
 #include "broker/rest/json_source.h"
 
+#include <ctype.h>
+
 #include "common/base/assert.h"
+#include "common/security/utf8.h"
+
+/* ---- checking ---- */
+
+struct scanner {
+    const uint8_t *at, *end;
+    bool is_too_deep;
+};
+
+static int peek(const struct scanner *s)
+{
+    return s->at < s->end ? *s->at : 0;
+}
+
+static bool take(struct scanner *s, char c)
+{
+    bool matches = peek(s) == c;
+    s->at += matches;
+    return matches;
+}
+
+static void skip_space(struct scanner *s)
+{
+    while (peek(s) == ' ' || peek(s) == '\n' || peek(s) == '\r' || peek(s) == '\t') s->at++;
+}
+
+static bool take_after_space(struct scanner *s, char c)
+{
+    skip_space(s);
+    return take(s, c);
+}
+
+static bool scan_word(struct scanner *s, const char *word)
+{
+    while (*word != '\0' && take(s, *word)) word++;
+    return *word == '\0';
+}
+
+static bool scan_digits(struct scanner *s)
+{
+    const uint8_t *first = s->at;
+    while (isdigit(peek(s))) s->at++;
+    return s->at > first;
+}
+
+static bool scan_number(struct scanner *s)
+{
+    take(s, '-');
+    if ((!take(s, '0') && !scan_digits(s)) || (take(s, '.') && !scan_digits(s))) return false;
+    if (!take(s, 'e') && !take(s, 'E')) return true;
+    if (!take(s, '+')) take(s, '-');
+    return scan_digits(s);
+}
+
+/* The size of the character or escape at s->at, or 0 if a string cannot have it. */
+static size_t character_bytes(const struct scanner *s)
+{
+    const uint8_t *c = s->at;
+    size_t left = (size_t)(s->end - c);
+    if (c[0] == 0xc2 && left >= 2 && (c[1] & 0xc0) == 0x80) return 2; /* includes C1 controls */
+    if (c[0] >= 0x80) return utf8_printable_bytes(slice_of(c, left));
+    if (c[0] != '\\') return c[0] >= ' ';
+    if (left >= 2 && c[1] != '\0' && strchr("\"\\/bfnrt", c[1]) != NULL) return 2;
+    bool is_hex = left >= 6 && isxdigit(c[2]) && isxdigit(c[3]) && isxdigit(c[4]) && isxdigit(c[5]);
+    return is_hex && c[1] == 'u' ? 6 : 0;
+}
+
+static bool scan_string(struct scanner *s)
+{
+    if (!take_after_space(s, '"')) return false;
+    for (size_t n = 1; n > 0 && s->at < s->end && *s->at != '"'; s->at += n) n = character_bytes(s);
+    return take(s, '"');
+}
+
+static bool scan_value(struct scanner *s, int depth)
+{
+    skip_space(s);
+    int first = peek(s);
+    if (first == '"') return scan_string(s);
+    if (isalpha(first))
+        return scan_word(s, first == 't' ? "true" : first == 'f' ? "false" : "null");
+    if (first != '[' && first != '{') return scan_number(s);
+    s->is_too_deep = depth == JSON_SOURCE_DEPTH_MAX;
+    if (s->is_too_deep) return false;
+    char closing = first == '[' ? ']' : '}';
+    s->at++;
+    if (take_after_space(s, closing)) return true;
+    do {
+        if (first == '{' && !(scan_string(s) && take_after_space(s, ':'))) return false;
+        if (!scan_value(s, depth + 1)) return false;
+    } while (take_after_space(s, ','));
+    return take(s, closing);
+}
+
+const char *json_source_check(struct slice text, size_t *position)
+{
+    *position = 0;
+    if (text.n == 0) return "it is empty";
+    struct scanner s = { .at = text.at, .end = text.at + text.n };
+    bool is_value = scan_value(&s, 0);
+    if (is_value) skip_space(&s);
+    *position = (size_t)(s.at - text.at);
+    if (s.at == s.end) return is_value ? NULL : "it ends too early";
+    return s.is_too_deep ? "it nests deeper than 2048 levels" : "an unexpected character";
+}
+
+/* ---- parts of checked text ---- */
 
 /* The size of the string that begins at `at`, or 1 for any other byte. */
 static size_t token_bytes(struct slice text, size_t at)
@@ -28,6 +137,7 @@ struct slice json_source_compact(struct slice text, uint8_t *out)
 struct slice json_source_next(struct slice *rest)
 {
     size_t at = 1;
+    if (rest->n <= 2) return SLICE_NULL;
     for (int depth = 0; at < rest->n; at += token_bytes(*rest, at)) {
         uint8_t c = rest->at[at];
         if (c == '[' || c == '{') depth++;
@@ -38,16 +148,4 @@ struct slice json_source_next(struct slice *rest)
     struct slice part = slice_of(rest->at + 1, at - 1);
     *rest = slice_of(rest->at + at, rest->n - at);
     return part;
-}
-
-/* jansson keeps the order of the members. */
-struct json_source json_source_member(struct json_source object, const char *name)
-{
-    struct json_source member = { .value = json_object_get(object.value, name) };
-    if (member.value == NULL) return member;
-    for (void *it = json_object_iter(object.value);; it = json_object_iter_next(object.value, it)) {
-        (void)json_source_next(&object.text);
-        member.text = json_source_next(&object.text);
-        if (strcmp(json_object_iter_key(it), name) == 0) return member;
-    }
 }

@@ -1,22 +1,18 @@
-/* Finds the source text of the values in JSON that jansson has accepted. A record must keep its
- * numbers as they were written, and jansson would round them to doubles. Pure. */
+/* Checks JSON and finds its parts without building a tree. A record keeps its text as it was written,
+ * and jansson would round its numbers and refuse some of what RFC 8259 allows. Pure. */
 #ifndef FLOTILLA_BROKER_REST_JSON_SOURCE_H
 #define FLOTILLA_BROKER_REST_JSON_SOURCE_H
 
-#include <jansson.h>
-
 #include "common/base/slice.h"
 
-/* A value, whose objects have no repeated names, and its text without white space. */
-struct json_source {
-    json_t *value; /* NULL: absent */
-    struct slice text;
-};
+enum { JSON_SOURCE_DEPTH_MAX = 2048 };
 
-/* Removes the white space between tokens. `out` needs text.n bytes. */
+/* Returns NULL if the text is one JSON value in UTF-8. Otherwise it says what is wrong at *position. */
+const char *json_source_check(struct slice text, size_t *position);
+/* Removes the white space between the tokens of checked text. `out` needs text.n bytes. */
 struct slice json_source_compact(struct slice text, uint8_t *out);
-/* *rest begins as the text of an array or object. Each call returns the next element, name or value. */
+/* *rest begins as the compact text of an array or object. Each call returns the next element, name or
+ * value, and a null slice after the last. */
 struct slice json_source_next(struct slice *rest);
-struct json_source json_source_member(struct json_source object, const char *name);
 
 #endif

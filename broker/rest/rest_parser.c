@@ -3,6 +3,7 @@
 #include "broker/rest/record_json.h"
 
 #include <openssl/evp.h>
+#include <stdlib.h>
 
 #include "broker/rest/json_source.h"
 #include "broker/rest/routes.h"
@@ -14,14 +15,17 @@ struct parser {
     uint32_t index;
 };
 
-static const struct field {
-    const char *name, *encoding;
-} key_field = { "key", "key_encoding" }, value_field = { "value", "value_encoding" };
+/* Each encoding follows its field. A header has only those before HEADERS. */
+enum member { KEY, KEY_ENCODING, VALUE, VALUE_ENCODING, HEADERS, PARTITION, MEMBERS };
 
-static const char *const header_members[] = { "key", "key_encoding", "value", "value_encoding",
-                                              NULL };
-static const char *const record_members[] = { "key",     "key_encoding", "value", "value_encoding",
-                                              "headers", "partition",    NULL };
+static const char *const member_names[MEMBERS] = { "key",     "key_encoding",
+                                                   "value",   "value_encoding",
+                                                   "headers", "partition" };
+
+/* The source text of each member; null if it is missing. */
+struct members {
+    struct slice at[MEMBERS];
+};
 
 static bool fail(const struct parser *p, const char *member, const char *problem)
 {
@@ -37,17 +41,32 @@ static void *allocate(struct exchange *x, size_t size_bytes)
     return memory;
 }
 
-static bool is_absent(const json_t *value)
+static bool begins_with(struct slice source, char c)
 {
-    return value == NULL || json_is_null(value);
+    return source.n > 0 && source.at[0] == c;
 }
 
-static struct slice string_of(const json_t *value)
+static bool is_absent(struct slice source)
 {
-    return slice_of(json_string_value(value), json_string_length(value));
+    return source.n == 0 || begins_with(source, 'n');
 }
 
-/* `text` is followed by a NUL. OpenSSL alone would accept padding in the middle. */
+/* Null if the source is no string, or has half of a surrogate pair, which UTF-8 cannot express. */
+static struct slice string_of(const struct parser *p, struct slice source)
+{
+    if (!begins_with(source, '"')) return SLICE_NULL;
+    if (memchr(source.at, '\\', source.n) == NULL) return slice_of(source.at + 1, source.n - 2);
+    json_t *value =
+        json_loadb((const char *)source.at, source.n, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+    if (value == NULL) return SLICE_NULL;
+    size_t n = json_string_length(value);
+    struct slice text =
+        slice_of(memcpy(allocate(p->exchange, n + 1), json_string_value(value), n + 1), n);
+    json_decref(value);
+    return text;
+}
+
+/* `text` is followed by a NUL or a quote. OpenSSL alone would accept padding in the middle. */
 static struct slice from_base64(struct exchange *x, struct slice text)
 {
     const char *at = (const char *)text.at;
@@ -59,142 +78,147 @@ static struct slice from_base64(struct exchange *x, struct slice text)
     return slice_of(bytes, text.n / 4 * 3 - padding);
 }
 
-static bool decode(const struct parser *p, const char *name, struct json_source source,
+static bool decode(const struct parser *p, const char *name, struct slice source,
                    enum field_encoding encoding, struct slice *out)
 {
-    *out = is_absent(source.value) ? SLICE_NULL : source.text;
-    if (is_absent(source.value) || encoding == FIELD_JSON) return true;
-    if (!json_is_string(source.value)) return fail(p, name, "must be a string or null");
-    *out = encoding == FIELD_TEXT ? arena_slice(&p->exchange->arena, string_of(source.value))
-                                  : from_base64(p->exchange, string_of(source.value));
+    *out = is_absent(source) ? SLICE_NULL : source;
+    if (is_absent(source) || encoding == FIELD_JSON) return true;
+    if (!begins_with(source, '"')) return fail(p, name, "must be a string or null");
+    *out = string_of(p, source);
+    if (slice_is_null(*out)) return fail(p, name, "has half of a surrogate pair, which is no text");
+    if (encoding == FIELD_BASE64) *out = from_base64(p->exchange, *out);
     return !slice_is_null(*out) || fail(p, name, "is not padded base64");
 }
 
-static bool parse_field(const struct parser *p, struct json_source object,
-                        const struct field *field, enum field_encoding usual, struct slice *out)
+static bool parse_field(const struct parser *p, const struct members *m, enum member field,
+                        enum field_encoding usual, struct slice *out)
 {
-    const json_t *named = json_object_get(object.value, field->encoding);
+    struct slice named = m->at[field + 1];
     for (enum field_encoding e = FIELD_JSON; e < FIELD_ENCODINGS; e++)
         if (is_absent(named) ? e == usual
-                             : slice_equal_text(string_of(named), field_encoding_name(e)))
-            return decode(p, field->name, json_source_member(object, field->name), e, out);
-    return fail(p, field->encoding, "must be json, text or base64");
+                             : slice_equal_text(string_of(p, named), field_encoding_name(e)))
+            return decode(p, member_names[field], m->at[field], e, out);
+    return fail(p, member_names[field + 1], "must be json, text or base64");
 }
 
-static bool check_members(const struct parser *p, json_t *object, const char *const *known)
+/* For an error message: the name as it was written, without its quotes. */
+enum { NAME_SIZE = 256 };
+static const char *name_text(struct slice source, char out[NAME_SIZE])
 {
-    for (void *it = json_object_iter(object); it != NULL; it = json_object_iter_next(object, it)) {
-        const char *const *name = known;
-        while (*name != NULL && strcmp(*name, json_object_iter_key(it)) != 0) name++;
-        if (*name == NULL)
-            return fail(p, json_object_iter_key(it),
+    slice_to_text(slice_of(source.at + 1, source.n - 2), out, NAME_SIZE);
+    return out;
+}
+
+/* Anything but an object has no members. */
+static bool find_members(const struct parser *p, struct slice object, enum member end,
+                         struct members *out)
+{
+    *out = (struct members){ 0 };
+    if (!begins_with(object, '{')) return true;
+    for (struct slice source; !slice_is_null(source = json_source_next(&object));) {
+        struct slice name = string_of(p, source);
+        char text[NAME_SIZE];
+        enum member m = KEY;
+        while (m < end && !slice_equal_text(name, member_names[m])) m++;
+        if (m == end)
+            return fail(p, name_text(source, text),
                         "is unknown; a record has a key, a value, headers and a partition");
+        if (out->at[m].n > 0) return fail(p, member_names[m], "is repeated");
+        out->at[m] = json_source_next(&object);
     }
     return true;
 }
 
-static bool parse_header_array(const struct parser *p, struct json_source headers, struct writer *w)
+static bool parse_header_element(const struct parser *p, struct slice item, struct record_header *h)
 {
-    for (size_t i = 0; i < json_array_size(headers.value); i++) {
-        struct json_source item = { json_array_get(headers.value, i),
-                                    json_source_next(&headers.text) };
-        struct record_header h = { 0 };
-        if (!check_members(p, item.value, header_members) ||
-            !parse_field(p, item, &key_field, FIELD_TEXT, &h.key) ||
-            !parse_field(p, item, &value_field, field_encoding_of_headers(p->usual), &h.value))
-            return false;
-        if (slice_is_null(h.key)) return fail(p, "headers", "has an element without a key");
-        record_header_encode(w, h.key, h.value);
-    }
-    return true;
+    struct members m;
+    if (!find_members(p, item, HEADERS, &m) || !parse_field(p, &m, KEY, FIELD_TEXT, &h->key) ||
+        !parse_field(p, &m, VALUE, field_encoding_of_headers(p->usual), &h->value))
+        return false;
+    return !slice_is_null(h->key) || fail(p, "headers", "has an element without a key");
 }
 
-static bool parse_header_object(const struct parser *p, json_t *headers, struct writer *w)
+static bool parse_header_member(const struct parser *p, struct slice name, struct slice value,
+                                struct record_header *h)
 {
-    if (!json_is_object(headers)) return fail(p, "headers", "must be an array or an object");
-    for (void *it = json_object_iter(headers); it != NULL;
-         it = json_object_iter_next(headers, it)) {
-        const char *key = json_object_iter_key(it);
-        struct json_source source = { .value = json_object_iter_value(it) };
-        struct slice value;
-        if (!decode(p, key, source, field_encoding_of_headers(p->usual), &value)) return false;
-        record_header_encode(w, slice_of_text(key), value);
-    }
-    return true;
+    char text[NAME_SIZE];
+    return decode(p, name_text(name, text), name, FIELD_TEXT, &h->key) &&
+           decode(p, text, value, field_encoding_of_headers(p->usual), &h->value);
 }
 
-static bool parse_headers(const struct parser *p, struct json_source headers, struct record *out)
+static bool parse_headers(const struct parser *p, struct slice headers, struct record *out)
 {
-    if (is_absent(headers.value)) return true;
+    bool is_array = begins_with(headers, '['), is_valid = true;
+    if (is_absent(headers)) return true;
+    if (!is_array && !begins_with(headers, '{'))
+        return fail(p, "headers", "must be an array or an object");
     struct writer w;
     writer_init(&w, NULL);
-    bool is_valid = json_is_array(headers.value) ? parse_header_array(p, headers, &w)
-                                                 : parse_header_object(p, headers.value, &w);
+    for (struct slice item; is_valid && !slice_is_null(item = json_source_next(&headers));) {
+        struct record_header h = { 0 };
+        is_valid = is_array ? parse_header_element(p, item, &h)
+                            : parse_header_member(p, item, json_source_next(&headers), &h);
+        if (is_valid) record_header_encode(&w, h.key, h.value);
+        out->headers_n++;
+    }
     struct buf *encoded = writer_finish_buf(&w);
     out->headers = arena_slice(&p->exchange->arena, buf_slice(encoded));
-    out->headers_n = (uint32_t)(json_array_size(headers.value) + json_object_size(headers.value));
     buf_unref(encoded);
     return is_valid;
 }
 
-static bool parse_partition(const struct parser *p, const json_t *value, int32_t *out)
+/* A comma or a brace follows the source. */
+static bool parse_partition(const struct parser *p, struct slice source, int32_t *out)
 {
-    double number = json_is_number(value) ? json_number_value(value) : -1;
+    char *end = NULL;
+    double number = is_absent(source) ? -1 : strtod((const char *)source.at, &end);
     *out = number >= 0 && number <= INT32_MAX ? (int32_t)number : -1;
-    return is_absent(value) || (*out >= 0 && *out == number) ||
+    return is_absent(source) || (end != (const char *)source.at && *out >= 0 && *out == number) ||
            fail(p, "partition", "must be an integer from 0");
 }
 
-static bool parse_record(const struct parser *p, struct json_source item, struct posted_record *out)
+static bool parse_record(const struct parser *p, struct slice item, struct posted_record *out)
 {
-    out->index = p->index;
-    if (!check_members(p, item.value, record_members)) return false;
-    if (json_object_get(item.value, "value") == NULL)
-        return fail(p, "value", "is missing; a tombstone has the value null");
-    return parse_field(p, item, &key_field, p->usual, &out->record.key) &&
-           parse_field(p, item, &value_field, p->usual, &out->record.value) &&
-           parse_headers(p, json_source_member(item, "headers"), &out->record) &&
-           parse_partition(p, json_object_get(item.value, "partition"), &out->partition);
+    struct members m;
+    *out = (struct posted_record){ .index = p->index };
+    if (!find_members(p, item, MEMBERS, &m)) return false;
+    if (m.at[VALUE].n == 0) return fail(p, "value", "is missing; a tombstone has the value null");
+    return parse_field(p, &m, KEY, p->usual, &out->record.key) &&
+           parse_field(p, &m, VALUE, p->usual, &out->record.value) &&
+           parse_headers(p, m.at[HEADERS], &out->record) &&
+           parse_partition(p, m.at[PARTITION], &out->partition);
 }
 
-static bool parse_records(struct parser *p, struct json_source body, struct posted_record **out)
+/* Null unless the body has only that array. */
+static struct slice find_records(const struct parser *p, struct slice body)
 {
-    struct json_source records = json_source_member(body, "records");
-    size_t n = json_array_size(records.value);
-    if (n == 0 || n > LIMIT_HTTP_API_RECORDS || json_object_size(body.value) != 1)
-        return route_fail(p->exchange, ROUTE_INVALID_RECORD,
-                          "The body must have only 'records', an array of 1 to %d objects such as "
-                          "{\"key\":\"k\",\"value\":\"v\"}.",
-                          LIMIT_HTTP_API_RECORDS);
-    *out = allocate(p->exchange, n * sizeof **out);
-    for (; p->index < n; p->index++) {
-        struct json_source item = { json_array_get(records.value, p->index),
-                                    json_source_next(&records.text) };
-        if (!parse_record(p, item, &(*out)[p->index])) return false;
-    }
-    return true;
+    if (!begins_with(body, '{') ||
+        !slice_equal_text(string_of(p, json_source_next(&body)), "records"))
+        return SLICE_NULL;
+    struct slice records = json_source_next(&body);
+    return begins_with(records, '[') && body.n == 1 ? records : SLICE_NULL;
 }
 
 uint32_t record_json_parse(struct exchange *x, enum field_encoding usual,
                            struct posted_record **out)
 {
     struct slice text = x->request.body;
-    if (memchr(text.at, '\0', text.n) != NULL) { /* jansson overlooks one after a number */
-        route_fail(x, ROUTE_BAD_REQUEST, "The body contains a NUL byte. It must be JSON in UTF-8.");
-        return 0;
-    }
-    json_error_t error;
-    json_t *body =
-        json_loadb((const char *)text.at, text.n,
-                   JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, &error);
-    if (body == NULL) {
-        route_fail(x, ROUTE_BAD_REQUEST, "The body is not valid JSON: %s at byte %d.", error.text,
-                   error.position);
-        return 0;
-    }
+    size_t position, n = 0;
+    const char *problem = json_source_check(text, &position);
+    if (problem != NULL)
+        return route_fail(x, ROUTE_BAD_REQUEST,
+                          "The body is not valid JSON in UTF-8: %s at byte %zu.", problem,
+                          position);
     struct parser p = { .exchange = x, .usual = usual };
-    struct json_source source = { body, json_source_compact(text, allocate(x, text.n)) };
-    bool is_valid = parse_records(&p, source, out);
-    json_decref(body);
-    return is_valid ? p.index : 0;
+    struct slice records = find_records(&p, json_source_compact(text, allocate(x, text.n)));
+    for (struct slice rest = records; !slice_is_null(json_source_next(&rest));) n++;
+    if (n == 0 || n > LIMIT_HTTP_API_RECORDS)
+        return route_fail(x, ROUTE_INVALID_RECORD,
+                          "The body must have only 'records', an array of 1 to %d objects such as "
+                          "{\"key\":\"k\",\"value\":\"v\"}.",
+                          LIMIT_HTTP_API_RECORDS);
+    *out = allocate(x, n * sizeof **out);
+    for (; p.index < n; p.index++)
+        if (!parse_record(&p, json_source_next(&records), &(*out)[p.index])) return 0;
+    return p.index;
 }

@@ -6,13 +6,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/rest/json_source.h"
 #include "broker/rest/routes.h"
 #include "common/base/assert.h"
 
-enum {
-    CHECK_BYTES_MAX = MIB(96), /* of memory to find out whether one field is JSON */
-    TEXT_BYTES_MAX = MIB(4),   /* escapes can make a text six times as long */
-};
+enum { TEXT_BYTES_MAX = MIB(4) }; /* escapes can make a text six times as long */
 
 /* Returns room for n more bytes and a NUL, or NULL. */
 static char *extend(struct rest_printer *p, size_t n)
@@ -46,20 +44,12 @@ static void print(struct rest_printer *p, const char *text)
 /* The JSON value null is not printed as such, because it would look like a tombstone. */
 static bool print_json(struct rest_printer *p, struct slice bytes)
 {
-    size_t needed_bytes = exchange_json_bytes(bytes);
-    /* jansson overlooks a NUL after a number. */
-    if (needed_bytes > CHECK_BYTES_MAX || memchr(bytes.at, '\0', bytes.n) != NULL) return false;
-    if (!exchange_reserve(p->exchange, needed_bytes)) {
-        p->has_failed = true;
-        return false;
-    }
-    json_t *value = json_loadb((const char *)bytes.at, bytes.n,
-                               JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL);
-    bool is_json = value != NULL && !json_is_null(value);
-    json_decref(value);
-    exchange_release(p->exchange, needed_bytes);
-    if (is_json) append((const char *)bytes.at, bytes.n, p);
-    return is_json;
+    size_t position, first = 0;
+    if (json_source_check(bytes, &position) != NULL) return false;
+    while (bytes.at[first] <= ' ') first++;
+    if (bytes.at[first] == 'n') return false;
+    append((const char *)bytes.at, bytes.n, p);
+    return true;
 }
 
 static bool print_text(struct rest_printer *p, struct slice bytes)

@@ -30,8 +30,12 @@ static int request(struct flotilla *f, struct slice line, struct arena *a)
     json_error_t error;
     json_t *body =
         json_loadb(r->body, r->body_bytes, JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, &error);
+    /* A record may hold JSON that is valid, but beyond jansson. */
     ASSERT(body != NULL || strstr(r->content_type, "json") == NULL ||
-           json_error_code(&error) == json_error_stack_overflow);
+           json_error_code(&error) == json_error_stack_overflow ||
+           json_error_code(&error) == json_error_numeric_overflow ||
+           json_error_code(&error) == json_error_null_byte_in_key ||
+           strstr(error.text, "invalid Unicode") != NULL);
     ASSERT(status == 200 ||
            (int)json_number_value(json_object_get(body, "error_code")) / 100 == status);
     ASSERT(status != 503);
