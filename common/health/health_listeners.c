@@ -76,8 +76,22 @@ static void compare_with_others(struct problems *ps, const struct cluster_status
     }
 }
 
+static void add_full(struct problems *ps, const struct cluster_status_full_listener *l)
+{
+    struct remedy_node node =
+        l->role == NODE_ROLE_BROKER ? REMEDY_BROKER(l->node_id) : REMEDY_CONTROLLER(l->node_id);
+    const char *name = problems_copy(ps, l->name);
+    if (problems_add(ps, PROBLEM_LISTENER_FULL,
+                     problems_text(ps, "%s-%d/%s", node.role, node.id, name),
+                     "listener %s of %s %d was at a limit of its connections in the last minute",
+                     name, node.role, node.id))
+        remedy_act(ps, REMEDY_RECONFIGURE, node,
+                   "raise the limit that its log names, or spread the clients over more nodes");
+}
+
 void health_of_listeners(struct problems *ps, const struct cluster_status_response *s)
 {
+    for (uint32_t i = 0; i < s->full_listeners.n; i++) add_full(ps, &s->full_listeners.at[i]);
     for (uint32_t i = 0; i < s->brokers.n; i++)
         if (health_broker_serves(&s->brokers.at[i])) compare_with_others(ps, s, &s->brokers.at[i]);
 }

@@ -169,6 +169,12 @@ static const struct problem_row rows[PROBLEM_CODES] = {
                    "settings.",
         .remedy = "Run `flotilla cluster status --check --listener NAME` where its clients run.",
     },
+    [PROBLEM_LISTENER_FULL] = {
+        "listener_full", PROBLEM_SEVERITY_WARNING, "listener",
+        .meaning = "In the last minute, a limit has made the listener close a connection or refuse "
+                   "a long poll.",
+        .remedy = "Raise the limit that the node's log names, or spread the clients over more nodes.",
+    },
 
     /* Certificates */
     [PROBLEM_CERTIFICATE_EXPIRED] = {

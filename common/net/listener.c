@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
+#include "common/net/listener_limit.h"
 
 enum { CONNECTIONS_MAX_DEFAULT = 10000 };
 
@@ -248,6 +249,11 @@ const struct connection_stats *listener_stats(const struct listener *l)
 uint64_t listener_turned_away(const struct listener *l)
 {
     return l->turned_away;
+}
+
+bool listener_was_full(const struct listener *l)
+{
+    return l->turned_away > 0 && env_now_us(l->opts.env) / 1000000 < l->said_s + LISTENER_FULL_S;
 }
 
 const struct handshake_stats *listener_handshake_stats(const struct listener *l)

@@ -49,6 +49,8 @@ size_t listener_connections(const struct listener *l);
 const struct connection_stats *listener_stats(const struct listener *l);
 /* Accepted and closed at once because of a bound. */
 uint64_t listener_turned_away(const struct listener *l);
+/* Whether that has happened within LISTENER_FULL_S. */
+bool listener_was_full(const struct listener *l);
 const struct handshake_stats *listener_handshake_stats(const struct listener *l);
 bool listener_is_internal(const struct listener *l);
 size_t listener_plaintext_connections(const struct listener *l);

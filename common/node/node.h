@@ -14,6 +14,7 @@
 #include "common/base/diagnostics.h"
 #include "common/identity/identity.h"
 #include "common/identity/reserve.h"
+#include "common/net/listener_limit.h"
 #include "common/raft/host.h"
 #include "common/rpc/mesh.h"
 #include "common/rpc/service.h"
@@ -95,6 +96,7 @@ struct node {
     struct service *service;
     struct bucket *bucket; /* of tiered storage; NULL if none is configured */
     struct diagnostics diagnostics;
+    struct listener_limit http_limit;
     struct directory_check *check;
     /* private */
     struct witness *witness;

@@ -113,6 +113,11 @@ static void count_plaintext(void *arg, struct listener *l)
         status->plaintext_client_connections += count;
 }
 
+static void find_full(void *name, struct listener *l)
+{
+    if (listener_was_full(l)) *(const char **)name = listener_name(l);
+}
+
 void node_checks_refresh(struct node *n)
 {
     const struct secure *secure = n->env->secure;
@@ -125,6 +130,9 @@ void node_checks_refresh(struct node *n)
     status.is_configured = status.authorization != 0 || status.tls_mode != SECURE_OFF ||
                            status.has_reload_failed || status.certificate_expires_ms != 0;
     if (status.is_configured) service_each_listener(n->service, count_plaintext, &status);
+    const char *full = env_now_us(n->env) < n->http_limit.until_us ? n->http_limit.listener : "";
+    service_each_listener(n->service, find_full, &full);
+    slice_to_text(slice_of_text(full), status.full_listener, sizeof status.full_listener);
     n->identity.security = status;
 }
 

@@ -2,7 +2,7 @@
 
 #include "common/node/node_checks.h"
 
-static void add(struct controller *c, enum process_role role, int32_t node_id,
+static void add(struct controller *c, enum process_role role, int32_t node_id, struct arena *arena,
                 struct cluster_status_response *a)
 {
     bool is_self = role == PROCESS_CONTROLLER && node_id == c->config->node_id;
@@ -10,6 +10,12 @@ static void add(struct controller *c, enum process_role role, int32_t node_id,
         acquaintances_find(c->node.known, (struct process_id){ node_id, role });
     if (!is_self && g == NULL) return;
     const struct security_status *status = is_self ? &c->node.identity.security : &g->security;
+    if (status->full_listener[0] != '\0')
+        a->full_listeners.at[a->full_listeners.n++] = (struct cluster_status_full_listener){
+            .role = (enum node_role)role,
+            .node_id = node_id,
+            .name = arena_slice(arena, slice_of_text(status->full_listener)),
+        };
     a->security.at[a->security.n++] = (struct cluster_status_process_security){
         .role = (enum node_role)role,
         .node_id = node_id,
@@ -27,16 +33,18 @@ void security_report_add(struct controller *c, struct arena *arena,
                          struct cluster_status_response *a)
 {
     bool is_used = false;
-    if (!cluster_status_process_security_array_init(&a->security, arena,
-                                                    a->controllers.n + a->brokers.n))
-        return;
-    a->security.n = 0;
+    uint32_t n = a->controllers.n + a->brokers.n;
+    bool has_room = cluster_status_process_security_array_init(&a->security, arena, n) &&
+                    cluster_status_full_listener_array_init(&a->full_listeners, arena, n);
+    a->security.n = a->full_listeners.n = 0;
+    if (!has_room) return;
     node_checks_refresh(&c->node);
     for (uint32_t i = 0; i < a->controllers.n; i++)
         if (a->controllers.at[i].is_connected)
-            add(c, PROCESS_CONTROLLER, a->controllers.at[i].node_id, a);
+            add(c, PROCESS_CONTROLLER, a->controllers.at[i].node_id, arena, a);
     for (uint32_t i = 0; i < a->brokers.n; i++)
-        if (a->brokers.at[i].is_connected) add(c, PROCESS_BROKER, a->brokers.at[i].node_id, a);
+        if (a->brokers.at[i].is_connected)
+            add(c, PROCESS_BROKER, a->brokers.at[i].node_id, arena, a);
     for (uint32_t i = 0; i < a->security.n; i++) is_used |= a->security.at[i].is_configured;
     if (!is_used) a->security.n = 0;
 }

@@ -17,6 +17,7 @@
 #include "tests/sim/cluster/sim_secure.h"
 #include "tests/sim/cluster/staging_client.h"
 #include "tests/sim/cluster/txn_workload.h"
+#include "tests/unit/common/rpc/raw.h"
 
 enum { NODES = 3, PARTITIONS = 3, EVIDENCE_MS = 12000, FAILOVER_MS = 30000, REPAIR_MS = 400000 };
 
@@ -476,6 +477,27 @@ STORY(a_certificate_fails_the_check_only_once_it_has_expired)
     assert_false(is_healthy());
     op.act = renew;
     follow_advice();
+    end_scene();
+}
+
+STORY(a_listener_at_its_limit_is_a_warning_until_the_limit_is_raised)
+{
+    enum { CONNECTIONS = 17 };
+    begin_with(seed, usual_options());
+    int node = any_broker();
+    restart_with(node, (const char *[]){ "max.connections=16", NULL });
+    follow_advice();
+    struct raw *clients = calloc(CONNECTIONS, sizeof *clients);
+    for (int i = 0; i < CONNECTIONS; i++)
+        raw_open(&clients[i], flotilla_process(f, CONTROLLER(1)),
+                 TEXT("broker%d", node - BROKER(0)), BROKER_PORT);
+    AWAIT(PROBLEM_LISTENER_FULL);
+    assert_true(is_healthy());
+    cures[node] = 1U << REMEDY_RECONFIGURE;
+    follow_advice();
+    assert_int_equal(cures[node], 0);
+    for (int i = 0; i < CONNECTIONS; i++) raw_close(&clients[i]);
+    free(clients);
     end_scene();
 }
 
