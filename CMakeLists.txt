@@ -217,7 +217,7 @@ flotilla_library(raft     DIR common/raft                              LIBS stor
 flotilla_library(identity DIR common/identity                          LIBS env proto)
 flotilla_library(security DIR common/security                          LIBS env proto PkgConfig::CRYPTO)
 flotilla_library(tls      DIR common/tls                               LIBS net security PkgConfig::SSL)
-flotilla_library(net_http DIR common/net     ONLY ^http                LIBS net tls PkgConfig::MICROHTTPD)
+flotilla_library(net_http DIR common/net     ONLY ^http                LIBS env_uv net tls PkgConfig::MICROHTTPD PkgConfig::GNUTLS)
 flotilla_library(cloud    DIR common/cloud                             LIBS env config curl_loader PkgConfig::CRYPTO PkgConfig::EXPAT PkgConfig::JANSSON)
 flotilla_library(rpc      DIR common/rpc                               LIBS cloud identity net security)
 flotilla_library(kafka_client DIR common/kafka_client                  LIBS rpc)

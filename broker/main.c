@@ -13,7 +13,11 @@ static enum status open_broker(struct env *env, const struct config *config, voi
     *out = b;
     if (s != STATUS_OK) return s;
     struct http_api_server_opts opts = {
-        .env = env, .config = b->config, .metrics = b->node.metrics, .gateway = b->gateway
+        .env = env,
+        .config = b->config,
+        .metrics = b->node.metrics,
+        .gateway = b->gateway,
+        .at_limit = &b->node.http_limit,
     };
     return http_api_server_open(&opts, &b->http_api_server, err);
 }
@@ -54,6 +58,11 @@ static bool has_caught_up(void *self, char reason[256])
     return caught_up_poll(((struct broker *)self)->agent, reason);
 }
 
+static struct listener_limit *http_limit_of(void *self)
+{
+    return &((struct broker *)self)->node.http_limit;
+}
+
 static struct metrics *metrics_of(void *self)
 {
     return ((struct broker *)self)->node.metrics;
@@ -75,6 +84,7 @@ int main(int argc, char **argv)
         .has_caught_up = has_caught_up,
         .metrics = metrics_of,
         .diagnostics = diagnostics_of,
+        .http_limit = http_limit_of,
         .reload = reload,
     };
     return program_main(&program, argc, argv, environ);

@@ -245,8 +245,8 @@ http_api.listen: ""
 # Allowed: text of 0 to 511 bytes.
 http_api.hosts: ""
 
-# Connections that the HTTP API accepts. Each has a thread. Three quarters of them may wait in
-# long polls.
+# Connections that the HTTP API keeps open. Each has a thread. Three quarters of them may wait
+# in long polls. At the limit, the one that has been idle longest is closed.
 # Allowed: 4 to 20000.
 http_api.max_connections: 2000
 
@@ -293,7 +293,7 @@ low_disk: 256MiB
 max.connections: 10000
 
 # Maximum number of open connections from one address to one listener. Further connections are
-# closed immediately.
+# closed immediately. The HTTP API closes an idle one instead.
 # Allowed: 1 to 1000000.
 max.connections.per.ip: 2000
 

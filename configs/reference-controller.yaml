@@ -217,7 +217,7 @@ memory: 256MiB
 max.connections: 10000
 
 # Maximum number of open connections from one address to one listener. Further connections are
-# closed immediately.
+# closed immediately. The HTTP API closes an idle one instead.
 # Allowed: 1 to 1000000.
 max.connections.per.ip: 2000
 

@@ -63,6 +63,11 @@ static struct diagnostics *diagnostics_of(void *self)
     return &((struct controller *)self)->node.diagnostics;
 }
 
+static struct listener_limit *http_limit_of(void *self)
+{
+    return &((struct controller *)self)->node.http_limit;
+}
+
 static struct metrics *metrics_of(void *self)
 {
     return ((struct controller *)self)->node.metrics;
@@ -134,6 +139,7 @@ int main(int argc, char **argv)
         .site = site_of,
         .metrics = metrics_of,
         .diagnostics = diagnostics_of,
+        .http_limit = http_limit_of,
         .reload = reload,
         .recover = recover,
         .recover_free = free_recovery,

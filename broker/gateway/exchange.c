@@ -156,7 +156,7 @@ static void check_readiness(struct exchange *x, void *arg)
 
 static bool asks_for_readiness(const struct exchange_request *r)
 {
-    return strcmp(r->target, "/readyz") == 0 &&
+    return (strcmp(r->target, "/readyz") == 0 || strncmp(r->target, "/readyz?", 8) == 0) &&
            (strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0);
 }
 
@@ -176,6 +176,10 @@ static bool admit(struct exchange_state *s)
     if (objection != NULL) return exchange_reject(s, EXCHANGE_FORBIDDEN, objection);
     exchange_login_prepare(s);
     if (s->is_rejected) return false;
+    /* Windows tools begin UTF-8 with a byte order mark. A signature covers it. */
+    struct slice body = x->request.body;
+    if (body.n >= 3 && memcmp(body.at, "\xef\xbb\xbf", 3) == 0)
+        x->request.body = slice_of(body.at + 3, body.n - 3);
     size_t needed_bytes = exchange_json_bytes(x->request.body);
     if (needed_bytes > UNAUTHENTICATED_BYTES_MAX && s->login_state != LOGIN_DONE &&
         !exchange_run(x, do_nothing, NULL))

@@ -50,6 +50,8 @@ struct exchange {
     struct arena arena;    /* freed after the response; an allocation can fail */
     uint64_t number;       /* counts the requests since this broker started */
     const char *operation; /* a static label for the metrics, which the protocol sets */
+    /* Not 0: a quota has refused the request, all of whose calls fail. It says for how long. */
+    unsigned retry_after_s;
 };
 
 /* Why the gateway itself rejects a request. */

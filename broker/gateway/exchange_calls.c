@@ -12,12 +12,14 @@
  * repetition, the leases that no reply has listed are taken back. */
 #include "broker/gateway/gateway_impl.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "broker/coordinator/coordinator_shard.h"
 #include "broker/gateway/gateway_apis.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
+#include "common/rpc/throttle.h"
 #include "proto/gen/api.h"
 #include "proto/message_type.h"
 
@@ -142,16 +144,47 @@ static void on_local_reply(struct relayed *local, enum status result, struct pie
 
 /* ---- starting ---- */
 
-/* A quarter of the connections stays free for the requests that would end the waits. */
+/* A quarter of the connections stays free for the requests that would end the waits. That also holds
+ * for those of one address, which may be a load balancer's. Returns the option that stands in the way. */
+static const char *limit_of_waits(const struct exchange_state *s)
+{
+    const struct gateway *g = s->gateway;
+    size_t own_n = 0, own_max = (size_t)g->opts.config->security.max_connections_per_ip * 3 / 4;
+    if (g->waiting_n >= g->connections_max * 3 / 4) return "http_api.max_connections";
+    if (g->waiting_n < own_max || own_max == 0) return NULL;
+    LIST_FOR_EACH(it, &g->running)
+    {
+        const struct exchange_state *other = LIST_ENTRY(it, struct exchange_state, node);
+        own_n += other->is_waiting &&
+                 memcmp(&other->x.request.ip, &s->x.request.ip, sizeof(struct env_ip)) == 0;
+    }
+    return own_n >= own_max ? "max.connections.per.ip" : NULL;
+}
+
+static bool refuse_wait(struct exchange_state *s, const char *option)
+{
+    struct gateway *g = s->gateway;
+    char text[128], left_out[TRACE_LEFT_OUT_SIZE];
+    listener_limit_note(&g->opts.node->http_limit, g->opts.env, GATEWAY_LISTENER);
+    if (trace_ration_take(&g->log, env_now_us(g->opts.env), left_out))
+        TRACE_WARN(g->opts.env->trace,
+                   "long poll refused: too many wait listener=%s waiting=%zu option=%s%s",
+                   GATEWAY_LISTENER, g->waiting_n, option, left_out);
+    snprintf(text, sizeof text,
+             "Too many long polls wait on this broker. Try again, or raise the broker's %s.",
+             option);
+    return exchange_reject(s, EXCHANGE_BUSY, text);
+}
+
 static bool admit_wait(struct exchange_state *s)
 {
     struct gateway *g = s->gateway;
     if (g->state != GATEWAY_OPEN) return false;
     if (s->is_waiting) return true;
-    if (g->waiting_n >= g->connections_max * 3 / 4 || !s->transport->on_wait(s->transport))
-        return exchange_reject(s, EXCHANGE_BUSY,
-                               "Too many long polls wait on this broker. Try again, or raise the "
-                               "broker's http_api.max_connections.");
+    if (s->is_rejected) return false;
+    const char *limit = limit_of_waits(s);
+    if (limit != NULL || !s->transport->on_wait(s->transport))
+        return refuse_wait(s, limit != NULL ? limit : "limit of open files");
     s->is_waiting = true;
     g->waiting_n++;
     return true;
@@ -220,13 +253,46 @@ static struct buf *encode_request(struct started_call *c)
     return writer_finish_buf(&w);
 }
 
+static struct request_header quota_header(int16_t api_key)
+{
+    return (struct request_header){ .api_key = api_key,
+                                    .client_id = slice_of_text(GATEWAY_CLIENT_ID) };
+}
+
+/* The first call decides for the whole request, so one that is refused has changed nothing. */
+static bool is_within_quotas(struct exchange_state *s, int16_t api_key)
+{
+    if (api_key == API_FETCH) return true; /* the leader counts those bytes, and refuses */
+    if (s->is_admitted || s->x.retry_after_s > 0) return s->is_admitted;
+    struct request_header header = quota_header(api_key);
+    uint64_t debt_us =
+        throttle_debt_us(service_throttle(s->gateway->opts.node->service), &s->principal, &header);
+    s->is_admitted = debt_us <= RELAYED_HOLD_US_MAX;
+    if (!s->is_admitted) s->x.retry_after_s = (unsigned)(debt_us / 1000000);
+    return s->is_admitted;
+}
+
+/* There is no connection to mute, so a response that leaves a debt is held back. */
+static void charge_write(struct exchange_state *s, size_t size_bytes)
+{
+    struct throttle *throttle = service_throttle(s->gateway->opts.node->service);
+    struct request_header header = quota_header(API_PRODUCE);
+    throttle_charge_write(throttle, &s->principal, &header, size_bytes);
+    uint64_t hold_us = throttle_debt_us(throttle, &s->principal, &header);
+    if (hold_us > RELAYED_HOLD_US_MAX) hold_us = RELAYED_HOLD_US_MAX;
+    if (hold_us > 0) exchange_pause(s, hold_us / 1000 + 1);
+}
+
 static enum kafka_error admit_call(struct exchange_state *s, struct exchange_call *call)
 {
+    bool reads =
+        call->api_key == API_FETCH || gateway_call_is_receive(call->api_key, call->request);
+    s->is_reading |= reads;
+    if (!is_within_quotas(s, call->api_key)) return KAFKA_THROTTLING_QUOTA_EXCEEDED;
     if (call->target == EXCHANGE_COORDINATOR && !find_coordinator(s->gateway->opts.cluster, call))
         return KAFKA_COORDINATOR_NOT_AVAILABLE;
     /* The reply to a receive is kept whatever its size, so none starts while memory is overdrawn. */
-    if ((call->api_key == API_FETCH || gateway_call_is_receive(call->api_key, call->request)) &&
-        atomic_load(&s->gateway->memory_bytes) > LIMIT_HTTP_API_MEMORY_BYTES)
+    if (reads && atomic_load(&s->gateway->memory_bytes) > LIMIT_HTTP_API_MEMORY_BYTES)
         return KAFKA_THROTTLING_QUOTA_EXCEEDED;
     call->is_canceled = call->wait_ms > 0 && !admit_wait(s);
     return call->is_canceled ? KAFKA_REQUEST_TIMED_OUT : KAFKA_NONE;
@@ -253,6 +319,7 @@ void exchange_start(struct exchange *x, struct exchange_call *call)
     list_init(&c->node);
     list_push_back(&s->calls, &c->node);
     s->pending_n++;
+    if (call->api_key == API_PRODUCE) charge_write(s, body->size_bytes);
     struct piece piece = { body, buf_slice(body) };
     struct relay_request envelope = envelope_of(s);
     envelope.timeout_ms = (int32_t)call->wait_ms;

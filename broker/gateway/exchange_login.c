@@ -6,11 +6,15 @@
 #include <strings.h>
 
 #include "common/base/java_hash.h"
+#include "common/rpc/gate.h"
+#include "proto/gen/access_tables.h"
 
 enum {
     PASSWORD_METHODS = CONFIG_AUTH_PLAIN | CONFIG_AUTH_SCRAM_SHA_256 | CONFIG_AUTH_SCRAM_SHA_512,
     AUDIT_EVERY_MS = 60000,
 };
+
+static const char UNCHECKED[] = "The credentials cannot be checked now. Try again.";
 
 static bool has_scheme(const char *authorization, const char *scheme)
 {
@@ -77,17 +81,57 @@ static void audit_success(struct exchange_state *s, const char *mechanism)
                                         .mechanism = mechanism });
 }
 
+static struct authenticator *authenticator_of(const struct exchange_state *s)
+{
+    return gate_authenticator(service_gate(s->gateway->opts.node->service));
+}
+
+static bool is_credential_current(const struct exchange_state *s)
+{
+    struct slice user = principal_name(&s->principal);
+    if (s->method == AUTH_PLAIN)
+        return s->password_stamp == authenticator_password_stamp(authenticator_of(s), user);
+    if (s->method == AUTH_OAUTHBEARER)
+        return s->login.lifetime_ms == 0 ||
+               env_now_ms(s->gateway->opts.env) < s->logged_in_ms + (uint64_t)s->login.lifetime_ms;
+    const struct stored_access_key *key =
+        authenticator_access_key(authenticator_of(s), slice_of_text(s->claim.key_id));
+    return key != NULL && slice_equal(key->user, user);
+}
+
+bool exchange_login_review(struct exchange_state *s)
+{
+    static const char revoked[] = "The credentials were revoked or expired during the request.";
+    if (s->method == AUTH_NONE || s->is_rejected ||
+        (is_credential_current(s) && !authenticator_denies(authenticator_of(s), &s->principal)))
+        return true;
+    if (!authenticator_knows_users(authenticator_of(s)))
+        return exchange_reject(s, EXCHANGE_UNAVAILABLE, UNCHECKED);
+    audit_record(service_audit(s->gateway->opts.node->service),
+                 &(struct audit_event){ .kind = AUDIT_SESSION_END,
+                                        .outcome = AUDIT_DENIED,
+                                        .principal = &s->principal,
+                                        .ip = &s->x.request.ip,
+                                        .listener = GATEWAY_LISTENER,
+                                        .detail = revoked });
+    return exchange_reject(s, EXCHANGE_BAD_CREDENTIALS, revoked);
+}
+
 static void on_login(struct http_login *login, enum sasl_result result)
 {
     struct exchange_state *s = CONTAINER_OF(login, struct exchange_state, login);
     if (result == SASL_SUCCESS) {
         s->principal = login->principal;
+        s->method = login->method;
+        s->logged_in_ms = env_now_ms(login->env);
+        if (s->method == AUTH_PLAIN)
+            s->password_stamp =
+                authenticator_password_stamp(authenticator_of(s), principal_name(&s->principal));
         audit_success(s, auth_method_name(login->method));
     } else if (result == SASL_FAILURE) {
         exchange_reject(s, EXCHANGE_BAD_CREDENTIALS, "The user name, password or token is wrong.");
     } else {
-        exchange_reject(s, EXCHANGE_UNAVAILABLE,
-                        "The credentials cannot be checked now. Try again.");
+        exchange_reject(s, EXCHANGE_UNAVAILABLE, UNCHECKED);
     }
     exchange_on_login(s);
 }
@@ -102,6 +146,7 @@ static void check_signature(struct exchange_state *s)
     };
     struct key_login login =
         key_login_check(s->gateway->opts.node->service, &s->claim, &s->x.request.ip);
+    s->method = AUTH_ACCESS_KEY;
     if (login.result == KEY_LOGIN_SUCCESS)
         s->principal = login.principal;
     else

@@ -3,7 +3,8 @@
  * 1. Check that this broker can serve.
  * 2. Authenticate the request, unless an earlier run has.
  * 3. Call the step, which may start calls or a pause.
- * 4. When those have ended, hand the exchange back to its thread.
+ * 4. When those have ended, hand the exchange back to its thread. A run that has waited or read
+ *    first checks the credentials again, so no record goes to a user that has been revoked.
  *
  * A rejection skips to step 4, and every later run of the request fails at once. */
 #include "broker/gateway/gateway_impl.h"
@@ -39,7 +40,8 @@ void exchange_settle(struct exchange_state *s)
     if (s->pending_n > 0 || s->login_state == LOGIN_RUNNING || env_timer_is_running(&s->pause))
         return;
     if (s->is_waiting) g->waiting_n--;
-    s->is_waiting = false;
+    if (s->is_waiting || s->is_reading) (void)exchange_login_review(s);
+    s->is_waiting = s->is_reading = false;
     list_remove(&s->node);
     copy_status(s);
     s->transport->on_run_end(s->transport);
@@ -123,10 +125,14 @@ static void on_pause_over(struct env_timer *t)
     exchange_settle(CONTAINER_OF(t, struct exchange_state, pause));
 }
 
+void exchange_pause(struct exchange_state *s, uint64_t duration_ms)
+{
+    env_timer_start(s->gateway->opts.env, &s->pause, duration_ms, on_pause_over);
+}
+
 static void start_pause(struct exchange *x, void *duration_ms)
 {
-    env_timer_start(exchange_env(x), &exchange_state_of(x)->pause, *(uint32_t *)duration_ms,
-                    on_pause_over);
+    exchange_pause(exchange_state_of(x), *(uint32_t *)duration_ms);
 }
 
 bool exchange_sleep(struct exchange *x, uint32_t duration_ms)

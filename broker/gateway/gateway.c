@@ -3,9 +3,26 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/rpc/gate.h"
 
 /* A waiting connection takes two descriptors, and three quarters stay with logs and Kafka's clients. */
 enum { DESCRIPTORS_PER_CONNECTION = 8 };
+
+static void end_revoked_waits(struct env_deferred *d)
+{
+    struct gateway *g = CONTAINER_OF(d, struct gateway, review);
+    LIST_FOR_EACH_SAFE(it, &g->running)
+    {
+        struct exchange_state *s = LIST_ENTRY(it, struct exchange_state, node);
+        if (s->is_waiting && !exchange_login_review(s)) exchange_interrupt(s);
+    }
+}
+
+static void on_users_changed(void *arg)
+{
+    struct gateway *g = arg;
+    if (g->waiting_n > 0) env_defer(g->opts.env, &g->review, end_revoked_waits);
+}
 
 struct gateway *gateway_new(const struct gateway_opts *opts)
 {
@@ -19,12 +36,18 @@ struct gateway *gateway_new(const struct gateway_opts *opts)
     if (g->connections_max > affordable) g->connections_max = (unsigned)affordable;
     g->leader = gateway_leader_new(g);
     g->metrics = gateway_metrics_new(g);
+    gate_watch(service_gate(opts->node->service), on_users_changed, g);
     return g;
 }
 
 unsigned gateway_connections_max(const struct gateway *g)
 {
     return g->connections_max;
+}
+
+void gateway_limit_connections(struct gateway *g, unsigned connections_max)
+{
+    g->connections_max = connections_max;
 }
 
 bool gateway_is_taking_back(const struct gateway *g)
@@ -41,7 +64,7 @@ struct relayed gateway_relayed(const struct gateway *g)
                              .kind = LISTENER_KAFKA,
                              .listener = listener->name,
                              .client_id = GATEWAY_CLIENT_ID,
-                             .rejects_debtors = true };
+                             .is_from_gateway = true };
 }
 
 static void interrupt_all(struct gateway *g)
@@ -79,6 +102,8 @@ void gateway_close(struct gateway *g, void (*on_closed)(void *arg), void *arg)
     g->on_closed = on_closed;
     g->on_closed_arg = arg;
     interrupt_all(g);
+    gate_watch(service_gate(g->opts.node->service), NULL, NULL);
+    env_defer_cancel(&g->review);
     take_back_cancel_all(g);
     gateway_leader_abandon_all(g->leader);
     gateway_check_closed(g);

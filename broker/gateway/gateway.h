@@ -32,6 +32,8 @@ bool gateway_is_taking_back(const struct gateway *g);
 
 /* http_api.max_connections, or fewer if the process has few file descriptors. */
 unsigned gateway_connections_max(const struct gateway *g);
+/* The listener accepts only so many. */
+void gateway_limit_connections(struct gateway *g, unsigned connections_max);
 
 /* ---- for transports ---- */
 

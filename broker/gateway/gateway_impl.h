@@ -37,7 +37,8 @@ struct gateway {
         struct env_ip ip;
         uint64_t until_ms;
     } audited[GATEWAY_AUDITED_LOGINS];
-    struct env_deferred closed;
+    struct trace_ration log;
+    struct env_deferred review, closed;
     void (*on_closed)(void *arg);
     void *on_closed_arg;
 };
@@ -58,6 +59,10 @@ struct exchange_state {
     struct sigv4_claim claim; /* if it has a signature */
     struct http_login login;
     struct principal principal;
+    enum auth_method method;
+    uint64_t logged_in_ms;
+    uint32_t password_stamp;
+    bool is_admitted; /* by the quotas */
     /* The receive that has leased messages for the response. */
     bool has_leases;
     struct receive_attempt leases;
@@ -69,6 +74,7 @@ struct exchange_state {
     size_t pending_n;  /* calls that have not ended */
     struct env_timer pause;
     bool is_in_step, is_waiting;
+    bool is_reading; /* a call may bring records */
     /* Copied on the loop, for the thread. */
     uint64_t now_ms;
     int64_t wall_ms;
@@ -100,6 +106,8 @@ void exchange_charge(struct exchange_state *s, size_t size_bytes);
 void exchange_on_login(struct exchange_state *s);
 /* Ends the run if nothing is pending. The exchange may be gone afterwards. */
 void exchange_settle(struct exchange_state *s);
+/* Keeps the run from ending for so long. */
+void exchange_pause(struct exchange_state *s, uint64_t duration_ms);
 /* Ends what the gateway's state no longer allows, and settles. */
 void exchange_interrupt(struct exchange_state *s);
 
@@ -109,6 +117,8 @@ void exchange_interrupt(struct exchange_state *s);
 void exchange_login_prepare(struct exchange_state *s);
 /* Leads to exchange_on_login, possibly from inside. */
 void exchange_login_start(struct exchange_state *s);
+/* Rejects the request and returns false if its credentials are no longer valid. */
+bool exchange_login_review(struct exchange_state *s);
 
 /* ---- exchange_calls.c ---- */
 

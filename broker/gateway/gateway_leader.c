@@ -21,7 +21,8 @@ enum {
     REMEMBER_MS = 30000, /* twice as long as a caller repeats a call */
     EXPIRY_STEP_MS = 250,
     FETCH_REPLY_BYTES_MAX = LIMIT_HTTP_API_BATCH_BYTES + KIB(64),
-    /* One append can end many waiting fetches, whose replies share a link with Raft. */
+    /* One append can end many waiting fetches, whose replies share a link with Raft. The others
+     * are repeated a little later. */
     UNSENT_FETCH_BYTES_ENOUGH = MIB(16),
 };
 
@@ -99,8 +100,7 @@ static enum kafka_error verdict_on(const struct served_call *c, enum status resu
     if (gateway_response_redirects(c->api_key, c->api_version, body)) return LEADER_REPLY_RETRY;
     if (c->api_key != API_FETCH) return KAFKA_NONE;
     if (body.n > FETCH_REPLY_BYTES_MAX) return KAFKA_MESSAGE_TOO_LARGE;
-    return account_is_full(&c->leader->unsent_fetches) ? KAFKA_THROTTLING_QUOTA_EXCEEDED
-                                                       : KAFKA_NONE;
+    return account_is_full(&c->leader->unsent_fetches) ? LEADER_REPLY_RETRY : KAFKA_NONE;
 }
 
 static void reply(struct served_call *c, enum status result, struct slice response)
@@ -131,11 +131,15 @@ static void on_served(struct relayed *relayed, enum status result, struct piece 
 }
 
 static void execute(struct gateway_leader *l, const struct relay_request *q,
-                    struct leader_caller caller, bool is_take_back)
+                    struct leader_caller caller)
 {
     bool is_wait = q->timeout_ms > 0;
     if (l->gateway->served_n >= (is_wait ? LIMIT_HTTP_API_CALLS / 2 : LIMIT_HTTP_API_CALLS)) {
         leader_reply(caller, KAFKA_THROTTLING_QUOTA_EXCEEDED, NULL);
+        return;
+    }
+    if (q->api_key == API_FETCH && account_is_full(&l->unsent_fetches)) {
+        leader_reply(caller, LEADER_REPLY_RETRY, NULL);
         return;
     }
     struct served_call *c = malloc(sizeof *c);
@@ -148,7 +152,6 @@ static void execute(struct gateway_leader *l, const struct relay_request *q,
                                .is_read_only = is_wait || q->api_key == API_FETCH,
                                .relayed = gateway_relayed(l->gateway) };
     c->relayed.cb = on_served;
-    c->relayed.rejects_debtors = !is_take_back;
     HASH_ADD(hh, l->served, key, sizeof c->key, c);
     l->gateway->served_n++;
     relayed_start(&c->relayed, q);
@@ -217,7 +220,7 @@ static void serve_call(void *owner, struct partition *p, struct slice body,
     bool is_take_back = reader_left(&reader) == sizeof(uint64_t);
     if (is_take_back) stop_call(l, (struct call_key){ read_uint64(&reader), caller.broker });
     if (reader_done(&reader) == STATUS_OK)
-        execute(l, &q, caller, is_take_back);
+        execute(l, &q, caller);
     else
         leader_reply(caller, KAFKA_INVALID_REQUEST, NULL);
     arena_close(&arena);

@@ -86,12 +86,6 @@ static void stop(struct http_site *site)
     bridge_stop(CONTAINER_OF(site, struct http_api_server, site)->bridge);
 }
 
-static struct http_files files_of(const struct http_api_server *s)
-{
-    const struct config_server_tls *tls = &s->opts.config->security.http_tls;
-    return (struct http_files){ .cert = s->is_tls ? tls->cert : NULL, .key = tls->key };
-}
-
 static double connections(void *arg)
 {
     const struct http_api_server *s = arg;
@@ -106,7 +100,8 @@ static enum status start_listening(struct http_api_server *s, struct err *err)
         .env = s->opts.env,
         .option = "http_api.listen",
         .at.port = at->port,
-        .files = files_of(s),
+        .name = "http_api",
+        .at_limit = s->opts.at_limit,
         .limits = { .connections = gateway_connections_max(s->opts.gateway),
                     .connections_per_ip = (unsigned)config->security.max_connections_per_ip,
                     .idle_timeout_s = IDLE_TIMEOUT_S,
@@ -116,12 +111,14 @@ static enum status start_listening(struct http_api_server *s, struct err *err)
     snprintf(opts.at.host, sizeof opts.at.host, "%s", at->host);
     enum status status = http_open(&opts, &s->http, err);
     if (status != STATUS_OK) return status;
+    unsigned connections_max = http_connections_max(s->http);
+    gateway_limit_connections(s->opts.gateway, connections_max);
     /* The logs keep as many files open as the streams leave them. */
-    s->descriptors_n = DESCRIPTORS_PER_CONNECTION * opts.limits.connections;
+    s->descriptors_n = DESCRIPTORS_PER_CONNECTION * connections_max;
     s->opts.env->streams_n += s->descriptors_n;
     char text[LIMIT_ADDRESS];
     TRACE_INFO(s->opts.env->trace, "listening listener=http_api address=%s max_connections=%u",
-               config_address_text(at, text), opts.limits.connections);
+               config_address_text(at, text), connections_max);
     return STATUS_OK;
 }
 
@@ -148,7 +145,7 @@ enum status http_api_server_open(const struct http_api_server_opts *opts,
 
 void http_api_server_reload(struct http_api_server *s)
 {
-    if (s->http != NULL) http_reload(s->http, files_of(s));
+    if (s->http != NULL) http_reload(s->http);
 }
 
 static void check_drained(struct env_timer *t)

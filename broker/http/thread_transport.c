@@ -8,7 +8,6 @@
 #include "broker/http/thread_transport.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -57,10 +56,7 @@ static void on_run_end(struct exchange_transport *transport)
 
 static void watch_client(struct thread_transport *t)
 {
-    struct pollfd fds[] = { { .fd = http_request_socket(t->request), .events = POLLRDHUP },
-                            { .fd = t->run_end, .events = POLLIN } };
-    while (poll(fds, 2, -1) < 0 && errno == EINTR) continue;
-    if (fds[0].revents != 0) {
+    if (!http_request_await(t->request, t->run_end)) {
         t->call = (struct bridge_call){ .start = abandon };
         (void)bridge_run(t->bridge, &t->call); /* a stopped bridge means that all waits end */
     }
@@ -87,9 +83,7 @@ static const char *header(struct exchange_transport *transport, const char *name
 
 static bool has_client(struct exchange_transport *transport)
 {
-    struct pollfd fd = { .fd = http_request_socket(owner_of(transport)->request),
-                         .events = POLLRDHUP };
-    return poll(&fd, 1, 0) <= 0;
+    return http_request_has_client(owner_of(transport)->request);
 }
 
 static bool reserve_response(struct exchange_transport *transport, size_t size_bytes)

@@ -238,8 +238,8 @@ const struct config_option config_options[] = {
               "always accepted. Other names are rejected, to keep web pages out." },
     { "http_api.max_connections", CONFIG_INT, 4, 20000, .preset = "2000",
       OF_BROKER(http_api.max_connections),
-      .help = "Connections that the HTTP API accepts. Each has a thread. Three quarters of them "
-              "may wait in long polls." },
+      .help = "Connections that the HTTP API keeps open. Each has a thread. Three quarters of them "
+              "may wait in long polls. At the limit, the one that has been idle longest is closed." },
     { "console", CONFIG_BOOL, .preset = "true", OF_CONTROLLER(console),
       .help = "Serve the web console at /console/ on the http address." },
     { "console_hosts", OPTIONAL_TEXT, OF_CONTROLLER(console_hosts),
@@ -297,7 +297,7 @@ const struct config_option config_options[] = {
     { "max.connections.per.ip", CONFIG_INT, 1, 1000000, .preset = "2000",
       OF_BOTH(security.max_connections_per_ip),
       .help = "Maximum number of open connections from one address to one listener. Further "
-              "connections are closed immediately." },
+              "connections are closed immediately. The HTTP API closes an idle one instead." },
     { "command_timeout", CONFIG_DURATION, SECONDS(1), MINUTES(10), .preset = "30s",
       OF_CONTROLLER(command_timeout_ms),
       .help = "Time that a broker has to start or stop a partition replica before the "

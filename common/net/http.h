@@ -3,7 +3,10 @@
  *
  * libmicrohttpd serves each connection on a thread of its own, and also terminates TLS, so the
  * server responds even if the event loop hangs. Those threads never touch the program's state: see
- * http_probes.h and struct http_site. The functions here are called on the event loop. */
+ * http_probes.h and struct http_site. The functions here are called on the event loop.
+ *
+ * The certificate and the token are those of tls_http_of. A certificate makes the server speak only
+ * HTTPS. A token protects /metrics and the reason that /readyz gives. */
 #ifndef FLOTILLA_NET_HTTP_H
 #define FLOTILLA_NET_HTTP_H
 
@@ -11,14 +14,9 @@
 #include "common/base/metrics.h"
 #include "common/env/env.h"
 #include "common/net/http_site.h"
+#include "common/net/listener_limit.h"
 
 struct http;
-
-/* Paths; NULL or empty if unset. A certificate makes the server speak only HTTPS. A token protects
- * /metrics and the reason that /readyz gives. */
-struct http_files {
-    const char *cert, *key, *token;
-};
 
 struct http_limits {
     unsigned connections, connections_per_ip, idle_timeout_s;
@@ -27,6 +25,7 @@ struct http_limits {
 
 struct http_opts {
     struct env *env;
+    const char *name;          /* static; NULL means "http" */
     const char *option;        /* that has the address, for errors; NULL means "http" */
     struct http_limits limits; /* all zero: those for probes and the console */
     struct env_address at;
@@ -37,15 +36,16 @@ struct http_opts {
     struct metrics *metrics; /* may be NULL */
     void *owner;
     uint64_t stall_ms; /* without a response from the loop, after which it counts as hung; 0: 2 s */
-    struct http_files files;
-    struct http_site *site; /* may be NULL; outlives the server */
+    struct listener_limit *at_limit; /* may be NULL */
+    struct http_site *site;          /* may be NULL; outlives the server */
 };
 
 enum status http_open(const struct http_opts *opts, struct http **out, struct err *err);
 uint16_t http_port(const struct http *h);
-/* Reads the files again in the background, which also happens every 10 s. If they are unusable, the
- * old contents stay in use. The paths may differ from before, but the same ones must be set. */
-void http_reload(struct http *h, struct http_files files);
+/* Takes over what the process's TLS has loaded. Open connections keep their certificate. */
+void http_reload(struct http *h);
+/* That of the options, or fewer if the process may have few threads. */
+unsigned http_connections_max(const struct http *h);
 unsigned http_connections(const struct http *h);
 /* Requests that have begun to arrive, and whose responses have not been sent completely. */
 unsigned http_requests(const struct http *h);

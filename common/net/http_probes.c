@@ -36,7 +36,8 @@ struct http_probes {
     struct metrics_text metrics;
 };
 
-void http_cond_init(pthread_cond_t *cond)
+/* Its deadlines are on the clock of env_clock_us. */
+static void http_cond_init(pthread_cond_t *cond)
 {
     pthread_condattr_t attr;
     pthread_condattr_init(&attr);
@@ -45,7 +46,7 @@ void http_cond_init(pthread_cond_t *cond)
     pthread_condattr_destroy(&attr);
 }
 
-struct timespec http_deadline(struct env *env, uint64_t delay_ms)
+static struct timespec http_deadline(struct env *env, uint64_t delay_ms)
 {
     uint64_t end_us = env_clock_us(env) + delay_ms * 1000;
     return (struct timespec){ .tv_sec = (time_t)(end_us / 1000000),

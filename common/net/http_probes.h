@@ -24,8 +24,4 @@ void http_probes_free(struct http_probes *p);
 void http_probes_serve(struct http_probes *p, const char *path, bool is_trusted,
                        struct http_response *response);
 
-/* Initializes a condition variable whose deadlines are on the clock of env_clock_us. */
-void http_cond_init(pthread_cond_t *cond);
-struct timespec http_deadline(struct env *env, uint64_t delay_ms);
-
 #endif

@@ -1,8 +1,10 @@
 #include "common/net/http_site.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <microhttpd.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,10 +12,8 @@
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 
-void http_request_init(struct http_request *request, struct MHD_Connection *connection)
+static struct sockaddr_in6 as_ipv6(const struct sockaddr *peer)
 {
-    const struct sockaddr *peer =
-        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
     struct sockaddr_in v4;
     struct sockaddr_in6 v6 = { .sin6_addr.s6_addr = { [10] = 0xff, 0xff } };
     if (peer->sa_family == AF_INET) {
@@ -23,15 +23,27 @@ void http_request_init(struct http_request *request, struct MHD_Connection *conn
     } else {
         memcpy(&v6, peer, sizeof v6);
     }
+    return v6;
+}
+
+struct env_ip http_ip_of(const struct sockaddr *peer)
+{
+    struct sockaddr_in6 v6 = as_ipv6(peer);
+    struct env_ip ip;
+    memcpy(ip.bytes, v6.sin6_addr.s6_addr, sizeof ip.bytes);
+    return ip;
+}
+
+void http_address_of(const struct sockaddr *peer, char out[ENV_PEER_TEXT_SIZE])
+{
+    struct sockaddr_in6 v6 = as_ipv6(peer);
     char host[INET6_ADDRSTRLEN], text[LIMIT_ADDRESS];
     if (IN6_IS_ADDR_V4MAPPED(&v6.sin6_addr))
         inet_ntop(AF_INET, v6.sin6_addr.s6_addr + 12, host, sizeof host);
     else
         inet_ntop(AF_INET6, &v6.sin6_addr, host, sizeof host);
-    request->connection = connection;
-    memcpy(request->ip.bytes, v6.sin6_addr.s6_addr, sizeof request->ip.bytes);
-    slice_to_text(slice_of_text(host_port_text(host, ntohs(v6.sin6_port), text)), request->address,
-                  sizeof request->address);
+    slice_to_text(slice_of_text(host_port_text(host, ntohs(v6.sin6_port), text)), out,
+                  ENV_PEER_TEXT_SIZE);
 }
 
 const char *http_request_header(const struct http_request *request, const char *name)
@@ -44,10 +56,42 @@ const char *http_request_cookie(const struct http_request *request, const char *
     return MHD_lookup_connection_value(request->connection, MHD_COOKIE_KIND, name);
 }
 
-int http_request_socket(const struct http_request *request)
+static struct pollfd client_of(const struct http_request *request)
 {
-    return MHD_get_connection_info(request->connection, MHD_CONNECTION_INFO_CONNECTION_FD)
-        ->connect_fd;
+    struct MHD_Connection *c = request->connection;
+    bool is_tls = MHD_get_connection_info(c, MHD_CONNECTION_INFO_GNUTLS_SESSION) != NULL;
+    int fd = MHD_get_connection_info(c, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    return (struct pollfd){ .fd = fd, .events = is_tls ? POLLRDHUP | POLLIN : POLLRDHUP };
+}
+
+/* A TLS client may send close_notify and keep its socket open. Decrypting the next record could take
+ * a pipelined request away from libmicrohttpd, so this judges by the record's header. TLS 1.3 hides
+ * the type, but an alert, also with Java's padding, is shorter than any request. */
+static bool has_left(struct pollfd client)
+{
+    enum { ALERT = 21, ALERT_BYTES = 19, PADDED_ALERT_BYTES = 35 };
+    uint8_t header[5];
+    if (client.revents != POLLIN) return client.revents != 0;
+    if (recv(client.fd, header, sizeof header, MSG_PEEK | MSG_DONTWAIT) != sizeof header)
+        return false;
+    int size_bytes = header[3] << 8 | header[4];
+    return header[0] == ALERT || size_bytes == ALERT_BYTES || size_bytes == PADDED_ALERT_BYTES;
+}
+
+bool http_request_has_client(const struct http_request *request)
+{
+    struct pollfd client = client_of(request);
+    return poll(&client, 1, 0) <= 0 || !has_left(client);
+}
+
+bool http_request_await(const struct http_request *request, int fd)
+{
+    struct pollfd fds[] = { client_of(request), { .fd = fd, .events = POLLIN } };
+    for (;; fds[0].events = POLLRDHUP) {
+        while (poll(fds, 2, -1) < 0 && errno == EINTR) continue;
+        if (has_left(fds[0])) return false;
+        if (fds[0].revents == 0 || fds[1].revents != 0) return true;
+    }
 }
 
 bool http_secret_matches(const char *secret, const char *given)

@@ -22,6 +22,7 @@ enum http_code {
     HTTP_LENGTH_REQUIRED = 411,
     HTTP_CONTENT_TOO_LARGE = 413,
     HTTP_UNPROCESSABLE = 422,
+    HTTP_HEAD_TOO_LARGE = 431,
     HTTP_UNAVAILABLE = 503,
     HTTP_GATEWAY_TIMEOUT = 504,
 };
@@ -35,7 +36,7 @@ struct http_request {
     struct slice body;
     enum http_code rejection; /* see serves_rejections; otherwise 0 */
     struct env_ip ip;
-    char address[ENV_PEER_TEXT_SIZE]; /* numeric, with port */
+    const char *address; /* numeric, with port */
     /* private */
     struct MHD_Connection *connection;
     struct http_upload *upload;
@@ -47,8 +48,10 @@ bool http_request_reserve(const struct http_request *request, size_t size_bytes)
 /* Both return NULL if the request has none of that name. */
 const char *http_request_header(const struct http_request *request, const char *name);
 const char *http_request_cookie(const struct http_request *request, const char *name);
-/* Only for polling whether the client has gone. */
-int http_request_socket(const struct http_request *request);
+/* False if the client has closed its side of the connection, with TCP or with TLS. */
+bool http_request_has_client(const struct http_request *request);
+/* Blocks until `fd` is readable. Returns false earlier if the client closes its side. */
+bool http_request_await(const struct http_request *request, int fd);
 
 /* Compares in a time that depends only on the lengths. `given` may be NULL, and never matches an
  * empty secret. */
@@ -99,8 +102,9 @@ struct http_site {
 
 /* ---- for the server ---- */
 
-/* Fills in the connection and its peer's address. */
-void http_request_init(struct http_request *request, struct MHD_Connection *connection);
+struct sockaddr;
+struct env_ip http_ip_of(const struct sockaddr *peer);
+void http_address_of(const struct sockaddr *peer, char out[ENV_PEER_TEXT_SIZE]);
 /* Queues the response with `more_headers`, which may be NULL, and releases its body. Returns false
  * if the connection must be closed. */
 bool http_response_send(struct http_response *r, const struct http_header *more_headers,

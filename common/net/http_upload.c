@@ -4,9 +4,6 @@
 
 #include "common/base/assert.h"
 
-/* Most clients read no response before they have sent their whole request. */
-enum { DISCARDED_BYTES_MAX = 64 << 20 };
-
 struct http_upload *http_upload_new(const char *target, struct http_budget *budget)
 {
     struct http_upload *u = calloc(1, sizeof *u);
@@ -64,7 +61,7 @@ bool http_upload_append(struct http_upload *u, struct slice bytes, size_t body_b
     u->received_bytes += bytes.n;
     if (u->received_bytes > body_bytes_max) u->rejection = HTTP_CONTENT_TOO_LARGE;
     if (u->rejection == 0 && !make_room(u, u->received_bytes)) u->rejection = HTTP_UNAVAILABLE;
-    if (u->rejection != 0) return u->received_bytes <= DISCARDED_BYTES_MAX;
+    if (u->rejection != 0) return u->received_bytes <= HTTP_DISCARDED_BYTES_MAX;
     memcpy(u->bytes + u->n, bytes.at, bytes.n);
     u->n += bytes.n;
     return true;

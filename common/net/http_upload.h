@@ -7,6 +7,9 @@
 
 #include "common/net/http_site.h"
 
+/* Most clients read no response before they have sent their whole request. */
+enum { HTTP_DISCARDED_BYTES_MAX = 64 << 20 };
+
 /* The memory of one server's large bodies. Those up to HTTP_BODY_BYTES_MAX do not count, so slow
  * clients with large ones cannot block ordinary requests. */
 struct http_budget {

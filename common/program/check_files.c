@@ -13,7 +13,6 @@
 #include "common/base/assert.h"
 #include "common/env/env_uv.h"
 #include "common/identity/identity.h"
-#include "common/net/http_credentials.h"
 #include "common/oauth/oauth.h"
 #include "common/program/cloud_access.h"
 #include "common/program/reloader.h"
@@ -34,20 +33,6 @@ static enum status check_tls(struct env *env, enum config_program program,
     reloader_tls_settings(program, config, settings);
     enum status s = tls_check(env, settings, print_warning, &program, err);
     free(settings);
-    return s;
-}
-
-static enum status check_http(struct env *env, const struct config_security *security,
-                              struct err *err)
-{
-    struct http_credentials credentials;
-    struct http_paths paths =
-        http_paths_of((struct http_files){ .cert = security->http_tls.cert,
-                                           .key = security->http_tls.key,
-                                           .token = security->http_token_file });
-    enum status s = http_credentials_read(env, &paths, &credentials, err);
-    http_credentials_close(&credentials);
-    if (s != STATUS_OK) err_wrap(err, "http");
     return s;
 }
 
@@ -165,18 +150,11 @@ static enum status check_machine(struct env *env, enum config_program program,
 bool check_files(enum config_program program, const struct config *config)
 {
     const struct config_security *security = config_security(config);
-    const struct config_address *http =
-        program == CONFIG_BROKER ? &config_broker(config)->http : &config_controller(config)->http;
     struct env_uv *uv = env_uv_new(&(struct env_uv_opts){ .trace_level_min = TRACE_ERROR });
     struct env *env = env_uv_env(uv);
     struct err err;
     enum status s = check_tls(env, program, config, &err);
     if (s == STATUS_OK) s = check_machine(env, program, config, &err);
-    const struct config_address *api = program == CONFIG_BROKER
-                                           ? &config_broker(config)->http_api.listen
-                                           : &config_controller(config)->schema_registry.listen;
-    if (s == STATUS_OK && (config_address_is_set(http) || config_address_is_set(api)))
-        s = check_http(env, security, &err);
     if (s == STATUS_OK && security->oauth.jwks[0] != '\0')
         s = oauth_check(env, security->oauth.jwks, security->oauth.jwks_ca, &err);
     struct cloud_access cloud = { .env = env, .config = config, .environment = environ };

@@ -45,14 +45,6 @@ static char *read_file(const char *path, size_t *size_bytes, struct err *err)
     return file.text;
 }
 
-static struct http_files http_files_of(const struct config *config)
-{
-    const struct config_security *s = config_security(config);
-    return (struct http_files){ .cert = s->http_tls.enabled ? s->http_tls.cert : NULL,
-                                .key = s->http_tls.key,
-                                .token = s->http_token_file };
-}
-
 static void on_stopped(void *arg)
 {
     struct running *r = arg;
@@ -85,7 +77,7 @@ static void on_reloaded(void *owner)
 {
     struct running *r = owner;
     if (r->self != NULL && !r->is_stopping) r->program->reload(r->self);
-    if (r->http != NULL) http_reload(r->http, http_files_of(r->command_line.config));
+    if (r->http != NULL) http_reload(r->http);
 }
 
 static void on_reloader_closed(void *arg)
@@ -142,7 +134,7 @@ static enum status http_begin(struct running *r, const struct config *config, st
                               .has_caught_up = has_caught_up,
                               .metrics = m,
                               .owner = r,
-                              .files = http_files_of(config),
+                              .at_limit = r->program->http_limit(r->self),
                               .site = r->program->site != NULL ? r->program->site(r->self) : NULL };
     snprintf(opts.at.host, sizeof opts.at.host, "%s", at->host);
     opts.at.port = at->port;

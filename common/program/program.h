@@ -17,6 +17,7 @@
 #include "common/env/env.h"
 
 struct http_site;
+struct listener_limit;
 
 struct program {
     enum config_program which;
@@ -29,6 +30,7 @@ struct program {
     struct http_site *(*site)(void *self); /* may be NULL, and may return NULL */
     struct metrics *(*metrics)(void *self);
     struct diagnostics *(*diagnostics)(void *self);
+    struct listener_limit *(*http_limit)(void *self);
     /* Called on SIGHUP, after config_reload has updated the configuration given to `open`, and when
      * certificates have changed. It is also called if the new configuration was rejected, so that log
      * files are reopened. */

@@ -43,6 +43,17 @@ static void add_listeners(struct tls_settings *settings, const struct config_lis
     }
 }
 
+static void add_http(struct tls_settings *s, const struct config_security *security,
+                     const char *advertised_host)
+{
+    snprintf(s->http.name, sizeof s->http.name, "http");
+    snprintf(s->http.advertised_host, sizeof s->http.advertised_host, "%s", advertised_host);
+    memcpy(s->http_token, security->http_token_file, sizeof s->http_token);
+    if (!security->http_tls.enabled) return;
+    memcpy(s->http.files.cert, security->http_tls.cert, sizeof s->http.files.cert);
+    memcpy(s->http.files.key, security->http_tls.key, sizeof s->http.files.key);
+}
+
 void reloader_tls_settings(enum config_program program, const struct config *config,
                            struct tls_settings *s)
 {
@@ -53,13 +64,20 @@ void reloader_tls_settings(enum config_program program, const struct config *con
     s->user_name = tls->principal == CONFIG_TLS_PRINCIPAL_DN ? TLS_USER_NAME_DN : TLS_USER_NAME_CN;
     set_files(&s->cluster, tls->ca, tls->cert, tls->key);
     memcpy(s->groups, tls->groups, sizeof s->groups);
-    memcpy(s->http_cert, security->http_tls.cert, sizeof s->http_cert);
     memcpy(s->oauth_ca, security->oauth.jwks_ca, sizeof s->oauth_ca);
     if (program == CONFIG_BROKER) {
         s->self = secure_peer_of_process(
             (struct process_id){ config_broker(config)->node_id, PROCESS_BROKER });
         add_listeners(s, &config_broker(config)->listeners);
+        const struct config_broker *b = config_broker(config);
+        const struct config_listener *first = b->listeners.item;
+        while (first->kind != CONFIG_LISTENER_KAFKA) first++;
+        if (config_address_is_set(&b->http) || config_address_is_set(&b->http_api.listen))
+            add_http(s, security, first->advertised.host);
     } else {
+        const struct config_controller *c = config_controller(config);
+        if (config_address_is_set(&c->http) || config_address_is_set(&c->schema_registry.listen))
+            add_http(s, security, c->advertised.host);
         s->self = secure_peer_of_process(
             (struct process_id){ config_controller(config)->node_id, PROCESS_CONTROLLER });
     }

@@ -141,7 +141,7 @@ static void open_with_certificate(struct gate_session *s)
         why = "the name in the certificate is not a valid principal name";
     else if (!is_admitted(s))
         why = denied;
-    authenticator_count(s->gate->authenticator, AUTH_MTLS, &s->caller->ip, why == NULL);
+    authenticator_count(s->gate->authenticator, AUTH_MTLS, why == NULL);
     gate_session_audit(s,
                        (struct audit_event){ .kind = AUDIT_AUTHENTICATION,
                                              .outcome = why == NULL ? AUDIT_SUCCESS : AUDIT_FAILURE,

@@ -37,6 +37,7 @@ static void on_step(void *arg, const struct sasl_step *step)
 {
     struct http_login *login = arg;
     login->principal = step->principal;
+    login->lifetime_ms = step->lifetime_ms;
     if (step->result != SASL_SUCCESS || !login->is_success_quiet)
         audit_record(service_audit(login->service),
                      &(struct audit_event){

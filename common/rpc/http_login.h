@@ -18,6 +18,7 @@ struct http_login {
     /* Runs exactly once, never from inside a function of this file, and never with SASL_CONTINUE. */
     void (*cb)(struct http_login *login, enum sasl_result result);
     struct principal principal; /* with SASL_SUCCESS */
+    int64_t lifetime_ms;        /* of a token; 0 = unlimited */
     enum auth_method method;
     /* private */
     struct sasl_server *server;

@@ -44,7 +44,7 @@ struct key_login key_login_check(struct service *service, const struct sigv4_cla
     struct key_login login = decide(authenticator, claim);
     bool is_success = login.result == KEY_LOGIN_SUCCESS;
     if (login.result != KEY_LOGIN_UNAVAILABLE)
-        authenticator_count(authenticator, AUTH_ACCESS_KEY, ip, is_success);
+        authenticator_count(authenticator, AUTH_ACCESS_KEY, is_success);
     /* A client that has swapped its two settings sends the secret as the id. */
     struct slice key_id = slice_of_text(claim->key_id);
     audit_record(service_audit(service),

@@ -14,14 +14,19 @@
 #include "common/rpc/service.h"
 #include "proto/gen/relay.h"
 
+/* The longest hold. It is shorter than the timeouts of the console's requests. The debt remains, and
+ * delays the next request. */
+enum { RELAYED_HOLD_US_MAX = 1000000 };
+
 struct relayed {
     struct env *env;
     struct service *service;
     enum listener_kind kind;
     const char *listener;  /* whose addresses a response names; outlives the request */
     const char *client_id; /* static; NULL means the console's */
-    /* Fails with STATUS_BUSY while the user owes a quota more time than a response is held back. */
-    bool rejects_debtors;
+    /* The gateway has admitted the request and charged its writes. Only a Fetch, which changes
+     * nothing, fails with STATUS_BUSY while the user owes more than the longest hold. */
+    bool is_from_gateway;
     /* Runs exactly once, never from inside relayed_start. With STATUS_OK, `body` is the response
      * without its header, and is borrowed. Otherwise `text` says what failed. */
     void (*cb)(struct relayed *r, enum status result, struct piece body, const char *text);

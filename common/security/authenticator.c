@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/crc32c.h"
 #include "common/base/hash_table.h"
 #include "common/security/access.h"
 #include "common/security/password_checker.h"
@@ -15,7 +16,11 @@ enum {
 };
 
 struct failures {
-    struct env_ip ip;
+    struct failures_key {
+        struct env_ip ip;
+        uint32_t user; /* the CRC of a name, or 0 for all users */
+    } key;
+    uint64_t last_password;       /* a keyed hash */
     uint64_t at_ms[FAILURES_MAX]; /* a ring of the latest ones */
     uint64_t count;
     UT_hash_handle hh;
@@ -28,6 +33,7 @@ struct authenticator {
     unsigned offered; /* the methods of all listeners */
     struct password_checker *passwords;
     struct failures *failures; /* ordered by their latest failure */
+    struct failures *regulars; /* those of each user that has logged in from an address */
     uint8_t own_secret[ACCESS_SECRET_BYTES];
     bool has_own_secret;
     uint64_t *successes_total[AUTH_METHODS], *failures_total[AUTH_METHODS];
@@ -73,15 +79,21 @@ void authenticator_set_access(struct authenticator *a, const struct access *acce
     password_checker_prune(a->passwords, has_user, a);
 }
 
-void authenticator_free(struct authenticator *a)
+static void free_failures(struct failures *table)
 {
-    struct failures *f = a->failures;
-    HASH_CLEAR(hh, a->failures);
+    struct failures *f = table;
+    HASH_CLEAR(hh, table);
     while (f != NULL) {
         struct failures *next = f->hh.next;
         free(f);
         f = next;
     }
+}
+
+void authenticator_free(struct authenticator *a)
+{
+    free_failures(a->failures);
+    free_failures(a->regulars);
     password_checker_free(a->passwords);
     free(a);
 }
@@ -166,37 +178,84 @@ bool authenticator_admits(const struct authenticator *a, const struct principal 
     return !uses_password || authenticator_credential(a, principal_name(principal), method) != NULL;
 }
 
-/* ---- failures ---- */
-
-static void note_failure(struct authenticator *a, const struct env_ip *ip)
+uint32_t authenticator_password_stamp(const struct authenticator *a, struct slice user)
 {
-    struct failures *f;
-    HASH_FIND(hh, a->failures, ip, sizeof *ip, f);
-    bool is_new = f == NULL;
-    if (is_new && HASH_COUNT(a->failures) >= ADDRESSES_MAX) f = a->failures;
-    if (f != NULL)
-        HASH_DELETE(hh, a->failures, f);
-    else
-        f = malloc(sizeof *f);
-    ASSERT(f != NULL);
-    if (is_new) *f = (struct failures){ .ip = *ip };
-    f->at_ms[f->count++ % FAILURES_MAX] = env_now_ms(a->env);
-    HASH_ADD(hh, a->failures, ip, sizeof f->ip, f);
+    const struct scram_credential *c = authenticator_credential(a, user, AUTH_PLAIN);
+    return c != NULL ? crc32c(0, c->stored_key, sizeof c->stored_key) : 0;
 }
 
-void authenticator_count(struct authenticator *a, enum auth_method method, const struct env_ip *ip,
-                         bool is_success)
+void authenticator_count(struct authenticator *a, enum auth_method method, bool is_success)
 {
     ASSERT(method != AUTH_NONE);
     ++*(is_success ? a->successes_total : a->failures_total)[method];
-    if (!is_success && method != AUTH_ACCESS_KEY) note_failure(a, ip);
+}
+
+/* ---- failures ---- */
+
+static struct failures_key key_of(const struct env_ip *ip, struct slice user)
+{
+    return (struct failures_key){ *ip, user.n > 0 ? crc32c(0, user.at, user.n) : 0 };
+}
+
+static struct failures *find(struct failures *table, struct failures_key key)
+{
+    struct failures *f;
+    HASH_FIND(hh, table, &key, sizeof key, f);
+    return f;
+}
+
+/* Finds or adds the entry, and makes it the last one to be forgotten. */
+static struct failures *touch(struct failures **table, struct failures_key key)
+{
+    struct failures *f = find(*table, key);
+    bool is_new = f == NULL;
+    if (is_new && HASH_COUNT(*table) >= ADDRESSES_MAX) f = *table;
+    if (f != NULL)
+        HASH_DELETE(hh, *table, f);
+    else
+        f = malloc(sizeof *f);
+    ASSERT(f != NULL);
+    if (is_new) *f = (struct failures){ .key = key };
+    HASH_ADD(hh, *table, key, sizeof key, f);
+    return f;
+}
+
+static bool are_too_many(const struct authenticator *a, const struct failures *f)
+{
+    return f->count >= FAILURES_MAX &&
+           env_now_ms(a->env) - f->at_ms[f->count % FAILURES_MAX] < FAILURE_WINDOW_MS;
+}
+
+void authenticator_note_success(struct authenticator *a, const struct env_ip *ip, struct slice user)
+{
+    struct failures_key key = key_of(ip, user);
+    if (find(a->regulars, key) == NULL) (void)touch(&a->regulars, key);
+}
+
+/* A client that repeats an outdated password guesses nothing, so it does not count against the
+ * clients of the same user that have the new one. */
+void authenticator_note_failure(struct authenticator *a, const struct env_ip *ip, struct slice user,
+                                struct slice password)
+{
+    struct failures *f = touch(&a->failures, key_of(ip, SLICE_NULL));
+    f->at_ms[f->count++ % FAILURES_MAX] = env_now_ms(a->env);
+    f = find(a->regulars, key_of(ip, user));
+    if (f == NULL) return;
+    uint8_t hash[SCRAM_KEY_BYTES_MAX];
+    scram_hmac(SCRAM_SHA_256, secret_of(a), password, hash);
+    if (password.n > 0 && memcmp(&f->last_password, hash, sizeof f->last_password) == 0) return;
+    memcpy(&f->last_password, hash, sizeof f->last_password);
+    f->at_ms[f->count++ % FAILURES_MAX] = env_now_ms(a->env);
 }
 
 uint64_t authenticator_penalty_ms(struct authenticator *a, const struct env_ip *ip)
 {
-    const struct failures *f;
-    HASH_FIND(hh, a->failures, ip, sizeof *ip, f);
-    if (f == NULL || f->count < FAILURES_MAX) return 0;
-    uint64_t oldest_ms = f->at_ms[f->count % FAILURES_MAX];
-    return env_now_ms(a->env) - oldest_ms < FAILURE_WINDOW_MS ? PENALTY_MS : 0;
+    const struct failures *f = find(a->failures, key_of(ip, SLICE_NULL));
+    return f != NULL && are_too_many(a, f) ? PENALTY_MS : 0;
+}
+
+bool authenticator_trusts(struct authenticator *a, const struct env_ip *ip, struct slice user)
+{
+    const struct failures *f = find(a->regulars, key_of(ip, user));
+    return f != NULL && !are_too_many(a, f);
 }

@@ -37,10 +37,10 @@ bool authenticator_denies(const struct authenticator *a, const struct principal 
  * if it used a password, its user still exists. */
 bool authenticator_admits(const struct authenticator *a, const struct principal *principal,
                           enum auth_method method);
-/* Counts the result of a login. A failure also counts against the address, except with an access
- * key: that cannot be guessed, and its clients often share the address of a load balancer. */
-void authenticator_count(struct authenticator *a, enum auth_method method, const struct env_ip *ip,
-                         bool is_success);
+/* Counts the result of a login for the metrics. */
+void authenticator_count(struct authenticator *a, enum auth_method method, bool is_success);
+/* Changes when the user's password does, and is 0 if there is no such user. */
+uint32_t authenticator_password_stamp(const struct authenticator *a, struct slice user);
 
 /* NULL if there is none. Valid until the users change. */
 const struct stored_access_key *authenticator_access_key(const struct authenticator *a,
@@ -59,7 +59,18 @@ const struct scram_credential *authenticator_credential(const struct authenticat
  * and every node, so that a client cannot find out which users exist. */
 void authenticator_fake_credential(struct authenticator *a, struct slice user,
                                    enum auth_method method, struct scram_credential *out);
-/* How long a login from this address has to wait before it starts. */
+
+/* ---- slowing down the guessing of passwords; keys, tokens and certificates cannot be guessed ---- */
+
+void authenticator_note_success(struct authenticator *a, const struct env_ip *ip,
+                                struct slice user);
+/* `password` is empty if the mechanism does not reveal it. */
+void authenticator_note_failure(struct authenticator *a, const struct env_ip *ip, struct slice user,
+                                struct slice password);
+/* How long a login from this address has to wait. */
 uint64_t authenticator_penalty_ms(struct authenticator *a, const struct env_ip *ip);
+/* Whether the user has logged in from this address, and few passwords were tried for it there since.
+ * Its right password is then spared the penalty, because the address may be a load balancer's. */
+bool authenticator_trusts(struct authenticator *a, const struct env_ip *ip, struct slice user);
 
 #endif

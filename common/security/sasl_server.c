@@ -1,6 +1,7 @@
 /* A message goes through these steps:
  *
- * 1. The first one of a login waits if its address has failed too often.
+ * 1. The first one of a login waits if its address has tried too many wrong passwords. For a user
+ *    that the authenticator trusts there, that wait comes in step 4, and only after a failure.
  * 2. The mechanism judges it. PLAIN may wait for a job, and OAUTHBEARER for a signing key.
  * 3. A proved identity is checked once more against the current users and `deny_principals`.
  * 4. The owner is called back. A failure is reported only after a delay, to slow down guessing.
@@ -27,6 +28,7 @@ struct sasl_server {
     struct slice message;
     const char *malformed; /* why the PLAIN message is unacceptable */
     bool has_begun, is_checking;
+    uint64_t postponed_penalty_ms;
     struct sasl_step step;
     struct password_check check;  /* SCRAM uses only its credential */
     struct scram_exchange *scram; /* from the first message on */
@@ -38,14 +40,25 @@ static void on_report(struct env_timer *t)
     s->on_step(s->arg, &s->step);
 }
 
+static void count(struct sasl_server *s, bool is_success)
+{
+    struct slice user = principal_name(&s->step.principal);
+    authenticator_count(s->authenticator, s->method, is_success);
+    if (s->method == AUTH_OAUTHBEARER) return;
+    if (is_success)
+        authenticator_note_success(s->authenticator, &s->ip, user);
+    else
+        authenticator_note_failure(s->authenticator, &s->ip, user,
+                                   slice_of(s->check.password, s->check.password_bytes));
+}
+
 /* The callback may free the server, so this must be its caller's last action. */
 static void report(struct sasl_server *s, enum sasl_result result)
 {
     s->step.result = result;
-    if (result == SASL_SUCCESS || result == SASL_FAILURE)
-        authenticator_count(s->authenticator, s->method, &s->ip, result == SASL_SUCCESS);
+    if (result == SASL_SUCCESS || result == SASL_FAILURE) count(s, result == SASL_SUCCESS);
     if (result == SASL_FAILURE)
-        env_timer_start(s->env, &s->timer, FAILURE_DELAY_MS, on_report);
+        env_timer_start(s->env, &s->timer, FAILURE_DELAY_MS + s->postponed_penalty_ms, on_report);
     else
         s->on_step(s->arg, &s->step);
 }
@@ -202,10 +215,23 @@ static void judge(struct env_timer *t)
     }
 }
 
+static uint64_t initial_delay_ms(struct sasl_server *s)
+{
+    if (s->method == AUTH_OAUTHBEARER) return 0;
+    uint64_t penalty_ms = authenticator_penalty_ms(s->authenticator, &s->ip);
+    if (penalty_ms == 0) return 0;
+    struct scram_client_first first = { .user = s->step.principal };
+    if ((s->method != AUTH_PLAIN && scram_client_first_parse(s->message, &first) != NULL) ||
+        !authenticator_trusts(s->authenticator, &s->ip, principal_name(&first.user)))
+        return penalty_ms;
+    s->postponed_penalty_ms = penalty_ms;
+    return 0;
+}
+
 static void schedule(struct sasl_server *s)
 {
     ASSERT(s->step.result == SASL_CONTINUE && !s->is_checking && !env_timer_is_running(&s->timer));
-    uint64_t delay_ms = s->has_begun ? 0 : authenticator_penalty_ms(s->authenticator, &s->ip);
+    uint64_t delay_ms = s->has_begun ? 0 : initial_delay_ms(s);
     s->has_begun = true;
     env_timer_start(s->env, &s->timer, delay_ms, judge);
 }

@@ -8,6 +8,7 @@
 
 #include <openssl/ssl.h>
 
+#include "common/env/small_file.h"
 #include "common/tls/tls.h"
 #include "common/tls/trust.h"
 
@@ -34,11 +35,14 @@ struct tls_contexts {
     struct tls_trust listeners_trust;
     struct tls_context listeners[TLS_LISTENERS_MAX];
     size_t listeners_n;
-    int64_t http_expires_ms, oauth_ca_expires_ms; /* 0 if unknown */
+    struct tls_context http; /* only for its checks: GnuTLS serves HTTPS from the texts below */
+    struct small_file http_cert, http_key, http_token;
+    int64_t oauth_ca_expires_ms; /* 0 if unknown */
 };
 
 /* Blocking. Returns a set with one reference. A context that fails to load is taken over from
- * `previous`, which may be NULL. If it is not there, the result is NULL. */
+ * `previous`, which may be NULL. If it is not there, the result is NULL, unless it is that of
+ * HTTP, which stops only the start of an HTTP server. */
 struct tls_contexts *tls_contexts_load(struct env *env, const struct tls_settings *settings,
                                        const struct tls_contexts *previous, struct err *err);
 /* Blocking if it has no CA. Returns a set for dialing another cluster, or NULL. */

@@ -6,6 +6,7 @@
  * - A failure: its files are unusable. That stops a start. A reload keeps the previous context.
  * - A defect: it loads, but peers will reject its certificate. A start goes on, because the rest of
  *   the node can still serve. A reload that would introduce a defect is a failure. */
+#include <ctype.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <stdlib.h>
@@ -15,7 +16,7 @@
 #include "common/tls/context.h"
 #include "common/tls/pem.h"
 
-enum { CHAIN_BYTES_MAX = 32 << 10 };
+enum { CHAIN_BYTES_MAX = 32 << 10, HTTP_TOKEN_BYTES_MIN = 16 };
 
 static const char tls13_ciphers[] =
     "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
@@ -174,15 +175,83 @@ static bool load_context(const struct loading *l, const struct tls_listener_sett
     return false;
 }
 
-/* The HTTP server and the OAuth verifier read these files themselves, and report their problems. */
-static void note_other_expiries(const struct loading *l, struct tls_contexts *set)
+static bool read_token(const struct loading *l, struct small_file *out, struct err *err)
 {
-    const char *http_cert = l->settings->http_cert;
+    const char *path = l->settings->http_token;
+    if (path[0] == '\0') return true;
+    if (small_file_read(l->env, path, SMALL_FILE_SECRET, out, err) != STATUS_OK) return false;
+    size_t n = strlen(out->text);
+    while (n > 0 && isspace((unsigned char)out->text[n - 1])) out->text[--n] = '\0';
+    if (n >= HTTP_TOKEN_BYTES_MIN && strpbrk(out->text, "\r\n") == NULL) return true;
+    err_set(err,
+            "%s must hold one line with a token of at least %d characters; create one with "
+            "`openssl rand -hex 32`",
+            path, HTTP_TOKEN_BYTES_MIN);
+    small_file_close(out);
+    return false;
+}
+
+/* HTTPS must not serve a certificate that the cluster's context or a listener has refused. */
+static bool is_refused_elsewhere(const struct tls_settings *settings,
+                                 const struct tls_contexts *set, struct err *err)
+{
+    for (size_t i = 0; i <= set->listeners_n; i++) {
+        const struct tls_context *c = i == 0 ? &set->cluster : &set->listeners[i - 1];
+        const char *path = i == 0 ? settings->cluster.cert : settings->listeners[i - 1].files.cert;
+        if (c->failure.text[0] == '\0' || strcmp(path, settings->http.files.cert) != 0) continue;
+        *err = c->failure;
+        return true;
+    }
+    return false;
+}
+
+static bool load_http_certificate(const struct loading *l, const struct tls_contexts *previous,
+                                  struct tls_contexts *set, struct err *err)
+{
+    const struct tls_listener_settings *http = &l->settings->http;
+    struct pem_credentials own;
+    if (http->files.cert[0] == '\0') return true;
+    if (is_refused_elsewhere(l->settings, set, err) ||
+        !pem_read_credentials(l->env, http->files.cert, http->files.key, &own, err))
+        return false;
+    set->http.expires_ms = pem_expires_ms(own.leaf);
+    set->http.chain_expires_ms = pem_first_expiry_ms(own.intermediates);
+    note_listener_defects(l, http, own.leaf, set->http.defects);
+    set->http_cert = pem_certificates_text(own.leaf, own.intermediates);
+    set->http_key = pem_key_text(own.key);
+    pem_credentials_close(&own);
+    return previous == NULL || !has_new_defect(&set->http, &previous->http, err);
+}
+
+static void replace_text(struct small_file *text, const struct small_file *by)
+{
+    small_file_close(text);
+    if (by->text == NULL) return;
+    *text = (struct small_file){ strdup(by->text), strlen(by->text) };
+    ASSERT(text->text != NULL);
+}
+
+/* The certificate and the token fail on their own, so that one cannot hold up the other. */
+static void load_http(const struct loading *l, const struct tls_contexts *previous,
+                      struct tls_contexts *set)
+{
+    struct err err;
+    bool has_certificate = load_http_certificate(l, previous, set, &err);
+    bool has_token = read_token(l, &set->http_token, has_certificate ? &err : NULL);
+    if (!has_certificate && previous != NULL) {
+        set->http = previous->http;
+        replace_text(&set->http_cert, &previous->http_cert);
+        replace_text(&set->http_key, &previous->http_key);
+    }
+    if (!has_token && previous != NULL) replace_text(&set->http_token, &previous->http_token);
+    memcpy(set->http.listener, l->settings->http.name, sizeof set->http.listener);
+    if (!has_certificate || !has_token) err_set(&set->http.failure, "http: %s", err.text);
+}
+
+/* The OAuth verifier reads this file itself, and reports its problems. */
+static void note_oauth_expiry(const struct loading *l, struct tls_contexts *set)
+{
     struct tls_trust trust = { 0 };
-    STACK_OF(X509) *chain =
-        http_cert[0] != '\0' ? pem_read_certificates(l->env, http_cert, NULL) : NULL;
-    set->http_expires_ms = pem_first_expiry_ms(chain);
-    pem_free_certificates(chain);
     (void)tls_trust_load(&trust, l->env, l->settings->oauth_ca, NULL);
     set->oauth_ca_expires_ms = trust.expires_ms;
     tls_trust_close(&trust);
@@ -215,7 +284,8 @@ struct tls_contexts *tls_contexts_load(struct env *env, const struct tls_setting
         tls_contexts_unref(set);
         return NULL;
     }
-    note_other_expiries(&l, set);
+    load_http(&l, previous, set);
+    note_oauth_expiry(&l, set);
     return set;
 }
 
@@ -295,5 +365,8 @@ void tls_contexts_unref(struct tls_contexts *set)
     context_close(&set->cluster);
     tls_trust_close(&set->listeners_trust);
     for (size_t i = 0; i < set->listeners_n; i++) context_close(&set->listeners[i]);
+    small_file_close(&set->http_cert);
+    small_file_close(&set->http_key);
+    small_file_close(&set->http_token);
     free(set);
 }

@@ -69,16 +69,17 @@ static struct expiries expiries_of(const struct tls_contexts *set)
         add_expiry(&all, "listener", c->listener, earlier(c->expires_ms, c->chain_expires_ms));
         add_expiry(&all, "client_ca", c->listener, c->trust.expires_ms);
     }
-    add_expiry(&all, "http", "", set->http_expires_ms);
+    add_expiry(&all, "http", "", earlier(set->http.expires_ms, set->http.chain_expires_ms));
     add_expiry(&all, "oauth_ca", "", set->oauth_ca_expires_ms);
     return all;
 }
 
 /* ---- loading ---- */
 
-/* The cluster's context, then the listeners', then NULL. */
+/* The cluster's context, then the listeners', then that of HTTP, then NULL. */
 static const struct tls_context *context_at(const struct tls_contexts *set, size_t i)
 {
+    if (i == set->listeners_n + 1) return &set->http;
     return i == 0 ? &set->cluster : i <= set->listeners_n ? &set->listeners[i - 1] : NULL;
 }
 
@@ -101,7 +102,8 @@ static void hash_files(struct env *env, const struct tls_files *files, EVP_MD_CT
 static bool has_files(const struct tls_settings *settings)
 {
     return settings->cluster.ca[0] != '\0' || settings->listeners_n > 0 ||
-           settings->http_cert[0] != '\0' || settings->oauth_ca[0] != '\0';
+           settings->http.files.cert[0] != '\0' || settings->http_token[0] != '\0' ||
+           settings->oauth_ca[0] != '\0';
 }
 
 static void digest_files(struct env *env, const struct tls_settings *settings, uint8_t out[32])
@@ -112,16 +114,25 @@ static void digest_files(struct env *env, const struct tls_settings *settings, u
     hash_files(env, &settings->cluster, hash);
     for (size_t i = 0; i < settings->listeners_n; i++)
         hash_files(env, &settings->listeners[i].files, hash);
-    hash_file(env, settings->http_cert, hash);
+    hash_files(env, &settings->http.files, hash);
+    hash_file(env, settings->http_token, hash);
     hash_file(env, settings->oauth_ca, hash);
     EVP_DigestFinal(hash, out, NULL);
     EVP_MD_CTX_free(hash);
 }
 
-static void log_defects(struct trace *trace, const struct tls_context *c)
+/* HTTPS may be reached by another name than the advertised one. Only losing that name is a failure. */
+static bool has_defect(const struct tls_contexts *set, const struct tls_context *c,
+                       enum tls_defect d)
 {
-    for (size_t i = 0; i < TLS_DEFECTS; i++)
-        if (c->defects[i].text[0] != '\0')
+    return c->defects[d].text[0] != '\0' && (c != &set->http || d != TLS_DEFECT_HOST);
+}
+
+static void log_defects(struct trace *trace, const struct tls_contexts *set,
+                        const struct tls_context *c)
+{
+    for (enum tls_defect i = TLS_DEFECT_VALIDITY; i < TLS_DEFECTS; i++)
+        if (has_defect(set, c, i))
             TRACE_WARN(trace, "certificate will be rejected by peers listener=%s reason=\"%s\"",
                        c->listener[0] != '\0' ? c->listener : "control", c->defects[i].text);
 }
@@ -137,7 +148,7 @@ static void install(struct tls *t, struct tls_contexts *take_contexts)
     t->secure.has_reload_failed = false;
     const struct tls_context *c;
     for (size_t i = 0; (c = context_at(t->contexts, i)) != NULL; i++) {
-        if (c->failure.text[0] == '\0') log_defects(trace, c);
+        if (c->failure.text[0] == '\0') log_defects(trace, t->contexts, c);
         t->secure.has_reload_failed |= c->failure.text[0] != '\0';
     }
     char when[PEM_TIME_SIZE];
@@ -228,6 +239,17 @@ static void on_files_timer(struct env_timer *timer)
     struct tls *t = CONTAINER_OF(timer, struct tls, files_timer);
     env_timer_start(t->opts.env, timer, FILES_CHECK_MS, on_files_timer);
     if (t->reload == NULL && has_files(&t->settings)) reload_start(t, false);
+}
+
+struct tls_http tls_http_of(const struct env *env)
+{
+    if (env->secure == NULL) return (struct tls_http){ 0 };
+    const struct tls_contexts *set = ((const struct tls *)env->secure)->contexts;
+    const char *failure = set->http.failure.text;
+    return (struct tls_http){ .cert = set->http_cert.text,
+                              .key = set->http_key.text,
+                              .token = set->http_token.text,
+                              .failure = failure[0] != '\0' ? failure : NULL };
 }
 
 /* ---- established connections ---- */
@@ -374,7 +396,7 @@ enum status tls_check(struct env *env, const struct tls_settings *settings,
     for (size_t i = 0; (c = context_at(set, i)) != NULL; i++) {
         for (enum tls_defect d = TLS_DEFECT_VALIDITY; d < TLS_DEFECTS; d++) {
             struct err defect = c->defects[d];
-            if (defect.text[0] == '\0') continue;
+            if (!has_defect(set, c, d)) continue;
             if (i > 0) err_wrap(&defect, "listener %s", c->listener);
             if (d == TLS_DEFECT_HOST) { /* clients may be set up not to check it */
                 on_warning(arg, defect.text);
@@ -383,6 +405,10 @@ enum status tls_check(struct env *env, const struct tls_settings *settings,
                 s = STATUS_INVALID;
             }
         }
+    }
+    if (set->http.failure.text[0] != '\0') {
+        err_set(err, "%s", set->http.failure.text);
+        s = STATUS_INVALID;
     }
     struct expiries all = expiries_of(set);
     for (const struct expiry *e = all.at; s == STATUS_OK && e < all.at + all.n; e++) {

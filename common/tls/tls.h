@@ -38,7 +38,10 @@ struct tls_settings {
     enum tls_user_name user_name;
     struct tls_listener_settings listeners[TLS_LISTENERS_MAX];
     size_t listeners_n;
-    char http_cert[TLS_PATH_SIZE], oauth_ca[TLS_PATH_SIZE]; /* only their expiry is watched here */
+    /* Shared by all HTTP servers of the process. It has no CA, and no certificate without HTTPS. */
+    struct tls_listener_settings http;
+    char http_token[TLS_PATH_SIZE];
+    char oauth_ca[TLS_PATH_SIZE]; /* only its expiry is watched here */
 };
 
 struct tls_opts {
@@ -61,6 +64,13 @@ void tls_reload(struct tls *t, const struct tls_settings *settings);
  * valid now. Calls back with each lesser problem. */
 enum status tls_check(struct env *env, const struct tls_settings *settings,
                       void (*on_warning)(void *arg, const char *text), void *arg, struct err *err);
+/* What the HTTP servers use: PEM text, and the token of /metrics. Each is NULL if it is not set. */
+struct tls_http {
+    const char *cert, *key, *token;
+    const char *failure; /* not NULL: the files are unusable, and the texts are earlier ones */
+};
+/* Of the process's struct tls, if it has one. The texts are valid until the loop's next callback. */
+struct tls_http tls_http_of(const struct env *env);
 void tls_add_metrics(struct tls *t, struct metrics *m);
 /* Waits for running jobs, frees `t` and calls back, never from inside. */
 void tls_close(struct tls *t, void (*on_closed)(void *arg), void *arg);

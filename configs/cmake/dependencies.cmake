@@ -46,6 +46,7 @@ require_module(ISAL       libisal               libisal-dev)
 require_module(YAML       yaml-0.1              libyaml-dev)
 require_module(SQLITE     sqlite3>=3.37         libsqlite3-dev)       # STRICT tables
 require_module(MICROHTTPD libmicrohttpd>=0.9.71 libmicrohttpd-dev)    # enum MHD_Result
+require_module(GNUTLS     gnutls                libgnutls28-dev)      # which libmicrohttpd uses
 require_module(JANSSON    jansson>=2.14         libjansson-dev)       # json_object_getn
 require_module(SMARTCOLS  smartcols>=2.31       libsmartcols-dev)     # scols_table_enable_noencoding
 require_module(LZ4        liblz4                liblz4-dev)

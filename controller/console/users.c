@@ -1,11 +1,8 @@
 #include "controller/console/users.h"
 
-#include "common/base/crc32c.h"
 #include "common/rpc/gate.h"
 #include "common/security/authorizer.h"
 #include "common/security/sasl_server.h"
-
-enum { FAILURE_DELAY_MS = 100 };
 
 struct question {
     struct bridge_call call;
@@ -52,23 +49,16 @@ static void audit(const struct question *q, const char *mechanism, const char *d
 
 /* ---- a password ---- */
 
-static uint32_t password_stamp_of(const struct question *q, struct slice name)
-{
-    const struct scram_credential *c =
-        authenticator_credential(authenticator_of(q), name, AUTH_PLAIN);
-    return c != NULL ? crc32c(0, c->stored_key, sizeof c->stored_key) : 0;
-}
-
 static void on_delay_over(struct env_timer *t)
 {
     bridge_finish(&CONTAINER_OF(t, struct question, delay)->call);
 }
 
-static void end_check(struct question *q, uint64_t delay_ms)
+static void end_check(struct question *q)
 {
     sasl_server_free(q->server);
     q->server = NULL;
-    env_timer_start(q->controller->env, &q->delay, delay_ms, on_delay_over);
+    env_timer_start(q->controller->env, &q->delay, 0, on_delay_over);
 }
 
 static void on_step(void *arg, const struct sasl_step *step)
@@ -78,20 +68,20 @@ static void on_step(void *arg, const struct sasl_step *step)
     if (step->result == SASL_SUCCESS) q->verdict = USER_ACCEPTED;
     if (step->result == SASL_FAILURE) q->verdict = USER_REJECTED;
     audit(q, "password", step->reason);
-    end_check(q, q->verdict == USER_ACCEPTED ? 0 : FAILURE_DELAY_MS);
+    end_check(q);
 }
 
 static void start_check(struct bridge_call *call)
 {
     struct question *q = question_of(call);
-    q->password_stamp = password_stamp_of(q, q->name);
+    q->password_stamp = authenticator_password_stamp(authenticator_of(q), q->name);
     q->server = sasl_server_new(authenticator_of(q), AUTH_PLAIN, q->ip, on_step, q);
     sasl_server_check_password(q->server, q->name, q->password);
 }
 
 static void abandon_check(struct bridge_call *call)
 {
-    end_check(question_of(call), 0);
+    end_check(question_of(call));
 }
 
 enum user_verdict users_check_password(struct users users, const struct env_ip *ip,
@@ -115,7 +105,8 @@ static void start_admit(struct bridge_call *call)
 {
     struct question *q = question_of(call);
     bool is_admitted = authenticator_admits(authenticator_of(q), &q->user, AUTH_PLAIN) &&
-                       password_stamp_of(q, principal_name(&q->user)) == q->password_stamp;
+                       authenticator_password_stamp(authenticator_of(q),
+                                                    principal_name(&q->user)) == q->password_stamp;
     q->verdict = is_admitted ? USER_ACCEPTED : USER_REJECTED;
     bridge_finish(call);
 }

@@ -197,13 +197,6 @@ static void stop(struct http_site *site)
     registry_server_stop(CONTAINER_OF(site, struct registry_server, site));
 }
 
-static struct http_files files_of(const struct controller *c)
-{
-    const struct config_security *s = &c->config->security;
-    return (struct http_files){ .cert = s->http_tls.enabled ? s->http_tls.cert : NULL,
-                                .key = s->http_tls.key };
-}
-
 /* Raft and the database must not run out of file descriptors. */
 static struct http_limits limits_of(struct env *env)
 {
@@ -241,7 +234,8 @@ enum status registry_server_open(struct controller *controller, struct registry_
     struct http_opts opts = { .env = controller->env,
                               .option = "schema_registry.listen",
                               .at.port = at->port,
-                              .files = files_of(controller),
+                              .name = "schema_registry",
+                              .at_limit = &controller->node.http_limit,
                               .limits = limits_of(controller->env),
                               .site = &s->site };
     snprintf(opts.at.host, sizeof opts.at.host, "%s", at->host);
@@ -255,7 +249,7 @@ enum status registry_server_open(struct controller *controller, struct registry_
 
 void registry_server_reload(struct registry_server *s)
 {
-    if (s != NULL) http_reload(s->http, files_of(s->controller));
+    if (s != NULL) http_reload(s->http);
 }
 
 void registry_server_stop(struct registry_server *s)

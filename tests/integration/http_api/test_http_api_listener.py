@@ -3,10 +3,11 @@
 import http.client
 import itertools
 import json
+import select
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 
 import pytest
 from cluster import HOST, TestCluster, eventually
@@ -55,16 +56,35 @@ def test_polls_beyond_the_limit_are_refused_and_a_closed_socket_frees_its_place(
     wait_for(cluster, "waiting_polls", 0)
 
 
-def test_connections_beyond_the_limit_are_closed_while_kafka_is_served(cluster):
+def test_idle_and_stalled_clients_make_room_for_senders_and_health_checks(cluster):
     api = http_api_of(cluster)
     with ExitStack() as stack:
+        polls = [stack.enter_context(closing(api.send("GET", POLL))) for _ in range(POLLS)]
+        wait_for(cluster, "waiting_polls", POLLS)
         for _ in range(CONNECTIONS):
-            stack.enter_context(socket.create_connection((HOST, api.port)))
-        wait_for(cluster, "connections", CONNECTIONS)
-        with pytest.raises(ConnectionError):
-            api.request("GET", "/topics")
-        cluster.flotilla("produce", "busy", stdin="1\n")
-    api.wait_ready()
+            refused = stack.enter_context(closing(api.send("GET", POLL)))
+            assert Response.of(refused).code == 50301
+        silent = [stack.enter_context(socket.create_connection((HOST, api.port), 120)) for _ in range(CONNECTIONS)]
+        for _ in range(CONNECTIONS):
+            stack.enter_context(closing(begin_upload(api, 100, b"{")))
+        api.write("busy", {"value": 1}).ok()
+        assert api.request("GET", "/readyz?from=balancer").status == 200
+        assert silent[0].recv(1) == b""
+        assert all(Response.of(poll).code == 200 for poll in polls if select.select([poll.sock], [], [], 0)[0])
+    cluster.wait_line("broker1", "listener is at its limit of connections listener=http_api limit=40 scope=listener.*")
+    cluster.wait_line("broker1", "long poll refused: too many wait listener=http_api waiting=30 .*")
+    eventually("the problem is listed", lambda: ("listener_full", "broker-1/http_api") in [
+        (problem["code"], problem["object"]) for problem in cluster.cluster_status()["problems"]], 120)
+
+
+def test_a_write_with_any_size_of_cookies_is_either_confirmed_or_not_stored(cluster):
+    create_topic(cluster, "cookies")
+    api, confirmed = http_api_of(cluster), []
+    for size in [*range(7400, 8400, 100), *range(47000, 56000, 100)]:
+        with suppress(ConnectionError):
+            if api.with_header("Cookie", "s=" + "a" * size).write("cookies", {"value": size}).status == 200:
+                confirmed.append(size)
+    assert api.values("cookies") == confirmed and confirmed[:11] == [*range(7400, 8400, 100), 47000]
 
 
 def test_oversized_bodies_and_headers_are_refused(cluster):
@@ -73,7 +93,7 @@ def test_oversized_bodies_and_headers_are_refused(cluster):
     assert api.request("POST", "/topics/busy", iter([b" " * (1 << 20)] * 5)).code == 41301
     assert api.request("POST", "/topics/busy", b"[" + b"[]," * (1 << 20) + b"[]]").code == 41301
     assert api.request("POST", "/topics/busy", iter([b'{"records":', b'[{"value":1}]}'])).code == 200
-    assert api.with_header("X-Padding", "x" * 17000).request("GET", "/topics").status == 431
+    assert api.with_header("X-Padding", "x" * 50000).request("GET", "/topics").status == 431
     wait_for(cluster, "memory_bytes", 0)
 
 

@@ -1,14 +1,17 @@
 """Logins, ACLs, quotas, the audit log and TLS of the HTTP API."""
 
 import json
+import select
+import ssl
 import subprocess
-from contextlib import closing
+from contextlib import closing, suppress
 
 import pytest
 from cluster import build_bin, eventually
 from servers.http_api import Response, http_api_of, records_path, with_http_api
 from servers.identity_provider import IdentityProvider, OAuthCluster
 from servers.sqs_clients import bodies, error_of, receive, sqs_client
+from web.console_client import http_request
 
 PASSWORD = "pass:word-of-the-test"
 
@@ -97,6 +100,10 @@ def test_acls_decide_and_denials_are_audited(cluster, user):
     assert 1 <= len(lines("User:reader", "http_api", "success")) < 5
 
 
+def test_readiness_needs_no_login_also_with_a_query(anonymous):
+    assert anonymous.request("GET", "/readyz?from=balancer").status == 200
+
+
 def test_a_user_far_over_a_quota_is_refused_until_it_is_raised(cluster, user):
     cluster.flotilla("quota", "set", "--for-user", "greedy", "producer_byte_rate=1000")
     greedy = user("greedy", "write")
@@ -122,7 +129,32 @@ def test_a_new_certificate_is_served_without_cutting_a_poll(cluster, user):
         eventually("the new certificate is served", lambda: serial_number() != old)
         api.write("orders", {"value": "new"}).ok()
         response = Response.of(poll)
-    assert (response.ok()[0]["value"], response.headers["Connection"]) == ("new", "close")
+    assert response.ok()[0]["value"] == "new"
+
+
+@pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3], ids=lambda version: version.name)
+def test_a_poll_ends_at_close_notify_but_not_at_a_pipelined_request(cluster, user, version):
+    def wait_for_polls(count, seconds):
+        eventually(f"{count} polls wait", lambda: f"\nhttp_api_waiting_polls {count}\n" in http_request(
+            cluster["broker1"].address("http"), "GET", "/metrics", tls=cluster.ssl_context()).text, seconds)
+
+    api = user(f"closer-{version.name}", "all")
+    api.tls.maximum_version = version
+    offset = api.write("orders", {"value": "old"}).ok()["offsets"][0]["offset"]
+    target = records_path("orders", offset=offset + 1, timeout=30000)
+    with closing(api.send("GET", target)) as poll:
+        wait_for_polls(1, 120)
+        poll.sock.setblocking(False)
+        with suppress(ssl.SSLError):
+            poll.sock.unwrap()  # It sends close_notify, and does not wait for the server's.
+        eventually("the server responds", lambda: select.select([poll.sock], [], [], 0)[0], 20)
+        wait_for_polls(0, 120)
+    with closing(api.send("GET", target)) as poll:
+        wait_for_polls(1, 120)
+        poll.sock.sendall(b"GET /readyz HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
+        api.write("orders", {"value": "new"}).ok()
+        responses = poll.sock.makefile("rb").read()
+    assert b'"value":"new"' in responses and responses.endswith(b"ready\n")
 
 
 @pytest.mark.parametrize(("settings", "error"), [

@@ -3,7 +3,7 @@
 import base64
 import json
 import subprocess
-from contextlib import closing
+from contextlib import ExitStack, closing
 
 import pytest
 from cluster import TestCluster, eventually
@@ -144,6 +144,76 @@ def test_a_write_that_fails_in_one_partition_is_an_error_that_names_what_was_wri
     response = api.write("small", {"partition": 1, "value": "x" * 3000}, {"partition": 0, "value": 1})
     assert response.code == 41301
     assert [(at["offset"], at.get("error_code")) for at in response.body["offsets"]] == [(None, 41301), (0, None)]
+
+
+def test_any_json_is_stored_and_read_as_it_was_written(cluster, api):
+    create_topic(cluster, "logs")
+    values = ['{"a":1,"a":2}', r'"cut \ud83d"', r'{"\udc00":{"\u0000":[]}}', "1e999", "-0.0E+1", '"\x7f\x85\U0001f600"',
+              "[" * 2000 + "]" * 2000]
+    body = '\ufeff { "records" : [' + ",".join(f'{{"v\\u0061lue": {value} }}' for value in values) + "]}\r\n"
+    api.request("POST", "/topics/logs", body.encode()).ok()
+    stored = api.with_header("Accept", BINARY).values("logs")
+    assert [base64.b64decode(value).decode() for value in stored] == values
+    read = api.read("logs").text
+    assert all(f'"value":{value}}}' in read for value in values)
+
+
+@pytest.mark.parametrize("value", [
+    b"01", b"1.", b"+1", b"1e", b"-", b"nul", b"True", b"NaN", b"[1,]", b"[1 2]", b'{"a"}', b"{1:2}", b'{"a":1,}',
+    b'"\n"', b'"\\x"', b'"\\u12"', b'"\xc0\x80"', b'"\xed\xa0\xbd"', b'"\xe2\x82"', b'"open', b"1\0", b"1}]}", b"",
+    b"[}", pytest.param(b"[" * 3000 + b"]" * 3000, id="deep"),
+])
+def test_what_is_not_json_is_refused_with_its_position(api, value):
+    response = api.request("POST", "/topics/empty", b'{"records":[{"value":' + value + b"}]}")
+    assert response.code == 40001 and "at byte" in response.text
+
+
+@pytest.mark.parametrize("record", ['{"value":1,"value":2}', r'{"value":"\ud83d","value_encoding":"text"}',
+                                    r'{"value":1,"headers":{"\ud83d":"v"}}', '{"value":1,"partition":"0"}'])
+def test_a_record_that_cannot_be_stored_is_named(api, record):
+    response = api.request("POST", "/topics/empty", f'{{"records":[{{"value":1}},{record}]}}'.encode())
+    assert response.code == 42201 and "records[1]" in response.text
+
+
+def test_half_an_emoji_fails_only_its_entry_of_an_sqs_batch(api):
+    def call(operation, **request):
+        body = ("\ufeff" + json.dumps(request)).encode()
+        return api.with_header("X-Amz-Target", f"AmazonSQS.{operation}").request("POST", "/", body)
+
+    eventually("the queue exists", lambda: call("CreateQueue", QueueName="emoji").status == 200, 120)
+    texts = {"whole": "\U0001f600", "high": "cut \ud83d", "low": "\ude00\U0001f600", "spelled": r"\ud83d"}
+    result = call("SendMessageBatch", QueueUrl="emoji",
+                  Entries=[{"Id": name, "MessageBody": text} for name, text in texts.items()]).ok()
+    assert [entry["Id"] for entry in result["Successful"]] == ["whole", "spelled"]
+    assert [entry["Code"] for entry in result["Failed"]] == ["InvalidMessageContents"] * 2
+
+
+def test_one_large_record_reaches_every_waiting_reader(cluster):
+    create_topic(cluster, "wide")
+    leader = cluster.topic("wide")["partitions"][0]["leader"]
+    broker = leader % len(cluster.brokers()) + 1
+    api, readers = http_api_of(cluster, broker), 100
+    with ExitStack() as stack:
+        polls = [stack.enter_context(closing(api.send("GET", records_path("wide", timeout=30000))))
+                 for _ in range(readers)]
+        eventually("all wait", lambda: cluster.metrics(f"broker{broker}")["http_api_waiting_polls"] == readers)
+        api.write("wide", {"value": "x" * 500_000}).ok()
+        assert [Response.of(poll).code for poll in polls] == [200] * readers
+
+
+def test_a_write_that_a_quota_refuses_has_written_nothing(cluster, api):
+    create_topic(cluster, "metered", partitions=6)
+    records = [{"partition": partition, "value": "x" * 30_000} for partition in range(6)]
+    cluster.flotilla("quota", "set", "--default-user", "producer_byte_rate=100")
+    try:
+        codes = []
+        eventually("a refusal", lambda: codes.append(api.write("metered", *records).code) or codes[-1] != 200, 120)
+        refused = api.write("metered", *records)
+    finally:
+        cluster.flotilla("quota", "delete", "--default-user")
+    assert refused.code == codes[-1] == 42901 and int(refused.headers["Retry-After"]) > 1
+    eventually("the quota is gone", lambda: api.write("metered", *records).code == 200, 120)
+    assert [len(api.values("metered", partition, max_bytes=4 << 20)) for partition in range(6)] == [len(codes)] * 6
 
 
 @pytest.mark.parametrize(("record", "code"), [

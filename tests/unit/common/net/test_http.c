@@ -125,7 +125,7 @@ TEST(bad_requests_are_refused_or_closed_and_hurt_nobody)
 {
     struct server s;
     server_open(&s, *state, 0);
-    static char long_head[40000] = "GET /healthz HTTP/1.1\r\nX: ";
+    static char long_head[60000] = "GET /healthz HTTP/1.1\r\nX: ";
     memset(long_head + strlen(long_head), 'x', sizeof long_head - 5 - strlen(long_head));
     memcpy(long_head + sizeof long_head - 5, "\r\n\r\n", 5);
     assert_memory_equal(ask(&s, long_head), "HTTP/1.1 4", 10);

@@ -500,25 +500,53 @@ TEST(one_address_cannot_hold_all_pending_logins)
     sim_process_crash(w->remote, SIM_KILL);
 }
 
-static uint64_t login_ms(struct world *w)
+static uint64_t login_ms(struct world *w, const char *user, const char *password)
 {
     connect_to(w, SASL_PORT);
     uint64_t begun_ms = sim_now_ms(w->sim);
-    assert_int_equal(present_token(w, "", "good-alice").error_code, KAFKA_NONE);
+    bool is_accepted = log_in(w, user, password).error_code == KAFKA_NONE;
+    assert_int_equal(is_accepted, strcmp(password, PASSWORD) == 0);
     return sim_now_ms(w->sim) - begun_ms;
 }
 
-TEST(ten_failures_delay_an_address_for_a_minute)
+TEST(ten_wrong_passwords_delay_an_address_for_a_minute)
+{
+    struct world *w = *state;
+    for (int i = 0; i < 10; i++)
+        assert_true(login_ms(w, arena_printf(&w->arena, "user%d", i), "guess") < 1000);
+    assert_true(login_ms(w, "alice", PASSWORD) >= 1000);
+    sim_run_for(w->sim, 60000);
+    assert_true(login_ms(w, "bob", "guess") < 1000);
+}
+
+TEST(a_user_of_a_delayed_address_is_spared_until_its_own_password_is_guessed)
+{
+    struct world *w = *state;
+    login_ms(w, "alice", PASSWORD);
+    for (int i = 0; i < 12; i++) login_ms(w, "alice", "outdated");
+    assert_true(login_ms(w, "alice", PASSWORD) < 100);
+    struct scram_exchange x;
+    connect_to(w, SASL_PORT);
+    uint64_t begun_ms = sim_now_ms(w->sim);
+    scram_challenge(w, &x, SCRAM_SHA_256, "alice", PASSWORD);
+    assert_true(sim_now_ms(w->sim) - begun_ms < 100);
+    for (int i = 0; i < 10; i++)
+        assert_true(login_ms(w, "alice", arena_printf(&w->arena, "guess%d", i)) >= 1000);
+    assert_true(login_ms(w, "alice", PASSWORD) >= 1000);
+}
+
+TEST(tokens_neither_cause_nor_suffer_a_delay)
 {
     struct world *w = *state;
     for (int i = 0; i < 10; i++) {
-        assert_true(login_ms(w) < 100);
         connect_to(w, SASL_PORT);
         assert_rejected(w, present_token(w, "", "bad"));
     }
-    assert_true(login_ms(w) >= 1000);
-    sim_run_for(w->sim, 60000);
-    assert_true(login_ms(w) < 100);
+    for (int i = 0; i < 10; i++) assert_true(login_ms(w, "bob", "guess") < 1000);
+    connect_to(w, SASL_PORT);
+    uint64_t begun_ms = sim_now_ms(w->sim);
+    assert_int_equal(present_token(w, "", "good-alice").error_code, KAFKA_NONE);
+    assert_true(sim_now_ms(w->sim) - begun_ms < 100);
 }
 
 /* The teardown looks for the password in the log. */

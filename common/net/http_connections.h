@@ -1,0 +1,46 @@
+/* The connections of one HTTP server. At a limit, the one that has been idle longest makes room for
+ * a new one, so idle and stalled clients cannot keep others out.
+ *
+ * Embedded in struct http, and used on its accepting thread unless a function says otherwise. */
+#ifndef FLOTILLA_NET_HTTP_CONNECTIONS_H
+#define FLOTILLA_NET_HTTP_CONNECTIONS_H
+
+#include "common/base/list.h"
+#include "common/net/http.h"
+
+struct http_connection {
+    struct list node;
+    struct env_ip ip;
+    char address[ENV_PEER_TEXT_SIZE];
+    int socket;
+    struct http_certificate *certificate; /* NULL without TLS */
+    atomic_uint_fast64_t idle_since_us;   /* or one of the states in http_connections.c */
+};
+
+struct http_connections {
+    const struct http_opts *opts;
+    struct list open; /* without those that were evicted */
+    atomic_uint open_n;
+    unsigned closing_n; /* evicted, but their threads have not ended */
+    struct trace_ration log;
+};
+
+/* How many connections may be closing on top of the limit. */
+static inline unsigned http_connections_slack(const struct http_limits *limits)
+{
+    return limits->connections / 8 + 8;
+}
+
+/* Returns false if the new connection must be refused, because all others are being served. */
+bool http_connections_make_room(struct http_connections *all, const struct env_ip *newcomer);
+/* The operating system has refused a thread below the limit, which other processes may share. */
+void http_connections_lack_thread(struct http_connections *all);
+void http_connections_add(struct http_connections *all, struct http_connection *c);
+void http_connections_remove(struct http_connections *all, struct http_connection *c);
+
+/* On the connection's thread. Both return false if it was evicted, and must then serve nothing. */
+bool http_connection_set_busy(struct http_connection *c);
+/* It is not evicted before that time. */
+bool http_connection_set_idle(struct http_connection *c, uint64_t since_us);
+
+#endif
