@@ -24,6 +24,7 @@ INSTALLED = (
     "configs/helm/flotilla/**/*",
     "configs/kubernetes/*",
     "configs/prometheus/*",
+    "configs/proxy/*",
 )
 NOT_INSTALLED = ("examples/quickstart", "__pycache__/*", "*-test.yaml")  # these need a source tree
 LINK = re.compile(r"\[(?P<text>[^][]*)\]\((?!https?://)(?P<path>[^)#\s]+)(?P<anchor>#[^)]*)?\)")

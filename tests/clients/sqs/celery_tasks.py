@@ -5,13 +5,18 @@ import sys
 import time
 from pathlib import Path
 
+import botocore.httpsession
 from celery import Celery
+
+# The polls trust only botocore's bundle, which this replaces without changing the installed one.
+botocore.httpsession.where = lambda: os.environ["AWS_CA_BUNDLE"]
 
 HELD = 2  # The first tasks run until the file "release" exists.
 
 app = Celery("celery_tasks", broker=os.environ["BROKER_URL"])
 app.conf.task_acks_late = True
-app.conf.broker_transport_options = {"region": "us-east-1", "visibility_timeout": int(os.environ["VISIBILITY_S"])}
+app.conf.broker_transport_options = {"region": "us-east-1", "is_secure": True,
+                                     "visibility_timeout": int(os.environ["VISIBILITY_S"])}
 
 
 def record(name: str, number: int) -> None:

@@ -1,9 +1,10 @@
-"""Celery, sqs-consumer and Amazon's CLI, with an access key, behind HAProxy in front of three brokers."""
+"""Celery, sqs-consumer and Amazon's CLI, with an access key, through HAProxy and nginx with TLS, at three brokers."""
 
 import contextlib
 import json
 import os
 import signal
+import ssl
 import subprocess
 from pathlib import Path
 from types import SimpleNamespace
@@ -12,28 +13,15 @@ import pinned
 import pytest
 from cluster import HOST, eventually, free_ports
 from programs import built
-from servers.http_api import http_api_of, with_http_api
-from servers.secure_cluster import SecureCluster
-from servers.sqs_clients import counts, sdk_environment, sqs_client
+from servers.http_api import HttpApi
+from servers.https_cluster import HttpsApiCluster
+from servers.proxies import PROXIES, proxy_command
+from servers.sqs_clients import bodies, counts, receive, sdk_environment, sqs_client
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(1200)]
 
 HERE = Path(__file__).resolve().parent
-HAPROXY = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "flotilla-haproxy/usr/sbin/haproxy"
-BALANCER = """
-defaults
-    mode http
-    option redispatch 1
-    option http-buffer-request
-    retry-on conn-failure empty-response
-    timeout connect 5s
-    timeout client 60s
-    timeout server 60s
-listen queues
-    bind {address}
-    balance roundrobin
-    option httpchk GET /readyz
-"""
+PASSWORD = "a long password"
 TASKS, PATIENCE_S = 1000, 400
 
 
@@ -57,23 +45,25 @@ def spawn(tmp_path):
         yield start
 
 
-@pytest.fixture
-def service(tmp_path, spawn):
-    with with_http_api(SecureCluster(tmp_path / "cluster", 1, 3)) as cluster:
-        address = f"{HOST}:{free_ports(1)}"
-        cluster.flotilla("user", "create", "app", stdin="a long password\n")
+@pytest.fixture(params=PROXIES)
+def service(request, tmp_path, spawn):
+    with HttpsApiCluster(tmp_path / "cluster", 1, 3) as cluster:
+        port = free_ports(1)
+        address = f"{HOST}:{port}"
+        cluster.flotilla("user", "create", "app", stdin=PASSWORD + "\n")
         cluster.flotilla("acl", "add", "app", "--operation", "all", "--topic", "*", "--group", "*")
         key = cluster.ask("user", "key", "create", "app")
         key_id, secret = key["access_key_id"], key["secret_access_key"]
-        (tmp_path / "haproxy.cfg").write_text(BALANCER.format(address=address) + "".join(
-            f"    server broker{number} {HOST}:{http_api_of(cluster, number).port} check\n" for number in (1, 2, 3)))
-        spawn("haproxy", HAPROXY, "-db", "-n", 200, "-f", "haproxy.cfg")
-        sqs = sqs_client(f"http://{address}", key_id, secret, attempts=10)
+        spawn("proxy", *proxy_command(request.param, cluster, port, tmp_path))
+        api = HttpApi(port, cluster.ssl_context()).as_user("app", PASSWORD)
+        api.wait_ready()
+        sqs = sqs_client(api.url, key_id, secret, cluster.ca, attempts=10)
         sqs.list_queues()
         environment = sdk_environment() | {"PYTHONPATH": str(HERE), "PYTHONPYCACHEPREFIX": str(built("sqs/cache")),
                                            "AWS_ACCESS_KEY_ID": key_id, "AWS_SECRET_ACCESS_KEY": secret,
+                                           "AWS_CA_BUNDLE": str(cluster.ca), "NODE_EXTRA_CA_CERTS": str(cluster.ca),
                                            "BROKER_URL": f"sqs://{key_id}:{secret}@{address}"}
-        yield SimpleNamespace(cluster=cluster, sqs=sqs, endpoint=f"http://{address}", environment=environment)
+        yield SimpleNamespace(cluster=cluster, sqs=sqs, api=api, endpoint=api.url, environment=environment)
 
 
 class Celery:
@@ -100,7 +90,7 @@ class Celery:
             eventually("new tasks run", lambda first=first: max([0, *self.runs("finished")]) > first + 20, PATIENCE_S)
             disturb(broker)
             broker.start()
-            broker.wait_ready()
+            self.service.cluster.wait_ready(broker.name)
             self.service.cluster.wait_settled(PATIENCE_S)
             assert submitter.wait(PATIENCE_S) == 0
         (self.folder / "release").touch()
@@ -127,6 +117,32 @@ def test_celery_loses_no_task_through_kills_of_brokers_and_workers(service, spaw
     celery.work_through(kill_broker_and_worker)
     assert set(celery.runs("finished")) == set(range(TASKS))
     print(f"repeated runs: {len(celery.runs('started')) - TASKS}")
+
+
+@pytest.mark.parametrize(("service", "keeps_socket"), [("haproxy", False), ("haproxy", True), ("nginx", False)],
+                         indirect=["service"])
+def test_a_canceled_poll_takes_no_message(service, keeps_socket):
+    """nginx does not read TLS's close_notify while a request waits, and the manual says so."""
+    url = service.sqs.create_queue(QueueName="jobs", Attributes={"VisibilityTimeout": "3600"})["QueueUrl"]
+    assert url.startswith(service.endpoint)
+    api = service.api.with_header("X-Amz-Target", "AmazonSQS.ReceiveMessage")
+    with contextlib.closing(api.send("POST", "/", {"QueueUrl": url, "WaitTimeSeconds": 20})) as poll:
+        service.cluster.wait_for_polls(1)
+        poll.sock.setblocking(False)
+        with contextlib.suppress(ssl.SSLError):
+            poll.sock.unwrap() if keeps_socket else poll.close()
+        series = 'http_api_requests_total{operation="ReceiveMessage",outcome="abandoned"}'
+        eventually("a broker ends the poll", lambda: any(
+            service.cluster.metrics(node.name).get(series) for node in service.cluster.brokers()), 60)
+        service.sqs.send_message(QueueUrl=url, MessageBody="job")
+        assert bodies(receive(service.sqs, url)) == ["job"]
+
+
+def test_the_largest_message_and_the_headers_of_a_sign_on_proxy_pass(service):
+    url, body = service.sqs.create_queue(QueueName="jobs")["QueueUrl"], '"' * (1 << 20)
+    service.sqs.send_message(QueueUrl=url, MessageBody=body)
+    assert bodies(receive(service.sqs, url)) == [body]
+    assert service.api.with_header("Cookie", "s=" + "a" * 44000).request("GET", "/topics").status == 200
 
 
 def output_of(service, *command):
