@@ -5,9 +5,6 @@
 #include "common/base/assert.h"
 #include "common/rpc/gate.h"
 
-/* A waiting connection takes two descriptors, and three quarters stay with logs and Kafka's clients. */
-enum { DESCRIPTORS_PER_CONNECTION = 8 };
-
 static void end_revoked_waits(struct env_deferred *d)
 {
     struct gateway *g = CONTAINER_OF(d, struct gateway, review);
@@ -31,18 +28,11 @@ struct gateway *gateway_new(const struct gateway_opts *opts)
     g->opts = *opts;
     list_init(&g->running);
     list_init(&g->take_backs);
-    uint64_t affordable = env_descriptor_limit(opts->env) / DESCRIPTORS_PER_CONNECTION;
     g->connections_max = (unsigned)opts->config->http_api.max_connections;
-    if (g->connections_max > affordable) g->connections_max = (unsigned)affordable;
     g->leader = gateway_leader_new(g);
     g->metrics = gateway_metrics_new(g);
     gate_watch(service_gate(opts->node->service), on_users_changed, g);
     return g;
-}
-
-unsigned gateway_connections_max(const struct gateway *g)
-{
-    return g->connections_max;
 }
 
 void gateway_limit_connections(struct gateway *g, unsigned connections_max)

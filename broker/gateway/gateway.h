@@ -30,9 +30,7 @@ void gateway_free(struct gateway *g);
 /* Whether a leader has yet to confirm the end of leases that reached no client. */
 bool gateway_is_taking_back(const struct gateway *g);
 
-/* http_api.max_connections, or fewer if the process has few file descriptors. */
-unsigned gateway_connections_max(const struct gateway *g);
-/* The listener accepts only so many. */
+/* The listener may accept fewer than http_api.max_connections. */
 void gateway_limit_connections(struct gateway *g, unsigned connections_max);
 
 /* ---- for transports ---- */

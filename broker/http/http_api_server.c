@@ -24,6 +24,7 @@ enum {
     IDLE_TIMEOUT_S = 120,
     BUFFER_BYTES_MAX = MIB(128),
     DESCRIPTORS_PER_CONNECTION = 2, /* its socket, and an eventfd while it waits */
+    DESCRIPTOR_SHARE = 4,           /* three quarters stay with the logs and Kafka's clients */
     DRAIN_MS_MAX = 5000,
     IDLE_GRACE_MS = 1000,
     DRAIN_CHECK_MS = 10,
@@ -102,12 +103,15 @@ static enum status start_listening(struct http_api_server *s, struct err *err)
         .at.port = at->port,
         .name = "http_api",
         .at_limit = s->opts.at_limit,
-        .limits = { .connections = gateway_connections_max(s->opts.gateway),
+        .limits = { .connections = (unsigned)config->http_api.max_connections,
                     .connections_per_ip = (unsigned)config->security.max_connections_per_ip,
                     .idle_timeout_s = IDLE_TIMEOUT_S,
                     .buffer_bytes = BUFFER_BYTES_MAX },
         .site = &s->site,
     };
+    uint64_t affordable =
+        env_descriptor_limit(opts.env) / DESCRIPTOR_SHARE / DESCRIPTORS_PER_CONNECTION;
+    if (opts.limits.connections > affordable) opts.limits.connections = (unsigned)affordable;
     snprintf(opts.at.host, sizeof opts.at.host, "%s", at->host);
     enum status status = http_open(&opts, &s->http, err);
     if (status != STATUS_OK) return status;

@@ -20,7 +20,6 @@
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 #include "common/env/env_uv.h"
-#include "common/env/small_file.h"
 #include "common/net/http_certificate.h"
 #include "common/net/http_connections.h"
 #include "common/net/http_probes.h"
@@ -53,7 +52,7 @@ struct http {
     bool has_reload_failed;
     pthread_mutex_t mutex;                /* guards what follows */
     struct http_certificate *certificate; /* NULL without TLS */
-    struct small_file token;
+    char *token;
 };
 
 /* ---- requests ---- */
@@ -79,27 +78,10 @@ static size_t body_bytes_max(const struct http_site *site)
     return site != NULL && site->body_bytes_max > 0 ? site->body_bytes_max : HTTP_BODY_BYTES_MAX;
 }
 
-static void reject_body(struct http_site *site, enum http_code why, struct http_response *response)
-{
-    char *text = NULL;
-    if (site->reject != NULL) {
-        site->reject(site, why, response);
-    } else if (why == HTTP_CONTENT_TOO_LARGE) {
-        int n = asprintf(&text, "the request is larger than the limit of %zu KiB\n",
-                         body_bytes_max(site) >> 10);
-        ASSERT(n > 0);
-        http_respond_owned(response, why, "text/plain; charset=utf-8", text, (size_t)n);
-    } else {
-        http_respond_text(response, why, "the server is busy; try again\n");
-    }
-}
-
 static bool is_head_too_large(struct MHD_Connection *connection)
 {
-    int fields =
-        MHD_get_connection_values(connection,
-                                  MHD_HEADER_KIND | MHD_COOKIE_KIND | MHD_GET_ARGUMENT_KIND, NULL,
-                                  NULL);
+    enum MHD_ValueKind kinds = MHD_HEADER_KIND | MHD_COOKIE_KIND | MHD_GET_ARGUMENT_KIND;
+    int fields = MHD_get_connection_values(connection, kinds, NULL, NULL);
     size_t size_bytes =
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
     return size_bytes + (size_t)fields * FIELD_BYTES > HEAD_BYTES_MAX;
@@ -110,10 +92,17 @@ static void serve_rejected(struct http_site *site, struct http_request *request,
 {
     request->rejection = why;
     request->body = slice_of("", 0);
-    if (site->serves_rejections)
+    if (site->serves_rejections) {
         site->serve(site, request, response);
-    else
-        reject_body(site, why, response);
+    } else if (why == HTTP_CONTENT_TOO_LARGE) {
+        char *text = NULL;
+        int n = asprintf(&text, "the request is larger than the limit of %zu KiB\n",
+                         body_bytes_max(site) >> 10);
+        ASSERT(n > 0);
+        http_respond_owned(response, why, "text/plain; charset=utf-8", text, (size_t)n);
+    } else {
+        http_respond_text(response, why, "the server is busy; try again\n");
+    }
 }
 
 /* Returns false after filling in the rejection. */
@@ -129,7 +118,7 @@ static bool accept_head(struct http_request *request, struct http_site *site,
         return false;
     }
     /* A client that does not wait for `100 Continue` reads no response before it has sent its body. */
-    if (is_for_site && (site->reject != NULL || site->serves_rejections) &&
+    if (is_for_site && site->serves_rejections &&
         (size_bytes <= body_bytes_max(site) ||
          (size_bytes <= HTTP_DISCARDED_BYTES_MAX &&
           http_request_header(request, MHD_HTTP_HEADER_EXPECT) == NULL)))
@@ -186,7 +175,7 @@ static bool is_trusted(struct http *h, const struct http_request *request)
     static const char scheme[] = "Bearer ";
     const char *given = http_request_header(request, MHD_HTTP_HEADER_AUTHORIZATION);
     pthread_mutex_lock(&h->mutex);
-    const char *token = h->token.text;
+    const char *token = h->token;
     bool trusted =
         token == NULL || (given != NULL && strncasecmp(given, scheme, strlen(scheme)) == 0 &&
                           http_secret_matches(token, given + strlen(scheme)));
@@ -218,7 +207,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
             http_upload_append(upload, slice_of(bytes, *size_bytes), body_bytes_max(site));
         *size_bytes = 0;
         return goes_on && http_connection_set_idle(c, env_clock_us(h->opts.env)) ? MHD_YES : MHD_NO;
-    } else if (!http_connection_set_busy(c)) {
+    } else if (!http_connection_set_idle(c, HTTP_CONNECTION_BUSY)) {
         return MHD_NO;
     } else if (site != NULL) {
         serve_site(site, &request, upload, &response);
@@ -255,7 +244,8 @@ static void stop_preempting(void)
 
 static enum MHD_Result on_accept(void *arg, const struct sockaddr *peer, socklen_t size_bytes)
 {
-    struct env_ip ip = http_ip_of(peer);
+    char address[ENV_PEER_TEXT_SIZE];
+    struct env_ip ip = http_peer_of(peer, address);
     return http_connections_make_room(&((struct http *)arg)->connections, &ip) ? MHD_YES : MHD_NO;
 }
 
@@ -274,8 +264,7 @@ static void on_connection(void *arg, struct MHD_Connection *connection, void **s
     ASSERT(c != NULL);
     const struct sockaddr *peer =
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
-    c->ip = http_ip_of(peer);
-    http_address_of(peer, c->address);
+    c->ip = http_peer_of(peer, c->address);
     c->socket = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
     http_connections_add(&h->connections, c);
     pthread_mutex_lock(&h->mutex);
@@ -338,11 +327,9 @@ static bool install(struct http *h, struct tls_http tls)
     pthread_mutex_lock(&h->mutex);
     http_certificate_unref(h->certificate);
     h->certificate = certificate;
-    small_file_close(&h->token);
-    if (tls.token != NULL) {
-        h->token = (struct small_file){ strdup(tls.token), strlen(tls.token) };
-        ASSERT(h->token.text != NULL);
-    }
+    free(h->token);
+    h->token = tls.token != NULL ? strdup(tls.token) : NULL;
+    ASSERT((h->token == NULL) == (tls.token == NULL));
     pthread_mutex_unlock(&h->mutex);
     return true;
 }
@@ -353,10 +340,7 @@ void http_reload(struct http *h)
     bool is_installed = install(h, tls);
     h->has_reload_failed = !is_installed || tls.failure != NULL;
     if (!is_installed)
-        TRACE_WARN(
-            h->opts.env->trace,
-            "cannot reload the HTTP certificate and token; keeping the old ones reason=\"%s\"",
-            BAD_CERTIFICATE);
+        TRACE_WARN(h->opts.env->trace, "certificate reload failed error=\"%s\"", BAD_CERTIFICATE);
 }
 
 static double reload_failed(void *arg)
@@ -408,10 +392,8 @@ static enum status start(struct http *h, struct err *err)
  * threads, so that neither can take those of the other or of the disk's jobs. */
 static void fit_threads(struct http *h, bool is_for_probes)
 {
-    enum { SPARE_THREADS_MIN = 24 };
     unsigned threads = env_uv_threads_max(), *connections = &h->opts.limits.connections;
-    unsigned spare =
-        threads > OTHER_THREADS + SPARE_THREADS_MIN ? threads - OTHER_THREADS : SPARE_THREADS_MIN;
+    unsigned spare = threads > OTHER_THREADS * 3 / 2 ? threads - OTHER_THREADS : OTHER_THREADS / 2;
     unsigned share = spare / 6 * (is_for_probes ? 1 : 4);
     if (*connections <= share) return;
     *connections = share;
@@ -485,7 +467,7 @@ void http_close(struct http *h)
     if (h->drained_socket >= 0) close(h->drained_socket);
     http_probes_free(h->probes);
     http_certificate_unref(h->certificate);
-    small_file_close(&h->token);
+    free(h->token);
     pthread_mutex_destroy(&h->mutex);
     free(h);
 }

@@ -20,9 +20,8 @@ struct http_certificate *http_certificate_new(const char *cert, const char *key)
     struct http_certificate *c = calloc(1, sizeof *c);
     ASSERT(c != NULL && gnutls_certificate_allocate_credentials(&c->credentials) == 0);
     c->refs = 1;
-    if (gnutls_certificate_set_x509_key_mem(c->credentials, &chain, &secret, GNUTLS_X509_FMT_PEM) >=
-        0)
-        return c;
+    gnutls_x509_crt_fmt_t pem = GNUTLS_X509_FMT_PEM;
+    if (gnutls_certificate_set_x509_key_mem(c->credentials, &chain, &secret, pem) >= 0) return c;
     http_certificate_unref(c);
     return NULL;
 }

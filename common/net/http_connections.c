@@ -3,19 +3,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Both are later than any time. */
-#define BUSY (UINT64_MAX - 1)
 #define EVICTED UINT64_MAX
 
 bool http_connection_set_idle(struct http_connection *c, uint64_t since_us)
 {
     uint_fast64_t old = atomic_load(&c->idle_since_us);
     return old != EVICTED && atomic_compare_exchange_strong(&c->idle_since_us, &old, since_us);
-}
-
-bool http_connection_set_busy(struct http_connection *c)
-{
-    return http_connection_set_idle(c, BUSY);
 }
 
 void http_connections_add(struct http_connections *all, struct http_connection *c)
@@ -102,5 +95,5 @@ bool http_connections_make_room(struct http_connections *all, const struct env_i
 
 void http_connections_lack_thread(struct http_connections *all)
 {
-    (void)relieve(all, NULL, "threads", all->open_n - 1);
+    (void)relieve(all, NULL, "threads", all->open_n);
 }

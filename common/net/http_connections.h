@@ -14,7 +14,7 @@ struct http_connection {
     char address[ENV_PEER_TEXT_SIZE];
     int socket;
     struct http_certificate *certificate; /* NULL without TLS */
-    atomic_uint_fast64_t idle_since_us;   /* or one of the states in http_connections.c */
+    atomic_uint_fast64_t idle_since_us;   /* UINT64_MAX once it is evicted */
 };
 
 struct http_connections {
@@ -38,9 +38,8 @@ void http_connections_lack_thread(struct http_connections *all);
 void http_connections_add(struct http_connections *all, struct http_connection *c);
 void http_connections_remove(struct http_connections *all, struct http_connection *c);
 
-/* On the connection's thread. Both return false if it was evicted, and must then serve nothing. */
-bool http_connection_set_busy(struct http_connection *c);
-/* It is not evicted before that time. */
+#define HTTP_CONNECTION_BUSY (UINT64_MAX - 1) /* later than any time */
+/* On the connection's thread. Protects it until that time. False: it was evicted, and must not serve. */
 bool http_connection_set_idle(struct http_connection *c, uint64_t since_us);
 
 #endif

@@ -12,7 +12,7 @@
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 
-static struct sockaddr_in6 as_ipv6(const struct sockaddr *peer)
+struct env_ip http_peer_of(const struct sockaddr *peer, char address[ENV_PEER_TEXT_SIZE])
 {
     struct sockaddr_in v4;
     struct sockaddr_in6 v6 = { .sin6_addr.s6_addr = { [10] = 0xff, 0xff } };
@@ -23,27 +23,16 @@ static struct sockaddr_in6 as_ipv6(const struct sockaddr *peer)
     } else {
         memcpy(&v6, peer, sizeof v6);
     }
-    return v6;
-}
-
-struct env_ip http_ip_of(const struct sockaddr *peer)
-{
-    struct sockaddr_in6 v6 = as_ipv6(peer);
-    struct env_ip ip;
-    memcpy(ip.bytes, v6.sin6_addr.s6_addr, sizeof ip.bytes);
-    return ip;
-}
-
-void http_address_of(const struct sockaddr *peer, char out[ENV_PEER_TEXT_SIZE])
-{
-    struct sockaddr_in6 v6 = as_ipv6(peer);
     char host[INET6_ADDRSTRLEN], text[LIMIT_ADDRESS];
     if (IN6_IS_ADDR_V4MAPPED(&v6.sin6_addr))
         inet_ntop(AF_INET, v6.sin6_addr.s6_addr + 12, host, sizeof host);
     else
         inet_ntop(AF_INET6, &v6.sin6_addr, host, sizeof host);
-    slice_to_text(slice_of_text(host_port_text(host, ntohs(v6.sin6_port), text)), out,
-                  ENV_PEER_TEXT_SIZE);
+    host_port_text(host, ntohs(v6.sin6_port), text);
+    slice_to_text(slice_of_text(text), address, ENV_PEER_TEXT_SIZE);
+    struct env_ip ip;
+    memcpy(ip.bytes, v6.sin6_addr.s6_addr, sizeof ip.bytes);
+    return ip;
 }
 
 const char *http_request_header(const struct http_request *request, const char *name)

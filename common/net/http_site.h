@@ -90,10 +90,9 @@ struct http_site {
     /* Runs on the connection's thread, for several requests at once, and may block. */
     void (*serve)(struct http_site *site, const struct http_request *request,
                   struct http_response *response);
-    /* May be NULL. A site that has it also accepts chunked bodies, and words the response to a body
-     * that is HTTP_CONTENT_TOO_LARGE, or for which memory is HTTP_UNAVAILABLE. */
-    void (*reject)(struct http_site *site, enum http_code why, struct http_response *response);
-    /* Like having `reject`, but `serve` gets those requests, with `rejection` set and no body. */
+    /* The site also accepts chunked bodies, and words the response to a body that is
+     * HTTP_CONTENT_TOO_LARGE, or for which memory is HTTP_UNAVAILABLE. `serve` gets those requests
+     * with `rejection` set and no body. */
     bool serves_rejections;
     /* Runs on the loop's thread when the server closes. From then on, no call of `serve` may wait
      * for the loop. */
@@ -103,8 +102,7 @@ struct http_site {
 /* ---- for the server ---- */
 
 struct sockaddr;
-struct env_ip http_ip_of(const struct sockaddr *peer);
-void http_address_of(const struct sockaddr *peer, char out[ENV_PEER_TEXT_SIZE]);
+struct env_ip http_peer_of(const struct sockaddr *peer, char address[ENV_PEER_TEXT_SIZE]);
 /* Queues the response with `more_headers`, which may be NULL, and releases its body. Returns false
  * if the connection must be closed. */
 bool http_response_send(struct http_response *r, const struct http_header *more_headers,

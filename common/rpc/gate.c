@@ -365,8 +365,7 @@ int32_t gate_limit_wait_ms(const struct request *r, int32_t wait_ms)
     const struct gate_session *s = r->caller != NULL ? r->caller->session : NULL;
     if (s == NULL || s->expires_us == 0) return wait_ms;
     int64_t left_ms = ((int64_t)s->expires_us - (int64_t)env_now_us(s->gate->env)) / 1000;
-    if (left_ms < 0) left_ms = 0;
-    return left_ms < wait_ms ? (int32_t)left_ms : wait_ms;
+    return left_ms >= wait_ms ? wait_ms : left_ms > 0 ? (int32_t)left_ms : 0;
 }
 
 void gate_set_access(struct gate *g, const struct access *access)

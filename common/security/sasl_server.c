@@ -217,9 +217,8 @@ static void judge(struct env_timer *t)
 
 static uint64_t initial_delay_ms(struct sasl_server *s)
 {
-    if (s->method == AUTH_OAUTHBEARER) return 0;
     uint64_t penalty_ms = authenticator_penalty_ms(s->authenticator, &s->ip);
-    if (penalty_ms == 0) return 0;
+    if (penalty_ms == 0 || s->method == AUTH_OAUTHBEARER) return 0;
     struct scram_client_first first = { .user = s->step.principal };
     if ((s->method != AUTH_PLAIN && scram_client_first_parse(s->message, &first) != NULL) ||
         !authenticator_trusts(s->authenticator, &s->ip, principal_name(&first.user)))

@@ -187,7 +187,6 @@ static bool read_token(const struct loading *l, struct small_file *out, struct e
             "%s must hold one line with a token of at least %d characters; create one with "
             "`openssl rand -hex 32`",
             path, HTTP_TOKEN_BYTES_MIN);
-    small_file_close(out);
     return false;
 }
 

@@ -168,8 +168,14 @@ static void serve(struct http_site *site, const struct http_request *request,
                           .request = request,
                           .authorization = http_request_header(request, "Authorization"),
                           .response = response };
+    if (request->rejection == HTTP_CONTENT_TOO_LARGE)
+        set_error(response, HTTP_UNPROCESSABLE, 42209,
+                  "The request is too large: a schema can have at most 1 MiB.");
+    else if (request->rejection != 0)
+        set_error(response, request->rejection, 50003,
+                  "Too many large requests and responses are in transit. Try again.");
     /* Otherwise any web page could change a registry that its visitor can reach. */
-    if (http_request_header(request, "Origin") != NULL)
+    else if (http_request_header(request, "Origin") != NULL)
         set_error(response, HTTP_FORBIDDEN, 40301,
                   "Requests from web pages, which have an Origin header, are not accepted.");
     else if (has_foreign_host(x.server->controller->config, request))
@@ -178,16 +184,6 @@ static void serve(struct http_site *site, const struct http_request *request,
     else if (!bridge_run(x.server->bridge, &x.call))
         set_error(response, HTTP_UNAVAILABLE, 50003,
                   "The controller is stopping. Try another one.");
-}
-
-static void reject(struct http_site *site, enum http_code why, struct http_response *response)
-{
-    if (why == HTTP_CONTENT_TOO_LARGE)
-        set_error(response, HTTP_UNPROCESSABLE, 42209,
-                  "The request is too large: a schema can have at most 1 MiB.");
-    else
-        set_error(response, why, 50003,
-                  "Too many large requests and responses are in transit. Try again.");
 }
 
 /* ---- lifetime ---- */
@@ -226,7 +222,7 @@ enum status registry_server_open(struct controller *controller, struct registry_
                                   .headers = protections,
                                   .body_bytes_max = LIMIT_REGISTRY_REQUEST_BYTES,
                                   .serve = serve,
-                                  .reject = reject,
+                                  .serves_rejections = true,
                                   .stop = stop };
     s->controller = controller;
     s->bridge = bridge_new(controller->env);

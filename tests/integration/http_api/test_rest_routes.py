@@ -211,9 +211,9 @@ def test_a_write_that_a_quota_refuses_has_written_nothing(cluster, api):
         refused = api.write("metered", *records)
     finally:
         cluster.flotilla("quota", "delete", "--default-user")
-    assert refused.code == codes[-1] == 42901 and int(refused.headers["Retry-After"]) > 1
     eventually("the quota is gone", lambda: api.write("metered", *records).code == 200, 120)
     assert [len(api.values("metered", partition, max_bytes=4 << 20)) for partition in range(6)] == [len(codes)] * 6
+    assert refused.code == codes[-1] == 42901 and int(refused.headers["Retry-After"]) > 1
 
 
 @pytest.mark.parametrize(("record", "code"), [

@@ -335,13 +335,12 @@ def test_a_flood_of_connections_affects_neither_raft_nor_the_probes(cluster: Tes
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     let_http_cache_expire()  # The probe must not get a verdict from before the flood.
     with contextlib.ExitStack() as stack:
-        for n in range(1100):
-            last = stack.enter_context(socket.create_connection((HOST, rest.port), 60, (f"127.0.0.{2 + n % 3}", 0)))
-        with contextlib.suppress(ConnectionResetError):
-            assert last.recv(1) == b""
+        idle = [stack.enter_context(socket.create_connection((HOST, rest.port), 120, (f"127.0.0.{2 + n % 3}", 0)))
+                for n in range(1100)]
+        assert idle[0].recv(1) == b""
+        eventually("the registry responds", lambda: rest.get("/contexts"))
         eventually("the probe responds", lambda: cluster["controller1"].not_ready() is None)
         cluster.flotilla("topic", "create", "during-flood")
-    eventually("the registry accepts connections again", lambda: rest.get("/contexts"))
 
 
 def test_a_backup_of_a_large_registry_restores_it(tmp_path: Path) -> None:

@@ -35,8 +35,12 @@ RULES = {}
 
 
 def rule(**reasons_against):
+    def register(check):
+        RULES[check] = reasons_against
+        return check
+
     assert reasons_against.keys() <= ENTRANCES.keys()
-    return lambda check: RULES.setdefault(check, reasons_against)
+    return register
 
 
 class Cluster(HttpsApiCluster, OAuthCluster):
