@@ -41,7 +41,7 @@ static void *allocate(struct exchange *x, size_t size_bytes)
     return memory;
 }
 
-static bool begins_with(struct slice source, char c)
+static bool begins_with(struct slice source, uint8_t c)
 {
     return source.n > 0 && source.at[0] == c;
 }

@@ -330,7 +330,9 @@ def a_listener_at_its_limit_is_reported_and_http_closes_the_longest_idle_connect
 
 # These wait for a delay to pass, so the default tier tries only one entrance.
 SLOW = {guesses_are_slowed_but_not_the_users_who_share_their_address, an_expired_token_gets_nothing_from_its_wait,
-        producer_byte_rate, consumer_byte_rate, request_percentage, controller_mutation_rate}
+        producer_byte_rate, consumer_byte_rate, request_percentage, controller_mutation_rate,
+        a_renewed_certificate_is_served_unless_it_has_lost_its_host, a_denied_principal_gets_nothing_from_its_wait,
+        a_listener_at_its_limit_is_reported_and_http_closes_the_longest_idle_connection}
 
 
 @pytest.mark.parametrize(("check", "entrance"), [
