@@ -105,12 +105,14 @@ bool exchange_reserve_response(struct exchange *x, size_t size_bytes)
 size_t exchange_json_bytes(struct slice text)
 {
     size_t values = 1;
-    bool is_in_string = false;
     for (size_t i = 0; i < text.n; i++) {
         uint8_t c = text.at[i];
-        if (c == '\\') i++;
-        if (c == '"') is_in_string = !is_in_string;
-        if (!is_in_string && (c == ',' || c == '[' || c == '{')) values++;
+        values += c == ',' || c == '[' || c == '{';
+        for (size_t escapes = c == '"'; escapes % 2 == 1;) { /* to the end of the string */
+            const uint8_t *quote = memchr(text.at + i + 1, '"', text.n - i - 1);
+            i = quote != NULL ? (size_t)(quote - text.at) : text.n;
+            for (escapes = 0; quote != NULL && *--quote == '\\';) escapes++;
+        }
     }
     return JSON_COPIES * text.n + JSON_VALUE_BYTES * values;
 }
