@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/gateway/exchange.h"
+
 /* Bounds the work of matching a request's names with a message's attributes. */
 enum { NAMES_MAX = 256 };
 
@@ -34,6 +36,11 @@ json_t *sqs_json_parse(struct slice body, struct sqs_error *e)
 {
     json_error_t why;
     if (body.n == 0) return json_object();
+    /* A request has few values, and jansson needs seconds for a tree of a million. */
+    if (body.n > KIB(64) && exchange_json_bytes(body) > 5 * LIMIT_HTTP_API_BODY_BYTES) {
+        sqs_fail(e, SQS_MALFORMED, "The body has far more JSON values than any request needs.");
+        return NULL;
+    }
     json_t *in = json_loadb((const char *)body.at, body.n, JSON_ALLOW_NUL, &why);
     if (in == NULL) in = parse_with_lone_surrogates(body, &why);
     if (json_is_object(in)) return in;

@@ -188,6 +188,12 @@ def test_half_an_emoji_fails_only_its_entry_of_an_sqs_batch(api):
     assert [entry["Code"] for entry in result["Failed"]] == ["InvalidMessageContents"] * 2
 
 
+def test_an_sqs_request_of_many_nested_values_is_refused_before_it_is_parsed(api):
+    body = b"[" + b",".join([b"[" * 2000 + b"]" * 2000] * 400) + b"]"
+    response = api.with_header("X-Amz-Target", "AmazonSQS.SendMessage").request("POST", "/", body)
+    assert response.status == 400 and "more JSON values" in response.text
+
+
 def test_one_large_record_reaches_every_waiting_reader(cluster):
     create_topic(cluster, "wide")
     leader = cluster.topic("wide")["partitions"][0]["leader"]
