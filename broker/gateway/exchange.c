@@ -111,7 +111,7 @@ size_t exchange_json_bytes(struct slice text)
         for (size_t escapes = c == '"'; escapes % 2 == 1;) { /* to the end of the string */
             const uint8_t *quote = memchr(text.at + i + 1, '"', text.n - i - 1);
             i = quote != NULL ? (size_t)(quote - text.at) : text.n;
-            for (escapes = 0; quote != NULL && *--quote == '\\';) escapes++;
+            for (escapes = 0; quote != NULL && text.at[i - 1 - escapes] == '\\';) escapes++;
         }
     }
     return JSON_COPIES * text.n + JSON_VALUE_BYTES * values;

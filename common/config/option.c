@@ -238,8 +238,9 @@ const struct config_option config_options[] = {
               "always accepted. Other names are rejected, to keep web pages out." },
     { "http_api.max_connections", CONFIG_INT, 4, 20000, .preset = "2000",
       OF_BROKER(http_api.max_connections),
-      .help = "Connections that the HTTP API keeps open. Each has a thread. Three quarters of them "
-              "may wait in long polls. At the limit, the one that has been idle longest is closed." },
+      .help =
+          "Connections that the HTTP API keeps open. Each has a thread. Three quarters of them "
+          "may wait in long polls. At the limit, the one that has been idle longest is closed." },
     { "console", CONFIG_BOOL, .preset = "true", OF_CONTROLLER(console),
       .help = "Serve the web console at /console/ on the http address." },
     { "console_hosts", OPTIONAL_TEXT, OF_CONTROLLER(console_hosts),
