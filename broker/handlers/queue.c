@@ -14,9 +14,11 @@
 #include "broker/handlers/queue_open.h"
 #include "broker/handlers/target.h"
 #include "broker/metadata/topic_traffic.h"
+#include "broker/share/share_counts.h"
 #include "broker/share/share_limits.h"
 #include "broker/share/share_queue.h"
 #include "broker/share/share_service.h"
+#include "broker/share/share_survey.h"
 #include "broker/share/share_trim.h"
 #include "common/base/feature_level.h"
 #include "common/rpc/throttle.h"
@@ -41,8 +43,8 @@ struct queue_call {
     size_t running;  /* operations below whose callbacks are outstanding */
     bool is_decided; /* step 3 is over */
     struct leader_call open;
-    bool is_opened;
-    struct share_poll poll; /* a receive uses its watch while the log is read */
+    bool is_opened, has_surveyed;
+    struct share_poll poll; /* a receive or a count uses its watch while the log is read */
     struct share_acquired leased;
     struct share_trim trim;
     struct share_commit commit;
@@ -89,9 +91,10 @@ static void decide(struct queue_call *c, enum kafka_error error)
     c->response.error_code = (int16_t)error;
 }
 
-static struct slice group_of(const struct target *t)
+static struct slice group_of(const struct queue_call *c, const struct target *t)
 {
-    return slice_of_text(t->topic->config.queue_group);
+    return c->q.action == QUEUE_ACTION_PURGE_GROUP ? c->q.group_id
+                                                   : slice_of_text(t->topic->config.queue_group);
 }
 
 /* ---- step 5 ---- */
@@ -124,7 +127,7 @@ static void take_back_leases(struct queue_call *c)
     struct target t;
     target_find(c->broker, SLICE_NULL, c->q.topic_id, c->q.partition, -1, &t);
     struct share_delivery *d =
-        t.error == KAFKA_NONE ? share_delivery_find(t.hosted, group_of(&t)) : NULL;
+        t.error == KAFKA_NONE ? share_delivery_find(t.hosted, group_of(c, &t)) : NULL;
     if (d != NULL) share_queue_take_back(d, c->q.attempt_id, &c->response.messages);
     decide(c, KAFKA_NOT_LEADER_OR_FOLLOWER);
 }
@@ -234,7 +237,7 @@ static void receive(struct queue_call *c, const struct target *t, struct share_d
         proceed(c, t, d, SHARE_QUEUE_WRITTEN);
         trim_batches(c);
     } else if (s == STATUS_OK) {
-        c->response.is_full = share_queue_count(d).is_full;
+        c->response.is_full = share_queue_has_too_many_in_flight(d);
         decide(c, KAFKA_NONE);
     } else if (s != STATUS_NOT_READY && s != STATUS_BUSY) {
         decide(c, kafka_error_of(s, false));
@@ -259,14 +262,20 @@ static void wait_for_work(struct queue_call *c, struct share_delivery *d)
     decide(c, KAFKA_NONE);
 }
 
-/* A group without state will start at the beginning of the log. */
+/* SQS has no state for a failed message. It cannot be received, so it counts as in flight. */
 static void count(struct queue_call *c, const struct target *t, struct share_delivery *d)
 {
-    struct share_queue_counts counts = { .available = (int64_t)(t->facts.high_watermark -
-                                                                t->facts.log_start_offset) };
-    if (d != NULL) counts = share_queue_count(d);
-    c->response.available = counts.available;
-    c->response.in_flight = counts.in_flight;
+    if (d != NULL && !c->has_surveyed) {
+        c->has_surveyed = true;
+        if (!share_survey_start(d, SHARE_SURVEY_REQUEST_BYTES, &c->poll.watch)) {
+            resume_after(c, SHARE_SURVEY_WAIT_MS);
+            return;
+        }
+    }
+    struct share_counts counts =
+        d != NULL ? share_counts_of(d) : share_counts_without_state(t->hosted);
+    c->response.available = counts.waiting;
+    c->response.in_flight = counts.in_flight + counts.failed;
     proceed(c, t, d, SHARE_QUEUE_UNCHANGED);
 }
 
@@ -277,7 +286,7 @@ static void purge(struct queue_call *c, const struct target *t, struct share_del
         c->purge_end_offset = (int64_t)t->facts.high_watermark;
         const char *detail =
             arena_printf(&c->request->arena, "purge %s-%d", t->topic->name, c->q.partition);
-        request_audit_change(c->request, ACL_RESOURCE_GROUP, group_of(t), detail, KAFKA_NONE);
+        request_audit_change(c->request, ACL_RESOURCE_GROUP, group_of(c, t), detail, KAFKA_NONE);
     }
     proceed(c, t, d, share_queue_purge(d, c->purge_end_offset));
 }
@@ -293,7 +302,8 @@ static void act(struct queue_call *c, const struct target *t, struct share_deliv
     case QUEUE_ACTION_TAKE_BACK: proceed(c, t, d, share_queue_take_back_attempt(d, &c->q)); break;
     case QUEUE_ACTION_WAIT: wait_for_work(c, d); break;
     case QUEUE_ACTION_COUNT: count(c, t, d); break;
-    case QUEUE_ACTION_PURGE: purge(c, t, d); break;
+    case QUEUE_ACTION_PURGE:
+    case QUEUE_ACTION_PURGE_GROUP: purge(c, t, d); break;
     }
 }
 
@@ -310,7 +320,7 @@ static void on_opened(struct leader_call *call, enum kafka_error error, struct s
 
 static void open_queue(struct queue_call *c, const struct target *t)
 {
-    struct queue_open_call body = { group_of(t), c->q.topic_id, c->q.partition };
+    struct queue_open_call body = { group_of(c, t), c->q.topic_id, c->q.partition };
     c->open =
         (struct leader_call){ .timeout_ms = time_left_ms(c, OPEN_TIMEOUT_MS), .cb = on_opened };
     if (c->open.timeout_ms == 0)
@@ -326,21 +336,21 @@ static void open_queue(struct queue_call *c, const struct target *t)
 static bool needs_opening(const struct queue_call *c, const struct target *t,
                           const struct share_delivery *d)
 {
+    if (c->q.action == QUEUE_ACTION_PURGE_GROUP) return false;
     if (c->q.action != QUEUE_ACTION_COUNT) return d == NULL || !share_queue_is_open(d);
     return d == NULL && partition_check_writable(t->hosted) == STATUS_OK &&
-           request_may_quietly(c->request, ACL_OP_READ, ACL_RESOURCE_GROUP, group_of(t)) &&
+           request_may_quietly(c->request, ACL_OP_READ, ACL_RESOURCE_GROUP, group_of(c, t)) &&
            request_may_quietly(c->request, ACL_OP_READ, ACL_RESOURCE_TOPIC,
                                slice_of_text(t->topic->name));
 }
 
 /* ---- step 1 ---- */
 
-/* Frameworks count before they send. Such a user gets only what ListOffsets shows, as if the group had
- * no state. Any other user is denied, because an autoscaler would act on that figure. */
+/* Frameworks and autoscalers count with the permissions of a sender, which has none on the group. */
 static bool counts_as_sender(const struct queue_call *c, const struct target *t)
 {
     return c->q.action == QUEUE_ACTION_COUNT &&
-           !request_may_quietly(c->request, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, group_of(t)) &&
+           !request_may_quietly(c->request, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, group_of(c, t)) &&
            request_may_quietly(c->request, ACL_OP_WRITE, ACL_RESOURCE_TOPIC,
                                slice_of_text(t->topic->name));
 }
@@ -356,8 +366,8 @@ static enum kafka_error check(const struct queue_call *c, struct target *t)
     if (t->error != KAFKA_NONE) return t->error;
     if (cluster_feature_level(c->broker->cluster) < FEATURE_LEVEL_5)
         return KAFKA_UNSUPPORTED_VERSION;
-    if (group_of(t).n == 0 || t->topic->is_internal) return KAFKA_INVALID_TOPIC;
-    if (!counts_as_sender(c, t) && !request_may_group(c->request, operation, group_of(t)))
+    if (group_of(c, t).n == 0 || t->topic->is_internal) return KAFKA_INVALID_TOPIC;
+    if (!counts_as_sender(c, t) && !request_may_group(c->request, operation, group_of(c, t)))
         return KAFKA_GROUP_AUTHORIZATION_FAILED;
     /* A mirror keeps resetting the group to the source's offsets. */
     enum status writable = partition_check_writable(t->hosted);
@@ -373,14 +383,12 @@ static void attempt(struct queue_call *c)
         decide(c, error);
         return;
     }
-    if (counts_as_sender(c, &t)) {
-        count(c, &t, NULL);
-        return;
-    }
-    struct share_delivery *d = share_delivery_find(t.hosted, group_of(&t));
+    struct share_delivery *d = share_delivery_find(t.hosted, group_of(c, &t));
     if (d != NULL && c->is_opened) share_queue_open(d);
     c->is_opened = false;
-    if (!needs_opening(c, &t, d)) {
+    if (d == NULL && c->q.action == QUEUE_ACTION_PURGE_GROUP) {
+        decide(c, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    } else if (!needs_opening(c, &t, d)) {
         act(c, &t, d);
     } else if (c->q.action == QUEUE_ACTION_WAIT) { /* the receive that follows opens the queue */
         c->response.has_work = true;

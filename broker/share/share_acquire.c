@@ -34,19 +34,12 @@ void share_acquired_close(struct share_acquired *a)
     *a = (struct share_acquired){ 0 };
 }
 
-/* An HTTP client cannot tell an aborted record from others. */
-static bool is_read_committed(const struct share_delivery *d, const struct group_config *config)
-{
-    return config->is_isolation_set ? config->is_read_committed
-                                    : share_is_queue_group(d->owner->partition, d->state->group_id);
-}
-
 static int64_t readable_end_offset(const struct share_delivery *d,
                                    const struct partition_facts *facts,
                                    const struct group_config *config)
 {
-    return (int64_t)(is_read_committed(d, config) ? facts->last_stable_offset
-                                                  : facts->high_watermark);
+    return (int64_t)(share_is_read_committed(d, config) ? facts->last_stable_offset
+                                                        : facts->high_watermark);
 }
 
 static bool has_free_lock(const struct share_window *w, const struct group_config *config)
@@ -84,7 +77,7 @@ static bool read_at(struct acquisition *a, int64_t offset, bool wants_keys)
         (c->has_keys || !wants_keys))
         return true;
     struct share_read read = { .offset = offset,
-                               .is_read_committed = is_read_committed(a->delivery, a->config),
+                               .is_read_committed = share_is_read_committed(a->delivery, a->config),
                                .wants_keys = wants_keys,
                                .may_read_disk = a->budget->may_read_disk,
                                .may_download = a->budget->may_download };

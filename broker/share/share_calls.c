@@ -59,9 +59,10 @@ static void describe(struct served_call *c, const struct share_delivery *d)
     if (unwritten < facts.log_start_offset) unwritten = facts.log_start_offset;
     if (unwritten < (uint64_t)c->reply.start_offset) c->reply.start_offset = (int64_t)unwritten;
     c->reply.leader_epoch = (int32_t)facts.term;
-    c->reply.lag = share_delivery_lag(d);
-    c->reply.unfinished = (int32_t)share_window_unfinished(&d->window);
-    c->reply.leased = (int32_t)d->window.counts[SHARE_LEASED];
+    struct share_counts counts = share_counts_of(d);
+    c->reply.lag = counts.unfinished;
+    c->reply.unfinished = (int32_t)(counts.unfinished - counts.unreached);
+    c->reply.leased = (int32_t)counts.leased;
     c->reply.has_work = share_delivery_has_work(d);
 }
 

@@ -347,12 +347,6 @@ void share_delivery_settle(struct share_delivery *d)
     share_polls_offer(d);
 }
 
-int64_t share_delivery_lag(const struct share_delivery *d)
-{
-    int64_t ahead = (int64_t)partition_high_watermark(d->owner->partition) - d->window.end_offset;
-    return (int64_t)share_window_unfinished(&d->window) + (ahead > 0 ? ahead : 0);
-}
-
 /* ---- locks and back-offs ---- */
 
 void share_delivery_make_available(struct share_delivery *d, struct share_record *r)

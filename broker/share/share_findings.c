@@ -67,13 +67,15 @@ static void report_backlog(const struct share_partition *sp, struct arena *a,
         return;
     char group[GROUP_ID_LABEL_SIZE];
     group_id_label(holder.group_id, group);
+    const struct share_delivery *d = share_partition_delivery(sp, holder.group_id);
     struct queue_finding finding = {
         .kind = is_full ? QUEUE_FINDING_FULL : QUEUE_FINDING_ABANDONED,
         .topic = slice_of_text(spec->topic),
         .group_id = slice_of_text(group),
         .is_group_removable = holder.group_id.n > 0 && slice_equal_text(holder.group_id, group) &&
                               strcmp(group, spec->config.queue_group) != 0,
-        .records = (int64_t)(partition_high_watermark(sp->partition) - holder.offset),
+        .records =
+            (d != NULL ? share_counts_of(d) : share_counts_without_state(sp->partition)).unfinished,
         .limit_bytes = spec->config.retention_bytes,
     };
     (void)queue_findings_add(out, a, &finding);
@@ -91,7 +93,7 @@ static void report_exhausted(const struct share_partition *sp, struct arena *a,
             .topic = slice_of_text(partition_spec(sp->partition)->topic),
             .group_id = slice_of_text(group),
             .is_group_removable = slice_equal_text(d->state->group_id, group),
-            .records = (int64_t)d->window.counts[SHARE_ARCHIVING],
+            .records = share_counts_of(d).failed,
         };
         (void)queue_findings_add(out, a, &finding);
     }

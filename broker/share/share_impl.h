@@ -3,6 +3,7 @@
 #define FLOTILLA_BROKER_SHARE_SHARE_IMPL_H
 
 #include "broker/group/core/group_id.h"
+#include "broker/share/share_counts.h"
 #include "broker/share/share_delivery.h"
 #include "broker/share/share_findings.h"
 #include "broker/share/share_reader.h"
@@ -10,6 +11,7 @@
 #include "broker/share/share_service.h"
 #include "broker/share/share_session.h"
 #include "broker/share/share_state.h"
+#include "broker/share/share_survey.h"
 #include "broker/share/share_window.h"
 #include "common/config/group.h"
 
@@ -72,6 +74,7 @@ struct share_delivery {
     const struct share_group_state *state;
     struct share_window window;
     struct share_reader reader;
+    struct share_survey survey;
     /* Each waiting member is in one of these lists. The first has waited longer than the second. The
      * third has those that found the log being read; all of them are woken when the read ends. */
     struct list offered_watches, watches, load_watches;
@@ -107,6 +110,14 @@ static inline bool share_is_queue_group(const struct partition *p, struct slice 
 {
     const char *queue_group = partition_spec(p)->config.queue_group;
     return queue_group[0] != '\0' && slice_equal_text(group_id, queue_group);
+}
+
+/* An HTTP client cannot tell an aborted record from others. */
+static inline bool share_is_read_committed(const struct share_delivery *d,
+                                           const struct group_config *config)
+{
+    return config->is_isolation_set ? config->is_read_committed
+                                    : share_is_queue_group(d->owner->partition, d->state->group_id);
 }
 
 /* share_partition.c */
@@ -153,7 +164,6 @@ void share_delivery_archive(struct share_delivery *d, struct share_record *r,
 void share_delivery_skip_to(struct share_delivery *d, int64_t end_offset);
 void share_delivery_release(struct share_delivery *d, uint64_t holder_id,
                             enum share_session_end how);
-int64_t share_delivery_lag(const struct share_delivery *d);
 
 /* share_holds.c */
 enum share_hold_kind { SHARE_HOLD_LOCK, SHARE_HOLD_DURABLE_LOCK, SHARE_HOLD_LEASE };
@@ -211,6 +221,8 @@ void share_serve_call(void *service, struct partition *p, struct slice body,
 
 /* share_metrics.c */
 void share_metrics_open(struct share_service *s);
+/* Creates the series that operators alert on, at 0. */
+void share_metrics_begin(const struct share_delivery *d);
 /* The group id as text, for labels and log lines. */
 const char *share_group_text(const struct share_delivery *d, char out[GROUP_ID_LABEL_SIZE]);
 void share_count(struct share_delivery *d, enum share_counter counter, uint64_t n);

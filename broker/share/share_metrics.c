@@ -58,26 +58,26 @@ static const char *topic_of(const struct share_delivery *d)
     return partition_spec(d->owner->partition)->topic;
 }
 
-static uint64_t *series_of(struct share_delivery *d, enum share_counter counter)
+static uint64_t *series_of(const struct share_delivery *d, enum share_counter counter)
 {
     char group[GROUP_ID_LABEL_SIZE];
-    if (d->counters[counter] == NULL)
-        d->counters[counter] =
-            metric_counter(d->owner->service->counter_families[counter],
-                           (const char *const[]){ share_group_text(d, group), topic_of(d),
-                                                  counters[counter].label });
-    return d->counters[counter];
+    return metric_counter(d->owner->service->counter_families[counter],
+                          (const char *const[]){ share_group_text(d, group), topic_of(d),
+                                                 counters[counter].label });
 }
 
-/* The counters that operators alert on start at 0 with the group's first event, because a rate
- * misses the first increase of a series that did not exist before. */
+/* A rate misses the first increase of a series that did not exist before. */
+void share_metrics_begin(const struct share_delivery *d)
+{
+    for (int each = SHARE_ACK_TYPES; each < SHARE_COUNTERS; each++)
+        (void)series_of(d, (enum share_counter)each);
+}
+
 void share_count(struct share_delivery *d, enum share_counter counter, uint64_t n)
 {
     if (n == 0) return;
-    if (d->counters[SHARE_COUNTERS - 1] == NULL)
-        for (int each = SHARE_ACK_TYPES; each < SHARE_COUNTERS; each++)
-            (void)series_of(d, (enum share_counter)each);
-    *series_of(d, counter) += n;
+    if (d->counters[counter] == NULL) d->counters[counter] = series_of(d, counter);
+    *d->counters[counter] += n;
 }
 
 /* ---- gauges ---- */
@@ -87,11 +87,11 @@ struct series {
         char group[GROUP_ID_LABEL_SIZE];
         char topic[LIMIT_TOPIC_NAME + 1];
     } labels;
-    int64_t sum;
+    struct share_counts sum; /* with the highest known age; -1 instead of 0 if one is unknown */
     UT_hash_handle hh;
 };
 
-static void add_to_series(struct series **all, const struct share_delivery *d, int64_t value)
+static void add_to_series(struct series **all, const struct share_delivery *d)
 {
     struct series key, *found;
     memset(&key, 0, sizeof key);
@@ -105,43 +105,85 @@ static void add_to_series(struct series **all, const struct share_delivery *d, i
         *found = key;
         HASH_ADD(hh, *all, labels, sizeof found->labels, found);
     }
-    found->sum += value;
+    struct share_counts c = share_counts_of(d), *sum = &found->sum;
+    sum->waiting += c.waiting;
+    sum->in_flight += c.in_flight;
+    sum->failed += c.failed;
+    sum->unfinished += c.unfinished;
+    sum->unreached += c.unreached;
+    if (c.oldest_age_ms > sum->oldest_age_ms || (c.oldest_age_ms < 0 && sum->oldest_age_ms == 0))
+        sum->oldest_age_ms = c.oldest_age_ms;
 }
 
-static void emit_sums(const struct share_service *s, struct metrics_reading *into,
-                      int64_t (*value_of)(const struct share_delivery *d))
+typedef void emit_fn(struct metrics_reading *into, const struct series *s);
+
+static void emit_each(const struct share_service *s, struct metrics_reading *into, emit_fn *emit)
 {
     struct series *all = NULL;
     LIST_FOR_EACH(node, &s->led)
     {
         const struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
-        for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
-            add_to_series(&all, d, value_of(d));
+        for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
+            (void)share_survey_start(d, SHARE_SURVEY_SCRAPE_BYTES, NULL);
+            add_to_series(&all, d);
+        }
     }
     struct series *each = all;
     HASH_CLEAR(hh, all);
     while (each != NULL) {
         struct series *next = each->hh.next;
-        metrics_emit(into, (const char *[]){ each->labels.group, each->labels.topic },
-                     (double)each->sum);
+        emit(into, each);
         free(each);
         each = next;
     }
 }
 
-static int64_t unfinished_of(const struct share_delivery *d)
+static void emit_value(struct metrics_reading *into, const struct series *s, const char *state,
+                       double value)
 {
-    return (int64_t)share_window_unfinished(&d->window);
+    metrics_emit(into, (const char *[]){ s->labels.group, s->labels.topic, state }, value);
+}
+
+static void emit_lag(struct metrics_reading *into, const struct series *s)
+{
+    emit_value(into, s, NULL, (double)s->sum.unfinished);
+}
+
+static void emit_reached(struct metrics_reading *into, const struct series *s)
+{
+    emit_value(into, s, NULL, (double)(s->sum.unfinished - s->sum.unreached));
+}
+
+static void emit_states(struct metrics_reading *into, const struct series *s)
+{
+    emit_value(into, s, "waiting", (double)s->sum.waiting);
+    emit_value(into, s, "in_flight", (double)s->sum.in_flight);
+    emit_value(into, s, "failed", (double)s->sum.failed);
+}
+
+static void emit_age(struct metrics_reading *into, const struct series *s)
+{
+    if (s->sum.oldest_age_ms >= 0) emit_value(into, s, NULL, (double)s->sum.oldest_age_ms / 1000);
 }
 
 static void read_lag(void *arg, struct metrics_reading *into)
 {
-    emit_sums(arg, into, share_delivery_lag);
+    emit_each(arg, into, emit_lag);
 }
 
 static void read_unfinished(void *arg, struct metrics_reading *into)
 {
-    emit_sums(arg, into, unfinished_of);
+    emit_each(arg, into, emit_reached);
+}
+
+static void read_states(void *arg, struct metrics_reading *into)
+{
+    emit_each(arg, into, emit_states);
+}
+
+static void read_age(void *arg, struct metrics_reading *into)
+{
+    emit_each(arg, into, emit_age);
 }
 
 static double sessions(void *arg)
@@ -166,5 +208,13 @@ void share_metrics_open(struct share_service *s)
                  "Records of a share group that are acquired, or wait for a retry, for an earlier "
                  "record with their key or for the dead-letter topic.",
                  (const char *[]){ "group", "topic" }, 2, read_unfinished, s);
+    metrics_read(m, METRIC_GAUGE, "queue_messages",
+                 "Unfinished messages of an SQS queue or a share group in the partitions that this "
+                 "broker leads, by state: waiting, in_flight or failed. Sum it over the brokers.",
+                 (const char *[]){ "group", "topic", "state" }, 3, read_states, s);
+    metrics_read(m, METRIC_GAUGE, "queue_oldest_message_age_seconds",
+                 "Age of the oldest unfinished message of an SQS queue or a share group, by its "
+                 "timestamp. Take the maximum over the brokers. It is absent while it is unknown.",
+                 (const char *[]){ "group", "topic" }, 2, read_age, s);
     metrics_gauge(m, "share_sessions", "Open share sessions (KIP-932).", sessions, s);
 }

@@ -31,12 +31,15 @@ size_t share_delivery_room(const struct share_delivery *d)
 static void delivery_add(struct share_partition *sp, const struct share_group_state *g)
 {
     struct share_delivery *d = share_delivery_new(sp, g);
+    share_survey_init(d);
+    share_metrics_begin(d);
     HASH_ADD_KEYPTR(hh, sp->deliveries, g->group_id.at, g->group_id.n, d);
 }
 
 static void delivery_remove(struct share_partition *sp, struct share_delivery *d)
 {
     HASH_DEL(sp->deliveries, d);
+    share_survey_close(d);
     share_delivery_free(d);
 }
 

@@ -12,16 +12,10 @@ void share_queue_open(struct share_delivery *d)
     d->is_queue_open = true;
 }
 
-struct share_queue_counts share_queue_count(const struct share_delivery *d)
+/* Every empty receive asks, so a window with room is not counted. */
+bool share_queue_has_too_many_in_flight(const struct share_delivery *d)
 {
-    const size_t *counts = d->window.counts;
-    int64_t unreached = share_delivery_lag(d) - (int64_t)share_window_unfinished(&d->window);
-    return (struct share_queue_counts){
-        .available = (int64_t)counts[SHARE_AVAILABLE] + unreached,
-        .in_flight = (int64_t)(counts[SHARE_LEASED] + counts[SHARE_ACQUIRED] +
-                               counts[SHARE_BACKING_OFF] + counts[SHARE_ARCHIVING]),
-        .is_full = share_delivery_room(d) == 0,
-    };
+    return share_delivery_room(d) == 0 && share_counts_of(d).limit == SHARE_LIMIT_IN_FLIGHT;
 }
 
 /* ---- receiving ---- */

@@ -41,11 +41,7 @@ enum share_queue_progress share_queue_change(struct share_delivery *d,
 /* Finishes all records below the offset. It is BUSY until that has committed. */
 enum share_queue_progress share_queue_purge(struct share_delivery *d, int64_t end_offset);
 
-struct share_queue_counts {
-    int64_t available, in_flight;
-    bool is_full;
-};
-struct share_queue_counts share_queue_count(const struct share_delivery *d);
+bool share_queue_has_too_many_in_flight(const struct share_delivery *d);
 
 /* A client that waits for work without leasing it. */
 struct share_poll {

@@ -148,7 +148,7 @@ static enum status load_start(struct share_reader *r, struct share_read wanted)
         .jobs = r->jobs,
         .wanted = wanted,
         .read = { .offset = (uint64_t)wanted.offset,
-                  .bytes_max = CHUNK_BYTES,
+                  .bytes_max = wanted.bytes_max > 0 ? wanted.bytes_max : CHUNK_BYTES,
                   .memory_only = is_remote ? !wanted.may_download : !wanted.may_read_disk,
                   .is_read_committed = wanted.is_read_committed,
                   .cb = on_read },

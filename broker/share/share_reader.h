@@ -33,6 +33,7 @@ void share_reader_drop_chunks(struct share_reader *r);
 
 struct share_read {
     int64_t offset;
+    size_t bytes_max; /* 0: the usual size of a chunk */
     bool is_read_committed, wants_keys;
     bool may_read_disk, may_download;
 };

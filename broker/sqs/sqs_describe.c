@@ -81,7 +81,9 @@ static void choose_parts(struct sqs_request *r, struct description *d)
             exchange_may_quietly(x, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_TOPIC, topic);
         is_shown[PART_REDRIVE] =
             exchange_may_quietly(x, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_GROUP, group);
-        is_shown[PART_COUNTS] = exchange_may_quietly(x, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, group);
+        is_shown[PART_COUNTS] =
+            exchange_may_quietly(x, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, group) ||
+            exchange_may_quietly(x, ACL_OP_WRITE, ACL_RESOURCE_TOPIC, topic);
         is_shown[PART_DELAYED] = true;
     }
     for (size_t i = 0; i < PARTS; i++) is_shown[i] |= d->is_named[i];

@@ -100,12 +100,12 @@ def test_the_roles_producer_and_consumer_get_the_attributes_that_they_may_know(c
 
     public = {"QueueArn", "SqsManagedSseEnabled"}
     of_group = ["ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible"]
-    assert set(attributes(producer, "roles")) == {*public, "ApproximateNumberOfMessagesDelayed"}
-    assert set(attributes(consumer, "roles")) == {*public, "ApproximateNumberOfMessagesDelayed", *of_group}
-    assert set(attributes(cluster.user("write:roles", "all:roles.sqs-delayed:--deny"), "roles")) == public
-    for user, expected in ((producer, ["3", "0"]), (consumer, ["2", "1"])):
+    for user in (producer, consumer):
+        assert set(attributes(user, "roles")) == {*public, "ApproximateNumberOfMessagesDelayed", *of_group}
+    assert set(attributes(cluster.user("write:roles", "all:roles.sqs-delayed:--deny"), "roles")) == {*public, *of_group}
+    for user in (producer, consumer):
         shown = user.get_queue_attributes(QueueUrl="roles", AttributeNames=of_group)["Attributes"]
-        assert [shown[name] for name in of_group] == expected
+        assert [shown[name] for name in of_group] == ["2", "1"]
         for name in ("DelaySeconds", "RedrivePolicy"):
             assert "AccessDenied" in error_of(user.get_queue_attributes, QueueUrl="roles", AttributeNames=["All", name])
 

@@ -1,0 +1,59 @@
+#include "broker/share/share_counts.h"
+
+#include "broker/share/share_impl.h"
+
+/* A dead letter that has been handed to the forwarder is still archiving in the replicated state. */
+static int64_t failed_among_writing(const struct share_delivery *d)
+{
+    const struct share_window *w = &d->window;
+    int64_t failed = 0;
+    for (size_t i = 0, left = w->counts[SHARE_WRITING]; left > 0; i++) {
+        if (w->records[i].phase != SHARE_WRITING) continue;
+        const struct share_range *range = share_group_range_at(d->state, w->records[i].offset);
+        failed += range != NULL && share_outcome_is_archiving(range->outcome);
+        left--;
+    }
+    return failed;
+}
+
+static enum share_limit limit_of(const struct share_delivery *d, const struct share_counts *c)
+{
+    if (share_delivery_room(d) > 0) return SHARE_LIMIT_NONE;
+    if (c->unfinished - c->unreached < SHARE_UNFINISHED_MAX) return SHARE_LIMIT_OTHER_GROUPS;
+    /* A retry that is ready will be delivered, so the group is not held up. */
+    if (c->waiting - c->unreached > c->blocked) return SHARE_LIMIT_NONE;
+    if (c->blocked > c->in_flight && c->blocked >= c->failed) return SHARE_LIMIT_KEY_ORDER;
+    return c->failed > c->in_flight ? SHARE_LIMIT_FAILED : SHARE_LIMIT_IN_FLIGHT;
+}
+
+struct share_counts share_counts_of(const struct share_delivery *d)
+{
+    const size_t *phases = d->window.counts;
+    int64_t moving = failed_among_writing(d);
+    struct share_counts c = {
+        .unreached = share_survey_unreached(d),
+        .blocked = (int64_t)(phases[SHARE_AVAILABLE] - share_window_ready(&d->window)),
+        .leased = (int64_t)phases[SHARE_LEASED],
+        .backing_off = (int64_t)phases[SHARE_BACKING_OFF],
+        .failed = (int64_t)phases[SHARE_ARCHIVING] + moving,
+    };
+    c.waiting = (int64_t)phases[SHARE_AVAILABLE] + c.unreached;
+    c.in_flight = c.leased + c.backing_off +
+                  (int64_t)(phases[SHARE_ACQUIRED] + phases[SHARE_WRITING]) - moving;
+    c.unfinished = (int64_t)share_window_unfinished(&d->window) + c.unreached;
+    ASSERT(c.waiting + c.in_flight + c.failed == c.unfinished);
+    ASSERT(c.unreached >= 0 && c.blocked >= 0 && c.unreached + c.blocked <= c.waiting);
+    c.limit = limit_of(d, &c);
+    c.oldest_age_ms = c.unfinished > 0 ? share_survey_oldest_age_ms(d) : 0;
+    return c;
+}
+
+struct share_counts share_counts_without_state(const struct partition *p)
+{
+    struct partition_facts facts;
+    partition_facts(p, &facts);
+    int64_t n = (int64_t)(facts.high_watermark - facts.log_start_offset);
+    return (struct share_counts){
+        .waiting = n, .unfinished = n, .unreached = n, .oldest_age_ms = n > 0 ? -1 : 0
+    };
+}
