@@ -213,8 +213,15 @@ bool share_survey_start(struct share_delivery *d, int64_t bytes_max, struct part
     /* A survey that is in step 2 has not seen the latest records, so it starts again. */
     if (watch != NULL) s->dating_offset = -1;
     if (!share_reader_is_loading(&s->reader) && proceed(d)) return true;
-    if (watch != NULL) list_push_back(&s->watches, &watch->node);
+    if (watch == NULL) return false;
+    list_init(&watch->node);
+    list_push_back(&s->watches, &watch->node);
     return false;
+}
+
+bool share_survey_is_running(const struct share_delivery *d)
+{
+    return share_reader_is_loading(&d->survey.reader);
 }
 
 void share_survey_init(struct share_delivery *d)

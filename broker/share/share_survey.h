@@ -43,6 +43,7 @@ void share_survey_close(struct share_delivery *d);
 /* True: it is complete at return. Otherwise the callback of `watch`, unless that is NULL, runs once
  * when the survey or the delivery ends, and must only defer its work. Remove it with partition_unwatch. */
 bool share_survey_start(struct share_delivery *d, int64_t bytes_max, struct partition_watch *watch);
+bool share_survey_is_running(const struct share_delivery *d);
 
 /* For share_counts.c. */
 int64_t share_survey_unreached(const struct share_delivery *d);
