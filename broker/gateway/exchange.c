@@ -174,6 +174,11 @@ static void serve_readiness(struct exchange_state *s)
 static bool admit(struct exchange_state *s)
 {
     struct exchange *x = &s->x;
+    if (x->request.principal != NULL) {
+        s->principal = *x->request.principal;
+        s->login_state = LOGIN_DONE;
+        return exchange_reserve(x, exchange_json_bytes(x->request.body));
+    }
     const char *objection = web_guard_objection(s->gateway->opts.config, x);
     if (objection != NULL) return exchange_reject(s, EXCHANGE_FORBIDDEN, objection);
     exchange_login_prepare(s);

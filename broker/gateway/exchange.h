@@ -30,6 +30,7 @@ struct exchange_request {
     struct env_ip ip;
     const char *address; /* numeric, with port */
     bool is_tls;
+    const struct principal *principal; /* not NULL: a Kafka connection has logged in for it */
 };
 
 struct exchange_response {

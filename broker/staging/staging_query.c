@@ -32,6 +32,13 @@ static void count_pending(const struct staging_partition *x, struct staged_messa
     out->half_count = (int64_t)counts[MESSAGE_HALF];
 }
 
+int64_t staged_query_count_delayed(const struct partition *p)
+{
+    struct staged_messages_response counts = { .delayed_count = -1 };
+    if (leading(p) != NULL) count_pending(leading(p), &counts);
+    return counts.delayed_count;
+}
+
 /* One message for each requested offset, in the same order. */
 static bool name_requested(const struct staged_query *q)
 {

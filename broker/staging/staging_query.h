@@ -21,5 +21,7 @@ struct staged_query {
 
 /* `p` is a staging partition that this broker leads. */
 void staged_query_start(struct partition *p, struct staged_query *q);
+/* The delayed_count of a response; -1 unless this replica leads. */
+int64_t staged_query_count_delayed(const struct partition *p);
 
 #endif
