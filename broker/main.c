@@ -3,6 +3,7 @@
 #include "broker/agent/caught_up.h"
 #include "broker/broker.h"
 #include "broker/http/http_api_server.h"
+#include "broker/http/sqs_runner.h"
 #include "common/program/program.h"
 
 static enum status open_broker(struct env *env, const struct config *config, void **out,
@@ -12,6 +13,8 @@ static enum status open_broker(struct env *env, const struct config *config, voi
     enum status s = broker_open(env, config_broker(config), &b, err);
     *out = b;
     if (s != STATUS_OK) return s;
+    b->sqs_runner = sqs_runner_new(env, b->gateway);
+    b->run_sqs = sqs_runner_start;
     struct http_api_server_opts opts = {
         .env = env,
         .config = b->config,
@@ -25,6 +28,7 @@ static enum status open_broker(struct env *env, const struct config *config, voi
 static void on_drained(void *self)
 {
     struct broker *b = self;
+    sqs_runner_stop(b->sqs_runner);
     broker_stop(b, b->on_stopped, b->on_stopped_arg);
 }
 
@@ -39,6 +43,7 @@ static void stop_broker(void *self, void (*on_stopped)(void *arg), void *arg)
 static void free_broker(void *self)
 {
     http_api_server_free(((struct broker *)self)->http_api_server);
+    sqs_runner_free(((struct broker *)self)->sqs_runner);
     broker_free(self);
 }
 

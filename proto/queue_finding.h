@@ -14,6 +14,10 @@ enum queue_finding_kind {
     QUEUE_FINDING_EXHAUSTED = 4,
     /* The topic is the group's dead-letter topic, and lacks the queue retention of its source. */
     QUEUE_FINDING_UNPROTECTED = 5,
+    /* The group's window has no room (enum share_limit), and `records` wait behind it. */
+    QUEUE_FINDING_FULL_IN_FLIGHT = 6,
+    QUEUE_FINDING_FULL_BEHIND_KEYS = 7,
+    QUEUE_FINDING_FULL_OF_OTHER_GROUPS = 8,
     QUEUE_FINDING_KINDS
 };
 

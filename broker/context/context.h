@@ -57,6 +57,8 @@ struct broker {
     struct tiering_heartbeat *tiering_heartbeat; /* NULL without a bucket */
     struct gateway *gateway;                     /* of the HTTP API */
     struct http_api_server *http_api_server;     /* main.c's; NULL in the simulator */
+    struct sqs_runner *sqs_runner;               /* likewise, with its sqs_runner_start */
+    void (*run_sqs)(struct sqs_runner *s, struct request *take_r);
     struct topic_traffic *traffic;
     struct topic_schemas *topic_schemas;
     struct txn_verifier *txn_verifier; /* reaches the transaction coordinators, for Produce */

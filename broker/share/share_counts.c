@@ -2,6 +2,19 @@
 
 #include "broker/share/share_impl.h"
 
+struct share_delivery *share_delivery_next(const struct partition *p,
+                                           const struct share_delivery *after)
+{
+    const struct share_partition *sp = partition_extension(p, EXTENSION_SHARE);
+    if (sp == NULL) return NULL;
+    return after != NULL ? after->hh.next : sp->deliveries;
+}
+
+struct slice share_delivery_group(const struct share_delivery *d)
+{
+    return d->state->group_id;
+}
+
 /* A dead letter that has been handed to the forwarder is still archiving in the replicated state. */
 static int64_t failed_among_writing(const struct share_delivery *d)
 {
@@ -45,6 +58,9 @@ struct share_counts share_counts_of(const struct share_delivery *d)
     ASSERT(c.unreached >= 0 && c.blocked >= 0 && c.unreached + c.blocked <= c.waiting);
     c.limit = limit_of(d, &c);
     c.oldest_age_ms = c.unfinished > 0 ? share_survey_oldest_age_ms(d) : 0;
+    uint64_t now_ms = env_now_ms(share_env(d));
+    c.sent_per_second = share_rate_per_second(d->owner->sent, now_ms);
+    c.finished_per_second = share_rate_per_second(d->finished, now_ms);
     return c;
 }
 
@@ -56,4 +72,12 @@ struct share_counts share_counts_without_state(const struct partition *p)
     return (struct share_counts){
         .waiting = n, .unfinished = n, .unreached = n, .oldest_age_ms = n > 0 ? -1 : 0
     };
+}
+
+int64_t share_counts_dead_letters(const struct partition *p)
+{
+    const struct share_delivery *d = share_delivery_next(p, NULL);
+    bool finishes_in_group = partition_spec(p)->config.has_queue_retention && d != NULL &&
+                             share_delivery_next(p, d) == NULL;
+    return (finishes_in_group ? share_counts_of(d) : share_counts_without_state(p)).unfinished;
 }

@@ -31,10 +31,20 @@ struct share_counts {
     enum share_limit limit;
     /* Of the oldest unfinished message, as of the last survey. 0: there is none. -1: unknown. */
     int64_t oldest_age_ms;
+    /* As this leader has seen them. Purged and expired messages are not part of the second. */
+    double sent_per_second, finished_per_second;
 };
+
+/* Iterates over the groups of a partition that this replica leads. NULL begins and ends. */
+struct share_delivery *share_delivery_next(const struct partition *p,
+                                           const struct share_delivery *after);
+struct slice share_delivery_group(const struct share_delivery *d);
 
 struct share_counts share_counts_of(const struct share_delivery *d);
 /* For a group that has no state in the partition yet, and will start at the log start offset. */
 struct share_counts share_counts_without_state(const struct partition *p);
+/* The dead letters that a partition holds. Under queue retention they finish in its only group, if it has
+ * exactly one. Otherwise every record counts. */
+int64_t share_counts_dead_letters(const struct partition *p);
 
 #endif

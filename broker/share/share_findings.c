@@ -99,6 +99,28 @@ static void report_exhausted(const struct share_partition *sp, struct arena *a,
     }
 }
 
+/* Failed messages that fill the window are reported as exhausted, or as stalled forwarding. */
+static void report_full_windows(const struct share_partition *sp, struct arena *a,
+                                struct queue_finding_array *out)
+{
+    for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
+        if (share_delivery_room(d) > 0) continue;
+        struct share_counts c = share_counts_of(d);
+        if (c.limit == SHARE_LIMIT_NONE || c.limit == SHARE_LIMIT_FAILED) continue;
+        char group[GROUP_ID_LABEL_SIZE];
+        struct queue_finding finding = {
+            .kind = QUEUE_FINDING_FULL_OF_OTHER_GROUPS,
+            .topic = slice_of_text(partition_spec(sp->partition)->topic),
+            .group_id = slice_of_text(share_group_text(d, group)),
+            .records = c.unreached,
+        };
+        if (c.limit == SHARE_LIMIT_IN_FLIGHT) finding.kind = QUEUE_FINDING_FULL_IN_FLIGHT;
+        if (c.limit == SHARE_LIMIT_KEY_ORDER) finding.kind = QUEUE_FINDING_FULL_BEHIND_KEYS;
+        if (c.limit != SHARE_LIMIT_OTHER_GROUPS || c.unreached > 0)
+            (void)queue_findings_add(out, a, &finding);
+    }
+}
+
 /* ---- dead letters that retention or a restore would lose ---- */
 
 /* It is reported before a job has failed, so that none has to wait. */
@@ -156,6 +178,7 @@ void share_findings_report(const struct share_service *s, struct arena *a,
         const struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
         report_backlog(sp, a, out);
         report_exhausted(sp, a, out);
+        report_full_windows(sp, a, out);
         report_unprotected(sp, a, out);
         report_untiered(sp, a, out);
     }

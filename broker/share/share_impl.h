@@ -6,6 +6,7 @@
 #include "broker/share/share_counts.h"
 #include "broker/share/share_delivery.h"
 #include "broker/share/share_findings.h"
+#include "broker/share/share_rate.h"
 #include "broker/share/share_reader.h"
 #include "broker/share/share_retention.h"
 #include "broker/share/share_service.h"
@@ -47,6 +48,7 @@ struct share_partition {
     size_t unfinished;                 /* records of all deliveries */
     struct share_retention retention;
     struct share_writer writer;
+    struct share_rate sent;
     struct env_timer dead_letter_timer;
 };
 
@@ -75,6 +77,7 @@ struct share_delivery {
     struct share_window window;
     struct share_reader reader;
     struct share_survey survey;
+    struct share_rate finished;
     /* Each waiting member is in one of these lists. The first has waited longer than the second. The
      * third has those that found the log being read; all of them are woken when the read ends. */
     struct list offered_watches, watches, load_watches;

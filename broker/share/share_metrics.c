@@ -78,6 +78,9 @@ void share_count(struct share_delivery *d, enum share_counter counter, uint64_t 
     if (n == 0) return;
     if (d->counters[counter] == NULL) d->counters[counter] = series_of(d, counter);
     *d->counters[counter] += n;
+    if (counter == (enum share_counter)SHARE_ACK_ACCEPT || counter == SHARE_COUNT_DISCARDED ||
+        counters[counter].family == DEAD_LETTERS)
+        share_rate_add(&d->finished, env_now_ms(share_env(d)), n);
 }
 
 /* ---- gauges ---- */

@@ -31,6 +31,7 @@ size_t share_delivery_room(const struct share_delivery *d)
 static void delivery_add(struct share_partition *sp, const struct share_group_state *g)
 {
     struct share_delivery *d = share_delivery_new(sp, g);
+    d->finished.period_start_ms = env_now_ms(share_env(d));
     share_survey_init(d);
     share_metrics_begin(d);
     HASH_ADD_KEYPTR(hh, sp->deliveries, g->group_id.at, g->group_id.n, d);
@@ -55,6 +56,7 @@ static void on_lead(void *state)
 {
     struct share_partition *sp = state;
     list_push_back(&sp->service->led, &sp->led_node);
+    sp->sent = (struct share_rate){ .period_start_ms = env_now_ms(sp->service->opts.env) };
     for (const struct share_group_state *g = NULL; (g = share_state_next(&sp->state, g)) != NULL;)
         delivery_add(sp, g);
     /* A change of leader must not make a queue wait for its coordinator, unless a mirror may still
@@ -136,6 +138,14 @@ static void apply_log_start(void *state, uint64_t offset)
     if (share_partition_leads(sp)) share_retention_note_log_start(sp, offset);
 }
 
+static enum status apply_batch(void *state, const struct record_batch *b)
+{
+    struct share_partition *sp = state;
+    if (share_partition_leads(sp) && (b->attributes & BATCH_CONTROL) == 0)
+        share_rate_add(&sp->sent, env_now_ms(sp->service->opts.env), (uint64_t)b->count);
+    return STATUS_OK;
+}
+
 static void *create(void *owner, struct partition *p)
 {
     struct share_partition *sp = calloc(1, sizeof *sp);
@@ -174,6 +184,7 @@ const struct extension_type share_extension = {
     .destroy = destroy,
     .apply_entry = apply_entry,
     .apply_log_start = apply_log_start,
+    .apply_batch = apply_batch,
     .save = save,
     .load = load,
     .lead = on_lead,

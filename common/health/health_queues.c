@@ -102,6 +102,15 @@ static void add_exhausted(struct problems *ps, const struct queue *q)
                            .options = { "--set", "share.delivery.count.limit=-1" } });
 }
 
+static void add_full_window(struct problems *ps, const struct queue *q, const char *cause,
+                            const char *remedy)
+{
+    if (problems_add(ps, PROBLEM_QUEUE_WINDOW_FULL, q->topic,
+                     "share group %s gets no new records from a partition of %s, because %s",
+                     q->group, q->topic, cause))
+        remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "%s", remedy);
+}
+
 static void add_unprotected(struct problems *ps, const struct queue *q)
 {
     if (!problems_add(ps, PROBLEM_DEAD_LETTERS_UNPROTECTED, q->topic,
@@ -142,5 +151,15 @@ void health_of_queues(struct problems *ps, const struct cluster_status_response 
         if (f->kind == QUEUE_FINDING_EXHAUSTED) add_exhausted(ps, &q);
         if (f->kind == QUEUE_FINDING_UNPROTECTED) add_unprotected(ps, &q);
         if (f->kind == QUEUE_FINDING_UNTIERED) add_untiered(ps, &q);
+        if (f->kind == QUEUE_FINDING_FULL_IN_FLIGHT)
+            add_full_window(ps, &q, "too many are in flight",
+                            "make the workers finish the records that they have received");
+        if (f->kind == QUEUE_FINDING_FULL_BEHIND_KEYS)
+            add_full_window(
+                ps, &q, "too many wait behind an earlier record with their key",
+                "look for a stuck record with flotilla group pending, or use more keys");
+        if (f->kind == QUEUE_FINDING_FULL_OF_OTHER_GROUPS)
+            add_full_window(ps, &q, "its share groups together hold too many",
+                            "find the groups that hold them with flotilla queue list");
     }
 }

@@ -331,6 +331,13 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Give the group a dead-letter topic, or raise `share.delivery.count.limit`.",
         .page = "reference/queue-retention.md",
     },
+    [PROBLEM_QUEUE_WINDOW_FULL] = {
+        "queue_window_full", PROBLEM_SEVERITY_WARNING, "topic",
+        .meaning = "A share group gets no new records from a partition, because 65,536 are in "
+                   "flight or wait behind their key, or all groups together hold 393,216.",
+        .remedy = "Finish the records that the workers hold, or use more keys.",
+        .page = "reference/queues.md",
+    },
     [PROBLEM_DEAD_LETTERS_UNPROTECTED] = {
         "dead_letters_unprotected", PROBLEM_SEVERITY_WARNING, "topic",
         .meaning = "The failed jobs of a topic with queue retention stay in that topic, because "

@@ -1,6 +1,7 @@
 """The permissions in docs/reference/sqs.md: together they suffice, and each is needed."""
 
 import itertools
+import json
 
 import pytest
 from cluster import eventually
@@ -108,6 +109,34 @@ def test_the_roles_producer_and_consumer_get_the_attributes_that_they_may_know(c
         assert [shown[name] for name in of_group] == ["2", "1"]
         for name in ("DelaySeconds", "RedrivePolicy"):
             assert "AccessDenied" in error_of(user.get_queue_attributes, QueueUrl="roles", AttributeNames=["All", name])
+
+
+def test_the_roles_get_true_or_unknown_figures_from_flotilla_queue_and_change_nothing(cluster, owner):
+    def run(user, *words):
+        return cluster.run("queue", *words, "-o", "json", "-b", cluster.bootstrap, "--user", user,
+                           "--password-file", password)
+
+    password = cluster.folder / "password"
+    password.touch(0o600)
+    password.write_text(PASSWORD)
+    owner.create_queue(QueueName="shown", Attributes=redrive_policy("dead", 3))
+    cluster.flotilla("acl", "add", "web", "--producer", "--topic", "shown")
+    cluster.flotilla("acl", "add", "worker", "--consumer", "--topic", "shown", "--group", "shown.sqs")
+    cluster.user("describe:shown", name="onlooker")
+    for name in ("web", "worker"):
+        cluster.user(name=name)
+    for delay in (0, 0, 0, 900):
+        owner.send_message(QueueUrl="shown", MessageBody="job", DelaySeconds=delay)
+    owner.delete_message(QueueUrl="shown", ReceiptHandle=receive(owner, "shown", 2)[0]["ReceiptHandle"])
+
+    for user, expected in {"web": [1, 1, 1], "worker": [1, 1, 1], "onlooker": [None, None, 1]}.items():
+        (row,) = json.loads(run(user, "list").stdout)
+        assert [row[key] for key in ("queue", "waiting", "in_flight", "delayed")] == ["shown", *expected]
+        assert row["dead_letters"] is row["dead_letter_queue"] is None
+        for words in (("purge", "shown"), ("delete", "shown"), ("create", "mine")):
+            denied = run(user, *words)
+            assert (denied.returncode, "permi" in denied.stderr) == (1, True), denied.stderr
+    assert counts(owner, "shown") == (1, 1, 1)
 
 
 def test_a_creation_reveals_no_redrive_policy_that_the_user_may_not_read(cluster, owner):

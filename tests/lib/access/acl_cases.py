@@ -362,6 +362,18 @@ CASES = [
     queue_case("receive", "Read"),
     queue_case("count", "Describe"),
     queue_case("purge", "Read"),
+    Case(
+        "Queue",
+        on(TOPIC, "Read") + on(GROUP, "Read"),
+        lambda s: {"topic_id": s.topic_id, "action": "purge_group", "group_id": s.new},
+        "purge_group",
+    ),
+    Case("DescribeQueues", on(TOPIC, "Describe", error=FILTERED), lambda s: {"name": s.new, "topics": [s.topic]}),
+    Case(
+        "QueueAdmin",
+        on(TOPIC, "Describe"),
+        lambda s: {"operation": "delete_queue", "parameters": f'{{"QueueUrl": "{s.new}"}}'.encode()},
+    ),
     # Topics
     Case(
         "Metadata",

@@ -1,0 +1,423 @@
+/* flotilla queue list, describe, create, purge and delete. The changes to an SQS queue are SQS's own
+ * operations, which a broker runs for the command. */
+#include <inttypes.h>
+
+#include "common/base/assert.h"
+#include "common/config/topic.h"
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/client/leader_question.h"
+#include "controller/cli/client/share_groups.h"
+#include "controller/cli/commands/queues/queue_rows.h"
+#include "proto/gen/api.h"
+#include "proto/gen/queue.h"
+#include "proto/gen/queue_admin.h"
+#include "proto/kafka_error.h"
+
+enum { ADMIN_REQUEST_MS = 45000, DEFAULT_ATTEMPTS = 5 };
+
+static const struct exchange queue_admin = EXCHANGE(API_QUEUE_ADMIN, 0);
+static const struct exchange queue_api = EXCHANGE(API_QUEUE, 0);
+
+static const char *text_at(const json_t *row, const char *key)
+{
+    return json_string_value(json_object_get(row, key));
+}
+
+static bool is_sqs(const json_t *row)
+{
+    return strcmp(text_at(row, "type"), "sqs") == 0;
+}
+
+/* ---- figures as text ---- */
+
+static const char *count_text(struct cli *cli, const json_t *row, const char *key)
+{
+    const json_t *n = json_object_get(row, key);
+    if (json_is_null(n)) return "unknown";
+    if (json_is_real(n)) return arena_printf(&cli->arena, "%.1f", json_real_value(n));
+    return arena_printf(&cli->arena, "%" JSON_INTEGER_FORMAT, json_integer_value(n));
+}
+
+static const char *age_text(struct cli *cli, const json_t *row)
+{
+    static const struct {
+        int64_t s;
+        char letter;
+    } units[] = { { 86400, 'd' }, { 3600, 'h' }, { 60, 'm' }, { 1, 's' } };
+    const json_t *age = json_object_get(row, "oldest_age_ms");
+    if (json_is_null(age)) return "unknown";
+    if (json_integer_value(age) == 0) return "-";
+    int64_t s = json_integer_value(age) / 1000;
+    for (size_t i = 0; units[i].s > 1; i++)
+        if (s >= units[i].s)
+            return arena_printf(&cli->arena, "%" PRId64 "%c%" PRId64 "%c", s / units[i].s,
+                                units[i].letter, s % units[i].s / units[i + 1].s,
+                                units[i + 1].letter);
+    return arena_printf(&cli->arena, "%" PRId64 "s", s);
+}
+
+static bool lacks_dead_letter_queue(const json_t *row)
+{
+    return text_at(row, "dead_letter_queue") == NULL &&
+           !json_is_null(json_object_get(row, "dead_letters"));
+}
+
+static const char *full_text(const json_t *row)
+{
+    const char *cause = text_at(row, "full_of");
+    if (cause == NULL) return NULL;
+    if (strcmp(cause, "in_flight") == 0) return "full: too many messages are in flight";
+    if (strcmp(cause, "key_order") == 0) return "full: too many messages wait behind their key";
+    if (strcmp(cause, "failed") == 0) return "full: too many failed messages have not moved";
+    return "full: other groups hold too many messages of a partition";
+}
+
+/* ---- list and describe ---- */
+
+static const struct column columns[] = {
+    { "QUEUE", "queue", COLUMN_TEXT },
+    { "TYPE", "type", COLUMN_TEXT },
+    { "WAITING", "waiting", COLUMN_NUMBER },
+    { "IN-FLIGHT", "in_flight", COLUMN_NUMBER },
+    { "DELAYED", "delayed", COLUMN_NUMBER },
+    { "FAILED", "failed", COLUMN_NUMBER },
+    { "OLDEST", "oldest_age_ms", COLUMN_NUMBER },
+    { "IN/S", "sent_per_second", COLUMN_NUMBER },
+    { "OUT/S", "finished_per_second", COLUMN_NUMBER },
+    { "DEAD-LETTERS", "dead_letters", COLUMN_NUMBER },
+    { "NOTE", "full_of", COLUMN_PROSE },
+    { 0 },
+};
+
+static void spell_out(struct cli *cli, json_t *row)
+{
+    json_t *texts = json_object();
+    for (const struct column *c = columns; c->heading != NULL; c++)
+        if (c->form == COLUMN_NUMBER)
+            json_object_set_new(texts, c->key, json_string(count_text(cli, row, c->key)));
+    json_object_set_new(texts, "oldest_age_ms", json_string(age_text(cli, row)));
+    if (lacks_dead_letter_queue(row)) json_object_set_new(texts, "dead_letters", json_null());
+    if (full_text(row) != NULL) json_object_set_new(texts, "full_of", json_string(full_text(row)));
+    json_object_update_new(row, texts);
+}
+
+int run_queue_list(struct cli *cli, const struct args *args)
+{
+    enum cli_exit exit;
+    json_t *rows;
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b == NULL) return exit;
+    int failed = queue_rows_get(cli, b, NULL, &rows);
+    if (failed != CLI_DONE) return failed;
+    for (size_t i = 0; !cli->is_json && i < json_array_size(rows); i++)
+        spell_out(cli, json_array_get(rows, i));
+    return cli_show(cli, rows, columns);
+}
+
+/* An SQS queue goes before a share group of the same name. The caller frees *out. */
+static int find_queue(struct cli *cli, struct brokers **b, json_t **out)
+{
+    enum cli_exit exit;
+    json_t *rows;
+    const char *name = args_positional(cli->args, 0);
+    bool wants_group = args_has(cli->args, "share-group");
+    *out = NULL;
+    *b = cli_brokers(cli, &exit);
+    if (*b == NULL) return exit;
+    int failed = queue_rows_get(cli, *b, name, &rows);
+    if (failed != CLI_DONE) return failed;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_t *row = json_array_get(rows, i);
+        if (is_sqs(row) ? !wants_group : *out == NULL) *out = row;
+    }
+    json_incref(*out);
+    json_decref(rows);
+    if (*out != NULL) return CLI_DONE;
+    (void)cli_fail(cli, CLI_NOT_FOUND,
+                   "there is no %s %s that you may see; see flotilla queue list",
+                   wants_group ? "share group" : "queue", cli_name(cli, name));
+    return CLI_NOT_FOUND;
+}
+
+static const char *with_part(struct cli *cli, const json_t *row, const char *key, const char *part,
+                             const char *what)
+{
+    if (json_integer_value(json_object_get(row, part)) == 0) return count_text(cli, row, key);
+    return arena_printf(&cli->arena, "%s (%s %s)", count_text(cli, row, key),
+                        count_text(cli, row, part), what);
+}
+
+static const char *type_text(struct cli *cli, const json_t *row)
+{
+    const json_t *topics = json_object_get(row, "topics");
+    const char *text = is_sqs(row) ? "SQS queue" : "share group";
+    for (size_t i = 0; !is_sqs(row) && i < json_array_size(topics); i++)
+        text = arena_printf(&cli->arena, "%s%s%s", text, i == 0 ? " that reads " : ", ",
+                            json_string_value(json_array_get(topics, i)));
+    return text;
+}
+
+static const char *dead_letters_text(struct cli *cli, const json_t *row)
+{
+    const char *target = text_at(row, "dead_letter_queue");
+    if (target == NULL) return lacks_dead_letter_queue(row) ? "no dead-letter queue" : "unknown";
+    const char *text =
+        arena_printf(&cli->arena, "%s in %s", count_text(cli, row, "dead_letters"), target);
+    if (json_is_null(json_object_get(row, "max_attempts"))) return text;
+    return arena_printf(&cli->arena, "%s, after attempt %s", text,
+                        count_text(cli, row, "max_attempts"));
+}
+
+int run_queue_describe(struct cli *cli, const struct args *args)
+{
+    struct brokers *b;
+    json_t *row;
+    int failed = find_queue(cli, &b, &row);
+    if (failed != CLI_DONE) return failed;
+    if (full_text(row) != NULL) cli_warn(cli, "the queue is %s", full_text(row));
+    return cli_done(cli, row,
+                    "Queue         %s\nType          %s\nWaiting       %s\nIn flight     %s\n"
+                    "Delayed       %s\nFailed        %s\nOldest        %s\n"
+                    "Per second    %s in, %s out\nDead letters  %s\n",
+                    cli_name(cli, args_positional(args, 0)), type_text(cli, row),
+                    with_part(cli, row, "waiting", "blocked", "behind their key"),
+                    with_part(cli, row, "in_flight", "backing_off", "until a retry"),
+                    count_text(cli, row, "delayed"), count_text(cli, row, "failed"),
+                    age_text(cli, row), count_text(cli, row, "sent_per_second"),
+                    count_text(cli, row, "finished_per_second"), dead_letters_text(cli, row));
+}
+
+/* ---- SQS's operations ---- */
+
+struct outcome {
+    enum cli_exit exit;
+    const char *message;
+};
+
+static struct outcome outcome_of(struct cli *cli, const struct queue_admin_response *a)
+{
+    if (a->http_status == 200) return (struct outcome){ CLI_DONE, "" };
+    json_t *body = json_loadb((const char *)a->body.at, a->body.n, 0, NULL);
+    const char *type = text_at(body, "__type"), *message = text_at(body, "message");
+    struct outcome o = { a->http_status >= 500 ? CLI_TIMED_OUT : CLI_FAILED,
+                         arena_printf(&cli->arena, "%s",
+                                      message != NULL ? message : "It failed.") };
+    if (type != NULL && strstr(type, "QueueDoesNotExist") != NULL) o.exit = CLI_NOT_FOUND;
+    if (type != NULL && strstr(type, "QueueNameExists") != NULL) o.exit = CLI_EXISTS;
+    json_decref(body);
+    return o;
+}
+
+/* A broker before 0.6.0 closes the connection. Each operation can be repeated at the next one. */
+static struct outcome run_sqs(struct cli *cli, struct brokers *b,
+                              enum queue_admin_operation operation, const json_t *parameters)
+{
+    struct int32_array all;
+    if (brokers_all(b, loop_now_ms(&cli->loop) + cli->timeout_ms, &cli->arena, &all) != CLI_DONE)
+        return (struct outcome){ CLI_TIMED_OUT, "No broker responds." };
+    size_t size_bytes = json_dumpb(parameters, NULL, 0, 0);
+    char *text = arena_alloc(&cli->arena, size_bytes + 1);
+    ASSERT(text != NULL);
+    json_dumpb(parameters, text, size_bytes, 0);
+    struct queue_admin_request q = { operation, slice_of(text, size_bytes) };
+    struct outcome o = { CLI_TIMED_OUT, "No broker of version 0.6.0 or later responds." };
+    for (uint32_t i = 0; i < all.n && o.exit == CLI_TIMED_OUT; i++) {
+        struct queue_admin_response a;
+        struct err err;
+        if (brokers_ask(b, all.at[i], &queue_admin, &q, ADMIN_REQUEST_MS, &cli->arena, &a, &err) !=
+            STATUS_OK)
+            continue;
+        if (a.http_status != 0)
+            o = outcome_of(cli, &a);
+        else if (a.error_message.n > 0)
+            o.message = arena_text(&cli->arena, a.error_message);
+    }
+    return o;
+}
+
+static int run_on_queue(struct cli *cli, struct brokers *b, enum queue_admin_operation operation,
+                        const char *name)
+{
+    json_t *parameters = json_pack("{s:s}", "QueueUrl", name);
+    struct outcome o = run_sqs(cli, b, operation, parameters);
+    json_decref(parameters);
+    return o.exit == CLI_DONE ? CLI_DONE : cli_fail(cli, o.exit, "queue %s: %s", name, o.message);
+}
+
+static json_t *name_of(const char *name)
+{
+    return json_pack("{s:o}", "queue", show_text(slice_of_text(name)));
+}
+
+/* ---- create ---- */
+
+/* NULL after a usage error. */
+static json_t *attributes_of(struct cli *cli, const struct args *args)
+{
+    static const char *const durations[][2] = { { "visibility-timeout", "VisibilityTimeout" },
+                                                { "delay", "DelaySeconds" },
+                                                { "retention", "MessageRetentionPeriod" } };
+    const char *target = args_text(args, "dead-letters", NULL);
+    const char *fault = target == NULL && args_has(args, "max-attempts")
+                            ? "--max-attempts needs --dead-letters"
+                            : NULL;
+    json_t *attributes = json_object();
+    for (size_t i = 0; i < sizeof durations / sizeof *durations; i++) {
+        int64_t ms = args_number(args, durations[i][0], -1);
+        if (ms < 0) continue;
+        if (ms % 1000 != 0)
+            fault = arena_printf(&cli->arena, "--%s takes whole seconds", durations[i][0]);
+        json_object_set_new(attributes, durations[i][1], json_sprintf("%" PRId64, ms / 1000));
+    }
+    if (target != NULL && !topic_name_is_valid(slice_of_text(target)))
+        fault = "--dead-letters takes the name of a queue";
+    if (fault != NULL) {
+        json_decref(attributes);
+        (void)cli_fail(cli, CLI_USAGE, "%s", fault);
+        return NULL;
+    }
+    if (target != NULL)
+        json_object_set_new(
+            attributes, "RedrivePolicy",
+            json_sprintf("{\"deadLetterTargetArn\":\"arn:aws:sqs:us-east-1:000000000000:%s\","
+                         "\"maxReceiveCount\":%" PRId64 "}",
+                         target, args_number(args, "max-attempts", DEFAULT_ATTEMPTS)));
+    return attributes;
+}
+
+static struct outcome create(struct cli *cli, struct brokers *b, const char *name,
+                             json_t *attributes)
+{
+    json_t *parameters = json_pack("{s:o, s:O*}", "QueueName", show_text(slice_of_text(name)),
+                                   "Attributes", attributes);
+    struct outcome o = run_sqs(cli, b, QUEUE_ADMIN_OPERATION_CREATE_QUEUE, parameters);
+    json_decref(parameters);
+    return o;
+}
+
+/* The dead-letter queue is created only once nothing else stops the queue. */
+int run_queue_create(struct cli *cli, const struct args *args)
+{
+    enum cli_exit exit;
+    const char *name = args_positional(args, 0), *target = args_text(args, "dead-letters", NULL);
+    json_t *attributes = attributes_of(cli, args);
+    if (attributes == NULL) return CLI_USAGE;
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b == NULL) {
+        json_decref(attributes);
+        return exit;
+    }
+    const char *subject = name;
+    struct outcome o = create(cli, b, name, attributes);
+    if (target != NULL && strstr(o.message, "Dead letter target does not exist") != NULL) {
+        o = create(cli, b, target, NULL);
+        if (o.exit == CLI_DONE)
+            o = create(cli, b, name, attributes);
+        else
+            subject = target;
+    }
+    json_decref(attributes);
+    if (o.exit != CLI_DONE)
+        return cli_fail(cli, o.exit, "queue %s: %s", cli_name(cli, subject), o.message);
+    return cli_done(cli, name_of(name), "queue %s is ready%s%s\n", name,
+                    target != NULL ? ", with the dead-letter queue " : "",
+                    target != NULL ? target : "");
+}
+
+/* ---- purge and delete ---- */
+
+static const char *messages_text(struct cli *cli, const json_t *row)
+{
+    static const char *const states[] = { "waiting", "in_flight", "failed", "delayed" };
+    int64_t n = 0;
+    for (size_t i = 0; i < (is_sqs(row) ? 4U : 3U); i++) {
+        if (json_is_null(json_object_get(row, states[i]))) return "an unknown number of messages";
+        n += json_integer_value(json_object_get(row, states[i]));
+    }
+    return arena_printf(&cli->arena, "%" PRId64 " message%s", n, n == 1 ? "" : "s");
+}
+
+static struct slice message_of(const void *response)
+{
+    return ((const struct queue_response *)response)->error_message;
+}
+
+static int purge_partition(struct offsets *topic, const char *group, int32_t partition)
+{
+    struct share_reply state;
+    if (share_groups_peek(topic->cli, topic->brokers, slice_of_text(group),
+                          slice_of_text(topic->topic), partition,
+                          &state) == KAFKA_GROUP_ID_NOT_FOUND)
+        return cli_fail(topic->cli, CLI_FAILED,
+                        "the group has not begun to read %s-%d; use flotilla group reset --to end",
+                        topic->topic, partition);
+    struct queue_request q = { .action = QUEUE_ACTION_PURGE_GROUP,
+                               .topic_id = topic->place.id,
+                               .partition = partition,
+                               .group_id = slice_of_text(group) };
+    struct queue_response a;
+    struct leader_question ask = { partition, &queue_api, &q, .message_of = message_of };
+    return leader_question_ask(topic, &ask, &a);
+}
+
+static int purge_group(struct cli *cli, struct brokers *b, const char *group, const json_t *row)
+{
+    const json_t *topics = json_object_get(row, "topics");
+    int failed = CLI_DONE;
+    for (size_t i = 0; i < json_array_size(topics) && failed == CLI_DONE; i++) {
+        struct offsets topic;
+        failed = offsets_open(&topic, cli, b, json_string_value(json_array_get(topics, i)), -1);
+        for (uint32_t j = 0; failed == CLI_DONE && j < topic.place.partitions_n; j++)
+            failed = purge_partition(&topic, group, (int32_t)j);
+        offsets_close(&topic);
+    }
+    return failed;
+}
+
+static int purge(struct cli *cli, struct brokers *b, const char *name, const json_t *row)
+{
+    const char *what = arena_printf(&cli->arena, "%s of %s %s", messages_text(cli, row),
+                                    is_sqs(row) ? "queue" : "share group", cli_name(cli, name));
+    if (!is_sqs(row) && json_is_null(json_object_get(row, "waiting")))
+        return cli_fail(cli, CLI_FAILED,
+                        "share group %s may read topics that are offline, on an older broker, or "
+                        "hidden from you, so nothing was purged",
+                        cli_name(cli, name));
+    if (args_is_dry_run(cli->args)) return dry_run_done(cli, json_deep_copy(row), "purge %s", what);
+    if (!confirm(cli, "Purge %s?", what)) return CLI_FAILED;
+    int failed = is_sqs(row) ? run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_PURGE_QUEUE, name)
+                             : purge_group(cli, b, name, row);
+    return failed != CLI_DONE ? failed : cli_done(cli, name_of(name), "purged %s\n", what);
+}
+
+int run_queue_purge(struct cli *cli, const struct args *args)
+{
+    struct brokers *b;
+    json_t *row;
+    int result = find_queue(cli, &b, &row);
+    if (result == CLI_DONE) result = purge(cli, b, args_positional(args, 0), row);
+    json_decref(row);
+    return result;
+}
+
+static int delete_queue(struct cli *cli, struct brokers *b, const char *name, const json_t *row)
+{
+    const char *what = arena_printf(&cli->arena, "queue %s with %s", name, messages_text(cli, row));
+    if (args_is_dry_run(cli->args))
+        return dry_run_done(cli, json_deep_copy(row), "delete %s", what);
+    if (!confirm(cli, "Delete %s?", what)) return CLI_FAILED;
+    int failed = run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_DELETE_QUEUE, name);
+    return failed != CLI_DONE ? failed : cli_done(cli, name_of(name), "deleted %s\n", what);
+}
+
+int run_queue_delete(struct cli *cli, const struct args *args)
+{
+    struct brokers *b;
+    json_t *row;
+    int result = find_queue(cli, &b, &row);
+    if (result == CLI_DONE)
+        result = is_sqs(row) ? delete_queue(cli, b, args_positional(args, 0), row)
+                             : run_group_delete(cli, args);
+    json_decref(row);
+    return result;
+}
