@@ -1,5 +1,5 @@
 /* Looks into every broker every few milliseconds, and checks the invariants of the replicated share
- * state: Q4 for committed delivery counts, Q9, Q11 and Q13. */
+ * state: Q4 for committed delivery counts, Q9, Q11 and Q13. It also checks N1. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -133,6 +133,31 @@ static void check_discarded(struct share_queue *q, const struct share_view *view
     }
 }
 
+/* N1. The leader is ahead of the replicated set by the transitions that it is writing. It may also
+ * have passed offsets whose records are gone, and a reset can put those before it again. */
+static void check_counts(const struct share_queue *q, const struct share_view *view)
+{
+    const struct share_group_state *g = view->state;
+    const struct share_delivery *d = share_delivery_find(view->partition, g->group_id);
+    if (d == NULL) return;
+    int64_t unfinished = (int64_t)partition_high_watermark(view->partition) - g->frontier,
+            failed = 0;
+    for (size_t i = 0; i < g->ranges.n; i++) {
+        const struct share_range *r = &g->ranges.at[i];
+        unfinished += r->end_offset - r->first_offset;
+        if (share_outcome_is_archiving(r->outcome)) failed += r->end_offset - r->first_offset;
+    }
+    struct share_counts c = share_counts_of(d);
+    bool may_have_gaps =
+        q->is_compacted || q->reset.offset >= 0 || q->log_start_offset > g->frontier;
+    if (c.failed != failed || (c.unfinished < unfinished && !may_have_gaps) ||
+        c.unfinished > unfinished + (int64_t)d->window.counts[SHARE_WRITING])
+        SHARE_FAIL(q->workload,
+                   "N1: %s counts %" PRId64 " unfinished and %" PRId64 " failed messages in %s, "
+                   "but has %" PRId64 " and %" PRId64,
+                   q->group, c.unfinished, c.failed, q->topic, unfinished, failed);
+}
+
 /* For Q3 */
 static void note_finished(struct share_queue *q, const struct share_group_state *g)
 {
@@ -189,6 +214,7 @@ static void look_at(struct share_inspector *in, struct share_queue *q, int broke
     check_ranges(q, view.state, facts.applied_index);
     if (q->keeps_jobs) check_jobs_are_kept(q, &view);
     check_discarded(q, &view);
+    check_counts(q, &view);
     note_finished(q, view.state);
 }
 

@@ -64,11 +64,11 @@ static inline struct share_reply describe_state(struct scene *s)
     return reply;
 }
 
-static inline int share_setup(void **state)
+static inline void share_setup_with_seed(void **state, uint64_t seed)
 {
     struct scene *s = *state = calloc(1, sizeof *s);
     s->f =
-        flotilla_new(1,
+        flotilla_new(seed,
                      &(struct flotilla_opts){
                          .controllers = 1,
                          .brokers = BROKERS,
@@ -84,6 +84,11 @@ static inline int share_setup(void **state)
     assert_int_equal(kafka_create_topic(s->k, "t", PARTITIONS, 3, SETTLE_MS, NULL), 0);
     s->topic_id = share_admin_topic_id(s->k, "t");
     assert_int_equal(set_state(s, SHARE_ACTION_INITIALIZE, 10, -2), KAFKA_NONE);
+}
+
+static inline int share_setup(void **state)
+{
+    share_setup_with_seed(state, 1);
     return 0;
 }
 
