@@ -104,6 +104,26 @@ tests:
         exp_samples:
           - {labels: '{alertname="FlotillaShareLagGrowing", group="slow"}', value: 1}
 
+  - name: one old message is reported, in whichever partition it waits
+    interval: 1m
+    input_series:
+      - series: queue_oldest_message_age_seconds{job="flotilla", instance="b1", group="stuck.sqs", topic="stuck"}
+        values: 3000+60x30
+      - series: queue_oldest_message_age_seconds{job="flotilla", instance="b2", group="stuck.sqs", topic="stuck"}
+        values: 0+0x30
+      - series: queue_oldest_message_age_seconds{job="flotilla", instance="b1", group="busy.sqs", topic="busy"}
+        values: 2000+0x30
+      - series: queue_oldest_message_age_seconds{job="flotilla", instance="b2", group="busy.sqs", topic="busy"}
+        values: 2000+0x30
+    promql_expr_test:
+      - expr: count(ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples: []
+      - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="FlotillaQueueMessageOld", topic="stuck"}', value: 1}
+
   - name: one record that is given up is reported for an hour
     interval: 1m
     input_series:

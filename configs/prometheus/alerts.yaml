@@ -149,6 +149,13 @@ groups:
         annotations:
           summary: "Share group {{ $labels.group }} is falling behind on {{ $labels.topic }}"
           description: "Add workers. `flotilla group pending` shows the records that are being retried."
+      - alert: FlotillaQueueMessageOld
+        expr: max by (job, group, topic) (queue_oldest_message_age_seconds{job=~"flotilla.*"}) > 3600
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "A message of {{ $labels.topic }} has been unfinished for over an hour"
+          description: "No worker takes it, or its job hangs or keeps failing. `flotilla queue list` shows the queue."
       - alert: FlotillaShareRecordsExpired
         expr: sum by (job, group, topic) (increase(share_records_expired_total{job=~"flotilla.*"}[1h])) > 0
         labels: {severity: ticket}
