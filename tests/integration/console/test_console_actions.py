@@ -114,11 +114,14 @@ def open_transaction(cluster, name, topic):
 # ---- every page ----
 
 DETAIL_PAGES = ["brokers/1", "topics/orders", "topics/orders/partitions", "topics/orders/groups",
-                "topics/orders/settings", "groups/workers", "queues/later", "access/acls", "access/quotas", "nowhere"]
+                "topics/orders/settings", "groups/workers", "queues/later", "queues/share/workers", "access/acls",
+                "access/quotas", "nowhere"]
 DIALOGS = {
     "topics": ["Create topic"],
     "topics/orders": ["Produce record", "Delete records", "Add partitions", "Delete topic"],
     "groups/workers": ["Replay many", "Replay", "Reset offsets"],
+    "queues": ["Create queue"],
+    "queues/share/workers": ["Purge"],
     "queues/later": ["Read"],
     "operations": ["Rebalance", "Decommission a broker"],
     "access/users": ["Create user", "Change password"],
@@ -427,7 +430,7 @@ def test_a_delayed_message_is_read_and_stays_pending(cluster, browser):
 
 def test_dead_letters_are_counted_and_replayed_at_once(cluster, browser):
     browser.go("queues")
-    wait_row(browser, Group="workers", Dead_letters="3")
+    wait_row(browser, Queue="workers", Dead_letters="3")
     browser.click("3")
     browser.click("Replay many")
     browser.choose("reason", "delivery_limit")

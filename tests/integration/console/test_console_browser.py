@@ -191,6 +191,46 @@ def test_staged_messages_are_listed_and_decided_by_clicking(cluster, browser):
     assert cluster.ask("staged", "list", "held")["messages"] == []
 
 
+def test_an_sqs_queue_is_one_row_by_its_own_name_and_is_created_purged_and_deleted_by_clicking(cluster, browser):
+    def confirm(action):
+        browser.click("More actions")
+        browser.click(action)
+        browser.type("confirmation", "reports")
+        browser.submit(action)
+
+    browser.go("queues")
+    browser.click("Create queue")
+    browser.type("queue", "reports")
+    browser.type("target", "reports-failed")
+    browser.submit("Create")
+    cluster.flotilla("produce", "reports", stdin="job\n" * 25)
+    cluster.flotilla("produce", "reports.sqs-delayed", "--delay", "15m", stdin="later\n")
+    browser.go("queues")
+    wait_row(browser, Queue="reports", Type="SQS queue", Waiting="25", Delayed="1", Dead_letters="0")
+    wait_row(browser, Queue="reports-failed", Type="Dead-letter queue", Waiting="0", Oldest="None")
+    browser.wait("the staging topics are listed", lambda: "Loading" not in browser.text("main"))
+    assert ".sqs" not in browser.text("main")
+    browser.click("reports")
+    wait_figure(browser, "Waiting", "25")
+    confirm("Purge")
+    wait_figure(browser, "Waiting", "0")
+    wait_figure(browser, "Delayed", "0")
+    confirm("Delete")
+    assert "reports" not in [row["queue"] for row in cluster.ask("queue", "list")]
+
+
+def test_a_queue_named_with_markup_is_shown_as_text(cluster, browser):
+    cluster.flotilla("topic", "create", "marked", "--partitions", 1, "--wait")
+    cluster.flotilla("group", "reset", MARKUP + "q", "marked", "--share")
+    browser.go("queues")
+    wait_row(browser, Queue=MARKUP + "q", Waiting="0")
+    browser.go("queues", "share", MARKUP + "q")
+    wait_figure(browser, "Waiting", "0")
+    assert browser.text("h1") == MARKUP + "q"
+    assert not browser.run("return document.querySelector('.injected')")
+    cluster.flotilla("queue", "delete", MARKUP + "q")
+
+
 def test_pending_and_dead_records_are_listed_and_replayed_by_clicking(cluster, browser):
     def work(outcome):
         words = ["--share", "workers", "--follow", "--count", 1, "--ack", outcome, "--timeout", "2m"]
@@ -203,7 +243,7 @@ def test_pending_and_dead_records_are_listed_and_replayed_by_clicking(cluster, b
     work("reject")
     work("release")
     browser.go("queues")
-    wait_row(browser, Group="workers", Lag="1")
+    wait_row(browser, Queue="workers", Type="Share group", Waiting="0", In_flight="1", Dead_letters="1")
     browser.go("groups", "workers")
     wait_row(browser, Offset="1", Attempts="1", Status="Backing off")
     wait_row(browser, Offset="0", Reason="Rejected", Value="<b class=injected>")

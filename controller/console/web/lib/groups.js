@@ -1,7 +1,12 @@
 // What the pages about consumer groups share.
 import { badge } from "./widgets.js";
 
-export function groupBadge({ state }) {
+// The share group and the staging topic that an SQS queue is built from. Its own page shows their messages.
+export const isPartOfSqsQueue = (name) => /.\.sqs(-delayed)?$/.test(name);
+
+// The workers of an SQS queue are no members, so its group always has the state Empty.
+export function groupBadge({ state, type, group }) {
+  if (type === "share" && isPartOfSqsQueue(group)) return badge("SQS queue");
   const tone = { Stable: "good", Empty: "plain", Dead: "plain" }[state] ?? "warn";
   return badge(state.replace(/([a-z])([A-Z])/g, (_, a, b) => `${a} ${b.toLowerCase()}`), tone);
 }

@@ -1,6 +1,6 @@
 import { detailedTable } from "../lib/detailed-table.js";
 import { h, link } from "../lib/dom.js";
-import { groupBadge, topicsOf } from "../lib/groups.js";
+import { groupBadge, isPartOfSqsQueue, topicsOf } from "../lib/groups.js";
 import { number, sentence } from "../lib/format.js";
 import { numberColumn, textColumn } from "../lib/table.js";
 import { card } from "../lib/widgets.js";
@@ -29,7 +29,8 @@ function render(view) {
       numberColumn("Members", "members"),
       numberColumn("Lag", "lag"),
     ],
-    list: (call) => call("group/list", { options: { "no-lag": true } }),
+    list: async (call) => (await call("group/list", { options: { "no-lag": true } }))
+      .filter((row) => row.type !== "share" || !isPartOfSqsQueue(row.group)),
     async describe(call, name) {
       const group = await call("group/describe", { args: [name] });
       return { members: group.members.length, lag: group.lag, topics: topicsOf(group) };

@@ -1,58 +1,49 @@
 import { detailedTable } from "../lib/detailed-table.js";
 import { h, link } from "../lib/dom.js";
-import { number } from "../lib/format.js";
-import { groupBadge } from "../lib/groups.js";
-import { numberColumn, textColumn } from "../lib/table.js";
-import { card } from "../lib/widgets.js";
+import { isPartOfSqsQueue } from "../lib/groups.js";
+import { numberColumn, table, textColumn } from "../lib/table.js";
+import { button, card } from "../lib/widgets.js";
+import { createQueue } from "../queue/dialogs.js";
+import { age, count, fullBadge, hasNoDeadLetterQueue, perSecond, queueLink, TYPES } from "../queue/figures.js";
 
 const PAGE_SIZE = 10;
-const RECOUNT_MS = 20000; // a count reads the whole dead-letter topic
 
-// Resolves to {dead_letters}, or to {why_uncounted}, which is null if the group keeps none.
-async function countDeadLetters(call, group) {
-  try {
-    return { dead_letters: (await call("dlq/list", { args: [group], options: { count: 0 } })).total };
-  } catch (error) {
-    if (!error.status) throw error;
-    return { why_uncounted: error.status === 404 ? null : error.message };
-  }
+function deadLettersCell(queue) {
+  if (hasNoDeadLetterQueue(queue)) return h("span.remark", "Not set up");
+  return queue.dead_letters > 0 ? link(count(queue.dead_letters), "queues", queue.type, queue.queue) : count(queue.dead_letters);
 }
 
-function deadLettersCell({ group, dead_letters: count, why_uncounted: reason }) {
-  if (count > 0) return link(number(count), "groups", group);
-  if (reason === undefined) return number(count);
-  return h("span.remark", { title: reason }, reason === null ? "Not kept" : "Unknown");
-}
-
-function shareGroups(view) {
-  const counts = new Map(); // by group: {at, result}
-  return detailedTable(view, {
-    name: "group",
-    pageSize: PAGE_SIZE,
-    empty: "There are no share groups that you may see.",
+function queues(view) {
+  const list = table({
+    empty: "There are no queues that you may see.",
+    search: { label: "Filter queues", text: (row) => row.queue },
+    sortBy: "Queue",
+    key: (row) => `${row.type}/${row.queue}`,
     columns: [
-      { ...textColumn("Group", "group"), cell: (row) => link(row.group, "groups", row.group) },
-      { ...textColumn("State", "state"), cell: groupBadge },
-      numberColumn("Members", "members"),
-      numberColumn("Lag", "lag"),
+      { ...textColumn("Queue", "queue"), cell: (row) => [queueLink(row), row.full_of && " ", fullBadge(row)] },
+      textColumn("Type", "kind"),
+      numberColumn("Waiting", "waiting", count),
+      numberColumn("In flight", "in_flight", count),
+      numberColumn("Delayed", "delayed", count),
+      numberColumn("Failed", "failed", count),
+      numberColumn("Oldest", "oldest_age_ms", age),
+      numberColumn("In", "sent_per_second", perSecond),
+      numberColumn("Out", "finished_per_second", perSecond),
       { ...numberColumn("Dead letters", "dead_letters"), cell: deadLettersCell },
     ],
-    async list(call) {
-      const groups = await call("group/list", { options: { "no-lag": true } });
-      return groups.filter((row) => row.type === "share");
-    },
-    async describe(call, name) {
-      const group = await call("group/describe", { args: [name] });
-      if (!(Date.now() - counts.get(name)?.at < RECOUNT_MS)) {
-        counts.set(name, { result: await countDeadLetters(call, name), at: Date.now() });
-      }
-      return { members: group.members.length, lag: group.lag, ...counts.get(name).result };
-    },
   });
+  view.poll(async (call) => {
+    const rows = await call("queue/list");
+    const targets = new Set(rows.map((row) => row.dead_letter_queue));
+    list.update(rows.map((row) =>
+      ({ ...row, kind: row.type === "sqs" && targets.has(row.queue) ? "Dead-letter queue" : TYPES[row.type] })));
+  });
+  return list.node;
 }
 
-function stagingTopics(view) {
-  return detailedTable(view, {
+// Most clusters have none besides those of their SQS queues, so the card appears only with the first.
+function stagingCard(view) {
+  const node = card("Staging topics", detailedTable(view, {
     name: "topic",
     pageSize: PAGE_SIZE,
     empty: "There are no staging topics that you may see.",
@@ -62,15 +53,23 @@ function stagingTopics(view) {
       numberColumn("Delayed", "delayed"),
       numberColumn("Half", "half"),
     ],
-    list: async (call) => (await call("topic/list")).filter((row) => row.is_staging),
+    async list(call) {
+      const rows = (await call("topic/list")).filter((row) => row.is_staging && !isPartOfSqsQueue(row.topic));
+      node.hidden = rows.length === 0;
+      return rows;
+    },
     describe: (call, name) => call("staged/list", { args: [name], options: { count: 1 } }),
-  });
+  }));
+  node.hidden = true;
+  return node;
 }
 
 function render(view) {
-  view.heading("Queues");
-  view.append(card("Share groups", shareGroups(view)));
-  if (view.seesCluster) view.append(card("Staging topics", stagingTopics(view)));
+  view.heading("Queues", {
+    actions: view.permit(button("Create queue", createQueue, { kind: "primary", iconName: "plus" }), "topic/create"),
+  });
+  view.append(card(null, queues(view)));
+  if (view.seesCluster) view.append(stagingCard(view));
 }
 
 export default { path: "queues", nav: { label: "Queues", icon: "clock", order: 50, isForAll: true }, render };

@@ -8,6 +8,8 @@ import { createTopic } from "../topic/dialogs.js";
 
 const NO_TOPIC = "You may see no topic. That needs the Read, Write or Describe permission on a topic.";
 
+const isInternal = (topic) => topic.startsWith("__") || topic.endsWith(".sqs-delayed");
+
 function render(view) {
   let topics = null;
   let traffic = null;
@@ -34,7 +36,7 @@ function render(view) {
 
   function show() {
     if (!topics) return;
-    const rows = topics.filter((row) => internal.checked || !row.topic.startsWith("__"))
+    const rows = topics.filter((row) => internal.checked || !isInternal(row.topic))
       .map((row) => ({ ...row, ...traffic?.get(row.topic) }));
     list.update(rows);
     summary.update({

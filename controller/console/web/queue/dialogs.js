@@ -1,0 +1,80 @@
+// The dialogs that create, purge and delete a queue.
+import { call } from "../lib/api.js";
+import { address, h } from "../lib/dom.js";
+import { plural } from "../lib/format.js";
+import { confirmDeletion, field, nameConfirmation, openDialog, optionalNumber } from "../lib/forms.js";
+import { toast } from "../lib/widgets.js";
+
+/** @typedef {import("./figures.js").Queue} Queue */
+
+/** @param {Queue} queue */
+const parametersOf = (queue) => ({ args: [queue.queue], options: { "share-group": queue.type === "share" } });
+
+/** @param {Queue} queue */
+function messages(queue) {
+  const counts = [queue.waiting, queue.in_flight, queue.failed, queue.type === "sqs" ? queue.delayed : 0];
+  if (counts.includes(null)) return "an unknown number of messages";
+  return plural(counts.reduce((sum, n) => Number(sum) + Number(n)), "message");
+}
+
+export function createQueue() {
+  const nameInput = (/** @type {string} */ name, more = {}) =>
+    h("input", { name, autocomplete: "off", autocapitalize: "none", ...more });
+  openDialog({
+    title: "Create queue",
+    action: "Create",
+    content: [
+      field("Name", nameInput("queue", { required: true }), "Letters, digits, underscores and hyphens"),
+      field("Visibility timeout", h("input", { name: "visibility", placeholder: "30s" }),
+        "How long a received message stays hidden from other workers"),
+      h("div.fields",
+        field("Dead-letter queue", nameInput("target", { placeholder: "None" }), "It is created if it is missing"),
+        field("Attempts", h("input", { name: "attempts", type: "number", min: 1, max: 1000, placeholder: "5" }),
+          "Before a message moves there")),
+    ],
+    async submit({ queue, visibility, target, attempts }) {
+      await call("queue/create", {
+        args: [queue],
+        options: {
+          "visibility-timeout": visibility.trim() || undefined,
+          "dead-letters": target.trim() || undefined,
+          "max-attempts": optionalNumber(attempts),
+        },
+      });
+      toast(`Queue ${queue} is ready.`);
+      location.hash = address("queues", "sqs", queue);
+    },
+  });
+}
+
+/** @type {(queue: Queue, onPurged: () => void) => void} */
+export function purgeQueue(queue, onPurged) {
+  openDialog({
+    title: "Purge queue",
+    action: "Purge",
+    kind: "danger",
+    content: h("p", `This finishes ${messages(queue)} without running them. The dead letters stay.`),
+    confirmation: nameConfirmation(queue.queue),
+    async submit() {
+      await call("queue/purge", parametersOf(queue));
+      toast("Purged the queue.");
+      onPurged();
+    },
+  });
+}
+
+/** @param {Queue} queue */
+export function deleteQueue(queue) {
+  confirmDeletion({
+    noun: "queue",
+    name: queue.queue,
+    consequence: queue.type === "sqs"
+      ? `The queue is deleted with ${messages(queue)}. Its dead-letter queue stays.`
+      : "The share group forgets what it has finished. It must have no members, and its topics stay.",
+    async submit() {
+      await call("queue/delete", parametersOf(queue));
+      toast("Deleted the queue.");
+      location.hash = address("queues");
+    },
+  });
+}

@@ -1,0 +1,42 @@
+// How the pages show a row of queue/list. A figure that is null is unknown, and never looks like zero.
+import { h, link } from "../lib/dom.js";
+import { duration, number, rate } from "../lib/format.js";
+import { badge } from "../lib/widgets.js";
+
+/**
+ * @typedef {{queue: string, type: "sqs" | "share", group: ?string, topics: string[], waiting: ?number,
+ *   in_flight: ?number, delayed: ?number, failed: ?number, blocked: ?number, backing_off: ?number,
+ *   oldest_age_ms: ?number, sent_per_second: ?number, finished_per_second: ?number,
+ *   dead_letter_queue: ?string, dead_letters: ?number, max_attempts: ?number, full_of: ?string}} Queue
+ */
+
+export const TYPES = { sqs: "SQS queue", share: "Share group" };
+const WHY_UNKNOWN = "A partition has no leader or an older one, or you lack a permission.";
+/** @type {Record<string, string>} */
+const FULL = {
+  in_flight: "too many messages are in flight",
+  key_order: "too many messages wait behind an earlier one with their key",
+  failed: "too many failed messages have not moved to a dead-letter queue",
+  other_groups: "the groups of a partition together hold too many messages",
+};
+
+/** @type {(format: (value: number) => string) => (value: ?number) => any} */
+const orUnknown = (format) => (value) =>
+  (value === null ? h("span.remark", { title: WHY_UNKNOWN }, "Unknown") : format(value));
+
+export const count = orUnknown(number);
+export const perSecond = orUnknown(rate);
+export const age = orUnknown((ms) => (ms === 0 ? "None" : duration(Math.ceil(ms / 1000) * 1000)));
+
+/** @param {Queue} queue */
+export const queueLink = (queue) => link(queue.queue, "queues", queue.type, queue.queue);
+
+/** @param {Queue} queue */
+export const hasNoDeadLetterQueue = (queue) => queue.dead_letter_queue === null && queue.dead_letters !== null;
+
+/** @param {Queue} queue */
+export const fullText = (queue) =>
+  queue.full_of && `The queue delivers no new message from a partition, because ${FULL[queue.full_of]}.`;
+
+/** @param {Queue} queue */
+export const fullBadge = (queue) => queue.full_of && badge("Full", "warn");

@@ -1,0 +1,74 @@
+// The page of one queue, which is an SQS queue or a share group.
+import { shareCards } from "../group/share.js";
+import { chart, remember } from "../lib/chart.js";
+import { address, h, patch } from "../lib/dom.js";
+import { compact, number, plural, rate } from "../lib/format.js";
+import { menu } from "../lib/menu.js";
+import { badge, button, figures } from "../lib/widgets.js";
+import { deleteQueue, purgeQueue } from "./dialogs.js";
+import { age, count, fullBadge, fullText, hasNoDeadLetterQueue, TYPES } from "./figures.js";
+
+/** @typedef {import("./figures.js").Queue} Queue */
+
+/** @param {Queue} queue */
+function deadLetters(queue) {
+  if (hasNoDeadLetterQueue(queue)) return ["Not set up", "no dead-letter queue"];
+  const attempts = queue.max_attempts ? ` after ${plural(queue.max_attempts, "attempt")}` : "";
+  return [count(queue.dead_letters), queue.dead_letter_queue && `in ${queue.dead_letter_queue}${attempts}`];
+}
+
+/** @param {Queue} queue */
+const figuresOf = (queue) => ({
+  Waiting: [count(queue.waiting), queue.blocked ? `${number(queue.blocked)} behind their key` : "for a worker"],
+  "In flight": [count(queue.in_flight), queue.backing_off ? `${number(queue.backing_off)} until a retry` : "at workers"],
+  Delayed: [count(queue.delayed), "by their senders"],
+  Failed: [count(queue.failed), "not yet moved"],
+  Oldest: [age(queue.oldest_age_ms), "unfinished message"],
+  "Dead letters": deadLetters(queue),
+});
+
+/** @type {(view: import("../lib/view.js").View, type: Queue["type"], name: string) => void} */
+export function renderQueue(view, type, name) {
+  /** @type {?Queue} */
+  let queue = null;
+  let hasCards = false;
+  /** @type {any[]} */
+  const points = [];
+  const state = h("div.line", badge(TYPES[type]));
+  const summary = figures("Waiting", "In flight", "Delayed", "Failed", "Oldest", "Dead letters");
+  const backlog = chart("Messages", [{ key: "waiting", label: "Waiting" }, { key: "in_flight", label: "In flight" }],
+    { format: compact });
+  const rates = chart("Rates", [{ key: "sent_per_second", label: "In" }, { key: "finished_per_second", label: "Out" }],
+    { format: rate });
+  const isSqs = type === "sqs";
+  view.heading(name, {
+    parent: ["Queues", "queues"],
+    beside: state,
+    actions: [
+      button(isSqs ? "Records and settings" : "Members and offsets",
+        () => (location.hash = address(isSqs ? "topics" : "groups", name))),
+      menu("More actions", [
+        view.permit(button("Purge", () => queue && purgeQueue(queue, refresh), { kind: "quiet-danger" }), "group/reset"),
+        view.permit(button("Delete", () => queue && deleteQueue(queue), { kind: "quiet-danger" }),
+          isSqs ? "topic/delete" : "group/delete"),
+      ]),
+    ],
+  });
+  view.append(summary.node, h("div.columns", backlog.node, rates.node));
+
+  const refresh = view.poll(async (/** @type {Function} */ load) => {
+    const row = /** @type {Queue} */ (await load("queue/describe", { args: [name], options: { "share-group": !isSqs } }));
+    if (row.type !== type) throw new Error(`There is no SQS queue ${name} that you may see.`);
+    queue = row;
+    patch(state, [badge(TYPES[type]), fullBadge(row)].filter(Boolean));
+    view.say(fullText, fullText(row), "warn");
+    summary.update(figuresOf(row));
+    remember(points, row);
+    backlog.update(points.filter((point) => point.waiting !== null));
+    rates.update(points.filter((point) => point.sent_per_second !== null));
+    if (hasCards || row.group === null) return;
+    hasCards = true;
+    const [deadLetterCard, pendingCard] = shareCards(view, row.group);
+    view.append(...(row.dead_letter_queue === null ? [] : [deadLetterCard]), pendingCard);
+  });
+}
