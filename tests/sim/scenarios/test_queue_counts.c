@@ -209,17 +209,18 @@ TEST(counts_and_age_equal_those_of_a_set_of_messages)
     sim_for_seeds(1, 4, run_history, NULL);
 }
 
-TEST(queue_that_holds_only_an_aborted_transaction_is_empty_before_any_receive)
+TEST(count_waits_for_the_disk_to_leave_out_an_aborted_transaction)
 {
     struct scene *s = *state;
     find_coordinator(s, 1, "p");
     struct producer p = producer_new(s, "p", KIP890);
-    send_record(&p, 0, "a");
+    append(s, "a");
+    send_record(&p, 0, "b");
     assert_int_equal(end(&p, ABORT), KAFKA_NONE);
     flotilla_run(s->f, 100);
-    restart_all(s); /* so that the count has to wait for the disk */
+    restart_all(s);
     flotilla_run(s->f, 1000);
-    expect_counts(s, 0, 0);
+    expect_counts(s, 1, 0);
 }
 
 TEST(window_that_one_key_fills_is_not_reported_as_in_flight)
