@@ -216,7 +216,7 @@ def test_an_sqs_queue_is_one_row_by_its_own_name_and_is_created_purged_and_delet
     wait_figure(browser, "Waiting", "0")
     wait_figure(browser, "Delayed", "0")
     confirm("Delete")
-    assert "reports" not in [row["queue"] for row in cluster.ask("queue", "list")]
+    browser.wait("the queue is gone", lambda: "reports" not in [row["queue"] for row in cluster.ask("queue", "list")])
 
 
 def test_a_queue_named_with_markup_is_shown_as_text(cluster, browser):

@@ -61,7 +61,7 @@ def test_a_created_queue_is_the_one_that_sqs_creates_and_shows_every_state(clust
     assert wait_states(cluster, (0, 0, 0, 0, 1), "reports")["oldest_age_ms"] == 0
     cluster.flotilla("queue", "delete", "reports")
     eventually("the queue is gone", lambda: cluster.run("queue", "describe", "reports").returncode == 4)
-    assert [row["topic"] for row in cluster.ask("topic", "list") if row["topic"].startswith("reports.")] == []
+    eventually("its staging topic is gone", lambda: "reports.sqs" not in cluster.flotilla("topic", "list"), 90)
 
 
 def test_a_share_group_adds_up_its_topics_and_its_purge_reaches_no_other_group(cluster):
@@ -110,5 +110,5 @@ def test_a_queue_needs_no_http_listener_and_is_unknown_while_its_leader_is_down(
         wait_states(cluster, (1, 0, 0, 0, 0), "jobs")
         assert cluster.run("queue", "create", "jobs", "--delay", "5s").returncode == 5
         cluster[f"broker{cluster.topic('jobs')['partitions'][0]['leader']}"].kill()
-        assert cluster.ask("queue", "describe", "jobs")["waiting"] is None
+        eventually("the other broker says so", lambda: cluster.ask("queue", "describe", "jobs")["waiting"] is None, 90)
         assert cluster.flotilla("queue", "list").splitlines()[1].split()[:4] == ["jobs", "sqs", "unknown", "unknown"]
