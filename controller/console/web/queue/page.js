@@ -5,7 +5,7 @@ import { address, h, patch } from "../lib/dom.js";
 import { compact, number, plural, rate } from "../lib/format.js";
 import { menu } from "../lib/menu.js";
 import { badge, button, figures } from "../lib/widgets.js";
-import { deleteQueue, purgeQueue } from "./dialogs.js";
+import { deleteQueue, purgeQueue, redriveQueue } from "./dialogs.js";
 import { age, count, fullBadge, fullText, hasNoDeadLetterQueue, TYPES } from "./figures.js";
 
 /** @typedef {import("./figures.js").Queue} Queue */
@@ -41,12 +41,16 @@ export function renderQueue(view, type, name) {
   const rates = chart("Rates", [{ key: "sent_per_second", label: "In" }, { key: "finished_per_second", label: "Out" }],
     { format: rate });
   const isSqs = type === "sqs";
+  const redrive = view.permit(button("Redrive", () => queue && redriveQueue(queue, refresh), { kind: "primary" }),
+    "queue-redrive");
+  redrive.hidden = true;
   view.heading(name, {
     parent: ["Queues", "queues"],
     beside: state,
     actions: [
       button(isSqs ? "Records and settings" : "Members and offsets",
         () => (location.hash = address(isSqs ? "topics" : "groups", name))),
+      redrive,
       menu("More actions", [
         view.permit(button("Purge", () => queue && purgeQueue(queue, refresh), { kind: "quiet-danger" }), "group/reset"),
         view.permit(button("Delete", () => queue && deleteQueue(queue), { kind: "quiet-danger" }),
@@ -60,6 +64,7 @@ export function renderQueue(view, type, name) {
     const row = /** @type {Queue} */ (await load("queue/describe", { args: [name], options: { "share-group": !isSqs } }));
     if (row.type !== type) throw new Error(`There is no SQS queue ${name} that you may see.`);
     queue = row;
+    redrive.hidden = row.dead_letter_queue === null;
     patch(state, [badge(TYPES[type]), fullBadge(row)].filter(Boolean));
     view.say(fullText, fullText(row), "warn");
     summary.update(figuresOf(row));
