@@ -33,6 +33,7 @@ enum leader_call_kind {
     LEADER_CALL_SHARE_GROUPS = 10,  /* empty; the reply is a share_group_list. Feature level 5. */
     LEADER_CALL_SHARE_FINAL = 11,   /* struct queue_open_call. Feature level 5. */
     LEADER_CALL_LOWEST_COMMIT = 12, /* struct lowest_commit_call. Feature level 5. */
+    LEADER_CALL_REDRIVE = 13,       /* struct redrive_call. Feature level 6. */
     LEADER_CALL_KINDS
 };
 

@@ -27,6 +27,7 @@
 #include "broker/handlers/nearest.h"
 #include "broker/handlers/target.h"
 #include "broker/metadata/topic_traffic.h"
+#include "broker/partition/forwarded_batch.h"
 #include "broker/partition/partition_remote.h"
 #include "common/rpc/gate.h"
 #include "common/rpc/throttle.h"
@@ -367,6 +368,13 @@ struct taken {
     bool is_cut_short;   /* a batch that was read did not fit */
 };
 
+/* A redrive reaches only its share group. Mirrors and the CLI's tools must see the log as it is. */
+static bool is_hidden(const struct fetch *f, const struct entry *e)
+{
+    return forwarded_batch_is_addressed(e->piece.slice) &&
+           !slice_equal_text(f->request->header.client_id, "flotilla");
+}
+
 /* Batches without records are left out. Clients step over the gap when they see the next batch, but
  * kafka-go repeats records after an empty batch that ends a response, and fails on two in a row. */
 static struct taken take_batches(struct fetch_part *part)
@@ -376,6 +384,7 @@ static struct taken take_batches(struct fetch_part *part)
     for (size_t i = 0; i < read->n; i++) {
         const struct entry *e = &read->entries[i];
         if (e->piece.slice.n == BATCH_HEADER_BYTES) continue;
+        if (is_hidden(part->fetch, e)) continue;
         bool is_first = part->fetch->bytes == 0 && taken.pieces_n == 0;
         bool fits = is_first || taken.bytes + e->piece.slice.n <= part->read.bytes_max;
         taken.is_cut_short = !fits || !fetch_records_append(part->pieces, &taken.pieces_n,

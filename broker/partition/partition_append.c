@@ -16,6 +16,7 @@
  * 5 on_committed            all waiters: offset   LEADERSHIP_LOST: unknown outcome
  *                           (partition_insync)
  * 6 on_deadline             waits no more         in line: nothing was appended; in flight: unknown */
+#include "broker/partition/forwarded_batch.h"
 #include "broker/partition/partition_impl.h"
 
 #include <stdlib.h>
@@ -273,6 +274,9 @@ static enum status append_one(struct partition *p, struct partition_append *a)
     enum status s = check_place(p);
     if (record_batch_is_marker(&a->view) && (s == STATUS_OK || s == STATUS_DISK_FULL))
         return marker_append(p, a); /* it lets retention and compaction make room */
+    /* A failed job keeps its queue's segments until its dead letter is written. */
+    if (s == STATUS_DISK_FULL && !a->needs_validation && forwarded_batch_has_dead_letters(&a->view))
+        s = STATUS_OK;
     if (s != STATUS_OK) return s;
     s = partition_check_writable(p);
     if (s == STATUS_UNREACHABLE) a->reason = "The topic is a mirror that is being promoted.";
