@@ -86,13 +86,29 @@ static bool may_copy_staged(const struct forwarder *f, const struct cluster_topi
 bool forward_access_allows(const struct forwarder *f, struct partition *p,
                            const struct forward_intent *intent)
 {
-    const struct forward_source *type = f->sources[intent->source];
+    const struct forward_source *type = forwarder_source_of(f, intent);
     const struct cluster_topic *source =
         cluster_topic_by_id(f->opts.cluster, partition_spec(p)->id.topic_id);
     if (source == NULL) return false; /* its settings have not arrived yet */
+    if (type->owner_of != NULL)
+        return may_copy(f, COPY_PATH_DEAD_LETTERS, type->owner_of(intent->context), source,
+                        intent->target);
     if (type->group_of == NULL) return may_copy_staged(f, source, intent->target);
     struct slice owner = dead_letter_owner(f, type->group_of(intent->context));
     return may_copy(f, COPY_PATH_DEAD_LETTERS, owner, source, intent->target);
+}
+
+bool forward_access_owner_may(const struct forwarder *f, struct slice owner,
+                              enum acl_operation operation, enum acl_resource_type type,
+                              struct slice name)
+{
+    struct path x;
+    path_init(&x, f, COPY_PATH_DEAD_LETTERS, owner);
+    x.client.detail = "redrive";
+    struct authorizer_action action = { .operation = operation,
+                                        .resource_type = type,
+                                        .resource_name = name };
+    return authorizer_check(x.authorizer, &x.client, &action);
 }
 
 bool forward_access_may_create(const struct forwarder *f, struct slice group_id, struct slice topic)

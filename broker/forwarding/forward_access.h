@@ -7,12 +7,17 @@
 #define FLOTILLA_BROKER_FORWARDING_FORWARD_ACCESS_H
 
 #include "broker/forwarding/forwarder.h"
+#include "common/security/acl.h"
 
 struct request;
 
 /* Whether the owner may read the topic of `p` and write to the intent's target. */
 bool forward_access_allows(const struct forwarder *f, struct partition *p,
                            const struct forward_intent *intent);
+/* Whether the owner of a redrive, in the form of copy_owner_text, has the permission. */
+bool forward_access_owner_may(const struct forwarder *f, struct slice owner,
+                              enum acl_operation operation, enum acl_resource_type type,
+                              struct slice name);
 /* Whether the owner of a group's dead-letter setting could create the topic itself. */
 bool forward_access_may_create(const struct forwarder *f, struct slice group_id,
                                struct slice topic);

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/partition/forwarded_batch.h"
 #include "common/base/assert.h"
 
 struct builder {
@@ -107,6 +108,7 @@ static void finish_batch(struct builder *b)
         .producer_id = part->open->producer_id,
         .producer_epoch = (int16_t)(number >> FORWARDER_SEQUENCE_BITS),
         .base_sequence = (int32_t)(number & INT32_MAX),
+        .attributes = part->is_redrive ? BATCH_REDRIVEN : 0,
     };
     struct buf *records = writer_finish_buf(&b->records);
     ASSERT(records != NULL);

@@ -14,6 +14,7 @@ struct forward_part {
     /* The source deletes each original after its item, so those from kept_offset on need a copy. */
     bool is_move;
     uint64_t kept_offset;
+    bool is_redrive;
     struct topic_config target_config;
     int64_t time_ms;
     uint32_t from; /* the first item to consider */

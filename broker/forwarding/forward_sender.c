@@ -96,13 +96,14 @@ static const struct cluster_topic *find_target(struct forward_sender *s)
 {
     enum forward_wait wait;
     const struct forward_intent *intent = &s->open->intent;
+    const struct forward_source *source = forwarder_source_of(s->forwarder, intent);
     const struct cluster_topic *t =
-        forward_target_find(s->forwarder, intent->source, intent->target, &wait);
+        forward_target_find(s->forwarder, source, intent->target, &wait);
     if (t == NULL)
         pause_after(s, wait);
     else if (cluster_partition(t, s->open->partition) == NULL)
         pause_after(s, FORWARD_WAIT_PARTITION_MISSING);
-    else if (forward_target_endangers_jobs(s->partition, t))
+    else if (!source->is_redrive && forward_target_endangers_jobs(s->partition, t))
         pause_after(s, FORWARD_WAIT_TARGET_REFUSES);
     else if (!forward_access_allows(s->forwarder, s->partition, intent))
         pause_after(s, FORWARD_WAIT_OWNER_DENIED);
@@ -233,10 +234,12 @@ static void build(struct forward_sender *s)
     const struct cluster_topic *t = find_target(s);
     if (t == NULL) return;
     const struct partition_spec *spec = partition_spec(s->partition);
+    const struct forward_source *source = forwarder_source_of(s->forwarder, &s->open->intent);
     int64_t now_ms = env_wall_ms(env_of(s));
     s->part = (struct forward_part){
         .open = s->open,
-        .compose = s->forwarder->sources[s->open->intent.source]->compose,
+        .compose = source->compose,
+        .is_redrive = source->is_redrive,
         .partition = spec->id.partition,
         .is_move = partition_may_be_queue(s->partition),
         .kept_offset = partition_next_log_start(s->partition),
@@ -246,6 +249,9 @@ static void build(struct forward_sender *s)
         .from = s->next,
         .find_original = find_original,
     };
+    /* The target must see the headers of a redrive, and on a low disk those of dead letters. */
+    if (source->is_redrive || (source->group_of != NULL && s->failure == FORWARD_WAIT_TARGET_FULL))
+        s->part.target_config.compression = TOPIC_COMPRESSION_NONE;
     snprintf(s->part.topic, sizeof s->part.topic, "%s", spec->topic);
     memcpy(s->part.queue_group, spec->config.queue_group, sizeof s->part.queue_group);
     s->state = SENDER_BUILDING;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/forwarding/forwarder_impl.h"
+#include "broker/partition/forwarded_batch.h"
 #include "broker/partition/partition_queue.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
@@ -18,11 +19,11 @@ static bool is_ordinary_topic(struct uuid topic_id)
 }
 
 const struct cluster_topic *forward_target_find(const struct forwarder *f,
-                                                enum extension_kind source, struct slice name,
-                                                enum forward_wait *wait)
+                                                const struct forward_source *source,
+                                                struct slice name, enum forward_wait *wait)
 {
     const struct cluster_topic *t = cluster_topic_by_name(f->opts.cluster, name);
-    bool (*accepts)(const struct cluster_topic *) = f->sources[source]->accepts_target;
+    bool (*accepts)(const struct cluster_topic *) = source->accepts_target;
     *wait = FORWARD_WAIT_NONE;
     if (t == NULL || t->partitions_n == 0)
         *wait = FORWARD_WAIT_TARGET_MISSING;
@@ -79,6 +80,31 @@ static void on_appended(struct partition_append *append, enum status result)
     free(a);
 }
 
+/* The partition admits dead letters on a low disk, because each frees at least its own size. They must
+ * still leave the room that the logs need to record that. */
+static bool is_disk_nearly_full(const struct forwarder *f)
+{
+    uint64_t free_bytes, total_bytes;
+    catalog_disk(f->opts.catalog, &free_bytes, &total_bytes);
+    return catalog_disk_is_low(f->opts.catalog) &&
+           free_bytes < catalog_disk_to_leave(f->opts.catalog) / 2;
+}
+
+static enum kafka_error admit(const struct forwarder *f, struct partition *p,
+                              const struct record_batch *batch)
+{
+    if (is_disk_nearly_full(f)) return KAFKA_STORAGE_ERROR;
+    if (!forwarded_batch_is_redriven(batch)) return KAFKA_NONE;
+    struct partition_facts facts;
+    partition_facts(p, &facts);
+    if (!facts.is_serving) return LEADER_REPLY_RETRY;
+    struct slice addressee = forwarded_batch_addressee(batch);
+    if (addressee.n > 0 && !f->sources[EXTENSION_SHARE]->has_reader(p, addressee))
+        return KAFKA_INVALID_REQUEST;
+    /* A redrive is new work, so it gets no more room than a producer. */
+    return partition_queue_is_full(p) ? KAFKA_STORAGE_ERROR : KAFKA_NONE;
+}
+
 static void serve_batch(void *owner, struct partition *p, struct slice body,
                         struct leader_caller caller)
 {
@@ -89,6 +115,11 @@ static void serve_batch(void *owner, struct partition *p, struct slice body,
         (batch.attributes & BATCH_TRANSACTIONAL) != 0 ||
         !is_ordinary_topic(partition_spec(p)->id.topic_id)) {
         leader_reply(caller, KAFKA_INVALID_REQUEST, NULL);
+        return;
+    }
+    enum kafka_error refusal = admit(f, p, &batch);
+    if (refusal != KAFKA_NONE) {
+        leader_reply(caller, refusal, NULL);
         return;
     }
     struct forwarded_append *a = calloc(1, sizeof *a);

@@ -51,6 +51,14 @@ static struct env *env_of(const struct forwarding *x)
     return x->forwarder->opts.env;
 }
 
+const struct forward_source *forwarder_source_of(const struct forwarder *f,
+                                                 const struct forward_intent *intent)
+{
+    const struct forward_source *source = f->sources[intent->source];
+    bool has_variants = source != NULL && source->variant_of != NULL;
+    return has_variants ? source->variant_of(intent->context) : source;
+}
+
 /* ---- lanes ---- */
 
 static struct lane *lane_of(struct forwarding *x, struct slice target)
@@ -129,7 +137,7 @@ static bool tell_source(const struct lane *lane)
     const struct forwarding *x = lane->forwarding;
     const struct forward_intent *intent =
         &forward_state_find(&x->state, slice_of_text(lane->target))->intent;
-    const struct forward_source *source = x->forwarder->sources[intent->source];
+    const struct forward_source *source = forwarder_source_of(x->forwarder, intent);
     return source->on_sent == NULL ||
            source->on_sent(partition_extension(x->partition, intent->source), intent,
                            lane->target_end_offset);
@@ -214,22 +222,24 @@ static void on_retry(struct env_timer *t)
 /* ---- submitting ---- */
 
 /* Returns the lane and the target topic if an intent may be proposed now. */
-static struct lane *claim_lane(struct partition *p, enum extension_kind source, struct slice target,
+static struct lane *claim_lane(struct partition *p, const struct forward_intent *intent,
                                const struct cluster_topic **topic)
 {
     struct forwarding *x = partition_extension_attach(p, EXTENSION_FORWARD);
     if (!x->is_leading) return NULL;
-    struct lane *lane = lane_of(x, target);
+    struct lane *lane = lane_of(x, intent->target);
     lane->is_wanted = true;
     if (lane->state != LANE_IDLE || busy_lanes(x) >= FORWARD_INTENTS_MAX) return NULL;
-    *topic = forward_target_find(x->forwarder, source, target, &lane->refusal);
+    *topic = forward_target_find(x->forwarder, forwarder_source_of(x->forwarder, intent),
+                                 intent->target, &lane->refusal);
     return *topic != NULL ? lane : NULL;
 }
 
 bool forwarder_is_ready(struct partition *p, enum extension_kind source, struct slice target)
 {
     const struct cluster_topic *topic;
-    return claim_lane(p, source, target, &topic) != NULL;
+    return claim_lane(p, &(struct forward_intent){ .source = source, .target = target }, &topic) !=
+           NULL;
 }
 
 void forwarder_report_wait(struct partition *p, struct slice target, enum forward_wait reason)
@@ -244,7 +254,7 @@ void forwarder_report_wait(struct partition *p, struct slice target, enum forwar
 bool forwarder_submit(struct partition *p, const struct forward_intent *intent)
 {
     const struct cluster_topic *topic;
-    struct lane *lane = claim_lane(p, intent->source, intent->target, &topic);
+    struct lane *lane = claim_lane(p, intent, &topic);
     if (lane == NULL) return false;
     struct forwarding *x = lane->forwarding;
     if (!forward_access_allows(x->forwarder, p, intent)) {
@@ -253,11 +263,13 @@ bool forwarder_submit(struct partition *p, const struct forward_intent *intent)
     }
     uint64_t random;
     env_random(env_of(x), &random, sizeof random);
+    int32_t partition =
+        intent->partition != NULL ? *intent->partition : partition_spec(p)->id.partition;
     struct forward_entry entry = { .kind = FORWARD_ENTRY_OPEN };
     entry.open.intent = (struct forward_stored_intent){
         .source = (int8_t)intent->source,
         .target = intent->target,
-        .partition = partition_spec(p)->id.partition % (int32_t)topic->partitions_n,
+        .partition = partition % (int32_t)topic->partitions_n,
         .producer_id = FORWARDER_ID_MIN | (int64_t)(random >> 2),
         .opened_ms = env_wall_ms(env_of(x)),
         .context = intent->context,
@@ -302,7 +314,7 @@ static enum status apply_open(struct forwarding *x, struct forward_stored_intent
                                      .context = stored->context,
                                      .items = stored->items.at,
                                      .n = stored->items.n };
-    const struct forward_source *source = x->forwarder->sources[intent.source];
+    const struct forward_source *source = forwarder_source_of(x->forwarder, &intent);
     void *source_state = partition_extension(x->partition, intent.source);
     if (source == NULL) return STATUS_UNSUPPORTED_VERSION;
     if (source_state == NULL) return STATUS_OK; /* it has no records that could be taken */
@@ -318,7 +330,7 @@ static enum status apply_close(struct forwarding *x, struct slice target)
 {
     struct open_intent *open = forward_state_find(&x->state, target);
     if (open == NULL) return STATUS_MALFORMED;
-    const struct forward_source *source = x->forwarder->sources[open->intent.source];
+    const struct forward_source *source = forwarder_source_of(x->forwarder, &open->intent);
     void *source_state = partition_extension(x->partition, open->intent.source);
     if (source->done != NULL && source_state != NULL) source->done(source_state, &open->intent);
     forward_state_remove(open);
@@ -387,7 +399,7 @@ static uint64_t first_needed_offset(const void *state)
     bool pins_all = partition_spec(x->partition)->config.has_queue_retention;
     uint64_t first = UINT64_MAX;
     for (const struct open_intent *o = NULL; (o = forward_state_next(&x->state, o)) != NULL;)
-        if ((pins_all || x->forwarder->sources[o->intent.source]->pins_log) &&
+        if ((pins_all || forwarder_source_of(x->forwarder, &o->intent)->pins_log) &&
             o->offset_min < first)
             first = o->offset_min;
     return first;

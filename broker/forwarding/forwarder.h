@@ -37,6 +37,8 @@ struct forward_intent {
     struct slice context;       /* the source's own */
     struct forward_item *items; /* in the order of delivery */
     uint32_t n;
+    /* Only for forwarder_submit: takes the place of the source's partition unless it is NULL. */
+    const int32_t *partition;
 };
 
 /* One copy, for `compose`. It gets the time at which it is sent. */
@@ -76,8 +78,15 @@ struct forward_source {
     bool (*accepts_target)(const struct cluster_topic *target);
     /* Only for dead letters: the group whose setting names the target. It points into `context`. */
     struct slice (*group_of)(struct slice context);
+    /* Only for redrives: the owner that the intent itself names. It points into `context`. */
+    struct slice (*owner_of)(struct slice context);
+    /* Optional. An extension with two kinds of intents returns the source of this one. */
+    const struct forward_source *(*variant_of)(struct slice context);
+    /* Only for EXTENSION_SHARE, at the target's leader: whether the group will read what is appended. */
+    bool (*has_reader)(const struct partition *p, struct slice group_id);
     /* Retention keeps the originals until their intent is closed. Queue retention always does. */
     bool pins_log;
+    bool is_redrive; /* its batches get BATCH_REDRIVEN */
 };
 
 struct forwarder_opts {

@@ -20,12 +20,15 @@ struct forwarder {
 
 /* forwarder.c */
 void forwarder_sender_ended(struct forwarder *f);
+/* NULL if this broker has no such source. */
+const struct forward_source *forwarder_source_of(const struct forwarder *f,
+                                                 const struct forward_intent *intent);
 
 /* forward_target.c */
 /* Looks a target topic up. Returns NULL, and why, if records cannot go there now. */
 const struct cluster_topic *forward_target_find(const struct forwarder *f,
-                                                enum extension_kind source, struct slice name,
-                                                enum forward_wait *wait);
+                                                const struct forward_source *source,
+                                                struct slice name, enum forward_wait *wait);
 void forward_target_serve(struct forwarder *f);
 
 /* forward_sender.c */

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "broker/partition/forwarded_batch.h"
 #include "broker/share/share_limits.h"
 
 #define ERROR_HEADER_PREFIX "__dlq.errors."
@@ -39,7 +40,7 @@ static struct slice path_of_original(const struct forward_copy *copy)
         if (slice_equal_text(h.key, PATH_HEADER) && h.value.n < PATH_BYTES_MAX &&
             path_ends_with(h.value, topic))
             return h.value;
-        if (is_error_header(h.key)) path = topic;
+        if (is_error_header(h.key) && !slice_equal_text(h.key, REDRIVEN_HEADER)) path = topic;
     }
     return path;
 }
@@ -103,6 +104,8 @@ bool dead_letter_compose(struct forward_copy *copy, const struct share_dead_lett
 {
     struct slice path = path_of_original(copy);
     bool is_moved = slice_equal(context->group_id, copy->queue_group);
+    /* The operator has deleted the job, and a dead letter without it could not be worked on. */
+    if ((copy->is_move || is_moved) && copy->original == NULL) return false;
     if (!is_moved && !slice_is_null(path) && !path_may_continue_to(path, copy->target))
         return false;
     if ((context->is_copied || copy->is_move) && copy->original != NULL) copy_original(copy);
@@ -115,8 +118,54 @@ bool dead_letter_compose(struct forward_copy *copy, const struct share_dead_lett
              copy->item.kind == SHARE_OUTCOME_REJECTED
                  ? "Offset rejected by client."
                  : "Offset delivery count exceeded the threshold.");
-    if (copy->is_move && copy->original != NULL)
-        add_text(copy, ERROR_HEADER_PREFIX "moved", "true");
+    if (copy->is_move) add_text(copy, ERROR_HEADER_PREFIX "moved", "true");
     if (!slice_is_null(path)) add_path(copy, path_with_room(path));
+    return true;
+}
+
+/* ---- the way back ---- */
+
+/* -1 unless the text is a partition's number. */
+static int32_t partition_of(struct slice text)
+{
+    int32_t n = 0;
+    for (size_t i = 0; i < text.n; i++) {
+        if (text.at[i] < '0' || text.at[i] > '9' || n > LIMIT_PARTITIONS_PER_TOPIC) return -1;
+        n = 10 * n + (text.at[i] - '0');
+    }
+    return text.n > 0 ? n : -1;
+}
+
+struct dead_letter_origin dead_letter_origin_of(const struct record *r)
+{
+    struct dead_letter_origin o = { .partition = -1,
+                                    .is_copy = !slice_is_null(r->key) || !slice_is_null(r->value) };
+    struct reader headers = reader_of(r->headers);
+    for (struct record_header h; record_header_next(&headers, &h);) {
+        if (slice_equal_text(h.key, ERROR_HEADER_PREFIX "topic")) o.topic = h.value;
+        if (slice_equal_text(h.key, ERROR_HEADER_PREFIX "group")) o.group_id = h.value;
+        if (slice_equal_text(h.key, ERROR_HEADER_PREFIX "partition"))
+            o.partition = partition_of(h.value);
+        o.is_copy |=
+            !is_error_header(h.key) || slice_equal_text(h.key, ERROR_HEADER_PREFIX "moved");
+    }
+    if (topic_name_is_valid(o.topic) && o.partition >= 0 && o.group_id.n > 0 &&
+        o.group_id.n <= INT16_MAX)
+        return o;
+    return (struct dead_letter_origin){ .is_copy = true };
+}
+
+/* As in SQS, it is a new message, so it gets another id and time. */
+bool dead_letter_compose_return(struct forward_copy *copy, struct slice addressee)
+{
+    if (copy->original == NULL) return false;
+    struct reader headers = reader_of(copy->original->headers);
+    copy->key = copy->original->key;
+    copy->value = copy->original->value;
+    forward_copy_add_header(copy, slice_of_text(REDRIVEN_HEADER), addressee);
+    for (struct record_header h; record_header_next(&headers, &h);)
+        if (!is_error_header(h.key) && !slice_equal_text(h.key, "sqs:id") &&
+            !slice_equal_text(h.key, "sqs:sent"))
+            forward_copy_add_header(copy, h.key, h.value);
     return true;
 }

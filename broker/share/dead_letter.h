@@ -12,7 +12,18 @@
 #include "broker/forwarding/forwarder.h"
 #include "proto/gen/share_log.h"
 
-/* Returns false if the record gets no dead letter, because its path is cyclic or too long. */
+/* Returns false if the record gets no dead letter, because its path is cyclic or too long, or because
+ * it is a job that has been trimmed. */
 bool dead_letter_compose(struct forward_copy *copy, const struct share_dead_letters *context);
+
+/* Where a dead letter has failed. The slices point into the record, and are empty if it is none. */
+struct dead_letter_origin {
+    struct slice topic, group_id;
+    int32_t partition;
+    bool is_copy; /* otherwise it has only its error headers */
+};
+struct dead_letter_origin dead_letter_origin_of(const struct record *r);
+/* Composes what a redrive sends. Returns false if the dead letter has left the log. */
+bool dead_letter_compose_return(struct forward_copy *copy, struct slice addressee);
 
 #endif

@@ -2,6 +2,8 @@
  * record that is ready for another delivery, or else the end of the window. The step archives the
  * offset, adds it to the window behind its key, or locks it.
  *
+ * While both retries and first deliveries wait, each kind gets half of the deliveries.
+ *
  * Under ordering by key, the keys of the window are first read again if they are not known. */
 #include <stdlib.h>
 
@@ -20,7 +22,8 @@ struct acquisition {
     struct share_budget *budget;
     struct share_acquired *out;
     int64_t log_start_offset, readable_end_offset;
-    size_t room; /* for more unfinished records */
+    size_t room;                        /* for more unfinished records */
+    int64_t retries, last_retry_offset; /* of those that it has delivered */
     const struct share_chunk *chunk;
     size_t chunks_read;
     enum status status; /* why the last chunk could not be read */
@@ -183,6 +186,10 @@ static bool step_retry(struct acquisition *a, struct share_record *r)
     bool goes_alone = !is_lease(a) && r->failed_deliveries > 0 && r->failed_deliveries + 1 == limit;
     struct piece batch = a->chunk->batches[span->batch];
     if (!budget_admits(a, batch) || (goes_alone && a->budget->has_records)) return false;
+    if (r->failed_deliveries > 0) {
+        a->retries++;
+        a->last_retry_offset = r->offset;
+    }
     deliver(a, r, batch);
     if (goes_alone) a->budget->records = 0;
     return !goes_alone;
@@ -228,29 +235,72 @@ static bool deliver_detached(struct acquisition *a)
     return a->out->ranges_n > 0;
 }
 
-/* Leaves out the retries below the offset. */
-static void deliver_from(struct acquisition *a, int64_t offset)
+/* Delivers in the order of offsets, with at most retries_max retries, and none below retry_offset. */
+static void deliver_from(struct acquisition *a, int64_t retry_offset, int64_t retries_max)
 {
+    struct share_window *w = a->window;
     bool continues = true;
-    while (continues && (is_lease(a) || has_free_lock(a->window, a->config))) {
-        struct share_record *r = share_window_ready_from(a->window, offset);
-        offset = r != NULL ? r->offset : a->window->end_offset;
+    while (continues && (is_lease(a) || has_free_lock(w, a->config))) {
+        if (share_window_ready(w) == 0) {
+            continues = step_new(a);
+            continue;
+        }
+        struct share_record *r = share_window_first_fresh(w);
+        struct share_record *retry =
+            a->retries < retries_max ? share_window_retry_from(w, retry_offset) : NULL;
+        retry_offset = retry != NULL ? retry->offset : w->end_offset;
+        if (retry != NULL && (r == NULL || retry->offset < r->offset)) r = retry;
         continues = r != NULL ? step_retry(a, r) : step_new(a);
     }
 }
 
-/* A request that retries have filled makes the next one continue behind them. Otherwise a few
- * records that fail without end would keep all others waiting. */
-static void deliver_in_turn(struct acquisition *a)
+/* An upper bound of the first deliveries that are possible now. */
+static int64_t fresh_work(const struct acquisition *a)
 {
-    int64_t *next_offset = &a->delivery->next_retry_offset;
-    const struct share_acquired *out = a->out;
-    deliver_from(a, *next_offset);
-    if (out->ranges_n == 0 && a->status == STATUS_OK && *next_offset > 0) deliver_from(a, 0);
-    if (out->ranges_n == 0) return;
-    const struct share_fetch_acquired *last = &out->ranges[out->ranges_n - 1];
-    bool has_left_work = share_delivery_work(a->delivery) > 0;
-    *next_offset = last->delivery_count > 1 && has_left_work ? last->last_offset + 1 : 0;
+    int64_t unreached = a->readable_end_offset - a->window->end_offset;
+    if (unreached > (int64_t)a->room) unreached = (int64_t)a->room;
+    return (int64_t)share_window_fresh(a->window) + (unreached > 0 ? unreached : 0);
+}
+
+/* Half of the request, and what first deliveries cannot fill. */
+static int64_t retry_quota(const struct acquisition *a, int64_t fresh)
+{
+    int64_t wanted = a->budget->records, excess = a->delivery->retry_excess;
+    int64_t locks = a->config->max_record_locks - (int64_t)a->window->counts[SHARE_ACQUIRED];
+    if (fresh == 0) return INT64_MAX;
+    if (!is_lease(a) && locks < wanted) wanted = locks;
+    int64_t half = excess > 1 ? 0 : (wanted + 1 - excess) / 2;
+    return wanted - fresh > half ? wanted - fresh : half;
+}
+
+/* Retries that can fail without end take turns, so that the first few do not keep the others waiting. */
+static void deliver_fairly(struct acquisition *a)
+{
+    struct share_delivery *d = a->delivery;
+    const struct share_record *next = share_window_retry_from(a->window, d->next_retry_offset);
+    if (next == NULL || next->offset >= d->retry_round_end) {
+        d->next_retry_offset = 0;
+        d->retry_round_end = a->window->end_offset;
+    }
+    int64_t fresh = fresh_work(a), wanted = a->budget->records;
+    deliver_from(a, d->next_retry_offset, retry_quota(a, fresh));
+    /* What looked like new records was markers, or is blocked by its key. */
+    if (a->out->ranges_n == 0 && a->status == STATUS_OK) {
+        fresh = 0;
+        deliver_from(a, d->next_retry_offset, INT64_MAX);
+        if (a->out->ranges_n == 0 && a->status == STATUS_OK) deliver_from(a, 0, INT64_MAX);
+    }
+    int64_t delivered = 0;
+    for (size_t i = 0; i < a->out->ranges_n; i++)
+        delivered += a->out->ranges[i].last_offset - a->out->ranges[i].first_offset + 1;
+    d->retry_excess += a->retries - (delivered - a->retries);
+    bool is_unreadable =
+        a->status != STATUS_OK && a->status != STATUS_NOT_READY && a->status != STATUS_BUSY;
+    if (d->retry_excess < 0 || fresh == 0 || is_unreadable) d->retry_excess = 0;
+    if (wanted > 0 && d->retry_excess > wanted) d->retry_excess = wanted;
+    if (a->retries == 0) return;
+    bool takes_turns = is_lease(a) || share_delivery_limit(d, a->config) == INT64_MAX;
+    d->next_retry_offset = takes_turns && share_delivery_work(d) > 0 ? a->last_retry_offset + 1 : 0;
 }
 
 enum status share_acquire_with(struct share_delivery *d, const struct share_hold *hold,
@@ -274,10 +324,12 @@ enum status share_acquire_with(struct share_delivery *d, const struct share_hold
     if (deliver_detached(&a)) return a.status;
     if (!config->is_ordered_by_key) share_window_forget_keys(a.window);
     if (config->is_ordered_by_key && !link_keys(&a)) return a.status;
-    if (is_lease(&a) || share_delivery_limit(d, config) == INT64_MAX)
-        deliver_in_turn(&a);
-    else
-        deliver_from(&a, 0);
+    if (share_window_ready(a.window) > share_window_fresh(a.window)) {
+        deliver_fairly(&a);
+    } else {
+        deliver_from(&a, 0, 0);
+        if (out->ranges_n > 0) d->retry_excess = 0;
+    }
     return a.status;
 }
 

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/partition/forwarded_batch.h"
 #include "broker/share/share_array.h"
 #include "broker/share/share_window.h"
 #include "common/base/siphash.h"
@@ -13,6 +14,22 @@
 enum { OPENED_RECORDS_MAX = 65536, OPENED_BYTES_ENOUGH = 16 << 20 };
 
 #define NO_KEYS UINT32_MAX
+
+static struct record_batch batch_at(const struct share_chunk *c, size_t i)
+{
+    struct record_batch b;
+    enum status s = record_batch_view(c->batches[i].slice, &b);
+    ASSERT(s == STATUS_OK); /* the log has checked it */
+    return b;
+}
+
+static void note_addressee(struct share_chunk *c, const struct share_chunk_source *source, size_t i)
+{
+    struct record_batch b = batch_at(c, i);
+    if (c->is_foreign == NULL) c->is_foreign = calloc(source->entries_n, sizeof *c->is_foreign);
+    ASSERT(c->is_foreign != NULL);
+    c->is_foreign[i] = !slice_equal(forwarded_batch_addressee(&b), source->group_id);
+}
 
 struct share_chunk *share_chunk_new(const struct share_chunk_source *source)
 {
@@ -27,6 +44,8 @@ struct share_chunk *share_chunk_new(const struct share_chunk_source *source)
     for (; c->batches_n < source->entries_n; c->batches_n++) {
         c->batches[c->batches_n] = source->entries[c->batches_n].piece;
         buf_ref(c->batches[c->batches_n].buf);
+        if (source->group_id.n > 0 && forwarded_batch_is_addressed(c->batches[c->batches_n].slice))
+            note_addressee(c, source, c->batches_n);
     }
     for (; c->aborted_n < source->aborted_n; c->aborted_n++)
         c->aborted[c->aborted_n] = source->aborted[c->aborted_n];
@@ -38,18 +57,11 @@ void share_chunk_free(struct share_chunk *c)
     if (c == NULL) return;
     for (size_t i = 0; i < c->batches_n; i++) buf_unref(c->batches[i].buf);
     free(c->batches);
+    free(c->is_foreign);
     free(c->aborted);
     free(c->spans);
     free(c->key_hashes);
     free(c);
-}
-
-static struct record_batch batch_at(const struct share_chunk *c, size_t i)
-{
-    struct record_batch b;
-    enum status s = record_batch_view(c->batches[i].slice, &b);
-    ASSERT(s == STATUS_OK); /* the log has checked it */
-    return b;
 }
 
 static bool has_holes(const struct record_batch *b)
@@ -140,6 +152,7 @@ static size_t index_batch(struct share_chunk *c, uint32_t batch)
     struct record_batch b = batch_at(c, batch);
     c->end_offset = record_batch_offset_end(&b);
     if (b.count == 0 || record_batch_is_marker(&b) || is_aborted(c, &b)) return 0;
+    if (c->is_foreign != NULL && c->is_foreign[batch]) return 0;
     size_t spans_n = c->spans_n, opened_bytes = 0;
     bool is_listed = false;
     struct decompressed plain;

@@ -22,6 +22,7 @@ struct share_chunk {
     struct piece *batches;
     size_t batches_n;
     /* private */
+    bool *is_foreign; /* by batch; NULL if none is for another group */
     struct aborted_txn *aborted;
     size_t aborted_n;
     struct share_span *spans;
@@ -32,6 +33,7 @@ struct share_chunk {
 
 struct share_chunk_source {
     int64_t first_offset;
+    struct slice group_id; /* of the reader, which skips what a redrive has sent to another group */
     const struct entry *entries; /* at least one, and the first ends after first_offset */
     size_t entries_n;
     const struct aborted_txn *aborted;

@@ -2,10 +2,12 @@
  *
  * 1. A record that is rejected, or has used up its deliveries, commits as archiving.
  * 2. The leader submits the group's archiving records to the forwarder.
- * 3. When the forwarder's intent is applied, every replica marks those records finished. From then
- *    on the forwarder owns them, and writes each exactly once.
+ * 3. The forwarder writes each exactly once. Meanwhile they are archiving and moving (share_moves.c).
+ * 4. When the intent closes, every replica marks them finished.
  *
- * A leader that takes over before step 3 repeats step 2. While the topic is missing or does not take
+ * Before feature level 6, they finish as soon as the intent opens.
+ *
+ * A leader that takes over before the intent has opened repeats step 2. While the topic is missing or does not take
  * dead letters, or could lose a queue's jobs, the records stay archiving. If the group no longer
  * names a topic, they finish, or are retried if its delivery limit now allows that, or stay
  * (share_delivery_keeps_exhausted). */
@@ -14,16 +16,19 @@
 #include "broker/forwarding/forward_access.h"
 #include "broker/forwarding/forward_state.h"
 #include "broker/share/dead_letter.h"
+#include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
+#include "common/base/feature_level.h"
 
 /* Changed settings send no signal, so the leader looks again while records wait. */
 enum { RECHECK_MS = 500 };
+enum { FINISHES_AT_CLOSE = 1 }; /* a version of the context */
 
 static enum status decode_context(struct slice context, struct share_dead_letters *out)
 {
     struct reader r = reader_of(context);
     share_dead_letters_decode(&r, 0, NULL, out);
-    return reader_done(&r);
+    return out->version <= FINISHES_AT_CLOSE ? reader_done(&r) : STATUS_MALFORMED;
 }
 
 /* ---- step 2 ---- */
@@ -68,10 +73,16 @@ static bool is_target_ready(struct share_delivery *d, const char *topic)
     return forwarder_is_ready(d->owner->partition, EXTENSION_SHARE, name);
 }
 
+static bool finishes_at_close(const struct share_delivery *d)
+{
+    return cluster_feature_level(d->owner->service->opts.cluster) >= FEATURE_LEVEL_6;
+}
+
 static struct buf *encode_context(const struct share_delivery *d, const struct group_config *config)
 {
     struct share_dead_letters context;
     share_dead_letters_init(&context);
+    context.version = finishes_at_close(d) ? FINISHES_AT_CLOSE : 0;
     context.group_id = d->state->group_id;
     context.generation = d->state->generation;
     context.is_copied =
@@ -98,7 +109,7 @@ static bool submit(struct share_delivery *d, const struct group_config *config)
     ASSERT(intent.items != NULL);
     for (size_t i = 0; i < w->n && intent.n < FORWARD_ITEMS_MAX; i++) {
         const struct share_record *r = &w->records[i];
-        if (r->phase != SHARE_ARCHIVING) continue;
+        if (r->phase != SHARE_ARCHIVING || r->is_moving) continue;
         intent.items[intent.n++] = (struct forward_item){
             .offset = (uint64_t)r->offset,
             .count = (uint32_t)r->failed_deliveries,
@@ -106,7 +117,8 @@ static bool submit(struct share_delivery *d, const struct group_config *config)
         };
     }
     bool is_submitted = forwarder_submit(d->owner->partition, &intent);
-    for (uint32_t i = 0; is_submitted && i < intent.n; i++)
+    if (is_submitted && finishes_at_close(d)) share_moves_mark(d, &intent);
+    for (uint32_t i = 0; is_submitted && !finishes_at_close(d) && i < intent.n; i++)
         share_window_move(w, share_window_from(w, (int64_t)intent.items[i].offset), SHARE_WRITING);
     free(intent.items);
     buf_unref(context);
@@ -123,7 +135,7 @@ static void finish_without_dead_letters(struct share_delivery *d)
     int64_t limit = share_delivery_limit(d, share_config(d));
     for (size_t i = 0; i < d->window.n; i++) {
         struct share_record *r = &d->window.records[i];
-        if (r->phase != SHARE_ARCHIVING) continue;
+        if (r->phase != SHARE_ARCHIVING || r->is_moving) continue;
         bool has_failed = r->failed_deliveries >= limit || r->is_rejected;
         if (has_failed && share_delivery_try_discard(d, r)) continue;
         if (!has_failed || share_config(d)->delivery_count_limit < 0) share_delivery_requeue(d, r);
@@ -149,13 +161,13 @@ void share_dead_letters_submit(struct share_partition *sp)
     for (unsigned left = HASH_COUNT(sp->deliveries); left > 0 && next != NULL; left--) {
         struct share_delivery *d = next;
         next = d->hh.next;
-        if (d->window.counts[SHARE_ARCHIVING] == 0) continue;
+        if (share_window_failed(&d->window) == 0) continue;
         const struct group_config *config = share_config(d);
         if (!share_has_dead_letter_topic(d))
             finish_without_dead_letters(d);
         else if (is_target_ready(d, config->dead_letter_topic) && submit(d, config))
             move_to_back(sp, d);
-        are_waiting |= d->window.counts[SHARE_ARCHIVING] > 0;
+        are_waiting |= share_window_failed(&d->window) > 0;
     }
     if (are_waiting && !env_timer_is_running(&sp->dead_letter_timer))
         env_timer_start(sp->service->opts.env, &sp->dead_letter_timer, RECHECK_MS, on_recheck);
@@ -163,7 +175,9 @@ void share_dead_letters_submit(struct share_partition *sp)
 
 static void on_ready(void *state)
 {
-    share_dead_letters_submit(state);
+    struct share_partition *sp = state;
+    share_dead_letters_submit(sp);
+    if (sp->redrive != NULL) redrive_step(sp->redrive);
 }
 
 static bool accepts_target(const struct cluster_topic *target)
@@ -177,7 +191,7 @@ static struct slice group_of(struct slice encoded)
     return decode_context(encoded, &context) == STATUS_OK ? context.group_id : SLICE_NULL;
 }
 
-/* ---- step 3 ---- */
+/* ---- steps 3 and 4 ---- */
 
 static void count_dead_letters(struct share_delivery *d, const struct forward_intent *intent)
 {
@@ -194,25 +208,29 @@ static enum status take(void *state, struct forward_intent *intent, int64_t time
     struct share_dead_letters context;
     enum status s = decode_context(intent->context, &context);
     if (s != STATUS_OK) return s;
-    struct share_ranges ranges = { 0 };
-    for (uint32_t i = 0; i < intent->n; i++)
-        share_ranges_append(&ranges, (struct share_range){
-                                         .first_offset = (int64_t)intent->items[i].offset,
-                                         .end_offset = (int64_t)(intent->items[i].offset + 1),
-                                         .outcome = SHARE_OUTCOME_FINISHED,
-                                     });
-    struct share_change change = { .kind = SHARE_CHANGE_KIND_UPDATE,
-                                   .group_id = context.group_id,
-                                   .epoch = context.generation,
-                                   .ranges = { .at = ranges.at, .n = (uint32_t)ranges.n } };
-    if (share_change_is_valid(&change))
-        share_partition_apply(sp, &change, time_ms);
-    else
-        s = STATUS_MALFORMED;
-    free(ranges.at);
+    if (context.version < FINISHES_AT_CLOSE &&
+        !share_moves_set(sp, context.group_id, context.generation, intent, SHARE_OUTCOME_FINISHED))
+        return STATUS_MALFORMED;
     struct share_delivery *d = share_partition_delivery(sp, context.group_id);
     if (d != NULL) count_dead_letters(d, intent);
-    return s;
+    return STATUS_OK;
+}
+
+bool share_dead_letters_mover(struct slice encoded, struct slice *group_id, int64_t *generation)
+{
+    struct share_dead_letters context;
+    if (decode_context(encoded, &context) != STATUS_OK) return false;
+    *group_id = context.group_id;
+    *generation = context.generation;
+    return context.version == FINISHES_AT_CLOSE;
+}
+
+static void done(void *state, const struct forward_intent *intent)
+{
+    struct slice group_id;
+    int64_t generation;
+    if (share_dead_letters_mover(intent->context, &group_id, &generation))
+        share_moves_finish(state, group_id, generation, intent);
 }
 
 uint64_t share_first_unwritten_dead_letter(const struct share_delivery *d)
@@ -239,10 +257,23 @@ static bool compose(struct forward_copy *copy)
     return dead_letter_compose(copy, &context);
 }
 
+static const struct forward_source *variant_of(struct slice context)
+{
+    return redrive_has_format(context) ? &redrive_source : &share_dead_letter_source;
+}
+
+static bool has_reader(const struct partition *p, struct slice group_id)
+{
+    return share_is_queue_group(p, group_id) || share_delivery_find(p, group_id) != NULL;
+}
+
 const struct forward_source share_dead_letter_source = {
     .take = take,
+    .done = done,
     .compose = compose,
     .on_ready = on_ready,
     .accepts_target = accepts_target,
     .group_of = group_of,
+    .variant_of = variant_of,
+    .has_reader = has_reader,
 };

@@ -136,7 +136,7 @@ static bool is_queue(const struct share_delivery *d)
 
 bool share_delivery_keeps_exhausted(const struct share_delivery *d)
 {
-    return is_queue(d) && !share_has_dead_letter_topic(d);
+    return is_queue(d) && !share_has_dead_letter_topic(d) && share_window_failed(&d->window) > 0;
 }
 
 /* A queue has the only copy of its job. A worker can give that up, but no setting can. */
@@ -284,6 +284,7 @@ struct share_delivery *share_delivery_new(struct share_partition *sp,
     d->window.total_unfinished = &sp->unfinished;
     d->reader = (struct share_reader){ .jobs = &sp->service->jobs,
                                        .partition = sp->partition,
+                                       .group_id = state->group_id,
                                        .on_loaded = on_loaded };
     list_init(&d->watches);
     list_init(&d->offered_watches);

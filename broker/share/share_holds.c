@@ -83,8 +83,8 @@ void share_hold_restore(struct share_delivery *d, const struct share_range *rang
     if (left_ms > range->duration_ms) left_ms = range->duration_ms;
     if (left_ms > 0) hold.due_ms += (uint64_t)left_ms + 1;
     for (int64_t offset = range->first_offset; offset < range->end_offset; offset++) {
-        struct share_record *r = share_window_append(&d->window, offset);
-        r->failed_deliveries = range->delivery_count;
+        struct share_record *r =
+            share_window_append_retry(&d->window, offset, range->delivery_count);
         if (is_lease && left_ms <= 0) continue;
         enter(d, r, &hold);
         if (range->holder_id != SHARE_NO_HOLDER) share_hold_detach(d, r);

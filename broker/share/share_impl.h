@@ -42,6 +42,7 @@ struct share_partition {
     struct share_service *service;
     struct partition *partition;
     struct share_state state;
+    struct redrive *redrive; /* NULL unless the partition has had one */
     /* The rest is used only while the replica leads. */
     struct list led_node;
     struct share_delivery *deliveries; /* a hash table by group id, with every group of `state` */
@@ -90,6 +91,8 @@ struct share_delivery {
     struct share_detached detached;
     struct share_polls polls;
     int64_t next_retry_offset; /* where the next request looks for retries, if they take turns */
+    int64_t retry_round_end;   /* later retries wait for the next round, so that this one ends */
+    int64_t retry_excess;      /* retries beyond their half of the recent deliveries */
     bool is_queue_open;
     int64_t checked_end_offset; /* of the window, at the last retention check */
     int64_t seen_record_end;    /* share_delivery_skip_markers has found a record just below it */
@@ -217,6 +220,20 @@ bool share_has_dead_letter_topic(const struct share_delivery *d);
 void share_dead_letters_submit(struct share_partition *sp);
 /* The lowest offset whose dead letter the forwarder has yet to write; UINT64_MAX if there is none. */
 uint64_t share_first_unwritten_dead_letter(const struct share_delivery *d);
+
+/* The group whose records a dead-letter intent finishes when it closes. False if it has none. */
+bool share_dead_letters_mover(struct slice encoded, struct slice *group_id, int64_t *generation);
+
+/* share_moves.c */
+/* Gives the intent's records this outcome, on any replica. False: the intent is malformed. */
+bool share_moves_set(struct share_partition *sp, struct slice group_id, int64_t generation,
+                     const struct forward_intent *intent, enum share_outcome outcome);
+void share_moves_mark(struct share_delivery *d, const struct forward_intent *intent);
+/* Marks the records of all open intents, for a new leader. */
+void share_moves_restore(struct share_partition *sp);
+/* The target has committed the copies. */
+void share_moves_finish(struct share_partition *sp, struct slice group_id, int64_t generation,
+                        const struct forward_intent *intent);
 
 /* share_calls.c: the handler of LEADER_CALL_SHARE */
 void share_serve_call(void *service, struct partition *p, struct slice body,

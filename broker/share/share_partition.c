@@ -2,6 +2,7 @@
  * The leader also keeps a struct share_delivery for each group. */
 #include <stdlib.h>
 
+#include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 
 /* ---- the leader's deliveries ---- */
@@ -50,6 +51,7 @@ static void on_applied(void *state)
     for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
         share_delivery_settle(d);
     share_dead_letters_submit(sp);
+    if (sp->redrive != NULL) redrive_step(sp->redrive);
 }
 
 static void on_lead(void *state)
@@ -59,6 +61,7 @@ static void on_lead(void *state)
     sp->sent = (struct share_rate){ .period_start_ms = env_now_ms(sp->service->opts.env) };
     for (const struct share_group_state *g = NULL; (g = share_state_next(&sp->state, g)) != NULL;)
         delivery_add(sp, g);
+    share_moves_restore(sp);
     /* A change of leader must not make a queue wait for its coordinator, unless a mirror may still
      * be copying the group. */
     bool was_mirrored = partition_extension(sp->partition, EXTENSION_MIRROR) != NULL;
@@ -74,6 +77,7 @@ static void on_resign(void *state)
     env_timer_stop(sp->service->opts.env, &sp->dead_letter_timer);
     while (sp->deliveries != NULL) delivery_remove(sp, sp->deliveries);
     share_writer_abandon(&sp->writer);
+    if (sp->redrive != NULL) redrive_stop(sp->redrive);
     share_retention_resign(sp);
 }
 
@@ -83,12 +87,12 @@ static void warn_of_dropped_dead_letters(const struct share_delivery *d)
 {
     const struct partition_spec *spec = partition_spec(d->owner->partition);
     char group[GROUP_ID_LABEL_SIZE];
-    if (d->window.counts[SHARE_ARCHIVING] == 0) return;
+    if (share_window_failed(&d->window) == 0) return;
     TRACE_WARN(share_env(d)->trace,
                "share group was reset or deleted before its dead letters were written "
                "group=\"%s\" topic=%s partition=%d records=%zu",
                share_group_text(d, group), spec->topic, spec->id.partition,
-               d->window.counts[SHARE_ARCHIVING]);
+               share_window_failed(&d->window));
 }
 
 void share_partition_apply(struct share_partition *sp, const struct share_change *change,
@@ -112,6 +116,7 @@ void share_partition_apply(struct share_partition *sp, const struct share_change
 static enum status apply_entry(void *state, const struct internal_batch *b, uint64_t index)
 {
     struct share_partition *sp = state;
+    if (redrive_has_format(b->payload)) return redrive_apply(sp, b->payload);
     struct arena arena;
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
     struct share_entry entry;
@@ -136,6 +141,7 @@ static void apply_log_start(void *state, uint64_t offset)
     struct share_partition *sp = state;
     if (offset >= offset_set_end(&sp->state.discarded)) offset_set_close(&sp->state.discarded);
     if (share_partition_leads(sp)) share_retention_note_log_start(sp, offset);
+    if (sp->redrive != NULL) redrive_forget_below(sp->redrive, (int64_t)offset);
 }
 
 static enum status apply_batch(void *state, const struct record_batch *b)
@@ -161,6 +167,7 @@ static void destroy(void *state)
 {
     struct share_partition *sp = state;
     ASSERT(!share_partition_leads(sp));
+    redrive_free(sp->redrive);
     share_state_close(&sp->state);
     free(sp);
 }
@@ -169,12 +176,15 @@ static struct buf *save(const void *state)
 {
     const struct share_partition *sp = state;
     bool is_empty = sp->state.groups == NULL && sp->state.queue_version == 0;
-    return is_empty ? NULL : share_state_save(&sp->state);
+    struct buf *bytes = is_empty ? NULL : share_state_save(&sp->state);
+    return sp->redrive != NULL ? redrive_save(sp->redrive, bytes) : bytes;
 }
 
 static enum status load(void *state, struct slice bytes)
 {
-    return share_state_load(&((struct share_partition *)state)->state, bytes);
+    struct share_partition *sp = state;
+    enum status s = redrive_has_format(bytes) ? redrive_load(sp, bytes, &bytes) : STATUS_OK;
+    return s == STATUS_OK ? share_state_load(&sp->state, bytes) : s;
 }
 
 const struct extension_type share_extension = {

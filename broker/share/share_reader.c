@@ -114,6 +114,7 @@ static enum status index_entries(struct share_load *load, enum status read_resul
     if (read_result == STATUS_OK && load->reader != NULL)
         load->chunk = share_chunk_new(&(struct share_chunk_source){
             .first_offset = load->wanted.offset,
+            .group_id = load->reader->group_id,
             .entries = read->entries.entries,
             .entries_n = read->entries.n,
             .aborted = read->aborted.rows,

@@ -14,10 +14,11 @@ enum { SHARE_READER_CHUNKS = 3 };
 
 struct share_load;
 
-/* The owner sets the first three fields, and zeroes the rest. */
+/* The owner sets the first four fields, and zeroes the rest. */
 struct share_reader {
     struct share_jobs *jobs;
     struct partition *partition;
+    struct slice group_id;
     void (*on_loaded)(struct share_reader *r);
     /* private */
     struct share_chunk *chunks[SHARE_READER_CHUNKS]; /* the most recently used first */

@@ -1,5 +1,6 @@
 #include <stdlib.h>
 
+#include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 
 /* A member keeps its records in a partition that its session has forgotten, so all are visited. */
@@ -27,6 +28,7 @@ struct share_service *share_service_new(const struct share_service_opts *opts)
     forwarder_add_source(opts->forwarder, EXTENSION_SHARE, &share_dead_letter_source);
     leader_channel_serve(opts->channel, LEADER_CALL_SHARE, share_serve_call, s);
     leader_channel_serve(opts->channel, LEADER_CALL_SHARE_GROUPS, share_retention_serve_groups, s);
+    leader_channel_serve(opts->channel, LEADER_CALL_REDRIVE, redrive_serve_call, s);
     share_metrics_open(s);
     return s;
 }

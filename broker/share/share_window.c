@@ -84,12 +84,22 @@ struct share_record *share_window_first_ready(struct share_window *w)
     return &w->records[i];
 }
 
-struct share_record *share_window_ready_from(struct share_window *w, int64_t offset)
+struct share_record *share_window_first_fresh(struct share_window *w)
 {
-    struct share_record *first = share_window_first_ready(w);
-    if (first == NULL || first->offset >= offset) return first;
-    size_t i = share_window_search(w, offset);
-    while (i < w->n && !is_ready(&w->records[i])) i++;
+    if (w->fresh_n == 0) return NULL;
+    size_t i = share_window_search(w, w->fresh_offset);
+    while (i < w->n && !w->records[i].is_fresh) i++;
+    ASSERT(i < w->n);
+    w->fresh_offset = w->records[i].offset;
+    return &w->records[i];
+}
+
+struct share_record *share_window_retry_from(struct share_window *w, int64_t offset)
+{
+    if (w->ready_n == w->fresh_n) return NULL;
+    int64_t first_offset = share_window_first_ready(w)->offset;
+    size_t i = share_window_search(w, offset > first_offset ? offset : first_offset);
+    while (i < w->n && (w->records[i].is_fresh || !is_ready(&w->records[i]))) i++;
     return i < w->n ? &w->records[i] : NULL;
 }
 
@@ -104,17 +114,23 @@ struct share_record *share_window_find(const struct share_window *w, int64_t off
 /* ---- counting ---- */
 
 /* Every change of a record's phase or predecessor lies between uncount and count. */
-static void uncount(struct share_window *w, const struct share_record *r)
+static void uncount(struct share_window *w, struct share_record *r)
 {
     w->counts[r->phase]--;
-    w->ready_n -= is_ready(r);
+    if (!is_ready(r)) return;
+    w->ready_n--;
+    w->fresh_n -= r->is_fresh;
+    r->is_fresh = false;
 }
 
-static void count(struct share_window *w, const struct share_record *r)
+static void count(struct share_window *w, struct share_record *r)
 {
     w->counts[r->phase]++;
     if (!is_ready(r)) return;
     if (w->ready_n++ == 0 || r->offset < w->ready_offset) w->ready_offset = r->offset;
+    r->is_fresh = r->failed_deliveries == 0;
+    if (!r->is_fresh) return;
+    if (w->fresh_n++ == 0 || r->offset < w->fresh_offset) w->fresh_offset = r->offset;
 }
 
 /* ---- keys ---- */
@@ -202,6 +218,16 @@ struct share_record *share_window_append(struct share_window *w, int64_t offset)
     return r;
 }
 
+struct share_record *share_window_append_retry(struct share_window *w, int64_t offset,
+                                               int16_t failed_deliveries)
+{
+    struct share_record *r = share_window_append(w, offset);
+    uncount(w, r);
+    r->failed_deliveries = failed_deliveries;
+    count(w, r);
+    return r;
+}
+
 static void drop_finished(struct share_window *w)
 {
     size_t kept = 0;
@@ -235,12 +261,24 @@ void share_window_insert(struct share_window *w, const int64_t *offsets, size_t 
 void share_window_move(struct share_window *w, struct share_record *r, enum share_phase phase)
 {
     ASSERT((next_phases[r->phase] & (1U << phase)) != 0);
+    if (r->is_moving) {
+        r->is_moving = false;
+        w->moving_n--;
+    }
     uncount(w, r);
     r->phase = phase;
     count(w, r);
     if (phase != SHARE_FINISHED) return;
     --*w->total_unfinished;
     unlink_key(w, r);
+}
+
+void share_window_mark_moving(struct share_window *w, struct share_record *r)
+{
+    ASSERT(r->phase == SHARE_ARCHIVING && !r->is_moving);
+    r->is_moving = true;
+    w->moving_n++;
+    ASSERT(w->moving_n <= w->counts[SHARE_ARCHIVING]);
 }
 
 void share_window_tidy(struct share_window *w)

@@ -37,6 +37,8 @@ struct share_record {
     bool is_rejected;          /* why it is archiving; otherwise its deliveries are used up */
     bool is_given_up; /* this leader saw it rejected while the group named no dead-letter topic */
     bool is_durable, is_detached; /* while it is acquired or leased: see share_holds.c */
+    bool is_moving;               /* it is archiving, and an intent has it: see share_moves.c */
+    bool is_fresh;                /* private: it is counted in fresh_n */
     enum share_phase phase;       /* changed only by share_window_move */
 };
 
@@ -48,6 +50,7 @@ struct share_window {
     struct share_record *records; /* ascending */
     size_t n;
     size_t counts[SHARE_PHASES];
+    size_t moving_n; /* of the archiving records */
     int64_t end_offset;
     /* The key of every record below this offset is linked. Only ordering by key advances it. */
     int64_t keyed_offset;
@@ -55,6 +58,8 @@ struct share_window {
     size_t capacity;
     size_t ready_n;       /* records that are available and not blocked */
     int64_t ready_offset; /* none of those is below it */
+    size_t fresh_n;       /* those of them that have no failed delivery */
+    int64_t fresh_offset; /* likewise */
     struct share_key *keys;
 };
 
@@ -69,6 +74,18 @@ static inline size_t share_window_unfinished(const struct share_window *w)
 static inline size_t share_window_ready(const struct share_window *w)
 {
     return w->ready_n;
+}
+
+/* The ready records that have no failed delivery. The others are retries. */
+static inline size_t share_window_fresh(const struct share_window *w)
+{
+    return w->fresh_n;
+}
+
+/* The archiving records that no intent has yet. */
+static inline size_t share_window_failed(const struct share_window *w)
+{
+    return w->counts[SHARE_ARCHIVING] - w->moving_n;
 }
 
 static inline bool share_record_is_held(const struct share_record *r)
@@ -94,17 +111,24 @@ size_t share_window_search(const struct share_window *w, int64_t offset);
 struct share_record *share_window_from(const struct share_window *w, int64_t offset);
 /* The first record that is available and not blocked, or NULL. */
 struct share_record *share_window_first_ready(struct share_window *w);
-/* The same among the records at or after the offset. */
-struct share_record *share_window_ready_from(struct share_window *w, int64_t offset);
+/* The first ready record without a failed delivery, or NULL. */
+struct share_record *share_window_first_fresh(struct share_window *w);
+/* The first ready record with one, at or after the offset, or NULL. */
+struct share_record *share_window_retry_from(struct share_window *w, int64_t offset);
 /* The unfinished record with this offset, or NULL. */
 struct share_record *share_window_find(const struct share_window *w, int64_t offset);
 
 /* Adds an available record at or after end_offset, which moves behind it. */
 struct share_record *share_window_append(struct share_window *w, int64_t offset);
+/* The same for a record with failed deliveries. */
+struct share_record *share_window_append_retry(struct share_window *w, int64_t offset,
+                                               int16_t failed_deliveries);
 /* Adds records in the phase WRITING. The offsets are ascending, below end_offset and not
  * unfinished. All keys must then be linked again. */
 void share_window_insert(struct share_window *w, const int64_t *offsets, size_t n);
 void share_window_move(struct share_window *w, struct share_record *r, enum share_phase phase);
+/* The mark ends when the record leaves the phase ARCHIVING. */
+void share_window_mark_moving(struct share_window *w, struct share_record *r);
 /* Drops the rows of finished records once they are the majority. */
 void share_window_tidy(struct share_window *w);
 

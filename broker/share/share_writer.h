@@ -40,6 +40,12 @@ uint64_t share_writer_lowest_reset_offset(const struct share_writer *w);
 /* Whether an entry of share_writer_discard is not applied yet. */
 bool share_writer_is_discarding(const struct share_writer *w);
 
+/* Whether every change has been proposed, so that another extension's entry would follow them. */
+static inline bool share_writer_is_flushed(const struct share_writer *w)
+{
+    return list_is_empty(&w->queued);
+}
+
 /* The updates that follow, up to one per unfinished record of one group, get the same entry. */
 void share_writer_begin_atomic(struct share_writer *w);
 void share_writer_update(struct share_writer *w, struct slice group_id, int64_t generation,

@@ -381,6 +381,14 @@ TEST(a_dead_letter_that_is_under_way_when_the_setting_is_turned_on_has_its_value
     assert_dead_letters(s, "b");
 }
 
+TEST(a_dead_letter_that_is_under_way_keeps_its_original_after_a_reset)
+{
+    struct scene *s = *state;
+    open_an_intent(s);
+    change(s, SHARE_ACTION_RESET, "g", 0, LATEST);
+    assert_int_equal(settled_start(s, 0), 1);
+}
+
 TEST(a_dead_letter_that_is_under_way_waits_if_its_topic_returns_with_ordinary_retention)
 {
     struct scene *s = *state;

@@ -218,8 +218,9 @@ TEST(record_that_always_fails_is_kept_and_delays_no_other)
     expect_receive(s, 1, 0, "0x21");
     expect_receive(s, 1, 0, "1x1");
     expect_receive(s, 1, 0, "0x22");
-    expect_receive(s, 1, 0, "1x2");
     expect_receive(s, 1, 0, "2x1");
+    expect_receive(s, 1, 0, "0x23");
+    expect_receive(s, 1, 0, "1x2");
 }
 
 TEST(only_unfinished_records_fill_the_window)

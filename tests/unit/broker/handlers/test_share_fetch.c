@@ -36,13 +36,13 @@ TEST(batch_optimized_mode_ends_at_a_batch_and_small_parts_are_trimmed)
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
     append(s, "..........");
-    append_batch(s, 0, batch_of(s, "abcdefghijklmnopqrstuvwxyz", CODEC_ZSTD));
     a.max_records = 2;
     a.acquire_mode = 0;
     assert_string_equal(take(&a), "0-9x1");
     ack(&a, 0, "ALAAAAAALA");
     assert_string_equal(take(&a), "1x2 8x2");
     assert_int_equal(a.records_sent, 2);
+    append_batch(s, 0, batch_of(s, "abcdefghijklmnopqrstuvwxyz", CODEC_ZSTD));
     a.acquire_mode = 1;
     assert_string_equal(take(&a), "10-11x1");
     assert_int_equal(a.records_sent, 2);

@@ -1,0 +1,348 @@
+/* Redrive works on the redrives of a dead-letter topic, by calling the leaders of its partitions. A start
+ * has these rounds of calls, and every other action has one:
+ *
+ * 1. List the tasks and the end offsets, so that no dead letter counts that the task itself causes.
+ * 2. If the topic is a queue, open it, so that its group has state in every partition.
+ * 3. Start the task in partition 0, which decides between concurrent requests.
+ * 4. Start it in all partitions.
+ *
+ * If this broker fails before step 4 is over, a request with the same id completes the start. */
+#include "proto/gen/redrive.h"
+#include "broker/handlers/handlers.h"
+#include "broker/handlers/queue_open.h"
+#include "broker/handlers/target.h"
+#include "broker/metadata/cluster_mirrors.h"
+#include "common/base/feature_level.h"
+#include "common/security/copy_path.h"
+
+enum { TIMEOUT_MS = 8000 };
+
+enum round { ROUND_LIST, ROUND_OPEN, ROUND_START_FIRST, ROUND_LAST };
+
+struct redrive_part {
+    struct redrive_rounds *rounds;
+    struct leader_call call;
+    struct redrive_reply reply;
+    int64_t end_offset, unfinished; /* in step 1 */
+};
+
+struct redrive_rounds {
+    struct request *request;
+    struct redrive_request q;
+    struct redrive_response response;
+    struct uuid topic_id;
+    struct slice queue_group; /* of the dead-letter topic; may be empty */
+    struct redrive_task task; /* what all partitions have in common */
+    struct redrive_part *parts;
+    int32_t parts_n, running;
+    enum round round;
+    enum kafka_error error; /* the first */
+};
+
+static bool is_start_or_check(const struct redrive_rounds *x)
+{
+    return x->q.action == REDRIVE_ACTION_START || x->q.action == REDRIVE_ACTION_CHECK;
+}
+
+static const char *text_of(enum kafka_error error)
+{
+    static const struct {
+        enum kafka_error error;
+        const char *text;
+    } texts[] = {
+        { KAFKA_UNSUPPORTED_VERSION,
+          "A redrive needs feature level 6. Run `flotilla cluster upgrade --finalize`." },
+        { KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+          "No queue or share group of that name has a dead-letter queue." },
+        { KAFKA_INVALID_TOPIC, "No queue or share group sends its dead letters there." },
+        { KAFKA_CONCURRENT_TRANSACTIONS,
+          "Another redrive of this dead-letter queue is running. Wait for it, or cancel it." },
+        { KAFKA_POLICY_VIOLATION, "The dead-letter queue is a mirror's copy. Promote it first." },
+        { KAFKA_REQUEST_TIMED_OUT, "A partition of the dead-letter queue has no leader." },
+        { KAFKA_TOPIC_AUTHORIZATION_FAILED,
+          "A redrive needs Read on the dead-letter topic, and Write on the topic that it writes to "
+          "(TOPIC_AUTHORIZATION_FAILED)." },
+        { KAFKA_GROUP_AUTHORIZATION_FAILED,
+          "A redrive needs Read on the named group, and on that of the dead-letter queue "
+          "(GROUP_AUTHORIZATION_FAILED)." },
+    };
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        if (texts[i].error == error) return texts[i].text;
+    return NULL;
+}
+
+static void respond(struct redrive_rounds *take_x, enum kafka_error error)
+{
+    struct redrive_response *a = &take_x->response;
+    a->error_code = (int16_t)error;
+    if (slice_is_null(a->error_message)) a->error_message = slice_of_text(text_of(error));
+    if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED || error == KAFKA_GROUP_AUTHORIZATION_FAILED)
+        a->topic = a->group_id = a->source = slice_of_text("");
+    REQUEST_RESPOND(take_x->request, redrive, a);
+}
+
+/* ---- summing up ---- */
+
+static int urgency_of(enum redrive_status status)
+{
+    static const int urgencies[] = { [REDRIVE_STATUS_FAILED] = 1,
+                                     [REDRIVE_STATUS_CANCELLED] = 2,
+                                     [REDRIVE_STATUS_CANCELLING] = 3,
+                                     [REDRIVE_STATUS_RUNNING] = 4 };
+    return urgencies[status];
+}
+
+static void add_part(struct redrive_task *sum, const struct redrive_task_array *tasks)
+{
+    struct redrive_task part = { .status = REDRIVE_STATUS_FAILED,
+                                 .failure = REDRIVE_FAILURE_INTERRUPTED };
+    for (uint32_t i = 0; i < tasks->n; i++)
+        if (uuid_equal(tasks->at[i].id, sum->id)) part = tasks->at[i];
+    if (urgency_of(part.status) > urgency_of(sum->status)) sum->status = part.status;
+    if (sum->failure == REDRIVE_FAILURE_NONE) sum->failure = part.failure;
+    sum->to_move += part.to_move;
+    sum->moved += part.moved;
+    sum->left += part.left;
+}
+
+/* Partition 0 has every task. */
+static void sum_up(struct redrive_rounds *x)
+{
+    struct redrive_task_array *tasks = &x->response.tasks;
+    *tasks = x->parts[0].reply.tasks;
+    for (uint32_t i = 0; i < tasks->n / 2; i++) {
+        struct redrive_task newer = tasks->at[tasks->n - 1 - i];
+        tasks->at[tasks->n - 1 - i] = tasks->at[i];
+        tasks->at[i] = newer;
+    }
+    for (int32_t p = 0; p < x->parts_n; p++) {
+        x->response.unfinished += x->parts[p].reply.unfinished;
+        for (uint32_t i = 0; p > 0 && i < tasks->n; i++)
+            if (p < tasks->at[i].partitions) add_part(&tasks->at[i], &x->parts[p].reply.tasks);
+    }
+    x->response.finished = x->parts[0].reply.finished;
+}
+
+/* ---- rounds ---- */
+
+static void start_round(struct redrive_rounds *x, enum round round);
+
+static void note_ends(struct redrive_rounds *x)
+{
+    for (struct redrive_part *p = x->parts; p < x->parts + x->parts_n; p++) {
+        p->end_offset = p->reply.end_offset;
+        p->unfinished = p->reply.unfinished;
+        x->task.busy_partitions += p->unfinished > 0;
+        for (uint32_t i = 0; i < p->reply.tasks.n; i++)
+            if (p->reply.tasks.at[i].status == REDRIVE_STATUS_RUNNING &&
+                !uuid_equal(p->reply.tasks.at[i].id, x->q.task_id))
+                x->error = KAFKA_CONCURRENT_TRANSACTIONS;
+    }
+}
+
+static void end_round(struct redrive_rounds *x)
+{
+    if (x->error == KAFKA_NONE && x->round == ROUND_LIST) note_ends(x);
+    if (x->error == KAFKA_NONE && x->round != ROUND_LAST && x->q.action == REDRIVE_ACTION_START) {
+        start_round(x, (enum round)(x->round + 1));
+        return;
+    }
+    if (x->error == KAFKA_NONE) sum_up(x);
+    if (x->q.action == REDRIVE_ACTION_START || x->q.action == REDRIVE_ACTION_CANCEL)
+        request_audit_change(x->request, ACL_RESOURCE_TOPIC, x->response.topic,
+                             x->q.action == REDRIVE_ACTION_START ? "redrive" : "cancel a redrive",
+                             (int16_t)x->error);
+    respond(x, x->error);
+}
+
+static void on_reply(struct leader_call *call, enum kafka_error error, struct slice reply)
+{
+    struct redrive_part *part = CONTAINER_OF(call, struct redrive_part, call);
+    struct redrive_rounds *x = part->rounds;
+    if (error == KAFKA_NONE && x->round != ROUND_OPEN) {
+        struct reader r = reader_of(arena_slice(&x->request->arena, reply));
+        redrive_reply_decode(&r, 0, &x->request->arena, &part->reply);
+        if (!reader_ok(&r)) error = KAFKA_UNKNOWN_SERVER_ERROR;
+    }
+    if (error == KAFKA_UNKNOWN_TOPIC_ID) error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    if (x->error == KAFKA_NONE) x->error = error;
+    if (--x->running == 0) end_round(x);
+}
+
+static void call_leader(struct redrive_rounds *x, struct redrive_part *part)
+{
+    struct redrive_call body = { .action =
+                                     x->round == ROUND_LIST ? REDRIVE_ACTION_LIST : x->q.action,
+                                 .task = x->task,
+                                 .from_offset = x->q.from_offset };
+    body.task.end_offset = part->end_offset;
+    body.task.to_move = part->unfinished;
+    struct writer w;
+    writer_init(&w, NULL);
+    redrive_call_encode(&w, 0, &body);
+    leader_call_start(broker_of(x->request)->leader_channel, &part->call, writer_finish_buf(&w));
+}
+
+static void start_round(struct redrive_rounds *x, enum round round)
+{
+    x->round = round == ROUND_OPEN && x->queue_group.n == 0 ? ROUND_START_FIRST : round;
+    for (int32_t i = 0; i < (x->round == ROUND_START_FIRST ? 1 : x->parts_n); i++) {
+        struct redrive_part *part = &x->parts[i];
+        part->rounds = x;
+        part->call = (struct leader_call){
+            .kind = LEADER_CALL_REDRIVE,
+            .topic_id = x->topic_id,
+            .partition = x->q.action == REDRIVE_ACTION_FIND_FINISHED ? x->q.partition : i,
+            .timeout_ms = TIMEOUT_MS,
+            .cb = on_reply,
+        };
+        if (x->round != ROUND_OPEN) {
+            call_leader(x, part);
+        } else if (!queue_open_start(x->request, &part->call,
+                                     &(struct queue_open_call){ x->queue_group, x->topic_id, i })) {
+            x->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
+            break;
+        }
+        x->running++;
+    }
+    if (x->running == 0) respond(x, x->error);
+}
+
+/* ---- names and permissions ---- */
+
+static struct slice keep_text(const struct redrive_rounds *x, const char *text)
+{
+    return arena_slice(&x->request->arena, slice_of_text(text));
+}
+
+static const char *dead_letter_topic_of(const struct cluster *cluster, struct slice group_id)
+{
+    return group_id.n > 0 ? cluster_group_config(cluster, group_id)->dead_letter_topic : "";
+}
+
+static void find_queue(void *arg, const struct cluster_topic *t)
+{
+    struct redrive_rounds *x = arg;
+    if (slice_equal_text(x->response.group_id, t->config.queue_group))
+        x->response.source = keep_text(x, t->name);
+}
+
+/* Returns whether the name is that of a group. */
+static bool resolve_name(struct redrive_rounds *x)
+{
+    const struct cluster *cluster = broker_of(x->request)->cluster;
+    struct redrive_response *a = &x->response;
+    const struct cluster_topic *t = cluster_topic_by_name(cluster, x->q.name);
+    struct slice queue_group = slice_of_text(t != NULL ? t->config.queue_group : "");
+    const char *of_queue = dead_letter_topic_of(cluster, queue_group);
+    const char *of_group = dead_letter_topic_of(cluster, x->q.name);
+    bool prefers_group = x->q.name_kind == REDRIVE_NAME_KIND_GROUP_OR_QUEUE || of_queue[0] == '\0';
+    if (x->q.name_kind == REDRIVE_NAME_KIND_DEAD_LETTER_TOPIC) {
+        a->topic = x->q.name;
+    } else if (prefers_group && of_group[0] != '\0') {
+        a->topic = keep_text(x, of_group);
+        a->group_id = x->task.group_id = x->q.name;
+        cluster_each_topic(cluster, find_queue, x);
+        return true;
+    } else if (of_queue[0] != '\0') {
+        a->topic = keep_text(x, of_queue);
+        a->group_id = x->task.group_id = keep_text(x, t->config.queue_group);
+        a->source = x->task.source = x->q.name;
+    } else if (x->q.name_kind == REDRIVE_NAME_KIND_ANY) {
+        a->topic = x->q.name;
+    }
+    return false;
+}
+
+static bool gets_dead_letters(const struct cluster *cluster, struct slice topic)
+{
+    for (const struct cluster_group *g = NULL; (g = cluster_next_group(cluster, g)) != NULL;)
+        if (slice_equal_text(topic, g->config.dead_letter_topic)) return true;
+    return false;
+}
+
+static enum kafka_error refuse(struct redrive_rounds *x, enum kafka_error error, const char *text)
+{
+    x->response.error_message = slice_of_text(text);
+    return error;
+}
+
+static enum kafka_error check_start(struct redrive_rounds *x)
+{
+    const struct broker *b = broker_of(x->request);
+    struct slice target = x->q.destination.n > 0 ? x->q.destination : x->task.source;
+    if (target.n > 0 && !request_may_topic(x->request, ACL_OP_WRITE, target))
+        return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    if (!gets_dead_letters(b->cluster, x->response.topic)) return KAFKA_INVALID_TOPIC;
+    if (x->q.max_per_second < 0 || uuid_is_zero(x->q.task_id))
+        return refuse(x, KAFKA_INVALID_REQUEST, "A redrive needs an id, and no negative rate.");
+    if (x->q.destination.n == 0) return KAFKA_NONE;
+    const struct cluster_topic *t = cluster_topic_by_name(b->cluster, target);
+    if (t == NULL)
+        return refuse(x, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "The destination does not exist.");
+    if (slice_equal(target, x->response.topic) || t->config.is_compacted || t->schemas != NULL)
+        return refuse(x, KAFKA_INVALID_REQUEST,
+                      "The destination must be another topic, without compaction and without "
+                      "validation of schemas.");
+    return KAFKA_NONE;
+}
+
+static enum kafka_error check(struct redrive_rounds *x)
+{
+    const struct request *r = x->request;
+    const struct broker *b = broker_of(r);
+    bool is_change = is_start_or_check(x) || x->q.action == REDRIVE_ACTION_CANCEL;
+    enum acl_operation operation = is_change ? ACL_OP_READ : ACL_OP_DESCRIBE;
+    bool is_group = resolve_name(x);
+    if (is_group && !request_may_group(r, operation, x->q.name))
+        return KAFKA_GROUP_AUTHORIZATION_FAILED;
+    struct slice topic = x->response.topic.n > 0 ? x->response.topic : x->q.name;
+    if (!request_may_topic(r, operation, topic) ||
+        (!is_group && !request_may_topic(r, ACL_OP_DESCRIBE, x->q.name)))
+        return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    if (cluster_is_incomplete(b->cluster)) return KAFKA_COORDINATOR_NOT_AVAILABLE;
+    const struct cluster_topic *t = cluster_topic_by_name(b->cluster, x->response.topic);
+    if (t == NULL && x->response.group_id.n > 0)
+        return refuse(x, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "Its dead-letter topic does not exist.");
+    if (t == NULL || t->is_internal || t->partitions_n == 0)
+        return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    x->topic_id = t->topic_id;
+    x->queue_group = keep_text(x, t->config.queue_group);
+    x->task.partitions = (int32_t)t->partitions_n;
+    if (is_change && x->queue_group.n > 0 && !request_may_group(r, ACL_OP_READ, x->queue_group))
+        return KAFKA_GROUP_AUTHORIZATION_FAILED;
+    if (cluster_feature_level(b->cluster) < FEATURE_LEVEL_6) return KAFKA_UNSUPPORTED_VERSION;
+    if (is_start_or_check(x) && t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED)
+        return KAFKA_POLICY_VIOLATION;
+    if (x->q.action == REDRIVE_ACTION_FIND_FINISHED && cluster_partition(t, x->q.partition) == NULL)
+        return refuse(x, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "The partition does not exist.");
+    return is_start_or_check(x) ? check_start(x) : KAFKA_NONE;
+}
+
+void handle_redrive(struct request *take_r)
+{
+    struct redrive_rounds *x = arena_alloc(&take_r->arena, sizeof *x);
+    *x = (struct redrive_rounds){ .request = take_r, .q = *REQUEST_DECODED(take_r, redrive) };
+    redrive_response_init(&x->response);
+    redrive_task_init(&x->task);
+    enum kafka_error error = check(x);
+    if (error != KAFKA_NONE) {
+        respond(x, error);
+        return;
+    }
+    char owner[COPY_OWNER_TEXT_SIZE];
+    x->task.owner =
+        keep_text(x, copy_owner_text(&(struct copy_owner){ take_r->principal, take_r->ip }, owner));
+    x->task.id = x->q.task_id;
+    x->task.started_ms = env_wall_ms(broker_of(take_r)->env);
+    x->task.destination = x->q.destination;
+    x->task.max_per_second = x->q.max_per_second;
+    x->parts_n = x->q.action == REDRIVE_ACTION_FIND_FINISHED ? 1 : x->task.partitions;
+    x->parts = arena_array(&take_r->arena, (size_t)x->parts_n, sizeof *x->parts);
+    if (x->parts == NULL) {
+        request_hang_up(take_r, "Redrive request exceeds the memory limit of one request");
+        return;
+    }
+    memset(x->parts, 0, (size_t)x->parts_n * sizeof *x->parts);
+    start_round(x, is_start_or_check(x) ? ROUND_LIST : ROUND_LAST);
+}

@@ -1,0 +1,104 @@
+/* Moves the unfinished dead letters of one partition back. docs/internals/share-partitions.md has the
+ * design. Private to broker/share.
+ *
+ * A struct redrive is owned by struct share_partition and used only on the event loop. Its tasks and
+ * its moved offsets are replicated. */
+#ifndef FLOTILLA_BROKER_SHARE_REDRIVE_H
+#define FLOTILLA_BROKER_SHARE_REDRIVE_H
+
+#include "broker/share/dead_letter.h"
+#include "broker/share/share_impl.h"
+#include "proto/gen/redrive_log.h"
+
+enum {
+    REDRIVE_FORMAT = 128,   /* the first byte of its entries, intents and snapshots */
+    REDRIVE_TASKS_MAX = 10, /* that a partition remembers, as in SQS */
+};
+
+struct redrive {
+    struct share_partition *owner;
+    struct redrive_task tasks[REDRIVE_TASKS_MAX]; /* oldest first; only the last can be running */
+    struct buf *task_bytes[REDRIVE_TASKS_MAX];    /* which their slices point into */
+    size_t tasks_n;
+    /* The offsets that redrives have taken, unless the topic is a queue. Only `ranges` is used. */
+    struct share_group_state moved;
+    struct redrive_run *run; /* the leader's progress in the running task; may be NULL */
+};
+
+static inline bool redrive_has_format(struct slice bytes)
+{
+    return bytes.n > 0 && bytes.at[0] == REDRIVE_FORMAT;
+}
+
+/* ---- redrive_state.c: on every replica ---- */
+
+extern const struct forward_source redrive_source;
+void redrive_free(struct redrive *take_rd);
+enum status redrive_apply(struct share_partition *sp, struct slice payload);
+void redrive_forget_below(struct redrive *rd, int64_t offset);
+/* Wraps the snapshot of the share groups, which may be NULL. */
+struct buf *redrive_save(const struct redrive *rd, struct buf *take_share_snapshot);
+enum status redrive_load(struct share_partition *sp, struct slice bytes,
+                         struct slice *share_snapshot);
+/* Both return NULL if there is none. `rd` may be NULL. */
+struct redrive_task *redrive_find(struct redrive *rd, struct uuid id);
+struct redrive_task *redrive_running(struct redrive *rd);
+bool redrive_has_open_intent(const struct redrive *rd, struct uuid task_id);
+/* The first offset from this one on that is not in `moved`. */
+int64_t redrive_first_unmoved(const struct share_partition *sp, int64_t offset);
+/* As share_dead_letters_mover. */
+bool redrive_mover(struct slice encoded, struct slice *group_id, int64_t *generation);
+
+/* ---- redrive_run.c: at the leader ---- */
+
+/* The group in which the dead letters finish: that of the queue, or the only one of a topic with queue
+ * retention. NULL if there is none. */
+struct share_delivery *redrive_keeper(const struct share_partition *sp);
+enum redrive_letter_state {
+    REDRIVE_LETTER_WAITING,
+    REDRIVE_LETTER_HELD,
+    REDRIVE_LETTER_IN_DOUBT, /* a transition has yet to commit */
+    REDRIVE_LETTER_FINISHED, /* or it is being moved */
+};
+enum redrive_letter_state redrive_letter_state(const struct share_partition *sp, int64_t offset);
+/* Proposes the start of a task that is running, and otherwise its end. */
+void redrive_propose(struct share_partition *sp, const struct redrive_task *task);
+/* Does what the running task can do now. It may propose. */
+void redrive_step(struct redrive *rd);
+/* The intent that redrive_step has submitted is applied. */
+void redrive_note_taken(struct redrive *rd);
+void redrive_stop(struct redrive *rd);
+
+/* ---- redrive_scan.c ---- */
+
+/* The committed records of about 1 MiB of the log. */
+struct redrive_scan {
+    struct redrive_letter {
+        int64_t offset;
+        struct dead_letter_origin origin; /* its slices lie in `arena` */
+        bool is_decided;                  /* for the owner */
+    } *letters;
+    size_t n;
+    int64_t end_offset;
+    bool is_loading;
+    /* private */
+    struct redrive *owner; /* NULL once it is freed */
+    struct share_jobs *jobs;
+    struct partition_read read;
+    struct share_chunk *chunk;
+    struct env_job job;
+    struct arena arena;
+    size_t capacity;
+};
+/* Calls redrive_step once it has loaded, unless it fails at once. After a failure, end_offset is the
+ * offset that was given. */
+struct redrive_scan *redrive_scan_start(struct redrive *rd, int64_t offset);
+/* Accepts NULL, and a scan that is loading. */
+void redrive_scan_free(struct redrive_scan *take_scan);
+
+/* ---- redrive_calls.c: the handler of LEADER_CALL_REDRIVE ---- */
+
+void redrive_serve_call(void *service, struct partition *p, struct slice body,
+                        struct leader_caller caller);
+
+#endif

@@ -1,0 +1,373 @@
+/* The leader's work on the running task of a partition:
+ *
+ * 1. Scan the next stretch of the log, up to the end that it had when the task began.
+ * 2. Submit waiting dead letters that have one destination to the forwarder.
+ * 3. When that intent has closed, and the task's rate allows it, continue at step 2 or step 1.
+ * 4. Propose the end of the task.
+ *
+ * A dead letter that cannot move stays and blocks no other, but the task then ends as failed. A new
+ * leader begins again at step 1, and skips what is finished or moving. */
+#include <stdlib.h>
+
+#include "broker/forwarding/forward_access.h"
+#include "broker/metadata/cluster_mirrors.h"
+#include "broker/share/redrive.h"
+#include "common/config/staging_topic.h"
+
+enum {
+    ITEMS_MAX = 1000, /* of one intent; a full target keeps so many waiting */
+    DOUBT_RETRY_MS = 5,
+    RETRY_MS = 250,
+    INTENTS_PER_SECOND = 5, /* of a task with a rate */
+};
+
+struct redrive_run {
+    struct redrive *owner;
+    struct uuid task_id;
+    int64_t offset; /* where `scan` begins, or the next one */
+    struct redrive_scan *scan;
+    size_t next;                  /* every earlier letter of the scan is decided */
+    bool is_submitted;            /* an intent has yet to be applied */
+    bool is_ending;               /* the end of the task is proposed */
+    enum redrive_failure failure; /* the first */
+    int64_t left;
+    struct env_timer pause;
+};
+
+static const struct share_service_opts *opts_of(const struct redrive_run *run)
+{
+    return &run->owner->owner->service->opts;
+}
+
+static void on_pause_over(struct env_timer *t)
+{
+    redrive_step(CONTAINER_OF(t, struct redrive_run, pause)->owner);
+}
+
+static void pause_for(struct redrive_run *run, uint64_t delay_ms)
+{
+    env_timer_start(opts_of(run)->env, &run->pause, delay_ms, on_pause_over);
+}
+
+/* ---- the state of a dead letter ---- */
+
+static struct slice queue_group_of(const struct share_partition *sp)
+{
+    return slice_of_text(partition_spec(sp->partition)->config.queue_group);
+}
+
+struct share_delivery *redrive_keeper(const struct share_partition *sp)
+{
+    if (queue_group_of(sp).n > 0) return share_partition_delivery(sp, queue_group_of(sp));
+    bool has_queue_retention = partition_spec(sp->partition)->config.has_queue_retention;
+    return has_queue_retention && HASH_COUNT(sp->deliveries) == 1 ? sp->deliveries : NULL;
+}
+
+enum redrive_letter_state redrive_letter_state(const struct share_partition *sp, int64_t offset)
+{
+    if (offset < (int64_t)partition_next_log_start(sp->partition) ||
+        redrive_first_unmoved(sp, offset) > offset)
+        return REDRIVE_LETTER_FINISHED;
+    const struct share_delivery *keeper = redrive_keeper(sp);
+    /* Without a keeper, it is finished when queue retention may delete it. */
+    bool is_finished = queue_group_of(sp).n == 0 && sp->deliveries != NULL &&
+                       partition_spec(sp->partition)->config.has_queue_retention;
+    bool is_held = false;
+    for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
+        const struct share_record *r = share_window_find(&d->window, offset);
+        bool is_unfinished = r != NULL || offset >= d->window.end_offset;
+        is_finished &= !is_unfinished;
+        is_held |= r != NULL && share_record_is_held(r);
+        if (d != keeper) continue;
+        if (!is_unfinished || (r != NULL && r->is_moving)) return REDRIVE_LETTER_FINISHED;
+        if (r != NULL && r->phase == SHARE_WRITING) return REDRIVE_LETTER_IN_DOUBT;
+        is_held |= r != NULL && r->phase == SHARE_ARCHIVING;
+    }
+    if (is_finished) return REDRIVE_LETTER_FINISHED;
+    return is_held ? REDRIVE_LETTER_HELD : REDRIVE_LETTER_WAITING;
+}
+
+/* ---- step 4 ---- */
+
+void redrive_propose(struct share_partition *sp, const struct redrive_task *task)
+{
+    struct writer w;
+    writer_init(&w, NULL);
+    redrive_entry_encode(&w, 0, &(struct redrive_entry){ .task = *task });
+    struct buf *payload = writer_finish_buf(&w);
+    ASSERT(payload != NULL);
+    struct proposal proposal = { .cb = NULL };
+    enum status s =
+        partition_propose(sp->partition, EXTENSION_SHARE, buf_slice(payload), &proposal);
+    buf_unref(payload);
+    if (s != STATUS_OK) return;
+    proposal_forget(&proposal);
+    struct redrive_run *run = sp->redrive != NULL ? sp->redrive->run : NULL;
+    if (run != NULL && uuid_equal(run->task_id, task->id) && task->status != REDRIVE_STATUS_RUNNING)
+        run->is_ending = true;
+}
+
+static void end_task(struct redrive_run *run, struct redrive_task task,
+                     enum redrive_failure failure)
+{
+    task.status =
+        failure == REDRIVE_FAILURE_NONE ? REDRIVE_STATUS_COMPLETED : REDRIVE_STATUS_FAILED;
+    task.failure = failure;
+    task.left = run->left;
+    redrive_propose(run->owner->owner, &task);
+    pause_for(run, RETRY_MS);
+}
+
+/* ---- step 2 ---- */
+
+static bool is_selected(const struct redrive_task *task, const struct dead_letter_origin *o)
+{
+    return (task->group_id.n == 0 || slice_equal(task->group_id, o->group_id)) &&
+           (task->source.n == 0 || slice_equal(task->source, o->topic));
+}
+
+static bool have_one_origin(const struct dead_letter_origin *a, const struct dead_letter_origin *b)
+{
+    return a->partition == b->partition && a->is_copy == b->is_copy &&
+           slice_equal(a->topic, b->topic) && slice_equal(a->group_id, b->group_id);
+}
+
+static struct slice target_of(const struct redrive_task *task, const struct dead_letter_origin *o)
+{
+    return task->destination.n > 0 ? task->destination : o->topic;
+}
+
+/* Any producer of this topic can have written the headers, so the task's owner needs Write on what they name. */
+static enum redrive_failure check_target(const struct redrive_run *run,
+                                         const struct redrive_task *task,
+                                         const struct dead_letter_origin *o)
+{
+    const struct share_service_opts *opts = opts_of(run);
+    struct slice name = target_of(task, o);
+    if (!o->is_copy) return REDRIVE_FAILURE_NO_COPY;
+    if (name.n == 0) return REDRIVE_FAILURE_NO_ORIGIN;
+    if (!forward_access_owner_may(opts->forwarder, task->owner, ACL_OP_WRITE, ACL_RESOURCE_TOPIC,
+                                  name))
+        return REDRIVE_FAILURE_DENIED;
+    const struct cluster_topic *t = cluster_topic_by_name(opts->cluster, name);
+    if (t == NULL || t->is_internal || is_staging_topic(t->topic_id) ||
+        !redrive_source.accepts_target(t) ||
+        (t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED))
+        return REDRIVE_FAILURE_TARGET_REFUSES;
+    bool has_reader = task->destination.n > 0 ||
+                      slice_equal_text(o->group_id, t->config.queue_group) ||
+                      strcmp(cluster_group_config(opts->cluster, o->group_id)->dead_letter_topic,
+                             partition_spec(run->owner->owner->partition)->topic) == 0;
+    return has_reader ? REDRIVE_FAILURE_NONE : REDRIVE_FAILURE_NO_ORIGIN;
+}
+
+/* The waiting letters of the scan that have the origin of the first. */
+struct selection {
+    const struct dead_letter_origin *origin; /* NULL if there are none */
+    enum redrive_failure failure;            /* why they must stay */
+    struct redrive_letter *letters[ITEMS_MAX];
+    uint32_t n;
+    bool is_in_doubt; /* some letter could not be decided yet */
+};
+
+static void select_letters(struct redrive_run *run, const struct redrive_task *task, uint32_t max,
+                           struct selection *out)
+{
+    const struct share_partition *sp = run->owner->owner;
+    const struct share_delivery *keeper = redrive_keeper(sp);
+    int64_t reach = keeper != NULL
+                        ? keeper->window.end_offset + (int64_t)share_delivery_room(keeper)
+                        : INT64_MAX;
+    for (size_t i = run->next; i < run->scan->n && out->n < max; i++) {
+        struct redrive_letter *l = &run->scan->letters[i];
+        l->is_decided |= l->offset >= task->end_offset || !is_selected(task, &l->origin);
+        if (l->is_decided || (out->n > 0 && !have_one_origin(out->origin, &l->origin))) continue;
+        enum redrive_letter_state state = redrive_letter_state(sp, l->offset);
+        out->is_in_doubt |= state == REDRIVE_LETTER_IN_DOUBT;
+        l->is_decided = state == REDRIVE_LETTER_FINISHED || state == REDRIVE_LETTER_HELD;
+        run->left += state == REDRIVE_LETTER_HELD;
+        if (state != REDRIVE_LETTER_WAITING) continue;
+        if (out->n == 0) {
+            out->origin = &l->origin;
+            bool has_room = l->offset < reach && run->owner->moved.ranges.n < SHARE_UNFINISHED_MAX;
+            out->failure =
+                has_room ? check_target(run, task, &l->origin) : REDRIVE_FAILURE_TOO_MANY_LEFT;
+        } else if (l->offset >= reach && out->failure == REDRIVE_FAILURE_NONE) {
+            break;
+        }
+        out->letters[out->n++] = l;
+    }
+}
+
+/* The keeper's window gets a row for each letter, and for the earlier offsets that it has not reached. */
+static struct share_record *row_of(struct share_delivery *keeper, int64_t offset)
+{
+    struct share_window *w = &keeper->window;
+    while (w->end_offset <= offset) (void)share_window_append(w, w->end_offset);
+    struct share_record *r = share_window_find(w, offset);
+    ASSERT(r != NULL && (r->phase == SHARE_AVAILABLE || r->phase == SHARE_BACKING_OFF));
+    return r;
+}
+
+static struct buf *encode_context(const struct share_partition *sp, const struct redrive_task *task,
+                                  const struct dead_letter_origin *origin)
+{
+    const struct share_delivery *keeper = redrive_keeper(sp);
+    struct redrive_intent context = {
+        .task_id = task->id,
+        .owner = task->owner,
+        .addressee = task->destination.n > 0 ? slice_of_text("") : origin->group_id,
+        .keeper = keeper != NULL ? keeper->state->group_id : slice_of_text(""),
+        .generation = keeper != NULL ? keeper->state->generation : 0,
+        .is_recorded = queue_group_of(sp).n == 0,
+    };
+    struct writer w;
+    writer_init(&w, NULL);
+    redrive_intent_encode(&w, 0, &context);
+    return writer_finish_buf(&w);
+}
+
+/* A record returns to its own partition, where the later records of its key are. */
+static bool submit(struct share_partition *sp, const struct redrive_task *task,
+                   const struct selection *s)
+{
+    struct share_delivery *keeper = redrive_keeper(sp);
+    struct forward_item items[ITEMS_MAX];
+    for (uint32_t i = 0; i < s->n; i++) {
+        int64_t offset = s->letters[i]->offset;
+        ASSERT(offset < task->end_offset);
+        items[i] = (struct forward_item){ .offset = (uint64_t)offset };
+        if (keeper != NULL) items[i].count = (uint32_t)row_of(keeper, offset)->failed_deliveries;
+    }
+    struct buf *context = encode_context(sp, task, s->origin);
+    struct forward_intent intent = { .source = EXTENSION_SHARE,
+                                     .target = target_of(task, s->origin),
+                                     .context = buf_slice(context),
+                                     .items = items,
+                                     .n = s->n };
+    if (s->origin->topic.n > 0) intent.partition = &s->origin->partition;
+    bool is_submitted = forwarder_submit(sp->partition, &intent);
+    buf_unref(context);
+    for (uint32_t i = 0; is_submitted && keeper != NULL && i < s->n; i++)
+        share_window_move(&keeper->window, row_of(keeper, s->letters[i]->offset), SHARE_WRITING);
+    return is_submitted;
+}
+
+static bool owner_may_take(const struct redrive_run *run, const struct redrive_task *task)
+{
+    const struct share_partition *sp = run->owner->owner;
+    const struct share_delivery *keeper = redrive_keeper(sp);
+    const struct forwarder *f = opts_of(run)->forwarder;
+    return forward_access_owner_may(f, task->owner, ACL_OP_READ, ACL_RESOURCE_TOPIC,
+                                    slice_of_text(partition_spec(sp->partition)->topic)) &&
+           (keeper == NULL ||
+            forward_access_owner_may(f, task->owner, ACL_OP_READ, ACL_RESOURCE_GROUP,
+                                     keeper->state->group_id));
+}
+
+static void move_letters(struct redrive_run *run, const struct redrive_task *task)
+{
+    int64_t partitions = task->busy_partitions > 0 ? task->busy_partitions : 1;
+    int64_t rate = task->max_per_second;
+    int64_t max = rate > 0 ? 1 + rate / (partitions * INTENTS_PER_SECOND) : ITEMS_MAX;
+    struct selection s = { .origin = NULL };
+    select_letters(run, task, (uint32_t)(max < ITEMS_MAX ? max : ITEMS_MAX), &s);
+    uint64_t pause_ms = s.n == 0 && s.is_in_doubt ? DOUBT_RETRY_MS : 0;
+    if (s.failure != REDRIVE_FAILURE_NONE) {
+        run->left += s.n;
+        if (run->failure == REDRIVE_FAILURE_NONE) run->failure = s.failure;
+    } else if (s.n > 0) {
+        run->is_submitted = submit(run->owner->owner, task, &s);
+        if (!run->is_submitted) s.n = 0;
+        if (!run->is_submitted) pause_ms = RETRY_MS;
+        if (run->is_submitted && rate > 0) pause_ms = (uint64_t)(partitions * s.n * 1000 / rate);
+    }
+    for (uint32_t i = 0; i < s.n; i++) s.letters[i]->is_decided = true;
+    while (run->next < run->scan->n && run->scan->letters[run->next].is_decided) run->next++;
+    pause_for(run, pause_ms);
+}
+
+/* ---- step 1 ---- */
+
+static void scan_next(struct redrive_run *run, const struct redrive_task *task)
+{
+    const struct share_partition *sp = run->owner->owner;
+    bool has_failed = run->scan != NULL && run->scan->end_offset == run->offset;
+    if (run->scan != NULL) run->offset = run->scan->end_offset;
+    redrive_scan_free(run->scan);
+    run->scan = NULL;
+    run->next = 0;
+    int64_t first = redrive_first_unmoved(sp, (int64_t)partition_next_log_start(sp->partition));
+    const struct share_delivery *keeper = redrive_keeper(sp);
+    if (run->offset < first) run->offset = first;
+    if (keeper != NULL && run->offset < keeper->window.end_offset) {
+        const struct share_record *r = share_window_from(&keeper->window, run->offset);
+        run->offset = r != NULL ? r->offset : keeper->window.end_offset;
+    }
+    if (run->offset >= task->end_offset) {
+        end_task(run, *task, run->failure);
+        return;
+    }
+    if (!has_failed) run->scan = redrive_scan_start(run->owner, run->offset);
+    if (has_failed || !run->scan->is_loading) pause_for(run, RETRY_MS);
+}
+
+/* ---- stepping ---- */
+
+void redrive_note_taken(struct redrive *rd)
+{
+    if (rd->run != NULL) rd->run->is_submitted = false;
+}
+
+void redrive_stop(struct redrive *rd)
+{
+    if (rd->run == NULL) return;
+    env_timer_stop(opts_of(rd->run)->env, &rd->run->pause);
+    redrive_scan_free(rd->run->scan);
+    free(rd->run);
+    rd->run = NULL;
+}
+
+/* A leader that has just restarted may know neither the topics nor the ACLs. */
+static bool is_ready(const struct redrive_run *run)
+{
+    const struct share_partition *sp = run->owner->owner;
+    const struct cluster *cluster = opts_of(run)->cluster;
+    return !cluster_is_incomplete(cluster) &&
+           cluster_version(cluster) >= sp->state.metadata_version &&
+           partition_check_writable(sp->partition) == STATUS_OK &&
+           (queue_group_of(sp).n == 0 || redrive_keeper(sp) != NULL);
+}
+
+void redrive_step(struct redrive *rd)
+{
+    struct share_partition *sp = rd->owner;
+    const struct redrive_task *task = share_partition_leads(sp) ? redrive_running(rd) : NULL;
+    if (rd->run != NULL && (task == NULL || !uuid_equal(task->id, rd->run->task_id)))
+        redrive_stop(rd);
+    if (task == NULL) return;
+    if (rd->run == NULL) {
+        rd->run = malloc(sizeof *rd->run);
+        ASSERT(rd->run != NULL);
+        *rd->run = (struct redrive_run){ .owner = rd, .task_id = task->id };
+    }
+    struct redrive_run *run = rd->run;
+    if (run->is_ending || run->is_submitted || env_timer_is_running(&run->pause) ||
+        (run->scan != NULL && run->scan->is_loading))
+        return;
+    if (redrive_keeper(sp) != NULL) share_delivery_expire(redrive_keeper(sp));
+    if (partition_check_writable(sp->partition) == STATUS_DENIED)
+        end_task(run, *task, REDRIVE_FAILURE_MIRRORED);
+    else if (!is_ready(run))
+        pause_for(run, RETRY_MS);
+    else if (redrive_has_open_intent(rd, task->id))
+        return;
+    else if (run->scan == NULL || run->next == run->scan->n)
+        scan_next(run, task);
+    else if (!share_writer_is_flushed(&sp->writer)) /* its entry must precede the intent */
+        pause_for(run, 1);
+    else if (!owner_may_take(run, task))
+        end_task(run, *task, REDRIVE_FAILURE_DENIED);
+    else
+        move_letters(run, task);
+}

@@ -1,0 +1,269 @@
+/* The replicated part of redrives. Everything here is deterministic, and runs on every replica. */
+#include <stdlib.h>
+
+#include "broker/forwarding/forward_state.h"
+#include "broker/share/redrive.h"
+
+static struct redrive *attach(struct share_partition *sp)
+{
+    if (sp->redrive == NULL) sp->redrive = calloc(1, sizeof *sp->redrive);
+    ASSERT(sp->redrive != NULL);
+    sp->redrive->owner = sp;
+    return sp->redrive;
+}
+
+void redrive_free(struct redrive *take_rd)
+{
+    if (take_rd == NULL) return;
+    ASSERT(take_rd->run == NULL);
+    for (size_t i = 0; i < take_rd->tasks_n; i++) buf_unref(take_rd->task_bytes[i]);
+    free(take_rd->moved.ranges.at);
+    free(take_rd);
+}
+
+/* ---- tasks ---- */
+
+struct redrive_task *redrive_find(struct redrive *rd, struct uuid id)
+{
+    for (size_t i = 0; rd != NULL && i < rd->tasks_n; i++)
+        if (uuid_equal(rd->tasks[i].id, id)) return &rd->tasks[i];
+    return NULL;
+}
+
+struct redrive_task *redrive_running(struct redrive *rd)
+{
+    struct redrive_task *last = rd != NULL && rd->tasks_n > 0 ? &rd->tasks[rd->tasks_n - 1] : NULL;
+    return last != NULL && last->status == REDRIVE_STATUS_RUNNING ? last : NULL;
+}
+
+static bool task_is_valid(const struct redrive_task *task)
+{
+    return task->max_per_second >= 0 && task->busy_partitions >= 0 && task->end_offset >= 0 &&
+           task->moved >= 0;
+}
+
+static void add_task(struct redrive *rd, const struct redrive_task *task)
+{
+    if (rd->tasks_n == REDRIVE_TASKS_MAX) {
+        buf_unref(rd->task_bytes[0]);
+        rd->tasks_n--;
+        for (size_t i = 0; i < rd->tasks_n; i++) {
+            rd->tasks[i] = rd->tasks[i + 1];
+            rd->task_bytes[i] = rd->task_bytes[i + 1];
+        }
+    }
+    struct writer w;
+    writer_init(&w, NULL);
+    redrive_task_encode(&w, 0, task);
+    struct buf *bytes = writer_finish_buf(&w);
+    ASSERT(bytes != NULL);
+    struct reader r = reader_of(buf_slice(bytes));
+    redrive_task_decode(&r, 0, NULL, &rd->tasks[rd->tasks_n]);
+    rd->task_bytes[rd->tasks_n++] = bytes;
+}
+
+/* Calls are repeated, so an entry may be one of several, or outdated. */
+enum status redrive_apply(struct share_partition *sp, struct slice payload)
+{
+    struct redrive_entry entry;
+    struct reader r = reader_of(payload);
+    redrive_entry_decode(&r, 0, NULL, &entry);
+    if (reader_done(&r) != STATUS_OK || !task_is_valid(&entry.task)) return STATUS_MALFORMED;
+    struct redrive *rd = attach(sp);
+    struct redrive_task *known = redrive_find(rd, entry.task.id), *running = redrive_running(rd);
+    if (entry.task.status == REDRIVE_STATUS_RUNNING) {
+        if (known == NULL && running == NULL) add_task(rd, &entry.task);
+    } else if (known != NULL && known == running) {
+        known->status = entry.task.status;
+        known->failure = entry.task.failure;
+        known->left = entry.task.left;
+    }
+    return STATUS_OK;
+}
+
+/* ---- the moved offsets ---- */
+
+static struct share_range moved_range(int64_t first_offset, int64_t end_offset)
+{
+    return (struct share_range){ .first_offset = first_offset, .end_offset = end_offset };
+}
+
+static void add_moved(struct redrive *rd, const struct forward_intent *intent)
+{
+    struct share_ranges *old = &rd->moved.ranges, merged = { 0 };
+    size_t at = 0;
+    for (uint32_t i = 0; i < intent->n; i++) {
+        int64_t offset = (int64_t)intent->items[i].offset;
+        ASSERT(share_group_range_at(&rd->moved, offset) == NULL); /* each moves once */
+        for (; at < old->n && old->at[at].first_offset < offset; at++)
+            share_ranges_append(&merged, old->at[at]);
+        share_ranges_append(&merged, moved_range(offset, offset + 1));
+    }
+    for (; at < old->n; at++) share_ranges_append(&merged, old->at[at]);
+    free(old->at);
+    *old = merged;
+}
+
+void redrive_forget_below(struct redrive *rd, int64_t offset)
+{
+    struct share_ranges *ranges = &rd->moved.ranges;
+    size_t kept = 0;
+    for (size_t i = 0; i < ranges->n; i++)
+        if (ranges->at[i].end_offset > offset) ranges->at[kept++] = ranges->at[i];
+    ranges->n = kept;
+}
+
+int64_t redrive_first_unmoved(const struct share_partition *sp, int64_t offset)
+{
+    const struct share_range *range =
+        sp->redrive != NULL ? share_group_range_at(&sp->redrive->moved, offset) : NULL;
+    return range != NULL ? range->end_offset : offset;
+}
+
+/* ---- intents ---- */
+
+static bool decode_context(struct slice encoded, struct redrive_intent *out)
+{
+    struct reader r = reader_of(encoded);
+    redrive_intent_decode(&r, 0, NULL, out);
+    return reader_done(&r) == STATUS_OK;
+}
+
+/* For the context of an intent that was submitted or taken. */
+static struct redrive_intent context_of(struct slice encoded)
+{
+    struct redrive_intent context;
+    bool is_valid = decode_context(encoded, &context);
+    ASSERT(is_valid);
+    return context;
+}
+
+bool redrive_mover(struct slice encoded, struct slice *group_id, int64_t *generation)
+{
+    struct redrive_intent context;
+    if (!decode_context(encoded, &context)) return false;
+    *group_id = context.keeper;
+    *generation = context.generation;
+    return context.keeper.n > 0;
+}
+
+bool redrive_has_open_intent(const struct redrive *rd, struct uuid task_id)
+{
+    const struct partition *p = rd->owner->partition;
+    for (const struct open_intent *o = NULL; (o = forwarder_next_open(p, o)) != NULL;)
+        if (o->intent.source == EXTENSION_SHARE && redrive_has_format(o->intent.context) &&
+            uuid_equal(context_of(o->intent.context).task_id, task_id))
+            return true;
+    return false;
+}
+
+static enum status take(void *state, struct forward_intent *intent, int64_t time_ms)
+{
+    struct share_partition *sp = state;
+    struct redrive_intent context;
+    if (!decode_context(intent->context, &context)) return STATUS_MALFORMED;
+    struct redrive *rd = attach(sp);
+    redrive_note_taken(rd);
+    if (context.keeper.n > 0) {
+        const struct share_group_state *g = share_state_find(&sp->state, context.keeper);
+        if (g == NULL || g->generation != context.generation) {
+            intent->n = 0; /* a reset has come first, and may have finished them */
+            return STATUS_OK;
+        }
+        if (!share_moves_set(sp, context.keeper, g->generation, intent, SHARE_OUTCOME_EXHAUSTED))
+            return STATUS_MALFORMED;
+        struct share_delivery *d = share_partition_delivery(sp, context.keeper);
+        if (d != NULL) share_moves_mark(d, intent);
+    }
+    if (context.is_recorded) add_moved(rd, intent);
+    return STATUS_OK;
+}
+
+static void done(void *state, const struct forward_intent *intent)
+{
+    struct share_partition *sp = state;
+    struct redrive_intent context = context_of(intent->context);
+    struct redrive_task *task = redrive_find(sp->redrive, context.task_id);
+    if (task != NULL) task->moved += intent->n;
+    if (context.keeper.n > 0) share_moves_finish(sp, context.keeper, context.generation, intent);
+}
+
+static bool compose(struct forward_copy *copy)
+{
+    return dead_letter_compose_return(copy, context_of(copy->context).addressee);
+}
+
+/* In a compacted topic, an old record would replace the newest value of its key. */
+static bool accepts_target(const struct cluster_topic *target)
+{
+    return !target->config.is_compacted;
+}
+
+static struct slice owner_of(struct slice context)
+{
+    return context_of(context).owner;
+}
+
+const struct forward_source redrive_source = {
+    .take = take,
+    .done = done,
+    .compose = compose,
+    .accepts_target = accepts_target,
+    .owner_of = owner_of,
+    .pins_log = true,
+    .is_redrive = true,
+};
+
+/* ---- the state file ---- */
+
+struct buf *redrive_save(const struct redrive *rd, struct buf *take_share_snapshot)
+{
+    const struct share_ranges *ranges = &rd->moved.ranges;
+    struct redrive_task tasks[REDRIVE_TASKS_MAX];
+    memcpy(tasks, rd->tasks, sizeof tasks);
+    struct redrive_snapshot snapshot = {
+        .share_snapshot =
+            take_share_snapshot != NULL ? buf_slice(take_share_snapshot) : slice_of_text(""),
+        .tasks = { .at = tasks, .n = (uint32_t)rd->tasks_n },
+        .moved = { .at = calloc(ranges->n + 1, sizeof *snapshot.moved.at),
+                   .n = (uint32_t)ranges->n },
+    };
+    ASSERT(snapshot.moved.at != NULL);
+    for (size_t i = 0; i < ranges->n; i++)
+        snapshot.moved.at[i] =
+            (struct redrive_snapshot_range){ ranges->at[i].first_offset, ranges->at[i].end_offset };
+    struct writer w;
+    writer_init(&w, NULL);
+    redrive_snapshot_encode(&w, 0, &snapshot);
+    free(snapshot.moved.at);
+    struct buf *bytes = writer_finish_buf(&w);
+    ASSERT(bytes != NULL);
+    buf_unref(take_share_snapshot);
+    return bytes;
+}
+
+enum status redrive_load(struct share_partition *sp, struct slice bytes,
+                         struct slice *share_snapshot)
+{
+    struct redrive *rd = attach(sp);
+    struct redrive_snapshot snapshot;
+    struct reader r = reader_of(bytes);
+    struct arena arena;
+    arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
+    redrive_snapshot_decode(&r, 0, &arena, &snapshot);
+    bool is_valid = reader_done(&r) == STATUS_OK;
+    for (uint32_t i = 0; is_valid && i < snapshot.tasks.n; i++) {
+        is_valid = task_is_valid(&snapshot.tasks.at[i]) && redrive_running(rd) == NULL;
+        if (is_valid) add_task(rd, &snapshot.tasks.at[i]);
+    }
+    int64_t end_offset = 0;
+    for (uint32_t i = 0; is_valid && i < snapshot.moved.n; i++) {
+        const struct redrive_snapshot_range *range = &snapshot.moved.at[i];
+        is_valid = range->first_offset >= end_offset && range->end_offset > range->first_offset;
+        end_offset = range->end_offset;
+        share_ranges_append(&rd->moved.ranges, moved_range(range->first_offset, end_offset));
+    }
+    *share_snapshot = snapshot.share_snapshot;
+    arena_close(&arena);
+    return is_valid ? STATUS_OK : STATUS_MALFORMED;
+}
