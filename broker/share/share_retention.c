@@ -19,6 +19,7 @@
 
 #include "broker/coordinator/coordinator_shard.h"
 #include "broker/metadata/cluster_restore.h"
+#include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 #include "common/config/internal_topic.h"
 #include "proto/gen/share_calls.h"
@@ -49,6 +50,7 @@ struct share_holder share_retention_holder(const struct share_partition *sp)
         if (holder.group_id.n == 0 || offset < holder.offset)
             holder = (struct share_holder){ g->group_id, offset };
     }
+    if (holder.group_id.n == 0) holder.offset = (uint64_t)redrive_first_unmoved(sp, (int64_t)start);
     if (holder.offset < start) holder.offset = start;
     return holder;
 }

@@ -10,7 +10,6 @@
 #include "common/base/assert.h"
 
 #define NO_POLICIES "access policies. Use ACLs"
-#define NO_MOVE_TASKS "message move tasks. Receive the dead letters and send them again"
 
 /* clang-format off */
 static const struct operation {
@@ -21,7 +20,7 @@ static const struct operation {
     const char *unsupported; /* instead of `serve`; completes "Flotilla does not support " */
 } operations[] = {
     { "AddPermission",                .unsupported = NO_POLICIES },
-    { "CancelMessageMoveTask",        .unsupported = NO_MOVE_TASKS },
+    { "CancelMessageMoveTask",        sqs_cancel_move_task,         ACL_OP_READ,          .has_url = false },
     { "ChangeMessageVisibility",      sqs_change_visibility,        ACL_OP_READ,          .has_url = true },
     { "ChangeMessageVisibilityBatch", sqs_change_visibility,        ACL_OP_READ,          .has_url = true, .is_batch = true },
     { "CreateQueue",                  sqs_create_queue,             ACL_OP_DESCRIBE,      .has_url = false },
@@ -31,7 +30,7 @@ static const struct operation {
     { "GetQueueAttributes",           sqs_get_queue_attributes,     ACL_OP_DESCRIBE,      .has_url = true },
     { "GetQueueUrl",                  sqs_get_queue_url,            ACL_OP_DESCRIBE,      .has_url = false },
     { "ListDeadLetterSourceQueues",   sqs_list_dead_letter_sources, ACL_OP_DESCRIBE,      .has_url = true },
-    { "ListMessageMoveTasks",         .unsupported = NO_MOVE_TASKS },
+    { "ListMessageMoveTasks",         sqs_list_move_tasks,          ACL_OP_DESCRIBE,      .has_url = false },
     { "ListQueueTags",                sqs_list_queue_tags,          ACL_OP_DESCRIBE,      .has_url = true },
     { "ListQueues",                   sqs_list_queues,              ACL_OP_DESCRIBE,      .has_url = false },
     { "PurgeQueue",                   sqs_purge_queue,              ACL_OP_READ,          .has_url = true },
@@ -40,7 +39,7 @@ static const struct operation {
     { "SendMessage",                  sqs_send_message,             ACL_OP_WRITE,         .has_url = true },
     { "SendMessageBatch",             sqs_send_message,             ACL_OP_WRITE,         .has_url = true, .is_batch = true },
     { "SetQueueAttributes",           sqs_set_queue_attributes,     ACL_OP_ALTER_CONFIGS, .has_url = true },
-    { "StartMessageMoveTask",         .unsupported = NO_MOVE_TASKS },
+    { "StartMessageMoveTask",         sqs_start_move_task,          ACL_OP_READ,          .has_url = false },
     { "TagQueue",                     .unsupported = "tags" },
     { "UntagQueue",                   .unsupported = "tags" },
 };

@@ -18,6 +18,7 @@
 #include "proto/gen/describe_share_group_offsets.h"
 #include "proto/gen/incremental_alter_configs.h"
 #include "proto/gen/produce.h"
+#include "proto/gen/redrive.h"
 #include "proto/gen/staged_messages.h"
 
 enum { TIMEOUT_MS = 10000, RETRY_PAUSE_MS = 50, METADATA_LAG_MS = 250 };
@@ -183,6 +184,11 @@ void sqs_call_delete_group(struct sqs_request *r)
     to_coordinator(add(r, "delete the queue's group", API_DELETE_GROUPS, 2, KEEP(r, request)), id);
 }
 
+void sqs_call_redrive(struct sqs_request *r, const struct redrive_request *request)
+{
+    add(r, "work on the queue's move tasks", API_REDRIVE, 0, request);
+}
+
 /* ---- responses ---- */
 
 static void set_error(struct sqs_call *call, int16_t error_code, struct slice detail)
@@ -207,6 +213,11 @@ static void read_produce(struct sqs_call *call, const struct produce_response *a
 }
 
 static void read_staged(struct sqs_call *call, const struct staged_messages_response *a)
+{
+    set_error(call, a->error_code, a->error_message);
+}
+
+static void read_redrive(struct sqs_call *call, const struct redrive_response *a)
 {
     set_error(call, a->error_code, a->error_message);
 }
@@ -259,6 +270,7 @@ static void read_result(struct sqs_call *call)
     case API_QUEUE: read_queue(call, response); break;
     case API_PRODUCE: read_produce(call, response); break;
     case API_STAGED_MESSAGES: read_staged(call, response); break;
+    case API_REDRIVE: read_redrive(call, response); break;
     case API_DELETE_RECORDS: read_delete_records(call, response); break;
     case API_CREATE_TOPICS: read_create_topics(call, response); break;
     case API_DELETE_TOPICS: read_delete_topics(call, response); break;

@@ -50,5 +50,8 @@ void sqs_call_alter_group(struct sqs_request *r, const struct sqs_settings *sett
 /* Lists the topics in which the queue's group has state. */
 void sqs_call_describe_group(struct sqs_request *r);
 void sqs_call_delete_group(struct sqs_request *r);
+/* The request must outlive the run. */
+struct redrive_request;
+void sqs_call_redrive(struct sqs_request *r, const struct redrive_request *request);
 
 #endif

@@ -27,6 +27,7 @@ static const struct sqs_error_type types[SQS_CODES] = {
     [SQS_MISSING_PARAMETER]       = { 400, "MissingRequiredParameterException", "MissingParameter" },
     [SQS_NO_CREDENTIALS]          = { 403, "MissingAuthenticationTokenException", "MissingAuthenticationToken" },
     [SQS_NO_QUEUE]                = { 400, "QueueDoesNotExist", LEGACY "NonExistentQueue" },
+    [SQS_NO_RESOURCE]             = { 404, "ResourceNotFoundException", "ResourceNotFoundException" },
     [SQS_OVER_LIMIT]              = { 403, "OverLimit", "OverLimit" },
     [SQS_QUEUE_EXISTS]            = { 400, "QueueNameExists", "QueueAlreadyExists" },
     [SQS_THROTTLED]               = { 403, "RequestThrottled", "RequestThrottled" },

@@ -40,6 +40,7 @@ struct sqs_request {
 };
 
 /* The operations. They read `in` and add to `out`. */
+bool sqs_cancel_move_task(struct sqs_request *r);
 bool sqs_change_visibility(struct sqs_request *r);
 bool sqs_create_queue(struct sqs_request *r);
 bool sqs_delete_message(struct sqs_request *r);
@@ -47,12 +48,14 @@ bool sqs_delete_queue(struct sqs_request *r);
 bool sqs_get_queue_attributes(struct sqs_request *r);
 bool sqs_get_queue_url(struct sqs_request *r);
 bool sqs_list_dead_letter_sources(struct sqs_request *r);
+bool sqs_list_move_tasks(struct sqs_request *r);
 bool sqs_list_queue_tags(struct sqs_request *r);
 bool sqs_list_queues(struct sqs_request *r);
 bool sqs_purge_queue(struct sqs_request *r);
 bool sqs_receive_message(struct sqs_request *r);
 bool sqs_send_message(struct sqs_request *r);
 bool sqs_set_queue_attributes(struct sqs_request *r);
+bool sqs_start_move_task(struct sqs_request *r);
 
 /* ---- off the event loop ---- */
 

@@ -11,7 +11,7 @@ const struct command_group command_groups[] = {
       NULL },
     { "partition", "Move and repair partitions, and change their leaders", partition_commands,
       NULL },
-    { "queue", "Create, inspect, purge and delete SQS queues and share groups", queue_commands,
+    { "queue", "Manage SQS queues and share groups, and their dead letters", queue_commands,
       NULL },
     { "dlq", "List and replay the dead letters of share groups", dlq_commands, NULL },
     { "group", "Inspect, configure and reset consumer groups and share groups", group_commands,

@@ -135,7 +135,6 @@ def test_unsupported_features_say_so_and_create_nothing(cluster, sqs):
         ("tags", sqs.create_queue, {"QueueName": "never", "tags": {"a": "b"}}),
         ("encryption", sqs.set_queue_attributes, {"QueueUrl": "dead", "Attributes": {"KmsMasterKeyId": "k"}}),
         ("policies", sqs.add_permission, {"QueueUrl": "dead"}),
-        ("move tasks", sqs.start_message_move_task, {}),
     ]:
         error = error_of(operation, **parameters)
         assert UNSUPPORTED in error

@@ -1,0 +1,151 @@
+/* flotilla queue redrive: starts a redrive at the brokers, or finds the same one running, and waits for it. */
+#include <inttypes.h>
+
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/client/scratch.h"
+#include "controller/cli/commands/queues/redrive_client.h"
+#include "proto/redrive_failure.h"
+
+enum { POLL_MS = 200 };
+
+struct redriving {
+    struct cli *cli;
+    struct brokers *brokers;
+    struct redrive_request q;
+    const char *topic; /* of the dead letters */
+};
+
+static bool is_active(const struct redrive_task *task)
+{
+    return task->status == REDRIVE_STATUS_RUNNING || task->status == REDRIVE_STATUS_CANCELLING;
+}
+
+/* NULL if none is running. */
+static const struct redrive_task *running_task(const struct redrive_response *a)
+{
+    for (uint32_t i = 0; i < a->tasks.n; i++)
+        if (a->tasks.at[i].status == REDRIVE_STATUS_RUNNING) return &a->tasks.at[i];
+    return NULL;
+}
+
+/* Sends the request, and sets the numbers of *task, but none of its texts. */
+static int ask_about(struct redriving *r, enum redrive_action action, struct redrive_task *task)
+{
+    struct arena outer = scratch_begin(r->cli);
+    struct redrive_response a;
+    r->q.action = action;
+    int failed = redrive_client_require(r->cli, r->brokers, &r->q, &a);
+    uint32_t i = 0;
+    while (failed == CLI_DONE && i < a.tasks.n && !uuid_equal(a.tasks.at[i].id, r->q.task_id)) i++;
+    if (failed == CLI_DONE && i == a.tasks.n)
+        failed = cli_fail(r->cli, CLI_FAILED, "%s no longer knows this redrive", r->topic);
+    if (failed == CLI_DONE) {
+        const struct redrive_task *found = &a.tasks.at[i];
+        *task = (struct redrive_task){ .status = found->status,
+                                       .failure = found->failure,
+                                       .moved = found->moved,
+                                       .left = found->left };
+    }
+    scratch_end(r->cli, outer);
+    return failed;
+}
+
+/* The timeout counts from the last progress. */
+static int await_end(struct redriving *r, struct redrive_task *task)
+{
+    struct cli *cli = r->cli;
+    uint64_t progress_ms = loop_now_ms(&cli->loop);
+    int failed = CLI_DONE;
+    while (failed == CLI_DONE && is_active(task)) {
+        int64_t moved = task->moved;
+        if (loop_now_ms(&cli->loop) - progress_ms > cli->timeout_ms)
+            return cli_fail(
+                cli, CLI_TIMED_OUT,
+                "the redrive has moved %" PRId64 " dead letters, and now waits; it "
+                "continues by itself. Its target may be full: see flotilla cluster status",
+                moved);
+        loop_sleep(&cli->loop, POLL_MS);
+        failed = ask_about(r, REDRIVE_ACTION_LIST, task);
+        if (task->moved > moved) progress_ms = loop_now_ms(&cli->loop);
+    }
+    return failed;
+}
+
+static int report(struct redriving *r, const struct redrive_task *task)
+{
+    struct cli *cli = r->cli;
+    if (task->status == REDRIVE_STATUS_FAILED)
+        return cli_fail(cli, CLI_FAILED,
+                        "the redrive has moved %" PRId64 " of the dead letters in %s, and has left "
+                        "others. %s",
+                        task->moved, r->topic, redrive_failure_explain(task->failure));
+    if (task->status == REDRIVE_STATUS_COMPLETED && task->left > 0)
+        cli_warn(cli, "%" PRId64 " stayed, because workers of %s held them", task->left, r->topic);
+    json_t *tree =
+        json_pack("{s:o, s:s, s:s, s:I, s:I}", "queue",
+                  show_text(slice_of_text(args_positional(cli->args, 0))), "dead_letter_topic",
+                  r->topic, "status", redrive_status_text(task->status), "moved",
+                  (json_int_t)task->moved, "left", (json_int_t)task->left);
+    if (task->status == REDRIVE_STATUS_RUNNING)
+        return cli_done(cli, tree, "The dead letters in %s are moving\n", r->topic);
+    int failed =
+        cli_done(cli, tree, "%" PRId64 " dead letter%s moved from %s%s\n", task->moved,
+                 task->moved == 1 ? "" : "s", r->topic,
+                 task->status == REDRIVE_STATUS_COMPLETED ? "" : " before the cancellation");
+    bool is_cut_short = task->status != REDRIVE_STATUS_COMPLETED && !args_has(cli->args, "cancel");
+    return is_cut_short ? CLI_FAILED : failed;
+}
+
+static bool is_same_work(const struct redriving *r, const struct redrive_response *a,
+                         const struct redrive_task *task)
+{
+    return slice_equal(task->group_id, a->group_id) &&
+           slice_equal(task->destination, r->q.destination) &&
+           (r->q.max_per_second == 0 || r->q.max_per_second == task->max_per_second);
+}
+
+int run_queue_redrive(struct cli *cli, const struct args *args)
+{
+    enum cli_exit exit;
+    struct redriving r = { .cli = cli,
+                           .brokers = cli_brokers(cli, &exit),
+                           .q = { .action = REDRIVE_ACTION_LIST,
+                                  .name = slice_of_text(args_positional(args, 0)),
+                                  .destination = slice_of_text(args_text(args, "to", "")),
+                                  .max_per_second = (int32_t)args_number(args, "rate", 0) } };
+    if (r.brokers == NULL) return exit;
+    struct redrive_response a;
+    int failed = redrive_client_require(cli, r.brokers, &r.q, &a);
+    if (failed != CLI_DONE) return failed;
+    r.topic = arena_text(&cli->arena, a.topic);
+    const struct redrive_task *running = running_task(&a);
+    bool cancels = args_has(args, "cancel");
+    if (cancels && running == NULL)
+        return cli_fail(cli, CLI_NOT_FOUND, "no redrive of %s is running", r.topic);
+    enum redrive_action action = cancels ? REDRIVE_ACTION_CANCEL : REDRIVE_ACTION_START;
+    uint8_t random[sizeof r.q.task_id.bytes];
+    env_random(cli->opts->env, random, sizeof random);
+    /* A start with the id of the running task only completes what an interrupted one has left out. */
+    bool joins = running != NULL && (cancels || is_same_work(&r, &a, running));
+    r.q.task_id = joins ? running->id : uuid_from_random(random);
+    const char *what =
+        cancels ? arena_printf(&cli->arena, "cancel the redrive of %s", r.topic)
+                : arena_printf(&cli->arena, "move up to %" PRId64 " dead letters out of %s",
+                               a.unfinished, r.topic);
+    if (args_is_dry_run(args)) {
+        r.q.action = REDRIVE_ACTION_CHECK;
+        if (!cancels) failed = redrive_client_require(cli, r.brokers, &r.q, &a);
+        if (failed != CLI_DONE) return failed;
+        return dry_run_done(cli,
+                            json_pack("{s:s, s:I}", "dead_letter_topic", r.topic, "at_most",
+                                      (json_int_t)a.unfinished),
+                            "%s", what);
+    }
+    if (!joins && !confirm(cli, "Really %s?", what)) return CLI_FAILED;
+    struct redrive_task task = { .moved = 0 };
+    failed = ask_about(&r, action, &task);
+    r.q.name = slice_of_text(r.topic); /* the queue may be deleted or changed meanwhile */
+    r.q.name_kind = REDRIVE_NAME_KIND_DEAD_LETTER_TOPIC;
+    if (failed == CLI_DONE && !args_has(args, "no-wait")) failed = await_end(&r, &task);
+    return failed == CLI_DONE ? report(&r, &task) : failed;
+}
