@@ -58,6 +58,8 @@ static const struct console_action actions[] = {
     { "dlq/list", .group = "dlq", .command = "list", .options = "count" },
     { "dlq/replay", .group = "dlq", .command = "replay",
       .options = "topic partition offset reason from until dry-run", .is_change = true },
+    { "queue-redrive", .group = "queue", .command = "redrive", .options = "dry-run no-wait cancel",
+      .is_change = true },
     { "staged/list", .group = "staged", .command = "list", .options = "count" },
     { "staged/show", .group = "staged", .command = "show" },
     { "staged/cancel", .group = "staged", .command = "cancel", .is_change = true },
@@ -185,8 +187,11 @@ static bool add_options(struct words *w, const struct console_action *action, js
     return true;
 }
 
-static bool add_positionals(struct words *w, const json_t *positionals)
+static bool add_positionals(struct words *w, const json_t *parameters)
 {
+    const json_t *positionals = json_object_get(parameters, "args");
+    const char *name = json_string_value(json_object_get(parameters, "name"));
+    if (positionals == NULL && name != NULL) return add(w, view_unquoted(w->arena, name));
     for (size_t i = 0; i < json_array_size(positionals); i++) {
         const char *text = json_string_value(json_array_get(positionals, i));
         if (text == NULL) {
@@ -203,7 +208,8 @@ enum status console_action_args(const struct console_action *action, const json_
 {
     struct words w = { .arena = a, .err = err };
     bool is_view = action->view != NULL;
-    if (action->rejects_arguments && json_array_size(json_object_get(parameters, "args")) > 0) {
+    if (action->rejects_arguments && (json_array_size(json_object_get(parameters, "args")) > 0 ||
+                                      json_object_get(parameters, "name") != NULL)) {
         err_set(err, "%s takes no arguments", action->name);
         return STATUS_INVALID;
     }
@@ -214,7 +220,7 @@ enum status console_action_args(const struct console_action *action, const json_
     add(&w, "--output=json");
     add(&w, action->is_change ? "--timeout=30s" : "--timeout=8s");
     if (!is_view && !(add_options(&w, action, json_object_get(parameters, "options")) &&
-                      add(&w, "--") && add_positionals(&w, json_object_get(parameters, "args"))))
+                      add(&w, "--") && add_positionals(&w, parameters)))
         return STATUS_INVALID;
     return args_parse(command_groups, w.n, w.at, out, err);
 }

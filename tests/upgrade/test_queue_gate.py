@@ -23,6 +23,9 @@ def test_the_settings_of_queues_are_rejected_until_the_upgrade_is_finalized(tmp_
         cluster.flotilla("group", "config", "gated", "--dead-letters", "dlq.gated")
         assert not any(row["name"] == KEEPS and row["value"] == "true"
                        for row in cluster.ask("topic", "config", "dlq.gated"))
+        done = cluster.run("queue", "redrive", "gated")
+        assert (done.returncode, "--finalize" in done.stderr) == (1, True), done.stderr
+        assert cluster.ask("dlq", "list", "gated")["total"] == 0
         eventually("the upgrade is finalized", lambda: cluster.ask("cluster", "upgrade", "--finalize"), 90)
         for change in CHANGES:
             cluster.flotilla(*change)

@@ -297,6 +297,7 @@ STEPS = [
          "produce trimmed", "DeleteRecords"),
     Step("dlq/replay", {"args": [GROUP], "options": {"reason": "rejected"}}, f"dlq replay {GROUP} --reason rejected",
          audited_api="ShareRecords"),
+    Step("queue-redrive", {"name": GROUP}, f"queue redrive {GROUP}", audited_api="Redrive"),
     Step("user/create", {"user": "dave", "password": "p"}, "user create dave",
          "user delete dave --if-exists", "AlterUserScramCredentials"),
     Step("user/password", {"user": "dave", "password": "p"}, "user password dave"),

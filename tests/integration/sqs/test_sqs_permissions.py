@@ -71,6 +71,24 @@ def test_a_denied_operation_changes_nothing(cluster, owner, name):
     getattr(cluster.user(*grants), method)(QueueUrl=name, **parameters)
 
 
+def test_a_move_task_takes_and_writes_only_what_its_user_may(cluster, owner):
+    owner.create_queue(QueueName="moves")
+    owner.create_queue(QueueName="moved", Attributes=redrive_policy("moves", 1))
+    owner.send_message(QueueUrl="moved", MessageBody="job")
+    eventually("the dead letter", lambda: "Messages" not in owner.receive_message(QueueUrl="moved", VisibilityTimeout=0)
+               and counts(owner, "moves")[0] == 1)
+    source = {"SourceArn": "arn:aws:sqs:us-east-1:000000000000:moves"}
+    grants = ["read:moves", "read:moves.sqs", "write:moved"]
+    assert_each_is_needed(cluster, grants, "start_message_move_task", **source,
+                          DestinationArn="arn:aws:sqs:us-east-1:000000000000:moved")
+    cluster.user(*grants[:2]).start_message_move_task(**source)
+    eventually("the task fails",
+               lambda: "lacks" in owner.list_message_move_tasks(**source)["Results"][0].get("FailureReason", ""))
+    assert counts(owner, "moves") == (1, 0, 0)
+    cluster.user(*grants).start_message_move_task(**source)
+    assert receive(owner, "moved")[0]["Body"] == "job"
+
+
 def test_a_denied_creation_leaves_no_topic(cluster):
     grants = ["create:fresh", "read:fresh", "write:fresh", "alter-configs:fresh", "create:fresh.sqs-delayed",
               "read:fresh.sqs-delayed", "read:fresh.sqs"]

@@ -4,12 +4,26 @@
 
 #include "common/base/assert.h"
 #include "common/config/topic.h"
+#include "controller/cli/client/scratch.h"
 #include "controller/cli/commands/group/group_config.h"
+#include "controller/cli/commands/queues/redrive_client.h"
 #include "controller/cli/commands/records/topic_position.h"
+#include "proto/kafka_error.h"
 
 #define HEADER_PREFIX "__dlq.errors."
 
+/* A stretch of one partition, with a bit for each finished dead letter. */
+struct finished_page {
+    int64_t first_offset;
+    struct buf *bits; /* NULL until it is loaded */
+};
+
 struct reading {
+    struct cli *cli;
+    struct brokers *brokers;
+    const char *topic;
+    struct finished_page *pages; /* by partition */
+    bool lacks_pages;            /* the cluster is below feature level 6 */
     const struct args *args;
     const char *group;
     dead_letter_cb *cb;
@@ -71,6 +85,38 @@ static bool is_selected(const struct reading *r, const struct dead_letter *d, st
            strcmp(args_text(r->args, "reason", reason), reason) == 0;
 }
 
+static void load_page(struct reading *r, int32_t partition, int64_t offset)
+{
+    struct finished_page *page = &r->pages[partition];
+    struct arena outer = scratch_begin(r->cli);
+    struct redrive_request q = { .action = REDRIVE_ACTION_FIND_FINISHED,
+                                 .name = slice_of_text(r->topic),
+                                 .name_kind = REDRIVE_NAME_KIND_DEAD_LETTER_TOPIC,
+                                 .destination = slice_of_text(""),
+                                 .partition = partition,
+                                 .from_offset = offset };
+    struct redrive_response a;
+    int16_t code = redrive_client_ask(r->cli, r->brokers, &q, &a);
+    r->lacks_pages = code == KAFKA_UNSUPPORTED_VERSION;
+    buf_unref(page->bits);
+    *page = (struct finished_page){ offset, a.finished.n > 0 ? buf_copy(NULL, a.finished) : NULL };
+    if (page->bits == NULL && !r->lacks_pages)
+        r->result = cli_fail_with(r->cli, failure_of_kafka(code), r->topic, a.error_message);
+    scratch_end(r->cli, outer);
+}
+
+/* By a deletion, a purge or a redrive. Also true after a failure, which sets the result. */
+static bool is_finished(struct reading *r, int32_t partition, int64_t offset)
+{
+    const struct finished_page *page = &r->pages[partition];
+    if (!r->lacks_pages && (page->bits == NULL ||
+                            (uint64_t)(offset - page->first_offset) / 8 >= page->bits->size_bytes))
+        load_page(r, partition, offset);
+    if (r->lacks_pages || page->bits == NULL) return !r->lacks_pages;
+    int64_t i = offset - page->first_offset;
+    return (page->bits->bytes[i / 8] >> i % 8 & 1) != 0;
+}
+
 static bool on_record(void *arg, struct consume_range *range, const struct record *record)
 {
     struct reading *r = arg;
@@ -91,7 +137,8 @@ static bool on_record(void *arg, struct consume_range *range, const struct recor
     struct buf *own_headers = writer_finish_buf(&own);
     ASSERT(own_headers != NULL);
     letter.copy.headers = buf_slice(own_headers);
-    if (is_selected(r, &letter, group)) r->result = r->cb(r->arg, &letter);
+    if (is_selected(r, &letter, group) && !is_finished(r, range->partition, record->offset))
+        r->result = r->cb(r->arg, &letter);
     buf_unref(own_headers);
     return r->result == CLI_DONE;
 }
@@ -101,7 +148,8 @@ static int read_topic(struct reading *r, struct offsets *at, const struct start_
 {
     uint32_t n = at->place.partitions_n;
     struct consume_range *ranges = calloc(n + 1, sizeof *ranges);
-    ASSERT(ranges != NULL);
+    r->pages = calloc(n + 1, sizeof *r->pages);
+    ASSERT(ranges != NULL && r->pages != NULL);
     struct topic_position start, stop = { 0 };
     int failed = topic_position_find(&start, at, from, COUNT_ALL);
     if (failed == CLI_DONE) failed = topic_position_find(&stop, at, until, COUNT_ALL);
@@ -119,14 +167,35 @@ static int read_topic(struct reading *r, struct offsets *at, const struct start_
     if (failed == CLI_DONE) failed = consume_ranges(at, ranges, n, on_record, r);
     topic_position_close(&start);
     topic_position_close(&stop);
+    for (uint32_t i = 0; i < n; i++) buf_unref(r->pages[i].bits);
+    free(r->pages);
     free(ranges);
     return failed != CLI_DONE ? failed : r->result;
+}
+
+/* A name that the brokers do not resolve counts as a group's, so that the later steps report the cause. */
+struct dead_letters_owner dead_letters_find_owner(struct cli *cli, struct brokers *b)
+{
+    struct dead_letters_owner owner = { .group = args_positional(cli->args, 0) };
+    struct redrive_request q = { .action = REDRIVE_ACTION_LIST,
+                                 .name = slice_of_text(owner.group),
+                                 .name_kind = REDRIVE_NAME_KIND_GROUP_OR_QUEUE,
+                                 .destination = slice_of_text("") };
+    struct redrive_response a;
+    int16_t code = redrive_client_ask(cli, b, &q, &a);
+    if (a.group_id.n > 0) owner.group = arena_text(&cli->arena, a.group_id);
+    if (a.source.n > 0) owner.queue = arena_text(&cli->arena, a.source);
+    if (code == KAFKA_UNSUPPORTED_VERSION && owner.queue != NULL)
+        cli_warn(cli, "until the upgrade is finalized, deleted and purged dead letters count too");
+    return owner;
 }
 
 int dead_letters_read(struct cli *cli, struct brokers *b, const char *group, dead_letter_cb *cb,
                       void *arg, const char **topic_name)
 {
-    struct reading r = { .args = cli->args, .group = group, .cb = cb, .arg = arg };
+    struct reading r = {
+        .cli = cli, .brokers = b, .args = cli->args, .group = group, .cb = cb, .arg = arg
+    };
     struct start_at from, until = { .kind = START_AT_END };
     struct offsets at;
     if (offsets_option(cli, "from", &from) != CLI_DONE ||
@@ -134,6 +203,7 @@ int dead_letters_read(struct cli *cli, struct brokers *b, const char *group, dea
         return CLI_USAGE;
     int failed = group_config_dead_letter_topic(cli, b, group, topic_name);
     if (failed != CLI_DONE) return failed;
+    r.topic = *topic_name;
     failed = offsets_open(&at, cli, b, *topic_name, -1);
     if (failed == CLI_DONE) failed = read_topic(&r, &at, &from, &until);
     offsets_close(&at);

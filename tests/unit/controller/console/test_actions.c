@@ -89,3 +89,15 @@ TEST(showing_a_brokers_settings_cannot_change_one)
     assert_int_equal(parse(&p, console_action_find("broker/settings"), parameters), STATUS_INVALID);
     arena_close(&p.arena);
 }
+
+TEST(the_field_name_is_the_argument_of_a_redrive)
+{
+    struct parsed p;
+    json_t *parameters = json_pack("{s:s}", "name", "--cancel");
+    assert_int_equal(parse(&p, console_action_find("queue-redrive"), json_incref(parameters)),
+                     STATUS_OK);
+    assert_string_equal(args_positional(&p.args, 0), "--cancel");
+    assert_false(args_has(&p.args, "cancel"));
+    json_decref(parameters);
+    arena_close(&p.arena);
+}
