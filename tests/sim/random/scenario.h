@@ -90,7 +90,8 @@ struct verb {
     X(tiering, tiering_workload, 31)                                                               \
     X(schemas, registry_workload, 37)                                                              \
     X(streams, streams_workload, 41)                                                               \
-    X(http, http_workload, 43)
+    X(http, http_workload, 43)                                                                     \
+    X(redrives, redrive_workload, 53)
 
 enum { SCENARIO_COMBINED_EVERY = 17 };
 

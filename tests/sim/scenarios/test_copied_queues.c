@@ -370,6 +370,31 @@ TEST(drill_that_rejects_jobs_raises_no_alarm_and_leaves_no_dead_letter)
     assert_string_equal(values(TARGET, "dlq.jobs"), "");
 }
 
+TEST(redriven_jobs_are_mirrored_and_wait_for_their_group_after_a_failover)
+{
+    const struct share_consumer failing = { SOURCE, "workers", "jobs", "a", .rejects = true };
+    const struct share_consumer working = { TARGET, "workers", "jobs", "b", .rejects = false };
+    mirror_story_begin(1, NULL, NULL);
+    struct sim_operator source = { SOURCE->f, .admin = SOURCE->admin };
+    struct sim_operator standby = { TARGET->f, .admin = TARGET->admin };
+    fill(SOURCE, "jobs", 1);
+    assert_int_equal(operator_runs(&source, "group reset workers jobs --share --to 0 --yes"), 0);
+    assert_int_equal(operator_runs(&source, "group config workers --dead-letters dlq.jobs"), 0);
+    share_consumer_join(&failing);
+    assert_int_equal(share_consumer_accept(&failing, 10), 10);
+    flotilla_run(SOURCE->f, 3000);
+    assert_int_equal(operator_runs(&source, "queue redrive workers"), 0);
+    assert_int_equal(operator_runs(&standby, "mirror create m " SOURCE_PREFIX
+                                             "broker1:9092 --standby --wait --timeout 60s"),
+                     0);
+    flotilla_run(TARGET->f, 40000);
+    assert_int_equal(operator_runs(&standby, "queue redrive workers"), 1);
+    assert_non_null(strstr(standby.error, "mirror's copy"));
+    switch_to(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
+    share_consumer_join(&working);
+    assert_int_equal(share_consumer_accept(&working, 100), 10);
+}
+
 static void skip_a_cancellation(void)
 {
     begin_queue();

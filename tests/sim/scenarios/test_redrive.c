@@ -1,0 +1,286 @@
+/* The dead letters and redrives of share groups, as their members and an operator see them. */
+#include "broker/share/share_impl.h"
+#include "tests/lib/c/test.h"
+#include "tests/sim/cluster/sim_operator.h"
+#include "tests/unit/broker/handlers/share_fixture.h"
+
+enum { SEVERAL_CHECKS_MS = 4000 };
+
+static struct sim_operator op;
+
+#define RUN(...)                                                                                   \
+    do {                                                                                           \
+        if (operator_runs(&op, __VA_ARGS__) != 0) fail_msg("%s", op.error);                        \
+    } while (0)
+
+static int set_up(void **state)
+{
+    share_setup(state);
+    struct scene *s = *state;
+    op = (struct sim_operator){ .f = s->f, .admin = sysadmin_new(s->f, "operator") };
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    sysadmin_free(op.admin);
+    return scene_teardown(state);
+}
+
+static void add_value(void *text, const struct record *r)
+{
+    if (r->value.n > 0) strncat(text, (const char *)r->value.at, r->value.n);
+    if (r->value.n == 0) strncat(text, "_", 2);
+}
+
+static void assert_values(struct scene *s, const char *topic, const char *expected)
+{
+    char values[64] = "";
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    share_admin_read(s->k, topic, 0, add_value, values);
+    assert_string_equal(values, expected);
+}
+
+static void start_group(struct scene *s, const char *group, const char *topic)
+{
+    struct share_call call = { .action = SHARE_ACTION_INITIALIZE,
+                               .group_id = slice_of_text(group),
+                               .start_timestamp_ms = -1 };
+    assert_int_equal(share_admin_call(s->k, topic, 0, &call, NULL), KAFKA_NONE);
+}
+
+/* Appends a record for each key, and has "g" reject them. */
+static void reject_new(struct scene *s, struct share_member *m, int64_t first, const char *keys)
+{
+    append(s, keys);
+    take(m);
+    assert_int_equal(ack_range(m, first, first + (int64_t)strlen(keys) - 1, "R"), KAFKA_NONE);
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+}
+
+static void create_dead_letter_queue(struct scene *s, const char *more)
+{
+    RUN("topic create dlq.t --partitions 1 --wait --config " TOPIC_QUEUE_RETENTION "=true "
+        "--config errors.deadletterqueue.group.enable=true%s",
+        more);
+    RUN("group config g --dead-letters dlq.t");
+}
+
+static void kill_leader(struct scene *s, const char *topic)
+{
+    int leader = leader_of(s, topic, 0);
+    flotilla_kill(s->f, BROKER(leader), SIM_KILL);
+    flotilla_start(s->f, BROKER(leader));
+    flotilla_settle(s->f, SETTLE_MS);
+}
+
+static uint64_t log_start_of(struct scene *s, const char *topic)
+{
+    struct partition_facts facts;
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    struct uuid id = share_admin_topic_id(s->k, topic);
+    partition_facts(catalog_find(flotilla_broker(s->f, leader_of(s, topic, 0))->catalog, id, 0,
+                                 CATALOG_ANY_RAFT_GROUP),
+                    &facts);
+    return facts.log_start_offset;
+}
+
+/* ---- dead letters ---- */
+
+/* The full target keeps the intent of the second record open. */
+static void stall_a_dead_letter(struct scene *s, struct share_member *m)
+{
+    share_admin_configure_topic(s->k, "t", SETTINGS(TOPIC_QUEUE_RETENTION, "true"));
+    create_dead_letter_queue(s, " --config retention.bytes=1");
+    reject_new(s, m, 0, "a");
+    reject_new(s, m, 1, "b");
+}
+
+TEST(a_failed_job_is_unfinished_until_its_dead_letter_commits_and_is_written_once)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    stall_a_dead_letter(s, &a);
+    assert_pending(s, "1:archiving:1");
+    kill_leader(s, "t");
+    RUN("group config g --dead-letters dlq.other");
+    RUN("topic config dlq.other --set " TOPIC_QUEUE_RETENTION "=true");
+    assert_values(s, "dlq.other", "");
+    assert_pending(s, "1:archiving:1");
+    RUN("topic config dlq.t --set retention.bytes=-1");
+    assert_values(s, "dlq.t", "ab");
+    assert_pending(s, "");
+}
+
+TEST(a_failed_job_that_is_trimmed_gets_no_empty_dead_letter)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    stall_a_dead_letter(s, &a);
+    RUN("topic trim t --to end --yes");
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    RUN("topic config dlq.t --set retention.bytes=-1");
+    assert_values(s, "dlq.t", "a");
+    assert_pending(s, "");
+}
+
+TEST(a_low_disk_admits_dead_letters_also_for_a_topic_that_compresses)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    create_dead_letter_queue(s, " --config compression.type=zstd");
+    append(s, "a");
+    take(&a);
+    for (int i = 1; i <= BROKERS; i++) {
+        struct sim_disk *d = flotilla_disk(s->f, BROKER(i));
+        sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d) - (900 << 10));
+    }
+    assert_true(operator_awaits(&op, PROBLEM_BROKER_DISK_FULL));
+    flotilla_run(s->f, 10000);
+    ack(&a, 0, "R");
+    assert_values(s, "dlq.t", "a");
+}
+
+/* ---- fair turns ---- */
+
+/* Returns how many of `n` deliveries were first ones. Retries fail again. */
+static int count_first_deliveries(struct share_member *m, int n)
+{
+    int first = 0;
+    for (int i = 0; i < n; i++) {
+        char *count;
+        long offset = strtol(take(m), &count, 10);
+        assert_int_equal(*count, 'x');
+        bool is_first = strcmp(count, "x1") == 0;
+        first += is_first;
+        ack(m, offset, is_first ? "A" : "L");
+    }
+    return first;
+}
+
+static void fail_ten_records(struct scene *s, struct share_member *m, const char *ordering)
+{
+    configure(s, SETTINGS("share.delivery.count.limit", "-1", "share.ordering", ordering));
+    append(s, "abcdefghij");
+    take(m);
+    assert_int_equal(ack_range(m, 0, 9, "L"), KAFKA_NONE);
+}
+
+TEST(retries_and_new_records_each_get_half_of_the_deliveries)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    fail_ten_records(s, &a, "none");
+    append_many(s, '.', 40);
+    a.max_records = 1;
+    assert_int_equal(count_first_deliveries(&a, 20), 10);
+    a.max_records = 6;
+    assert_string_equal(take(&a), "0-2x3 20-22x1");
+}
+
+TEST(an_old_retry_gets_its_next_turn_although_every_new_record_fails)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    fail_ten_records(s, &a, "none");
+    append_many(s, '.', 40);
+    a.max_records = 1;
+    for (int i = 0; i < 20; i++) ack(&a, strtol(take(&a), NULL, 10), "L");
+    assert_string_equal(take(&a), "0x3");
+}
+
+TEST(a_key_with_a_backlog_gets_half_of_the_deliveries_and_a_failing_key_keeps_its_order)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    fail_ten_records(s, &a, "key");
+    append(s, "azzzzzzzzzzzz");
+    a.max_records = 1;
+    assert_int_equal(count_first_deliveries(&a, 24), 12);
+    assert_int_equal(count_first_deliveries(&a, 12), 0);
+}
+
+/* ---- redrives ---- */
+
+TEST(a_redrive_reaches_only_its_group_also_when_the_original_is_gone)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    RUN("group config g --dead-letters dlq.t");
+    reject_new(s, &a, 0, "ab");
+    delete_below(s, 2);
+    b.group = "other";
+    start_group(s, "other", "t");
+    RUN("queue redrive g");
+    append(s, "c");
+    assert_string_equal(take(&a), "2-4x1");
+    assert_string_equal(take(&b), "4x1");
+
+    ack(&a, 2, "ARA");
+    assert_values(s, "dlq.t", "abb");
+    for (int i = 1; i <= BROKERS; i++) { /* the state file must remember what has moved */
+        flotilla_stop(s->f, BROKER(i));
+        flotilla_start(s->f, BROKER(i));
+        flotilla_settle(s->f, SETTLE_MS);
+    }
+    RUN("queue redrive dlq.t");
+    RUN("queue redrive g");
+    a = member_of(s, "c");
+    assert_string_equal(take(&a), "5x1");
+}
+
+TEST(a_redrive_leaves_the_dead_letters_of_another_group_and_frees_its_own)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    create_dead_letter_queue(s, "");
+    RUN("group config other --dead-letters dlq.t");
+    b.group = "other";
+    start_group(s, "other", "t");
+    reject_new(s, &a, 0, "a");
+    take(&b);
+    ack(&b, 0, "R");
+    assert_values(s, "dlq.t", "aa");
+    RUN("queue redrive g");
+    assert_int_equal(log_start_of(s, "dlq.t"), 1);
+    assert_string_equal(take(&a), "1x1");
+    assert_string_equal(take(&b), "");
+}
+
+TEST(a_redrive_waits_for_a_full_target_and_continues_at_the_next_leader)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    create_dead_letter_queue(s, "");
+    reject_new(s, &a, 0, "ab");
+    append(s, "c");
+    share_admin_configure_topic(s->k, "t",
+                                SETTINGS(TOPIC_QUEUE_RETENTION, "true", "retention.bytes", "60"));
+    assert_int_equal(operator_runs(&op, "queue redrive g --timeout 3s"), 3);
+    assert_int_equal(operator_runs(&op, "queue redrive g --to t"), 1);
+    assert_non_null(strstr(op.error, "Another redrive"));
+    kill_leader(s, "dlq.t");
+    assert_int_equal(log_start_of(s, "dlq.t"), 0);
+    a = member_of(s, "b");
+    assert_string_equal(take(&a), "2x1");
+    ack(&a, 2, "A");
+    assert_int_equal(log_start_of(s, "dlq.t"), 2);
+    assert_string_equal(take(&a), "3-4x1");
+}
+
+TEST(a_dead_letter_that_cannot_return_stays_and_blocks_no_other)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    configure(s, SETTINGS("errors.deadletterqueue.topic.name", "dlq.t"));
+    reject_new(s, &a, 0, "a");
+    configure(s, SETTINGS("errors.deadletterqueue.copy.record.enable", "true"));
+    reject_new(s, &a, 1, "b");
+    assert_int_equal(operator_runs(&op, "queue redrive g"), 1);
+    assert_non_null(strstr(op.error, "no readable copy"));
+    assert_string_equal(take(&a), "2x1");
+    RUN("dlq replay g --yes");
+    assert_string_equal(take(&a), "0x1");
+}
+
+TEST_FIXTURE(set_up, tear_down)
