@@ -1,6 +1,9 @@
 #include "common/cloud/sigv4_claim.h"
 
+#include <ctype.h>
 #include <openssl/crypto.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 
 #include "common/base/assert.h"
@@ -121,10 +124,61 @@ static const char *collect_headers(struct arena *arena, const struct sigv4_recei
     }
     out->headers = headers;
     out->headers_n = n;
-    return required == 3
+    /* The Query protocol names the operation in the body or the query, which are always signed. */
+    bool has_target = request->header(request->owner, "x-amz-target") != NULL;
+    return required == (has_target ? 3 : 2)
                ? NULL
-               : "The signature must cover Host, X-Amz-Date and X-Amz-Target. Access keys "
-                 "work only with SQS's JSON protocol, which SDKs use since November 2023.";
+               : "The signature must cover Host, X-Amz-Date and, if it is sent, X-Amz-Target.";
+}
+
+/* Spells a name or a value as a signer does. As in a form, a plus sign is a space. */
+static const char *canonical_part(struct arena *arena, struct slice text)
+{
+    char *canonical = arena_alloc(arena, 3 * text.n + 1), *at = canonical;
+    for (size_t i = 0; i < text.n; i++) {
+        uint8_t c = text.at[i] == '+' ? ' ' : text.at[i];
+        if (c == '%' && text.n - i >= 3 && isxdigit(text.at[i + 1]) && isxdigit(text.at[i + 2])) {
+            c = (uint8_t)strtol((char[]){ (char)text.at[i + 1], (char)text.at[i + 2], 0 }, NULL,
+                                16);
+            i += 2;
+        }
+        if (isalnum(c) || c == '-' || c == '.' || c == '_' || c == '~')
+            *at++ = (char)c;
+        else
+            at += snprintf(at, 4, "%%%02X", c);
+    }
+    return canonical;
+}
+
+struct parameter {
+    const char *name, *value;
+};
+
+static int compare_parameters(const void *a, const void *b)
+{
+    const struct parameter *x = a, *y = b;
+    int order = strcmp(x->name, y->name);
+    return order != 0 ? order : strcmp(x->value, y->value);
+}
+
+static const char *canonical_query(struct arena *arena, struct slice query)
+{
+    /* With its separator, a parameter has at least two bytes, and at most triples. */
+    struct parameter *all = arena_array(arena, query.n / 2 + 1, sizeof *all);
+    size_t size = 3 * query.n + 3, length = 0;
+    char *canonical = arena_alloc(arena, size);
+    size_t n = 0;
+    while (!slice_is_null(query)) {
+        struct slice value = take_field(&query, '&'), name = take_field(&value, '=');
+        if (name.n > 0)
+            all[n++] =
+                (struct parameter){ canonical_part(arena, name), canonical_part(arena, value) };
+    }
+    qsort(all, n, sizeof *all, compare_parameters);
+    for (size_t i = 0; i < n; i++)
+        length += (size_t)snprintf(canonical + length, size - length, "%s%s=%s", i > 0 ? "&" : "",
+                                   all[i].name, all[i].value);
+    return canonical;
 }
 
 static const char *parse(struct arena *arena, const struct sigv4_received *request,
@@ -143,10 +197,11 @@ static const char *parse(struct arena *arena, const struct sigv4_received *reque
     if (why != NULL) return why;
     if (fields.signature.n != SIGV4_HASH_TEXT_SIZE - 1)
         return "The Signature must have 64 hexadecimal digits.";
-    if (strchr(request->target, '?') != NULL) return "A signed request cannot have a query.";
     slice_to_text(fields.signature, claim->signature, sizeof claim->signature);
+    struct slice query = slice_of_text(request->target), path = take_field(&query, '?');
     /* Except for S3, signers encode the encoded path once more. */
-    canonical.path = sigv4_encode(arena, request->target, SIGV4_PATH);
+    canonical.path = sigv4_encode(arena, arena_text(arena, path), SIGV4_PATH);
+    if (query.n > 0) canonical.query = canonical_query(arena, query);
     /* X-Amz-Content-Sha256 is never trusted, so no request can leave its body unsigned. */
     sigv4_hash(request->body, body_hash);
     sigv4_request_hash(arena, &canonical, claim->request_hash);

@@ -28,8 +28,9 @@ static void check_accepted(struct arena *arena, struct sigv4_received request,
 {
     const struct slice secret = slice_of_text("secret");
     struct sigv4_claim other;
-    ASSERT(find_header(request.owner, "host") != NULL &&
-           find_header(request.owner, "x-amz-target") != NULL);
+    ASSERT(find_header(request.owner, "host") != NULL);
+    ASSERT(find_header(request.owner, "x-amz-target") == NULL ||
+           strstr(find_header(request.owner, "authorization"), "x-amz-target") != NULL);
     ASSERT(strcmp(sigv4_time(arena, claim.time_ms), find_header(request.owner, "x-amz-date")) == 0);
     sigv4_sign(arena, &(struct sigv4_scope){ claim.time, claim.region, "sqs" }, secret,
                claim.request_hash, claim.signature);

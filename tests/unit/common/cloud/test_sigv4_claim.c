@@ -75,6 +75,23 @@ TEST(a_change_to_any_signed_part_breaks_the_signature)
         assert_false(verifies(claim_after(edits[i][0], edits[i][1]), "secret"));
 }
 
+static bool signs_alike(const char *query, const char *other)
+{
+    struct sigv4_claim first = claim_after("%20b", query), second = claim_after("%20b", other);
+    assert_null(first.malformed);
+    return strcmp(first.request_hash, second.request_hash) == 0;
+}
+
+TEST(a_query_is_signed_by_its_meaning)
+{
+    assert_true(signs_alike("?b=x+y&a=%7e/", "?a=~%2F&&b=x%20y"));
+    assert_true(signs_alike("?a&b", "?b=&a="));
+    assert_false(signs_alike("?a=1", ""));
+    assert_false(signs_alike("?a=x+y", "?a=x%2By"));
+    assert_false(signs_alike("?a=1%00a", "?a=1%00b"));
+    assert_false(signs_alike("?a=1&b=2", "?a=1%26b=2"));
+}
+
 TEST(a_malformed_signature_is_told_what_is_wrong)
 {
     static const char *const edits[][3] = {
@@ -90,7 +107,6 @@ TEST(a_malformed_signature_is_told_what_is_wrong)
         { "host;x-amz-date", "host;host", "distinct" },
         { "host;", "host;via;", "missing" },
         { "02bb", "", "64" },
-        { "%20b", "?b", "query" },
     };
     for (size_t i = 0; i < sizeof edits / sizeof *edits; i++) {
         const char *why = claim_after(edits[i][0], edits[i][1]).malformed;
