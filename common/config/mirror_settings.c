@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/config/queue_tags.h"
+
 /* Before Kafka 3.6, this one setting limited timestamps in both directions. */
 #define TIMESTAMP_DIFFERENCE "message.timestamp.difference.max.ms"
 
@@ -218,6 +220,14 @@ static void plan_option(struct planning *p, const struct topic_option *option)
     if (!mirror_settings_decide(p->out, option)) {
         if (!s->is_default && !slice_equal_text(s->value, option->preset))
             skip(p, s, why_left_out(option));
+        return;
+    }
+    /* Tags can be longer than a struct topic_value. */
+    if (queue_tags_is_setting(option) && s->value.n > 0 && queue_tags_check(s->value, NULL)) {
+        const char *tags = arena_text(p->arena, s->value);
+        p->is_full |= tags == NULL;
+        p->out->copied[p->out->copied_n++] =
+            (struct mirror_setting){ option, .value = tags, .is_own = true };
         return;
     }
     struct topic_value value, hidden;

@@ -11,6 +11,8 @@
 #define SQS_SETTING_DELAY SQS_SETTING_PREFIX "delay.ms"
 #define SQS_SETTING_MESSAGE_BYTES SQS_SETTING_PREFIX "max.message.bytes"
 #define SQS_SETTING_MODIFIED SQS_SETTING_PREFIX "modified.ms"
+#define SQS_SETTING_REDRIVE_ARN SQS_SETTING_PREFIX "redrive.arn.prefix"
+#define SQS_SETTING_TAGS SQS_SETTING_PREFIX "tags"
 #define SQS_SETTING_VISIBILITY SQS_SETTING_PREFIX "visibility.ms"
 #define SQS_SETTING_WAIT SQS_SETTING_PREFIX "wait.ms"
 
@@ -18,5 +20,8 @@
 enum { SQS_PERIOD_MAX_MS = 14 * 24 * 3600 * 1000 };
 /* Only whole segments expire, so a period comes with this fraction of it as segment.ms. */
 enum { SQS_SEGMENTS_PER_PERIOD = 4 };
+/* Of SQS_SETTING_REDRIVE_ARN. None of these characters needs an escape in JSON. */
+#define SQS_ARN_ALPHABET "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:._-"
+enum { SQS_ARN_PREFIX_BYTES_MAX = 255 };
 
 #endif

@@ -10,6 +10,7 @@
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
 #include "common/base/limits.h"
+#include "common/config/queue_tags.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
 
@@ -182,6 +183,11 @@ static const struct row rows[] = {
         "The queue's MaximumMessageSize.", 1024, 1048576 } },
     { .option = { SQS_SETTING_MODIFIED, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
         "When an SQS client last set the queue's attributes, as Unix time.", 0, INT64_MAX } },
+    { .option = { SQS_SETTING_REDRIVE_ARN, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
+        .help = "What precedes the name of the dead-letter queue in the queue's RedrivePolicy, if a client "
+                "gave another region or account." } },
+    { .option = { SQS_SETTING_TAGS, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
+        .help = "The queue's tags, as a comma-separated list of \"KEY\":\"VALUE\"." } },
     { .option = { SQS_SETTING_VISIBILITY, TOPIC_OPTION_INT, "30000", NULL, TOPIC_OPTION_HONOURED,
         "The queue's VisibilityTimeout.", 0, 43200000 } },
     { .option = { SQS_SETTING_WAIT, TOPIC_OPTION_INT, "0", NULL, TOPIC_OPTION_HONOURED,
@@ -484,6 +490,14 @@ static bool parse_queue_group(const struct topic_value *v, struct err *expected)
     return false;
 }
 
+static bool parse_arn_prefix(const struct topic_value *v, struct err *expected)
+{
+    size_t n = strspn(v->text, SQS_ARN_ALPHABET);
+    if (v->text[n] == '\0' && n <= SQS_ARN_PREFIX_BYTES_MAX) return true;
+    err_set(expected, "the start of an ARN, such as arn:aws:sqs:eu-west-1:123456789012:");
+    return false;
+}
+
 /* Takes the next item, which may be empty, off a comma-separated list. */
 static bool list_next(struct slice *list, struct slice *item)
 {
@@ -563,6 +577,9 @@ static bool parse_text(const struct topic_option *o, struct topic_value *v, stru
     case TOPIC_OPTION_BOOLEAN: return parse_boolean(v, expected);
     case TOPIC_OPTION_STRING:
         if (is_named(o, TOPIC_QUEUE_GROUP)) return parse_queue_group(v, expected);
+        if (is_named(o, SQS_SETTING_REDRIVE_ARN)) return parse_arn_prefix(v, expected);
+        if (is_named(o, SQS_SETTING_TAGS))
+            return queue_tags_check(slice_of_text(v->text), expected);
         if (topic_option_is_staging(o)) return parse_topic_name(v, expected);
         if (row_of(o)->choices == strategies && strategy_index(v->text) >= 0) return true;
         return parse_choice(row_of(o)->choices, v, expected);
@@ -641,6 +658,8 @@ int32_t topic_value_feature_level(const struct topic_option *option, const char 
      * value has no effect. */
     struct topic_config c = topic_config_default();
     topic_config_apply(&c, slice_of_text(option->name), slice_of_text(value));
+    if (is_named(option, SQS_SETTING_REDRIVE_ARN) || is_named(option, SQS_SETTING_TAGS))
+        return FEATURE_LEVEL_6;
     if (topic_option_is_queue(option)) return FEATURE_LEVEL_5;
     if (is_named(option, STAGING_DELIVER_PAUSED)) return FEATURE_LEVEL_5;
     if (c.key_strategy != SUBJECT_STRATEGY_TOPIC_NAME ||

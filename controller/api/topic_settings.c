@@ -1,8 +1,10 @@
 #include "controller/api/topic_settings.h"
 
 #include "common/base/feature_level.h"
+#include "common/config/queue_tags.h"
 #include "common/config/staging_topic.h"
 #include "controller/api/topic_staging.h"
+#include "controller/api/topic_tags.h"
 
 static size_t index_of(const struct topic_option *option)
 {
@@ -94,6 +96,8 @@ struct admin_outcome topic_settings_set(struct topic_settings *s, enum setting_s
     struct admin_call *c = s->call;
     struct topic_value parsed;
     struct err err = { { 0 } }, feature = { { 0 } };
+    if (queue_tags_is_setting(option))
+        return topic_tags_set(c, slot_of(s, scope, option), value, stored);
     if (topic_value_parse(option, value, &parsed, &err) != STATUS_OK)
         return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
     err_set(&feature, "%s=%.64s", option->name, parsed.text);

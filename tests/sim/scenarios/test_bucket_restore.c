@@ -489,6 +489,7 @@ static const char *unusual_value(const struct topic_option *o)
         { "cleanup.policy", "compact,delete" },
         { "compression.gzip.level", "9" },
         { "compression.type", "zstd" },
+        { "flotilla.queue.sqs.tags", "\"team\":\"billing\",\"empty\":\"\"" },
         { "follower.replication.throttled.replicas", "0:1,1:2" },
         { "leader.replication.throttled.replicas", "*" },
         { "message.timestamp.type", "LogAppendTime" },

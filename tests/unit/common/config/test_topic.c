@@ -39,8 +39,8 @@ TEST(every_default_is_valid_and_equals_the_default_config)
         topic_config_text(&c, o, &text);
         assert_string_equal(text.text, o->preset);
         assert_string_equal(parse(o->name, o->preset), o->preset);
-        assert_int_equal(topic_value_feature_level(o, o->preset, 1),
-                         topic_option_is_queue(o) ? FEATURE_LEVEL_5 : FEATURE_LEVEL_1);
+        int32_t level = topic_value_feature_level(o, o->preset, 1);
+        assert_true(topic_option_is_queue(o) ? level >= FEATURE_LEVEL_5 : level == FEATURE_LEVEL_1);
         of_queues += topic_option_is_queue(o);
         assert_true(i == 0 || strcmp(topic_option(i - 1)->name, o->name) < 0);
     }
