@@ -1,6 +1,7 @@
 #include "broker/handlers/queue_staging.h"
 
 #include "broker/context/context.h"
+#include "broker/metadata/cluster_queues.h"
 #include "broker/staging/staging_headers.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
@@ -10,26 +11,10 @@
 /* The records are read on the event loop, so a batch may have only as many as one of SQS. */
 enum { RECORDS_MAX = 10, BATCH_BYTES_MAX = 2 * 1024 * 1024 };
 
-/* NULL unless the topic is the staging topic that belongs to a queue. */
-static const struct cluster_topic *queue_of(const struct cluster *cluster,
-                                            const struct cluster_topic *staging)
-{
-    for (size_t i = 0; staging != NULL && i < staging->configs_n; i++) {
-        if (strcmp(staging->configs[i].name, STAGING_DELIVER_TO) != 0) continue;
-        const char *target = staging->configs[i].value;
-        const struct cluster_topic *queue = cluster_topic_by_name(cluster, slice_of_text(target));
-        if (queue != NULL && queue->config.queue_group[0] != '\0' &&
-            strncmp(staging->name, target, strlen(target)) == 0 &&
-            strcmp(staging->name + strlen(target), SQS_STAGING_SUFFIX) == 0)
-            return queue;
-    }
-    return NULL;
-}
-
 static bool is_covered(const struct request *r, const struct cluster_topic *staging,
                        enum acl_operation operation)
 {
-    const struct cluster_topic *queue = queue_of(broker_of(r)->cluster, staging);
+    const struct cluster_topic *queue = cluster_queue_of_staging(broker_of(r)->cluster, staging);
     if (queue == NULL) return false;
     struct authorizer *authorizer = service_authorizer(r->service);
     struct authorizer_client client = request_client(r);
@@ -85,6 +70,6 @@ bool queue_staging_may_count(const struct request *r, const struct staged_messag
 int64_t queue_staging_limit_bytes(const struct cluster *cluster,
                                   const struct cluster_topic *staging)
 {
-    const struct cluster_topic *queue = queue_of(cluster, staging);
+    const struct cluster_topic *queue = cluster_queue_of_staging(cluster, staging);
     return queue != NULL && queue->config.has_queue_retention ? queue->config.retention_bytes : -1;
 }

@@ -1,0 +1,11 @@
+/* How the topics of an SQS queue belong together. Used only on the event loop. */
+#ifndef FLOTILLA_BROKER_METADATA_CLUSTER_QUEUES_H
+#define FLOTILLA_BROKER_METADATA_CLUSTER_QUEUES_H
+
+#include "broker/metadata/cluster.h"
+
+/* The queue whose delayed messages this topic holds, or NULL. `staging` may be NULL. */
+const struct cluster_topic *cluster_queue_of_staging(const struct cluster *cluster,
+                                                     const struct cluster_topic *staging);
+
+#endif
