@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "broker/forwarding/forwarder_impl.h"
+#include "broker/metadata/cluster_queues.h"
 #include "common/base/feature_level.h"
 #include "common/config/staging_topic.h"
 #include "common/rpc/authorize.h"
@@ -83,6 +84,15 @@ static bool may_copy_staged(const struct forwarder *f, const struct cluster_topi
                     target);
 }
 
+/* A queue's delayed messages are admitted on the permission of their sender, or else of the owner. They
+ * are then the queue's, and do not depend on the user who created it. */
+static bool delivers_to_its_queue(const struct forwarder *f, const struct cluster_topic *source,
+                                  struct slice target)
+{
+    const struct cluster_topic *queue = cluster_queue_of_staging(f->opts.cluster, source);
+    return queue != NULL && slice_equal_text(target, queue->name);
+}
+
 bool forward_access_allows(const struct forwarder *f, struct partition *p,
                            const struct forward_intent *intent)
 {
@@ -93,6 +103,7 @@ bool forward_access_allows(const struct forwarder *f, struct partition *p,
     if (type->owner_of != NULL)
         return may_copy(f, COPY_PATH_DEAD_LETTERS, type->owner_of(intent->context), source,
                         intent->target);
+    if (type->group_of == NULL && delivers_to_its_queue(f, source, intent->target)) return true;
     if (type->group_of == NULL) return may_copy_staged(f, source, intent->target);
     struct slice owner = dead_letter_owner(f, type->group_of(intent->context));
     return may_copy(f, COPY_PATH_DEAD_LETTERS, owner, source, intent->target);
@@ -148,6 +159,9 @@ const char *forward_access_refuse_staging(const struct forwarder *f, const struc
     struct slice target = topic_entry(t, STAGING_DELIVER_TO);
     if (is_denied_explicitly(r, target))
         return "An ACL denies the Write permission on the topic that this staging topic delivers to.";
+    if (delivers_to_its_queue(f, t, target) &&
+        request_may_quietly(r, ACL_OP_WRITE, ACL_RESOURCE_TOPIC, target))
+        return NULL;
     if (!may_copy_staged(f, t, target))
         return "The owner of this staging topic may no longer read it or write to its target. See "
                "`flotilla acl paths`.";

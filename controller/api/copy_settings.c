@@ -1,6 +1,7 @@
 #include "controller/api/copy_settings.h"
 
 #include "common/base/feature_level.h"
+#include "common/config/topic.h"
 #include "common/rpc/service.h"
 #include "common/security/copy_path.h"
 #include "controller/state/group_configs.h"
@@ -153,6 +154,18 @@ static struct admin_outcome review_path(struct review *x, const struct copy_path
     return set_owner(x, type, true);
 }
 
+/* The queue's clients work as that group, and its redrive policy then applies to this topic too. */
+static struct admin_outcome review_queue_group(const struct review *x)
+{
+    struct slice group = value_of(&x->changes, TOPIC_QUEUE_GROUP);
+    if (group.n == 0 || slice_equal(group, value_of(&x->stored, TOPIC_QUEUE_GROUP)) ||
+        request_may_group(x->call->request, ACL_OP_READ, group))
+        return admin_fine();
+    return admin_fail(x->call, KAFKA_GROUP_AUTHORIZATION_FAILED,
+                      "Setting " TOPIC_QUEUE_GROUP " needs the Read permission on group '%.*s'.",
+                      (int)group.n, (const char *)group.at);
+}
+
 struct admin_outcome copy_settings_authorize(struct admin_call *c, const struct copy_settings *of,
                                              struct config_entry_array *changes)
 {
@@ -170,7 +183,7 @@ struct admin_outcome copy_settings_authorize(struct admin_call *c, const struct 
         if (o.code != 0) return o;
     }
     *changes = x.changes;
-    return admin_fine();
+    return review_queue_group(&x);
 }
 
 const char *copy_settings_text(struct arena *arena, const struct config_entry_array *entries)
