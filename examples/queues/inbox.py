@@ -8,7 +8,7 @@ import sqlite3
 import client
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Message, TopicPartition
 
-TOPIC, GROUP = "orders", "warehouse"
+TOPIC, GROUP = "sales", "warehouse"
 SCHEMA = """
     CREATE TABLE IF NOT EXISTS shipments (item TEXT NOT NULL);
     CREATE TABLE IF NOT EXISTS offsets (partition INTEGER PRIMARY KEY, next INTEGER NOT NULL);

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 import client
 from confluent_kafka import Producer
 
-STAGING_TOPIC, CHECK_TOPIC, GROUP = "orders.outbox", "orders.checks", "shop"
+STAGING_TOPIC, CHECK_TOPIC, GROUP = "sales.outbox", "sales.checks", "shop"
 SCHEMA = """
     CREATE TABLE IF NOT EXISTS orders (item TEXT NOT NULL);
     CREATE TABLE IF NOT EXISTS decisions (message_id TEXT PRIMARY KEY, decision TEXT NOT NULL);

@@ -34,6 +34,17 @@ def cluster(tmp_path_factory):
         yield started
 
 
+def test_no_two_pages_create_the_same_name():
+    """A reader follows them all on one cluster."""
+    names = []
+    for page in (ROOT / "README.md", *(ROOT / "docs/queues").glob("*.md")):
+        text = page.read_text()
+        names += " ".join(re.findall(r"^flotilla (?:topic|queue) create((?: \w[\w.-]*)+)", text, re.M)).split()
+        names += re.findall(r'^sqs CreateQueue .*"QueueName": "([^"]+)"', text, re.M)
+    assert len(names) > 10
+    assert [name for name in set(names) if names.count(name) > 1] == []
+
+
 @pytest.mark.parametrize("page", PAGES)
 def test_commands_succeed_and_print_what_the_page_shows(cluster, python_bin, page, tmp_path):
     (tmp_path / "examples").symlink_to(ROOT / "examples")

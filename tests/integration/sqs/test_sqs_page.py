@@ -26,5 +26,5 @@ def test_the_page_leads_to_a_working_queue(tmp_path):
         for shown in code_blocks(PAGE, "text"):
             assert f"\n{shown}" in done.stdout
         sqs = sqs_client(addresses["http_api"])
-        assert counts(sqs, "thumbnails") == (0, 0, 0)
-        assert ":failed" in attributes(sqs, "thumbnails")["RedrivePolicy"]
+        assert counts(sqs, "photos") == (0, 0, 0)
+        assert ":failed" in attributes(sqs, "photos")["RedrivePolicy"]
