@@ -4,12 +4,14 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "broker/sqs/sqs_form.h"
 #include "broker/sqs/sqs_printer.h"
 #include "broker/sqs/sqs_request.h"
 #include "broker/sqs/sqs_text.h"
 #include "common/base/assert.h"
 
-#define NO_POLICIES "access policies. Use ACLs"
+#define SNS_VERSION "2010-03-31"
+#define NO_POLICIES "access policies. Grant access with `flotilla acl add`"
 
 /* clang-format off */
 static const struct operation {
@@ -40,58 +42,86 @@ static const struct operation {
     { "SendMessageBatch",             sqs_send_message,             ACL_OP_WRITE,         .has_url = true, .is_batch = true },
     { "SetQueueAttributes",           sqs_set_queue_attributes,     ACL_OP_ALTER_CONFIGS, .has_url = true },
     { "StartMessageMoveTask",         sqs_start_move_task,          ACL_OP_READ,          .has_url = false },
-    { "TagQueue",                     .unsupported = "tags" },
-    { "UntagQueue",                   .unsupported = "tags" },
+    { "TagQueue",                     sqs_tag_queue,                ACL_OP_ALTER_CONFIGS, .has_url = true },
+    { "UntagQueue",                   sqs_untag_queue,              ACL_OP_ALTER_CONFIGS, .has_url = true },
 };
 /* clang-format on */
 
 /* ---- responses ---- */
-
-/* Applications index the SDK's RequestId without a check. */
-static void add_request_id(struct exchange *x)
-{
-    char id[EXCHANGE_HEADER_VALUE_SIZE];
-    snprintf(id, sizeof id, "%012" PRIx64 "-%012" PRIx64, (uint64_t)exchange_wall_ms(x), x->number);
-    exchange_add_header(x, "x-amzn-RequestId", id);
-}
-
-static void respond(struct exchange *x, int status, const json_t *body)
-{
-    size_t size_bytes;
-    char *text = sqs_print(body, &size_bytes);
-    exchange_respond(x, status, "application/x-amz-json-1.0", text, size_bytes);
-    add_request_id(x);
-}
-
-static void respond_error(struct exchange *x, const struct sqs_error *e)
-{
-    const struct sqs_error_type *type = sqs_error_type(e->code);
-    char query_error[EXCHANGE_HEADER_VALUE_SIZE];
-    json_t *body = json_pack("{s:s+,s:o}", "__type", "com.amazonaws.sqs#", type->shape, "message",
-                             sqs_error_message(e));
-    respond(x, type->http_status, body);
-    json_decref(body);
-    snprintf(query_error, sizeof query_error, "%s;%s", type->query_code,
-             sqs_error_is_senders(e) ? "Sender" : "Receiver");
-    exchange_add_header(x, "x-amzn-query-error", query_error);
-}
 
 static bool is_query_protocol(const struct exchange *x)
 {
     return exchange_header(x, "X-Amz-Target") == NULL;
 }
 
-/* In XML, because such a client could not show any other error. */
-static void refuse_query_protocol(struct exchange *x)
+/* Applications index the SDK's RequestId without a check. */
+static const char *request_id(const struct exchange *x, char out[EXCHANGE_HEADER_VALUE_SIZE])
 {
-    char *text = strdup(
-        "<ErrorResponse><Error><Type>Sender</Type>"
-        "<Code>AWS.SimpleQueueService.UnsupportedOperation</Code>"
-        "<Message>Flotilla does not support SQS's Query protocol with XML. Use an SDK from 2024 or "
-        "later, or send JSON with the header X-Amz-Target: AmazonSQS.OPERATION.</Message>"
-        "</Error></ErrorResponse>");
-    ASSERT(text != NULL);
-    exchange_respond(x, 400, "text/xml", text, strlen(text));
+    snprintf(out, EXCHANGE_HEADER_VALUE_SIZE, "%012" PRIx64 "-%012" PRIx64,
+             (uint64_t)exchange_wall_ms(x), x->number);
+    return out;
+}
+
+static void respond_json(struct exchange *x, int status, const json_t *body)
+{
+    char id[EXCHANGE_HEADER_VALUE_SIZE];
+    size_t size_bytes;
+    char *text = sqs_print(body, &size_bytes);
+    exchange_respond(x, status, "application/x-amz-json-1.0", text, size_bytes);
+    exchange_add_header(x, "x-amzn-RequestId", request_id(x, id));
+}
+
+static void respond_xml(struct exchange *x, int status, const char *root, json_t *take_body)
+{
+    char id[EXCHANGE_HEADER_VALUE_SIZE];
+    size_t size_bytes;
+    json_t *identified = json_pack("{s:s}", "RequestId", request_id(x, id));
+    if (status == 200)
+        json_object_set_new(take_body, "ResponseMetadata", identified);
+    else
+        json_object_update_new(take_body, identified);
+    char *text = sqs_print_xml(root, status == 200 ? x->operation : "", take_body, &size_bytes);
+    json_decref(take_body);
+    exchange_respond(x, status, "text/xml; charset=utf-8", text, size_bytes);
+    exchange_add_header(x, "x-amzn-RequestId", id);
+}
+
+static void respond_xml_result(struct sqs_request *r)
+{
+    const char *operation = r->exchange->operation;
+    respond_xml(r->exchange, 200, arena_printf(&r->arena, "%sResponse", operation),
+                json_pack("{s+:O}", operation, "Result", r->out));
+}
+
+static void respond_error(struct exchange *x, const struct sqs_error *e)
+{
+    const struct sqs_error_type *type = sqs_error_type(e->code);
+    const char *fault = sqs_error_is_senders(e) ? "Sender" : "Receiver";
+    if (is_query_protocol(x)) {
+        /* Amazon's text differs between its protocols, and old applications compare it. */
+        json_t *message =
+            e->code == SQS_NO_QUEUE
+                ? json_string("The specified queue does not exist for this wsdl version.")
+                : sqs_error_message(e);
+        respond_xml(x, type->http_status, "ErrorResponse",
+                    json_pack("{s:{s:s,s:s,s:o,s:s}}", "Error", "Type", fault, "Code",
+                              type->query_code, "Message", message, "Detail", ""));
+        return;
+    }
+    char query_error[EXCHANGE_HEADER_VALUE_SIZE];
+    json_t *body = json_pack("{s:s+,s:o}", "__type", "com.amazonaws.sqs#", type->shape, "message",
+                             sqs_error_message(e));
+    respond_json(x, type->http_status, body);
+    json_decref(body);
+    snprintf(query_error, sizeof query_error, "%s;%s", type->query_code, fault);
+    exchange_add_header(x, "x-amzn-query-error", query_error);
+}
+
+static bool fail_sns(struct sqs_error *e)
+{
+    return sqs_fail(e, SQS_UNSUPPORTED,
+                    "Flotilla serves SQS, but not SNS. To give a message to several applications, "
+                    "write it to a topic that each reads with its own group.");
 }
 
 static enum sqs_code code_of_rejection(enum exchange_rejection why)
@@ -113,20 +143,20 @@ static enum sqs_code code_of_rejection(enum exchange_rejection why)
 static void reject(struct exchange *x, enum exchange_rejection why, const char *message)
 {
     struct sqs_error e;
-    sqs_fail(&e, code_of_rejection(why), "%s", message);
-    if (is_query_protocol(x))
-        refuse_query_protocol(x);
+    const char *signature = exchange_header(x, "Authorization");
+    if (signature != NULL && strstr(signature, "/sns/aws4_request") != NULL)
+        fail_sns(&e);
     else
-        respond_error(x, &e);
+        sqs_fail(&e, code_of_rejection(why), "%s", message);
+    respond_error(x, &e);
 }
 
 /* ---- requests ---- */
 
-static const struct operation *find_operation(struct slice target)
+static const struct operation *find_operation(struct slice name)
 {
-    if (!sqs_text_strip_prefix(&target, "AmazonSQS.")) return NULL;
     for (size_t i = 0; i < sizeof operations / sizeof *operations; i++)
-        if (slice_equal_text(target, operations[i].name)) return &operations[i];
+        if (slice_equal_text(name, operations[i].name)) return &operations[i];
     return NULL;
 }
 
@@ -142,43 +172,88 @@ static bool parse_url(struct sqs_request *r)
     return true;
 }
 
-static bool dispatch(struct sqs_request *r)
+static bool begin(struct sqs_request *r, const struct operation *operation)
+{
+    r->exchange->operation = operation->name;
+    r->permission = operation->permission;
+    r->is_batch = operation->is_batch;
+    return operation->unsupported == NULL ||
+           sqs_fail(&r->error, SQS_UNSUPPORTED, "Flotilla does not support %s.",
+                    operation->unsupported);
+}
+
+static bool dispatch_json(struct sqs_request *r, struct slice target)
 {
     struct exchange *x = r->exchange;
-    struct slice target = slice_of_text(exchange_header(x, "X-Amz-Target"));
-    const struct operation *operation = find_operation(target);
+    struct slice name = target;
+    const struct operation *operation =
+        sqs_text_strip_prefix(&name, "AmazonSQS.") ? find_operation(name) : NULL;
     if (operation == NULL)
         return sqs_fail(
             &r->error, SQS_INVALID_ACTION,
             "X-Amz-Target must name an operation of SQS, such as AmazonSQS.SendMessage, not '%.*s'.",
             SQS_QUOTE(target));
-    x->operation = operation->name;
+    if (!begin(r, operation)) return false;
     if (strcmp(x->request.method, "POST") != 0)
         return sqs_fail(&r->error, SQS_INVALID_ACTION, "%s needs the method POST.",
                         operation->name);
-    if (operation->unsupported != NULL)
-        return sqs_fail(&r->error, SQS_UNSUPPORTED, "Flotilla does not support %s.",
-                        operation->unsupported);
-    r->permission = operation->permission;
-    r->is_batch = operation->is_batch;
     r->in = sqs_json_parse(x->request.body, &r->error);
     return r->in != NULL && (!operation->has_url || parse_url(r)) && operation->serve(r);
 }
 
+/* An image in any web page makes a browser send a GET, and over plain HTTP that has none of the headers
+ * that the gateway refuses. The page cannot change the User-Agent of such a request. */
+static bool check_query_method(struct sqs_request *r)
+{
+    const char *method = r->exchange->request.method;
+    struct slice agent = slice_of_text(exchange_header(r->exchange, "User-Agent"));
+    if (strcmp(method, "POST") == 0) return true;
+    if (strcmp(method, "GET") != 0)
+        return sqs_fail(&r->error, SQS_INVALID_ACTION, "An Action needs the method POST or GET.");
+    return !sqs_text_strip_prefix(&agent, "Mozilla/") ||
+           sqs_fail(&r->error, SQS_ACCESS_DENIED,
+                    "A GET with the User-Agent of a browser is not accepted, because any web page "
+                    "could cause it. Use POST.");
+}
+
+static bool dispatch_query(struct sqs_request *r)
+{
+    const struct exchange_request *q = &r->exchange->request;
+    struct slice path = slice_of(q->target, strcspn(q->target, "?"));
+    struct slice query = slice_of_text(q->target + path.n);
+    sqs_text_strip_prefix(&query, "?");
+    if (!check_query_method(r)) return false;
+    r->in = sqs_form_parse(query, q->body, &r->arena, &r->error);
+    if (r->in == NULL) return false;
+    if (slice_equal_text(sqs_json_slice(json_object_get(r->in, "Version")), SNS_VERSION))
+        return fail_sns(&r->error);
+    struct slice action = sqs_json_slice(json_object_get(r->in, "Action"));
+    const struct operation *operation = find_operation(action);
+    if (operation == NULL)
+        return sqs_fail(
+            &r->error, SQS_INVALID_ACTION, "The action %.*s is not valid for this endpoint.%s",
+            SQS_QUOTE(action),
+            action.n == 0 ? " A form needs the parameter Action, and JSON the header X-Amz-Target."
+                          : "");
+    if (json_object_get(r->in, "QueueUrl") == NULL && path.n > 1 && sqs_text_is_valid(path))
+        sqs_json_set_text(r->in, "QueueUrl", path);
+    return begin(r, operation) && (!operation->has_url || parse_url(r)) && operation->serve(r);
+}
+
 static void serve(struct exchange *x)
 {
-    if (is_query_protocol(x)) {
-        refuse_query_protocol(x);
-        return;
-    }
+    struct slice target = slice_of_text(exchange_header(x, "X-Amz-Target"));
+    bool is_query = slice_is_null(target);
     struct sqs_request r = { .exchange = x, .out = json_object() };
     arena_init(&r.arena, SIZE_MAX);
-    bool has_succeeded = dispatch(&r);
+    bool has_succeeded = is_query ? dispatch_query(&r) : dispatch_json(&r, target);
     ASSERT(has_succeeded == (r.error.code == SQS_OK));
-    if (has_succeeded)
-        respond(x, 200, r.out);
-    else
+    if (!has_succeeded)
         respond_error(x, &r.error);
+    else if (is_query)
+        respond_xml_result(&r);
+    else
+        respond_json(x, 200, r.out);
     json_decref(r.in);
     json_decref(r.out);
     arena_close(&r.arena);

@@ -4,6 +4,7 @@
 #include "broker/sqs/sqs_admin.h"
 
 #include "broker/sqs/sqs_text.h"
+#include "common/base/feature_level.h"
 #include "common/config/sqs_queue.h"
 #include "proto/gen/describe_share_group_offsets.h"
 
@@ -82,6 +83,27 @@ bool sqs_admin_check_group_unshared(struct sqs_request *r)
                r->queue.group);
 }
 
+bool sqs_admin_parse_attributes(struct sqs_request *r, struct sqs_attributes *out)
+{
+    if (!sqs_attributes_parse(r->in, out, &r->error)) return false;
+    out->arn_prefix = sqs_attributes_arn_prefix(r->in, &r->arena);
+    out->is_arn_usual =
+        out->arn_prefix != NULL && strcmp(out->arn_prefix, sqs_request_arn_prefix(r)) == 0;
+    return true;
+}
+
+void sqs_admin_store_arn_prefix(struct sqs_request *r, const struct sqs_attributes *wanted,
+                                struct sqs_settings *out)
+{
+    if (!wanted->has_redrive ||
+        cluster_feature_level(exchange_cluster(r->exchange)) < FEATURE_LEVEL_6)
+        return;
+    /* The usual ARN needs no setting, so writing back what was read adds none. */
+    const char *prefix =
+        wanted->is_arn_usual && r->queue.redrive_arn_prefix == NULL ? NULL : wanted->arn_prefix;
+    if (prefix != NULL || r->queue.is_queue) sqs_settings_add(out, SQS_SETTING_REDRIVE_ARN, prefix);
+}
+
 static bool check_not_mirrored(struct sqs_request *r)
 {
     return !r->queue.is_mirrored ||
@@ -96,11 +118,8 @@ static bool plan_observe(struct sqs_request *r, void *arg)
     return sqs_request_observe(r);
 }
 
-/* Lets the client read its own change from this broker. The change is committed, and a concurrent one
- * may have replaced it, so the request succeeds in any case. */
-static void await_metadata(struct sqs_request *r,
-                           bool (*shows)(const struct sqs_queue *q, const void *arg),
-                           const void *arg)
+void sqs_admin_await(struct sqs_request *r,
+                     bool (*shows)(const struct sqs_queue *q, const void *arg), const void *arg)
 {
     for (int i = 0; i < METADATA_POLLS_MAX; i++)
         if (!sqs_call_run_unchecked(r, plan_observe, NULL) || shows(&r->queue, arg) ||
@@ -143,6 +162,7 @@ static bool plan_topic_settings(struct sqs_request *r, void *arg)
          !sqs_admin_check_redrive(r, &wanted->redrive) || !sqs_admin_check_group_unshared(r)))
         return false;
     sqs_attributes_store(wanted, topic, &r->arena, &settings);
+    sqs_admin_store_arn_prefix(r, wanted, &settings);
     sqs_settings_add_number(&settings, SQS_SETTING_MODIFIED, exchange_wall_ms(r->exchange),
                             &r->arena);
     sqs_call_alter_topic(r, &settings);
@@ -157,9 +177,15 @@ static bool plan_redrive(struct sqs_request *r, void *arg)
     return true;
 }
 
-static bool shows_attributes(const struct sqs_queue *q, const void *wanted)
+static bool shows_attributes(const struct sqs_queue *q, const void *arg)
 {
-    return sqs_attributes_difference(wanted, &q->attributes) == NULL;
+    const struct sqs_attributes *wanted = arg;
+    bool shows_arn =
+        q->redrive_arn_prefix != NULL
+            ? slice_equal_text(slice_of_text(wanted->arn_prefix), q->redrive_arn_prefix)
+            : wanted->is_arn_usual;
+    return sqs_attributes_difference(wanted, &q->attributes) == NULL &&
+           (wanted->arn_prefix == NULL || shows_arn);
 }
 
 bool sqs_set_queue_attributes(struct sqs_request *r)
@@ -167,13 +193,13 @@ bool sqs_set_queue_attributes(struct sqs_request *r)
     struct sqs_attributes wanted;
     if (json_object_get(r->in, "Attributes") == NULL)
         return sqs_json_fail_missing(&r->error, "Attributes");
-    if (!sqs_attributes_parse(r->in, &wanted, &r->error) ||
-        !sqs_call_run(r, plan_topic_settings, &wanted) || !sqs_call_check_all(r))
+    if (!sqs_admin_parse_attributes(r, &wanted) || !sqs_call_run(r, plan_topic_settings, &wanted) ||
+        !sqs_call_check_all(r))
         return false;
     if (wanted.has_redrive &&
         (!sqs_call_run(r, plan_redrive, &wanted.redrive) || !sqs_call_check_all(r)))
         return false;
-    await_metadata(r, shows_attributes, &wanted);
+    sqs_admin_await(r, shows_attributes, &wanted);
     return true;
 }
 
@@ -275,6 +301,6 @@ bool sqs_delete_queue(struct sqs_request *r)
     bool deletes_group = has_state_only_in(r->calls, deleted_id);
     if (!sqs_call_run_unchecked(r, plan_topics_removal, NULL) || !sqs_call_check_all(r))
         return false;
-    await_metadata(r, shows_deletion, &deleted_id);
+    sqs_admin_await(r, shows_deletion, &deleted_id);
     return !deletes_group || sqs_call_run_unchecked(r, plan_group_removal, NULL);
 }

@@ -33,13 +33,13 @@ static const struct number {
     [SQS_MODIFIED_MS]   = { "LastModifiedTimestamp", SQS_SETTING_MODIFIED, SECOND_MS, 0, 0, 0 },
 };
 
-#define NO_FIFO "FIFO queues"
-#define NO_POLICIES "access policies; use ACLs"
-#define NO_ENCRYPTION "server-side encryption; encrypt the brokers' disks"
+#define NO_FIFO "FIFO queues", "For order by key, use a share group with share.ordering=key"
+#define NO_POLICIES "access policies", "Grant access with `flotilla acl add`"
+#define NO_ENCRYPTION "server-side encryption", "Encrypt the brokers' disks instead"
 
 /* Tools send the values that turn a feature off, so those are accepted, like an empty one. */
 static const struct unsupported {
-    const char *name, *off, *feature;
+    const char *name, *off, *feature, *remedy;
 } unsupported[] = {
     { "ContentBasedDeduplication", "false", NO_FIFO },
     { "DeduplicationScope", "", NO_FIFO },
@@ -152,7 +152,9 @@ static const char *read_redrive(const json_t *policy, struct sqs_redrive *out)
     if (arn == NULL || count == NULL || json_object_size(policy) != 2)
         return "Redrive policy must be a JSON map of deadLetterTargetArn and maxReceiveCount";
     struct slice target = sqs_text_last_part(slice_of_text(arn), ':');
-    if (strstr(arn, "arn:") != arn || strstr(arn, ":sqs:") == NULL || !topic_name_is_valid(target))
+    if (strstr(arn, "arn:") != arn || strstr(arn, ":sqs:") == NULL ||
+        !topic_name_is_valid(target) || arn[strspn(arn, SQS_ARN_ALPHABET)] != '\0' ||
+        strlen(arn) - target.n > SQS_ARN_PREFIX_BYTES_MAX)
         return "Invalid value for deadLetterTargetArn";
     slice_to_text(target, out->target, sizeof out->target);
     if (!staging_number_parse(sqs_json_slice(count), &out->max_receives))
@@ -170,6 +172,18 @@ static bool parse_redrive(struct slice text, struct sqs_redrive *out, struct sqs
     const char *fault = read_redrive(policy, out);
     json_decref(policy);
     return fault == NULL || sqs_fail_value(e, REDRIVE_POLICY, text, fault);
+}
+
+const char *sqs_attributes_arn_prefix(const json_t *in, struct arena *a)
+{
+    struct slice text =
+        sqs_json_slice(json_object_get(json_object_get(in, "Attributes"), REDRIVE_POLICY));
+    if (text.n == 0) return NULL;
+    json_t *policy = json_loadb((const char *)text.at, text.n, 0, NULL);
+    struct slice arn = sqs_json_slice(json_object_get(policy, "deadLetterTargetArn"));
+    const char *prefix = arena_text(a, slice_of(arn.at, arn.n - sqs_text_last_part(arn, ':').n));
+    json_decref(policy);
+    return prefix;
 }
 
 bool sqs_redrive_equal(const struct sqs_redrive *a, const struct sqs_redrive *b)
@@ -230,8 +244,10 @@ static bool parse_attribute(struct slice name, struct slice text, struct sqs_att
     const struct unsupported *u = find_unsupported(name);
     if (u != NULL)
         return text.n == 0 || slice_equal_text(text, u->off) ||
-               sqs_fail(e, SQS_UNSUPPORTED, "%s cannot be set. Flotilla does not support %s.",
-                        u->name, u->feature);
+               sqs_fail(e, SQS_UNSUPPORTED,
+                        "Flotilla does not support %s. Leave %s out, or set it to %s. %s.",
+                        u->feature, u->name, u->off[0] != '\0' ? u->off : "an empty string",
+                        u->remedy);
     const struct number *row = find_number(name);
     int64_t value;
     if (row == NULL || row->max == 0)

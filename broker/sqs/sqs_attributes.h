@@ -28,6 +28,9 @@ struct sqs_attributes {
     struct sqs_redrive redrive;
     /* Those that a request names. */
     bool has_number[SQS_NUMBERS], has_redrive;
+    /* Of a request's policy, or NULL; see sqs_admin_parse_attributes. */
+    const char *arn_prefix;
+    bool is_arn_usual; /* QueueArn has the same prefix for this client */
 };
 
 /* Changes to the settings of one topic or group. A null value deletes the setting. */
@@ -48,6 +51,9 @@ struct sqs_attributes sqs_attributes_load(const struct cluster_topic *topic,
                                           const struct group_config *group);
 /* Reads the parameter Attributes of CreateQueue or SetQueueAttributes. */
 bool sqs_attributes_parse(const json_t *in, struct sqs_attributes *out, struct sqs_error *e);
+/* What precedes the queue's name in the ARN of that parameter's RedrivePolicy, which is valid. NULL
+ * without a policy. */
+const char *sqs_attributes_arn_prefix(const json_t *in, struct arena *a);
 /* The name of an attribute that `wanted` names with another value, or NULL. */
 const char *sqs_attributes_difference(const struct sqs_attributes *wanted,
                                       const struct sqs_attributes *current);

@@ -9,6 +9,7 @@
 #include "broker/sqs/sqs_call.h"
 
 #include "common/base/assert.h"
+#include "common/config/sqs_queue.h"
 #include "proto/config_resource.h"
 #include "proto/gen/api.h"
 #include "proto/gen/create_topics.h"
@@ -131,16 +132,19 @@ void sqs_call_delete_topics(struct sqs_request *r)
     add(r, "delete the queue's topics", API_DELETE_TOPICS, 6, KEEP(r, request));
 }
 
+enum operation { OPERATION_SET, OPERATION_DELETE, OPERATION_APPEND, OPERATION_SUBTRACT };
+
+/* `operation` applies to the settings whose value is not null. */
 static void alter(struct sqs_request *r, enum config_resource_type type, const char *name,
-                  const struct sqs_settings *settings)
+                  enum operation operation, const struct sqs_settings *settings)
 {
-    enum { OPERATION_SET, OPERATION_DELETE };
     struct incremental_alter_configs_config *configs =
         arena_array(&r->arena, settings->n, sizeof *configs);
     for (uint32_t i = 0; i < settings->n; i++) {
         configs[i].name = settings->at[i].name;
         configs[i].value = settings->at[i].value;
-        configs[i].operation = slice_is_null(configs[i].value) ? OPERATION_DELETE : OPERATION_SET;
+        configs[i].operation =
+            (int8_t)(slice_is_null(configs[i].value) ? OPERATION_DELETE : operation);
     }
     struct incremental_alter_configs_resource resource = {
         .type = (int8_t)type, .name = slice_of_text(name), .configs = { configs, .n = settings->n }
@@ -153,12 +157,20 @@ static void alter(struct sqs_request *r, enum config_resource_type type, const c
 
 void sqs_call_alter_topic(struct sqs_request *r, const struct sqs_settings *settings)
 {
-    alter(r, CONFIG_RESOURCE_TOPIC, r->name, settings);
+    alter(r, CONFIG_RESOURCE_TOPIC, r->name, OPERATION_SET, settings);
 }
 
 void sqs_call_alter_group(struct sqs_request *r, const struct sqs_settings *settings)
 {
-    alter(r, CONFIG_RESOURCE_GROUP, r->queue.group, settings);
+    alter(r, CONFIG_RESOURCE_GROUP, r->queue.group, OPERATION_SET, settings);
+}
+
+void sqs_call_change_tags(struct sqs_request *r, enum topic_list_change change, const char *items)
+{
+    struct sqs_settings settings = { .n = 0 };
+    sqs_settings_add(&settings, SQS_SETTING_TAGS, items);
+    alter(r, CONFIG_RESOURCE_TOPIC, r->name,
+          change == TOPIC_LIST_APPEND ? OPERATION_APPEND : OPERATION_SUBTRACT, &settings);
 }
 
 static void to_coordinator(struct sqs_call *call, struct slice group_id)

@@ -47,6 +47,8 @@ void sqs_call_create_topic(struct sqs_request *r, const char *name, int32_t part
 void sqs_call_delete_topics(struct sqs_request *r);
 void sqs_call_alter_topic(struct sqs_request *r, const struct sqs_settings *settings);
 void sqs_call_alter_group(struct sqs_request *r, const struct sqs_settings *settings);
+/* `items` is a list of common/config/queue_tags.h. */
+void sqs_call_change_tags(struct sqs_request *r, enum topic_list_change change, const char *items);
 /* Lists the topics in which the queue's group has state. */
 void sqs_call_describe_group(struct sqs_request *r);
 void sqs_call_delete_group(struct sqs_request *r);

@@ -1,8 +1,8 @@
 /* CreateQueue looks at the metadata, takes the first of these steps that is missing, and looks again:
  *
  * 1. Delete the staging topic of an earlier queue, which would deliver to the new one.
- * 2. Create the topic, with its attributes and the fingerprint of its redrive policy. Of concurrent
- *    requests only one succeeds, and so decides all attributes.
+ * 2. Create the topic, with its attributes, its tags and the fingerprint of its redrive policy. Of
+ *    concurrent requests only one succeeds, and so decides all attributes.
  * 3. Create the staging topic.
  * 4. Replace the group's settings with the redrive policy.
  * 5. Set flotilla.queue.group, which makes the queue visible.
@@ -11,6 +11,7 @@
  * creation. Only a request with the same policy writes one in step 4, because the dead letters are
  * forwarded with its user's permissions. */
 #include "broker/sqs/sqs_admin.h"
+#include "broker/sqs/sqs_tags.h"
 #include "broker/sqs/sqs_text.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
@@ -34,6 +35,7 @@ enum step {
 
 struct creation {
     struct sqs_attributes wanted;
+    const char *tags;
     enum step step; /* the latest */
     uint64_t step_ms, deadline_ms;
     bool is_creator; /* this request has created the topic */
@@ -124,7 +126,8 @@ static bool check_creation(struct sqs_request *r, const struct creation *x)
 {
     struct slice name = slice_of_text(r->name);
     if (sqs_text_strip_suffix(&name, ".fifo"))
-        return sqs_fail(&r->error, SQS_UNSUPPORTED, "Flotilla does not support FIFO queues.");
+        return sqs_fail(&r->error, SQS_UNSUPPORTED,
+                        "Flotilla does not support FIFO queues. Use a name without .fifo.");
     if (!sqs_text_is_name(name)) return fail_name(&r->error);
     if (sqs_text_strip_prefix(&name, "__"))
         return sqs_fail(&r->error, SQS_INVALID_PARAMETER,
@@ -151,6 +154,8 @@ static bool create_topic(struct sqs_request *r, const struct creation *x)
     struct sqs_settings s = { .n = 0 };
     if (!check_creation(r, x)) return false;
     sqs_attributes_store(&x->wanted, NULL, &r->arena, &s);
+    sqs_admin_store_arn_prefix(r, &x->wanted, &s);
+    if (x->tags[0] != '\0') sqs_settings_add(&s, SQS_SETTING_TAGS, x->tags);
     /* The cluster's defaults for logs must not cost a queue its messages. */
     sqs_settings_add(&s, "cleanup.policy", "delete");
     sqs_settings_add(&s, "retention.bytes", "-1");
@@ -191,7 +196,9 @@ static void publish(struct sqs_request *r)
 static bool compare_attributes(struct sqs_request *r, const struct creation *x)
 {
     /* The result reveals settings, unless they are this request's own. */
-    if (!x->is_creator && json_object_size(json_object_get(r->in, "Attributes")) > 0 &&
+    bool names_settings =
+        json_object_size(json_object_get(r->in, "Attributes")) > 0 || x->tags[0] != '\0';
+    if (!x->is_creator && names_settings &&
         !sqs_request_authorize(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_TOPIC, r->name))
         return false;
     if (!x->is_creator && x->wanted.has_redrive &&
@@ -203,7 +210,10 @@ static bool compare_attributes(struct sqs_request *r, const struct creation *x)
             &r->error, SQS_QUEUE_EXISTS,
             "A queue already exists with the same name and a different value for attribute %s",
             difference);
-    return true;
+    return sqs_tags_are_shown(&r->queue, x->tags) ||
+           sqs_fail(
+               &r->error, SQS_QUEUE_EXISTS,
+               "A queue already exists with the same name and different tags. Change them with TagQueue.");
 }
 
 static bool plan_step(struct sqs_request *r, void *arg)
@@ -276,11 +286,9 @@ bool sqs_create_queue(struct sqs_request *r)
     const struct sqs_call *latest = NULL;
     struct slice name;
     if (!sqs_json_required_text(r->in, "QueueName", &name, &r->error) ||
-        !sqs_attributes_parse(r->in, &x.wanted, &r->error))
+        !sqs_admin_parse_attributes(r, &x.wanted) || !sqs_tags_parse(r, &x.tags))
         return false;
     if (!topic_name_is_valid(name)) return fail_name(&r->error);
-    if (json_object_size(json_object_get(r->in, "tags")) > 0)
-        return sqs_fail(&r->error, SQS_UNSUPPORTED, "Flotilla does not support tags.");
     sqs_request_set_name(r, name);
     for (;;) {
         if (!sqs_call_run_unchecked(r, plan_step, &x)) return false;

@@ -19,12 +19,6 @@ bool sqs_get_queue_url(struct sqs_request *r)
     return sqs_call_run(r, NULL, NULL);
 }
 
-/* No queue has tags, but tools ask for them whenever they read a queue. */
-bool sqs_list_queue_tags(struct sqs_request *r)
-{
-    return sqs_call_run(r, NULL, NULL);
-}
-
 /* ---- GetQueueAttributes ---- */
 
 /* The attributes that need the same permission. */
@@ -149,6 +143,7 @@ bool sqs_get_queue_attributes(struct sqs_request *r)
     const char *arn_prefix = sqs_request_arn_prefix(r), *name;
     json_object_set_new(all, "QueueArn", json_sprintf("%s%s", arn_prefix, r->name));
     print_counts(r->calls, all);
+    if (r->queue.redrive_arn_prefix != NULL) arn_prefix = r->queue.redrive_arn_prefix;
     sqs_attributes_print(&r->queue.attributes, arn_prefix, all);
     json_object_foreach(all, name, value)
     {

@@ -6,6 +6,8 @@
 
 #include "broker/gateway/exchange.h"
 
+#include "broker/sqs/sqs_text.h"
+
 /* Bounds the work of matching a request's names with a message's attributes. */
 enum { NAMES_MAX = 256 };
 
@@ -35,6 +37,7 @@ static json_t *parse_with_lone_surrogates(struct slice body, json_error_t *why)
 json_t *sqs_json_parse(struct slice body, struct sqs_error *e)
 {
     json_error_t why;
+    sqs_text_strip_prefix(&body, SQS_BYTE_ORDER_MARK);
     if (body.n == 0) return json_object();
     /* A request has few values, and jansson needs seconds for a tree of a million. */
     if (body.n > KIB(64) && exchange_json_bytes(body) > 5 * LIMIT_HTTP_API_BODY_BYTES) {

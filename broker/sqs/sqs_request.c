@@ -80,6 +80,17 @@ static void observe_staging_topic(struct sqs_request *r)
     r->queue.staging_partitions = (int32_t)t->partitions_n;
 }
 
+/* A request may look many times, so it keeps an earlier copy that is still right. */
+static const char *copy_setting(struct sqs_request *r, const struct cluster_topic *t,
+                                const char *name, const char *earlier)
+{
+    const char *value = sqs_topic_setting(t, name);
+    if (value == NULL || value[0] == '\0') return NULL;
+    return earlier != NULL && strcmp(earlier, value) == 0
+               ? earlier
+               : arena_text(&r->arena, slice_of_text(value));
+}
+
 bool sqs_request_observe(struct sqs_request *r)
 {
     const struct cluster_topic *t = NULL;
@@ -87,6 +98,7 @@ bool sqs_request_observe(struct sqs_request *r)
     if (error != KAFKA_NONE && error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
         return sqs_fail_kafka(&r->error, error, "look up the queue", SLICE_NULL);
     struct sqs_queue *q = &r->queue;
+    const char *tags = q->tags, *arn_prefix = q->redrive_arn_prefix;
     *q = (struct sqs_queue){ .is_queue = error == KAFKA_NONE && sqs_topic_is_queue(t) };
     q->group = q->is_queue ? arena_text(&r->arena, slice_of_text(t->config.queue_group))
                            : arena_printf(&r->arena, "%s" SQS_GROUP_SUFFIX, r->name);
@@ -103,6 +115,9 @@ bool sqs_request_observe(struct sqs_request *r)
     q->partitions = (int32_t)t->partitions_n;
     q->creating = creating != NULL ? strtoll(creating, NULL, 10) : 0;
     q->attributes = sqs_attributes_load(t, cluster_group_config(cluster, slice_of_text(q->group)));
+    if (r->permission == ACL_OP_READ || r->permission == ACL_OP_WRITE) return true;
+    q->tags = copy_setting(r, t, SQS_SETTING_TAGS, tags);
+    q->redrive_arn_prefix = copy_setting(r, t, SQS_SETTING_REDRIVE_ARN, arn_prefix);
     return true;
 }
 

@@ -23,6 +23,8 @@ struct sqs_queue {
     int32_t staging_partitions; /* 0: it has no staging topic */
     const char *group;          /* a setting, so errors use sqs_request_group_text */
     struct sqs_attributes attributes;
+    /* NULL if the setting is absent. The operations on messages do not look them up. */
+    const char *tags, *redrive_arn_prefix;
 };
 
 struct sqs_request {
@@ -56,6 +58,8 @@ bool sqs_receive_message(struct sqs_request *r);
 bool sqs_send_message(struct sqs_request *r);
 bool sqs_set_queue_attributes(struct sqs_request *r);
 bool sqs_start_move_task(struct sqs_request *r);
+bool sqs_tag_queue(struct sqs_request *r);
+bool sqs_untag_queue(struct sqs_request *r);
 
 /* ---- off the event loop ---- */
 

@@ -7,7 +7,7 @@ import pytest
 from cluster import eventually
 from confluent_kafka import KafkaError, Producer
 from servers.secure_cluster import SecureCluster
-from servers.sqs_clients import attributes, counts, error_of, receive, redrive_policy, sqs_client
+from servers.sqs_clients import attributes, bodies, counts, error_of, receive, redrive_policy, sqs_client, tags
 from servers.sqs_cluster import SqsCluster
 
 PASSWORD = "a long password"
@@ -190,3 +190,37 @@ def test_write_on_a_queue_permits_delays_but_no_cancellation(cluster, owner):
     denied = cluster.user("write:timers", "write:timers.sqs-delayed:--deny")
     assert "AccessDenied" in error_of(denied.send_message, QueueUrl="timers", MessageBody="job", DelaySeconds=900)
     assert counts(owner, "timers") == (0, 0, 1)
+
+
+def test_tags_need_the_permissions_of_settings(cluster, owner):
+    owner.create_queue(QueueName="labeled")
+    sender = cluster.user("write:labeled")
+    assert tags(sender, "labeled") == {}
+    assert "AlterConfigs" in error_of(sender.tag_queue, QueueUrl="labeled", Tags={"team": "other"})
+    cluster.user("describe:labeled", "alter-configs:labeled").tag_queue(QueueUrl="labeled", Tags={"team": "shop"})
+    eventually("the tag shows", lambda: tags(owner, "labeled") == {"team": "shop"})
+    assert "AlterConfigs" in error_of(sender.untag_queue, QueueUrl="labeled", TagKeys=["team"])
+    assert "DescribeConfigs" in error_of(sender.list_queue_tags, QueueUrl="labeled")
+    assert "DescribeConfigs" in error_of(sender.create_queue, QueueName="labeled", tags={"team": "shop"})
+
+
+def test_delays_outlive_the_queues_creator_whose_other_paths_are_named(cluster, owner):
+    deployer = cluster.user("all:*:--group:*", name="deployer")
+    deployer.create_queue(QueueName="orphan", Attributes=redrive_policy("dead", 3))
+    app = cluster.user("write:orphan", "read:orphan", "read:orphan.sqs")
+    cluster.user("write:orphan.sqs-delayed", name="stager")
+    cluster.flotilla("user", "delete", "deployer")
+    for option in ("--dry-run", "--yes"):
+        warning = cluster.run("acl", "delete", "deployer", "--all", option).stderr
+        assert "from orphan.sqs to dead" in warning
+        assert "sqs-delayed" not in warning
+    cluster.user()  # The broker then has the deletion too.
+    app.send_message(QueueUrl="orphan", MessageBody="later", DelaySeconds=1)
+    assert bodies(receive(app, "orphan")) == ["later"]
+
+    # Without Write on the queue, a producer still depends on the owner.
+    producer, errors = Producer(cluster.rdkafka(**cluster.sasl("stager", PASSWORD))), []
+    producer.produce("orphan.sqs-delayed", "job", on_delivery=lambda error, _: errors.append(error and error.code()))
+    assert (producer.flush(120), errors) == (0, [KafkaError.TOPIC_AUTHORIZATION_FAILED])
+    cluster.flotilla(*warning.partition("run: flotilla ")[2].splitlines()[0].split())
+    assert not [path for path in cluster.ask("acl", "paths") if path["problem"]]

@@ -1,6 +1,5 @@
 """Creating, describing and deleting queues through boto3."""
 
-import http.client
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -132,18 +131,15 @@ def test_unsupported_features_say_so_and_create_nothing(cluster, sqs):
     for feature, operation, parameters in [
         ("FIFO", sqs.create_queue, {"QueueName": "never.fifo"}),
         ("FIFO", sqs.create_queue, {"QueueName": "never", "Attributes": {"FifoQueue": "true"}}),
-        ("tags", sqs.create_queue, {"QueueName": "never", "tags": {"a": "b"}}),
+        ("SqsManagedSseEnabled out, or set it to false", sqs.create_queue,
+         {"QueueName": "never", "Attributes": {"SqsManagedSseEnabled": "true"}}),
+        ("flotilla acl add", sqs.create_queue, {"QueueName": "never", "Attributes": {"Policy": "{}"}}),
         ("encryption", sqs.set_queue_attributes, {"QueueUrl": "dead", "Attributes": {"KmsMasterKeyId": "k"}}),
         ("policies", sqs.add_permission, {"QueueUrl": "dead"}),
     ]:
         error = error_of(operation, **parameters)
         assert UNSUPPORTED in error
         assert feature in error
-    connection = http.client.HTTPConnection(cluster.endpoint().removeprefix("http://"))
-    connection.request("POST", "/", "Action=CreateQueue&QueueName=never",
-                       {"Content-Type": "application/x-www-form-urlencoded"})
-    assert f"<Code>{UNSUPPORTED}</Code>" in connection.getresponse().read().decode()
-    connection.close()
     assert not topics(cluster, "never")
 
 

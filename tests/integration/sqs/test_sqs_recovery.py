@@ -4,10 +4,11 @@ import pytest
 from cluster import eventually
 from servers.buckets import BucketCluster, FakeStore
 from servers.mirrors import PATIENCE
-from servers.sqs_clients import attributes, bodies, counts, error_of, receive, redrive_policy
+from servers.sqs_clients import LARGEST_TAGS, attributes, bodies, counts, error_of, receive, tags
 from servers.sqs_cluster import SqsCluster
 
-ATTRIBUTES = {"VisibilityTimeout": "77", "MessageRetentionPeriod": "1209600", **redrive_policy("dead", 1)}
+ATTRIBUTES = {"VisibilityTimeout": "77", "MessageRetentionPeriod": "1209600",
+              "RedrivePolicy": '{"deadLetterTargetArn":"arn:aws:sqs:eu-west-1:123456789012:dead","maxReceiveCount":1}'}
 
 
 class SqsBucketCluster(BucketCluster, SqsCluster):
@@ -17,7 +18,7 @@ class SqsBucketCluster(BucketCluster, SqsCluster):
 def fill(sqs):
     """Leaves a deleted, an available and a delayed message, and returns the id of the available one."""
     sqs.create_queue(QueueName="dead")
-    sqs.create_queue(QueueName="jobs", Attributes=ATTRIBUTES)
+    sqs.create_queue(QueueName="jobs", Attributes=ATTRIBUTES, tags=LARGEST_TAGS)
     sqs.send_message(QueueUrl="jobs", MessageBody="done")
     sqs.delete_message(QueueUrl="jobs", ReceiptHandle=receive(sqs, "jobs")[0]["ReceiptHandle"])
     sqs.send_message(QueueUrl="jobs", MessageBody="delayed", DelaySeconds=900)
@@ -27,6 +28,7 @@ def fill(sqs):
 def assert_continues(sqs, message_id):
     eventually("the queue serves", lambda: not error_of(sqs.receive_message, QueueUrl="dead"), 90)
     assert ATTRIBUTES.items() <= attributes(sqs, "jobs").items()
+    assert tags(sqs, "jobs") == LARGEST_TAGS
     assert len(sqs.list_queues()["QueueUrls"]) == 2
     assert receive(sqs, "jobs", VisibilityTimeout=0)[0]["MessageId"] == message_id
     sqs.send_message(QueueUrl="jobs", MessageBody="new", DelaySeconds=1)
@@ -58,6 +60,7 @@ def test_a_queue_continues_on_a_promoted_mirror(tmp_path):
         assert "mirror" in error_of(sqs.send_message, QueueUrl="jobs", MessageBody="early")
         for operation in (sqs.receive_message, sqs.purge_queue, sqs.delete_queue):
             assert "mirror" in error_of(operation, QueueUrl="jobs")
+        assert "source" in error_of(sqs.tag_queue, QueueUrl="jobs", Tags={next(iter(LARGEST_TAGS)): "other"})
         west.flotilla("mirror", "promote", "east", "jobs", "--wait", *PATIENCE)
         west.flotilla("mirror", "promote", "east", "dead", "--wait", *PATIENCE)
         assert_continues(sqs, message_id)

@@ -22,6 +22,7 @@ from cluster import WITH_PROXY, build_bin, eventually
 SDK = ("boto3==1.40.0", "botocore==1.40.0", "s3transfer==0.13.1")
 SDK_DEPENDENCIES = ("jmespath==1.0.1", "python-dateutil==2.9.0.post0", "six==1.17.0", "urllib3==2.5.0")
 REGION = "us-east-1"
+LARGEST_TAGS = {f"{number:k>128}": "v" * 256 for number in range(50)}
 NO_LOOKUPS = {"AWS_EC2_METADATA_DISABLED": "true", "AWS_CONFIG_FILE": os.devnull, "BOTO_CONFIG": os.devnull,
               "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "AWS_DEFAULT_REGION": REGION, "AWS_DEFAULTS_MODE": "legacy"}
 
@@ -101,6 +102,10 @@ def counts(sqs: Any, url: str) -> tuple[int, ...]:
 
 def attributes(sqs: Any, url: str) -> dict[str, str]:
     return dict(sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["All"])["Attributes"])
+
+
+def tags(sqs: Any, url: str) -> dict[str, str]:
+    return dict(sqs.list_queue_tags(QueueUrl=url).get("Tags", {}))
 
 
 def bodies(messages: list[dict[str, Any]]) -> list[str]:
