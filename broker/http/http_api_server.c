@@ -45,7 +45,7 @@ struct http_api_server {
 
 /* ---- on the connection's thread ---- */
 
-/* SQS's older protocol is not served, but its clients need an error that they can read. */
+/* SQS's Query protocol has no header of its own, and its path is that of a queue. */
 static const struct exchange_protocol *protocol_of(const struct http_request *request)
 {
     if (http_request_header(request, "X-Amz-Target") != NULL) return &sqs_protocol;

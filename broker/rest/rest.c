@@ -99,7 +99,7 @@ static void serve(struct exchange *x)
     } else {
         route_fail(x, ROUTE_UNKNOWN,
                    "Unknown route. This address serves GET /topics, POST /topics/TOPIC, "
-                   "GET /topics/TOPIC/partitions/N/records and Amazon SQS's JSON protocol.");
+                   "GET /topics/TOPIC/partitions/N/records and Amazon SQS's protocols.");
     }
 }
 
