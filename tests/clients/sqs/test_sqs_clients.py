@@ -1,13 +1,15 @@
-"""Celery, sqs-consumer and Amazon's CLI, with an access key, through HAProxy and nginx with TLS, at three brokers."""
+"""Real clients of SQS, with an access key, through HAProxy and nginx with TLS, at three brokers."""
 
 import contextlib
 import json
 import os
+import shutil
 import signal
 import ssl
 import subprocess
 from pathlib import Path
 from types import SimpleNamespace
+from urllib.parse import urlencode
 
 import pinned
 import pytest
@@ -16,12 +18,13 @@ from programs import built
 from servers.http_api import HttpApi
 from servers.https_cluster import HttpsApiCluster
 from servers.proxies import PROXIES, proxy_command
-from servers.sqs_clients import bodies, counts, receive, sdk_environment, sqs_client
+from servers.sqs_clients import attributes, bodies, counts, receive, sdk_environment, sqs_client, tags
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(1200)]
 
 HERE = Path(__file__).resolve().parent
 PASSWORD = "a long password"
+OPENTOFU = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "flotilla-opentofu"
 TASKS, PATIENCE_S = 1000, 400
 
 
@@ -160,9 +163,13 @@ def test_sqs_consumer_extends_releases_and_deletes_messages(service):
     assert counts(service.sqs, url) == (0, 0, 0)
 
 
-def test_amazons_cli_works_a_queue(service):
+@pytest.mark.parametrize("origin", ["pypi", "debian"])
+def test_amazons_cli_works_a_queue(service, origin):
+    """That of Debian 12 speaks the Query protocol."""
+    program = (pinned.python(HERE), "-m", "awscli") if origin == "pypi" else ("/usr/bin/aws",)
+
     def aws(*words):
-        command = (pinned.python(HERE), "-m", "awscli", "--endpoint-url", service.endpoint, "sqs", *words)
+        command = (*program, "--endpoint-url", service.endpoint, "sqs", *words)
         return json.loads(output_of(service, *command) or "{}")
 
     url = aws("create-queue", "--queue-name", "jobs")["QueueUrl"]
@@ -174,3 +181,33 @@ def test_amazons_cli_works_a_queue(service):
     assert counts(service.sqs, url) == (0, 0, 0)
     aws("delete-queue", "--queue-url", url)
     eventually("the queue is gone", lambda: not aws("list-queues").get("QueueUrls"), PATIENCE_S)
+
+
+def test_symfony_messenger_creates_and_works_a_queue(service):
+    key_id, secret = (service.environment[f"AWS_{name}"] for name in ("ACCESS_KEY_ID", "SECRET_ACCESS_KEY"))
+    options = urlencode({"access_key": key_id, "secret_key": secret, "sslmode": "disable", "wait_time": 2})
+    dsn = f"{service.endpoint.replace('http', 'sqs')}/symfony?{options}"
+    assert json.loads(output_of(service, "php", HERE / "messenger.php", dsn)) == {
+        "handled": ["<größe> & \r\n", "delayed"], "left": 0}
+
+
+@pytest.mark.timeout(2400)
+def test_opentofu_applies_changes_and_destroys_queues_without_drift(service, tmp_path):
+    """The provider is slow to start, and polls for most of a minute after each change of a queue."""
+    if not (OPENTOFU / "bin/tofu").exists():
+        pytest.skip("micromamba is missing, which installs OpenTofu")
+    shutil.copy(HERE / "queues.tf", tmp_path)
+    service.environment |= {"HOME": str(tmp_path), "TF_VAR_endpoint": service.endpoint}
+
+    def tofu(*words):
+        return output_of(service, OPENTOFU / "bin/tofu", f"-chdir={tmp_path}", *words, "-no-color")
+
+    tofu("init", f"-plugin-dir={OPENTOFU / 'plugins'}")
+    for receives, wanted in ((3, {"team": "billing", "old": "yes"}), (5, {"team": "shop", "cost center": "a/b"})):
+        service.environment |= {"TF_VAR_receives": str(receives), "TF_VAR_tags": json.dumps(wanted)}
+        tofu("apply", "-auto-approve")
+        assert "No changes." in tofu("plan")
+        assert tags(service.sqs, "jobs") == {"managed-by": "opentofu", **wanted}
+        assert json.loads(attributes(service.sqs, "jobs")["RedrivePolicy"])["maxReceiveCount"] == receives
+    tofu("destroy", "-auto-approve")
+    assert "QueueUrls" not in service.sqs.list_queues()

@@ -210,13 +210,11 @@ def test_delays_outlive_the_queues_creator_whose_other_paths_are_named(cluster, 
     app = cluster.user("write:orphan", "read:orphan", "read:orphan.sqs")
     cluster.user("write:orphan.sqs-delayed", name="stager")
     cluster.flotilla("user", "delete", "deployer")
-    for option in ("--dry-run", "--yes"):
-        warning = cluster.run("acl", "delete", "deployer", "--all", option).stderr
-        assert "from orphan.sqs to dead" in warning
-        assert "sqs-delayed" not in warning
+    preview, warning = (cluster.run("acl", "delete", "deployer", "--all", x).stderr for x in ("--dry-run", "--yes"))
     cluster.user()  # The broker then has the deletion too.
     app.send_message(QueueUrl="orphan", MessageBody="later", DelaySeconds=1)
     assert bodies(receive(app, "orphan")) == ["later"]
+    assert all("from orphan.sqs to dead" in text and "sqs-delayed" not in text for text in (preview, warning))
 
     # Without Write on the queue, a producer still depends on the owner.
     producer, errors = Producer(cluster.rdkafka(**cluster.sasl("stager", PASSWORD))), []

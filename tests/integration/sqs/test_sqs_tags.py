@@ -36,7 +36,7 @@ def test_tags_are_added_replaced_and_removed_and_die_with_the_queue(cluster, sqs
     assert tags(sqs, url) == {}
 
 
-def test_concurrent_changes_of_different_tags_all_take_effect(cluster, sqs):
+def test_concurrent_changes_of_different_tags_all_take_effect(sqs):
     url = sqs.create_queue(QueueName="busy")["QueueUrl"]
     wanted = {f"key{number}": "value" for number in range(40)}
     with ThreadPoolExecutor(10) as pool:
@@ -55,6 +55,21 @@ def test_tags_reach_amazons_limits_and_no_further(cluster, sqs):
     assert "KEY" in cluster.run("topic", "config", "full", "--set", 'flotilla.queue.sqs.tags=+"a":"b"').stderr
     assert tags(sqs, url) == LARGEST_TAGS
     assert "never" not in cluster.flotilla("topic", "list")
+
+
+@pytest.mark.ci
+def test_long_tags_have_a_common_limit_that_spares_short_ones(tmp_path):
+    longest = dict.fromkeys(LARGEST_TAGS, "ö" * 250)
+    setting = "flotilla.queue.sqs.tags=" + json.dumps(longest, ensure_ascii=False, separators=(",", ":"))[1:-1]
+    with SqsCluster(tmp_path / "cluster", 1, 1) as cluster:
+        sqs = cluster.sqs()
+        sqs.create_queue(QueueName="early", tags=longest)
+        for batch in range(12):
+            names = [f"filler-{batch}-{number}" for number in range(22)]
+            cluster.flotilla("topic", "create", *names, "--partitions", 1, "--config", setting)
+        assert "common limit of 8 MiB" in error_of(sqs.create_queue, QueueName="late", tags=longest)
+        sqs.create_queue(QueueName="late", tags={"team": "shop"})
+        sqs.untag_queue(QueueUrl="early", TagKeys=[next(iter(longest))])
 
 
 def test_a_redrive_policy_reads_back_with_the_region_and_account_that_it_was_given(sqs):
