@@ -2,27 +2,9 @@
  * come again until it finds that entry applied. */
 #include "proto/gen/redrive_calls.h"
 #include "broker/share/redrive.h"
+#include "broker/share/share_counts.h"
 
 enum { FINISHED_BITMAP_BYTES = 2048 };
-
-static int64_t count_unfinished(const struct share_partition *sp,
-                                const struct partition_facts *facts)
-{
-    int64_t start = (int64_t)facts->log_start_offset, end = (int64_t)facts->last_stable_offset;
-    const struct share_delivery *keeper = sp != NULL ? redrive_keeper(sp) : NULL;
-    if (keeper != NULL) {
-        const struct share_window *w = &keeper->window;
-        if (start < w->end_offset) start = w->end_offset;
-        return (int64_t)(share_window_unfinished(w) - w->moving_n) +
-               (end > start ? end - start : 0);
-    }
-    int64_t n = end - start;
-    for (size_t i = 0; sp != NULL && sp->redrive != NULL && i < sp->redrive->moved.ranges.n; i++) {
-        const struct share_range *r = &sp->redrive->moved.ranges.at[i];
-        n -= r->end_offset - (r->first_offset > start ? r->first_offset : start);
-    }
-    return n > 0 ? n : 0;
-}
 
 static enum kafka_error start(struct partition *p, const struct redrive_task *task)
 {
@@ -45,16 +27,16 @@ static enum kafka_error cancel(struct share_partition *sp, struct uuid id)
     return LEADER_REPLY_RETRY;
 }
 
-static struct buf *encode_reply(const struct share_partition *sp,
-                                const struct partition_facts *facts,
+static struct buf *encode_reply(const struct partition *p, const struct partition_facts *facts,
                                 const struct redrive_call *call)
 {
+    const struct share_partition *sp = partition_extension(p, EXTENSION_SHARE);
     struct redrive_task tasks[REDRIVE_TASKS_MAX];
     uint8_t finished[FINISHED_BITMAP_BYTES] = { 0 };
     bool wants_finished = call->action == REDRIVE_ACTION_FIND_FINISHED;
     struct redrive_reply reply = { .tasks.at = tasks,
                                    .end_offset = (int64_t)facts->last_stable_offset,
-                                   .unfinished = count_unfinished(sp, facts),
+                                   .unfinished = share_counts_dead_letters(p),
                                    .finished =
                                        slice_of(finished, wants_finished ? sizeof finished : 0) };
     const struct redrive *rd = sp != NULL ? sp->redrive : NULL;
@@ -91,8 +73,5 @@ void redrive_serve_call(void *service, struct partition *p, struct slice body,
         error = start(p, &call.task);
     else if (call.action == REDRIVE_ACTION_CANCEL)
         error = cancel(partition_extension(p, EXTENSION_SHARE), call.task.id);
-    leader_reply(caller, error,
-                 error == KAFKA_NONE
-                     ? encode_reply(partition_extension(p, EXTENSION_SHARE), &facts, &call)
-                     : NULL);
+    leader_reply(caller, error, error == KAFKA_NONE ? encode_reply(p, &facts, &call) : NULL);
 }

@@ -1,5 +1,6 @@
 #include "broker/share/share_counts.h"
 
+#include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 
 struct share_delivery *share_delivery_next(const struct partition *p,
@@ -76,8 +77,16 @@ struct share_counts share_counts_without_state(const struct partition *p)
 
 int64_t share_counts_dead_letters(const struct partition *p)
 {
-    const struct share_delivery *d = share_delivery_next(p, NULL);
-    bool finishes_in_group = partition_spec(p)->config.has_queue_retention && d != NULL &&
-                             share_delivery_next(p, d) == NULL;
-    return (finishes_in_group ? share_counts_of(d) : share_counts_without_state(p)).unfinished;
+    const struct share_partition *sp = partition_extension(p, EXTENSION_SHARE);
+    const struct share_delivery *keeper = sp != NULL ? redrive_keeper(sp) : NULL;
+    if (keeper != NULL)
+        return share_counts_of(keeper).unfinished - (int64_t)keeper->window.moving_n;
+    struct partition_facts facts;
+    partition_facts(p, &facts);
+    int64_t start = (int64_t)facts.log_start_offset, n = (int64_t)facts.last_stable_offset - start;
+    for (size_t i = 0; sp != NULL && sp->redrive != NULL && i < sp->redrive->moved.ranges.n; i++) {
+        const struct share_range *r = &sp->redrive->moved.ranges.at[i];
+        n -= r->end_offset - (r->first_offset > start ? r->first_offset : start);
+    }
+    return n > 0 ? n : 0;
 }

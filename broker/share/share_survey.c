@@ -228,6 +228,7 @@ void share_survey_init(struct share_delivery *d)
 {
     d->survey = (struct share_survey){ .reader = { .jobs = &d->owner->service->jobs,
                                                    .partition = d->owner->partition,
+                                                   .group_id = d->state->group_id,
                                                    .on_loaded = on_loaded },
                                        .dating_offset = -1,
                                        .oldest_offset = -1,

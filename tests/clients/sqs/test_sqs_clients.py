@@ -185,9 +185,10 @@ def test_amazons_cli_works_a_queue(service, origin):
 
 def test_symfony_messenger_creates_and_works_a_queue(service):
     key_id, secret = (service.environment[f"AWS_{name}"] for name in ("ACCESS_KEY_ID", "SECRET_ACCESS_KEY"))
-    options = urlencode({"access_key": key_id, "secret_key": secret, "sslmode": "disable", "wait_time": 2})
-    dsn = f"{service.endpoint.replace('http', 'sqs')}/symfony?{options}"
-    assert json.loads(output_of(service, "php", HERE / "messenger.php", dsn)) == {
+    options = urlencode({"access_key": key_id, "secret_key": secret, "wait_time": 2})
+    php = ("php", "-d", f"curl.cainfo={service.cluster.ca}", "-d", f"openssl.cafile={service.cluster.ca}")
+    dsn = f"{service.endpoint.replace('https', 'sqs')}/symfony?{options}"
+    assert json.loads(output_of(service, *php, HERE / "messenger.php", dsn)) == {
         "handled": ["<größe> & \r\n", "delayed"], "left": 0}
 
 
