@@ -148,9 +148,9 @@ def test_the_largest_message_and_the_headers_of_a_sign_on_proxy_pass(service):
     assert service.api.with_header("Cookie", "s=" + "a" * 44000).request("GET", "/topics").status == 200
 
 
-def output_of(service, *command):
+def output_of(service, *command, timeout=PATIENCE_S):
     return subprocess.run(list(map(str, command)), env=service.environment, stdout=subprocess.PIPE, text=True,
-                          check=True, timeout=PATIENCE_S).stdout
+                          check=True, timeout=timeout).stdout
 
 
 def test_sqs_consumer_extends_releases_and_deletes_messages(service):
@@ -194,14 +194,14 @@ def test_symfony_messenger_creates_and_works_a_queue(service):
 
 @pytest.mark.timeout(2400)
 def test_opentofu_applies_changes_and_destroys_queues_without_drift(service, tmp_path):
-    """The provider is slow to start, and polls for most of a minute after each change of a queue."""
+    """The provider is slow to start, and polls for 25 s after a change of a queue, and 2 min after a deletion."""
     if not (OPENTOFU / "bin/tofu").exists():
         pytest.skip("micromamba is missing, which installs OpenTofu")
     shutil.copy(HERE / "queues.tf", tmp_path)
     service.environment |= {"HOME": str(tmp_path), "TF_VAR_endpoint": service.endpoint}
 
     def tofu(*words):
-        return output_of(service, OPENTOFU / "bin/tofu", f"-chdir={tmp_path}", *words, "-no-color")
+        return output_of(service, OPENTOFU / "bin/tofu", f"-chdir={tmp_path}", *words, "-no-color", timeout=1200)
 
     tofu("init", f"-plugin-dir={OPENTOFU / 'plugins'}")
     for receives, wanted in ((3, {"team": "billing", "old": "yes"}), (5, {"team": "shop", "cost center": "a/b"})):
