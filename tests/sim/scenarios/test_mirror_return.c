@@ -107,7 +107,8 @@ TEST(default_that_differs_stops_the_return)
 static bool has_acl(struct served_cluster *c, const char *user, const char *topic)
 {
     struct sim_operator op = { c->f, .admin = c->admin };
-    return operator_runs(&op, "acl delete %s --operation read --topic %s --dry-run", user, topic) == 0;
+    return operator_runs(&op, "acl delete %s --operation read --topic %s --dry-run", user, topic) ==
+           0;
 }
 
 TEST(standby_that_was_created_again_follows_the_acls_of_its_earlier_mirror)
