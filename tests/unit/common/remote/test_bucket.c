@@ -83,8 +83,10 @@ static void open_member(struct member *m, const char *name)
                           .process = sim_process_new(f.sim, name, sim_disk_new(f.sim, NULL)),
                           .metrics = metrics_new() };
     sim_bucket_attach(f.store, m->process);
-    m->bucket = bucket_new(&(struct bucket_opts){ sim_process_env(m->process), &m->config,
-                                                  m->metrics, &m->cluster_id });
+    m->bucket = bucket_new(&(struct bucket_opts){ .env = sim_process_env(m->process),
+                                                  .config = &m->config,
+                                                  .metrics = m->metrics,
+                                                  .cluster_id = &m->cluster_id });
     bucket_set_leading(m->bucket, true);
     sim_run_for(f.sim, 1000);
 }
