@@ -93,15 +93,29 @@ static void assert_cuts_are_refused(const struct message_type *type, int16_t ver
     buf_unref(bytes);
 }
 
+/* The fixed first byte of some formats is beyond the drawn values. 0: there is none. */
+static uint8_t high_first_byte(const struct message_type *type, int16_t version)
+{
+    void *x = calloc(1, type->size_bytes);
+    type->init(x);
+    struct buf *b = encode(type, version, x);
+    uint8_t first = b->size_bytes > 0 && b->bytes[0] == 128 ? b->bytes[0] : 0;
+    buf_unref(b);
+    free(x);
+    return first;
+}
+
 /* Decodes drawn bytes until enough of them were messages. */
 static void try_message(const struct message_type *type, int16_t version,
                         void (*note)(const void *x))
 {
     struct rng rng = { .state = 1 };
     uint8_t bytes[DRAWN_BYTES];
+    uint8_t format = high_first_byte(type, version);
     int successes = 0;
     for (int i = 0; i < TRIES && successes < 10 * SUCCESSES_MIN; i++) {
         draw(&rng, bytes);
+        if (format != 0) bytes[0] = format;
         struct reader r = reader_of(slice_of(bytes, sizeof bytes));
         struct decoded first;
         if (decode(type, version, &r, &first)) {
