@@ -244,6 +244,7 @@ static enum status open_node(struct broker *b, struct err *err)
                          .host = control->advertised.host,
                          .port = control->advertised.port,
                          .remote = &c->remote,
+                         .controllers = &c->controllers,
                          .program = &b->program,
                          .owner = b,
                      },

@@ -257,6 +257,7 @@ static enum status open_node(struct controller *c, struct err *err)
     opts.program = &c->program;
     opts.owner = c;
     opts.remote = &c->config->remote;
+    opts.controllers = &c->config->controllers;
     enum status s = node_open(&c->node, &opts, err);
     return s == STATUS_OK ? node_security_open(&c->node, &c->config->security, err) : s;
 }

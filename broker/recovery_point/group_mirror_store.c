@@ -283,6 +283,7 @@ static bool is_current(const struct coordinator_opts *opts, const struct ledger_
            stored->leader_epoch == v->leader_epoch && slice_equal(stored->metadata, v->metadata) &&
            stored->is_provisional == v->is_provisional &&
            stored->source_offset == v->source_offset &&
+           !log_cuts_may_follow(stored, v->partition_term) &&
            v->commit_timestamp_ms - stored->commit_ms < opts->offsets_retention_ms / 2;
 }
 

@@ -1,5 +1,11 @@
 #include "common/node/heartbeat_writer.h"
 
+#include <ctype.h>
+#include <string.h>
+
+#include "common/base/crc32c.h"
+#include "common/base/host_port.h"
+#include "common/config/config.h"
 #include "common/node/node.h"
 #include "common/remote/owner_heartbeat.h"
 #include "common/rpc/hello.h"
@@ -14,9 +20,31 @@ static struct greeting own_run(const struct node *n)
     return greeting_of(&facts);
 }
 
+void heartbeat_note_controllers(struct node *n, const struct config_controllers *configured)
+{
+    for (size_t i = 0; i < configured->count; i++) {
+        char text[LIMIT_ADDRESS];
+        host_port_text(configured->item[i].address.host, configured->item[i].address.port, text);
+        for (char *at = text; *at != '\0'; at++) *at = (char)tolower((unsigned char)*at);
+        uint32_t hash = crc32c(0, text, strlen(text));
+        for (int shift = 0; shift < 32; shift += 8)
+            n->controller_hashes[n->controller_hashes_bytes++] = (uint8_t)(hash >> shift);
+    }
+}
+
+static bool shares_controller(const struct node *n, struct slice hashes)
+{
+    for (size_t i = 0; i + 4 <= hashes.n; i += 4)
+        for (size_t k = 0; k < n->controller_hashes_bytes; k += 4)
+            if (memcmp(hashes.at + i, n->controller_hashes + k, 4) == 0) return true;
+    return hashes.n == 0;
+}
+
 void heartbeat_name_writer(void *node, struct owner_heartbeat *beat)
 {
-    struct greeting own = own_run(node);
+    const struct node *n = node;
+    struct greeting own = own_run(n);
+    beat->controllers = slice_of(n->controller_hashes, n->controller_hashes_bytes);
     beat->node_id = own.process.node_id;
     beat->is_controller = own.process.role == PROCESS_CONTROLLER;
     beat->folder_id = own.folder_id;
@@ -26,7 +54,7 @@ void heartbeat_name_writer(void *node, struct owner_heartbeat *beat)
     beat->age_at_start = own.age_at_start;
 }
 
-bool heartbeat_knows_writer(void *node, const struct owner_heartbeat *beat)
+enum heartbeat_writer heartbeat_find_writer(void *node, const struct owner_heartbeat *beat)
 {
     const struct node *n = node;
     const struct greeting own = own_run(n);
@@ -39,11 +67,14 @@ bool heartbeat_knows_writer(void *node, const struct owner_heartbeat *beat)
         .age_at_start = beat->age_at_start,
     };
     const struct greeting *met = acquaintances_find(n->known, writer.process);
-    if (own.draw == writer.draw || (met != NULL && met->draw == writer.draw)) return true;
+    if (own.draw == writer.draw || (met != NULL && met->draw == writer.draw))
+        return HEARTBEAT_WRITER_KNOWN;
+    if (!shares_controller(n, beat->controllers)) return HEARTBEAT_WRITER_ELSEWHERE;
     const struct greeting *known = uuid_equal(own.folder_id, writer.folder_id)
                                        ? &own
                                        : acquaintances_latest_run(n->known, &writer);
     /* Another run with the same or a higher start counter is a sibling, however old it is. */
-    return known != NULL && (known->boot > writer.boot || known->draw == writer.draw) &&
-           !greeting_is_outdated(known, &writer);
+    bool remembers = known != NULL && (known->boot > writer.boot || known->draw == writer.draw) &&
+                     !greeting_is_outdated(known, &writer);
+    return remembers ? HEARTBEAT_WRITER_KNOWN : HEARTBEAT_WRITER_UNKNOWN;
 }

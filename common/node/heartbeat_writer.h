@@ -3,12 +3,14 @@
 #ifndef FLOTILLA_NODE_HEARTBEAT_WRITER_H
 #define FLOTILLA_NODE_HEARTBEAT_WRITER_H
 
-#include <stdbool.h>
+#include "common/remote/bucket_node.h"
 
-struct owner_heartbeat;
+struct config_controllers;
+struct node;
 
+/* A copy at other addresses has other controllers. A heartbeat has room only for their hashes. */
+void heartbeat_note_controllers(struct node *n, const struct config_controllers *configured);
 void heartbeat_name_writer(void *node, struct owner_heartbeat *beat);
-/* Whether this node has met the writer, or remembers it as it was when it wrote. */
-bool heartbeat_knows_writer(void *node, const struct owner_heartbeat *beat);
+enum heartbeat_writer heartbeat_find_writer(void *node, const struct owner_heartbeat *beat);
 
 #endif

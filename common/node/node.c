@@ -230,8 +230,9 @@ enum status node_open(struct node *n, const struct node_opts *opts, struct err *
                                                       .metrics = n->metrics,
                                                       .cluster_id = &n->identity.cluster_id,
                                                       .name_writer = heartbeat_name_writer,
-                                                      .knows_writer = heartbeat_knows_writer,
+                                                      .find_writer = heartbeat_find_writer,
                                                       .arg = n });
+    if (n->bucket != NULL) heartbeat_note_controllers(n, opts->controllers);
     n->witness = witness_new(n);
     n->check = directory_check_new(n);
     node_metrics_open(n);

@@ -65,6 +65,8 @@ struct node_program {
     void (*on_replicas_closed)(void *owner);
 };
 
+struct config_controllers;
+
 struct node_opts {
     struct env *env;
     struct process_id self;
@@ -78,7 +80,8 @@ struct node_opts {
     uint64_t scrub_every_ms; /* 0 = never */
     const char *host;        /* where others reach the control listener */
     uint16_t port;
-    const struct config_remote *remote; /* may be NULL */
+    const struct config_remote *remote;           /* may be NULL */
+    const struct config_controllers *controllers; /* needed with `remote` */
     const struct node_program *program;
     void *owner;
 };
@@ -104,6 +107,8 @@ struct node {
     void *owner;
     uint64_t failed_checks[NODE_CHECKS]; /* of Hello requests */
     char refusal[128];
+    uint8_t controller_hashes[4 * LIMIT_CONTROLLERS]; /* see heartbeat_writer.h */
+    size_t controller_hashes_bytes;
     struct journal *journal; /* NULL on a controller */
     struct reserve reserve;
     struct host_close host_closing;

@@ -14,6 +14,12 @@
 
 struct owner_heartbeat;
 
+enum heartbeat_writer {
+    HEARTBEAT_WRITER_KNOWN,     /* this node has met it, or remembers it as it was when it wrote */
+    HEARTBEAT_WRITER_UNKNOWN,   /* this node may run from an older snapshot */
+    HEARTBEAT_WRITER_ELSEWHERE, /* it shares no controller's address with this node */
+};
+
 struct bucket_opts {
     struct env *env; /* has an object_store */
     const struct config_remote *config;
@@ -21,7 +27,7 @@ struct bucket_opts {
     const struct uuid *cluster_id; /* read when needed; zero until the node has joined */
     /* A copy of the cluster has its id, so a heartbeat names its writer. Both are NULL in a tool. */
     void (*name_writer)(void *arg, struct owner_heartbeat *beat);
-    bool (*knows_writer)(void *arg, const struct owner_heartbeat *beat);
+    enum heartbeat_writer (*find_writer)(void *arg, const struct owner_heartbeat *beat);
     void *arg;
 };
 

@@ -11,6 +11,7 @@
  *
  * Before a process first takes its own cluster for the owner, it reads the heartbeat, because a copy of
  * the cluster has the same id. If it does not know the writer, the heartbeat must first stand still.
+ * A cluster at other addresses also needs the operator's claim.
  *
  * A failed request ends the check and leaves the known owner unchanged. */
 #include <inttypes.h>
@@ -150,23 +151,28 @@ static void on_writer_read(struct bucket_request *request, const struct bucket_r
         finish(b, result->outcome, result->message);
         return;
     }
-    c->is_original = result->outcome != BUCKET_OK || !owner_heartbeat_parse(result->body, &beat) ||
-                     !uuid_equal(beat.cluster_id, *b->opts.cluster_id) || beat.boot == 0 ||
-                     b->opts.knows_writer(b->opts.arg, &beat);
+    enum heartbeat_writer writer = HEARTBEAT_WRITER_KNOWN;
+    if (result->outcome == BUCKET_OK && owner_heartbeat_parse(result->body, &beat) &&
+        uuid_equal(beat.cluster_id, *b->opts.cluster_id) && beat.boot != 0)
+        writer = b->opts.find_writer(b->opts.arg, &beat);
+    bool needs_claim = writer == HEARTBEAT_WRITER_ELSEWHERE;
+    c->is_original = writer == HEARTBEAT_WRITER_KNOWN;
     if (!c->is_original) {
-        c->has_seen_rival |= c->watched_ms != 0 && beat.nonce != c->watched_nonce;
-        if (c->watched_ms == 0) c->watched_ms = now_ms;
+        bool has_changed = c->watched_ms != 0 && beat.nonce != c->watched_nonce;
+        if (has_changed || c->watched_ms == 0) c->watched_ms = now_ms;
         c->watched_nonce = beat.nonce;
-        c->is_original =
-            !c->has_seen_rival && now_ms - c->watched_ms > 2 * (uint64_t)beat.interval_ms;
+        c->has_seen_rival |= has_changed;
+        needs_claim |= c->has_seen_rival;
+        c->is_original = (!needs_claim || c->may_adopt) &&
+                         now_ms - c->watched_ms > 2 * (uint64_t)beat.interval_ms;
     }
     if (c->is_original)
         read_owner(b, c->number);
-    else if (c->has_seen_rival)
+    else if (needs_claim)
         finish(
             b, BUCKET_REJECTED,
-            "another copy of this cluster has been writing to the prefix, so this node does not; "
-            "remove `remote` from the copy, or restart this node once the other one is gone for good");
+            "another copy of this cluster was the last to write to the prefix, so this one does not; "
+            "if the cluster has moved here and the other copy is gone for good, run `flotilla remote claim`");
     else
         finish(b, BUCKET_UNAVAILABLE,
                "checking that no other copy of this cluster writes to the prefix");
@@ -176,7 +182,7 @@ static bool may_be_copy(const struct bucket *b, struct uuid owner)
 {
     const struct owner_check *c = &b->owner;
     return uuid_equal(owner, *b->opts.cluster_id) && !c->is_original && !c->has_put &&
-           c->known.ownership != BUCKET_OWNER_SELF && b->opts.knows_writer != NULL;
+           c->known.ownership != BUCKET_OWNER_SELF && b->opts.find_writer != NULL;
 }
 
 static void on_owner_read(struct bucket_request *request, const struct bucket_result *result)

@@ -396,7 +396,7 @@ static enum status adopt_prefix(struct bucket *bucket, struct restore_call *call
     if (ownership == BUCKET_OWNER_SELF || call->request->action != RESTORE_CLUSTER_ACTION_CLAIM)
         return STATUS_OK;
     bucket_adopt(bucket);
-    err_set(&call->err, "the prefix has no owner yet; see `flotilla remote status`");
+    err_set(&call->err, "this cluster does not own the prefix yet; see `flotilla remote status`");
     return STATUS_NOT_READY;
 }
 

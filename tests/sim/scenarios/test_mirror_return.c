@@ -208,6 +208,21 @@ TEST(copied_offset_is_limited_to_where_the_promoted_log_lost_its_end)
     assert_int_equal(mirror_offsets_read(STANDBY, "idle", "t", 0), 10);
 }
 
+TEST(copied_offset_returns_once_the_mirror_has_filled_a_shortened_log_again)
+{
+    copy_twenty_offsets(STANDBY);
+    mirror_offsets_commit(PRIMARY, "idle", "t", 0, 20);
+    EVENTUALLY(mirror_offsets_read(STANDBY, "idle", "t", 0) == 20);
+    for (int n = 2; n <= 3; n++) flotilla_kill(STANDBY->f, BROKER(n), SIM_POWER_LOSS);
+    flotilla_start(STANDBY->f, BROKER(1));
+    flotilla_run(STANDBY->f, PATIENCE_MS);
+    require(STANDBY, "partition recover t-0 --from 1 --force");
+    flotilla_start_all(STANDBY->f);
+    flotilla_settle(STANDBY->f, PATIENCE_MS);
+    await_end(STANDBY, "t", 20);
+    EVENTUALLY(mirror_offsets_read(STANDBY, "idle", "t", 0) == 20);
+}
+
 static void expect_return_to_save(int records)
 {
     require(STANDBY, RETURN);

@@ -100,15 +100,42 @@ TEST(a_copy_of_the_disks_deletes_nothing_in_the_bucket_of_its_original)
     assert_int_equal(health_of(HERE, CONTROLLER(1)).outcome, BUCKET_OK);
 }
 
-TEST(a_copy_of_the_disks_takes_the_place_of_a_lost_original)
+static bool owns_bucket(struct served_cluster *c, int node)
+{
+    return bucket_owner(flotilla_node(c->f, node)->bucket).ownership == BUCKET_OWNER_SELF;
+}
+
+TEST(a_copy_at_other_addresses_needs_a_claim_although_its_original_is_down)
 {
     begin_with_events("delete");
-    start_copy_of_disks(30000);
     kill_all(HERE);
-    kill_all(OTHER);
-    start_all(OTHER);
-    EVENTUALLY(bucket_owner(flotilla_node(OTHER->f, BROKER(1))->bucket).ownership ==
-               BUCKET_OWNER_SELF);
+    start_copy_of_disks(0);
+    for (int start = 0; start < 2; start++) {
+        flotilla_run(HERE->f, PATIENCE_MS);
+        assert_false(owns_bucket(OTHER, CONTROLLER(1)) || owns_bucket(OTHER, BROKER(1)));
+        kill_all(OTHER);
+        start_all(OTHER);
+    }
+    EVENTUALLY(restore_admin_ask(OTHER, RESTORE_CLUSTER_ACTION_CLAIM, &arena).state ==
+               RESTORE_CLUSTER_STATE_DONE);
+    EVENTUALLY(owns_bucket(OTHER, BROKER(1)));
+}
+
+TEST(a_cluster_that_returns_from_snapshots_at_its_addresses_needs_no_claim)
+{
+    begin_with_events("delete");
+    const int nodes[] = { CONTROLLER(1), BROKER(1) };
+    const struct flotilla_opts opts = story_options(1, 1);
+    struct flotilla *shelf = flotilla_new_beside(HERE->f, "shelf-", &opts);
+    for (int i = 0; i < 2; i++)
+        flotilla_restore_snapshot(shelf, nodes[i], flotilla_disk(HERE->f, nodes[i]));
+    flotilla_run(HERE->f, PATIENCE_MS);
+    kill_all(HERE);
+    for (int i = 0; i < 2; i++)
+        flotilla_restore_snapshot(HERE->f, nodes[i], flotilla_disk(shelf, nodes[i]));
+    start_all(HERE);
+    EVENTUALLY(owns_bucket(HERE, CONTROLLER(1)) && owns_bucket(HERE, BROKER(1)));
+    flotilla_free(shelf);
 }
 
 TEST(an_abandoned_restore_does_not_take_the_bucket_back_from_the_next_attempt)
