@@ -15,7 +15,7 @@ static void add_broker(struct problems *ps, const struct cluster_status_outdated
 {
     if (!problems_add(
             ps, PROBLEM_BROKER_OUTDATED, id,
-            "broker %s at %s neither votes nor serves: its data directory is an outdated copy", id,
+            "broker %s neither votes nor serves: its data directory at %s is an outdated copy", id,
             problems_copy(ps, o->address)))
         return;
     if (o->newer_copy >= 0) {

@@ -61,7 +61,8 @@ def sqs_client(endpoint: str, key_id: str = "test", secret: str = "test", ca: Pa
                attempts: int = 5) -> Any:
     """A boto3 client. It does not validate parameters, so that the server's checks can be tested."""
     assert urlsplit(endpoint).hostname in ("127.0.0.1", "localhost"), endpoint
-    with mock.patch.dict(os.environ, sdk_environment(), clear=True):
+    # Debian's awscli installs awscrt, with which the SDK would sign in native code.
+    with mock.patch.dict(os.environ, sdk_environment() | {"BOTO_DISABLE_CRT": "true"}, clear=True):
         session = _session()
         config = importlib.import_module("botocore.config").Config(
             retries={"total_max_attempts": attempts}, proxies={}, parameter_validation=False, read_timeout=120)
