@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/backlog_meter.h"
+#include "broker/partition/forwarded_batch.h"
 #include "broker/partition/partition_impl.h"
 
 /* Forwarded records and open transactions may fill this multiple of the limit. Otherwise producers
@@ -284,9 +285,16 @@ static bool is_begun_work(const struct partition *p, const struct record_batch *
             producers_state(p->producers, b->producer_id, &state) && state.txn_first_offset >= 0);
 }
 
+bool partition_queue_takes_new_work(struct partition *p)
+{
+    return !partition_queue_is_full(p) && !partition_queue_has_low_disk(p) &&
+           !insync_is_too_small(p);
+}
+
 static enum status admit(struct partition *p, struct partition_append *a)
 {
     if (!partition_queue_is_full(p) || is_repeat(p, &a->view)) return STATUS_OK;
+    if (forwarded_batch_is_redriven(&a->view)) return STATUS_OK;
     if (is_begun_work(p, &a->view) && !has_reached(p, BEGUN_WORK_LIMITS)) return STATUS_OK;
     a->reason =
         p->staged_limit_bytes > 0

@@ -40,6 +40,9 @@ enum status partition_admit_staged(struct partition *p, struct partition_append 
 bool partition_may_be_queue(const struct partition *p);
 /* Whether the backlog has reached retention.bytes. */
 bool partition_queue_is_full(struct partition *p);
+/* Whether the partition would take a producer's batch now: it is not full, no disk is low, and it has
+ * enough in-sync replicas. A redrive asks first, and its batches then pass the size limit. */
+bool partition_queue_takes_new_work(struct partition *p);
 /* The offset below which ordinary retention would delete the records, or a low disk needs their room. */
 uint64_t partition_queue_expired_offset(const struct partition *p);
 /* Whether keeping the record is a burden: it is older than retention.ms, or a disk is low. */
