@@ -91,7 +91,7 @@ static void advance(struct forward_sender *s, uint32_t next)
     build(s);
 }
 
-/* NULL after a pause was started. */
+/* NULL after a pause was started, or the sender has ended. */
 static const struct cluster_topic *find_target(struct forward_sender *s)
 {
     enum forward_wait wait;
@@ -99,6 +99,18 @@ static const struct cluster_topic *find_target(struct forward_sender *s)
     const struct forward_source *source = forwarder_source_of(s->forwarder, intent);
     const struct cluster_topic *t =
         forward_target_find(s->forwarder, source, intent->target, &wait);
+    const struct cluster *cluster = s->forwarder->opts.cluster;
+    uint64_t version;
+    if (source->target_id_of != NULL &&
+        cluster_topic_by_id(cluster, source->target_id_of(intent->context, &version)) == NULL) {
+        if (cluster_is_incomplete(cluster) || cluster_version(cluster) < version) {
+            pause_after(s, FORWARD_WAIT_TARGET_MISSING);
+        } else {
+            s->on_sent(s->arg, FORWARD_TARGET_DELETED);
+            sender_free(s);
+        }
+        return NULL;
+    }
     if (t == NULL)
         pause_after(s, wait);
     else if (cluster_partition(t, s->open->partition) == NULL)

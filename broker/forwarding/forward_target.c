@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "broker/forwarding/forwarder_impl.h"
-#include "broker/partition/forwarded_batch.h"
 #include "broker/partition/partition_queue.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
@@ -90,21 +89,6 @@ static bool is_disk_nearly_full(const struct forwarder *f)
            free_bytes < catalog_disk_to_leave(f->opts.catalog) / 2;
 }
 
-static enum kafka_error admit(const struct forwarder *f, struct partition *p,
-                              const struct record_batch *batch)
-{
-    if (is_disk_nearly_full(f)) return KAFKA_STORAGE_ERROR;
-    if (!forwarded_batch_is_redriven(batch)) return KAFKA_NONE;
-    struct partition_facts facts;
-    partition_facts(p, &facts);
-    if (!facts.is_serving) return LEADER_REPLY_RETRY;
-    struct slice addressee = forwarded_batch_addressee(batch);
-    if (addressee.n > 0 && !f->sources[EXTENSION_SHARE]->has_reader(p, addressee))
-        return KAFKA_INVALID_REQUEST;
-    /* A redrive is new work, so it gets no more room than a producer. */
-    return partition_queue_is_full(p) ? KAFKA_STORAGE_ERROR : KAFKA_NONE;
-}
-
 static void serve_batch(void *owner, struct partition *p, struct slice body,
                         struct leader_caller caller)
 {
@@ -117,9 +101,8 @@ static void serve_batch(void *owner, struct partition *p, struct slice body,
         leader_reply(caller, KAFKA_INVALID_REQUEST, NULL);
         return;
     }
-    enum kafka_error refusal = admit(f, p, &batch);
-    if (refusal != KAFKA_NONE) {
-        leader_reply(caller, refusal, NULL);
+    if (is_disk_nearly_full(f)) {
+        leader_reply(caller, KAFKA_STORAGE_ERROR, NULL);
         return;
     }
     struct forwarded_append *a = calloc(1, sizeof *a);

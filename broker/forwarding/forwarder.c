@@ -143,6 +143,14 @@ static bool tell_source(const struct lane *lane)
                            lane->target_end_offset);
 }
 
+static struct forward_entry last_entry_of(const struct lane *lane)
+{
+    struct slice target = slice_of_text(lane->target);
+    if (lane->target_end_offset == FORWARD_TARGET_DELETED)
+        return (struct forward_entry){ .kind = FORWARD_ENTRY_ABANDON, .abandon.target = target };
+    return (struct forward_entry){ .kind = FORWARD_ENTRY_CLOSE, .close.target = target };
+}
+
 static void lane_step(struct lane *lane)
 {
     struct forwarding *x = lane->forwarding;
@@ -154,9 +162,8 @@ static void lane_step(struct lane *lane)
             lane->sender =
                 forward_sender_start(x->forwarder, x->partition, &x->maps, open, on_sent, lane);
     } else if (lane->state == LANE_SENT && tell_source(lane)) {
-        struct forward_entry entry = { .kind = FORWARD_ENTRY_CLOSE };
+        struct forward_entry entry = last_entry_of(lane);
         struct proposal proposal = { .cb = NULL };
-        entry.close.target = slice_of_text(lane->target);
         if (propose(x, &entry, &proposal) != STATUS_OK) return;
         proposal_forget(&proposal);
         lane->state = LANE_IDLE;
@@ -326,13 +333,16 @@ static enum status apply_open(struct forwarding *x, struct forward_stored_intent
     return STATUS_OK;
 }
 
-static enum status apply_close(struct forwarding *x, struct slice target)
+static enum status apply_close(struct forwarding *x, const struct forward_entry *entry)
 {
-    struct open_intent *open = forward_state_find(&x->state, target);
+    bool is_abandoned = entry->kind == FORWARD_ENTRY_ABANDON;
+    struct open_intent *open =
+        forward_state_find(&x->state, is_abandoned ? entry->abandon.target : entry->close.target);
     if (open == NULL) return STATUS_MALFORMED;
     const struct forward_source *source = forwarder_source_of(x->forwarder, &open->intent);
     void *source_state = partition_extension(x->partition, open->intent.source);
-    if (source->done != NULL && source_state != NULL) source->done(source_state, &open->intent);
+    void (*end)(void *, const struct forward_intent *) = is_abandoned ? source->undo : source->done;
+    if (end != NULL && source_state != NULL) end(source_state, &open->intent);
     forward_state_remove(open);
     return STATUS_OK;
 }
@@ -347,7 +357,7 @@ static enum status apply_entry(void *state, const struct internal_batch *b, uint
     enum status s = reader_done(&r);
     if (s == STATUS_OK)
         s = entry.kind == FORWARD_ENTRY_OPEN ? apply_open(state, &entry.open.intent, b->term)
-                                             : apply_close(state, entry.close.target);
+                                             : apply_close(state, &entry);
     arena_close(&arena);
     return s;
 }

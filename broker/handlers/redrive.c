@@ -13,6 +13,7 @@
 #include "broker/handlers/target.h"
 #include "broker/metadata/cluster_mirrors.h"
 #include "common/base/feature_level.h"
+#include "common/config/staging_topic.h"
 #include "common/security/copy_path.h"
 
 enum { TIMEOUT_MS = 8000 };
@@ -280,6 +281,10 @@ static enum kafka_error check_start(struct redrive_rounds *x)
     const struct cluster_topic *t = cluster_topic_by_name(b->cluster, target);
     if (t == NULL)
         return refuse(x, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "The destination does not exist.");
+    if (t->is_internal || is_staging_topic(t->topic_id) ||
+        (t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED))
+        return refuse(x, KAFKA_INVALID_REQUEST,
+                      "The destination is an internal topic, a staging topic or a mirror's copy.");
     if (slice_equal(target, x->response.topic) || t->config.is_compacted || t->schemas != NULL)
         return refuse(x, KAFKA_INVALID_REQUEST,
                       "The destination must be another topic, without compaction and without "
@@ -293,6 +298,7 @@ static enum kafka_error check(struct redrive_rounds *x)
     const struct broker *b = broker_of(r);
     bool is_change = is_start_or_check(x) || x->q.action == REDRIVE_ACTION_CANCEL;
     enum acl_operation operation = is_change ? ACL_OP_READ : ACL_OP_DESCRIBE;
+    if (x->q.action == REDRIVE_ACTION_OFFER) return KAFKA_INVALID_REQUEST;
     bool is_group = resolve_name(x);
     if (is_group && !request_may_group(r, operation, x->q.name))
         return KAFKA_GROUP_AUTHORIZATION_FAILED;

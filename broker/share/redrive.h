@@ -20,7 +20,7 @@ struct redrive {
     struct redrive_task tasks[REDRIVE_TASKS_MAX]; /* oldest first; only the last can be running */
     struct buf *task_bytes[REDRIVE_TASKS_MAX];    /* which their slices point into */
     size_t tasks_n;
-    /* The offsets that redrives have taken, unless the topic is a queue. Only `ranges` is used. */
+    /* The offsets that redrives have moved, unless the topic is a queue. Only `ranges` is used. */
     struct share_group_state moved;
     struct redrive_run *run; /* the leader's progress in the running task; may be NULL */
 };
@@ -43,9 +43,12 @@ enum status redrive_load(struct share_partition *sp, struct slice bytes,
 /* Both return NULL if there is none. `rd` may be NULL. */
 struct redrive_task *redrive_find(struct redrive *rd, struct uuid id);
 struct redrive_task *redrive_running(struct redrive *rd);
-bool redrive_has_open_intent(const struct redrive *rd, struct uuid task_id);
+/* Of any task if the id is NULL. */
+bool redrive_has_open_intent(const struct redrive *rd, const struct uuid *task_id);
 /* The first offset from this one on that is not in `moved`. */
 int64_t redrive_first_unmoved(const struct share_partition *sp, int64_t offset);
+/* Those of the offsets in [from, end) that are not in `moved`. The caller closes the result. */
+struct offset_set redrive_unmoved(const struct share_partition *sp, uint64_t from, uint64_t end);
 /* As share_dead_letters_mover. */
 bool redrive_mover(struct slice encoded, struct slice *group_id, int64_t *generation);
 

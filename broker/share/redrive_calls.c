@@ -1,6 +1,7 @@
 /* Serves LEADER_CALL_REDRIVE. A call that starts or cancels a task proposes the entry, and is told to
  * come again until it finds that entry applied. */
 #include "proto/gen/redrive_calls.h"
+#include "broker/partition/partition_queue.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_counts.h"
 
@@ -27,6 +28,14 @@ static enum kafka_error cancel(struct share_partition *sp, struct uuid id)
     return LEADER_REPLY_RETRY;
 }
 
+static enum kafka_error consider_offer(struct partition *p, struct slice addressee)
+{
+    if (addressee.n > 0 && !share_reader_has_addressee(p, addressee))
+        return KAFKA_GROUP_ID_NOT_FOUND;
+    bool has_room = partition_check_writable(p) == STATUS_OK && partition_queue_takes_new_work(p);
+    return has_room ? KAFKA_NONE : KAFKA_STORAGE_ERROR;
+}
+
 static struct buf *encode_reply(const struct partition *p, const struct partition_facts *facts,
                                 const struct redrive_call *call)
 {
@@ -44,7 +53,7 @@ static struct buf *encode_reply(const struct partition *p, const struct partitio
         struct redrive_task *task = &tasks[reply.tasks.n++];
         *task = rd->tasks[i];
         task->owner = slice_of_text("");
-        if (task->status == REDRIVE_STATUS_CANCELLED && redrive_has_open_intent(rd, task->id))
+        if (task->status == REDRIVE_STATUS_CANCELLED && redrive_has_open_intent(rd, &task->id))
             task->status = REDRIVE_STATUS_CANCELLING;
     }
     for (size_t i = 0; sp != NULL && i < 8 * reply.finished.n; i++)
@@ -73,5 +82,8 @@ void redrive_serve_call(void *service, struct partition *p, struct slice body,
         error = start(p, &call.task);
     else if (call.action == REDRIVE_ACTION_CANCEL)
         error = cancel(partition_extension(p, EXTENSION_SHARE), call.task.id);
-    leader_reply(caller, error, error == KAFKA_NONE ? encode_reply(p, &facts, &call) : NULL);
+    else if (call.action == REDRIVE_ACTION_OFFER)
+        error = consider_offer(p, call.task.group_id);
+    bool has_body = error == KAFKA_NONE && call.action != REDRIVE_ACTION_OFFER;
+    leader_reply(caller, error, has_body ? encode_reply(p, &facts, &call) : NULL);
 }

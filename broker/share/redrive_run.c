@@ -1,7 +1,8 @@
 /* The leader's work on the running task of a partition:
  *
  * 1. Scan the next stretch of the log, up to the end that it had when the task began.
- * 2. Submit waiting dead letters that have one destination to the forwarder.
+ * 2. Offer waiting dead letters that have one destination to its leader. If that can take them, submit
+ *    them to the forwarder. An intent cannot be withdrawn, so a task waits for room without one.
  * 3. When that intent has closed, and the task's rate allows it, continue at step 2 or step 1.
  * 4. Propose the end of the task.
  *
@@ -13,9 +14,11 @@
 #include "broker/metadata/cluster_mirrors.h"
 #include "broker/share/redrive.h"
 #include "common/config/staging_topic.h"
+#include "proto/gen/redrive_calls.h"
 
 enum {
-    ITEMS_MAX = 1000, /* of one intent; a full target keeps so many waiting */
+    ITEMS_MAX = 1000, /* of one intent */
+    OFFER_TIMEOUT_MS = 2000,
     DOUBT_RETRY_MS = 5,
     RETRY_MS = 250,
     INTENTS_PER_SECOND = 5, /* of a task with a rate */
@@ -32,6 +35,10 @@ struct redrive_run {
     enum redrive_failure failure; /* the first */
     int64_t left;
     struct env_timer pause;
+    struct leader_call offer;
+    bool is_offering;
+    int64_t offered_offset; /* of the first letter of the offer; -1 once its reply is used */
+    enum kafka_error offer_error;
 };
 
 static const struct share_service_opts *opts_of(const struct redrive_run *run)
@@ -150,7 +157,7 @@ static enum redrive_failure check_target(const struct redrive_run *run,
                                   name))
         return REDRIVE_FAILURE_DENIED;
     const struct cluster_topic *t = cluster_topic_by_name(opts->cluster, name);
-    if (t == NULL || t->is_internal || is_staging_topic(t->topic_id) ||
+    if (t == NULL || t->partitions_n == 0 || t->is_internal || is_staging_topic(t->topic_id) ||
         !redrive_source.accepts_target(t) ||
         (t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED))
         return REDRIVE_FAILURE_TARGET_REFUSES;
@@ -159,6 +166,30 @@ static enum redrive_failure check_target(const struct redrive_run *run,
                       strcmp(cluster_group_config(opts->cluster, o->group_id)->dead_letter_topic,
                              partition_spec(run->owner->owner->partition)->topic) == 0;
     return has_reader ? REDRIVE_FAILURE_NONE : REDRIVE_FAILURE_NO_ORIGIN;
+}
+
+/* For letters that have passed check_target. */
+static const struct cluster_topic *topic_of(const struct redrive_run *run,
+                                            const struct redrive_task *task,
+                                            const struct dead_letter_origin *o)
+{
+    return cluster_topic_by_name(opts_of(run)->cluster, target_of(task, o));
+}
+
+static struct slice addressee_of(const struct redrive_run *run, const struct redrive_task *task,
+                                 const struct dead_letter_origin *o)
+{
+    if (task->destination.n > 0) return slice_of_text("");
+    bool is_queue = slice_equal_text(o->group_id, topic_of(run, task, o)->config.queue_group);
+    return is_queue ? slice_of_text(SHARE_ADDRESSEE_QUEUE) : o->group_id;
+}
+
+/* A record returns to its own partition, where the later records of its key are. */
+static int32_t partition_of(const struct redrive_run *run, const struct redrive_task *task,
+                            const struct dead_letter_origin *o)
+{
+    int32_t own = partition_spec(run->owner->owner->partition)->id.partition;
+    return (o->topic.n > 0 ? o->partition : own) % (int32_t)topic_of(run, task, o)->partitions_n;
 }
 
 /* The waiting letters of the scan that have the origin of the first. */
@@ -180,7 +211,12 @@ static void select_letters(struct redrive_run *run, const struct redrive_task *t
                         : INT64_MAX;
     for (size_t i = run->next; i < run->scan->n && out->n < max; i++) {
         struct redrive_letter *l = &run->scan->letters[i];
-        l->is_decided |= l->offset >= task->end_offset || !is_selected(task, &l->origin);
+        l->is_decided |= l->offset >= task->end_offset;
+        if (!l->is_decided && !is_selected(task, &l->origin)) {
+            l->is_decided = true;
+            run->left += l->origin.topic.n == 0 && /* it may be a job of the named queue */
+                         redrive_letter_state(sp, l->offset) != REDRIVE_LETTER_FINISHED;
+        }
         if (l->is_decided || (out->n > 0 && !have_one_origin(out->origin, &l->origin))) continue;
         enum redrive_letter_state state = redrive_letter_state(sp, l->offset);
         out->is_in_doubt |= state == REDRIVE_LETTER_IN_DOUBT;
@@ -213,10 +249,13 @@ static struct buf *encode_context(const struct share_partition *sp, const struct
                                   const struct dead_letter_origin *origin)
 {
     const struct share_delivery *keeper = redrive_keeper(sp);
+    const struct redrive_run *run = sp->redrive->run;
     struct redrive_intent context = {
         .task_id = task->id,
         .owner = task->owner,
-        .addressee = task->destination.n > 0 ? slice_of_text("") : origin->group_id,
+        .addressee = addressee_of(run, task, origin),
+        .target_id = topic_of(run, task, origin)->topic_id,
+        .metadata_version = cluster_version(opts_of(run)->cluster),
         .keeper = keeper != NULL ? keeper->state->group_id : slice_of_text(""),
         .generation = keeper != NULL ? keeper->state->generation : 0,
         .is_recorded = queue_group_of(sp).n == 0,
@@ -227,7 +266,6 @@ static struct buf *encode_context(const struct share_partition *sp, const struct
     return writer_finish_buf(&w);
 }
 
-/* A record returns to its own partition, where the later records of its key are. */
 static bool submit(struct share_partition *sp, const struct redrive_task *task,
                    const struct selection *s)
 {
@@ -245,7 +283,7 @@ static bool submit(struct share_partition *sp, const struct redrive_task *task,
                                      .context = buf_slice(context),
                                      .items = items,
                                      .n = s->n };
-    if (s->origin->topic.n > 0) intent.partition = &s->origin->partition;
+    intent.partition = &sp->redrive->run->offer.partition;
     bool is_submitted = forwarder_submit(sp->partition, &intent);
     buf_unref(context);
     for (uint32_t i = 0; is_submitted && keeper != NULL && i < s->n; i++)
@@ -265,6 +303,37 @@ static bool owner_may_take(const struct redrive_run *run, const struct redrive_t
                                      keeper->state->group_id));
 }
 
+static void on_offered(struct leader_call *call, enum kafka_error error, struct slice reply)
+{
+    struct redrive_run *run = CONTAINER_OF(call, struct redrive_run, offer);
+    run->is_offering = false;
+    run->offer_error = error;
+    redrive_step(run->owner);
+}
+
+/* Returns true if the target has just replied to the offer of these letters, and else makes it. */
+static bool offer(struct redrive_run *run, const struct redrive_task *task,
+                  const struct selection *s)
+{
+    struct uuid topic_id = topic_of(run, task, s->origin)->topic_id;
+    if (run->offered_offset == s->letters[0]->offset && uuid_equal(run->offer.topic_id, topic_id))
+        return true;
+    struct redrive_call body = { .action = REDRIVE_ACTION_OFFER, .task = *task };
+    body.task.group_id = addressee_of(run, task, s->origin);
+    struct writer w;
+    writer_init(&w, NULL);
+    redrive_call_encode(&w, 0, &body);
+    run->offer = (struct leader_call){ .kind = LEADER_CALL_REDRIVE,
+                                       .topic_id = topic_id,
+                                       .partition = partition_of(run, task, s->origin),
+                                       .timeout_ms = OFFER_TIMEOUT_MS,
+                                       .cb = on_offered };
+    run->is_offering = true;
+    run->offered_offset = s->letters[0]->offset;
+    leader_call_start(opts_of(run)->channel, &run->offer, writer_finish_buf(&w));
+    return false;
+}
+
 static void move_letters(struct redrive_run *run, const struct redrive_task *task)
 {
     int64_t partitions = task->busy_partitions > 0 ? task->busy_partitions : 1;
@@ -273,11 +342,16 @@ static void move_letters(struct redrive_run *run, const struct redrive_task *tas
     struct selection s = { .origin = NULL };
     select_letters(run, task, (uint32_t)(max < ITEMS_MAX ? max : ITEMS_MAX), &s);
     uint64_t pause_ms = s.n == 0 && s.is_in_doubt ? DOUBT_RETRY_MS : 0;
+    if (s.n > 0 && s.failure == REDRIVE_FAILURE_NONE) {
+        if (!offer(run, task, &s)) return;
+        if (run->offer_error == KAFKA_GROUP_ID_NOT_FOUND) s.failure = REDRIVE_FAILURE_NO_ORIGIN;
+    }
+    run->offered_offset = -1;
     if (s.failure != REDRIVE_FAILURE_NONE) {
         run->left += s.n;
         if (run->failure == REDRIVE_FAILURE_NONE) run->failure = s.failure;
     } else if (s.n > 0) {
-        run->is_submitted = submit(run->owner->owner, task, &s);
+        run->is_submitted = run->offer_error == KAFKA_NONE && submit(run->owner->owner, task, &s);
         if (!run->is_submitted) s.n = 0;
         if (!run->is_submitted) pause_ms = RETRY_MS;
         if (run->is_submitted && rate > 0) pause_ms = (uint64_t)(partitions * s.n * 1000 / rate);
@@ -323,6 +397,7 @@ void redrive_stop(struct redrive *rd)
 {
     if (rd->run == NULL) return;
     env_timer_stop(opts_of(rd->run)->env, &rd->run->pause);
+    if (rd->run->is_offering) leader_call_cancel(&rd->run->offer);
     redrive_scan_free(rd->run->scan);
     free(rd->run);
     rd->run = NULL;
@@ -349,18 +424,18 @@ void redrive_step(struct redrive *rd)
     if (rd->run == NULL) {
         rd->run = malloc(sizeof *rd->run);
         ASSERT(rd->run != NULL);
-        *rd->run = (struct redrive_run){ .owner = rd, .task_id = task->id };
+        *rd->run = (struct redrive_run){ .owner = rd, .task_id = task->id, .offered_offset = -1 };
     }
     struct redrive_run *run = rd->run;
-    if (run->is_ending || run->is_submitted || env_timer_is_running(&run->pause) ||
-        (run->scan != NULL && run->scan->is_loading))
+    if (run->is_ending || run->is_submitted || run->is_offering ||
+        env_timer_is_running(&run->pause) || (run->scan != NULL && run->scan->is_loading))
         return;
     if (redrive_keeper(sp) != NULL) share_delivery_expire(redrive_keeper(sp));
     if (partition_check_writable(sp->partition) == STATUS_DENIED)
         end_task(run, *task, REDRIVE_FAILURE_MIRRORED);
     else if (!is_ready(run))
         pause_for(run, RETRY_MS);
-    else if (redrive_has_open_intent(rd, task->id))
+    else if (redrive_has_open_intent(rd, NULL))
         return;
     else if (run->scan == NULL || run->next == run->scan->n)
         scan_next(run, task);

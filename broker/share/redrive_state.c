@@ -120,6 +120,18 @@ int64_t redrive_first_unmoved(const struct share_partition *sp, int64_t offset)
     return range != NULL ? range->end_offset : offset;
 }
 
+struct offset_set redrive_unmoved(const struct share_partition *sp, uint64_t from, uint64_t end)
+{
+    struct offset_set moved = { 0 };
+    for (size_t i = 0; sp->redrive != NULL && i < sp->redrive->moved.ranges.n; i++) {
+        const struct share_range *r = &sp->redrive->moved.ranges.at[i];
+        offset_set_append(&moved, (uint64_t)r->first_offset, (uint64_t)r->end_offset);
+    }
+    struct offset_set unmoved = offset_set_complement(&moved, from, end);
+    offset_set_close(&moved);
+    return unmoved;
+}
+
 /* ---- intents ---- */
 
 static bool decode_context(struct slice encoded, struct redrive_intent *out)
@@ -147,12 +159,12 @@ bool redrive_mover(struct slice encoded, struct slice *group_id, int64_t *genera
     return context.keeper.n > 0;
 }
 
-bool redrive_has_open_intent(const struct redrive *rd, struct uuid task_id)
+bool redrive_has_open_intent(const struct redrive *rd, const struct uuid *task_id)
 {
     const struct partition *p = rd->owner->partition;
     for (const struct open_intent *o = NULL; (o = forwarder_next_open(p, o)) != NULL;)
         if (o->intent.source == EXTENSION_SHARE && redrive_has_format(o->intent.context) &&
-            uuid_equal(context_of(o->intent.context).task_id, task_id))
+            (task_id == NULL || uuid_equal(context_of(o->intent.context).task_id, *task_id)))
             return true;
     return false;
 }
@@ -175,7 +187,6 @@ static enum status take(void *state, struct forward_intent *intent, int64_t time
         struct share_delivery *d = share_partition_delivery(sp, context.keeper);
         if (d != NULL) share_moves_mark(d, intent);
     }
-    if (context.is_recorded) add_moved(rd, intent);
     return STATUS_OK;
 }
 
@@ -185,7 +196,24 @@ static void done(void *state, const struct forward_intent *intent)
     struct redrive_intent context = context_of(intent->context);
     struct redrive_task *task = redrive_find(sp->redrive, context.task_id);
     if (task != NULL) task->moved += intent->n;
+    if (context.is_recorded) add_moved(sp->redrive, intent);
     if (context.keeper.n > 0) share_moves_finish(sp, context.keeper, context.generation, intent);
+}
+
+/* The task scans again, because it has passed these dead letters. */
+static void undo(void *state, const struct forward_intent *intent)
+{
+    struct share_partition *sp = state;
+    struct redrive_intent context = context_of(intent->context);
+    if (context.keeper.n > 0) share_moves_undo(sp, context.keeper, context.generation, intent);
+    redrive_stop(sp->redrive);
+}
+
+static struct uuid target_id_of(struct slice encoded, uint64_t *metadata_version)
+{
+    struct redrive_intent context = context_of(encoded);
+    *metadata_version = context.metadata_version;
+    return context.target_id;
 }
 
 static bool compose(struct forward_copy *copy)
@@ -207,6 +235,8 @@ static struct slice owner_of(struct slice context)
 const struct forward_source redrive_source = {
     .take = take,
     .done = done,
+    .undo = undo,
+    .target_id_of = target_id_of,
     .compose = compose,
     .accepts_target = accepts_target,
     .owner_of = owner_of,

@@ -28,7 +28,7 @@ static void note_addressee(struct share_chunk *c, const struct share_chunk_sourc
     struct record_batch b = batch_at(c, i);
     if (c->is_foreign == NULL) c->is_foreign = calloc(source->entries_n, sizeof *c->is_foreign);
     ASSERT(c->is_foreign != NULL);
-    c->is_foreign[i] = !slice_equal(forwarded_batch_addressee(&b), source->group_id);
+    c->is_foreign[i] = source->is_foreign(source->reader, forwarded_batch_addressee(&b));
 }
 
 struct share_chunk *share_chunk_new(const struct share_chunk_source *source)
@@ -44,7 +44,8 @@ struct share_chunk *share_chunk_new(const struct share_chunk_source *source)
     for (; c->batches_n < source->entries_n; c->batches_n++) {
         c->batches[c->batches_n] = source->entries[c->batches_n].piece;
         buf_ref(c->batches[c->batches_n].buf);
-        if (source->group_id.n > 0 && forwarded_batch_is_addressed(c->batches[c->batches_n].slice))
+        if (source->is_foreign != NULL &&
+            forwarded_batch_is_addressed(c->batches[c->batches_n].slice))
             note_addressee(c, source, c->batches_n);
     }
     for (; c->aborted_n < source->aborted_n; c->aborted_n++)

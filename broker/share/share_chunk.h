@@ -33,7 +33,9 @@ struct share_chunk {
 
 struct share_chunk_source {
     int64_t first_offset;
-    struct slice group_id; /* of the reader, which skips what a redrive has sent to another group */
+    /* Optional. Whether the reader skips what a redrive has sent to this addressee. */
+    bool (*is_foreign)(const void *reader, struct slice addressee);
+    const void *reader;
     const struct entry *entries; /* at least one, and the first ends after first_offset */
     size_t entries_n;
     const struct aborted_txn *aborted;

@@ -83,10 +83,16 @@ int64_t share_counts_dead_letters(const struct partition *p)
         return share_counts_of(keeper).unfinished - (int64_t)keeper->window.moving_n;
     struct partition_facts facts;
     partition_facts(p, &facts);
-    int64_t start = (int64_t)facts.log_start_offset, n = (int64_t)facts.last_stable_offset - start;
-    for (size_t i = 0; sp != NULL && sp->redrive != NULL && i < sp->redrive->moved.ranges.n; i++) {
-        const struct share_range *r = &sp->redrive->moved.ranges.at[i];
-        n -= r->end_offset - (r->first_offset > start ? r->first_offset : start);
-    }
-    return n > 0 ? n : 0;
+    uint64_t start = facts.log_start_offset, end = facts.last_stable_offset, n = 0;
+    if (sp == NULL) return (int64_t)(end - start);
+    struct offset_set unmoved = redrive_unmoved(sp, start, end), unfinished = { 0 };
+    if (partition_spec(p)->config.has_queue_retention)
+        share_discard_add_unfinished(sp, &unfinished);
+    else
+        offset_set_append(&unfinished, start, end);
+    for (size_t i = 0; i < unmoved.n; i++)
+        n += offset_set_count(&unfinished, unmoved.at[i].first, unmoved.at[i].end);
+    offset_set_close(&unmoved);
+    offset_set_close(&unfinished);
+    return (int64_t)n;
 }

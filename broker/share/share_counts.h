@@ -44,7 +44,8 @@ struct share_counts share_counts_of(const struct share_delivery *d);
 /* For a group that has no state in the partition yet, and will start at the log start offset. */
 struct share_counts share_counts_without_state(const struct partition *p);
 /* The dead letters that a partition holds. They finish in its queue's group, or in the only group under
- * queue retention. Otherwise every record counts that no redrive has taken. */
+ * queue retention. Otherwise every record counts that no redrive has moved, except for those that all
+ * groups have finished under queue retention. */
 int64_t share_counts_dead_letters(const struct partition *p);
 
 #endif

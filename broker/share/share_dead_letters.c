@@ -262,11 +262,6 @@ static const struct forward_source *variant_of(struct slice context)
     return redrive_has_format(context) ? &redrive_source : &share_dead_letter_source;
 }
 
-static bool has_reader(const struct partition *p, struct slice group_id)
-{
-    return share_is_queue_group(p, group_id) || share_delivery_find(p, group_id) != NULL;
-}
-
 const struct forward_source share_dead_letter_source = {
     .take = take,
     .done = done,
@@ -275,5 +270,4 @@ const struct forward_source share_dead_letter_source = {
     .accepts_target = accepts_target,
     .group_of = group_of,
     .variant_of = variant_of,
-    .has_reader = has_reader,
 };

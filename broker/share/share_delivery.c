@@ -312,7 +312,8 @@ void share_delivery_free(struct share_delivery *d)
 
 /* ---- retention ---- */
 
-/* A record that is acquired or archiving stays, because it can still finish without the log. */
+/* A record that is acquired or archiving stays, because it can still finish without the log. A lease
+ * ends, because the deletion of a finished record succeeds too. */
 static void expire_below(struct share_delivery *d, int64_t log_start_offset)
 {
     struct share_window *w = &d->window;
@@ -320,7 +321,9 @@ static void expire_below(struct share_delivery *d, int64_t log_start_offset)
     size_t at = share_window_search(w, d->expired_offset);
     for (; at < w->n && w->records[at].offset < log_start_offset; at++) {
         struct share_record *r = &w->records[at];
-        if (r->phase != SHARE_AVAILABLE && r->phase != SHARE_BACKING_OFF) continue;
+        if (r->phase != SHARE_AVAILABLE && r->phase != SHARE_BACKING_OFF &&
+            r->phase != SHARE_LEASED)
+            continue;
         share_delivery_finish(d, r);
         expired++;
     }

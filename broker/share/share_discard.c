@@ -1,5 +1,6 @@
 #include "broker/share/share_discard.h"
 
+#include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 #include "common/base/feature_level.h"
 
@@ -39,8 +40,13 @@ static void add_group(const struct share_delivery *d, struct offset_set *out)
 void share_discard_add_unfinished(const struct share_partition *sp, struct offset_set *out)
 {
     struct share_holder holder = share_retention_holder(sp);
-    if (holder.group_id.n == 0 || share_partition_delivery(sp, holder.group_id) == NULL)
+    if (holder.group_id.n == 0) {
+        struct offset_set unmoved = redrive_unmoved(sp, holder.offset, UINT64_MAX);
+        offset_set_add_all(out, &unmoved);
+        offset_set_close(&unmoved);
+    } else if (share_partition_delivery(sp, holder.group_id) == NULL) {
         add_from(out, holder.offset);
+    }
     for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
         add_group(d, out);
     add_from(out, share_writer_lowest_reset_offset(&sp->writer));

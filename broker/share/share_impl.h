@@ -234,6 +234,9 @@ void share_moves_restore(struct share_partition *sp);
 /* The target has committed the copies. */
 void share_moves_finish(struct share_partition *sp, struct slice group_id, int64_t generation,
                         const struct forward_intent *intent);
+/* The target has been deleted, so the records are available again. */
+void share_moves_undo(struct share_partition *sp, struct slice group_id, int64_t generation,
+                      const struct forward_intent *intent);
 
 /* share_calls.c: the handler of LEADER_CALL_SHARE */
 void share_serve_call(void *service, struct partition *p, struct slice body,

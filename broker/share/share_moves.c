@@ -65,8 +65,8 @@ void share_moves_restore(struct share_partition *sp)
 
 /* A purge or a deletion may have finished a record meanwhile. If that has yet to commit, the record is
  * being written, and leaves the window with that entry. */
-void share_moves_finish(struct share_partition *sp, struct slice group_id, int64_t generation,
-                        const struct forward_intent *intent)
+static void end_moves(struct share_partition *sp, struct slice group_id, int64_t generation,
+                      const struct forward_intent *intent, enum share_outcome outcome)
 {
     const struct share_group_state *g = share_state_find(&sp->state, group_id);
     if (g == NULL || g->generation != generation) return;
@@ -76,15 +76,33 @@ void share_moves_finish(struct share_partition *sp, struct slice group_id, int64
         int64_t offset = (int64_t)intent->items[i].offset;
         const struct share_range *range = share_group_range_at(g, offset);
         if (range == NULL || !share_outcome_is_archiving(range->outcome)) continue;
-        share_ranges_append(&ranges, range_of(&intent->items[i], SHARE_OUTCOME_FINISHED));
+        share_ranges_append(&ranges, range_of(&intent->items[i], outcome));
         if (d == NULL) continue;
         struct share_record *r = share_window_find(&d->window, offset);
         ASSERT(r != NULL && (r->phase == SHARE_ARCHIVING || r->phase == SHARE_WRITING));
-        if (r->phase == SHARE_ARCHIVING) share_window_move(&d->window, r, SHARE_FINISHED);
+        if (r->phase != SHARE_ARCHIVING) continue;
+        if (outcome == SHARE_OUTCOME_FINISHED) {
+            share_window_move(&d->window, r, SHARE_FINISHED);
+        } else {
+            share_window_move(&d->window, r, SHARE_WRITING); /* the only way out of archiving */
+            share_delivery_make_available(d, r);
+        }
     }
     struct share_change change = update_of(group_id, generation, &ranges);
     ASSERT(share_change_is_valid(&change));
     (void)share_state_apply(&sp->state, &change, 0);
     free(ranges.at);
     if (d != NULL) share_window_tidy(&d->window);
+}
+
+void share_moves_finish(struct share_partition *sp, struct slice group_id, int64_t generation,
+                        const struct forward_intent *intent)
+{
+    end_moves(sp, group_id, generation, intent, SHARE_OUTCOME_FINISHED);
+}
+
+void share_moves_undo(struct share_partition *sp, struct slice group_id, int64_t generation,
+                      const struct forward_intent *intent)
+{
+    end_moves(sp, group_id, generation, intent, SHARE_OUTCOME_AVAILABLE);
 }

@@ -8,6 +8,7 @@
 #include "broker/share/share_reader.h"
 
 #include "broker/partition/partition_remote.h"
+#include "broker/share/share_impl.h"
 
 #include <stdlib.h>
 
@@ -23,6 +24,26 @@ struct share_load {
 };
 
 /* ---- the cache ---- */
+
+static struct slice group_of_addressee(const struct partition *p, struct slice addressee)
+{
+    bool is_queue = slice_equal_text(addressee, SHARE_ADDRESSEE_QUEUE);
+    return is_queue ? slice_of_text(partition_spec(p)->config.queue_group) : addressee;
+}
+
+bool share_reader_has_addressee(const struct partition *p, struct slice addressee)
+{
+    struct slice group_id = group_of_addressee(p, addressee);
+    return share_is_queue_group(p, group_id) || share_delivery_find(p, group_id) != NULL;
+}
+
+/* A record whose group is gone is for every share group, because it would otherwise be lost. */
+static bool is_foreign(const void *reader, struct slice addressee)
+{
+    const struct share_reader *r = reader;
+    return !slice_equal(group_of_addressee(r->partition, addressee), r->group_id) &&
+           share_reader_has_addressee(r->partition, addressee);
+}
 
 void share_reader_drop_chunks(struct share_reader *r)
 {
@@ -114,7 +135,8 @@ static enum status index_entries(struct share_load *load, enum status read_resul
     if (read_result == STATUS_OK && load->reader != NULL)
         load->chunk = share_chunk_new(&(struct share_chunk_source){
             .first_offset = load->wanted.offset,
-            .group_id = load->reader->group_id,
+            .is_foreign = is_foreign,
+            .reader = load->reader,
             .entries = read->entries.entries,
             .entries_n = read->entries.n,
             .aborted = read->aborted.rows,

@@ -52,4 +52,9 @@ static inline bool share_reader_is_loading(const struct share_reader *r)
     return r->load != NULL;
 }
 
+/* The addressee of a redriven record that is for the topic's queue group, whatever its name is. */
+#define SHARE_ADDRESSEE_QUEUE TOPIC_QUEUE_GROUP
+/* At the leader: whether the group that a redriven record names reads the partition. */
+bool share_reader_has_addressee(const struct partition *p, struct slice addressee);
+
 #endif

@@ -82,15 +82,13 @@ def test_a_task_that_waits_for_a_full_queue_excludes_another_and_can_be_cancelle
     assert task.items() >= (request | {"Status": "RUNNING", "TaskHandle": handle,
                                        "ApproximateNumberOfMessagesToMove": 3}).items()
     assert "already a task running" in error_of(sqs.start_message_move_task, **request)
-    eventually("the first message is on its way", lambda: counts(sqs, "slow-dead") == (2, 1, 0), 60)
     assert sqs.cancel_message_move_task(TaskHandle=handle)["ApproximateNumberOfMessagesMoved"] == 0
-    cluster.flotilla("topic", "config", "elsewhere", "--set", "retention.bytes=-1")
     task = ended_task(sqs, "slow-dead")
-    assert (task["Status"], task["ApproximateNumberOfMessagesMoved"]) == ("CANCELLED", 1)
-    assert counts(sqs, "slow-dead") == (2, 0, 0)
+    assert (task["Status"], task["ApproximateNumberOfMessagesMoved"]) == ("CANCELLED", 0)
+    assert counts(sqs, "slow-dead") == (3, 0, 0)
 
 
-def test_a_message_without_a_source_stays_and_fails_the_task(sqs):
+def test_a_message_without_a_source_stays_and_fails_the_task(cluster, sqs):
     create(sqs, "mixed-dead", "mixed")
     sqs.send_message(QueueUrl="mixed-dead", MessageBody="direct")
     fail(sqs, "mixed", "mixed-dead", "job")
@@ -98,10 +96,12 @@ def test_a_message_without_a_source_stays_and_fails_the_task(sqs):
     task = ended_task(sqs, "mixed-dead")
     assert task["Status"] == "FAILED"
     assert "Name a destination" in task["FailureReason"]
+    unmoved = cluster.run("queue", "redrive", "mixed", "--yes")
+    assert (unmoved.returncode, "no known source" in unmoved.stderr) == (1, True)
     sqs.start_message_move_task(SourceArn=arn("mixed-dead"), DestinationArn=arn("mixed"))
     assert bodies(receive(sqs, "mixed", 2)) == ["direct", "job"]
     tasks = sqs.list_message_move_tasks(SourceArn=arn("mixed-dead"), MaxResults=10)["Results"]
-    assert ["DestinationArn" in task for task in tasks] == [True, False]
+    assert ["DestinationArn" in task for task in tasks] == [True, False, False]
 
 
 def test_bad_requests_name_their_cause(sqs):
@@ -120,6 +120,24 @@ def test_bad_requests_name_their_cause(sqs):
     ]:
         assert expected in error_of(operation, **parameters)
     assert not sqs.list_message_move_tasks(**source)["Results"]
+
+
+def test_a_dry_run_refuses_a_staging_topic_as_its_destination(cluster, sqs):
+    create(sqs, "dry-dead", "dry")
+    cluster.flotilla("topic", "create", "dry-later", "--config", "flotilla.deliver.to=dry", "--wait")
+    refused = cluster.run("queue", "redrive", "dry", "--to", "dry-later", "--dry-run")
+    assert refused.returncode != 0
+    assert "staging topic" in refused.stderr
+
+
+def test_a_message_in_flight_finishes_when_it_leaves_the_log(cluster, sqs):
+    sqs.create_queue(QueueName="gone")
+    sqs.send_message(QueueUrl="gone", MessageBody="job")
+    (message,) = receive(sqs, "gone")
+    sqs.change_message_visibility(QueueUrl="gone", ReceiptHandle=message["ReceiptHandle"], VisibilityTimeout=900)
+    cluster.flotilla("topic", "trim", "gone", "--to", "end", "--yes")
+    eventually("it no longer counts", lambda: counts(sqs, "gone") == (0, 0, 0), 60)
+    sqs.delete_message(QueueUrl="gone", ReceiptHandle=message["ReceiptHandle"])
 
 
 def test_the_cli_skips_purged_deleted_and_redriven_dead_letters(cluster, sqs):

@@ -74,14 +74,18 @@ static void kill_leader(struct scene *s, const char *topic)
     flotilla_settle(s->f, SETTLE_MS);
 }
 
+static struct partition *partition_at_leader(struct scene *s, const char *topic)
+{
+    struct uuid id = share_admin_topic_id(s->k, topic);
+    return catalog_find(flotilla_broker(s->f, leader_of(s, topic, 0))->catalog, id, 0,
+                        CATALOG_ANY_RAFT_GROUP);
+}
+
 static uint64_t log_start_of(struct scene *s, const char *topic)
 {
     struct partition_facts facts;
     flotilla_run(s->f, SEVERAL_CHECKS_MS);
-    struct uuid id = share_admin_topic_id(s->k, topic);
-    partition_facts(catalog_find(flotilla_broker(s->f, leader_of(s, topic, 0))->catalog, id, 0,
-                                 CATALOG_ANY_RAFT_GROUP),
-                    &facts);
+    partition_facts(partition_at_leader(s, topic), &facts);
     return facts.log_start_offset;
 }
 
@@ -266,6 +270,150 @@ TEST(a_redrive_waits_for_a_full_target_and_continues_at_the_next_leader)
     ack(&a, 2, "A");
     assert_int_equal(log_start_of(s, "dlq.t"), 2);
     assert_string_equal(take(&a), "3-4x1");
+}
+
+/* Leaves "ab" in the dead-letter queue, whose group is "d", and a redrive that waits for room in "t". */
+static void start_waiting_redrive(struct scene *s, struct share_member *m)
+{
+    create_dead_letter_queue(s, "");
+    start_group(s, "d", "dlq.t");
+    reject_new(s, m, 0, "ab");
+    append(s, "c");
+    share_admin_configure_topic(s->k, "t",
+                                SETTINGS(TOPIC_QUEUE_RETENTION, "true", "retention.bytes", "60"));
+    assert_int_equal(operator_runs(&op, "queue redrive g --timeout 3s"), 3);
+}
+
+TEST(a_redrive_that_waits_for_room_is_cancelled_at_once_and_sends_nothing_later)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    start_waiting_redrive(s, &a);
+    RUN("queue redrive g --cancel --timeout 3s");
+    assert_int_equal(share_counts_dead_letters(partition_at_leader(s, "dlq.t")), 2);
+    RUN("topic config t --set retention.bytes=-1");
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    assert_string_equal(take(&a), "2x1");
+}
+
+TEST(an_open_intent_whose_target_is_deleted_gives_its_dead_letters_back)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    create_dead_letter_queue(s, "");
+    start_group(s, "d", "dlq.t");
+    reject_new(s, &a, 0, "ab");
+    RUN("topic create u --partitions 1 --wait");
+    RUN("queue redrive g --to u --rate 1 --no-wait");
+    struct partition *dead = partition_at_leader(s, "dlq.t");
+    flotilla_run(s->f, 500);
+    const struct share_window *window = &share_delivery_find(dead, slice_of_text("d"))->window;
+    for (int ms = 0; window->counts[SHARE_WRITING] == 0; ms++) {
+        assert_true(ms < SEVERAL_CHECKS_MS);
+        flotilla_run(s->f, 1);
+    }
+    /* No operator is that fast. The forwarder holds back what is for a compacted topic. */
+    const struct cluster *cluster = flotilla_broker(s->f, leader_of(s, "dlq.t", 0))->cluster;
+    ((struct cluster_topic *)cluster_topic_by_name(cluster, slice_of_text("u")))
+        ->config.is_compacted = true;
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    assert_non_null(forwarder_next_open(dead, NULL));
+    assert_int_equal(share_counts_dead_letters(dead), 0);
+    RUN("topic delete u --yes");
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    assert_int_equal(share_counts_dead_letters(dead), 1);
+    RUN("topic create u --partitions 1 --wait");
+    assert_values(s, "u", "");
+    kill_leader(s, "dlq.t");
+    RUN("queue redrive g");
+    a = member_of(s, "b");
+    assert_string_equal(take(&a), "2x1");
+}
+
+static void delete_group(struct scene *s, const char *group)
+{
+    struct share_call call = { .action = SHARE_ACTION_DELETE,
+                               .group_id = slice_of_text(group),
+                               .state_epoch = 1000 };
+    assert_int_equal(share_admin_call(s->k, "t", 0, &call, NULL), KAFKA_NONE);
+}
+
+TEST(the_dead_letters_of_a_deleted_group_stay_and_block_no_other_group)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    create_dead_letter_queue(s, "");
+    RUN("group config other --dead-letters dlq.t");
+    b.group = "other";
+    start_group(s, "other", "t");
+    reject_new(s, &b, 0, "a");
+    take(&a);
+    ack(&a, 0, "R");
+    assert_values(s, "dlq.t", "aa");
+    delete_group(s, "other");
+    assert_int_equal(operator_runs(&op, "queue redrive dlq.t --timeout 5s"), 1);
+    assert_non_null(strstr(op.error, "Name a destination"));
+    assert_string_equal(take(&a), "1x1");
+}
+
+TEST(a_record_that_was_redriven_to_a_deleted_group_reaches_the_other_groups)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    create_dead_letter_queue(s, "");
+    reject_new(s, &a, 0, "a");
+    b.group = "other";
+    start_group(s, "other", "t");
+    RUN("queue redrive g");
+    delete_group(s, "g");
+    assert_string_equal(take(&b), "0-1x1");
+}
+
+TEST(a_record_that_was_redriven_to_a_queue_reaches_the_next_group_of_that_queue)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    create_dead_letter_queue(s, "");
+    reject_new(s, &a, 0, "a");
+    share_admin_configure_topic(s->k, "t", SETTINGS(TOPIC_QUEUE_GROUP, "g"));
+    b.group = "other";
+    start_group(s, "other", "t");
+    RUN("queue redrive g");
+    share_admin_configure_topic(s->k, "t", SETTINGS(TOPIC_QUEUE_GROUP, "other"));
+    assert_string_equal(take(&b), "0-1x1");
+}
+
+TEST(moved_dead_letters_are_finished_also_behind_one_that_stays)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    create_dead_letter_queue(s, "");
+    RUN("group config other --dead-letters dlq.t");
+    b.group = "other";
+    start_group(s, "other", "t");
+    reject_new(s, &b, 0, "a");
+    take(&a);
+    ack(&a, 0, "R");
+    assert_values(s, "dlq.t", "aa");
+    RUN("queue redrive g");
+    struct offset_set kept = { 0 };
+    share_discard_add_unfinished(partition_extension(partition_at_leader(s, "dlq.t"),
+                                                     EXTENSION_SHARE),
+                                 &kept);
+    assert_true(offset_set_has(&kept, 0) && !offset_set_has(&kept, 1) && offset_set_has(&kept, 2));
+    offset_set_close(&kept);
+}
+
+TEST(dead_letters_that_several_groups_have_all_finished_do_not_count)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    create_dead_letter_queue(s, " --config cleanup.policy=");
+    reject_new(s, &a, 0, "ab");
+    RUN("group reset d dlq.t --share --to end --yes");
+    RUN("group reset e dlq.t --share --to end --yes");
+    reject_new(s, &a, 2, "c");
+    assert_int_equal(share_counts_dead_letters(partition_at_leader(s, "dlq.t")), 1);
 }
 
 TEST(a_dead_letter_that_cannot_return_stays_and_blocks_no_other)

@@ -79,8 +79,16 @@ static int report(struct redriving *r, const struct redrive_task *task)
                         "the redrive has moved %" PRId64 " of the dead letters in %s, and has left "
                         "others. %s",
                         task->moved, r->topic, redrive_failure_explain(task->failure));
-    if (task->status == REDRIVE_STATUS_COMPLETED && task->left > 0)
-        cli_warn(cli, "%" PRId64 " stayed, because workers of %s held them", task->left, r->topic);
+    if (task->status == REDRIVE_STATUS_COMPLETED && task->left > 0) {
+        const char *why =
+            arena_printf(&cli->arena,
+                         "%" PRId64
+                         " stayed, because workers of %s held them or they have no known "
+                         "source. To move those without one, redrive %s with --to",
+                         task->left, r->topic, r->topic);
+        if (task->moved == 0) return cli_fail(cli, CLI_FAILED, "no dead letter has moved: %s", why);
+        cli_warn(cli, "%s", why);
+    }
     json_t *tree =
         json_pack("{s:o, s:s, s:s, s:I, s:I}", "queue",
                   show_text(slice_of_text(args_positional(cli->args, 0))), "dead_letter_topic",
