@@ -340,6 +340,13 @@ enum status share_acquire(struct share_delivery *d, uint64_t holder_id, struct s
     return share_acquire_with(d, &lock, budget, out);
 }
 
+static bool has_foreign_batch(const struct share_chunk *c)
+{
+    for (size_t i = 0; c->is_foreign != NULL && i < c->batches_n; i++)
+        if (c->is_foreign[i]) return true;
+    return false;
+}
+
 void share_delivery_skip_markers(struct share_delivery *d)
 {
     struct partition_facts facts;
@@ -350,7 +357,10 @@ void share_delivery_skip_markers(struct share_delivery *d)
     int64_t offset = d->window.end_offset, end_offset = readable_end_offset(d, &facts, a.config);
     while (offset < end_offset && offset >= d->seen_record_end && read_at(&a, offset, false)) {
         const struct share_span *span = share_chunk_span_from(a.chunk, offset);
-        if (span == NULL)
+        /* An idle group may be about to replace the one that these records were redriven to. */
+        if (has_foreign_batch(a.chunk))
+            d->seen_record_end = offset + 1;
+        else if (span == NULL)
             offset = a.chunk->end_offset;
         else if (span->first_offset > offset)
             offset = span->first_offset;

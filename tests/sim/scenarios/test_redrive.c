@@ -364,9 +364,12 @@ TEST(a_record_that_was_redriven_to_a_deleted_group_reaches_the_other_groups)
     reject_new(s, &a, 0, "a");
     b.group = "other";
     start_group(s, "other", "t");
+    take(&b);
+    ack(&b, 0, "A");
     RUN("queue redrive g");
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
     delete_group(s, "g");
-    assert_string_equal(take(&b), "0-1x1");
+    assert_string_equal(take(&b), "1x1");
 }
 
 TEST(a_record_that_was_redriven_to_a_queue_reaches_the_next_group_of_that_queue)
