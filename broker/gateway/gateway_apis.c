@@ -10,6 +10,8 @@
 enum kafka_error gateway_delivery_error(enum status result)
 {
     if (result == STATUS_OK) return KAFKA_NONE;
+    if (result == STATUS_INVALID) return KAFKA_CLUSTER_AUTHORIZATION_FAILED; /* of the principal */
+    if (result == STATUS_UNSUPPORTED_VERSION) return KAFKA_UNSUPPORTED_VERSION;
     return result == STATUS_BUSY ? KAFKA_THROTTLING_QUOTA_EXCEEDED : KAFKA_REQUEST_TIMED_OUT;
 }
 
