@@ -12,6 +12,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/queue_staging.h"
 #include "broker/handlers/target.h"
+#include "broker/metadata/cluster_mirrors.h"
 #include "broker/share/share_counts.h"
 #include "broker/share/share_survey.h"
 #include "broker/staging/staging_query.h"
@@ -140,6 +141,7 @@ static void visit_topic(void *arg, const struct cluster_topic *t)
                                            .topic_id = t->topic_id,
                                            .partitions = (int32_t)t->partitions_n,
                                            .is_queue = own.n > 0 };
+    topic.is_mirrored = t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED;
     bool is_visible = may(x, ACL_OP_DESCRIBE, ACL_RESOURCE_TOPIC, name);
     bool is_listed = x->q.topics.n > 0 &&
                      bsearch(&name, x->q.topics.at, x->q.topics.n, sizeof name, by_name) != NULL;
