@@ -73,6 +73,17 @@ def test_idle_workers_get_the_jobs_of_an_added_partition_after_a_failover(start_
     assert standby.flotilla("consume", "jobs", "--share", "workers").split() == ["job"]
 
 
+def test_a_dry_run_refuses_to_purge_or_delete_a_copy(start_cluster):
+    source, standby = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    source.flotilla("queue", "create", "jobs")
+    standby.flotilla("mirror", "create", "east", source.bootstrap, "--standby", "--wait", *PATIENCE)
+    for command in ("purge", "delete"):
+        eventually(f"the {command} is refused", lambda command=command:
+                   "mirror's copy" in standby.run("queue", command, "jobs", "--dry-run").stderr, 120)
+    standby.flotilla("mirror", "failover", "east")
+    eventually("it is allowed", lambda: standby.run("queue", "purge", "jobs", "--dry-run").returncode == 0, 120)
+
+
 def test_a_queue_with_a_tiered_target_goes_on_after_a_restore(tmp_path):
     with FakeStore(tmp_path / "store") as store:
         with BucketCluster(tmp_path / "lost", store, settings=SMALL) as lost:

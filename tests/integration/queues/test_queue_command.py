@@ -94,6 +94,7 @@ def test_an_sqs_queue_and_a_share_group_of_one_name_stay_apart(cluster):
     ("create jobs --max-attempts 3", 2, "--dead-letters"),
     ("create jobs --delay 1500ms", 2, "whole seconds"),
     ("create jobs --dead-letters jobs", 1, "its own dead-letter queue"),
+    pytest.param("create " + "x" * 17000, 1, "16 KiB", id="create with a huge name"),
     ("purge absent", 4, "no queue absent"),
 ])
 def test_a_mistake_names_its_cause_and_creates_nothing(cluster, words, status, cause):

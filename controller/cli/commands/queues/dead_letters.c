@@ -3,7 +3,9 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/queue_names.h"
 #include "common/config/topic.h"
+#include "controller/cli/client/group_queues.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/commands/group/group_config.h"
 #include "controller/cli/commands/queues/redrive_client.h"
@@ -187,6 +189,13 @@ struct dead_letters_owner dead_letters_find_owner(struct cli *cli, struct broker
     if (a.source.n > 0) owner.queue = arena_text(&cli->arena, a.source);
     if (code == KAFKA_UNSUPPORTED_VERSION && owner.queue != NULL)
         cli_warn(cli, "until the upgrade is finalized, deleted and purged dead letters count too");
+    const char *own_group = arena_printf(&cli->arena, "%s" SQS_GROUP_SUFFIX, owner.group);
+    if (code == KAFKA_UNSUPPORTED_VERSION && a.group_id.n == 0 &&
+        group_queues_has_setting(cli, b, q.name, TOPIC_QUEUE_GROUP, own_group))
+        cli_warn(cli,
+                 "a broker before version 0.6.0 takes %s for a group; for the dead letters of "
+                 "that queue, name its group %s",
+                 owner.group, own_group);
     return owner;
 }
 

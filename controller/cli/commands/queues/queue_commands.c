@@ -8,10 +8,12 @@
 #include "controller/cli/client/leader_question.h"
 #include "controller/cli/client/share_groups.h"
 #include "controller/cli/commands/queues/queue_rows.h"
+#include "controller/cli/commands/queues/redrive_client.h"
 #include "proto/gen/api.h"
 #include "proto/gen/queue.h"
 #include "proto/gen/queue_admin.h"
 #include "proto/kafka_error.h"
+#include "proto/redrive_failure.h"
 
 enum { ADMIN_REQUEST_MS = 45000, DEFAULT_ATTEMPTS = 5 };
 
@@ -168,6 +170,43 @@ static const char *dead_letters_text(struct cli *cli, const json_t *row)
                         count_text(cli, row, "max_attempts"));
 }
 
+/* Sets "last_redrive" to the newest task that can have moved the queue's dead letters, or the messages of
+ * a dead-letter queue. Returns it as text. */
+static const char *add_last_redrive(struct cli *cli, struct brokers *b, json_t *row)
+{
+    struct redrive_request q = { .action = REDRIVE_ACTION_LIST,
+                                 .name = slice_of_text(args_positional(cli->args, 0)),
+                                 .name_kind = is_sqs(row) ? REDRIVE_NAME_KIND_ANY
+                                                          : REDRIVE_NAME_KIND_GROUP_OR_QUEUE,
+                                 .destination = slice_of_text("") };
+    struct redrive_response a;
+    json_object_set_new(row, "last_redrive", json_null());
+    if (!is_sqs(row) && lacks_dead_letter_queue(row)) return "none";
+    /* Without those counts a leader may be missing, for which the request would wait. */
+    const char *count = lacks_dead_letter_queue(row) ? "waiting" : "dead_letters";
+    if (json_is_null(json_object_get(row, count)) ||
+        redrive_client_ask(cli, b, &q, &a) != KAFKA_NONE)
+        return "unknown";
+    for (uint32_t i = 0; i < a.tasks.n; i++) {
+        const struct redrive_task *t = &a.tasks.at[i];
+        if (a.group_id.n > 0 && t->group_id.n > 0 && !slice_equal(t->group_id, a.group_id))
+            continue;
+        bool has_failed = t->failure != REDRIVE_FAILURE_NONE;
+        const char *status = redrive_status_text(t->status),
+                   *failure = redrive_failure_explain(t->failure);
+        json_object_set_new(row, "last_redrive",
+                            json_pack("{s:s, s:I, s:I, s:I, s:s?}", "status", status, "started_ms",
+                                      (json_int_t)t->started_ms, "moved", (json_int_t)t->moved,
+                                      "left", (json_int_t)t->left, "failure",
+                                      has_failed ? failure : NULL));
+        const char *left =
+            t->left > 0 ? arena_printf(&cli->arena, ", %" PRId64 " left", t->left) : "";
+        return arena_printf(&cli->arena, "%s, %" PRId64 " moved%s%s%s", status, t->moved, left,
+                            has_failed ? ". " : "", failure);
+    }
+    return "none";
+}
+
 int run_queue_describe(struct cli *cli, const struct args *args)
 {
     struct brokers *b;
@@ -175,16 +214,18 @@ int run_queue_describe(struct cli *cli, const struct args *args)
     int failed = find_queue(cli, &b, &row);
     if (failed != CLI_DONE) return failed;
     if (full_text(row) != NULL) cli_warn(cli, "the queue is %s", full_text(row));
+    const char *last_redrive = add_last_redrive(cli, b, row);
     return cli_done(cli, row,
                     "Queue         %s\nType          %s\nWaiting       %s\nIn flight     %s\n"
                     "Delayed       %s\nFailed        %s\nOldest        %s\n"
-                    "Per second    %s in, %s out\nDead letters  %s\n",
+                    "Per second    %s in, %s out\nDead letters  %s\nLast redrive  %s\n",
                     cli_name(cli, args_positional(args, 0)), type_text(cli, row),
                     with_part(cli, row, "waiting", "blocked", "behind their key"),
                     with_part(cli, row, "in_flight", "backing_off", "until a retry"),
                     count_text(cli, row, "delayed"), count_text(cli, row, "failed"),
                     age_text(cli, row), count_text(cli, row, "sent_per_second"),
-                    count_text(cli, row, "finished_per_second"), dead_letters_text(cli, row));
+                    count_text(cli, row, "finished_per_second"), dead_letters_text(cli, row),
+                    last_redrive);
 }
 
 /* ---- SQS's operations ---- */
@@ -231,6 +272,7 @@ static struct outcome run_sqs(struct cli *cli, struct brokers *b,
             o = outcome_of(cli, &a);
         else if (a.error_message.n > 0)
             o.message = arena_text(&cli->arena, a.error_message);
+        if (a.error_code == KAFKA_INVALID_REQUEST) o.exit = CLI_FAILED;
     }
     return o;
 }
@@ -337,6 +379,15 @@ static const char *messages_text(struct cli *cli, const json_t *row)
     return arena_printf(&cli->arena, "%" PRId64 " message%s", n, n == 1 ? "" : "s");
 }
 
+/* The brokers refuse too, but a dry run does not ask them. */
+static int check_not_mirrored(struct cli *cli, const char *name, const json_t *row)
+{
+    if (!json_is_true(json_object_get(row, "is_mirrored"))) return CLI_DONE;
+    return cli_fail(cli, CLI_FAILED,
+                    "queue %s %s a mirror's copy. Change it at the source, or promote it first.",
+                    cli_name(cli, name), is_sqs(row) ? "is" : "reads");
+}
+
 static struct slice message_of(const void *response)
 {
     return ((const struct queue_response *)response)->error_message;
@@ -383,6 +434,7 @@ static int purge(struct cli *cli, struct brokers *b, const char *name, const jso
                         "share group %s may read topics that are offline, on an older broker, or "
                         "hidden from you, so nothing was purged",
                         cli_name(cli, name));
+    if (check_not_mirrored(cli, name, row) != CLI_DONE) return CLI_FAILED;
     if (args_is_dry_run(cli->args)) return dry_run_done(cli, json_deep_copy(row), "purge %s", what);
     if (!confirm(cli, "Purge %s?", what)) return CLI_FAILED;
     int failed = is_sqs(row) ? run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_PURGE_QUEUE, name)
@@ -403,6 +455,7 @@ int run_queue_purge(struct cli *cli, const struct args *args)
 static int delete_queue(struct cli *cli, struct brokers *b, const char *name, const json_t *row)
 {
     const char *what = arena_printf(&cli->arena, "queue %s with %s", name, messages_text(cli, row));
+    if (check_not_mirrored(cli, name, row) != CLI_DONE) return CLI_FAILED;
     if (args_is_dry_run(cli->args))
         return dry_run_done(cli, json_deep_copy(row), "delete %s", what);
     if (!confirm(cli, "Delete %s?", what)) return CLI_FAILED;

@@ -119,8 +119,9 @@ static json_t *row_of(struct census *c, struct slice name, bool is_sqs)
     for (size_t i = 0; i < sizeof figures / sizeof *figures; i++)
         json_object_set_new(row, figures[i],
                             strstr(figures[i], "_per_") != NULL ? json_real(0) : json_integer(0));
-    json_object_update_new(row, json_pack("{s:n, s:n, s:n, s:n}", "dead_letter_queue",
-                                          "dead_letters", "max_attempts", "full_of"));
+    json_object_update_new(row, json_pack("{s:n, s:n, s:n, s:n, s:b}", "dead_letter_queue",
+                                          "dead_letters", "max_attempts", "full_of", "is_mirrored",
+                                          false));
     set_by(c->rows, slice_of(key, name.n + 1), row);
     return row;
 }
@@ -222,6 +223,7 @@ static json_t *add_topic(struct census *c, const struct topic_parts *t, struct s
     struct slice name = t->at[0]->name;
     json_t *row = row_of(c, is_sqs ? name : group, is_sqs);
     json_array_append_new(json_object_get(row, "topics"), show_text(name));
+    if (t->at[0]->is_mirrored) json_object_set_new(row, "is_mirrored", json_true());
     add(row, "delayed", t->delayed);
     if (t->delayed < 0) forget(row, "delayed");
     bool *is_counted = calloc((size_t)t->at[0]->partitions + 1, sizeof *is_counted);
