@@ -9,6 +9,7 @@ from confluent_kafka import KafkaError, Producer
 from servers.secure_cluster import SecureCluster
 from servers.sqs_clients import attributes, bodies, counts, error_of, receive, redrive_policy, sqs_client, tags
 from servers.sqs_cluster import SqsCluster
+from web.console_client import ConsoleClient
 
 PASSWORD = "a long password"
 NUMBERS = itertools.count()
@@ -87,6 +88,40 @@ def test_a_move_task_takes_and_writes_only_what_its_user_may(cluster, owner):
     assert counts(owner, "moves") == (1, 0, 0)
     cluster.user(*grants).start_message_move_task(**source)
     assert receive(owner, "moved")[0]["Body"] == "job"
+
+
+def test_the_administrators_certificate_runs_every_queue_command(cluster, owner):
+    cluster.flotilla("queue", "create", "run", "--dead-letters", "run-dead", "--max-attempts", 1)
+    owner.send_message(QueueUrl="run", MessageBody="job")
+    eventually("the dead letter", lambda: "Messages" not in owner.receive_message(QueueUrl="run", VisibilityTimeout=0)
+               and counts(owner, "run-dead")[0] == 1)
+    assert cluster.ask("dlq", "list", "run")["total"] == 1
+    cluster.flotilla("dlq", "replay", "run", "--dry-run")
+    assert cluster.ask("queue", "redrive", "run")["moved"] == 1
+    assert "Last redrive  completed, 1 moved\n" in cluster.flotilla("queue", "describe", "run")
+    owner.send_message(QueueUrl="run", MessageBody="later", DelaySeconds=900)
+    cluster.flotilla("queue", "purge", "run")
+    assert counts(owner, "run") == (0, 0, 0)
+    cluster.flotilla("queue", "delete", "run")
+    eventually("the queue is gone", lambda: "run" not in [row["queue"] for row in cluster.ask("queue", "list")])
+
+
+def test_an_http_user_named_like_the_administrator_is_an_ordinary_user(cluster, owner):
+    sqs = cluster.user(name="Admin:admin")
+    assert error_of(sqs.purge_queue, QueueUrl="dead").startswith("AccessDenied")
+
+
+def test_the_console_changes_a_queue_only_for_a_user_who_may(cluster, owner):
+    def console(name, *grants):
+        cluster.user(*grants, name=name)
+        client = ConsoleClient(cluster["controller1"])
+        assert client.login(user=name, password=PASSWORD).status == 200
+        return client
+
+    operator, viewer = console("operator", "all:*:--group:*"), console("viewer", "describe:*:--group:*")
+    for action in ("create", "purge", "delete"):
+        assert "permission" in viewer.post(f"queue/{action}", {"args": ["clicked"]}).json()["error"]
+        operator.call(f"queue/{action}", args=["clicked"])
 
 
 def test_a_denied_creation_leaves_no_topic(cluster):
