@@ -219,6 +219,43 @@ def test_an_sqs_queue_is_one_row_by_its_own_name_and_is_created_purged_and_delet
     browser.wait("the queue is gone", lambda: "reports" not in [row["queue"] for row in cluster.ask("queue", "list")])
 
 
+def test_a_redrive_is_started_shown_and_cancelled_by_clicking(cluster, browser):
+    def fail(n, more=0):
+        cluster.flotilla("produce", "scans", stdin="job\n" * more)
+        cluster.flotilla("consume", "scans", "--share", "scans.sqs", "--follow", "--count", more or n, "--ack", "reject",
+                         "--timeout", "2m")
+        browser.go("queues", "sqs", "scans")
+        wait_figure(browser, "Dead letters", str(n))
+
+    def wait_text(selector, text):
+        browser.wait(f"{selector} says {text}", lambda: text in browser.text(selector))
+
+    for queue in ("scans", "faxes"):
+        cluster.flotilla("queue", "create", queue, "--dead-letters", "failed")
+    fail(3, more=3)
+    browser.go("queues", "sqs", "faxes")
+    browser.click("Redrive")
+    wait_text("dialog", "No dead letter in failed is from faxes.")
+
+    for page, count in (("scans", "Dead letters"), ("failed", "Waiting")):
+        browser.go("queues", "sqs", page)
+        browser.click("Redrive")
+        wait_text("dialog", "Up to 3 messages")
+        browser.submit("Redrive")
+        wait_figure(browser, count, "0")
+        wait_text(".redrive", "Completed 3 moved.")
+        fail(3)
+    assert cluster.ask("queue", "describe", "faxes")["last_redrive"]["moved"] == 3  # that of the whole queue
+
+    fail(500, more=497)
+    cluster.flotilla("queue", "redrive", "scans", "--rate", 1, "--no-wait")
+    wait_text(".redrive", "Running")
+    browser.click("Cancel redrive")
+    browser.submit("Cancel redrive")
+    wait_text(".redrive", "Cancelled")
+    assert cluster.ask("queue", "describe", "faxes")["last_redrive"]["status"] == "completed"
+
+
 def test_a_queue_named_with_markup_is_shown_as_text(cluster, browser):
     cluster.flotilla("topic", "create", "marked", "--partitions", 1, "--wait")
     cluster.flotilla("group", "reset", MARKUP + "q", "marked", "--share")

@@ -23,10 +23,10 @@ const placeColumns = () => [
   numberColumn("Attempts", "attempts"),
 ];
 
-function pendingCard(view, group) {
+export function pendingCard(view, group) {
   const remark = h("span.remark");
   const records = table({
-    empty: "No record is unfinished.",
+    empty: "No record is at a worker or waits for a retry.",
     pageSize: 10,
     columns: [
       ...placeColumns(),
@@ -62,13 +62,14 @@ function replay(group, letter) {
   });
 }
 
-function deadLettersCard(view, group) {
+// Other groups may share the topic, so the card says whose dead letters it counts.
+export function deadLettersCard(view, group, owner) {
   const remark = h("span.remark");
   const failure = emptyState();
   const replayAll = view.permit(button("Replay many", () => replayMany(group)), "dlq/replay");
   failure.hidden = replayAll.hidden = true;
   const letters = table({
-    empty: "There are no dead letters.",
+    empty: `This ${owner} has no dead letters.`,
     pageSize: 10,
     columns: [
       ...placeColumns(),
@@ -78,10 +79,10 @@ function deadLettersCard(view, group) {
       actionsColumn((row) => view.permit(button("Replay", () => replay(group, row), { kind: "quiet" }), "dlq/replay")),
     ],
   });
-  view.poll(async (load) => {
+  const refresh = view.poll(async (load) => {
     try {
       const list = await load("dlq/list", { args: [group], options: { count: DEAD_LETTERS_MAX } });
-      remark.textContent = `${plural(list.total, "dead letter")} in ${list.dead_letter_topic}` +
+      remark.textContent = `${plural(list.total, "dead letter")} of this ${owner} in ${list.dead_letter_topic}` +
         (list.total > list.records.length ? `; the oldest ${list.records.length} are shown` : "");
       letters.update(list.records);
       failure.textContent = "";
@@ -95,9 +96,9 @@ function deadLettersCard(view, group) {
     failure.hidden = failure.textContent === "";
     letters.node.hidden = !failure.hidden;
   }, DEAD_LETTERS_EVERY_MS);
-  return card("Dead letters", [letters.node, failure], h("div.actions", remark, replayAll));
+  return { node: card("Dead letters", [letters.node, failure], h("div.actions", remark, replayAll)), refresh };
 }
 
 export function shareCards(view, group) {
-  return [deadLettersCard(view, group), pendingCard(view, group)];
+  return [deadLettersCard(view, group, "group").node, pendingCard(view, group)];
 }

@@ -1,4 +1,4 @@
-// The dialogs that create, purge, redrive and delete a queue.
+// The dialogs that create, purge and delete a queue.
 import { call } from "../lib/api.js";
 import { address, h } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
@@ -59,29 +59,6 @@ export function purgeQueue(queue, onPurged) {
       await call("queue/purge", parametersOf(queue));
       toast("Purged the queue.");
       onPurged();
-    },
-  });
-}
-
-/** @type {(queue: Queue, onStarted: () => void) => void} */
-export function redriveQueue(queue, onStarted) {
-  openDialog({
-    title: "Redrive dead letters",
-    action: "Redrive",
-    content: h("p", `This moves the unfinished dead letters of ${queue.queue} back from ${queue.dead_letter_queue}, ` +
-      "once each. It continues if you leave this page."),
-    async preview() {
-      const plan = await call("queue-redrive", { name: queue.queue, options: { "dry-run": true } });
-      // The command prefers an SQS queue to a share group of the same name.
-      if (plan.dead_letter_topic !== queue.dead_letter_queue) {
-        throw new Error(`An SQS queue has the same name. Run flotilla queue redrive ${queue.dead_letter_queue}.`);
-      }
-      return h("p", "Up to ", h("strong", plural(plan.at_most, "message")), " would be moved.");
-    },
-    async submit() {
-      await call("queue-redrive", { name: queue.queue, options: { "no-wait": true } });
-      toast("The redrive has begun.");
-      onStarted();
     },
   });
 }

@@ -7,7 +7,9 @@ import { badge } from "../lib/widgets.js";
  * @typedef {{queue: string, type: "sqs" | "share", group: ?string, topics: string[], waiting: ?number,
  *   in_flight: ?number, delayed: ?number, failed: ?number, blocked: ?number, backing_off: ?number,
  *   oldest_age_ms: ?number, sent_per_second: ?number, finished_per_second: ?number,
- *   dead_letter_queue: ?string, dead_letters: ?number, max_attempts: ?number, full_of: ?string}} Queue
+ *   dead_letter_queue: ?string, dead_letters: ?number, max_attempts: ?number, full_of: ?string,
+ *   last_redrive?: ?Redrive}} Queue
+ * @typedef {{status: string, started_ms: number, moved: number, left: number, failure: ?string}} Redrive
  */
 
 export const TYPES = { sqs: "SQS queue", share: "Share group" };

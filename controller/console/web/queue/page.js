@@ -1,12 +1,13 @@
 // The page of one queue, which is an SQS queue or a share group.
-import { shareCards } from "../group/share.js";
+import { deadLettersCard, pendingCard } from "../group/share.js";
 import { chart, remember } from "../lib/chart.js";
 import { address, h, patch } from "../lib/dom.js";
 import { compact, number, plural, rate } from "../lib/format.js";
 import { menu } from "../lib/menu.js";
 import { badge, button, figures } from "../lib/widgets.js";
-import { deleteQueue, purgeQueue, redriveQueue } from "./dialogs.js";
+import { deleteQueue, purgeQueue } from "./dialogs.js";
 import { age, count, fullBadge, fullText, hasNoDeadLetterQueue, TYPES } from "./figures.js";
+import { redriveCard, startRedrive } from "./redrive.js";
 
 /** @typedef {import("./figures.js").Queue} Queue */
 
@@ -32,6 +33,10 @@ export function renderQueue(view, type, name) {
   /** @type {?Queue} */
   let queue = null;
   let hasCards = false;
+  /** @type {?boolean} */
+  let isDeadLetterQueue = null;
+  /** @type {?ReturnType<typeof deadLettersCard>} */
+  let letters = null;
   /** @type {any[]} */
   const points = [];
   const state = h("div.line", badge(TYPES[type]));
@@ -41,8 +46,8 @@ export function renderQueue(view, type, name) {
   const rates = chart("Rates", [{ key: "sent_per_second", label: "In" }, { key: "finished_per_second", label: "Out" }],
     { format: rate });
   const isSqs = type === "sqs";
-  const redrive = view.permit(button("Redrive", () => queue && redriveQueue(queue, refresh), { kind: "primary" }),
-    "queue-redrive");
+  const redrive = button("Redrive", () => queue && startRedrive(queue, refresh), { kind: "primary" });
+  const lastRedrive = redriveCard(() => refresh());
   redrive.hidden = true;
   view.heading(name, {
     parent: ["Queues", "queues"],
@@ -58,14 +63,22 @@ export function renderQueue(view, type, name) {
       ]),
     ],
   });
-  view.append(summary.node, h("div.columns", backlog.node, rates.node));
+  view.append(summary.node, lastRedrive.node, h("div.columns", backlog.node, rates.node));
 
   const refresh = view.poll(async (/** @type {Function} */ load) => {
     const row = /** @type {Queue} */ (await load("queue/describe", { args: [name], options: { "share-group": !isSqs } }));
     if (row.type !== type) throw new Error(`There is no SQS queue ${name} that you may see.`);
+    const [before, now] = [queue?.last_redrive, row.last_redrive];
+    if (before?.status !== now?.status || before?.started_ms !== now?.started_ms) letters?.refresh();
     queue = row;
-    redrive.hidden = row.dead_letter_queue === null;
-    patch(state, [badge(TYPES[type]), fullBadge(row)].filter(Boolean));
+    const hasTarget = row.dead_letter_queue !== null;
+    if (isSqs && hasNoDeadLetterQueue(row)) {
+      isDeadLetterQueue ??= (await load("queue/list")).some((/** @type {Queue} */ other) => other.dead_letter_queue === name);
+    }
+    redrive.hidden = !(hasTarget || isDeadLetterQueue) || now?.status === "running";
+    if (!redrive.hidden) view.permit(redrive, hasTarget ? "queue-redrive" : "record/read");
+    lastRedrive.update(row);
+    patch(state, [badge(isDeadLetterQueue ? "Dead-letter queue" : TYPES[type]), fullBadge(row)].filter(Boolean));
     view.say(fullText, fullText(row), "warn");
     summary.update(figuresOf(row));
     remember(points, row);
@@ -73,7 +86,7 @@ export function renderQueue(view, type, name) {
     rates.update(points.filter((point) => point.sent_per_second !== null));
     if (hasCards || row.group === null) return;
     hasCards = true;
-    const [deadLetterCard, pendingCard] = shareCards(view, row.group);
-    view.append(...(row.dead_letter_queue === null ? [] : [deadLetterCard]), pendingCard);
+    if (hasTarget) letters = deadLettersCard(view, row.group, "queue");
+    view.append(...(letters ? [letters.node] : []), pendingCard(view, row.group));
   });
 }

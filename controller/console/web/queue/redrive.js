@@ -1,0 +1,95 @@
+// Starts, shows and cancels the redrive of a queue's dead letters, or of a dead-letter queue's messages.
+import { call } from "../lib/api.js";
+import { h, patch } from "../lib/dom.js";
+import { dateTime, number, plural, sentence } from "../lib/format.js";
+import { Objection, openDialog } from "../lib/forms.js";
+import { badge, button, card, notice, toast } from "../lib/widgets.js";
+
+/** @typedef {import("./figures.js").Queue} Queue */
+
+/** @type {Record<string, string>} */
+const TONES = { running: "info", cancelling: "warn", completed: "good", failed: "bad" };
+
+/** @type {(queue: Queue, options: object) => Promise<any>} */
+const redrive = (queue, options) => call("queue-redrive", { name: queue.queue, options });
+
+/** @type {(queue: Queue, options?: object) => Promise<any>} */
+async function dryRun(queue, options) {
+  const plan = await redrive(queue, { ...options, "dry-run": true });
+  // The command prefers an SQS queue to a share group of the same name.
+  if (plan.dead_letter_topic !== (queue.dead_letter_queue ?? queue.queue)) {
+    throw new Error(`An SQS queue has the same name. Run flotilla queue redrive ${queue.dead_letter_queue}.`);
+  }
+  return plan;
+}
+
+// The plan counts the dead letters of all queues that share the topic. Only a listing tells them apart,
+// and that can time out on a long topic.
+/** @param {Queue} queue */
+async function preview(queue) {
+  const plan = await dryRun(queue);
+  const own = queue.dead_letter_queue === null ? plan.at_most
+    : await call("dlq/list", { args: [queue.group], options: { count: 1 } }).then((list) => list.total, () => plan.at_most);
+  if (plan.at_most === 0) throw new Objection("There is no dead letter to move.", "plain");
+  if (own === 0) throw new Objection(`No dead letter in ${plan.dead_letter_topic} is from ${queue.queue}.`, "plain");
+  return h("p", "Up to ", h("strong", plural(own, "message")), " would be moved.");
+}
+
+/** @type {(queue: Queue, onStarted: () => void) => void} */
+export function startRedrive(queue, onStarted) {
+  const what = queue.dead_letter_queue === null
+    ? `messages of ${queue.queue} back to the queues in which they failed`
+    : `dead letters of ${queue.queue} back from ${queue.dead_letter_queue}`;
+  openDialog({
+    title: "Redrive dead letters",
+    action: "Redrive",
+    content: h("p", `This moves the unfinished ${what}, once each. It continues if you leave this page.`),
+    preview: () => preview(queue),
+    async submit() {
+      await redrive(queue, { "no-wait": true });
+      toast("The redrive has begun.");
+      onStarted();
+    },
+  });
+}
+
+/** @type {(queue: Queue, onCancelled: () => void) => void} */
+function cancelRedrive(queue, onCancelled) {
+  openDialog({
+    title: "Cancel redrive",
+    action: "Cancel redrive",
+    dismissal: "Keep running",
+    content: h("p", "The dead letters that have moved stay moved. The others stay where they are."),
+    async submit() {
+      await dryRun(queue, { cancel: true });
+      await redrive(queue, { cancel: true, "no-wait": true });
+      onCancelled();
+    },
+  });
+}
+
+// The card appears with the first redrive.
+/** @param {() => void} onCancelled */
+export function redriveCard(onCancelled) {
+  const content = h("div.redrive"), actions = h("div.actions");
+  const node = card("Last redrive", content, actions);
+  node.hidden = true;
+  /** @param {Queue} queue */
+  function update(queue) {
+    const task = queue.last_redrive;
+    node.hidden = !task;
+    if (!task) return;
+    const isRunning = task.status === "running";
+    const left = task.left > 0 ? `, ${number(task.left)} left` : "";
+    patch(content, [
+      h("p", badge(sentence(task.status), TONES[task.status]), ` ${number(task.moved)} moved${left}.`,
+        isRunning && " If a target fills up, the redrive pauses."),
+      task.failure && notice(task.failure, "bad"),
+    ].filter(Boolean));
+    patch(actions, [
+      h("span.remark", `Started at ${dateTime(task.started_ms).slice(0, 19)}`),
+      isRunning && button("Cancel redrive", () => cancelRedrive(queue, onCancelled)),
+    ].filter(Boolean));
+  }
+  return { node, update };
+}
