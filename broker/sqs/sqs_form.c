@@ -246,7 +246,6 @@ json_t *sqs_form_parse(struct slice query, struct slice body, struct arena *a, s
 {
     json_t *in = json_object();
     size_t count = 0;
-    sqs_text_strip_prefix(&body, SQS_BYTE_ORDER_MARK);
     if (place_all(in, query, &count, a, e) && place_all(in, body, &count, a, e) &&
         assemble(in, a, e))
         return in;

@@ -37,7 +37,6 @@ static json_t *parse_with_lone_surrogates(struct slice body, json_error_t *why)
 json_t *sqs_json_parse(struct slice body, struct sqs_error *e)
 {
     json_error_t why;
-    sqs_text_strip_prefix(&body, SQS_BYTE_ORDER_MARK);
     if (body.n == 0) return json_object();
     /* A request has few values, and jansson needs seconds for a tree of a million. */
     if (body.n > KIB(64) && exchange_json_bytes(body) > 5 * LIMIT_HTTP_API_BODY_BYTES) {

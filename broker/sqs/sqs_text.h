@@ -6,9 +6,6 @@
 #include "common/base/arena.h"
 #include "common/base/uuid.h"
 
-/* Windows tools put it at the start of the files that they save. */
-#define SQS_BYTE_ORDER_MARK "\xef\xbb\xbf"
-
 /* The length of the longest prefix that a message may contain: UTF-8 of the characters of XML 1.0. */
 size_t sqs_text_valid_bytes(struct slice text);
 bool sqs_text_is_valid(struct slice text);
