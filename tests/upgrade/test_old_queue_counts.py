@@ -23,7 +23,7 @@ def test_queues_are_listed_as_unknown_during_the_upgrade(start_cluster):
     for group in ("jobs.sqs", "workers"):
         cluster.flotilla("group", "reset", group, "jobs", "--share", "--to", "beginning")
     cluster.change(binaries=build_bin())  # the running nodes stay old
-    eventually("dlq names the cause", lambda: "name its group jobs.sqs" in cluster.run("dlq", "list", "jobs").stderr, 90)
+    eventually("dlq says why", lambda: "name its group jobs.sqs" in cluster.run("dlq", "list", "jobs").stderr, 90)
     for name in ("controller1", "broker1"):
         eventually("both queues are unknown", lambda: listed() == {"jobs": None, "workers": None}, 90)
         upgrade(name)

@@ -222,8 +222,8 @@ def test_an_sqs_queue_is_one_row_by_its_own_name_and_is_created_purged_and_delet
 def test_a_redrive_is_started_shown_and_cancelled_by_clicking(cluster, browser):
     def fail(n, more=0):
         cluster.flotilla("produce", "scans", stdin="job\n" * more)
-        cluster.flotilla("consume", "scans", "--share", "scans.sqs", "--follow", "--count", more or n, "--ack", "reject",
-                         "--timeout", "2m")
+        cluster.flotilla("consume", "scans", "--share", "scans.sqs", "--follow", "--count", more or n,
+                         "--ack", "reject", "--timeout", "2m")
         browser.go("queues", "sqs", "scans")
         wait_figure(browser, "Dead letters", str(n))
 
