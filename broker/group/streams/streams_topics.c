@@ -48,7 +48,9 @@ bool streams_group_is_blocked(const struct streams_group *g, struct err *reason)
     if (g->topology == NULL || g->layout.status == STREAMS_READY || streams_awaits_metadata(g))
         return false;
     streams_layout_detail(g, reason);
-    return !lacks_internal_topics(g) || g->creation_error.text[0] != '\0';
+    if (!lacks_internal_topics(g)) return true;
+    const char *error = g->creation_error.text; /* a quota only delays the creation */
+    return error[0] != '\0' && strstr(error, "controller_mutation_rate quota") == NULL;
 }
 
 const char *streams_group_risk(const struct streams_group *g)

@@ -30,8 +30,10 @@ struct topology_topic {
     int32_t partitions;          /* that the topology needs; set by topology_derive */
     int32_t existing_partitions; /* 0: the topic is missing; set by topology_derive */
     /* private */
-    bool is_settled;      /* an existing topic has decided its count */
-    bool is_unconfigured; /* it exists without any setting, although the topology declares some */
+    bool is_settled;       /* an existing topic has decided its count */
+    bool is_unconfigured;  /* it exists without any setting, although the topology declares some */
+    bool is_doubtful;      /* its count or its few settings may come from an automatic creation */
+    int32_t widest_writer; /* by the inputs that exist */
     uint32_t unordered_writers;
     bool is_reached;
     UT_hash_handle hh;

@@ -3,7 +3,8 @@
  * 1. Every source must exist.
  * 2. A repartition topic has its declared count. Without one, it follows the existing changelogs of
  *    its reader, or else keeps its existing count, because the classic client and Kafka's versions
- *    all derive different ones. Only a new topic gets the count of the widest input of its writers.
+ *    all derive different ones. A new topic, or one that was created automatically, gets the
+ *    count of the widest input of its writers.
  * 3. The topics of a copartition group get equal counts.
  * 4. A subtopology has as many tasks, and its changelogs as many partitions, as its widest input.
  * 5. Existing internal topics must have exactly these counts.
@@ -77,20 +78,35 @@ static bool has_fixed_count(const struct topology_topic *topic)
     return topic->kind == TOPOLOGY_SOURCE || topic->info->partitions > 0;
 }
 
-/* A repartition topic can be replaced without a loss of state, and a changelog cannot. */
+static void note_writer(const struct subtopology *s)
+{
+    int32_t widest = widest_input(s);
+    for (uint32_t i = 0; i < s->sinks.n; i++)
+        if (s->sinks.at[i].topic->widest_writer < widest)
+            s->sinks.at[i].topic->widest_writer = widest;
+}
+
+/* A repartition topic can be replaced without a loss of state, and a changelog cannot. Only a
+ * doubtful changelog yields, if it disagrees with both that topic and its writers. */
 static void follow_changelogs(const struct subtopology *s)
 {
     int32_t logged = 0;
+    bool is_doubtful = false, has_open_input = false;
     for (uint32_t i = 0; i < s->changelogs.n; i++) {
         const struct topology_topic *topic = s->changelogs.at[i].topic;
-        if (topic->kind == TOPOLOGY_CHANGELOG && !topic->is_unconfigured &&
-            topic->existing_partitions > logged)
-            logged = topic->existing_partitions;
+        if (topic->kind != TOPOLOGY_CHANGELOG || topic->is_unconfigured ||
+            topic->existing_partitions <= logged)
+            continue;
+        logged = topic->existing_partitions;
+        is_doubtful = topic->is_doubtful;
     }
-    bool fits = widest_input(s) == logged;
+    for (uint32_t i = 0; i < s->inputs.n; i++)
+        has_open_input |= s->inputs.at[i].topic->partitions == 0;
+    bool fits = has_open_input ? widest_input(s) <= logged : widest_input(s) == logged;
     for (uint32_t i = 0; logged > 0 && i < s->inputs.n; i++) {
         struct topology_topic *topic = s->inputs.at[i].topic;
-        if (has_fixed_count(topic) || (fits && topic->is_settled)) continue;
+        bool stays = fits || (is_doubtful && topic->widest_writer != logged);
+        if (has_fixed_count(topic) || (stays && topic->is_settled)) continue;
         topic->partitions = logged;
         topic->is_settled = true;
     }
@@ -207,18 +223,21 @@ static bool declares_compaction(const struct topology_topic *topic)
     return false;
 }
 
-/* A producer's Metadata request can create a deleted changelog before the coordinator does. */
+/* A producer's Metadata request can create a deleted internal topic before the coordinator does. */
 static void read_existing(struct topology_topic *topic, const struct cluster_topic *existing,
                           struct topology_layout *out)
 {
     topic->existing_partitions = existing != NULL ? (int32_t)existing->partitions_n : 0;
     topic->partitions = topic->info != NULL ? topic->info->partitions : topic->existing_partitions;
-    topic->is_settled = topic->is_unconfigured = false;
+    topic->is_settled = topic->is_unconfigured = topic->is_doubtful = false;
+    topic->widest_writer = 0;
     if (existing == NULL || has_fixed_count(topic)) return;
     topic->is_unconfigured = existing->configs_n == 0 && topic->info->topic_configs.n > 0;
+    topic->is_doubtful =
+        existing->partitions_n == 1 || existing->configs_n < topic->info->topic_configs.n;
     if (topic->kind == TOPOLOGY_REPARTITION) {
-        topic->partitions = topic->existing_partitions;
-        topic->is_settled = true;
+        topic->is_settled = !topic->is_unconfigured;
+        if (topic->is_settled) topic->partitions = topic->existing_partitions;
     } else if (!existing->config.is_compacted && declares_compaction(topic)) {
         err_set(
             &out->detail,
@@ -233,6 +252,7 @@ void topology_derive(struct topology *t, const struct cluster *cluster, struct t
     for (struct topology_topic *topic = t->topics; topic != NULL; topic = topic->hh.next)
         read_existing(topic, cluster_topic_by_name(cluster, topic->name), out);
     report_missing(t, STREAMS_MISSING_SOURCE_TOPICS, out);
+    for (uint32_t i = 0; i < t->subtopologies_n; i++) note_writer(&t->subtopologies[i]);
     for (uint32_t i = 0; i < t->subtopologies_n; i++) follow_changelogs(&t->subtopologies[i]);
     for (uint32_t i = 0; i < t->subtopologies_n; i++)
         widen(&t->writers_first[i]->sinks, TOPOLOGY_REPARTITION, widest_input(t->writers_first[i]));

@@ -142,6 +142,55 @@ def test_a_changelog_that_returns_with_the_default_count_decides_nothing(shared_
     await_tasks(a, 4)
 
 
+def as_in_java(group):
+    """Kafka Streams declares settings for every internal topic."""
+    def info(name, policy):
+        settings = {"cleanup.policy": policy, "message.timestamp.type": "CreateTime"}
+        return [{"name": f"{group}-{name}", "topic_configs": [{"key": k, "value": v} for k, v in settings.items()]}]
+
+    return [subtopology("0", f"{group}-in", writes=[f"{group}-keys"]),
+            subtopology("1", repartition_source_topics=info("keys", "delete"),
+                        state_changelog_topics=info("log", "compact"))]
+
+
+def test_a_repartition_topic_that_returns_with_the_default_count_decides_nothing(shared_cluster, c):
+    def stateless(group):
+        writer, reader = as_in_java(group)
+        return [writer, reader | {"state_changelog_topics": []}]
+
+    a = prepare(shared_cluster, c, "shrunk", stateless, {"in": 2})
+    await_tasks(a, 4)
+    replace_automatically(shared_cluster, c, "shrunk-keys")
+    a.await_status(WRONG_PARTITIONS, "shrunk-keys has 1 partitions")
+    assert "delete only that topic" in a.statuses[WRONG_PARTITIONS]
+
+
+def test_the_wider_of_two_merged_repartition_topics_is_created_again(shared_cluster, c):
+    def merging(group):
+        return [*two_streams(group)[:2], subtopology("2", reads=[f"{group}-keys", f"{group}-sums"],
+                                                     state_changelog_topics=changelog(f"{group}-log"))]
+
+    await_tasks(prepare(shared_cluster, c, "merged", merging, {"in": 1, "table": 2, "keys": 1, "log": 2}), 5)
+
+
+def test_a_returned_changelog_is_still_blamed_after_it_is_compacted(shared_cluster, c):
+    a = prepare(shared_cluster, c, "mended", as_in_java, {"in": 2})
+    await_tasks(a, 4)
+    replace_automatically(shared_cluster, c, "mended-log")
+    a.await_status(WRONG_PARTITIONS, "It has no settings")
+    shared_cluster.flotilla("topic", "config", "mended-log", "--set", "cleanup.policy=compact")
+    a.await_status(WRONG_PARTITIONS, "state.dir")
+    assert "mended-log has 1 partitions" in a.statuses[WRONG_PARTITIONS]
+
+
+def test_an_intact_changelog_outweighs_a_grown_source_and_repartition_topic(shared_cluster, c):
+    a = prepare(shared_cluster, c, "intact", as_in_java, {"in": 2})
+    await_tasks(a, 4)
+    for topic in ("intact-in", "intact-keys"):
+        shared_cluster.flotilla("topic", "grow", topic, 3)
+    a.await_status(WRONG_PARTITIONS, "intact-keys has 3 partitions")
+
+
 def test_the_changelog_of_a_stream_join_needs_no_compaction(shared_cluster, c):
     configure(c, "window")
     logs = changelog("window-log", "delete")
@@ -159,3 +208,4 @@ def test_internal_topics_wait_for_the_mutation_quota(start_cluster, entity):
         assert "controller_mutation_rate" in a.statuses[MISSING_INTERNAL]
         cluster.flotilla("quota", "delete", *entity)
         await_tasks(a, 4)
+    assert "needs a repair" not in cluster["broker1"].log.read_text()
