@@ -122,6 +122,18 @@ def test_celery_loses_no_task_through_kills_of_brokers_and_workers(service, spaw
     print(f"repeated runs: {len(celery.runs('started')) - TASKS}")
 
 
+def test_a_partly_failed_rest_write_is_not_repeated(service):
+    cluster, api = service.cluster, service.api
+    cluster.flotilla("topic", "create", "events", "--partitions", 2, "--wait", "--config", "retention.bytes=1048576",
+                     "--config", "flotilla.queue.group=events.sqs", "--config", "flotilla.queue.retention=true")
+    filler = {"partition": 1, "value": "x" * 500_000}
+    eventually("partition 1 is full", lambda: "queue is full" in api.write("events", filler).text, PATIENCE_S)
+    eventually("partition 0 takes records", lambda: api.write("events", {"partition": 0, "value": 0}).code == 200)
+    response = api.write("events", {"partition": 0, "value": "once"}, filler)
+    assert response.code == 50301
+    assert eventually("it is readable", lambda: api.values("events").count("once")) == 1
+
+
 @pytest.mark.parametrize(("service", "keeps_socket"), [("haproxy", False), ("haproxy", True), ("nginx", False)],
                          indirect=["service"])
 def test_a_canceled_poll_takes_no_message(service, keeps_socket):
