@@ -27,10 +27,10 @@ void health_of_certificates(struct problems *ps, const struct cluster_status_res
             p->role == NODE_ROLE_BROKER ? REMEDY_BROKER(p->node_id) : REMEDY_CONTROLLER(p->node_id);
         int64_t expires_ms = p->certificate_expires_ms;
         if (p->has_reload_failed &&
-            problems_add(ps, PROBLEM_CERTIFICATE_UNUSABLE,
-                         problems_text(ps, "%s-%d", node.role, node.id),
-                         "%s %d cannot load its certificate files and uses older ones", node.role,
-                         node.id))
+            problems_add(
+                ps, PROBLEM_CERTIFICATE_UNUSABLE, problems_text(ps, "%s-%d", node.role, node.id),
+                "%s %d cannot load its certificate files or http_token_file and uses older ones",
+                node.role, node.id))
             remedy_act(ps, REMEDY_REPAIR, node,
                        "correct the file that its log names, before it restarts");
         if (expires_ms == 0) continue;

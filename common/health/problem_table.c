@@ -192,7 +192,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_CERTIFICATE_UNUSABLE] = {
         "certificate_unusable", PROBLEM_SEVERITY_WARNING, "node",
-        .meaning = "The node cannot load its new certificate files, and still uses the old ones.",
+        .meaning = "The node cannot load its new certificate files or HTTP token file, and still uses the old ones.",
         .remedy = "Correct the file that its log names, before it restarts.",
     },
 

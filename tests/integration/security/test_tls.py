@@ -225,7 +225,7 @@ def test_failed_reload_keeps_the_old_certificate_and_says_why(cluster):
     with configured(cluster, "broker1", lines, f"the key in {key} does not belong to the certificate"):
         assert served_certificate(cluster) == old
         wait_for_metric(cluster, "tls_reload_failed", 1)
-        wait_for_status(cluster, "certificate_unusable: broker 1 cannot load its certificate files")
+        wait_for_status(cluster, "certificate_unusable: broker 1 cannot load its certificate files or http_token_file")
     wait_for_metric(cluster, "tls_reload_failed", 0)
 
 
