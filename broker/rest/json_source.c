@@ -1,6 +1,7 @@
 #include "broker/rest/json_source.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 
 #include "common/base/assert.h"
 #include "common/security/utf8.h"
@@ -119,6 +120,28 @@ static size_t token_bytes(struct slice text, size_t at)
     while (end < text.n && text.at[end] != '"') end += text.at[end] == '\\' ? 2 : 1;
     ASSERT(end < text.n);
     return end + 1 - at;
+}
+
+bool json_source_is_portable(struct slice text)
+{
+    if (memchr(text.at, '\\', text.n) == NULL) return true;
+    bool follows_high = false, has_nul = false, is_in_string = false;
+    for (const uint8_t *c = text.at; c < text.at + text.n; c++) {
+        long unit = -1;
+        if (*c == '"') {
+            is_in_string = !is_in_string;
+            has_nul &= !is_in_string;
+        } else if (*c == ':' && has_nul && !is_in_string) {
+            return false;
+        } else if (*c == '\\' && *++c == 'u') {
+            unit = strtol((char[]){ (char)c[1], (char)c[2], (char)c[3], (char)c[4], 0 }, NULL, 16);
+            c += 4;
+        }
+        if (follows_high != (unit >= 0xdc00 && unit <= 0xdfff)) return false;
+        follows_high = unit >= 0xd800 && unit < 0xdc00;
+        has_nul |= unit == 0;
+    }
+    return true;
 }
 
 struct slice json_source_compact(struct slice text, uint8_t *out)

@@ -45,7 +45,8 @@ static void print(struct rest_printer *p, const char *text)
 static bool print_json(struct rest_printer *p, struct slice bytes)
 {
     size_t position, first = 0;
-    if (json_source_check(bytes, &position) != NULL) return false;
+    if (json_source_check(bytes, &position) != NULL || !json_source_is_portable(bytes))
+        return false;
     while (bytes.at[first] <= ' ') first++;
     if (bytes.at[first] == 'n') return false;
     append((const char *)bytes.at, bytes.n, p);

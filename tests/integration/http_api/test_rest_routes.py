@@ -148,14 +148,16 @@ def test_a_write_that_fails_in_one_partition_is_an_error_that_names_what_was_wri
 
 def test_any_json_is_stored_and_read_as_it_was_written(cluster, api):
     create_topic(cluster, "logs")
-    values = ['{"a":1,"a":2}', r'"cut \ud83d"', r'{"\udc00":{"\u0000":[]}}', "1e999", "-0.0E+1", '"\x7f\x85\U0001f600"',
-              "[" * 2000 + "]" * 2000]
+    unportable = [r'"cut \ud83d"', r'{"\udc00":1}', r'"\ud83d\ud83d\ude00"', r'{"\u0000":[]}']  # for jq or PHP
+    values = ['{"a":1,"a":2}', r'{"a":"\u0000:","\ud83d\ude00":"\\ud83d"}', "1e999", "-0.0E+1", '"\x7f\x85\U0001f600"',
+              "[" * 2000 + "]" * 2000, *unportable]
     body = '\ufeff { "records" : [' + ",".join(f'{{"v\\u0061lue": {value} }}' for value in values) + "]}\r\n"
     api.request("POST", "/topics/logs", body.encode()).ok()
     stored = api.with_header("Accept", BINARY).values("logs")
     assert [base64.b64decode(value).decode() for value in stored] == values
     read = api.read("logs").text
-    assert all(f'"value":{value}}}' in read for value in values)
+    assert all(f'"value":{value}}}' in read for value in values if value not in unportable)
+    assert all(f'"value":{json.dumps(value)},"value_encoding":"text"}}' in read for value in unportable)
 
 
 @pytest.mark.parametrize("value", [
