@@ -214,6 +214,14 @@ static bool can_deliver(struct exchange_state *s)
            exchange_reject(s, EXCHANGE_BUSY, MEMORY_IS_SHORT);
 }
 
+static void add_retry_after(struct exchange *x)
+{
+    char seconds[12];
+    if (x->retry_after_s == 0 || x->response.status == 200) return;
+    snprintf(seconds, sizeof seconds, "%u", x->retry_after_s);
+    exchange_add_header(x, "Retry-After", seconds);
+}
+
 static struct exchange_response finish(struct exchange_state *s,
                                        const struct exchange_protocol *protocol)
 {
@@ -221,6 +229,7 @@ static struct exchange_response finish(struct exchange_state *s,
         exchange_take_back_except(&s->x, (struct queue_message_array){ .n = 0 });
     if (s->is_rejected) protocol->reject(&s->x, s->rejection, s->rejection_text);
     ASSERT(s->x.response.body != NULL);
+    add_retry_after(&s->x);
     gateway_metrics_count(s->gateway->metrics, s);
     arena_close(&s->x.arena);
     set_used(s, 0);

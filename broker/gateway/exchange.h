@@ -21,7 +21,7 @@
 #include "proto/gen/queue.h"
 #include "proto/kafka_error.h"
 
-enum { EXCHANGE_RESPONSE_HEADERS_MAX = 2, EXCHANGE_HEADER_VALUE_SIZE = 128 };
+enum { EXCHANGE_RESPONSE_HEADERS_MAX = 3, EXCHANGE_HEADER_VALUE_SIZE = 128 };
 
 struct exchange_request {
     const char *method;
@@ -51,7 +51,7 @@ struct exchange {
     struct arena arena;    /* freed after the response; an allocation can fail */
     uint64_t number;       /* counts the requests since this broker started */
     const char *operation; /* a static label for the metrics, which the protocol sets */
-    /* Not 0: a quota has refused the request, all of whose calls fail. It says for how long. */
+    /* Not 0: all further calls fail, and an error response gets it as Retry-After. */
     unsigned retry_after_s;
 };
 

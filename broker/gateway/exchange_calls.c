@@ -19,7 +19,6 @@
 #include "broker/gateway/gateway_apis.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
-#include "common/rpc/throttle.h"
 #include "proto/gen/api.h"
 #include "proto/message_type.h"
 
@@ -106,6 +105,7 @@ static enum kafka_error keep_reply(struct started_call *c, struct slice reply)
 
 static void on_reply(struct started_call *c, enum kafka_error error, struct slice reply)
 {
+    if (error == KAFKA_NONE) exchange_quota_note_reply(c->exchange, c->call, reply);
     end_call(c, error == KAFKA_NONE ? keep_reply(c, reply) : error);
     if (c->call->wait_ms > 0) exchange_calls_cancel(c->exchange, CANCEL_WAITS);
     exchange_settle(c->exchange);
@@ -150,15 +150,26 @@ static const char *limit_of_waits(const struct exchange_state *s)
 {
     const struct gateway *g = s->gateway;
     size_t own_n = 0, own_max = (size_t)g->opts.config->security.max_connections_per_ip * 3 / 4;
-    if (g->waiting_n >= g->connections_max * 3 / 4) return "http_api.max_connections";
-    if (g->waiting_n < own_max || own_max == 0) return NULL;
+    if (g->delayed_n >= g->connections_max * 3 / 4) return "http_api.max_connections";
+    if (g->delayed_n < own_max || own_max == 0) return NULL;
     LIST_FOR_EACH(it, &g->running)
     {
         const struct exchange_state *other = LIST_ENTRY(it, struct exchange_state, node);
-        own_n += other->is_waiting &&
+        own_n += other->is_delayed &&
                  memcmp(&other->x.request.ip, &s->x.request.ip, sizeof(struct env_ip)) == 0;
     }
     return own_n >= own_max ? "max.connections.per.ip" : NULL;
+}
+
+bool exchange_may_delay(struct exchange_state *s)
+{
+    if (s->is_delayed) return true;
+    s->is_delayed = limit_of_waits(s) == NULL;
+    s->gateway->delayed_n += s->is_delayed;
+    if (!s->is_delayed)
+        listener_limit_note(&s->gateway->opts.node->http_limit, s->gateway->opts.env,
+                            GATEWAY_LISTENER);
+    return s->is_delayed;
 }
 
 static bool refuse_wait(struct exchange_state *s, const char *option)
@@ -169,7 +180,7 @@ static bool refuse_wait(struct exchange_state *s, const char *option)
     if (trace_ration_take(&g->log, env_now_us(g->opts.env), left_out))
         TRACE_WARN(g->opts.env->trace,
                    "long poll refused: too many wait listener=%s waiting=%zu option=%s%s",
-                   GATEWAY_LISTENER, g->waiting_n, option, left_out);
+                   GATEWAY_LISTENER, g->delayed_n, option, left_out);
     snprintf(text, sizeof text,
              "Too many long polls wait on this broker. Try again, or raise the broker's %s.",
              option);
@@ -182,9 +193,8 @@ static bool admit_wait(struct exchange_state *s)
     if (g->state != GATEWAY_OPEN) return false;
     if (s->is_waiting) return true;
     if (s->is_rejected) return false;
-    const char *limit = limit_of_waits(s);
-    if (limit != NULL || !s->transport->on_wait(s->transport))
-        return refuse_wait(s, limit != NULL ? limit : "limit of open files");
+    if (!exchange_may_delay(s)) return refuse_wait(s, limit_of_waits(s));
+    if (!s->transport->on_wait(s->transport)) return refuse_wait(s, "limit of open files");
     s->is_waiting = true;
     g->waiting_n++;
     return true;
@@ -253,42 +263,13 @@ static struct buf *encode_request(struct started_call *c)
     return writer_finish_buf(&w);
 }
 
-static struct request_header quota_header(int16_t api_key)
-{
-    return (struct request_header){ .api_key = api_key,
-                                    .client_id = slice_of_text(GATEWAY_CLIENT_ID) };
-}
-
-/* The first call decides for the whole request, so one that is refused has changed nothing. */
-static bool is_within_quotas(struct exchange_state *s, int16_t api_key)
-{
-    if (api_key == API_FETCH) return true; /* the leader counts those bytes, and refuses */
-    if (s->is_admitted || s->x.retry_after_s > 0) return s->is_admitted;
-    struct request_header header = quota_header(api_key);
-    uint64_t debt_us =
-        throttle_debt_us(service_throttle(s->gateway->opts.node->service), &s->principal, &header);
-    s->is_admitted = debt_us <= RELAYED_HOLD_US_MAX;
-    if (!s->is_admitted) s->x.retry_after_s = (unsigned)(debt_us / 1000000);
-    return s->is_admitted;
-}
-
-/* There is no connection to mute, so a response that leaves a debt is held back. */
-static void charge_write(struct exchange_state *s, size_t size_bytes)
-{
-    struct throttle *throttle = service_throttle(s->gateway->opts.node->service);
-    struct request_header header = quota_header(API_PRODUCE);
-    throttle_charge_write(throttle, &s->principal, &header, size_bytes);
-    uint64_t hold_us = throttle_debt_us(throttle, &s->principal, &header);
-    if (hold_us > RELAYED_HOLD_US_MAX) hold_us = RELAYED_HOLD_US_MAX;
-    if (hold_us > 0) exchange_pause(s, hold_us / 1000 + 1);
-}
-
 static enum kafka_error admit_call(struct exchange_state *s, struct exchange_call *call)
 {
     bool reads =
         call->api_key == API_FETCH || gateway_call_is_receive(call->api_key, call->request);
     s->is_reading |= reads;
-    if (!is_within_quotas(s, call->api_key)) return KAFKA_THROTTLING_QUOTA_EXCEEDED;
+    if (!exchange_quota_admit(s, call->api_key, reads || call->wait_ms > 0))
+        return KAFKA_THROTTLING_QUOTA_EXCEEDED;
     if (call->target == EXCHANGE_COORDINATOR && !find_coordinator(s->gateway->opts.cluster, call))
         return KAFKA_COORDINATOR_NOT_AVAILABLE;
     /* The reply to a receive is kept whatever its size, so none starts while memory is overdrawn. */
@@ -319,7 +300,6 @@ void exchange_start(struct exchange *x, struct exchange_call *call)
     list_init(&c->node);
     list_push_back(&s->calls, &c->node);
     s->pending_n++;
-    if (call->api_key == API_PRODUCE) charge_write(s, body->size_bytes);
     struct piece piece = { body, buf_slice(body) };
     struct relay_request envelope = envelope_of(s);
     envelope.timeout_ms = (int32_t)call->wait_ms;

@@ -136,6 +136,11 @@ static void on_login(struct http_login *login, enum sasl_result result)
     exchange_on_login(s);
 }
 
+static bool may_delay(struct http_login *login)
+{
+    return exchange_may_delay(CONTAINER_OF(login, struct exchange_state, login));
+}
+
 static void check_signature(struct exchange_state *s)
 {
     static const enum exchange_rejection rejections[] = {
@@ -166,6 +171,7 @@ void exchange_login_start(struct exchange_state *s)
                                     .ip = &s->x.request.ip,
                                     .listener = GATEWAY_LISTENER,
                                     .is_success_quiet = true,
-                                    .cb = on_login };
+                                    .cb = on_login,
+                                    .may_delay = may_delay };
     http_login_start(&s->login, s->authorization);
 }

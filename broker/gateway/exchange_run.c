@@ -40,8 +40,9 @@ void exchange_settle(struct exchange_state *s)
     if (s->pending_n > 0 || s->login_state == LOGIN_RUNNING || env_timer_is_running(&s->pause))
         return;
     if (s->is_waiting) g->waiting_n--;
+    if (s->is_delayed) g->delayed_n--;
     if (s->is_waiting || s->is_reading) (void)exchange_login_review(s);
-    s->is_waiting = s->is_reading = false;
+    s->is_waiting = s->is_delayed = s->is_reading = false;
     list_remove(&s->node);
     copy_status(s);
     s->transport->on_run_end(s->transport);

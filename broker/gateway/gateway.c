@@ -102,7 +102,7 @@ void gateway_close(struct gateway *g, void (*on_closed)(void *arg), void *arg)
 void gateway_free(struct gateway *g)
 {
     if (g == NULL) return;
-    ASSERT(list_is_empty(&g->running) && g->waiting_n == 0 && g->served_n == 0);
+    ASSERT(list_is_empty(&g->running) && g->delayed_n == 0 && g->served_n == 0);
     gateway_leader_free(g->leader);
     gateway_metrics_free(g->metrics);
     free(g);

@@ -54,3 +54,19 @@ bool gateway_response_redirects(int16_t api_key, int16_t version, struct slice b
     arena_close(&arena);
     return error == KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
+
+int32_t gateway_response_throttle_ms(int16_t api_key, int16_t version, struct slice body)
+{
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX); /* the records are not copied */
+    const void *a = gateway_decode_response(api_key, version, body, &arena);
+    int32_t time_ms = 0;
+    if (a != NULL && api_key == API_PRODUCE)
+        time_ms = ((const struct produce_response *)a)->throttle_time_ms;
+    else if (a != NULL && api_key == API_FETCH)
+        time_ms = ((const struct fetch_response *)a)->throttle_time_ms;
+    else if (a != NULL && api_key == API_QUEUE)
+        time_ms = ((const struct queue_response *)a)->throttle_time_ms;
+    arena_close(&arena);
+    return time_ms;
+}

@@ -13,5 +13,7 @@ bool gateway_call_is_receive(int16_t api_key, const void *request);
 void *gateway_decode_response(int16_t api_key, int16_t version, struct slice body, struct arena *a);
 /* Whether the response says that the call belongs to another leader. */
 bool gateway_response_redirects(int16_t api_key, int16_t version, struct slice body);
+/* Of a response to Produce, Fetch or Queue. */
+int32_t gateway_response_throttle_ms(int16_t api_key, int16_t version, struct slice body);
 
 #endif

@@ -17,7 +17,7 @@
 #define GATEWAY_CLIENT_ID "flotilla-http"
 #define GATEWAY_LISTENER "http_api"
 
-enum { GATEWAY_AUDITED_LOGINS = 256 };
+enum { GATEWAY_AUDITED_LOGINS = 256, GATEWAY_DEBTS = 256 };
 
 struct gateway {
     struct gateway_opts opts;
@@ -27,7 +27,8 @@ struct gateway {
     atomic_size_t memory_bytes; /* that exchanges have reserved */
     atomic_uint_fast64_t requests_n;
     struct list running;    /* of struct exchange_state */
-    size_t waiting_n;       /* of those */
+    size_t waiting_n;       /* of those, the long polls */
+    size_t delayed_n;       /* the long polls, and those that a quota or a penalty delays */
     size_t served_n;        /* calls that this broker's handlers hold as a leader */
     struct list take_backs; /* see take_back.c */
     size_t take_backs_n;
@@ -37,6 +38,12 @@ struct gateway {
         struct env_ip ip;
         uint64_t until_ms;
     } audited[GATEWAY_AUDITED_LOGINS];
+    struct leader_debt { /* see exchange_quota.c */
+        uint64_t until_ms;
+        double rates;
+        int16_t api_key;
+        struct principal principal;
+    } debts[GATEWAY_DEBTS];
     struct trace_ration log;
     struct env_deferred review, closed;
     void (*on_closed)(void *arg);
@@ -62,7 +69,7 @@ struct exchange_state {
     enum auth_method method;
     uint64_t logged_in_ms;
     uint32_t password_stamp;
-    bool is_admitted; /* by the quotas */
+    bool is_admitted, is_throttled; /* by the quotas */
     /* The receive that has leased messages for the response. */
     bool has_leases;
     struct receive_attempt leases;
@@ -73,7 +80,7 @@ struct exchange_state {
     struct list calls; /* see exchange_calls.c */
     size_t pending_n;  /* calls that have not ended */
     struct env_timer pause;
-    bool is_in_step, is_waiting;
+    bool is_in_step, is_waiting, is_delayed;
     bool is_reading; /* a call may bring records */
     /* Copied on the loop, for the thread. */
     uint64_t now_ms;
@@ -122,11 +129,19 @@ bool exchange_login_review(struct exchange_state *s);
 
 /* ---- exchange_calls.c ---- */
 
+/* Counts the run among the delayed ones. False: they have used up their share of the connections. */
+bool exchange_may_delay(struct exchange_state *s);
 enum exchange_cancel { CANCEL_WAITS, CANCEL_ALL };
 /* Does not settle the run. */
 void exchange_calls_cancel(struct exchange_state *s, enum exchange_cancel which);
 /* Off the loop, after a run: decodes the responses and forgets the calls. */
 void exchange_calls_collect(struct exchange_state *s);
+
+/* ---- exchange_quota.c ---- */
+
+bool exchange_quota_admit(struct exchange_state *s, int16_t api_key, bool reads);
+void exchange_quota_note_reply(struct exchange_state *s, const struct exchange_call *call,
+                               struct slice reply);
 
 /* ---- gateway_leader.c ---- */
 

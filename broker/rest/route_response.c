@@ -78,11 +78,8 @@ bool route_fail_with(struct exchange *x, json_t *take_body)
     respond(x, (int)(code / 100), take_body);
     if (code == ROUTE_UNAUTHENTICATED)
         exchange_add_header(x, "WWW-Authenticate", "Basic realm=\"Flotilla\"");
-    if (code == ROUTE_THROTTLED || code == ROUTE_UNAVAILABLE) {
-        char seconds[12];
-        snprintf(seconds, sizeof seconds, "%u", x->retry_after_s > 0 ? x->retry_after_s : 1);
-        exchange_add_header(x, "Retry-After", seconds);
-    }
+    if ((code == ROUTE_THROTTLED || code == ROUTE_UNAVAILABLE) && x->retry_after_s == 0)
+        x->retry_after_s = 1;
     return false;
 }
 

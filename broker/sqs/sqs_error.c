@@ -113,7 +113,7 @@ static const struct cause {
     { KAFKA_POLICY_VIOLATION,             SQS_UNSUPPORTED,       "the cluster does not allow it" },
     { KAFKA_REQUEST_TIMED_OUT,            SQS_UNAVAILABLE,       "it timed out, and may still take effect" },
     { KAFKA_STORAGE_ERROR,                SQS_UNAVAILABLE,       "storage is full or unreadable" },
-    { KAFKA_THROTTLING_QUOTA_EXCEEDED,    SQS_THROTTLED,         "a quota or a limit of the leader is exceeded" },
+    { KAFKA_THROTTLING_QUOTA_EXCEEDED,    SQS_THROTTLED,         "the user is over a quota, or a broker is at a limit" },
     { KAFKA_TOPIC_AUTHORIZATION_FAILED,   SQS_ACCESS_DENIED,     "the ACLs of the topic do not permit it" },
     { KAFKA_UNSUPPORTED_VERSION,          SQS_UNSUPPORTED,       "the cluster's upgrade is not finalized" },
 };

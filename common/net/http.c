@@ -170,6 +170,19 @@ static struct http_connection *connection_of(struct MHD_Connection *connection)
     return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 }
 
+bool http_request_may_wait(const struct http_request *request)
+{
+    struct http_connection *c = connection_of(request->connection);
+    const struct http_limits *limits = &c->all->opts->limits;
+    unsigned n = limits->connections;
+    if (limits->connections_per_ip > 0 && limits->connections_per_ip < n)
+        n = limits->connections_per_ip;
+    if (c->is_waiting) return true;
+    c->is_waiting = c->all->waiting_n++ < n * 3 / 4;
+    if (!c->is_waiting) c->all->waiting_n--;
+    return c->is_waiting;
+}
+
 static bool is_trusted(struct http *h, const struct http_request *request)
 {
     static const char scheme[] = "Bearer ";
@@ -211,6 +224,8 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
         return MHD_NO;
     } else if (site != NULL) {
         serve_site(site, &request, upload, &response);
+        if (c->is_waiting) h->connections.waiting_n--;
+        c->is_waiting = false;
     } else if (leads_to_site(h, path)) {
         http_respond_text(&response, HTTP_FOUND, "redirecting\n");
         http_response_add_header(&response, MHD_HTTP_HEADER_LOCATION, h->opts.site->prefix);

@@ -14,6 +14,7 @@ bool http_connection_set_idle(struct http_connection *c, uint64_t since_us)
 void http_connections_add(struct http_connections *all, struct http_connection *c)
 {
     atomic_init(&c->idle_since_us, env_clock_us(all->opts->env));
+    c->all = all;
     list_init(&c->node);
     list_push_back(&all->open, &c->node);
     all->open_n++;

@@ -13,6 +13,8 @@ struct http_connection {
     struct env_ip ip;
     char address[ENV_PEER_TEXT_SIZE];
     int socket;
+    struct http_connections *all;
+    bool is_waiting;                      /* its request is being delayed on purpose */
     struct http_certificate *certificate; /* NULL without TLS */
     atomic_uint_fast64_t idle_since_us;   /* UINT64_MAX once it is evicted */
 };
@@ -20,7 +22,7 @@ struct http_connection {
 struct http_connections {
     const struct http_opts *opts;
     struct list open; /* without those that were evicted */
-    atomic_uint open_n;
+    atomic_uint open_n, waiting_n;
     unsigned closing_n; /* evicted, but their threads have not ended */
     struct trace_ration log;
 };
@@ -41,5 +43,8 @@ void http_connections_remove(struct http_connections *all, struct http_connectio
 #define HTTP_CONNECTION_BUSY (UINT64_MAX - 1) /* later than any time */
 /* On the connection's thread. Protects it until that time. False: it was evicted, and must not serve. */
 bool http_connection_set_idle(struct http_connection *c, uint64_t since_us);
+/* On any thread, while the site serves the request. Counts it as waiting until its response, unless
+ * three quarters of the connections that one address may have are waiting already. */
+bool http_request_may_wait(const struct http_request *request);
 
 #endif

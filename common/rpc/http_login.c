@@ -52,6 +52,12 @@ static void on_step(void *arg, const struct sasl_step *step)
     finish(login, step->result);
 }
 
+static bool may_delay(void *arg)
+{
+    struct http_login *login = arg;
+    return login->may_delay(login);
+}
+
 /* NULL if the header has another scheme. */
 static const char *credentials_of(const char *authorization, const char *scheme)
 {
@@ -83,6 +89,7 @@ void http_login_start(struct http_login *login, const char *authorization)
     bool is_token = token != NULL && authenticator_token_verifier(authenticator) != NULL;
     login->method = is_token ? AUTH_OAUTHBEARER : AUTH_PLAIN;
     login->server = sasl_server_new(authenticator, login->method, login->ip, on_step, login);
+    sasl_server_limit_delays(login->server, may_delay);
     env_timer_start(login->env, &login->deadline, TIMEOUT_MS, on_deadline);
     if (is_token) {
         int n = asprintf(&login->token_message, "n,,\001auth=Bearer %s\001\001", token);

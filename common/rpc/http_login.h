@@ -17,8 +17,9 @@ struct http_login {
     bool is_success_quiet; /* the caller audits successful logins itself */
     /* Runs exactly once, never from inside a function of this file, and never with SASL_CONTINUE. */
     void (*cb)(struct http_login *login, enum sasl_result result);
-    struct principal principal; /* with SASL_SUCCESS */
-    int64_t lifetime_ms;        /* of a token; 0 = unlimited */
+    bool (*may_delay)(struct http_login *login); /* see sasl_server_limit_delays */
+    struct principal principal;                  /* with SASL_SUCCESS */
+    int64_t lifetime_ms;                         /* of a token; 0 = unlimited */
     enum auth_method method;
     /* private */
     struct sasl_server *server;

@@ -24,7 +24,7 @@ struct relayed {
     enum listener_kind kind;
     const char *listener;  /* whose addresses a response names; outlives the request */
     const char *client_id; /* static; NULL means the console's */
-    /* The gateway has admitted the request and charged its writes. Only a Fetch, which changes
+    /* The gateway has admitted the request. Only a Fetch, which changes
      * nothing, fails with STATUS_BUSY while the user owes more than the longest hold. */
     bool is_from_gateway;
     /* Runs exactly once, never from inside relayed_start. With STATUS_OK, `body` is the response
@@ -47,6 +47,9 @@ struct relayed {
 void relayed_start(struct relayed *r, const struct relay_request *q);
 /* Tells the handler that its caller has gone, so that it stops waiting. The callback still runs. */
 void relayed_abandon(struct relayed *r);
+
+/* Whether the gateway holds back the response to its call itself, by its throttle_time_ms. */
+bool relayed_gateway_holds(int16_t api_key);
 
 /* Records that a request was rejected because `deny_principals` lists its user. */
 void relayed_audit_lockout(struct service *s, const struct relay_request *q);

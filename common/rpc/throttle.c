@@ -155,12 +155,12 @@ uint64_t throttle_debt_us(struct throttle *t, const struct principal *principal,
     return time_us > bytes_us ? time_us : bytes_us;
 }
 
-void throttle_charge_write(struct throttle *t, const struct principal *principal,
-                           const struct request_header *header, size_t size_bytes)
+double throttle_rate(const struct throttle *t, const struct principal *principal,
+                     const struct request_header *header, enum quota_kind kind)
 {
-    if (t->quotas == NULL) return;
     struct request r = { .principal = *principal, .header = *header };
-    charge_if_limited(t, &r, QUOTA_PRODUCER_BYTE_RATE, (double)size_bytes);
+    struct quota_usage usage;
+    return find_usage(t, &r, kind, &usage) ? usage.rate : 0;
 }
 
 static bool is_exempt_from_time(int16_t api_key)
@@ -183,7 +183,7 @@ static void stop_timing(struct throttle *t)
 void throttle_run(struct throttle *t, struct request *take_r)
 {
     int16_t api_key = take_r->header.api_key;
-    if (api_key == API_PRODUCE && (take_r->caller == NULL || !take_r->caller->has_paid_bytes))
+    if (api_key == API_PRODUCE)
         charge_if_limited(t, take_r, QUOTA_PRODUCER_BYTE_RATE, (double)take_r->frame.slice.n);
     bool is_timed = t->quotas != NULL && quota_table_has(t->quotas, QUOTA_REQUEST_PERCENTAGE) &&
                     take_r->listener == LISTENER_KAFKA && !is_exempt_from_time(api_key);

@@ -43,9 +43,9 @@ bool throttle_accepts(struct throttle *t, const struct env_ip *ip);
 /* How long a connection of this client would stay muted before a request of that API. */
 uint64_t throttle_debt_us(struct throttle *t, const struct principal *principal,
                           const struct request_header *header);
-/* Charges a write that the gateway passes on to a leader. */
-void throttle_charge_write(struct throttle *t, const struct principal *principal,
-                           const struct request_header *header, size_t size_bytes);
+/* The client's quota of that kind, or 0 if it has none. */
+double throttle_rate(const struct throttle *t, const struct principal *principal,
+                     const struct request_header *header, enum quota_kind kind);
 /* Calls the request's handler, and charges its bytes and time. */
 void throttle_run(struct throttle *t, struct request *take_r);
 /* Call it when a request is completed; `response` is NULL if it has none. */

@@ -232,6 +232,22 @@ void authenticator_note_success(struct authenticator *a, const struct env_ip *ip
     if (find(a->regulars, key) == NULL) (void)touch(&a->regulars, key);
 }
 
+static uint64_t hash_of(struct authenticator *a, struct slice password)
+{
+    uint8_t hash[SCRAM_KEY_BYTES_MAX];
+    uint64_t prefix;
+    scram_hmac(SCRAM_SHA_256, secret_of(a), password, hash);
+    memcpy(&prefix, hash, sizeof prefix);
+    return prefix;
+}
+
+bool authenticator_repeats_failure(struct authenticator *a, const struct env_ip *ip,
+                                   struct slice user, struct slice password)
+{
+    const struct failures *f = find(a->regulars, key_of(ip, user));
+    return f != NULL && password.n > 0 && f->last_password == hash_of(a, password);
+}
+
 /* A client that repeats an outdated password guesses nothing, so it does not count against the
  * clients of the same user that have the new one. */
 void authenticator_note_failure(struct authenticator *a, const struct env_ip *ip, struct slice user,
@@ -240,11 +256,8 @@ void authenticator_note_failure(struct authenticator *a, const struct env_ip *ip
     struct failures *f = touch(&a->failures, key_of(ip, SLICE_NULL));
     f->at_ms[f->count++ % FAILURES_MAX] = env_now_ms(a->env);
     f = find(a->regulars, key_of(ip, user));
-    if (f == NULL) return;
-    uint8_t hash[SCRAM_KEY_BYTES_MAX];
-    scram_hmac(SCRAM_SHA_256, secret_of(a), password, hash);
-    if (password.n > 0 && memcmp(&f->last_password, hash, sizeof f->last_password) == 0) return;
-    memcpy(&f->last_password, hash, sizeof f->last_password);
+    if (f == NULL || authenticator_repeats_failure(a, ip, user, password)) return;
+    f->last_password = hash_of(a, password);
     f->at_ms[f->count++ % FAILURES_MAX] = env_now_ms(a->env);
 }
 

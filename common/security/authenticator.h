@@ -67,6 +67,9 @@ void authenticator_note_success(struct authenticator *a, const struct env_ip *ip
 /* `password` is empty if the mechanism does not reveal it. */
 void authenticator_note_failure(struct authenticator *a, const struct env_ip *ip, struct slice user,
                                 struct slice password);
+/* Whether this was the latest wrong password of a user that has logged in from the address. */
+bool authenticator_repeats_failure(struct authenticator *a, const struct env_ip *ip,
+                                   struct slice user, struct slice password);
 /* How long a login from this address has to wait. */
 uint64_t authenticator_penalty_ms(struct authenticator *a, const struct env_ip *ip);
 /* Whether the user has logged in from this address, and few passwords were tried for it there since.

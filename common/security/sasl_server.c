@@ -23,6 +23,7 @@ struct sasl_server {
     enum auth_method method;
     struct env_ip ip;
     void (*on_step)(void *arg, const struct sasl_step *step);
+    bool (*may_delay)(void *arg);
     void *arg;
     struct env_timer timer;
     struct slice message;
@@ -38,6 +39,11 @@ static void on_report(struct env_timer *t)
 {
     struct sasl_server *s = CONTAINER_OF(t, struct sasl_server, timer);
     s->on_step(s->arg, &s->step);
+}
+
+static bool can_delay(const struct sasl_server *s)
+{
+    return s->may_delay == NULL || s->may_delay(s->arg);
 }
 
 static void count(struct sasl_server *s, bool is_success)
@@ -57,7 +63,7 @@ static void report(struct sasl_server *s, enum sasl_result result)
 {
     s->step.result = result;
     if (result == SASL_SUCCESS || result == SASL_FAILURE) count(s, result == SASL_SUCCESS);
-    if (result == SASL_FAILURE)
+    if (result == SASL_FAILURE && can_delay(s))
         env_timer_start(s->env, &s->timer, FAILURE_DELAY_MS + s->postponed_penalty_ms, on_report);
     else
         s->on_step(s->arg, &s->step);
@@ -227,12 +233,33 @@ static uint64_t initial_delay_ms(struct sasl_server *s)
     return 0;
 }
 
+/* A repeated outdated password is checked first, because it may have become valid again, but it will
+ * almost surely be delayed. */
+static bool expects_penalty(const struct sasl_server *s)
+{
+    return s->postponed_penalty_ms > 0 &&
+           authenticator_repeats_failure(s->authenticator, &s->ip,
+                                         principal_name(&s->step.principal),
+                                         slice_of(s->check.password, s->check.password_bytes));
+}
+
 static void schedule(struct sasl_server *s)
 {
     ASSERT(s->step.result == SASL_CONTINUE && !s->is_checking && !env_timer_is_running(&s->timer));
     uint64_t delay_ms = s->has_begun ? 0 : initial_delay_ms(s);
     s->has_begun = true;
-    env_timer_start(s->env, &s->timer, delay_ms, judge);
+    if ((delay_ms == 0 && !expects_penalty(s)) || can_delay(s)) {
+        env_timer_start(s->env, &s->timer, delay_ms, judge);
+        return;
+    }
+    s->step.result = SASL_UNAVAILABLE;
+    s->step.reason = "the address has tried too many wrong passwords, and too many requests wait";
+    env_timer_start(s->env, &s->timer, 0, on_report);
+}
+
+void sasl_server_limit_delays(struct sasl_server *s, bool (*may_delay)(void *arg))
+{
+    s->may_delay = may_delay;
 }
 
 static const char *copy_password(struct sasl_server *s, struct slice user, struct slice password)

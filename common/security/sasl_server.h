@@ -30,6 +30,9 @@ struct sasl_server *sasl_server_new(struct authenticator *a, enum auth_method me
                                     const struct env_ip *ip,
                                     void (*on_step)(void *arg, const struct sasl_step *step),
                                     void *arg);
+/* For a login that occupies a scarce connection. `may_delay` gets `arg`, and is asked before each
+ * delay. If it refuses, a penalized login is SASL_UNAVAILABLE, and a failure is reported at once. */
+void sasl_server_limit_delays(struct sasl_server *s, bool (*may_delay)(void *arg));
 /* `message` must stay valid until the callback. */
 void sasl_server_receive(struct sasl_server *s, struct slice message);
 /* For AUTH_PLAIN, in place of a message. It copies both texts. */

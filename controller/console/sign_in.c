@@ -157,7 +157,7 @@ static enum user_verdict verify(struct sign_in *s, const struct http_request *re
         struct slice name = show_string(json_object_get(parameters, "user"));
         struct slice password = show_string(json_object_get(parameters, "password"));
         enum user_verdict verdict =
-            users_check_password(users, &request->ip, name, password, user, password_stamp);
+            users_check_password(users, request, name, password, user, password_stamp);
         if (password.n > 0) explicit_bzero((void *)password.at, password.n);
         return verdict;
     }

@@ -1,5 +1,6 @@
 #include "controller/console/users.h"
 
+#include "common/net/http_connections.h"
 #include "common/rpc/gate.h"
 #include "common/security/authorizer.h"
 #include "common/security/sasl_server.h"
@@ -7,6 +8,7 @@
 struct question {
     struct bridge_call call;
     struct controller *controller;
+    const struct http_request *request;
     const struct env_ip *ip;
     struct slice name, password;
     struct principal user;
@@ -71,11 +73,17 @@ static void on_step(void *arg, const struct sasl_step *step)
     end_check(q);
 }
 
+static bool may_delay(void *arg)
+{
+    return http_request_may_wait(((struct question *)arg)->request);
+}
+
 static void start_check(struct bridge_call *call)
 {
     struct question *q = question_of(call);
     q->password_stamp = authenticator_password_stamp(authenticator_of(q), q->name);
     q->server = sasl_server_new(authenticator_of(q), AUTH_PLAIN, q->ip, on_step, q);
+    sasl_server_limit_delays(q->server, may_delay);
     sasl_server_check_password(q->server, q->name, q->password);
 }
 
@@ -84,12 +92,13 @@ static void abandon_check(struct bridge_call *call)
     end_check(question_of(call));
 }
 
-enum user_verdict users_check_password(struct users users, const struct env_ip *ip,
+enum user_verdict users_check_password(struct users users, const struct http_request *request,
                                        struct slice name, struct slice password,
                                        struct principal *user, uint32_t *password_stamp)
 {
     struct question q = { .call = { .start = start_check, .abandon = abandon_check },
-                          .ip = ip,
+                          .request = request,
+                          .ip = &request->ip,
                           .name = name,
                           .password = password,
                           .verdict = USER_UNKNOWN_NOW };

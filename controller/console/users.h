@@ -7,6 +7,8 @@
 #include "common/security/authorizer.h"
 #include "controller/context/context.h"
 
+struct http_request;
+
 struct users {
     struct controller *controller;
     struct bridge *bridge;
@@ -15,12 +17,12 @@ struct users {
 enum user_verdict {
     USER_ACCEPTED,
     USER_REJECTED,
-    USER_UNKNOWN_NOW, /* the controller is starting or stopping */
+    USER_UNKNOWN_NOW, /* the controller is starting or stopping, or too many logins wait */
 };
 
 /* As SASL PLAIN does, with the same delays after failures. If the user is accepted, this sets
  * *user, and *password_stamp to a number that changes with the password. */
-enum user_verdict users_check_password(struct users users, const struct env_ip *ip,
+enum user_verdict users_check_password(struct users users, const struct http_request *request,
                                        struct slice name, struct slice password,
                                        struct principal *user, uint32_t *password_stamp);
 /* Whether a user who signed in earlier still has that password and is not in deny_principals. */

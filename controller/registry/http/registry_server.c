@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "common/bridge/bridge.h"
-#include "common/net/http.h"
+#include "common/net/http_connections.h"
 #include "common/rpc/http_login.h"
 #include "common/security/access.h"
 #include "controller/api/registry_route.h"
@@ -112,6 +112,11 @@ static void on_login(struct http_login *login, enum sasl_result result)
     }
 }
 
+static bool may_delay(struct http_login *login)
+{
+    return http_request_may_wait(CONTAINER_OF(login, struct exchange, login)->request);
+}
+
 /* Without `authentication`, a user may still need to log in, because the brokers' ACLs apply. A
  * cluster without users ignores credentials, so that applications need no other settings for it. */
 static bool checks_credentials(const struct exchange *x)
@@ -133,6 +138,7 @@ static void start(struct bridge_call *call)
         .ip = &x->request->ip,
         .listener = "schema_registry",
         .cb = on_login,
+        .may_delay = may_delay,
     };
     if (checks_credentials(x))
         http_login_start(&x->login, x->authorization);

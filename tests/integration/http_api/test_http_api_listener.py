@@ -56,6 +56,27 @@ def test_polls_beyond_the_limit_are_refused_and_a_closed_socket_frees_its_place(
     wait_for(cluster, "waiting_polls", 0)
 
 
+def test_a_debtor_is_refused_instead_of_delayed_while_too_many_requests_wait(cluster):
+    create_topic(cluster, "owed", "--config", "flotilla.queue.group=owed.sqs")
+    api = http_api_of(cluster)
+    api.write("owed", {"value": "x" * 100_000}).ok()
+    receiver = api.with_header("X-Amz-Target", "AmazonSQS.ReceiveMessage")
+    poll = {"QueueUrl": "owed", "WaitTimeSeconds": 1, "VisibilityTimeout": 0}
+    eventually("the queue works", lambda: receiver.request("POST", "/", poll).status == 200, 120)
+    with ExitStack() as stack:
+        def is_refused():
+            for _ in range(POLLS - int(cluster.metrics("broker1")["http_api_waiting_polls"])):
+                stack.enter_context(closing(api.send("GET", POLL)))
+            wait_for(cluster, "waiting_polls", POLLS, 20)
+            api.write("owed", {"value": "x" * 100_000})
+            return "RequestThrottled" in receiver.request("POST", "/", poll).text
+
+        cluster.flotilla("quota", "set", "--default-user", "consumer_byte_rate=5000")
+        stack.callback(cluster.flotilla, "quota", "delete", "--default-user")
+        eventually("the receive is refused", is_refused, 120)
+    eventually("the quota is gone", lambda: api.read("owed").code == 200, 120)
+
+
 def test_idle_and_stalled_clients_make_room_for_senders_and_health_checks(cluster):
     api = http_api_of(cluster)
     with ExitStack() as stack:

@@ -209,6 +209,32 @@ def test_one_large_record_reaches_every_waiting_reader(cluster):
         assert [Response.of(poll).code for poll in polls] == [200] * readers
 
 
+@pytest.mark.parametrize("quota", ["producer_byte_rate=100", "request_percentage=0.000001"])
+def test_a_debt_at_the_leader_is_refused_by_every_broker_until_the_quota_is_raised(cluster, quota):
+    name = quota.partition("=")[0]
+    create_topic(cluster, name, "--config", f"flotilla.queue.group={name}.sqs")
+    leader = cluster.topic(name)["partitions"][0]["leader"]
+    first, second = (http_api_of(cluster, n) for n in (1, 2, 3) if n != leader)
+
+    def send(api):
+        return api.with_header("X-Amz-Target", "AmazonSQS.SendMessage").request(
+            "POST", "/", {"QueueUrl": name, "MessageBody": "x"})
+
+    cluster.flotilla("quota", "set", "--default-user", quota)
+    try:
+        eventually("a refusal", lambda: first.write(name, {"value": "x" * 100_000}).code == 42901, 120)
+        # These few bytes could not cause such a debt at the second broker.
+        refused = eventually("a long refusal", lambda: int(send(second).headers["Retry-After"] or 0) > 30 and send(
+            second), 60)
+        assert "the user is over a quota" in refused.text
+        cluster.flotilla("quota", "set", "--default-user", f"{name}={'1GiB' if 'byte' in name else 100}")
+        eventually("the debt is paid", lambda: first.write(name, {"value": 1}).code == 200, 120)
+    finally:
+        cluster.flotilla("quota", "delete", "--default-user")
+    for api in (first, second, http_api_of(cluster, leader)):
+        eventually("the quota is gone", lambda api=api: api.write(name, {"value": 1}).code == 200, 120)
+
+
 def test_a_write_that_a_quota_refuses_has_written_nothing(cluster, api):
     create_topic(cluster, "metered", partitions=6)
     records = [{"partition": partition, "value": "x" * 30_000} for partition in range(6)]

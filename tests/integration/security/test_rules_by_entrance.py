@@ -119,6 +119,35 @@ def guesses_are_slowed_but_not_the_users_who_share_their_address(client):
         assert min(pool.map(lambda c: seconds_of(c.write, Outcome.UNAUTHENTICATED), slowed)) >= PENALTY_S
 
 
+@rule(kafka="A delayed login occupies no thread, and the listener has no share for waiting requests.")
+def penalized_logins_beyond_the_share_of_waiting_requests_are_refused_at_once(client):
+    guess = replace(client, user="guess")
+    headers, path = guess.authorization(), client.write_path
+    if client.listener == "http":
+        headers, path = {"Origin": f"https://{HOST}:{client.port}"}, "/console/api/login"
+    body = json.dumps({"user": guess.user, "password": "wrong"})
+    request = "".join([f"POST {path} HTTP/1.1\r\nHost: {HOST}:{client.port}\r\nContent-Length: {len(body)}\r\n",
+                       *(f"{name}: {value}\r\n" for name, value in headers.items()), "\r\n", body]).encode()
+
+    def is_one_refused():
+        count = {"http_api": 22, "http": 30, "schema_registry": 420}[client.listener]  # above the share
+        with contextlib.ExitStack() as stack:
+            connections = [stack.enter_context(client.open_tls()) for _ in range(count)]
+            for connection in connections:
+                with contextlib.suppress(OSError):
+                    connection.sendall(request)
+            statuses = set()
+            for connection in connections:
+                with contextlib.suppress(OSError):
+                    statuses.add(connection.recv(12)[-3:])
+        assert b"200" not in statuses
+        return b"503" in statuses
+
+    until_served(client.write)
+    eventually("a login is refused", is_one_refused, PATIENCE_S)
+    until_served(client.write)
+
+
 @rule()
 def acls_decide(client):
     until_served(client.write)
@@ -330,6 +359,7 @@ def a_listener_at_its_limit_is_reported_and_http_closes_the_longest_idle_connect
 
 # These wait for a delay to pass, so the default tier tries only one entrance.
 SLOW = {guesses_are_slowed_but_not_the_users_who_share_their_address, an_expired_token_gets_nothing_from_its_wait,
+        penalized_logins_beyond_the_share_of_waiting_requests_are_refused_at_once,
         producer_byte_rate, consumer_byte_rate, request_percentage, controller_mutation_rate,
         a_renewed_certificate_is_served_unless_it_has_lost_its_host, a_denied_principal_gets_nothing_from_its_wait,
         a_listener_at_its_limit_is_reported_and_http_closes_the_longest_idle_connection}
