@@ -133,9 +133,11 @@ bool json_source_is_portable(struct slice text)
             has_nul &= !is_in_string;
         } else if (*c == ':' && has_nul && !is_in_string) {
             return false;
-        } else if (*c == '\\' && *++c == 'u') {
-            unit = strtol((char[]){ (char)c[1], (char)c[2], (char)c[3], (char)c[4], 0 }, NULL, 16);
-            c += 4;
+        } else if (*c == '\\' && c[1] != 'u') {
+            c++;
+        } else if (*c == '\\') {
+            unit = strtol((char[]){ (char)c[2], (char)c[3], (char)c[4], (char)c[5], 0 }, NULL, 16);
+            c += 5;
         }
         if (follows_high != (unit >= 0xdc00 && unit <= 0xdfff)) return false;
         follows_high = unit >= 0xd800 && unit < 0xdc00;
