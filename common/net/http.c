@@ -226,6 +226,9 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
         serve_site(site, &request, upload, &response);
         if (c->is_waiting) h->connections.waiting_n--;
         c->is_waiting = false;
+        c->is_shed = response.code == HTTP_UNAVAILABLE;
+        for (size_t i = 0; i < response.headers_n; i++)
+            c->is_shed |= strcmp(response.headers[i].name, MHD_HTTP_HEADER_RETRY_AFTER) == 0;
     } else if (leads_to_site(h, path)) {
         http_respond_text(&response, HTTP_FOUND, "redirecting\n");
         http_response_add_header(&response, MHD_HTTP_HEADER_LOCATION, h->opts.site->prefix);
@@ -243,7 +246,9 @@ static void on_request_end(void *arg, struct MHD_Connection *connection, void **
                            enum MHD_RequestTerminationCode why)
 {
     struct http *h = arg;
-    (void)http_connection_set_idle(connection_of(connection), env_clock_us(h->opts.env));
+    struct http_connection *c = connection_of(connection);
+    (void)http_connection_set_idle(c, c->is_shed ? 0 : env_clock_us(h->opts.env));
+    c->is_shed = false;
     if (*state != NULL) atomic_fetch_sub(&h->requests_n, 1);
     http_upload_free(*state);
     *state = NULL;

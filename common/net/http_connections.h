@@ -14,7 +14,8 @@ struct http_connection {
     char address[ENV_PEER_TEXT_SIZE];
     int socket;
     struct http_connections *all;
-    bool is_waiting;                      /* its request is being delayed on purpose */
+    bool is_waiting; /* its request is being delayed on purpose */
+    bool is_shed;    /* it was told to come back later, so it makes room first */
     struct http_certificate *certificate; /* NULL without TLS */
     atomic_uint_fast64_t idle_since_us;   /* UINT64_MAX once it is evicted */
 };
