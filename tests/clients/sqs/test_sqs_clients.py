@@ -205,6 +205,7 @@ def test_symfony_messenger_creates_and_works_a_queue(service):
 
 
 @pytest.mark.timeout(2400)
+@pytest.mark.parametrize("service", ["haproxy"], indirect=True)
 def test_opentofu_applies_changes_and_destroys_queues_without_drift(service, tmp_path):
     """The provider is slow to start, and polls for 25 s after a change of a queue, and 2 min after a deletion."""
     if not (OPENTOFU / "bin/tofu").exists():
