@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "broker/gateway/exchange.h"
-
 #include "broker/sqs/sqs_text.h"
 
 /* Bounds the work of matching a request's names with a message's attributes. */
@@ -21,7 +20,8 @@ static bool is_surrogate(const char *at, const char *second_digits)
  * which no message may contain either, so that only its entry fails. */
 static json_t *parse_with_lone_surrogates(struct slice body, json_error_t *why)
 {
-    char *text = strndup((const char *)body.at, body.n);
+    char *text = calloc(1, body.n + 1);
+    if (text != NULL) memcpy(text, body.at, body.n);
     for (char *at = text; at != NULL && (at = strchr(at, '\\')) != NULL && at[1] != '\0'; at += 2) {
         if (is_surrogate(at, "89abAB") && is_surrogate(at + 6, "cdefCDEF"))
             at += 6;
