@@ -100,7 +100,8 @@ class Browser:
         """Waits for the preview, if the dialog has one, because the button is disabled until then."""
         self.click_at(f"//dialog//footer/button[normalize-space()='{label}' and not(@disabled)]")
         self.wait("the dialog closes", lambda: not self.text("dialog") or self.text("dialog .notice.bad"))
-        assert not self.text("dialog .notice.bad")
+        problem = self.text("dialog .notice.bad")
+        assert not problem, problem
 
     def script_errors(self) -> list[str]:
         """Exceptions and violations of the content security policy since the last call."""
