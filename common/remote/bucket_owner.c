@@ -10,7 +10,7 @@
  *    writes its own object again if that has vanished.
  *
  * Before a process first takes its own cluster for the owner, it reads the heartbeat, because a copy of
- * the cluster has the same id. If it does not know the writer, the heartbeat must first stand still.
+ * the cluster has the same id. If it does not know the writer, the heartbeat must first stay unchanged.
  * A cluster at other addresses also needs the operator's claim.
  *
  * A failed request ends the check and leaves the known owner unchanged. */
@@ -172,7 +172,7 @@ static void on_writer_read(struct bucket_request *request, const struct bucket_r
         finish(
             b, BUCKET_REJECTED,
             "another copy of this cluster was the last to write to the prefix, so this one does not; "
-            "if the cluster has moved here and the other copy is gone for good, run `flotilla remote claim`");
+            "if the cluster has moved here and the other copy is permanently stopped, run `flotilla remote claim`");
     else
         finish(b, BUCKET_UNAVAILABLE,
                "checking that no other copy of this cluster writes to the prefix");

@@ -174,13 +174,13 @@ def test_the_wider_of_two_merged_repartition_topics_is_created_again(shared_clus
 
 
 def test_a_returned_changelog_is_still_blamed_after_it_is_compacted(shared_cluster, c):
-    a = prepare(shared_cluster, c, "mended", as_in_java, {"in": 2})
+    a = prepare(shared_cluster, c, "recompacted", as_in_java, {"in": 2})
     await_tasks(a, 4)
-    replace_automatically(shared_cluster, c, "mended-log")
+    replace_automatically(shared_cluster, c, "recompacted-log")
     a.await_status(WRONG_PARTITIONS, "It has no settings")
-    shared_cluster.flotilla("topic", "config", "mended-log", "--set", "cleanup.policy=compact")
+    shared_cluster.flotilla("topic", "config", "recompacted-log", "--set", "cleanup.policy=compact")
     a.await_status(WRONG_PARTITIONS, "state.dir")
-    assert "mended-log has 1 partitions" in a.statuses[WRONG_PARTITIONS]
+    assert "recompacted-log has 1 partitions" in a.statuses[WRONG_PARTITIONS]
 
 
 def test_an_intact_changelog_outweighs_a_grown_source_and_repartition_topic(shared_cluster, c):
