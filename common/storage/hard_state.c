@@ -414,7 +414,9 @@ enum status hard_state_forget_ends(struct hard_state *hs, uint64_t id,
     size_t slot = slot_take(hs, 0, id);
     hs->slots[slot].value = value;
     for (size_t i = 0; i < hs->slots_n; i++)
-        if (hs->slots[i].raft_group != 0) hs->slots[i].value.durable_end = HARD_STATE_END_UNKNOWN;
+        if (hs->slots[i].raft_group != 0 &&
+            hs->slots[i].value.durable_end != HARD_STATE_END_DIVERGED)
+            hs->slots[i].value.durable_end = HARD_STATE_END_UNKNOWN;
     return rewrite(hs, err);
 }
 

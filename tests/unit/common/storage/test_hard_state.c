@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/storage/hard_state.h"
+#include "common/storage/hard_state_ends.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 #include "tests/unit/common/storage/flips.h"
@@ -563,5 +564,28 @@ TEST(a_put_uses_the_reserve_when_an_overwrite_finds_no_space)
     put(f, 1, 5);
     sim_run_for(f->s.sim, 500);
     assert_int_equal(f->told_n, 1);
+    fixture_free(f);
+}
+
+static void diverge_and_lose_journal(void *arg)
+{
+    struct fixture *f = arg;
+    struct hard_state_value value = { .term = 0 };
+    hard_state_raise_end(f->hs, 1001, 1, HARD_STATE_END_DIVERGED);
+    assert_int_equal(hard_state_forget_ends(f->hs, 1, value, &f->err), STATUS_OK);
+    assert_int_equal(hard_state_get(f->hs, 1001, 1, &value), STATUS_OK);
+    assert_int_equal(value.durable_end, HARD_STATE_END_DIVERGED);
+    assert_int_equal(hard_state_get(f->hs, 1002, 2, &value), STATUS_OK);
+    assert_int_equal(value.durable_end, HARD_STATE_END_UNKNOWN);
+}
+
+TEST(a_lost_journal_does_not_erase_the_mark_of_a_diverged_replica)
+{
+    struct fixture *f = fixture_new(1);
+    put(f, 1, 5);
+    put(f, 2, 5);
+    settle(f);
+    assert_int_equal(reopen(f, SIM_KILL), STATUS_OK);
+    assert_true(sim_process_call(f->s.process, diverge_and_lose_journal, f));
     fixture_free(f);
 }
