@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/net/allow.h"
 #include "common/node/directory_check.h"
+#include "common/node/heartbeat_writer.h"
 #include "common/node/node_checks.h"
 #include "common/rpc/hello_race.h"
 #include "common/security/access.h"
@@ -113,6 +114,10 @@ void broker_list_witnesses(void *owner)
                                     (struct process_id){ members[i].node_id, PROCESS_CONTROLLER },
                                     members[i].host, members[i].port);
     cluster_each_broker(b->cluster, add_witness, b->node.check);
+    const struct cluster_broker *self =
+        cluster_broker(b->cluster, b->node.identity.process.node_id);
+    const struct cluster_listener *at = self != NULL ? cluster_listener(self, "control") : NULL;
+    if (at != NULL) heartbeat_note_address(&b->node, at->host, at->port);
 }
 
 static bool is_node_address(void *owner, const struct env_ip *ip)

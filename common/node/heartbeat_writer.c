@@ -9,6 +9,7 @@
 #include "common/node/node.h"
 #include "common/remote/owner_heartbeat.h"
 #include "common/rpc/hello.h"
+#include "common/storage/durable.h"
 #include "proto/gen/hello.h"
 
 /* What a node remembers after a crash can be this many seconds behind. */
@@ -62,6 +63,20 @@ void heartbeat_note_controllers(struct node *n, const struct config_controllers 
     }
 }
 
+static bool has_moved(const struct node *n, char path[STORAGE_PATH_SIZE])
+{
+    path_join(path, n->identity.folder, "moved");
+    return env_path_exists(n->env, path) != STATUS_NOT_FOUND;
+}
+
+void heartbeat_note_address(const struct node *n, const char *stored_host, uint16_t stored_port)
+{
+    char path[STORAGE_PATH_SIZE];
+    uint32_t advertised = hash_address(n->identity.host, n->identity.port);
+    if (advertised == hash_address(stored_host, stored_port) || has_moved(n, path)) return;
+    (void)durable_replace(n->env, path, slice_of_text(""));
+}
+
 static bool shares_controller(const struct node *n, struct slice hashes)
 {
     for (size_t i = 0; i + 4 <= hashes.n; i += 4)
@@ -85,9 +100,20 @@ void heartbeat_name_writer(void *node, struct owner_heartbeat *beat)
     beat->age_at_start = own.age_at_start;
 }
 
+/* Release 0.5.0 let a stopped cluster move without a claim, so its heartbeat need only stop changing. */
+static enum heartbeat_writer find_anonymous_writer(const struct node *n,
+                                                   const struct owner_heartbeat *beat)
+{
+    char path[STORAGE_PATH_SIZE];
+    if (!has_moved(n, path)) return HEARTBEAT_WRITER_KNOWN;
+    bool is_missing = uuid_is_zero(beat->cluster_id);
+    return is_missing ? HEARTBEAT_WRITER_ELSEWHERE : HEARTBEAT_WRITER_UNKNOWN;
+}
+
 enum heartbeat_writer heartbeat_find_writer(void *node, const struct owner_heartbeat *beat)
 {
     const struct node *n = node;
+    if (beat->boot == 0) return find_anonymous_writer(n, beat);
     const struct greeting own = own_run(n);
     const struct greeting writer = {
         .process = { beat->node_id, beat->is_controller ? PROCESS_CONTROLLER : PROCESS_BROKER },

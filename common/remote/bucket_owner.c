@@ -151,10 +151,12 @@ static void on_writer_read(struct bucket_request *request, const struct bucket_r
         finish(b, result->outcome, result->message);
         return;
     }
-    enum heartbeat_writer writer = HEARTBEAT_WRITER_KNOWN;
-    if (result->outcome == BUCKET_OK && owner_heartbeat_parse(result->body, &beat) &&
-        uuid_equal(beat.cluster_id, *b->opts.cluster_id) && beat.boot != 0)
-        writer = b->opts.find_writer(b->opts.arg, &beat);
+    bool has_beat = result->outcome == BUCKET_OK && owner_heartbeat_parse(result->body, &beat) &&
+                    uuid_equal(beat.cluster_id, *b->opts.cluster_id);
+    if (!has_beat) beat = (struct owner_heartbeat){ .interval_ms = OWNER_HEARTBEAT_MAX_MS };
+    enum heartbeat_writer writer = has_beat || b->role.has_heartbeat
+                                       ? b->opts.find_writer(b->opts.arg, &beat)
+                                       : HEARTBEAT_WRITER_KNOWN;
     bool needs_claim = writer == HEARTBEAT_WRITER_ELSEWHERE;
     c->is_original = writer == HEARTBEAT_WRITER_KNOWN;
     if (!c->is_original) {
@@ -171,7 +173,7 @@ static void on_writer_read(struct bucket_request *request, const struct bucket_r
     else if (needs_claim)
         finish(
             b, BUCKET_REJECTED,
-            "another copy of this cluster was the last to write to the prefix, so this one does not; "
+            "another copy of this cluster may use the prefix, so this one does not write to it; "
             "if the cluster has moved here and the other copy is permanently stopped, run `flotilla remote claim`");
     else
         finish(b, BUCKET_UNAVAILABLE,

@@ -4,6 +4,7 @@
 
 #include "common/net/allow.h"
 #include "common/node/directory_check.h"
+#include "common/node/heartbeat_writer.h"
 #include "common/node/node_checks.h"
 #include "common/security/access.h"
 #include "controller/api/authority.h"
@@ -240,6 +241,8 @@ void admission_list_witnesses(void *owner)
     directory_check_add_controllers(c->node.check, &c->config->controllers);
     for (size_t i = 0; i < controllers.n; i++) {
         const struct controller_row *row = &controllers.at[i];
+        if (row->node_id == c->config->node_id)
+            heartbeat_note_address(&c->node, row->host, row->port);
         directory_check_add_witness(c->node.check,
                                     (struct process_id){ row->node_id, PROCESS_CONTROLLER },
                                     row->host, row->port);

@@ -28,6 +28,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
+#include "common/node/heartbeat_writer.h"
 #include "common/node/node.h"
 #include "common/node/verdict.h"
 #include "common/raft/configuration.h"
@@ -226,8 +227,11 @@ static void add_addresses(struct refounder *r)
     arena_init(&arena, KIB(256));
     enum status s = query_controllers(r->store, &arena, &rows);
     ASSERT(s == STATUS_OK);
-    for (size_t i = 0; i < rows.n; i++)
+    for (size_t i = 0; i < rows.n; i++) {
         add_address(r, rows.at[i].node_id, rows.at[i].host, rows.at[i].port);
+        if (rows.at[i].node_id == r->opts.config->node_id)
+            heartbeat_note_address(&r->node, rows.at[i].host, rows.at[i].port);
+    }
     arena_close(&arena);
     for (size_t i = 0; i < r->state.members_n; i++)
         add_address(r, r->state.members[i].node_id, r->state.members[i].at.host,

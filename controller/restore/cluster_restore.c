@@ -120,6 +120,7 @@ struct cluster_restore *cluster_restore_new(const struct cluster_restore_opts *o
     r->uploader = metadata_uploader_new(opts->env, opts->node, opts->metadata, opts->config);
     cluster_preview_init(&r->preview, &r->opts);
     r->topics.opts = &r->opts;
+    update_bucket_role(r);
     return r;
 }
 

@@ -138,6 +138,72 @@ TEST(a_copy_deletes_nothing_although_the_owner_object_has_expired)
     EVENTUALLY(owns_bucket(HERE, CONTROLLER(1)) && owns_bucket(HERE, BROKER(1)));
 }
 
+/* A power loss would empty the database of so young a cluster, and with it the former addresses. */
+static void begin_with_stopped_cluster(void)
+{
+    begin_with_events("delete");
+    flotilla_stop(HERE->f, BROKER(1));
+    flotilla_stop(HERE->f, CONTROLLER(1));
+    flotilla_run(HERE->f, UPLOAD_MS);
+}
+
+/* Release 0.5.0 does not name the writer. */
+static void store_anonymous_heartbeat(void)
+{
+    struct owner_heartbeat beat;
+    struct writer w;
+    assert_true(owner_heartbeat_parse(sim_bucket_find(bucket, OWNER_HEARTBEAT_KEY), &beat));
+    beat.boot = 0;
+    beat.nonce++;
+    beat.interval_ms = OWNER_HEARTBEAT_MAX_MS;
+    writer_init(&w, NULL);
+    for (int i = 0; i < 2; i++) owner_heartbeat_encode(&w, 0, &beat);
+    struct buf *body = writer_finish_buf(&w);
+    sim_bucket_store(bucket, OWNER_HEARTBEAT_KEY, buf_slice(body));
+    buf_unref(body);
+}
+
+TEST(only_the_original_writes_while_an_anonymous_heartbeat_changes)
+{
+    begin_with_stopped_cluster();
+    store_anonymous_heartbeat();
+    start_copy_of_disks(0);
+    for (int i = 0; i < 30; i++) {
+        store_anonymous_heartbeat();
+        flotilla_run(HERE->f, 1000);
+    }
+    flotilla_run(HERE->f, PATIENCE_MS);
+    assert_false(owns_bucket(OTHER, CONTROLLER(1)) || owns_bucket(OTHER, BROKER(1)));
+    start_all(HERE);
+    EVENTUALLY(owns_bucket(HERE, CONTROLLER(1)) && owns_bucket(HERE, BROKER(1)));
+}
+
+static void start_copy_without_heartbeat(void *arg, uint64_t seed)
+{
+    begin_with_stopped_cluster();
+    sim_bucket_remove(bucket, OWNER_HEARTBEAT_KEY);
+    start_copy_of_disks(0);
+    for (int start = 0; start < 2; start++) {
+        flotilla_run(HERE->f, PATIENCE_MS);
+        assert_false(owns_bucket(OTHER, CONTROLLER(1)) || owns_bucket(OTHER, BROKER(1)));
+        kill_all(OTHER);
+        start_all(OTHER);
+    }
+    struct served_cluster *owner = seed % 2 == 0 ? HERE : OTHER;
+    if (owner == HERE)
+        start_all(HERE);
+    else
+        EVENTUALLY(restore_admin_ask(OTHER, RESTORE_CLUSTER_ACTION_CLAIM, &arena).state ==
+                   RESTORE_CLUSTER_STATE_DONE);
+    EVENTUALLY(owns_bucket(owner, CONTROLLER(1)) && owns_bucket(owner, BROKER(1)));
+    restore_story_end(NULL);
+}
+
+TEST(only_the_copy_needs_a_claim_if_the_heartbeat_is_missing)
+{
+    sim_for_seeds(1, 2, start_copy_without_heartbeat, NULL);
+}
+
 TEST(a_cluster_whose_controllers_all_move_needs_no_claim)
 {
     static const char *const moved[] = { "advertised=moved:9190", "controllers=1@moved:9190",
