@@ -293,7 +293,7 @@ static void on_registered(void *owner, uint32_t term)
     struct agent *a = owner;
     /* The controllers were recovered, and this process has never met the former ones. So all nodes may
      * run from snapshots, which can be too close together to outdate each other. */
-    if (a->cached_term != 0 && term > a->cached_term + RESTORE_SKIPPED_TERMS)
+    if (a->cached_term != 0 && term > a->cached_term + (REFOUND_TERMS_MISSED_MAX / 2))
         host_skip_terms(a->opts.node->host);
     a->cached_term = 0;
     fence_heard(a->fence, term);

@@ -4,8 +4,9 @@
  *    A new log start waits until the bucket has the records that all topics had by then.
  * 2. Delete what has left the manifest, once a later marker exists and remote.delete_after has
  *    passed. That time is for the reads and restores that still use it.
- * 3. List the partition soon after the election, and then every remote.list_every. Orphans go to
- *    step 2, and objects of the manifest that the listing lacks count as damaged.
+ * 3. List the partition soon after the election, and then every remote.list_every. Objects of the
+ *    manifest that the listing lacks count as damaged. Orphans go to step 2 only on evidence that the
+ *    manifest is the newest, because this leader may run from a snapshot.
  *
  * Each step backs off by itself. The queue of step 2 is lost with the leadership, and the next
  * leader's listing finds its objects again. */
@@ -18,8 +19,9 @@
 #include "common/base/feature_level.h"
 
 enum {
-    REQUESTS_MAX = 4,                    /* of all partitions */
-    LISTING_INTERVAL_MS = 200,           /* between the starts of two partitions' listings */
+    REQUESTS_MAX = 4,          /* of all partitions */
+    LISTING_INTERVAL_MS = 200, /* between the starts of two partitions' listings */
+    RELIST_MIN_MS = 1000,
     GARBAGE_MAX = 2 * CHAIN_OBJECTS_MAX, /* further keys wait for a listing */
 };
 
@@ -37,11 +39,13 @@ struct listing {
     uint64_t checked_offset;  /* the objects below it were found, or have been reported */
     uint64_t changed_offset;  /* the chain has changed from here on since the listing began */
     uint64_t kept_generation; /* of the last object that stays */
-    bool has_marker, has_own_keys;
+    ARRAY_OF(struct remote_key) orphans;
+    bool has_marker, has_own_keys, has_lost_uploads;
 };
 
 struct janitor {
     struct tiered_partition *tp;
+    uint64_t elected_index; /* of a committed entry of this leader's term */
     struct env_deferred wake;
     struct env_timer timer;
     struct list node; /* while it waits for its turn */
@@ -347,23 +351,68 @@ static void judge(struct janitor *j, const struct bucket_object *listed)
     struct remote_key key;
     if (!remote_key_parse(tiered_id(j->tp), listed->key, &key)) return;
     j->listing->has_own_keys = true;
-    if (key.kind == REMOTE_KEY_PROBE ||
+    j->listing->has_lost_uploads |= tiering_leader_has_lost(j->tp->leader, &key);
+    bool is_orphan =
+        key.kind == REMOTE_KEY_PROBE ||
         (key.kind == REMOTE_KEY_MARKER ? is_marker_garbage(j, &key.marker)
-                                       : is_object_garbage(j, &key.object, listed->size_bytes)))
-        janitor_discard(j, &key);
+                                       : is_object_garbage(j, &key.object, listed->size_bytes));
+    if (is_orphan && j->listing->orphans.n < GARBAGE_MAX) ARRAY_APPEND(&j->listing->orphans, key);
+}
+
+/* A replica from a newer snapshot never accepts this leader's entries. */
+static bool have_all_voters_followed(const struct janitor *j)
+{
+    struct replica_facts f;
+    replica_facts(partition_replica(j->tp->partition), &f);
+    for (size_t i = 0; i < f.members_n; i++)
+        if (f.members[i].role == MEMBER_VOTER && f.members[i].replica_id != f.id.replica_id &&
+            f.match_index[i] < j->elected_index)
+            return false;
+    return true;
+}
+
+/* Such an orphan may be the only copy of its records. */
+static bool overlaps_damage(const struct tiered_partition *tp, const struct remote_key *key)
+{
+    const struct object_chain *chain = &tp->manifest.chain;
+    if (key->kind != REMOTE_KEY_OBJECT || tp->damaged == NULL) return false;
+    for (size_t i = chain_find(chain, key->object.first_offset);
+         i < chain->objects.n && chain->objects.at[i].first_offset < key->object.end_offset; i++)
+        if (damage_find(tp, chain->objects.at[i].nonce) != NULL) return true;
+    return false;
+}
+
+static void discard_orphans(struct janitor *j)
+{
+    const struct listing *l = j->listing;
+    if (l->orphans.n == 0 || l->has_lost_uploads) return;
+    if (!have_all_voters_followed(j)) {
+        uint64_t again_ms = now_ms(j) + RELIST_MIN_MS + (uint64_t)config_of(j)->delete_after_ms;
+        if (again_ms < j->listing_due_ms) j->listing_due_ms = again_ms;
+        return;
+    }
+    for (size_t i = 0; i < l->orphans.n; i++)
+        if (!overlaps_damage(j->tp, &l->orphans.at[i])) janitor_discard(j, &l->orphans.at[i]);
+}
+
+static void free_listing(struct janitor *j)
+{
+    if (j->listing != NULL) ARRAY_FREE(&j->listing->orphans);
+    free(j->listing);
+    j->listing = NULL;
 }
 
 static void end_listing(struct janitor *j)
 {
     const struct manifest *m = &j->tp->manifest;
     report_missing_before(j, m->chain.objects.n);
+    discard_orphans(j);
     if (!j->listing->has_marker && j->marked.generation == m->chain.generation)
         j->marked.generation = 0;
     bool is_over = m->chain.generation == 0 && m->rebuild.generation == 0 &&
                    !j->listing->has_own_keys && j->listing->changed_offset == UINT64_MAX;
     if (is_over) j->listing_due_ms = NEVER;
-    free(j->listing);
-    j->listing = NULL;
+    free_listing(j);
 }
 
 static void on_listed(struct bucket_request *request, const struct bucket_result *result)
@@ -519,7 +568,10 @@ void janitor_start(struct tiered_partition *tp)
 {
     struct janitor *j = tp->janitor = calloc(1, sizeof *j);
     ASSERT(j != NULL);
+    struct replica_facts facts;
+    replica_facts(partition_replica(tp->partition), &facts);
     j->tp = tp;
+    j->elected_index = facts.commit_index;
     list_init(&j->node);
     list_init(&j->held_node);
     /* By then, the last requests of the previous leader have usually arrived. */
@@ -538,7 +590,7 @@ void janitor_stop(struct tiered_partition *tp)
     env_timer_stop(tiered_env(tp), &j->timer);
     for (enum task task = 0; task < TASKS; task++) failure_clear(&j->failures[task]);
     ARRAY_FREE(&j->garbage);
-    free(j->listing);
+    free_listing(j);
     free(j);
     tp->janitor = NULL;
 }

@@ -397,7 +397,10 @@ static bool apply_kind(struct manifest *m, const struct tiering_entry *e,
 bool manifest_apply(struct manifest *m, const struct tiering_entry *e,
                     const struct manifest_context *c)
 {
-    if (manifest_needs_recovery(m, c->term) != (e->kind == TIERING_ENTRY_RECOVER)) return false;
+    bool recovers = e->kind == TIERING_ENTRY_RECOVER;
+    if (manifest_needs_recovery(m, c->term) != recovers &&
+        !(recovers && e->recover.has_lost_uploads))
+        return false;
     if (!apply_kind(m, e, c)) return false;
     if (m->newest_generation != 0) m->term = c->term;
     ASSERT(m->local_start_offset <= m->chain.end_offset);

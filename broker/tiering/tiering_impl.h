@@ -134,6 +134,8 @@ void tiering_leader_hurry(struct tiering_leader *l, uint64_t end_offset);
 uint64_t tiering_leader_upload_now(struct tiering_leader *l, uint64_t serial);
 /* Whether the object is on its way into the manifest. */
 bool tiering_leader_is_adding(const struct tiering_leader *l, uint64_t nonce);
+/* See lost_uploads_include. */
+bool tiering_leader_has_lost(const struct tiering_leader *l, const struct remote_key *key);
 uint64_t tiering_leader_lag_ms(const struct tiering_leader *l);
 /* Whether records wait that this leader has not seen arrive, so that they may be older than its lag. */
 bool tiering_leader_has_backlog(const struct tiering_leader *l);

@@ -2,7 +2,7 @@
  *
  * 1. Gather a view of the manifest, the log and the topic's settings, and plan (tiering_plan.h).
  * 2. For an upload, build and send the object (upload.c). A compacted topic first waits until the other
- *    topics are uploaded.
+ *    topics are uploaded. After its first object, a leader searches for lost uploads (lost_uploads.h).
  * 3. Propose the entry, wait until it is applied, and plan again.
  *
  * After a failed upload it backs off, and the janitor deletes the object in case it has arrived. A
@@ -18,6 +18,7 @@
 #include "broker/partition/partition_queue.h"
 #include "broker/partition/retention.h"
 #include "broker/tiering/future_records.h"
+#include "broker/tiering/lost_uploads.h"
 #include "broker/tiering/tiering_backup.h"
 #include "broker/tiering/tiering_impl.h"
 #include "common/base/feature_level.h"
@@ -34,6 +35,7 @@ enum leader_state {
     LEADER_IDLE,
     LEADER_PROBING,
     LEADER_UPLOADING,
+    LEADER_SEARCHING,
     LEADER_WAITING_TO_PROPOSE,
     LEADER_PROPOSING,
 };
@@ -52,6 +54,7 @@ struct tiering_leader {
     struct upload *upload;
     enum upload_kind upload_kind;
     struct bucket_request probe;
+    struct lost_uploads lost;
     struct tiering_entry entry;
     struct proposal proposal;
     bool had_effect; /* the last entry */
@@ -212,6 +215,7 @@ static const struct remote_object *object_of(const struct tiering_entry *e)
 
 static void discard(struct tiering_leader *l, const struct remote_object *o)
 {
+    l->lost.has_own_orphans = true;
     janitor_discard(l->tp->janitor,
                     &(struct remote_key){ .kind = REMOTE_KEY_OBJECT, .object = *o });
 }
@@ -258,6 +262,7 @@ static void on_proposal_ended(struct proposal *proposal, enum status result)
         if (o != NULL) discard(l, o);
     } else {
         log_entry(l);
+        if (l->entry.kind == TIERING_ENTRY_RECOVER) l->lost.state = LOST_UPLOADS_NONE;
         if (l->entry.kind == TIERING_ENTRY_OBJECT &&
             o->generation == l->tp->manifest.chain.generation)
             estimate_waiting_bytes(l, o);
@@ -303,6 +308,31 @@ static void note_success(struct tiering_leader *l)
     outage_clear(l->tp->service);
 }
 
+static void on_searched(struct lost_uploads *u, const struct bucket_result *result)
+{
+    struct tiering_leader *l = CONTAINER_OF(u, struct tiering_leader, lost);
+    if (u->state == LOST_UPLOADS_NONE) {
+        propose(l);
+        return;
+    }
+    if (result->outcome != BUCKET_OK) note_failure(l, result->outcome, result->message);
+    discard(l, object_of(&l->entry));
+    become_idle(l);
+}
+
+/* Below feature level 6, only a leap of the term can begin the next generation. */
+static void add_uploaded_object(struct tiering_leader *l)
+{
+    if (cluster_feature_level(l->tp->service->opts.cluster) < FEATURE_LEVEL_6)
+        l->lost.state = LOST_UPLOADS_NONE;
+    if (l->lost.state == LOST_UPLOADS_NONE) {
+        propose(l);
+        return;
+    }
+    l->state = LEADER_SEARCHING;
+    lost_uploads_search(&l->lost);
+}
+
 static void on_uploaded(void *arg, const struct upload_result *r)
 {
     struct tiering_leader *l = arg;
@@ -315,7 +345,7 @@ static void on_uploaded(void *arg, const struct upload_result *r)
                                                  .repair.object = *r->object }
                        : (struct tiering_entry){ .kind = TIERING_ENTRY_OBJECT,
                                                  .object.object = *r->object };
-        propose(l);
+        add_uploaded_object(l);
         return;
     }
     if (r->object != NULL) discard(l, r->object);
@@ -428,6 +458,7 @@ static struct tiering_view view_of(struct tiering_leader *l, const struct rlog *
         .is_backing_off = (uint64_t)now_ms(l) < l->failure.until_ms,
         .is_failing = l->failure.text != NULL || outage != NULL,
         .failing_ms = wall_ms > failing_since_ms ? (uint64_t)(wall_ms - failing_since_ms) : 0,
+        .has_lost_uploads = l->lost.state == LOST_UPLOADS_FOUND,
         .has_probed = l->has_probed,
         .prefers_rebuild = l->prefers_rebuild,
         .damaged = first_local_damage(tp),
@@ -508,6 +539,7 @@ static void cancel_request(struct tiering_leader *l)
 {
     if (l->upload != NULL) upload_cancel(l->upload);
     bucket_cancel(&l->probe);
+    bucket_cancel(&l->lost.request);
     l->upload = NULL;
     l->state = LEADER_IDLE;
 }
@@ -610,6 +642,11 @@ bool tiering_leader_is_adding(const struct tiering_leader *l, uint64_t nonce)
            (o != NULL && o->nonce == nonce);
 }
 
+bool tiering_leader_has_lost(const struct tiering_leader *l, const struct remote_key *key)
+{
+    return lost_uploads_include(&l->lost, key);
+}
+
 static bool is_held_up_by_transaction(const struct tiering_leader *l)
 {
     const struct manifest *m = &l->tp->manifest;
@@ -645,6 +682,8 @@ void tiering_leader_start(struct tiered_partition *tp)
     struct partition_facts facts;
     partition_facts(tp->partition, &facts);
     l->tp = tp;
+    l->lost = (struct lost_uploads){ .tp = tp, .cb = on_searched };
+    if (tp->manifest.chain.generation == 0) l->lost.state = LOST_UPLOADS_NONE;
     l->committed_offset = facts.high_watermark;
     l->stable_offset = facts.last_stable_offset;
     tiering_leader_wake(l);

@@ -116,6 +116,7 @@ static struct tiering_step plan_recovery(const struct tiering_view *v)
     return propose((struct tiering_entry){
         .kind = TIERING_ENTRY_RECOVER,
         .recover = { .generation = next_generation(v),
+                     .has_lost_uploads = v->has_lost_uploads,
                      .first_offset = v->manifest->is_closed ? v->manifest->chain.end_offset
                                                             : find_small_run(v).first_offset } });
 }
@@ -315,7 +316,8 @@ struct tiering_step tiering_plan(const struct tiering_view *v)
 {
     /* An earlier leader has acted on newer settings than this broker knows. */
     if (v->metadata_version < v->manifest->metadata_version) return nothing;
-    if (manifest_needs_recovery(v->manifest, v->term)) return plan_recovery(v);
+    if (v->has_lost_uploads || manifest_needs_recovery(v->manifest, v->term))
+        return plan_recovery(v);
     struct tiering_step step = plan_end_of_generation(v);
     if (step.kind == TIERING_WAIT) step = plan_local_start(v);
     if (step.kind != TIERING_WAIT || !may_upload_now(v)) return step;

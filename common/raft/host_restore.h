@@ -4,9 +4,9 @@
 
 #include "common/raft/host.h"
 
-/* Enough to limit committed offsets (broker/group/log_cuts.h). Forwarding and tiering must not take
- * it for a forced recovery, because the logs may well be complete. */
-enum { RESTORE_SKIPPED_TERMS = REFOUND_TERMS_MISSED_MAX * 6 / 10 };
+/* Committed offsets, forwarding and tiering take such a leap for a forced recovery. The margin is
+ * for the elections since the process started. */
+enum { RESTORE_SKIPPED_TERMS = REFOUND_TERMS_MISSED_MAX * 12 / 10 };
 
 /* Moves each replica from before this process that many terms beyond the one at its start. */
 void host_skip_terms(struct host *h);

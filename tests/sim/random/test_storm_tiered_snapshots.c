@@ -1,0 +1,129 @@
+/* All nodes return from snapshots, and find the later uploads in their bucket. Invariants:
+ *
+ * 1. However long the older snapshots run alone, every record of the newest one stays readable.
+ * 2. An object whose records no snapshot has stays in the bucket.
+ * 3. A later restore from the bucket returns the new records, and none that they have replaced. */
+#include "tests/lib/c/test.h"
+
+#include "tests/sim/cluster/restore_story.h"
+#include "tests/sim/cluster/sim_operator.h"
+
+TEST_FIXTURE(NULL, restore_story_end)
+
+enum { BROKERS = 3, NODES = BROKERS + 1, CLEANUP_MS = 40000 };
+
+static const int nodes[NODES] = { CONTROLLER(1), BROKER(1), BROKER(2), BROKER(3) };
+static struct sim_disk *snapshots[NODES];
+
+static void take_snapshots(int first, int end)
+{
+    for (int i = first; i < end; i++) {
+        snapshots[i] = sim_disk_new(flotilla_sim(HERE->f), NULL);
+        sim_disk_copy(snapshots[i], "data", flotilla_disk(HERE->f, nodes[i]), "data");
+    }
+}
+
+static void restore_snapshots(void)
+{
+    kill_all(HERE);
+    for (int i = 0; i < NODES; i++) flotilla_restore_snapshot(HERE->f, nodes[i], snapshots[i]);
+    kafka_free(HERE->client);
+    HERE->client = kafka_new(HERE->f, "later", (int[]){ 1, 2, 3, 0 });
+}
+
+static void restart(int node)
+{
+    flotilla_stop(HERE->f, node);
+    flotilla_start(HERE->f, node);
+    flotilla_run(HERE->f, 3000);
+}
+
+static void set(const char *name, const char *value)
+{
+    assert_int_equal(sysadmin_set(HERE->admin, SYSADMIN_TOPIC, "events", name, value), 0);
+}
+
+static const char *up_to(int objects)
+{
+    return arena_printf(&arena, "[0,%d)", 10 * objects);
+}
+
+/* The brokers run, and the controller does not. */
+static void follow_manual(void)
+{
+    char text[2048];
+    struct sim_operator op = { HERE->f, .admin = HERE->admin, .follows_printed_order = true };
+    WANT(HERE->f, flotilla_force_recover(HERE->f, CONTROLLER(1), text));
+    flotilla_start(HERE->f, CONTROLLER(1));
+    flotilla_run(HERE->f, 3000);
+    for (int n = 1; n <= BROKERS; n++) restart(BROKER(n));
+    if (!operator_resolves(&op, 3 * (uint64_t)PATIENCE_MS))
+        fail_msg("%s (%s)", op.problem, op.error);
+}
+
+static void expect_restore_after_an_upload(int objects)
+{
+    upload_objects("events", 1);
+    flotilla_run(HERE->f, CLEANUP_MS);
+    assert_string_equal(readable(HERE, "events"), up_to(objects + 1));
+    lose_all_disks();
+    restore(HERE, REQUEST(START));
+    assert_string_equal(readable(HERE, "events"), up_to(objects + 1));
+}
+
+/* Without new records, the newest snapshot differs only by a merge of the same offsets. */
+static void start_older_snapshots_first(void *arg, uint64_t seed)
+{
+    restore_story_begin(seed, 1, BROKERS);
+    int shared = 2 + (int)draw(2), newer = (int)(seed % 3);
+    create_tiered("events", "delete");
+    set("segment.ms", "1000");
+    upload_objects("events", shared);
+    take_snapshots(0, NODES - 1);
+    if (draw(2) == 0) restart(BROKER(1 + (int)draw(2)));
+    set("local.retention.ms", "1");
+    upload_objects("events", newer);
+    flotilla_run(HERE->f, 10000);
+    take_snapshots(NODES - 1, NODES);
+    restore_snapshots();
+    for (int n = 1; n <= BROKERS; n++) {
+        flotilla_start(HERE->f, BROKER(n));
+        flotilla_run(HERE->f, n == 2 ? CLEANUP_MS : draw(CLEANUP_MS));
+    }
+    follow_manual();
+    expect_restore_after_an_upload(shared + newer);
+    restore_story_end(NULL);
+}
+
+TEST(older_snapshots_delete_no_object_of_the_newest)
+{
+    sim_for_seeds(1, 3, start_older_snapshots_first, NULL);
+}
+
+static void return_to_one_moment(void *arg, uint64_t seed)
+{
+    restore_story_begin(seed, 1, BROKERS);
+    int kept = 1 + (int)draw(3);
+    create_tiered("events", "delete");
+    upload_objects("events", kept);
+    take_snapshots(0, NODES);
+    for (uint64_t n = draw(3); n > 0; n--) restart(BROKER(1 + (int)draw(BROKERS)));
+    upload_objects("events", 3);
+    const char *lost = key_of("events", 10 * (kept + 1));
+    restore_snapshots();
+    for (int n = 1; n <= BROKERS; n++) flotilla_start(HERE->f, BROKER(n));
+    flotilla_run(HERE->f, draw(CLEANUP_MS));
+    if (seed % 3 == 0)
+        follow_manual();
+    else
+        start_all(HERE);
+    flotilla_run(HERE->f, CLEANUP_MS);
+    expect_restore_after_an_upload(kept);
+    assert_non_null(sim_bucket_find(bucket, lost));
+    restore_story_end(NULL);
+}
+
+TEST(uploads_after_all_snapshots_stay_but_hide_no_new_record)
+{
+    sim_for_seeds(1, 3, return_to_one_moment, NULL);
+}
