@@ -23,6 +23,7 @@
 #include "common/raft/replica_private.h"
 #include "common/storage/hard_state_ends.h"
 #include "proto/internal_batch.h"
+#include "proto/replica_problem.h"
 
 /* Two syncs of the slowest disk that keeps its roles (host_watch.c): one may have begun before the vote came. */
 enum { VOTES_MS_MAX = 10000 };
@@ -116,7 +117,8 @@ static bool append_one(struct replica *r, const struct entry *e)
     rlog_facts(r->log, &log);
     if (e->index != log.last_index + 1 || e->offset != log.offset_end) {
         replica_fail(r, STATUS_CONFLICT,
-                     "log diverges from the leader's: entry %" PRIu64 " has offset %" PRIu64 ", "
+                     "log diverges, and " REPLICA_PROBLEM_DIVERGED ": entry %" PRIu64
+                     " has offset %" PRIu64 ", "
                      "but this log continues at entry %" PRIu64 ", offset %" PRIu64,
                      e->index, e->offset, log.last_index + 1, log.offset_end);
         return false;
@@ -140,7 +142,8 @@ static bool cut(struct replica *r, uint64_t index)
 {
     if (index <= r->commit_index) {
         replica_fail(r, STATUS_CONFLICT,
-                     "log diverges from the leader's: entry %" PRIu64 " is committed here, but "
+                     "log diverges, and " REPLICA_PROBLEM_DIVERGED ": entry %" PRIu64
+                     " is committed here, but "
                      "the leader has a different entry at that index",
                      index);
         return false;
