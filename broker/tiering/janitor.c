@@ -64,7 +64,7 @@ struct janitor {
     uint64_t job_serial, job_start_offset;              /* of the newest upload job */
     struct listing *listing;                            /* NULL unless one is running */
     uint64_t listing_due_ms;
-    bool has_listing_turn;
+    bool has_listing_turn, has_listed;
 };
 
 static void advance(struct janitor *j);
@@ -332,6 +332,13 @@ static bool is_object_garbage(struct janitor *j, const struct remote_object *key
     return is_garbage;
 }
 
+/* A restore would prefer that abandoned generation to objects of the manifest. */
+static bool hides_chain(const struct object_chain *chain, const struct remote_marker *marker)
+{
+    size_t i = chain_find(chain, marker->first_offset);
+    return i < chain->objects.n && chain->objects.at[i].generation < marker->generation;
+}
+
 static bool is_marker_garbage(struct janitor *j, const struct remote_marker *marker)
 {
     const struct manifest *m = &j->tp->manifest;
@@ -342,7 +349,7 @@ static bool is_marker_garbage(struct janitor *j, const struct remote_marker *mar
     }
     return marker->generation <= m->newest_generation &&
            marker->generation != m->rebuild.generation &&
-           marker->generation != j->listing->kept_generation;
+           (marker->generation != j->listing->kept_generation || hides_chain(&m->chain, marker));
 }
 
 /* Keys that Flotilla has not written are left alone. */
@@ -375,7 +382,8 @@ static bool have_all_voters_followed(const struct janitor *j)
 static bool overlaps_damage(const struct tiered_partition *tp, const struct remote_key *key)
 {
     const struct object_chain *chain = &tp->manifest.chain;
-    if (key->kind != REMOTE_KEY_OBJECT || tp->damaged == NULL) return false;
+    if (key->kind == REMOTE_KEY_PROBE || tp->damaged == NULL) return false;
+    if (key->kind == REMOTE_KEY_MARKER) return hides_chain(chain, &key->marker);
     for (size_t i = chain_find(chain, key->object.first_offset);
          i < chain->objects.n && chain->objects.at[i].first_offset < key->object.end_offset; i++)
         if (damage_find(tp, chain->objects.at[i].nonce) != NULL) return true;
@@ -407,6 +415,8 @@ static void end_listing(struct janitor *j)
     const struct manifest *m = &j->tp->manifest;
     report_missing_before(j, m->chain.objects.n);
     discard_orphans(j);
+    j->has_listed = true;
+    tiering_leader_wake(j->tp->leader);
     if (!j->listing->has_marker && j->marked.generation == m->chain.generation)
         j->marked.generation = 0;
     bool is_over = m->chain.generation == 0 && m->rebuild.generation == 0 &&
@@ -463,6 +473,11 @@ void janitor_on_chain_changed(struct janitor *j, uint64_t offset)
         j->listing->changed_offset = offset;
     if (j->listing_due_ms == NEVER)
         j->listing_due_ms = now_ms(j) + (uint64_t)config_of(j)->list_every_ms;
+}
+
+bool janitor_has_listed(const struct janitor *j)
+{
+    return j->has_listed;
 }
 
 void janitor_list_soon(struct janitor *j)

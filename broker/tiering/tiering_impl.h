@@ -173,6 +173,7 @@ void janitor_discard(struct janitor *j, const struct remote_key *key);
 /* The chain has other objects from this offset on than when a running listing began. */
 void janitor_on_chain_changed(struct janitor *j, uint64_t offset);
 void janitor_list_soon(struct janitor *j);
+bool janitor_has_listed(const struct janitor *j);
 const char *janitor_error(const struct janitor *j);
 /* Whether this leader knows that the chain has a marker, without which a restore ignores it. */
 bool janitor_has_marked(const struct janitor *j);

@@ -458,6 +458,7 @@ static struct tiering_view view_of(struct tiering_leader *l, const struct rlog *
         .is_backing_off = (uint64_t)now_ms(l) < l->failure.until_ms,
         .is_failing = l->failure.text != NULL || outage != NULL,
         .failing_ms = wall_ms > failing_since_ms ? (uint64_t)(wall_ms - failing_since_ms) : 0,
+        .awaits_listing = !janitor_has_listed(tp->janitor),
         .has_lost_uploads = l->lost.state == LOST_UPLOADS_FOUND,
         .has_probed = l->has_probed,
         .prefers_rebuild = l->prefers_rebuild,

@@ -40,6 +40,7 @@ struct tiering_view {
     bool is_hurried;            /* an operator waits for some */
 
     bool has_bucket;
+    bool awaits_listing;   /* this leader has not yet compared the manifest with the bucket */
     bool has_lost_uploads; /* see lost_uploads.h */
     bool was_restored;   /* so even an empty log needs a generation, which hides earlier objects */
     bool is_backing_off; /* no request may start now */

@@ -28,7 +28,8 @@ static void restore_snapshots(void)
     kill_all(HERE);
     for (int i = 0; i < NODES; i++) flotilla_restore_snapshot(HERE->f, nodes[i], snapshots[i]);
     kafka_free(HERE->client);
-    HERE->client = kafka_new(HERE->f, "later", (int[]){ 1, 2, 3, 0 });
+    HERE->client =
+        kafka_new(HERE->f, arena_printf(&arena, "later-%d", (int)now_ms()), (int[]){ 1, 2, 3, 0 });
 }
 
 static void restart(int node)
@@ -100,6 +101,11 @@ TEST(older_snapshots_delete_no_object_of_the_newest)
     sim_for_seeds(1, 3, start_older_snapshots_first, NULL);
 }
 
+TEST(a_reused_term_with_other_offsets_gets_the_remedy_for_diverged_logs)
+{
+    start_older_snapshots_first(NULL, 13);
+}
+
 static void return_to_one_moment(void *arg, uint64_t seed)
 {
     restore_story_begin(seed, 1, BROKERS);
@@ -126,4 +132,47 @@ static void return_to_one_moment(void *arg, uint64_t seed)
 TEST(uploads_after_all_snapshots_stay_but_hide_no_new_record)
 {
     sim_for_seeds(1, 3, return_to_one_moment, NULL);
+}
+
+TEST(expired_local_records_stay_until_their_merged_object_is_uploaded_again)
+{
+    restore_story_begin(1, 1, BROKERS);
+    create_tiered("events", "delete");
+    set("segment.ms", "1000");
+    set("local.retention.ms", "15000");
+    upload_objects("events", 1);
+    const char *small = key_of("events", 0);
+    take_snapshots(0, NODES);
+    upload_objects("events", 2);
+    EVENTUALLY(sim_bucket_find(bucket, small) == NULL);
+    restore_snapshots();
+    start_all(HERE);
+    flotilla_run(HERE->f, CLEANUP_MS);
+    expect_restore_after_an_upload(1);
+}
+
+/* The first return leaves a generation that begins within the newer snapshots' objects. */
+TEST(a_second_return_to_newer_snapshots_is_what_the_bucket_restores)
+{
+    struct sim_disk *older[NODES], *newer[NODES];
+    restore_story_begin(1, 1, BROKERS);
+    create_tiered("events", "delete");
+    set("segment.ms", "1000");
+    set("local.retention.ms", "1");
+    upload_objects("events", 1);
+    take_snapshots(0, NODES);
+    for (int i = 0; i < NODES; i++) older[i] = snapshots[i];
+    upload_objects("events", 2);
+    take_snapshots(0, NODES);
+    for (int i = 0; i < NODES; i++) newer[i] = snapshots[i];
+    for (int round = 0; round < 2; round++) {
+        for (int i = 0; i < NODES; i++) snapshots[i] = round == 0 ? older[i] : newer[i];
+        restore_snapshots();
+        start_all(HERE);
+        flotilla_run(HERE->f, CLEANUP_MS);
+        if (round == 0) upload_objects("events", 5);
+    }
+    upload_objects("events", 1);
+    restart(BROKER(flotilla_partition_leader(HERE->f, "events", 0)));
+    expect_restore_after_an_upload(4);
 }
