@@ -5,13 +5,11 @@
 #include "broker/forwarding/forwarder_impl.h"
 #include "broker/metadata/cluster_queues.h"
 #include "common/base/feature_level.h"
-#include "common/base/queue_names.h"
 #include "common/config/staging_topic.h"
 #include "common/rpc/authorize.h"
 #include "common/rpc/gate.h"
 #include "common/rpc/service.h"
 #include "common/security/copy_path.h"
-#include "common/security/own_grants.h"
 
 /* One path, while its owner is checked. */
 struct path {
@@ -95,38 +93,6 @@ static bool delivers_to_its_queue(const struct forwarder *f, const struct cluste
     return queue != NULL && slice_equal_text(target, queue->name);
 }
 
-static struct authorizer_decision decide(const struct path *x, enum acl_operation operation,
-                                         struct slice topic)
-{
-    struct authorizer_action action = { .operation = operation,
-                                        .resource_type = ACL_RESOURCE_TOPIC,
-                                        .resource_name = topic };
-    return authorizer_decide(x->authorizer, &x->client, &action);
-}
-
-static bool has_deny(const struct path *x, enum acl_operation operation, struct slice topic)
-{
-    return decide(x, operation, topic).rule != NULL && !owner_may(x, operation, topic);
-}
-
-/* A queue's RedrivePolicy outlives the user who set it. A user who still has a grant on either
- * topic could keep a revoked permission that way, and is checked like any owner. */
-static bool is_approved(const struct forwarder *f, struct slice group_id,
-                        const struct cluster_topic *source, struct slice target)
-{
-    const struct cluster_group *g = cluster_group(f->opts.cluster, group_id);
-    if (g == NULL || !queue_name_is(group_id, source->name, SQS_GROUP_SUFFIX) ||
-        !slice_equal(target, entry_of(g->configs, g->configs_n, COPY_PATH_APPROVED_ENTRY)))
-        return false;
-    struct path x;
-    path_init(&x, f, COPY_PATH_DEAD_LETTERS, dead_letter_owner(f, group_id));
-    return !x.client.is_locked_out && !has_deny(&x, ACL_OP_READ, slice_of_text(source->name)) &&
-           !has_deny(&x, ACL_OP_WRITE, target) &&
-           !authorizer_has_own_grant(x.authorizer, &x.owner.principal,
-                                     slice_of_text(source->name)) &&
-           !authorizer_has_own_grant(x.authorizer, &x.owner.principal, target);
-}
-
 bool forward_access_allows(const struct forwarder *f, struct partition *p,
                            const struct forward_intent *intent)
 {
@@ -139,7 +105,6 @@ bool forward_access_allows(const struct forwarder *f, struct partition *p,
                         intent->target);
     if (type->group_of == NULL && delivers_to_its_queue(f, source, intent->target)) return true;
     if (type->group_of == NULL) return may_copy_staged(f, source, intent->target);
-    if (is_approved(f, type->group_of(intent->context), source, intent->target)) return true;
     struct slice owner = dead_letter_owner(f, type->group_of(intent->context));
     return may_copy(f, COPY_PATH_DEAD_LETTERS, owner, source, intent->target);
 }

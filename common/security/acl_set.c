@@ -19,7 +19,6 @@
 #include "common/base/hash_table.h"
 #include "common/security/acl.h"
 #include "common/security/distinguished_name.h"
-#include "common/security/own_grants.h"
 
 /* What a decision needs of a binding, so that it does not have to load the binding itself. */
 struct rule {
@@ -614,45 +613,4 @@ struct acl_decision acl_set_decide_any(const struct acl_set *set, const struct a
         }
     }
     return decision;
-}
-
-/* A Deny is ignored, because it may be in another level than the Allow. */
-static bool grants_records(const struct pattern *p)
-{
-    for (const struct rule *rule = p->rules; rule < p->rules + p->rules_n; rule++)
-        if (rule->allows && (rule->operations & (1U << ACL_OP_READ | 1U << ACL_OP_WRITE)) != 0)
-            return true;
-    return false;
-}
-
-static bool scope_grants_topic(const struct scope *scope, struct slice topic)
-{
-    const struct pattern_list *list = &scope->by_type[0];
-    const struct pattern *last = last_at_or_before(list, topic);
-    if (last != NULL && slice_equal(last->name, topic) && grants_records(last)) return true;
-    for (const struct pattern *p = longest_prefix(last, topic); p != NULL; p = p->prefix)
-        if (grants_records(p)) return true;
-    return list->wildcard != NULL && grants_records(list->wildcard);
-}
-
-static bool level_grants_topic(const struct level *level, struct slice principal,
-                               struct slice topic)
-{
-    const struct subject *subject = NULL;
-    if (principal.n > 0) HASH_FIND(hh, level->by_principal, principal.at, principal.n, subject);
-    if (subject == NULL) return false;
-    for (const struct scope *scope = subject->by_host; scope != NULL; scope = scope->hh.next)
-        if (scope_grants_topic(scope, topic)) return true;
-    return subject->any_host != NULL && scope_grants_topic(subject->any_host, topic);
-}
-
-bool acl_set_has_own_grant(const struct acl_set *set, struct slice principal, struct slice topic)
-{
-    char storage[PRINCIPAL_TEXT_SIZE];
-    struct slice former = distinguished_name_former(principal, storage);
-    for (size_t l = 0; l < levels_of(set); l++)
-        if (level_grants_topic(set->levels[l], principal, topic) ||
-            level_grants_topic(set->levels[l], former, topic))
-            return true;
-    return false;
 }

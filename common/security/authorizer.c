@@ -6,7 +6,6 @@
 #include "common/base/metrics.h"
 #include "common/base/trace.h"
 #include "common/security/audit.h"
-#include "common/security/own_grants.h"
 
 struct authorizer {
     struct env *env;
@@ -139,12 +138,6 @@ struct authorizer_decision authorizer_decide(const struct authorizer *a,
         .verdict = by_acls.is_allowed ? AUTHORIZER_GRANTED : otherwise,
         .rule = by_acls.rule,
     };
-}
-
-bool authorizer_has_own_grant(const struct authorizer *a, const struct principal *principal,
-                              struct slice topic)
-{
-    return acl_set_has_own_grant(a->acls, slice_of_text(principal_text(principal)), topic);
 }
 
 static void trace_denial(struct authorizer *a, const struct audit_event *denial, const char *reason)

@@ -28,10 +28,6 @@ struct copy_path_type {
 };
 const struct copy_path_type *copy_path_type(enum copy_path_kind kind);
 
-/* Another hidden entry of the group QUEUE.sqs, from feature level 6. It names the dead-letter topic if
- * the owner could also read QUEUE when it chose that topic. The path can then outlive its owner. */
-#define COPY_PATH_APPROVED_ENTRY "errors.deadletterqueue.topic.name.approved"
-
 struct copy_owner {
     struct principal principal;
     struct env_ip ip; /* from which it chose the setting, for ACLs that name a host */

@@ -93,38 +93,22 @@ static bool may_take_over(const struct review *x, struct slice destination)
 
 /* ---- the owner ---- */
 
-static bool is_enforced(const struct request *r)
-{
-    return authorizer_mode(service_authorizer(r->service)) == AUTHORIZER_ENFORCE ||
-           (r->forwarded != NULL && r->forwarded->origin.mode == AUTHORIZER_ENFORCE);
-}
-
 /* Where nothing is enforced, an anonymous caller is the operator and has no ACLs. Its paths must go
  * on when brokers enforce them. */
 static bool can_own(const struct request *r)
 {
-    return r->principal.kind != PRINCIPAL_ANONYMOUS || is_enforced(r);
-}
-
-static void set_approval(struct review *x, struct slice destination)
-{
-    const struct request *r = x->call->request;
-    struct slice queue = queue_name_before(x->of->resource.name, SQS_GROUP_SUFFIX);
-    if (queue.n == 0 || store_feature_level(store_of(x)) < FEATURE_LEVEL_6) return;
-    bool is_approved =
-        is_enforced(r) && request_may_quietly(r, ACL_OP_READ, ACL_RESOURCE_TOPIC, queue);
-    x->changes.at[x->changes.n++] = (struct config_entry){ slice_of_text(COPY_PATH_APPROVED_ENTRY),
-                                                           is_approved ? destination : SLICE_NULL };
+    return r->principal.kind != PRINCIPAL_ANONYMOUS ||
+           authorizer_mode(service_authorizer(r->service)) == AUTHORIZER_ENFORCE ||
+           (r->forwarded != NULL && r->forwarded->origin.mode == AUTHORIZER_ENFORCE);
 }
 
 static struct admin_outcome set_owner(struct review *x, const struct copy_path_type *type,
-                                      struct slice destination)
+                                      bool has_destination)
 {
     const struct request *r = x->call->request;
     struct config_entry entry = { slice_of_text(type->owner_entry), SLICE_NULL };
     if (store_feature_level(store_of(x)) < FEATURE_LEVEL_3) return admin_fine();
-    if (type->resource_type == ACL_RESOURCE_GROUP) set_approval(x, destination);
-    if (destination.n > 0 && can_own(r)) {
+    if (has_destination && can_own(r)) {
         char text[COPY_OWNER_TEXT_SIZE];
         copy_owner_text(&(struct copy_owner){ r->principal, r->ip }, text);
         entry.value = slice_of_text(arena_text(x->call->arena, slice_of_text(text)));
@@ -151,13 +135,12 @@ static bool keep_if_changed(struct review *x, const char *name)
 static struct admin_outcome review_path(struct review *x, const struct copy_path_type *type)
 {
     drop(&x->changes, type->owner_entry); /* AlterConfigs deletes whatever it does not name */
-    drop(&x->changes, COPY_PATH_APPROVED_ENTRY);
     bool is_named = find(&x->changes, type->setting) != NULL;
     struct slice destination = value_of(is_named ? &x->changes : &x->stored, type->setting);
     bool is_redirected = keep_if_changed(x, type->setting);
     bool copies_more = keep_if_changed(x, type->contents_setting) &&
                        slice_equal_text(value_of(&x->changes, type->contents_setting), "true");
-    if (destination.n == 0) return is_named ? set_owner(x, type, SLICE_NULL) : admin_fine();
+    if (destination.n == 0) return is_named ? set_owner(x, type, false) : admin_fine();
     if (is_redirected || copies_more) {
         struct admin_outcome o =
             authorize(x, is_redirected ? type->setting : type->contents_setting, destination);
@@ -169,7 +152,7 @@ static struct admin_outcome review_path(struct review *x, const struct copy_path
     if (!is_redirected)
         x->changes.at[x->changes.n++] =
             (struct config_entry){ slice_of_text(type->setting), destination };
-    return set_owner(x, type, destination);
+    return set_owner(x, type, true);
 }
 
 /* Sharing the group of another queue blocks changes of that queue's RedrivePolicy. */

@@ -7,7 +7,6 @@
 #include "controller/mirror/group_settings_sync.h"
 
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 #include "controller/mirror/queue_plan.h"
 #include "controller/state/group_configs.h"
 #include "proto/config_resource.h"
@@ -106,7 +105,6 @@ static void plan_group(struct group_settings_sync *s, struct slice id,
                                         .is_reverse = w->row.stored.is_reverse,
                                         .is_standby = w->row.stored.is_standby,
                                         .source = *source };
-    view.stores_approval = store_feature_level(mirror_watch_store(w)) >= FEATURE_LEVEL_6;
     ASSERT(group_configs_of(mirror_watch_store(w), &s->arena, id, &view.stored) == STATUS_OK);
     struct slice copier = queue_plan_group_mirror(&view.stored);
     const struct mirror_watch *other = copier.n > 0 ? mirroring_find(w->all, copier) : NULL;

@@ -27,7 +27,7 @@ struct string_array queue_plan_keys(enum acl_resource_type type, struct arena *a
     for (enum copy_path_kind kind = 0; kind < COPY_PATH_KINDS; kind++)
         if (copy_path_type(kind)->resource_type == type)
             keys.at[keys.n++] = slice_of_text(copy_path_type(kind)->owner_entry);
-    keys.at[keys.n++] = slice_of_text(is_group ? COPY_PATH_APPROVED_ENTRY : STAGING_HAS_RECEIPTS);
+    if (!is_group) keys.at[keys.n++] = slice_of_text(STAGING_HAS_RECEIPTS);
     return keys;
 }
 
@@ -151,7 +151,7 @@ static void note_unknown_setting(const struct describe_configs_config_array *sou
 
 struct group_settings_plan queue_plan_group(const struct group_settings_view *v, struct arena *a)
 {
-    struct group_settings_plan plan = { .changes = entries_new(a, group_options_count() + 3),
+    struct group_settings_plan plan = { .changes = entries_new(a, group_options_count() + 2),
                                         .is_removal = true };
     uint32_t checksum = 0;
     for (size_t i = 0; i <= group_options_count(); i++) {
@@ -166,13 +166,6 @@ struct group_settings_plan queue_plan_group(const struct group_settings_view *v,
         plan.is_removal = false;
         checksum = crc32c(crc32c(checksum, name, strlen(name)), value.at, value.n);
     }
-    const struct describe_configs_config *approved = find(&v->source, COPY_PATH_APPROVED_ENTRY);
-    bool is_approved =
-        v->stores_approval && approved != NULL && topic_name_is_valid(approved->value);
-    config_entries_add_change(&plan.changes, COPY_PATH_APPROVED_ENTRY,
-                              config_entries_value(&v->stored, COPY_PATH_APPROVED_ENTRY),
-                              is_approved ? arena_slice(a, approved->value) : SLICE_NULL);
-    checksum += is_approved;
     note_unknown_setting(&v->source, &plan.left_out);
 
     struct slice stored_mark = config_entries_value(&v->stored, COPIED_ENTRY);

@@ -27,8 +27,7 @@ struct group_settings_view {
     const char *mirror;
     uint64_t since_version; /* of the mirror */
     bool is_reverse;
-    bool is_standby;      /* its local settings are part of a drill, and are replaced */
-    bool stores_approval; /* from feature level 6 */
+    bool is_standby; /* its local settings are part of a drill, and are replaced */
     struct describe_configs_config_array source;
     struct config_entry_array stored;
 };

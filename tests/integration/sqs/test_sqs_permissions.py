@@ -262,7 +262,6 @@ def test_dead_letters_wait_if_their_owner_never_had_read_or_has_a_deny(cluster, 
 
 
 @pytest.mark.parametrize(("name", "kept", "revoked"), [("reader", "read:dead", "read:reader"),
-                                                       ("remote", "read:dead:--host:127.0.0.2", "read:remote"),
                                                        ("writer", "write:writer", "write:dead")])
 def test_a_redrive_policy_gives_its_owner_no_revoked_permission(cluster, owner, name, kept, revoked):
     owner.create_queue(QueueName=name, Attributes=redrive_policy("dead", 1))
@@ -270,8 +269,6 @@ def test_a_redrive_policy_gives_its_owner_no_revoked_permission(cluster, owner, 
     set_dead_letters(cluster, name, f"{name}.sqs", "dead")
     operation, topic = revoked.split(":")
     warning = cluster.run("acl", "delete", name, "--operation", operation, "--topic", topic, "--yes").stderr
-    if name == "remote":  # Only the ACL for the other host remains.
-        cluster.flotilla("acl", "delete", name, "--operation", "write", "--topic", "dead", "--yes")
     cluster.user()  # The broker then has the deletion too.
     owner.send_message(QueueUrl=name, MessageBody="secret")
     waits = f"{name}-0: records wait to be forwarded, because the user"
@@ -282,11 +279,9 @@ def test_a_redrive_policy_gives_its_owner_no_revoked_permission(cluster, owner, 
     owner.delete_queue(QueueUrl=name)
 
 
-def test_delays_and_dead_letters_outlive_the_queues_creator_whose_other_paths_are_named(cluster, owner):
+def test_delays_outlive_the_queues_creator_and_dead_letters_wait_for_a_new_owner(cluster, owner):
     deployer = cluster.user("all:*:--group:*", name="deployer")
     deployer.create_queue(QueueName="orphan", Attributes=redrive_policy("dead", 1))
-    cluster.flotilla("acl", "add", "*", "--operation", "write", "--topic", "orphan")
-    set_dead_letters(cluster, "deployer", "mailers", "dead")
     app = cluster.user("write:orphan", "read:orphan", "read:orphan.sqs")
     cluster.user("write:orphan.sqs-delayed", name="stager")
     cluster.flotilla("user", "delete", "deployer")
@@ -294,12 +289,13 @@ def test_delays_and_dead_letters_outlive_the_queues_creator_whose_other_paths_ar
     cluster.user()  # The broker then has the deletion too.
     app.send_message(QueueUrl="orphan", MessageBody="later", DelaySeconds=1)
     assert bodies(receive(app, "orphan", VisibilityTimeout=0)) == ["later"]
-    eventually("the dead letter", lambda: app.receive_message(QueueUrl="orphan") and counts(owner, "dead")[0] == 1, 60)
-    assert all("from mailers to dead" in text and "orphan" not in text for text in (preview, warning))
+    assert all("from orphan.sqs to dead" in text and "sqs-delayed" not in text for text in (preview, warning))
+    eventually("the job waits", lambda: app.receive_message(QueueUrl="orphan")
+               and "orphan-0: records wait" in cluster.run("cluster", "status").stdout, 90)
+    owner.set_queue_attributes(QueueUrl="orphan", Attributes=redrive_policy("dead", 1))
+    assert bodies(receive(owner, "dead")) == ["later"]
 
     # Without Write on the queue, a producer still depends on the owner.
-    cluster.flotilla("acl", "delete", "*", "--operation", "write", "--topic", "orphan", "--yes")
-    cluster.user()
     producer, errors = Producer(cluster.rdkafka(**cluster.sasl("stager", PASSWORD))), []
     producer.produce("orphan.sqs-delayed", "job", on_delivery=lambda error, _: errors.append(error and error.code()))
     assert (producer.flush(120), errors) == (0, [KafkaError.TOPIC_AUTHORIZATION_FAILED])

@@ -780,12 +780,10 @@ TEST(owners_travel_with_their_settings_and_a_denied_group_is_reported)
     create(SOURCE->client, "jobs", 1, 1);
     create_staging(SOURCE);
     share_admin_configure_group(SOURCE->client, "workers", SETTINGS(DEAD_LETTERS, "dlq.jobs"));
-    share_admin_configure_group(SOURCE->client, "jobs.sqs", SETTINGS(DEAD_LETTERS, "dlq.jobs"));
     set_limit(SOURCE, "denied", "2");
     add_source_acl(ACL_PERMISSION_DENY, ACL_RESOURCE_GROUP, "denied");
     start_mirror("", "");
     EVENTUALLY(has_setting(TARGET, "workers", DEAD_LETTERS ".owner", "User:ANONYMOUS"));
-    EVENTUALLY(has_setting(TARGET, "jobs.sqs", DEAD_LETTERS ".approved", "dlq.jobs"));
     const struct cluster_topic *copy = local_topic("later");
     size_t owners = 0;
     for (size_t i = 0; i < copy->configs_n; i++)

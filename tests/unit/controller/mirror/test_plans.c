@@ -4,11 +4,9 @@
 
 #include "common/base/feature_level.h"
 #include "common/security/acl.h"
-#include "common/security/copy_path.h"
 #include "common/security/mirror_access.h"
 #include "controller/mirror/access_plan.h"
 #include "controller/mirror/promotion_plan.h"
-#include "controller/mirror/queue_plan.h"
 #include "controller/mirror/status_plan.h"
 #include "controller/mirror/topic_plan.h"
 #include "proto/kafka_error.h"
@@ -398,16 +396,3 @@ TEST(quota_that_is_not_a_number_is_refused)
 }
 
 TEST_FIXTURE(set_up, tear_down)
-
-TEST(the_approval_of_a_redrive_policy_is_copied_only_from_feature_level_6)
-{
-    struct arena a;
-    arena_init(&a, SIZE_MAX);
-    struct describe_configs_config approval = { .name = slice_of_text(COPY_PATH_APPROVED_ENTRY),
-                                                .value = slice_of_text("dead") };
-    struct group_settings_view v = { .mirror = "m", .source = { .at = &approval, .n = 1 } };
-    assert_int_equal(queue_plan_group(&v, &a).changes.n, 0);
-    v.stores_approval = true;
-    assert_int_equal(queue_plan_group(&v, &a).changes.n, 1);
-    arena_close(&a);
-}
