@@ -9,7 +9,7 @@ static inline const char *redrive_failure_explain(enum redrive_failure failure)
     static const char *const texts[] = {
         [REDRIVE_FAILURE_NONE] = "",
         [REDRIVE_FAILURE_NO_ORIGIN] =
-            "Some messages have no source that uses this dead-letter queue. Name a destination.",
+            "A client has written some of the messages, or their group is gone. Name a destination.",
         [REDRIVE_FAILURE_NO_COPY] = "Some dead letters have no readable copy of their record. Use "
                                     "`flotilla dlq replay` for them.",
         [REDRIVE_FAILURE_TARGET_REFUSES] =

@@ -57,7 +57,9 @@ static const char *text_of(enum kafka_error error)
           "A redrive needs feature level 6. Run `flotilla cluster upgrade --finalize`." },
         { KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
           "No queue or share group of that name has a dead-letter queue." },
-        { KAFKA_INVALID_TOPIC, "No queue or share group sends its dead letters there." },
+        { KAFKA_INVALID_TOPIC,
+          "No queue or share group sends its dead letters there. To empty a former dead-letter "
+          "queue, first name it in the RedrivePolicy of any queue." },
         { KAFKA_CONCURRENT_TRANSACTIONS,
           "Another redrive of this dead-letter queue is running. Wait for it, or cancel it." },
         { KAFKA_POLICY_VIOLATION, "The dead-letter queue is a mirror's copy. Promote it first." },

@@ -20,6 +20,8 @@ const struct cluster_topic *cluster_queue_of_staging(const struct cluster *clust
 
 bool cluster_gets_dead_letters(const struct cluster *cluster, struct slice topic)
 {
+    const struct cluster_topic *t = cluster_topic_by_name(cluster, topic);
+    if (t != NULL && t->config.is_dead_letter_topic) return true;
     for (const struct cluster_group *g = NULL; (g = cluster_next_group(cluster, g)) != NULL;)
         if (slice_equal_text(topic, g->config.dead_letter_topic)) return true;
     return false;

@@ -7,7 +7,7 @@
 /* The queue whose delayed messages this topic holds, or NULL. `staging` may be NULL. */
 const struct cluster_topic *cluster_queue_of_staging(const struct cluster *cluster,
                                                      const struct cluster_topic *staging);
-/* Whether a group names it as its dead-letter topic. */
+/* Whether it is enabled for dead letters, or a group names it for them. */
 bool cluster_gets_dead_letters(const struct cluster *cluster, struct slice topic);
 
 #endif

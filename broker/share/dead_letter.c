@@ -150,6 +150,8 @@ struct dead_letter_origin dead_letter_origin_of(const struct record *r)
         if (slice_equal_text(h.key, ERROR_HEADER_PREFIX "partition"))
             o.partition = partition_of(h.value);
         o.is_of_queue |= slice_equal_text(h.key, ERROR_HEADER_PREFIX "queue");
+        /* A staging topic forwards a client's headers too, but always puts its own last. */
+        o.is_genuine = is_error_header(h.key);
         o.is_copy |=
             !is_error_header(h.key) || slice_equal_text(h.key, ERROR_HEADER_PREFIX "moved");
     }

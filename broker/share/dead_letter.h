@@ -22,7 +22,9 @@ struct dead_letter_origin {
     int32_t partition;
     bool is_of_queue; /* the group was the queue group of that topic */
     bool is_copy;     /* otherwise it has only its error headers */
+    bool is_genuine;  /* a broker has written those headers, and no client */
 };
+/* The caller clears is_genuine unless the record's batch is a forwarder's. */
 struct dead_letter_origin dead_letter_origin_of(const struct record *r);
 /* Composes what a redrive sends. Returns false if the dead letter has left the log. */
 bool dead_letter_compose_return(struct forward_copy *copy, struct slice addressee);

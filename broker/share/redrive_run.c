@@ -160,7 +160,8 @@ static bool is_selected(const struct redrive_task *task, const struct dead_lette
 static bool have_one_origin(const struct dead_letter_origin *a, const struct dead_letter_origin *b)
 {
     return a->partition == b->partition && a->is_copy == b->is_copy &&
-           slice_equal(a->topic, b->topic) && slice_equal(a->group_id, b->group_id);
+           a->is_genuine == b->is_genuine && slice_equal(a->topic, b->topic) &&
+           slice_equal(a->group_id, b->group_id);
 }
 
 static struct slice target_of(const struct redrive_task *task, const struct dead_letter_origin *o)
@@ -168,7 +169,7 @@ static struct slice target_of(const struct redrive_task *task, const struct dead
     return task->destination.n > 0 ? task->destination : o->topic;
 }
 
-/* Any producer of this topic can have written the headers, so the task's owner needs Write on what they name. */
+/* Headers that a client has written choose no target, or it could write with the owner's permissions. */
 static enum redrive_failure check_target(const struct redrive_run *run,
                                          const struct redrive_task *task,
                                          const struct dead_letter_origin *o)
@@ -176,7 +177,7 @@ static enum redrive_failure check_target(const struct redrive_run *run,
     const struct share_service_opts *opts = opts_of(run);
     struct slice name = target_of(task, o);
     if (!o->is_copy) return REDRIVE_FAILURE_NO_COPY;
-    if (name.n == 0) return REDRIVE_FAILURE_NO_ORIGIN;
+    if (task->destination.n == 0 && !o->is_genuine) return REDRIVE_FAILURE_NO_ORIGIN;
     if (!forward_access_owner_may(opts->forwarder, task->owner, ACL_OP_WRITE, ACL_RESOURCE_TOPIC,
                                   name))
         return REDRIVE_FAILURE_DENIED;
@@ -185,11 +186,7 @@ static enum redrive_failure check_target(const struct redrive_run *run,
         !redrive_source.accepts_target(t) ||
         (t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED))
         return REDRIVE_FAILURE_TARGET_REFUSES;
-    bool has_reader = task->destination.n > 0 ||
-                      slice_equal_text(o->group_id, t->config.queue_group) ||
-                      strcmp(cluster_group_config(opts->cluster, o->group_id)->dead_letter_topic,
-                             partition_spec(run->owner->owner->partition)->topic) == 0;
-    return has_reader ? REDRIVE_FAILURE_NONE : REDRIVE_FAILURE_NO_ORIGIN;
+    return REDRIVE_FAILURE_NONE;
 }
 
 /* For letters that have passed check_target. */

@@ -4,6 +4,7 @@
  * 2. In a job, open them and read each record's error headers. */
 #include <stdlib.h>
 
+#include "broker/partition/producers.h"
 #include "broker/share/redrive.h"
 #include "common/compress/decompress.h"
 
@@ -68,6 +69,7 @@ static void scan_batch(struct redrive_scan *s, const struct share_span *span)
             if (r.offset < next) continue;
             struct dead_letter_origin origin = dead_letter_origin_of(&r);
             origin.is_copy &= it.record_bytes <= FORWARD_RECORD_BYTES_MAX;
+            origin.is_genuine &= producer_id_is_forwarder(b.producer_id);
             add_letter(s, r.offset, origin);
             next = r.offset + 1;
         }

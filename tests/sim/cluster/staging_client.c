@@ -19,7 +19,7 @@ struct buf *staged_batch_new(const struct staged_record *records, uint32_t n,
         struct record r = { .key = slice_of_text(from->key), .value = slice_of_text(from->value) };
         struct writer w;
         writer_init(&w, NULL);
-        for (; r.headers_n < 2 && from->headers[r.headers_n][0] != NULL; r.headers_n++)
+        for (; r.headers_n < 3 && from->headers[r.headers_n][0] != NULL; r.headers_n++)
             record_header_encode(&w, slice_of_text(from->headers[r.headers_n][0]),
                                  slice_of_text(from->headers[r.headers_n][1]));
         struct buf *headers = writer_finish_buf(&w);

@@ -8,7 +8,7 @@
 
 struct staged_record {
     const char *key, *value;   /* NULL: null */
-    const char *headers[2][2]; /* names and values; NULL where there is none */
+    const char *headers[3][2]; /* names and values; NULL where there is none */
 };
 
 struct buf *staged_batch_new(const struct staged_record *records, uint32_t n,

@@ -2,6 +2,7 @@
 #include "broker/share/share_impl.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/sim_operator.h"
+#include "tests/sim/cluster/staging_client.h"
 #include "tests/unit/broker/handlers/share_fixture.h"
 
 enum { SEVERAL_CHECKS_MS = 4000 };
@@ -432,6 +433,37 @@ TEST(a_dead_letter_that_cannot_return_stays_and_blocks_no_other)
     assert_string_equal(take(&a), "2x1");
     RUN("dlq replay g --yes");
     assert_string_equal(take(&a), "0x1");
+}
+
+TEST(a_redrive_empties_a_dead_letter_topic_that_its_group_no_longer_names)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    create_dead_letter_queue(s, "");
+    reject_new(s, &a, 0, "a");
+    configure(s, SETTINGS("errors.deadletterqueue.topic.name", "dlq.other"));
+    RUN("queue redrive dlq.t");
+    assert_string_equal(take(&a), "1x1");
+}
+
+TEST(error_headers_that_a_client_has_written_choose_no_target)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    const struct staged_record forged = { .value = "x",
+                                          .headers = { { "__dlq.errors.topic", "t" },
+                                                       { "__dlq.errors.partition", "0" },
+                                                       { "__dlq.errors.group", "g" } } };
+    create_dead_letter_queue(s, "");
+    RUN("topic create later --deliver-to dlq.t --wait");
+    reject_new(s, &a, 0, "a");
+    staged_send(s->k, "dlq.t", forged);
+    staged_send(s->k, "later", forged);
+    assert_values(s, "dlq.t", "axx");
+    assert_int_equal(operator_runs(&op, "queue redrive dlq.t"), 1);
+    assert_string_equal(take(&a), "1x1");
+    RUN("queue redrive g --to t");
+    assert_string_equal(take(&a), "2-3x1");
 }
 
 TEST(a_full_target_holds_up_no_other_and_later_gets_its_dead_letters_in_order)
