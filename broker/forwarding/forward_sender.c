@@ -101,12 +101,14 @@ static const struct cluster_topic *find_target(struct forward_sender *s)
         forward_target_find(s->forwarder, source, intent->target, &wait);
     const struct cluster *cluster = s->forwarder->opts.cluster;
     uint64_t version;
+    /* No user can take a redrive over, so waiting for its owner would block all later ones. */
     if (source->target_id_of != NULL &&
-        cluster_topic_by_id(cluster, source->target_id_of(intent->context, &version)) == NULL) {
+        (cluster_topic_by_id(cluster, source->target_id_of(intent->context, &version)) == NULL ||
+         !forward_access_allows(s->forwarder, s->partition, intent))) {
         if (cluster_is_incomplete(cluster) || cluster_version(cluster) < version) {
             pause_after(s, FORWARD_WAIT_TARGET_MISSING);
         } else {
-            s->on_sent(s->arg, FORWARD_TARGET_DELETED);
+            s->on_sent(s->arg, FORWARD_ABANDONED);
             sender_free(s);
         }
         return NULL;

@@ -146,7 +146,7 @@ static bool tell_source(const struct lane *lane)
 static struct forward_entry last_entry_of(const struct lane *lane)
 {
     struct slice target = slice_of_text(lane->target);
-    if (lane->target_end_offset == FORWARD_TARGET_DELETED)
+    if (lane->target_end_offset == FORWARD_ABANDONED)
         return (struct forward_entry){ .kind = FORWARD_ENTRY_ABANDON, .abandon.target = target };
     return (struct forward_entry){ .kind = FORWARD_ENTRY_CLOSE, .close.target = target };
 }

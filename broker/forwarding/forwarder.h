@@ -10,8 +10,8 @@
  * A new leader repeats step 3 for every open intent. Each item has a sequence number, by which the
  * target discards what it already has. A partition has at most one open intent per target topic.
  *
- * The intent of a redrive is bound to its target's id. If that topic is deleted, step 4 abandons the
- * intent, and every replica calls the source's `undo`.
+ * The intent of a redrive is bound to its target's id. If that topic is deleted, or the owner loses
+ * a permission, step 4 abandons the intent, and every replica calls the source's `undo`.
  *
  * Owned by struct broker and used only on the event loop. */
 #ifndef FLOTILLA_BROKER_FORWARDING_FORWARDER_H

@@ -33,9 +33,9 @@ void forward_target_serve(struct forwarder *f);
 
 /* forward_sender.c */
 struct forward_sender;
-#define FORWARD_TARGET_DELETED UINT64_MAX
+#define FORWARD_ABANDONED UINT64_MAX
 /* Calls back, never from inside, when the target has committed all copies, or with
- * FORWARD_TARGET_DELETED. The sender is then gone. */
+ * FORWARD_ABANDONED. The sender is then gone. */
 struct forward_sender *forward_sender_start(struct forwarder *f, struct partition *p,
                                             struct batch_maps *maps, struct open_intent *open,
                                             void (*on_sent)(void *arg, uint64_t target_end_offset),

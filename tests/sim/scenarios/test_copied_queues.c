@@ -370,20 +370,32 @@ TEST(drill_that_rejects_jobs_raises_no_alarm_and_leaves_no_dead_letter)
     assert_string_equal(values(TARGET, "dlq.jobs"), "");
 }
 
+static void work(struct share_consumer c, uint32_t expected)
+{
+    c.group = "workers";
+    c.topic = "jobs";
+    c.member = "a";
+    share_consumer_join(&c);
+    assert_int_equal(share_consumer_accept(&c, 1000), expected);
+    share_consumer_leave(&c);
+    flotilla_run(c.at->f, 3000);
+}
+
+static void fail_ten_jobs(void)
+{
+    fill(SOURCE, "jobs", 1);
+    require_at_source("group reset workers jobs --share --to 0 --yes");
+    require_at_source("group config workers --dead-letters dlq.jobs");
+    work((struct share_consumer){ SOURCE, .rejects = true }, 10);
+}
+
 TEST(redriven_jobs_are_mirrored_and_wait_for_their_group_after_a_failover)
 {
-    const struct share_consumer failing = { SOURCE, "workers", "jobs", "a", .rejects = true };
     const struct share_consumer working = { TARGET, "workers", "jobs", "b", .rejects = false };
     mirror_story_begin(1, NULL, NULL);
-    struct sim_operator source = { SOURCE->f, .admin = SOURCE->admin };
     struct sim_operator standby = { TARGET->f, .admin = TARGET->admin };
-    fill(SOURCE, "jobs", 1);
-    assert_int_equal(operator_runs(&source, "group reset workers jobs --share --to 0 --yes"), 0);
-    assert_int_equal(operator_runs(&source, "group config workers --dead-letters dlq.jobs"), 0);
-    share_consumer_join(&failing);
-    assert_int_equal(share_consumer_accept(&failing, 10), 10);
-    flotilla_run(SOURCE->f, 3000);
-    assert_int_equal(operator_runs(&source, "queue redrive workers"), 0);
+    fail_ten_jobs();
+    require_at_source("queue redrive workers");
     assert_int_equal(operator_runs(&standby, "mirror create m " SOURCE_PREFIX
                                              "broker1:9092 --standby --wait --timeout 60s"),
                      0);
@@ -770,13 +782,34 @@ static void add_source_acl(enum acl_permission permission, enum acl_resource_typ
     assert_int_equal(a.results.at->error_code, 0);
 }
 
-TEST(owners_travel_with_their_settings_and_a_denied_group_is_reported)
+static void begin_with_acls(void)
 {
     mirror_story_begin(
         1, &(struct flotilla_opts){ ONE_BROKER, .broker_sets = { "authorization=enforce" } }, NULL);
     add_source_acl(ACL_PERMISSION_ALLOW, ACL_RESOURCE_CLUSTER, ACL_CLUSTER_NAME);
     add_source_acl(ACL_PERMISSION_ALLOW, ACL_RESOURCE_TOPIC, "*");
     add_source_acl(ACL_PERMISSION_ALLOW, ACL_RESOURCE_GROUP, "*");
+}
+
+TEST(redrive_that_loses_its_permission_gives_its_dead_letters_back)
+{
+    begin_with_acls();
+    fail_ten_jobs();
+    create(SOURCE->client, "elsewhere", 1, 1);
+    require_at_source("queue redrive workers --to elsewhere --rate 1 --no-wait");
+    flotilla_run(SOURCE->f, 500);
+    share_admin_delay_commits(SOURCE->client, 5000); /* holds the second intent back */
+    flotilla_run(SOURCE->f, 1000);
+    share_admin_delay_commits(SOURCE->client, 0);
+    add_source_acl(ACL_PERMISSION_DENY, ACL_RESOURCE_TOPIC, "elsewhere");
+    flotilla_run(SOURCE->f, 20000);
+    require_at_source("queue redrive workers");
+    assert_int_equal(blocking_log_end(SOURCE->client, "jobs", 0), 19);
+}
+
+TEST(owners_travel_with_their_settings_and_a_denied_group_is_reported)
+{
+    begin_with_acls();
     create(SOURCE->client, "jobs", 1, 1);
     create_staging(SOURCE);
     share_admin_configure_group(SOURCE->client, "workers", SETTINGS(DEAD_LETTERS, "dlq.jobs"));
