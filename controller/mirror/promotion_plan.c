@@ -247,9 +247,10 @@ enum status promotion_plan_repair(const struct observed_topic *t,
     /* The copy of a deleted topic needs no repair, and must not stop that of the others. */
     if (t->row->stored.is_source_deleted && !t->is_listed && !is_named(&q->topics, t->row->name))
         return STATUS_NOT_FOUND;
-    /* Only `mirror return` sets is_reverse here, for a topic whose state has diverged but not its log. */
-    bool is_forced = q->is_reverse && is_named(&q->topics, t->row->name);
-    if (q->repair == ALTER_MIRROR_REPAIR_RECOPY) return plan_recopy(t, is_forced, out, err);
+    bool is_forced = q->repair == ALTER_MIRROR_REPAIR_REPLACE;
+    if (is_forced && !is_named(&q->topics, t->row->name)) return STATUS_NOT_FOUND;
+    if (is_forced || q->repair == ALTER_MIRROR_REPAIR_RECOPY)
+        return plan_recopy(t, is_forced, out, err);
     out->offsets.n = (uint32_t)t->row->partitions;
     out->offsets.at = arena_array(a, out->offsets.n, sizeof *out->offsets.at);
     if (out->offsets.at == NULL) return STATUS_NO_MEMORY;

@@ -182,8 +182,7 @@ def test_return_loses_no_job_that_only_the_primary_has_redriven(east, west, tmp_
         assert east.flotilla("consume", name, "--share", groups[name]).split() == ["job"]
     report = json.loads(done.stdout)
     assert {row["subject"] for row in report["findings"] if row["area"] == "groups"} == {"watcher"}
-    assert {row["topic"] for row in report["repeated"]} == surviving
-    assert {row["topic"] for row in report["tails"]} == {"gone", "expired", "late", "dlq.late"}
+    assert {row["topic"] for row in report["tails"]} == {*groups, "dlq.late"}
 
 
 def test_return_names_the_groups_and_users_that_only_one_cluster_has(east, west, tmp_path):

@@ -5,6 +5,7 @@
 #include "proto/config_resource.h"
 #include "proto/gen/alter_share_group_offsets.h"
 #include "proto/gen/create_acls.h"
+#include "proto/gen/delete_groups.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/incremental_alter_configs.h"
 #include "tests/lib/c/test.h"
@@ -405,6 +406,83 @@ TEST(redriven_jobs_are_mirrored_and_wait_for_their_group_after_a_failover)
     switch_to(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
     share_consumer_join(&working);
     assert_int_equal(share_consumer_accept(&working, 100), 10);
+}
+
+static void create_standby(void)
+{
+    require("mirror create m " SOURCE_PREFIX "broker1:9092 --standby --wait --timeout 60s");
+}
+
+TEST(return_brings_back_the_dead_letters_that_only_the_primary_has_redriven)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fail_ten_jobs();
+    create_standby();
+    require("mirror failover m --yes --timeout 40s");
+    require_at_source("queue redrive workers");
+    struct delete_groups_response a;
+    struct slice group = slice_of_text("dlq.jobs.redriven");
+    struct delete_groups_request q = { { .at = &group, .n = 1 } };
+    CALL(SOURCE, 1, API_DELETE_GROUPS, delete_groups, 2, &q, &a);
+    require(RETURN " --yes --timeout 90s");
+    require_at_source("queue redrive workers");
+    work((struct share_consumer){ .at = SOURCE }, 10);
+}
+
+enum { JOBS = 300, CLEANED_MS = 30000 };
+
+static void begin_with_backlog(void)
+{
+    const struct flotilla_opts opts = { ONE_BROKER,
+                                        .broker_sets = { "log.retention.check.interval.ms=2s",
+                                                         "log.cleaner.backoff.ms=1s" } };
+    mirror_story_begin(1, &opts, &opts);
+    require_at_source("topic create jobs --partitions 1 --wait --config retention.bytes=20000 "
+                      "--config " TOPIC_QUEUE_RETENTION "=true");
+    require_at_source("group reset workers jobs --share --to 0 --yes");
+    require_at_source("group config workers --dead-letters dlq.jobs");
+    for (int i = 0; i < JOBS; i += 10)
+        assert_int_equal(blocking_produce_values(SOURCE->client, "jobs", 0, 0, 10), 0);
+    create_standby();
+}
+
+static void fail_all_behind_a_stuck_job(struct served_cluster *c)
+{
+    work((struct share_consumer){ c, .rejects = true, .leaves_first = true }, JOBS);
+    flotilla_run(c->f, CLEANED_MS);
+    assert_null(strchr(values(c, "jobs"), ' '));
+}
+
+TEST(return_brings_back_the_jobs_that_only_the_primary_has_moved_and_compacted)
+{
+    begin_with_backlog();
+    require("mirror failover m --yes --timeout 40s");
+    fail_all_behind_a_stuck_job(SOURCE);
+    require(RETURN " --yes --timeout 90s");
+    work((struct share_consumer){ .at = SOURCE }, JOBS);
+}
+
+TEST(return_neither_saves_nor_repeats_the_jobs_that_the_standby_has_compacted)
+{
+    begin_with_backlog();
+    require("mirror promote m --wait --yes --timeout 60s");
+    fail_all_behind_a_stuck_job(TARGET);
+    struct sim_operator op = { TARGET->f, .admin = TARGET->admin };
+    json_t *result = operator_reads(&op, RETURN " --yes --timeout 90s -o json");
+    assert_true(json_is_array(json_object_get(result, "tails")));
+    assert_int_equal(json_array_size(json_object_get(result, "tails")), 0);
+    json_decref(result);
+    work((struct share_consumer){ .at = SOURCE }, 1);
+}
+
+TEST(redriven_dead_letters_leave_a_former_copy_that_has_no_group)
+{
+    begin_with_backlog();
+    require("mirror failover m --yes --timeout 40s");
+    work((struct share_consumer){ TARGET, .rejects = true }, JOBS);
+    require("queue redrive workers");
+    flotilla_run(TARGET->f, CLEANED_MS);
+    assert_int_equal(blocking_log_start(TARGET->client, "dlq.jobs", 0), JOBS);
 }
 
 static void skip_a_cancellation(void)

@@ -29,8 +29,8 @@ static void plan_group(struct mirror_return *r, const struct listed_group *g, js
                        json_t *theirs, const struct string_array *replaced_topics)
 {
     bool is_share = slice_equal_text(g->type, "share");
-    /* Losing these offsets is the purpose of the new copy (return_redrives.c). */
-    if (is_share && return_was_redriven(r, queue_name_before(g->id, REDRIVE_GROUP_SUFFIX))) return;
+    /* Losing these offsets is the purpose of the new copy (return_queues.c). */
+    if (is_share && return_replaces(r, queue_name_before(g->id, REDRIVE_GROUP_SUFFIX))) return;
     const char *group = arena_text(&r->arena, g->id);
     const char *failure = json_string_value(json_is_string(ours) ? ours : theirs);
     const char *remedy =

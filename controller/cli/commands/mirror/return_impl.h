@@ -40,8 +40,7 @@ struct mirror_return {
     struct findings plan;
     struct topic_settings *staging; /* of the staging topics that the standby's mirror had copied */
     size_t staging_n;
-    struct string_array redriven; /* the primary's topics that have the group of redrives */
-    json_t *copied_in_full;       /* its keys are the topics of the primary without a tail */
+    bool *is_replaced; /* for each topic of `forward`; may be NULL */
     json_t *saved_tails, *saved_repeats;
 };
 
@@ -93,18 +92,15 @@ struct int64_array return_staged_ends(struct mirror_return *r, const char *targe
 /* Whether a broker has written the record for such a message. */
 bool return_is_repeated(const struct int64_array *staged_ends, const struct record *record);
 
-/* ---- return_redrives.c ---- */
+/* ---- return_queues.c ---- */
 
-/* Fills in r->redriven. */
-int return_read_redrives(struct mirror_return *r, struct remote *primary);
-bool return_was_redriven(const struct mirror_return *r, struct slice topic);
-/* Whether this topic of the reverse mirror still has the primary's record of its redrives. */
-bool return_has_stale_redrives(const struct mirror_return *r,
+bool return_has_queue_retention(const struct topic_settings *settings);
+/* Fills in r->is_replaced. */
+int return_find_queues(struct mirror_return *r, struct remote *primary, struct remote *standby);
+bool return_replaces(const struct mirror_return *r, struct slice topic);
+/* Whether this topic of the reverse mirror is such a topic, and is still the primary's original. */
+bool return_awaits_replacement(const struct mirror_return *r,
                                const struct describe_mirrors_topic *t);
-/* The value of the record's header __dlq.errors.redriven, which is empty if it names no group. */
-struct slice return_addressee_of(const struct record *record);
-/* Whether the standby has got all dead letters of that addressee, and its state of them prevails. */
-bool return_keeps_dead_letters(struct mirror_return *r, const char *topic, const char *addressee);
 
 /* ---- return_usage.c ---- */
 

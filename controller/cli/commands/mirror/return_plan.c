@@ -127,7 +127,8 @@ int return_compare_logs(struct remote *standby, struct offsets *primary, int64_t
     struct arena outer = scratch_begin(standby->cli);
     int result = read_settings(standby, primary->topic, &settings);
     bool is_sparse = is_staging_topic(primary->place.id) ||
-                     (result == CLI_DONE && inventory_config(&settings).is_compacted);
+                     (result == CLI_DONE && (inventory_config(&settings).is_compacted ||
+                                             return_has_queue_retention(&settings)));
     scratch_end(standby->cli, outer);
     *is_certain = false;
     if (result != CLI_DONE) return result;
@@ -320,30 +321,29 @@ static void plan_tails(struct planning *p, const char *name, uint32_t n)
             ends[i].offset != return_switch_offset(&r->forward, ends[i].topic, ends[i].partition);
         if (ends[i].offset > starts[i]) tail_offsets += ends[i].offset - starts[i];
     }
+    bool is_replaced = return_replaces(r, slice_of_text(name));
     /* The standby may have no record left by which the reverse mirror could tell these logs apart. */
-    if (!has_diverged && tail_offsets > 0) {
+    if (!has_diverged && !is_replaced && tail_offsets > 0) {
         findings_add(
             &r->plan, FINDING_BLOCKER, "topics", name,
             "the clusters have different records at the same offsets. On the primary, save the topic with flotilla consume %s -o json, and delete it with flotilla topic delete %s",
             name, name);
         return;
     }
-    bool was_redriven = return_was_redriven(r, slice_of_text(name));
-    if (tail_offsets == 0) json_object_set_new(r->copied_in_full, name, json_true());
-    bool is_recopied = has_diverged || was_redriven || starts_later_on_primary(p, name, n);
+    bool is_recopied = has_diverged || is_replaced || starts_later_on_primary(p, name, n);
     bool is_compacted =
         !is_recopied && may_be_compacted(p, name) && has_grown_on_standby(p, name, ends, n);
     if (is_recopied || is_compacted) ARRAY_APPEND(&p->recopied, slice_of_text(name));
-    r->expects_tails |= has_diverged || was_redriven;
+    r->expects_tails |= has_diverged || is_replaced;
     if (has_diverged)
         findings_add(&r->plan, FINDING_WARNING, "topics", name,
                      "diverged: what only the primary has (%" PRId64 " offset%s) is saved in %s. "
                      "The topic is then deleted there and copied again, with its local settings",
                      tail_offsets, tail_offsets == 1 ? "" : "s", r->tails_directory);
-    else if (was_redriven)
+    else if (is_replaced)
         findings_add(
             &r->plan, FINDING_NOTE, "topics", name,
-            "copied again, so dead letters that only the primary has redriven can be redriven again");
+            "copied again, because the primary may have finished or moved jobs that the standby still has");
     else if (is_recopied)
         findings_add(&r->plan, FINDING_NOTE, "topics", name,
                      "the standby has older records than the primary, so it may be copied again");
@@ -572,7 +572,7 @@ static int plan_copy(struct planning *p, struct cli *cli)
         return cli_fail(cli, (enum cli_exit)result,
                         "the --source options must say how the primary reaches the standby");
     p->standby.name = "the standby";
-    result = return_read_redrives(p->r, &p->primary);
+    result = return_find_queues(p->r, &p->primary, &p->standby);
     if (result != CLI_DONE) return result;
     return_read_staging_topics(p->r, &p->standby);
     plan_topics(p);

@@ -1,6 +1,6 @@
 /* Saves what only the primary has of a diverged topic, as `flotilla consume -o json` prints it. The
  * file's name has the topic's id, which a new copy changes, so no later return overwrites it.
- * Records that must not be replayed (return_deliveries.c, return_redrives.c) go to a second file. */
+ * Records that must not be replayed (return_deliveries.c) go to a second file. */
 #include "common/base/assert.h"
 #include "common/config/staging_topic.h"
 #include "common/storage/durable.h"
@@ -18,11 +18,7 @@ struct tail_output {
     int64_t records;
 };
 
-enum { ADDRESSEES_MAX = 1000 }; /* the jobs of further groups are replayed */
-
 struct tail_file {
-    struct mirror_return *r;
-    json_t *addressees; /* the results of return_keeps_dead_letters */
     const char *topic;
     struct tail_output parts[TAIL_PARTS];
     struct int64_array staged_ends;
@@ -63,19 +59,6 @@ static bool note_outcome(void *arg, struct consume_range *range, const struct re
     return true;
 }
 
-static bool has_dead_letter(struct tail_file *f, const struct record *record)
-{
-    char group[LIMIT_TOPIC_NAME + 1];
-    struct slice addressee = return_addressee_of(record);
-    if (addressee.n == 0 || addressee.n >= sizeof group) return false;
-    slice_to_text(addressee, group, sizeof group);
-    if (json_object_get(f->addressees, group) == NULL &&
-        json_object_size(f->addressees) < ADDRESSEES_MAX)
-        json_object_set_new_nocheck(f->addressees, group,
-                                    json_boolean(return_keeps_dead_letters(f->r, f->topic, group)));
-    return json_is_true(json_object_get(f->addressees, group));
-}
-
 static bool write_record(void *arg, struct consume_range *range, const struct record *record)
 {
     struct tail_file *f = arg;
@@ -88,8 +71,8 @@ static bool write_record(void *arg, struct consume_range *range, const struct re
     char *line = json_dumps(tree, JSON_COMPACT);
     ASSERT(line != NULL);
     const struct slice pieces[] = { slice_of_text(line), slice_of_text("\n") };
-    bool is_repeated = return_is_repeated(&f->staged_ends, record) || has_dead_letter(f, record);
-    struct tail_output *o = &f->parts[is_repeated ? TAIL_REPEATED : TAIL_TO_REPLAY];
+    struct tail_output *o =
+        &f->parts[return_is_repeated(&f->staged_ends, record) ? TAIL_REPEATED : TAIL_TO_REPLAY];
     if (f->status == STATUS_OK) f->status = env_file_writev(o->file, pieces, 2, o->size_bytes);
     o->size_bytes += pieces[0].n + 1;
     o->records++;
@@ -194,7 +177,7 @@ int return_save_tails(struct mirror_return *r, struct cli *cli,
 {
     static const char *const suffixes[TAIL_PARTS] = { "jsonl", "repeated" };
     struct env *env = cli->opts->env;
-    struct tail_file f = { .r = r, .topic = arena_text(&r->arena, t->name) };
+    struct tail_file f = { .topic = arena_text(&r->arena, t->name) };
     char id[UUID_TEXT_SIZE];
     uuid_to_text(t->topic_id, id);
     f.staged_ends = return_staged_ends(r, f.topic);
@@ -209,9 +192,7 @@ int return_save_tails(struct mirror_return *r, struct cli *cli,
         f.status = env_file_open(env, o->temporary,
                                  ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_PRIVATE, &o->file);
     }
-    f.addressees = json_object();
     if (f.status == STATUS_OK) result = write_tails(r, cli, t, &f, why);
-    json_decref(f.addressees);
     for (size_t i = 0; i < TAIL_PARTS; i++) close_part(env, r->tails_directory, &f, &f.parts[i]);
     if (f.status != STATUS_OK)
         return cli_fail(cli, CLI_FAILED, "cannot write %s: %s; topic %s keeps its records",
