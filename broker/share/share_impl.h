@@ -13,6 +13,7 @@
 #include "broker/share/share_session.h"
 #include "broker/share/share_state.h"
 #include "broker/share/share_survey.h"
+#include "broker/share/share_unattended.h"
 #include "broker/share/share_window.h"
 #include "common/config/group.h"
 
@@ -33,6 +34,7 @@ struct share_service {
     struct share_jobs jobs;
     struct share_losses losses;
     struct share_findings_scan scan;
+    struct share_unattended unattended;
     struct metric_family *counter_families[SHARE_COUNTERS];
     void (*on_closed)(void *arg);
     void *on_closed_arg;

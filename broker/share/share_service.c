@@ -54,6 +54,7 @@ void share_service_free(struct share_service *s)
     ASSERT(list_is_empty(&s->led) && s->jobs.running == 0);
     share_sessions_free(s->sessions);
     arena_close(&s->scan.arena);
+    ARRAY_FREE(&s->unattended.queues);
     free(s);
 }
 

@@ -3,6 +3,7 @@
 #include "broker/group/core/name_counts.h"
 #include "broker/share/share_impl.h"
 #include "common/health/duration.h"
+#include "common/health/problems.h"
 
 enum {
     UNATTENDED_MS = 300000,
@@ -10,7 +11,7 @@ enum {
 };
 
 /* Every replica that starts or stops causes heartbeats, so not each of them can examine all queues. */
-enum { RECHECK_MS = 1000 };
+enum { UNPAUSED_PARTITIONS_MAX = 8, PAUSE_MS_PER_PARTITION = 10, PAUSE_MAX_MS = 30000 };
 
 /* The queue's own group, or else the one that is furthest behind. It may be empty. */
 static struct slice group_of(const struct share_partition *sp)
@@ -64,28 +65,29 @@ static void add_dead_letter_topics(const struct cluster *cluster, struct name_co
     }
 }
 
-static void add_finding(const struct share_partition *sp, int64_t waited_ms, struct problems *ps)
+static void add_finding(const struct unattended_queue *q, struct problems *ps)
 {
     if (problems_omit(ps, FINDING_QUEUE_UNATTENDED)) return;
-    const char *topic = problems_text(ps, "%s", partition_spec(sp->partition)->topic);
+    const char *topic = problems_text(ps, "%s", q->topic);
     if (!problems_add(ps, FINDING_QUEUE_UNATTENDED, topic,
                       "messages have waited in queue %s for %s, and no worker takes them", topic,
-                      duration_of(waited_ms).text))
+                      duration_of(q->waited_ms).text))
         return;
     problems_set_topic(ps, topic);
     remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "start the queue's workers");
     remedy_run(ps, &(struct remedy_command){ "see how many wait", .name = "queue list" });
 }
 
-void share_unattended_add_findings(struct share_service *s, struct problems *ps)
+/* Returns the number of partitions. */
+static uint64_t scan(struct share_service *s, uint64_t now_ms)
 {
-    uint64_t now_ms = env_now_ms(s->opts.env);
+    uint64_t n = 0;
     struct name_counts skipped = { 0 };
     bool knows_dead_letter_topics = false;
     LIST_FOR_EACH(node, &s->led)
     {
         struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
-        if (now_ms - sp->attended_ms < RECHECK_MS) continue;
+        n++;
         if (!lacks_workers(sp)) sp->attended_ms = now_ms;
         int64_t waited_ms = (int64_t)(now_ms - sp->attended_ms);
         if (waited_ms < UNATTENDED_MS) continue;
@@ -97,7 +99,24 @@ void share_unattended_add_findings(struct share_service *s, struct problems *ps)
         if (age_ms > waited_ms) waited_ms = age_ms;
         if (!is_overdue(sp, waited_ms)) continue;
         name_counts_add(&skipped, topic);
-        add_finding(sp, waited_ms, ps);
+        struct unattended_queue q = { .waited_ms = waited_ms };
+        slice_to_text(topic, q.topic, sizeof q.topic);
+        ARRAY_APPEND(&s->unattended.queues, q);
     }
     name_counts_close(&skipped);
+    return n;
+}
+
+void share_unattended_add_findings(struct share_service *s, struct problems *ps)
+{
+    struct share_unattended *u = &s->unattended;
+    uint64_t now_ms = env_now_ms(s->opts.env);
+    if (now_ms >= u->next_ms) {
+        ARRAY_FREE(&u->queues);
+        uint64_t n = scan(s, now_ms);
+        uint64_t pause_ms = n > UNPAUSED_PARTITIONS_MAX ? n * PAUSE_MS_PER_PARTITION : 0;
+        u->visits += n;
+        u->next_ms = now_ms + (pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS);
+    }
+    for (size_t i = 0; i < u->queues.n; i++) add_finding(&u->queues.at[i], ps);
 }

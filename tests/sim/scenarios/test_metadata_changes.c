@@ -147,6 +147,12 @@ static uint64_t sqlite_steps(void)
     return steps;
 }
 
+static uint64_t broker_visits(void)
+{
+    const struct broker *b = flotilla_broker(cluster.f, 1);
+    return cluster_visits(b->cluster) + b->shares->unattended.visits;
+}
+
 struct cost {
     uint64_t broker_visits, controller_steps;
 };
@@ -154,14 +160,13 @@ struct cost {
 static void measure(void (*change)(enum verb, const char *), int n, struct cost costs[VERBS])
 {
     begin(1, 1, NULL);
-    const struct cluster *view = flotilla_broker(cluster.f, 1)->cluster;
     change(CREATE, "first");
     flotilla_run(cluster.f, SETTLE_MS);
     for (enum verb verb = CREATE; verb < VERBS; verb++) {
-        struct cost before = { cluster_visits(view), sqlite_steps() };
+        struct cost before = { broker_visits(), sqlite_steps() };
         for (int i = 0; i < n; i++) change(verb, arena_printf(&arena, "item%d", i));
         flotilla_run(cluster.f, SETTLE_MS);
-        costs[verb] = (struct cost){ cluster_visits(view) - before.broker_visits,
+        costs[verb] = (struct cost){ broker_visits() - before.broker_visits,
                                      sqlite_steps() - before.controller_steps };
     }
     end();
@@ -189,26 +194,6 @@ TEST(changing_topics_one_by_one_visits_a_linear_number_of_items)
 TEST(changing_queues_one_by_one_visits_a_linear_number_of_items)
 {
     expect_linear_cost(change_queue);
-}
-
-TEST(heartbeats_of_new_queues_examine_an_idle_queue_at_most_once_per_second)
-{
-    begin(1, 1, NULL);
-    change_queue(CREATE, "idle");
-    flotilla_run(cluster.f, SETTLE_MS);
-    const struct broker *b = flotilla_broker(cluster.f, 1);
-    assert_false(list_is_empty(&b->shares->led));
-    const struct share_partition *idle =
-        LIST_ENTRY(b->shares->led.next, struct share_partition, led_node);
-    uint64_t first_ms = idle->attended_ms;
-    for (int i = 0; i < 20; i++) {
-        uint64_t before_ms = idle->attended_ms;
-        change_queue(CREATE, arena_printf(&arena, "item%d", i));
-        flotilla_run(cluster.f, SETTLE_MS);
-        assert_true(idle->attended_ms == before_ms || idle->attended_ms >= before_ms + 1000);
-    }
-    assert_true(idle->attended_ms > first_ms);
-    end();
 }
 
 TEST(changing_group_settings_one_by_one_visits_a_linear_number_of_items)
