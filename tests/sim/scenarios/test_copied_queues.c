@@ -429,7 +429,7 @@ TEST(return_brings_back_the_dead_letters_that_only_the_primary_has_redriven)
     work((struct share_consumer){ .at = SOURCE }, 10);
 }
 
-enum { JOBS = 300, CLEANED_MS = 30000 };
+enum { JOBS = 500, CLEANED_MS = 120000 };
 
 static void begin_with_backlog(void)
 {

@@ -147,12 +147,6 @@ static uint64_t sqlite_steps(void)
     return steps;
 }
 
-static uint64_t broker_visits(void)
-{
-    const struct broker *b = flotilla_broker(cluster.f, 1);
-    return cluster_visits(b->cluster) + b->shares->unattended.visits;
-}
-
 struct cost {
     uint64_t broker_visits, controller_steps;
 };
@@ -160,13 +154,14 @@ struct cost {
 static void measure(void (*change)(enum verb, const char *), int n, struct cost costs[VERBS])
 {
     begin(1, 1, NULL);
+    const struct cluster *view = flotilla_broker(cluster.f, 1)->cluster;
     change(CREATE, "first");
     flotilla_run(cluster.f, SETTLE_MS);
     for (enum verb verb = CREATE; verb < VERBS; verb++) {
-        struct cost before = { broker_visits(), sqlite_steps() };
+        struct cost before = { cluster_visits(view), sqlite_steps() };
         for (int i = 0; i < n; i++) change(verb, arena_printf(&arena, "item%d", i));
         flotilla_run(cluster.f, SETTLE_MS);
-        costs[verb] = (struct cost){ broker_visits() - before.broker_visits,
+        costs[verb] = (struct cost){ cluster_visits(view) - before.broker_visits,
                                      sqlite_steps() - before.controller_steps };
     }
     end();
@@ -194,6 +189,19 @@ TEST(changing_topics_one_by_one_visits_a_linear_number_of_items)
 TEST(changing_queues_one_by_one_visits_a_linear_number_of_items)
 {
     expect_linear_cost(change_queue);
+}
+
+TEST(the_search_for_unattended_queues_visits_100_per_second_however_many_are_created)
+{
+    enum { QUEUES = 40, MS_PER_VISIT = 10 };
+    begin(1, 1, NULL);
+    for (int i = 0; i < QUEUES; i++) change_queue(CREATE, arena_printf(&arena, "old%d", i));
+    const struct broker *b = flotilla_broker(cluster.f, 1);
+    uint64_t before = b->shares->unattended.visits, begun_ms = env_now_ms(b->env);
+    for (int i = 0; i < QUEUES; i++) change_queue(CREATE, arena_printf(&arena, "new%d", i));
+    uint64_t paced = (env_now_ms(b->env) - begun_ms) / MS_PER_VISIT;
+    assert_in_range(b->shares->unattended.visits - before, 1, paced + (uint64_t)2 * QUEUES);
+    end();
 }
 
 TEST(changing_group_settings_one_by_one_visits_a_linear_number_of_items)
