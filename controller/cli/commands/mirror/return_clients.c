@@ -30,7 +30,7 @@ static void plan_group(struct mirror_return *r, const struct listed_group *g, js
 {
     bool is_share = slice_equal_text(g->type, "share");
     /* Losing these offsets is the purpose of the new copy (return_queues.c). */
-    if (is_share && return_replaces(r, queue_name_before(g->id, REDRIVE_GROUP_SUFFIX))) return;
+    if (is_share && queue_name_before(g->id, REDRIVE_GROUP_SUFFIX).n > 0) return;
     const char *group = arena_text(&r->arena, g->id);
     const char *failure = json_string_value(json_is_string(ours) ? ours : theirs);
     const char *remedy =

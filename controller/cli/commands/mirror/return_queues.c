@@ -60,7 +60,6 @@ int return_find_queues(struct mirror_return *r, struct remote *primary, struct r
         const char *of_redrives =
             arena_printf(&r->arena, "%s" REDRIVE_GROUP_SUFFIX, arena_text(&r->arena, t->name));
         r->is_replaced[i] = remote_topic(primary, t->name) != NULL &&
-                            remote_topic(standby, t->name) != NULL &&
                             (inventory_group(&groups, slice_of_text(of_redrives)) != NULL ||
                              ((is_queue_on(primary, t->name) || is_queue_on(standby, t->name)) &&
                               has_records_from_before_the_switch(primary, t)));
