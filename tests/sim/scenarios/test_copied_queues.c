@@ -5,6 +5,7 @@
 #include "proto/config_resource.h"
 #include "proto/gen/alter_share_group_offsets.h"
 #include "proto/gen/create_acls.h"
+#include "proto/gen/delete_groups.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/incremental_alter_configs.h"
 #include "tests/lib/c/test.h"
@@ -370,20 +371,32 @@ TEST(drill_that_rejects_jobs_raises_no_alarm_and_leaves_no_dead_letter)
     assert_string_equal(values(TARGET, "dlq.jobs"), "");
 }
 
+static void work(struct share_consumer c, uint32_t expected)
+{
+    c.group = "workers";
+    c.topic = "jobs";
+    c.member = "a";
+    share_consumer_join(&c);
+    assert_int_equal(share_consumer_accept(&c, 1000), expected);
+    share_consumer_leave(&c);
+    flotilla_run(c.at->f, 3000);
+}
+
+static void fail_ten_jobs(void)
+{
+    fill(SOURCE, "jobs", 1);
+    require_at_source("group reset workers jobs --share --to 0 --yes");
+    require_at_source("group config workers --dead-letters dlq.jobs");
+    work((struct share_consumer){ SOURCE, .rejects = true }, 10);
+}
+
 TEST(redriven_jobs_are_mirrored_and_wait_for_their_group_after_a_failover)
 {
-    const struct share_consumer failing = { SOURCE, "workers", "jobs", "a", .rejects = true };
     const struct share_consumer working = { TARGET, "workers", "jobs", "b", .rejects = false };
     mirror_story_begin(1, NULL, NULL);
-    struct sim_operator source = { SOURCE->f, .admin = SOURCE->admin };
     struct sim_operator standby = { TARGET->f, .admin = TARGET->admin };
-    fill(SOURCE, "jobs", 1);
-    assert_int_equal(operator_runs(&source, "group reset workers jobs --share --to 0 --yes"), 0);
-    assert_int_equal(operator_runs(&source, "group config workers --dead-letters dlq.jobs"), 0);
-    share_consumer_join(&failing);
-    assert_int_equal(share_consumer_accept(&failing, 10), 10);
-    flotilla_run(SOURCE->f, 3000);
-    assert_int_equal(operator_runs(&source, "queue redrive workers"), 0);
+    fail_ten_jobs();
+    require_at_source("queue redrive workers");
     assert_int_equal(operator_runs(&standby, "mirror create m " SOURCE_PREFIX
                                              "broker1:9092 --standby --wait --timeout 60s"),
                      0);
@@ -393,6 +406,83 @@ TEST(redriven_jobs_are_mirrored_and_wait_for_their_group_after_a_failover)
     switch_to(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
     share_consumer_join(&working);
     assert_int_equal(share_consumer_accept(&working, 100), 10);
+}
+
+static void create_standby(void)
+{
+    require("mirror create m " SOURCE_PREFIX "broker1:9092 --standby --wait --timeout 60s");
+}
+
+TEST(return_brings_back_the_dead_letters_that_only_the_primary_has_redriven)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fail_ten_jobs();
+    create_standby();
+    require("mirror failover m --yes --timeout 40s");
+    require_at_source("queue redrive workers");
+    struct delete_groups_response a;
+    struct slice group = slice_of_text("dlq.jobs.redriven");
+    struct delete_groups_request q = { { .at = &group, .n = 1 } };
+    CALL(SOURCE, 1, API_DELETE_GROUPS, delete_groups, 2, &q, &a);
+    require(RETURN " --yes --timeout 90s");
+    require_at_source("queue redrive workers");
+    work((struct share_consumer){ .at = SOURCE }, 10);
+}
+
+enum { JOBS = 500, CLEANED_MS = 120000 };
+
+static void begin_with_backlog(void)
+{
+    const struct flotilla_opts opts = { ONE_BROKER,
+                                        .broker_sets = { "log.retention.check.interval.ms=2s",
+                                                         "log.cleaner.backoff.ms=1s" } };
+    mirror_story_begin(1, &opts, &opts);
+    require_at_source("topic create jobs --partitions 1 --wait --config retention.bytes=20000 "
+                      "--config " TOPIC_QUEUE_RETENTION "=true");
+    require_at_source("group reset workers jobs --share --to 0 --yes");
+    require_at_source("group config workers --dead-letters dlq.jobs");
+    for (int i = 0; i < JOBS; i += 10)
+        assert_int_equal(blocking_produce_values(SOURCE->client, "jobs", 0, 0, 10), 0);
+    create_standby();
+}
+
+static void fail_all_behind_a_stuck_job(struct served_cluster *c)
+{
+    work((struct share_consumer){ c, .rejects = true, .leaves_first = true }, JOBS);
+    flotilla_run(c->f, CLEANED_MS);
+    assert_null(strchr(values(c, "jobs"), ' '));
+}
+
+TEST(return_brings_back_the_jobs_that_only_the_primary_has_moved_and_compacted)
+{
+    begin_with_backlog();
+    require("mirror failover m --yes --timeout 40s");
+    fail_all_behind_a_stuck_job(SOURCE);
+    require(RETURN " --yes --timeout 90s");
+    work((struct share_consumer){ .at = SOURCE }, JOBS);
+}
+
+TEST(return_neither_saves_nor_repeats_the_jobs_that_the_standby_has_compacted)
+{
+    begin_with_backlog();
+    require("mirror promote m --wait --yes --timeout 60s");
+    fail_all_behind_a_stuck_job(TARGET);
+    struct sim_operator op = { TARGET->f, .admin = TARGET->admin };
+    json_t *result = operator_reads(&op, RETURN " --yes --timeout 90s -o json");
+    assert_true(json_is_array(json_object_get(result, "tails")));
+    assert_int_equal(json_array_size(json_object_get(result, "tails")), 0);
+    json_decref(result);
+    work((struct share_consumer){ .at = SOURCE }, 1);
+}
+
+TEST(redriven_dead_letters_leave_a_former_copy_that_has_no_group)
+{
+    begin_with_backlog();
+    require("mirror failover m --yes --timeout 40s");
+    work((struct share_consumer){ TARGET, .rejects = true }, JOBS);
+    require("queue redrive workers");
+    flotilla_run(TARGET->f, CLEANED_MS);
+    assert_int_equal(blocking_log_start(TARGET->client, "dlq.jobs", 0), JOBS);
 }
 
 static void skip_a_cancellation(void)
@@ -770,22 +860,41 @@ static void add_source_acl(enum acl_permission permission, enum acl_resource_typ
     assert_int_equal(a.results.at->error_code, 0);
 }
 
-TEST(owners_travel_with_their_settings_and_a_denied_group_is_reported)
+static void begin_with_acls(void)
 {
     mirror_story_begin(
         1, &(struct flotilla_opts){ ONE_BROKER, .broker_sets = { "authorization=enforce" } }, NULL);
     add_source_acl(ACL_PERMISSION_ALLOW, ACL_RESOURCE_CLUSTER, ACL_CLUSTER_NAME);
     add_source_acl(ACL_PERMISSION_ALLOW, ACL_RESOURCE_TOPIC, "*");
     add_source_acl(ACL_PERMISSION_ALLOW, ACL_RESOURCE_GROUP, "*");
+}
+
+TEST(redrive_that_loses_its_permission_gives_its_dead_letters_back)
+{
+    begin_with_acls();
+    fail_ten_jobs();
+    create(SOURCE->client, "elsewhere", 1, 1);
+    require_at_source("queue redrive workers --to elsewhere --rate 1 --no-wait");
+    flotilla_run(SOURCE->f, 500);
+    share_admin_delay_commits(SOURCE->client, 5000); /* holds the second intent back */
+    flotilla_run(SOURCE->f, 1000);
+    share_admin_delay_commits(SOURCE->client, 0);
+    add_source_acl(ACL_PERMISSION_DENY, ACL_RESOURCE_TOPIC, "elsewhere");
+    flotilla_run(SOURCE->f, 20000);
+    require_at_source("queue redrive workers");
+    assert_int_equal(blocking_log_end(SOURCE->client, "jobs", 0), 19);
+}
+
+TEST(owners_travel_with_their_settings_and_a_denied_group_is_reported)
+{
+    begin_with_acls();
     create(SOURCE->client, "jobs", 1, 1);
     create_staging(SOURCE);
     share_admin_configure_group(SOURCE->client, "workers", SETTINGS(DEAD_LETTERS, "dlq.jobs"));
-    share_admin_configure_group(SOURCE->client, "jobs.sqs", SETTINGS(DEAD_LETTERS, "dlq.jobs"));
     set_limit(SOURCE, "denied", "2");
     add_source_acl(ACL_PERMISSION_DENY, ACL_RESOURCE_GROUP, "denied");
     start_mirror("", "");
     EVENTUALLY(has_setting(TARGET, "workers", DEAD_LETTERS ".owner", "User:ANONYMOUS"));
-    EVENTUALLY(has_setting(TARGET, "jobs.sqs", DEAD_LETTERS ".approved", "dlq.jobs"));
     const struct cluster_topic *copy = local_topic("later");
     size_t owners = 0;
     for (size_t i = 0; i < copy->configs_n; i++)

@@ -191,23 +191,16 @@ TEST(changing_queues_one_by_one_visits_a_linear_number_of_items)
     expect_linear_cost(change_queue);
 }
 
-TEST(heartbeats_of_new_queues_examine_an_idle_queue_at_most_once_per_second)
+TEST(the_search_for_unattended_queues_visits_100_per_second_however_many_are_created)
 {
+    enum { QUEUES = 40, MS_PER_VISIT = 10 };
     begin(1, 1, NULL);
-    change_queue(CREATE, "idle");
-    flotilla_run(cluster.f, SETTLE_MS);
+    for (int i = 0; i < QUEUES; i++) change_queue(CREATE, arena_printf(&arena, "old%d", i));
     const struct broker *b = flotilla_broker(cluster.f, 1);
-    assert_false(list_is_empty(&b->shares->led));
-    const struct share_partition *idle =
-        LIST_ENTRY(b->shares->led.next, struct share_partition, led_node);
-    uint64_t first_ms = idle->attended_ms;
-    for (int i = 0; i < 20; i++) {
-        uint64_t before_ms = idle->attended_ms;
-        change_queue(CREATE, arena_printf(&arena, "item%d", i));
-        flotilla_run(cluster.f, SETTLE_MS);
-        assert_true(idle->attended_ms == before_ms || idle->attended_ms >= before_ms + 1000);
-    }
-    assert_true(idle->attended_ms > first_ms);
+    uint64_t before = b->shares->unattended.visits, begun_ms = env_now_ms(b->env);
+    for (int i = 0; i < QUEUES; i++) change_queue(CREATE, arena_printf(&arena, "new%d", i));
+    uint64_t paced = (env_now_ms(b->env) - begun_ms) / MS_PER_VISIT;
+    assert_in_range(b->shares->unattended.visits - before, 1, paced + (uint64_t)2 * QUEUES);
     end();
 }
 
