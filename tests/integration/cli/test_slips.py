@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+import time
 
 import pytest
 from cluster import TestCluster, build_bin, eventually
@@ -104,13 +105,21 @@ def test_dry_run_of_a_reset_warns_of_members(cluster):
 @pytest.mark.parametrize("kind", ["share", "group"])
 @pytest.mark.parametrize("wanted", [1, 10])
 def test_head_finishes_only_the_records_that_it_shows(cluster, kind, wanted):
-    group = f"{kind}{wanted}"
-    cluster.flotilla("group", "reset", group, "archive", *(["--share"] if kind == "share" else []))
-    line = f"consume archive --{kind} {group}"
-    shown = subprocess.run(["bash", "-o", "pipefail", "-c", f'"$@" | head -{wanted}', "-", *command(cluster, line)],
-                           capture_output=True, text=True, check=True).stdout.split()
-    assert len(shown) == wanted
-    assert sorted(map(int, shown + cluster.flotilla(*line.split()).split())) == list(range(300))
+    def is_exact():
+        group = f"{kind}-{time.monotonic_ns()}"
+        cluster.flotilla("group", "reset", group, "archive", *(["--share"] if kind == "share" else []))
+        line = f"consume archive --{kind} {group}"
+        pipeline = ["bash", "-o", "pipefail", "-c", f'"$@" | head -{wanted}', "-", *command(cluster, line)]
+        started = time.monotonic()
+        shown = subprocess.run(pipeline, capture_output=True, text=True, check=True).stdout.split()
+        # The command stops pacing a reader that pauses for two seconds, so a slow run may be repeated.
+        may_have_paused = time.monotonic() - started >= 2
+        has_all = sorted(map(int, shown + cluster.flotilla(*line.split()).split())) == list(range(300))
+        assert len(shown) == wanted
+        assert has_all or may_have_paused
+        return has_all
+
+    assert any(is_exact() for _ in range(10))
 
 
 def test_consumer_does_not_wait_for_a_caller_that_reads_after_its_exit(cluster):
