@@ -5,7 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/limits.h"
 
-enum { PRUNE_AT_MIN = 64 };
+enum { PRUNE_AT_MIN = 64, CACHE_ENTRIES = 1024 };
 
 struct entry {
     struct uuid topic_id;
@@ -19,8 +19,9 @@ struct entry {
 struct topic_traffic {
     const struct cluster *cluster;
     struct entry *entries;
-    size_t series_n; /* entries with has_series */
-    size_t prune_at; /* number of entries */
+    struct entry *cache[CACHE_ENTRIES]; /* direct-mapped, to save the keyed hash */
+    size_t series_n;                    /* entries with has_series */
+    size_t prune_at;                    /* number of entries */
     size_t active_partitions;
     struct traffic others;
 };
@@ -64,6 +65,7 @@ static void forget_partitions(struct topic_traffic *t, struct entry *e)
 
 void topic_traffic_prune(struct topic_traffic *t)
 {
+    memset((void *)t->cache, 0, sizeof t->cache);
     struct entry *e, *next;
     HASH_ITER(hh, t->entries, e, next)
     {
@@ -132,7 +134,12 @@ void topic_traffic_add(struct topic_traffic *t, struct slice name, struct uuid t
         if (named == NULL) return;
         topic_id = named->topic_id;
     }
-    struct entry *e = find_or_add(t, topic_id);
+    uint16_t random_bits;
+    memcpy(&random_bits, &topic_id, sizeof random_bits);
+    struct entry **cached = &t->cache[random_bits % CACHE_ENTRIES];
+    if (*cached == NULL || !uuid_equal((*cached)->topic_id, topic_id))
+        *cached = find_or_add(t, topic_id);
+    struct entry *e = *cached;
     add(&e->traffic, more);
     if (!e->has_series) add(&t->others, more);
     add_to_partition(t, e, partition, more);
