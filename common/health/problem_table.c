@@ -432,6 +432,12 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .meaning = "A member holds a partition with waiting records, and its offset does not advance.",
         .remedy = "Look at the record and at the member that the message names.",
     },
+    [FINDING_GROUP_UNDECIDED] = {
+        "group_undecided", PROBLEM_SEVERITY_WARNING, "group",
+        .is_finding = true,
+        .meaning = "A group does not commit, which may be harmless. The status lists it apart from the findings.",
+        .remedy = "If it should have committed, treat it as stuck.",
+    },
     [FINDING_GROUP_FALLING_BEHIND] = {
         "group_falling_behind", PROBLEM_SEVERITY_WARNING, "group",
         .is_finding = true,
