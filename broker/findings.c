@@ -6,32 +6,24 @@
 #include "common/activity/client_findings.h"
 #include "common/rpc/request_activity.h"
 
-/* The controller lists no entry whose code it does not know, and calls the report incomplete. */
-static void mark_incomplete(struct problems *ps)
+static void list_coordinated(const struct coordinator *c, struct arena *a, struct int32_array *out)
 {
-    struct problem_array *list = ps->list;
-    struct problem *all = arena_array(ps->arena, list->n + 1, sizeof *all);
-    ps->is_incomplete |= all == NULL;
-    if (all == NULL) return;
-    for (uint32_t i = 0; i < list->n; i++) all[i] = list->at[i];
-    struct slice empty = slice_of_text("");
-    all[list->n++] = (struct problem){ .code = slice_of_text("undecided"),
-                                       .severity = PROBLEM_SEVERITY_WARNING,
-                                       .object_kind = empty,
-                                       .object = empty,
-                                       .message = empty };
-    list->at = all;
+    size_t n = 0;
+    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;) n++;
+    *out = (struct int32_array){ .at = arena_array(a, n, sizeof *out->at) };
+    for (struct desk *d = NULL; out->at != NULL && (d = coordinator_next_desk(c, d)) != NULL;)
+        out->at[out->n++] = d->shard.number;
 }
 
-void findings_report(const struct broker *b, struct arena *a, struct problem_array *out)
+void findings_report(const struct broker *b, struct arena *a, struct broker_heartbeat_request *q)
 {
-    struct problems ps = { .arena = a, .list = out };
-    *out = (struct problem_array){ 0 };
-    lag_add_findings(b->lag, &ps);
-    share_unattended_add_findings(b->shares, &ps);
+    struct problems ps = { .arena = a, .list = &q->findings };
+    list_coordinated(b->coordinator, a, &q->coordinated);
+    bool knows_groups = lag_add_findings(b->lag, &ps);
+    bool knows_queues = share_unattended_add_findings(b->shares, &ps);
     floods_add_findings(service_activity(b->node.service), (int32_t)b->config->node_id,
                         env_now_ms(b->env), &ps);
     refusals_add_findings(service_refusals(b->node.service), env_now_ms(b->env), &ps);
-    if (lag_is_undecided(b->lag)) mark_incomplete(&ps);
-    if (ps.is_incomplete) *out = (struct problem_array){ .is_null = true };
+    q->has_all_findings = knows_groups && knows_queues && !ps.is_incomplete;
+    if (ps.is_incomplete) q->findings.n = 0;
 }

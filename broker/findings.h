@@ -3,10 +3,10 @@
 #define FLOTILLA_BROKER_FINDINGS_H
 
 #include "common/health/problems.h"
+#include "proto/gen/broker_heartbeat.h"
 
 struct broker;
 
-/* The list is null if the arena is full. */
-void findings_report(const struct broker *b, struct arena *a, struct problem_array *out);
+void findings_report(const struct broker *b, struct arena *a, struct broker_heartbeat_request *q);
 
 #endif

@@ -6,10 +6,9 @@
 #include "broker/group/lag_findings.h"
 #include "broker/group/lag_leader.h"
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 
 enum { ROUND_MS = 10000, STEP_MS_MIN = 100 };
-enum { REDISCOVERY_MS = 130000 }; /* a new coordinator has found a stuck group by then */
+enum { REDISCOVERY_SURVEYS = 13 }; /* a new coordinator has found a stuck group by then */
 
 /* The surveys of one coordinator partition. */
 struct watch {
@@ -17,8 +16,9 @@ struct watch {
     int64_t opened_ms; /* tells this leadership from a later one */
     uint64_t round;    /* in which it was last visited */
     struct lag_survey *last, *running;
-    /* In `last`, a leader did not reply; a group has members or unread records. */
-    bool has_gap, has_active_group;
+    bool is_complete;      /* `last` has measured every group */
+    bool has_active_group; /* in `last`, a group has members or unread records */
+    uint64_t complete_surveys;
     UT_hash_handle hh;
 };
 
@@ -50,6 +50,7 @@ static void clear_watch(struct watch *w)
     lag_survey_free(w->last);
     lag_survey_free(w->running);
     w->last = w->running = NULL;
+    w->complete_surveys = 0;
 }
 
 struct lag_survey *lag_new_survey(const struct lag *l, const struct request *viewer)
@@ -74,11 +75,11 @@ static void on_surveyed(void *arg)
     lag_survey_free(w->last);
     w->last = w->running;
     w->running = NULL;
-    w->has_gap = w->has_active_group = false;
-    for (const struct lag_group *g = NULL; (g = lag_survey_next(w->last, g)) != NULL;) {
-        w->has_gap |= !g->summary.is_complete;
+    w->is_complete = lag_survey_is_complete(w->last);
+    w->complete_surveys += w->is_complete;
+    w->has_active_group = false;
+    for (const struct lag_group *g = NULL; (g = lag_survey_next(w->last, g)) != NULL;)
         w->has_active_group |= g->causes != NULL || g->summary.age_ms != 0;
-    }
 }
 
 static void survey(struct lag *l, const struct desk *d)
@@ -99,6 +100,10 @@ static void survey(struct lag *l, const struct desk *d)
         if (consumer_group_look(d, g->id) == NULL) lag_survey_add(w->running, d, g->id, w->last);
     for (const struct consumer_group *g = NULL; (g = consumer_group_next(d, g)) != NULL;)
         lag_survey_add(w->running, d, consumer_group_id(g), w->last);
+    /* An empty group without offsets expires within minutes, also if its only member has hung. */
+    for (const struct lag_group *g = NULL; (g = lag_survey_next_with_finding(w->last, g)) != NULL;)
+        if (g->has[LAG_STUCK] && lag_survey_find(w->running, g->id) == NULL)
+            lag_survey_add(w->running, d, g->id, w->last);
     if (lag_survey_start(w->running, on_surveyed, w)) on_surveyed(w);
 }
 
@@ -189,32 +194,31 @@ void lag_each(const struct lag *l, void (*each)(void *arg, const struct lag_grou
     }
 }
 
-void lag_add_findings(const struct lag *l, struct problems *ps)
+static bool has_inherited_groups(const struct desk *d)
 {
+    struct partition_facts facts;
+    partition_facts(d->shard.partition, &facts);
+    return ledger_groups(d->ledger) > 0 &&
+           partition_epoch_at(d->shard.partition, facts.log_start_offset) < facts.term;
+}
+
+/* An earlier coordinator may have seen a fault that takes several surveys to find again. */
+static bool has_judged(const struct lag *l, const struct desk *d)
+{
+    if (last_survey(l, d) == NULL) return !has_inherited_groups(d);
+    const struct watch *w = find_watch(l, d);
+    bool has_watched = w->complete_surveys >= REDISCOVERY_SURVEYS;
+    return w->is_complete && (has_watched || !w->has_active_group || !has_inherited_groups(d));
+}
+
+bool lag_add_findings(const struct lag *l, struct problems *ps)
+{
+    bool is_complete = true;
     for (struct desk *d = NULL; (d = coordinator_next_desk(l->opts.coordinator, d)) != NULL;) {
         const struct lag_survey *s = last_survey(l, d);
         for (const struct lag_group *g = NULL; (g = lag_survey_next_with_finding(s, g)) != NULL;)
             lag_findings_add(g, ps);
+        is_complete &= has_judged(l, d);
     }
-}
-
-static bool has_just_inherited_groups(const struct lag *l, const struct desk *d)
-{
-    if ((int64_t)env_now_ms(l->opts.env) - d->opened_ms >= REDISCOVERY_MS ||
-        ledger_groups(d->ledger) == 0)
-        return false;
-    struct partition_facts facts;
-    partition_facts(d->shard.partition, &facts);
-    return partition_epoch_at(d->shard.partition, facts.log_start_offset) < facts.term;
-}
-
-bool lag_is_undecided(const struct lag *l)
-{
-    if (cluster_feature_level(l->opts.cluster) < FEATURE_LEVEL_6) return false;
-    for (struct desk *d = NULL; (d = coordinator_next_desk(l->opts.coordinator, d)) != NULL;) {
-        const struct watch *w = last_survey(l, d) != NULL ? find_watch(l, d) : NULL;
-        if (w != NULL && w->has_gap) return true;
-        if ((w == NULL || w->has_active_group) && has_just_inherited_groups(l, d)) return true;
-    }
-    return false;
+    return is_complete;
 }

@@ -30,9 +30,8 @@ struct reader_notes *lag_reader_notes(struct lag *l);
 
 /* These two read the last surveys. */
 void lag_each(const struct lag *l, void (*each)(void *arg, const struct lag_group *g), void *arg);
-void lag_add_findings(const struct lag *l, struct problems *ps);
-/* Whether findings may be missing, because groups have just moved here or a leader did not reply. */
-bool lag_is_undecided(const struct lag *l);
+/* Returns whether every group has been judged, so that one without a finding has no fault. */
+bool lag_add_findings(const struct lag *l, struct problems *ps);
 
 /* A survey for a client, which the caller starts and frees. It uses the history without changing it. */
 struct lag_survey *lag_new_survey(const struct lag *l, const struct request *viewer);

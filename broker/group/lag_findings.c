@@ -47,6 +47,24 @@ static void remedy_on_group(const struct finding *f, struct remedy_command comma
     if (slice_equal_text(f->group->id, f->id)) remedy_run(f->ps, &command);
 }
 
+static const char *consumer_text(const struct finding *f)
+{
+    const struct lag_partition *p = f->partition;
+    if (p->owner != NULL) return member_text(f->ps, p->owner->name);
+    return p->history.absent_ms > 0 ? "its consumer has left, and" : "a consumer that is no member";
+}
+
+static void remedy_show_record(const struct finding *f, const char *description, int64_t offset)
+{
+    const struct lag_partition *p = f->partition;
+    if (offset < p->log->start_offset) offset = p->log->start_offset;
+    remedy_run(f->ps,
+               &(struct remedy_command){
+                   description, "consume", .operands = { f->topic_name },
+                   .options = { "--partition", problems_text(f->ps, "%d", p->index), "--from",
+                                problems_text(f->ps, "%" PRId64, offset), "--count", "1" } });
+}
+
 static bool add_stuck(const struct finding *f)
 {
     const struct lag_partition *p = f->partition;
@@ -57,22 +75,34 @@ static bool add_stuck(const struct finding *f)
     if (gmtime_r(&seconds, &utc) != NULL) strftime(since, sizeof since, "%Y-%m-%dT%H:%M:%SZ", &utc);
     if (!problems_add(ps, f->code, f->id,
                       "group %s is stuck at %s, with a lag of %" PRId64 ": %s has %s since %s (%s)",
-                      f->id, place_text(f), p->records,
-                      p->owner != NULL ? member_text(ps, p->owner->name)
-                                       : "a consumer that is no member",
+                      f->id, place_text(f), p->records, consumer_text(f),
                       p->committed_offset >= 0 ? "not advanced" : "not made its first commit",
                       since,
                       duration_of(f->group->wall_ms - p->history.waiting_since_wall_ms).text))
         return false;
-    int64_t offset = p->history.next_offset > p->log->start_offset ? p->history.next_offset
-                                                                   : p->log->start_offset;
-    remedy_run(ps,
-               &(struct remedy_command){
-                   "show the first uncommitted record", "consume", .operands = { f->topic_name },
-                   .options = { "--partition", problems_text(ps, "%d", p->index), "--from",
-                                problems_text(ps, "%" PRId64, offset), "--count", "1" } });
+    remedy_show_record(f, "show the first uncommitted record", p->history.next_offset);
     remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
                "read that consumer's log, and fix or restart it");
+    return true;
+}
+
+static bool add_undecided(const struct finding *f)
+{
+    const struct lag_partition *p = f->partition;
+    const struct lag_partition_history *h = &p->history;
+    bool is_located = p->committed_offset >= 0 || h->has_first_offset;
+    const char *doubt =
+        !is_located ? "it may have started at the end"
+        : p->owner == NULL
+            ? "it may have been stopped"
+            : "it still fetches, so it either commits rarely or never, or hangs while its library reads ahead";
+    if (!problems_add(f->ps, f->code, f->id,
+                      "group %s, topic %s, partition %d: %s has not committed for at least %s; %s",
+                      f->id, f->topic_name, p->index, consumer_text(f),
+                      duration_of(is_located ? h->waited_ms : h->age_ms).text, doubt))
+        return false;
+    remedy_show_record(f, "if it should have committed, show the first uncommitted record",
+                       is_located ? h->next_offset : 0);
     return true;
 }
 
@@ -168,6 +198,7 @@ static const struct {
     bool (*add)(const struct finding *f); /* returns whether it is listed */
 } kinds[LAG_FINDINGS] = {
     [LAG_STUCK] = { FINDING_GROUP_STUCK, true, add_stuck },
+    [LAG_UNDECIDED] = { FINDING_GROUP_UNDECIDED, true, add_undecided },
     [LAG_BLOCKED] = { FINDING_GROUP_BLOCKED_BY_TRANSACTION, true, add_blocked },
     [LAG_OVERTAKEN] = { FINDING_GROUP_OVERTAKEN, true, add_overtaken },
     [LAG_FALLING_BEHIND] = { FINDING_GROUP_FALLING_BEHIND, true, add_falling_behind },

@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 
+#include "broker/group/log_cuts.h"
 #include "broker/partition/partition_remote.h"
 #include "common/base/assert.h"
 #include "proto/txn_marker.h"
@@ -112,6 +113,8 @@ static void finish(struct search *take_s)
     struct writer w;
     writer_init(&w, NULL);
     lag_reply_encode(&w, 0, &take_s->reply);
+    struct partition *p = catalog_leader(take_s->leader->catalog, take_s->raft_group);
+    if (p != NULL) log_cuts_write(&w, p);
     leader_reply(take_s->caller, KAFKA_NONE, writer_finish_buf(&w));
     arena_close(&take_s->arena);
     free(take_s);

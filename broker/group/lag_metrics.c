@@ -90,18 +90,21 @@ static void add(struct count *c, struct slice group, const char *topic, const ch
     lag_summary_add(&x->sum, part);
 }
 
+/* The lag of a reader that never commits only rises, which would fire the alerts on growing lag. */
 static void count_topics(void *arg, const struct lag_group *g)
 {
-    for (uint32_t i = 0; i < g->topics_n; i++)
-        if (g->topics[i].summary.records == 0 || !lag_topic_may_be_listener(&g->topics[i]))
-            add(arg, g->id, g->topics[i].name, NULL, &g->topics[i].summary);
+    for (uint32_t i = 0; i < g->topics_n; i++) {
+        const struct lag_topic *t = &g->topics[i];
+        if (t->has_commits || t->has[LAG_STUCK] || t->summary.records == 0)
+            add(arg, g->id, t->name, NULL, &t->summary);
+    }
 }
 
 static void count_findings(void *arg, const struct lag_group *g)
 {
     static const struct lag_summary one = { .records = 1 };
     for (enum lag_finding f = 0; f < LAG_FINDINGS; f++) {
-        if (!g->has[f]) continue;
+        if (!g->has[f] || f == LAG_UNDECIDED) continue;
         const char *code = problem_row(lag_findings_code(f))->code;
         if (f == LAG_REBALANCE_STALLED || f == LAG_REBALANCE_REPEATING)
             add(arg, g->id, "", code, &one);

@@ -72,10 +72,12 @@ static void observe_offsets(struct observation *o, const struct ledger_group *st
 
 /* ---- members ---- */
 
-static struct lag_member *add_member(struct observation *o, struct member_name name)
+static struct lag_member *add_member(struct observation *o, struct member_name name,
+                                     struct lag_member known)
 {
     struct lag_member *m = allocate(o, 1, sizeof *m);
     if (m == NULL) return NULL;
+    *m = known;
     m->name = (struct member_name){ copy_text(o, name.id), copy_text(o, name.client_id),
                                     copy_text(o, name.host) };
     m->client = reader_notes_client(name.client_id, member_name_address(name));
@@ -114,7 +116,11 @@ static const struct rebalance_causes *observe_classic(struct observation *o,
     classic_group_facts(g, &facts);
     o->group->is_paused = facts.state != CLASSIC_STABLE;
     for (const struct classic_member *m = NULL; (m = classic_group_next_member(g, m)) != NULL;) {
-        struct lag_member *member = add_member(o, classic_member_name(m));
+        struct lag_member *member =
+            add_member(o, classic_member_name(m),
+                       (struct lag_member){ .poll_timeout_ms = m->rebalance_timeout_ms,
+                                            .has_committed =
+                                                m->commit_generation == facts.generation });
         if (slice_equal_text(facts.protocol_type, SUBSCRIPTION_PROTOCOL_TYPE))
             claim_assignment(o, member, m->assignment);
         if (facts.state == CLASSIC_PREPARING && m->join == NULL)
@@ -154,7 +160,10 @@ static const struct rebalance_causes *observe_modern(struct observation *o,
     struct modern_facts facts;
     modern_group_facts(g, &facts);
     for (const struct modern_member *m = NULL; (m = modern_group_next_member(g, m)) != NULL;) {
-        struct lag_member *member = add_member(o, modern_member_name(m));
+        struct lag_member *member =
+            add_member(o, modern_member_name(m),
+                       (struct lag_member){ .poll_timeout_ms = m->rebalance_timeout_ms,
+                                            .has_committed = m->commit_epoch == m->epoch });
         claim_set(o, member, &m->assigned, topology);
         claim_set(o, member, &m->revoking, topology);
         if (m->state == MODERN_UNREVOKED)
@@ -179,6 +188,19 @@ static void observe_members(struct observation *o, const struct desk *d)
     struct rebalance_causes *copy = allocate(o, 1, sizeof *copy);
     if (copy != NULL) *copy = causes;
     o->group->causes = copy;
+}
+
+/* A partition without a commit would otherwise disappear with the member that was stuck in it. */
+static void observe_abandoned(struct observation *o, const struct lag_group *previous)
+{
+    for (uint32_t i = 0; i < previous->topics_n; i++) {
+        const struct lag_topic *t = &previous->topics[i];
+        for (const struct lag_partition *p = t->partitions; p < t->partitions + t->partitions_n;
+             p++)
+            if (p->committed_offset < 0 && p->history.if_abandoned == LAG_WAIT_STUCK)
+                add_claim(o, (struct claim){ cluster_topic_by_id(o->cluster, t->id),
+                                             .partition = p->index });
+    }
 }
 
 /* ---- topics ---- */
@@ -208,12 +230,16 @@ static void add_topic(struct observation *o, const struct claim *claims, size_t 
         const struct ledger_offset *offset = claims[i].offset;
         p->index = claims[i].partition;
         if (offset == NULL) {
-            p->owner = claims[i].owner;
+            if (claims[i].owner != NULL) p->owner = claims[i].owner;
             continue;
         }
         p->committed_offset = offset->offset;
         p->commit_wall_ms = offset->commit_ms;
         p->is_copy = offset->is_copy;
+        if (offset->is_provisional) continue;
+        p->commit_term = offset->leader_epoch > (int64_t)offset->partition_term
+                             ? (uint32_t)offset->leader_epoch
+                             : offset->partition_term;
     }
 }
 
@@ -261,6 +287,7 @@ bool lag_observe(const struct lag_observer *observer, const struct desk *d,
     const struct ledger_group *stored = ledger_group(d->ledger, g->id);
     if (stored != NULL) observe_offsets(&o, stored);
     observe_members(&o, d);
+    if (previous != NULL) observe_abandoned(&o, previous);
     g->id = copy_text(&o, g->id);
     if (o.claims_n > 0) add_topics(&o, observer->viewer);
     free(o.claims);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/group/lag_leader.h"
+#include "broker/group/log_cuts.h"
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
 
@@ -39,6 +40,7 @@ struct lag_survey {
     struct probe *probes;      /* a list of all */
     struct probe *open_probes; /* those with room for a reader, by Raft group */
     size_t running;
+    size_t unmeasured; /* groups and calls */
     void (*cb)(void *arg);
     void *arg;
 };
@@ -77,18 +79,33 @@ static void judge(struct lag_survey *s)
     }
 }
 
+/* A consumer resumes where OffsetFetch tells it to. If that is news, the search began elsewhere. */
+static void limit_to_cuts(struct lag_partition *p, const struct log_cuts *cuts)
+{
+    struct ledger_offset resumed = { .offset = p->stored_offset, .partition_term = p->commit_term };
+    log_cuts_limit(cuts, &resumed);
+    p->history.is_cut = resumed.offset != p->stored_offset;
+    if (resumed.offset != p->committed_offset) p->reading.next_offset = -1;
+    p->committed_offset = resumed.offset;
+}
+
 static void take_reply(struct probe *probe, struct slice body)
 {
     struct reader r = reader_of(body);
     struct lag_reply reply;
+    struct log_cuts cuts;
     struct arena a;
     arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
     lag_reply_decode(&r, 0, &a, &reply);
+    log_cuts_read(&r, &cuts);
     if (reader_ok(&r) && reply.readings.n == probe->readers_n) {
         const struct lag_reading *reading = reply.readings.at;
         probe->log = reply.log;
-        for (struct probe_reader *each = probe->readers; each != NULL; each = each->next)
+        for (struct probe_reader *each = probe->readers; each != NULL; each = each->next) {
             each->partition->reading = *reading++;
+            limit_to_cuts(each->partition, &cuts);
+        }
+        probe->survey->unmeasured--;
     }
     arena_close(&a);
 }
@@ -124,6 +141,7 @@ static struct probe *probe_of(struct lag_survey *s, const struct cluster_topic *
                              .next = s->probes };
     lag_log_init(&probe->log);
     s->probes = probe;
+    s->unmeasured++;
     HASH_ADD(hh, s->open_probes, raft_group, sizeof raft_group, probe);
     return probe;
 }
@@ -139,6 +157,8 @@ static bool add_readers(struct lag_survey *s, struct lag_topic *t)
         probe->readers = reader;
         probe->readers_n++;
         p->log = &probe->log;
+        p->stored_offset = p->committed_offset;
+        if (p->history.is_cut) p->committed_offset = p->history.position;
         lag_reading_init(&p->reading);
     }
     return true;
@@ -149,6 +169,7 @@ void lag_survey_add(struct lag_survey *s, const struct desk *d, struct slice gro
 {
     struct lag_observer observer = { s->opts.cluster, &s->arena, s->opts.viewer };
     struct surveyed_group *g = arena_alloc(&s->arena, sizeof *g);
+    s->unmeasured++;
     if (g == NULL) return;
     g->group = (struct lag_group){ .id = group_id,
                                    .now_ms = (int64_t)env_now_ms(s->opts.env),
@@ -157,6 +178,7 @@ void lag_survey_add(struct lag_survey *s, const struct desk *d, struct slice gro
     for (uint32_t i = 0; i < g->group.topics_n; i++)
         if (!add_readers(s, &g->group.topics[i])) return;
     HASH_ADD_KEYPTR(hh, s->groups, g->group.id.at, g->group.id.n, g);
+    s->unmeasured--;
 }
 
 static void start_probe(struct lag_survey *s, struct probe *probe)
@@ -185,6 +207,11 @@ bool lag_survey_start(struct lag_survey *s, void (*cb)(void *arg), void *arg)
     for (struct probe *probe = s->probes; probe != NULL; probe = probe->next) start_probe(s, probe);
     if (s->running == 0) judge(s);
     return s->running == 0;
+}
+
+bool lag_survey_is_complete(const struct lag_survey *s)
+{
+    return s->unmeasured == 0;
 }
 
 static const struct lag_group *result_of(const struct surveyed_group *g)

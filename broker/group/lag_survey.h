@@ -31,6 +31,8 @@ void lag_survey_add(struct lag_survey *s, const struct desk *d, struct slice gro
 /* Returns true if it is complete at once, without a callback. */
 bool lag_survey_start(struct lag_survey *s, void (*cb)(void *arg), void *arg);
 
+/* Whether every group has fitted, and every leader has replied. */
+bool lag_survey_is_complete(const struct lag_survey *s);
 /* The results. `s` may be NULL. NULL begins and ends an iteration. */
 const struct lag_group *lag_survey_find(const struct lag_survey *s, struct slice group_id);
 const struct lag_group *lag_survey_next(const struct lag_survey *s, const struct lag_group *after);

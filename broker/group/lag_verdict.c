@@ -1,5 +1,6 @@
 #include "broker/group/lag_verdict.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -12,6 +13,9 @@ enum {
     ABSENT_MS = 360000, /* Kubernetes restarts a crashing consumer within five minutes */
     RECENT_COMMIT_MS = 30000,
     FIRST_FETCH_MS = 15000, /* a new owner has begun to read by then */
+    FETCH_STALLED_MS = 60000,
+    POLL_MARGIN_MS = 30000, /* observations miss both ends of a poll timeout */
+    ABANDONED_LISTED_MS = 3600000,
     BLOCKED_MS = 60000,
     OVERTAKEN_MS = 40000, /* a member may have read the records, and not committed yet */
     SKIP_LISTED_MS = 3600000,
@@ -120,6 +124,24 @@ static void note_progress(struct lag_partition *p, int64_t position)
         p->owner->is_busy = true;
 }
 
+static void follow_fetches(struct lag_partition *p, int64_t step_ms)
+{
+    struct lag_partition_history *h = &p->history;
+    const struct lag_reading *r = &p->reading;
+    bool has_rewound = r->rewinds > h->rewinds;
+    bool has_moved = h->fetches > 0 && r->fetch_offset > h->fetch_offset && !has_rewound;
+    bool waits_at_end = r->fetches != h->fetches && !has_rewound &&
+                        r->fetch_offset >= smaller(h->end_offset, p->log->stable_offset);
+    h->stalled_ms = has_moved || waits_at_end ? 0 : h->stalled_ms + step_ms;
+    h->fetching_ms =
+        has_rewound || h->stalled_ms >= FETCH_STALLED_MS ? 0 : h->fetching_ms + step_ms;
+    h->fetches_on = h->waited_ms >= FIRST_FETCH_MS && (h->fetches_on || has_moved);
+    if (p->owner != NULL) p->owner->fetches_on |= h->fetches_on;
+    h->fetch_offset = r->fetch_offset;
+    h->fetches = r->fetches;
+    h->rewinds = r->rewinds;
+}
+
 static void follow_position(struct lag_partition *p, int64_t step_ms)
 {
     struct lag_partition_history *h = &p->history;
@@ -129,9 +151,11 @@ static void follow_position(struct lag_partition *p, int64_t step_ms)
     if (p->has_advanced) note_progress(p, smaller(position, p->log->end_offset));
     if (!h->is_set || position != h->position) {
         h->position = h->next_offset = position;
-        h->has_record = false;
+        h->has_record = h->is_reading = false;
+        h->if_abandoned = LAG_WAIT_HARMLESS;
         h->waited_ms = h->waiting_since_wall_ms = h->overtaken_ms = h->missing_records = 0;
     }
+    follow_fetches(p, step_ms);
     h->is_set = true;
     h->end_offset = p->log->end_offset;
     if (p->reading.next_offset < 0) return;
@@ -172,21 +196,70 @@ static void measure(const struct lag_group *g, struct lag_partition *p)
         p->age_ms = larger(g->wall_ms - h->timestamp_ms, h->waited_ms);
 }
 
-static void judge_wait(const struct lag_group *g, struct lag_partition *p, int64_t step_ms)
+static bool outlasts_poll_timeout(const struct lag_member *m, int64_t ms)
+{
+    return ms > (int64_t)m->poll_timeout_ms + POLL_MARGIN_MS;
+}
+
+/* Fetches alone prove nothing, because librdkafka goes on with them while its application hangs. They
+ * do once the member has also outlasted its poll timeout. */
+static enum lag_wait judge_overdue(const struct lag_topic *t, const struct lag_partition *p)
+{
+    const struct lag_partition_history *h = &p->history;
+    const struct lag_member *m = p->owner;
+    if (m == NULL || (m->has_committed && h->pace_ms < PACE_MAX_MS)) return LAG_WAIT_STUCK;
+    if (h->stalled_ms >= FETCH_STALLED_MS) return LAG_WAIT_STUCK;
+    bool is_polled = outlasts_poll_timeout(m, smaller(h->fetching_ms, h->waited_ms));
+    if (!m->fetches_on) return is_polled ? LAG_WAIT_UNDECIDED : LAG_WAIT_STUCK;
+    return is_polled && !t->has_commits && !p->reading.is_shared ? LAG_WAIT_HARMLESS
+                                                                 : LAG_WAIT_UNDECIDED;
+}
+
+static enum lag_wait judge_consumer(const struct lag_topic *t, struct lag_partition *p)
+{
+    struct lag_partition_history *h = &p->history;
+    bool is_overdue = h->waited_ms >= larger(STUCK_MS, 2 * h->pace_ms);
+    enum lag_wait wait = is_overdue ? judge_overdue(t, p) : LAG_WAIT_HARMLESS;
+    h->is_reading = is_overdue && wait == LAG_WAIT_HARMLESS;
+    h->if_abandoned = LAG_WAIT_HARMLESS;
+    if (wait == LAG_WAIT_HARMLESS) return wait;
+    /* A member that leaves at its poll timeout has not recovered. Otherwise it may have been stopped. */
+    bool is_timing_out =
+        p->owner != NULL && llabs(h->waited_ms - p->owner->poll_timeout_ms) <= POLL_MARGIN_MS;
+    h->if_abandoned = is_timing_out ? LAG_WAIT_STUCK : LAG_WAIT_UNDECIDED;
+    return wait;
+}
+
+/* After a restart, no broker may know whether a member without a commit began at the end. */
+static bool has_unknown_start(const struct lag_partition *p)
+{
+    const struct lag_partition_history *h = &p->history;
+    return p->owner != NULL && p->committed_offset < 0 && !h->has_first_offset &&
+           h->position > p->log->start_offset && h->age_ms >= STUCK_MS &&
+           !outlasts_poll_timeout(p->owner, h->fetching_ms);
+}
+
+static void judge_wait(const struct lag_group *g, const struct lag_topic *t,
+                       struct lag_partition *p, int64_t step_ms)
 {
     struct lag_partition_history *h = &p->history;
     /* Clients work through one partition's fetched records before they turn to the next. */
     bool awaits_turn = p->owner != NULL && p->owner->is_busy;
     h->absent_ms = has_consumer(g, p) ? 0 : h->absent_ms + step_ms;
-    if (!has_unread_record(p) || awaits_turn || h->absent_ms > ABSENT_MS)
+    bool is_stopped =
+        h->absent_ms > (h->if_abandoned == LAG_WAIT_STUCK ? ABANDONED_LISTED_MS : ABSENT_MS);
+    if (!has_unread_record(p) || awaits_turn || is_stopped)
         h->waited_ms = h->waiting_since_wall_ms = 0;
     else if (has_consumer(g, p) && h->waiting_since_wall_ms == 0)
         h->waiting_since_wall_ms = g->wall_ms;
     else if (has_consumer(g, p) && !g->is_paused)
         h->waited_ms += step_ms;
-    if (!has_consumer(g, p)) return;
-    p->has[LAG_STUCK] = h->waited_ms >= larger(STUCK_MS, 2 * h->pace_ms);
-    p->has[LAG_BLOCKED] = is_at_open_transaction(p) && p->log->transaction_age_ms >= BLOCKED_MS;
+    if (h->waited_ms == 0) h->if_abandoned = LAG_WAIT_HARMLESS;
+    enum lag_wait wait = has_consumer(g, p) ? judge_consumer(t, p) : h->if_abandoned;
+    p->has[LAG_STUCK] = wait == LAG_WAIT_STUCK;
+    p->has[LAG_UNDECIDED] = wait == LAG_WAIT_UNDECIDED;
+    p->has[LAG_BLOCKED] =
+        has_consumer(g, p) && is_at_open_transaction(p) && p->log->transaction_age_ms >= BLOCKED_MS;
 }
 
 static void judge_loss(struct lag_partition *p, int64_t step_ms)
@@ -298,30 +371,34 @@ static void add_partition(struct lag_topic *t, const struct lag_partition *p)
     for (int f = 0; f < LAG_FINDINGS; f++) t->has[f] |= p->has[f];
 }
 
-bool lag_topic_may_be_listener(const struct lag_topic *t)
+/* A listener never commits, so its lag would rise however fast it reads. */
+static bool may_have_listener(const struct lag_topic *t)
 {
-    for (const struct lag_partition *p = t->partitions; p < t->partitions + t->partitions_n; p++)
-        if (p->committed_offset >= 0 || (p->history.has_first_offset && !p->history.began_at_end))
-            return false;
-    return true;
+    bool is_reading = false, began_at_end = true;
+    for (const struct lag_partition *p = t->partitions; p < t->partitions + t->partitions_n; p++) {
+        is_reading |= p->history.is_reading;
+        began_at_end &= !p->history.has_first_offset || p->history.began_at_end;
+    }
+    return !t->has_commits && (is_reading || began_at_end);
 }
 
 static void judge_topic(const struct lag_group *g, struct lag_topic *t, int64_t step_ms)
 {
     const struct lag_summary *s = &t->summary;
-    bool has_commits = false, has_own_commits = false, is_running = false;
+    bool has_own_commits = false, is_running = false;
     for (const struct lag_partition *p = t->partitions; p < t->partitions + t->partitions_n; p++) {
-        has_commits |= p->committed_offset >= 0;
+        t->has_commits |= p->committed_offset >= 0;
         has_own_commits |= p->committed_offset >= 0 && !p->is_copy;
         is_running |= has_consumer(g, p);
     }
-    bool may_be_listener = lag_topic_may_be_listener(t);
+    bool may_be_listener = may_have_listener(t);
     t->summary = LAG_SUMMARY_EMPTY;
     for (struct lag_partition *p = t->partitions; p < t->partitions + t->partitions_n; p++) {
         p->records = p->age_ms = -1;
         if (p->log->end_offset >= 0) {
             /* A listener that starts at the end may never commit. */
-            if (has_commits || !p->history.began_at_end) judge_wait(g, p, step_ms);
+            if (t->has_commits || !p->history.began_at_end) judge_wait(g, t, p, step_ms);
+            p->has[LAG_UNDECIDED] |= has_unknown_start(p);
             if (p->committed_offset >= 0 && !p->is_copy) judge_loss(p, step_ms);
             measure(g, p);
             if (may_be_listener && p->age_ms > 0) p->age_ms = -1;
@@ -329,6 +406,7 @@ static void judge_topic(const struct lag_group *g, struct lag_topic *t, int64_t 
         ASSERT(!p->has[LAG_STUCK] || p->records > 0);
         add_partition(t, p);
     }
+    t->has[LAG_UNDECIDED] &= !t->has[LAG_STUCK];
     if (!s->is_complete) return;
     follow_trend(g, t, is_running);
     if (t->history.samples_n < 2 || (may_be_listener && s->records > 0)) return;

@@ -14,6 +14,7 @@ enum { LAG_TREND_SAMPLES = 4 };
 
 enum lag_finding {
     LAG_STUCK,
+    LAG_UNDECIDED,
     LAG_BLOCKED,
     LAG_OVERTAKEN,
     LAG_FALLING_BEHIND,
@@ -22,16 +23,29 @@ enum lag_finding {
     LAG_FINDINGS
 };
 
+enum lag_wait { LAG_WAIT_HARMLESS, LAG_WAIT_UNDECIDED, LAG_WAIT_STUCK };
+
 struct lag_member {
     struct member_name name;
-    uint64_t client; /* see reader_notes_client */
-    bool is_busy;    /* result: it is working through the backlog of some partition */
+    uint64_t client;         /* see reader_notes_client */
+    int32_t poll_timeout_ms; /* its library leaves the group if it is not polled for so long */
+    bool has_committed; /* since its last rebalance, which makes even a rare committer commit */
+    bool fetches_on;    /* result: it has done so in some partition */
+    bool is_busy;       /* result: it is working through the backlog of some partition */
 };
 
 struct lag_partition_history {
     bool is_set;
     bool has_record; /* at next_offset */
     bool began_at_end, has_first_offset;
+    bool is_cut;                /* the position is where a recovery has cut the log */
+    bool fetches_on;            /* the owner has fetched further records during the wait */
+    bool is_reading;            /* it has proved to read without ever committing */
+    enum lag_wait if_abandoned; /* the verdict while no consumer runs */
+    uint32_t fetches, rewinds;  /* these three are from the last reading */
+    int64_t fetch_offset;
+    int64_t stalled_ms;  /* for how long the fetches have not kept up */
+    int64_t fetching_ms; /* for how long they have, without a rewind */
     int64_t position, end_offset;
     int64_t next_offset; /* only markers and aborted records lie between the position and it */
     int64_t timestamp_ms;
@@ -50,6 +64,8 @@ struct lag_partition {
     bool is_copy;             /* a mirror or a restore wrote the offset */
     int64_t committed_offset; /* -1: none */
     int64_t commit_wall_ms;
+    int64_t stored_offset; /* these two are for log_cuts_limit */
+    uint32_t commit_term;
     struct lag_member *owner; /* may be NULL */
     const struct lag_log *log;
     struct lag_reading reading; /* the leader's reply to lag_verdict_reader */
@@ -79,6 +95,7 @@ struct lag_topic {
     uint32_t partitions_n;
     struct lag_topic_history history;
     /* Results. */
+    bool has_commits;
     struct lag_summary summary;
     bool has[LAG_FINDINGS];
 };
@@ -116,8 +133,6 @@ struct lag_group {
 /* What to ask the partition's leader before lag_verdict. */
 struct lag_reader lag_verdict_reader(const struct lag_partition *p);
 void lag_verdict(struct lag_group *g);
-/* A listener starts at the end and never commits, so its lag would rise however fast it reads. */
-bool lag_topic_may_be_listener(const struct lag_topic *t);
 /* Of the partitions with that finding, the one that lags most, or NULL. */
 const struct lag_partition *lag_topic_worst(const struct lag_topic *t, enum lag_finding finding);
 

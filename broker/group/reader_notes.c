@@ -13,7 +13,9 @@ struct reader_note {
         uint64_t raft_group, client;
     } key;
     struct lag_reading reading;
-    long port; /* of the connection that set the first offset */
+    /* Serial numbers of connections. */
+    uint64_t beginner; /* it has set the first offset */
+    uint64_t fetcher;  /* of the last fetch */
     uint64_t began_ms;
     UT_hash_handle hh;
 };
@@ -25,10 +27,23 @@ uint64_t reader_notes_client(struct slice client_id, struct slice host)
     return (siphash(&fixed, client_id).low ^ siphash(&fixed, host).high) | 1;
 }
 
-static struct reader_note *find(const struct reader_notes *all, struct reader_key key)
+/* Clients choose only their ids, so a connection needs the costly keyed hash only once. */
+static uint64_t hash_of_client(uint64_t client)
+{
+    return hash_table_hash(&client, sizeof client) | 1;
+}
+
+static unsigned hash_of_note(uint64_t client_hash, uint64_t raft_group)
+{
+    return (unsigned)((client_hash >> 1) + client_hash * raft_group);
+}
+
+static inline struct reader_note *find(const struct reader_notes *all, struct reader_key key,
+                                       uint64_t client_hash)
 {
     struct reader_note *note;
-    HASH_FIND(hh, all->by_key, &key, sizeof key, note);
+    unsigned hash = hash_of_note(client_hash, key.raft_group);
+    HASH_FIND_BYHASHVALUE(hh, all->by_key, &key, sizeof key, hash, note);
     return note;
 }
 
@@ -39,40 +54,53 @@ static void remove_oldest(struct reader_notes *all)
     free(oldest);
 }
 
-/* NULL if the request has no connection. */
-static struct reader_note *note_of(struct reader_notes *all, const struct request *r,
-                                   const struct partition *p, long *port)
+static bool identify(struct caller *c, struct slice client_id)
 {
-    const char *address = r->caller != NULL ? r->caller->address : "";
-    const char *colon = strrchr(address, ':');
-    if (colon == NULL) return NULL;
-    size_t bracket = address[0] == '[';
-    struct slice host = slice_of(address + bracket, (size_t)(colon - address) - 2 * bracket);
-    struct reader_key key = { partition_spec(p)->id.raft_group,
-                              reader_notes_client(r->header.client_id, host) };
-    *port = strtol(colon + 1, NULL, 10);
-    struct reader_note *note = find(all, key);
-    if (note != NULL) return note;
-    note = calloc(1, sizeof *note);
+    const char *colon = strrchr(c->address, ':');
+    if (colon == NULL || c->session == NULL) return false;
+    size_t bracket = c->address[0] == '[';
+    struct slice host = slice_of(c->address + bracket, (size_t)(colon - c->address) - 2 * bracket);
+    c->reader = reader_notes_client(client_id, host);
+    c->reader_hash = hash_of_client(c->reader);
+    return true;
+}
+
+static struct reader_note *add(struct reader_notes *all, struct reader_key key,
+                               uint64_t client_hash)
+{
+    struct reader_note *note = calloc(1, sizeof *note);
+    unsigned hash = hash_of_note(client_hash, key.raft_group);
     ASSERT(note != NULL);
     note->key = key;
     lag_reading_init(&note->reading);
-    HASH_ADD(hh, all->by_key, key, sizeof key, note);
+    HASH_ADD_BYHASHVALUE(hh, all->by_key, key, sizeof key, hash, note);
     if (HASH_COUNT(all->by_key) > READER_NOTES_MAX) remove_oldest(all);
     return note;
 }
 
+/* NULL if the request has no Kafka connection. */
+static struct reader_note *note_of(struct reader_notes *all, const struct request *r,
+                                   const struct partition *p)
+{
+    struct caller *c = r->caller;
+    if (c == NULL || (c->reader == 0 && !identify(c, r->header.client_id))) return NULL;
+    struct reader_key key = { partition_spec(p)->id.raft_group, c->reader };
+    struct reader_note *note = find(all, key, c->reader_hash);
+    return note != NULL ? note : add(all, key, c->reader_hash);
+}
+
 /* Some clients ask for both ends before they choose, so within a connection the lower one counts. */
-static bool move_first_offset(const struct reader_notes *all, struct reader_note *note, long port,
-                              int64_t offset)
+static bool move_first_offset(const struct reader_notes *all, struct reader_note *note,
+                              uint64_t connection, int64_t offset)
 {
     int64_t before = note->reading.first_offset;
     uint64_t now_ms = env_now_ms(all->env);
-    bool replaces = port == note->port ? offset < before
-                                       : offset > before || now_ms - note->began_ms > PROTECTED_MS;
+    bool replaces = connection == note->beginner
+                        ? offset < before
+                        : offset > before || now_ms - note->began_ms > PROTECTED_MS;
     if (!replaces) return false;
     note->reading.first_offset = offset;
-    note->port = port;
+    note->beginner = connection;
     note->began_ms = now_ms;
     return offset != before;
 }
@@ -80,10 +108,10 @@ static bool move_first_offset(const struct reader_notes *all, struct reader_note
 void reader_notes_end(struct reader_notes *all, const struct request *r, const struct partition *p,
                       int64_t offset)
 {
-    long port;
-    struct reader_note *note = note_of(all, r, p, &port);
+    struct reader_note *note = note_of(all, r, p);
     if (note == NULL) return;
-    if (move_first_offset(all, note, port, offset) || offset == note->reading.first_offset) {
+    if (move_first_offset(all, note, r->caller->serial, offset) ||
+        offset == note->reading.first_offset) {
         note->reading.began_at_end = true;
         note->began_ms = env_now_ms(all->env);
     }
@@ -92,14 +120,18 @@ void reader_notes_end(struct reader_notes *all, const struct request *r, const s
 void reader_notes_fetch(struct reader_notes *all, const struct request *r,
                         const struct partition *p, int64_t offset, int64_t start_offset)
 {
-    long port;
-    struct reader_note *note = note_of(all, r, p, &port);
-    ASSERT(offset <= start_offset);
+    struct reader_note *note = note_of(all, r, p);
     if (note == NULL) return;
+    uint64_t connection = r->caller->serial;
+    note->reading.is_shared |= connection < note->fetcher;
+    note->fetcher = connection;
+    note->reading.fetches++;
+    note->reading.rewinds += offset < note->reading.fetch_offset && !note->reading.is_shared;
+    note->reading.fetch_offset = offset;
     if (offset < start_offset) {
         note->reading.skipped_from = offset;
         note->reading.skipped_to = start_offset;
-    } else if (move_first_offset(all, note, port, offset)) {
+    } else if (offset == start_offset && move_first_offset(all, note, connection, offset)) {
         note->reading.began_at_end = false;
     }
 }
@@ -108,7 +140,8 @@ struct lag_reading reader_notes_find(const struct reader_notes *all, const struc
                                      uint64_t client)
 {
     const struct reader_note *note =
-        find(all, (struct reader_key){ partition_spec(p)->id.raft_group, client });
+        find(all, (struct reader_key){ partition_spec(p)->id.raft_group, client },
+             hash_of_client(client));
     struct lag_reading none;
     lag_reading_init(&none);
     return note != NULL ? note->reading : none;

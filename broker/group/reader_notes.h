@@ -1,5 +1,5 @@
 /* What a partition's leader has seen of its readers that their commits do not show: where a client
- * began to read, and which deleted records it asked for.
+ * began to read, where it fetches now, and which deleted records it asked for.
  *
  * Fetch names no group, so a client is known by its client id and host. If two such clients begin at
  * about the same time, the later position counts, which cannot raise a false alarm.
@@ -25,7 +25,6 @@ uint64_t reader_notes_client(struct slice client_id, struct slice host);
 /* ListOffsets has told the client that the partition ends at this offset. */
 void reader_notes_end(struct reader_notes *all, const struct request *r, const struct partition *p,
                       int64_t offset);
-/* The client fetches at or below the log start offset. */
 void reader_notes_fetch(struct reader_notes *all, const struct request *r,
                         const struct partition *p, int64_t offset, int64_t start_offset);
 /* A reading with what is known of the client, and no record yet. */

@@ -1,7 +1,9 @@
-/* ExchangeHistory gives the controller leader this broker's events and its traffic. */
+/* ExchangeHistory gives the controller leader this broker's events, traffic and backlogs. */
 #include "broker/context/context.h"
+#include "broker/group/lag.h"
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/topic_traffic.h"
+#include "broker/share/share_backlogs.h"
 #include "common/base/array.h"
 #include "common/history/history.h"
 #include "common/history/history_traffic.h"
@@ -10,6 +12,7 @@ struct report {
     struct history_sample sample;
     struct history_broker total;
     ARRAY_OF(struct history_topic) topics;
+    ARRAY_OF(struct history_group) groups;
 };
 
 static void add_topic(void *arg, const char *name, struct traffic t)
@@ -21,16 +24,34 @@ static void add_topic(void *arg, const char *name, struct traffic t)
         ARRAY_APPEND(&report->topics, (struct history_topic){ slice_of_text(name), traffic });
 }
 
+static void add_group(void *arg, struct history_group row)
+{
+    struct report *report = arg;
+    if (row.id.n <= HISTORY_GROUP_ID_BYTES_MAX) ARRAY_APPEND(&report->groups, row);
+}
+
+static void add_lag(void *report, const struct lag_group *g)
+{
+    for (uint32_t i = 0; g->summary.is_complete && i < g->topics_n; i++)
+        add_group(report,
+                  (struct history_group){ g->id,
+                                          slice_of_text(g->topics[i].name),
+                                          { .lag = (double)g->topics[i].summary.records } });
+}
+
 static void take_traffic(struct broker *b, struct report *report)
 {
     uint64_t duration_ms = env_now_ms(b->env) - b->traffic_sampled_ms;
     b->traffic_sampled_ms += duration_ms;
     report->total.node_id = b->node.identity.process.node_id;
     topic_traffic_take_topics(b->traffic, add_topic, report);
+    lag_each(b->lag, add_lag, report);
+    share_backlogs_each(b->shares, add_group, report);
     report->sample = (struct history_sample){
         .duration_ms = duration_ms < UINT32_MAX ? (uint32_t)duration_ms : UINT32_MAX,
         .brokers = { .at = &report->total, .n = 1 },
         .topics = { .at = report->topics.at, .n = (uint32_t)report->topics.n },
+        .groups = { .at = report->groups.at, .n = (uint32_t)report->groups.n },
     };
     history_traffic_rank(&report->sample, HISTORY_REPORTED_TOPICS_MAX);
 }
@@ -48,5 +69,6 @@ void handle_exchange_history(struct request *take_r)
     }
     REQUEST_RESPOND(take_r, exchange_history, &r);
     ARRAY_FREE(&report.topics);
+    ARRAY_FREE(&report.groups);
     buf_unref(frames);
 }

@@ -621,9 +621,8 @@ static bool part_read(struct fetch_part *part)
         return true;
     }
     tell_ends(part, t.facts.log_start_offset, t.facts.last_stable_offset, t.facts.high_watermark);
-    if ((uint64_t)part->q->fetch_offset <= t.facts.log_start_offset)
-        reader_notes_fetch(lag_reader_notes(f->broker->lag), f->request, part->partition,
-                           part->q->fetch_offset, (int64_t)t.facts.log_start_offset);
+    reader_notes_fetch(lag_reader_notes(f->broker->lag), f->request, part->partition,
+                       part->q->fetch_offset, (int64_t)t.facts.log_start_offset);
     if (is_sent_on(part, &t) || has_diverged(part, &t)) return true;
     if ((uint64_t)part->q->fetch_offset == t.facts.high_watermark && is_in_range(part, &t)) {
         part->result->records = (struct records){ .n = 0 };

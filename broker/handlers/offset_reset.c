@@ -87,7 +87,8 @@ static void report_topic(const struct request *r, struct slice group_id,
         TRACE_INFO(broker_of(r)->env->trace, "offsets reset group=%s principal=%s detail=\"%s\"",
                    trace_escape(group_id, group),
                    trace_escape(slice_of_text(principal_text(&r->principal)), principal), detail);
-        request_audit_change(r, ACL_RESOURCE_GROUP, group_id, detail, KAFKA_NONE);
+        request_audit_resource(r, (struct acl_resource){ ACL_RESOURCE_GROUP, group_id },
+                               (struct audit_event){ .detail = detail, .topic = moves->topic });
     }
     free(detail);
 }

@@ -25,11 +25,24 @@ static struct share_delivery *delivery_of(const struct share_partition *sp)
     return group.n > 0 ? share_partition_delivery(sp, group) : NULL;
 }
 
+/* For a queue from which no worker has ever received. It is a lower bound, or -1. */
+static int64_t first_segment_age_ms(const struct share_partition *sp)
+{
+    const struct rlog *log = replica_log(partition_replica(sp->partition));
+    struct rlog_segment_facts first;
+    struct partition_facts facts;
+    partition_facts(sp->partition, &facts);
+    if (log == NULL || rlog_segments(log, &first, 1) == 0 ||
+        first.offset_end <= facts.log_start_offset || first.timestamp_max_ms <= 0)
+        return -1;
+    return env_wall_ms(sp->service->opts.env) - first.timestamp_max_ms;
+}
+
 /* Unlike attended_ms, it outlasts a change of leader. -1 while it is unknown. */
 static int64_t oldest_age_ms(const struct share_partition *sp)
 {
     struct share_delivery *d = delivery_of(sp);
-    if (d == NULL) return -1;
+    if (d == NULL) return first_segment_age_ms(sp);
     (void)share_survey_start(d, SHARE_SURVEY_SCRAPE_BYTES, NULL);
     return share_counts_of(d).oldest_age_ms;
 }
@@ -41,6 +54,15 @@ static bool is_overdue(const struct share_partition *sp, int64_t waited_ms)
     bool expires =
         c->is_deleted && c->retention_ms >= 0 && (!c->has_queue_retention || c->expires_unfinished);
     return waited_ms >= OVERDUE_MS || (expires && waited_ms >= c->retention_ms / 5 * 4);
+}
+
+/* An earlier leader may have listed such a queue. */
+static bool has_inherited_overdue(const struct share_partition *sp)
+{
+    struct partition_facts facts;
+    partition_facts(sp->partition, &facts);
+    return partition_epoch_at(sp->partition, facts.log_start_offset) < facts.term &&
+           is_overdue(sp, oldest_age_ms(sp));
 }
 
 static bool lacks_workers(const struct share_partition *sp)
@@ -77,27 +99,30 @@ static void add_finding(const struct share_partition *sp, int64_t waited_ms, str
     remedy_run(ps, &(struct remedy_command){ "see how many wait", .name = "queue list" });
 }
 
-void share_unattended_add_findings(struct share_service *s, struct problems *ps)
+bool share_unattended_add_findings(struct share_service *s, struct problems *ps)
 {
     uint64_t now_ms = env_now_ms(s->opts.env);
     struct name_counts skipped = { 0 };
-    bool knows_dead_letter_topics = false;
+    bool knows_dead_letter_topics = false, is_complete = true;
     LIST_FOR_EACH(node, &s->led)
     {
         struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
         if (now_ms - sp->attended_ms < RECHECK_MS) continue;
         if (!lacks_workers(sp)) sp->attended_ms = now_ms;
         int64_t waited_ms = (int64_t)(now_ms - sp->attended_ms);
-        if (waited_ms < UNATTENDED_MS) continue;
+        bool is_watched = waited_ms >= UNATTENDED_MS;
+        if (waited_ms == 0 || (!is_watched && !has_inherited_overdue(sp))) continue;
         if (!knows_dead_letter_topics) add_dead_letter_topics(s->opts.cluster, &skipped);
         knows_dead_letter_topics = true;
         struct slice topic = slice_of_text(partition_spec(sp->partition)->topic);
         if (name_counts_get(&skipped, topic) > 0) continue;
         int64_t age_ms = oldest_age_ms(sp);
         if (age_ms > waited_ms) waited_ms = age_ms;
-        if (!is_overdue(sp, waited_ms)) continue;
+        is_complete &= is_watched;
+        if (!is_watched || !is_overdue(sp, waited_ms)) continue;
         name_counts_add(&skipped, topic);
         add_finding(sp, waited_ms, ps);
     }
     name_counts_close(&skipped);
+    return is_complete;
 }

@@ -7,7 +7,8 @@
 
 struct share_service;
 
-/* Call it for every heartbeat, because it also notes which queues have workers. */
-void share_unattended_add_findings(struct share_service *s, struct problems *ps);
+/* Call it for every heartbeat, because it also notes which queues have workers. Returns false while
+ * an overdue queue has not been watched for long enough, as after a change of leader. */
+bool share_unattended_add_findings(struct share_service *s, struct problems *ps);
 
 #endif

@@ -108,7 +108,7 @@ static bool is_listed(const struct problem_array *list, const struct problem *p)
 {
     for (uint32_t i = 0; i < list->n; i++)
         if (slice_equal(list->at[i].code, p->code) && slice_equal(list->at[i].object, p->object) &&
-            slice_equal(list->at[i].topic, p->topic))
+            slice_equal(list->at[i].topic, p->topic) && slice_equal(list->at[i].group, p->group))
             return true;
     return false;
 }

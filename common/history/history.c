@@ -36,11 +36,13 @@ static struct slice shorten(struct slice text, char out[HISTORY_TEXT_BYTES_MAX +
 void history_record(struct history *h, struct history_entry entry)
 {
     char object[HISTORY_TEXT_BYTES_MAX + 1], message[HISTORY_TEXT_BYTES_MAX + 1];
+    char detail[HISTORY_TEXT_BYTES_MAX + 1];
     struct history_event event;
     if (entry.event != NULL) {
         event = *entry.event;
         event.object = shorten(event.object, object);
         event.message = shorten(event.message, message);
+        event.detail = shorten(event.detail, detail);
         entry.event = &event;
     }
     entry.sequence = history_set_end(h->set);
@@ -56,7 +58,8 @@ void history_record_node(struct history *h, const char *kind, const char *messag
              h->self->process.node_id);
     struct history_event event = { .kind = slice_of_text(kind),
                                    .object = slice_of_text(node),
-                                   .message = slice_of_text(message) };
+                                   .message = slice_of_text(message),
+                                   .permission = HISTORY_PERMISSION_DESCRIBE };
     history_record(h, (struct history_entry){ .time_ms = env_wall_ms(h->env),
                                               .entry_class = HISTORY_CLASS_HEALTH,
                                               .event = &event });
@@ -70,8 +73,9 @@ static void on_change(void *arg, const struct audit_event *change)
     arena_init(&arena, SIZE_MAX);
     if (change->kind == AUDIT_RELOAD)
         history_record_node(h, "reload", "reloaded its configuration and certificates");
-    else if (history_change_describe(change, &arena, &entry))
-        history_record(h, entry);
+    else
+        for (uint32_t i = 0; history_change_describe(change, i, &arena, &entry); i++)
+            history_record(h, entry);
     arena_close(&arena);
 }
 

@@ -2,36 +2,42 @@
 
 #include <ctype.h>
 
-struct wording {
-    const char *api, *kind;
-    const char *summary; /* NULL: the detail says everything */
+enum detail_use {
+    DETAIL_RESTRICTED, /* it may name any topic or group */
+    DETAIL_SHOWN,      /* it names none */
+    DETAIL_DROPPED,    /* it needs more than the event's permission */
 };
 
-/* Any other API is a "change" under its own name. */
+struct wording {
+    const char *api, *kind, *summary;
+    enum detail_use detail;
+};
+
+/* Any other API is a "change" under its own name, with a restricted detail. */
 static const struct wording WORDINGS[] = {
-    { "AlterConfigs", "setting", NULL },
-    { "IncrementalAlterConfigs", "setting", NULL },
-    { "AlterClientQuotas", "setting", "quota" },
-    { "LogLevel", "setting", "log level" },
-    { "OffsetCommit", "reset", NULL },
-    { "AlterShareGroupOffsets", "reset", NULL },
-    { "OffsetDelete", "reset", "offsets deleted" },
-    { "DeleteShareGroupOffsets", "reset", "offsets deleted" },
-    { "CreateTopics", "change", "created" },
-    { "DeleteTopics", "change", "deleted" },
-    { "DeleteGroups", "change", "deleted" },
-    { "CreatePartitions", "change", "partitions added" },
-    { "DeleteRecords", "change", "records deleted" },
-    { "CreateAcls", "change", "ACL added" },
-    { "DeleteAcls", "change", "ACL deleted" },
-    { "AdminCommand", "change", NULL },
+    { "AlterConfigs", "setting", "changed", DETAIL_RESTRICTED },
+    { "IncrementalAlterConfigs", "setting", "changed", DETAIL_RESTRICTED },
+    { "AlterClientQuotas", "setting", "quota", DETAIL_SHOWN },
+    { "LogLevel", "setting", "log level", DETAIL_SHOWN },
+    { "OffsetCommit", "reset", "offsets reset", DETAIL_RESTRICTED },
+    { "AlterShareGroupOffsets", "reset", "offsets reset", DETAIL_RESTRICTED },
+    { "OffsetDelete", "reset", "offsets deleted", DETAIL_RESTRICTED },
+    { "DeleteShareGroupOffsets", "reset", "offsets deleted", DETAIL_RESTRICTED },
+    { "CreateTopics", "change", "created", DETAIL_DROPPED },
+    { "DeleteTopics", "change", "deleted", DETAIL_RESTRICTED },
+    { "DeleteGroups", "change", "deleted", DETAIL_RESTRICTED },
+    { "CreatePartitions", "change", "partitions added", DETAIL_SHOWN },
+    { "DeleteRecords", "change", "records deleted", DETAIL_SHOWN },
+    { "CreateAcls", "change", "ACL added", DETAIL_RESTRICTED },
+    { "DeleteAcls", "change", "ACL deleted", DETAIL_RESTRICTED },
+    { "AdminCommand", "change", "command", DETAIL_RESTRICTED },
 };
 
 static struct wording wording_of(const char *api)
 {
     for (size_t i = 0; i < sizeof WORDINGS / sizeof *WORDINGS; i++)
         if (strcmp(api, WORDINGS[i].api) == 0) return WORDINGS[i];
-    return (struct wording){ api, "change", api };
+    return (struct wording){ api, "change", api, DETAIL_RESTRICTED };
 }
 
 /* Kafka Streams purges these topics twice a minute. */
@@ -50,58 +56,55 @@ static const char *object_of(const struct audit_event *change, struct arena *are
                         (const char *)change->resource.at);
 }
 
-static const char *message_of(struct wording wording, const char *detail, struct arena *arena)
+static void set_texts(struct history_event *event, const struct audit_event *change,
+                      struct wording wording, struct arena *arena)
 {
-    if (detail == NULL || detail[0] == '\0') return wording.summary;
-    /* Without values, the request has changed nothing (controller/api/setting_audit.h). */
-    const char *setting = strstr(wording.api, "AlterConfigs") ? strstr(detail, "configs=") : NULL;
-    if (setting != NULL) return strstr(setting, " -> ") ? setting + strlen("configs=") : NULL;
-    return wording.summary == NULL ? detail
-                                   : arena_printf(arena, "%s: %s", wording.summary, detail);
+    event->message = slice_of_text(wording.summary);
+    if (change->detail == NULL || change->detail[0] == '\0') return;
+    struct slice full =
+        slice_of_text(arena_printf(arena, "%s: %s", wording.summary, change->detail));
+    if (!slice_is_null(change->topic))
+        event->message = slice_of_text(change->detail);
+    else if (wording.detail == DETAIL_SHOWN)
+        event->message = full;
+    else if (wording.detail == DETAIL_RESTRICTED)
+        event->detail = full;
 }
 
-/* The detail of a reset begins with "topic NAME:" (broker/handlers/offset_reset.h). That of a purge
- * or a replay ends with " NAME-PARTITION". */
-static struct slice topic_in(const char *detail)
+static bool concerns(const struct audit_event *change, const char *resource_type)
 {
-    if (detail == NULL) return SLICE_NULL;
-    if (strncmp(detail, "topic ", strlen("topic ")) == 0) {
-        const char *name = detail + strlen("topic ");
-        return slice_of(name, strcspn(name, ":"));
-    }
-    const char *space = strrchr(detail, ' '), *dash = space != NULL ? strrchr(space, '-') : NULL;
-    return dash != NULL ? slice_of(space + 1, (size_t)(dash - space - 1)) : SLICE_NULL;
+    return strcmp(change->resource_type, resource_type) == 0;
 }
 
-bool history_change_describe(const struct audit_event *change, struct arena *arena,
+bool history_change_describe(const struct audit_event *change, uint32_t index, struct arena *arena,
                              struct history_entry *out)
 {
     /* Subjects have permissions of their own, and the registry keeps their versions. */
-    if (change->api == NULL || strcmp(change->resource_type, "Subject") == 0 ||
-        is_routine_purge(change))
+    if (index >= (change->changes != NULL ? change->changes->n : 1) || change->api == NULL ||
+        concerns(change, "Subject") || is_routine_purge(change))
         return false;
     struct wording wording = wording_of(change->api);
-    bool is_setting = strcmp(wording.kind, "setting") == 0;
-    bool is_group = strcmp(change->resource_type, "Group") == 0;
-    struct slice topic = is_group && !is_setting ? topic_in(change->detail) : SLICE_NULL;
-    /* Describe suffices to see these events. It covers neither a new topic's settings, nor an
-     * unrecognized topic in the detail of a group's change. */
-    bool hides_detail = strcmp(change->api, "CreateTopics") == 0 ||
-                        (is_group && !is_setting && slice_is_null(topic));
+    bool is_setting = change->changes != NULL || strcmp(wording.kind, "setting") == 0;
     struct history_event *event = arena_alloc(arena, sizeof *event);
     *event = (struct history_event){
         .kind = slice_of_text(wording.kind),
         .code = slice_of_text(change->api),
         .object = slice_of_text(object_of(change, arena)),
-        .message = slice_of_text(message_of(wording, hides_detail ? NULL : change->detail, arena)),
-        .topic = topic,
         .principal = slice_of_text(principal_text(change->principal)),
+        .topic = concerns(change, "Topic") ? change->resource : change->topic,
+        .group = concerns(change, "Group") ? change->resource : SLICE_NULL,
     };
+    if (change->changes != NULL)
+        event->message = change->changes->at[index];
+    else
+        set_texts(event, change, wording, arena);
     if (change->ip != NULL)
         event->address = slice_of_text(ip_text(change->ip, arena_alloc(arena, IP_TEXT_SIZE)));
-    if (strcmp(change->resource_type, "Topic") == 0) event->topic = change->resource;
-    if (is_group) event->group = change->resource;
+    if (is_setting || concerns(change, "Cluster"))
+        event->permission = HISTORY_PERMISSION_DESCRIBE_CONFIGS;
+    else if (!slice_is_null(event->topic) || !slice_is_null(event->group))
+        event->permission = HISTORY_PERMISSION_DESCRIBE;
     out->entry_class = is_setting ? HISTORY_CLASS_SETTING : HISTORY_CLASS_CHANGE;
     out->event = event;
-    return event->message.n > 0;
+    return true;
 }

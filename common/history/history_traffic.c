@@ -28,8 +28,47 @@ static int busiest_first(const void *a, const void *b)
     return x_bytes > y_bytes ? -1 : 1;
 }
 
+static void add_backlog(struct history_backlog *sum, const struct history_backlog *more)
+{
+    sum->lag += more->lag;
+    sum->waiting += more->waiting;
+    sum->in_flight += more->in_flight;
+    sum->sent_per_second += more->sent_per_second;
+    sum->finished_per_second += more->finished_per_second;
+}
+
+static int by_group_and_topic(const void *a, const void *b)
+{
+    const struct history_group *x = a, *y = b;
+    return slice_equal(x->id, y->id) ? slice_compare(x->topic, y->topic)
+                                     : slice_compare(x->id, y->id);
+}
+
+static int furthest_behind_first(const void *a, const void *b)
+{
+    const struct history_group *x = a, *y = b;
+    if (x->backlog.lag > y->backlog.lag) return -1;
+    return x->backlog.lag < y->backlog.lag ? 1 : by_group_and_topic(a, b);
+}
+
+static void rank_groups(struct history_group_array *groups, uint32_t max)
+{
+    if (groups->n == 0) return;
+    qsort(groups->at, groups->n, sizeof *groups->at, by_group_and_topic);
+    uint32_t n = 1;
+    for (uint32_t i = 1; i < groups->n; i++) {
+        if (by_group_and_topic(&groups->at[i], &groups->at[n - 1]) == 0)
+            add_backlog(&groups->at[n - 1].backlog, &groups->at[i].backlog);
+        else
+            groups->at[n++] = groups->at[i];
+    }
+    qsort(groups->at, n, sizeof *groups->at, furthest_behind_first);
+    groups->n = n > max ? max : n;
+}
+
 void history_traffic_rank(struct history_sample *sample, uint32_t max)
 {
+    rank_groups(&sample->groups, max);
     struct history_topic *topics = sample->topics.at;
     if (sample->topics.n == 0) return;
     qsort(topics, sample->topics.n, sizeof *topics, by_name);
@@ -68,8 +107,24 @@ static bool select_traffic(const struct history_sample *sample,
 
 struct charting {
     const struct describe_history_request *q;
+    struct history_viewer viewer;
     ARRAY_OF(struct describe_history_point) points;
 };
+
+static bool select_backlog(const struct charting *c, const struct history_sample *sample,
+                           struct history_backlog *sum)
+{
+    bool is_known = false;
+    for (uint32_t i = 0; i < sample->groups.n; i++) {
+        const struct history_group *g = &sample->groups.at[i];
+        if (!slice_equal(g->id, c->q->group) ||
+            !c->viewer.may_describe(c->viewer.arg, g->topic, g->id))
+            continue;
+        add_backlog(sum, &g->backlog);
+        is_known = true;
+    }
+    return is_known;
+}
 
 static void add_sample(void *arg, const struct history_entry *entry)
 {
@@ -79,9 +134,9 @@ static void add_sample(void *arg, const struct history_entry *entry)
         .duration_ms = entry->sample->duration_ms,
         .is_partial = entry->sample->is_partial && c->q->broker_id < 0,
     };
-    if (point.time_ms > c->q->until_ms || point.duration_ms == 0 ||
-        !select_traffic(entry->sample, c->q, &point.traffic))
-        return;
+    bool is_known = slice_is_null(c->q->group) ? select_traffic(entry->sample, c->q, &point.traffic)
+                                               : select_backlog(c, entry->sample, &point.backlog);
+    if (point.time_ms > c->q->until_ms || point.duration_ms == 0 || !is_known) return;
     struct describe_history_point *last = c->points.n > 0 ? &c->points.at[c->points.n - 1] : NULL;
     ASSERT(last == NULL || last->time_ms <= point.time_ms);
     point.follows_gap =
@@ -92,15 +147,18 @@ static void add_sample(void *arg, const struct history_entry *entry)
         return;
     }
     last->time_ms = point.time_ms;
+    last->backlog = point.backlog;
     last->duration_ms += point.duration_ms;
     history_traffic_add(&last->traffic, point.traffic);
 }
 
 bool history_traffic_points(const struct history_set *set, const struct describe_history_request *q,
-                            struct arena *arena, struct describe_history_point_array *out)
+                            struct history_viewer viewer, struct arena *arena,
+                            struct describe_history_point_array *out)
 {
-    struct charting c = { .q = q };
-    if (q->step_ms > 0) history_set_each(set, HISTORY_CLASS_SAMPLE, q->from_ms, add_sample, &c);
+    struct charting c = { .q = q, .viewer = viewer };
+    if (q->step_ms > 0 && viewer.may_describe(viewer.arg, q->topic, q->group))
+        history_set_each(set, HISTORY_CLASS_SAMPLE, q->from_ms, add_sample, &c);
     bool fits = describe_history_point_array_init(out, arena, (uint32_t)c.points.n);
     for (size_t i = 0; fits && i < c.points.n; i++) out->at[i] = c.points.at[i];
     ARRAY_FREE(&c.points);

@@ -124,17 +124,22 @@ void request_audit_change(const struct request *r, enum acl_resource_type type, 
     if (error_code != 0)
         snprintf(failure, sizeof failure, "error_code=%d%s%s", error_code,
                  detail != NULL ? " " : "", detail != NULL ? detail : "");
+    request_audit_resource(r, (struct acl_resource){ type, name },
+                           (struct audit_event){ .outcome = error_code == 0 ? AUDIT_SUCCESS
+                                                                            : AUDIT_FAILURE,
+                                                 .detail = error_code == 0 ? detail : failure });
+}
+
+void request_audit_resource(const struct request *r, struct acl_resource resource,
+                            struct audit_event event)
+{
     struct authorizer_client client = request_client(r);
-    struct audit_event event = {
-        .kind = AUDIT_CHANGE,
-        .outcome = error_code == 0 ? AUDIT_SUCCESS : AUDIT_FAILURE,
-        .principal = client.principal,
-        .ip = client.ip,
-        .client_id = client.client_id,
-        .api = client.api,
-        .resource_type = acl_resource_type_name(type),
-        .resource = name,
-        .detail = error_code == 0 ? detail : failure,
-    };
+    event.kind = AUDIT_CHANGE;
+    event.principal = client.principal;
+    event.ip = client.ip;
+    event.client_id = client.client_id;
+    event.api = client.api;
+    event.resource_type = acl_resource_type_name(resource.type);
+    event.resource = resource.name;
     audit_record(service_audit(r->service), &event);
 }

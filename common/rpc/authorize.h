@@ -83,5 +83,8 @@ struct authorizer_origin request_origin(const struct request *r);
  * change and may be NULL. An `error_code` of 0 is success. */
 void request_audit_change(const struct request *r, enum acl_resource_type type, struct slice name,
                           const char *detail, int16_t error_code);
+/* The same with further fields. It fills in the kind, the client and the resource. */
+void request_audit_resource(const struct request *r, struct acl_resource resource,
+                            struct audit_event event);
 
 #endif

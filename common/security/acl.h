@@ -158,6 +158,8 @@ struct acl_decision acl_set_decide(const struct acl_set *set, const struct acl_q
 /* Whether the operation is allowed on at least one resource of the type, whether or not that
  * resource exists. Ignores query->resource_name. */
 struct acl_decision acl_set_decide_any(const struct acl_set *set, const struct acl_query *query);
+/* Likewise for every resource of the type. */
+struct acl_decision acl_set_decide_every(const struct acl_set *set, const struct acl_query *query);
 
 /* Parses an IPv4 or IPv6 address without brackets or port. */
 bool acl_host_parse(struct slice text, struct env_ip *out);

@@ -616,6 +616,18 @@ struct acl_decision acl_set_decide_any(const struct acl_set *set, const struct a
     return decision;
 }
 
+struct acl_decision acl_set_decide_every(const struct acl_set *set, const struct acl_query *query)
+{
+    struct candidates found;
+    find_candidates(set, query, &found);
+    struct acl_decision decision =
+        decide(&found, query->operation, slice_of_text(""), ACL_PATTERN_PREFIXED);
+    for (size_t i = 0; i < found.n; i++)
+        for (size_t k = 0; decision.is_allowed && k < found.lists[i]->n; k++)
+            weigh(&found.lists[i]->at[k], query->operation, &decision);
+    return decision;
+}
+
 /* A Deny is ignored, because it may be in another level than the Allow. */
 static bool grants_records(const struct pattern *p)
 {

@@ -17,6 +17,7 @@
 #include "common/base/hash_table.h"
 #include "common/security/audit_observer.h"
 #include "common/security/utf8.h"
+#include "proto/wire.h"
 
 enum {
     QUEUE_BYTES_MAX = 8 << 20,
@@ -25,7 +26,8 @@ enum {
     RETRY_MS = 1000,
     FIELD_BYTES_MAX = 512,
     FIELDS_MAX = 14,
-    BODY_SIZE = FIELDS_MAX * (32 + 6 * (FIELD_BYTES_MAX + 4)), /* "\u0001" takes six bytes */
+    FIELD_SIZE = 32 + 6 * (FIELD_BYTES_MAX + 4), /* "\u0001" takes six bytes */
+    BODY_SIZE = FIELDS_MAX * FIELD_SIZE,
     HEAD_SIZE = 128,
 };
 
@@ -103,12 +105,9 @@ static void put_text(struct body *b, const char *text)
 }
 
 /* A byte that is not printable UTF-8 becomes the code point of the same number. */
-static void put_field(struct body *b, const char *name, struct slice value)
+static void put_string(struct body *b, struct slice value)
 {
-    if (slice_is_null(value)) return;
-    put_text(b, ",\"");
-    put_text(b, name);
-    put_text(b, "\":\"");
+    put_text(b, "\"");
     size_t i = 0;
     while (i < value.n && i < FIELD_BYTES_MAX) {
         size_t n = utf8_printable_bytes(slice_of(value.at + i, value.n - i));
@@ -123,6 +122,25 @@ static void put_field(struct body *b, const char *name, struct slice value)
         i += n;
     }
     put_text(b, i < value.n ? "...\"" : "\"");
+}
+
+static void put_field(struct body *b, const char *name, struct slice value)
+{
+    if (slice_is_null(value)) return;
+    put_text(b, ",\"");
+    put_text(b, name);
+    put_text(b, "\":");
+    put_string(b, value);
+}
+
+static void put_changes(struct body *b, const struct string_array *changes)
+{
+    put_text(b, ",\"changes\":[");
+    for (uint32_t i = 0; i < changes->n && b->n + FIELD_SIZE <= sizeof b->at; i++) {
+        if (i > 0) put_text(b, ",");
+        put_string(b, changes->at[i]);
+    }
+    put_text(b, "]");
 }
 
 static void format_event(struct body *b, const struct audit_event *e)
@@ -143,6 +161,7 @@ static void format_event(struct body *b, const struct audit_event *e)
     put_field(b, "operation", slice_of_text(e->operation));
     put_field(b, "rule", slice_of_text(e->rule));
     put_field(b, "detail", slice_of_text(e->detail));
+    if (e->changes != NULL) put_changes(b, e->changes);
 }
 
 static void queue_append(struct queue *q, struct slice bytes)

@@ -11,6 +11,8 @@
 #include "common/base/metrics.h"
 #include "common/security/principal.h"
 
+struct string_array;
+
 enum audit_kind {
     AUDIT_AUTHENTICATION,
     AUDIT_AUTHORIZATION,
@@ -43,6 +45,8 @@ struct audit_event {
     const char *operation; /* "Write" */
     const char *rule;      /* the ACL that decided */
     const char *detail;
+    const struct string_array *changes; /* "NAME: OLD -> NEW" for each altered setting */
+    struct slice topic; /* of a change to a group; `detail` then names no other topic or group */
 };
 
 struct audit;

@@ -132,7 +132,9 @@ struct authorizer_decision authorizer_decide(const struct authorizer *a,
         .resource_name = action->resource_name,
     };
     struct acl_decision by_acls = action->is_any_resource ? acl_set_decide_any(a->acls, &query)
-                                                          : acl_set_decide(a->acls, &query);
+                                  : action->is_every_resource
+                                      ? acl_set_decide_every(a->acls, &query)
+                                      : acl_set_decide(a->acls, &query);
     enum authorizer_verdict otherwise =
         mode == AUTHORIZER_AUDIT ? AUTHORIZER_WOULD_DENY : AUTHORIZER_DENIED;
     return (struct authorizer_decision){

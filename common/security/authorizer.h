@@ -41,7 +41,8 @@ struct authorizer_action {
     enum acl_operation operation;
     enum acl_resource_type resource_type;
     struct slice resource_name;
-    bool is_any_resource; /* at least one resource of the type; the name is ignored */
+    bool is_any_resource;   /* at least one resource of the type; the name is ignored */
+    bool is_every_resource; /* likewise, for all of them */
 };
 
 enum authorizer_verdict {

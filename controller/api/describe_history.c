@@ -1,10 +1,10 @@
-/* DescribeHistory serves the leader's copy of the history. As with TopicStats, Describe on the cluster
- * covers the traffic of every topic. An event also needs a permission on what it concerns. */
+/* DescribeHistory serves the leader's copy of the history, as far as the user may see it. */
 #include <stdio.h>
 
 #include "common/base/array.h"
 #include "common/history/history.h"
 #include "common/history/history_traffic.h"
+#include "common/rpc/visibility.h"
 #include "controller/api/admin.h"
 
 struct match {
@@ -13,24 +13,21 @@ struct match {
 };
 
 struct search {
-    const struct request *request;
+    struct visibility viewer;
     const struct describe_history_request *q;
     ARRAY_OF(struct match) matches;
 };
 
-static bool may_see(const struct request *r, const struct history_entry *entry)
+static enum acl_operation operation_of(const struct history_event *e)
 {
-    const struct history_event *e = entry->event;
-    if (slice_is_null(e->topic) && slice_is_null(e->group))
-        return entry->entry_class == HISTORY_CLASS_HEALTH ||
-               request_may_quietly(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_CLUSTER,
-                                   slice_of_text(ACL_CLUSTER_NAME));
-    enum acl_operation operation =
-        entry->entry_class == HISTORY_CLASS_SETTING ? ACL_OP_DESCRIBE_CONFIGS : ACL_OP_DESCRIBE;
-    return (slice_is_null(e->topic) ||
-            request_may_quietly(r, operation, ACL_RESOURCE_TOPIC, e->topic)) &&
-           (slice_is_null(e->group) ||
-            request_may_quietly(r, operation, ACL_RESOURCE_GROUP, e->group));
+    if (e->permission == HISTORY_PERMISSION_DESCRIBE) return ACL_OP_DESCRIBE;
+    return e->permission == HISTORY_PERMISSION_DESCRIBE_CONFIGS ? ACL_OP_DESCRIBE_CONFIGS
+                                                                : ACL_OP_ALTER;
+}
+
+static bool may_describe(const void *viewer, struct slice topic, struct slice group)
+{
+    return visibility_allows(*(const struct visibility *)viewer, ACL_OP_DESCRIBE, topic, group);
 }
 
 static bool is_selected(const struct describe_history_request *q, const struct history_event *e)
@@ -48,9 +45,13 @@ static bool is_selected(const struct describe_history_request *q, const struct h
 static void consider(void *arg, const struct history_entry *entry)
 {
     struct search *s = arg;
-    if (entry->time_ms <= s->q->until_ms && is_selected(s->q, entry->event) &&
-        may_see(s->request, entry))
-        ARRAY_APPEND(&s->matches, (struct match){ *entry, *entry->event });
+    struct history_event e = *entry->event;
+    if (entry->time_ms > s->q->until_ms || !is_selected(s->q, &e) ||
+        !visibility_allows(s->viewer, operation_of(&e), e.topic, e.group))
+        return;
+    if (e.detail.n > 0 && s->viewer.describes_all) e.message = e.detail;
+    e.detail = SLICE_NULL;
+    ARRAY_APPEND(&s->matches, (struct match){ *entry, e });
 }
 
 static int oldest_first(const void *a, const void *b)
@@ -93,13 +94,14 @@ static void serve(struct admin_call *take_c)
     }
     struct describe_history_request q = *ADMIN_DECODED(take_c, describe_history);
     const struct history_set *set = history_entries(take_c->controller->history);
-    struct search s = { .request = take_c->request, .q = &q };
+    struct search s = { .viewer = visibility_of(take_c->request), .q = &q };
     r.wall_ms = env_wall_ms(take_c->controller->env);
     if (q.from_ms < 0) q.from_ms += r.wall_ms;
     int64_t dropped_before_ms = history_set_dropped_before_ms(set);
     if (dropped_before_ms > q.from_ms) r.dropped_before_ms = dropped_before_ms;
     if (add_events(&s, set, take_c->arena, &r) &&
-        history_traffic_points(set, &q, take_c->arena, &r.points))
+        history_traffic_points(set, &q, (struct history_viewer){ may_describe, &s.viewer },
+                               take_c->arena, &r.points))
         ADMIN_RESPOND(take_c, describe_history, &r);
     else
         admin_over_budget(take_c);

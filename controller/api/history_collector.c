@@ -41,6 +41,7 @@ struct pending_sample {
     struct history_sample sample;
     ARRAY_OF(struct history_broker) brokers;
     ARRAY_OF(struct history_topic) topics;
+    ARRAY_OF(struct history_group) groups;
     struct arena names;
 };
 
@@ -58,7 +59,8 @@ struct history_collector {
 static void add_report(struct pending_sample *p, const struct history_sample *report)
 {
     if (p->time_ms == 0 || report->brokers.n != 1 || report->duration_ms > REPORT_MS_MAX ||
-        report->topics.n > HISTORY_REPORTED_TOPICS_MAX)
+        report->topics.n > HISTORY_REPORTED_TOPICS_MAX ||
+        report->groups.n > HISTORY_REPORTED_TOPICS_MAX)
         return;
     if (report->duration_ms > p->sample.duration_ms) p->sample.duration_ms = report->duration_ms;
     p->sample.omits_topics |= report->omits_topics;
@@ -71,6 +73,13 @@ static void add_report(struct pending_sample *p, const struct history_sample *re
         else
             ARRAY_APPEND(&p->topics, topic);
     }
+    for (uint32_t i = 0; i < report->groups.n; i++) {
+        struct history_group group = report->groups.at[i];
+        group.id = arena_slice(&p->names, group.id);
+        group.topic = arena_slice(&p->names, group.topic);
+        if (!slice_is_null(group.id) && !slice_is_null(group.topic))
+            ARRAY_APPEND(&p->groups, group);
+    }
 }
 
 static void finish_sample(struct history_collector *h)
@@ -82,6 +91,8 @@ static void finish_sample(struct history_collector *h)
     p->sample.brokers.n = (uint32_t)p->brokers.n;
     p->sample.topics.at = p->topics.at;
     p->sample.topics.n = (uint32_t)p->topics.n;
+    p->sample.groups.at = p->groups.at;
+    p->sample.groups.n = (uint32_t)p->groups.n;
     history_traffic_rank(&p->sample, HISTORY_TOPICS_MAX);
     if (p->brokers.n > 0)
         history_record(h->controller->history,
@@ -90,6 +101,7 @@ static void finish_sample(struct history_collector *h)
                                                .sample = &p->sample });
     ARRAY_FREE(&p->brokers);
     ARRAY_FREE(&p->topics);
+    ARRAY_FREE(&p->groups);
     arena_close(&p->names);
     *p = (struct pending_sample){ 0 };
 }

@@ -12,11 +12,11 @@
 #include "common/health/problems.h"
 #include "common/history/history.h"
 #include "controller/api/status.h"
+#include "controller/api/status_findings.h"
 
 enum {
     PAGE_PARTITIONS = 4000,
     PAGE_EVERY_MS = 5000,
-    REDISCOVERY_MS = 180000, /* a new coordinator has found a group's fault again by then */
 };
 
 struct tracked {
@@ -35,8 +35,6 @@ struct history_problems {
     struct tracked *tracked;
     bool has_loaded;
     int32_t next_partition;
-    uint32_t offline_brokers; /* groups move when this changes */
-    uint64_t rediscovered_ms;
 };
 
 static struct slice joined(struct arena *a, struct slice first, struct slice second)
@@ -66,6 +64,8 @@ static struct tracked *track(struct history_problems *all, const struct history_
     t->event.message = arena_slice(&a, e->message);
     t->event.topic = arena_slice(&a, e->topic);
     t->event.group = arena_slice(&a, e->group);
+    t->event.detail = arena_slice(&a, e->detail);
+    t->event.permission = HISTORY_PERMISSION_DESCRIBE;
     t->texts = a;
     HASH_ADD_KEYPTR(hh, all->tracked, key.at, key.n, t);
     return t;
@@ -105,35 +105,41 @@ static void note(struct history_problems *all, const char *kind, const struct pr
                                .message = p->message,
                                .topic = p->topic,
                                .group = p->group };
+    bool is_problem = strcmp(kind, "problem") == 0;
+    /* Unlike a finding, a problem does not say which topics and groups its message names. */
+    if (is_problem) {
+        e.detail = p->message;
+        e.message = p->code;
+    }
     /* One offline broker can degrade every partition, so they share one event for each code. */
-    if (strcmp(kind, "problem") == 0 && slice_equal_text(p->object_kind, "partition")) {
+    bool is_shared = is_problem && slice_equal_text(p->object_kind, "partition");
+    if (is_shared) {
         e.object = slice_of_text("partitions");
         e.topic = SLICE_NULL;
     }
     if (slice_equal_text(p->object_kind, "topic") && e.topic.n == 0) e.topic = p->object;
     if (slice_equal_text(p->object_kind, "group") && e.group.n == 0) e.group = p->object;
+    /* An undecided group has no event, but it has not recovered either. */
+    bool is_undecided = problem_code_of(p->code) == FINDING_GROUP_UNDECIDED;
+    if (is_undecided) e.code = slice_of_text(problem_row(FINDING_GROUP_STUCK)->code);
     struct tracked *t = track(all, &e);
-    if (t != NULL) t->count += 1 + (size_t)p->omitted;
-    if (p->omitted > 0) keep_open(all, p->code);
+    if (t != NULL && (t->is_open || !is_undecided))
+        t->count += 1 + (is_shared ? (size_t)p->omitted : 0);
+    if (p->omitted > 0) keep_open(all, e.code);
     arena_close(&a);
 }
 
-/* A finding does not end while a live broker has yet to look. An offline broker has no clients, and
- * its groups have moved. */
+/* A finding does not end while a live broker has yet to look, or while a group has no coordinator. An
+ * offline broker has no clients. */
 static void note_findings(struct history_problems *all, const struct cluster_status_response *s)
 {
-    uint64_t now_ms = env_now_ms(all->controller->env);
-    uint32_t offline = 0;
+    bool is_unknown = !status_has_all_coordinators(all->controller);
     for (uint32_t i = 0; i < s->findings.n; i++) note(all, "finding", &s->findings.at[i]);
     for (uint32_t i = 0; i < s->brokers_without_findings.n; i++)
-        offline += !sessions_is_alive(all->controller->sessions, s->brokers_without_findings.at[i]);
-    if (offline != all->offline_brokers) all->rediscovered_ms = now_ms + REDISCOVERY_MS;
-    all->offline_brokers = offline;
-    for (struct tracked *t = all->tracked; t != NULL; t = t->hh.next) {
-        bool is_unknown = offline < s->brokers_without_findings.n ||
-                          (t->event.group.n > 0 && now_ms < all->rediscovered_ms);
-        if (is_unknown && t->is_open && slice_equal_text(t->event.kind, "finding")) t->count++;
-    }
+        is_unknown |=
+            sessions_is_alive(all->controller->sessions, s->brokers_without_findings.at[i]);
+    for (struct tracked *t = all->tracked; is_unknown && t != NULL; t = t->hh.next)
+        if (t->is_open && slice_equal_text(t->event.kind, "finding")) t->count++;
 }
 
 static void record(struct history_problems *all, struct tracked *t)
@@ -146,9 +152,10 @@ static void record(struct history_problems *all, struct tracked *t)
         e.message = slice_of_text(arena_printf(a, "%s ended after %lld %s", arena_text(a, e.code),
                                                seconds < 120 ? seconds : seconds / 60,
                                                seconds < 120 ? "s" : "min"));
-    } else if (t->count > 1) {
-        e.message =
-            joined(a, e.message, slice_of_text(arena_printf(a, "(and %zu more)", t->count - 1)));
+        e.detail = SLICE_NULL;
+    } else if (t->count > 1 && e.detail.n > 0) {
+        e.detail =
+            joined(a, e.detail, slice_of_text(arena_printf(a, "(and %zu more)", t->count - 1)));
     }
     history_record(all->controller->history,
                    (struct history_entry){ .time_ms = t->changed_ms,

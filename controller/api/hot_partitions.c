@@ -4,7 +4,7 @@
 
 enum { HOT_BYTES_PER_SECOND = 64 << 10, HOT_FACTOR = 5 };
 
-static void judge_topic(const struct wanted_partition *partitions, size_t n,
+static bool judge_topic(const struct wanted_partition *partitions, size_t n,
                         const struct traffic_history *traffic, uint64_t now_ms, struct problems *ps)
 {
     const struct wanted_partition *hot = partitions;
@@ -19,25 +19,29 @@ static void judge_topic(const struct wanted_partition *partitions, size_t n,
         hot = &partitions[i];
     }
     double others = (sum - highest.mean) / (double)(n - 1);
-    if (highest.lowest < HOT_BYTES_PER_SECOND || highest.lowest < HOT_FACTOR * others) return;
+    if (highest.lowest < HOT_BYTES_PER_SECOND || highest.lowest < HOT_FACTOR * others) return true;
+    if (highest.is_early) return false;
     const char *name = problems_text(ps, "%s-%d", hot->topic, hot->partition);
     if (!problems_add(
             ps, FINDING_PARTITION_HOT, name,
             "partition %s takes %s of writes, while the other %zu of its topic average %s", name,
             finding_byte_rate(ps, highest.mean), n - 1, finding_byte_rate(ps, others)))
-        return;
+        return true;
     const char *topic = problems_text(ps, "%s", hot->topic);
     problems_set_topic(ps, topic);
     remedy_run(ps, &(struct remedy_command){ "find its writers, and make them spread their keys",
                                              "topic describe", .operands = { topic } });
+    return true;
 }
 
-void hot_partitions_add_findings(const struct wanted *w, const struct traffic_history *traffic,
+bool hot_partitions_add_findings(const struct wanted *w, const struct traffic_history *traffic,
                                  uint64_t now_ms, struct problems *ps)
 {
+    bool is_complete = true;
     for (size_t i = 0, n; i < w->partitions_n; i += n) {
         n = wanted_same_topic(w, i);
         if (n > 1 && !w->partitions[i].deleting)
-            judge_topic(&w->partitions[i], n, traffic, now_ms, ps);
+            is_complete &= judge_topic(&w->partitions[i], n, traffic, now_ms, ps);
     }
+    return is_complete;
 }

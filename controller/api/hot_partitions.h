@@ -7,7 +7,8 @@
 #include "controller/plan/seen.h"
 #include "controller/reconcile/traffic.h"
 
-void hot_partitions_add_findings(const struct wanted *w, const struct traffic_history *traffic,
+/* Returns false if a partition seems hot, but this leader has not observed a whole minute yet. */
+bool hot_partitions_add_findings(const struct wanted *w, const struct traffic_history *traffic,
                                  uint64_t now_ms, struct problems *ps);
 
 #endif

@@ -33,7 +33,7 @@ struct string_array setting_audit_details(struct admin_call *c, struct acl_resou
         if (slice_equal(from, to) && slice_is_null(from) == slice_is_null(to)) continue;
         from = shown(changes->at[i].name, from);
         to = shown(changes->at[i].name, to);
-        const char *detail = arena_printf(c->arena, "configs=%s: %.*s -> %.*s", name, (int)from.n,
+        const char *detail = arena_printf(c->arena, "%s: %.*s -> %.*s", name, (int)from.n,
                                           (const char *)from.at, (int)to.n, (const char *)to.at);
         if (detail == NULL) return none;
         out.at[out.n++] = slice_of_text(detail);

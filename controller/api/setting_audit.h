@@ -5,7 +5,7 @@
 #include "controller/api/admin.h"
 #include "controller/state/query.h"
 
-/* "configs=NAME: OLD -> NEW" for each of `changes` that alters a value; none if the arena is full.
+/* "NAME: OLD -> NEW" for each of `changes` that alters a value; none if the arena is full.
  * They must have passed their checks, which admit no setting that holds a secret. `stored` has the
  * settings of a topic or of the cluster. */
 struct string_array setting_audit_details(struct admin_call *c, struct acl_resource of,

@@ -10,5 +10,7 @@
  * if the arena is full. */
 bool status_add_findings(struct controller *c, const struct request *caller, struct arena *a,
                          struct cluster_status_response *s);
+/* Whether the heartbeats of the live brokers cover every partition of __consumer_offsets. */
+bool status_has_all_coordinators(struct controller *c);
 
 #endif

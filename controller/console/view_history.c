@@ -8,12 +8,15 @@ enum { POINTS = 360, EVENTS_MAX = 1000 };
 static json_t *point_row(const struct describe_history_point *p)
 {
     double seconds = (double)p->duration_ms / 1000;
-    return json_pack("{s:I, s:I, s:b, s:b, s:f, s:f, s:f}", "time", (json_int_t)p->time_ms,
-                     "duration_ms", (json_int_t)p->duration_ms, "follows_gap", p->follows_gap,
-                     "is_partial", p->is_partial, "produced_bytes",
+    return json_pack("{s:I, s:I, s:b, s:b, s:f, s:f, s:f, s:f, s:f, s:f, s:f, s:f}", "time",
+                     (json_int_t)p->time_ms, "duration_ms", (json_int_t)p->duration_ms,
+                     "follows_gap", p->follows_gap, "is_partial", p->is_partial, "produced_bytes",
                      (double)p->traffic.produced_bytes / seconds, "produced_records",
                      (double)p->traffic.produced_records / seconds, "fetched_bytes",
-                     (double)p->traffic.fetched_bytes / seconds);
+                     (double)p->traffic.fetched_bytes / seconds, "lag", p->backlog.lag, "waiting",
+                     p->backlog.waiting, "in_flight", p->backlog.in_flight, "sent_per_second",
+                     p->backlog.sent_per_second, "finished_per_second",
+                     p->backlog.finished_per_second);
 }
 
 int view_history(struct cli *cli, const json_t *parameters)
@@ -21,6 +24,9 @@ int view_history(struct cli *cli, const json_t *parameters)
     bool has_topic = json_object_get(parameters, "topic") != NULL;
     const char *topic = has_topic ? view_topic(cli, parameters) : NULL;
     if (has_topic && topic == NULL) return CLI_USAGE;
+    const char *group = json_string_value(json_object_get(parameters, "group"));
+    if (group != NULL && strlen(group) > INT16_MAX)
+        return cli_fail(cli, CLI_USAGE, "the group id is longer than %d bytes", INT16_MAX);
     int64_t span_ms = view_number(parameters, "span_ms", HISTORY_KEPT_MS, HISTORY_KEPT_MS);
     int64_t until_ms = view_number(parameters, "until_ms", 0, INT64_MAX);
     struct describe_history_request q = {
@@ -28,7 +34,8 @@ int view_history(struct cli *cli, const json_t *parameters)
         .until_ms = until_ms > 0 ? until_ms : INT64_MAX,
         .topic = slice_of_text(topic),
         .broker_id = (int32_t)view_number(parameters, "broker", -1, INT32_MAX),
-        .includes_context = has_topic,
+        .group = slice_of_text(group),
+        .includes_context = has_topic || group != NULL,
         .events_max = EVENTS_MAX,
         .step_ms = span_ms > POINTS ? (uint32_t)(span_ms / POINTS) : 1,
     };

@@ -12,7 +12,7 @@
 #include "common/base/hash_table.h"
 #include "common/base/limits.h"
 #include "common/config/topic.h"
-#include "common/health/problems.h"
+#include "common/rpc/visibility.h"
 #include "controller/plan/orphans.h"
 #include "proto/queue_finding.h"
 
@@ -37,7 +37,7 @@ struct report {
 struct session {
     struct arena failing_groups; /* holds facts.failing_groups */
     struct arena queue_findings; /* holds facts.queue_findings */
-    struct arena findings;       /* holds facts.findings */
+    struct arena findings;       /* holds facts.findings and facts.coordinated */
     int32_t node_id;
     struct greeting greeting;
     bool is_registered, has_reported, is_alive;
@@ -143,16 +143,18 @@ static void keep_queue_findings(struct session *x, const struct queue_finding_ar
     (void)queue_findings_add_all(&x->facts.queue_findings, &x->queue_findings, reported);
 }
 
-static void keep_findings(struct session *x, const struct problem_array *reported)
+static void keep_findings(struct session *x, const struct broker_heartbeat_request *q)
 {
     struct problems kept = { .arena = &x->findings, .list = &x->facts.findings };
     arena_close(&x->findings);
     arena_init(&x->findings, MIB(1));
     x->facts.findings = (struct problem_array){ 0 };
-    for (uint32_t i = 0; i < reported->n; i++) problems_merge(&kept, &reported->at[i]);
-    x->facts.has_all_findings = !reported->is_null && !kept.is_incomplete;
-    for (uint32_t i = 0; i < reported->n; i++)
-        x->facts.has_all_findings &= problem_code_of(reported->at[i].code) != PROBLEM_CODES;
+    x->facts.has_all_findings =
+        visibility_merge_findings(visibility_of(NULL), &q->findings, &kept) && q->has_all_findings;
+    int32_t *copy = arena_array(&x->findings, q->coordinated.n, sizeof *copy);
+    x->facts.coordinated =
+        (struct int32_array){ .at = copy, .n = copy != NULL ? q->coordinated.n : 0 };
+    for (uint32_t i = 0; i < x->facts.coordinated.n; i++) copy[i] = q->coordinated.at[i];
 }
 
 static void session_free(struct sessions *s, struct session *x)
@@ -541,7 +543,7 @@ static void take_facts(struct session *x, const struct broker_heartbeat_request 
     f->disk_total_bytes = q->disk_total_bytes;
     f->is_shutting_down = q->is_shutting_down;
     keep_failing_groups(x, &q->failing_groups);
-    keep_findings(x, &q->findings);
+    keep_findings(x, q);
     keep_queue_findings(x, &q->queue_findings);
     if (!q->is_full && q->strangers.n == 0) return;
     forget_strangers(x);

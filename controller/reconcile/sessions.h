@@ -63,6 +63,7 @@ struct session_facts {
     struct queue_finding_array queue_findings;
     struct problem_array findings;
     bool has_all_findings;
+    struct int32_array coordinated; /* the partitions of __consumer_offsets that they cover */
     char **strangers;
     size_t strangers_n;
 };

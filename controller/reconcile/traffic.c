@@ -148,8 +148,14 @@ struct write_rates traffic_history_writes(const struct traffic_history *h, uint6
 {
     const struct partition_history *p = find(h, raft_group);
     uint64_t end = complete_buckets(h, now_ms);
-    struct write_rates rates = { 0 };
-    if (p == NULL || end < MINUTE_BUCKETS) return rates;
+    struct write_rates rates = { .is_early = end < MINUTE_BUCKETS };
+    if (p == NULL) return rates;
+    if (rates.is_early) {
+        for (size_t i = 0; i < RING_BUCKETS; i++) rates.mean += p->ring[i].written_bytes;
+        rates.mean *= 1000 / (double)(now_ms - h->started_ms + 1);
+        rates.lowest = rates.mean;
+        return rates;
+    }
     rates.lowest = rates.mean = (double)minute_rates(p, end).written;
     for (uint64_t number = end - MINUTE_BUCKETS; number < end; number++) {
         double bytes = number <= p->newest ? p->ring[number % RING_BUCKETS].written_bytes : 0;

@@ -29,9 +29,10 @@ bool traffic_history_is_known(const struct traffic_history *h, uint64_t now_ms);
 void traffic_history_rates(const struct traffic_history *h, uint64_t now_ms, uint64_t raft_group,
                            uint64_t bytes_per_second[BALANCE_MEASURES]);
 
-/* In bytes per second: of the last minute, and of its slowest third. Both are 0 in the first minute. */
+/* In bytes per second: of the last minute, and of its slowest third. */
 struct write_rates {
     double mean, lowest;
+    bool is_early; /* less than a minute was observed, and both are the mean of that time */
 };
 struct write_rates traffic_history_writes(const struct traffic_history *h, uint64_t now_ms,
                                           uint64_t raft_group);

@@ -398,6 +398,13 @@ enum kafka_error modern_group_check(const struct modern_group *g, struct slice m
     return m->is_classic ? KAFKA_ILLEGAL_GENERATION : KAFKA_STALE_MEMBER_EPOCH;
 }
 
+enum kafka_error modern_group_commit(struct modern_group *g, struct slice member_id, int32_t epoch)
+{
+    struct modern_member *m = modern_find(g, member_id);
+    if (m != NULL) m->commit_epoch = epoch;
+    return modern_group_check(g, member_id, epoch);
+}
+
 bool modern_group_had(const struct modern_group *g, struct slice member_id, int32_t epoch,
                       struct topic_partition p)
 {

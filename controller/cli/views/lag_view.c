@@ -42,8 +42,8 @@ void lag_view_put(const struct lag_report *report, json_t *group)
         json_array_append_new(topics, row);
     }
     json_object_set_new(group, "topics", topics);
-    json_object_set_new(group, "findings",
-                        report != NULL ? problem_view_findings(&report->findings) : json_null());
+    const struct problem_array none = { .is_null = true };
+    problem_view_put_each_finding(report != NULL ? &report->findings : &none, group);
 }
 
 static void put_words(json_t *row)
@@ -96,14 +96,23 @@ void lag_view_add(const struct lag_report *report, struct config_text *text)
 void lag_view_fill(const struct lag_report *report, struct group_lines *lines)
 {
     for (uint32_t i = 0; report != NULL && i < report->topics.n; i++) {
-        const struct lag_report_topic *t = &report->topics.at[i];
+        struct lag_report_topic *t = &report->topics.at[i];
         for (uint32_t j = 0; j < t->partitions.n; j++) {
             const struct lag_report_partition *p = &t->partitions.at[j];
             const struct group_line *found = group_lines_find(lines, t->name, p->index);
-            /* After a mirror or a recovery, a consumer may resume elsewhere than the stored offset. */
-            if (found == NULL || (found->members_n == 0 && found->committed != p->committed_offset))
-                continue;
+            if (found == NULL) continue;
             struct group_line *line = &lines->at[found - lines->at];
+            /* On a mirror, a consumer may resume elsewhere than the stored offset. */
+            if (line->members_n == 0 && line->committed != p->committed_offset) {
+                if (line->committed < 0 || p->records < 0 || t->summary.records == INT64_MAX)
+                    continue;
+                line->end = p->end_offset;
+                t->summary.records -= p->records;
+                if (__builtin_add_overflow(t->summary.records, group_lag(line),
+                                           &t->summary.records))
+                    t->summary.records = INT64_MAX;
+                continue;
+            }
             line->is_reported = true;
             line->committed = p->committed_offset;
             line->end = p->end_offset;

@@ -13,7 +13,8 @@ void lag_view_put(const struct lag_report *report, json_t *group);
 json_t *lag_view_with_words(json_t *take_rows);
 /* Adds a line for each topic with unread records, and then the findings. */
 void lag_view_add(const struct lag_report *report, struct config_text *text);
-/* Copies the report into the lines of its partitions. */
+/* Copies the report into the lines of its partitions. Where a line keeps its own committed offset, it
+ * corrects the lag of the report's topic instead. */
 void lag_view_fill(const struct lag_report *report, struct group_lines *lines);
 
 #endif

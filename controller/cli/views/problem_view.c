@@ -67,26 +67,39 @@ void problem_view_put(const struct problem_array *problems, json_t *object)
     json_object_set_new(object, "problems", all);
 }
 
-json_t *problem_view_findings(const struct problem_array *findings)
+static bool is_undecided(const struct problem *finding)
 {
-    json_t *all = json_array();
+    return slice_equal_text(finding->code, problem_row(FINDING_GROUP_UNDECIDED)->code);
+}
+
+bool problem_view_needs_attention(const struct problem_array *findings)
+{
+    for (uint32_t i = 0; i < findings->n; i++)
+        if (!is_undecided(&findings->at[i])) return true;
+    return false;
+}
+
+void problem_view_put_each_finding(const struct problem_array *findings, json_t *object)
+{
+    json_t *certain = findings->is_null ? json_null() : json_array();
+    json_t *undecided = json_copy(certain);
     for (uint32_t i = 0; i < findings->n; i++) {
         const struct problem *f = &findings->at[i];
         json_t *tree = problem_tree(f);
         json_object_set_new(tree, "topic", show_text(f->topic));
         json_object_set_new(tree, "group", show_text(f->group));
-        json_array_append_new(all, tree);
+        json_array_append_new(is_undecided(f) ? undecided : certain, tree);
     }
-    return all;
+    json_object_set_new(object, "findings", certain);
+    json_object_set_new(object, "undecided", undecided);
 }
 
 void problem_view_put_findings(const struct cluster_status_response *s, json_t *object)
 {
-    json_t *all = s->findings.is_null ? json_null() : problem_view_findings(&s->findings);
     json_t *unknown = json_array();
     for (uint32_t i = 0; i < s->brokers_without_findings.n; i++)
         json_array_append_new(unknown, json_integer(s->brokers_without_findings.at[i]));
-    json_object_set_new(object, "findings", all);
+    problem_view_put_each_finding(&s->findings, object);
     json_object_set_new(object, "brokers_without_findings", unknown);
 }
 
@@ -177,14 +190,18 @@ void problem_view_add(const struct problem_array *problems, struct config_text *
 void problem_view_add_each_finding(const struct problem_array *findings, struct config_text *text)
 {
     for (uint32_t i = 0; i < findings->n; i++)
-        if (is_first_of_code(findings, i))
+        if (is_first_of_code(findings, i) && !is_undecided(&findings->at[i]))
             add_code(findings, findings->at[i].code, "finding", FINDINGS_SHOWN_PER_CODE, text);
+    struct slice undecided = slice_of_text(problem_row(FINDING_GROUP_UNDECIDED)->code);
+    if (problems_count(findings, undecided) > 0) config_text_add(text, "\nPossibly harmless:\n");
+    add_code(findings, undecided, "note", FINDINGS_SHOWN_PER_CODE, text);
 }
 
 void problem_view_add_findings(const struct cluster_status_response *s, struct config_text *text)
 {
     const struct int32_array *unknown = &s->brokers_without_findings;
-    if (s->findings.n > 0) config_text_add(text, "\nApplications that need attention:\n");
+    if (problem_view_needs_attention(&s->findings))
+        config_text_add(text, "\nApplications that need attention:\n");
     problem_view_add_each_finding(&s->findings, text);
     if (unknown->n == 0) return;
     config_text_add(text, "\nFindings about applications are unknown for broker%s",

@@ -16,7 +16,8 @@ void problem_view_add(const struct problem_array *problems, struct config_text *
 void problem_view_put_findings(const struct cluster_status_response *s, json_t *object);
 void problem_view_add_findings(const struct cluster_status_response *s, struct config_text *text);
 /* Their parts for any list of findings. */
-json_t *problem_view_findings(const struct problem_array *findings);
+void problem_view_put_each_finding(const struct problem_array *findings, json_t *object);
+bool problem_view_needs_attention(const struct problem_array *findings);
 void problem_view_add_each_finding(const struct problem_array *findings, struct config_text *text);
 json_t *problem_view_remedies(const struct problem *p);
 /* The nodes that cannot be counted on for a quorum, as in ["broker-3"]. */

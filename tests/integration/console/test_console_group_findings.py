@@ -148,6 +148,8 @@ class Stage:
             (self.stop_before_the_marker,),
             (self.read, "latest", "orders", {"auto.offset.reset": "latest"}),
             (self.read, "listener", "busy", {"auto.offset.reset": "latest", "enable.auto.commit": False}),
+            (self.read, "replayer", "busy", {"enable.auto.commit": False}),
+            (self.read, "seldom", "busy", {"auto.commit.interval.ms": 600_000}),
             (self.deploy, "deployed-classic", {"partition.assignment.strategy": "cooperative-sticky"}),
             (self.deploy, "deployed-consumer", KIP_848),
         ]
@@ -236,6 +238,14 @@ def test_the_console_shows_the_findings_as_text(stage, tmp_path):
         assert "May lose records in 7 d" in browser.text("main")
         assert browser.run("return document.querySelector('.injected')") is None
         assert browser.script_errors() == []
+
+
+def test_readers_without_a_commit_are_only_undecided_and_have_no_lag_metric(stage):
+    cluster = stage.cluster
+    eventually("both are listed",
+               lambda: {f["group"] for f in cluster.cluster_status()["undecided"]} == {"replayer", "seldom"}, 60, 2)
+    assert "note group_undecided: group seldom" in cluster.flotilla("group", "describe", "seldom")
+    assert not any("replayer" in name for broker in cluster.brokers() for name in cluster.metrics(broker.name))
 
 
 def test_harmless_groups_were_never_listed_and_the_cluster_is_healthy(stage):

@@ -26,10 +26,13 @@ def day(now_ms):
         records = int(60000 + 25000 * math.sin(age / 130) + 3000 * math.sin(age / 3) * math.sin(age / 11))
         traffic = {"produced_bytes": records * 900, "produced_records": records,
                    "fetched_bytes": records * (4000 if 100 < age < 130 else 1700)}
+        backlog = {"lag": records, "waiting": records, "in_flight": 9000, "sent_per_second": records / 30,
+                   "finished_per_second": 2000}
         if not 500 < age < 540:
             yield frame(now_ms - age * 30000, entry_class="sample", sample={
                 "duration_ms": 30000, "is_partial": 300 < age < 360, "brokers": [{"node_id": 1, "traffic": traffic}],
-                "topics": [{"name": "orders", "traffic": traffic}]})
+                "topics": [{"name": "orders", "traffic": traffic}],
+                "groups": [{"id": group, "topic": "orders", "backlog": backlog} for group in ("billing", "workers")]})
     for minutes, kind, name, message in (
         (600, "reload", "broker 1", "ten hours ago"),
         (180, "problem", "broker 2", "broker 2 is offline"),
@@ -37,13 +40,16 @@ def day(now_ms):
         (65, "reset", "group billing", MARKUP),
     ):
         yield frame(now_ms - minutes * 60000, entry_class="health",
-                    event={"kind": kind, "object": name, "message": message})
+                    event={"kind": kind, "object": name, "message": message, "permission": "describe"})
 
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with TestCluster(tmp_path_factory.mktemp("history") / "cluster", 1, 1) as running:
+    settings = ["broker:offsets.topic.num.partitions=1"]
+    with TestCluster(tmp_path_factory.mktemp("history") / "cluster", 1, 1, settings) as running:
         running.flotilla("topic", "create", "orders", "--partitions", 1, "--wait")
+        running.flotilla("group", "reset", "billing", "orders")
+        running.flotilla("group", "reset", "workers", "orders", "--share")
         running["controller1"].stop()
         (running["controller1"].data / "history").write_bytes(b"".join(day(int(time.time() * 1000))))
         running.up()
@@ -61,7 +67,7 @@ def browser(cluster, tmp_path_factory):
 
 def spans(browser, selector):
     """The left and right edge of these parts of the first chart."""
-    return browser.run("""return [...document.querySelector('.plot').querySelectorAll(arguments[0])]
+    return browser.run("""return [...document.querySelector('.plot')?.querySelectorAll(arguments[0]) ?? []]
         .map((part) => part.getBBox()).map(({x, width}) => [x, x + width])""", selector)
 
 
@@ -70,7 +76,10 @@ def point_at(browser, x):
     return ActionChains(browser.driver).move_to_element_with_offset(plot, round(x - plot.size["width"] / 2), 0)
 
 
-@pytest.mark.parametrize("page", [("brokers", "1"), ("topics", "orders", "partitions"), ("overview",)])
+@pytest.mark.parametrize("page", [
+    ("brokers", "1"), ("topics", "orders", "partitions"), ("groups", "billing"), ("queues", "share", "workers"),
+    ("overview",),
+])
 def test_chart_opens_filled_and_no_line_crosses_the_gap(browser, page):
     browser.go(*page)
     browser.wait("the history", lambda: spans(browser, ".gap") and len(spans(browser, ".line")) >= 4)

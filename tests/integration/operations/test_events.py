@@ -54,10 +54,19 @@ def test_setting_has_its_values_unless_it_was_rejected(cluster):
         resource = {"type": 2, "name": "orders", "configs": [{"name": "ssl.key.password", "value": "hunter2"}]}
         assert client.ask("IncrementalAlterConfigs", 1, resources=[resource])["responses"][0]["error_code"] == 40
     await_audit(cluster, "controller1", "error_code=40 configs=ssl.key.password")
-    await_audit(cluster, "controller1", "configs=retention.ms: 7200000 -> 3600000")
     assert messages(cluster, "--topic", "orders", "--kind", "setting") == [
         "retention.ms: (default) -> 7200000", "retention.ms: 7200000 -> 3600000"]
     assert b"hunter2" not in (cluster["controller1"].data / "history").read_bytes()
+
+
+def test_request_has_one_audit_line_and_an_event_for_each_setting(cluster):
+    cluster.flotilla("topic", "create", "pair", "--partitions", 1)
+    cluster.flotilla("topic", "config", "pair", "--set", "retention.ms=86400000", "--set", "segment.ms=3600000")
+    await_audit(cluster, "controller1", "configs=retention.ms,segment.ms")
+    lines = map(json.loads, (cluster["controller1"].folder / "audit.log").read_text().splitlines())
+    changes = ["retention.ms: (default) -> 86400000", "segment.ms: (default) -> 3600000"]
+    assert [line.get("changes") for line in lines if line.get("resource") == "pair"] == [None, changes]
+    assert messages(cluster, "--topic", "pair", "--kind", "setting") == changes
 
 
 def test_each_permission_reveals_only_its_events(cluster):

@@ -5,12 +5,15 @@
 
 #include "broker/findings.h"
 #include "broker/group/lag.h"
+#include "common/history/history.h"
 #include "common/raft/host_private.h"
 #include "controller/api/status.h"
 #include "proto/gen/consumer_group_heartbeat.h"
 #include "proto/gen/offset_commit.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/blocking_client.h"
+#include "tests/sim/cluster/problem_tally.h"
+#include "tests/sim/cluster/sim_operator.h"
 #include "tests/unit/broker/handlers/queue_fixture.h"
 
 enum {
@@ -72,6 +75,7 @@ struct world {
         struct consumer_group_heartbeat_topic_partitions_array owned;
     } members[ROLES][MEMBERS];
     int started, ticks;
+    int32_t poll_timeout_ms;
 };
 
 static int coordinating_broker(struct world *w, enum role role)
@@ -98,7 +102,7 @@ static void beat(struct world *w, enum role role, struct app_member *m)
     q.group_id = slice_of_text(roles[role].group);
     q.member_id = slice_of_text(m->id);
     q.member_epoch = m->epoch;
-    q.rebalance_timeout_ms = HALF_HOUR_MS;
+    q.rebalance_timeout_ms = w->poll_timeout_ms;
     q.subscribed_topic_names = (struct string_array){ .at = &topic, .n = 1 };
     q.topic_partitions = m->owned;
     consumer_group_heartbeat_request_encode(blocking_call_begin(&c, w->s->k,
@@ -147,20 +151,24 @@ static void commit_at(struct world *w, enum role role, int64_t offset)
     (void)blocking_call_run(&c, &w->arena);
 }
 
-/* Whether the object has the expected finding. Any other fails the test. */
+/* Whether the object has the expected finding. Any other but group_undecided fails the test. */
 static bool is_listed(struct scene *s, const char *object, int expected)
 {
     bool is_found = false;
     struct arena a;
     arena_init(&a, SIZE_MAX);
     for (int n = 1; n <= NODES; n++) {
-        struct problem_array all = { 0 };
-        if (flotilla_broker(s->f, n) != NULL) findings_report(flotilla_broker(s->f, n), &a, &all);
+        struct broker_heartbeat_request q = { 0 };
+        if (flotilla_broker(s->f, n) != NULL) findings_report(flotilla_broker(s->f, n), &a, &q);
+        struct problem_array all = q.findings;
         for (uint32_t i = 0; i < all.n; i++) {
-            if (!slice_equal_text(all.at[i].object, object)) continue;
-            if ((int)problem_code_of(all.at[i].code) != expected)
-                fail_msg("false alarm: %s", arena_text(&a, all.at[i].message));
+            int code = (int)problem_code_of(all.at[i].code);
+            if (!slice_equal_text(all.at[i].object, object) ||
+                (code == FINDING_GROUP_UNDECIDED && code != expected))
+                continue;
+            if (code != expected) fail_msg("false alarm: %s", arena_text(&a, all.at[i].message));
             is_found = true;
+            problem_tally_note_code(s->f, all.at[i].code);
         }
     }
     arena_close(&a);
@@ -189,7 +197,7 @@ static void tick(struct world *w)
 
 static void open_world(struct world *w, struct scene *s)
 {
-    *w = (struct world){ .s = s };
+    *w = (struct world){ .s = s, .poll_timeout_ms = HALF_HOUR_MS };
     arena_init(&w->arena, SIZE_MAX);
     find_coordinator(s, 0, "stuck");
     assert_int_equal(kafka_create_topic(s->k, "busy", 1, 3, SETTLE_MS, NULL), 0);
@@ -319,13 +327,40 @@ TEST(lag_is_measured_without_waking_a_raft_group_and_is_unknown_without_a_leader
     arena_close(&w.arena);
 }
 
-/* Whether the status admits that the findings of a running broker are incomplete. */
-static bool is_undecided(struct world *w)
+TEST(lag_counts_from_where_a_recovery_has_cut_the_log)
+{
+    struct scene *s = *state;
+    struct world w;
+    open_world(&w, s);
+    struct sim_operator o = { .f = s->f, .admin = sysadmin_new(s->f, "recoverer") };
+    commit_at(&w, NIGHTLY, BACKLOG + 20); /* as if the lost replicas had had 20 more records */
+    for (int n = 2; n <= NODES; n++) flotilla_kill(s->f, BROKER(n), SIM_KILL);
+    flotilla_run(s->f, 30000);
+    assert_int_equal(operator_runs(&o, "partition recover busy-0 --from 1 --force"), 0);
+    flotilla_run(s->f, 10000);
+    for (int n = 2; n <= NODES; n++) flotilla_start(s->f, BROKER(n));
+    flotilla_run(s->f, 30000);
+    assert_int_equal(blocking_produce_values(s->k, "busy", 0, 0, 40), 0);
+    flotilla_run(s->f, 30000);
+    assert_int_equal(total_lag(s).records, 40 + 10);
+    sysadmin_free(o.admin);
+    arena_close(&w.arena);
+}
+
+static struct cluster_status_response status_of(struct world *w)
 {
     struct flotilla *f = w->s->f;
     struct cluster_status_response status;
     assert_true(
         status_page(flotilla_controller(f, flotilla_leader(f)), 0, 100, &w->arena, &status));
+    return status;
+}
+
+/* Whether the status admits that the findings of a running broker are incomplete. */
+static bool is_undecided(struct world *w)
+{
+    struct flotilla *f = w->s->f;
+    struct cluster_status_response status = status_of(w);
     for (uint32_t i = 0; i < status.brokers_without_findings.n; i++)
         if (flotilla_broker(f, status.brokers_without_findings.at[i]) != NULL) return true;
     return false;
@@ -337,6 +372,17 @@ static void stay_stuck(struct world *w, int ticks)
         beat(w, STUCK, w->members[STUCK]);
         flotilla_run(w->s->f, TICK_MS);
     }
+}
+
+static void fail_if_ended(void *arg, const struct history_entry *entry)
+{
+    assert_false(slice_equal_text(entry->event->kind, "finding_ended"));
+}
+
+static void assert_no_finding_has_ended(struct flotilla *f)
+{
+    history_set_each(history_entries(flotilla_controller(f, flotilla_leader(f))->history),
+                     HISTORY_CLASS_HEALTH, 0, fail_if_ended, NULL);
 }
 
 TEST(a_fault_is_listed_or_called_unknown_after_its_coordinator_moves)
@@ -352,11 +398,73 @@ TEST(a_fault_is_listed_or_called_unknown_after_its_coordinator_moves)
     int node = BROKER(coordinating_broker(&w, STUCK));
     flotilla_stop(s->f, node);
     flotilla_start(s->f, node);
-    for (int i = 0; i < 50; i++) {
-        stay_stuck(&w, 1);
-        assert_true(is_listed(s, "stuck", FINDING_GROUP_STUCK) || is_undecided(&w));
+    for (int i = 0; i < 1000; i++) {
+        flotilla_run(s->f, TICK_MS / 20);
+        if (i % 20 == 19) beat(&w, STUCK, w.members[STUCK]);
+        struct problem_array listed = status_of(&w).findings;
+        assert_true(problems_count(&listed, slice_of_text("group_stuck")) > 0 || is_undecided(&w));
     }
     assert_false(is_undecided(&w));
+    assert_no_finding_has_ended(s->f);
+    arena_close(&w.arena);
+}
+
+TEST(a_fault_is_called_unknown_while_its_group_has_no_coordinator)
+{
+    struct scene *s = *state;
+    struct world w;
+    open_world(&w, s);
+    flotilla_run(s->f, 40000);
+    assert_false(is_undecided(&w));
+    for (int n = 1; n <= NODES; n++) flotilla_kill(s->f, BROKER(n), SIM_KILL);
+    flotilla_start(s->f, BROKER(1));
+    flotilla_run(s->f, 240000);
+    assert_true(is_undecided(&w));
+    assert_no_finding_has_ended(s->f);
+    arena_close(&w.arena);
+}
+
+/* The member fetches each new record, and commits none. */
+static void read_ahead(struct world *w, int seconds)
+{
+    for (int i = 0; i < seconds * 1000 / TICK_MS; i++) {
+        struct fetch_partition_result fetched;
+        int64_t offset = w->ticks > 0 ? 20 + w->ticks : 10;
+        assert_int_equal(blocking_fetch(w->s->k, "old", 0, offset, &w->arena, &fetched), 0);
+        assert_int_equal(blocking_produce_values(w->s->k, "old", 0, 0, 1), 0);
+        w->ticks++;
+        beat(w, UNCOMMITTED, w->members[UNCOMMITTED]);
+        flotilla_run(w->s->f, TICK_MS);
+        (void)is_listed(w->s, "uncommitted", HARMLESS);
+        assert_false(has_series(w->s, "{consumer_group=\"uncommitted\""));
+    }
+}
+
+static void read_until_poll_timeout(struct world *w, struct scene *s)
+{
+    open_world(w, s);
+    w->poll_timeout_ms = 150000;
+    restart_member(w, UNCOMMITTED, 0);
+    read_ahead(w, 150);
+    assert_true(is_listed(s, "uncommitted", FINDING_GROUP_UNDECIDED));
+}
+
+TEST(a_reader_without_commits_is_harmless_once_it_outlasts_its_poll_timeout)
+{
+    struct world w;
+    read_until_poll_timeout(&w, *state);
+    read_ahead(&w, 70);
+    assert_false(is_listed(w.s, "uncommitted", FINDING_GROUP_UNDECIDED));
+    arena_close(&w.arena);
+}
+
+TEST(a_reader_without_commits_is_stuck_once_it_leaves_at_its_poll_timeout)
+{
+    struct world w;
+    read_until_poll_timeout(&w, *state);
+    stop_member(&w, UNCOMMITTED, 0);
+    flotilla_run(w.s->f, 900000);
+    assert_true(is_listed(w.s, "uncommitted", FINDING_GROUP_STUCK));
     arena_close(&w.arena);
 }
 
@@ -384,6 +492,23 @@ TEST(a_queue_without_workers_is_listed_before_its_messages_expire)
     assert_false(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
     flotilla_run(s->f, 20000);
     assert_true(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
+}
+
+TEST(an_overdue_queue_is_called_unknown_until_its_new_leader_lists_it)
+{
+    struct scene *s = *state;
+    struct world w = { .s = s };
+    arena_init(&w.arena, SIZE_MAX);
+    share_admin_configure_topic(s->k, "t",
+                                SETTINGS(TOPIC_QUEUE_GROUP, "g", TOPIC_QUEUE_RETENTION, "true"));
+    append(s, "ab");
+    sim_wall_jump(s->k->sim, 26 * (int64_t)HOUR_MS);
+    flotilla_stop(s->f, BROKER(flotilla_partition_leader(s->f, "t", 0)));
+    flotilla_run(s->f, 200000);
+    assert_true(is_undecided(&w));
+    flotilla_run(s->f, 130000);
+    assert_true(is_listed(s, "t", FINDING_QUEUE_UNATTENDED) && !is_undecided(&w));
+    arena_close(&w.arena);
 }
 
 TEST(a_queue_without_workers_is_listed_after_a_day_unless_it_holds_dead_letters)

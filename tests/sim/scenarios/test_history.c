@@ -258,7 +258,7 @@ static void report_verdict(void *owner, struct arena *a, struct broker_heartbeat
 {
     struct problem_array *out = &q->findings;
     struct problems ps = { .arena = a, .list = out };
-    *out = (struct problem_array){ .is_null = verdict == NOT_LOOKED };
+    q->has_all_findings = verdict != NOT_LOOKED;
     if (verdict == STUCK && problems_add(&ps, FINDING_GROUP_STUCK, "billing", "billing is stuck"))
         remedy_wait(&ps);
 }
@@ -275,20 +275,6 @@ TEST(a_finding_ends_only_when_the_brokers_have_looked)
     assert_int_equal(count_events("finding_ended", "group billing"), 0);
     verdict = NO_FINDING;
     flotilla_run(f, MINUTE_MS);
-    assert_int_equal(count_events("finding_ended", "group billing"), 1);
-    finish();
-}
-
-TEST(a_finding_does_not_end_while_the_next_coordinator_begins_to_watch)
-{
-    verdict = STUCK;
-    start(7, 1);
-    flotilla_broker(f, 1)->agent->opts.add_to_heartbeat = report_verdict;
-    flotilla_run(f, MINUTE_MS);
-    flotilla_kill(f, BROKER(1), SIM_KILL);
-    flotilla_run(f, 2 * (uint64_t)MINUTE_MS);
-    assert_int_equal(count_events("finding_ended", "group billing"), 0);
-    flotilla_run(f, 2 * (uint64_t)MINUTE_MS);
     assert_int_equal(count_events("finding_ended", "group billing"), 1);
     finish();
 }

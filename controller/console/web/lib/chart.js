@@ -155,7 +155,7 @@ export function chart(title, series, { format, base = 1000, onZoom }) {
   function showTip(near, marked) {
     fill(tip, h("strong", dateTimeSeconds(timeAt(pointerX))),
       !marked && h("div", "Nothing was measured at this time."),
-      marked?.is_partial && h("div", "A broker did not report, so its traffic is missing."),
+      marked?.is_partial && h("div", "A broker did not report, so its part may be missing."),
       near.slice(0, TIP_EVENTS).map(eventSummary),
       near.length > TIP_EVENTS && h("div.remark", `and ${near.length - TIP_EVENTS} more; drag to zoom in`));
     tip.style.left = `${Math.max(Math.min(pointerX - tip.offsetWidth / 2, width - tip.offsetWidth), 0)}px`;

@@ -1,4 +1,4 @@
-// The traffic charts of the cluster, a broker or a topic, with the events of the same time.
+// The charts of the cluster, a broker, a topic or a group, with the events of the same time.
 import { chart, startOf } from "./chart.js";
 import { h, patch } from "./dom.js";
 import { eventsTable } from "./events.js";
@@ -10,6 +10,13 @@ import { card } from "./widgets.js";
 const EVERY_MS = 10000;
 const MINUTE_MS = 60000;
 const SPANS = { "15 min": 15 * MINUTE_MS, "1 h": 60 * MINUTE_MS, "6 h": 360 * MINUTE_MS, "24 h": 1440 * MINUTE_MS };
+
+/** @type {Parameters<typeof chart>[]} */
+const TRAFFIC = [
+  ["Throughput", [{ key: "produced_bytes", label: "In" }, { key: "fetched_bytes", label: "Out" }],
+    { format: byteRate, base: 1024 }],
+  ["Records", [{ key: "produced_records", label: "In" }], { format: rate }],
+];
 
 // The choice holds for all pages.
 let chosenSpanMs = SPANS["6 h"];
@@ -30,21 +37,17 @@ function missingEvents({ omitted_events: omitted, dropped_before_ms: droppedMs }
 
 /**
  * @param {import("./view.js").View} view
- * @param {{topic?: string, broker?: number}} scope
+ * @param {{topic?: string, broker?: number, group?: string}} scope
  * @param {Point[]} live the page's own measurements, which continue the history; call `update` after each
  */
-export function historyCharts(view, scope, live = []) {
+export function historyCharts(view, scope, live = [], kinds = TRAFFIC) {
   /** @type {{span_ms: number, until_ms?: number}} */
   let wanted = { span_ms: chosenSpanMs };
   /** @type {{range: typeof wanted, points: Point[], events: import("./events.js").ClusterEvent[], skewMs: number}} */
   let shown = { range: wanted, points: [], events: [], skewMs: 0 };
   /** @type {(start: number, end: number) => void} */
   const onZoom = (start, end) => choose({ span_ms: Math.max(end - start, 2 * MINUTE_MS), until_ms: end });
-  const charts = [
-    chart("Throughput", [{ key: "produced_bytes", label: "In" }, { key: "fetched_bytes", label: "Out" }],
-      { format: byteRate, base: 1024, onZoom }),
-    chart("Records", [{ key: "produced_records", label: "In" }], { format: rate, onZoom }),
-  ];
+  const charts = kinds.map(([title, series, options]) => chart(title, series, { ...options, onZoom }));
   const ranges = h("div.ranges", { role: "group", "aria-label": "Time range" });
   const list = eventsTable();
   const remark = h("span.remark");
@@ -90,7 +93,8 @@ export function historyCharts(view, scope, live = []) {
   }, EVERY_MS);
   update();
   return {
-    node: h("div.stack", ranges, h("div.columns", charts.map((one) => one.node)), card("Events", list.node, remark)),
+    node: h("div.stack", ranges, h(charts.length > 1 ? "div.columns" : "div", charts.map((one) => one.node)),
+      kinds === TRAFFIC ? card("Events", list.node, remark) : remark),
     update,
   };
 }

@@ -31,6 +31,12 @@ export function problemNotices(problems) {
 
 const FINDINGS_SHOWN_PER_CODE = 5;
 
+/** @param {?Problem[]} undecided */
+export function undecidedNotices(undecided) {
+  return (undecided ?? []).map(({ message, omitted, remedies }) => notice(h("span", "Possibly harmless: ", message,
+    omitted ? ` (and ${number(omitted)} more)` : "", ...remedies.map(remedyLine)), "info"));
+}
+
 /** @param {Finding} finding */
 function findingNotice(finding) {
   const { group, topic } = finding;
@@ -43,9 +49,9 @@ function findingNotice(finding) {
 
 /**
  * A card with the findings about applications, or nothing if there is none.
- * @param {{findings: ?Finding[], brokers_without_findings: number[]}} status
+ * @param {{findings: ?Finding[], undecided: ?Finding[], brokers_without_findings: number[]}} status
  */
-export function findingCards({ findings, brokers_without_findings: unknown }) {
+export function findingCards({ findings, undecided, brokers_without_findings: unknown }) {
   const all = findings ?? [];
   const lines = [...new Set(all.map((finding) => finding.code))].flatMap((code) => {
     const same = all.filter((finding) => finding.code === code);
@@ -53,6 +59,7 @@ export function findingCards({ findings, brokers_without_findings: unknown }) {
     const others = same.reduce((count, finding) => count + 1 + finding.omitted, -shown.length);
     return [...shown.map(findingNotice), ...others ? [h("span.remark", `And ${number(others)} more with ${code}.`)] : []];
   });
+  lines.push(...undecidedNotices(undecided));
   if (unknown.length) lines.push(h("span.remark", `Findings are unknown for these brokers: ${unknown.join(", ")}.`));
   return lines.length ? [card("Applications", h("div.stack.findings", ...lines), null)] : [];
 }

@@ -1,14 +1,16 @@
 import { findingNotices, trendTable } from "../group/lag.js";
 import { shareCards } from "../group/share.js";
 import { call } from "../lib/api.js";
-import { chart, remember } from "../lib/chart.js";
+import { remember } from "../lib/chart.js";
 import { address, h, link, patch } from "../lib/dom.js";
 import { compact, duration, number, plural, sentence } from "../lib/format.js";
 import {
   confirmDeletion, field, openDialog, optionalNumber, positionFields, select,
 } from "../lib/forms.js";
 import { groupBadge, topicsOf } from "../lib/groups.js";
+import { historyCharts } from "../lib/history.js";
 import { denial } from "../lib/permissions.js";
+import { undecidedNotices } from "../lib/problems.js";
 import { numberColumn, previewTable, table, textColumn } from "../lib/table.js";
 import { button, card, figures, notice, toast } from "../lib/widgets.js";
 
@@ -104,7 +106,8 @@ function render(view, { group: name }) {
   const state = h("div.line");
   const rebalance = h("span.remark");
   const summary = figures("Lag", "Members", "Partitions", "Protocol", "Coordinator");
-  const lag = chart("Lag", [{ key: "lag", label: "Records" }], { format: compact });
+  const lag = historyCharts(view, { group: name }, points,
+    [["Lag", [{ key: "lag", label: "Records" }], { format: compact }]]);
   const members = table({
     empty: "The group has no members.",
     pageSize: 10,
@@ -145,7 +148,8 @@ function render(view, { group: name }) {
       lag.node.after(card("Tasks", tasks.node));
     }
     tasks?.update(group.tasks ?? []);
-    const notices = [...group.status ? [notice(group.status, "warn")] : [], ...findingNotices(group)];
+    const notices = [...group.status ? [notice(group.status, "warn")] : [], ...findingNotices(group),
+      ...undecidedNotices(group.undecided)];
     status.hidden = notices.length === 0;
     patch(status, notices);
     trendCard.hidden = !group.topics?.length;
@@ -160,7 +164,8 @@ function render(view, { group: name }) {
       Coordinator: `Broker ${group.coordinator}`,
     });
     rebalance.textContent = group.last_rebalance ? `Last rebalance: ${group.last_rebalance}` : "";
-    lag.update(remember(points, { lag: knownLag }));
+    remember(points, { lag: knownLag });
+    lag.update();
     members.update(group.members);
     offsets.update(group.partitions);
   });

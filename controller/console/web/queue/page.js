@@ -1,8 +1,9 @@
 // The page of one queue, which is an SQS queue or a share group.
 import { deadLettersCard, pendingCard } from "../group/share.js";
-import { chart, remember } from "../lib/chart.js";
+import { remember } from "../lib/chart.js";
 import { address, h, patch } from "../lib/dom.js";
 import { compact, number, plural, rate } from "../lib/format.js";
+import { historyCharts } from "../lib/history.js";
 import { menu } from "../lib/menu.js";
 import { badge, button, figures } from "../lib/widgets.js";
 import { deleteQueue, purgeQueue } from "./dialogs.js";
@@ -10,6 +11,12 @@ import { age, count, fullBadge, fullText, hasNoDeadLetterQueue, TYPES } from "./
 import { redriveCard, startRedrive } from "./redrive.js";
 
 /** @typedef {import("./figures.js").Queue} Queue */
+
+/** @type {Parameters<typeof historyCharts>[3]} */
+const CHARTS = [
+  ["Messages", [{ key: "waiting", label: "Waiting" }, { key: "in_flight", label: "In flight" }], { format: compact }],
+  ["Rates", [{ key: "sent_per_second", label: "In" }, { key: "finished_per_second", label: "Out" }], { format: rate }],
+];
 
 /** @param {Queue} queue */
 function deadLetters(queue) {
@@ -41,10 +48,8 @@ export function renderQueue(view, type, name) {
   const points = [];
   const state = h("div.line", badge(TYPES[type]));
   const summary = figures("Waiting", "In flight", "Delayed", "Failed", "Oldest", "Dead letters");
-  const backlog = chart("Messages", [{ key: "waiting", label: "Waiting" }, { key: "in_flight", label: "In flight" }],
-    { format: compact });
-  const rates = chart("Rates", [{ key: "sent_per_second", label: "In" }, { key: "finished_per_second", label: "Out" }],
-    { format: rate });
+  /** @type {?ReturnType<typeof historyCharts>} */
+  let charts = null;
   const isSqs = type === "sqs";
   const redrive = button("Redrive", () => queue && startRedrive(queue, refresh), { kind: "primary" });
   const lastRedrive = redriveCard(() => refresh());
@@ -63,7 +68,7 @@ export function renderQueue(view, type, name) {
       ]),
     ],
   });
-  view.append(summary.node, lastRedrive.node, h("div.columns", backlog.node, rates.node));
+  view.append(summary.node, lastRedrive.node);
 
   const refresh = view.poll(async (/** @type {Function} */ load) => {
     const row = /** @type {Queue} */ (await load("queue/describe", { args: [name], options: { "share-group": !isSqs } }));
@@ -82,8 +87,11 @@ export function renderQueue(view, type, name) {
     view.say(fullText, fullText(row), "warn");
     summary.update(figuresOf(row));
     remember(points, row);
-    backlog.update(points.filter((point) => point.waiting !== null));
-    rates.update(points.filter((point) => point.sent_per_second !== null));
+    if (!charts) {
+      charts = historyCharts(view, { group: row.group ?? `${name}.sqs` }, points, CHARTS);
+      view.append(charts.node);
+    }
+    charts.update();
     if (hasCards || row.group === null) return;
     hasCards = true;
     if (hasTarget) letters = deadLettersCard(view, row.group, "queue");

@@ -17,7 +17,7 @@ struct scene {
     struct lag_reading note; /* what the leader knows of the client */
     int64_t markers;         /* at the end of partition 0 */
     int64_t record_age_ms;
-    bool is_stopped, is_awaited;
+    bool is_stopped, is_awaited, is_fetching;
 };
 
 static int setup(void **state)
@@ -26,6 +26,7 @@ static int setup(void **state)
     lag_reading_init(&s->note);
     s->g.now_ms = HOUR_MS;
     s->record_age_ms = 5000;
+    s->member.poll_timeout_ms = 300000;
     for (int i = 0; i < 2; i++) s->log[i].producer_id = s->log[i].capacity_records = -1;
     return 0;
 }
@@ -53,7 +54,9 @@ static unsigned observe(struct scene *s)
 {
     int64_t now_ms = s->g.now_ms + STEP_S * 1000;
     unsigned found = 0;
-    s->member.is_busy = false;
+    s->member.is_busy = s->member.fetches_on = false;
+    s->note.fetches += s->is_fetching;
+    if (s->is_fetching) s->note.fetch_offset = s->log[0].end_offset;
     s->t = (struct lag_topic){
         .retention_ms = HOUR_MS, .partitions = s->p, .partitions_n = 2, .history = s->t.history
     };
@@ -113,13 +116,16 @@ TEST(a_member_that_began_at_the_start_is_stuck_without_a_commit)
     assert_int_equal(s->g.summary.records, 5000);
 }
 
-TEST(a_member_whose_start_is_unknown_has_no_finding_and_no_age)
+TEST(a_member_whose_start_is_unknown_is_undecided_until_it_proves_to_read)
 {
     struct scene *s = *state;
     s->p[0].committed_offset = -1;
     s->log[0].end_offset = 5000;
-    assert_int_equal(run(s, 600, 0, 0), NOTHING);
+    assert_int_equal(run(s, 600, 0, 0), ONLY(LAG_UNDECIDED));
     assert_int_equal(s->g.summary.age_ms, -1);
+    s->is_fetching = true;
+    run(s, 330, 0, 0);
+    assert_int_equal(run(s, 600, 0, 0), NOTHING);
 }
 
 TEST(a_listener_that_never_commits_has_no_trend_and_no_age)
@@ -153,13 +159,40 @@ TEST(a_partition_is_not_stuck_while_its_owner_works_through_another_backlog)
     assert_ptr_equal(lag_topic_worst(&s->t, LAG_STUCK), &s->p[1]);
 }
 
-TEST(a_consumer_that_commits_every_four_minutes_is_listed_only_once)
+TEST(a_consumer_that_commits_every_four_minutes_is_stuck_only_when_it_stops)
 {
     struct scene *s = *state;
+    s->is_fetching = true;
     for (int i = 0; i < 10; i++) {
-        assert_int_equal(run(s, 240, 10, 0), i == 0 ? ONLY(LAG_STUCK) : NOTHING);
+        assert_int_equal(run(s, 240, 10, 0), i == 0 ? ONLY(LAG_UNDECIDED) : NOTHING);
         s->p[0].committed_offset = s->log[0].end_offset;
+        s->member.has_committed = true;
     }
+    assert_int_equal(run(s, 500, 10, 0), ONLY(LAG_STUCK));
+}
+
+TEST(fetches_that_rewind_or_that_may_be_of_another_client_prove_nothing)
+{
+    struct scene *s = *state;
+    s->p[0].committed_offset = s->p[1].committed_offset = -1;
+    s->note.first_offset = 0;
+    s->is_fetching = s->note.is_shared = true;
+    run(s, 600, 10, 0);
+    assert_int_equal(observe(s), ONLY(LAG_UNDECIDED));
+    s->note.is_shared = false;
+    assert_int_equal(observe(s), NOTHING);
+    for (s->note.rewinds = 1; s->note.rewinds < 7; s->note.rewinds++) run(s, 10, 10, 0);
+    assert_int_equal(observe(s), ONLY(LAG_STUCK));
+}
+
+TEST(a_stuck_member_that_leaves_at_its_poll_timeout_stays_listed_for_an_hour)
+{
+    struct scene *s = *state;
+    run(s, 300, 1, 0);
+    s->is_stopped = true;
+    run(s, 3590, 0, 0);
+    assert_int_equal(observe(s), ONLY(LAG_STUCK));
+    assert_false(observe(s) & ONLY(LAG_STUCK));
 }
 
 TEST(a_slow_group_falls_behind_and_gets_both_forecasts)

@@ -101,12 +101,18 @@ static void add_sample(int64_t number, uint32_t topics_max)
     history_set_add(set, &(struct history_entry){ number * HISTORY_SAMPLE_MS, .sample = &sample });
 }
 
+static bool may_describe(const void *arg, struct slice topic, struct slice group)
+{
+    return true;
+}
+
 static struct describe_history_point_array points_of(const char *topic)
 {
     struct describe_history_point_array points;
     struct describe_history_request q = { 0, INT64_MAX, slice_of_text(topic), -1,
                                           .step_ms = HISTORY_KEPT_MS };
-    assert_true(history_traffic_points(set, &q, &arena, &points));
+    assert_true(history_traffic_points(set, &q, (struct history_viewer){ may_describe, NULL },
+                                       &arena, &points));
     return points;
 }
 
