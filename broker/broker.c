@@ -125,7 +125,7 @@ static void add_to_heartbeat(void *owner, struct arena *a, struct broker_heartbe
     if (q->bucket != NULL) q->default_retention_ms = b->topic_defaults.retention_ms;
     failing_groups_report(b->coordinator, a, &q->failing_groups);
     share_findings_report(b->shares, a, &q->queue_findings);
-    findings_report(b, a, &q->findings);
+    findings_report(b, a, q);
     const char *failure = host_checkpoint_failure(b->node.host);
     if (failure == NULL) failure = compactor_failure(b->compactor);
     if (failure != NULL) q->cleanup_failure = arena_slice(a, slice_of_text(failure));
