@@ -26,11 +26,24 @@ static struct share_delivery *delivery_of(const struct share_partition *sp)
     return group.n > 0 ? share_partition_delivery(sp, group) : NULL;
 }
 
+/* For a queue from which no worker has ever received. It is a lower bound, or -1. */
+static int64_t first_segment_age_ms(const struct share_partition *sp)
+{
+    const struct rlog *log = replica_log(partition_replica(sp->partition));
+    struct rlog_segment_facts first;
+    struct partition_facts facts;
+    partition_facts(sp->partition, &facts);
+    if (log == NULL || rlog_segments(log, &first, 1) == 0 ||
+        first.offset_end <= facts.log_start_offset || first.timestamp_max_ms <= 0)
+        return -1;
+    return env_wall_ms(sp->service->opts.env) - first.timestamp_max_ms;
+}
+
 /* Unlike attended_ms, it outlasts a change of leader. -1 while it is unknown. */
 static int64_t oldest_age_ms(const struct share_partition *sp)
 {
     struct share_delivery *d = delivery_of(sp);
-    if (d == NULL) return -1;
+    if (d == NULL) return first_segment_age_ms(sp);
     (void)share_survey_start(d, SHARE_SURVEY_SCRAPE_BYTES, NULL);
     return share_counts_of(d).oldest_age_ms;
 }
@@ -42,6 +55,15 @@ static bool is_overdue(const struct share_partition *sp, int64_t waited_ms)
     bool expires =
         c->is_deleted && c->retention_ms >= 0 && (!c->has_queue_retention || c->expires_unfinished);
     return waited_ms >= OVERDUE_MS || (expires && waited_ms >= c->retention_ms / 5 * 4);
+}
+
+/* An earlier leader may have listed such a queue. */
+static bool has_inherited_overdue(const struct share_partition *sp)
+{
+    struct partition_facts facts;
+    partition_facts(sp->partition, &facts);
+    return partition_epoch_at(sp->partition, facts.log_start_offset) < facts.term &&
+           is_overdue(sp, oldest_age_ms(sp));
 }
 
 static bool lacks_workers(const struct share_partition *sp)
@@ -83,31 +105,34 @@ static uint64_t scan(struct share_service *s, uint64_t now_ms)
 {
     uint64_t n = 0;
     struct name_counts skipped = { 0 };
-    bool knows_dead_letter_topics = false;
+    bool knows_dead_letter_topics = false, is_complete = true;
     LIST_FOR_EACH(node, &s->led)
     {
         struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
         n++;
         if (!lacks_workers(sp)) sp->attended_ms = now_ms;
         int64_t waited_ms = (int64_t)(now_ms - sp->attended_ms);
-        if (waited_ms < UNATTENDED_MS) continue;
+        bool is_watched = waited_ms >= UNATTENDED_MS;
+        if (waited_ms == 0 || (!is_watched && !has_inherited_overdue(sp))) continue;
         if (!knows_dead_letter_topics) add_dead_letter_topics(s->opts.cluster, &skipped);
         knows_dead_letter_topics = true;
         struct slice topic = slice_of_text(partition_spec(sp->partition)->topic);
         if (name_counts_get(&skipped, topic) > 0) continue;
         int64_t age_ms = oldest_age_ms(sp);
         if (age_ms > waited_ms) waited_ms = age_ms;
-        if (!is_overdue(sp, waited_ms)) continue;
+        is_complete &= is_watched;
+        if (!is_watched || !is_overdue(sp, waited_ms)) continue;
         name_counts_add(&skipped, topic);
         struct unattended_queue q = { .waited_ms = waited_ms };
         slice_to_text(topic, q.topic, sizeof q.topic);
         ARRAY_APPEND(&s->unattended.queues, q);
     }
     name_counts_close(&skipped);
+    s->unattended.is_complete = is_complete;
     return n;
 }
 
-void share_unattended_add_findings(struct share_service *s, struct problems *ps)
+bool share_unattended_add_findings(struct share_service *s, struct problems *ps)
 {
     struct share_unattended *u = &s->unattended;
     uint64_t now_ms = env_now_ms(s->opts.env);
@@ -119,4 +144,5 @@ void share_unattended_add_findings(struct share_service *s, struct problems *ps)
         u->next_ms = now_ms + (pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS);
     }
     for (size_t i = 0; i < u->queues.n; i++) add_finding(&u->queues.at[i], ps);
+    return u->is_complete;
 }

@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_BROKER_SHARE_SHARE_UNATTENDED_H
 #define FLOTILLA_BROKER_SHARE_SHARE_UNATTENDED_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "common/base/array.h"
@@ -19,11 +20,13 @@ struct unattended_queue {
 /* The result of the latest scan of the led partitions, which heartbeats repeat until next_ms. */
 struct share_unattended {
     ARRAY_OF(struct unattended_queue) queues;
+    bool is_complete;
     uint64_t next_ms;
     uint64_t visits; /* of partitions, by all scans */
 };
 
-/* Call it for every heartbeat, because it also notes which queues have workers. */
-void share_unattended_add_findings(struct share_service *s, struct problems *ps);
+/* Call it for every heartbeat, because it also notes which queues have workers. Returns false while
+ * an overdue queue has not been watched for long enough, as after a change of leader. */
+bool share_unattended_add_findings(struct share_service *s, struct problems *ps);
 
 #endif
