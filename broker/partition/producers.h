@@ -31,6 +31,7 @@
 #include "common/base/free_list.h"
 #include "common/base/list.h"
 #include "common/base/status.h"
+#include "proto/forwarder_id.h"
 
 enum {
     BATCHES_KEPT = 5, /* KIP-98: a client has at most five batches in flight */
@@ -42,13 +43,6 @@ enum {
     FORWARDERS_MAX = 65536, /* per partition, more than a cluster has sources; the idlest goes */
     PRODUCER_BYTES = 336,   /* of one entry, with its share of the allocator and the table */
 };
-
-#define FORWARDER_ID_MIN (INT64_C(1) << 62)
-
-static inline bool producer_id_is_forwarder(int64_t producer_id)
-{
-    return producer_id >= FORWARDER_ID_MIN;
-}
 
 /* The bits of a forwarder's number that are its sequence. The epoch has the others. */
 enum { FORWARDER_SEQUENCE_BITS = 31 };

@@ -209,3 +209,15 @@ def test_a_consumer_group_skips_what_is_redriven_to_a_share_group(cluster):
     consumer.close()
     assert first.value() == b"order"
     assert (end.error().code(), end.offset()) == (KafkaError._PARTITION_EOF, 2)
+
+
+def test_a_replay_copies_a_record_of_a_client_only_to_a_named_topic(cluster, sqs):
+    create(sqs, "claimed-dead", "claimed")
+    fail(sqs, "claimed", "claimed-dead", "real")
+    eventually("the original is gone", lambda: not cluster.flotilla("consume", "claimed"), 60, 0.3)
+    letter = cluster.flotilla("consume", "claimed-dead", "-o", "json")
+    cluster.flotilla("produce", "claimed-dead", "--format", "json", stdin=letter)
+    done = cluster.run("dlq", "replay", "claimed")
+    assert done.returncode == 1 and "--to" in done.stderr
+    assert counts(sqs, "claimed") == (0, 0, 0)
+    assert cluster.ask("dlq", "replay", "claimed", "--to", "claimed")["written"] == 2

@@ -10,6 +10,7 @@
 #include "controller/cli/commands/group/group_config.h"
 #include "controller/cli/commands/queues/redrive_client.h"
 #include "controller/cli/commands/records/topic_position.h"
+#include "proto/forwarder_id.h"
 #include "proto/kafka_error.h"
 
 #define HEADER_PREFIX "__dlq.errors."
@@ -137,7 +138,10 @@ static bool on_record(void *arg, struct consume_range *range, const struct recor
     for (struct record_header h; record_header_next(&headers, &h);) {
         size_t begin = end;
         end = record->headers.n - reader_left(&headers);
-        if (take_header(&h, &letter, &group)) continue;
+        bool is_error_header = take_header(&h, &letter, &group);
+        /* A staging topic forwards a client's headers too, but always puts its own last. */
+        letter.is_genuine = is_error_header && producer_id_is_forwarder(range->producer_id);
+        if (is_error_header) continue;
         write_raw(&own, slice_of(record->headers.at + begin, end - begin));
         letter.copy.headers_n++;
     }

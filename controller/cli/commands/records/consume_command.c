@@ -95,6 +95,7 @@ static enum status take_batch(struct consuming *c, struct consume_range *l,
     if (!record_batch_crc_holds(batch)) return STATUS_CORRUPT;
     l->outcome = outcome_of(l, batch, filter);
     l->batch_offset = batch->base_offset;
+    l->producer_id = batch->producer_id;
     bool is_hidden = l->outcome == CONSUME_ABORTED && c->budget == NULL;
     if (!is_hidden && (batch->attributes & BATCH_CONTROL) == 0) {
         s = decompress(record_batch_codec(batch), batch->records, DECOMPRESS_BYTES_MAX, &plain);
