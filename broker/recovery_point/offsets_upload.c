@@ -115,8 +115,14 @@ static void on_object_changed(struct backup_object *o)
     b->capture_ms = BARRIER_NEVER;
 }
 
-/* A coordinator without groups leaves an intact backup that it has found, so a new cluster cannot erase
- * that of a lost one. From level 4 on it writes an empty one otherwise, so that absence means loss.
+/* Otherwise an unknown group in the backup is from after a snapshot, and its offsets must not return. */
+static bool may_follow_lost_cluster(const struct offsets_uploader *u)
+{
+    return !has_level_4(u) || cluster_restore_plan(u->opts->cluster)->was_restored;
+}
+
+/* A coordinator without groups leaves an intact backup that may be that of a lost cluster.
+ * From level 4 on it writes an empty one otherwise, so that absence means loss.
  * A backup that cannot be read is replaced after a barrier. */
 static void update_object(struct shard_backup *b)
 {
@@ -136,7 +142,7 @@ static void update_object(struct shard_backup *b)
     b->wanted_ms = safe_ms;
     size_t deleted_max =
         cluster_feature_level(u->opts->cluster) >= FEATURE_LEVEL_5 ? DELETED_OFFSETS_MAX : 0;
-    if (!b->has_had_groups && b->object.stored != NULL)
+    if (!b->has_had_groups && b->object.stored != NULL && may_follow_lost_cluster(u))
         backup_object_set(&b->object, buf_ref(b->object.stored));
     else if (b->has_had_groups || has_level_4(u))
         backup_object_set(&b->object, backup_table_encode(&b->table, wall_ms, deleted_max));

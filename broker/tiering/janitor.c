@@ -32,6 +32,7 @@ enum task { TASK_MARK, TASK_MARK_HOLE, TASK_LIST, TASK_DELETE, TASKS };
 struct garbage {
     struct remote_key key;
     uint64_t since_ms;
+    bool is_urgent;
 };
 
 struct listing {
@@ -259,13 +260,25 @@ static void mark_hole(struct janitor *j)
 void janitor_discard(struct janitor *j, const struct remote_key *key)
 {
     if (j->garbage.n - j->garbage_first >= GARBAGE_MAX) return;
-    ARRAY_APPEND(&j->garbage, (struct garbage){ *key, now_ms(j) });
+    ARRAY_APPEND(&j->garbage, (struct garbage){ *key, .since_ms = now_ms(j) });
     janitor_wake(j);
+}
+
+static void discard_at_once(struct janitor *j, const struct remote_key *key)
+{
+    const struct garbage urgent = { *key, .is_urgent = true };
+    size_t waiting = j->garbage.n - j->garbage_first;
+    ASSERT(!bucket_request_is_running(&j->request));
+    ARRAY_APPEND(&j->garbage, urgent);
+    struct garbage *first = &j->garbage.at[j->garbage_first];
+    memmove(first + 1, first, waiting * sizeof *first);
+    *first = urgent;
 }
 
 static uint64_t deletion_due_ms(const struct janitor *j)
 {
     if (j->garbage_first == j->garbage.n) return NEVER;
+    if (j->garbage.at[j->garbage_first].is_urgent) return 0;
     uint64_t since_ms = j->garbage.at[j->garbage_first].since_ms;
     bool is_covered = (is_marker_current(j) && !barrier_is_waiting(&j->log_start)) ||
                       (j->marked.generation != 0 && j->covered_ms > (int64_t)since_ms);
@@ -336,7 +349,8 @@ static bool is_object_garbage(struct janitor *j, const struct remote_object *key
 static bool hides_chain(const struct object_chain *chain, const struct remote_marker *marker)
 {
     size_t i = chain_find(chain, marker->first_offset);
-    return i < chain->objects.n && chain->objects.at[i].generation < marker->generation;
+    return i < chain->objects.n && chain->objects.at[i].generation < marker->generation &&
+           marker->generation < chain->generation;
 }
 
 static bool is_marker_garbage(struct janitor *j, const struct remote_marker *marker)
@@ -399,8 +413,14 @@ static void discard_orphans(struct janitor *j)
         if (again_ms < j->listing_due_ms) j->listing_due_ms = again_ms;
         return;
     }
-    for (size_t i = 0; i < l->orphans.n; i++)
-        if (!overlaps_damage(j->tp, &l->orphans.at[i])) janitor_discard(j, &l->orphans.at[i]);
+    for (size_t i = 0; i < l->orphans.n; i++) {
+        const struct remote_key *key = &l->orphans.at[i];
+        if (overlaps_damage(j->tp, key)) continue;
+        if (key->kind == REMOTE_KEY_MARKER && hides_chain(&j->tp->manifest.chain, &key->marker))
+            discard_at_once(j, key);
+        else
+            janitor_discard(j, key);
+    }
 }
 
 static void free_listing(struct janitor *j)

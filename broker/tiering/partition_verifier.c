@@ -219,12 +219,41 @@ static void found_gap(struct partition_verifier *v)
     }
 }
 
+/* The first object of the chain whose offsets the manifest has in another generation, or NULL. */
+static const struct remote_object *find_abandoned(const struct partition_verifier *v)
+{
+    const struct object_chain *known = &v->tp->manifest.chain;
+    for (size_t i = 0; i < v->chain.objects.n; i++) {
+        const struct remote_object *o = &v->chain.objects.at[i];
+        size_t k = chain_find(known, o->first_offset);
+        if (k < known->objects.n && known->objects.at[k].generation < o->generation &&
+            o->generation < known->generation)
+            return o;
+    }
+    return NULL;
+}
+
+static void found_abandoned(struct partition_verifier *v, const struct remote_object *o)
+{
+    struct err text;
+    janitor_list_soon(v->tp->janitor);
+    err_set(&text,
+            "from offset %" PRIu64
+            " on, a restore would use uploads that a recovery has abandoned; "
+            "the leader corrects that once all replicas are in sync and no object is missing",
+            o->first_offset);
+    finish(v, o->first_offset, text.text);
+}
+
 static void compare_with_manifest(struct partition_verifier *v)
 {
     v->chain = restore_chain_choose(&v->listing);
     const struct remote_object *resized = find_resized(v);
+    const struct remote_object *abandoned = find_abandoned(v);
     if (resized != NULL) {
         found_damage(v, (struct damaged_object){ *resized, .offset = resized->first_offset });
+    } else if (abandoned != NULL) {
+        found_abandoned(v, abandoned);
     } else if (v->chain.end_offset < v->expected_end_offset) {
         found_gap(v);
     } else {

@@ -90,7 +90,7 @@ static void tell_janitor(struct janitor *j, const struct tiering_entry *e)
     else if (e->kind != TIERING_ENTRY_LOCAL_START)
         janitor_on_chain_changed(j, 0);
     /* The earlier listing could not judge the orphans, and the damage that it found is forgotten. */
-    if (e->kind == TIERING_ENTRY_RECOVER && e->recover.has_lost_uploads) janitor_list_soon(j);
+    if (e->kind == TIERING_ENTRY_RECOVER) janitor_list_soon(j);
     janitor_wake(j);
 }
 

@@ -17,6 +17,7 @@
 #include "common/base/hash_table.h"
 #include "common/remote/bucket_node.h"
 #include "common/remote/remote_key.h"
+#include "controller/remote/stale_markers.h"
 #include "controller/state/remote_purges.h"
 #include "controller/state/restore_state.h"
 
@@ -49,6 +50,7 @@ struct remote_purger {
     struct remote_purge_row row;
     struct err error;
     struct grace *graces;
+    struct stale_markers stale_markers;
 
     /* The running purge. */
     char prefix[UUID_TEXT_SIZE + 1], marker[BUCKET_KEY_SIZE];
@@ -287,6 +289,7 @@ void remote_purger_lead(struct remote_purger *p)
 {
     if (p == NULL) return;
     p->is_leading = true;
+    stale_markers_start(&p->stale_markers);
     remote_purger_poke(p);
 }
 
@@ -294,6 +297,7 @@ void remote_purger_follow(struct remote_purger *p)
 {
     if (p == NULL) return;
     end_purge(p);
+    stale_markers_stop(&p->stale_markers);
     env_timer_stop(p->opts.env, &p->timer);
     p->is_leading = p->has_row = p->has_failed = false;
     struct grace *next = p->graces;
@@ -314,6 +318,7 @@ struct remote_purger *remote_purger_new(const struct remote_purger_opts *opts)
     struct remote_purger *p = calloc(1, sizeof *p);
     ASSERT(p != NULL);
     p->opts = *opts;
+    p->stale_markers.opts = &p->opts;
     p->request.retry_ms = REQUEST_RETRY_MS;
     for (size_t i = 0; i < DELETES_MAX; i++)
         p->deleters[i] = (struct deleter){ { .cb = on_deleted, .retry_ms = REQUEST_RETRY_MS }, p };
@@ -325,6 +330,7 @@ void remote_purger_free(struct remote_purger *p)
 {
     if (p == NULL) return;
     ASSERT(!p->is_leading);
+    stale_markers_close(&p->stale_markers);
     arena_close(&p->page);
     free(p);
 }

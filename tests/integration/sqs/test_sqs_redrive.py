@@ -216,7 +216,7 @@ def test_a_replay_copies_a_record_of_a_client_only_to_a_named_topic(cluster, sqs
     fail(sqs, "claimed", "claimed-dead", "real")
     eventually("the original is gone", lambda: not cluster.flotilla("consume", "claimed"), 60, 0.3)
     letter = cluster.flotilla("consume", "claimed-dead", "-o", "json")
-    cluster.flotilla("produce", "claimed-dead", "--format", "json", stdin=letter)
+    cluster.flotilla("produce", "claimed-dead", "--input", "json", stdin=letter)
     done = cluster.run("dlq", "replay", "claimed")
     assert done.returncode == 1 and "--to" in done.stderr
     assert counts(sqs, "claimed") == (0, 0, 0)

@@ -5,6 +5,7 @@
  * 3. A later restore from the bucket returns the new records, and none that they have replaced. */
 #include "tests/lib/c/test.h"
 
+#include "tests/sim/cluster/mirror_offsets.h"
 #include "tests/sim/cluster/restore_story.h"
 #include "tests/sim/cluster/sim_operator.h"
 
@@ -151,6 +152,11 @@ TEST(expired_local_records_stay_until_their_merged_object_is_uploaded_again)
     expect_restore_after_an_upload(1);
 }
 
+static enum sim_bucket_fault reject_deletions(void *arg, const struct sim_bucket_request *r)
+{
+    return r->verb == BUCKET_DELETE ? SIM_BUCKET_FAIL : SIM_BUCKET_NO_FAULT;
+}
+
 /* The first return leaves a generation that begins within the newer snapshots' objects. */
 TEST(a_second_return_to_newer_snapshots_is_what_the_bucket_restores)
 {
@@ -172,7 +178,32 @@ TEST(a_second_return_to_newer_snapshots_is_what_the_bucket_restores)
         flotilla_run(HERE->f, CLEANUP_MS);
         if (round == 0) upload_objects("events", 5);
     }
+    struct sim_operator op = { HERE->f, .admin = HERE->admin };
+    intercept(reject_deletions, NULL);
     upload_objects("events", 1);
-    restart(BROKER(flotilla_partition_leader(HERE->f, "events", 0)));
+    assert_int_equal(operator_runs(&op, "remote verify"), 1);
+    intercept(NULL, NULL);
+    EVENTUALLY(operator_runs(&op, "remote verify") == 0);
     expect_restore_after_an_upload(4);
+}
+
+TEST(a_restore_repeats_no_deletion_and_no_commit_that_the_snapshots_have_undone)
+{
+    restore_story_begin(1, 1, BROKERS);
+    create_tiered("events", "delete");
+    create_tiered("deleted", "delete");
+    upload_objects("events", 1);
+    mirror_offsets_commit(HERE, "early", "events", 0, 5);
+    upload_objects("deleted", 1);
+    take_snapshots(0, NODES);
+    upload_objects("events", 1);
+    mirror_offsets_commit(HERE, "late", "events", 0, 20);
+    assert_int_equal(kafka_delete_topic(HERE->client, "deleted", PATIENCE_MS, NULL), 0);
+    flotilla_run(HERE->f, CLEANUP_MS);
+    restore_snapshots();
+    start_all(HERE);
+    expect_restore_after_an_upload(1);
+    assert_int_equal(mirror_offsets_read(HERE, "early", "events", 0), 5);
+    assert_int_equal(mirror_offsets_read(HERE, "late", "events", 0), -1);
+    assert_string_equal(readable(HERE, "deleted"), up_to(1));
 }
