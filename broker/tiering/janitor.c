@@ -27,7 +27,7 @@ enum {
 
 #define NEVER UINT64_MAX
 
-enum task { TASK_MARK, TASK_MARK_HOLE, TASK_LIST, TASK_DELETE, TASKS };
+enum task { TASK_MARK, TASK_MARK_EARLIER, TASK_MARK_HOLE, TASK_LIST, TASK_DELETE, TASKS };
 
 struct garbage {
     struct remote_key key;
@@ -37,8 +37,10 @@ struct garbage {
 
 struct listing {
     char after[BUCKET_KEY_SIZE];
+    uint64_t generation;      /* of the chain when it began */
     uint64_t checked_offset;  /* the objects below it were found, or have been reported */
     uint64_t changed_offset;  /* the chain has changed from here on since the listing began */
+    uint64_t marked_offset;   /* the generations of the objects below it have markers */
     uint64_t kept_generation; /* of the last object that stays */
     ARRAY_OF(struct remote_key) orphans;
     bool has_marker, has_own_keys, has_lost_uploads;
@@ -53,6 +55,7 @@ struct janitor {
     struct bucket_request request;
     struct failure failures[TASKS];
     struct remote_marker marked, marking; /* generation 0: none */
+    struct remote_marker missing;         /* of an earlier generation of the chain; likewise */
     uint64_t marked_ms, marking_ms;       /* when they were sent */
     int64_t covered_ms, covering_ms;      /* the partition still had their log start then */
     struct barrier log_start;
@@ -92,6 +95,7 @@ static bool end_request(struct janitor *j, enum task task, const struct bucket_r
 {
     static const char *const failures[TASKS] = {
         [TASK_MARK] = "cannot write the start marker",
+        [TASK_MARK_EARLIER] = "cannot replace a missing start marker",
         [TASK_MARK_HOLE] = "cannot record the offsets that a restore left out",
         [TASK_LIST] = "cannot list the objects",
         [TASK_DELETE] = "cannot delete an object"
@@ -196,9 +200,18 @@ uint64_t janitor_unmarked_ms(const struct janitor *j)
     return j->unmarked_since_ms != 0 ? now_ms(j) - j->unmarked_since_ms : 0;
 }
 
+static bool has_objects_of(const struct object_chain *chain, uint64_t generation)
+{
+    for (size_t i = 0; i < chain->objects.n; i++)
+        if (chain->objects.at[i].generation == generation) return true;
+    return false;
+}
+
+/* After a recovery, only a listing tells whether the earlier generation still needs its marker. */
 static void discard_marker(struct janitor *j)
 {
-    if (j->marked.generation != 0)
+    const struct manifest *m = &j->tp->manifest;
+    if (j->marked.generation >= m->fences[m->fences_n - 1].generation)
         janitor_discard(j, &(struct remote_key){ .kind = REMOTE_KEY_MARKER, .marker = j->marked });
     j->marked.generation = 0;
 }
@@ -223,6 +236,22 @@ static void write_marker(struct janitor *j)
         remote_key_text(tiered_id(j->tp),
                         &(struct remote_key){ .kind = REMOTE_KEY_MARKER, .marker = j->marking });
     j->request.cb = on_marked;
+    bucket_put(j->tp->service->opts.bucket, &j->request,
+               &(struct bucket_put){ .key = key.text, .is_marker = true });
+}
+
+static void on_earlier_marked(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct janitor *j = CONTAINER_OF(request, struct janitor, request);
+    if (end_request(j, TASK_MARK_EARLIER, result)) j->missing.generation = 0;
+}
+
+static void mark_earlier(struct janitor *j)
+{
+    struct remote_key_text key =
+        remote_key_text(tiered_id(j->tp),
+                        &(struct remote_key){ .kind = REMOTE_KEY_MARKER, .marker = j->missing });
+    j->request.cb = on_earlier_marked;
     bucket_put(j->tp->service->opts.bucket, &j->request,
                &(struct bucket_put){ .key = key.text, .is_marker = true });
 }
@@ -361,6 +390,10 @@ static bool is_marker_garbage(struct janitor *j, const struct remote_marker *mar
         j->listing->has_marker |= marker->log_start_offset == j->marked.log_start_offset;
         return is_marked && marker->log_start_offset < j->marked.log_start_offset;
     }
+    for (size_t i = chain_find(&m->chain, j->listing->marked_offset);
+         i < m->chain.objects.n && m->chain.objects.at[i].generation == marker->generation; i++)
+        j->listing->marked_offset = chain_object_end(&m->chain, i);
+    if (has_objects_of(&m->chain, marker->generation)) return false;
     return marker->generation <= m->newest_generation &&
            marker->generation != m->rebuild.generation &&
            (marker->generation != j->listing->kept_generation || hides_chain(&m->chain, marker));
@@ -423,6 +456,16 @@ static void discard_orphans(struct janitor *j)
     }
 }
 
+/* A purge can have removed it after the snapshot from which this leader runs. */
+static void note_missing_marker(struct janitor *j)
+{
+    const struct object_chain *chain = &j->tp->manifest.chain;
+    size_t i = chain_find(chain, j->listing->marked_offset);
+    if (i == chain->objects.n || chain->objects.at[i].generation >= j->listing->generation) return;
+    j->missing = (struct remote_marker){ .generation = chain->objects.at[i].generation,
+                                         .first_offset = chain->objects.at[i].first_offset };
+}
+
 static void free_listing(struct janitor *j)
 {
     if (j->listing != NULL) ARRAY_FREE(&j->listing->orphans);
@@ -434,6 +477,7 @@ static void end_listing(struct janitor *j)
 {
     const struct manifest *m = &j->tp->manifest;
     report_missing_before(j, m->chain.objects.n);
+    note_missing_marker(j);
     discard_orphans(j);
     j->has_listed = true;
     tiering_leader_wake(j->tp->leader);
@@ -464,6 +508,7 @@ static void list_page(struct janitor *j)
         j->listing = calloc(1, sizeof *j->listing);
         ASSERT(j->listing != NULL);
         j->listing->changed_offset = UINT64_MAX;
+        j->listing->generation = j->tp->manifest.chain.generation;
         j->listing_due_ms = now_ms(j) + (uint64_t)config_of(j)->list_every_ms;
         j->has_listing_turn = false;
     }
@@ -537,6 +582,7 @@ static enum task due_task(struct janitor *j)
 {
     if (j->tp->manifest.chain.generation == 0) discard_marker(j);
     uint64_t due_ms[TASKS] = { [TASK_MARK] = marker_due_ms(j),
+                               [TASK_MARK_EARLIER] = j->missing.generation != 0 ? 0 : NEVER,
                                [TASK_MARK_HOLE] = next_unmarked_hole(j) != NULL ? 0 : NEVER,
                                [TASK_LIST] = listing_due_ms(j),
                                [TASK_DELETE] = deletion_due_ms(j) };
@@ -582,6 +628,8 @@ static void advance(struct janitor *j)
     leave_queue(j);
     if (task == TASK_MARK)
         write_marker(j);
+    else if (task == TASK_MARK_EARLIER)
+        mark_earlier(j);
     else if (task == TASK_MARK_HOLE)
         mark_hole(j);
     else if (task == TASK_LIST)

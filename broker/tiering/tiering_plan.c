@@ -300,9 +300,9 @@ static struct tiering_step plan_local_start(const struct tiering_view *v)
     struct small_run run = find_small_run(v);
     if (run.n > 1 && offset > run.first_offset && !v->is_disk_low && may_upload_now(v))
         return merge(v, run, m->chain.end_offset);
-    /* If this leader runs from a snapshot, a later merge may have deleted the small objects. */
-    if (run.n > 0 && offset > run.first_offset && v->awaits_listing && !v->is_disk_low &&
-        m->chain.objects.at[m->chain.objects.n - run.n].term != v->term)
+    /* If this leader runs from a snapshot, a later merge or purge may have deleted its objects. */
+    size_t i = chain_find(&m->chain, local_start_offset(v));
+    if (v->awaits_listing && !v->is_disk_low && m->chain.objects.at[i].term != v->term)
         return nothing;
     return propose(
         (struct tiering_entry){ .kind = TIERING_ENTRY_LOCAL_START, .local_start.offset = offset });

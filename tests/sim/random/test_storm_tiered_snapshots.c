@@ -68,6 +68,8 @@ static void expect_restore_after_an_upload(int objects)
     upload_objects("events", 1);
     flotilla_run(HERE->f, CLEANUP_MS);
     assert_string_equal(readable(HERE, "events"), up_to(objects + 1));
+    struct sim_operator op = { HERE->f, .admin = HERE->admin };
+    assert_int_equal(operator_runs(&op, "remote verify"), 0);
     lose_all_disks();
     restore(HERE, REQUEST(START));
     assert_string_equal(readable(HERE, "events"), up_to(objects + 1));
@@ -107,23 +109,47 @@ TEST(a_reused_term_with_other_offsets_gets_the_remedy_for_diverged_logs)
     start_older_snapshots_first(NULL, 13);
 }
 
+static void remove_markers(const char *prefix)
+{
+    const struct sim_object *objects;
+    for (size_t i = sim_bucket_objects(bucket, prefix, NULL); i-- > 0;) {
+        sim_bucket_objects(bucket, prefix, &objects);
+        if (strstr(objects[i].key, "/start-") != NULL)
+            sim_bucket_remove(bucket, arena_text(&arena, slice_of_text(objects[i].key)));
+    }
+}
+
+static enum sim_bucket_fault reject_markers(void *arg, const struct sim_bucket_request *r)
+{
+    return r->verb == BUCKET_PUT && strstr(r->key, "/start-") != NULL ? SIM_BUCKET_FAIL
+                                                                      : SIM_BUCKET_NO_FAULT;
+}
+
 static void return_to_one_moment(void *arg, uint64_t seed)
 {
     restore_story_begin(seed, 1, BROKERS);
     int kept = 1 + (int)draw(3);
     create_tiered("events", "delete");
+    if (seed % 2 == 0) { /* the objects of the snapshots' generation stay in use */
+        set("segment.ms", "1000");
+        set("local.retention.ms", "1");
+    }
     upload_objects("events", kept);
     take_snapshots(0, NODES);
     for (uint64_t n = draw(3); n > 0; n--) restart(BROKER(1 + (int)draw(BROKERS)));
     upload_objects("events", 3);
-    const char *lost = key_of("events", 10 * (kept + 1));
+    flotilla_run(HERE->f, 10000); /* for the merges and their deletions */
+    const char *lost = key_of("events", 10 * kept), *prefix = prefix_of("events");
     restore_snapshots();
+    if (seed % 4 == 0) remove_markers(prefix);
     for (int n = 1; n <= BROKERS; n++) flotilla_start(HERE->f, BROKER(n));
+    if (seed % 4 == 0) intercept(reject_markers, NULL); /* until the next generation begins */
     flotilla_run(HERE->f, draw(CLEANUP_MS));
-    if (seed % 3 == 0)
+    if (seed % 4 == 0 || seed % 4 == 3)
         follow_manual();
     else
         start_all(HERE);
+    intercept(NULL, NULL);
     flotilla_run(HERE->f, CLEANUP_MS);
     expect_restore_after_an_upload(kept);
     assert_non_null(sim_bucket_find(bucket, lost));
@@ -132,7 +158,7 @@ static void return_to_one_moment(void *arg, uint64_t seed)
 
 TEST(uploads_after_all_snapshots_stay_but_hide_no_new_record)
 {
-    sim_for_seeds(1, 3, return_to_one_moment, NULL);
+    sim_for_seeds(1, 4, return_to_one_moment, NULL);
 }
 
 TEST(expired_local_records_stay_until_their_merged_object_is_uploaded_again)
