@@ -119,12 +119,6 @@ static void remove_markers(const char *prefix)
     }
 }
 
-static enum sim_bucket_fault reject_markers(void *arg, const struct sim_bucket_request *r)
-{
-    return r->verb == BUCKET_PUT && strstr(r->key, "/start-") != NULL ? SIM_BUCKET_FAIL
-                                                                      : SIM_BUCKET_NO_FAULT;
-}
-
 static void return_to_one_moment(void *arg, uint64_t seed)
 {
     restore_story_begin(seed, 1, BROKERS);
@@ -141,16 +135,17 @@ static void return_to_one_moment(void *arg, uint64_t seed)
     flotilla_run(HERE->f, 10000); /* for the merges and their deletions */
     const char *lost = key_of("events", 10 * kept), *prefix = prefix_of("events");
     restore_snapshots();
-    if (seed % 4 == 0) remove_markers(prefix);
     for (int n = 1; n <= BROKERS; n++) flotilla_start(HERE->f, BROKER(n));
-    if (seed % 4 == 0) intercept(reject_markers, NULL); /* until the next generation begins */
     flotilla_run(HERE->f, draw(CLEANUP_MS));
     if (seed % 4 == 0 || seed % 4 == 3)
         follow_manual();
     else
         start_all(HERE);
-    intercept(NULL, NULL);
     flotilla_run(HERE->f, CLEANUP_MS);
+    if (seed % 4 == 0) {
+        remove_markers(prefix);
+        restart(BROKER(flotilla_partition_leader(HERE->f, "events", 0)));
+    }
     expect_restore_after_an_upload(kept);
     assert_non_null(sim_bucket_find(bucket, lost));
     restore_story_end(NULL);
