@@ -468,6 +468,23 @@ TEST(a_reader_without_commits_is_stuck_once_it_leaves_at_its_poll_timeout)
     arena_close(&w.arena);
 }
 
+TEST(a_reader_at_an_open_transaction_is_blocked)
+{
+    struct world w;
+    open_world(&w, *state);
+    find_coordinator(w.s, 1, "p");
+    struct producer p = uninitialized(w.s, "p", KIP890);
+    p.timeout_ms = 600000;
+    assert_int_equal(init(&p, 5), KAFKA_NONE);
+    send_record(&p, 0, "value");
+    for (int i = 0; i < 16; i++) {
+        commit_at(&w, MARKER, 0);
+        flotilla_run(w.s->f, TICK_MS);
+    }
+    assert_true(is_listed(w.s, "marker", FINDING_GROUP_BLOCKED_BY_TRANSACTION));
+    arena_close(&w.arena);
+}
+
 TEST(a_fault_is_called_unknown_while_its_partition_has_no_leader)
 {
     struct scene *s = *state;
