@@ -99,6 +99,9 @@ class Stage:
         self.poll_until(hung.assignment, hung)
         other = self.consumer(group, "idle", settings)
         self.poll_until(lambda: False, other)
+        # Closing a consumer with a pending revocation can deadlock the Python client.
+        eventually("the rebalance ends", lambda: hung.poll(0.1) or other.poll(0.1) or other.assignment(), 120)
+        eventually("both are assigned", lambda: hung.poll(0.1) or hung.assignment(), 120)
         self.keep_polling(hung, other)
 
     def crash_repeatedly(self, group, settings):
