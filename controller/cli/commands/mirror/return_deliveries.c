@@ -47,9 +47,12 @@ bool return_is_repeated(const struct int64_array *staged_ends, const struct reco
     struct reader headers = reader_of(record->headers);
     int32_t partition;
     uint64_t offset;
-    for (struct record_header h; record_header_next(&headers, &h);)
+    for (struct record_header h; record_header_next(&headers, &h);) {
+        /* This header comes first. The id after it is that of the job's earlier delivery. */
+        if (slice_equal_text(h.key, "__dlq.errors.redriven")) return false;
         if (slice_equal_text(h.key, HEADER_ID) && staged_id_parse(h.value, &partition, &offset))
             return (uint32_t)partition < staged_ends->n &&
                    offset < (uint64_t)staged_ends->at[partition];
+    }
     return false;
 }
