@@ -288,7 +288,10 @@ static void purge(struct queue_call *c, const struct target *t, struct share_del
         c->purge_end_offset = (int64_t)t->facts.high_watermark;
         const char *detail =
             arena_printf(&c->request->arena, "purge %s-%d", t->topic->name, c->q.partition);
-        request_audit_change(c->request, ACL_RESOURCE_GROUP, group_of(c, t), detail, KAFKA_NONE);
+        request_audit_resource(c->request,
+                               (struct acl_resource){ ACL_RESOURCE_GROUP, group_of(c, t) },
+                               (struct audit_event){ .detail = detail,
+                                                     .topic = slice_of_text(t->topic->name) });
     }
     proceed(c, t, d, share_queue_purge(d, c->purge_end_offset));
 }
