@@ -91,6 +91,24 @@ static void advance(struct forward_sender *s, uint32_t next)
     build(s);
 }
 
+/* No user can take over a redrive, or a dead-letter topic that its group no longer names. */
+static bool must_abandon(struct forward_sender *s, const struct forward_source *source,
+                         uint64_t *version)
+{
+    const struct forward_intent *intent = &s->open->intent;
+    const struct cluster *cluster = s->forwarder->opts.cluster;
+    if (source->target_id_of == NULL) return false;
+    struct uuid target_id = source->target_id_of(intent->context, version);
+    if (uuid_is_zero(target_id)) return false;
+    if (cluster_topic_by_id(cluster, target_id) == NULL) return true;
+    if (!source->is_redrive) {
+        const struct group_config *c =
+            cluster_group_config(cluster, source->group_of(intent->context));
+        if (slice_equal_text(intent->target, c->dead_letter_topic)) return false;
+    }
+    return !forward_access_allows(s->forwarder, s->partition, intent);
+}
+
 /* NULL after a pause was started, or the sender has ended. */
 static const struct cluster_topic *find_target(struct forward_sender *s)
 {
@@ -100,11 +118,8 @@ static const struct cluster_topic *find_target(struct forward_sender *s)
     const struct cluster_topic *t =
         forward_target_find(s->forwarder, source, intent->target, &wait);
     const struct cluster *cluster = s->forwarder->opts.cluster;
-    uint64_t version;
-    /* No user can take a redrive over, so waiting for its owner would block all later ones. */
-    if (source->target_id_of != NULL &&
-        (cluster_topic_by_id(cluster, source->target_id_of(intent->context, &version)) == NULL ||
-         !forward_access_allows(s->forwarder, s->partition, intent))) {
+    uint64_t version = 0;
+    if (must_abandon(s, source, &version)) {
         if (cluster_is_incomplete(cluster) || cluster_version(cluster) < version) {
             pause_after(s, FORWARD_WAIT_TARGET_MISSING);
         } else {

@@ -10,8 +10,9 @@
  * A new leader repeats step 3 for every open intent. Each item has a sequence number, by which the
  * target discards what it already has. A partition has at most one open intent per target topic.
  *
- * The intent of a redrive is bound to its target's id. If that topic is deleted, or the owner loses
- * a permission, step 4 abandons the intent, and every replica calls the source's `undo`.
+ * From feature level 6, dead letters and redrives are bound to their target's id. If that topic is
+ * deleted, or a denied path cannot get another owner, step 4 abandons the intent, and every replica calls
+ * the source's `undo`.
  *
  * Owned by struct broker and used only on the event loop. */
 #ifndef FLOTILLA_BROKER_FORWARDING_FORWARDER_H
@@ -87,9 +88,9 @@ struct forward_source {
     struct slice (*owner_of)(struct slice context);
     /* Optional. An extension with two kinds of intents returns the source of this one. */
     const struct forward_source *(*variant_of)(struct slice context);
-    /* Only for redrives: the target's id, and a metadata version that has that topic. */
+    /* Optional: the target's id or zero, and a metadata version that has that topic. */
     struct uuid (*target_id_of)(struct slice context, uint64_t *metadata_version);
-    /* Only for redrives. Instead of `done`, on every replica and deterministic. */
+    /* For such intents. Instead of `done`, on every replica and deterministic. */
     void (*undo)(void *state, const struct forward_intent *intent);
     /* Retention keeps the originals until their intent is closed. Queue retention always does. */
     bool pins_log;

@@ -27,7 +27,8 @@ enum { FINISHES_AT_CLOSE = 1 }; /* a version of the context */
 static enum status decode_context(struct slice context, struct share_dead_letters *out)
 {
     struct reader r = reader_of(context);
-    share_dead_letters_decode(&r, 0, NULL, out);
+    share_dead_letters_decode(
+        &r, context.n > 0 && context.at[0] == FINISHES_AT_CLOSE ? FINISHES_AT_CLOSE : 0, NULL, out);
     return out->version <= FINISHES_AT_CLOSE ? reader_done(&r) : STATUS_MALFORMED;
 }
 
@@ -85,13 +86,15 @@ static struct buf *encode_context(const struct share_delivery *d, const struct g
     context.version = finishes_at_close(d) ? FINISHES_AT_CLOSE : 0;
     context.group_id = d->state->group_id;
     context.generation = d->state->generation;
+    context.target_id = topic_named(d, config->dead_letter_topic)->topic_id;
+    context.metadata_version = cluster_version(d->owner->service->opts.cluster);
     context.is_copied =
         config->copies_dead_letters || is_queue(topic_named(d, config->dead_letter_topic));
     /* The intent must stay a full copy if queue retention is turned off before it is sent. */
     context.is_copied |= partition_spec(d->owner->partition)->config.has_queue_retention;
     struct writer w;
     writer_init(&w, NULL);
-    share_dead_letters_encode(&w, 0, &context);
+    share_dead_letters_encode(&w, context.version, &context);
     return writer_finish_buf(&w);
 }
 
@@ -233,6 +236,28 @@ static void done(void *state, const struct forward_intent *intent)
         share_moves_finish(state, group_id, generation, intent);
 }
 
+/* The records are still failed, and follow the group's present settings. */
+static void undo(void *state, const struct forward_intent *intent)
+{
+    struct slice group_id;
+    int64_t generation;
+    if (!share_dead_letters_mover(intent->context, &group_id, &generation)) return;
+    struct share_delivery *d = share_partition_delivery(state, group_id);
+    for (uint32_t i = 0; d != NULL && d->state->generation == generation && i < intent->n; i++) {
+        struct share_record *r = share_window_find(&d->window, (int64_t)intent->items[i].offset);
+        if (r != NULL) share_window_unmark_moving(&d->window, r);
+    }
+}
+
+static struct uuid target_id_of(struct slice encoded, uint64_t *metadata_version)
+{
+    struct share_dead_letters context;
+    enum status s = decode_context(encoded, &context);
+    ASSERT(s == STATUS_OK);
+    *metadata_version = context.metadata_version;
+    return context.target_id;
+}
+
 uint64_t share_first_unwritten_dead_letter(const struct share_delivery *d)
 {
     const struct partition *p = d->owner->partition;
@@ -265,6 +290,8 @@ static const struct forward_source *variant_of(struct slice context)
 const struct forward_source share_dead_letter_source = {
     .take = take,
     .done = done,
+    .undo = undo,
+    .target_id_of = target_id_of,
     .is_withdrawn = share_moves_is_withdrawn,
     .compose = compose,
     .on_ready = on_ready,

@@ -261,10 +261,7 @@ void share_window_insert(struct share_window *w, const int64_t *offsets, size_t 
 void share_window_move(struct share_window *w, struct share_record *r, enum share_phase phase)
 {
     ASSERT((next_phases[r->phase] & (1U << phase)) != 0);
-    if (r->is_moving) {
-        r->is_moving = false;
-        w->moving_n--;
-    }
+    share_window_unmark_moving(w, r);
     uncount(w, r);
     r->phase = phase;
     count(w, r);
@@ -279,6 +276,12 @@ void share_window_mark_moving(struct share_window *w, struct share_record *r)
     r->is_moving = true;
     w->moving_n++;
     ASSERT(w->moving_n <= w->counts[SHARE_ARCHIVING]);
+}
+
+void share_window_unmark_moving(struct share_window *w, struct share_record *r)
+{
+    if (r->is_moving) w->moving_n--;
+    r->is_moving = false;
 }
 
 void share_window_tidy(struct share_window *w)

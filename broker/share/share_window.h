@@ -129,6 +129,7 @@ void share_window_insert(struct share_window *w, const int64_t *offsets, size_t 
 void share_window_move(struct share_window *w, struct share_record *r, enum share_phase phase);
 /* The mark ends when the record leaves the phase ARCHIVING. */
 void share_window_mark_moving(struct share_window *w, struct share_record *r);
+void share_window_unmark_moving(struct share_window *w, struct share_record *r);
 /* Drops the rows of finished records once they are the majority. */
 void share_window_tidy(struct share_window *w);
 

@@ -117,6 +117,21 @@ TEST(a_failed_job_is_unfinished_until_its_dead_letter_commits_and_is_written_onc
     assert_pending(s, "");
 }
 
+TEST(a_dead_letter_whose_target_is_deleted_follows_the_next_policy_and_not_the_name)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    stall_a_dead_letter(s, &a);
+    RUN("group config g --dead-letters dlq.other");
+    RUN("topic config dlq.other --set " TOPIC_QUEUE_RETENTION "=true");
+    RUN("topic delete dlq.t --yes");
+    RUN("topic create dlq.t --partitions 1 --wait --config " TOPIC_QUEUE_RETENTION "=true "
+        "--config errors.deadletterqueue.group.enable=true");
+    assert_values(s, "dlq.t", "");
+    assert_values(s, "dlq.other", "b");
+    assert_pending(s, "");
+}
+
 TEST(a_failed_job_that_is_trimmed_gets_no_empty_dead_letter)
 {
     struct scene *s = *state;
