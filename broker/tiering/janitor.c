@@ -68,7 +68,8 @@ struct janitor {
     uint64_t job_serial, job_start_offset;              /* of the newest upload job */
     struct listing *listing;                            /* NULL unless one is running */
     uint64_t listing_due_ms;
-    bool has_listing_turn, has_listed;
+    uint64_t listed_generation; /* of the last complete listing */
+    bool has_listing_turn;
 };
 
 static void advance(struct janitor *j);
@@ -479,7 +480,7 @@ static void end_listing(struct janitor *j)
     report_missing_before(j, m->chain.objects.n);
     note_missing_marker(j);
     discard_orphans(j);
-    j->has_listed = true;
+    j->listed_generation = j->listing->generation;
     tiering_leader_wake(j->tp->leader);
     if (!j->listing->has_marker && j->marked.generation == m->chain.generation)
         j->marked.generation = 0;
@@ -540,9 +541,10 @@ void janitor_on_chain_changed(struct janitor *j, uint64_t offset)
         j->listing_due_ms = now_ms(j) + (uint64_t)config_of(j)->list_every_ms;
 }
 
+/* A recovery begins a generation, and forgets the damage that earlier listings have found. */
 bool janitor_has_listed(const struct janitor *j)
 {
-    return j->has_listed;
+    return j->listed_generation == j->tp->manifest.chain.generation;
 }
 
 void janitor_list_soon(struct janitor *j)

@@ -1,6 +1,7 @@
 #include "broker/tiering/tiering_plan.h"
 
 #include "broker/partition/retention.h"
+#include "common/raft/host.h"
 
 /* The small objects at the chain's end that one object may still replace. */
 struct small_run {
@@ -189,7 +190,9 @@ static bool is_rebuild_due(const struct tiering_view *v)
 static struct tiering_step plan_new_generation(const struct tiering_view *v)
 {
     const struct manifest *m = v->manifest;
-    if (m->rebuild.generation != 0 || (v->high_watermark == 0 && !v->was_restored)) return nothing;
+    bool may_have_lost_uploads = v->was_restored || v->term > REFOUND_TERMS_MISSED_MAX;
+    if (m->rebuild.generation != 0 || (v->high_watermark == 0 && !may_have_lost_uploads))
+        return nothing;
     bool is_log_as_written = !v->config->is_compacted && v->clean_offset <= v->log_start_offset;
     if (m->chain.generation == 0 && is_log_as_written)
         return propose((struct tiering_entry){

@@ -228,3 +228,39 @@ TEST(a_restore_repeats_no_deletion_and_no_commit_that_the_snapshots_have_undone)
     assert_int_equal(mirror_offsets_read(HERE, "late", "events", 0), -1);
     assert_string_equal(readable(HERE, "deleted"), up_to(1));
 }
+
+TEST(a_partition_that_was_empty_in_the_snapshots_is_restored_empty)
+{
+    restore_story_begin(1, 1, BROKERS);
+    create_tiered("events", "delete");
+    flotilla_run(HERE->f, 10000);
+    take_snapshots(0, NODES);
+    upload_objects("events", 1);
+    restore_snapshots();
+    for (int n = 1; n <= BROKERS; n++) flotilla_start(HERE->f, BROKER(n));
+    follow_manual();
+    flotilla_run(HERE->f, CLEANUP_MS);
+    lose_all_disks();
+    restore(HERE, REQUEST(START));
+    assert_string_equal(readable(HERE, "events"), "");
+}
+
+TEST(expired_local_records_undo_a_trim_after_the_snapshots)
+{
+    restore_story_begin(1, 1, BROKERS);
+    create_tiered("events", "delete");
+    set("segment.ms", "1000");
+    set("local.retention.ms", "140000");
+    set("retention.ms", "400000");
+    upload_objects("events", 1);
+    flotilla_run(HERE->f,
+                 110000); /* too far apart for a merge, so only a repair uploads it again */
+    upload_objects("events", 1);
+    take_snapshots(0, NODES);
+    EVENTUALLY(blocking_delete_records(HERE->client, "events", 0, 20) == 0);
+    flotilla_run(HERE->f, CLEANUP_MS);
+    restore_snapshots();
+    start_all(HERE);
+    flotilla_run(HERE->f, CLEANUP_MS);
+    expect_restore_after_an_upload(2);
+}
