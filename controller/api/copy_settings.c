@@ -163,6 +163,26 @@ static bool is_of_other_queue(const struct review *x, struct slice group)
                        : group_configs_has_queue(store_of(x), group);
 }
 
+/* A queue gets the messages of its staging topic without an owner, also those of an earlier queue. */
+static struct admin_outcome review_new_queue(const struct review *x)
+{
+    struct topic_row row;
+    struct slice queue = x->of->resource.name;
+    if (value_of(&x->changes, TOPIC_QUEUE_GROUP).n == 0 ||
+        value_of(&x->stored, TOPIC_QUEUE_GROUP).n > 0)
+        return admin_fine();
+    const char *staging = arena_printf(x->call->arena, "%.*s" SQS_STAGING_SUFFIX, (int)queue.n,
+                                       (const char *)queue.at);
+    if (staging == NULL) return admin_out_of_memory();
+    if (query_topic_by_name(store_of(x), x->call->arena, slice_of_text(staging), &row) ==
+            STATUS_NOT_FOUND ||
+        request_may_topic(x->call->request, ACL_OP_READ, slice_of_text(staging)))
+        return admin_fine();
+    return admin_fail(x->call, KAFKA_TOPIC_AUTHORIZATION_FAILED,
+                      "Setting " TOPIC_QUEUE_GROUP " needs the Read permission on topic '%s'.",
+                      staging);
+}
+
 static struct admin_outcome review_queue_group(const struct review *x)
 {
     struct slice group = value_of(&x->changes, TOPIC_QUEUE_GROUP);
@@ -191,7 +211,8 @@ struct admin_outcome copy_settings_authorize(struct admin_call *c, const struct 
         if (o.code != 0) return o;
     }
     *changes = x.changes;
-    return review_queue_group(&x);
+    struct admin_outcome o = review_new_queue(&x);
+    return o.code != 0 ? o : review_queue_group(&x);
 }
 
 const char *copy_settings_text(struct arena *arena, const struct config_entry_array *entries)

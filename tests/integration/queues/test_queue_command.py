@@ -87,6 +87,9 @@ def test_an_sqs_queue_and_a_share_group_of_one_name_stay_apart(cluster):
     cluster.flotilla("queue", "purge", "mail", "--share-group")
     wait_states(cluster, (0, 0, 0, 0, 0), "mail", "--share-group")
     wait_states(cluster, (1, 0, 0, 0, 0), "mail")
+    cluster.run("queue", "delete", "mail", "--sqs")
+    eventually("it is gone", lambda: "there is no queue" in cluster.run("queue", "delete", "mail", "--sqs").stderr)
+    assert cluster.ask("queue", "describe", "mail")["type"] == "share"
 
 
 @pytest.mark.parametrize(("words", "status", "cause"), [

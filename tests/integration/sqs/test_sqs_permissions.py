@@ -5,7 +5,8 @@ import json
 
 import pytest
 from cluster import eventually
-from confluent_kafka import KafkaError, Producer
+from confluent_kafka import KafkaError, KafkaException, Producer
+from confluent_kafka.admin import AdminClient, NewTopic
 from servers.secure_cluster import SecureCluster
 from servers.sqs_clients import attributes, bodies, counts, error_of, receive, redrive_policy, sqs_client, tags
 from servers.sqs_cluster import SqsCluster
@@ -301,3 +302,13 @@ def test_delays_outlive_the_queues_creator_and_dead_letters_wait_for_a_new_owner
     assert (producer.flush(120), errors) == (0, [KafkaError.TOPIC_AUTHORIZATION_FAILED])
     cluster.flotilla(*warning.partition("run: flotilla ")[2].splitlines()[0].split())
     assert not [path for path in cluster.ask("acl", "paths") if path["problem"]]
+
+
+def test_a_topic_inherits_the_delayed_messages_of_a_deleted_queue_only_with_read_on_them(cluster, owner):
+    owner.create_queue(QueueName="heir")
+    cluster.flotilla("topic", "delete", "heir", "--wait")
+    cluster.user("all:heir", "all:heir.sqs", name="heir")
+    admin = AdminClient(cluster.rdkafka(**cluster.sasl("heir", PASSWORD)))
+    with pytest.raises(KafkaException, match=r"Read permission on topic 'heir.sqs-delayed'"):
+        admin.create_topics([NewTopic("heir", 1, 1, config={"flotilla.queue.group": "heir.sqs"})])["heir"].result()
+    owner.create_queue(QueueName="heir")

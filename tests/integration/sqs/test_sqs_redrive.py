@@ -218,6 +218,17 @@ def test_a_replay_copies_a_record_of_a_client_only_to_a_named_topic(cluster, sqs
     letter = cluster.flotilla("consume", "claimed-dead", "-o", "json")
     cluster.flotilla("produce", "claimed-dead", "--input", "json", stdin=letter)
     done = cluster.run("dlq", "replay", "claimed")
-    assert done.returncode == 1 and "--to" in done.stderr
-    assert counts(sqs, "claimed") == (0, 0, 0)
+    assert done.returncode == 0 and "skipped 1 record" in done.stderr
+    assert counts(sqs, "claimed") == (1, 0, 0)
     assert cluster.ask("dlq", "replay", "claimed", "--to", "claimed")["written"] == 2
+
+
+def test_cancelling_by_the_name_of_a_queue_spares_the_redrive_of_another(cluster, sqs):
+    create(sqs, "pair-dead", "pair-a", "pair-b")
+    fail(sqs, "pair-b", "pair-dead", "job")
+    sqs.send_message(QueueUrl="pair-b", MessageBody="fills it")
+    cluster.flotilla("topic", "config", "pair-b", "--set", "retention.bytes=1")
+    eventually("the queue is full", lambda: cluster.run("produce", "pair-b", "--timeout", "1s", stdin="x\n").returncode)
+    cluster.flotilla("queue", "redrive", "pair-b", "--no-wait")
+    assert "other dead letters" in cluster.run("queue", "redrive", "pair-a", "--cancel").stderr
+    cluster.flotilla("queue", "redrive", "pair-b", "--cancel")

@@ -130,7 +130,7 @@ static int find_queue(struct cli *cli, struct brokers **b, json_t **out)
     if (failed != CLI_DONE) return failed;
     for (size_t i = 0; i < json_array_size(rows); i++) {
         json_t *row = json_array_get(rows, i);
-        if (is_sqs(row) ? !wants_group : *out == NULL) *out = row;
+        if (is_sqs(row) ? !wants_group : *out == NULL && !args_has(cli->args, "sqs")) *out = row;
     }
     json_incref(*out);
     json_decref(rows);

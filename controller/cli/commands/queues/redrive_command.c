@@ -130,6 +130,10 @@ int run_queue_redrive(struct cli *cli, const struct args *args)
     bool cancels = args_has(args, "cancel");
     if (cancels && running == NULL)
         return cli_fail(cli, CLI_NOT_FOUND, "no redrive of %s is running", r.topic);
+    if (cancels && a.group_id.n > 0 && !slice_equal(running->group_id, a.group_id))
+        return cli_fail(cli, CLI_FAILED,
+                        "the running redrive moves other dead letters; to cancel it, name %s",
+                        r.topic);
     enum redrive_action action = cancels ? REDRIVE_ACTION_CANCEL : REDRIVE_ACTION_START;
     uint8_t random[sizeof r.q.task_id.bytes];
     env_random(cli->opts->env, random, sizeof random);

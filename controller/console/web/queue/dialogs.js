@@ -8,7 +8,7 @@ import { toast } from "../lib/widgets.js";
 /** @typedef {import("./figures.js").Queue} Queue */
 
 /** @param {Queue} queue */
-const parametersOf = (queue) => ({ args: [queue.queue], options: { "share-group": queue.type === "share" } });
+const parametersOf = (queue) => ({ args: [queue.queue], options: { [queue.type === "share" ? "share-group" : "sqs"]: true } });
 
 /** @param {Queue} queue */
 function messages(queue) {

@@ -71,7 +71,7 @@ export function renderQueue(view, type, name) {
   view.append(summary.node, lastRedrive.node);
 
   const refresh = view.poll(async (/** @type {Function} */ load) => {
-    const row = /** @type {Queue} */ (await load("queue/describe", { args: [name], options: { "share-group": !isSqs } }));
+    const row = /** @type {Queue} */ (await load("queue/describe", { args: [name], options: { sqs: isSqs, "share-group": !isSqs } }));
     if (row.type !== type) throw new Error(`There is no SQS queue ${name} that you may see.`);
     const [before, now] = [queue?.last_redrive, row.last_redrive];
     if (before?.status !== now?.status || before?.started_ms !== now?.started_ms) letters?.refresh();
