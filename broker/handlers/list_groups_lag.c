@@ -85,8 +85,9 @@ static void add_group(struct lag_listing *l, struct list_groups_group *row)
     struct broker *b = broker_of(l->request);
     struct group_view view;
     struct desk *d;
-    if (!request_may_quietly(l->request, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, row->group_id) ||
-        coordinator_desk(b->coordinator, row->group_id, &d) != KAFKA_NONE ||
+    row->is_denied =
+        !request_may_quietly(l->request, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, row->group_id);
+    if (row->is_denied || coordinator_desk(b->coordinator, row->group_id, &d) != KAFKA_NONE ||
         !group_view(d, row->group_id, &view))
         return;
     row->members = (int32_t)view.members;

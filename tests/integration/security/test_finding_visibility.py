@@ -1,7 +1,7 @@
 """Which findings about groups the status shows, and to whom."""
 
 import pytest
-from cluster import eventually
+from cluster import eventually, let_http_cache_expire
 from servers.secure_cluster import SecureCluster
 
 HIDDEN = ["payroll", "CORP\\xavier", "long" * 70]  # messages escape the second id, and cut the third
@@ -29,6 +29,19 @@ def test_denied_groups_and_topics_are_hidden(cluster, entrance):
     address = ["--bootstrap", cluster.bootstrap] if entrance == "broker" else []
     status = cluster.ask("cluster", "status", "--certs", cluster.issue_user("intern"), *address)
     assert [(f["group"], f["topic"]) for f in status["findings"]] == [("billing", "orders")]
+
+
+def test_listing_groups_without_describe_on_them_is_no_refusal(cluster):
+    def denials():
+        let_http_cache_expire()
+        return sum(value for name, value in cluster.metrics("broker1").items() if "authorization_denials" in name)
+
+    cluster.flotilla("acl", "add", "viewer", "--operation", "describe", "--cluster")
+    certs, before = cluster.issue_user("viewer"), denials()
+    assert {row["lag"] for row in cluster.ask("group", "list", "--certs", certs)} == {None}
+    assert denials() == before
+    cluster.run("group", "describe", "billing", "--certs", certs)
+    assert denials() > before
 
 
 def test_each_topic_of_a_group_has_a_finding_whose_remedy_spares_the_other(cluster):
