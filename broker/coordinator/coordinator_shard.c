@@ -6,10 +6,7 @@
 
 int32_t coordinator_partition(struct slice key, int32_t partitions)
 {
-    uint32_t hash = java_hash(key);
-    uint32_t positive = hash <= INT32_MAX ? hash : 0 - hash;
-    if (positive > INT32_MAX) positive = 0; /* INT32_MIN has no absolute value */
-    return (int32_t)(positive % (uint32_t)partitions);
+    return java_hash_partition(key, partitions);
 }
 
 const struct cluster_topic *coordinator_topic_metadata(const struct coordinator_topic *t)

@@ -3,22 +3,24 @@
 #include <stdlib.h>
 
 #include "broker/group/consumer_group.h"
+#include "broker/group/lag_checkpoint.h"
 #include "broker/group/lag_findings.h"
 #include "broker/group/lag_leader.h"
 #include "common/base/assert.h"
+#include "common/history/history.h"
 
 enum { ROUND_MS = 10000, STEP_MS_MIN = 100 };
-enum { REDISCOVERY_SURVEYS = 13 }; /* a new coordinator has found a stuck group by then */
+enum { CHECKPOINT_RENEWAL_MS = HISTORY_KEPT_MS / 4 };
 
 /* The surveys of one coordinator partition. */
 struct watch {
+    struct lag *lag;
     int32_t number;
     int64_t opened_ms; /* tells this leadership from a later one */
     uint64_t round;    /* in which it was last visited */
     struct lag_survey *last, *running;
-    bool is_complete;      /* `last` has measured every group */
-    bool has_active_group; /* in `last`, a group has members or unread records */
-    uint64_t complete_surveys;
+    int64_t checkpoint_ms; /* the time of the checkpoint that it last loaded or recorded */
+    bool has_taken_over;
     UT_hash_handle hh;
 };
 
@@ -50,7 +52,8 @@ static void clear_watch(struct watch *w)
     lag_survey_free(w->last);
     lag_survey_free(w->running);
     w->last = w->running = NULL;
-    w->complete_surveys = 0;
+    w->checkpoint_ms = 0;
+    w->has_taken_over = false;
 }
 
 struct lag_survey *lag_new_survey(const struct lag *l, const struct request *viewer)
@@ -62,11 +65,49 @@ struct lag_survey *lag_new_survey(const struct lag *l, const struct request *vie
                                                      .viewer = viewer });
 }
 
+static struct history_entry checkpoint_of(const struct lag *l, int32_t number)
+{
+    return history_set_checkpoint(history_entries(*l->opts.history), number);
+}
+
 void lag_add_to_survey(const struct lag *l, struct lag_survey *s, struct slice group_id)
 {
     struct desk *d;
     if (coordinator_desk(l->opts.coordinator, group_id, &d) == KAFKA_NONE)
         lag_survey_add(s, d, group_id, last_survey(l, d));
+}
+
+static void record_checkpoint(struct watch *w)
+{
+    const struct lag_opts *opts = &w->lag->opts;
+    struct history_entry old = checkpoint_of(w->lag, w->number);
+    if (!history_is_current(*opts->history) || old.time_ms > w->checkpoint_ms) return;
+    w->has_taken_over = true;
+    struct arena a;
+    arena_init(&a, SIZE_MAX);
+    struct history_entry entry = { .time_ms = env_wall_ms(opts->env),
+                                   .entry_class = HISTORY_CLASS_CHECKPOINT,
+                                   .coordinator_partition = w->number,
+                                   .verdicts = lag_checkpoint_encode(w->last, &a) };
+    if (entry.time_ms <= old.time_ms) entry.time_ms = old.time_ms + 1; /* clocks differ */
+    bool is_due = !slice_equal(entry.verdicts, old.verdicts) ||
+                  entry.time_ms - old.time_ms > CHECKPOINT_RENEWAL_MS;
+    if (is_due && entry.verdicts.n + old.verdicts.n > 0) {
+        history_record(*opts->history, entry);
+        w->checkpoint_ms = entry.time_ms;
+    }
+    arena_close(&a);
+}
+
+/* NULL unless another coordinator has recorded the latest checkpoint. */
+static struct lag_survey *load_checkpoint(struct watch *w)
+{
+    struct history_entry latest = checkpoint_of(w->lag, w->number);
+    if (latest.time_ms <= w->checkpoint_ms) return NULL;
+    struct lag_survey *s = lag_new_survey(w->lag, NULL);
+    w->checkpoint_ms = latest.time_ms;
+    lag_survey_load(s, latest.verdicts);
+    return s;
 }
 
 static void on_surveyed(void *arg)
@@ -75,11 +116,7 @@ static void on_surveyed(void *arg)
     lag_survey_free(w->last);
     w->last = w->running;
     w->running = NULL;
-    w->is_complete = lag_survey_is_complete(w->last);
-    w->complete_surveys += w->is_complete;
-    w->has_active_group = false;
-    for (const struct lag_group *g = NULL; (g = lag_survey_next(w->last, g)) != NULL;)
-        w->has_active_group |= g->causes != NULL || g->summary.age_ms != 0;
+    record_checkpoint(w);
 }
 
 static void survey(struct lag *l, const struct desk *d)
@@ -88,6 +125,7 @@ static void survey(struct lag *l, const struct desk *d)
     if (w == NULL) {
         w = calloc(1, sizeof *w);
         ASSERT(w != NULL);
+        w->lag = l;
         w->number = d->shard.number;
         HASH_ADD(hh, l->watches, number, sizeof w->number, w);
     }
@@ -95,15 +133,18 @@ static void survey(struct lag *l, const struct desk *d)
     w->opened_ms = d->opened_ms;
     w->round = l->round;
     if (w->running != NULL) return;
+    struct lag_survey *loaded = load_checkpoint(w);
+    const struct lag_survey *previous = loaded != NULL ? loaded : w->last;
     w->running = lag_new_survey(l, NULL);
     for (const struct ledger_group *g = NULL; (g = ledger_next_group(d->ledger, g)) != NULL;)
-        if (consumer_group_look(d, g->id) == NULL) lag_survey_add(w->running, d, g->id, w->last);
+        if (consumer_group_look(d, g->id) == NULL) lag_survey_add(w->running, d, g->id, previous);
     for (const struct consumer_group *g = NULL; (g = consumer_group_next(d, g)) != NULL;)
-        lag_survey_add(w->running, d, consumer_group_id(g), w->last);
+        lag_survey_add(w->running, d, consumer_group_id(g), previous);
     /* An empty group without offsets expires within minutes, also if its only member has hung. */
-    for (const struct lag_group *g = NULL; (g = lag_survey_next_with_finding(w->last, g)) != NULL;)
-        if (g->has[LAG_STUCK] && lag_survey_find(w->running, g->id) == NULL)
-            lag_survey_add(w->running, d, g->id, w->last);
+    for (const struct lag_group *g = NULL; (g = lag_survey_next(previous, g)) != NULL;)
+        if (lag_group_is_pending(g) && lag_survey_find(w->running, g->id) == NULL)
+            lag_survey_add(w->running, d, g->id, previous);
+    lag_survey_free(loaded);
     if (lag_survey_start(w->running, on_surveyed, w)) on_surveyed(w);
 }
 
@@ -202,13 +243,10 @@ static bool has_inherited_groups(const struct desk *d)
            partition_epoch_at(d->shard.partition, facts.log_start_offset) < facts.term;
 }
 
-/* An earlier coordinator may have seen a fault that takes several surveys to find again. */
-static bool has_judged(const struct lag *l, const struct desk *d)
+bool lag_has_taken_over(const struct lag *l, const struct desk *d)
 {
-    if (last_survey(l, d) == NULL) return !has_inherited_groups(d);
-    const struct watch *w = find_watch(l, d);
-    bool has_watched = w->complete_surveys >= REDISCOVERY_SURVEYS;
-    return w->is_complete && (has_watched || !w->has_active_group || !has_inherited_groups(d));
+    if (last_survey(l, d) != NULL && find_watch(l, d)->has_taken_over) return true;
+    return !has_inherited_groups(d) && checkpoint_of(l, d->shard.number).verdicts.n == 0;
 }
 
 bool lag_add_findings(const struct lag *l, struct problems *ps)
@@ -218,7 +256,7 @@ bool lag_add_findings(const struct lag *l, struct problems *ps)
         const struct lag_survey *s = last_survey(l, d);
         for (const struct lag_group *g = NULL; (g = lag_survey_next_with_finding(s, g)) != NULL;)
             lag_findings_add(g, ps);
-        is_complete &= has_judged(l, d);
+        is_complete &= s == NULL || lag_survey_is_complete(s);
     }
     return is_complete;
 }

@@ -1,6 +1,12 @@
 /* Watches the groups that this broker coordinates. It surveys one coordinator partition at a time,
  * each about every ten seconds, and keeps the last survey for the metrics, the findings and as the
- * history of the next one. Nothing is stored, so a new coordinator begins to watch again.
+ * history of the next one. Verdicts outlive their coordinator:
+ *
+ * 1. After a survey, the coordinator records a checkpoint in the day's history, if it has changed.
+ * 2. The controller leader copies it to every node.
+ * 3. A survey continues from the latest checkpoint if another coordinator has recorded that.
+ *
+ * A broker whose copy of the history may be outdated records none.
  *
  * Owned by struct broker and used only on the event loop. */
 #ifndef FLOTILLA_BROKER_GROUP_LAG_H
@@ -9,6 +15,7 @@
 #include "broker/group/lag_survey.h"
 #include "broker/group/reader_notes.h"
 
+struct history;
 struct lag;
 struct problems;
 
@@ -19,6 +26,7 @@ struct lag_opts {
     const struct cluster *cluster;
     struct mesh *mesh;
     struct leader_channel *channel;
+    struct history *const *history; /* set before the event loop runs */
 };
 
 struct lag *lag_new(const struct lag_opts *opts);
@@ -32,6 +40,8 @@ struct reader_notes *lag_reader_notes(struct lag *l);
 void lag_each(const struct lag *l, void (*each)(void *arg, const struct lag_group *g), void *arg);
 /* Returns whether every group has been judged, so that one without a finding has no fault. */
 bool lag_add_findings(const struct lag *l, struct problems *ps);
+/* Whether the findings of the previous coordinator are either listed here, or have ended. */
+bool lag_has_taken_over(const struct lag *l, const struct desk *d);
 
 /* A survey for a client, which the caller starts and frees. It uses the history without changing it. */
 struct lag_survey *lag_new_survey(const struct lag *l, const struct request *viewer);

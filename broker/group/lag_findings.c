@@ -51,6 +51,9 @@ static const char *consumer_text(const struct finding *f)
 {
     const struct lag_partition *p = f->partition;
     if (p->owner != NULL) return member_text(f->ps, p->owner->name);
+    if (p->history.absent_ms > 0 && p->history.last_owner != NULL)
+        return problems_text(f->ps, "%s has left, and",
+                             member_text(f->ps, p->history.last_owner->name));
     return p->history.absent_ms > 0 ? "its consumer has left, and" : "a consumer that is no member";
 }
 
@@ -92,9 +95,8 @@ static bool add_undecided(const struct finding *f)
     const struct lag_partition_history *h = &p->history;
     bool is_located = p->committed_offset >= 0 || h->has_first_offset;
     const char *doubt =
-        !is_located ? "it may have started at the end"
-        : p->owner == NULL
-            ? "it may have been stopped"
+        !is_located
+            ? "it may have started at the end"
             : "it still fetches, so it either commits rarely or never, or hangs while its library reads ahead";
     if (!problems_add(f->ps, f->code, f->id,
                       "group %s, topic %s, partition %d: %s has not committed for at least %s; %s",
@@ -192,6 +194,20 @@ static bool add_repeating(const struct finding *f)
     return true;
 }
 
+static bool add_carried(const struct finding *f)
+{
+    const char *reason =
+        f->topic == NULL
+            ? "its new coordinator is still watching its rebalances"
+            : problems_text(f->ps, "a partition of topic %s has no leader that replies",
+                            f->topic_name);
+    if (!problems_add(f->ps, f->code, f->id, "group %s has not been seen to recover; %s", f->id,
+                      reason))
+        return false;
+    remedy_wait(f->ps);
+    return true;
+}
+
 static const struct {
     enum problem_code code;
     bool is_per_topic;
@@ -223,7 +239,8 @@ static void add_finding(const struct lag_group *g, const struct lag_topic *t, en
         f.partition = lag_topic_worst(t, kind);
         for (uint32_t i = 0; i < t->partitions_n; i++) f.partitions_n += t->partitions[i].has[kind];
     }
-    if (!kinds[kind].add(&f)) return;
+    bool is_carried = t != NULL ? t->is_carried[kind] : g->is_carried[kind];
+    if (!(is_carried ? add_carried(&f) : kinds[kind].add(&f))) return;
     if (t != NULL) problems_set_topic(ps, f.topic_name);
     /* ACLs match the id, not its printable form. Bytes beyond the longest ACL change no decision. */
     size_t id_bytes = g->id.n > ACL_NAME_BYTES_MAX ? ACL_NAME_BYTES_MAX + 1 : g->id.n;

@@ -90,13 +90,11 @@ static void add(struct count *c, struct slice group, const char *topic, const ch
     lag_summary_add(&x->sum, part);
 }
 
-/* The lag of a reader that never commits only rises, which would fire the alerts on growing lag. */
 static void count_topics(void *arg, const struct lag_group *g)
 {
     for (uint32_t i = 0; i < g->topics_n; i++) {
         const struct lag_topic *t = &g->topics[i];
-        if (t->has_commits || t->has[LAG_STUCK] || t->summary.records == 0)
-            add(arg, g->id, t->name, NULL, &t->summary);
+        if (lag_topic_is_charted(t)) add(arg, g->id, t->name, NULL, &t->summary);
     }
 }
 

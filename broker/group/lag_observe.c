@@ -197,7 +197,7 @@ static void observe_abandoned(struct observation *o, const struct lag_group *pre
         const struct lag_topic *t = &previous->topics[i];
         for (const struct lag_partition *p = t->partitions; p < t->partitions + t->partitions_n;
              p++)
-            if (p->committed_offset < 0 && p->history.if_abandoned == LAG_WAIT_STUCK)
+            if (p->committed_offset < 0 && p->history.waited_ms >= LAG_LONG_WAIT_MS)
                 add_claim(o, (struct claim){ cluster_topic_by_id(o->cluster, t->id),
                                              .partition = p->index });
     }
@@ -280,6 +280,16 @@ static void inherit(struct lag_group *g, const struct lag_group *previous)
     }
 }
 
+/* An inherited last owner is in the memory of the previous observation. */
+static void note_owners(struct observation *o, struct lag_topic *t)
+{
+    for (struct lag_partition *p = t->partitions; p < t->partitions + t->partitions_n; p++) {
+        const struct lag_member *last = p->history.last_owner;
+        bool keeps = p->owner == NULL && last != NULL && p->history.waited_ms >= LAG_LONG_WAIT_MS;
+        p->history.last_owner = keeps ? add_member(o, last->name, *last) : p->owner;
+    }
+}
+
 bool lag_observe(const struct lag_observer *observer, const struct desk *d,
                  const struct lag_group *previous, struct lag_group *g)
 {
@@ -292,5 +302,6 @@ bool lag_observe(const struct lag_observer *observer, const struct desk *d,
     if (o.claims_n > 0) add_topics(&o, observer->viewer);
     free(o.claims);
     if (!o.is_full && previous != NULL) inherit(g, previous);
+    for (uint32_t i = 0; !o.is_full && i < g->topics_n; i++) note_owners(&o, &g->topics[i]);
     return !o.is_full;
 }

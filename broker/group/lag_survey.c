@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/group/lag_checkpoint.h"
 #include "broker/group/lag_leader.h"
 #include "broker/group/log_cuts.h"
 #include "common/base/assert.h"
@@ -179,6 +180,21 @@ void lag_survey_add(struct lag_survey *s, const struct desk *d, struct slice gro
         if (!add_readers(s, &g->group.topics[i])) return;
     HASH_ADD_KEYPTR(hh, s->groups, g->group.id.at, g->group.id.n, g);
     s->unmeasured--;
+}
+
+void lag_survey_load(struct lag_survey *s, struct slice checkpoint)
+{
+    if (checkpoint.n == 0) return;
+    s->arena.limit_bytes = SIZE_MAX; /* the checkpoint's size bounds it */
+    struct reader r = reader_of(arena_slice(&s->arena, checkpoint));
+    for (;;) {
+        struct surveyed_group *g = arena_alloc(&s->arena, sizeof *g);
+        ASSERT(g != NULL);
+        g->group.now_ms = (int64_t)env_now_ms(s->opts.env);
+        g->group.wall_ms = env_wall_ms(s->opts.env);
+        if (!lag_checkpoint_read(&r, &s->arena, &g->group)) return;
+        HASH_ADD_KEYPTR(hh, s->groups, g->group.id.at, g->group.id.n, g);
+    }
 }
 
 static void start_probe(struct lag_survey *s, struct probe *probe)

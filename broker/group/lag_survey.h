@@ -28,6 +28,8 @@ void lag_survey_free(struct lag_survey *s);
 /* `previous` may be NULL. A group that does not fit into the survey's memory is left out. */
 void lag_survey_add(struct lag_survey *s, const struct desk *d, struct slice group_id,
                     const struct lag_survey *previous);
+/* Fills a new survey from a checkpoint. It can then serve only as a `previous` one. */
+void lag_survey_load(struct lag_survey *s, struct slice checkpoint);
 /* Returns true if it is complete at once, without a callback. */
 bool lag_survey_start(struct lag_survey *s, void (*cb)(void *arg), void *arg);
 

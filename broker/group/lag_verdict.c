@@ -1,6 +1,5 @@
 #include "broker/group/lag_verdict.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -12,7 +11,7 @@ enum {
     PACE_MAX_MS = 600000,
     ABSENT_MS = 360000, /* Kubernetes restarts a crashing consumer within five minutes */
     RECENT_COMMIT_MS = 30000,
-    FIRST_FETCH_MS = 15000, /* a new owner has begun to read by then */
+    CLOSING_MS = 25000, /* a consumer that closes has disconnected by then */
     FETCH_STALLED_MS = 60000,
     POLL_MARGIN_MS = 30000, /* observations miss both ends of a poll timeout */
     ABANDONED_LISTED_MS = 3600000,
@@ -27,6 +26,8 @@ enum {
     REPEAT_LISTED_MS = 60000,
     RESTART_GAP_MAX_MS = 35000, /* cron starts a job at most once a minute */
 };
+
+enum lag_wait { LAG_WAIT_HARMLESS, LAG_WAIT_UNDECIDED, LAG_WAIT_STUCK };
 
 /* Rates that differ by less than this share count as equal. */
 static const double RATE_TOLERANCE = 0.05;
@@ -80,14 +81,15 @@ void lag_summary_add(struct lag_summary *sum, const struct lag_summary *part)
 static int64_t known_position(const struct lag_partition *p)
 {
     if (p->committed_offset >= 0) return p->committed_offset;
-    return p->history.age_ms >= FIRST_FETCH_MS ? p->history.position : -1;
+    return p->history.age_ms >= LAG_FIRST_FETCH_MS ? p->history.position : -1;
 }
 
 struct lag_reader lag_verdict_reader(const struct lag_partition *p)
 {
     const struct lag_partition_history *h = &p->history;
+    const struct lag_member *m = p->owner != NULL ? p->owner : h->last_owner;
     bool is_unmoved = h->is_set && known_position(p) == h->position;
-    return (struct lag_reader){ .client = p->owner != NULL ? p->owner->client : 0,
+    return (struct lag_reader){ .client = m != NULL ? m->client : 0,
                                 .offset = is_unmoved ? h->next_offset : known_position(p),
                                 .wants_record = !is_unmoved || !h->has_record };
 }
@@ -119,6 +121,7 @@ static void note_progress(struct lag_partition *p, int64_t position)
         h->skipped_records = saturated_sum(h->skipped_records, skipped);
         h->skipped_ago_ms = 0;
     }
+    h->advanced_wall_ms = p->commit_wall_ms;
     h->pace_ms = smaller(larger(h->waited_ms, h->pace_ms * 3 / 4), PACE_MAX_MS);
     if (p->owner != NULL && position + 1 < smaller(h->end_offset, p->log->stable_offset))
         p->owner->is_busy = true;
@@ -135,7 +138,7 @@ static void follow_fetches(struct lag_partition *p, int64_t step_ms)
     h->stalled_ms = has_moved || waits_at_end ? 0 : h->stalled_ms + step_ms;
     h->fetching_ms =
         has_rewound || h->stalled_ms >= FETCH_STALLED_MS ? 0 : h->fetching_ms + step_ms;
-    h->fetches_on = h->waited_ms >= FIRST_FETCH_MS && (h->fetches_on || has_moved);
+    h->fetches_on = h->waited_ms >= LAG_FIRST_FETCH_MS && (h->fetches_on || has_moved);
     if (p->owner != NULL) p->owner->fetches_on |= h->fetches_on;
     h->fetch_offset = r->fetch_offset;
     h->fetches = r->fetches;
@@ -151,8 +154,7 @@ static void follow_position(struct lag_partition *p, int64_t step_ms)
     if (p->has_advanced) note_progress(p, smaller(position, p->log->end_offset));
     if (!h->is_set || position != h->position) {
         h->position = h->next_offset = position;
-        h->has_record = h->is_reading = false;
-        h->if_abandoned = LAG_WAIT_HARMLESS;
+        h->has_record = h->is_reading = h->is_stuck = false;
         h->waited_ms = h->waiting_since_wall_ms = h->overtaken_ms = h->missing_records = 0;
     }
     follow_fetches(p, step_ms);
@@ -210,23 +212,28 @@ static enum lag_wait judge_overdue(const struct lag_topic *t, const struct lag_p
     if (m == NULL || (m->has_committed && h->pace_ms < PACE_MAX_MS)) return LAG_WAIT_STUCK;
     if (h->stalled_ms >= FETCH_STALLED_MS) return LAG_WAIT_STUCK;
     bool is_polled = outlasts_poll_timeout(m, smaller(h->fetching_ms, h->waited_ms));
-    if (!m->fetches_on) return is_polled ? LAG_WAIT_UNDECIDED : LAG_WAIT_STUCK;
+    if (t->has_commits && !m->fetches_on) return LAG_WAIT_STUCK;
     return is_polled && !t->has_commits && !p->reading.is_shared ? LAG_WAIT_HARMLESS
                                                                  : LAG_WAIT_UNDECIDED;
 }
 
-static enum lag_wait judge_consumer(const struct lag_topic *t, struct lag_partition *p)
+/* A library leaves the group when its application stops polling, but keeps its connections. */
+static bool has_left_hanging(const struct lag_partition *p)
+{
+    const struct lag_partition_history *h = &p->history;
+    return h->waited_ms >= LAG_LONG_WAIT_MS && h->absent_ms >= CLOSING_MS &&
+           p->reading.is_connected && !p->reading.is_shared;
+}
+
+static enum lag_wait judge_consumer(const struct lag_group *g, const struct lag_topic *t,
+                                    struct lag_partition *p)
 {
     struct lag_partition_history *h = &p->history;
+    if (!has_consumer(g, p)) return has_left_hanging(p) ? LAG_WAIT_STUCK : LAG_WAIT_HARMLESS;
     bool is_overdue = h->waited_ms >= larger(STUCK_MS, 2 * h->pace_ms);
     enum lag_wait wait = is_overdue ? judge_overdue(t, p) : LAG_WAIT_HARMLESS;
     h->is_reading = is_overdue && wait == LAG_WAIT_HARMLESS;
-    h->if_abandoned = LAG_WAIT_HARMLESS;
-    if (wait == LAG_WAIT_HARMLESS) return wait;
-    /* A member that leaves at its poll timeout has not recovered. Otherwise it may have been stopped. */
-    bool is_timing_out =
-        p->owner != NULL && llabs(h->waited_ms - p->owner->poll_timeout_ms) <= POLL_MARGIN_MS;
-    h->if_abandoned = is_timing_out ? LAG_WAIT_STUCK : LAG_WAIT_UNDECIDED;
+    if (h->is_reading) h->is_stuck = false;
     return wait;
 }
 
@@ -246,18 +253,17 @@ static void judge_wait(const struct lag_group *g, const struct lag_topic *t,
     /* Clients work through one partition's fetched records before they turn to the next. */
     bool awaits_turn = p->owner != NULL && p->owner->is_busy;
     h->absent_ms = has_consumer(g, p) ? 0 : h->absent_ms + step_ms;
-    bool is_stopped =
-        h->absent_ms > (h->if_abandoned == LAG_WAIT_STUCK ? ABANDONED_LISTED_MS : ABSENT_MS);
+    bool is_stopped = h->absent_ms > (h->is_stuck ? ABANDONED_LISTED_MS : ABSENT_MS);
     if (!has_unread_record(p) || awaits_turn || is_stopped)
         h->waited_ms = h->waiting_since_wall_ms = 0;
     else if (has_consumer(g, p) && h->waiting_since_wall_ms == 0)
         h->waiting_since_wall_ms = g->wall_ms;
     else if (has_consumer(g, p) && !g->is_paused)
         h->waited_ms += step_ms;
-    if (h->waited_ms == 0) h->if_abandoned = LAG_WAIT_HARMLESS;
-    enum lag_wait wait = has_consumer(g, p) ? judge_consumer(t, p) : h->if_abandoned;
-    p->has[LAG_STUCK] = wait == LAG_WAIT_STUCK;
-    p->has[LAG_UNDECIDED] = wait == LAG_WAIT_UNDECIDED;
+    enum lag_wait wait = judge_consumer(g, t, p);
+    h->is_stuck = h->waited_ms > 0 && (h->is_stuck || wait == LAG_WAIT_STUCK);
+    p->has[LAG_STUCK] = h->is_stuck;
+    p->has[LAG_UNDECIDED] = !h->is_stuck && wait == LAG_WAIT_UNDECIDED;
     p->has[LAG_BLOCKED] =
         has_consumer(g, p) && is_at_open_transaction(p) && p->log->transaction_age_ms >= BLOCKED_MS;
 }
@@ -284,7 +290,11 @@ static void add_sample(struct lag_topic_history *h, struct lag_sample now)
     h->samples[0] = now;
     if (h->samples_n < LAG_TREND_SAMPLES) h->samples_n++;
     const struct lag_sample *oldest = &h->samples[h->samples_n - 1];
-    if (now.records <= oldest->records || now.read <= oldest->read) {
+    /* One late commit inflates a sample, so a finding ends only if no sample was lower. */
+    bool has_grown = now.records > oldest->records;
+    for (uint32_t i = 1; h->is_falling_behind && i < h->samples_n; i++)
+        has_grown |= now.records > h->samples[i].records;
+    if (!has_grown || now.read <= oldest->read) {
         h->records_before_growth = now.records;
         h->is_falling_behind = false;
     }
@@ -413,9 +423,25 @@ static void judge_topic(const struct lag_group *g, struct lag_topic *t, int64_t 
     forecast(t);
     if (!has_own_commits || t->has[LAG_STUCK] || t->has[LAG_BLOCKED]) return;
     bool is_near_loss = s->loses_records_in_ms >= 0 && s->loses_records_in_ms < s->age_ms / 4;
-    t->has[LAG_FALLING_BEHIND] = is_running
-                                     ? t->history.is_falling_behind && s->trend == LAG_TREND_GROWING
-                                     : is_near_loss && !t->has[LAG_OVERTAKEN];
+    t->has[LAG_FALLING_BEHIND] = is_running ? t->history.is_falling_behind && s->age_ms != 0
+                                            : is_near_loss && !t->has[LAG_OVERTAKEN];
+}
+
+/* A partition without a leader shows no progress, so it ends no finding. */
+static void carry_findings(struct lag_topic *t)
+{
+    uint32_t unmeasured = t->summary.is_complete ? 0 : t->history.listed;
+    t->history.listed = 0;
+    for (unsigned f = 0; f < LAG_FINDINGS; f++) {
+        t->is_carried[f] = !t->has[f] && (unmeasured & 1U << f) != 0;
+        t->has[f] |= t->is_carried[f];
+        if (t->has[f] && f != LAG_UNDECIDED) t->history.listed |= 1U << f;
+    }
+}
+
+bool lag_topic_is_charted(const struct lag_topic *t)
+{
+    return t->has_commits || t->has[LAG_STUCK] || t->summary.records == 0;
 }
 
 const struct lag_partition *lag_topic_worst(const struct lag_topic *t, enum lag_finding finding)
@@ -483,6 +509,27 @@ static void judge_repeats(struct lag_group *g, int64_t step_ms)
     ASSERT(s->repeats == 0 || g->causes != NULL);
 }
 
+static void carry_rebalance(struct lag_group *g, enum lag_finding f, int64_t step_ms)
+{
+    struct lag_group_history *h = &g->history;
+    struct lag_carry *c = f == LAG_REBALANCE_STALLED ? &h->stall : &h->repeating;
+    if (g->has[f]) {
+        int64_t detection_ms = c == &h->stall ? STALLED_MS : streak_timeout_ms(&h->streak);
+        *c = (struct lag_carry){ .left_ms = 2 * detection_ms };
+        return;
+    }
+    c->left_ms = c->is_inherited ? larger(c->left_ms - step_ms, 0) : 0;
+    g->has[f] = g->is_carried[f] = c->left_ms > 0;
+}
+
+bool lag_group_is_pending(const struct lag_group *g)
+{
+    for (uint32_t i = 0; i < g->topics_n; i++)
+        for (uint32_t j = 0; j < g->topics[i].partitions_n; j++)
+            if (g->topics[i].partitions[j].history.waited_ms >= LAG_LONG_WAIT_MS) return true;
+    return g->history.repeating.is_inherited && g->history.repeating.left_ms > 0;
+}
+
 void lag_verdict(struct lag_group *g)
 {
     ASSERT(g->now_ms >= g->history.at_ms);
@@ -496,9 +543,12 @@ void lag_verdict(struct lag_group *g)
     g->summary = LAG_SUMMARY_EMPTY;
     for (uint32_t i = 0; i < g->topics_n; i++) {
         judge_topic(g, &g->topics[i], step_ms);
+        carry_findings(&g->topics[i]);
         lag_summary_add(&g->summary, &g->topics[i].summary);
         for (int f = 0; f < LAG_FINDINGS; f++) g->has[f] |= g->topics[i].has[f];
     }
     judge_stall(g, step_ms);
     judge_repeats(g, step_ms);
+    carry_rebalance(g, LAG_REBALANCE_STALLED, step_ms);
+    carry_rebalance(g, LAG_REBALANCE_REPEATING, step_ms);
 }

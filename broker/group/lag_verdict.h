@@ -10,8 +10,13 @@
 #include "proto/gen/lag_calls.h"
 #include "proto/gen/lag_report.h"
 
-enum { LAG_TREND_SAMPLES = 4 };
+enum {
+    LAG_TREND_SAMPLES = 4,
+    LAG_FIRST_FETCH_MS = 15000, /* a new owner has begun to read by then */
+    LAG_LONG_WAIT_MS = 25000,   /* several times the usual pause between commits */
+};
 
+/* Checkpoints store these numbers. */
 enum lag_finding {
     LAG_STUCK,
     LAG_UNDECIDED,
@@ -22,8 +27,6 @@ enum lag_finding {
     LAG_REBALANCE_REPEATING,
     LAG_FINDINGS
 };
-
-enum lag_wait { LAG_WAIT_HARMLESS, LAG_WAIT_UNDECIDED, LAG_WAIT_STUCK };
 
 struct lag_member {
     struct member_name name;
@@ -38,11 +41,12 @@ struct lag_partition_history {
     bool is_set;
     bool has_record; /* at next_offset */
     bool began_at_end, has_first_offset;
-    bool is_cut;                /* the position is where a recovery has cut the log */
-    bool fetches_on;            /* the owner has fetched further records during the wait */
-    bool is_reading;            /* it has proved to read without ever committing */
-    enum lag_wait if_abandoned; /* the verdict while no consumer runs */
-    uint32_t fetches, rewinds;  /* these three are from the last reading */
+    bool is_cut;                         /* the position is where a recovery has cut the log */
+    bool fetches_on;                     /* the owner has fetched further records during the wait */
+    bool is_reading;                     /* it has proved to read without ever committing */
+    bool is_stuck;                       /* only progress or expiry clears it */
+    const struct lag_member *last_owner; /* kept during a long wait; may be NULL */
+    uint32_t fetches, rewinds;           /* these three are from the last reading */
     int64_t fetch_offset;
     int64_t stalled_ms;  /* for how long the fetches have not kept up */
     int64_t fetching_ms; /* for how long they have, without a rewind */
@@ -52,8 +56,9 @@ struct lag_partition_history {
     int64_t age_ms;    /* of this history */
     int64_t waited_ms; /* for how long a running consumer has left a record unread */
     int64_t waiting_since_wall_ms;
-    int64_t absent_ms; /* for how long no consumer has run */
-    int64_t pace_ms;   /* the longest recent wait that ended with a commit */
+    int64_t absent_ms;        /* for how long no consumer has run */
+    int64_t pace_ms;          /* the longest recent wait that ended with a commit */
+    int64_t advanced_wall_ms; /* 0: no progress has been observed */
     int64_t overtaken_ms;
     int64_t missing_records;                 /* between the position and the log start offset */
     int64_t skipped_records, skipped_ago_ms; /* missed, and now behind the position */
@@ -85,6 +90,7 @@ struct lag_topic_history {
     uint32_t rises; /* consecutive samples at which the group had read, and yet lagged more */
     double last_read, records_before_growth;
     bool is_falling_behind;
+    uint32_t listed; /* a bit for each finding of the previous observation */
 };
 
 struct lag_topic {
@@ -96,11 +102,19 @@ struct lag_topic {
     struct lag_topic_history history;
     /* Results. */
     bool has_commits;
+    bool is_carried[LAG_FINDINGS]; /* listed only because its end has not been observed */
     struct lag_summary summary;
     bool has[LAG_FINDINGS];
 };
 
+/* Rebalances start again at a new coordinator, so it lists their findings until it can tell. */
+struct lag_carry {
+    bool is_inherited;
+    int64_t left_ms;
+};
+
 struct lag_group_history {
+    struct lag_carry stall, repeating;
     int64_t at_ms;
     uint64_t wait_id;
     int64_t waited_ms;
@@ -126,6 +140,7 @@ struct lag_group {
     uint32_t topics_n;
     struct lag_group_history history;
     /* Results. */
+    bool is_carried[LAG_FINDINGS]; /* as in a topic, for the findings about rebalances */
     struct lag_summary summary;
     bool has[LAG_FINDINGS];
 };
@@ -135,6 +150,10 @@ struct lag_reader lag_verdict_reader(const struct lag_partition *p);
 void lag_verdict(struct lag_group *g);
 /* Of the partitions with that finding, the one that lags most, or NULL. */
 const struct lag_partition *lag_topic_worst(const struct lag_topic *t, enum lag_finding finding);
+/* The lag of a reader that never commits only rises, which would fire the alerts on growing lag. */
+bool lag_topic_is_charted(const struct lag_topic *t);
+/* Whether the group needs further observations even if the coordinator no longer has it. */
+bool lag_group_is_pending(const struct lag_group *g);
 
 /* Start from LAG_SUMMARY_EMPTY. */
 #define LAG_SUMMARY_EMPTY ((struct lag_summary){ .is_complete = true, .loses_records_in_ms = -1 })

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/activity/activity.h"
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 
@@ -17,6 +18,7 @@ struct reader_note {
     uint64_t beginner; /* it has set the first offset */
     uint64_t fetcher;  /* of the last fetch */
     uint64_t began_ms;
+    struct recent_ref client; /* the fetcher's struct activity_client */
     UT_hash_handle hh;
 };
 
@@ -125,6 +127,7 @@ void reader_notes_fetch(struct reader_notes *all, const struct request *r,
     uint64_t connection = r->caller->serial;
     note->reading.is_shared |= connection < note->fetcher;
     note->fetcher = connection;
+    note->client = r->client;
     note->reading.fetches++;
     note->reading.rewinds += offset < note->reading.fetch_offset && !note->reading.is_shared;
     note->reading.fetch_offset = offset;
@@ -142,9 +145,13 @@ struct lag_reading reader_notes_find(const struct reader_notes *all, const struc
     const struct reader_note *note =
         find(all, (struct reader_key){ partition_spec(p)->id.raft_group, client },
              hash_of_client(client));
-    struct lag_reading none;
-    lag_reading_init(&none);
-    return note != NULL ? note->reading : none;
+    struct lag_reading reading;
+    lag_reading_init(&reading);
+    if (note == NULL) return reading;
+    const struct activity_client *fetcher = recent_ref_get(note->client);
+    reading = note->reading;
+    reading.is_connected = fetcher != NULL && fetcher->connections > 0;
+    return reading;
 }
 
 void reader_notes_close(struct reader_notes *all)

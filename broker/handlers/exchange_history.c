@@ -8,6 +8,8 @@
 #include "common/history/history.h"
 #include "common/history/history_traffic.h"
 
+enum { DORMANT_MS = 3600000 };
+
 struct report {
     struct history_sample sample;
     struct history_broker total;
@@ -30,13 +32,23 @@ static void add_group(void *arg, struct history_group row)
     if (row.id.n <= HISTORY_GROUP_ID_BYTES_MAX) ARRAY_APPEND(&report->groups, row);
 }
 
+static bool is_dormant(const struct lag_group *g, const struct lag_topic *t)
+{
+    for (const struct lag_partition *p = t->partitions; p < t->partitions + t->partitions_n; p++)
+        if (p->owner != NULL || p->history.advanced_wall_ms > g->wall_ms - DORMANT_MS) return false;
+    return !t->has[LAG_STUCK];
+}
+
 static void add_lag(void *report, const struct lag_group *g)
 {
-    for (uint32_t i = 0; g->summary.is_complete && i < g->topics_n; i++)
-        add_group(report,
-                  (struct history_group){ g->id,
-                                          slice_of_text(g->topics[i].name),
-                                          { .lag = (double)g->topics[i].summary.records } });
+    for (uint32_t i = 0; g->summary.is_complete && i < g->topics_n; i++) {
+        const struct lag_topic *t = &g->topics[i];
+        if (!lag_topic_is_charted(t)) continue;
+        add_group(report, (struct history_group){ g->id,
+                                                  slice_of_text(t->name),
+                                                  { .lag = (double)t->summary.records },
+                                                  is_dormant(g, t) });
+    }
 }
 
 static void take_traffic(struct broker *b, struct report *report)

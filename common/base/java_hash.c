@@ -31,3 +31,11 @@ uint32_t java_hash(struct slice text)
     }
     return hash;
 }
+
+int32_t java_hash_partition(struct slice key, int32_t partitions)
+{
+    uint32_t hash = java_hash(key);
+    uint32_t positive = hash <= INT32_MAX ? hash : 0 - hash;
+    if (positive > INT32_MAX) positive = 0; /* INT32_MIN has no absolute value */
+    return (int32_t)(positive % (uint32_t)partitions);
+}

@@ -10,5 +10,7 @@
 uint32_t java_next_character(struct slice text, size_t *at);
 /* String.hashCode of the text. */
 uint32_t java_hash(struct slice text);
+/* The partition of a coordinator's topic that holds the key. */
+int32_t java_hash_partition(struct slice key, int32_t partitions);
 
 #endif

@@ -9,11 +9,14 @@
 #include "common/history/history_file.h"
 #include "common/security/audit_observer.h"
 
+enum { CURRENT_MS = 6000 }; /* three rounds of the collector */
+
 struct history {
     struct env *env;
     const struct identity *self;
     struct history_set *set;
     struct history_file *file;
+    uint64_t current_until_ms;
 };
 
 static void store(struct history *h)
@@ -94,8 +97,15 @@ struct buf *history_exchange(struct history *h, const struct exchange_history_re
     out->entries = buf_slice(frames);
     bool has_sent_all = out->cursor == history_set_end(h->set);
     history_merge(h, q->entries);
+    if (q->incarnation == out->incarnation && q->entries.n < HISTORY_PAGE_BYTES)
+        h->current_until_ms = env_now_ms(h->env) + CURRENT_MS;
     if (has_sent_all) out->cursor = history_set_end(h->set); /* the leader has what it sent */
     return frames;
+}
+
+bool history_is_current(const struct history *h)
+{
+    return env_now_ms(h->env) < h->current_until_ms;
 }
 
 const struct history_set *history_entries(const struct history *h)

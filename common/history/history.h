@@ -26,6 +26,8 @@ void history_stop(struct history *h, void (*on_closed)(void *arg), void *arg);
 void history_free(struct history *h);
 
 const struct history_set *history_entries(const struct history *h);
+/* Whether the controller leader has recently passed on all that it has for this node. */
+bool history_is_current(const struct history *h);
 
 /* Sets the entry's sequence. */
 void history_record(struct history *h, struct history_entry entry);

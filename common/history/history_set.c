@@ -11,6 +11,7 @@ struct item {
     struct list arrival;
     uint64_t cursor;
     int64_t time_ms;
+    int32_t checkpoint_of; /* a coordinator partition; -1 in other classes */
     size_t size_bytes;
     uint8_t frame[];
 };
@@ -74,14 +75,52 @@ static bool decode(struct slice body, struct arena *arena, struct history_entry 
 {
     struct reader r = reader_of(body);
     history_entry_decode(&r, 0, arena, out);
-    return reader_done(&r) == STATUS_OK && out->time_ms >= 0 &&
-           (out->entry_class == HISTORY_CLASS_SAMPLE ? out->sample != NULL : out->event != NULL);
+    if (reader_done(&r) != STATUS_OK || out->time_ms < 0) return false;
+    if (out->entry_class == HISTORY_CLASS_CHECKPOINT) return out->coordinator_partition >= 0;
+    return out->entry_class == HISTORY_CLASS_SAMPLE ? out->sample != NULL : out->event != NULL;
+}
+
+/* The index of the oldest, or the number of items. */
+static size_t find_checkpoint(const struct timeline *t, int32_t coordinator_partition)
+{
+    size_t i = 0;
+    while (i < t->items.n && t->items.at[i]->checkpoint_of != coordinator_partition) i++;
+    return i;
+}
+
+struct history_entry history_set_checkpoint(const struct history_set *set,
+                                            int32_t coordinator_partition)
+{
+    const struct timeline *t = &set->timelines[HISTORY_CLASS_CHECKPOINT];
+    size_t i = find_checkpoint(t, coordinator_partition);
+    struct history_entry entry = { 0 };
+    struct arena arena;
+    arena_init(&arena, ARENA_BYTES);
+    if (i < t->items.n) (void)decode(body_of(t->items.at[i]), &arena, &entry);
+    arena_close(&arena);
+    return entry;
+}
+
+/* Removes the checkpoint that `body` replaces. Returns false if that one is not older. */
+static bool supersede(struct timeline *t, int32_t coordinator_partition, struct slice body)
+{
+    size_t i = find_checkpoint(t, coordinator_partition);
+    if (i == t->items.n) return true;
+    struct item *old = t->items.at[i];
+    if (slice_compare(body, body_of(old)) <= 0) return false;
+    for (t->items.n--; i < t->items.n; i++) t->items.at[i] = t->items.at[i + 1];
+    t->size_bytes -= old->size_bytes;
+    list_remove(&old->arrival);
+    free(old);
+    return true;
 }
 
 static void insert(struct history_set *set, const struct history_entry *entry, struct slice frame,
                    struct slice body)
 {
     struct timeline *t = &set->timelines[entry->entry_class];
+    bool is_checkpoint = entry->entry_class == HISTORY_CLASS_CHECKPOINT;
+    if (is_checkpoint && !supersede(t, entry->coordinator_partition, body)) return;
     size_t low = 0, high = t->items.n;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
@@ -96,6 +135,7 @@ static void insert(struct history_set *set, const struct history_entry *entry, s
     struct item *item = malloc(sizeof *item + frame.n);
     ASSERT(item != NULL);
     *item = (struct item){ .cursor = ++set->end, .time_ms = entry->time_ms, .size_bytes = frame.n };
+    item->checkpoint_of = is_checkpoint ? entry->coordinator_partition : -1;
     memcpy(item->frame, frame.at, frame.n);
     list_init(&item->arrival);
     list_push_back(&set->arrivals, &item->arrival);
@@ -104,7 +144,8 @@ static void insert(struct history_set *set, const struct history_entry *entry, s
     t->items.at[low] = item;
     t->size_bytes += frame.n;
     bool is_sample = entry->entry_class == HISTORY_CLASS_SAMPLE;
-    trim(t, 0, is_sample ? HISTORY_SAMPLE_BYTES_MAX : HISTORY_EVENT_BYTES_MAX);
+    size_t bytes_max = is_checkpoint ? HISTORY_CHECKPOINT_BYTES_MAX : HISTORY_EVENT_BYTES_MAX;
+    trim(t, 0, is_sample ? HISTORY_SAMPLE_BYTES_MAX : bytes_max);
 }
 
 /* Returns the size of the frame at the start of `bytes`, or 0 if no intact one is there. */
@@ -160,7 +201,8 @@ static const struct item *item_of(struct list *arrival)
     return LIST_ENTRY(arrival, struct item, arrival);
 }
 
-struct buf *history_set_frames(const struct history_set *set, uint64_t *cursor, size_t enough_bytes)
+static struct buf *copy_frames(const struct history_set *set, bool wants_all, uint64_t *cursor,
+                               size_t enough_bytes)
 {
     const struct list *head = &set->arrivals;
     struct list *last_known = head->prev;
@@ -169,15 +211,27 @@ struct buf *history_set_frames(const struct history_set *set, uint64_t *cursor, 
     struct list *end = last_known->next;
     size_t size_bytes = 0;
     for (; end != head && size_bytes < enough_bytes; end = end->next)
-        size_bytes += item_of(end)->size_bytes;
+        if (wants_all || item_of(end)->checkpoint_of >= 0) size_bytes += item_of(end)->size_bytes;
     struct buf *frames = buf_new(NULL, size_bytes);
     uint8_t *to = frames->bytes;
     for (struct list *it = last_known->next; it != end; it = it->next) {
+        if (!wants_all && item_of(it)->checkpoint_of < 0) continue;
         memcpy(to, item_of(it)->frame, item_of(it)->size_bytes);
         to += item_of(it)->size_bytes;
     }
     *cursor = end == head ? set->end : item_of(end)->cursor - 1;
     return frames;
+}
+
+struct buf *history_set_frames(const struct history_set *set, uint64_t *cursor, size_t enough_bytes)
+{
+    return copy_frames(set, true, cursor, enough_bytes);
+}
+
+struct buf *history_set_checkpoint_frames(const struct history_set *set, uint64_t *cursor,
+                                          size_t enough_bytes)
+{
+    return copy_frames(set, false, cursor, enough_bytes);
 }
 
 size_t history_set_bytes(const struct history_set *set)
@@ -206,7 +260,7 @@ void history_set_each(const struct history_set *set, enum history_class entry_cl
 int64_t history_set_dropped_before_ms(const struct history_set *set)
 {
     int64_t time_ms = 0;
-    for (size_t i = HISTORY_CLASS_HEALTH; i < HISTORY_CLASSES; i++) {
+    for (size_t i = HISTORY_CLASS_HEALTH; i <= HISTORY_CLASS_CHANGE; i++) {
         const struct timeline *t = &set->timelines[i];
         bool is_full = t->size_bytes > HISTORY_EVENT_BYTES_MAX - HISTORY_FRAME_BYTES_MAX;
         if (is_full && t->items.at[0]->time_ms > time_ms) time_ms = t->items.at[0]->time_ms;

@@ -9,10 +9,11 @@
 #include "proto/gen/history_common.h"
 
 enum {
-    HISTORY_CLASSES = HISTORY_CLASS_CHANGE + 1,
+    HISTORY_CLASSES = HISTORY_CLASS_CHECKPOINT + 1,
     HISTORY_KEPT_MS = 24 * 3600 * 1000,
     HISTORY_SAMPLE_BYTES_MAX = 32 << 20, /* beyond it, the oldest samples are dropped */
     HISTORY_EVENT_BYTES_MAX = 1 << 20,   /* the same for each class of events */
+    HISTORY_CHECKPOINT_BYTES_MAX = 8 << 20,
     HISTORY_FRAME_BYTES_MAX = 128 << 10,
 };
 
@@ -31,6 +32,12 @@ uint64_t history_set_end(const struct history_set *set);
 /* Copies the frames behind *cursor until there are at least `enough_bytes`, and advances it. */
 struct buf *history_set_frames(const struct history_set *set, uint64_t *cursor,
                                size_t enough_bytes);
+/* The same, but skips all entries except checkpoints. */
+struct buf *history_set_checkpoint_frames(const struct history_set *set, uint64_t *cursor,
+                                          size_t enough_bytes);
+/* All zeros if there is none. Its bytes are valid until the set changes. */
+struct history_entry history_set_checkpoint(const struct history_set *set,
+                                            int32_t coordinator_partition);
 size_t history_set_bytes(const struct history_set *set);
 
 /* In the order of time, from `from_ms` on. An entry is valid during the call, and its texts until

@@ -47,6 +47,7 @@ static int by_group_and_topic(const void *a, const void *b)
 static int furthest_behind_first(const void *a, const void *b)
 {
     const struct history_group *x = a, *y = b;
+    if (x->is_dormant != y->is_dormant) return x->is_dormant ? 1 : -1;
     if (x->backlog.lag > y->backlog.lag) return -1;
     return x->backlog.lag < y->backlog.lag ? 1 : by_group_and_topic(a, b);
 }
@@ -126,6 +127,18 @@ static bool select_backlog(const struct charting *c, const struct history_sample
     return is_known;
 }
 
+/* Counts are those at the end of a point, and rates are averages over it. */
+static void extend_backlog(struct describe_history_point *last,
+                           const struct describe_history_point *next)
+{
+    struct history_backlog old = last->backlog, *b = &last->backlog;
+    double weight =
+        (double)last->duration_ms / ((double)last->duration_ms + (double)next->duration_ms);
+    *b = next->backlog;
+    b->sent_per_second += weight * (old.sent_per_second - b->sent_per_second);
+    b->finished_per_second += weight * (old.finished_per_second - b->finished_per_second);
+}
+
 static void add_sample(void *arg, const struct history_entry *entry)
 {
     struct charting *c = arg;
@@ -147,7 +160,7 @@ static void add_sample(void *arg, const struct history_entry *entry)
         return;
     }
     last->time_ms = point.time_ms;
-    last->backlog = point.backlog;
+    extend_backlog(last, &point);
     last->duration_ms += point.duration_ms;
     history_traffic_add(&last->traffic, point.traffic);
 }

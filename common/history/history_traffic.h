@@ -20,7 +20,7 @@ struct history_viewer {
 
 void history_traffic_add(struct history_traffic *sum, struct history_traffic more);
 /* Adds up the topics with the same name, and keeps the `max` busiest. Likewise for the pairs of
- * group and topic, by their lag. */
+ * group and topic, by their lag, with dormant ones last. */
 void history_traffic_rank(struct history_sample *sample, uint32_t max);
 /* The points that `q` selects; its from_ms is absolute. Returns false if the arena is full. */
 bool history_traffic_points(const struct history_set *set, const struct describe_history_request *q,

@@ -67,7 +67,7 @@ static int oldest_first(const void *a, const void *b)
 static bool add_events(struct search *s, const struct history_set *set, struct arena *arena,
                        struct describe_history_response *r)
 {
-    for (int c = HISTORY_CLASS_HEALTH; c < HISTORY_CLASSES; c++)
+    for (int c = HISTORY_CLASS_HEALTH; c <= HISTORY_CLASS_CHANGE; c++)
         history_set_each(set, (enum history_class)c, s->q->from_ms, consider, s);
     uint32_t n = (uint32_t)s->matches.n;
     if (n == 0) return true;

@@ -2,7 +2,7 @@
  *
  * 1. It records the sample that the previous round has requested, if any.
  * 2. It sends ExchangeHistory to every connected node. The other controllers get its new entries. If
- *    none is connected, the broker with the lowest id gets them.
+ *    none is connected, the broker with the lowest id gets them. All nodes get the checkpoints.
  * 3. It merges the entries of each response, and goes on at once after a full page.
  *
  * The first round in each HISTORY_SAMPLE_MS of the wall clock also requests the brokers' traffic, so a
@@ -32,6 +32,7 @@ struct peer {
     uint64_t received;      /* cursor in the peer's set */
     uint64_t sent, sending; /* cursors in the leader's set */
     bool is_wanted, is_calling, keeps_copy;
+    bool has_skipped; /* `sent` has passed entries that were not sent */
     struct call call;
 };
 
@@ -135,12 +136,14 @@ static void exchange(struct peer *p, struct exchange_history_request q)
 {
     struct controller *c = p->collector->controller;
     if (p->is_calling || c->is_stopping || !can_exchange(p)) return;
+    if (p->keeps_copy && p->has_skipped) p->sent = 0;
+    p->has_skipped = !p->keeps_copy;
     p->sending = p->sent;
-    struct buf *frames = NULL;
-    if (p->keeps_copy) {
-        frames = history_set_frames(history_entries(c->history), &p->sending, HISTORY_PAGE_BYTES);
-        q.entries = buf_slice(frames);
-    }
+    const struct history_set *set = history_entries(c->history);
+    struct buf *frames = p->keeps_copy
+                             ? history_set_frames(set, &p->sending, HISTORY_PAGE_BYTES)
+                             : history_set_checkpoint_frames(set, &p->sending, HISTORY_PAGE_BYTES);
+    q.entries = buf_slice(frames);
     q.incarnation = p->incarnation;
     q.cursor = p->received;
     struct writer w;
@@ -157,7 +160,7 @@ static void use_response(struct peer *p, const struct exchange_history_response 
     p->sent = r->incarnation == p->incarnation ? p->sending : 0;
     p->incarnation = r->incarnation;
     p->received = r->cursor;
-    bool lacks_entries = p->keeps_copy && p->sent < history_set_end(history_entries(history));
+    bool lacks_entries = p->sent < history_set_end(history_entries(history));
     history_merge(history, r->entries);
     if (r->traffic != NULL) add_report(&p->collector->pending, r->traffic);
     if (lacks_entries || r->entries.n >= HISTORY_PAGE_BYTES)

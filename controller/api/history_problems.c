@@ -119,27 +119,22 @@ static void note(struct history_problems *all, const char *kind, const struct pr
     }
     if (slice_equal_text(p->object_kind, "topic") && e.topic.n == 0) e.topic = p->object;
     if (slice_equal_text(p->object_kind, "group") && e.group.n == 0) e.group = p->object;
-    /* An undecided group has no event, but it has not recovered either. */
-    bool is_undecided = problem_code_of(p->code) == FINDING_GROUP_UNDECIDED;
-    if (is_undecided) e.code = slice_of_text(problem_row(FINDING_GROUP_STUCK)->code);
     struct tracked *t = track(all, &e);
-    if (t != NULL && (t->is_open || !is_undecided))
-        t->count += 1 + (is_shared ? (size_t)p->omitted : 0);
+    if (t != NULL) t->count += 1 + (is_shared ? (size_t)p->omitted : 0);
     if (p->omitted > 0) keep_open(all, e.code);
     arena_close(&a);
 }
 
-/* A finding does not end while a live broker has yet to look, or while a group has no coordinator. An
- * offline broker has no clients. */
 static void note_findings(struct history_problems *all, const struct cluster_status_response *s)
 {
-    bool is_unknown = !status_has_all_coordinators(all->controller);
-    for (uint32_t i = 0; i < s->findings.n; i++) note(all, "finding", &s->findings.at[i]);
-    for (uint32_t i = 0; i < s->brokers_without_findings.n; i++)
-        is_unknown |=
-            sessions_is_alive(all->controller->sessions, s->brokers_without_findings.at[i]);
-    for (struct tracked *t = all->tracked; is_unknown && t != NULL; t = t->hh.next)
-        if (t->is_open && slice_equal_text(t->event.kind, "finding")) t->count++;
+    for (uint32_t i = 0; i < s->findings.n; i++)
+        if (problem_code_of(s->findings.at[i].code) != FINDING_GROUP_UNDECIDED)
+            note(all, "finding", &s->findings.at[i]);
+    for (struct tracked *t = all->tracked; t != NULL; t = t->hh.next) {
+        if (!t->is_open || t->count > 0) continue;
+        enum problem_code code = problem_code_of(t->event.code);
+        if (!status_knows_finding(all->controller, s, code, t->event.group)) t->count++;
+    }
 }
 
 static void record(struct history_problems *all, struct tracked *t)

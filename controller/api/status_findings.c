@@ -1,9 +1,11 @@
 #include "controller/api/status_findings.h"
 
 #include "common/activity/client_findings.h"
+#include "common/base/java_hash.h"
 #include "common/config/internal_topic.h"
 #include "common/rpc/request_activity.h"
 #include "common/rpc/visibility.h"
+#include "common/security/acl.h"
 #include "controller/api/hot_partitions.h"
 
 static bool has_coordinator(const struct controller *c, const struct wanted_partition *p)
@@ -17,14 +19,46 @@ static bool has_coordinator(const struct controller *c, const struct wanted_part
     return false;
 }
 
-bool status_has_all_coordinators(struct controller *c)
+/* Of this group, or of all groups if it is null. */
+static bool has_coordinators(struct controller *c, struct slice group)
 {
     const struct wanted *w = reconciler_wanted(c->reconciler);
-    for (size_t i = 0; i < w->partitions_n; i++) {
-        const struct wanted_partition *p = &w->partitions[i];
-        if (strcmp(p->topic, CONSUMER_OFFSETS_TOPIC) == 0 && !has_coordinator(c, p)) return false;
-    }
+    int32_t n = 0;
+    for (size_t i = 0; i < w->partitions_n; i++)
+        n += strcmp(w->partitions[i].topic, CONSUMER_OFFSETS_TOPIC) == 0;
+    if (n == 0) return true;
+    /* A finding holds only the beginning of a longer id. */
+    bool needs_all = slice_is_null(group) || group.n > ACL_NAME_BYTES_MAX;
+    int32_t needed = java_hash_partition(group, n);
+    for (const struct wanted_partition *p = w->partitions; p < w->partitions + w->partitions_n; p++)
+        if ((needs_all || p->partition == needed) &&
+            strcmp(p->topic, CONSUMER_OFFSETS_TOPIC) == 0 && !has_coordinator(c, p))
+            return false;
     return true;
+}
+
+static bool knows_hot_partitions(struct controller *c)
+{
+    struct arena a;
+    arena_init(&a, SIZE_MAX);
+    struct problems ps = { .arena = &a, .list = &(struct problem_array){ 0 } };
+    bool knows =
+        hot_partitions_add_findings(reconciler_wanted(c->reconciler), sessions_traffic(c->sessions),
+                                    env_now_ms(c->env), &ps);
+    arena_close(&a);
+    return knows;
+}
+
+bool status_knows_finding(struct controller *c, const struct cluster_status_response *s,
+                          enum problem_code code, struct slice group)
+{
+    if (code >= FINDING_GROUP_STUCK && code <= FINDING_GROUP_REBALANCE_REPEATING)
+        return has_coordinators(c, group);
+    if (code == FINDING_PARTITION_HOT) return knows_hot_partitions(c);
+    if (code != FINDING_QUEUE_UNATTENDED) return true; /* an offline broker has no clients */
+    for (uint32_t i = 0; i < s->brokers_without_findings.n; i++)
+        if (sessions_is_alive(c->sessions, s->brokers_without_findings.at[i])) return false;
+    return has_coordinators(c, SLICE_NULL);
 }
 
 /* The leader also refuses requests itself, such as a forwarded CreateTopics. Returns whether its
@@ -52,7 +86,7 @@ bool status_add_findings(struct controller *c, const struct request *caller, str
     struct visibility viewer = visibility_of(caller);
     /* What these two lack may belong to any broker. */
     bool is_covered = merge_own(&ps, viewer, c);
-    is_covered &= status_has_all_coordinators(c);
+    is_covered &= has_coordinators(c, SLICE_NULL);
     for (uint32_t i = 0; i < s->brokers.n; i++) {
         const struct cluster_status_broker *b = &s->brokers.at[i];
         struct session_facts f;

@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_CONTROLLER_API_STATUS_FINDINGS_H
 #define FLOTILLA_CONTROLLER_API_STATUS_FINDINGS_H
 
+#include "common/health/problem_table.h"
 #include "controller/api/handlers.h"
 #include "proto/gen/cluster_status.h"
 
@@ -10,7 +11,8 @@
  * if the arena is full. */
 bool status_add_findings(struct controller *c, const struct request *caller, struct arena *a,
                          struct cluster_status_response *s);
-/* Whether the heartbeats of the live brokers cover every partition of __consumer_offsets. */
-bool status_has_all_coordinators(struct controller *c);
+/* Whether a finding that the status lacks has ended, because the node that judges it has looked. */
+bool status_knows_finding(struct controller *c, const struct cluster_status_response *s,
+                          enum problem_code code, struct slice group);
 
 #endif

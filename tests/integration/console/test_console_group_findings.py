@@ -142,7 +142,8 @@ class Stage:
 
     def applications(self):
         return [
-            (self.hang_after, "stuck", 7, {"client.id": MARKUP}), (self.hang_after, "never-committed", 0, KIP_848),
+            (self.hang_after, "stuck", 7, {"client.id": MARKUP}),
+            (self.hang_after, "never-committed", 0, {**KIP_848, "max.poll.interval.ms": 60_000}),
             (self.read, "slow", "busy", {}, 1), (self.skip_deleted_records,), (self.leave_a_transaction_open,),
             (self.hang_in_rebalance, "hangs-classic", {}), (self.hang_in_rebalance, "hangs-consumer", KIP_848),
             (self.crash_repeatedly, "storm-classic", {}), (self.crash_repeatedly, "storm-consumer", KIP_848),

@@ -234,6 +234,16 @@ static bool has_series(struct scene *s, const char *prefix)
     return is_found;
 }
 
+static void check_sample(void *arg, const struct history_entry *entry)
+{
+    for (uint32_t i = 0; i < entry->sample->groups.n; i++) {
+        const struct history_group *g = &entry->sample->groups.at[i];
+        if (slice_equal_text(g->id, "listener")) assert_true(g->backlog.lag <= 0);
+        if (slice_equal_text(g->id, "nightly")) assert_true(g->is_dormant);
+        if (slice_equal_text(g->id, "steady")) assert_false(g->is_dormant);
+    }
+}
+
 static void run_groups(void *arg, uint64_t seed)
 {
     struct fetch_partition_result fetched;
@@ -274,6 +284,8 @@ static void run_groups(void *arg, uint64_t seed)
         if (roles[role].finding != HARMLESS &&
             !is_listed(s, roles[role].group, roles[role].finding))
             fail_msg("group %s has no finding", roles[role].group);
+    history_set_each(history_entries(flotilla_controller(s->f, 1)->history), HISTORY_CLASS_SAMPLE,
+                     0, check_sample, NULL);
     assert_false(has_series(s, "{consumer_group=\"listener\""));
     assert_true(has_series(s, "consumer_group_lag{consumer_group=\"uncommitted\""));
     assert_true(has_series(s, "findings{consumer_group=\"slow\",topic=\"busy\""));
@@ -409,6 +421,86 @@ TEST(a_fault_is_listed_or_called_unknown_after_its_coordinator_moves)
     arena_close(&w.arena);
 }
 
+static const char *stuck_since(struct world *w, enum role role)
+{
+    struct problem_array listed = status_of(w).findings;
+    for (uint32_t i = 0; i < listed.n; i++) {
+        const char *since = strstr(arena_text(&w->arena, listed.at[i].message), " since ");
+        if (since != NULL && slice_equal_text(listed.at[i].group, roles[role].group))
+            return arena_text(&w->arena, slice_of(since, strlen(" since 2000-01-01T00:00:00Z")));
+    }
+    fail_msg("group %s is not stuck", roles[role].group);
+    return "";
+}
+
+static void tick_with_faults(struct world *w, int ticks)
+{
+    for (int i = 0; i < ticks; i++) {
+        tick(w);
+        bool is_known = status_of(w).brokers_without_findings.n == 0;
+        for (enum role role = 0; is_known && role <= CRASHING; role++)
+            if (!is_listed(w->s, roles[role].group, roles[role].finding))
+                fail_msg("group %s has lost its finding", roles[role].group);
+        assert_no_finding_has_ended(w->s->f);
+    }
+}
+
+static void restart_at_random(struct world *w)
+{
+    struct sim *sim = w->s->k->sim;
+    int nodes[] = { CONTROLLER(1), BROKER(1), BROKER(2), BROKER(3) };
+    uint64_t chosen = sim_random(sim, 16) | 1U << coordinating_broker(w, STUCK);
+    for (int i = 0; i <= NODES; i++) {
+        if ((chosen >> i & 1) == 0) continue;
+        if (sim_random(sim, 2) == 0)
+            flotilla_kill(w->s->f, nodes[i], SIM_KILL);
+        else
+            flotilla_stop(w->s->f, nodes[i]);
+    }
+    flotilla_run(w->s->f, sim_random(sim, TICK_MS));
+    for (int i = 0; i <= NODES; i++)
+        if (chosen >> i & 1) flotilla_start(w->s->f, nodes[i]);
+    flotilla_settle(w->s->f, SETTLE_MS);
+}
+
+static void run_restarts(void *arg, uint64_t seed)
+{
+    struct fetch_partition_result fetched;
+    struct world w;
+    void *state;
+    share_setup_with_seed(&state, seed);
+    open_world(&w, state);
+    commit_at(&w, STUCK, 7);
+    commit_at(&w, IDLE_JOB, 0);
+    for (enum role role = 0; role <= CRASHING; role++)
+        if (role != OVERTAKEN) restart_member(&w, role, 0);
+    restart_member(&w, HANGING, 1);
+    assert_int_equal(blocking_fetch(w.s->k, "old", 0, 10, &w.arena, &fetched), 0);
+    for (int i = 0; i < 28; i++) tick(&w);
+    const char *since[] = { stuck_since(&w, STUCK), stuck_since(&w, UNCOMMITTED) };
+    stop_member(&w, seed % 2 == 0 ? STUCK : UNCOMMITTED, 0);
+    for (int round = 0; round < 4; round++) {
+        restart_at_random(&w);
+        tick_with_faults(&w, 1 + (int)sim_random(w.s->k->sim, 6));
+    }
+    tick_with_faults(&w, 30);
+    assert_false(is_undecided(&w));
+    assert_string_equal(stuck_since(&w, STUCK), since[0]);
+    assert_string_equal(stuck_since(&w, UNCOMMITTED), since[1]);
+    assert_true(has_series(w.s, "findings{consumer_group=\"uncommitted\""));
+    commit_at(&w, STUCK, 8);
+    restart_at_random(&w);
+    for (int i = 0; i < 5; i++) tick(&w);
+    assert_false(is_listed(w.s, "stuck", FINDING_GROUP_STUCK));
+    arena_close(&w.arena);
+    scene_teardown(&state);
+}
+
+TEST_WITH(findings_survive_random_restarts_and_end_with_progress, NULL, NULL)
+{
+    sim_for_seeds(1, 2, run_restarts, NULL);
+}
+
 TEST(a_fault_is_called_unknown_while_its_group_has_no_coordinator)
 {
     struct scene *s = *state;
@@ -458,13 +550,25 @@ TEST(a_reader_without_commits_is_harmless_once_it_outlasts_its_poll_timeout)
     arena_close(&w.arena);
 }
 
-TEST(a_reader_without_commits_is_stuck_once_it_leaves_at_its_poll_timeout)
+TEST(a_reader_without_commits_is_stuck_once_it_leaves_and_stays_connected)
 {
     struct world w;
     read_until_poll_timeout(&w, *state);
     stop_member(&w, UNCOMMITTED, 0);
     flotilla_run(w.s->f, 900000);
     assert_true(is_listed(w.s, "uncommitted", FINDING_GROUP_STUCK));
+    arena_close(&w.arena);
+}
+
+TEST(a_reader_without_commits_that_closes_is_harmless)
+{
+    struct world w;
+    read_until_poll_timeout(&w, *state);
+    stop_member(&w, UNCOMMITTED, 0);
+    kafka_free(w.s->k);
+    w.s->k = kafka_new(w.s->f, "another", (int[]){ 1, 2, 3, 0 });
+    flotilla_run(w.s->f, 60000);
+    assert_false(is_listed(w.s, "uncommitted", FINDING_GROUP_UNDECIDED));
     arena_close(&w.arena);
 }
 
@@ -485,17 +589,29 @@ TEST(a_reader_at_an_open_transaction_is_blocked)
     arena_close(&w.arena);
 }
 
-TEST(a_fault_is_called_unknown_while_its_partition_has_no_leader)
+static void count_ends(void *arg, const struct history_entry *entry)
+{
+    *(int *)arg += slice_equal_text(entry->event->kind, "finding_ended");
+}
+
+TEST(a_partition_without_a_leader_keeps_only_its_own_findings_open)
 {
     struct scene *s = *state;
     struct world w;
+    int ends = 0;
     open_world(&w, s);
-    flotilla_run(s->f, 30000);
-    assert_true(is_listed(s, "overtaken", FINDING_GROUP_OVERTAKEN));
+    commit_at(&w, STUCK, 7);
+    restart_member(&w, STUCK, 0);
+    stay_stuck(&w, 26);
     flotilla_kill(s->f, BROKER(flotilla_partition_leader(s->f, "old", 0)), SIM_KILL);
-    flotilla_run(s->f, 240000);
-    assert_false(is_listed(s, "overtaken", FINDING_GROUP_OVERTAKEN));
+    stay_stuck(&w, 6);
+    commit_at(&w, STUCK, BACKLOG);
+    stay_stuck(&w, 8);
+    assert_true(is_listed(s, "overtaken", FINDING_GROUP_OVERTAKEN));
     assert_true(is_undecided(&w));
+    history_set_each(history_entries(flotilla_controller(s->f, 1)->history), HISTORY_CLASS_HEALTH,
+                     0, count_ends, &ends);
+    assert_int_equal(ends, 1);
     arena_close(&w.arena);
 }
 

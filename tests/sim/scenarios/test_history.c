@@ -259,11 +259,12 @@ static void report_verdict(void *owner, struct arena *a, struct broker_heartbeat
     struct problem_array *out = &q->findings;
     struct problems ps = { .arena = a, .list = out };
     q->has_all_findings = verdict != NOT_LOOKED;
-    if (verdict == STUCK && problems_add(&ps, FINDING_GROUP_STUCK, "billing", "billing is stuck"))
+    if (verdict == STUCK &&
+        problems_add(&ps, FINDING_QUEUE_UNATTENDED, "billing", "billing is stuck"))
         remedy_wait(&ps);
 }
 
-TEST(a_finding_ends_only_when_the_brokers_have_looked)
+TEST(a_queue_finding_ends_only_when_the_brokers_have_looked)
 {
     verdict = STUCK;
     start(5, 1);
@@ -271,10 +272,10 @@ TEST(a_finding_ends_only_when_the_brokers_have_looked)
     flotilla_run(f, MINUTE_MS);
     verdict = NOT_LOOKED;
     flotilla_run(f, MINUTE_MS);
-    assert_int_equal(count_events("finding", "group billing"), 1);
-    assert_int_equal(count_events("finding_ended", "group billing"), 0);
+    assert_int_equal(count_events("finding", "topic billing"), 1);
+    assert_int_equal(count_events("finding_ended", "topic billing"), 0);
     verdict = NO_FINDING;
     flotilla_run(f, MINUTE_MS);
-    assert_int_equal(count_events("finding_ended", "group billing"), 1);
+    assert_int_equal(count_events("finding_ended", "topic billing"), 1);
     finish();
 }

@@ -185,7 +185,7 @@ TEST(fetches_that_rewind_or_that_may_be_of_another_client_prove_nothing)
     assert_int_equal(observe(s), ONLY(LAG_STUCK));
 }
 
-TEST(a_stuck_member_that_leaves_at_its_poll_timeout_stays_listed_for_an_hour)
+TEST(a_stuck_member_that_leaves_stays_listed_for_an_hour)
 {
     struct scene *s = *state;
     run(s, 300, 1, 0);
@@ -193,6 +193,28 @@ TEST(a_stuck_member_that_leaves_at_its_poll_timeout_stays_listed_for_an_hour)
     run(s, 3590, 0, 0);
     assert_int_equal(observe(s), ONLY(LAG_STUCK));
     assert_false(observe(s) & ONLY(LAG_STUCK));
+}
+
+TEST(a_member_that_leaves_early_is_stuck_only_if_it_stays_connected)
+{
+    struct scene *s = *state;
+    s->member.poll_timeout_ms = 60000;
+    run(s, 50, 1, 0);
+    s->is_stopped = true;
+    assert_int_equal(run(s, 60, 1, 0), NOTHING);
+    s->note.is_connected = true;
+    assert_int_equal(observe(s), ONLY(LAG_STUCK));
+}
+
+TEST(a_reader_without_commits_on_an_idle_topic_is_never_stuck)
+{
+    struct scene *s = *state;
+    s->p[0].committed_offset = s->p[1].committed_offset = -1;
+    s->log[0].end_offset = 5;
+    s->note.first_offset = 0;
+    s->is_fetching = true;
+    assert_int_equal(run(s, 350, 0, 0), ONLY(LAG_UNDECIDED));
+    assert_int_equal(run(s, 600, 0, 0), NOTHING);
 }
 
 TEST(a_slow_group_falls_behind_and_gets_both_forecasts)

@@ -116,6 +116,46 @@ static struct describe_history_point_array points_of(const char *topic)
     return points;
 }
 
+TEST(a_merged_point_averages_the_rates_of_a_queue)
+{
+    struct history_group g = { slice_of_text("g"), .topic = slice_of_text("t") };
+    struct history_sample sample = { HISTORY_SAMPLE_MS, .groups = { .at = &g, .n = 1 } };
+    for (int64_t i = 1; i <= 4; i++) {
+        g.backlog.sent_per_second = i == 1 ? 8 : 0;
+        g.backlog.finished_per_second = i == 2 ? 4 : 0;
+        history_set_add(set, &(struct history_entry){ i * HISTORY_SAMPLE_MS, .sample = &sample });
+    }
+    struct describe_history_point_array points;
+    struct describe_history_request q = { 0, INT64_MAX, .group = g.id, .step_ms = HISTORY_KEPT_MS };
+    assert_true(history_traffic_points(set, &q, (struct history_viewer){ may_describe, NULL },
+                                       &arena, &points));
+    assert_int_equal(points.n, 1);
+    assert_in_range((int)(100 * points.at[0].backlog.sent_per_second), 199, 200);
+    assert_in_range((int)(100 * points.at[0].backlog.finished_per_second), 99, 100);
+}
+
+TEST(a_dormant_group_does_not_displace_a_live_one)
+{
+    struct history_group groups[] = { { slice_of_text("old"), .backlog.lag = 9,
+                                        .is_dormant = true },
+                                      { .id = slice_of_text("live") } };
+    struct history_sample sample = { .groups = { .at = groups, .n = 2 } };
+    history_traffic_rank(&sample, 1);
+    assert_true(slice_equal_text(groups[0].id, "live"));
+}
+
+TEST(only_the_latest_checkpoint_of_a_partition_is_kept_in_any_order)
+{
+    static const int64_t times_ms[] = { 1, 2, 5, 6, 3, 4 };
+    for (int i = 0; i < 6; i++)
+        history_set_add(set, &(struct history_entry){ times_ms[i],
+                                                      .entry_class = HISTORY_CLASS_CHECKPOINT,
+                                                      .coordinator_partition = i % 2 });
+    assert_int_equal(count(set, HISTORY_CLASS_CHECKPOINT), 2);
+    assert_int_equal(history_set_checkpoint(set, 0).time_ms, 5);
+    assert_int_equal(history_set_checkpoint(set, 1).time_ms, 6);
+}
+
 TEST(a_topic_beyond_the_limit_has_a_gap_and_an_idle_one_has_zeros)
 {
     for (int i = 1; i <= 5; i++) add_sample(i, i == 3 ? 1 : 2);
