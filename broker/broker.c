@@ -386,6 +386,7 @@ static enum status open_agent(struct broker *b, struct err *err)
     });
     b->group_mirrors = group_mirrors_new(b->coordinator);
     b->lag = lag_new(&(struct lag_opts){ .env = b->env,
+                                         .history = &b->history,
                                          .coordinator = b->coordinator,
                                          .catalog = b->catalog,
                                          .cluster = b->cluster,
