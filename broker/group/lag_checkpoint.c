@@ -15,7 +15,7 @@ static bool is_notable(const struct lag_partition *p)
 {
     const struct lag_partition_history *h = &p->history;
     return h->waited_ms >= LAG_LONG_WAIT_MS || h->pace_ms >= LAG_LONG_WAIT_MS ||
-           h->missing_records > 0 || h->skipped_records > 0 ||
+           h->blocked_ms >= LAG_LONG_WAIT_MS || h->missing_records > 0 || h->skipped_records > 0 ||
            (p->committed_offset < 0 && h->has_first_offset && h->age_ms >= LAG_FIRST_FETCH_MS);
 }
 
@@ -47,6 +47,7 @@ static struct lag_saved_partition save_partition(const struct lag_partition *p)
         .absent_ms = waits ? h->absent_ms : 0,
         .fetching_ms = waits ? h->fetching_ms : 0,
         .pace_ms = h->pace_ms,
+        .blocked_ms = h->blocked_ms,
         .missing_records = h->missing_records,
         .skipped_records = h->skipped_records,
         .skipped_ago_ms = h->skipped_records > 0 ? h->skipped_ago_ms : 0,
@@ -76,6 +77,7 @@ static void load_partition(const struct lag_saved_partition *s, struct arena *a,
         .absent_ms = s->absent_ms,
         .fetching_ms = s->fetching_ms,
         .pace_ms = s->pace_ms,
+        .blocked_ms = s->blocked_ms,
         .missing_records = s->missing_records,
         .skipped_records = s->skipped_records,
         .skipped_ago_ms = s->skipped_ago_ms,

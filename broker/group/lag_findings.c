@@ -115,7 +115,7 @@ static bool add_blocked(const struct finding *f)
                       "group %s waits at %s, for a transaction that producer %" PRId64
                       " has kept open for %s",
                       f->id, place_text(f), log->producer_id,
-                      duration_of(log->transaction_age_ms).text))
+                      duration_of(f->partition->history.blocked_ms).text))
         return false;
     remedy_run(f->ps, &(struct remedy_command){
                           "fix that producer, or abort its transaction, which this lists",

@@ -156,6 +156,7 @@ static void follow_position(struct lag_partition *p, int64_t step_ms)
         h->position = h->next_offset = position;
         h->has_record = h->is_reading = h->is_stuck = false;
         h->waited_ms = h->waiting_since_wall_ms = h->overtaken_ms = h->missing_records = 0;
+        h->blocked_ms = 0;
     }
     follow_fetches(p, step_ms);
     h->is_set = true;
@@ -163,6 +164,7 @@ static void follow_position(struct lag_partition *p, int64_t step_ms)
     if (p->reading.next_offset < 0) return;
     h->timestamp_ms = p->reading.timestamp_ms;
     if (h->next_offset < p->log->start_offset) return; /* it marks the first missed record */
+    if (p->reading.next_offset > h->next_offset) h->blocked_ms = 0;
     h->next_offset = larger(p->reading.next_offset, position);
     h->has_record = p->reading.has_record;
 }
@@ -193,7 +195,7 @@ static void measure(const struct lag_group *g, struct lag_partition *p)
     if (p->records == 0 || (is_located && h->next_offset >= p->log->end_offset))
         p->age_ms = 0;
     else if (is_located && is_at_open_transaction(p))
-        p->age_ms = p->log->transaction_age_ms;
+        p->age_ms = larger(p->log->transaction_age_ms, h->blocked_ms);
     else if (is_located && has_unread_record(p) && h->timestamp_ms >= 0)
         p->age_ms = larger(g->wall_ms - h->timestamp_ms, h->waited_ms);
 }
@@ -264,8 +266,10 @@ static void judge_wait(const struct lag_group *g, const struct lag_topic *t,
     h->is_stuck = h->waited_ms > 0 && (h->is_stuck || wait == LAG_WAIT_STUCK);
     p->has[LAG_STUCK] = h->is_stuck;
     p->has[LAG_UNDECIDED] = !h->is_stuck && wait == LAG_WAIT_UNDECIDED;
-    p->has[LAG_BLOCKED] =
-        has_consumer(g, p) && is_at_open_transaction(p) && p->log->transaction_age_ms >= BLOCKED_MS;
+    /* A leader that has restarted counts the transaction's age from zero. */
+    int64_t known_ms = h->blocked_ms >= BLOCKED_MS ? h->blocked_ms + step_ms : 0;
+    h->blocked_ms = is_at_open_transaction(p) ? larger(known_ms, p->log->transaction_age_ms) : 0;
+    p->has[LAG_BLOCKED] = has_consumer(g, p) && h->blocked_ms >= BLOCKED_MS;
 }
 
 static void judge_loss(struct lag_partition *p, int64_t step_ms)

@@ -59,6 +59,7 @@ struct lag_partition_history {
     int64_t absent_ms;        /* for how long no consumer has run */
     int64_t pace_ms;          /* the longest recent wait that ended with a commit */
     int64_t advanced_wall_ms; /* 0: no progress has been observed */
+    int64_t blocked_ms;       /* the age of the open transaction at the position */
     int64_t overtaken_ms;
     int64_t missing_records;                 /* between the position and the log start offset */
     int64_t skipped_records, skipped_ago_ms; /* missed, and now behind the position */

@@ -572,7 +572,7 @@ TEST(a_reader_without_commits_that_closes_is_harmless)
     arena_close(&w.arena);
 }
 
-TEST(a_reader_at_an_open_transaction_is_blocked)
+TEST(a_reader_at_an_open_transaction_is_blocked_also_after_a_restart)
 {
     struct world w;
     open_world(&w, *state);
@@ -585,6 +585,11 @@ TEST(a_reader_at_an_open_transaction_is_blocked)
         commit_at(&w, MARKER, 0);
         flotilla_run(w.s->f, TICK_MS);
     }
+    assert_true(is_listed(w.s, "marker", FINDING_GROUP_BLOCKED_BY_TRANSACTION));
+    for (int n = 1; n <= NODES; n++) flotilla_stop(w.s->f, BROKER(n));
+    for (int n = 1; n <= NODES; n++) flotilla_start(w.s->f, BROKER(n));
+    commit_at(&w, MARKER, 0);
+    flotilla_run(w.s->f, 25000);
     assert_true(is_listed(w.s, "marker", FINDING_GROUP_BLOCKED_BY_TRANSACTION));
     arena_close(&w.arena);
 }
