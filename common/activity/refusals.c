@@ -1,5 +1,7 @@
 #include "common/activity/refusals.h"
 
+#include "common/config/internal_topic.h"
+
 enum {
     ONGOING_COUNT = 3,
     ONGOING_MS = 10000,
@@ -52,13 +54,15 @@ static struct refusal *count(struct refusals *all, const struct authorizer_clien
     return r;
 }
 
-/* The CLI tries Describe on the cluster before it falls back to other requests, and an open page of
- * the console repeats its requests. Neither is an application in trouble. */
+/* The CLI tries Describe on the cluster and on __consumer_offsets, and can do without both. An open
+ * page of the console repeats its requests. Neither is an application in trouble. */
 static bool is_probe(const struct authorizer_client *client, const struct authorizer_action *action)
 {
+    bool is_optional = action->resource_type == ACL_RESOURCE_CLUSTER ||
+                       slice_equal_text(action->resource_name, CONSUMER_OFFSETS_TOPIC);
     return slice_equal_text(client->client_id, "flotilla-console") ||
-           (slice_equal_text(client->client_id, "flotilla") &&
-            action->resource_type == ACL_RESOURCE_CLUSTER && action->operation == ACL_OP_DESCRIBE);
+           (slice_equal_text(client->client_id, "flotilla") && is_optional &&
+            action->operation == ACL_OP_DESCRIBE);
 }
 
 void refusals_add_denial(struct refusals *all, const struct authorizer_client *client,

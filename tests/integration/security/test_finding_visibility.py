@@ -1,7 +1,7 @@
 """Which findings about groups the status shows, and to whom."""
 
 import pytest
-from cluster import eventually, let_http_cache_expire
+from cluster import eventually
 from servers.secure_cluster import SecureCluster
 
 HIDDEN = ["payroll", "CORP\\xavier", "long" * 70]  # messages escape the second id, and cut the third
@@ -33,15 +33,15 @@ def test_denied_groups_and_topics_are_hidden(cluster, entrance):
 
 def test_listing_groups_without_describe_on_them_is_no_refusal(cluster):
     def denials():
-        let_http_cache_expire()
-        return sum(value for name, value in cluster.metrics("broker1").items() if "authorization_denials" in name)
+        refusals = cluster.ask("cluster", "connections", "--clients")["refusals"]
+        return [r["object"] for r in refusals if r["principal"] == "User:viewer"]
 
     cluster.flotilla("acl", "add", "viewer", "--operation", "describe", "--cluster")
-    certs, before = cluster.issue_user("viewer"), denials()
+    certs = cluster.issue_user("viewer")
     assert {row["lag"] for row in cluster.ask("group", "list", "--certs", certs)} == {None}
-    assert denials() == before
+    assert denials() == []
     cluster.run("group", "describe", "billing", "--certs", certs)
-    assert denials() > before
+    assert denials() != []
 
 
 def test_each_topic_of_a_group_has_a_finding_whose_remedy_spares_the_other(cluster):
