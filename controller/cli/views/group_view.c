@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/gen/lag_report.h"
 #include "proto/wire.h"
 
 const struct column group_member_columns[] = {
@@ -226,6 +227,28 @@ bool group_lines_of_share(const struct group_facts *g,
     }
     if (!add_assignments(g, a, out)) return false;
     for (uint32_t i = 0; i < out->n; i++) out->at[i].is_shared = out->at[i].is_reported = true;
+    return true;
+}
+
+bool group_lines_add_abandoned(const struct lag_report *report, struct arena *a,
+                               struct group_lines *lines)
+{
+    if (report == NULL) return true;
+    struct group_lines all = { 0 };
+    for (uint32_t i = 0; i < lines->n; i++)
+        if (!add(&all, a, lines->at[i])) return false;
+    for (uint32_t i = 0; i < report->topics.n; i++) {
+        const struct lag_report_topic *t = &report->topics.at[i];
+        for (uint32_t j = 0; j < t->partitions.n; j++) {
+            const struct lag_report_partition *p = &t->partitions.at[j];
+            if (p->committed_offset >= 0 || group_lines_find(lines, t->name, p->index) != NULL)
+                continue;
+            if (!add(&all, a, (struct group_line){ t->name, p->index, .committed = -1 }))
+                return false;
+        }
+    }
+    merge(&all);
+    *lines = all;
     return true;
 }
 

@@ -12,6 +12,8 @@
 #include "proto/gen/offset_fetch.h"
 #include "proto/gen/share_group_describe.h"
 
+struct lag_report;
+
 struct group_member {
     struct slice id, instance_id, client_id, host;
     struct consumer_assignment_topic_array reads;
@@ -62,6 +64,9 @@ bool group_lines_collect(const struct group_facts *g,
 bool group_lines_of_share(const struct group_facts *g,
                           const struct describe_share_group_offsets_topic_result_array *offsets,
                           struct arena *a, struct group_lines *out);
+/* Adds the partitions that a member has left before its first commit. `report` may be NULL. */
+bool group_lines_add_abandoned(const struct lag_report *report, struct arena *a,
+                               struct group_lines *lines);
 /* NULL if there is no such line. */
 const struct group_line *group_lines_find(const struct group_lines *lines, struct slice topic,
                                           int32_t partition);
