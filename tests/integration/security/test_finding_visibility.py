@@ -31,6 +31,19 @@ def test_denied_groups_and_topics_are_hidden(cluster, entrance):
     assert [(f["group"], f["topic"]) for f in status["findings"]] == [("billing", "orders")]
 
 
+def test_listing_groups_without_describe_on_them_is_no_refusal(cluster):
+    def denials():
+        refusals = cluster.ask("cluster", "connections", "--clients")["refusals"]
+        return [r["object"] for r in refusals if r["principal"] == "User:viewer"]
+
+    cluster.flotilla("acl", "add", "viewer", "--operation", "describe", "--cluster")
+    certs = cluster.issue_user("viewer")
+    assert {row["lag"] for row in cluster.ask("group", "list", "--certs", certs)} == {None}
+    assert denials() == []
+    cluster.run("group", "describe", "billing", "--certs", certs)
+    assert denials() != []
+
+
 def test_each_topic_of_a_group_has_a_finding_whose_remedy_spares_the_other(cluster):
     findings = {f["topic"]: f for f in cluster.cluster_status()["findings"] if f["group"] == "billing"}
     assert findings.keys() == {"orders", "refunds"}
