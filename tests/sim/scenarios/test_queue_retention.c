@@ -393,6 +393,9 @@ TEST(a_dead_letter_that_is_under_way_waits_if_its_topic_returns_with_ordinary_re
 {
     struct scene *s = *state;
     open_an_intent(s);
+    for (int n = 1; n <= flotilla_brokers(s->f); n++) /* or a broker would create it first */
+        ((struct config_broker *)flotilla_broker(s->f, n)->config)->auto_create_dead_letter_topics =
+            false;
     RUN("topic delete dlq.t --yes --wait");
     RUN("topic create dlq.t --wait --config errors.deadletterqueue.group.enable=true");
     assert_int_equal(settled_start(s, 0), 1);
