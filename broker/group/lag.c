@@ -77,6 +77,14 @@ void lag_add_to_survey(const struct lag *l, struct lag_survey *s, struct slice g
         lag_survey_add(s, d, group_id, last_survey(l, d));
 }
 
+void lag_forget(struct lag *l, const struct desk *d, struct slice group_id)
+{
+    struct watch *w = find_watch(l, d);
+    if (w == NULL) return;
+    lag_survey_remove(w->last, group_id);
+    lag_survey_remove(w->running, group_id);
+}
+
 static void record_checkpoint(struct watch *w)
 {
     const struct lag_opts *opts = &w->lag->opts;

@@ -286,6 +286,8 @@ static void note_owners(struct observation *o, struct lag_topic *t)
     for (struct lag_partition *p = t->partitions; p < t->partitions + t->partitions_n; p++) {
         const struct lag_member *last = p->history.last_owner;
         bool keeps = p->owner == NULL && last != NULL && p->history.waited_ms >= LAG_LONG_WAIT_MS;
+        if (p->owner != NULL && last != NULL && !slice_equal(p->owner->name.id, last->name.id))
+            p->history.has_new_owner = true;
         p->history.last_owner = keeps ? add_member(o, last->name, *last) : p->owner;
     }
 }

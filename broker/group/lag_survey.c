@@ -225,6 +225,16 @@ bool lag_survey_start(struct lag_survey *s, void (*cb)(void *arg), void *arg)
     return s->running == 0;
 }
 
+void lag_survey_remove(struct lag_survey *s, struct slice group_id)
+{
+    struct surveyed_group *g = NULL;
+    if (s != NULL) HASH_FIND(hh, s->groups, group_id.at, group_id.n, g);
+    if (g == NULL) return;
+    HASH_DEL(s->groups, g);
+    memset(g->group.has, 0, sizeof g->group.has); /* it stays in the list `with_finding` */
+    g->group.topics_n = 0;
+}
+
 bool lag_survey_is_complete(const struct lag_survey *s)
 {
     return s->unmeasured == 0;

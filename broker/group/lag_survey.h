@@ -33,6 +33,8 @@ void lag_survey_load(struct lag_survey *s, struct slice checkpoint);
 /* Returns true if it is complete at once, without a callback. */
 bool lag_survey_start(struct lag_survey *s, void (*cb)(void *arg), void *arg);
 
+/* `s` may be NULL, or running. */
+void lag_survey_remove(struct lag_survey *s, struct slice group_id);
 /* Whether every group has fitted, and every leader has replied. */
 bool lag_survey_is_complete(const struct lag_survey *s);
 /* The results. `s` may be NULL. NULL begins and ends an iteration. */

@@ -98,7 +98,12 @@ struct lag_reader lag_verdict_reader(const struct lag_partition *p)
 static int64_t locate(struct lag_partition *p)
 {
     struct lag_partition_history *h = &p->history;
-    if (known_position(p) >= 0) return known_position(p);
+    /* A successor without a commit can begin behind the record at which the wait began. */
+    bool has_begun_later = p->committed_offset < 0 && h->has_new_owner && p->reading.began_at_end &&
+                           p->reading.first_offset > h->position;
+    if (has_begun_later)
+        p->reading.next_offset = -1; /* the leader has searched from the old position */
+    if (known_position(p) >= 0 && !has_begun_later) return known_position(p);
     h->has_first_offset = p->reading.first_offset >= 0;
     h->began_at_end = p->reading.began_at_end || !h->has_first_offset;
     return h->has_first_offset ? p->reading.first_offset : p->log->end_offset;
@@ -154,7 +159,7 @@ static void follow_position(struct lag_partition *p, int64_t step_ms)
     if (p->has_advanced) note_progress(p, smaller(position, p->log->end_offset));
     if (!h->is_set || position != h->position) {
         h->position = h->next_offset = position;
-        h->has_record = h->is_reading = h->is_stuck = false;
+        h->has_record = h->is_reading = h->is_stuck = h->has_new_owner = false;
         h->waited_ms = h->waiting_since_wall_ms = h->overtaken_ms = h->missing_records = 0;
         h->blocked_ms = 0;
     }
@@ -253,7 +258,7 @@ static void judge_wait(const struct lag_group *g, const struct lag_topic *t,
 {
     struct lag_partition_history *h = &p->history;
     /* Clients work through one partition's fetched records before they turn to the next. */
-    bool awaits_turn = p->owner != NULL && p->owner->is_busy;
+    bool awaits_turn = p->owner != NULL && p->owner->is_busy && !h->is_stuck;
     h->absent_ms = has_consumer(g, p) ? 0 : h->absent_ms + step_ms;
     bool is_stopped = h->absent_ms > (h->is_stuck ? ABANDONED_LISTED_MS : ABSENT_MS);
     if (!has_unread_record(p) || awaits_turn || is_stopped)
@@ -411,7 +416,10 @@ static void judge_topic(const struct lag_group *g, struct lag_topic *t, int64_t 
         p->records = p->age_ms = -1;
         if (p->log->end_offset >= 0) {
             /* A listener that starts at the end may never commit. */
-            if (t->has_commits || !p->history.began_at_end) judge_wait(g, t, p, step_ms);
+            if (t->has_commits || !p->history.began_at_end)
+                judge_wait(g, t, p, step_ms);
+            else
+                p->history.waited_ms = 0;
             p->has[LAG_UNDECIDED] |= has_unknown_start(p);
             if (p->committed_offset >= 0 && !p->is_copy) judge_loss(p, step_ms);
             measure(g, p);

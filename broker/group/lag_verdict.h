@@ -45,6 +45,7 @@ struct lag_partition_history {
     bool fetches_on;                     /* the owner has fetched further records during the wait */
     bool is_reading;                     /* it has proved to read without ever committing */
     bool is_stuck;                       /* only progress or expiry clears it */
+    bool has_new_owner;                  /* since the position was found */
     const struct lag_member *last_owner; /* kept during a long wait; may be NULL */
     uint32_t fetches, rewinds;           /* these three are from the last reading */
     int64_t fetch_offset;

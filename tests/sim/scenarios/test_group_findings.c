@@ -560,6 +560,21 @@ TEST(a_reader_without_commits_is_stuck_once_it_leaves_and_stays_connected)
     arena_close(&w.arena);
 }
 
+TEST(deleting_a_group_ends_its_finding_although_it_has_no_commit)
+{
+    struct world w;
+    read_until_poll_timeout(&w, *state);
+    stop_member(&w, UNCOMMITTED, 0);
+    flotilla_run(w.s->f, 50000);
+    assert_true(is_listed(w.s, "uncommitted", FINDING_GROUP_STUCK));
+    struct sim_operator op = { w.s->f, .admin = sysadmin_new(w.s->f, "operator") };
+    if (operator_runs(&op, "group delete uncommitted --yes") != 0) fail_msg("%s", op.error);
+    flotilla_run(w.s->f, 30000);
+    assert_false(is_listed(w.s, "uncommitted", FINDING_GROUP_STUCK));
+    sysadmin_free(op.admin);
+    arena_close(&w.arena);
+}
+
 TEST(a_reader_without_commits_that_closes_is_harmless)
 {
     struct world w;

@@ -116,6 +116,29 @@ TEST(a_member_that_began_at_the_start_is_stuck_without_a_commit)
     assert_int_equal(s->g.summary.records, 5000);
 }
 
+TEST(a_successor_that_begins_at_the_end_inherits_no_finding)
+{
+    struct scene *s = *state;
+    s->p[0].committed_offset = -1;
+    s->log[0].end_offset = 5000;
+    s->note.first_offset = 0;
+    assert_int_equal(run(s, 100, 0, 0), ONLY(LAG_STUCK));
+    s->note.first_offset = 5000;
+    s->note.began_at_end = true;
+    assert_int_equal(observe(s), ONLY(LAG_STUCK)); /* the same member has only asked for the end */
+    s->p[0].history.has_new_owner = true;
+    assert_int_equal(run(s, 600, 0, 0), NOTHING);
+}
+
+TEST(catching_up_in_another_partition_ends_no_finding)
+{
+    struct scene *s = *state;
+    s->log[1].end_offset = 1;
+    assert_int_equal(run(s, 100, 0, 0), ONLY(LAG_STUCK));
+    s->log[0].end_offset = 5000;
+    for (int i = 0; i < 10; i++) assert_int_equal(run(s, STEP_S, 0, 1), ONLY(LAG_STUCK));
+}
+
 TEST(a_member_whose_start_is_unknown_is_undecided_until_it_proves_to_read)
 {
     struct scene *s = *state;
