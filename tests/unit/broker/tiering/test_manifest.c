@@ -195,7 +195,7 @@ TEST(a_forced_recovery_preserves_later_objects_until_their_release)
     assert_false(add(30, 40));
     assert_false(manifest_is_orphan(&m, &abandoned, context.term));
     assert_true(apply((struct tiering_entry){ .kind = TIERING_ENTRY_RECOVER,
-                                              .recover = { GENERATION + 1, 20 } }));
+                                              .recover = { GENERATION + 1, .first_offset = 20 } }));
     assert_int_equal(dropped_n, 0);
     assert_true(add(20, 35));
     assert_true(manifest_is_orphan(&m, &abandoned, context.term));
@@ -253,7 +253,7 @@ static void apply_any_entry(struct rng *dice)
         { .kind = TIERING_ENTRY_COMPLETE, .complete.generation = m.rebuild.generation },
         { .kind = TIERING_ENTRY_ABANDON, .abandon.closes_chain = rng_below(dice, 8) == 0 },
         { .kind = TIERING_ENTRY_DISABLE },
-        { .kind = TIERING_ENTRY_RECOVER, .recover = { next, offset } },
+        { .kind = TIERING_ENTRY_RECOVER, .recover = { next, .first_offset = offset } },
     };
     context.entry_offset = context.log_start_offset + 12;
     apply(entries[rng_below(dice, sizeof entries / sizeof *entries)]);
