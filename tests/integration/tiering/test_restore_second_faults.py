@@ -130,7 +130,8 @@ def test_a_lost_partition_is_not_restored_under_a_group_that_would_skip(tmp_path
             refusal = output(cluster, 1, *restore)
             assert ("until its consumers stop" in refusal, "group idle was" in refusal) == (True, False)
         cluster["broker2"].kill()
-        eventually("unlisted groups stop it", lambda: "has no leader" in cluster.run(*restore, "--dry-run").stderr, 120)
+        eventually("unlisted groups stop it",
+                   lambda: "cannot list all groups" in cluster.run(*restore, "--dry-run").stderr, 120)
         output(cluster, 1, *restore)
         assert "flotilla group reset" in output(cluster, 0, *restore, "--ignore-groups")
 

@@ -112,6 +112,26 @@ static void plan_groups(void *arg, int32_t broker, const struct list_groups_grou
     }
 }
 
+/* Metadata may still list the broker whose loss has made the restore necessary. */
+static void keep_coordinators(struct group_rewind *r, struct int32_array *brokers,
+                              uint64_t until_ms)
+{
+    struct topic_place place;
+    struct err ignored;
+    if (!brokers_see(r->brokers, CONSUMER_OFFSETS_TOPIC, until_ms, &r->cli->arena, &place,
+                     &ignored) ||
+        place.is_hidden)
+        return;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < brokers->n; i++) {
+        bool leads = false;
+        for (uint32_t k = 0; k < place.partitions_n; k++)
+            leads |= place.partitions[k].leader == brokers->at[i];
+        if (leads) brokers->at[kept++] = brokers->at[i];
+    }
+    brokers->n = kept;
+}
+
 /* No broker lists the groups of a partition without a leader, and they may return later. */
 static void plan(struct group_rewind *r)
 {
@@ -125,7 +145,10 @@ static void plan(struct group_rewind *r)
     r->is_incomplete =
         r->brokers == NULL || brokers_all(r->brokers, loop_now_ms(&cli->loop) + cli->timeout_ms,
                                           &cli->arena, &listing.brokers) != CLI_DONE;
-    if (r->is_incomplete || groups_each(cli, r->brokers, &listing, &gap)) return;
+    if (r->is_incomplete) return;
+    listing.until_ms = loop_now_ms(&cli->loop) + LIST_TIMEOUT_MS;
+    keep_coordinators(r, &listing.brokers, listing.until_ms);
+    if (groups_each(cli, r->brokers, &listing, &gap)) return;
     cli_warn(cli, "cannot list all groups: %s", gap.text);
     r->is_incomplete = true;
 }
