@@ -275,7 +275,7 @@ TEST(a_redrive_waits_for_a_full_target_and_continues_at_the_next_leader)
     reject_new(s, &a, 0, "ab");
     append(s, "c");
     share_admin_configure_topic(s->k, "t",
-                                SETTINGS(TOPIC_QUEUE_RETENTION, "true", "retention.bytes", "60"));
+                                SETTINGS(TOPIC_QUEUE_RETENTION, "true", "retention.bytes", "10"));
     assert_int_equal(operator_runs(&op, "queue redrive g --timeout 3s"), 3);
     assert_int_equal(operator_runs(&op, "queue redrive g --to t"), 1);
     assert_non_null(strstr(op.error, "Another redrive"));
