@@ -557,7 +557,8 @@ static void accept_after_reassignment(void *arg, uint64_t seed)
     static const char *const before[] = { "3", "3,1", "3,1,2" };
     static const char *const after[] = { "3,1,2", "1", "3,2", "1,2" };
     struct world w = world_new(seed, 1);
-    struct sim_operator o = { .f = w.f, .admin = w.admin, .may_lose_records = true };
+    /* If both have them, no lossy remedy is needed either. */
+    struct sim_operator o = { .f = w.f, .admin = w.admin, .may_lose_records = seed % 4 != 0 };
     reassign(&o, before[seed % 3]);
     flotilla_run(w.f, sim_random(w.sim, 1000));
     w.snapshot = snapshot_of(&w, BROKER(3));

@@ -194,6 +194,18 @@ TEST(newest_snapshot_does_not_follow_a_second_leader_of_its_term)
     world_close(&w);
 }
 
+TEST(a_second_leader_of_a_term_is_noticed_although_the_offsets_agree)
+{
+    struct world w;
+    snapshot_across_an_election(&w);
+    start_older_brokers(&w);
+    produce(&w, 10);
+    flotilla_start_all(w.c.f);
+    assert_int_not_equal(operator_runs(&w.op, "cluster status --check --wait --timeout 30s"), 0);
+    resolve(&w);
+    world_close(&w);
+}
+
 TEST(newest_snapshot_is_not_replaced_although_only_it_is_outdated)
 {
     struct world w;

@@ -264,3 +264,19 @@ TEST(expired_local_records_undo_a_trim_after_the_snapshots)
     flotilla_run(HERE->f, CLEANUP_MS);
     expect_restore_after_an_upload(2);
 }
+
+TEST(an_orphan_stays_until_every_voter_has_followed_the_leader)
+{
+    restore_story_begin(1, 1, BROKERS);
+    create_tiered("events", "delete");
+    upload_objects("events", 1);
+    char *orphan = key_of("events", 0), *nonce_end = orphan + strlen(orphan) - 1;
+    *nonce_end = *nonce_end == '0' ? '1' : '0';
+    int leader = BROKER(flotilla_partition_leader(HERE->f, "events", 0));
+    flotilla_kill(HERE->f, leader, SIM_KILL);
+    sim_bucket_store(bucket, orphan, slice_of_text("merged"));
+    flotilla_run(HERE->f, CLEANUP_MS);
+    assert_non_null(sim_bucket_find(bucket, orphan));
+    flotilla_start(HERE->f, leader);
+    EVENTUALLY(sim_bucket_find(bucket, orphan) == NULL);
+}
