@@ -232,3 +232,18 @@ def test_cancelling_by_the_name_of_a_queue_spares_the_redrive_of_another(cluster
     cluster.flotilla("queue", "redrive", "pair-b", "--no-wait")
     assert "other dead letters" in cluster.run("queue", "redrive", "pair-a", "--cancel").stderr
     cluster.flotilla("queue", "redrive", "pair-b", "--cancel")
+
+
+def test_each_replay_runs_a_job_once_however_often_its_copies_have_failed(cluster, sqs):
+    def have_failed(n):
+        sqs.receive_message(QueueUrl="again", MaxNumberOfMessages=10, VisibilityTimeout=0)
+        return counts(sqs, "again-dead")[0] == n
+
+    create(sqs, "again-dead", "again")
+    cluster.flotilla("produce", "again", stdin="same\nsame\n")
+    for n in (2, 4, 6):
+        eventually("the dead letters", lambda n=n: have_failed(n), 60)
+        eventually("the originals are gone", lambda: not cluster.flotilla("consume", "again"), 60, 0.3)
+        assert cluster.ask("dlq", "replay", "again", "--dry-run")["matched"] == 2
+        assert cluster.ask("dlq", "replay", "again")["replayed"] == 2
+    assert not any(message.get("MessageAttributes") for message in receive(sqs, "again", 2))
