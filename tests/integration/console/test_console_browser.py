@@ -235,6 +235,10 @@ def test_a_redrive_is_started_shown_and_cancelled_by_clicking(cluster, browser):
     for queue in ("scans", "faxes"):
         cluster.flotilla("queue", "create", queue, "--dead-letters", "failed")
     fail(3, more=3)
+    browser.click("Show")
+    wait_text("dialog", "job")
+    browser.submit("Close")
+    assert "Replay" not in browser.text("main")
     browser.go("queues", "sqs", "faxes")
     browser.click("Redrive")
     wait_text("dialog", "No dead letter in failed is from faxes.")

@@ -3,7 +3,7 @@ import { call } from "../lib/api.js";
 import { isGoneOrDenied } from "../lib/detailed-table.js";
 import { h, link } from "../lib/dom.js";
 import { dateTimeSeconds, duration, number, plural, sentence } from "../lib/format.js";
-import { openDialog } from "../lib/forms.js";
+import { openDialog, showDialog } from "../lib/forms.js";
 import { actionsColumn, numberColumn, table, textColumn } from "../lib/table.js";
 import { badge, button, card, emptyState, toast } from "../lib/widgets.js";
 import { preview, recordContent, shortenedNotice } from "../topic/record-row.js";
@@ -44,6 +44,11 @@ export function pendingCard(view, group) {
   return card("Pending records", records.node, remark);
 }
 
+function show(letter) {
+  showDialog(`Dead letter of offset ${letter.offset} of ${letter.topic}-${letter.partition}`,
+    [shortenedNotice(letter), recordContent(letter)]);
+}
+
 function replay(group, letter) {
   const { topic, partition, offset } = letter;
   openDialog({
@@ -62,8 +67,10 @@ function replay(group, letter) {
   });
 }
 
-// Other groups may share the topic, so the card says whose dead letters it counts.
+// Other groups may share the topic, so the card says whose dead letters it counts. A queue's page offers
+// only its redrive, because a replay leaves the dead letters unfinished, and a redrive would run them again.
 export function deadLettersCard(view, group, owner) {
+  const canReplay = owner === "group";
   const remark = h("span.remark");
   const failure = emptyState();
   const replayAll = view.permit(button("Replay many", () => replayMany(group)), "dlq/replay");
@@ -76,7 +83,9 @@ export function deadLettersCard(view, group, owner) {
       { ...textColumn("Reason", "reason"), format: words },
       { ...textColumn("Failed at", "timestamp_ms"), format: dateTimeSeconds },
       { title: "Value", cell: (row) => h("div.clamped.letter", preview(row, "value")) },
-      actionsColumn((row) => view.permit(button("Replay", () => replay(group, row), { kind: "quiet" }), "dlq/replay")),
+      actionsColumn((row) => (canReplay
+        ? view.permit(button("Replay", () => replay(group, row), { kind: "quiet" }), "dlq/replay")
+        : button("Show", () => show(row), { kind: "quiet" }))),
     ],
   });
   const refresh = view.poll(async (load) => {
@@ -86,7 +95,7 @@ export function deadLettersCard(view, group, owner) {
         (list.total > list.records.length ? `; the oldest ${list.records.length} are shown` : "");
       letters.update(list.records);
       failure.textContent = "";
-      replayAll.hidden = list.total === 0;
+      replayAll.hidden = !canReplay || list.total === 0;
     } catch (error) {
       if (!isGoneOrDenied(error)) throw error;
       remark.textContent = "";
