@@ -90,6 +90,17 @@ static bool partitions_are_settled(const struct await *a, const struct cluster_s
     return missing == NULL && (all > 0 || a->topic == NULL);
 }
 
+/* A topic can be created again, for example by a producer, only once the deleted one is gone. */
+static bool is_created_again(const struct await *a, const struct cluster_status_response *s)
+{
+    bool is_found = false;
+    for (uint32_t i = 0; i < s->partitions.n; i++) {
+        if (uuid_equal(s->partitions.at[i].topic_id, a->deleted_id)) return false;
+        is_found |= is_meant(a, &s->partitions.at[i]) && !s->partitions.at[i].is_deleting;
+    }
+    return is_found && !uuid_is_zero(a->deleted_id);
+}
+
 static bool topic_is_gone(const struct await *a, const struct cluster_status_response *s,
                           char line[AWAIT_LINE_SIZE])
 {
@@ -134,7 +145,7 @@ static bool await_is_met(const struct await *a, const struct cluster_status_resp
 {
     line[0] = '\0';
     if (a->controller >= 0) return controller_votes(a, s, line);
-    if (a->until_gone) return topic_is_gone(a, s, line);
+    if (a->until_gone) return is_created_again(a, s) || topic_is_gone(a, s, line);
     if (!partitions_are_settled(a, s, line)) return false;
     return !a->prefers_health || !say_problem(problems_worst(&s->problems), line);
 }
@@ -171,6 +182,9 @@ static enum status look_as_client(struct cli *cli, const struct await *a, uint64
     if (a->until_gone) {
         snprintf(line, AWAIT_LINE_SIZE, "topic %s is still being deleted", a->topic);
         status = look_at_name(cli, a->topic, timeout_ms, &arena, is_met, err);
+        if (status == STATUS_OK && !*is_met &&
+            topic_status_of_broker(cli, a->topic, timeout_ms, &arena, &s, err) == STATUS_OK)
+            *is_met = is_created_again(a, &s);
     } else {
         status = topic_status_of_broker(cli, a->topic, timeout_ms, &arena, &s, err);
         *is_met = status == STATUS_OK && partitions_are_settled(a, &s, line);

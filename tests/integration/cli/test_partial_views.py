@@ -1,6 +1,7 @@
 """Commands whose reader has left, or that cannot see every group."""
 
 import os
+import signal
 import subprocess
 
 from cluster import eventually
@@ -23,6 +24,25 @@ def test_wait_reports_the_change_although_its_reader_has_left(shared_cluster):
     assert len(shared_cluster.topic("piped")["partitions"]) == 9
     assert exit_status_without_reader(shared_cluster, "topic", "delete", "piped", "--wait") == 0
     assert exit_status_without_reader(shared_cluster, "broker", "list") == 1
+
+
+def test_a_deletion_stops_waiting_once_the_topic_is_created_again(start_cluster):
+    cluster = start_cluster(controllers=1, brokers=2)
+    cluster.flotilla("topic", "create", "again", "--place", 2, "--wait")
+    cluster.nodes["broker2"].stop()
+    command = [cluster.binary("flotilla"), "topic", "delete", "again", "--yes", "--wait", "--timeout", "1m",
+               "--controllers", cluster.controller_addresses]
+    with subprocess.Popen(command) as deletion:
+        eventually("the deletion has begun",
+                   lambda: "delet" in cluster.run("topic", "create", "again", "--place", 1, "--timeout", "2s").stderr)
+        assert deletion.poll() is None
+        deletion.send_signal(signal.SIGSTOP)
+        try:
+            cluster.nodes["broker2"].start()
+            eventually("the name is free", lambda: not cluster.run("topic", "create", "again", "--place", 1).returncode)
+        finally:
+            deletion.send_signal(signal.SIGCONT)
+    assert deletion.returncode == 0
 
 
 def test_grow_warns_if_a_coordinator_partition_has_no_leader(start_cluster):
