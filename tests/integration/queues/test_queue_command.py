@@ -84,9 +84,12 @@ def test_an_sqs_queue_and_a_share_group_of_one_name_stay_apart(cluster):
     cluster.flotilla("produce", "mail", stdin="job\n")
     share_group(cluster, "mail", "mail")
     wait_states(cluster, (1, 0, 0, 0, 0), "mail", "--share-group")
+    for verb in ("describe", "purge", "delete"):
+        refused = cluster.run("queue", verb, "mail")
+        assert (refused.returncode, "add --sqs or --share-group" in refused.stderr) == (2, True)
     cluster.flotilla("queue", "purge", "mail", "--share-group")
     wait_states(cluster, (0, 0, 0, 0, 0), "mail", "--share-group")
-    wait_states(cluster, (1, 0, 0, 0, 0), "mail")
+    wait_states(cluster, (1, 0, 0, 0, 0), "mail", "--sqs")
     cluster.run("queue", "delete", "mail", "--sqs")
     eventually("it is gone", lambda: "there is no queue" in cluster.run("queue", "delete", "mail", "--sqs").stderr)
     assert cluster.ask("queue", "describe", "mail")["type"] == "share"

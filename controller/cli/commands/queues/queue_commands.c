@@ -116,7 +116,7 @@ int run_queue_list(struct cli *cli, const struct args *args)
     return cli_show(cli, rows, columns);
 }
 
-/* An SQS queue goes before a share group of the same name. The caller frees *out. */
+/* The caller frees *out. */
 static int find_queue(struct cli *cli, struct brokers **b, json_t **out)
 {
     enum cli_exit exit;
@@ -128,13 +128,22 @@ static int find_queue(struct cli *cli, struct brokers **b, json_t **out)
     if (*b == NULL) return exit;
     int failed = queue_rows_get(cli, *b, name, &rows);
     if (failed != CLI_DONE) return failed;
+    size_t found = 0;
     for (size_t i = 0; i < json_array_size(rows); i++) {
         json_t *row = json_array_get(rows, i);
-        if (is_sqs(row) ? !wants_group : *out == NULL && !args_has(cli->args, "sqs")) *out = row;
+        if (is_sqs(row) ? wants_group : args_has(cli->args, "sqs")) continue;
+        *out = found++ == 0 ? row : NULL;
     }
     json_incref(*out);
     json_decref(rows);
     if (*out != NULL) return CLI_DONE;
+    if (found > 1) {
+        (void)cli_fail(
+            cli, CLI_USAGE,
+            "%s is the name of an SQS queue and of a share group; add --sqs or --share-group",
+            cli_name(cli, name));
+        return CLI_USAGE;
+    }
     (void)cli_fail(cli, CLI_NOT_FOUND,
                    "there is no %s %s that you may see; see flotilla queue list",
                    wants_group ? "share group" : "queue", cli_name(cli, name));
