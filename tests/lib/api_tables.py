@@ -50,7 +50,10 @@ def table(is_control: bool) -> str:
             key = APIS[row.api].key
             if (key >= FIRST_CONTROL_KEY) == is_control:
                 served.setdefault((key, row.api, row.rule), []).append(program + "s")
-    lines = [f"| {api} | {', '.join(by)} | {rule} |\n" for (_, api, rule), by in sorted(served.items())]
+    alike: dict[tuple[str, str], list[str]] = {}
+    for (_, api, rule), programs in sorted(served.items()):
+        alike.setdefault((", ".join(programs), rule), []).append(api)
+    lines = [f"| {', '.join(apis)} | {by} | {rule} |\n" for (by, rule), apis in alike.items()]
     return "| API | Served by | Requires |\n|---|---|---|\n" + "".join(lines)
 
 

@@ -22,6 +22,7 @@ import json
 import os
 import re
 import shutil
+import statistics
 import subprocess
 import sys
 import time
@@ -145,10 +146,16 @@ def with_row_origins(saved: result_views.Result) -> result_views.Table:
               for row, kind in zip(rows, saved["kinds"].values(), strict=True))]
 
 
-def markdown(saved: result_views.Result, name: str = "") -> str:
-    """One result file: its origin, its table and its notes. The name of a long run selects a shorter table."""
-    sources = f", sources {saved['digest']}" if "digest" in saved else ""
-    origin = f"`{saved['command']}`, {saved['date']}, commit {saved['commit']}{sources}, {machine_text(saved)}:"
+def origin_of(saved: result_views.Result) -> tuple[str, ...]:
+    sources = saved.get("digest", provenance.UNKNOWN)
+    return saved["date"], f"commit {saved['commit']}", f"sources {sources}", machine_text(saved)
+
+
+def markdown(saved: result_views.Result, name: str = "", usual: tuple[str, ...] = ()) -> str:
+    """One result file: its origin, its table and its notes. The name of a long run selects a shorter table.
+
+    `usual` is the origin that the page states once. The result names only what differs from it."""
+    origin = ", ".join([f"`{saved['command']}`", *(part for part in origin_of(saved) if part not in usual)]) + ":"
     table, notes = long_runs.view(name, with_row_origins(saved) if "kinds" in saved else saved["table"])
     if "kinds" in saved or "parts" in saved:
         origin = f"`{saved['command']}`, last run on {saved['date']}:"
@@ -212,8 +219,11 @@ def generated_files():
     files[ROOT / BENCHMARKS] = filled(ROOT / BENCHMARKS, summary(found, pages[BENCHMARK_REFERENCE]))
     for page, its_sections in pages.items():
         blocks = [provenance.report(found, DIGEST)] if page == TEST_RESULTS else []
+        origins = [origin_of(found[name]) for _, names in its_sections for name in names if name in found]
+        if usual := statistics.mode(origins or [()]):
+            blocks.append(f"Unless a table says otherwise, it is from {', '.join(usual)}.")
         for text, names in its_sections:
-            if tables := [markdown(shown_on(page, name, found[name]), name) for name in names if name in found]:
+            if tables := [markdown(shown_on(page, name, found[name]), name, usual) for name in names if name in found]:
                 blocks += [text, *tables] if text else tables
         files[ROOT / page] = filled(ROOT / page, blocks)
     clients = result_views.client_table(*(found[name]["table"] for name in ("clients", "client-security", "apps")))

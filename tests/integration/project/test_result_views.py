@@ -18,6 +18,25 @@ def test_a_benchmark_loses_its_targets_and_the_release_but_keeps_its_losses():
     assert shown["chart"] == [{"bars": [bars[0], bars[2]]}]
 
 
+def test_a_table_names_only_what_differs_from_the_origin_of_its_page():
+    saved = results.load("bench-write") | {"command": "run"}
+    usual = results.origin_of(saved)
+    assert results.markdown(saved, usual=usual).startswith("`run`:\n")
+    del saved["digest"]
+    assert results.markdown(saved, usual=usual).startswith("`run`, sources not recorded:\n")
+
+
+def test_the_reference_keeps_the_note_on_an_unsteady_kafka():
+    saved = {"table": [], "notes": [result_summary.STEADY, result_summary.UNSTEADY]}
+    assert result_summary.remainder("bench-write", saved)["notes"] == [result_summary.UNSTEADY]
+
+
+def test_multiples_become_a_column_only_if_every_figure_has_one():
+    table = [["", "Flotilla"], ["CPU", "2"], [result_views.MULTIPLE, "11"], ["MiB", "0"]]
+    assert result_views.with_multiples_beside(table[:3])[1:] == [["CPU", "2", "11"]]
+    assert result_views.with_multiples_beside(table) == table
+
+
 def test_the_client_table_claims_only_what_passed():
     table = result_views.client_table(
         [CLIENTS_HEAD, ["a", "1", result_views.CODECS, "delete", "passed"], ["b", "2", "none", "-", "timed out"],

@@ -44,6 +44,14 @@ def kafka_tools(table: Table) -> View:
              f"They use {', '.join(sorted(set(tools)))}."])
 
 
+def differ(table: Table) -> View:
+    """A row without a count is a field or an API that the run does not compare."""
+    head, *rows = table
+    ignored = [label for label, _, count in rows if count == ""]
+    return ([head, *(row for row in rows if row[2] != "")],
+            [f"This run ignores the following, for the reasons in `tests/results/differ.json`: {', '.join(ignored)}."])
+
+
 def fuzz(table: Table) -> View:
     head, *rows = table
     fast = [row for row in rows if int(row[1].replace(",", "")) >= SLOW_FUZZ_EXECUTIONS]
@@ -56,7 +64,7 @@ def fuzz(table: Table) -> View:
 
 
 VIEWS = {"release": release, "faults": without_constant_columns, "fuzz": fuzz, "clients": without_constant_columns,
-         "client-security": client_security, "kafka-tools": kafka_tools, "differ": merged}
+         "client-security": client_security, "kafka-tools": kafka_tools, "differ": differ}
 
 
 def view(name: str, table: Table) -> View:

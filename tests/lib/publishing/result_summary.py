@@ -8,6 +8,7 @@ from publishing.charts import Panel
 from publishing.result_views import Result, Table, user_chart
 
 COLUMNS = ("Flotilla", "Kafka", "Kafka, syncing", "÷ Kafka", "÷ Kafka, syncing")
+STEADY = "was then steady"  # in a result's note on Kafka
 UNSTEADY = "was not yet steady, so a longer warm-up may favor it"  # in a result's note on Kafka
 FAILED = "failed after"  # in a result's note on any system
 
@@ -90,10 +91,7 @@ def charts(found: dict[str, Result]) -> dict[str, list[Panel]]:
 
 
 def remainder(name: str, saved: Result) -> Result:
-    """The result for the reference page: without the summary's rows, and with a note that names them."""
-    moved = {row.label: f'"{row.title}"' for row in ROWS if row.result == name}
-    if not moved:
-        return saved
-    note = f"The [summary](../benchmarks.md#summary) has these rows of the same run: {'; '.join(moved.values())}."
+    """The result for the reference page: without the summary's rows, and without the note that Kafka was steady."""
+    moved = {row.label for row in ROWS if row.result == name}
     return saved | {"table": [row for row in saved["table"] if row[0] not in moved],
-                    "notes": [note, *saved.get("notes", [])]}
+                    "notes": [note for note in saved.get("notes") or [] if STEADY not in note]}

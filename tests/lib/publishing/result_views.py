@@ -12,6 +12,7 @@ Table = list[list[Any]]  # The first row is the head.
 RELEASE = "Version "  # and its number, as tests/bench/suite/systems.py titles that system
 # A target in a row's label: "(150)", "(target 1.5 L)", or the "(L)" to which other targets refer.
 TARGET = re.compile(r" \((?:(?:target )?[\d.,]+(?: L)?|L)\)")
+MULTIPLE = "The multiple of that at ten times the size"  # a label of tests/bench/suite/dimensions.py
 CODECS = "none, gzip, snappy, lz4, zstd"
 ADMIN_CALLS = {"create": "creating topics", "delete": "deleting records"}
 SIZING_ROWS = {"produce_ms": "A Produce request, on three replicas", "written_ms": "A MiB written, on three replicas",
@@ -39,10 +40,19 @@ def without_releases(saved: Result) -> Result:
                     "command": re.sub(",(release|earlier)", "", saved.get("command", ""))}
 
 
+def with_multiples_beside(table: Table) -> Table:
+    """If every second row is the multiple of the one before, those rows become a column."""
+    head, *rows = table
+    if len(head) != 2 or len(rows) % 2 or {row[0] for row in rows[1::2]} != {MULTIPLE}:
+        return table
+    return [["", "Usual size", "Multiple at ten times the size"],
+            *([*row, multiple] for row, (_, multiple) in zip(rows[::2], rows[1::2], strict=True))]
+
+
 def for_users(saved: Result) -> Result:
-    """A benchmark's result without targets and without the earlier release. Every row stays."""
+    """A benchmark's result without targets and without the earlier release. Every figure stays."""
     table = [[TARGET.sub("", label), *cells] for label, *cells in without_releases(saved)["table"]]
-    return saved | {"table": table, "chart": user_chart(saved)}
+    return saved | {"table": with_multiples_beside(table), "chart": user_chart(saved)}
 
 
 def _by_client(table: Table) -> dict[tuple[str, str], dict[str, Any]]:
