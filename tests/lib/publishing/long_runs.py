@@ -49,7 +49,8 @@ def differ(table: Table) -> View:
     head, *rows = table
     ignored = [label for label, _, count in rows if count == ""]
     return ([head, *(row for row in rows if row[2] != "")],
-            [f"This run ignores the following, for the reasons in `tests/results/differ.json`: {', '.join(ignored)}."])
+            [f"These are ignored, or compared by a script instead: {', '.join(ignored)}.",
+             "`tests/results/differ.json` has the reason for each."])
 
 
 def fuzz(table: Table) -> View:
