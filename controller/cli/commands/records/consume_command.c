@@ -200,6 +200,22 @@ static struct consume_range *lane_of(struct consuming *c, int32_t partition, siz
     return NULL;
 }
 
+static int look_again(struct consuming *c);
+
+/* After OFFSET_OUT_OF_RANGE. Looking again drops the cached log start offsets. */
+static bool skip_trimmed(struct consuming *c, struct consume_range *l)
+{
+    int64_t start = -1;
+    if (!l->skips_trimmed || look_again(c) != CLI_DONE ||
+        offsets_find(c->at, l->partition, TIMESTAMP_EARLIEST, &start) != CLI_DONE ||
+        start <= l->position)
+        return false;
+    l->position = start < l->end ? start : l->end;
+    l->has_skipped = true;
+    c->progress_ms = loop_now_ms(&c->cli->loop);
+    return true;
+}
+
 /* *again: leaders may have changed. */
 static int take_answer(struct consuming *c, const struct fetch_response *r, bool *again)
 {
@@ -215,7 +231,7 @@ static int take_answer(struct consuming *c, const struct fetch_response *r, bool
                 result = take(c, l, p);
             else if (failure_is_passing(p->error_code))
                 *again = true;
-            else
+            else if (p->error_code != KAFKA_OFFSET_OUT_OF_RANGE || !skip_trimmed(c, l))
                 result = cli_fail(c->cli, failure_of_kafka(p->error_code).exit,
                                   "%s-%d, at offset %" PRId64 ": %s", c->topic, p->index,
                                   l->position, failure_of_kafka(p->error_code).text);
