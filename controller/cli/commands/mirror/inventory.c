@@ -379,8 +379,10 @@ static enum listing list_groups(struct remote *r, struct arena *a, struct listed
             return LISTING_MAY_PASS;
         }
         if (!is_accepted(r, response->error_code, SLICE_NULL, err))
-            return response->error_code == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ? LISTING_MAY_PASS
-                                                                              : LISTING_REFUSED;
+            return response->error_code == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ||
+                           response->error_code == KAFKA_COORDINATOR_NOT_AVAILABLE
+                       ? LISTING_MAY_PASS
+                       : LISTING_REFUSED;
         struct listed_group *all = allocate(a, out->n + response->groups.n, sizeof *all);
         if (out->n > 0) memcpy(all, out->at, out->n * sizeof *all);
         out->at = all;
