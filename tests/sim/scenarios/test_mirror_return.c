@@ -415,6 +415,78 @@ TEST(log_is_continued_if_the_standby_starts_inside_its_last_batch)
     expect_return_to_continue();
 }
 
+/* ---- logs that are trimmed while a command reads them ---- */
+
+static struct trimmer {
+    struct env *env;
+    struct partition *partition;
+    uint64_t pause_ms;
+    struct env_timer timer;
+    struct partition_trim trim;
+} trimmer;
+
+static void trim_one_offset(struct env_timer *timer);
+
+static void on_trimmed(struct partition_trim *trim, enum status result)
+{
+    if (result == STATUS_OK) trim->offset++;
+    if (trimmer.pause_ms > 0)
+        env_timer_start(trimmer.env, &trimmer.timer, trimmer.pause_ms, trim_one_offset);
+}
+
+static void trim_one_offset(struct env_timer *timer)
+{
+    partition_trim_start(trimmer.partition, &trimmer.trim);
+}
+
+/* Runs the command while the partition of topic t loses one offset after each pause. */
+static int run_while_trimming(struct sim_operator *op, const char *command,
+                              struct served_cluster *c, int32_t partition, uint64_t pause_ms)
+{
+    struct broker *b = flotilla_broker(c->f, 1);
+    struct uuid id = cluster_topic_by_name(b->cluster, slice_of_text("t"))->topic_id;
+    struct partition *p = catalog_find(b->catalog, id, partition, CATALOG_ANY_RAFT_GROUP);
+    trimmer = (struct trimmer){ b->env, p, pause_ms, .trim.cb = on_trimmed };
+    on_trimmed(&trimmer.trim, STATUS_OK);
+    int status = operator_runs(op, "%s", command);
+    trimmer.pause_ms = 0;
+    flotilla_run(c->f, pause_ms + 1000);
+    return status;
+}
+
+TEST(records_that_vanish_unread_during_the_watch_stop_the_return)
+{
+    mirror_story_begin(1, NULL, NULL);
+    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
+    fill(PRIMARY, "t", 1);
+    create_standby();
+    fail_over();
+    assert_int_equal(produce_one(PRIMARY, "t"), 0);
+    struct kafka_writer *w =
+        kafka_writer_new(PRIMARY->client, "w", "t", 0, (struct sim_range){ 4500, 4500 });
+    assert_int_equal(run_while_trimming(&op, RETURN " --dry-run", PRIMARY, 0, 5), 1);
+    expect_words(slice_of_text(op.error), "1 blocker");
+    kafka_writer_stop(w);
+    require(STANDBY, RETURN);
+}
+
+TEST(standby_that_is_trimmed_while_the_logs_are_compared_has_not_diverged)
+{
+    enum { PARTITIONS = 12 }; /* the starts of all are listed before the first is read */
+    mirror_story_begin(1, NULL, NULL);
+    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
+    create(PRIMARY->client, "t", PARTITIONS, -1);
+    for (int32_t p = 0; p < PARTITIONS; p++)
+        EVENTUALLY(blocking_produce_values(PRIMARY->client, "t", p, 0, 10) == 0);
+    create_standby();
+    fail_over();
+    uint64_t begun_ms = now_ms();
+    require(STANDBY, RETURN " --dry-run");
+    uint64_t pause_ms = ((now_ms() - begun_ms) / 10) + 1;
+    if (run_while_trimming(&op, RETURN " --dry-run", STANDBY, PARTITIONS - 1, pause_ms) != 0)
+        fail_msg("%s", op.error);
+}
+
 /* ---- logs that end with an aborted transaction ---- */
 
 static bool has_producer_id(struct init_producer_id_response *a)

@@ -24,6 +24,7 @@ struct search {
     int64_t common_offset; /* of the last record that both logs have; -1: none is found yet */
     int64_t extra_offset;  /* of a last record that only the other log has; -1: none */
     bool has_records, has_difference, has_cut_batch;
+    bool is_outdated; /* a log start has passed `start`, which would look like a difference */
 };
 
 static uint32_t add_to_crc(uint32_t crc, struct slice s)
@@ -80,13 +81,14 @@ static bool has_cut_batch(const struct search *s, const struct window *w)
 static int compare_window(struct search *s, int64_t from, int64_t end)
 {
     struct window own = { 0 }, other = { 0 };
-    struct consume_range range = { .partition = s->partition, .position = from, .end = end };
-    int result = consume_ranges(s->logs->own, &range, 1, add_digest, &own);
-    range = (struct consume_range){ .partition = s->partition,
-                                    .position = from,
-                                    .end = end < s->other_end ? end : s->other_end };
+    struct consume_range ours = { s->partition, .position = from, .end = end,
+                                  .skips_trimmed = true };
+    struct consume_range theirs = ours;
+    if (theirs.end > s->other_end) theirs.end = s->other_end;
+    int result = consume_ranges(s->logs->own, &ours, 1, add_digest, &own);
     if (result == CLI_DONE && (own.records.n > 0 || !s->has_records))
-        result = consume_ranges(s->logs->other, &range, 1, add_digest, &other);
+        result = consume_ranges(s->logs->other, &theirs, 1, add_digest, &other);
+    s->is_outdated = ours.has_skipped || theirs.has_skipped;
     if (result == CLI_DONE) compare_backwards(s, &own, &other);
     compare_last(s, &own, &other);
     s->has_cut_batch |= has_cut_batch(s, &own) || has_cut_batch(s, &other);
@@ -101,24 +103,32 @@ static int find_bounds(struct offsets *log, int32_t partition, int64_t *start, i
     return result == CLI_DONE ? offsets_find(log, partition, TIMESTAMP_LATEST, end) : result;
 }
 
-int log_fork_find(const struct log_pair *logs, int32_t partition, int64_t *offset, bool *is_hidden)
+static int search_below(struct search *s, int64_t offset, int64_t *own_start)
 {
-    struct search s = {
-        .logs = logs, .partition = partition, .common_offset = -1, .extra_offset = -1
-    };
-    int64_t own_start = 0, other_start = 0, end = 0;
-    int result = find_bounds(logs->own, partition, &own_start, &end);
+    int64_t other_start = 0, end = 0, size = WINDOW_OFFSETS_MIN;
+    int result = find_bounds(s->logs->own, s->partition, own_start, &end);
     if (result == CLI_DONE)
-        result = find_bounds(logs->other, partition, &other_start, &s.other_end);
-    int64_t start = own_start > other_start ? own_start : other_start, size = WINDOW_OFFSETS_MIN;
-    s.start = start;
-    if (*offset < end) end = *offset;
-    while (result == CLI_DONE && s.common_offset < 0 && end > start) {
-        int64_t from = end - start > size ? end - size : start;
-        result = compare_window(&s, from, end);
+        result = find_bounds(s->logs->other, s->partition, &other_start, &s->other_end);
+    s->start = *own_start > other_start ? *own_start : other_start;
+    if (offset < end) end = offset;
+    while (result == CLI_DONE && s->common_offset < 0 && end > s->start && !s->is_outdated) {
+        int64_t from = end - s->start > size ? end - size : s->start;
+        result = compare_window(s, from, end);
         end = from;
         if (size < WINDOW_OFFSETS_MAX) size *= 2;
     }
+    return result;
+}
+
+int log_fork_find(const struct log_pair *logs, int32_t partition, int64_t *offset, bool *is_hidden)
+{
+    struct search s;
+    int64_t own_start = 0;
+    int result;
+    do { /* This ends, because each search starts closer to *offset. */
+        s = (struct search){ logs, partition, .common_offset = -1, .extra_offset = -1 };
+        result = search_below(&s, *offset, &own_start);
+    } while (result == CLI_DONE && s.is_outdated);
     if (s.has_difference) *offset = s.common_offset >= 0 ? s.common_offset + 1 : own_start;
     if (!s.has_difference && s.extra_offset >= 0) *offset = s.extra_offset;
     *is_hidden = !s.has_difference || (s.has_cut_batch && s.common_offset < 0);

@@ -115,6 +115,7 @@ static int write_tails(struct mirror_return *r, struct cli *cli,
             .partition = p->partition,
             .position = starts[i] > p->log_start_offset ? starts[i] : p->log_start_offset,
             .end = p->log_end_offset,
+            .skips_trimmed = true,
         };
         f->copied_from = p->begin_offset;
         f->copied_end = copied_ends[i];
@@ -125,6 +126,9 @@ static int write_tails(struct mirror_return *r, struct cli *cli,
         f->outcomes = is_staging_topic(t->topic_id) ? json_object() : NULL;
         if (f->outcomes != NULL) result = consume_ranges(&at, &first_pass, 1, note_outcome, f);
         if (result == CLI_DONE) result = consume_ranges(&at, &range, 1, write_record, f);
+        if (range.has_skipped)
+            cli_warn(cli, "the primary has deleted records of %s-%d before they could be saved",
+                     f->topic, p->partition);
         json_decref(f->outcomes);
     }
     f->is_complete = starts != NULL && result == CLI_DONE;

@@ -4,6 +4,7 @@
  * 1. If the primary's logs have grown since the switch, watch them for ten seconds. A new record from a
  *    client is a blocker. What the brokers write themselves does not count. If a log's last records
  *    show longer pauses, watch for up to a minute, and report a pause that may last even longer.
+ *    New records are read every second. One that retention deletes unread is a blocker too.
  * 2. Wait until no selected group has members there, because those from before a crash stay until their
  *    sessions expire. A group that keeps its members is a blocker. */
 #include "common/config/staging_topic.h"
@@ -29,6 +30,7 @@ static void report_usage(struct mirror_return *r, enum finding_kind kind, const 
 /* The records that clients have written to a range of one partition. */
 struct writes {
     bool is_found;
+    bool has_unread; /* records of any writer were deleted before they were read */
     int64_t last_ms, longest_pause_ms;
     unsigned long_pauses;
 };
@@ -53,11 +55,13 @@ static int read_writes(struct mirror_return *r, struct remote *primary,
                        const struct partition_offset *end, int64_t from, struct writes *out)
 {
     if (from < end->offset - RECENT_RECORDS) from = end->offset - RECENT_RECORDS;
-    struct consume_range range = { end->partition, .position = from, .end = end->offset };
+    struct consume_range range = { end->partition, .position = from, .end = end->offset,
+                                   .skips_trimmed = true };
     struct offsets at;
     int result = offsets_open(&at, primary->cli, primary->brokers,
                               arena_text(&r->arena, end->topic), end->partition);
     if (result == CLI_DONE) result = consume_ranges(&at, &range, 1, add_client_record, out);
+    out->has_unread |= range.has_skipped;
     offsets_close(&at);
     return result;
 }
@@ -107,6 +111,35 @@ static bool report_rare_producer(struct mirror_return *r, struct remote *primary
     return tail->long_pauses > 1;
 }
 
+/* Reads what each log has gained since `read_ends`, and advances those. */
+static int read_growth(struct mirror_return *r, struct remote *primary,
+                       struct partition_offset *ends, size_t n, int64_t *read_ends,
+                       struct writes *growth)
+{
+    int result = CLI_DONE;
+    struct slice used = SLICE_NULL;
+    inventory_offsets(primary, OFFSET_END, ends, n);
+    for (size_t i = 0; result == CLI_DONE && i < n; i++) {
+        if (!growth[i].is_found && ends[i].offset > read_ends[i] &&
+            !slice_equal(ends[i].topic, used)) {
+            if (read_ends[i] >= 0)
+                result = read_writes(r, primary, &ends[i], read_ends[i], &growth[i]);
+            read_ends[i] = ends[i].offset;
+        }
+        if (growth[i].is_found) used = ends[i].topic;
+    }
+    return result;
+}
+
+static bool report_unread(struct mirror_return *r, struct slice topic, const struct writes *growth)
+{
+    if (growth->has_unread)
+        report_usage(
+            r, return_blocker_unless_forced(r), "producers", topic,
+            "its new records on the primary were deleted before they could be read, so a producer may still write to it; stop that and run this again, or use --force");
+    return growth->has_unread;
+}
+
 static int watch_producers(struct mirror_return *r, struct remote *primary, bool *is_used)
 {
     ARRAY_OF(struct partition_offset) ends = { 0 };
@@ -120,23 +153,24 @@ static int watch_producers(struct mirror_return *r, struct remote *primary, bool
     }
     int64_t *before = arena_array(&r->arena, ends.n, sizeof *before);
     struct writes *tails = arena_array(&r->arena, ends.n, sizeof *tails);
+    struct writes *growth = arena_array(&r->arena, ends.n, sizeof *growth);
     int64_t watch_ms = 0;
     inventory_offsets(primary, OFFSET_END, ends.at, ends.n);
     for (size_t i = 0; i < ends.n; i++) before[i] = ends.at[i].offset;
     int result = read_tails(r, primary, ends.at, ends.n, tails, &watch_ms);
-    if (result == CLI_DONE && watch_ms > 0) {
+    if (result == CLI_DONE && watch_ms > 0)
         ticker_show(primary->cli, &(struct ticker){ 0 }, "watching the primary for producers");
-        loop_sleep(&primary->cli->loop, (uint64_t)watch_ms);
-        inventory_offsets(primary, OFFSET_END, ends.at, ends.n);
+    struct loop *loop = &primary->cli->loop;
+    uint64_t until_ms = loop_now_ms(loop) + (uint64_t)watch_ms;
+    for (bool is_over = watch_ms == 0; result == CLI_DONE && !is_over;) {
+        loop_sleep(loop, POLL_MS);
+        is_over = loop_now_ms(loop) >= until_ms;
+        result = read_growth(r, primary, ends.at, ends.n, before, growth);
     }
     struct slice reported = SLICE_NULL;
     for (size_t i = 0; result == CLI_DONE && i < ends.n; i++) {
         const struct partition_offset *end = &ends.at[i];
-        struct writes growth = { 0 };
-        if (before[i] < 0 || end->offset <= before[i] || slice_equal(end->topic, reported))
-            continue;
-        result = read_writes(r, primary, end, before[i], &growth);
-        if (!growth.is_found) continue;
+        if (!growth[i].is_found || slice_equal(end->topic, reported)) continue;
         reported = end->topic;
         *is_used = true;
         report_usage(r, FINDING_BLOCKER, "producers", end->topic,
@@ -144,7 +178,8 @@ static int watch_producers(struct mirror_return *r, struct remote *primary, bool
     }
     for (size_t i = 0; !*is_used && i < ends.n; i++)
         if (!slice_equal(ends.at[i].topic, reported) &&
-            report_rare_producer(r, primary, ends.at[i].topic, &tails[i]))
+            (report_unread(r, ends.at[i].topic, &growth[i]) ||
+             report_rare_producer(r, primary, ends.at[i].topic, &tails[i])))
             reported = ends.at[i].topic;
     ARRAY_FREE(&ends);
     return result;
