@@ -485,6 +485,77 @@ TEST(redriven_dead_letters_leave_a_former_copy_that_has_no_group)
     assert_int_equal(blocking_log_start(TARGET->client, "dlq.jobs", 0), JOBS);
 }
 
+/* ---- a redrive that is still running ---- */
+
+static void begin_with_dead_letters(void)
+{
+    begin_with_backlog();
+    work((struct share_consumer){ SOURCE, .rejects = true }, JOBS);
+}
+
+TEST(redrive_on_the_standby_stops_the_return_until_it_is_cancelled)
+{
+    begin_with_dead_letters();
+    require("mirror promote m --wait --yes --timeout 60s");
+    require("queue redrive workers --rate 1 --no-wait");
+    expect_failure(RETURN " --dry-run", "1 blocker");
+    expect_failure(RETURN " --yes --timeout 90s", "Nothing was changed");
+    struct sim_operator op = { TARGET->f, .admin = TARGET->admin };
+    json_t *result = operator_reads(&op, RETURN " --yes --timeout 90s --no-promote -o json");
+    char *text = json_dumps(result, 0);
+    expect_words(slice_of_text(text), "flotilla queue redrive workers --cancel");
+    free(text);
+    json_decref(result);
+    expect_failure(RETURN " --yes --timeout 90s", "1 blocker");
+    require("queue redrive workers --cancel");
+    require(RETURN " --yes --timeout 90s");
+    require_at_source("queue redrive workers");
+    work((struct share_consumer){ .at = SOURCE }, JOBS);
+}
+
+TEST(redrive_on_the_primary_stops_the_return_until_it_is_cancelled)
+{
+    begin_with_dead_letters();
+    require("mirror promote m --wait --yes --timeout 60s");
+    require_at_source("queue redrive workers --rate 1 --no-wait");
+    flotilla_run(SOURCE->f, 5000);
+    expect_failure(RETURN " --dry-run", "2 blockers"); /* the redrive, and its writes */
+    require_at_source("queue redrive workers --cancel");
+    require(RETURN " --yes --timeout 90s");
+    require_at_source("queue redrive workers");
+    work((struct share_consumer){ .at = SOURCE }, JOBS);
+}
+
+TEST(promotion_waits_for_a_redrive_at_the_source_and_moves_each_job_once)
+{
+    begin_with_dead_letters();
+    require_at_source("queue redrive workers --rate 1 --no-wait");
+    require("mirror promote m --yes");
+    flotilla_run(TARGET->f, 40000);
+    assert_int_equal(describe()->phase, MIRROR_PHASE_PROMOTING);
+    require_at_source("queue redrive workers --cancel");
+    EVENTUALLY(describe()->phase == MIRROR_PHASE_ENDED);
+    require("queue redrive workers");
+    work((struct share_consumer){ .at = TARGET }, JOBS);
+}
+
+/* ---- records that vanish or are skipped ---- */
+
+TEST(receipts_that_retention_removes_during_the_watch_do_not_stop_the_return)
+{
+    begin_with_backlog();
+    create_staging(SOURCE);
+    for (int i = 0; i < 30; i++)
+        stage(SOURCE, "a", HEADER_DELAY_MS, arena_printf(&arena, "%d", 10000 + 1000 * i));
+    uint64_t last_due_ms = now_ms() + 39000;
+    await_copy();
+    require("mirror failover m --yes --timeout 40s");
+    flotilla_run(SOURCE->f, last_due_ms - 1500 - now_ms());
+    require(RETURN " --dry-run");
+    assert_int_equal(blocking_log_start(SOURCE->client, "later", 0),
+                     blocking_log_end(SOURCE->client, "later", 0));
+}
+
 static void skip_a_cancellation(void)
 {
     begin_queue();

@@ -82,7 +82,7 @@ bool mirror_view_has_problem(const struct describe_mirrors_mirror *m, struct err
 const char *mirror_view_remedy(const struct describe_mirrors_topic *t)
 {
     if (t->obstacle == DESCRIBE_MIRRORS_OBSTACLE_SOURCE_BUSY)
-        return "stop its producer, or leave its further records behind with flotilla mirror "
+        return "stop its producer or redrive, or leave its further records behind with flotilla mirror "
                "failover MIRROR TOPIC, and then flotilla mirror update MIRROR --exclude-topic TOPIC";
     if (t->obstacle == DESCRIBE_MIRRORS_OBSTACLE_RECORDS_WOULD_EXPIRE)
         return "raise its retention at the source, or accept that with flotilla mirror promote MIRROR --allow-expiry";

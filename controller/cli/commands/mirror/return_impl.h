@@ -22,6 +22,15 @@ enum return_stage {
     RETURN_FOLLOWING, /* and the standby's mirror copies it */
 };
 
+enum return_side { ON_STANDBY, ON_PRIMARY };
+
+struct running_redrive {
+    const char *topic; /* of the dead letters */
+    const char *name;  /* by which flotilla queue redrive finds it */
+    enum return_side side;
+    struct running_redrive *next;
+};
+
 struct mirror_return {
     struct cli *cli; /* of the command; it opens no connection itself */
     struct arena arena;
@@ -41,12 +50,12 @@ struct mirror_return {
     struct topic_settings *staging; /* of the staging topics that the standby's mirror had copied */
     size_t staging_n;
     bool *is_replaced; /* for each topic of `forward`; may be NULL */
+    struct running_redrive *redrives;
     json_t *saved_tails, *saved_repeats;
 };
 
 /* ---- return_session.c ---- */
 
-enum return_side { ON_STANDBY, ON_PRIMARY };
 typedef int (*return_step)(struct mirror_return *r, struct cli *cli);
 
 /* Runs the step with connections to that cluster, and closes them. A process has only one TLS
@@ -101,6 +110,12 @@ bool return_replaces(const struct mirror_return *r, struct slice topic);
 /* Whether this topic of the reverse mirror is such a topic, and is still the primary's original. */
 bool return_awaits_replacement(const struct mirror_return *r,
                                const struct describe_mirrors_topic *t);
+
+/* ---- return_redrives.c ---- */
+
+/* Adds to r->redrives those that the cluster of the current session lists. */
+int return_find_redrives(struct mirror_return *r, enum return_side side, struct remote *cluster);
+void return_plan_redrives(struct mirror_return *r);
 
 /* ---- return_usage.c ---- */
 

@@ -210,6 +210,8 @@ int return_inspect_standby(struct mirror_return *r, struct cli *cli)
                  "run this command against the standby, and name the primary with --to");
     if (result == CLI_DONE) result = open_cluster(cli, "the standby", &standby);
     if (result == CLI_DONE) result = check_restart(r, cli);
+    if (result == CLI_DONE && r->forward.phase == MIRROR_PHASE_ENDED)
+        result = return_find_redrives(r, ON_STANDBY, &standby);
     if (result == CLI_DONE) {
         r->standby_id = arena_slice(&r->arena, standby.metadata.cluster_id);
         r->source = source_options_read(cli, args_text(cli->args, "source", NULL),
@@ -575,6 +577,7 @@ static int plan_copy(struct planning *p, struct cli *cli)
     result = return_find_queues(p->r, &p->primary, &p->standby);
     if (result != CLI_DONE) return result;
     return_read_staging_topics(p->r, &p->standby);
+    return_plan_redrives(p->r);
     plan_topics(p);
     return_plan_groups(p->r, &p->primary, &p->standby,
                        &(struct string_array){ .at = p->recopied.at,
@@ -601,6 +604,8 @@ int return_inspect_primary(struct mirror_return *r, struct cli *cli)
     if (result == CLI_DONE) result = find_stage(&p, cli);
     if (result == CLI_DONE && r->stage == RETURN_NOT_BEGUN)
         result = return_plan_usage(r, &p.primary);
+    if (result == CLI_DONE && r->stage == RETURN_NOT_BEGUN)
+        result = return_find_redrives(r, ON_PRIMARY, &p.primary);
     if (result == CLI_DONE && r->stage < RETURN_PROMOTING) result = plan_copy(&p, cli);
     remote_close(&p.standby);
     remote_close(&p.primary);

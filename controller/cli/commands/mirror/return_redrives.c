@@ -1,0 +1,78 @@
+/* A redrive writes like a producer, but does not stop with the applications. The promotion would wait
+ * for one on the standby, and the return would remove the jobs that one on the primary moves. */
+#include "common/base/feature_level.h"
+#include "common/config/staging_topic.h"
+#include "controller/cli/client/scratch.h"
+#include "controller/cli/commands/mirror/return_impl.h"
+#include "proto/gen/api.h"
+#include "proto/gen/cluster_status.h"
+#include "proto/gen/redrive.h"
+#include "proto/mirror_selection.h"
+
+/* A broker would wait for a missing leader. */
+static bool can_list_redrives(const struct metadata_topic_result *t)
+{
+    for (uint32_t i = 0; i < t->partitions.n; i++)
+        if (t->partitions.at[i].leader_id < 0) return false;
+    return !t->is_internal && !is_staging_topic(t->topic_id);
+}
+
+static void note_task(struct mirror_return *r, enum return_side side, struct slice topic,
+                      const struct redrive_task *task)
+{
+    const struct mirror_selection *selection = &r->forward.selection;
+    struct slice target = task->destination.n > 0 ? task->destination : task->source;
+    bool may_change_copies = target.n == 0 || mirror_selects_topic(selection, target) ||
+                             mirror_selects_topic(selection, topic);
+    if (task->status != REDRIVE_STATUS_RUNNING || !may_change_copies) return;
+    struct slice name = task->source.n > 0 ? task->source : task->group_id;
+    struct running_redrive *found = arena_alloc(&r->arena, sizeof *found);
+    *found = (struct running_redrive){ .topic = arena_text(&r->arena, topic),
+                                       .name = arena_text(&r->arena, name.n > 0 ? name : topic),
+                                       .side = side,
+                                       .next = r->redrives };
+    r->redrives = found;
+}
+
+/* Returns whether a broker has responded. A response with an error, such as a denial, has no tasks. */
+static bool list_redrives(struct mirror_return *r, enum return_side side, struct remote *cluster,
+                          struct slice topic)
+{
+    struct redrive_request request = { .action = REDRIVE_ACTION_LIST,
+                                       .name = topic,
+                                       .name_kind = REDRIVE_NAME_KIND_DEAD_LETTER_TOPIC,
+                                       .destination = slice_of_text("") };
+    struct broker_request q = { API_REDRIVE, 0, BROKERS_ANY, .request = &request };
+    struct arena outer = scratch_begin(cluster->cli);
+    bool has_response = remote_ask(cluster, &q, &cluster->cli->arena) == STATUS_OK;
+    const struct redrive_response *a = q.response;
+    for (uint32_t i = 0; has_response && i < a->tasks.n; i++)
+        note_task(r, side, topic, &a->tasks.at[i]);
+    scratch_end(cluster->cli, outer);
+    if (!has_response) cli_warn(cluster->cli, "cannot list the running redrives: %s", q.err.text);
+    return has_response;
+}
+
+int return_find_redrives(struct mirror_return *r, enum return_side side, struct remote *cluster)
+{
+    struct cluster_status_response status;
+    int result = cli_status(cluster->cli, NULL, &status);
+    if (result != CLI_DONE || status.feature_level < FEATURE_LEVEL_6) return result;
+    for (uint32_t i = 0; i < cluster->metadata.topics.n; i++) {
+        const struct metadata_topic_result *t = &cluster->metadata.topics.at[i];
+        if (can_list_redrives(t) && !list_redrives(r, side, cluster, t->name)) break;
+    }
+    return CLI_DONE;
+}
+
+void return_plan_redrives(struct mirror_return *r)
+{
+    for (const struct running_redrive *d = r->redrives; d != NULL; d = d->next) {
+        bool may_go_on = d->side == ON_STANDBY && args_has(r->cli->args, "no-promote");
+        findings_add(
+            &r->plan, may_go_on ? FINDING_WARNING : return_blocker_unless_forced(r), "producers",
+            d->topic,
+            "a redrive still moves its dead letters on the %s. Let it finish, or run flotilla queue redrive %s --cancel there. After the return, a new redrive moves the rest",
+            d->side == ON_STANDBY ? "standby" : "primary", d->name);
+    }
+}
