@@ -7,6 +7,7 @@
 #include "tests/sim/cluster/mirror_offsets.h"
 #include "tests/sim/cluster/mirror_story.h"
 #include "tests/sim/cluster/sim_operator.h"
+#include "tests/sim/cluster/sim_trimmer.h"
 
 #define PRIMARY SOURCE
 #define STANDBY TARGET
@@ -417,41 +418,10 @@ TEST(log_is_continued_if_the_standby_starts_inside_its_last_batch)
 
 /* ---- logs that are trimmed while a command reads them ---- */
 
-static struct trimmer {
-    struct env *env;
-    struct partition *partition;
-    uint64_t pause_ms;
-    struct env_timer timer;
-    struct partition_trim trim;
-} trimmer;
-
-static void trim_one_offset(struct env_timer *timer);
-
-static void on_trimmed(struct partition_trim *trim, enum status result)
-{
-    if (result == STATUS_OK) trim->offset++;
-    if (trimmer.pause_ms > 0)
-        env_timer_start(trimmer.env, &trimmer.timer, trimmer.pause_ms, trim_one_offset);
-}
-
-static void trim_one_offset(struct env_timer *timer)
-{
-    partition_trim_start(trimmer.partition, &trimmer.trim);
-}
-
-/* Runs the command while the partition of topic t loses one offset after each pause. */
 static int run_while_trimming(struct sim_operator *op, const char *command,
                               struct served_cluster *c, int32_t partition, uint64_t pause_ms)
 {
-    struct broker *b = flotilla_broker(c->f, 1);
-    struct uuid id = cluster_topic_by_name(b->cluster, slice_of_text("t"))->topic_id;
-    struct partition *p = catalog_find(b->catalog, id, partition, CATALOG_ANY_RAFT_GROUP);
-    trimmer = (struct trimmer){ b->env, p, pause_ms, .trim.cb = on_trimmed };
-    on_trimmed(&trimmer.trim, STATUS_OK);
-    int status = operator_runs(op, "%s", command);
-    trimmer.pause_ms = 0;
-    flotilla_run(c->f, pause_ms + 1000);
-    return status;
+    return trimmer_run_beside(op, command, flotilla_broker(c->f, 1), "t", partition, pause_ms);
 }
 
 TEST(records_that_vanish_unread_during_the_watch_stop_the_return)

@@ -2,6 +2,7 @@
 #include "broker/share/share_impl.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/sim_operator.h"
+#include "tests/sim/cluster/sim_trimmer.h"
 #include "tests/sim/cluster/staging_client.h"
 #include "tests/unit/broker/handlers/share_fixture.h"
 
@@ -159,6 +160,20 @@ TEST(a_low_disk_admits_dead_letters_also_for_a_topic_that_compresses)
     flotilla_run(s->f, 10000);
     ack(&a, 0, "R");
     assert_values(s, "dlq.t", "a");
+}
+
+TEST(dead_letters_are_listed_while_their_topic_is_trimmed)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    create_dead_letter_queue(s, "");
+    for (int64_t first = 0; first < 200; first += 20)
+        reject_new(s, &a, first, "abcdefghijklmnopqrst");
+    struct broker *leader = flotilla_broker(s->f, leader_of(s, "dlq.t", 0));
+    for (int i = 0; i < 10; i++)
+        if (trimmer_run_beside(&op, "dlq list g", leader, "dlq.t", 0, 1) != 0)
+            fail_msg("%s", op.error);
+    assert_true(log_start_of(s, "dlq.t") > 0);
 }
 
 /* ---- fair turns ---- */

@@ -168,6 +168,7 @@ static int read_topic(struct reading *r, struct offsets *at, const struct start_
         struct consume_range *range = &ranges[i];
         int64_t end;
         range->partition = (int32_t)i;
+        range->skips_trimmed = true;
         failed = offsets_begin_at(at, range->partition, topic_position_in(&start, range->partition),
                                   &range->position, &end);
         if (failed == CLI_DONE)
