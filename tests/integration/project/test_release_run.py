@@ -376,7 +376,7 @@ def test_every_saved_benchmark_is_measured_again(monkeypatch):
 def test_the_parts_name_every_saved_result(monkeypatch):
     monkeypatch.setattr(sys, "path", sys.path.copy())
     named = {name for part in runpy.run_path(str(ROOT / "tests/release"))["PARTS"] for name in part.writes}
-    assert named == {path.stem for path in results.FOLDER.glob("*.json")} - {"release"} | {"comparison"}
+    assert named == {path.stem for path in results.FOLDER.glob("*.json")} - {"release"} | {"comparison", "endurance"}
 
 
 def test_one_command_measures_the_whole_summary(monkeypatch):
