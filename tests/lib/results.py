@@ -45,7 +45,8 @@ SIZING = "docs/operations/sizing.md"
 BENCHMARK_SECTIONS = ROOT / "tests/bench/sections.md"
 SHOWN = {  # {page: [(text that precedes the tables, names of the results)]}
     TEST_RESULTS: [
-        ("", ("release", "faults", "pipeline", "queue-faults", "churn", "soak", "sim", "mutations", "crashes", "fuzz")),
+        ("", ("release", "faults", "pipeline", "queue-faults", "churn", "soak", "endurance", "sim", "mutations",
+              "crashes", "fuzz")),
         ("## Clients and tools", ("clients", "client-security", "kafka-tools", "apps", "compaction", "differ")),
     ],
 }
