@@ -541,6 +541,20 @@ TEST(promotion_waits_for_a_redrive_at_the_source_and_moves_each_job_once)
 
 /* ---- records that vanish or are skipped ---- */
 
+TEST(delayed_job_survives_a_return_although_the_primary_has_purged_it)
+{
+    begin_with_backlog();
+    create_staging(SOURCE);
+    stage(SOURCE, "a", HEADER_DELAY_MS, "300000");
+    await_copy();
+    require("mirror promote m --wait --yes --timeout 60s");
+    require_at_source("topic trim later --to end --yes");
+    require(RETURN " --yes --timeout 90s");
+    assert_int_equal(blocking_log_end(SOURCE->client, "jobs", 0), JOBS);
+    flotilla_run(SOURCE->f, 300000);
+    assert_int_equal(blocking_log_end(SOURCE->client, "jobs", 0), JOBS + 1);
+}
+
 TEST(receipts_that_retention_removes_during_the_watch_do_not_stop_the_return)
 {
     begin_with_backlog();
