@@ -91,7 +91,8 @@ static void advance(struct forward_sender *s, uint32_t next)
     build(s);
 }
 
-/* No user can take over a redrive, or a dead-letter topic that its group no longer names. */
+/* Dead letters go only to the topic that their group names now, because only that path has an owner.
+ * No user can take over a redrive. */
 static bool must_abandon(struct forward_sender *s, const struct forward_source *source,
                          uint64_t *version)
 {
@@ -101,12 +102,9 @@ static bool must_abandon(struct forward_sender *s, const struct forward_source *
     struct uuid target_id = source->target_id_of(intent->context, version);
     if (uuid_is_zero(target_id)) return false;
     if (cluster_topic_by_id(cluster, target_id) == NULL) return true;
-    if (!source->is_redrive) {
-        const struct group_config *c =
-            cluster_group_config(cluster, source->group_of(intent->context));
-        if (slice_equal_text(intent->target, c->dead_letter_topic)) return false;
-    }
-    return !forward_access_allows(s->forwarder, s->partition, intent);
+    if (source->is_redrive) return !forward_access_allows(s->forwarder, s->partition, intent);
+    const struct group_config *c = cluster_group_config(cluster, source->group_of(intent->context));
+    return !slice_equal_text(intent->target, c->dead_letter_topic);
 }
 
 /* NULL after a pause was started, or the sender has ended. */

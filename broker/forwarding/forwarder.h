@@ -11,8 +11,8 @@
  * target discards what it already has. A partition has at most one open intent per target topic.
  *
  * From feature level 6, dead letters and redrives are bound to their target's id. If that topic is
- * deleted, or a denied path cannot get another owner, step 4 abandons the intent, and every replica calls
- * the source's `undo`.
+ * deleted, its group no longer names it, or a redrive's owner is denied, step 4 abandons the intent, and
+ * every replica calls the source's `undo`.
  *
  * Owned by struct broker and used only on the event loop. */
 #ifndef FLOTILLA_BROKER_FORWARDING_FORWARDER_H

@@ -109,12 +109,23 @@ TEST(a_failed_job_is_unfinished_until_its_dead_letter_commits_and_is_written_onc
     stall_a_dead_letter(s, &a);
     assert_pending(s, "1:archiving:1");
     kill_leader(s, "t");
-    RUN("group config g --dead-letters dlq.other");
-    RUN("topic config dlq.other --set " TOPIC_QUEUE_RETENTION "=true");
-    assert_values(s, "dlq.other", "");
+    assert_values(s, "dlq.t", "a");
     assert_pending(s, "1:archiving:1");
     RUN("topic config dlq.t --set retention.bytes=-1");
     assert_values(s, "dlq.t", "ab");
+    assert_pending(s, "");
+}
+
+TEST(a_dead_letter_that_waits_for_a_full_target_follows_a_changed_policy)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    stall_a_dead_letter(s, &a);
+    RUN("group config g --dead-letters dlq.other");
+    RUN("topic config dlq.other --set " TOPIC_QUEUE_RETENTION "=true");
+    assert_values(s, "dlq.other", "b");
+    RUN("topic config dlq.t --set retention.bytes=-1");
+    assert_values(s, "dlq.t", "a");
     assert_pending(s, "");
 }
 
@@ -123,9 +134,9 @@ TEST(a_dead_letter_whose_target_is_deleted_follows_the_next_policy_and_not_the_n
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
     stall_a_dead_letter(s, &a);
+    RUN("topic delete dlq.t --yes");
     RUN("group config g --dead-letters dlq.other");
     RUN("topic config dlq.other --set " TOPIC_QUEUE_RETENTION "=true");
-    RUN("topic delete dlq.t --yes");
     RUN("topic create dlq.t --partitions 1 --wait --config " TOPIC_QUEUE_RETENTION "=true "
         "--config errors.deadletterqueue.group.enable=true");
     assert_values(s, "dlq.t", "");
