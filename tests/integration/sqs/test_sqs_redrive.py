@@ -247,3 +247,25 @@ def test_each_replay_runs_a_job_once_however_often_its_copies_have_failed(cluste
         assert cluster.ask("dlq", "replay", "again", "--dry-run")["matched"] == 2
         assert cluster.ask("dlq", "replay", "again")["replayed"] == 2
     assert not any(message.get("MessageAttributes") for message in receive(sqs, "again", 2))
+
+
+def test_a_replay_by_the_name_of_a_queue_spares_another_queue_of_its_group(cluster, sqs):
+    create(sqs, "twins-dead", "twin-a")
+    sqs.create_queue(QueueName="twin-b")
+    cluster.flotilla("topic", "config", "twin-b", "--set", "flotilla.queue.group=twin-a.sqs")
+    for queue in ("twin-a", "twin-b"):
+        fail(sqs, queue, "twins-dead", queue)
+    assert [cluster.ask("dlq", "list", name)["total"] for name in ("twin-a", "twin-a.sqs")] == [1, 2]
+    assert cluster.ask("dlq", "replay", "twin-a")["replayed"] == 1
+    assert counts(sqs, "twin-b") == (0, 0, 0)
+
+
+def test_a_replay_does_not_take_another_message_with_the_same_body_for_the_original(cluster, sqs):
+    create(sqs, "anew-dead", "anew")
+    fail(sqs, "anew", "anew-dead", "bill")
+    sqs.delete_queue(QueueUrl="anew")
+    eventually("its name is free",
+               lambda: not error_of(sqs.create_queue, QueueName="anew", Attributes=redrive_policy("anew-dead", 1)))
+    sqs.send_message(QueueUrl="anew", MessageBody="bill")
+    assert cluster.ask("dlq", "replay", "anew")["replayed"] == 1
+    assert sorted(bool(message.get("MessageAttributes")) for message in receive(sqs, "anew", 2)) == [False, True]

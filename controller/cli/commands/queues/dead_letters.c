@@ -85,6 +85,9 @@ static bool is_selected(const struct reading *r, const struct dead_letter *d, st
     bool is_owned = slice_equal_text(group, r->owner.group) ||
                     (queue != NULL && slice_equal_text(d->topic, queue) &&
                      (d->is_of_queue || queue_name_is(group, queue, SQS_GROUP_SUFFIX)));
+    /* Several queues can have one group. The name of a queue selects only its own dead letters. */
+    if (queue != NULL && strcmp(args_positional(r->args, 0), r->owner.group) != 0)
+        is_owned = is_owned && slice_equal_text(d->topic, queue);
     if (!is_owned || !topic_name_is_valid(d->topic) || d->partition < 0 || d->offset < 0)
         return false;
     return (topic == NULL || slice_equal_text(d->topic, topic)) &&
