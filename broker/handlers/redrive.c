@@ -68,8 +68,8 @@ static const char *text_of(enum kafka_error error)
           "A redrive needs Read on the dead-letter topic, and Write on the topic that it writes to "
           "(TOPIC_AUTHORIZATION_FAILED)." },
         { KAFKA_GROUP_AUTHORIZATION_FAILED,
-          "A redrive needs Read on the named group, and on that of the dead-letter queue "
-          "(GROUP_AUTHORIZATION_FAILED)." },
+          "A redrive needs Read on the named group, and on that of the dead-letter queue. For a whole "
+          "topic that is no SQS queue, that group is TOPIC.redriven (GROUP_AUTHORIZATION_FAILED)." },
     };
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         if (texts[i].error == error) return texts[i].text;
@@ -259,6 +259,17 @@ static bool resolve_name(struct redrive_rounds *x)
     return false;
 }
 
+/* The name is that of an SQS queue, and of another share group that has dead letters. */
+static bool is_ambiguous(const struct redrive_rounds *x)
+{
+    const struct cluster *cluster = broker_of(x->request)->cluster;
+    const struct cluster_topic *t = cluster_topic_by_name(cluster, x->q.name);
+    return x->q.name_kind == REDRIVE_NAME_KIND_ANY && t != NULL &&
+           t->config.queue_group[0] != '\0' &&
+           !slice_equal_text(x->q.name, t->config.queue_group) &&
+           dead_letter_topic_of(cluster, x->q.name)[0] != '\0';
+}
+
 static enum kafka_error refuse(struct redrive_rounds *x, enum kafka_error error, const char *text)
 {
     x->response.error_message = slice_of_text(text);
@@ -312,11 +323,17 @@ static enum kafka_error check(struct redrive_rounds *x)
     x->topic_id = t->topic_id;
     x->group_id = keep_text(x, t->config.queue_group);
     x->task.partitions = (int32_t)t->partitions_n;
-    if (is_change && x->group_id.n > 0 && !request_may_group(r, ACL_OP_READ, x->group_id))
-        return KAFKA_GROUP_AUTHORIZATION_FAILED;
+    /* A redrive finishes dead letters. As for a worker, that always needs Read on a group. */
+    struct slice worker = x->group_id.n > 0 ? x->group_id : x->task.group_id;
     if (x->group_id.n == 0)
         x->group_id =
             slice_of_text(arena_printf(&x->request->arena, "%s" REDRIVE_GROUP_SUFFIX, t->name));
+    if (is_change && !request_may_group(r, ACL_OP_READ, worker.n > 0 ? worker : x->group_id))
+        return KAFKA_GROUP_AUTHORIZATION_FAILED;
+    if (is_change && is_ambiguous(x))
+        return refuse(
+            x, KAFKA_INVALID_REQUEST,
+            "An SQS queue and a share group have that name. Name the dead-letter queue instead.");
     if (cluster_feature_level(b->cluster) < FEATURE_LEVEL_6) return KAFKA_UNSUPPORTED_VERSION;
     if (is_start_or_check(x) && t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED)
         return KAFKA_POLICY_VIOLATION;

@@ -87,6 +87,8 @@ def test_an_sqs_queue_and_a_share_group_of_one_name_stay_apart(cluster):
     for verb in ("describe", "purge", "delete"):
         refused = cluster.run("queue", verb, "mail")
         assert (refused.returncode, "add --sqs or --share-group" in refused.stderr) == (2, True)
+    cluster.flotilla("group", "config", "mail", "--dead-letters", "dlq.mail")
+    eventually("the refusal", lambda: "have that name" in cluster.run("queue", "redrive", "mail", "--dry-run").stderr)
     cluster.flotilla("queue", "purge", "mail", "--share-group")
     wait_states(cluster, (0, 0, 0, 0, 0), "mail", "--share-group")
     wait_states(cluster, (1, 0, 0, 0, 0), "mail", "--sqs")

@@ -13,21 +13,11 @@ const TONES = { running: "info", cancelling: "warn", completed: "good", failed: 
 /** @type {(queue: Queue, options: object) => Promise<any>} */
 const redrive = (queue, options) => call("queue-redrive", { name: queue.queue, options });
 
-/** @type {(queue: Queue, options?: object) => Promise<any>} */
-async function dryRun(queue, options) {
-  const plan = await redrive(queue, { ...options, "dry-run": true });
-  // The command prefers an SQS queue to a share group of the same name.
-  if (plan.dead_letter_topic !== (queue.dead_letter_queue ?? queue.queue)) {
-    throw new Error(`An SQS queue has the same name. Run flotilla queue redrive ${queue.dead_letter_queue}.`);
-  }
-  return plan;
-}
-
 // The plan counts the dead letters of all queues that share the topic. Only a listing tells them apart,
 // and that can time out on a long topic.
 /** @param {Queue} queue */
 async function preview(queue) {
-  const plan = await dryRun(queue);
+  const plan = await redrive(queue, { "dry-run": true });
   const own = queue.dead_letter_queue === null ? plan.at_most
     : await call("dlq/list", { args: [queue.group], options: { count: 1 } }).then((list) => list.total, () => plan.at_most);
   if (plan.at_most === 0) throw new Objection("There is no dead letter to move.", "plain");
@@ -61,7 +51,6 @@ function cancelRedrive(queue, onCancelled) {
     dismissal: "Keep running",
     content: h("p", "The dead letters that have moved stay moved. The others stay where they are."),
     async submit() {
-      await dryRun(queue, { cancel: true });
       await redrive(queue, { cancel: true, "no-wait": true });
       onCancelled();
     },
