@@ -9,10 +9,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/forwarding/forward_state.h"
+#include "broker/partition/partition_queue.h"
 #include "broker/staging/staging_impl.h"
 #include "common/base/assert.h"
 
-enum { COMMAND_TIMEOUT_MS = 10000 };
+enum { COMMAND_TIMEOUT_MS = 10000, DELIVERY_STALLED_MS = 2000 };
 
 static_assert((int)STAGED_MESSAGES_STAGED_STATE_HALF == (int)MESSAGE_HALF &&
                   (int)STAGED_MESSAGES_STAGED_STATE_COMMITTED == (int)MESSAGE_COMMITTED,
@@ -25,10 +27,26 @@ static struct staging_partition *leading(const struct partition *p)
     return x != NULL && x->leader != NULL ? x : NULL;
 }
 
+/* The due messages that their target has not taken, for example because it is full. Those of a younger
+ * intent have usually arrived, and would be counted on both sides. */
+static uint64_t count_stalled(const struct staging_partition *x)
+{
+    int64_t wall_ms = env_wall_ms(x->staging->opts.env);
+    uint64_t n = 0, start_offset = partition_next_log_start(x->partition);
+    for (const struct open_intent *o = NULL; (o = forwarder_next_open(x->partition, o)) != NULL;) {
+        if (o->intent.source != EXTENSION_STAGING || o->opened_ms > wall_ms - DELIVERY_STALLED_MS)
+            continue;
+        for (const struct forward_item *i = o->intent.items; i < o->intent.items + o->intent.n; i++)
+            n += i->kind != COPY_CHECK && i->kind != COPY_EXPIRY && i->offset >= start_offset;
+    }
+    return n;
+}
+
 static void count_pending(const struct staging_partition *x, struct staged_messages_response *out)
 {
     const uint64_t *counts = x->state.messages.counts;
-    out->delayed_count = (int64_t)(counts[MESSAGE_DELAYED] + counts[MESSAGE_COMMITTED]);
+    out->delayed_count =
+        (int64_t)(counts[MESSAGE_DELAYED] + counts[MESSAGE_COMMITTED] + count_stalled(x));
     out->half_count = (int64_t)counts[MESSAGE_HALF];
 }
 
