@@ -159,6 +159,7 @@ struct catalog {
     uint64_t starting_checks; /* a measure of work */
     struct env_timer retention;
     size_t retention_round; /* counts its expiries */
+    uint64_t queues_checked_ms;
     struct env_timer disk_timer;
     struct env_job disk_job;
     struct env_disk disk, disk_seen;

@@ -15,6 +15,7 @@ enum { DISK_LOOK_MS = 5000, DISK_LOOK_LOW_MS = 1000 };
 /* As in Kafka. A broker that restarts more often than the check interval must still delete. */
 enum { FIRST_RETENTION_CHECK_MS = 30000 };
 enum { RETENTION_ROUND_REPLICAS = 256 };
+enum { LOW_DISK_QUEUE_CHECK_MS = 15000 };
 
 static void on_disk_timer(struct env_timer *t);
 static void disk_work(struct env_job *job);
@@ -77,6 +78,24 @@ static void disk_work(struct env_job *job)
     watch_first_look(CONTAINER_OF(job, struct catalog, disk_job));
 }
 
+/* A queue needs two or three retention checks to free its finished records. Sends are rejected meanwhile,
+ * so a low disk does not wait for the usual interval. */
+static void check_queues_on_low_disks(struct catalog *c)
+{
+    uint64_t now_ms = env_now_ms(c->env);
+    if (c->is_quiet || c->opts.retention_check_ms <= LOW_DISK_QUEUE_CHECK_MS ||
+        now_ms - c->queues_checked_ms < LOW_DISK_QUEUE_CHECK_MS)
+        return;
+    c->queues_checked_ms = now_ms;
+    for (struct hosting *h = c->hostings; h != NULL; h = h->hh.next) {
+        if (h->state != HOSTING_RUNNING || !h->place->topic->is_named ||
+            !partition_spec(h->partition)->config.has_queue_retention)
+            continue;
+        if (c->shard.is_disk_low || append_check_place(h->partition) == STATUS_DISK_FULL)
+            partition_retain(h->partition, env_wall_ms(c->env));
+    }
+}
+
 static void on_disk_seen(struct env_job *job)
 {
     struct catalog *c = CONTAINER_OF(job, struct catalog, disk_job);
@@ -84,6 +103,7 @@ static void on_disk_seen(struct env_job *job)
     judge_disk(c);
     watch_feature_level(c);
     rlog_balance_files(host_shard(c->opts.host));
+    check_queues_on_low_disks(c);
     uint64_t pause_ms = c->shard.is_disk_low ? DISK_LOOK_LOW_MS : DISK_LOOK_MS;
     if (!c->is_quiet) env_timer_start(c->env, &c->disk_timer, pause_ms, on_disk_timer);
 }
@@ -132,6 +152,7 @@ static void on_retention(struct env_timer *t)
 
 void watch_start(struct catalog *c)
 {
+    c->queues_checked_ms = env_now_ms(c->env);
     judge_disk(c);
     env_timer_start(c->env, &c->disk_timer, DISK_LOOK_MS, on_disk_timer);
     uint64_t check_ms = c->opts.retention_check_ms;

@@ -306,6 +306,43 @@ TEST(finished_messages_behind_one_in_flight_make_room_on_low_disks)
     drain_and_end();
 }
 
+TEST(low_disks_get_room_within_a_minute_although_retention_checks_are_rare)
+{
+    begin(1, "log.retention.check.interval.ms=5m");
+    flotilla_run(cluster.f, PATIENCE_MS); /* The first check comes early. */
+    leave_one_in_flight();
+    pass_through(400);
+    for (int n = 1; n <= BROKERS; n++) leave_free(n, 900 << 10);
+    flotilla_run(cluster.f, 6000);
+    assert_false(try_send(0));
+    flotilla_run(cluster.f, 54000 - SETTLE_MS);
+    check_disk_use();
+    pass_through(10);
+    drain_and_end();
+}
+
+static const char *delayed_count(void)
+{
+    static const char name[] = "ApproximateNumberOfMessagesDelayed";
+    succeed("GetQueueAttributes", json_pack("{s:[s]}", "AttributeNames", name));
+    return json_string_value(json_object_get(json_object_get(response, "Attributes"), name));
+}
+
+TEST(a_due_message_counts_as_delayed_until_its_full_queue_takes_it)
+{
+    begin(1, NULL);
+    assert_true(try_send(10));
+    leave_one_in_flight();
+    set_limit("1000");
+    flotilla_run(cluster.f, SETTLE_MS);
+    assert_null(receive());
+    assert_string_equal(delayed_count(), "1");
+    set_limit("-1");
+    flotilla_run(cluster.f, SETTLE_MS);
+    assert_string_equal(delayed_count(), "0");
+    drain_and_end();
+}
+
 TEST(below_feature_level_6_nothing_is_discarded_and_the_limit_deletes_no_message)
 {
     struct flotilla *f =
