@@ -1,9 +1,12 @@
 """The releases that this build must stay compatible with, and their programs."""
 
+import contextlib
 import fcntl
 import os
 import shutil
+import signal
 import subprocess
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -65,10 +68,20 @@ def _build(commit: str, directory: Path, build_type: str, with_package: bool) ->
     shutil.rmtree(work)
 
 
+@contextlib.contextmanager
+def _pausing_the_test_timeout() -> Iterator[None]:
+    """Several builds at once outlast a test's time limit, and each next test would start its build again."""
+    left = signal.setitimer(signal.ITIMER_REAL, 0)
+    try:
+        yield
+    finally:
+        signal.setitimer(signal.ITIMER_REAL, *left)
+
+
 def _cached_build(commit: str, name: str, build_type: str, with_package: bool = False) -> Path:
     directory = Path(os.environ.get("TESTS_BUILD", ROOT / "build")).absolute() / name
     directory.mkdir(parents=True, exist_ok=True)
-    with open(directory / "lock", "w") as lock:
+    with open(directory / "lock", "w") as lock, _pausing_the_test_timeout():
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (directory / "bin").exists():
             _build(commit, directory, build_type, with_package)
