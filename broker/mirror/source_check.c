@@ -27,19 +27,21 @@ static int32_t last_epoch(const struct copier *c)
 
 static int64_t retention_ms_of(const struct copier *c)
 {
-    const struct topic_config *config = &partition_spec(c->partition)->config;
-    bool keeps_all = config->has_queue_retention && !config->expires_unfinished;
+    const struct partition_spec *spec = partition_spec(c->partition);
+    const struct topic_config *config = &spec->config;
+    bool keeps_all = is_staging_topic(spec->id.topic_id) ||
+                     (config->has_queue_retention && !config->expires_unfinished);
     return keeps_all || config->retention_ms < 0 ? INT64_MAX : config->retention_ms;
 }
 
 /* A reverse mirror continues a log that may have been purged further than the source's, whose groups
- * would then skip those records. A staging topic keeps what it needs on each cluster. The first check
+ * would then skip those records. A staging topic would lose its purged messages. The first check
  * may precede the copy of the source's settings, so a promotion repeats it for a longer retention. */
 bool source_check_awaits_purge(const struct copier *c)
 {
     const struct uuid topic_id = partition_spec(c->partition)->id.topic_id;
     if (c->state.begin_offset == 0 || c->state.resume_version != 0 || c->log_start_offset == 0 ||
-        is_staging_topic(topic_id) || c->checked_retention_ms >= retention_ms_of(c))
+        c->checked_retention_ms >= retention_ms_of(c))
         return false;
     const struct cluster_topic *t = cluster_topic_by_id(c->service->opts.cluster, topic_id);
     return mirror_state_is_unproven(&c->state) ||

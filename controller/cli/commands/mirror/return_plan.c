@@ -346,12 +346,6 @@ static void plan_tails(struct planning *p, const char *name, uint32_t n)
         findings_add(
             &r->plan, FINDING_NOTE, "topics", name,
             "copied again, because the primary may have finished or moved jobs that the standby still has");
-    else if (is_recopied &&
-             is_staging_topic(remote_topic(&p->primary, slice_of_text(name))->topic_id))
-        findings_add(
-            &r->plan, return_blocker_unless_forced(r), "topics", name,
-            "the primary has deleted staged messages that the standby still has. To copy them again, run flotilla topic delete %s on the primary",
-            name);
     else if (is_recopied)
         findings_add(&r->plan, FINDING_NOTE, "topics", name,
                      "the standby has older records than the primary, so it may be copied again");

@@ -3,12 +3,10 @@
  * A job that moves on the primary, as a dead letter or in a redrive, is finished in one topic and
  * appended to another. The return removes what was appended, so it must also undo the finishing.
  * Offsets do not show that, and compaction may have removed the job. The primary therefore keeps no
- * record of a queue, or of a topic that it has redriven from. It may also have purged delayed
- * messages, so a staging topic is replaced while the standby has any record that both once had. */
+ * record of a queue, or of a topic that it has redriven from. */
 #include "common/base/feature_level.h"
 #include "common/base/queue_names.h"
 #include "common/config/sqs_queue.h"
-#include "common/config/staging_topic.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/commands/mirror/return_impl.h"
 #include "controller/inventory/mirror_inventory.h"
@@ -31,25 +29,15 @@ static bool is_queue_on(struct remote *cluster, struct slice topic)
 }
 
 /* Also true if a partition is unavailable. */
-static bool has_records_from_before_the_switch(struct remote *cluster,
+static bool has_records_from_before_the_switch(struct remote *primary,
                                                const struct describe_mirrors_topic *copy)
 {
     for (uint32_t i = 0; i < copy->partitions.n; i++) {
         struct partition_offset start = { .topic = copy->name, .partition = (int32_t)i };
-        inventory_offsets(cluster, OFFSET_START, &start, 1);
+        inventory_offsets(primary, OFFSET_START, &start, 1);
         if (start.offset < copy->partitions.at[i].end_offset) return true;
     }
     return false;
-}
-
-static bool may_differ_in_jobs(struct remote *primary, struct remote *standby,
-                               const struct describe_mirrors_topic *t)
-{
-    if (is_staging_topic(t->topic_id))
-        return remote_topic(standby, t->name) != NULL &&
-               has_records_from_before_the_switch(standby, t);
-    return (is_queue_on(primary, t->name) || is_queue_on(standby, t->name)) &&
-           has_records_from_before_the_switch(primary, t);
 }
 
 int return_find_queues(struct mirror_return *r, struct remote *primary, struct remote *standby)
@@ -73,7 +61,8 @@ int return_find_queues(struct mirror_return *r, struct remote *primary, struct r
             arena_printf(&r->arena, "%s" REDRIVE_GROUP_SUFFIX, arena_text(&r->arena, t->name));
         r->is_replaced[i] = remote_topic(primary, t->name) != NULL &&
                             (inventory_group(&groups, slice_of_text(of_redrives)) != NULL ||
-                             may_differ_in_jobs(primary, standby, t));
+                             ((is_queue_on(primary, t->name) || is_queue_on(standby, t->name)) &&
+                              has_records_from_before_the_switch(primary, t)));
     }
     return CLI_DONE;
 }
