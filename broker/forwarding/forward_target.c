@@ -79,7 +79,7 @@ static void on_appended(struct partition_append *append, enum status result)
     free(a);
 }
 
-/* The partition admits dead letters on a low disk, because each frees at least its own size. They must
+/* The partition admits dead letters and due jobs on a low disk, because each frees its own size. They must
  * still leave the room that the logs need to record that. */
 static bool is_disk_nearly_full(const struct forwarder *f)
 {

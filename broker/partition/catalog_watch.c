@@ -88,8 +88,9 @@ static void check_queues_on_low_disks(struct catalog *c)
         return;
     c->queues_checked_ms = now_ms;
     for (struct hosting *h = c->hostings; h != NULL; h = h->hh.next) {
-        if (h->state != HOSTING_RUNNING || !h->place->topic->is_named ||
-            !partition_spec(h->partition)->config.has_queue_retention)
+        if (h->state != HOSTING_RUNNING || !h->place->topic->is_named) continue;
+        if (!partition_spec(h->partition)->config.has_queue_retention &&
+            !extensions_replace_retention(h->partition))
             continue;
         if (c->shard.is_disk_low || append_check_place(h->partition) == STATUS_DISK_FULL)
             partition_retain(h->partition, env_wall_ms(c->env));

@@ -268,14 +268,22 @@ static enum status append_forwarded(struct partition *p, struct partition_append
     return s != STATUS_OK ? s : append_propose(p, a);
 }
 
+/* A failed job keeps its queue's segments until its dead letter is written. A delayed job likewise keeps
+ * those of its staging topic. */
+static bool frees_its_source(const struct partition *p, const struct record_batch *b)
+{
+    bool is_due_job = p->spec.config.has_queue_retention &&
+                      producer_id_is_forwarder(b->producer_id) && !forwarded_batch_is_redriven(b);
+    return is_due_job || forwarded_batch_has_dead_letters(b);
+}
+
 /* NOT_READY, BUSY: it stays at the head of the line. */
 static enum status append_one(struct partition *p, struct partition_append *a)
 {
     enum status s = check_place(p);
     if (record_batch_is_marker(&a->view) && (s == STATUS_OK || s == STATUS_DISK_FULL))
         return marker_append(p, a); /* it lets retention and compaction make room */
-    /* A failed job keeps its queue's segments until its dead letter is written. */
-    if (s == STATUS_DISK_FULL && !a->needs_validation && forwarded_batch_has_dead_letters(&a->view))
+    if (s == STATUS_DISK_FULL && !a->needs_validation && frees_its_source(p, &a->view))
         s = STATUS_OK;
     if (s != STATUS_OK) return s;
     s = partition_check_writable(p);

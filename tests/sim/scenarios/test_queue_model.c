@@ -321,6 +321,23 @@ TEST(low_disks_get_room_within_a_minute_although_retention_checks_are_rare)
     drain_and_end();
 }
 
+TEST(a_due_message_is_delivered_on_low_disks_and_frees_the_finished_ones_behind_it)
+{
+    begin(1, "log.retention.check.interval.ms=5m");
+    assert_true(try_send(100));
+    for (int i = 0; i < 100; i++) assert_true(try_send(1));
+    for (int i = 0; i < 100; i++) delete_message(receive());
+    flotilla_run(cluster.f, model.at[0].sent_ms + 90000 - now_ms());
+    for (int second = 0; second < 60; second++) {
+        for (int n = 1; n <= BROKERS; n++) leave_free(n, 900 << 10);
+        flotilla_run(cluster.f, 1000);
+        if (second == 6) assert_false(try_send(0));
+    }
+    assert_ptr_equal(receive(), model.at);
+    assert_true(blocking_log_start(cluster.client, "jobs.sqs-delayed", 0) > 100);
+    drain_and_end();
+}
+
 static const char *delayed_count(void)
 {
     static const char name[] = "ApproximateNumberOfMessagesDelayed";
