@@ -83,11 +83,13 @@ static struct buf *encode_context(const struct share_delivery *d, const struct g
 {
     struct share_dead_letters context;
     share_dead_letters_init(&context);
-    context.version = finishes_at_close(d) ? FINISHES_AT_CLOSE : 0;
     context.group_id = d->state->group_id;
     context.generation = d->state->generation;
-    context.target_id = topic_named(d, config->dead_letter_topic)->topic_id;
-    context.metadata_version = cluster_version(d->owner->service->opts.cluster);
+    if (finishes_at_close(d)) {
+        context.version = FINISHES_AT_CLOSE;
+        context.target_id = topic_named(d, config->dead_letter_topic)->topic_id;
+        context.metadata_version = cluster_version(d->owner->service->opts.cluster);
+    }
     context.is_copied =
         config->copies_dead_letters || is_queue(topic_named(d, config->dead_letter_topic));
     /* The intent must stay a full copy if queue retention is turned off before it is sent. */
