@@ -6,6 +6,7 @@
 #include "broker/group/coordinator_impl.h"
 #include "broker/group/core/subscription.h"
 #include "broker/group/reader_notes.h"
+#include "broker/group/standby_offset.h"
 #include "broker/group/streams/task_set.h"
 #include "common/base/assert.h"
 #include "common/rpc/authorize.h"
@@ -227,19 +228,19 @@ static void add_topic(struct observation *o, const struct claim *claims, size_t 
         if (i == 0 || claims[i].partition != claims[i - 1].partition)
             t->partitions[t->partitions_n++].committed_offset = -1;
         struct lag_partition *p = &t->partitions[t->partitions_n - 1];
-        const struct ledger_offset *offset = claims[i].offset;
         p->index = claims[i].partition;
-        if (offset == NULL) {
+        if (claims[i].offset == NULL) {
             if (claims[i].owner != NULL) p->owner = claims[i].owner;
             continue;
         }
-        p->committed_offset = offset->offset;
-        p->commit_wall_ms = offset->commit_ms;
-        p->is_copy = offset->is_copy;
-        if (offset->is_provisional) continue;
-        p->commit_term = offset->leader_epoch > (int64_t)offset->partition_term
-                             ? (uint32_t)offset->leader_epoch
-                             : offset->partition_term;
+        struct ledger_offset offset = standby_resolve(o->cluster, o->group->id, *claims[i].offset);
+        p->committed_offset = offset.offset;
+        p->commit_wall_ms = offset.commit_ms;
+        p->is_copy = offset.is_copy;
+        if (offset.is_provisional) continue;
+        p->commit_term = offset.leader_epoch > (int64_t)offset.partition_term
+                             ? (uint32_t)offset.leader_epoch
+                             : offset.partition_term;
     }
 }
 

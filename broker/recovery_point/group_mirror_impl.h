@@ -14,6 +14,7 @@
 
 #include "broker/group/coordinator_impl.h"
 #include "broker/group/share_group.h"
+#include "broker/group/standby_offset.h"
 #include "broker/metadata/cluster_mirrors.h"
 #include "broker/recovery_point/group_mirror.h"
 #include "broker/recovery_point/offset_batch.h"
@@ -316,9 +317,6 @@ bool standby_is_commit(const struct stored_mirror *goal, const struct ledger_off
 /* If `stored` is such a commit, changes the copy `v` so that it goes beside that commit. */
 void standby_keep_commit(const struct stored_mirror *goal, const struct desk *d, struct slice id,
                          const struct ledger_offset *stored, struct offset_commit_value *v);
-/* What a stored offset means now. */
-struct ledger_offset standby_resolve(const struct cluster *c, struct slice id,
-                                     struct ledger_offset o);
 /* For a group without writes in flight. */
 void standby_settle_commits(struct desk *d, struct slice id);
 /* Ends the group's drill if it has moved here, a topic was switched, or the mirror is deleted. Returns

@@ -115,26 +115,6 @@ void standby_keep_commit(const struct stored_mirror *goal, const struct desk *d,
     v->source_offset = source_offset;
 }
 
-/* Applications may move as soon as a promotion begins, so the drill ends there. */
-struct ledger_offset standby_resolve(const struct cluster *c, struct slice id,
-                                     struct ledger_offset o)
-{
-    if (!o.is_provisional) return o;
-    const struct cluster_topic *t = cluster_topic_by_id(c, o.topic_id);
-    const struct stored_mirror *goal = mirror_of_topic(c, t);
-    if (goal != NULL && has_moved(goal, id)) {
-        o.is_provisional = false;
-    } else if (goal == NULL || t->mirror->phase != MIRROR_PHASE_MIRRORING) {
-        o.is_copy = true;
-        if (o.offset <= o.source_offset) return o;
-        o.offset = o.source_offset;
-        o.leader_epoch = -1;
-        o.metadata = slice_of("", 0);
-        o.is_provisional = false;
-    }
-    return o;
-}
-
 /* Stores what readers already get, so that it outlasts the mirror and shows in the lag metrics. */
 void standby_settle_commits(struct desk *d, struct slice id)
 {
