@@ -1,9 +1,13 @@
-/* Share groups in randomized runs, and without controllers. For more seeds:
+/* Share groups in randomized runs, without controllers, and during an upgrade. For more seeds:
  *
  *     SIM_SEEDS=500 build/release/tests/sim_storm_shares */
 #include <stdlib.h>
 
+#include "broker/context/context.h"
+#include "common/base/feature_level.h"
+#include "controller/controller.h"
 #include "tests/lib/c/test.h"
+#include "tests/sim/cluster/flotilla_sysadmin.h"
 #include "tests/sim/cluster/share_workload.h"
 #include "tests/sim/random/storm.h"
 
@@ -95,4 +99,57 @@ TEST(failed_jobs_wait_through_crashes_while_their_group_has_no_dead_letter_topic
 TEST(failed_jobs_wait_through_crashes_while_their_dead_letter_topic_would_delete_them)
 {
     sim_for_seeds(1, 1, crash_without_dead_letters, &(bool){ true });
+}
+
+static void crash_each_broker(struct flotilla *f)
+{
+    for (int n = 1; n <= flotilla_brokers(f); n++) {
+        flotilla_kill(f, BROKER(n), SIM_KILL);
+        flotilla_run(f, 1000);
+        flotilla_start(f, BROKER(n));
+        flotilla_run(f, 1000);
+    }
+    flotilla_settle(f, SETTLE_MS);
+}
+
+static struct flotilla *cluster_at_previous_level(uint64_t seed)
+{
+    struct flotilla_opts opts = { .controllers = 3,
+                                  .brokers = 3,
+                                  .broker_sets = { "log.cleaner.backoff.ms=300ms",
+                                                   "offsets.topic.num.partitions=1",
+                                                   "log.retention.check.interval.ms=500ms" } };
+    struct flotilla *f = flotilla_new(seed, &opts);
+    flotilla_start_all(f);
+    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_NEWEST - 1;
+    flotilla_settle(f, SETTLE_MS);
+    flotilla_kill(f, CONTROLLER(1), SIM_KILL);
+    flotilla_start(f, CONTROLLER(1));
+    flotilla_settle(f, SETTLE_MS);
+    assert_int_equal(flotilla_broker(f, 1)->node.identity.feature_level, FEATURE_LEVEL_NEWEST - 1);
+    return f;
+}
+
+static void finalize_between_crashes(void *arg, uint64_t seed)
+{
+    char text[512];
+    struct flotilla *f = cluster_at_previous_level(seed);
+    struct sysadmin *admin = sysadmin_new(f, "upgrader");
+    struct admin_command_request finalize = sysadmin_request(ADMIN_COMMAND_KIND_FEATURE_LEVEL);
+    finalize.level = FEATURE_LEVEL_NEWEST;
+    struct share_workload *w = share_workload_new(f, 16000);
+    crash_each_broker(f);
+    flotilla_run(f, 4000);
+    assert_int_equal(sysadmin_command(admin, &finalize, SETTLE_MS, text), 0);
+    crash_each_broker(f);
+    share_workload_judge(w);
+    assert_true(share_workload_tally(w).dead_letters > 0);
+    share_workload_free(w);
+    sysadmin_free(admin);
+    flotilla_free(f);
+}
+
+TEST(share_groups_work_at_the_previous_feature_level_and_through_the_finalization)
+{
+    sim_for_seeds(1, 2, finalize_between_crashes, NULL);
 }
