@@ -1,4 +1,7 @@
 /* Staged messages and group settings across promotions, failovers, returns and restores. */
+#include "broker/context/context.h"
+#include "broker/partition/catalog.h"
+#include "broker/share/share_impl.h"
 #include "common/base/feature_level.h"
 #include "common/security/acl.h"
 #include "common/storage/durable.h"
@@ -700,6 +703,24 @@ TEST(older_source_is_reported_and_repeats_no_delivery_after_its_upgrade)
     switch_to(TARGET, ALTER_MIRROR_ACTION_PROMOTE);
     stage(TARGET, NULL, HEADER_COMMIT, half);
     expect_jobs_after(TARGET, 2000, "a half");
+}
+
+TEST(promoted_queue_below_feature_level_5_keeps_the_older_format_of_its_state)
+{
+    begin_at_level_4(TARGET);
+    fill(SOURCE, "jobs", 1);
+    share_admin_configure_topic(SOURCE->client, "jobs",
+                                SETTINGS("flotilla.queue.retention", "true"));
+    start_mirror("", "");
+    await_end(TARGET, "jobs", 10);
+    switch_to(TARGET, ALTER_MIRROR_ACTION_PROMOTE);
+    flotilla_run(TARGET->f, 330000); /* past a retention check */
+    const struct partition *p =
+        catalog_find(flotilla_broker(TARGET->f, 1)->catalog,
+                     share_admin_topic_id(TARGET->client, "jobs"), 0, CATALOG_ANY_RAFT_GROUP);
+    assert_true(partition_spec(p)->config.has_queue_retention);
+    const struct share_partition *sp = partition_extension(p, EXTENSION_SHARE);
+    assert_int_equal(sp->state.queue_version, 0);
 }
 
 TEST(reverse_mirror_does_not_continue_a_log_that_was_purged_further)
