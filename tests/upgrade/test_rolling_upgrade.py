@@ -1,6 +1,7 @@
 """Clusters of each release's programs and this build's, under a producer and a consumer group."""
 
 import contextlib
+import json
 import subprocess
 import threading
 
@@ -9,6 +10,8 @@ import pytest
 import workload
 from cluster import TestCluster, build_bin, eventually
 from release import NEWEST_LEVEL, RELEASES, binaries
+from servers.http_api import http_api_of, with_http_api
+from servers.sqs_clients import sqs_client
 from wire import Connection
 
 pytestmark = pytest.mark.full
@@ -171,7 +174,63 @@ def assert_level_2_data_kept(cluster, name):
     assert "pending" in run(cluster, f"staged show {name}.later 0-0")
 
 
-def change_metadata(cluster, topic):
+def sqs_of(cluster):
+    return sqs_client(http_api_of(cluster).url, attempts=10)
+
+
+def receive(sqs, queue, hidden_s):
+    def attempt():
+        return sqs.receive_message(QueueUrl=queue, WaitTimeSeconds=5, VisibilityTimeout=hidden_s).get("Messages")
+
+    return eventually(f"{queue} delivers a message", attempt, PATIENCE_S)[0]
+
+
+def write_queue(cluster, name):
+    """At level 6, this stores the ARN, discards the deleted message, and writes the dead letter in a new format."""
+    sqs, queue = sqs_of(cluster), f"{name}-queue"
+    policy = {"deadLetterTargetArn": f"arn:aws:sqs:eu-west-1:123456789012:{name}-dead", "maxReceiveCount": 1}
+    sqs.create_queue(QueueName=f"{name}-dead")
+    sqs.create_queue(QueueName=queue, Attributes={"RedrivePolicy": json.dumps(policy)})
+    run(cluster, f"topic config {queue} --set retention.bytes=200000")
+    for body in ("leased", "deleted " * 10000, "failed"):
+        sqs.send_message(QueueUrl=queue, MessageBody=body)
+    _, deleted, failed = (receive(sqs, queue, 3600)["ReceiptHandle"] for _ in range(3))
+    sqs.delete_message(QueueUrl=queue, ReceiptHandle=deleted)
+    sqs.change_message_visibility(QueueUrl=queue, ReceiptHandle=failed, VisibilityTimeout=0)
+    assert not sqs.receive_message(QueueUrl=queue, WaitTimeSeconds=1).get("Messages")  # this writes the dead letter
+    assert_queue_kept(cluster, name)
+
+
+def assert_queue_kept(cluster, name):
+    assert receive(sqs_of(cluster), f"{name}-dead", 0)["Body"] == "failed"
+    eventually("only the leased message is unfinished",
+               lambda: [row["offset"] for row in cluster.ask("group", "pending", f"{name}-queue.sqs")] == [0],
+               PATIENCE_S)
+
+
+def write_level_6_data(cluster, name):
+    run(cluster, f"queue create {name}-tagged")
+    run(cluster, f'topic config {name}-tagged --set flotilla.queue.sqs.tags="team":"billing"')
+    run(cluster, f"queue redrive {name}.workers --to {name}-tagged --yes")
+
+
+def assert_level_6_data_kept(cluster, name):
+    assert '"team":"billing"' in run(cluster, f"topic config {name}-tagged")
+    run(cluster, f"queue redrive {name}.workers --to {name}-tagged --yes")
+    assert run(cluster, f"consume {name}-tagged") == "committed\n", "a second redrive moves nothing"
+    assert cluster.ask("cluster", "events", "--topic", f"{name}-tagged")
+
+
+def assert_level_6_takes_over(cluster, name):
+    """The queue is from before the finalization."""
+    queue = f"{name}-queue"
+    eventually("the deleted message is discarded",
+               lambda: "deleted" not in run(cluster, f"consume {queue}"), PATIENCE_S)
+    run(cluster, f"queue redrive {queue} --yes")
+    assert receive(sqs_of(cluster), queue, 3600)["Body"] == "failed"
+
+
+def change_metadata(cluster, release, topic):
     """Makes the programs that run now write each kind of data that the next ones must read."""
     cluster.flotilla("topic", "create", topic, "--config", "cleanup.policy=compact", "--wait", "--timeout", "100s")
     cluster.flotilla("topic", "grow", topic, 2, "--wait", "--timeout", "100s")
@@ -179,14 +238,21 @@ def change_metadata(cluster, topic):
     cluster.flotilla("produce", topic, "--key", ":", "--timeout", "100s", stdin=f"key:{topic}\n")
     cluster.flotilla("partition", "replace", f"{TOPIC}-0", 2, "--wait", "--timeout", "100s")
     workload.commit(cluster, workload.join_consumer_protocol(cluster, topic, topic), topic, [1, 0])
-    if cluster.cluster_status()["feature_level"] >= 2:
+    level = cluster.cluster_status()["feature_level"]
+    if level >= 2:
         write_level_2_data(cluster, topic)
+    if release.feature_level >= 5:  # the clusters of earlier releases have no HTTP API
+        write_queue(cluster, topic)
+    if level >= 6:
+        write_level_6_data(cluster, topic)
 
 
 def assert_metadata_kept(cluster, release, topics):
     for topic in topics:
         if release.feature_level >= 2:
             assert_level_2_data_kept(cluster, topic)
+        if release.feature_level >= 5:
+            assert_queue_kept(cluster, topic)
         assert cluster.flotilla("consume", topic, "--timeout", "100s") == f"{topic}\n"
         group = cluster.ask("group", "describe", topic, "--timeout", "100s")
         assert (group["state"], len(group["members"])) == ("Stable", 1)
@@ -201,15 +267,24 @@ def assert_log_has_each_record_once_and_in_order(cluster, count):
     assert sorted(value for values in partitions for value in values) == list(range(count))
 
 
-def test_rolling_upgrade_rollback_second_upgrade_and_finalization_lose_nothing(
-    start_cluster, tmp_path, release, old, new
-):
+@pytest.fixture
+def old_cluster(tmp_path, release, old):
     settings = list(workload.GROUP_SETTINGS)
     if release.feature_level >= 2:
         settings.append("brokers:transaction.state.log.num.partitions=2")
-    cluster = start_cluster(3, 3, binaries=old, settings=settings)
+    if release.feature_level >= 5:
+        settings += ["brokers:log.retention.check.interval.ms=2000", "brokers:log.cleaner.backoff.ms=2000"]
+    cluster = TestCluster(tmp_path / "cluster", 3, 3, binaries=old, settings=settings)
+    with with_http_api(cluster) if release.feature_level >= 5 else cluster:
+        yield cluster
+
+
+def test_rolling_upgrade_rollback_second_upgrade_and_finalization_lose_nothing(
+    old_cluster, tmp_path, release, old, new
+):
+    cluster = old_cluster
     cluster.flotilla("topic", "create", TOPIC, "-p", PARTITIONS, "-r", 3, "--wait", "--timeout", "100s")
-    change_metadata(cluster, "before")
+    change_metadata(cluster, release, "before")
     cluster.change(binaries=new)
     controllers, brokers = cluster.controllers(), cluster.brokers()
 
@@ -219,25 +294,29 @@ def test_rolling_upgrade_rollback_second_upgrade_and_finalization_lose_nothing(
 
         roll(cluster, traffic, controllers + brokers[:2], new)
         assert_finalize_is_rejected(cluster, release, ": broker 3")
-        change_metadata(cluster, "mixed")
+        change_metadata(cluster, release, "mixed")
         roll(cluster, traffic, brokers[2:], new)
-        change_metadata(cluster, "upgraded")
+        change_metadata(cluster, release, "upgraded")
 
         roll(cluster, traffic, brokers + controllers, old)
         assert_metadata_kept(cluster, release, ["before", "mixed", "upgraded"])
-        change_metadata(cluster, "rolled-back")
+        change_metadata(cluster, release, "rolled-back")
 
         roll(cluster, traffic, brokers + controllers[:2], new)  # this time the brokers go first
         assert_finalize_is_rejected(cluster, release, ": controller 3")
         roll(cluster, traffic, controllers[2:], new)
         finalize(cluster)
-        change_metadata(cluster, "finalized")
+        change_metadata(cluster, release, "finalized")
         roll(cluster, traffic, [controllers[0], brokers[0]], new)
         traffic.finish()
         assert_log_has_each_record_once_and_in_order(cluster, traffic.sent)
         eventually("all offsets are committed", lambda: cluster.ask("group", "describe", GROUP)["lag"] == 0, PATIENCE_S)
 
     assert_metadata_kept(cluster, release, ["before", "mixed", "upgraded", "rolled-back", "finalized"])
+    assert_level_6_data_kept(cluster, "finalized")
+    if release.feature_level >= 5:
+        for name in ("before", "upgraded"):
+            assert_level_6_takes_over(cluster, name)
 
 
 def assert_exits_saying(node, words):
