@@ -20,6 +20,7 @@ import level_2_data
 import level_3_data
 import level_4_data
 import level_5_data
+import level_6_data
 import workload
 from cluster import TestCluster, build_bin
 from release import V0_1, Release, binaries
@@ -99,6 +100,7 @@ def observe(cluster: TestCluster, release: Release) -> dict[str, Any]:
         **(level_3_data.observe(cluster) if release.feature_level >= 3 else {}),
         **(level_4_data.observe(cluster) if release.feature_level >= 4 else {}),
         **(level_5_data.observe(cluster) if release.feature_level >= 5 else {}),
+        **(level_6_data.observe(cluster) if release.feature_level >= 6 else {}),
     }
 
 
@@ -213,10 +215,14 @@ def record(directory: Path, release: Release) -> None:
                 level_3_data.write(cluster, source)
                 manifest |= level_4_data.write(cluster, source) if release.feature_level >= 4 else {}
                 manifest |= level_5_data.write(cluster, source) if release.feature_level >= 5 else {}
+                manifest |= level_6_data.write(cluster, source) if release.feature_level >= 6 else {}
+            if release.feature_level >= 6:
+                level_6_data.discard_messages(cluster)
+                level_6_data.checkpoint_one_broker(cluster)
             level_3_data.move_archive_off_the_disk(cluster)
         manifest["observed"] = observe(cluster, release)
         if has_level_2:
-            level_2_data.crash_with_a_record_in_the_journal(cluster)
+            manifest["journaled"] = level_2_data.crash_with_a_record_in_the_journal(cluster, attempts=5)
         else:
             cluster["broker3"].kill()  # one data directory has no checkpoint from a clean shutdown
     with tarfile.open(release.fixtures / "data.tar.xz", "w:xz") as archive:

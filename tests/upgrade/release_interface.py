@@ -25,6 +25,7 @@ import level_2_data
 import level_3_data
 import level_4_data
 import level_5_data
+import level_6_data
 import workload
 from cluster import HOST, TestCluster, eventually
 from release import Release
@@ -333,6 +334,38 @@ LEVEL_5_READING_COMMANDS = (
     "user key create missing",
 )
 LEVEL_5_FINAL_COMMANDS = ("user key create alice", "mirror failover east --yes", "mirror delete east --yes")
+# Those of feature level 6 run on the data of level_6_data.py.
+LEVEL_6_READING_COMMANDS = (
+    "cluster connections --clients",
+    "cluster events --topic tasks-full --kind setting",
+    "group list --no-queues",
+    "queue list",
+    "queue describe tasks-dead",
+    "queue describe workers",
+    "queue purge tasks-redriven --dry-run",
+    "queue redrive tasks-dead --dry-run",
+    "topic config orders --set retention.ms=7d --dry-run",
+    "topic describe tasks-redriven --clients",
+    # Failures, for their exit codes.
+    "cluster events --kind missing",
+    "queue describe missing",
+)
+LEVEL_6_FINAL_COMMANDS = (
+    "queue create reports --dead-letters reports-failed --max-attempts 3",
+    "queue redrive reports --yes",
+    "queue purge reports --yes",
+    "queue delete reports --yes",
+    "mirror failover west --yes",
+    "mirror delete west --yes",
+)
+LEVEL_6_SQS_REQUESTS: tuple[tuple[str, dict[str, Any]], ...] = (
+    ("TagQueue", {"QueueUrl": "tasks-redriven", "Tags": {"stage": "test"}}),
+    ("UntagQueue", {"QueueUrl": "tasks-redriven", "TagKeys": ["stage"]}),
+    ("ListQueueTags", {"QueueUrl": "tasks-redriven"}),
+    ("ListMessageMoveTasks", {"SourceArn": "arn:aws:sqs:us-east-1:000000000000:tasks-dead"}),
+    ("StartMessageMoveTask", {"SourceArn": "arn:aws:sqs:us-east-1:000000000000:tasks-dead"}),
+    ("CancelMessageMoveTask", {"TaskHandle": "missing"}),
+)
 REST_ROUTES = (
     ("GET", "/topics"),
     ("POST", "/topics/renders"),
@@ -413,6 +446,13 @@ def probes(cluster: TestCluster, release: Release) -> Iterator[tuple[str, Callab
             yield f"REST {method} {route}", functools.partial(rest_facts, cluster, method, route)
         for action, request in SQS_REQUESTS:
             yield f"SQS {action} {json.dumps(request)}", functools.partial(sqs_facts, cluster, action, request)
+    if release.feature_level >= 6:
+        with level_3_data.new_source(cluster.folder / "fourth-source", cluster.binaries) as source:
+            level_6_data.write(cluster, source)
+        yield from map(repeatable, LEVEL_6_READING_COMMANDS)
+        yield from map(once, LEVEL_6_FINAL_COMMANDS)
+        for action, request in LEVEL_6_SQS_REQUESTS:
+            yield f"SQS {action} {json.dumps(request)}", functools.partial(sqs_facts, cluster, action, request)
     yield "environment of flotilla", lambda: environment_facts(cluster)
     yield "topic settings", lambda: topic_config_facts(cluster)
     yield "APIs of a broker", lambda: api_facts(cluster, "broker1", "kafka")
@@ -438,12 +478,14 @@ SAMPLES_BY_OPTION = {
     "--compression": "gzip",
     "--isolation": "committed",
     "--iterations": "4096",
+    "--kind": "setting",
     "--mode": "READONLY",
     "--normalize": "true",
     "--on-missing": "skip",
     "--only": "leaderless",
     "--reason": "rejected",
     "--restrict-registration": "true",
+    "--retention": "1h",
     "--sasl-mechanism": "SCRAM-SHA-256",
     "--source-mechanism": "PLAIN",
     "--type": "avro",

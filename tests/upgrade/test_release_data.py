@@ -6,6 +6,7 @@ import level_2_data
 import level_3_data
 import level_4_data
 import level_5_data
+import level_6_data
 import pytest
 import release_data
 import workload
@@ -24,7 +25,7 @@ def assert_intact(cluster, release):
     cluster.wait_settled(seconds=90)
     assert release_data.observe(cluster, release) == manifest["observed"]
     if release.feature_level >= 2:
-        level_2_data.assert_usable(cluster)
+        level_2_data.assert_usable(cluster, manifest.get("journaled"))
 
     for sequence in range(PAYMENTS):
         assert pay(cluster, manifest, sequence) == (0, sequence), "a repeated batch gets its old offset"
@@ -57,12 +58,16 @@ def test_data_of_the_release_is_read_back_before_and_after_finalizing(tmp_path, 
         assert workload.new_producer_id(cluster) != manifest["producer_id"]
         if level >= 2:
             level_2_data.resume(cluster, manifest)
+        if level >= 6:  # the bucket remembers the addresses of the recording, so this cluster looks like a copy
+            eventually("the prefix is claimed", lambda: cluster.flotilla("remote", "claim", "--yes"), 120, pause=1)
         if level >= 3:
             level_3_data.resume(cluster)
         if level >= 4:
             level_4_data.resume(cluster, manifest)
         if level >= 5:
             level_5_data.resume(cluster, manifest)
+        if level >= 6:
+            level_6_data.resume(cluster, manifest)
 
 
 @pytest.mark.parametrize("release", [release for release in RECORDED if release.feature_level >= 3], ids=str)
@@ -79,3 +84,5 @@ def test_a_new_cluster_is_restored_from_the_bucket_of_the_release(tmp_path, rele
             assert level_4_data.observe_bucket(cluster).items() <= observed.items()
         if release.feature_level >= 5:
             assert level_5_data.observe_bucket(cluster).items() <= observed.items()
+        if release.feature_level >= 6:
+            assert level_6_data.observe_bucket(cluster).items() <= observed.items()
