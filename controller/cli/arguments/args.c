@@ -68,6 +68,14 @@ static bool is_choice(const char *choices, const char *text)
     return false;
 }
 
+static bool refuse_duration(struct parsing *p, const struct option *o, const char *text)
+{
+    char min[32], max[32];
+    quantity_format(QUANTITY_DURATION, o->min, min, sizeof min);
+    quantity_format(QUANTITY_DURATION, o->max, max, sizeof max);
+    return refuse(p, "--%s: %s is not in the range %s to %s", o->name, text, min, max);
+}
+
 static bool take_value(struct parsing *p, const struct option *o, const char *text)
 {
     struct args *a = p->args;
@@ -88,11 +96,11 @@ static bool take_value(struct parsing *p, const struct option *o, const char *te
                           o->min, o->max);
         break;
     case OPTION_DURATION:
-        if (!duration_parse(text, &given.number) || given.number < o->min || given.number > o->max)
+        if (!duration_parse(text, &given.number))
             return refuse(p,
-                          "--%s: '%s' is not a valid duration; write it as in 500ms, 30s, 5m "
-                          "or 1h%s",
-                          o->name, text, o->max <= INT32_MAX ? ", up to 24h" : "");
+                          "--%s: '%s' is not a valid duration; write it as in 500ms, 30s, 5m or 1h",
+                          o->name, text);
+        if (given.number < o->min || given.number > o->max) return refuse_duration(p, o, text);
         break;
     case OPTION_CHOICE:
         if (!is_choice(o->choices, text))

@@ -101,6 +101,7 @@ def test_an_sqs_queue_and_a_share_group_of_one_name_stay_apart(cluster):
     ("create a.b --dead-letters left", 1, "alphanumeric"),
     ("create jobs --max-attempts 3", 2, "--dead-letters"),
     ("create jobs --delay 1500ms", 2, "whole seconds"),
+    ("create jobs --retention 1s", 2, "1s is not in the range 1m to 14d"),
     ("create jobs --dead-letters jobs", 1, "its own dead-letter queue"),
     pytest.param("create " + "x" * 17000, 1, "16 KiB", id="create with a huge name"),
     ("purge absent", 4, "no queue absent"),
