@@ -25,6 +25,8 @@ format_text(struct problems *ps, const char *format, va_list args)
     char *text = allocate(ps, size, 1);
     if (text == NULL) return "";
     vsnprintf(text, size, format, args);
+    /* One longer string would keep the whole status from being encoded. */
+    if (size > INT16_MAX) text[INT16_MAX] = '\0';
     return text;
 }
 
