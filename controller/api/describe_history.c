@@ -16,6 +16,7 @@ struct search {
     struct visibility viewer;
     const struct describe_history_request *q;
     ARRAY_OF(struct match) matches;
+    uint32_t omitted;
 };
 
 static enum acl_operation operation_of(const struct history_event *e)
@@ -42,6 +43,26 @@ static bool is_selected(const struct describe_history_request *q, const struct h
            (q->broker_id < 0 || slice_equal_text(e->object, broker));
 }
 
+static int oldest_first(const void *a, const void *b)
+{
+    const struct match *x = a, *y = b;
+    if (x->entry.time_ms != y->entry.time_ms) return x->entry.time_ms < y->entry.time_ms ? -1 : 1;
+    if (x->entry.sequence != y->entry.sequence)
+        return x->entry.sequence < y->entry.sequence ? -1 : 1;
+    return slice_compare(x->event.object, y->event.object);
+}
+
+/* Sorts the matches, and drops those that are too old for the response. */
+static void keep_newest(struct search *s)
+{
+    qsort(s->matches.at, s->matches.n, sizeof *s->matches.at, oldest_first);
+    if (s->matches.n <= s->q->events_max) return;
+    size_t dropped = s->matches.n - s->q->events_max;
+    s->matches.n -= dropped;
+    s->omitted += (uint32_t)dropped;
+    memmove(s->matches.at, s->matches.at + dropped, s->matches.n * sizeof *s->matches.at);
+}
+
 static void consider(void *arg, const struct history_entry *entry)
 {
     struct search *s = arg;
@@ -52,15 +73,7 @@ static void consider(void *arg, const struct history_entry *entry)
     if (e.detail.n > 0 && s->viewer.describes_all) e.message = e.detail;
     e.detail = SLICE_NULL;
     ARRAY_APPEND(&s->matches, (struct match){ *entry, e });
-}
-
-static int oldest_first(const void *a, const void *b)
-{
-    const struct match *x = a, *y = b;
-    if (x->entry.time_ms != y->entry.time_ms) return x->entry.time_ms < y->entry.time_ms ? -1 : 1;
-    if (x->entry.sequence != y->entry.sequence)
-        return x->entry.sequence < y->entry.sequence ? -1 : 1;
-    return slice_compare(x->event.object, y->event.object);
+    if (s->matches.n / 2 > s->q->events_max) keep_newest(s);
 }
 
 /* The events point into s->matches. */
@@ -69,13 +82,12 @@ static bool add_events(struct search *s, const struct history_set *set, struct a
 {
     for (int c = HISTORY_CLASS_HEALTH; c <= HISTORY_CLASS_CHANGE; c++)
         history_set_each(set, (enum history_class)c, s->q->from_ms, consider, s);
-    uint32_t n = (uint32_t)s->matches.n;
-    if (n == 0) return true;
-    qsort(s->matches.at, n, sizeof *s->matches.at, oldest_first);
-    r->omitted_events = n > s->q->events_max ? n - s->q->events_max : 0;
-    if (!history_entry_array_init(&r->events, arena, n - r->omitted_events)) return false;
+    if (s->matches.n > 0) keep_newest(s);
+    r->omitted_events = s->omitted;
+    if (s->matches.n == 0) return true;
+    if (!history_entry_array_init(&r->events, arena, (uint32_t)s->matches.n)) return false;
     for (uint32_t i = 0; i < r->events.n; i++) {
-        struct match *m = &s->matches.at[r->omitted_events + i];
+        struct match *m = &s->matches.at[i];
         r->events.at[i] = m->entry;
         r->events.at[i].sample = NULL;
         r->events.at[i].event = &m->event;

@@ -91,6 +91,8 @@ def test_options_select_events_and_reject_mistakes(cluster):
     newest = cluster.run("cluster", "events", "--group", "billing", "--count", 1)
     assert "skips 90" in newest.stdout
     assert "newest 1 of 2" in newest.stderr
+    assert len(messages(cluster)) > 6
+    eventually("the newest are kept", lambda: messages(cluster, "--count", 2) == messages(cluster)[-2:])
     for mistake in (("--from", "noon"), ("--kind", "x"), ("--from", "-1h", "--until", "-2h")):
         assert cluster.run("cluster", "events", *mistake).returncode == 2
 
