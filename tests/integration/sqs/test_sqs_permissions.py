@@ -94,10 +94,10 @@ def test_a_move_task_takes_and_writes_only_what_its_user_may(cluster, owner):
 def test_a_reader_without_a_group_cannot_empty_a_dead_letter_topic(cluster):
     cluster.flotilla("topic", "create", "scratch", "--wait")
     cluster.flotilla("group", "config", "billing", "--dead-letters", "dlq.billing")
-    cluster.user("read:dlq.billing", "write:scratch", name="reader")
-    redrive = ("--certs", cluster.issue_user("reader"), "queue", "redrive", "dlq.billing", "--to", "scratch")
+    cluster.user("read:dlq.billing", "write:scratch", name="analyst")
+    redrive = ("--certs", cluster.issue_user("analyst"), "queue", "redrive", "dlq.billing", "--to", "scratch")
     assert "GROUP_AUTHORIZATION_FAILED" in cluster.run(*redrive).stderr
-    cluster.flotilla("acl", "add", "reader", "--operation", "read", "--group", "dlq.billing.redriven")
+    cluster.flotilla("acl", "add", "analyst", "--operation", "read", "--group", "dlq.billing.redriven")
     eventually("it is allowed", lambda: cluster.run(*redrive).returncode == 0)
 
 
