@@ -160,7 +160,10 @@ TEST(a_low_disk_admits_dead_letters_also_for_a_topic_that_compresses)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
-    create_dead_letter_queue(s, " --config compression.type=zstd");
+    /* A topic with queue retention would admit the batch without reading its headers. */
+    RUN("topic create dlq.t --partitions 1 --wait --config compression.type=zstd "
+        "--config errors.deadletterqueue.group.enable=true");
+    RUN("group config g --dead-letters dlq.t");
     append(s, "a");
     take(&a);
     for (int i = 1; i <= BROKERS; i++) {
