@@ -432,6 +432,7 @@ def test_dead_letters_are_counted_and_replayed_at_once(cluster, browser):
     browser.go("queues")
     wait_row(browser, Queue="workers", Dead_letters="3")
     browser.click("3")
+    browser.click("Members and offsets")
     browser.click("Replay many")
     browser.choose("reason", "delivery_limit")
     wait_dialog(browser, "0 records would be replayed")

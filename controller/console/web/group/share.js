@@ -95,7 +95,7 @@ export function deadLettersCard(view, group, owner) {
         (list.total > list.records.length ? `; the oldest ${list.records.length} are shown` : "");
       letters.update(list.records);
       failure.textContent = "";
-      replayAll.hidden = !canReplay || list.total === 0;
+      replayAll.hidden = list.total === 0;
     } catch (error) {
       if (!isGoneOrDenied(error)) throw error;
       remark.textContent = "";
@@ -105,7 +105,8 @@ export function deadLettersCard(view, group, owner) {
     failure.hidden = failure.textContent === "";
     letters.node.hidden = !failure.hidden;
   }, DEAD_LETTERS_EVERY_MS);
-  return { node: card("Dead letters", [letters.node, failure], h("div.actions", remark, replayAll)), refresh };
+  const actions = h("div.actions", remark, canReplay && replayAll);
+  return { node: card("Dead letters", [letters.node, failure], actions), refresh };
 }
 
 export function shareCards(view, group) {
