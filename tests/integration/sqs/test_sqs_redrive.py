@@ -261,11 +261,13 @@ def test_a_replay_by_the_name_of_a_queue_spares_another_queue_of_its_group(clust
 
 
 def test_a_replay_does_not_take_another_message_with_the_same_body_for_the_original(cluster, sqs):
-    create(sqs, "anew-dead", "anew")
-    fail(sqs, "anew", "anew-dead", "bill")
-    sqs.delete_queue(QueueUrl="anew")
+    create(sqs, "recreated-dead", "recreated")
+    fail(sqs, "recreated", "recreated-dead", "bill")
+    sqs.delete_queue(QueueUrl="recreated")
     eventually("its name is free",
-               lambda: not error_of(sqs.create_queue, QueueName="anew", Attributes=redrive_policy("anew-dead", 1)))
-    sqs.send_message(QueueUrl="anew", MessageBody="bill")
-    assert cluster.ask("dlq", "replay", "anew")["replayed"] == 1
-    assert sorted(bool(message.get("MessageAttributes")) for message in receive(sqs, "anew", 2)) == [False, True]
+               lambda: not error_of(sqs.create_queue, QueueName="recreated",
+                                    Attributes=redrive_policy("recreated-dead", 1)))
+    sqs.send_message(QueueUrl="recreated", MessageBody="bill")
+    assert cluster.ask("dlq", "replay", "recreated")["replayed"] == 1
+    messages = receive(sqs, "recreated", 2)
+    assert sorted(bool(message.get("MessageAttributes")) for message in messages) == [False, True]
