@@ -20,7 +20,7 @@
 #include "common/env/env_uv_loop.h"
 
 enum { EXIT_FATAL = 70 /* EX_SOFTWARE */, ALARM_OFF_MS = -1 };
-enum { KEPT_BYTES_MAX = 16 << 20 };
+enum { KEPT_BYTES_MIN = 1 << 20, KEPT_BYTES_MAX = 16 << 20, KEPT_HEAP_DIVISOR = 32 };
 enum { READER_PATIENCE_MS = 20 };
 
 /* ---- trace sink ---- */
@@ -262,6 +262,14 @@ static uint64_t memory_overhead(size_t in_use_bytes)
     return resident_bytes > in_use_bytes ? resident_bytes - in_use_bytes : 0;
 }
 
+/* A trim makes a system call for each gap in the heap, so a larger heap is trimmed less eagerly. */
+static size_t freed_bytes_allowed(size_t heap_bytes)
+{
+    size_t bytes = heap_bytes / KEPT_HEAP_DIVISOR;
+    if (bytes < KEPT_BYTES_MIN) return KEPT_BYTES_MIN;
+    return bytes < KEPT_BYTES_MAX ? bytes : KEPT_BYTES_MAX;
+}
+
 /* A burst can begin and end between two calls, so the bytes in use do not reveal it. The growth of
  * the resident memory does. */
 void env_uv_memory_trim(struct env_uv *u)
@@ -270,8 +278,8 @@ void env_uv_memory_trim(struct env_uv *u)
     size_t in_use_bytes = m.uordblks + m.hblkhd;
     uint64_t overhead_bytes = memory_overhead(in_use_bytes);
     if (overhead_bytes < u->memory_overhead) u->memory_overhead = overhead_bytes;
-    if (m.fordblks <= KEPT_BYTES_MAX || overhead_bytes <= u->memory_overhead + KEPT_BYTES_MAX)
-        return;
+    size_t allowed_bytes = freed_bytes_allowed(m.arena);
+    if (m.fordblks <= allowed_bytes || overhead_bytes <= u->memory_overhead + allowed_bytes) return;
     malloc_trim(0);
     u->memory_overhead = memory_overhead(in_use_bytes);
 }
