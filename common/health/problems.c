@@ -26,7 +26,11 @@ format_text(struct problems *ps, const char *format, va_list args)
     if (text == NULL) return "";
     vsnprintf(text, size, format, args);
     /* One longer string would keep the whole status from being encoded. */
-    if (size > INT16_MAX) text[INT16_MAX] = '\0';
+    if (size > INT16_MAX) {
+        size_t end = INT16_MAX;
+        while (end > 0 && (text[end] & 0xc0) == 0x80) end--; /* inside a UTF-8 character */
+        text[end] = '\0';
+    }
     return text;
 }
 

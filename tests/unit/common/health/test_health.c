@@ -170,3 +170,13 @@ TEST(findings_of_several_brokers_are_listed_once_and_counted_beyond_the_limit)
     assert_true(slice_equal_text(all.at[19].remedies.at[0].command.at[3], "g19"));
     arena_close(&kept);
 }
+
+TEST(an_overlong_text_is_shortened_between_characters)
+{
+    struct arena arena;
+    struct problems ps = { .arena = &arena };
+    arena_init(&arena, MIB(1));
+    assert_int_equal(strlen(problems_text(&ps, "%*s€€", INT16_MAX - 3, "")), INT16_MAX);
+    assert_int_equal(strlen(problems_text(&ps, "%*s€€", INT16_MAX - 2, "")), INT16_MAX - 2);
+    arena_close(&arena);
+}
