@@ -43,7 +43,10 @@ static void who_was_succeeded_commits_nothing(struct hand *m)
     }
     if (m->generation < c->generation && m->sent_ms > c->generation_ms)
         BROKEN(m, "generation %d commits when %d is assigned", m->generation, c->generation);
-    if (m->instance != NULL && m->joined_ms < c->taken_asked_ms && m->sent_ms > c->taken_ms)
+    /* A later coordinator knows the successor only if that has got an assignment. */
+    bool knows_successor = c->is_taker_stored || desk_post(m)->opened_ms < c->taken_ms;
+    if (m->instance != NULL && m->joined_ms < c->taken_asked_ms && m->sent_ms > c->taken_ms &&
+        knows_successor)
         BROKEN(m, "a static member commits that was replaced: %s", m->id);
 }
 
@@ -237,6 +240,7 @@ static void on_joined(struct kafka_request *r, enum status result, struct reader
     if (m->instance != NULL && was_new) {
         m->joined_ms = c->taken_ms = sim_now_ms(c->sim);
         c->taken_asked_ms = m->sent_ms;
+        c->is_taker_stored = false;
     }
     go_on_in_generation(m);
 }
@@ -349,6 +353,7 @@ static void on_synced(struct kafka_request *r, enum status result, struct reader
     if (!obey(m, error)) return;
     nothing_is_committed_while_partitions_change_hands(m);
     m->mine = mine;
+    c->is_taker_stored |= m->instance != NULL && m->joined_ms == c->taken_ms;
     m->heard_ms = m->sure_ms = m->sent_ms;
     m->busy_until_ms = 0;
     for (int p = 0; p < CREW_PARTITIONS; p++)

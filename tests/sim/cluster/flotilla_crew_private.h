@@ -136,6 +136,7 @@ struct crew {
     /* The name that both static ones have: when somebody got it last, and had asked for it; when somebody
      * got no answer. */
     uint64_t taken_ms, taken_asked_ms, ghost_ms;
+    bool is_taker_stored;
     uint64_t named_ms; /* when somebody of that name was last turned off */
     uint64_t moved_ms; /* when a broker last became the coordinator, or ceased to be */
     uint64_t commits, generations;
