@@ -244,7 +244,7 @@ flotilla_library(broker_group_classic  DIR broker/group/classic  LIBS broker_gro
 flotilla_library(broker_group_consumer DIR broker/group/consumer LIBS broker_group_classic broker_metadata)
 flotilla_library(broker_group_streams  DIR broker/group/streams  LIBS broker_group_consumer)
 flotilla_library(broker_group_share    DIR broker/group/share    LIBS broker_group_core broker_metadata)
-flotilla_library(broker_group          DIR broker/group          LIBS broker_group_streams broker_group_share broker_coordinator health history)
+flotilla_library(broker_group          DIR broker/group          LIBS broker_group_streams broker_group_share broker_mirror health history)
 flotilla_library(broker_recovery_point DIR broker/recovery_point LIBS broker_group broker_mirror broker_tiering)
 flotilla_library(broker_share          DIR broker/share          LIBS broker_forwarding broker_group_core health)
 flotilla_library(broker_gateway        DIR broker/gateway        LIBS broker_coordinator broker_agent)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/group/log_cuts.h"
+#include "broker/mirror/mirror_partition.h"
 #include "broker/partition/partition_remote.h"
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
@@ -68,6 +69,10 @@ static void serve_high_watermark(void *owner, struct partition *p, struct slice 
         struct partition_facts facts;
         partition_facts(p, &facts);
         write_int64(&w, (int64_t)facts.log_start_offset);
+        struct mirror_facts mirror = mirror_partition_facts(p);
+        write_uint64(&w, mirror.since_version);
+        write_bool(&w, mirror.has_ended);
+        write_uint64(&w, mirror.end_offset);
         log_cuts_write(&w, p);
     }
     leader_reply(caller, KAFKA_NONE, writer_finish_buf(&w));

@@ -93,7 +93,8 @@ struct ledger_offset group_mirror_read(const struct group_mirrors *all,
         r->ticket != 0 || is_promoted(all, r) ? latest_of(all, r) : NULL;
     if (latest != NULL && latest->offset == BARRIER_DELETED) return none;
     if (latest != NULL && range.end_offset >= 0) {
-        int64_t offset = latest->offset < range.end_offset ? latest->offset : range.end_offset;
+        int64_t end_offset = log_ranges_copied_end(ranges, r->topic, r->partition);
+        int64_t offset = latest->offset < end_offset ? latest->offset : end_offset;
         o = none;
         o.offset = group_mirror_limit(r->topic, r->partition, offset);
         o.metadata = barrier_metadata(latest);

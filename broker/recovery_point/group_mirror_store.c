@@ -67,7 +67,7 @@ static struct destination destination_of(const struct group_store *s, struct des
         return (struct destination){ .topic = NULL };
     struct destination to = { t, desk_offset(d, s->group->id, t, h->key.partition),
                               share_group_presence(d, s->group->id, t, h->key.partition),
-                              log_ranges_get(&s->pass->ends, h->key).end_offset };
+                              log_ranges_copied_end(&s->pass->ends, t, h->key.partition) };
     if (to.end_offset < h->stored_offset) to.end_offset = h->stored_offset;
     if (to.end_offset < copied_offset(to.stored)) to.end_offset = copied_offset(to.stored);
     return to;

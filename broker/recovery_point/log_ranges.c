@@ -1,10 +1,12 @@
 #include "broker/recovery_point/log_ranges.h"
 
+#include "broker/mirror/mirror_partition.h"
 #include "common/base/feature_level.h"
 
 struct range_lookup {
     struct offset_key key;
     struct log_range range;
+    struct mirror_facts mirror;
     struct log_cuts cuts;
     struct log_ranges *owner; /* NULL once the call has ended */
     struct leader_call call;
@@ -25,6 +27,11 @@ static void on_reply(struct leader_call *call, enum kafka_error error, struct sl
     struct reader r = reader_of(reply);
     int64_t end_offset = read_int64(&r);
     int64_t start_offset = reply.n > sizeof end_offset ? read_int64(&r) : -1;
+    if (reader_left(&r) > 0) { /* The reply of 0.5.0 ends before this. */
+        l->mirror.since_version = read_uint64(&r);
+        l->mirror.has_ended = read_bool(&r);
+        l->mirror.end_offset = read_uint64(&r);
+    }
     log_cuts_read(&r, &l->cuts);
     if (error == KAFKA_NONE && reader_ok(&r))
         l->range = (struct log_range){ start_offset, end_offset };
@@ -56,6 +63,15 @@ struct log_range log_ranges_get(const struct log_ranges *s, struct offset_key ke
 {
     const struct range_lookup *l = find(s, key);
     return l != NULL ? l->range : (struct log_range){ -1, -1 };
+}
+
+int64_t log_ranges_copied_end(const struct log_ranges *s, const struct cluster_topic *t,
+                              int32_t partition)
+{
+    const struct range_lookup *l = find(s, (struct offset_key){ t->topic_id, partition });
+    if (l == NULL || l->range.end_offset < 0) return -1;
+    bool has_ended = l->mirror.has_ended && l->mirror.since_version == t->mirror->since_version;
+    return has_ended ? (int64_t)l->mirror.end_offset : l->range.end_offset;
 }
 
 void log_ranges_limit(const struct log_ranges *s, struct offset_key key, struct ledger_offset *o)

@@ -29,6 +29,10 @@ struct log_range {
 /* If the arena is full, the range stays unknown. */
 void log_ranges_ask(struct log_ranges *s, struct offset_key key);
 struct log_range log_ranges_get(const struct log_ranges *s, struct offset_key key);
+/* The end of the source's records in a mirror topic, or -1. The leader may already have accepted local
+ * records after a failover that this broker's metadata does not show yet. */
+int64_t log_ranges_copied_end(const struct log_ranges *s, const struct cluster_topic *t,
+                              int32_t partition);
 /* Moves a committed offset back if that log has lost its end since the commit. */
 void log_ranges_limit(const struct log_ranges *s, struct offset_key key, struct ledger_offset *o);
 /* Cancels the calls that still run. */

@@ -16,16 +16,21 @@ static inline int64_t copied(const char *topic)
 }
 
 /* What a consumer of "t" is told, or a lag monitor that names the partition. */
-static inline int64_t position(void)
+static inline int64_t position_at(int broker)
 {
     struct offset_fetch_topic topic = { .name = slice_of_text("t"),
                                         .partition_indexes = { .at = &(int32_t){ 0 }, .n = 1 } };
     struct offset_fetch_request q = { .group_id = slice_of_text("g"),
                                       .topics = { .at = &topic, .n = 1 } };
     struct offset_fetch_response a;
-    CALL(TARGET, 1, API_OFFSET_FETCH, offset_fetch, 7, &q, &a);
+    CALL(TARGET, broker, API_OFFSET_FETCH, offset_fetch, 7, &q, &a);
     assert_int_equal(a.error_code, 0);
     return a.topics.at->partitions.at->committed_offset;
+}
+
+static inline int64_t position(void)
+{
+    return position_at(1);
 }
 
 static inline void commit(struct served_cluster *c, const char *topic, int64_t offset)
@@ -35,7 +40,7 @@ static inline void commit(struct served_cluster *c, const char *topic, int64_t o
 
 static int32_t consumer_epoch; /* of the last response */
 
-static inline int16_t heartbeat(struct served_cluster *c, int32_t epoch)
+static inline int16_t heartbeat_at(struct served_cluster *c, int broker, int32_t epoch)
 {
     struct consumer_group_heartbeat_request q;
     struct consumer_group_heartbeat_response a;
@@ -45,9 +50,14 @@ static inline int16_t heartbeat(struct served_cluster *c, int32_t epoch)
     q.rebalance_timeout_ms = PATIENCE_MS;
     q.subscribed_topic_names = words_of("t");
     q.topic_partitions.is_null = false;
-    CALL(c, 1, API_CONSUMER_GROUP_HEARTBEAT, consumer_group_heartbeat, 1, &q, &a);
+    CALL(c, broker, API_CONSUMER_GROUP_HEARTBEAT, consumer_group_heartbeat, 1, &q, &a);
     consumer_epoch = a.member_epoch;
     return a.error_code;
+}
+
+static inline int16_t heartbeat(struct served_cluster *c, int32_t epoch)
+{
+    return heartbeat_at(c, 1, epoch);
 }
 
 static inline void delete_source_group(void)

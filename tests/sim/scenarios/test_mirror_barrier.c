@@ -255,3 +255,38 @@ TEST(age_of_offsets_covers_a_topic_whose_exclusion_is_lifted)
     mirror_admin_require(TARGET, &q);
     expect_no_claim_before_the_offset("v", 7);
 }
+
+TEST_WITH(coordinator_that_missed_a_failover_skips_no_local_record, NULL, mirror_story_end)
+{
+    struct flotilla_opts opts = { .controllers = 1,
+                                  .brokers = 3,
+                                  .broker_sets = { "offsets.topic.num.partitions=1" } };
+    mirror_story_begin(1, NULL, &opts);
+    fill(TARGET, "shifts-the-leaders", 1);
+    fill(SOURCE, "t", 1);
+    commit(SOURCE, "t", 2);
+    start_mirror("", "");
+    EVENTUALLY(copied("t") == 2);
+    struct flotilla *f = t.target.f;
+    int coordinator = flotilla_partition_leader(f, "__consumer_offsets", 0);
+    int leader = flotilla_partition_leader(f, "t", 0);
+    assert_int_not_equal(coordinator, leader);
+    sim_cut(flotilla_process(f, BROKER(leader)), flotilla_process(t.source.f, BROKER(1)),
+            SIM_BOTH_WAYS);
+    assert_int_equal(produce_one(SOURCE, "t"), 0);
+    commit(SOURCE, "t", 11);
+    sim_cut(flotilla_process(f, BROKER(coordinator)), flotilla_process(f, CONTROLLER(1)),
+            SIM_BOTH_WAYS);
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "");
+    EVENTUALLY(produce_one(TARGET, "t") == 0);
+
+    assert_int_equal(position_at(coordinator), 10);
+    for (int i = 0; i < 10; i++) {
+        assert_int_equal(heartbeat_at(TARGET, coordinator, JOIN),
+                         KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+        flotilla_run(f, 200);
+    }
+    sim_heal_all(flotilla_sim(f));
+    EVENTUALLY(heartbeat_at(TARGET, coordinator, JOIN) == 0);
+    assert_in_range(copied("t"), 2, 10);
+}
