@@ -300,6 +300,7 @@ enum status identity_open(struct env *env, const char *folder, struct process_id
     out->boot++;
     env_random(env, &out->draw, sizeof out->draw);
     s = identity_write(out);
+    if (s == STATUS_DISK_FULL && reserve_give_up(env, folder)) s = identity_write(out);
     if (s != STATUS_OK) {
         explain_write_failure(out, s, err);
         goto fail;

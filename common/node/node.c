@@ -108,7 +108,10 @@ static enum status hard_state_begin(struct node *n, const char *folder, struct h
 {
     char path[256];
     snprintf(path, sizeof path, "%s/hard-state", folder);
-    enum status s = hard_state_open(n->env, path, !has_replicas(n, folder), out, err);
+    bool may_create = !has_replicas(n, folder);
+    enum status s = hard_state_open(n->env, path, may_create, out, err);
+    if (s == STATUS_DISK_FULL && reserve_give_up(n->env, folder))
+        s = hard_state_open(n->env, path, may_create, out, err);
     if (s == STATUS_OK) hard_state_on_disk_full(*out, reserve_give_up);
     if (s == STATUS_NOT_FOUND)
         err_set(

@@ -130,7 +130,7 @@ uint64_t sim_disk_prefetched_bytes(const struct sim_disk *d);
  * calls env_fatal) the process has crashed as `how` (enum sim_crash) says. n 0 = never. */
 void sim_disk_crash_at(struct sim_disk *d, uint64_t n, unsigned how);
 
-/* Called before each changing operation, from now on; fn may clone the disk, and nothing else. */
+/* Called before each changing operation, from now on; fn may only clone or fill the disk. */
 void sim_disk_watch(struct sim_disk *d, void (*fn)(void *arg), void *arg);
 
 /* ---- what lies on it: for tests, costs no time, meets no fault ----------------------------------- */

@@ -45,6 +45,48 @@ TEST(who_restarts_on_a_full_disk_can_delete_topics)
     sim_for_seeds(1, 4, restarted_full, NULL);
 }
 
+struct late_fill {
+    struct sim_disk *disk;
+    int operations_left;
+};
+
+static void fill_when_due(void *arg)
+{
+    struct late_fill *fill = arg;
+    struct sim_disk *d = fill->disk;
+    if (--fill->operations_left == 0)
+        sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d));
+}
+
+/* Returns false if the start has fewer operations than that. */
+static bool restart_and_fill_before(struct flotilla *f, int node, int operation)
+{
+    struct late_fill fill = { flotilla_disk(f, node), operation };
+    flotilla_run(f, 25000); /* The node creates its reserve. */
+    flotilla_kill(f, node, SIM_KILL);
+    sim_disk_watch(fill.disk, fill_when_due, &fill);
+    bool has_started = flotilla_try_start(f, node);
+    sim_disk_watch(fill.disk, NULL, NULL);
+    if (!has_started) fail_msg("node %d did not start, full before operation %d", node, operation);
+    sim_disk_set_others(fill.disk, 0);
+    flotilla_settle(f, 20000);
+    return fill.operations_left <= 0;
+}
+
+TEST(node_starts_when_its_disk_fills_up_during_the_start)
+{
+    static const int nodes[] = { BROKER(1), CONTROLLER(1) };
+    struct flotilla *f = begin(1, 1, 1);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
+    create(k, "orders", 1, 1);
+    for (size_t i = 0; i < 2; i++) {
+        int operation = 1;
+        while (restart_and_fill_before(f, nodes[i], operation)) operation++;
+        WANT(f, operation > 5);
+    }
+    end(f, k);
+}
+
 /* P9: a deletion is written down before it frees anything. */
 TEST(who_runs_on_a_full_disk_can_delete_topics)
 {
