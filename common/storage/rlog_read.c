@@ -570,9 +570,12 @@ static void read_done(struct env_job *job)
         read_answer(run);
         return;
     }
-    /* behind what was compacted may be numbers that nothing has */
-    run->from_index = run->n == 0 ? run->to_index + 1 : 0;
-    if (run->n > 0) run->from_offset = entry_offset_end(&run->entries[run->n - 1]);
+    /* Compaction leaves gaps in the indexes, so the read continues by offset if that has advanced.
+     * Otherwise it would repeat a segment whose index file contradicts its end offset. */
+    uint64_t offset = run->n > 0 ? entry_offset_end(&run->entries[run->n - 1]) : 0;
+    bool has_advanced = offset > run->from_offset;
+    run->from_index = has_advanced ? 0 : run->to_index + 1;
+    if (has_advanced) run->from_offset = offset;
     read_next(run);
 }
 
