@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 #include "common/base/limits.h"
@@ -51,7 +52,7 @@ struct session {
      * and otherwise made again when they are needed or by on_watch. */
     struct seen_replica *seen;
     struct seen_group *led;
-    size_t seen_n, led_n;
+    size_t seen_n, led_n, seen_capacity, led_capacity;
     bool is_dirty;
     UT_hash_handle hh;
 };
@@ -697,10 +698,10 @@ static int by_broker(const void *a, const void *b)
 static void make_seen(struct session *x)
 {
     size_t n = HASH_COUNT(x->reports);
-    x->seen = realloc(x->seen, (n + 1) * sizeof *x->seen);
-    x->led = realloc(x->led, (x->facts.leaderships + 1) * sizeof *x->led);
-    ASSERT(x->seen != NULL);
-    ASSERT(x->led != NULL);
+    /* The arrays never shrink. A long-lived allocation would take the freed end, so each later
+     * growth would move the array and leave a gap in the heap. */
+    x->seen = array_reserve(x->seen, &x->seen_capacity, n + 1, sizeof *x->seen);
+    x->led = array_reserve(x->led, &x->led_capacity, x->facts.leaderships + 1, sizeof *x->led);
     x->seen_n = x->led_n = 0;
     for (const struct report *r = x->reports; r != NULL; r = r->hh.next) {
         x->seen[x->seen_n++] = r->seen;
