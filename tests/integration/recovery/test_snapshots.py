@@ -48,6 +48,16 @@ def start_outdated(node):
     wait_outdated(node)
 
 
+def start_and_register(broker):
+    """Until it has registered, the status shows what its previous process reported."""
+    def registrations():
+        return (broker.folder / "log").read_text().count("registered with the controllers")
+
+    before = registrations()
+    broker.start()
+    eventually(f"{broker.name} has registered", lambda: registrations() > before)
+
+
 def wait_healthy(cluster):
     cluster.flotilla("cluster", "status", "--check", "--wait", "--timeout", "90s")
 
@@ -356,7 +366,7 @@ def test_older_snapshots_that_start_first_do_not_erase_the_newest(start_cluster)
     for _ in range(2):
         newest.stop()
         (newest.data / "commits").unlink()  # as below feature level 6
-        newest.start()
+        start_and_register(newest)
         wait_advice(cluster, "a committed entry of ")
         wait_advice(cluster, "flotilla partition recover orders-0 --from 3 --force")
     assert cluster.run("cluster", "status", "--check").returncode == 1
