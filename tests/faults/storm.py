@@ -234,6 +234,9 @@ def storm(trial):
     fails, clocks jump, and amid that one folder is wiped, rolled back or rots"""
     now = Round(trial, trial.deal(tuple(HARMS)))
     prepare(now)
+    # Each broker syncs in another way. Later in the round, a slow disk may meet no write.
+    now.ills(trial.stage[trial.deal(("broker1", "broker2", "broker3"))]).sync_ms = 20
+    trial.load.wait_more(3000)
     strikes = [*WEATHER, HARMS[now.harm]]
     trial.dice.shuffle(strikes)
     for act in strikes:
