@@ -261,8 +261,9 @@ static bool is_ripe(struct admin_command *c, const struct target *t)
     struct err why;
     if (has_leader(c, t->partition) && !is_from_diverged(c, t))
         admin_command_refuse(c, STATUS_CONFLICT,
-                             "%s-%d has a leader and a quorum, so there is nothing to recover. To "
-                             "rebuild one replica, use `flotilla partition replace`.",
+                             "%s-%d has a leader and a quorum, so there is nothing to recover. If "
+                             "one replica is faulty, `flotilla cluster status` shows how to repair "
+                             "it once its broker has reported.",
                              t->topic.name, c->q.partition);
     else if (reconciler_may_be_outdated(c->controller->reconciler, t->partition, &why))
         admin_command_refuse(c, STATUS_CONFLICT, "Cannot recover %s-%d: %s.", t->topic.name,

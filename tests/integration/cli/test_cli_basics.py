@@ -122,6 +122,7 @@ def test_a_partition_is_reassigned_and_its_preferred_leader_elected(cluster, ord
     eventually("the first replica leads", lambda: cluster.topic(orders)["partitions"][1]["leader"] == preferred)
     refused = assert_exits(cluster, FAILED, "partition", "recover", f"{orders}-0", "--from", 1)
     assert "nothing to recover" in refused.stderr
+    assert "`flotilla cluster status`" in refused.stderr
     assert_exits(cluster, NOT_FOUND, "broker", "replace", 9)
 
 
