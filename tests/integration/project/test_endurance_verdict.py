@@ -13,7 +13,8 @@ def judge(monkeypatch):
     script = runpy.run_path(str(ROOT / "tests/faults/endurance"))
 
     def verdict(mib=(20, 30, 36, 36, 37, 37), descriptors=(40,) * 6, leading=1, bursts=([0],) * 6, **steps):
-        samples = [[{"leading": leading, "broker MiB": memory + more, "controller descriptors": count} for more in burst]
+        samples = [[{"leading": leading, "broker MiB": memory + more, "controller descriptors": count}
+                    for more in burst]
                    for memory, count, burst in zip(mib, descriptors, bursts, strict=True)]
         counts = {kind: 1200 // interval_s for kind, interval_s in script["INTERVALS_S"].items()} | steps
         return script["verdict"](samples, [Counter(counts)] * 6, 120)
