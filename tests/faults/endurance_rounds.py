@@ -23,6 +23,7 @@ CONNECTIONS = 10
 GROUP_ID_NOT_FOUND = 69
 GROUP_RESOURCE = 32
 CLIENT_TOPIC_PAIRS_MAX = 50_000
+DELETED_TOPICS_MAX = 10_000
 CACHED_ENTRIES = 30_000  # of about 150 bytes, for a log cache of 4 MiB
 SHARE_SETTINGS = {"share.auto.offset.reset": "earliest", "share.isolation.level": "read_committed"}
 # These topics outlive their groups and producers, so that no deletion of a topic hides a leak.
@@ -84,9 +85,19 @@ class Rounds:
                 connection.send(wire.request_header(api, 11, 1, client_id) + body)
                 connection.receive()
 
+    def create_and_delete(self, names: list[str]) -> None:
+        with wire.Connection(self.address, TIMEOUT_S) as connection:
+            topics = [{"name": name, "num_partitions": 2, "replication_factor": 1} for name in names]
+            outcomes = connection.ask("CreateTopics", 4, topics=topics, timeout_ms=TIMEOUT_S * 1000)["topics"]
+            outcomes += connection.ask("DeleteTopics", 3, topic_names=names, timeout_ms=TIMEOUT_S * 1000)["topics"]
+        if failed := [one for one in outcomes if one["error_code"]]:
+            raise ClusterError(f"the tables of deleted topics were not filled: {failed}")
+
     def fill_caches(self) -> None:
         """Fills the bounded structures that the rounds would need many hours for, with entries of a similar size."""
         self.fetch_as(f"early-{number}" for number in range(CLIENT_TOPIC_PAIRS_MAX))
+        for first in range(0, DELETED_TOPICS_MAX, 50):
+            self.create_and_delete([f"early-{number}" for number in range(first, first + 50)])
         self.create_topic("filler")
         producer = Producer(self.client_settings("filler") | {"batch.num.messages": 1, "max.in.flight": 10})
         for number in range(CACHED_ENTRIES):
@@ -95,10 +106,11 @@ class Rounds:
             raise ClusterError("the log cache of the brokers was not filled")
 
         def change_settings(first: int) -> bool:
+            """Alternately sets and deletes a setting, of more groups than the controller lists as changed."""
             with wire.Connection(self.address, TIMEOUT_S) as connection:
                 response = connection.ask("IncrementalAlterConfigs", 1, resources=[
-                    {"type": GROUP_RESOURCE, "name": f"filler-of-the-metadata-log-{number}",
-                     "configs": [{"name": "share.delivery.count.limit", "value": str(2 + first // 100 % 2)}]}
+                    {"type": GROUP_RESOURCE, "name": f"filler-of-the-metadata-log-{first // 200}-{number}",
+                     "configs": [{"name": "share.delivery.count.limit", "value": "2", "operation": first // 100 % 2}]}
                     for number in range(100)])
             return not any(one["error_code"] for one in response["responses"])
 
