@@ -416,7 +416,8 @@ static void on_beaten(struct kafka_request *r, enum status result, struct reader
         return;
     }
     /* A coordinator that is still loading accepts any heartbeat, also that of a removed member. */
-    if (desk_is_steady_since(m, m->sent_ms)) m->heard_ms = m->sure_ms = m->sent_ms;
+    if (desk_is_steady_since(m, m->sent_ms) && !desk_was_deposed(m))
+        m->heard_ms = m->sure_ms = m->sent_ms;
     if (hand_has_whim(m, 30))
         change_mind(m);
     else

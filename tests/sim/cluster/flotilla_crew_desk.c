@@ -138,6 +138,14 @@ bool desk_is_steady_since(const struct hand *m, uint64_t ms)
     return m->found_ms <= ms && m->hung_until_ms < ms && desk_post(m)->unsteady_ms < ms;
 }
 
+bool desk_was_deposed(const struct hand *m)
+{
+    uint32_t term = desk_post(m)->term;
+    for (int n = 1; n <= flotilla_brokers(m->crew->f); n++)
+        if (look_at(m->crew, n)->term > term) return true;
+    return false;
+}
+
 bool desk_has(const struct hand *m)
 {
     const struct desk *d = desk_of(m->crew, broker_asked(m));

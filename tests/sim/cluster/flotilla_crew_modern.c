@@ -191,7 +191,8 @@ static void on_beaten(struct kafka_request *r, enum status result, struct reader
         enter_epoch(m, a.member_epoch);
         m->is_news = false;
         if (a.assignment != NULL) take(m, a.assignment);
-        if (m->clings_to == 0) m->heard_ms = m->sure_ms = m->sent_ms; /* else its time runs */
+        if (m->clings_to == 0 && !desk_was_deposed(m))
+            m->heard_ms = m->sure_ms = m->sent_ms; /* else its time runs */
     }
     hand_decoded(m, body, &arena);
     if (!crew_modern.obey(m, error)) return;

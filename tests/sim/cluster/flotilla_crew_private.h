@@ -171,6 +171,8 @@ void desks_leave(struct crew *c); /* runs the world */
 const struct post *desk_post(const struct hand *m);
 /* All the time it has been the one, and neither it nor the member stood still. */
 bool desk_is_steady_since(const struct hand *m, uint64_t ms);
+/* Another broker coordinates in a later term, so a heartbeat that this one accepts renews no session. */
+bool desk_was_deposed(const struct hand *m);
 bool desk_has(const struct hand *m); /* as a member, committed or not */
 
 struct committed {

@@ -104,7 +104,7 @@ static bool is_current_leader(struct txn_inspector *in, const struct seen_replic
            x->facts.term == *memo_at(in, MEMO_TERM, x->facts.id.raft_group, 0, 0);
 }
 
-static const struct transaction_value *state_of(struct txn_inspector *in, int worker)
+static struct txn_view view_of(struct txn_inspector *in, int worker)
 {
     for (const struct seen_replica *x = in->seen; x < in->seen + in->seen_n; x++) {
         if (x->partition->extensions[EXTENSION_TRANSACTIONS] == NULL || !is_current_leader(in, x))
@@ -112,9 +112,13 @@ static const struct transaction_value *state_of(struct txn_inspector *in, int wo
         const struct stored_transaction *t =
             transaction_store_find(partition_content(x->partition),
                                    slice_of_text(txn_worker_id(worker)));
-        if (t != NULL) return &t->value;
+        if (t == NULL) continue;
+        return (struct txn_view){ .state = &t->value,
+                                  .term = x->facts.term,
+                                  .wall_ms =
+                                      env_wall_ms(flotilla_broker(in->w->f, x->broker)->env) };
     }
-    return NULL;
+    return (struct txn_view){ .state = NULL };
 }
 
 /* ---- invariants ---- */
@@ -213,7 +217,7 @@ static void on_look(struct env_timer *t)
     const struct transaction_value *states[TXN_WORKERS];
     bool compares = in->looks++ % LOOKS_PER_COMPARISON == 0;
     see_all(in);
-    for (int worker = 0; worker < TXN_WORKERS; worker++) states[worker] = state_of(in, worker);
+    for (int worker = 0; worker < TXN_WORKERS; worker++) states[worker] = view_of(in, worker).state;
     for (const struct seen_replica *x = in->seen; x < in->seen + in->seen_n; x++) {
         check_last_stable_offset(in, x);
         check_level(in, x);
@@ -248,10 +252,10 @@ void txn_inspector_free(struct txn_inspector *in)
     free(in);
 }
 
-const struct transaction_value *txn_inspector_state(struct txn_inspector *in, int worker)
+struct txn_view txn_inspector_view(struct txn_inspector *in, int worker)
 {
     see_all(in);
-    return state_of(in, worker);
+    return view_of(in, worker);
 }
 
 bool txn_inspector_is_open(struct txn_inspector *in, int worker)

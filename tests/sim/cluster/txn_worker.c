@@ -484,7 +484,7 @@ static bool is_retriable(int16_t error)
 static void expect_fenced(struct session *s, int16_t error)
 {
     struct txn_workload *w = s->worker->w;
-    const struct transaction_value *now = txn_inspector_state(w->inspector, s->worker->number);
+    const struct transaction_value *now = txn_inspector_view(w->inspector, s->worker->number).state;
     bool is_fencing = error == KAFKA_INVALID_PRODUCER_EPOCH || error == KAFKA_PRODUCER_FENCED ||
                       error == KAFKA_INVALID_TXN_STATE || error == KAFKA_TRANSACTION_ABORTABLE;
     if (!is_fencing || s->state.epoch < 0 || (now != NULL && now->producer_epoch <= s->state.epoch))

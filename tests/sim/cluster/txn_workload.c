@@ -91,7 +91,7 @@ struct wait {
 static bool has_ended(void *arg)
 {
     struct wait *x = arg;
-    const struct transaction_value *v = txn_inspector_state(x->w->inspector, x->worker);
+    const struct transaction_value *v = txn_inspector_view(x->w->inspector, x->worker).state;
     if (v == NULL) return x->w->producer_ids[x->worker] < 0;
     if (x->number < 0) x->number = v->number;
     return v->number > x->number || !transaction_is_active(v);
@@ -100,21 +100,42 @@ static bool has_ended(void *arg)
 static bool has_none_left(void *arg)
 {
     struct wait *x = arg;
-    const struct transaction_value *v = txn_inspector_state(x->w->inspector, x->worker);
+    const struct transaction_value *v = txn_inspector_view(x->w->inspector, x->worker).state;
     return v != NULL && !transaction_is_active(v) &&
            !txn_inspector_is_open(x->w->inspector, x->worker);
+}
+
+static int64_t time_allowed_ms(int worker)
+{
+    return workers[worker].timeout_ms + 10 * ELECTION_MS;
+}
+
+/* A new coordinator takes a transaction's age from its own clock, which may be behind. */
+static bool ends_at_new_coordinator(struct wait *x, bool (*holds)(void *arg), uint32_t term)
+{
+    int64_t allowed_ms = time_allowed_ms(x->worker);
+    do {
+        struct txn_view view = txn_inspector_view(x->w->inspector, x->worker);
+        if (view.state == NULL || view.term == term) return false;
+        if (view.wall_ms - view.state->start_time_ms >= allowed_ms) return false;
+        term = view.term;
+    } while (!flotilla_run_until(x->w->f, holds, x, (uint64_t)allowed_ms));
+    return true;
 }
 
 /* T9 */
 static void expect_in_time(struct txn_workload *w, bool (*holds)(void *arg))
 {
     uint64_t start_ms = sim_now_ms(w->sim);
+    uint32_t terms[TXN_WORKERS];
+    for (int i = 0; i < TXN_WORKERS; i++) terms[i] = txn_inspector_view(w->inspector, i).term;
     for (int i = 0; i < TXN_WORKERS; i++) {
         struct wait x = { .w = w, .worker = i, .number = -1 };
-        uint64_t end_ms = start_ms + (uint64_t)workers[i].timeout_ms + 10 * ELECTION_MS;
+        uint64_t end_ms = start_ms + (uint64_t)time_allowed_ms(i);
         uint64_t now_ms = sim_now_ms(w->sim);
-        if (!holds(&x) &&
-            (now_ms >= end_ms || !flotilla_run_until(w->f, holds, &x, end_ms - now_ms)))
+        if (holds(&x)) continue;
+        if (now_ms < end_ms && flotilla_run_until(w->f, holds, &x, end_ms - now_ms)) continue;
+        if (!ends_at_new_coordinator(&x, holds, terms[i]))
             TXN_FAIL(w, "T9: a transaction of %s does not end", workers[i].id);
     }
 }

@@ -121,8 +121,13 @@ bool txn_reader_is_finished(const struct txn_reader *r);
 /* txn_inspector.c */
 struct txn_inspector *txn_inspector_new(struct txn_workload *w);
 void txn_inspector_free(struct txn_inspector *in);
-/* The state at the current coordinator, valid in this turn; NULL if none serves now. */
-const struct transaction_value *txn_inspector_state(struct txn_inspector *in, int worker);
+/* What the current coordinator knows of a worker's transactional id. */
+struct txn_view {
+    const struct transaction_value *state; /* valid in this turn; NULL if no coordinator has it */
+    uint32_t term;
+    int64_t wall_ms;
+};
+struct txn_view txn_inspector_view(struct txn_inspector *in, int worker);
 /* Whether some partition's leader has an open transaction of the worker. */
 bool txn_inspector_is_open(struct txn_inspector *in, int worker);
 int64_t txn_inspector_log_start(struct txn_inspector *in, int output);
