@@ -227,6 +227,18 @@ static void judge(void)
 
 /* ---- the run ---- */
 
+/* A transaction at offsets that the primary has lost can stop the return, first while it is open and
+ * then as a different record. The topic is not saved, so the checker notices a needless deletion of a tail. */
+static void clear_blockers(void)
+{
+    if (operator_runs(&at_standby, RETURN " --dry-run") == 0) return;
+    expect_words(slice_of_text(at_standby.error), "1 blocker");
+    flotilla_run(PRIMARY->f, TRANSACTION_MS + 2000);
+    if (operator_runs(&at_standby, RETURN " --dry-run") == 0) return;
+    struct sim_operator op = { PRIMARY->f, .admin = PRIMARY->admin };
+    assert_int_equal(operator_runs(&op, "topic delete t --yes --wait"), 0);
+}
+
 /* `loser` may be NULL. */
 static void switch_and_return(struct served_cluster *loser)
 {
@@ -249,11 +261,14 @@ static void switch_and_return(struct served_cluster *loser)
     write_some(STANDBY);
     /* Only the records show what the standby has lost. */
     if (loser == NULL && dice(2) == 0) trim_the_standby();
-    if (dice(3) > 0) {
-        write_some(PRIMARY);
-        if (dice(3) > 0) abandon_a_transaction();
-    }
-    require(RETURN " --dry-run");
+    bool has_stayed = dice(3) > 0;
+    if (has_stayed) write_some(PRIMARY);
+    bool has_transaction = has_stayed && dice(3) > 0;
+    if (has_transaction) abandon_a_transaction();
+    if (has_transaction && loser == PRIMARY)
+        clear_blockers();
+    else
+        require(RETURN " --dry-run");
     if (dice(3) == 0) {
         require(RETURN " --yes --no-promote");
         if (loser == STANDBY) {

@@ -466,12 +466,12 @@ static bool has_producer_id(struct init_producer_id_response *a)
     struct init_producer_id_request q = { finding.key, .transaction_timeout_ms = PATIENCE_MS,
                                           .producer_id = -1, .producer_epoch = -1 };
     CALL(PRIMARY, 1, API_FIND_COORDINATOR, find_coordinator, 3, &finding, &found);
-    CALL(PRIMARY, 1, API_INIT_PRODUCER_ID, init_producer_id, 5, &q, a);
+    if (found.error_code != 0) return false;
+    CALL(PRIMARY, found.node_id, API_INIT_PRODUCER_ID, init_producer_id, 5, &q, a);
     return a->error_code == 0;
 }
 
-/* It takes two offsets on the primary. */
-static void abort_a_transaction(void)
+static void open_a_transaction(void)
 {
     struct init_producer_id_response id;
     struct record record = { .timestamp_ms = env_wall_ms(operator_env()),
@@ -481,6 +481,13 @@ static void abort_a_transaction(void)
                                             BATCH_TRANSACTIONAL };
     EVENTUALLY(blocking_produce_as(PRIMARY->client, "x", "t", 0,
                                    record_batch_new(NULL, &record, 1, options), NULL) == 0);
+}
+
+/* It takes two offsets on the primary. */
+static void abort_a_transaction(void)
+{
+    struct init_producer_id_response id;
+    open_a_transaction();
     EVENTUALLY(has_producer_id(&id));
 }
 
@@ -514,6 +521,23 @@ TEST(records_that_replace_an_aborted_transaction_on_the_standby_reach_the_primar
 TEST(records_that_replace_an_aborted_transaction_in_a_compacted_topic_stop_the_return)
 {
     replace_an_aborted_transaction_on_the_standby("compact");
+    expect_blocker();
+}
+
+TEST(open_transaction_whose_marker_would_hide_lost_records_stops_the_return)
+{
+    mirror_story_begin(1, &three_brokers, NULL);
+    fill(PRIMARY, "t", 1);
+    create_standby();
+    flotilla_run(PRIMARY->f, 2000);
+    flotilla_kill(PRIMARY->f, BROKER(1), SIM_POWER_LOSS);
+    EVENTUALLY(blocking_produce_values(PRIMARY->client, "t", 0, 10, 2) == 0);
+    await_end(STANDBY, "t", 12);
+    fail_over();
+    recover_from_broker_1(PRIMARY, 0);
+    open_a_transaction();
+    expect_blocker();
+    await_end(PRIMARY, "t", 12);
     expect_blocker();
 }
 

@@ -304,11 +304,22 @@ static void warn_of_replay(struct planning *p, const char *name)
             "compacted, so replaying its file would overwrite newer values. First remove the keys that were written since the switch");
 }
 
+/* The markers of open transactions can extend a shorter log to exactly the switch offset. The reverse
+ * mirror would then continue it, without the records that the primary has lost. */
+static bool may_reach_switch_offset(struct planning *p, const struct partition_offset *end)
+{
+    struct partition_offset stable = { .topic = end->topic, .partition = end->partition };
+    if (end->offset >= return_switch_offset(&p->r->forward, end->topic, end->partition))
+        return false;
+    inventory_offsets(&p->primary, OFFSET_STABLE, &stable, 1);
+    return stable.offset != end->offset;
+}
+
 static void plan_tails(struct planning *p, const char *name, uint32_t n)
 {
     struct mirror_return *r = p->r;
     const struct partition_offset *ends = offsets_of(p, &p->primary, OFFSET_END, name, n);
-    bool has_diverged = false;
+    bool has_diverged = false, is_undecided = false;
     const int64_t *starts = plan_tail_starts(p, name, n, &has_diverged);
     if (starts == NULL) return;
     int64_t tail_offsets = 0;
@@ -319,11 +330,19 @@ static void plan_tails(struct planning *p, const char *name, uint32_t n)
                 "the primary does not serve partition %u; see flotilla cluster status there", i);
             return;
         }
-        has_diverged |=
-            ends[i].offset != return_switch_offset(&r->forward, ends[i].topic, ends[i].partition);
+        if (may_reach_switch_offset(p, &ends[i]))
+            is_undecided = true;
+        else if (ends[i].offset != return_switch_offset(&r->forward, ends[i].topic, (int32_t)i))
+            has_diverged = true;
         if (ends[i].offset > starts[i]) tail_offsets += ends[i].offset - starts[i];
     }
     bool is_replaced = return_replaces(r, slice_of_text(name));
+    if (!has_diverged && is_undecided) {
+        findings_add(
+            &r->plan, FINDING_BLOCKER, "topics", name,
+            "the primary has lost records of it, and has an open transaction in it. Run this again once that has ended; see flotilla transaction list there");
+        return;
+    }
     /* The standby may have no record left by which the reverse mirror could tell these logs apart. */
     if (!has_diverged && !is_replaced && tail_offsets > 0) {
         findings_add(
