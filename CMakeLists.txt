@@ -6,6 +6,7 @@
 # tests/unit/**/test_*.c becomes a test. Nobody edits this file to add either.
 cmake_minimum_required(VERSION 3.25)
 file(STRINGS common/base/version.h FLOTILLA_VERSION REGEX "^#define FLOTILLA_VERSION ")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS common/base/version.h)
 string(REGEX REPLACE ".*\"(.*)\"" "\\1" FLOTILLA_VERSION "${FLOTILLA_VERSION}")
 string(REGEX MATCH "^[0-9.]+" version_number ${FLOTILLA_VERSION})
 project(flotilla VERSION ${version_number} LANGUAGES C CXX

@@ -35,10 +35,10 @@ V0_2 = Release("0.2.0", "5b90ed31", feature_level=2)
 V0_3 = Release("0.3.0", "bc0d0c27", feature_level=3)
 V0_4 = Release("0.4.0", "864ecd32", feature_level=4)
 V0_5 = Release("0.5.0", "e50d7fa8", feature_level=5)
-V0_6 = Release("0.6.0", "", feature_level=6)
-RELEASES = (V0_1, V0_2, V0_3, V0_4, V0_5)  # those before this build
-RECORDED = (*RELEASES, V0_6)
-NEWEST_LEVEL = 6  # of this build
+V0_6 = Release("0.6.0", "0e1c2e98", feature_level=6)
+RELEASES = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6)  # those before this build
+RECORDED = RELEASES
+NEWEST_LEVEL = 7  # of this build
 
 
 class ReleaseError(Exception):
