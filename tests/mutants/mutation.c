@@ -12,11 +12,18 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "mutated/mutation_list.h"
+
+#define X(number, name, effect) const int MUTATION_##name = (number);
+X(0, NONE, "")
+MUTATION_LIST(X)
+#undef X
+
 enum { REACHED_BYTES = 4096 };
 
 static unsigned char reached_by_nobody[REACHED_BYTES];
 
-int mutation_in_force = MUTATION_NONE;
+int mutation_in_force;
 volatile unsigned char *mutation_reached = reached_by_nobody;
 
 static int number_of(const char *chosen)

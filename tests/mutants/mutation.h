@@ -3,15 +3,6 @@
 #ifndef FLOTILLA_TESTS_MUTANTS_MUTATION_H
 #define FLOTILLA_TESTS_MUTANTS_MUTATION_H
 
-#include "mutated/mutation_list.h"
-
-enum mutation {
-#define X(number, name, effect) MUTATION_##name = (number),
-    MUTATION_NONE,
-    MUTATION_LIST(X)
-#undef X
-};
-
 extern int mutation_in_force;
 extern volatile unsigned char *mutation_reached;
 

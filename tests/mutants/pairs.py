@@ -3,8 +3,8 @@
 
     pairs.py check             fail if a pair no longer matches its source file
     pairs.py sources           print the files that have mutations
-    pairs.py copy SOURCE OUT   write SOURCE with all of its mutations to OUT
-    pairs.py header OUT        write the C table of mutations to OUT
+    pairs.py write DIRECTORY   write the C table of mutations, and a mutated copy of each of those files
+    pairs.py in FILE...        print the mutations that change these files, or that they define
 
 A mutation is the file pairs/NAME.txt: a header, then one or more search-and-replace pairs.
 
@@ -97,7 +97,9 @@ def mutate(text: str, source: str, mutations: list[Definition]) -> str:
 
 def mutated_copy(source: str, mutations: list[Definition]) -> str:
     text = mutate((ROOT / source).read_text(encoding="utf-8"), source, mutations)
-    return f'#include "tests/mutants/mutation.h"\n{text}'
+    # The numbers are not compiled in, so a new mutation recompiles only the files that it changes.
+    numbers = ", ".join(f"MUTATION_{name}" for name in ["NONE", *sorted(set(re.findall(r"MUTATION\((\w+)\)", text)))])
+    return f'#include "tests/mutants/mutation.h"\nextern const int {numbers};\n{text}'
 
 
 def c_table(mutations: list[Definition]) -> str:
@@ -134,10 +136,13 @@ def main(arguments: list[str]) -> int:
             return 1 if problems else 0
         case ["sources"]:
             print(*sources(mutations), sep="\n")
-        case ["copy", source, out]:
-            write_if_changed(Path(out), mutated_copy(source, mutations))
-        case ["header", out]:
-            write_if_changed(Path(out), c_table(mutations))
+        case ["write", directory]:
+            write_if_changed(Path(directory, "mutation_list.h"), c_table(mutations))
+            for source in sources(mutations):
+                write_if_changed(Path(directory, source), mutated_copy(source, mutations))
+        case ["in", *files]:
+            print(*(m.name for m in mutations
+                    if {f"tests/mutants/pairs/{m.name}.txt", *(pair.source for pair in m.pairs)} & set(files)))
         case _:
             print(__doc__, file=sys.stderr)
             return 2
