@@ -7,6 +7,7 @@
 
 import difflib
 import fnmatch
+import functools
 import os
 import re
 import subprocess
@@ -19,6 +20,7 @@ ROOT = Path(__file__).resolve().parents[2]
 PARTS = {"unit/**/test_*.c": "unit", "sim/*/test_*.c": "sim", "fuzz/fuzz_*.c": "unit",
          "integration/**/test_*.py": "pytest", "integration/console/test_*.py": "console",
          "upgrade/test_*.py": "pytest", "migration/test_*.py": "migration"}
+PYTEST_WORKERS_MAX = 7
 DEFINITION = re.compile(r"^(?:(?:TEST|TEST_WITH|STORY)\(\s*|def (?=test_)|static void (?=\w+\(void \*\*state\)))(\w+)",
                         re.M)
 
@@ -44,6 +46,7 @@ class Source:
         _, kind, *directories, _ = self.path.parts
         return "_".join(["test", *directories, self.subject] if kind == "unit" else [kind, self.subject])
 
+    @functools.cache  # noqa: B019 (the sources live as long as the process)
     def names(self) -> set[str]:
         names = {str(self.path), self.path.name, self.program or self.subject, f"{self.path.parts[1]}/{self.subject}"}
         directories = self.path.parts[:-1]
@@ -80,7 +83,9 @@ def tests_named(name: str, sources: list[Source]) -> Selection:
 def select_one(name: str, sources: list[Source]) -> Selection:
     file, _, test = name.partition("::")
     file = os.path.normpath(file).removeprefix(f"{ROOT}/")
-    files = [source for source in sources if file in source.names()]
+    is_pattern = "/" in file and "*" in file
+    files = [source for source in sources if (fnmatch.filter(source.names(), file) if is_pattern
+                                              else file in source.names())]
     found = tests_named(test, files) if test else {source: [] for source in files} or tests_named(name, sources)
     if found:
         return found
@@ -113,7 +118,10 @@ def commands(selection: Selection, build: Path) -> list[list[str]]:
                            "-R", f"^fuzz/{source.subject}$"])
         else:
             result.append([str(build / "tests" / source.program), *tests])
-    return [*result, ["tests/lib/pytest", *python]] if python else result
+    # The workers mostly wait for their clusters.
+    files_n = sum(source.program is None for source in selection)
+    workers = ["--numprocesses", str(min(files_n, PYTEST_WORKERS_MAX)), "--dist", "loadfile"] if files_n > 1 else []
+    return [*result, ["tests/lib/pytest", *workers, *python]] if python else result
 
 
 def run(selection: Selection) -> str | None:

@@ -3,10 +3,9 @@
 
     results.py            writes the tables into their pages, between the two markers, and draws the charts
     results.py --check    fails if the pages or the charts are out of date; writes nothing
-    results.py --release  also fails if proto/ or broker/handlers has changed since all clients were tested,
-                          or if the summary is not from one run beside a steady Kafka
+    results.py --release  also fails if the summary of the benchmarks is not from one run beside a steady Kafka
 
-A script saves its figures, with the digest of the sources, the commit, the date and the machine, by calling
+A script saves its figures, with the version, the commit, the date and the machine, by calling
 
     results.save("compose", "tests/compose", begun, table=[["", "Flotilla"], ["memory", "8 MiB"]], figures={...})
 
@@ -17,7 +16,6 @@ what the manual shows of a result, and result_summary.py which rows and panels a
 import contextlib
 import datetime
 import fcntl
-import hashlib
 import json
 import os
 import re
@@ -30,7 +28,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from publishing import charts, long_runs, provenance, result_summary, result_views  # noqa: E402
+from publishing import charts, long_runs, result_summary, result_views  # noqa: E402
 
 ROOT = Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "tests/results"
@@ -50,10 +48,8 @@ SHOWN = {  # {page: [(text that precedes the tables, names of the results)]}
         ("## Clients and tools", ("clients", "client-security", "kafka-tools", "apps", "compaction", "differ")),
     ],
 }
-SERVES = ("proto", "broker/handlers")  # what clients talk to
 BEGIN = "<!-- figures: made by tests/lib/results.py from tests/results -->"
 END = "<!-- end of figures -->"
-DIGEST = provenance.digest(ROOT)  # taken at the start of a run, because the sources may be edited while it runs
 
 
 def git(*words):
@@ -71,16 +67,8 @@ def commit():
     return (git("describe", "--always", "--abbrev=12") or "unknown") + ("-dirty" if changed else "")
 
 
-COMMIT = commit()  # taken at the start of a run, as DIGEST is
-
-
-def served():
-    """What clients were served by, as a digest: that asks no history, which may be missing, or written anew."""
-    digest = hashlib.sha256()
-    files = (path for folder in SERVES for path in (ROOT / folder).rglob("*"))
-    for path in sorted(path for path in files if path.suffix in (".c", ".h", ".py", ".schema")):
-        digest.update(f"{path.relative_to(ROOT)} {path.stat().st_size}\n".encode() + path.read_bytes())
-    return digest.hexdigest()
+COMMIT = commit()  # taken at the start of a run, because the sources may be edited while it runs
+VERSION = re.findall(r'FLOTILLA_VERSION "([\d.]+)', (ROOT / "common/base/version.h").read_text(encoding="utf-8"))[0]
 
 
 def machine():
@@ -93,7 +81,7 @@ def machine():
 
 def save(name, command, begun, table, **more):
     """`begun` is time.monotonic() of the run's start; the table's first row is its head."""
-    content = {"command": command, "commit": COMMIT, "digest": DIGEST,
+    content = {"command": command, "version": VERSION, "commit": COMMIT,
                "date": datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%d"),
                "minutes": round((time.monotonic() - begun) / 60, 1), "machine": machine(), "table": table, **more}
     FOLDER.mkdir(exist_ok=True)
@@ -102,9 +90,9 @@ def save(name, command, begun, table, **more):
         write()
 
 
-def digest_with_rows_of(*names: str) -> str:
-    """The digest of a result that includes rows of these saved results."""
-    return DIGEST if all(provenance.digest_of(load(name)) == DIGEST for name in names) else provenance.MIXED
+def commit_with_rows_of(*names: str) -> str:
+    """The commit of a result that includes rows of these saved results."""
+    return COMMIT if all(load(name)["commit"] == COMMIT for name in names) else "mixed"
 
 
 @contextlib.contextmanager
@@ -118,10 +106,28 @@ def locked(directory: Path) -> Iterator[None]:
         os.close(descriptor)
 
 
+@contextlib.contextmanager
+def exclusive_long_run() -> Iterator[None]:
+    """The gate and the search would run the same seeds, and count them twice."""
+    descriptor = os.open(ROOT / "tests", os.O_RDONLY)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        sys.exit("tests/release or tests/search is already running in this checkout.")
+    yield
+    os.close(descriptor)
+
+
 def load(name):
     """What save() has written under that name, or None."""
     path = FOLDER / f"{name}.json"
     return json.loads(path.read_text(encoding="utf-8")) if path.exists() else None
+
+
+def load_of_this_version(name: str) -> result_views.Result:
+    """Empty if the saved result is of another version. The suffix -dev makes no difference."""
+    saved = load(name) or {}
+    return saved if saved.get("version") == VERSION else {}
 
 
 def show(table):
@@ -141,15 +147,13 @@ def table_text(table: result_views.Table) -> str:
 def with_row_origins(saved: result_views.Result) -> result_views.Table:
     """For a result whose rows come from different runs."""
     head, *rows = saved["table"]
-    return [[*head, "commit", "sources", "machine"],
-            *([*row, kind["commit"], provenance.digest_of(kind),
-               machine_text(kind) if "machine" in kind else provenance.UNKNOWN]
+    return [[*head, "commit", "machine"],
+            *([*row, kind["commit"], machine_text(kind) if "machine" in kind else "not recorded"]
               for row, kind in zip(rows, saved["kinds"].values(), strict=True))]
 
 
 def origin_of(saved: result_views.Result) -> tuple[str, ...]:
-    sources = saved.get("digest", provenance.UNKNOWN)
-    return saved["date"], f"commit {saved['commit']}", f"sources {sources}", machine_text(saved)
+    return saved["date"], f"commit {saved['commit']}", machine_text(saved)
 
 
 def markdown(saved: result_views.Result, name: str = "", usual: tuple[str, ...] = ()) -> str:
@@ -158,7 +162,7 @@ def markdown(saved: result_views.Result, name: str = "", usual: tuple[str, ...] 
     `usual` is the origin that the page states once. The result names only what differs from it."""
     origin = ", ".join([f"`{saved['command']}`", *(part for part in origin_of(saved) if part not in usual)]) + ":"
     table, notes = long_runs.view(name, with_row_origins(saved) if "kinds" in saved else saved["table"])
-    if "kinds" in saved or "parts" in saved:
+    if "kinds" in saved or name == "release":
         origin = f"`{saved['command']}`, last run on {saved['date']}:"
     return "\n\n".join(filter(None, [origin, table_text(table), "\n".join([*notes, *(saved.get("notes") or [])])]))
 
@@ -219,7 +223,7 @@ def generated_files():
     files |= {CHARTS / f"{name}.svg": charts.svg(panels) for name, panels in result_summary.charts(found).items()}
     files[ROOT / BENCHMARKS] = filled(ROOT / BENCHMARKS, summary(found, pages[BENCHMARK_REFERENCE]))
     for page, its_sections in pages.items():
-        blocks = [provenance.report(found, DIGEST)] if page == TEST_RESULTS else []
+        blocks = []
         origins = [origin_of(found[name]) for _, names in its_sections for name in names if name in found]
         if usual := statistics.mode(origins or [()]):
             blocks.append(f"Unless a table says otherwise, it is from {', '.join(usual)}.")
@@ -250,22 +254,14 @@ def write():
             path.write_text(text, encoding="utf-8")
 
 
-def check_release() -> None:
-    """Exits with the reasons if the saved results are not fit for a release."""
-    flaws = result_summary.flaws({row.result: load(row.result) for row in result_summary.ROWS})
-    if load("clients").get("served") != served():
-        flaws.append(f"{' or '.join(SERVES)} has changed since all clients were tried: run tests/clients/run --all")
-    if flaws:
-        sys.exit("\n".join(flaws))
-
-
 def main():
     if sys.argv[1:] in (["--check"], ["--release"]):
         for path, text in generated_files().items():
             if not path.exists() or text != path.read_text(encoding="utf-8"):
                 sys.exit(f"{path} shows other figures than tests/results: run tests/lib/results.py")
         if sys.argv[1] == "--release":
-            check_release()
+            flaws = result_summary.flaws({row.result: load(row.result) for row in result_summary.ROWS})
+            sys.exit("\n".join(flaws) or 0)
     elif sys.argv[1:]:
         sys.exit(__doc__)
     else:

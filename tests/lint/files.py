@@ -5,7 +5,10 @@
     files.py typed     Python files that are not tests or their helpers, for mypy
     files.py shell     shell scripts, for shellcheck
     files.py c         C sources, for clang-tidy
+    files.py format    C sources and headers, also exempt ones, for clang-format
     files.py exempt    prints nothing; fails if a list of exempt files has grown or names a missing file
+
+Under `tests/run --changed`, it prints only the changed files, except for mypy.
 """
 
 import os
@@ -20,7 +23,8 @@ UNTYPED_JAVASCRIPT = "tests/lint/javascript/untyped.txt"
 SOURCE_DIRECTORIES = (".ci", "broker", "common", "configs", "controller", "docs", "examples", "proto", "tests")
 SKIPPED_DIRECTORIES = {"corpus", "golden", "node_modules", "target", "__pycache__"}
 TESTS = ("tests/", "examples/testing/test_")
-TYPED_TEST_TOOLS = ("tests/lint/", "tests/mutants/", "tests/lib/named_tests.py")
+TYPED_TEST_TOOLS = ("tests/lint/", "tests/mutants/", "tests/lib/named_tests.py", "tests/lib/changed.py",
+                    "tests/release", "tests/search")
 
 
 def entries(text: str) -> list[str]:
@@ -45,6 +49,17 @@ def language(name: str) -> str | None:
     if not first_line.startswith(b"#!"):
         return None
     return "python" if b"python" in first_line else "shell"
+
+
+def only_changed(names: list[str]) -> list[str]:
+    if "TESTS_CHANGED" not in os.environ:
+        return names
+    changed = set(Path(os.environ["TESTS_CHANGED"]).read_text(encoding="utf-8").splitlines())
+    # clang-tidy checks a header through a source that includes it.
+    for header in [name for name in changed if name.endswith(".h")]:
+        users = git("grep", "--untracked", "-lF", f'#include "{header}"', "--", "*.c").split()
+        changed |= set([name for name in (header.removesuffix(".h") + ".c", *users) if name in names][:1])
+    return [name for name in names if name in changed]
 
 
 def git(*arguments: str) -> str:
@@ -76,7 +91,9 @@ def main(arguments: list[str]) -> str | None:
             sources = [name for name in checked if not name.startswith(TESTS) or name.startswith(TYPED_TEST_TOOLS)]
             print(*(name for name in sources if language(name) == "python"), sep="\n")
         case ["python" | "shell" | "c" as wanted]:
-            print(*(name for name in checked if language(name) == wanted), sep="\n")
+            print(*(name for name in only_changed(checked) if language(name) == wanted), sep="\n")
+        case ["format"]:
+            print(*(name for name in only_changed(all_files()) if name.endswith((".c", ".h"))), sep="\n")
         case _:
             return __doc__
     return None

@@ -105,13 +105,14 @@ def test_lone_deps_installs_only_with_a_usable_libraft(system, version, status):
 
 
 def test_only_the_quickstart_builds_quickly_and_it_keeps_an_existing_tree(system):
-    def configured_with(option):
-        system.run(f". tests/lib/build && build_preset {option} release", 0)
+    def configured_with(option, variables=""):
+        system.run(f". tests/lib/build && {variables} build_preset {option} release", 0)
         return [word for call in system.calls("cmake --preset") for word in call.split() if word.startswith("-D")]
 
     system.add({"cmake": CMAKE, "ccache": "true"})
     assert configured_with("--quick") == ["-DFLOTILLA_QUICK=ON"]
     assert configured_with("--quick") == []
+    assert configured_with("", "TESTS_KEEPS_QUICK_BUILD=1 TESTS_STRICT=1") == []  # as tests/run does
     assert configured_with("") == ["-DFLOTILLA_QUICK=OFF", "-DCMAKE_C_COMPILER_LAUNCHER=ccache",
                                    "-DCMAKE_CXX_COMPILER_LAUNCHER=ccache"]
     assert configured_with("--quick") == []

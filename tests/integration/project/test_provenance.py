@@ -1,6 +1,8 @@
-"""A saved result names the sources that it measured."""
+"""A saved result names the commit that it measured, and a release publishes only fair ones."""
 
 import contextlib
+import os
+import re
 import runpy
 import sys
 
@@ -9,34 +11,7 @@ import release
 import release_data
 import results
 from cluster import ROOT
-from publishing import provenance
-
-
-@pytest.mark.parametrize(("name", "content", "differs"), [
-    ("common/raft/guard.c", "new", True),
-    ("controller/console/web/app.js", "new", True),
-    ("configs/helm/flotilla/values.yaml", "new", True),
-    ("docker-compose.secure.yml", "new", True),
-    ("common/base/version.h", '"1.3.0-dev"', True),
-    ("common/base/version.h", '"1.2.0"', False),
-    ("common/README.md", "new", False),
-    ("proto/__pycache__/gen.pyc", "new", False),
-    ("tests/results/sim.json", "new", False),
-])
-def test_the_digest_covers_what_ships(tmp_path, name, content, differs):
-    def write(name, content):
-        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
-        (tmp_path / name).write_text(content)
-        return provenance.digest(tmp_path)
-
-    assert (write("common/base/version.h", '"1.2.0-dev"') != write(name, content)) == differs
-
-
-def test_one_older_or_unnamed_row_makes_a_result_stale():
-    new = {"digest": "new"}
-    found = {"soak": new, "churn": {}, "faults": new | {"kinds": {"kill": new, "pause": {"digest": "old"}}}}
-    assert provenance.report(found, "new").endswith("on the present sources: `churn`, `faults`.")
-    assert "All saved results" in provenance.report({"soak": new}, "new")
+from publishing import result_summary
 
 
 def test_a_commit_during_a_run_does_not_change_the_commit_of_its_results(tmp_path, monkeypatch):
@@ -49,20 +24,35 @@ def test_a_commit_during_a_run_does_not_change_the_commit_of_its_results(tmp_pat
     assert results.load("later")["commit"] == results.load("earlier")["commit"]
 
 
-def test_seeds_count_only_on_the_same_sources_and_if_they_passed(tmp_path, monkeypatch):
-    monkeypatch.setattr(sys, "path", [str(ROOT / "tests/sim"), *sys.path])
-    monkeypatch.setattr(results, "FOLDER", tmp_path)
-    monkeypatch.setattr(results, "write", lambda: None)
-    sim = runpy.run_path(str(ROOT / "tests/sim/run"))
-    runs = [{"seeds": 100, "failed": {}}, {"seeds": 20, "failed": {"7": "lost"}}, {"seeds": 3, "failed": {}}]
-    results.save("sim", "run", 0, [], runs=runs, next_seed=124)
-    assert sim["seeds_passed"](sim["earlier_runs"]()["runs"]) == 122
-    assert results.digest_with_rows_of("sim") == provenance.digest(ROOT)
+def test_a_summary_from_two_runs_or_beside_a_cold_kafka_is_refused():
+    good = {"commit": "one", "machine": {"cores": 2}, "notes": ["Kafka was then steady."],
+            "samples": {"kafka": [{"mb_per_s": 1}]}}
+    assert result_summary.flaws({"write": good, "read": good}) == []
+    for change, reason in (({"commit": "two"}, "mixes"), ({"machine": {"cores": 4}}, "mixes"),
+                           ({"notes": [f"Kafka {result_summary.FAILED} 1 samples."]}, "failed in read"),
+                           ({"notes": [], "samples": {}}, "no sample of Kafka"),
+                           ({"notes": [f"Kafka {result_summary.UNSTEADY}."]}, "not steady in read")):
+        [flaw] = result_summary.flaws({"write": good, "read": good | change})
+        assert reason in flaw
+    assert result_summary.flaws({"write": good | {"commit": "one-dirty"}}) == ["write names no exact commit"]
 
-    monkeypatch.setattr(results, "DIGEST", "after a fix")
-    earlier = sim["earlier_runs"]()
-    assert (earlier["runs"], earlier["next_seed"]) == ([], 124)
-    assert results.digest_with_rows_of("sim") == provenance.MIXED
+
+def test_saving_a_result_does_not_rewrite_a_page_that_stays_the_same(tmp_path, monkeypatch):
+    """Other parts read the pages meanwhile, and a page is empty for a moment while it is rewritten."""
+    same, changed = tmp_path / "same.md", tmp_path / "changed.md"
+    for page in (same, changed):
+        page.write_text("old")
+        os.utime(page, (0, 0))
+    monkeypatch.setattr(results, "generated_files", lambda: {same: "old", changed: "new"})
+    results.write()
+    assert (same.stat().st_mtime, changed.read_text()) == (0, "new")
+
+
+def test_every_saved_benchmark_is_published_and_the_summary_by_one_command():
+    commands = re.findall(r'^    measure ("[^"]*"|\S+)', (ROOT / "tests/bench/publish").read_text(), re.M)
+    measured = [{f"bench-{name}" for name in re.findall(r"[\w-]+", command)} for command in commands]
+    assert set().union(*measured) == {path.stem for path in results.FOLDER.glob("bench-*.json")}
+    assert {row.result for row in result_summary.ROWS} <= measured[0]
 
 
 @pytest.mark.parametrize(("check", "failing"), [
@@ -76,7 +66,7 @@ def test_a_failed_seed_must_pass_as_a_seed_and_as_its_saved_scenario(tmp_path, m
     program.write_text(f"#!/bin/sh\n{check}\n")
     program.chmod(0o755)
     scenarios = {"7": ["9 lose-broker 3"]}
-    assert runpy.run_path(str(ROOT / "tests/sim/run"))["still_failing"](program, scenarios) == failing
+    assert runpy.run_path(str(ROOT / "tests/sim/run"))["still_failing"](program, scenarios).keys() == set(failing)
 
 
 @pytest.mark.parametrize(("built", "is_accepted"), [("1.2.0", True), ("1.2.0-dev", False), ("1.1.0", False)])

@@ -22,8 +22,7 @@ def test_a_table_names_only_what_differs_from_the_origin_of_its_page():
     saved = results.load("bench-write") | {"command": "run"}
     usual = results.origin_of(saved)
     assert results.markdown(saved, usual=usual).startswith("`run`:\n")
-    del saved["digest"]
-    assert results.markdown(saved, usual=usual).startswith("`run`, sources not recorded:\n")
+    assert results.markdown(saved | {"commit": "other"}, usual=usual).startswith("`run`, commit other:\n")
 
 
 def test_the_reference_keeps_the_note_on_an_unsteady_kafka():

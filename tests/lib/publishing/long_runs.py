@@ -28,7 +28,7 @@ def merged(table: Table) -> View:
 
 
 def release(table: Table) -> View:
-    return merged([["parts (minutes)", "outcome", "sources", "commit"],
+    return merged([["checks (minutes)", "outcome", *table[0][3:]],
                    *([f"{part} ({minutes})", outcome, *origin] for part, outcome, minutes, *origin in table[1:])])
 
 
@@ -60,7 +60,7 @@ def fuzz(table: Table) -> View:
         return table, []
     minutes = min(float(row[2]) for row in fast)
     return ([head, *(row for row in rows if row not in fast)],
-            [f"The other {len(fast)} targets had at least {SLOW_FUZZ_EXECUTIONS:,} executions "
+            [f"The other {len(fast)} targets had at least {SLOW_FUZZ_EXECUTIONS:,} {head[1]} "
              f"and {minutes} CPU minutes each."])
 
 

@@ -77,7 +77,7 @@ def flaws(shown: dict[str, Result]) -> list[str]:
     found += [f"{name} names no exact commit" for name, saved in shown.items()
               if saved["commit"].endswith(("-dirty", "unknown"))]
     if len({(saved["commit"], str(saved["machine"])) for saved in shown.values()}) > 1:
-        found.append("the summary mixes commits or machines: run tests/release --redo bench-summary")
+        found.append("the summary mixes commits or machines: run tests/bench/publish summary")
     return found
 
 
