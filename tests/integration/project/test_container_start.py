@@ -99,6 +99,41 @@ def test_a_container_with_a_part_of_a_node_fails_and_names_it(image, variables, 
     assert "FLOTILLA_DEV_OPTIONS='--set KEY=VALUE'" in err
 
 
+APPLICATION = {"KAFKA_SECURITY_PROTOCOL": "PLAINTEXT", "KAFKA_TOPIC_USERS": "users", "KAFKA_SASL_USERNAME": "",
+               "KAFKA_COMPRESSION_TYPE": "lz4", "KAFKA_CFG_LISTENERS": "PLAINTEXT://:9092",
+               "KAFKA_SSL_CA": "first line\nKAFKA_SSL_KEY=second line", "KAFKA_SSL.ENABLED": "false"}
+
+
+@pytest.mark.parametrize("wish", [{"FLOTILLA_DEV_INIT": "true"}, {"FLOTILLA_DEV_OPTIONS": ""}, {"FLOTILLA_DEV_ON": "1"}])
+def test_a_variable_for_dev_outranks_those_of_an_application(image, wish):
+    status, out, err = image.run(APPLICATION | wish)
+    assert status == 0, err
+    assert out.startswith("flotilla dev --bind 0.0.0.0 ")
+
+
+@pytest.mark.parametrize(("variables", "file", "sign"), [
+    ({"FLOTILLA_NODE_ID": "1"}, None, "FLOTILLA_NODE_ID is set"),
+    ({"FLOTILLA_CONTROLERS": "a:9190"}, None, "FLOTILLA_CONTROLERS is set"),
+    ({"FLOTILLA_TLS__CERTIFICATE": "/a.pem"}, None, "FLOTILLA_TLS__CERTIFICATE is set"),
+    ({}, "etc/flotilla/broker.yaml", "etc/flotilla differs"),
+    ({}, "var/lib/flotilla/identity", "the volume contains identity"),
+])
+def test_a_variable_for_dev_outranks_no_other_sign_of_a_node(image, variables, file, sign):
+    if file:
+        image.add(file, "# changed\n")
+    status, out, err = image.run(APPLICATION | {"FLOTILLA_DEV_INIT": "true"} | variables)
+    assert (status, out) == (2, "")
+    assert sign in err.splitlines()[0]
+    assert "because KAFKA_" not in err
+
+
+def test_a_container_with_only_an_applications_variables_is_told_what_to_set(image):
+    status, _, err = image.run(APPLICATION | {"NOTE": "text\nFLOTILLA_DEV_INIT=true",
+                                              "FLOTILLA_DEV_SERVICE_HOST": "10.0.0.1"})
+    assert status == 2
+    assert "set FLOTILLA_DEV_INIT=true" in err
+
+
 def test_a_new_node_starts_beside_the_data_of_dev(start_cluster):
     cluster = start_cluster()
     cluster.down(wipe=False)
@@ -127,6 +162,28 @@ def test_a_changed_script_from_windows_runs_again(image):
             assert "is ready" in dev.stdout.readline()
             dev.terminate()
     assert (image.root / "runs").read_text() == "first\nit's $x\nsecond\nit's $x\n"
+
+
+@pytest.mark.parametrize("end", ["\r", "\r\n", "\r\r\n"])
+def test_init_commands_run_with_any_line_ending(image, end):
+    (image.bin / "flotilla").unlink()
+    (image.bin / "flotilla").symlink_to(build_bin() / "flotilla")
+    lines = "#!/bin/bash\necho {} \\\n ran >> runs\n".replace("\n", end)
+    (image.root / "etc/flotilla-init.sh").write_bytes(lines.format("file").encode())
+    with image.start({"FLOTILLA_DEV_OPTIONS": "--bind 127.0.0.1 --port 0",
+                      "FLOTILLA_DEV_INIT": lines.format("variable")}) as dev:
+        assert "is ready" in dev.stdout.readline()
+        dev.terminate()
+    assert (image.root / "runs").read_text() == "file ran\nvariable ran\n"
+
+
+def test_an_init_script_that_cannot_be_examined_is_not_taken_for_a_missing_one(image):
+    """SELinux lets a container list the name of a file that lacks its label, and nothing else."""
+    (image.root / "etc/flotilla-init.sh").symlink_to("missing")
+    status, out, err = image.run({})
+    assert (status, out) == (2, "")
+    assert "chmod a+r" in err
+    assert ":ro,z" in err
 
 
 def test_a_missing_volume_is_no_evidence_of_an_empty_one(image):
