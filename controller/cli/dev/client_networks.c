@@ -50,7 +50,7 @@ void client_networks_describe(uint16_t port, const char *published, char out[CON
     char subnet[CONFIG_TEXT_SIZE], others[CONFIG_TEXT_SIZE];
     struct ifaddrs *all = NULL;
     snprintf(others, sizeof others, "::/0=%.64s", published);
-    char *end = out + sprintf(out, "127.0.0.0/8=127.0.0.1:%u,::1=[::1]:%u,", port, port);
+    char *end = stpcpy(out, "");
     if (getifaddrs(&all) != 0) all = NULL;
     for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
         if (i->ifa_addr == NULL || i->ifa_addr->sa_family != AF_INET || i->ifa_netmask == NULL ||

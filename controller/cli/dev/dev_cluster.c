@@ -18,6 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -49,7 +50,7 @@ struct dev_cluster {
     struct config_address bind, web; /* only their hosts are used */
     uint16_t ports[PORTS];
     /* Bound but not listening: the servers can bind the ports, and the kernel gives them to no one else. */
-    int reservations[PORTS];
+    int reservations[PORTS + 2]; /* see listen_on_published_port */
     size_t reservations_n;
     struct dev_addresses addresses;
     char advertised[DEV_ADDRESS_SIZE];
@@ -259,6 +260,38 @@ static void find_links(struct dev_cluster *d)
              host_port_text(d->web.host, d->ports[PORT_BROKER_HTTP], address));
 }
 
+static bool is_own_port(const struct dev_cluster *d, uint16_t port)
+{
+    for (enum port_use i = 0; i < PORTS; i++)
+        if (d->ports[i] == port) return true;
+    return is_in_broker_settings(d->opts, port);
+}
+
+/* A client on loopback is either behind a tunnel or on this machine, and both are told the published
+ * address. A second listener makes that address work here too, unless a forwarder already has it. */
+static void listen_on_published_port(struct dev_cluster *d, struct config_address published)
+{
+    static const char kafka[] = "listeners.kafka.";
+    char address[LIMIT_ADDRESS];
+    uint16_t free_port = 0;
+    int fd = published.port == d->ports[PORT_CONTROL] ? reserve_port(LOOPBACK, &free_port) : -1;
+    if (fd >= 0) {
+        d->reservations[d->reservations_n++] = fd;
+        d->ports[PORT_CONTROL] = free_port;
+    }
+    const char *ip = strcasecmp(published.host, "localhost") == 0 ? LOOPBACK : published.host;
+    if (is_own_port(d, published.port) || (fd = reserve_port(ip, &published.port)) < 0) return;
+    d->reservations[d->reservations_n++] = fd;
+    /* It must require the same login. */
+    for (size_t i = 0; i < d->opts->broker_settings_n; i++)
+        if (strncmp(d->opts->broker_settings[i], kafka, strlen(kafka)) == 0)
+            server_set(&d->broker, "listeners.published.%s",
+                       d->opts->broker_settings[i] + strlen(kafka));
+    server_set(&d->broker, "listeners.published.bind=%s",
+               host_port_text(ip, published.port, address));
+    server_set(&d->broker, "listeners.published.advertised=%s", d->advertised);
+}
+
 /* The address for clients may work only from outside: it is a port that a container publishes, or a
  * Service that waits for this cluster to be ready. The broker then registers the address that works
  * on this machine, and tells each client its own. Not with TLS, where the certificate has to name
@@ -281,6 +314,7 @@ static void advertise(struct dev_cluster *d)
         if (is_local) client_networks_describe(d->ports[PORT_KAFKA], d->advertised, networks);
         server_set(b, "listeners.kafka.advertised=" LOOPBACK ":%u", d->ports[PORT_KAFKA]);
         server_set(b, "listeners.kafka.advertised_for=%s", networks);
+        if (is_local) listen_on_published_port(d, published);
     } else if (is_local && config_address_is_loopback(&d->bind) &&
                published.port != d->ports[PORT_KAFKA]) {
         server_set(b, "listeners.kafka.advertised=%s", bound_address(d, PORT_KAFKA, address));

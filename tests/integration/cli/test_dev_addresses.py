@@ -44,7 +44,7 @@ print(json.dumps(told))
 
 @pytest.mark.parametrize(("words", "inside", "neighbour", "others"), [
     ([], "127.0.0.1:9092", f"{OWN}:9092", "127.0.0.1:9092"),
-    (["--advertise", "localhost:19092"], "127.0.0.1:9092", f"{OWN}:9092", "localhost:19092"),
+    (["--advertise", "localhost:19092"], "localhost:19092", f"{OWN}:9092", "localhost:19092"),
     (["--advertise", "kafka.example:443"], *["kafka.example:443"] * 3),
     (["--set", "listeners.kafka.advertised=localhost:19092"], *["localhost:19092"] * 3),
 ])
@@ -61,10 +61,50 @@ def test_each_client_is_told_an_address_that_it_can_reach(tmp_path, words, insid
     assert json.loads(told) == expected
 
 
-def test_the_init_command_writes_although_the_advertised_name_does_not_work_yet(tmp_path):
+def loopback_namespace():
     namespace = ["unshare", "--map-root-user", "--net", "sh", "-ec", 'ip link set lo up; exec "$@"', "sh"]
     if subprocess.run([*namespace, "true"], check=False).returncode != 0:
         pytest.skip("network namespaces are not available")
+    return namespace
+
+
+# 9093 is also the default port of the broker's control listener.
+@pytest.mark.parametrize("advertised", ["localhost:19092", "127.0.0.1:9093", "127.0.0.2:19092", "[::1]:19092"])
+def test_a_client_inside_works_with_the_address_of_the_published_port(tmp_path, advertised):
+    init = ("flotilla topic create orders; echo seed | kcat -b 127.0.0.1:9092 -P -t orders -X message.timeout.ms=60000;"
+            "kcat -b 127.0.0.1:9092 -L > told; kcat -b 127.0.0.1:9092 -G billing -o beginning -c 1 -q orders > read")
+    with dev_process([*loopback_namespace(), *FLOTILLA], "--dir", "data", "--bind", "0.0.0.0",
+                     "--advertise", advertised, "--init", init, cwd=tmp_path) as dev:
+        read_addresses(dev)
+    assert advertised.replace("[::1]", "::1") in (tmp_path / "told").read_text().replace("[::1]", "::1")
+    assert (tmp_path / "read").read_text() == "seed\n"
+
+
+def test_the_advertised_port_inside_requires_the_same_login(tmp_path):
+    settings = [word for setting in ("authentication=SCRAM-SHA-512", "insecure=true")
+                for word in ("--set", f"listeners.kafka.{setting}")]
+    ask = ("from wire import Connection\n"
+           "with Connection('127.0.0.1:19092', 120) as c:\n"
+           "    print(c.ask('SaslHandshake', 1, mechanism='SCRAM-SHA-512')['error_code'])")
+    with dev_process([*loopback_namespace(), *FLOTILLA], "--dir", tmp_path, "--bind", "0.0.0.0",
+                     "--advertise", "localhost:19092", *settings) as dev:
+        read_addresses(dev)
+        enter = ["nsenter", "--target", str(dev.pid), "--user", "--net", "--preserve-credentials"]
+        assert subprocess.check_output([*enter, sys.executable, "-B", "-c", ask], cwd=ROOT / "tests/lib") == b"0\n"
+
+
+def test_a_client_of_a_forwarder_on_the_same_machine_is_told_the_forwarders_port(tmp_path):
+    hold = ("import os, socket, sys; forwarder = socket.create_server(('127.0.0.1', 19092));"
+            "forwarder.set_inheritable(True); os.execv(sys.argv[1], sys.argv[1:])")
+    with dev_process([*loopback_namespace(), sys.executable, "-c", hold, *FLOTILLA], "--dir", "data",
+                     "--bind", "0.0.0.0", "--advertise", "localhost:19092",
+                     "--init", "kcat -b 127.0.0.1:9092 -L -m 120 > told", cwd=tmp_path) as dev:
+        read_addresses(dev)
+    assert "broker 1 at localhost:19092" in (tmp_path / "told").read_text()
+
+
+def test_the_init_command_writes_although_the_advertised_name_does_not_work_yet(tmp_path):
+    namespace = loopback_namespace()
     init = "flotilla topic create orders; echo seed | flotilla produce orders; flotilla consume orders > read"
     with dev_process([*namespace, *FLOTILLA], "--dir", "data", "--bind", "0.0.0.0", "--advertise", f"{FAR}:9092",
                      "--init", init, cwd=tmp_path) as dev:
