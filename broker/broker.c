@@ -88,10 +88,11 @@ static void on_state(void *owner, struct partition *p)
     if (b->agent != NULL) agent_on_state(b->agent, p);
 }
 
+/* A stopping broker has closed its session itself, and its heartbeat would only delay a restore. */
 static bool lacks_controllers(void *owner)
 {
     const struct broker *b = owner;
-    return b->agent != NULL && !agent_hears_controllers(b->agent);
+    return b->agent != NULL && b->on_stopped == NULL && !agent_hears_controllers(b->agent);
 }
 
 static void update_bucket_role(struct broker *b)

@@ -4,6 +4,9 @@ enum {
     READ_EVERY_MS = 500,
     RETRY_MS = 10000,
     SLACK_MS = 3000, /* for a slow write, or an election among the owner's controllers */
+    /* A store can apply a stopped owner's last writes seconds late. A change this early in a watch
+     * therefore only restarts the wait for silence; a running owner writes again. */
+    LATE_WRITE_MS = 5000,
 };
 
 static void read_heartbeat(struct owner_watch *w);
@@ -19,7 +22,7 @@ static void compare(struct owner_watch *w, const struct owner_heartbeat *beat)
     if (beat->nonce != w->seen.nonce || w->seen.owner_number == 0) {
         w->seen = *beat;
         w->seen_ms = env_now_ms(w->env);
-        if (w->has_read) w->state = OWNER_ALIVE;
+        if (w->has_read && w->asked_ms >= w->started_ms + LATE_WRITE_MS) w->state = OWNER_ALIVE;
     } else if (w->asked_ms >= w->seen_ms + silence_ms) {
         w->state = OWNER_SILENT;
     }
@@ -53,6 +56,7 @@ void owner_watch_start(struct owner_watch *w)
     owner_watch_stop(w);
     w->state = OWNER_WATCHING;
     w->has_read = false;
+    w->started_ms = env_now_ms(w->env);
     err_set(&w->detail, "reading the heartbeat of the bucket's owner");
     read_heartbeat(w);
 }

@@ -25,9 +25,10 @@ struct owner_watch {
     struct err detail; /* of WATCHING and UNREADABLE */
     struct owner_heartbeat seen;
     /* private */
-    uint64_t seen_ms;  /* since when the heartbeat has had that content */
-    uint64_t asked_ms; /* when the running request began */
-    bool has_read;     /* in this watch */
+    uint64_t seen_ms;    /* since when the heartbeat has had that content */
+    uint64_t asked_ms;   /* when the running request began */
+    uint64_t started_ms; /* of this watch */
+    bool has_read;       /* in this watch */
     struct bucket_request request;
     struct env_timer timer;
 };
