@@ -1,11 +1,16 @@
 /* 1. A flush appends the new frames. It does not sync them, because other nodes have copies.
  * 2. If the file is corrupt, or half of it has expired, a flush replaces it instead.
- * 3. Closing flushes once more, and removes the empty file `history.open`. Unlike a last entry, that
+ * 3. Closing flushes once more, and removes the file `history.open`. Unlike a last entry, that
  *    works on a full disk, so a clean stop is not taken for a crash.
+ *
+ * `history.open` holds the number of bytes that are synced, or nothing for 0. A power loss can tear
+ * any sector after them, so only damage among them is reported as corruption.
  *
  * After a failure the entries stay in memory, and a flush replaces the file RETRY_MS later. */
 #include "common/history/history_file.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
@@ -14,6 +19,7 @@
 
 enum {
     RETRY_MS = 30000,
+    MARKER_BYTES = 20,
     SLACK_BYTES = 256 << 10,
     FILE_BYTES_MAX = 3 * HISTORY_SAMPLE_BYTES_MAX,
     FREE_BYTES_MIN = 4 << 20, /* the last free space is for Raft's votes (identity/reserve.h) */
@@ -52,6 +58,29 @@ static enum status write_to(struct history_file *f, const char *path, uint64_t p
     return s;
 }
 
+/* A failure can only change the words with which a later start reports unreadable entries. */
+static void note_all_synced(struct history_file *f)
+{
+    struct env_file *marker;
+    char text[MARKER_BYTES + 1];
+    snprintf(text, sizeof text, "%0*" PRIu64, MARKER_BYTES, f->size_bytes);
+    if (env_file_open(f->env, f->marker, ENV_OPEN_WRITE, &marker) != STATUS_OK) return;
+    if (env_file_write(marker, text, MARKER_BYTES, 0) == STATUS_OK) (void)env_file_datasync(marker);
+    env_file_close(marker);
+}
+
+static size_t synced_bytes(struct history_file *f)
+{
+    struct buf *content;
+    char text[MARKER_BYTES + 1] = "";
+    if (!f->was_left_open) return f->size_bytes;
+    if (durable_read(f->env, f->marker, MARKER_BYTES, &content) != STATUS_OK) return 0;
+    bool is_text = slice_to_text(buf_slice(content), text, sizeof text);
+    buf_unref(content);
+    uint64_t n = is_text ? strtoull(text, NULL, 10) : 0;
+    return n < f->size_bytes ? n : f->size_bytes;
+}
+
 static enum status replace(struct history_file *f)
 {
     char temporary[STORAGE_PATH_SIZE];
@@ -60,6 +89,7 @@ static enum status replace(struct history_file *f)
     if (s == STATUS_OK) s = write_to(f, temporary, 0);
     if (s == STATUS_OK) s = env_path_rename(f->env, temporary, f->path);
     if (s != STATUS_OK) (void)env_path_unlink(f->env, temporary);
+    if (s == STATUS_OK && !f->is_last) note_all_synced(f);
     return s;
 }
 
@@ -116,15 +146,23 @@ void history_file_flush(struct history_file *f)
 static void load(struct history_file *f)
 {
     struct buf *content;
+    size_t skipped_bytes = 0;
     enum status s = durable_read(f->env, f->path, FILE_BYTES_MAX, &content);
     if (s == STATUS_OK) {
         f->size_bytes = content->size_bytes;
-        if (history_set_add_frames(f->set, buf_slice(content)) > 0) s = STATUS_CORRUPT;
+        skipped_bytes = history_set_add_frames(f->set, buf_slice(content));
+        if (skipped_bytes > 0 &&
+            history_set_add_frames(f->set, slice_of(content->bytes, synced_bytes(f))) > 0)
+            s = STATUS_CORRUPT;
         buf_unref(content);
     }
     f->cursor = history_set_end(f->set);
-    f->must_replace = s != STATUS_OK && s != STATUS_NOT_FOUND;
-    if (f->must_replace)
+    f->must_replace = skipped_bytes > 0 || (s != STATUS_OK && s != STATUS_NOT_FOUND);
+    if (f->must_replace && s == STATUS_OK)
+        TRACE_INFO(f->env->trace,
+                   "dropped history entries that were not synced before a crash file=%s bytes=%zu",
+                   f->path, skipped_bytes);
+    else if (f->must_replace)
         TRACE_INFO(f->env->trace, "skipped unreadable history entries file=%s reason=\"%s\"",
                    f->path, env_failure_reason(f->env, s));
 }
@@ -138,7 +176,6 @@ struct history_file *history_file_open(struct env *env, const char *directory,
     path_copy(f->directory, directory);
     path_join(f->path, directory, "history");
     path_append(f->marker, f->path, ".open");
-    load(f);
     struct env_file *marker;
     enum status s =
         env_file_open(env, f->marker, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_PRIVATE, &marker);
@@ -147,6 +184,8 @@ struct history_file *history_file_open(struct env *env, const char *directory,
         env_file_close(marker);
         (void)env_path_sync_folder(env, directory);
     }
+    load(f);
+    if (!f->was_left_open && f->size_bytes > 0) note_all_synced(f);
     return f;
 }
 
