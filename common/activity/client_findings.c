@@ -1,6 +1,33 @@
 #include "common/activity/client_findings.h"
 
 #include "common/base/trace.h"
+#include "common/config/name_mistake.h"
+#include "common/config/topic.h"
+
+/* Covers the rules of controller/cli/views/dead_rule.c. */
+static bool looks_like_typo(const char *option, const char *name)
+{
+    struct err ignored;
+    struct slice text = slice_of_text(name);
+    if (strcmp(option, "--topic") == 0) return !topic_name_is_valid(text);
+    if (strcmp(name, "<default>") == 0) return true;
+    if (strcmp(option, "--for-user") != 0)
+        return strpbrk(name, ",*") != NULL || name_has_stray_characters(text, &ignored);
+    if (strncmp(name, "User:", 5) == 0 || strncmp(name, "Admin:", 6) == 0)
+        text = slice_of_text(strchr(name, ':') + 1);
+    return name_mistake_of_user(text, &ignored) != NAME_PLAUSIBLE;
+}
+
+void finding_remedy_for_client(struct problems *ps, struct remedy_command *command)
+{
+    const char **option = command->options;
+    bool needs_force = strcmp(command->name, "acl add") == 0 &&
+                       looks_like_typo("--for-user", command->operands[0]);
+    for (; *option != NULL; option++)
+        needs_force |= option > command->options && looks_like_typo(option[-1], *option);
+    if (needs_force) *option = "--force";
+    remedy_run(ps, command);
+}
 
 const char *finding_byte_rate(struct problems *ps, double bytes_per_second)
 {

@@ -13,6 +13,10 @@ void refusals_add_findings(const struct refusals *all, uint64_t now_ms, struct p
 /* Adds one refusal, ongoing or not, for a user who may describe its resource. */
 void refusal_explain(const struct refusals *all, const struct refusal *r, struct problems *ps);
 
+/* Adds `acl add` or `quota set` for names that a client has really used. It appends --force if the
+ * command would take one of them for a typo. */
+void finding_remedy_for_client(struct problems *ps, struct remedy_command *command);
+
 /* "1.5 MiB/s", in the arena. */
 const char *finding_byte_rate(struct problems *ps, double bytes_per_second);
 /* "User:alice at 10.0.0.7 (client id billing, librdkafka 2.3.0)", in the arena. */

@@ -57,7 +57,7 @@ static void suggest_quota(struct problems *ps, const struct flood *f)
     } else {
         return; /* the quota would also limit the user's other clients */
     }
-    remedy_run(ps, &command);
+    finding_remedy_for_client(ps, &command);
 }
 
 static void add_flood(const struct search *s, struct flood f)

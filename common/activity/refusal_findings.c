@@ -40,12 +40,11 @@ static void suggest_acl(struct problems *ps, const struct refusal *r, const char
                         enum acl_operation operation)
 {
     enum acl_resource_type type = r->denial.action.resource_type;
-    remedy_run(ps,
-               &(struct remedy_command){
-                   description, "acl add", .operands = { copy(ps, principal_text(&r->principal)) },
-                   .options = { "--operation", acl_operation_name(operation),
-                                RESOURCES[type].option,
-                                type != ACL_RESOURCE_CLUSTER ? copy(ps, r->name) : NULL } });
+    finding_remedy_for_client(
+        ps, &(struct remedy_command){
+                description, "acl add", .operands = { copy(ps, principal_text(&r->principal)) },
+                .options = { "--operation", acl_operation_name(operation), RESOURCES[type].option,
+                             type != ACL_RESOURCE_CLUSTER ? copy(ps, r->name) : NULL } });
 }
 
 /* Producers and consumers first fail on Describe, which alone would not get them any further. */
@@ -151,7 +150,7 @@ static void suggest_raise(struct problems *ps, const struct refusal *r)
         *option++ = r->is_exact ? "--client-id" : "--default-client-id";
         *option = r->is_exact ? copy(ps, r->client_id) : NULL;
     }
-    remedy_run(ps, &command);
+    finding_remedy_for_client(ps, &command);
 }
 
 static void explain_throttle(const struct refusal *r, struct problems *ps)

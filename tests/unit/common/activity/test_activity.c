@@ -188,6 +188,27 @@ TEST(a_denial_is_a_finding_once_it_lasts_and_until_it_is_allowed)
     acl_set_free(acls);
 }
 
+TEST(a_remedy_forces_a_real_name_that_the_command_would_take_for_a_typo)
+{
+    struct authorizer_client c = { &f.alice, .ip = &f.ip };
+    struct quota_usage usage = { .kind = QUOTA_REQUEST_PERCENTAGE,
+                                 .user = slice_of_text("alice"),
+                                 .rate = 25e4 };
+    deny(15, ACL_RESOURCE_GROUP, slice_of_text("a b"));
+    assert_null(strstr(findings(), "--force"));
+    deny(15, ACL_RESOURCE_GROUP, slice_of_text("a,b"));
+    assert_found("--group a,b --force");
+    deny(15, ACL_RESOURCE_GROUP, slice_of_text("jobs-*"));
+    assert_found("--group jobs-* --force");
+    deny(15, ACL_RESOURCE_GROUP, slice_of_text("'jobs'"));
+    assert_found("--group 'jobs' --force");
+    assert_true(principal_init(&f.alice, PRINCIPAL_USER, slice_of_text("a;b")));
+    deny(15, ACL_RESOURCE_GROUP, slice_of_text("jobs"));
+    assert_found("--group jobs --force");
+    FOR_SECONDS(i, 120) refusals_add_throttle(&f.refusals, &c, &usage, 500, f.now_ms);
+    assert_found("--for-user a;b --force");
+}
+
 TEST(no_remedy_grants_another_resource_than_the_requested_one)
 {
     char long_name[2 * ACL_NAME_BYTES_MAX];
