@@ -11,13 +11,13 @@ FROM debian:trixie-slim AS build
 WORKDIR /src
 # The packages first: they change seldom.
 COPY tests/lib/deps tests/lib/deps
-RUN tests/lib/deps
+RUN bash tests/lib/deps
 COPY . .
 ARG COMMIT
 RUN cmake --preset release -B /build -DFLOTILLA_COMMIT="$COMMIT" \
  && cmake --build /build -j "$(nproc)" --target programs
 RUN DESTDIR=/out cmake --install /build --prefix /usr/local --strip \
- && tests/lib/deps --runtime /out/usr/local/bin/* > /out/packages
+ && bash tests/lib/deps --runtime /out/usr/local/bin/* > /out/packages
 
 # The tests are this stage's command and not a RUN step, because the classic builder runs every stage
 # before the last one.
@@ -37,8 +37,11 @@ COPY --from=build /out/usr/local/bin/ /usr/local/bin/
 COPY configs/container-broker.yaml /etc/flotilla/broker.yaml
 COPY configs/container-controller.yaml /etc/flotilla/controller.yaml
 COPY configs/container/ /usr/local/bin/
-# flotilla-start compares /etc/flotilla with this copy.
-RUN install -D -m 644 -t /usr/share/flotilla/etc /etc/flotilla/*
+# COPY keeps the modes of the checkout, which depend on its umask and file system.
+# flotilla-start compares /etc/flotilla with the copy in /usr/share.
+RUN chmod 755 /usr/local/bin /usr/local/bin/flotilla-start /usr/local/bin/flotilla-ready /etc/flotilla \
+ && chmod 644 /etc/flotilla/* \
+ && install -D -m 644 -t /usr/share/flotilla/etc /etc/flotilla/*
 USER flotilla
 WORKDIR /var/lib/flotilla
 VOLUME /var/lib/flotilla

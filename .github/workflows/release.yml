@@ -42,12 +42,15 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - name: Build the packages
+      - name: Build the Debian package
         run: |
           tests/lib/deps --packages
           cmake --preset release -DFLOTILLA_TESTS=OFF
           cmake --build --preset release
-          cpack --preset release
+          cpack --preset release -G DEB
+      - name: Build the tarball, which must run on glibc 2.34
+        if: matrix.debian == 'bookworm'
+        run: configs/package/build-tarball
       - uses: actions/upload-artifact@v4
         with:
           name: packages-${{ matrix.debian }}

@@ -105,6 +105,40 @@ def test_the_testcontainers_fixture_works():
                    env={**os.environ, "TESTCONTAINERS_RYUK_DISABLED": "true"}, check=True, timeout=300)
 
 
+def test_the_java_container_class_works(tmp_path):
+    shutil.copytree(ROOT / "examples/testing/java", tmp_path / "java")
+    # The startup checks would pull an image too.
+    without_pulls = {"TESTCONTAINERS_RYUK_DISABLED": "true", "TESTCONTAINERS_CHECKS_DISABLE": "true"}
+    subprocess.run(["mvn", "--batch-mode", "--quiet", "test"], cwd=tmp_path / "java",
+                   env=os.environ | without_pulls, check=True, timeout=900)
+    assert "Tests run: 1, Failures: 0, Errors: 0, Skipped: 0" in (
+        tmp_path / "java/target/surefire-reports/OrdersTest.txt").read_text()
+
+
+def test_a_jobs_kafka_variables_do_not_stop_the_service(network):
+    run("docker", "run", "-d", "--name", NAME, "--network", network, "--env=KAFKA_SECURITY_PROTOCOL=PLAINTEXT",
+        "--env=FLOTILLA_DEV_INIT=true", "--health-cmd=flotilla-ready", "--health-interval=1s", "flotilla")
+    wait_healthy(NAME)
+
+
+def test_the_last_stage_works_with_the_modes_of_any_checkout(tmp_path):
+    """The programs come from the image `flotilla`, so nothing is compiled."""
+    last_stage = "FROM" + (ROOT / "Dockerfile").read_text().rpartition("\nFROM")[2]
+    (tmp_path / "Dockerfile").write_text(
+        "FROM flotilla AS build\nUSER root\n"
+        "RUN mkdir -p /out/usr/local && cp -r /usr/local/bin /out/usr/local && touch /out/packages\n" + last_stage)
+    shutil.copytree(ROOT / "configs", tmp_path / "configs")
+    for path in (tmp_path / "configs").rglob("*"):
+        path.chmod(0o700 if path.is_dir() else 0o600)
+    run("docker", "build", "-q", "-t", NAME, str(tmp_path))
+    try:
+        check = "diff -r /etc/flotilla /usr/share/flotilla/etc && sh -n /usr/local/bin/flotilla-start && flotilla-ready"
+        assert "is starting" in run("docker", "run", "--rm", "--network", "none", NAME, "sh", "-c",
+                                    f"test -x /usr/local/bin/flotilla-start && {check}; true")
+    finally:
+        run("docker", "rmi", NAME)
+
+
 def test_a_brokers_volume_without_its_configuration_does_not_become_an_open_cluster(network):
     settings = [f"--env=FLOTILLA_LISTENERS__{name}__ADVERTISED={NAME}:{port}"
                 for name, port in (("INTERNAL", 9092), ("CONTROL", 9093), ("EXTERNAL", 19092))]
