@@ -1,4 +1,4 @@
-"""The build works in checkouts that differ from the maintainers', and the shipped recipes have what other systems need."""
+"""The build works in other people's checkouts, and the shipped recipes have what their systems need."""
 
 import re
 import shutil

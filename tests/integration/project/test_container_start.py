@@ -104,7 +104,8 @@ APPLICATION = {"KAFKA_SECURITY_PROTOCOL": "PLAINTEXT", "KAFKA_TOPIC_USERS": "use
                "KAFKA_SSL_CA": "first line\nKAFKA_SSL_KEY=second line", "KAFKA_SSL.ENABLED": "false"}
 
 
-@pytest.mark.parametrize("wish", [{"FLOTILLA_DEV_INIT": "true"}, {"FLOTILLA_DEV_OPTIONS": ""}, {"FLOTILLA_DEV_ON": "1"}])
+@pytest.mark.parametrize("wish", [{"FLOTILLA_DEV_INIT": "true"}, {"FLOTILLA_DEV_OPTIONS": ""},
+                                  {"FLOTILLA_DEV_ON": "1"}])
 def test_a_variable_for_dev_outranks_those_of_an_application(image, wish):
     status, out, err = image.run(APPLICATION | wish)
     assert status == 0, err
