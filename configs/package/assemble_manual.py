@@ -27,6 +27,7 @@ INSTALLED = (
     "configs/proxy/*",
 )
 NOT_INSTALLED = ("examples/quickstart", "__pycache__/*", "*-test.yaml")  # these need a source tree
+MAVEN_OUTPUT = Path("examples/testing/java/target")
 LINK = re.compile(r"\[(?P<text>[^][]*)\]\((?!https?://)(?P<path>[^)#\s]+)(?P<anchor>#[^)]*)?\)")
 
 
@@ -48,7 +49,7 @@ def relink(page: Path, text: str, targets: set[Path]) -> str:
 def main() -> None:
     source, destination = map(Path, sys.argv[1:])
     found = {path.relative_to(source) for pattern in INSTALLED for path in source.glob(pattern) if path.is_file()}
-    names = {name for name in found if not any(map(name.match, NOT_INSTALLED))}
+    names = {name for name in found if not any(map(name.match, NOT_INSTALLED)) and MAVEN_OUTPUT not in name.parents}
     targets = names.union(*(name.parents for name in names))
     shutil.rmtree(destination, ignore_errors=True)
     os.umask(0o022)
