@@ -107,8 +107,9 @@ def test_the_testcontainers_fixture_works():
 
 def test_the_java_container_class_works(tmp_path):
     shutil.copytree(ROOT / "examples/testing/java", tmp_path / "java")
-    # The startup checks would pull an image too.
-    without_pulls = {"TESTCONTAINERS_RYUK_DISABLED": "true", "TESTCONTAINERS_CHECKS_DISABLE": "true"}
+    # The startup checks would pull an image too, and so would the search for the host from inside a container.
+    without_pulls = {"TESTCONTAINERS_RYUK_DISABLED": "true", "TESTCONTAINERS_CHECKS_DISABLE": "true",
+                     "TESTCONTAINERS_HOST_OVERRIDE": "127.0.0.1"}
     subprocess.run(["mvn", "--batch-mode", "--quiet", "test"], cwd=tmp_path / "java",
                    env=os.environ | without_pulls, check=True, timeout=900)
     assert "Tests run: 1, Failures: 0, Errors: 0, Skipped: 0" in (
