@@ -215,9 +215,10 @@ void classic_answer_leave(struct classic_group *g, struct classic_leave *l)
 struct classic_join *classic_take_join(struct classic_group *g, struct classic_member *m)
 {
     struct classic_join *j = m->join;
-    if (j == NULL) return NULL;
+    ASSERT(m->has_joined ? g->joined_n > 0 : j == NULL);
+    g->joined_n -= m->has_joined;
+    m->has_joined = false;
     m->join = NULL;
-    g->joined_n--;
     return j;
 }
 
@@ -291,13 +292,17 @@ static uint32_t rebalance_timeout_ms(const struct classic_group *g)
     return (uint32_t)longest;
 }
 
-/* Who leads must have come; somebody has. */
+/* The leader must have joined, and should be connected, because the whole group waits for it. */
 static void elect_leader(struct classic_group *g)
 {
-    struct list *node = g->members.next;
     if (g->leader->join != NULL) return;
-    while (member_at(node)->join == NULL) node = node->next;
-    g->leader = member_at(node);
+    LIST_FOR_EACH(node, &g->members)
+    {
+        struct classic_member *m = member_at(node);
+        if (m->join != NULL || (m->has_joined && !g->leader->has_joined)) g->leader = m;
+        if (m->join != NULL) return;
+    }
+    ASSERT(g->leader->has_joined);
 }
 
 static void generation_begin(struct classic_group *g, uint64_t now_ms)
@@ -311,10 +316,10 @@ static void generation_begin(struct classic_group *g, uint64_t now_ms)
     LIST_FOR_EACH(node, &g->members)
     {
         struct classic_member *m = member_at(node);
-        struct classic_join *j = classic_take_join(g, m);
         m->has_synced = false;
-        if (j == NULL) continue; /* static, and away: its session runs */
-        classic_answer_join(g, j, m);
+        if (!m->has_joined) continue; /* static, and away: its session runs */
+        struct classic_join *j = classic_take_join(g, m);
+        if (j != NULL) classic_answer_join(g, j, m);
         m->knows_its_id = true;
         classic_expect(g, m, now_ms);
     }
@@ -331,7 +336,7 @@ static void join_complete(struct classic_group *g, uint64_t now_ms)
     LIST_FOR_EACH_SAFE(node, &g->members)
     {
         struct classic_member *m = member_at(node);
-        if (m->join == NULL && slice_is_null(m->is.instance_id)) classic_remove(g, m);
+        if (!m->has_joined && slice_is_null(m->is.instance_id)) classic_remove(g, m);
     }
     if (g->joined_n == 0 && g->by_id != NULL) { /* static ones: until they come, or fall silent */
         classic_arm(g, &g->join_end, now_ms + rebalance_timeout_ms(g), on_join_end);

@@ -53,7 +53,7 @@ static bool has_room(const struct classic_group *g, const struct join_group_requ
     switch (g->state) {
     case CLASSIC_EMPTY: return true;
     case CLASSIC_PREPARING: /* if the limit was lowered, who comes last has to go */
-        return (m != NULL && m->join != NULL) || g->joined_n < g->all->members_max;
+        return (m != NULL && m->has_joined) || g->joined_n < g->all->members_max;
     case CLASSIC_COMPLETING:
     case CLASSIC_STABLE: return m != NULL || classic_members_n(g) < g->all->members_max;
     }
@@ -96,6 +96,7 @@ static void member_join(struct classic_group *g, struct classic_member *m, struc
     m->rebalance_timeout_ms =
         j->q->rebalance_timeout_ms > 0 ? j->q->rebalance_timeout_ms : j->q->session_timeout_ms;
     m->join = j;
+    m->has_joined = true;
     j->wait.member = m;
     g->joined_n++;
     classic_disarm(g, &m->silence);
@@ -434,6 +435,10 @@ void classic_group_forget(struct classic_group *g, struct classic_wait *w, uint6
     if (w->kind == CLASSIC_WAIT_SYNC) {
         m->sync = NULL;
         m->has_synced = false;
+    } else if (g->state == CLASSIC_PREPARING) {
+        /* The join still counts, as in Kafka. Otherwise each restart of a crashing member would make
+         * the rebalance wait for another session timeout, until the rebalance timeout. */
+        m->join = NULL;
     } else {
         classic_take_join(g, m);
     }

@@ -19,7 +19,7 @@ struct classic_group {
     struct list members;                /* in the order in which they came */
     struct classic_member *leader;      /* NULL: no members */
     struct classic_protocols protocols; /* of `members` */
-    uint32_t joined_n;                  /* members whose JoinGroup waits */
+    uint32_t joined_n;                  /* members with has_joined */
     /* PREPARING after EMPTY: nobody loses anything by waiting for others, but not beyond this. Else 0. */
     uint64_t quiet_end_ms;
     struct classic_alarm join_end, sync_end;

@@ -36,9 +36,10 @@ struct classic_member {
     struct slice assignment;                    /* empty until its generation was assigned */
 
     /* private to classic_group */
-    struct classic_join *join; /* that waits for its answer: it has come to this rebalance */
+    struct classic_join *join; /* that waits for its answer */
     struct classic_sync *sync; /* that waits for the leader's assignment */
     bool knows_its_id;         /* else, when its connection ends, nobody will ever ask for it */
+    bool has_joined;           /* this rebalance, even if `join` has lost its connection */
     bool has_synced;           /* in this generation */
     int32_t commit_generation; /* of its last commit at this coordinator */
     uint32_t repeats_at_join;  /* see rebalance_causes.h */

@@ -429,7 +429,7 @@ TEST(who_has_an_id_is_the_same_member_on_its_next_connection)
     START(f, a);
     assert_int_equal(join(f, b), WAITS);
     hang_up(f, b);
-    assert_int_equal(join(f, a), WAITS); /* b is waited for */
+    assert_int_equal(join(f, a), KAFKA_NONE); /* b's join still counts */
     assert_int_equal(join(f, b), KAFKA_NONE);
     assert_int_equal(a->sees_n, 2);
     assert_int_equal(sync(f, b), WAITS);
@@ -446,10 +446,51 @@ TEST(who_does_not_come_back_is_silent)
     START(f, a);
     assert_int_equal(join(f, b), WAITS);
     hang_up(f, b);
-    assert_int_equal(join(f, a), WAITS);
-    pass(f, SESSION_MS);
-    assert_int_equal(a->joined, KAFKA_NONE);
+    pass(f, SESSION_MS / 2);
+    assert_int_equal(heartbeat(f, a), KAFKA_REBALANCE_IN_PROGRESS);
+    pass(f, SESSION_MS / 2);
+    assert_int_equal(join(f, a), KAFKA_NONE);
     assert_int_equal(a->sees_n, 1);
+}
+
+TEST(a_member_that_disconnects_after_joining_has_a_whole_session_in_the_new_generation)
+{
+    struct crowd *f = *state;
+    struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
+    START(f, a);
+    assert_int_equal(join(f, b), WAITS);
+    hang_up(f, b);
+    pass(f, SESSION_MS / 2);
+    assert_int_equal(join(f, a), KAFKA_NONE);
+    assert_int_equal(sync(f, a), KAFKA_NONE);
+    pass(f, SESSION_MS - 1);
+    assert_int_equal(heartbeat(f, a), KAFKA_NONE);
+    pass(f, 1);
+    assert_int_equal(heartbeat(f, a), KAFKA_REBALANCE_IN_PROGRESS);
+}
+
+TEST(a_leader_that_disconnects_after_joining_is_replaced_by_a_connected_member)
+{
+    struct crowd *f = *state;
+    struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
+    START(f, a, b);
+    assert_int_equal(join(f, a), WAITS);
+    hang_up(f, a);
+    assert_int_equal(join(f, b), KAFKA_NONE);
+    assert_true(b->is_leader);
+    assert_int_equal(b->sees_n, 2);
+}
+
+TEST(a_generation_begins_although_all_members_have_disconnected_after_joining)
+{
+    struct crowd *f = *state;
+    struct consumer *a = consumer(f, "a");
+    assert_int_equal(join(f, a), WAITS);
+    hang_up(f, a);
+    pass(f, CLASSIC_QUIET_MAX_MS);
+    assert_int_equal(facts(f).state, CLASSIC_COMPLETING);
+    assert_int_equal(join(f, a), KAFKA_NONE);
+    assert_true(a->is_leader);
 }
 
 TEST(who_never_heard_its_id_is_not_waited_for)
