@@ -124,7 +124,7 @@ static const struct rebalance_causes *observe_classic(struct observation *o,
                                                 m->commit_generation == facts.generation });
         if (slice_equal_text(facts.protocol_type, SUBSCRIPTION_PROTOCOL_TYPE))
             claim_assignment(o, member, m->assignment);
-        if (facts.state == CLASSIC_PREPARING && m->join == NULL)
+        if (facts.state == CLASSIC_PREPARING && !m->has_joined)
             note_awaited(o, member, "rejoin", facts.generation);
         if (facts.state == CLASSIC_COMPLETING && slice_equal(m->is.id, facts.leader_id))
             note_awaited(o, member, "assign the partitions", facts.generation);
