@@ -196,7 +196,7 @@ static void fetch_answer(struct fetch *f)
                                ACTIVITY_READ, f->parts[i].topic_id, result->index, size_bytes,
                                .has_offset = true, .offset = f->parts[i].q->fetch_offset },
                            0);
-        if (result->current_leader.leader_id >= 0 && request_version(r) >= 16)
+        if (result->current_leader.leader_id >= 0)
             hint_endpoint(f, result->current_leader.leader_id);
     }
     struct writer w;
@@ -213,12 +213,17 @@ static void fetch_answer(struct fetch *f)
 static void part_fail(struct fetch_part *part, enum kafka_error error, const struct target *t)
 {
     struct fetch *f = part->fetch;
+    /* Clients below version 6 do not know this error, and would not retry it. */
+    if (error == KAFKA_STORAGE_ERROR && request_version(f->request) < 6)
+        error = KAFKA_NOT_LEADER_OR_FOLLOWER;
     part->result->error_code = (int16_t)error;
     part->result->high_watermark = part->result->last_stable_offset = -1;
     part->result->log_start_offset = -1;
     f->has_news = f->has_news || t->partition != NULL;
     if (error != KAFKA_NOT_LEADER_OR_FOLLOWER && error != KAFKA_FENCED_LEADER_EPOCH) return;
-    if (request_version(f->request) < 12) return;
+    /* The field exists from version 12, but the leader's address only from 16 (KIP-951). kafka-python
+     * raises an error when it is sent to a broker that it does not know. */
+    if (request_version(f->request) < 16) return;
     target_leader(t, part->q->current_leader_epoch, &part->result->current_leader.leader_id,
                   &part->result->current_leader.leader_epoch);
 }
@@ -477,8 +482,8 @@ static bool is_sent_on(struct fetch_part *part, const struct target *t)
 }
 
 /* kafkajs stays for five minutes with the replica that it was sent to, whatever error that one answers, and
- * joins its consumer group again after each. It does go where it is sent next. Versions from 12 on name the
- * leader with the error, and their clients leave. */
+ * joins its consumer group again after each. It does go where it is sent next. Clients of version 12 and
+ * later leave a replica after an error. */
 static bool is_sent_to_leader(struct fetch_part *part, const struct target *t)
 {
     struct fetch *f = part->fetch;
