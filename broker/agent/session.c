@@ -85,6 +85,7 @@ struct session {
     uint64_t scan_in_ms; /* from the heartbeat in flight to the next one that does */
     uint64_t rested_ms;  /* until then, a broker that lags examines only the noted replicas */
     bool is_calling, is_again_due, is_farewell;
+    uint64_t answered_ms;   /* when a heartbeat last succeeded, or the session was created */
     uint64_t version_heard; /* of the metadata, as the controllers' leader said last */
     /* metadata */
     struct ask poll;
@@ -184,6 +185,7 @@ struct session *session_new(const struct session_opts *opts)
     ASSERT(s != NULL);
     s->opts = *opts;
     s->env = opts->env;
+    s->answered_ms = env_now_ms(s->env);
     s->report = report_new(opts->env, opts->catalog, opts->cluster);
     s->traffic =
         (struct traffic_report){ .counters = opts->traffic, .filled_ms = env_now_ms(opts->env) };
@@ -552,6 +554,7 @@ static void heartbeat_arrived(struct session *s, const struct broker_heartbeat_r
 {
     struct broker_heartbeat_gone_array *erased = &s->said.erased;
     s->version_heard = answer->version;
+    s->answered_ms = env_now_ms(s->env);
     update_freshness(s);
     report_told(s->report);
     if (answer->wants_full) report_forget(s->report);
@@ -829,6 +832,11 @@ bool session_is_current(const struct session *s)
 {
     return s->state == SESSION_REGISTERED && s->waiting == NULL &&
            cluster_version(s->opts.cluster) >= s->version_heard;
+}
+
+uint64_t session_unanswered_ms(const struct session *s)
+{
+    return session_is_current(s) ? 0 : env_now_ms(s->env) - s->answered_ms;
 }
 
 uint64_t session_replicas_examined(const struct session *s)

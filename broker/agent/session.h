@@ -64,6 +64,8 @@ bool session_is_held(const struct session *s);
 const char *session_refusal(const struct session *s);
 /* The controllers' leader answers, and nothing that it has is missing in the cluster's image. */
 bool session_is_current(const struct session *s);
+/* For how long no controller has accepted a heartbeat. 0 while the session is current. */
+uint64_t session_unanswered_ms(const struct session *s);
 /* How many times a replica was examined for a heartbeat so far: a measure of work. */
 uint64_t session_replicas_examined(const struct session *s);
 /* What it waits for; "" = nothing. */

@@ -259,12 +259,21 @@ static bool is_from_diverged(struct admin_command *c, const struct target *t)
 static bool is_ripe(struct admin_command *c, const struct target *t)
 {
     struct err why;
+    struct seen seen;
+    sessions_seen(c->controller->sessions, &seen);
+    const struct wanted_replica *unheard = reconcile_unheard_leader(t->partition, &seen).replica;
     if (has_leader(c, t->partition) && !is_from_diverged(c, t))
         admin_command_refuse(c, STATUS_CONFLICT,
                              "%s-%d has a leader and a quorum, so there is nothing to recover. If "
                              "one replica is faulty, `flotilla cluster status` shows how to repair "
                              "it once its broker has reported.",
                              t->topic.name, c->q.partition);
+    else if (unheard != NULL && !is_from_diverged(c, t))
+        admin_command_refuse(c, STATUS_CONFLICT,
+                             "%s-%d has a leader on broker %d, as a follower reports, so there is "
+                             "nothing to recover. Repair that broker's connection to the "
+                             "controllers.",
+                             t->topic.name, c->q.partition, (int)unheard->broker);
     else if (reconciler_may_be_outdated(c->controller->reconciler, t->partition, &why))
         admin_command_refuse(c, STATUS_CONFLICT, "Cannot recover %s-%d: %s.", t->topic.name,
                              c->q.partition, why.text);

@@ -195,7 +195,11 @@ static void tell_leaderless(struct planning *g, const struct wanted_partition *p
         intact += is_intact(g, p, &p->replicas[i]);
     }
     struct attempt_key transfer = { p->raft_group, 0, ACTION_ADD_STANDBY };
-    if (is_starting(g, p) || (running > voters / 2 && has_just_run(g, transfer)))
+    const struct wanted_replica *unheard = reconcile_unheard_leader(p, g->s).replica;
+    if (unheard != NULL)
+        planning_blocked(g, "its leader, broker %d, does not report to the controller leader",
+                         (int)unheard->broker);
+    else if (is_starting(g, p) || (running > voters / 2 && has_just_run(g, transfer)))
         planning_waits(g, "wait for the election of a leader");
     else if (running > voters / 2 || intact > voters / 2)
         planning_blocked(g, "no leader yet: %zu of %zu voters online", running, voters);

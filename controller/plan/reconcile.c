@@ -94,9 +94,13 @@ static void tell_is(const struct wanted_partition *p, const struct seen *s, stru
 {
     const struct seen_group *group = reconcile_leader(p, s);
     const struct seen_leader *leader = group != NULL ? &group->leader : NULL;
+    struct unheard_leader unheard = reconcile_unheard_leader(p, s);
     if (leader != NULL)
         snprintf(v->is, sizeof v->is, "leader on broker %d in term %u", (int)leader->node_id,
                  leader->term);
+    else if (unheard.replica != NULL)
+        snprintf(v->is, sizeof v->is, "leader on broker %d in term %u, as a follower reports",
+                 (int)unheard.replica->broker, unheard.term);
     else
         snprintf(v->is, sizeof v->is, "no leader");
     for (size_t i = 0; i < p->n; i++) {

@@ -120,6 +120,8 @@ struct seen_replica {
     struct uuid topic_id;   /* as its folder says */
     int32_t partition;
     uint64_t size_bytes;
+    uint32_t term;
+    uint64_t leader_replica_id; /* that it follows in that term; 0: none */
 };
 
 struct seen_group {
@@ -261,6 +263,14 @@ const char *verdict_name(enum verdict_kind kind);
 /* The leader with the highest term that any broker ever said, if that one is connected; NULL = none is
  * known. */
 const struct seen_group *reconcile_leader(const struct wanted_partition *p, const struct seen *s);
+/* A leader whose broker is not connected, and which a connected replica follows in the newest known
+ * term. The partition then serves, although the controllers cannot change it. */
+struct unheard_leader {
+    const struct wanted_replica *replica; /* NULL: none */
+    uint32_t term;
+};
+struct unheard_leader reconcile_unheard_leader(const struct wanted_partition *p,
+                                               const struct seen *s);
 /* CreateTopics may answer: a majority of its replicas run and a leader serves. */
 bool reconcile_is_ready(const struct wanted_partition *p, const struct seen *s);
 

@@ -212,6 +212,23 @@ const struct seen_group *reconcile_leader(const struct wanted_partition *p, cons
     return is_old ? NULL : best;
 }
 
+struct unheard_leader reconcile_unheard_leader(const struct wanted_partition *p,
+                                               const struct seen *s)
+{
+    struct unheard_leader best = { 0 };
+    for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++) {
+        const struct seen_broker *b = seen_broker_find(s, r->broker);
+        const struct seen_replica *x = seen_replica_find(b, p->raft_group, r->replica_id);
+        if (x == NULL || !b->connected || !seen_runs(x) || x->term < best.term) continue;
+        if (x->term > best.term || best.replica == NULL)
+            best = (struct unheard_leader){ wanted_replica_find(p, x->leader_replica_id), x->term };
+    }
+    if (best.replica == NULL || !p->founded) return (struct unheard_leader){ 0 };
+    /* A connected broker reports its leaderships itself, and a stopping one is giving them up. */
+    const struct seen_broker *b = seen_broker_find(s, best.replica->broker);
+    return b != NULL && (b->connected || b->is_stopping) ? (struct unheard_leader){ 0 } : best;
+}
+
 bool reconcile_is_ready(const struct wanted_partition *p, const struct seen *s)
 {
     size_t staying = 0, running = 0;

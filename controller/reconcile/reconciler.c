@@ -365,7 +365,8 @@ static void classify(struct reconciler *r, const struct wanted *w, const struct 
         }
         worklist_add_unsteady(&r->worklist, p->raft_group);
         if (!p->deleting && reconcile_leader(p, seen) == NULL &&
-            reconciler_awaited_broker_of(r, p) < 0)
+            reconcile_unheard_leader(p, seen).replica == NULL &&
+            reconciler_awaited_broker_of(r, p) < 0 && !reconciler_has_unheard_quorum(r, p, seen))
             group_set_add(&r->leaderless, p->raft_group);
     }
     for (size_t i = 0; i < w->tombstones_n; i++)

@@ -57,6 +57,10 @@ bool reconciler_awaits_broker(const struct reconciler *r, int32_t node_id);
 size_t reconciler_awaited_brokers(const struct reconciler *r);
 /* The first such broker that has a replica of the partition; -1 if there is none. */
 int32_t reconciler_awaited_broker_of(const struct reconciler *r, const struct wanted_partition *p);
+/* No leader is known, but a majority of the voters is on brokers that only other brokers reach. The
+ * partition may then serve without any report of it. */
+bool reconciler_has_unheard_quorum(const struct reconciler *r, const struct wanted_partition *p,
+                                   const struct seen *seen);
 /* Partitions that were known to have no leader when they were last compared. */
 size_t reconciler_leaderless(const struct reconciler *r);
 /* As reconcile_strangers, for the whole cluster. */

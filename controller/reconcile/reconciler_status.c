@@ -67,6 +67,21 @@ int32_t reconciler_awaited_broker_of(const struct reconciler *r, const struct wa
     return -1;
 }
 
+bool reconciler_has_unheard_quorum(const struct reconciler *r, const struct wanted_partition *p,
+                                   const struct seen *seen)
+{
+    size_t voters = 0, unheard = 0;
+    if (!p->founded || p->deleting || reconcile_leader(p, seen) != NULL ||
+        reconcile_unheard_leader(p, seen).replica != NULL)
+        return false;
+    for (const struct wanted_replica *x = p->replicas; x < p->replicas + p->n; x++) {
+        voters += x->voter;
+        unheard += x->voter && x->fate != FATE_LOST &&
+                   sessions_is_reached_by_peers_only(r->opts.sessions, x->broker);
+    }
+    return unheard > voters / 2;
+}
+
 size_t reconciler_leaderless(const struct reconciler *r)
 {
     return group_set_count(&r->leaderless);
@@ -101,10 +116,17 @@ void reconciler_explain(struct reconciler *r, const struct wanted_partition *p,
     reconciler_add_history(r, &with_history);
     reconcile_explain(&r->all, p, &with_history, &r->attempts, reconciler_now_ms(r), out);
     int32_t awaited = reconciler_awaited_broker_of(r, p);
-    if (awaited < 0 || out->kind != VERDICT_BLOCKED) return;
+    if (out->kind != VERDICT_BLOCKED || (awaited < 0 && !reconciler_has_unheard_quorum(r, p, seen)))
+        return;
     out->kind = VERDICT_WORKING;
     out->blocked[0] = '\0';
     out->next_try_ms = 0;
+    if (awaited < 0) {
+        snprintf(out->is, sizeof out->is, "not known: its brokers run, but do not report");
+        snprintf(out->next_action, sizeof out->next_action,
+                 "wait for its brokers to reach the controller leader");
+        return;
+    }
     snprintf(out->is, sizeof out->is, "not known yet: the controller leader is new");
     snprintf(out->next_action, sizeof out->next_action, "wait for broker %d to report",
              (int)awaited);

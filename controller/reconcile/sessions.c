@@ -47,6 +47,8 @@ struct session {
     uint64_t reported_ms; /* when `reports` were brought up to date last */
     struct report *reports;
     struct session_facts facts;
+    int32_t *reached_silent; /* as in BrokerHeartbeat */
+    size_t reached_silent_n, reached_silent_capacity;
     struct seen_broker planned; /* as sessions_take_changes last found it */
     /* Sorted copies of `reports` for the planner. They are updated in place while the order stays,
      * and otherwise made again when they are needed or by on_watch. */
@@ -77,6 +79,7 @@ struct sessions {
     struct orphans orphans;
     bool (*is_orphan)(void *arg, uint64_t raft_group, uint64_t replica_id); /* may be NULL */
     void *is_orphan_arg;
+    uint64_t cleared_ms; /* 0 once the brokers that have not reported since then have expired */
     struct env_timer watch;
 };
 
@@ -158,6 +161,15 @@ static void keep_findings(struct session *x, const struct broker_heartbeat_reque
     for (uint32_t i = 0; i < x->facts.coordinated.n; i++) copy[i] = q->coordinated.at[i];
 }
 
+static void keep_reached_silent(struct session *x, const struct int32_array *reported)
+{
+    size_t n = reported->n < LIMIT_BROKERS ? reported->n : LIMIT_BROKERS;
+    x->reached_silent =
+        array_reserve(x->reached_silent, &x->reached_silent_capacity, n + 1, sizeof *reported->at);
+    x->reached_silent_n = n;
+    for (size_t i = 0; i < n; i++) x->reached_silent[i] = reported->at[i];
+}
+
 static void session_free(struct sessions *s, struct session *x)
 {
     forget_reports(s, x);
@@ -167,6 +179,7 @@ static void session_free(struct sessions *s, struct session *x)
     arena_close(&x->findings);
     free(x->seen);
     free(x->led);
+    free(x->reached_silent);
     HASH_DEL(s->by_node, x);
     free(x);
 }
@@ -183,6 +196,7 @@ void sessions_clear(struct sessions *s)
         free(l);
     }
     group_set_clear(&s->changed_groups);
+    s->cleared_ms = env_now_ms(s->opts.env);
     traffic_history_restart(&s->traffic, env_now_ms(s->opts.env));
 }
 
@@ -225,6 +239,15 @@ static void make_some_seen(struct sessions *s)
     }
 }
 
+/* A broker that died with the last controller leader has no session here that could expire. It
+ * becomes silent by the passing of time alone, and the other brokers must learn that too. */
+static void expire_unreported(struct sessions *s, uint64_t now_ms)
+{
+    if (s->cleared_ms == 0 || now_ms - s->cleared_ms < s->opts.timeout_ms) return;
+    s->cleared_ms = 0;
+    s->opts.on_alive_changed(s->opts.owner);
+}
+
 static void on_watch(struct env_timer *t)
 {
     struct sessions *s = CONTAINER_OF(t, struct sessions, watch);
@@ -232,6 +255,7 @@ static void on_watch(struct env_timer *t)
     env_timer_start_coarse(s->opts.env, t, s->opts.timeout_ms / 8, on_watch);
     make_some_seen(s);
     traffic_history_prune(&s->traffic, now_ms);
+    expire_unreported(s, now_ms);
     for (struct session *x = s->by_node; x != NULL; x = x->hh.next) {
         if (!x->is_alive || now_ms - x->heard_ms < s->opts.timeout_ms) continue;
         TRACE_WARN(s->opts.env->trace,
@@ -471,6 +495,8 @@ static bool take_replica(struct sessions *s, struct session *x,
         .topic_id = q->topic_id,
         .partition = q->partition,
         .size_bytes = q->size_bytes,
+        .term = q->term,
+        .leader_replica_id = q->leader_replica_id,
     };
     r->group = group_new(x, q);
     x->facts.leaderships = x->facts.leaderships + (r->group != NULL) - (before.group != NULL);
@@ -545,6 +571,7 @@ static void take_facts(struct session *x, const struct broker_heartbeat_request 
     f->is_shutting_down = q->is_shutting_down;
     keep_failing_groups(x, &q->failing_groups);
     keep_findings(x, q);
+    keep_reached_silent(x, &q->reached_silent);
     keep_queue_findings(x, &q->queue_findings);
     if (!q->is_full && q->strangers.n == 0) return;
     forget_strangers(x);
@@ -645,6 +672,15 @@ bool sessions_is_alive(const struct sessions *s, int32_t node_id)
 {
     const struct session *x = find(s, node_id);
     return x != NULL && x->is_alive;
+}
+
+bool sessions_is_reached_by_peers_only(const struct sessions *s, int32_t node_id)
+{
+    if (sessions_is_alive(s, node_id)) return false;
+    for (const struct session *x = s->by_node; x != NULL; x = x->hh.next)
+        for (size_t i = 0; x->is_alive && i < x->reached_silent_n; i++)
+            if (x->reached_silent[i] == node_id) return true;
+    return false;
 }
 
 size_t sessions_connected(const struct sessions *s)

@@ -69,6 +69,8 @@ struct session_facts {
 };
 bool sessions_find(struct sessions *s, int32_t node_id, struct session_facts *out);
 bool sessions_is_alive(const struct sessions *s, int32_t node_id);
+/* It has no live session, but another broker reports a connection to it. */
+bool sessions_is_reached_by_peers_only(const struct sessions *s, int32_t node_id);
 /* Brokers that are alive and not shutting down. */
 size_t sessions_connected(const struct sessions *s);
 

@@ -68,7 +68,7 @@ static void report_unknown_then_offline(void *arg, uint64_t seed)
     assert_int_equal(status.partitions.at[0].verdict, CLUSTER_STATUS_VERDICT_WORKING);
 
     flotilla_run(s.f, PATIENCE_MS);
-    assert_int_equal(reconciler_leaderless(reconciler), 1);
+    assert_int_equal(reconciler_leaderless(reconciler), 0); /* its followers name the leader */
     assert_true(sysadmin_status(s.admin, &s.arena, &status));
     assert_true(slice_equal_text(status.brokers.at[s.partition_leader - 1].state, "silent"));
     assert_int_equal(status.partitions.at[0].verdict, CLUSTER_STATUS_VERDICT_BLOCKED);
