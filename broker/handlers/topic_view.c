@@ -1,5 +1,6 @@
 #include "broker/handlers/topic_view.h"
 
+#include "broker/agent/silent_brokers.h"
 #include "broker/handlers/target.h"
 #include "broker/metadata/cluster_announcements.h"
 
@@ -13,8 +14,9 @@ static bool is_heard(const struct broker *b, int32_t node_id)
     struct process_id p = { node_id, PROCESS_BROKER };
     if (cb == NULL || !cb->is_active) return false;
     if (node_id == b->config->node_id) return true;
-    return cb->is_silent || cb->is_stopping ? mesh_is_up(b->node.mesh, p)
-                                            : !mesh_is_missed(b->node.mesh, p);
+    return silent_brokers_include(b->agent, cb) || cb->is_stopping
+               ? mesh_is_up(b->node.mesh, p)
+               : !mesh_is_missed(b->node.mesh, p);
 }
 
 /* Our replica does not hear its leader, and perhaps it is electing another. The old one is named until then: it
@@ -33,7 +35,8 @@ static bool is_out_of_sight(const struct broker *b, int32_t node_id)
 {
     const struct cluster_broker *cb = cluster_broker(b->cluster, node_id);
     struct process_id p = { node_id, PROCESS_BROKER };
-    return cb != NULL && cb->is_active && !cb->is_silent && !cb->is_stopping &&
+    return cb != NULL && cb->is_active && !silent_brokers_include(b->agent, cb) &&
+           !cb->is_stopping &&
            (mesh_is_silent(b->node.mesh, p) ||
             (mesh_is_up(b->node.mesh, p) && host_misses(b->node.host, node_id)));
 }
@@ -85,9 +88,9 @@ bool broker_is_listed(const struct broker *b, const struct cluster_broker *cb)
 {
     struct process_id p = { cb->node_id, PROCESS_BROKER };
     if (!cb->is_active) return false;
-    bool may_run = cb->is_stopping
-                       ? mesh_is_up(b->node.mesh, p)
-                       : !cb->is_silent || mesh_was_up_within(b->node.mesh, p, DEAD_LISTED_MS);
+    bool may_run = cb->is_stopping ? mesh_is_up(b->node.mesh, p)
+                                   : !silent_brokers_include(b->agent, cb) ||
+                                         mesh_was_up_within(b->node.mesh, p, DEAD_LISTED_MS);
     return may_run || cb->node_id == b->config->node_id ||
            cluster_is_followed(b->cluster, cb->node_id, has_witness, b->node.mesh);
 }
