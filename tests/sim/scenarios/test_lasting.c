@@ -14,6 +14,7 @@
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_crew.h"
 #include "tests/sim/cluster/flotilla_kafka.h"
+#include "tests/sim/cluster/silence_check.h"
 
 #define TOPIC "orders"
 enum { CONTROLLERS = 3, FAULTS_MAX = 7, BETWEEN_MS = 12000, LASTS_MS = 15000, SERVED_MS = 8000 };
@@ -166,6 +167,20 @@ static void serve_through(struct siege *s, int broker)
     kafka_free(k);
 }
 
+/* I21 and I22. A running outcast may be listed or not. */
+static void check_silence(struct siege *s, struct kafka *k)
+{
+    struct kafka_writer *writers[CREW_PARTITIONS];
+    if (!flotilla_is_alive(s->f, BROKER(s->outcast))) silence_check_listed_brokers(s->f);
+    if (flotilla_leader(s->f) == 0) return;
+    struct sysadmin *admin = sysadmin_new(s->f, "operator");
+    for (int32_t p = 0; p < CREW_PARTITIONS; p++)
+        writers[p] = kafka_writer_new(k, "late", TOPIC, p, (struct sim_range){ 100, 200 });
+    silence_check_availability(s->f, admin, TOPIC, writers, CREW_PARTITIONS,
+                               2 * FALSELY_UNAVAILABLE_MAX_MS);
+    sysadmin_free(admin);
+}
+
 static bool is_at_work(void *crew)
 {
     return crew_is_at_work(crew);
@@ -203,6 +218,9 @@ static void siege(void *arg, uint64_t seed)
     want(&s, flotilla_run_until(s.f, is_at_work, crew, 3 * SERVED_MS), 1,
          "no consumer group works");
     crew_free(crew);
+    struct kafka *late = kafka_new(s.f, "late", (int[]){ sound_broker(&s), 0 });
+    check_silence(&s, late);
+    kafka_free(late);
     kafka_free(admin);
     flotilla_free(s.f);
 }
