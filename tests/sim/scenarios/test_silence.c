@@ -49,6 +49,7 @@ static void split_brokers_without_controllers(void *arg, uint64_t seed)
 {
     struct flotilla *f = begin(seed, 1, 5);
     int minority = 1 + (int)(seed % 2);
+    flotilla_run(f, 1000); /* until all brokers have the metadata of the last registration */
     flotilla_kill(f, CONTROLLER(1), SIM_KILL);
     for (int a = 1; a <= minority; a++)
         for (int b = minority + 1; b <= 5; b++)
