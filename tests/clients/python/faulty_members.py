@@ -1,12 +1,14 @@
-"""faulty_members BOOTSTRAP CASE... -- runs the cases of tests/clients/faulty-members side by side, on a cluster of one broker.
+"""faulty_members BOOTSTRAP CASE... -- runs cases of tests/clients/faulty-members side by side, on one broker.
 
 A case is KIND/FAULT/STEP, and has its own group of librdkafka consumers. The healthy member talks to the broker. The
-faulty one talks to a proxy, which injects the fault at the step. A member that dies or hangs is restarted more often than
-the session timeout, and fails at that step again. Prints {case: {"pause": s, "stall": s, "faults": count}}:
+faulty one talks to a proxy, which injects the fault at the step. A member that dies or hangs is restarted more often
+than the session timeout, and fails at that step again.
+Prints {case: {"pause": s, "stall": s, "faults": count}}:
 
     pause   the longest time for which the healthy member got no record
     stall   the longest time after the last restart for which no member got a record of some partition
 """
+
 import asyncio
 import itertools
 import json
@@ -21,13 +23,23 @@ from confluent_kafka import Consumer, KafkaException, Producer
 
 TOPIC, PARTITIONS = "ticks", 4
 SESSION_S, RESTART_S, LIVES, RECOVERY_S = 6, 4, 6, 18
-METADATA, OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, JOIN_GROUP, SYNC_GROUP, CONSUMER_GROUP_HEARTBEAT = 3, 8, 9, 10, 11, 14, 68
+METADATA, OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR = 3, 8, 9, 10
+JOIN_GROUP, SYNC_GROUP, CONSUMER_GROUP_HEARTBEAT = 11, 14, 68
 LOGGER = logging.getLogger("librdkafka")
 LOGGER.disabled = True
 
-CLASSIC = {"session.timeout.ms": SESSION_S * 1000, "heartbeat.interval.ms": 1000, "partition.assignment.strategy": "range"}
-SETTINGS = {"classic": CLASSIC, "static": CLASSIC, "cooperative": CLASSIC | {"partition.assignment.strategy": "cooperative-sticky"},
-            "consumer": {"group.protocol": "consumer"}, "consumer-static": {"group.protocol": "consumer"}}
+CLASSIC = {
+    "session.timeout.ms": SESSION_S * 1000,
+    "heartbeat.interval.ms": 1000,
+    "partition.assignment.strategy": "range",
+}
+SETTINGS = {
+    "classic": CLASSIC,
+    "static": CLASSIC,
+    "cooperative": CLASSIC | {"partition.assignment.strategy": "cooperative-sticky"},
+    "consumer": {"group.protocol": "consumer"},
+    "consumer-static": {"group.protocol": "consumer"},
+}
 
 
 @dataclass(frozen=True)
@@ -42,12 +54,21 @@ class Step:
 
 def step_of(kind: str, name: str) -> Step:
     joins = 1 if kind == "static" else 2  # a dynamic member first gets its id
-    return {"get-id": Step(JOIN_GROUP), "join": Step(JOIN_GROUP, joins), "before-sync": Step(SYNC_GROUP, arrives=False),
-            "sync": Step(SYNC_GROUP), "fetch-offsets": Step(OFFSET_FETCH), "commit": Step(OFFSET_COMMIT),
-            "leader-before-rejoin": Step(JOIN_GROUP, arrives=False, is_first=True), "leader-rejoin": Step(JOIN_GROUP, is_first=True),
-            "leader-before-sync": Step(SYNC_GROUP, arrives=False, is_first=True), "leader-sync": Step(SYNC_GROUP, is_first=True),
-            "first-heartbeat": Step(CONSUMER_GROUP_HEARTBEAT), "second-heartbeat": Step(CONSUMER_GROUP_HEARTBEAT, 2),
-            "revoke": Step(CONSUMER_GROUP_HEARTBEAT, 2, is_first=True)}[name]
+    return {
+        "get-id": Step(JOIN_GROUP),
+        "join": Step(JOIN_GROUP, joins),
+        "before-sync": Step(SYNC_GROUP, arrives=False),
+        "sync": Step(SYNC_GROUP),
+        "fetch-offsets": Step(OFFSET_FETCH),
+        "commit": Step(OFFSET_COMMIT),
+        "leader-before-rejoin": Step(JOIN_GROUP, arrives=False, is_first=True),
+        "leader-rejoin": Step(JOIN_GROUP, is_first=True),
+        "leader-before-sync": Step(SYNC_GROUP, arrives=False, is_first=True),
+        "leader-sync": Step(SYNC_GROUP, is_first=True),
+        "first-heartbeat": Step(CONSUMER_GROUP_HEARTBEAT),
+        "second-heartbeat": Step(CONSUMER_GROUP_HEARTBEAT, 2),
+        "revoke": Step(CONSUMER_GROUP_HEARTBEAT, 2, is_first=True),
+    }[name]
 
 
 async def read_frame(reader: asyncio.StreamReader) -> bytes:
@@ -135,8 +156,14 @@ class Case:
         self.reads: list[list[float]] = [[] for _ in range(PARTITIONS)]
 
     def add_member(self, address: str, proxy: Proxy | None) -> None:
-        settings = {"bootstrap.servers": address, "group.id": f"{self.name}.{os.getpid()}".replace("/", "."), "log_level": 0, "auto.offset.reset": "earliest",
-                    "auto.commit.interval.ms": 1000, "fetch.wait.max.ms": 1000} | SETTINGS[self.kind]
+        settings = {
+            "bootstrap.servers": address,
+            "group.id": f"{self.name}.{os.getpid()}".replace("/", "."),
+            "log_level": 0,
+            "auto.offset.reset": "earliest",
+            "auto.commit.interval.ms": 1000,
+            "fetch.wait.max.ms": 1000,
+        } | SETTINGS[self.kind]
         if "static" in self.kind:
             settings["group.instance.id"] = "faulty" if proxy else "healthy"
         consumer = Consumer(settings, logger=LOGGER)
@@ -185,12 +212,17 @@ class Case:
                     await asyncio.sleep(0.2)
                 proxy.stop()  # a later life may still wait for the rebalance
         await asyncio.sleep(RECOVERY_S)
-        return {"pause": longest_gap(start, self.healthy_reads), "stall": max(longest_gap(restarted, reads) for reads in self.reads),
-                "faults": sum(proxy.has_struck for _, proxy in self.members if proxy)}
+        return {
+            "pause": longest_gap(start, self.healthy_reads),
+            "stall": max(longest_gap(restarted, reads) for reads in self.reads),
+            "faults": sum(proxy.has_struck for _, proxy in self.members if proxy),
+        }
 
 
 def longest_gap(start: float, times: list[float]) -> float:
-    return round(max(b - a for a, b in itertools.pairwise([start, *(t for t in times if t > start), time.monotonic()])), 1)
+    return round(
+        max(b - a for a, b in itertools.pairwise([start, *(t for t in times if t > start), time.monotonic()])), 1
+    )
 
 
 async def main(bootstrap: str, names: list[str]) -> None:
