@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/agent/silent_brokers.h"
+#include "broker/agent/offline_brokers.h"
 #include "broker/metadata/cluster_changes.h"
 #include "broker/metadata/transfer_rate.h"
 #include "common/base/assert.h"
@@ -73,7 +73,7 @@ static void on_access_written(void *owner)
 static void add_to_heartbeat(void *owner, struct arena *arena, struct broker_heartbeat_request *q)
 {
     const struct agent *a = owner;
-    silent_brokers_report(a, arena, q);
+    offline_brokers_report(a, arena, q);
     if (a->opts.add_to_heartbeat != NULL) a->opts.add_to_heartbeat(a->opts.owner, arena, q);
 }
 

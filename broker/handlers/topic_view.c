@@ -1,6 +1,6 @@
 #include "broker/handlers/topic_view.h"
 
-#include "broker/agent/silent_brokers.h"
+#include "broker/agent/offline_brokers.h"
 #include "broker/handlers/target.h"
 #include "broker/metadata/cluster_announcements.h"
 
@@ -14,7 +14,7 @@ static bool is_heard(const struct broker *b, int32_t node_id)
     struct process_id p = { node_id, PROCESS_BROKER };
     if (cb == NULL || !cb->is_active) return false;
     if (node_id == b->config->node_id) return true;
-    return silent_brokers_include(b->agent, cb) || cb->is_stopping
+    return offline_brokers_include(b->agent, cb) || cb->is_stopping
                ? mesh_is_up(b->node.mesh, p)
                : !mesh_is_missed(b->node.mesh, p);
 }
@@ -35,7 +35,7 @@ static bool is_out_of_sight(const struct broker *b, int32_t node_id)
 {
     const struct cluster_broker *cb = cluster_broker(b->cluster, node_id);
     struct process_id p = { node_id, PROCESS_BROKER };
-    return cb != NULL && cb->is_active && !silent_brokers_include(b->agent, cb) &&
+    return cb != NULL && cb->is_active && !offline_brokers_include(b->agent, cb) &&
            !cb->is_stopping &&
            (mesh_is_silent(b->node.mesh, p) ||
             (mesh_is_up(b->node.mesh, p) && host_misses(b->node.host, node_id)));
@@ -89,7 +89,7 @@ bool broker_is_listed(const struct broker *b, const struct cluster_broker *cb)
     struct process_id p = { cb->node_id, PROCESS_BROKER };
     if (!cb->is_active) return false;
     bool may_run = cb->is_stopping ? mesh_is_up(b->node.mesh, p)
-                                   : !silent_brokers_include(b->agent, cb) ||
+                                   : !offline_brokers_include(b->agent, cb) ||
                                          mesh_was_up_within(b->node.mesh, p, DEAD_LISTED_MS);
     return may_run || cb->node_id == b->config->node_id ||
            cluster_is_followed(b->cluster, cb->node_id, has_witness, b->node.mesh);

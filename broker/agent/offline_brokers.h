@@ -1,14 +1,14 @@
 /* Compares the controllers' view of which brokers are offline with this broker's own connections.
  * Stateless; used only on the event loop. */
-#ifndef FLOTILLA_BROKER_AGENT_SILENT_BROKERS_H
-#define FLOTILLA_BROKER_AGENT_SILENT_BROKERS_H
+#ifndef FLOTILLA_BROKER_AGENT_OFFLINE_BROKERS_H
+#define FLOTILLA_BROKER_AGENT_OFFLINE_BROKERS_H
 
 #include "broker/agent/agent.h"
 
 /* The controllers say that it is offline, or they cannot say anything and the connections show it. */
-bool silent_brokers_include(const struct agent *a, const struct cluster_broker *cb);
+bool offline_brokers_include(const struct agent *a, const struct cluster_broker *cb);
 /* Names the brokers that the controllers do not hear although they run. */
-void silent_brokers_report(const struct agent *a, struct arena *arena,
-                           struct broker_heartbeat_request *q);
+void offline_brokers_report(const struct agent *a, struct arena *arena,
+                            struct broker_heartbeat_request *q);
 
 #endif

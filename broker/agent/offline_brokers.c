@@ -1,4 +1,4 @@
-#include "broker/agent/silent_brokers.h"
+#include "broker/agent/offline_brokers.h"
 
 #include "broker/agent/agent_impl.h"
 #include "common/base/assert.h"
@@ -40,7 +40,7 @@ static struct census take_census(const struct agent *a, int32_t *reached_silent)
 
 /* Without controllers, a broker that reaches no other may itself be cut off, and several unreachable
  * brokers may be a quorum on the other side of a network partition. Clients must still find those. */
-bool silent_brokers_include(const struct agent *a, const struct cluster_broker *cb)
+bool offline_brokers_include(const struct agent *a, const struct cluster_broker *cb)
 {
     const struct mesh *mesh = a->opts.node->mesh;
     struct process_id p = { cb->node_id, PROCESS_BROKER };
@@ -52,8 +52,8 @@ bool silent_brokers_include(const struct agent *a, const struct cluster_broker *
     return c.reached_n > 0 && (c.unexplained_n <= 1 || mesh_is_missed(mesh, p));
 }
 
-void silent_brokers_report(const struct agent *a, struct arena *arena,
-                           struct broker_heartbeat_request *q)
+void offline_brokers_report(const struct agent *a, struct arena *arena,
+                            struct broker_heartbeat_request *q)
 {
     size_t n = take_census(a, NULL).reached_silent_n;
     if (n == 0 || cluster_feature_level(a->opts.cluster) < FEATURE_LEVEL_7) return;
