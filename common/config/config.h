@@ -104,6 +104,7 @@ struct config_broker {
     int32_t max_connections;
     int32_t io_threads; /* -1 = by the number of cores */
     int64_t erase_grace_ms;
+    bool reconnects_clients;
     /* what a topic gets that does not say otherwise, by Kafka's names */
     bool auto_create_topics;
     bool auto_create_dead_letter_topics;

@@ -310,6 +310,11 @@ const struct config_option config_options[] = {
       .preset = "30s", OF_BROKER(replica_lag_max_ms),
       .help = "Time that a follower may be behind its leader before it leaves the in-sync replica "
               "set (ISR). A follower that disconnects or stops responding leaves sooner." },
+    { "reconnect_clients", CONFIG_BOOL, .preset = "true", OF_BROKER(reconnects_clients),
+      .help = "When another broker stops responding and has been replaced as a leader, tell "
+              "librdkafka's clients and the CLI. This broker hides the other one in Metadata, "
+              "closes producers' connections between two requests, and gives consumers a "
+              "retriable error. If false, clients wait for their own timeouts." },
     { "auto.leader.rebalance.enable", CONFIG_BOOL, .preset = "true",
       OF_CONTROLLER(auto_leader_rebalance),
       .help = "Move each partition's leadership back to its preferred replica once that replica "
