@@ -320,6 +320,11 @@ bool env_stream_moves(struct env_stream *s)
     return true;
 }
 
+void env_stream_shutdown(struct env_stream *s)
+{
+    s->ops->shutdown(s);
+}
+
 void env_stream_close(struct env_stream *s)
 {
     if (s != NULL) s->ops->close(s);

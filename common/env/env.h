@@ -325,6 +325,9 @@ void env_stream_write(struct env_stream *s, struct env_write *w, const struct sl
 /* Whether the other side took some of a write that runs (64 KiB) since it began, or since this was last asked: a
  * slow line takes a while for what a dead one never takes. */
 bool env_stream_moves(struct env_stream *s);
+/* Like shutdown(SHUT_WR): the peer reads all that was written, and then the end of the stream. No write
+ * may run or follow, and reading goes on. A TLS peer gets no close_notify. */
+void env_stream_shutdown(struct env_stream *s);
 /* Ends the stream at once; frees it after running writes were called back. No on_end, no on_read. */
 void env_stream_close(struct env_stream *s);
 void env_stream_peer(const struct env_stream *s, char text[ENV_PEER_TEXT_SIZE], struct env_ip *ip);
@@ -398,6 +401,7 @@ struct env_stream_ops {
     void (*write)(struct env_stream *s, struct env_write *w, const struct slice *pieces,
                   size_t count);
     size_t (*untaken)(const struct env_stream *s); /* written bytes, here and on the way */
+    void (*shutdown)(struct env_stream *s);
     void (*close)(struct env_stream *s);
     void (*peer)(const struct env_stream *s, char text[ENV_PEER_TEXT_SIZE], struct env_ip *ip);
     /* See env_codec.h. */

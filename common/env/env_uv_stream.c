@@ -377,6 +377,13 @@ static void on_uv_closed(uv_handle_t *handle)
     free(CONTAINER_OF((uv_poll_t *)handle, struct env_uv_stream, poll));
 }
 
+static void stream_shutdown(struct env_stream *stream)
+{
+    struct env_uv_stream *s = stream_of(stream);
+    ASSERT(list_is_empty(&s->writes));
+    (void)shutdown(s->socket.fd, SHUT_WR); /* the next read reports a broken stream */
+}
+
 /* A write that a transfer has completed but not reported is completed again, with nothing to send. */
 static void stream_close(struct env_stream *stream)
 {
@@ -410,6 +417,7 @@ static const struct env_stream_ops stream_ops = {
     .read_stop = stream_read_stop,
     .write = stream_write,
     .untaken = stream_untaken,
+    .shutdown = stream_shutdown,
     .close = stream_close,
     .peer = stream_peer,
     .attach_codec = stream_attach_codec,

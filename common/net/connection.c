@@ -52,7 +52,9 @@ struct connection {
     size_t slot_count, unanswered_count;
     size_t held_bytes; /* of answers that wait for one before them */
     bool is_ending, is_draining, is_reading, is_taking;
-    bool was_blocked; /* when take_frames last ran */
+    bool is_finishing; /* see connection_finish */
+    uint64_t shut_us;  /* when the sending side was closed; 0 while it is open */
+    bool was_blocked;  /* when take_frames last ran */
     enum status why;
     struct env_deferred turn;
     struct env_timer next_turn;
@@ -140,7 +142,27 @@ void connection_close(struct connection *c)
 void connection_drain(struct connection *c)
 {
     c->is_draining = true;
+    c->is_finishing = false;
     mark_dirty(c);
+}
+
+void connection_finish(struct connection *c)
+{
+    if (c->is_draining || c->is_ending) return;
+    connection_drain(c);
+    c->is_finishing = true;
+}
+
+static void end_drained(struct connection *c)
+{
+    ASSERT(c->slot_count == 0 && connection_out_bytes(c) == 0);
+    if (!c->is_finishing) {
+        end(c, STATUS_CANCELED);
+    } else if (c->shut_us == 0) {
+        c->shut_us = now_us(c);
+        env_stream_shutdown(framed_stream(c->framed));
+        mark_dirty(c); /* resumes reading */
+    }
 }
 
 static void bad_input(struct connection *c, enum status why, const char *what, struct slice bytes)
@@ -279,8 +301,17 @@ static bool waits_for_slice(struct connection *c)
     return true;
 }
 
+static void discard_frames(struct connection *c)
+{
+    struct piece frame;
+    enum inbox_found found;
+    while ((found = framed_take(c->framed, &frame)) == INBOX_FRAME) buf_unref(frame.buf);
+    if (found == INBOX_BAD) refuse_length(c);
+}
+
 static void take_frames(struct connection *c)
 {
+    if (c->shut_us != 0 && !c->is_ending) discard_frames(c);
     size_t out_bytes_max = connection_out_bytes(c) + TURN_ANSWER_BYTES;
     ASSERT(!c->is_taking); /* on_frame does not come from inside on_frame */
     c->is_taking = true;
@@ -340,7 +371,7 @@ static bool waits_for_budget(struct connection *c)
 static void read_or_pause(struct connection *c)
 {
     if (c->is_ending) return;
-    bool may = has_room(c) && !waits_for_budget(c);
+    bool may = (has_room(c) || c->shut_us != 0) && !waits_for_budget(c);
     if (may && !account_has_room(c)) {
         c->room.on_room = on_account_room;
         account_wait(c->opts.account, &c->room);
@@ -416,7 +447,8 @@ static void on_end(void *owner, enum status why)
                               : "";
     if (problem[0] != '\0')
         bad_input(c, why, problem, slice_of("", 0));
-    else if (rest.n > 0 && c->slot_count < c->opts.limits.requests_max && !c->was_blocked)
+    else if (rest.n > 0 && c->slot_count < c->opts.limits.requests_max && !c->was_blocked &&
+             c->shut_us == 0)
         bad_input(c, why, "the peer disconnected in the middle of a frame", rest);
     end(c, why);
 }
@@ -495,8 +527,8 @@ static void on_turn(struct env_deferred *d)
     framed_flush(c->framed);
     take_frames(c); /* that waited for an answer before them */
     read_or_pause(c);
-    if (c->is_draining && c->slot_count == 0 && connection_out_bytes(c) == 0)
-        end(c, STATUS_CANCELED);
+    if (c->is_draining && c->slot_count == 0 && connection_out_bytes(c) == 0 && !c->is_ending)
+        end_drained(c);
     watch(c);
 }
 
@@ -526,6 +558,7 @@ static uint64_t still_at_us(const struct connection *c, bool is_short)
 {
     const struct connection_limits *limits = &c->opts.limits;
     uint64_t progress_ms = is_short ? limits->progress_short_ms : limits->progress_ms;
+    if (c->shut_us != 0) return c->shut_us + progress_ms * 1000;
     size_t input_bytes = inbox_bytes(framed_inbox(c->framed));
     bool has_begun = input_bytes > 0;
     uint64_t writing_us = framed_writing_since_us(c->framed), at = UINT64_MAX;
@@ -574,10 +607,12 @@ static void on_check(struct env_timer *t)
     take_late(c);
     read_or_pause(c);
     if (c->is_ending) return;
-    if (still_at_us(c, is_short) <= now_us(c))
-        end_still(c);
-    else
+    if (still_at_us(c, is_short) > now_us(c))
         watch(c);
+    else if (c->shut_us != 0)
+        end(c, STATUS_CANCELED);
+    else
+        end_still(c);
 }
 
 /* The timer is moved only to ring earlier: at a busy connection it rings now and then for nothing,

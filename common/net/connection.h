@@ -124,6 +124,11 @@ struct connection *connection_open(const struct connection_opts *opts,
 void connection_close(struct connection *c);
 /* Reads no more, answers what it has, closes when the last byte was taken (or stands still). */
 void connection_drain(struct connection *c);
+/* Ends it so that the client gets the response to every request that was started, and can safely repeat
+ * the others. After the last response only the sending side closes, because a full close would answer
+ * further requests with a reset, which can destroy responses that the client has yet to read. Those
+ * requests are discarded until the client closes, or for progress_ms. */
+void connection_finish(struct connection *c);
 /* What the owner cannot decode: one trace line with the escaped first bytes, then closed. */
 void connection_bad_input(struct connection *c, const char *what, struct slice bytes);
 

@@ -93,6 +93,11 @@ static size_t stream_untaken(const struct env_stream *s)
     return stream_of(s)->transport->ops->untaken(stream_of(s)->transport);
 }
 
+static void stream_shutdown(struct env_stream *s)
+{
+    env_stream_shutdown(stream_of(s)->transport);
+}
+
 static void stream_close(struct env_stream *s)
 {
     env_stream_close(stream_of(s)->transport);
@@ -231,6 +236,7 @@ static struct sim_secure_stream *begin(struct secure *secure, struct secure_hand
                                                .read_stop = stream_read_stop,
                                                .write = stream_write,
                                                .untaken = stream_untaken,
+                                               .shutdown = stream_shutdown,
                                                .close = stream_close,
                                                .peer = stream_peer };
     static const struct env_stream_events events = { on_handshake_room, on_handshake_read,

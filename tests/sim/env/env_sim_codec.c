@@ -192,6 +192,11 @@ static void on_closed(struct env_deferred *d)
     free(CONTAINER_OF(d, struct coded_stream, resume));
 }
 
+static void stream_shutdown(struct env_stream *stream)
+{
+    env_stream_shutdown(coded_of(stream)->transport);
+}
+
 static void stream_close(struct env_stream *stream)
 {
     struct coded_stream *s = coded_of(stream);
@@ -217,6 +222,7 @@ struct env_stream *sim_codec_attach(struct env *env, struct env_stream *take_tra
         .read_stop = stream_read_stop,
         .write = stream_write,
         .untaken = stream_untaken,
+        .shutdown = stream_shutdown,
         .close = stream_close,
         .peer = stream_peer,
         .abort = stream_abort,

@@ -334,6 +334,11 @@ void sim_end_close(struct end *end, enum segment_kind kind)
     conn_free_if_over(end->conn);
 }
 
+void sim_end_shutdown(struct end *end)
+{
+    if (end->state == END_OPEN) send_last(end, SEGMENT_END, 0);
+}
+
 void sim_end_vanish(struct end *end)
 {
     received_forget(end);

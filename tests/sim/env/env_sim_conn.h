@@ -60,6 +60,8 @@ size_t sim_end_take(struct end *end, struct env_room room);
 /* The process lets go of its end; `kind` is what the other side gets to hear. The end may be gone
  * afterwards, as after sim_end_vanish. */
 void sim_end_close(struct end *end, enum segment_kind kind);
+/* The other side gets the end of the stream, and may go on sending. */
+void sim_end_shutdown(struct end *end);
 /* Its host has no power any more: the other side hears nothing. */
 void sim_end_vanish(struct end *end);
 

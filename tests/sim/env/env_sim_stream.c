@@ -268,6 +268,16 @@ static void stream_read_stop(struct env_stream *base)
 
 /* ---- closing ---- */
 
+static void stream_shutdown(struct env_stream *base)
+{
+    struct sim_stream *s = stream_of(base);
+    sim_on_loop(s->env);
+    ASSERT(!s->is_closed);
+    if (s->env->life != SIM_ALIVE) return;
+    ASSERT(first_write(s) == NULL);
+    sim_end_shutdown(s->end);
+}
+
 static void stream_close(struct env_stream *base)
 {
     struct sim_stream *s = stream_of(base);
@@ -331,6 +341,7 @@ static const struct env_stream_ops stream_ops = {
     .read_stop = stream_read_stop,
     .write = stream_write,
     .untaken = stream_untaken,
+    .shutdown = stream_shutdown,
     .close = stream_close,
     .peer = stream_peer,
     .attach_codec = stream_attach_codec,
