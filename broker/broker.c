@@ -27,6 +27,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/queue_open.h"
 #include "broker/handlers/share_final.h"
+#include "broker/handlers/silent_brokers.h"
 #include "broker/metadata/auto_create.h"
 #include "broker/metadata/cluster_restore.h"
 #include "broker/metadata/topic_traffic.h"
@@ -570,6 +571,7 @@ enum status broker_open(struct env *env, const struct config_broker *config, str
     open_mirrors(b);
     open_tiering(b);
     open_gateway(b);
+    b->silent_brokers = silent_brokers_new(b);
     broker_admission_configure(b);
     broker_metrics_open(b);
     update_bucket_role(b);
@@ -596,6 +598,7 @@ void broker_stop(struct broker *b, void (*on_stopped)(void *arg), void *arg)
     b->on_stopped = on_stopped;
     b->on_stopped_arg = arg;
     directory_check_stop(b->node.check);
+    silent_brokers_stop(b->silent_brokers);
     host_decline_leadership(b->node.host);
     compactor_stop(b->compactor);
     agent_close(b->agent, on_agent_closed, b);
@@ -669,6 +672,7 @@ void broker_free(struct broker *b)
 {
     history_free(b->history);
     gateway_free(b->gateway);
+    silent_brokers_free(b->silent_brokers);
     fetch_sessions_free(b->fetch_sessions);
     topic_traffic_free(b->traffic);
     topic_schemas_free(b->topic_schemas);

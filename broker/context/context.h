@@ -41,6 +41,7 @@ struct broker {
     struct client *client, *poll_client, *forward_client;
     struct agent *agent;
     struct stall_hold *stall_hold;
+    struct silent_brokers *silent_brokers;
     struct auto_create *auto_create;
     struct leader_channel *leader_channel;
     struct forwarder *forwarder; /* of dead letters and staged messages */

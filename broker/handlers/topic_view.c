@@ -78,6 +78,11 @@ static bool is_believed(const struct broker *b, const struct cluster_hearsay *wo
 
 /* ---- brokers ---- */
 
+bool broker_is_followed(const struct broker *b, int32_t node_id)
+{
+    return cluster_is_followed(b->cluster, node_id, has_witness, b->node.mesh);
+}
+
 /* A dead one stays for as long as in Kafka, whose sessions last that long: @platformatic/kafka looks for another
  * coordinator when it cannot connect to its own, and never when that one is not listed.
  * One that has shut down cleanly leaves at once, because admin clients wait for every listed broker. */
@@ -88,8 +93,7 @@ bool broker_is_listed(const struct broker *b, const struct cluster_broker *cb)
     bool may_run = cb->is_stopping
                        ? mesh_is_up(b->node.mesh, p)
                        : !cb->is_silent || mesh_was_up_within(b->node.mesh, p, DEAD_LISTED_MS);
-    return may_run || cb->node_id == b->config->node_id ||
-           cluster_is_followed(b->cluster, cb->node_id, has_witness, b->node.mesh);
+    return may_run || cb->node_id == b->config->node_id || broker_is_followed(b, cb->node_id);
 }
 
 /* ---- replicas ---- */

@@ -18,6 +18,8 @@ struct partition_view {
 
 /* Clients are told of it, by Metadata and DescribeCluster alike. So is every leader that a view names. */
 bool broker_is_listed(const struct broker *b, const struct cluster_broker *cb);
+/* A broker that this one hears follows it in some Raft group. */
+bool broker_is_followed(const struct broker *b, int32_t node_id);
 /* False: over the arena's limit. */
 bool partition_view(const struct broker *b, const struct cluster_topic *t,
                     const struct cluster_partition *p, struct arena *a, struct partition_view *out);

@@ -152,6 +152,9 @@ bool cluster_announce(struct cluster *c, uint64_t raft_group, uint32_t term, int
     bool was_announced = p->is_announced && p->leader_term == term;
     bool news = is_news(p->leader_term, p->leader_broker, was_announced, term, broker);
     if (term < p->leader_term) return false;
+    if (news && broker >= 0 && p->leader_broker >= 0 && p->leader_broker != broker &&
+        c->on_replaced != NULL)
+        c->on_replaced(c->on_replaced_arg, p->leader_broker);
     if (news) {
         p->leader_term = term;
         p->leader_broker = broker;

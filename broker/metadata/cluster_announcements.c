@@ -12,6 +12,13 @@ void cluster_set_stopping(struct cluster *c, int32_t node_id, bool is_stopping)
     if (b != NULL) b->is_stopping = is_stopping;
 }
 
+void cluster_watch_replacements(struct cluster *c, void (*cb)(void *arg, int32_t former_leader),
+                                void *arg)
+{
+    c->on_replaced = cb;
+    c->on_replaced_arg = arg;
+}
+
 void cluster_keep_stopping(const struct cluster *c, struct cluster_broker *fresh)
 {
     for (struct cluster_broker *b = fresh; b != NULL; b = b->hh.next) {

@@ -8,6 +8,9 @@
 #include "broker/metadata/cluster.h"
 
 void cluster_set_stopping(struct cluster *c, int32_t node_id, bool is_stopping);
+/* `cb` is called whenever a broker announces that it leads a partition which another one led. */
+void cluster_watch_replacements(struct cluster *c, void (*cb)(void *arg, int32_t former_leader),
+                                void *arg);
 
 /* The topic has `count` partitions, and `raft_group` is one of them. A broker that follows the
  * controllers ignores this, because its next image says the same. */

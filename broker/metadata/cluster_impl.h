@@ -66,6 +66,8 @@ struct cluster {
     uint64_t mirrors_version;
     struct deleted_topic *deleted;
     struct early_leader *early;
+    void (*on_replaced)(void *arg, int32_t former_leader); /* may be NULL */
+    void *on_replaced_arg;
     enum cluster_freshness freshness;
     uint64_t catch_up_until_ms;    /* see cluster_awaits_catch_up; 0: no request has waited yet */
     bool has_heard_unknown_leader; /* since the metadata was last confirmed to be current */

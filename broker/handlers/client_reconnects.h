@@ -1,0 +1,47 @@
+/* Makes librdkafka clients ask for Metadata, which they do when they lose a connection, or when a
+ * Fetch fails. They would otherwise wait for a silent broker until socket.timeout.ms.
+ * docs/internals/silent-brokers.md has the facts about clients on which this rests.
+ *
+ * Owned by struct silent_brokers and used only on the event loop. */
+#ifndef FLOTILLA_BROKER_HANDLERS_CLIENT_RECONNECTS_H
+#define FLOTILLA_BROKER_HANDLERS_CLIENT_RECONNECTS_H
+
+#include "common/rpc/service.h"
+
+enum {
+    /* For one client at one broker in a round. librdkafka's reconnect backoff doubles each time, and
+     * would then delay the healthy partitions. */
+    RECONNECTS_MAX = 5,
+    RECONNECT_PAUSE_MS = 1000,
+    RECONNECTS_PER_STEP = 20, /* for all clients */
+    FETCH_ERRORS_MAX = 2,     /* for one connection in a round */
+};
+
+/* What a Metadata response must do so that a client gives up its connection to a silent broker. */
+enum broker_hiding {
+    HIDING_NONE,        /* nothing is known to work, so the client is left alone */
+    HIDING_OMITS,       /* it leaves the broker out */
+    HIDING_CLEARS_PORT, /* it lists the broker with port 0 */
+};
+
+enum broker_hiding client_hiding(const struct caller *caller);
+
+struct reconnect_round {
+    int32_t silent_id, self_id;
+    size_t survivors_n, rank; /* of this broker among the survivors, from 0 */
+};
+
+struct client_reconnects *client_reconnects_new(struct env *env, struct service *service,
+                                                struct metrics *metrics);
+void client_reconnects_free(struct client_reconnects *r);
+/* Every client that is connected now may be waiting for the silent broker. */
+void client_reconnects_begin(struct client_reconnects *r, const struct reconnect_round *round);
+/* Closes connections that are due. `possible` is HIDING_OMITS once Metadata lists the silent broker to
+ * no client, and otherwise HIDING_CLEARS_PORT. */
+void client_reconnects_step(struct client_reconnects *r, enum broker_hiding possible);
+/* Whether the caller's current Fetch is to fail. */
+bool client_reconnects_claim_fetch(struct client_reconnects *r, struct caller *caller);
+/* The connection stays open in this round. */
+void client_reconnects_note_told(struct client_reconnects *r, struct caller *caller);
+
+#endif

@@ -1,0 +1,234 @@
+/* 1. A broker announces that it leads a partition, which it does only after a majority has elected it.
+ *    The former leader becomes a suspect, and is pinged.
+ * 2. The suspect is hidden once it has been silent for CONFIRM_MS, no connected broker follows it, and
+ *    it leads no partition that could replace it. A round of reconnections begins.
+ * 3. The suspect is forgotten when it responds, or after HIDDEN_MS.
+ *
+ * After an ordinary leadership transfer the ping is answered. A broker that has crashed refuses
+ * connections, so its clients have noticed by themselves, and it is never hidden. */
+#include "broker/handlers/silent_brokers.h"
+
+#include <stdlib.h>
+
+#include "broker/handlers/client_reconnects.h"
+#include "broker/handlers/topic_view.h"
+#include "broker/metadata/cluster_announcements.h"
+#include "common/base/assert.h"
+#include "common/rpc/mesh_probe.h"
+#include "proto/gen/fetch.h"
+
+enum {
+    TICK_MS = 100,
+    CONFIRM_MS = 500,
+    HIDDEN_MS = 300000, /* by then, librdkafka has refreshed its metadata by itself */
+};
+
+enum peer_state { PEER_RESPONSIVE, PEER_SUSPECTED, PEER_HIDDEN };
+
+struct peer {
+    int32_t node_id;
+    enum peer_state state;
+    uint64_t suspected_us;
+    uint64_t paid_until_ms; /* each round adds SILENT_BROKER_INTERVAL_MS */
+    UT_hash_handle hh;
+};
+
+struct silent_brokers {
+    struct broker *broker;
+    struct peer *peers; /* at most one for each broker that has been in the metadata */
+    struct client_reconnects *reconnects;
+    struct env_timer tick;
+    bool has_hidden; /* as of the last tick */
+};
+
+static struct peer *find(const struct silent_brokers *s, int32_t node_id)
+{
+    struct peer *p;
+    HASH_FIND(hh, s->peers, &node_id, sizeof node_id, p);
+    return p;
+}
+
+static struct process_id process_of(const struct peer *p)
+{
+    return (struct process_id){ p->node_id, PROCESS_BROKER };
+}
+
+static bool has_responded(const struct silent_brokers *s, const struct peer *p)
+{
+    const struct link *link = mesh_link(s->broker->node.mesh, process_of(p));
+    return link == NULL || (link_is_up(link) && link_heard_us(link) > p->suspected_us);
+}
+
+bool silent_brokers_include(const struct silent_brokers *s, int32_t node_id)
+{
+    const struct peer *p = find(s, node_id);
+    return p != NULL && p->state == PEER_HIDDEN && !has_responded(s, p) &&
+           !broker_is_followed(s->broker, node_id);
+}
+
+void silent_brokers_note_told(struct silent_brokers *s, struct caller *caller)
+{
+    client_reconnects_note_told(s->reconnects, caller);
+}
+
+/* librdkafka uses no fetch session, and accepts a response that has only one of its partitions. */
+bool silent_brokers_interrupt_fetch(struct silent_brokers *s, struct request *r)
+{
+    if (!s->has_hidden || r->caller == NULL) return false;
+    const struct fetch_request *q = REQUEST_DECODED(r, fetch);
+    if (q->session_id != 0 || q->topics.n == 0 || q->topics.at[0].partitions.n == 0 ||
+        !client_reconnects_claim_fetch(s->reconnects, r->caller))
+        return false;
+    struct fetch_partition_result partition;
+    fetch_partition_result_init(&partition);
+    partition.index = q->topics.at[0].partitions.at[0].index;
+    partition.error_code = KAFKA_NOT_LEADER_OR_FOLLOWER;
+    partition.high_watermark = -1;
+    struct fetch_topic_result topic = { q->topics.at[0].name, q->topics.at[0].topic_id,
+                                        .partitions = { .at = &partition, .n = 1 } };
+    struct fetch_response a = { .topics = { .at = &topic, .n = 1 } };
+    REQUEST_RESPOND(r, fetch, &a);
+    return true;
+}
+
+struct leader_search {
+    const struct broker *broker;
+    const struct cluster_broker *suspect;
+    bool is_found;
+};
+
+static void search_topic(void *arg, const struct cluster_topic *t)
+{
+    struct leader_search *q = arg;
+    int32_t node_id = q->suspect->node_id;
+    for (size_t i = 0; i < t->partitions_n && !q->is_found; i++) {
+        const struct cluster_partition *p = &t->partitions[i];
+        if (p->replicas_n < 3) continue; /* it cannot elect a successor, so it is not waited for */
+        if (p->leader_broker == node_id && !q->suspect->is_silent)
+            q->is_found = true;
+        else if (p->leader_broker == node_id || p->leader_broker < 0)
+            q->is_found = partition_view_leader(q->broker, t, p) == node_id;
+    }
+}
+
+/* Clients may reach a broker that this one does not, and must keep it for as long as it may lead.
+ * A partition without a known successor counts until the controllers miss the broker too. */
+static bool may_lead(const struct broker *b, int32_t node_id)
+{
+    struct leader_search q = { b, cluster_broker(b->cluster, node_id),
+                               broker_is_followed(b, node_id) };
+    if (!q.is_found) cluster_each_known_topic(b->cluster, search_topic, &q);
+    return q.is_found;
+}
+
+static bool is_due(const struct silent_brokers *s, const struct peer *p)
+{
+    const struct broker *b = s->broker;
+    return env_now_us(b->env) - p->suspected_us >= CONFIRM_MS * UINT64_C(1000) &&
+           p->paid_until_ms <= env_now_ms(b->env) + SILENT_BROKER_INTERVAL_MS &&
+           mesh_is_silent(b->node.mesh, process_of(p)) && !may_lead(b, p->node_id);
+}
+
+static void count_survivor(void *arg, struct process_id peer, struct link *link)
+{
+    struct reconnect_round *round = arg;
+    if (peer.role != PROCESS_BROKER || peer.node_id == round->silent_id || !link_is_up(link))
+        return;
+    round->survivors_n++;
+    round->rank += peer.node_id < round->self_id;
+}
+
+static void hide(struct silent_brokers *s, struct peer *p)
+{
+    const struct broker *b = s->broker;
+    uint64_t now_ms = env_now_ms(b->env);
+    ASSERT(p->state == PEER_SUSPECTED && b->config->reconnects_clients);
+    p->state = PEER_HIDDEN;
+    if (p->paid_until_ms < now_ms) p->paid_until_ms = now_ms;
+    p->paid_until_ms += SILENT_BROKER_INTERVAL_MS;
+    TRACE_INFO(b->env->trace, "telling clients to leave a silent broker broker=%d", p->node_id);
+    struct reconnect_round round = { .silent_id = p->node_id,
+                                     .self_id = b->config->node_id,
+                                     .survivors_n = 1 };
+    mesh_each(b->node.mesh, count_survivor, &round);
+    client_reconnects_begin(s->reconnects, &round);
+}
+
+static void on_tick(struct env_timer *t)
+{
+    struct silent_brokers *s = CONTAINER_OF(t, struct silent_brokers, tick);
+    const struct broker *b = s->broker;
+    bool has_suspects = false, has_listed = false;
+    s->has_hidden = false;
+    for (struct peer *p = s->peers; p != NULL; p = p->hh.next) {
+        if (p->state == PEER_RESPONSIVE) continue;
+        const struct cluster_broker *known = cluster_broker(b->cluster, p->node_id);
+        if (known == NULL || known->is_stopping || has_responded(s, p) ||
+            env_now_us(b->env) - p->suspected_us > HIDDEN_MS * UINT64_C(1000)) {
+            p->state = PEER_RESPONSIVE;
+            continue;
+        }
+        has_suspects = true;
+        if (p->state == PEER_SUSPECTED && is_due(s, p)) hide(s, p);
+        if (!silent_brokers_include(s, p->node_id)) continue;
+        s->has_hidden = true;
+        has_listed |= broker_is_listed(b, known);
+    }
+    if (s->has_hidden)
+        client_reconnects_step(s->reconnects, has_listed ? HIDING_CLEARS_PORT : HIDING_OMITS);
+    if (has_suspects) env_timer_start(b->env, t, TICK_MS, on_tick);
+}
+
+static void on_replaced(void *arg, int32_t former_leader)
+{
+    struct silent_brokers *s = arg;
+    const struct broker *b = s->broker;
+    if (former_leader == b->config->node_id || cluster_broker(b->cluster, former_leader) == NULL)
+        return;
+    struct peer *p = find(s, former_leader);
+    if (p == NULL) {
+        p = calloc(1, sizeof *p);
+        ASSERT(p != NULL);
+        p->node_id = former_leader;
+        HASH_ADD(hh, s->peers, node_id, sizeof p->node_id, p);
+    }
+    if (p->state != PEER_RESPONSIVE) return;
+    p->state = PEER_SUSPECTED;
+    p->suspected_us = env_now_us(b->env);
+    struct mesh_probe probe = { .since_us = p->suspected_us };
+    list_init(&probe.node);
+    (void)mesh_probe_waits(b->node.mesh, process_of(p), &probe);
+    list_remove(&probe.node); /* only its ping is needed */
+    if (!env_timer_is_running(&s->tick)) env_timer_start(b->env, &s->tick, TICK_MS, on_tick);
+}
+
+struct silent_brokers *silent_brokers_new(struct broker *b)
+{
+    struct silent_brokers *s = calloc(1, sizeof *s);
+    ASSERT(s != NULL);
+    s->broker = b;
+    s->reconnects = client_reconnects_new(b->env, b->node.service, b->node.metrics);
+    if (b->config->reconnects_clients) cluster_watch_replacements(b->cluster, on_replaced, s);
+    return s;
+}
+
+void silent_brokers_stop(struct silent_brokers *s)
+{
+    cluster_watch_replacements(s->broker->cluster, NULL, NULL);
+    env_timer_stop(s->broker->env, &s->tick);
+    s->has_hidden = false;
+    for (struct peer *p = s->peers; p != NULL; p = p->hh.next) p->state = PEER_RESPONSIVE;
+}
+
+void silent_brokers_free(struct silent_brokers *s)
+{
+    if (s == NULL) return;
+    struct peer *p, *next;
+    HASH_ITER(hh, s->peers, p, next)
+    {
+        HASH_DEL(s->peers, p);
+        free(p);
+    }
+    client_reconnects_free(s->reconnects);
+    free(s);
+}
