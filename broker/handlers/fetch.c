@@ -26,6 +26,7 @@
 #include "broker/handlers/fetch_tally.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/nearest.h"
+#include "broker/handlers/silent_brokers.h"
 #include "broker/handlers/target.h"
 #include "broker/handlers/transfers.h"
 #include "broker/partition/forwarded_batch.h"
@@ -949,6 +950,7 @@ static void refuse(struct fetch *f, enum kafka_error error)
 
 void handle_fetch(struct request *take_r)
 {
+    if (silent_brokers_interrupt_fetch(broker_of(take_r)->silent_brokers, take_r)) return;
     struct fetch *f = arena_alloc(&take_r->arena, sizeof *f);
     f->request = take_r;
     f->broker = broker_of(take_r);
