@@ -141,6 +141,8 @@ struct source_link {
     struct arena refresh_arena;
     bool is_survey_due;
     struct env_timer survey_timer;
+    struct env_timer watch_timer; /* runs while there are sessions */
+    bool has_left_broker;         /* the running refresh has given up on one */
     uint64_t bytes_per_second;
     uint64_t paid_until_us; /* when the bytes so far will have been within that rate */
     uint64_t *copied_bytes;

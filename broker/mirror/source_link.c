@@ -4,6 +4,7 @@
  * 2. Each checks its topic id, and joins the session of its leader.
  * 3. Every few seconds the link asks about all its topics. That finds a leader which hangs or is cut
  *    off from its cluster, and therefore sends no error.
+ * 4. In the first seconds of a leader's silence, it asks about that leader's topics more often.
  *
  * A link closes when its mirror's source changes, and when no copier has used it for a while. */
 #include <stdlib.h>
@@ -15,6 +16,7 @@
 enum {
     SURVEY_INTERVAL_MS = 5000,
     REFRESH_TIMEOUT_MS = 10000,
+    WATCH_INTERVAL_MS = 400,
     IDLE_SYNC_INTERVAL_MIN_MS = 10 * 60 * 1000, /* each such entry wakes a sleeping Raft group */
 };
 
@@ -46,6 +48,14 @@ static bool session_is_unused(const struct source_session *s)
 {
     return list_is_empty(&s->unchecked) && list_is_empty(&s->members) &&
            !kafka_call_is_running(&s->check) && !kafka_call_is_running(&s->fetch);
+}
+
+/* The surveys suffice for a longer silence, such as that of a read from the source's bucket. */
+static bool session_is_overdue(const struct source_session *s)
+{
+    uint64_t silent_ms = kafka_call_silent_ms(&s->fetch);
+    if (silent_ms == 0) silent_ms = kafka_call_silent_ms(&s->check);
+    return silent_ms >= KAFKA_OVERDUE_MS && silent_ms < 2 * SURVEY_INTERVAL_MS;
 }
 
 static void session_free(struct source_session *s)
@@ -178,9 +188,11 @@ static void refresh_start(struct source_link *link)
     LIST_FOR_EACH(node, &link->copiers)
     {
         const struct copier *c = LIST_ENTRY(node, struct copier, link_node);
-        if (link->is_survey_due || c->step == COPIER_LOCATING) ARRAY_APPEND(&names, topic_name(c));
+        if (link->is_survey_due || c->step == COPIER_LOCATING ||
+            (c->session != NULL && session_is_overdue(c->session)))
+            ARRAY_APPEND(&names, topic_name(c));
     }
-    link->is_survey_due = false;
+    link->is_survey_due = link->has_left_broker = false;
     if (names.n == 0) return;
     qsort(names.at, names.n, sizeof *names.at, compare_names);
     arena_init(a, SIZE_MAX);
@@ -228,8 +240,31 @@ static void on_survey(struct env_timer *t)
     env_timer_start_coarse(link->service->opts.env, t, SURVEY_INTERVAL_MS, on_survey);
 }
 
+/* A refresh leaves only one broker, so that it also succeeds if all of them are slow. */
+static void on_watch(struct env_timer *t)
+{
+    struct source_link *link = CONTAINER_OF(t, struct source_link, watch_timer);
+    struct kafka_call *refresh = &link->refresh.call;
+    bool has_overdue = false;
+    LIST_FOR_EACH(node, &link->sessions)
+    {
+        has_overdue |= session_is_overdue(LIST_ENTRY(node, struct source_session, node));
+    }
+    if (!list_is_empty(&link->sessions))
+        env_timer_start(link->service->opts.env, t, WATCH_INTERVAL_MS, on_watch);
+    if (!has_overdue) return;
+    if (!kafka_call_is_running(refresh)) {
+        refresh_start(link);
+    } else if (!link->has_left_broker && kafka_call_silent_ms(refresh) >= KAFKA_OVERDUE_MS) {
+        link->has_left_broker = true;
+        kafka_call_leave_broker(refresh);
+    }
+}
+
 void source_link_advance(struct source_link *link)
 {
+    if (!list_is_empty(&link->sessions) && !env_timer_is_running(&link->watch_timer))
+        env_timer_start(link->service->opts.env, &link->watch_timer, WATCH_INTERVAL_MS, on_watch);
     if ((link->is_survey_due || !list_is_empty(&link->unlocated)) &&
         !kafka_call_is_running(&link->refresh.call))
         refresh_start(link);
@@ -315,6 +350,7 @@ void source_link_close(struct source_link *link)
         copier_wake(c);
     }
     env_timer_stop(link->service->opts.env, &link->survey_timer);
+    env_timer_stop(link->service->opts.env, &link->watch_timer);
     list_remove(&link->node);
     kafka_client_close(link->client, on_client_closed, link);
 }

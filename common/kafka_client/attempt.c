@@ -58,6 +58,7 @@ static void on_failure_due(struct env_timer *timer)
 static void finish_after(struct kafka_attempt *a, enum status result, uint64_t delay_ms)
 {
     a->failure.status = result;
+    a->waiting_since_us = 0;
     list_remove(&a->waiting_node);
     env_timer_start(env_of(a), &a->timer, delay_ms, on_failure_due);
 }
@@ -100,6 +101,7 @@ static uint64_t left_us(const struct kafka_attempt *a)
 static void wait_for(struct kafka_attempt *a, struct kafka_connection *k)
 {
     a->connection = k;
+    a->waiting_since_us = env_now_us(env_of(a));
     a->call->node_id = k->node_id;
     list_push_back(&k->waiting, &a->waiting_node);
     env_timer_start_us(env_of(a), &a->timer, left_us(a), on_deadline);
@@ -253,6 +255,26 @@ static void on_response(struct call *request, enum status result, struct reader 
             finish(a, STATUS_OK, response);
     }
     arena_close(&arena);
+}
+
+uint64_t kafka_call_silent_ms(const struct kafka_call *call)
+{
+    const struct kafka_attempt *a = call->attempt;
+    if (a == NULL || a->is_canceled || a->has_stalled || a->waiting_since_us == 0) return 0;
+    uint64_t since_us = link_heard_us(a->connection->link);
+    if (since_us < a->waiting_since_us) since_us = a->waiting_since_us;
+    return (env_now_us(env_of(a)) - since_us) / 1000;
+}
+
+void kafka_call_leave_broker(struct kafka_call *call)
+{
+    if (kafka_call_silent_ms(call) == 0) return;
+    struct kafka_attempt *a = call->attempt;
+    a->has_stalled = a->is_sent;
+    if (a->is_sent)
+        link_cut(a->connection->link);
+    else
+        on_no_response(a, STATUS_TIMED_OUT);
 }
 
 /* ---- requests ---- */

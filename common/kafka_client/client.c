@@ -153,14 +153,30 @@ static struct kafka_connection *take_turn(struct kafka_client *c, bool is_for_lo
     return kafka_client_connection(c, &node, is_for_long_polls);
 }
 
+/* Some call has waited in vain for the broker at this address. */
+static bool is_overdue(struct kafka_client *c, const struct env_address *at)
+{
+    LIST_FOR_EACH(it, &c->attempts)
+    {
+        const struct kafka_attempt *a = LIST_ENTRY(it, struct kafka_attempt, node);
+        if (kafka_call_silent_ms(a->call) < KAFKA_OVERDUE_MS) continue;
+        const struct env_address *other = link_address(a->connection->link);
+        if (other->port == at->port && strcmp(other->host, at->host) == 0) return true;
+    }
+    return false;
+}
+
 struct kafka_connection *kafka_client_next_connection(struct kafka_client *c,
                                                       bool is_for_long_polls, bool may_back_off)
 {
+    struct kafka_connection *overdue = NULL;
     for (size_t i = 0; i < c->metadata.brokers.n + c->bootstrap_n; i++) {
         struct kafka_connection *k = take_turn(c, is_for_long_polls);
-        if (k->retry_us <= env_now_us(c->env)) return k;
+        if (k->retry_us > env_now_us(c->env)) continue;
+        if (!is_overdue(c, link_address(k->link))) return k;
+        overdue = k;
     }
-    return may_back_off ? take_turn(c, is_for_long_polls) : NULL;
+    return overdue == NULL && may_back_off ? take_turn(c, is_for_long_polls) : overdue;
 }
 
 /* A broker that comes back therefore starts without its earlier back-off. */

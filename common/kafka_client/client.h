@@ -139,6 +139,13 @@ void kafka_call_start(struct kafka_client *c, struct kafka_call *call);
 /* The callback comes with CANCELED. Does nothing if the call is not running. */
 void kafka_call_cancel(struct kafka_call *call);
 
+/* After so much silence, it is worth asking another broker whether this one has been replaced. */
+enum { KAFKA_OVERDUE_MS = 1000 };
+/* For how long the broker that the call waits for has sent nothing. 0 if it waits for none. */
+uint64_t kafka_call_silent_ms(const struct kafka_call *call);
+/* Stops waiting for that broker, as after a timeout. A call to any broker goes on with the next. */
+void kafka_call_leave_broker(struct kafka_call *call);
+
 static inline bool kafka_call_is_running(const struct kafka_call *call)
 {
     return call->attempt != NULL;

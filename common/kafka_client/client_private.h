@@ -87,7 +87,8 @@ struct kafka_attempt {
     size_t tries;       /* of "any broker" */
     struct kafka_failure failure;
     uint64_t deadline_us, sent_us;
-    struct env_timer timer; /* runs unless the link has the request and its deadline */
+    uint64_t waiting_since_us; /* for `connection`; 0 once the call has failed */
+    struct env_timer timer;    /* runs unless the link has the request and its deadline */
     struct kafka_connection *connection;
     struct call request;
     bool is_sent, is_canceled, has_stalled;

@@ -12,6 +12,7 @@
 #define FLOTILLA_CLI_BROKERS_H
 
 #include "common/kafka_client/client.h"
+#include "controller/cli/client/broker_watch.h"
 #include "controller/cli/client/cli.h"
 #include "controller/cli/client/exchange.h"
 
@@ -82,6 +83,7 @@ struct broker_request {
     /* private */
     struct kafka_call call;
     struct brokers *brokers;
+    struct watched_call watched;
 };
 
 /* The request must stay in place until brokers_wait returns. The response is allocated in `a`. */

@@ -399,6 +399,24 @@ TEST(copy_follows_a_new_source_leader_while_the_old_one_hangs)
     WANT(t.target.f, blocking_wait_for_end(t.target.client, "t", 0, 11, 25000));
 }
 
+TEST(copy_resumes_within_five_seconds_after_each_source_leader_goes_silent)
+{
+    mirror_ten_records();
+    for (int i = 1; i <= 8; i++) {
+        struct sim_process *leader = flotilla_process(t.source.f, leader_of(SOURCE));
+        uint64_t paused_ms = sim_now_ms(flotilla_sim(t.source.f));
+        sim_process_pause(leader);
+        while (flotilla_partition_leader(t.source.f, "t", 0) == 0 ||
+               flotilla_process(t.source.f, leader_of(SOURCE)) == leader)
+            run(RETRY_MS);
+        write_to(SOURCE, 0, 1);
+        WANT(t.target.f, blocking_wait_for_end(t.target.client, "t", 0, 10 + i, PATIENCE_MS));
+        assert_in_range(sim_now_ms(flotilla_sim(t.source.f)) - paused_ms, 0, 5000);
+        sim_process_resume(leader);
+        run(30000 + 700 * (uint64_t)i);
+    }
+}
+
 TEST(replica_that_was_copied_from_a_trimmed_log_leads_the_mirror)
 {
     static const char *const settings[] = { "segment.ms", "500", NULL };
