@@ -93,7 +93,7 @@ def _exchange(connection: Connection, message: str) -> str:
     return response["auth_bytes"].decode()
 
 
-def _authenticate(connection: Connection, user: str) -> None:
+def authenticate(connection: Connection, user: str) -> None:
     connection.ask("SaslHandshake", 1, mechanism="SCRAM-SHA-256")
     first = f"n={user},r=nonce"
     challenge = _exchange(connection, f"n,,{first}")
@@ -110,7 +110,7 @@ def log_in(address: str, user: str, source: str | None = None) -> Connection:
     def attempt() -> Connection:
         connection = Connection(address, seconds=120, source=source)
         try:
-            _authenticate(connection, user)
+            authenticate(connection, user)
         except (ClusterError, Closed) as error:
             connection.socket.close()
             raise ClusterError(str(error)) from error

@@ -1,0 +1,453 @@
+/* A broker stops responding, and the others tell the clients. The invariants:
+ *
+ * B1  A broker closes a connection only after the silent one has been replaced as a leader.
+ * B2  It closes none of a client that is not known to react well, or that has used acks=0.
+ * B3  Closing loses no response, so a producer without idempotence writes each record once, in order.
+ * B4  A broker closes at most RECONNECTS_MAX connections of a client in a round, and at most
+ *     RECONNECTS_PER_STEP of all clients in a step. One broker causes a bounded number of rounds.
+ * B5  Metadata never hides a broker that it names as a leader (patient_producer.c asserts it). */
+#include "broker/handlers/client_reconnects.h"
+#include "broker/handlers/silent_brokers.h"
+#include "proto/gen/api_versions.h"
+#include "proto/gen/elect_leaders.h"
+#include "proto/kafka_error.h"
+#include "tests/lib/c/test.h"
+#include "tests/sim/cluster/blocking_client.h"
+#include "tests/sim/cluster/flotilla_story.h"
+#include "tests/sim/cluster/flotilla_sysadmin.h"
+#include "tests/sim/cluster/patient_producer.h"
+#include "tests/sim/cluster/sim_http.h"
+
+#define TOPIC "t"
+#define ROUND_LINE "telling clients to leave a silent broker"
+enum { BROKERS = PATIENT_BROKERS, PARTITIONS = PATIENT_PARTITIONS, SEEDS = 8, CLIENTS_MAX = 200 };
+enum { PATIENCE_MS = 20000, STEP_MS = 100 };
+
+struct client {
+    struct world *world;
+    struct patient_producer *producer;
+    int closes[BROKERS + 1];
+};
+
+struct world {
+    struct flotilla *f;
+    struct kafka *k;
+    int victim, survivor;
+    int32_t lost; /* the partition that the victim leads */
+    bool victim_may_lead;
+    struct client clients[CLIENTS_MAX];
+    size_t clients_n, closes_n;
+    uint64_t closes_ms[BROKERS * RECONNECTS_MAX * CLIENTS_MAX]; /* by the survivor */
+};
+
+static struct sim_process *process_of(const struct world *w, int broker)
+{
+    return flotilla_process(w->f, BROKER(broker));
+}
+
+static uint64_t now_ms(const struct world *w)
+{
+    return sim_now_ms(flotilla_sim(w->f));
+}
+
+static void on_closed(void *arg, int broker)
+{
+    struct client *c = arg;
+    struct world *w = c->world;
+    if (broker == w->victim) return;
+    c->closes[broker]++;
+    if (broker == w->survivor) w->closes_ms[w->closes_n++] = now_ms(w);
+    for (int32_t p = 0; p < PARTITIONS && !w->victim_may_lead; p++)
+        assert_int_not_equal(flotilla_partition_leader(w->f, TOPIC, p), w->victim); /* B1 */
+}
+
+static struct client *add_client(struct world *w, struct patient_producer_opts opts)
+{
+    struct client *c = &w->clients[w->clients_n++];
+    if (opts.topic == NULL) opts.topic = TOPIC;
+    if (opts.software_name == NULL) opts.software_name = "librdkafka";
+    if (opts.software_version == NULL) opts.software_version = "2.16.0";
+    if (opts.pause_ms == 0) opts.pause_ms = 20;
+    opts.on_closed = on_closed;
+    opts.arg = c;
+    c->world = w;
+    c->producer = patient_producer_new(w->k, &opts);
+    return c;
+}
+
+static int closes_of(const struct client *c)
+{
+    return c->closes[1] + c->closes[2] + c->closes[3];
+}
+
+static const struct patient_partition *partition_of(const struct client *c, int32_t partition)
+{
+    return patient_producer_partition(c->producer, partition);
+}
+
+static bool has_resumed(const struct world *w, const struct client *c)
+{
+    return now_ms(w) - partition_of(c, w->lost)->acked_ms < 1000;
+}
+
+static void world_begin(struct world *w, uint64_t seed, const char *setting)
+{
+    struct flotilla_opts opts = { .controllers = 1,
+                                  .brokers = BROKERS,
+                                  .broker_sets = { setting } };
+    *w = (struct world){ .f = flotilla_new(seed, &opts), .lost = (int32_t)(seed % PARTITIONS) };
+    flotilla_start_all(w->f);
+    flotilla_settle(w->f, PATIENCE_MS);
+    w->k = kafka_new(w->f, "client", (const int[]){ 1, 2, 3, 0 });
+    create(w->k, TOPIC, PARTITIONS, BROKERS);
+    flotilla_run(w->f, 3000);
+    w->victim = flotilla_partition_leader(w->f, TOPIC, w->lost);
+    w->survivor = w->victim % BROKERS + 1;
+}
+
+static void world_end(struct world *w)
+{
+    for (size_t i = 0; i < w->clients_n; i++) patient_producer_free(w->clients[i].producer);
+    end(w->f, w->k);
+}
+
+static void cut_from_brokers(const struct world *w)
+{
+    for (int n = 1; n <= BROKERS; n++)
+        if (n != w->victim) sim_cut(process_of(w, w->victim), process_of(w, n), SIM_BOTH_WAYS);
+}
+
+/* The victim hangs, or its network drops all packets. */
+static void go_silent(const struct world *w)
+{
+    struct sim_process *victim = process_of(w, w->victim);
+    flotilla_run(w->f, 2000 + sim_random(flotilla_sim(w->f), 1000));
+    if (flotilla_seed(w->f) % 2 == 0) {
+        sim_process_pause(victim);
+        return;
+    }
+    cut_from_brokers(w);
+    sim_cut(victim, flotilla_process(w->f, CONTROLLER(1)), SIM_BOTH_WAYS);
+    sim_cut(victim, kafka_process(w->k), SIM_BOTH_WAYS);
+}
+
+static void expect_exact_logs_on_survivors(struct world *w, const struct client *c)
+{
+    patient_producer_stop(c->producer);
+    for (int32_t p = 0; p < PARTITIONS; p++) {
+        if (p == w->lost) continue;
+        assert_int_equal(partition_of(c, p)->misplaced, 0); /* B3 */
+        assert_int_equal(blocking_log_end(w->k, TOPIC, p), partition_of(c, p)->acked);
+    }
+}
+
+/* With a long way to the client, requests and responses are always under way at a close. */
+static void resume_without_duplicates(void *version, uint64_t seed)
+{
+    static struct world w;
+    world_begin(&w, seed, NULL);
+    for (int n = 1; n <= BROKERS; n++)
+        sim_link_delay(process_of(&w, n), kafka_process(w.k), SIM_BOTH_WAYS,
+                       (struct sim_range){ 1000, 20000 });
+    struct client *c = add_client(&w, (struct patient_producer_opts){ .software_version = version,
+                                                                      .pause_ms = 4 });
+    go_silent(&w);
+    flotilla_run(w.f, 12000);
+    assert_true(has_resumed(&w, c));
+    assert_in_range(partition_of(c, w.lost)->longest_gap_ms, 0, 10000);
+    assert_true(closes_of(c) > 0);
+    for (int n = 1; n <= BROKERS; n++) assert_in_range(c->closes[n], 0, RECONNECTS_MAX); /* B4 */
+    expect_exact_logs_on_survivors(&w, c);
+    world_end(&w);
+}
+
+TEST(librdkafka_resumes_and_the_healthy_partitions_get_each_record_once)
+{
+    char omitted[] = "2.16.0", moved[] = "2.0.2";
+    sim_for_seeds(1, SEEDS, resume_without_duplicates, omitted);
+    sim_for_seeds(1, 2, resume_without_duplicates, moved);
+}
+
+TEST(only_known_clients_are_disconnected)
+{
+    static const struct {
+        const char *name, *version;
+        bool is_known;
+    } rows[] = {
+        { "confluent-kafka-python", "2.16.2-rdkafka-2.16.0", true },
+        { "confluent-kafka-go", "2.3.0", true },
+        { "rdkafka-ruby", "0.22.2-librdkafka-2.8.0", true },
+        { "librdkafka", "1.9.2", false },
+        { "librdkafka", "unknown", false },
+        { "apache-kafka-java", "4.4.0", false },
+        { "kgo", "2.16.0", false },
+    };
+    static struct world w;
+    world_begin(&w, 1, NULL);
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        add_client(&w, (struct patient_producer_opts){ .software_name = rows[i].name,
+                                                       .software_version = rows[i].version });
+    go_silent(&w);
+    flotilla_run(w.f, 8000);
+    for (size_t i = 0; i < w.clients_n; i++)
+        assert_int_equal(closes_of(&w.clients[i]) > 0, rows[i].is_known); /* B2 */
+    world_end(&w);
+}
+
+TEST(a_connection_that_has_used_acks_0_stays_open_and_loses_nothing)
+{
+    static struct world w;
+    world_begin(&w, 1, NULL);
+    struct client *c = add_client(&w, (struct patient_producer_opts){ .uses_acks_0 = true });
+    go_silent(&w);
+    flotilla_run(w.f, 8000);
+    assert_int_equal(sim_process_trace_count(process_of(&w, w.survivor), ROUND_LINE), 1);
+    assert_int_equal(closes_of(c), 0); /* B2 */
+    expect_exact_logs_on_survivors(&w, c);
+    world_end(&w);
+}
+
+static void on_versions(struct call *c, enum status result, struct reader *body)
+{
+    assert_int_equal(result, STATUS_OK);
+}
+
+/* Of a consumer that never asks for Metadata. */
+static int count_fetch_errors(const char *software_name)
+{
+    static struct world w;
+    struct api_versions_request q;
+    struct call call;
+    struct writer out;
+    struct arena arena;
+    int32_t kept = 0;
+    int errors = 0;
+    world_begin(&w, 1, NULL);
+    while (flotilla_partition_leader(w.f, TOPIC, kept) != w.survivor) kept++;
+    arena_init(&arena, MIB(16));
+    api_versions_request_init(&q);
+    q.client_software_name = slice_of_text(software_name);
+    q.client_software_version = slice_of_text("2.16.0");
+    call_begin(&call, w.k->brokers[w.survivor - 1].fetch_link, API_API_VERSIONS, 3, &out);
+    api_versions_request_encode(&out, 3, &q);
+    call_send(&call, &out, PATIENCE_MS, on_versions);
+    go_silent(&w);
+    for (int i = 0; i < 100; i++, flotilla_run(w.f, 100)) {
+        struct fetch_partition_result result;
+        int16_t error = blocking_fetch(w.k, TOPIC, kept, 0, &arena, &result);
+        if (error == KAFKA_NONE) continue;
+        assert_int_equal(error, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        assert_int_not_equal(flotilla_partition_leader(w.f, TOPIC, w.lost), w.victim); /* B1 */
+        errors++;
+    }
+    arena_close(&arena);
+    world_end(&w);
+    return errors;
+}
+
+TEST(a_known_consumer_keeps_its_connection_and_gets_few_retriable_errors)
+{
+    assert_int_equal(count_fetch_errors("librdkafka"), FETCH_ERRORS_MAX); /* B4 */
+    assert_int_equal(count_fetch_errors("apache-kafka-java"), 0);         /* B2 */
+}
+
+TEST(a_client_that_connects_after_the_failover_stays_connected)
+{
+    static struct world w;
+    world_begin(&w, 1, NULL);
+    go_silent(&w);
+    flotilla_run(w.f, 4000);
+    struct client *c = add_client(&w, (struct patient_producer_opts){ 0 });
+    flotilla_run(w.f, 8000);
+    assert_true(has_resumed(&w, c));
+    assert_int_equal(closes_of(c), 0);
+    world_end(&w);
+}
+
+TEST(without_reconnect_clients_a_client_waits_for_its_own_timeout)
+{
+    static struct world w;
+    world_begin(&w, 1, "reconnect_clients=false");
+    struct client *c = add_client(&w, (struct patient_producer_opts){ 0 });
+    go_silent(&w);
+    flotilla_run(w.f, 15000);
+    assert_false(has_resumed(&w, c));
+    assert_int_equal(closes_of(c), 0);
+    world_end(&w);
+}
+
+static void expect_no_round(struct world *w)
+{
+    flotilla_run(w->f, 15000);
+    assert_int_equal(closes_of(&w->clients[0]), 0);
+    for (int n = 1; n <= BROKERS; n++)
+        if (n != w->victim)
+            assert_int_equal(sim_process_trace_count(process_of(w, n), ROUND_LINE), 0);
+    world_end(w);
+}
+
+static void begin_with_a_client(struct world *w)
+{
+    world_begin(w, 1, NULL);
+    add_client(w, (struct patient_producer_opts){ 0 });
+    flotilla_run(w->f, 2000);
+}
+
+TEST(a_crash_a_shutdown_and_a_short_pause_disconnect_no_client)
+{
+    static struct world w;
+    begin_with_a_client(&w);
+    flotilla_kill(w.f, BROKER(w.victim), SIM_KILL);
+    expect_no_round(&w);
+    begin_with_a_client(&w);
+    flotilla_stop(w.f, BROKER(w.victim));
+    expect_no_round(&w);
+    begin_with_a_client(&w);
+    sim_process_stall(process_of(&w, w.victim), 700);
+    expect_no_round(&w);
+}
+
+static void elect_preferred_leaders(const struct world *w)
+{
+    struct elect_leaders_request q = { .topics.is_null = true, .timeout_ms = 3000 };
+    struct blocking_call call;
+    struct arena arena;
+    arena_init(&arena, MIB(1));
+    elect_leaders_request_encode(blocking_call_begin(&call, w->k, w->survivor, API_ELECT_LEADERS,
+                                                     2),
+                                 2, &q);
+    assert_true(blocking_call_run(&call, &arena));
+    arena_close(&arena);
+}
+
+/* The survivor sees one of the victim's partitions move to the third broker, and cannot reach the
+ * victim, which leads on for the others. */
+TEST(a_broker_that_only_one_other_cannot_reach_is_not_hidden)
+{
+    static struct world w;
+    world_begin(&w, 1, NULL);
+    int third = 1 + 2 + 3 - w.victim - w.survivor;
+    struct sysadmin *admin = sysadmin_new(w.f, "admin");
+    char text[512];
+    create(w.k, "other", PARTITIONS, BROKERS);
+    flotilla_run(w.f, 2000);
+    sim_cut(process_of(&w, w.victim), process_of(&w, w.survivor), SIM_BOTH_WAYS);
+    int32_t brokers[] = { third, w.victim, w.survivor };
+    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_PARTITION_REASSIGN);
+    q.topic = slice_of_text(TOPIC);
+    q.partition = w.lost;
+    q.brokers = (struct int32_array){ .at = brokers, .n = BROKERS };
+    if (sysadmin_command(admin, &q, PATIENCE_MS, text) != 0) fail_msg("%s", text);
+    q.kind = ADMIN_COMMAND_KIND_PARTITION_ELECT;
+    if (sysadmin_command(admin, &q, PATIENCE_MS, text) != 0) fail_msg("%s", text);
+    flotilla_run(w.f, 15000);
+    assert_int_equal(flotilla_partition_leader(w.f, TOPIC, w.lost), third);
+    assert_int_equal(sim_process_trace_count(process_of(&w, w.survivor), ROUND_LINE), 0);
+    sysadmin_free(admin);
+    world_end(&w);
+}
+
+TEST(a_broker_that_clients_still_use_as_a_sole_replica_is_listed_to_them)
+{
+    static struct world w;
+    world_begin(&w, 1, NULL);
+    create(w.k, "single", PARTITIONS, 1);
+    struct client *c = add_client(&w, (struct patient_producer_opts){ .topic = "single" });
+    flotilla_run(w.f, 2000);
+    cut_from_brokers(&w);
+    flotilla_run(w.f, 12000);
+    assert_int_equal(sim_process_trace_count(process_of(&w, w.survivor), ROUND_LINE), 1);
+    for (int32_t p = 0; p < PARTITIONS; p++) {
+        assert_int_equal(partition_of(c, p)->misplaced, 0);
+        assert_in_range(now_ms(&w) - partition_of(c, p)->acked_ms, 0, 1000);
+    }
+    for (int n = 1; n <= BROKERS; n++) assert_in_range(c->closes[n], 0, RECONNECTS_MAX); /* B4 */
+    world_end(&w);
+}
+
+TEST(many_clients_are_disconnected_at_a_bounded_pace)
+{
+    static struct world w;
+    world_begin(&w, 1, NULL);
+    while (w.clients_n < CLIENTS_MAX)
+        add_client(&w, (struct patient_producer_opts){ .pause_ms = 500 });
+    go_silent(&w);
+    flotilla_run(w.f, 15000);
+    size_t resumed = 0;
+    for (size_t i = 0; i < w.clients_n; i++) resumed += has_resumed(&w, &w.clients[i]);
+    assert_in_range(resumed, CLIENTS_MAX * 95 / 100, CLIENTS_MAX);
+    assert_in_range(w.closes_n, CLIENTS_MAX / 4, CLIENTS_MAX * RECONNECTS_MAX);
+    for (size_t i = 2 * RECONNECTS_PER_STEP; i < w.closes_n; i++) /* B4 */
+        assert_true(w.closes_ms[i] - w.closes_ms[i - 2 * RECONNECTS_PER_STEP] >= STEP_MS);
+    world_end(&w);
+}
+
+TEST(a_broker_that_pauses_again_and_again_causes_few_rounds)
+{
+    static struct world w;
+    begin_with_a_client(&w);
+    w.victim_may_lead = true;
+    uint64_t began_ms = now_ms(&w);
+    size_t pauses = 0;
+    for (; now_ms(&w) - began_ms < 2 * SILENT_BROKER_INTERVAL_MS; pauses++) {
+        while (flotilla_partition_leader(w.f, TOPIC, w.lost) != w.victim) {
+            elect_preferred_leaders(&w);
+            flotilla_run(w.f, 200);
+        }
+        flotilla_run(w.f, 200);
+        sim_process_stall(process_of(&w, w.victim), 3500);
+        flotilla_run(w.f, 4000);
+    }
+    assert_in_range(pauses, 6, 100);
+    assert_in_range(sim_process_trace_count(process_of(&w, w.survivor), ROUND_LINE), 2, 4); /* B4 */
+    world_end(&w);
+}
+
+static struct sim_http *start_http(const struct world *w, const char *sqs_operation,
+                                   const char *target, const char *body)
+{
+    return sim_http_start(w->f, &(struct sim_http_request){ .broker = w->survivor,
+                                                            .sqs_operation = sqs_operation,
+                                                            .target = target,
+                                                            .body = slice_of_text(body) });
+}
+
+static void expect_ok(struct sim_http *take_call)
+{
+    assert_int_equal(sim_http_wait(take_call), 200);
+    sim_http_free(take_call);
+}
+
+static void call_across_the_silence(void *arg, uint64_t seed)
+{
+    static struct world w;
+    world_begin(&w, seed, NULL);
+    expect_ok(start_http(&w, "CreateQueue", NULL, "{\"QueueName\":\"q\"}"));
+    flotilla_run(w.f, 1000);
+    w.victim = flotilla_partition_leader(w.f, "q", 0);
+    w.survivor = w.victim % BROKERS + 1;
+    struct sim_http *poll =
+        start_http(&w, "ReceiveMessage", NULL, "{\"QueueUrl\":\"q\",\"WaitTimeSeconds\":20}");
+    go_silent(&w);
+    uint64_t silent_ms = now_ms(&w);
+    flotilla_run(w.f, seed * 150);
+    struct sim_http *calls[PARTITIONS + 1];
+    calls[PARTITIONS] =
+        start_http(&w, "SendMessage", NULL, "{\"QueueUrl\":\"q\",\"MessageBody\":\"job\"}");
+    for (int p = 0; p < PARTITIONS; p++) {
+        char body[64];
+        snprintf(body, sizeof body, "{\"records\":[{\"partition\":%d,\"value\":1}]}", p);
+        calls[p] = start_http(&w, NULL, "/topics/" TOPIC, body);
+    }
+    for (int i = 0; i <= PARTITIONS; i++) expect_ok(calls[i]);
+    assert_int_equal(sim_http_wait(poll), 200);
+    assert_int_equal(json_array_size(json_object_get(sim_http_json(poll), "Messages")), 1);
+    sim_http_free(poll);
+    assert_in_range(now_ms(&w) - silent_ms, 0, 5000);
+    world_end(&w);
+}
+
+TEST(sqs_and_rest_calls_of_a_survivor_are_through_in_five_seconds)
+{
+    sim_for_seeds(1, SEEDS, call_across_the_silence, NULL);
+}
