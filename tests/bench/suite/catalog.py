@@ -23,6 +23,7 @@ from suite import (
     schema_registry,
     search,
     security,
+    silent_broker,
     simulated,
     sizing,
     streams,
@@ -44,7 +45,7 @@ COMPARED: tuple[type[Workload], ...] = (
     mirroring.Copy, mirroring.Lag, mirroring.Standby, groups.FirstRecord,
     transactions.Transactions, transactions.TransactionRates, queues.Share, queues.ShareRates,
     queues.ShareFailover, queues.Lateness, queues.Deliveries, queues.Pending,
-    transactions.TransactionFailover, outages.Gap, failover.Failover, streams.Streams,
+    transactions.TransactionFailover, outages.Gap, failover.Failover, silent_broker.Silent, streams.Streams,
     security.TlsWrite, security.TlsRead, security.TlsLatency, security.TlsThreads, security.Logins,
     event_loop.TlsEventLoop,
 )

@@ -65,6 +65,8 @@ TARGETS = (
     *(Target(f"Broker killed, {library}'s default {role}: median delay, ms", "failover", f"{library}_{role}_ms", ms)
       for library in ("librdkafka", "Java") for role, ms in (("producer", 75), ("consumer", 125))),
     Target("Broker killed, default clients: longest delay, ms", "failover", "worst_ms", 300),
+    Target("Broker silent, default librdkafka: median delay, ms", "silent", "librdkafka_ms", 3000),
+    Target("Broker silent, default librdkafka: longest delay, ms", "silent", "librdkafka_worst_ms", 10000),
 )
 
 
