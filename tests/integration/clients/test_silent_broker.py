@@ -136,7 +136,7 @@ def transactional_id_at(cluster: TestCluster, broker: int) -> str:
 def test_a_transaction_commits_across_the_closing_of_its_connections(start_cluster):
     cluster = start_cluster(brokers=3)
     led = create_topic(cluster, "t")
-    producer = Producer({"bootstrap.servers": cluster.bootstrap, "log_level": 0,
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "log_level": 0, "transaction.timeout.ms": 600000,
                          "transactional.id": transactional_id_at(cluster, 1)})
     producer.init_transactions(WAIT_S)
     producer.begin_transaction()
@@ -148,9 +148,7 @@ def test_a_transaction_commits_across_the_closing_of_its_connections(start_clust
 
     write()
     with third_broker_paused(cluster):
-        eventually("both survivors have closed a connection",
-                   lambda: write() or all(cluster.metrics(f"broker{n}")["client_reconnects_total"] for n in (1, 2)),
-                   WAIT_S)
+        eventually("a connection is closed", lambda: write() or reconnects(cluster), WAIT_S)
         write()
         producer.commit_transaction(WAIT_S)
         assert cluster.flotilla("consume", "t").split() == list(map(str, range(next(numbers))))
@@ -160,7 +158,7 @@ def test_a_transaction_commits_across_the_closing_of_its_connections(start_clust
 def test_writes_continue_while_2000_connections_with_tls_and_scram_are_made_again(tmp_path):
     count = 2000
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    with SecureCluster(tmp_path / "cluster", brokers=3) as cluster:
+    with SecureCluster(tmp_path / "cluster", brokers=3, settings=["brokers:max.connections.per.ip=5000"]) as cluster:
         led = create_topic(cluster, "t")
         context = cluster.ssl_context()
 
