@@ -19,6 +19,7 @@ class Delays:
     def __init__(self) -> None:
         self.longest_s = 0.0
         self.latest_sent = [0.0] * PARTITIONS
+        self.pending: set[float] = set()  # A new leader can acknowledge later records before these.
 
     def add(self, error: KafkaError | None, message: Message) -> None:
         if error:
@@ -26,10 +27,11 @@ class Delays:
             os._exit(1)
         sent = float(message.value())
         self.longest_s = max(self.longest_s, time.monotonic() - sent)
-        self.latest_sent[message.partition()] = sent
+        self.latest_sent[message.partition()] = max(self.latest_sent[message.partition()], sent)
+        self.pending.discard(sent)
 
     def take_ms(self, sent_after: float) -> float:
-        while min(self.latest_sent) < sent_after:
+        while min([*self.latest_sent, *self.pending.copy()]) < sent_after:
             time.sleep(PAUSE_S)
         longest_s, self.longest_s = self.longest_s, 0.0
         return 1000 * longest_s
@@ -39,6 +41,7 @@ def produce(settings: dict[str, str], topic: str, delays: Delays, done: threadin
     producer, partitions = Producer(settings), itertools.cycle(range(PARTITIONS))
     while not done.is_set():
         sent = time.monotonic()
+        delays.pending.add(sent)
         producer.produce(topic, repr(sent), partition=next(partitions), on_delivery=delays.add)
         while (left_s := sent + PAUSE_S - time.monotonic()) > 0:
             producer.poll(max(left_s, 0.001))
