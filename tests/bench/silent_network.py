@@ -59,7 +59,8 @@ def report(clients: dict[str, failover.Client]) -> dict[str, float]:
     return {f"{library}_ms": max(client.read_delays()) for library, client in clients.items()}
 
 
-def measure(network: world.Network, bootstrap: str, victim: int, clients: dict[str, failover.Client]) -> dict[str, float]:
+def measure(network: world.Network, bootstrap: str, victim: int,
+            clients: dict[str, failover.Client]) -> dict[str, float]:
     for client in clients.values():
         topics.wait_until_in_sync(bootstrap, client.topic)
     topics.elect_preferred_leaders(bootstrap)

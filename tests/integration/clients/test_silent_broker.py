@@ -21,6 +21,7 @@ from wire import Closed, Connection, recent_batch
 PARTITIONS = 3
 WAIT_S = 90
 PATIENT = {"socket.timeout.ms": 300000, "log_level": 0}
+STAYS_LISTED = ["controllers:broker.session.timeout.ms=10m"]  # so that the controllers do not drop the broker
 
 
 def create_topic(cluster: TestCluster, name: str) -> dict[int, int]:
@@ -95,7 +96,7 @@ def read_until(consumer: Consumer, number: int) -> None:
 
 
 def test_librdkafka_with_tls_and_scram_resumes_without_duplicates_or_a_rebalance(tmp_path):
-    with SecureCluster(tmp_path / "cluster", brokers=3) as cluster:
+    with SecureCluster(tmp_path / "cluster", brokers=3, settings=STAYS_LISTED) as cluster:
         cluster.create_client()
         settings = dict(line.split("=", 1) for line in cluster.client_properties.read_text().splitlines())
         led = create_topic(cluster, "t")
@@ -114,7 +115,7 @@ def test_librdkafka_with_tls_and_scram_resumes_without_duplicates_or_a_rebalance
 
 
 def test_the_cli_leaves_a_silent_leader_before_its_request_times_out(start_cluster):
-    cluster = start_cluster(brokers=3, settings=["controllers:broker.session.timeout.ms=10m"])
+    cluster = start_cluster(brokers=3, settings=STAYS_LISTED)
     partition = create_topic(cluster, "t")[3]
     command = [cluster.binary("flotilla"), "produce", "t", "--partition", str(partition), "--timeout", "11s",
                "--bootstrap", ",".join(reversed(cluster.bootstrap.split(",")))]
@@ -134,7 +135,7 @@ def transactional_id_at(cluster: TestCluster, broker: int) -> str:
 
 
 def test_a_transaction_commits_across_the_closing_of_its_connections(start_cluster):
-    cluster = start_cluster(brokers=3)
+    cluster = start_cluster(brokers=3, settings=STAYS_LISTED)
     led = create_topic(cluster, "t")
     producer = Producer({"bootstrap.servers": cluster.bootstrap, "log_level": 0, "transaction.timeout.ms": 600000,
                          "transactional.id": transactional_id_at(cluster, 1)})

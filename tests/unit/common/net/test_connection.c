@@ -256,6 +256,47 @@ TEST(a_drained_connection_answers_what_it_has_and_closes)
     close(fd);
 }
 
+static void finish_with_a_request_in_flight(struct server *s, int fd)
+{
+    plain_send_text(fd, "request1");
+    RUN_UNTIL(s->f, s->n == 1);
+    connection_finish(s->connection);
+    plain_send_text(fd, "request2");
+    answer(s, 0, "one");
+}
+
+TEST(a_finished_connection_discards_later_requests_until_its_client_closes)
+{
+    struct server s;
+    server_open(&s, *state, (struct connection_limits){ 0 });
+    int fd = server_connect(&s);
+    finish_with_a_request_in_flight(&s, fd);
+    for (uint64_t i = 3; i < 6; i++) { /* a reset would make one of these sends fail */
+        plain_send_text(fd, "request.");
+        RUN_UNTIL(s.f, listener_stats(s.listener)->bytes_in == i * (4 + strlen("request.")));
+    }
+    assert_string_equal(plain_frame(fd), "one");
+    assert_true(plain_is_closed(fd));
+    assert_int_equal(s.closed, 0);
+    close(fd);
+    RUN_UNTIL(s.f, s.closed == 1);
+    assert_int_equal(s.n, 1);
+    server_close(&s);
+}
+
+TEST(a_finished_connection_ends_by_itself_if_its_client_never_closes)
+{
+    struct server s;
+    server_open(&s, *state, (struct connection_limits){ .progress_ms = 200 });
+    int fd = server_connect(&s);
+    finish_with_a_request_in_flight(&s, fd);
+    RUN_UNTIL(s.f, s.closed == 1);
+    assert_int_equal(s.n, 1);
+    assert_int_equal(listener_stats(s.listener)->bad_input, 0);
+    server_close(&s);
+    close(fd);
+}
+
 /* ---- limits ---- */
 
 TEST(at_the_limit_of_requests_reading_stops_until_one_is_answered)
