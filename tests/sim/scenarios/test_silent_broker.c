@@ -430,7 +430,7 @@ static void call_across_the_silence(void *arg, uint64_t seed)
         start_http(&w, "ReceiveMessage", NULL, "{\"QueueUrl\":\"q\",\"WaitTimeSeconds\":20}");
     go_silent(&w);
     uint64_t silent_ms = now_ms(&w);
-    flotilla_run(w.f, seed * 150);
+    flotilla_run(w.f, seed % SEEDS * 200);
     struct sim_http *calls[PARTITIONS + 1];
     calls[PARTITIONS] =
         start_http(&w, "SendMessage", NULL, "{\"QueueUrl\":\"q\",\"MessageBody\":\"job\"}");
