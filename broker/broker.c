@@ -18,7 +18,7 @@
 #include "broker/gateway/gateway.h"
 #include "broker/group/coordinator.h"
 #include "broker/group/failing_groups.h"
-#include "broker/group/lag.h"
+#include "broker/lag/lag.h"
 #include "broker/group/lowest_commit.h"
 #include "broker/handlers/admission.h"
 #include "broker/handlers/api_table.h"

@@ -4,7 +4,7 @@
 
 #include "broker/group/consumer/modern_group.h"
 #include "broker/group/coordinator.h"
-#include "broker/group/lag_metrics.h"
+#include "broker/lag/lag_metrics.h"
 #include "broker/handlers/fetch_session.h"
 #include "broker/handlers/topic_view.h"
 #include "broker/partition/compactor.h"

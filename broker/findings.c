@@ -1,7 +1,7 @@
 #include "broker/findings.h"
 
 #include "broker/broker.h"
-#include "broker/group/lag.h"
+#include "broker/lag/lag.h"
 #include "broker/share/share_unattended.h"
 #include "common/activity/client_findings.h"
 #include "common/rpc/request_activity.h"

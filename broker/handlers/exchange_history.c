@@ -1,6 +1,6 @@
 /* ExchangeHistory gives the controller leader this broker's events, traffic and backlogs. */
 #include "broker/context/context.h"
-#include "broker/group/lag.h"
+#include "broker/lag/lag.h"
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/topic_traffic.h"
 #include "broker/share/share_backlogs.h"

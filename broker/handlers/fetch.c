@@ -18,7 +18,7 @@
 #include <stdlib.h>
 
 #include "broker/context/context.h"
-#include "broker/group/lag.h"
+#include "broker/lag/lag.h"
 #include "broker/handlers/advertised.h"
 #include "broker/handlers/fetch_budget.h"
 #include "broker/handlers/fetch_records.h"

@@ -1,8 +1,8 @@
 #include "broker/handlers/list_groups_lag.h"
 
 #include "broker/context/context.h"
-#include "broker/group/lag.h"
-#include "broker/group/lag_findings.h"
+#include "broker/lag/lag.h"
+#include "broker/lag/lag_findings.h"
 #include "broker/handlers/group_view.h"
 #include "broker/handlers/handlers.h"
 #include "common/base/feature_level.h"

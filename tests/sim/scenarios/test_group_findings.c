@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "broker/findings.h"
-#include "broker/group/lag.h"
+#include "broker/lag/lag.h"
 #include "common/history/history.h"
 #include "common/raft/host_private.h"
 #include "controller/api/status.h"

@@ -5,7 +5,7 @@
 #include "broker/broker.h"
 #include "broker/group/consumer_group.h"
 #include "broker/group/coordinator.h"
-#include "broker/group/lag_metrics.h"
+#include "broker/lag/lag_metrics.h"
 #include "common/config/internal_topic.h"
 #include "proto/gen/api.h"
 #include "proto/gen/consumer_value.h"

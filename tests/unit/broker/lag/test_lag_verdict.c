@@ -1,7 +1,7 @@
 /* Feeds lag_verdict with one observation every ten seconds, of a member that owns two partitions. */
 #include <stdlib.h>
 
-#include "broker/group/lag_verdict.h"
+#include "broker/lag/lag_verdict.h"
 #include "tests/lib/c/test.h"
 
 enum { STEP_S = 10, HOUR_MS = 3600000, NOTHING = 0 };

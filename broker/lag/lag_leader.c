@@ -5,7 +5,7 @@
  *
  * After SEARCH_MS or a failed read, a reading tells how far the search got. The coordinator continues
  * from there in its next round, and does not ask again for a record that it knows. */
-#include "broker/group/lag_leader.h"
+#include "broker/lag/lag_leader.h"
 
 #include <stdlib.h>
 

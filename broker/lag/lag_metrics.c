@@ -1,9 +1,9 @@
-#include "broker/group/lag_metrics.h"
+#include "broker/lag/lag_metrics.h"
 
 #include <stdlib.h>
 
 #include "broker/group/core/group_id.h"
-#include "broker/group/lag_findings.h"
+#include "broker/lag/lag_findings.h"
 #include "common/base/assert.h"
 
 enum { LINES_MAX = METRICS_EMITTED_MAX - 1 }; /* and one for the rest */

@@ -1,11 +1,11 @@
-#include "broker/group/lag_observe.h"
+#include "broker/lag/lag_observe.h"
 
 #include <stdlib.h>
 
 #include "broker/group/consumer_group.h"
 #include "broker/group/coordinator_impl.h"
 #include "broker/group/core/subscription.h"
-#include "broker/group/reader_notes.h"
+#include "broker/lag/reader_notes.h"
 #include "broker/group/standby_offset.h"
 #include "broker/group/streams/task_set.h"
 #include "common/base/assert.h"

@@ -1,11 +1,11 @@
-#include "broker/group/lag.h"
+#include "broker/lag/lag.h"
 
 #include <stdlib.h>
 
 #include "broker/group/consumer_group.h"
-#include "broker/group/lag_checkpoint.h"
-#include "broker/group/lag_findings.h"
-#include "broker/group/lag_leader.h"
+#include "broker/lag/lag_checkpoint.h"
+#include "broker/lag/lag_findings.h"
+#include "broker/lag/lag_leader.h"
 #include "common/base/assert.h"
 #include "common/history/history.h"
 

@@ -1,8 +1,8 @@
 /* The metrics of consumer groups' lag and findings. */
-#ifndef FLOTILLA_BROKER_GROUP_LAG_METRICS_H
-#define FLOTILLA_BROKER_GROUP_LAG_METRICS_H
+#ifndef FLOTILLA_BROKER_LAG_LAG_METRICS_H
+#define FLOTILLA_BROKER_LAG_LAG_METRICS_H
 
-#include "broker/group/lag.h"
+#include "broker/lag/lag.h"
 #include "common/base/metrics.h"
 
 /* So many groups and so many topics have their own series. The rest is counted as "other". */

@@ -1,9 +1,9 @@
-#include "broker/group/lag_survey.h"
+#include "broker/lag/lag_survey.h"
 
 #include <stdlib.h>
 
-#include "broker/group/lag_checkpoint.h"
-#include "broker/group/lag_leader.h"
+#include "broker/lag/lag_checkpoint.h"
+#include "broker/lag/lag_leader.h"
 #include "broker/group/log_cuts.h"
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"

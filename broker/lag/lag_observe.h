@@ -1,10 +1,10 @@
 /* Copies what lag_verdict needs from a classic, consumer or streams group: its committed offsets, the
  * owners of its partitions, and the state of its rebalances. */
-#ifndef FLOTILLA_BROKER_GROUP_LAG_OBSERVE_H
-#define FLOTILLA_BROKER_GROUP_LAG_OBSERVE_H
+#ifndef FLOTILLA_BROKER_LAG_LAG_OBSERVE_H
+#define FLOTILLA_BROKER_LAG_LAG_OBSERVE_H
 
 #include "broker/group/coordinator.h"
-#include "broker/group/lag_verdict.h"
+#include "broker/lag/lag_verdict.h"
 #include "common/rpc/request.h"
 
 struct lag_observer {

@@ -1,8 +1,8 @@
 /* Encodes what the next coordinator needs to continue a survey's verdicts. Nothing here has effects. */
-#ifndef FLOTILLA_BROKER_GROUP_LAG_CHECKPOINT_H
-#define FLOTILLA_BROKER_GROUP_LAG_CHECKPOINT_H
+#ifndef FLOTILLA_BROKER_LAG_LAG_CHECKPOINT_H
+#define FLOTILLA_BROKER_LAG_LAG_CHECKPOINT_H
 
-#include "broker/group/lag_survey.h"
+#include "broker/lag/lag_survey.h"
 
 enum { LAG_CHECKPOINT_BYTES_MAX = 120 << 10 }; /* groups with findings come first */
 

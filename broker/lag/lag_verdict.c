@@ -1,4 +1,4 @@
-#include "broker/group/lag_verdict.h"
+#include "broker/lag/lag_verdict.h"
 
 #include <string.h>
 

@@ -3,8 +3,8 @@
  *
  * A struct lag_group is one observation. Its `history` fields are copies from the previous one, or
  * zero. lag_verdict advances them and fills in the results, and has no other effect. */
-#ifndef FLOTILLA_BROKER_GROUP_LAG_VERDICT_H
-#define FLOTILLA_BROKER_GROUP_LAG_VERDICT_H
+#ifndef FLOTILLA_BROKER_LAG_LAG_VERDICT_H
+#define FLOTILLA_BROKER_LAG_LAG_VERDICT_H
 
 #include "broker/group/core/rebalance_causes.h"
 #include "proto/gen/lag_calls.h"

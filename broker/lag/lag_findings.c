@@ -1,4 +1,4 @@
-#include "broker/group/lag_findings.h"
+#include "broker/lag/lag_findings.h"
 
 #include <inttypes.h>
 #include <time.h>

@@ -9,11 +9,11 @@
  * A broker whose copy of the history may be outdated records none.
  *
  * Owned by struct broker and used only on the event loop. */
-#ifndef FLOTILLA_BROKER_GROUP_LAG_H
-#define FLOTILLA_BROKER_GROUP_LAG_H
+#ifndef FLOTILLA_BROKER_LAG_LAG_H
+#define FLOTILLA_BROKER_LAG_LAG_H
 
-#include "broker/group/lag_survey.h"
-#include "broker/group/reader_notes.h"
+#include "broker/lag/lag_survey.h"
+#include "broker/lag/reader_notes.h"
 
 struct history;
 struct lag;

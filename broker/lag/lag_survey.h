@@ -5,11 +5,11 @@
  * 3. When all calls have ended, lag_verdict judges each group, and the callback runs.
  *
  * A partition whose leader does not reply in time has an unknown lag. Used only on the event loop. */
-#ifndef FLOTILLA_BROKER_GROUP_LAG_SURVEY_H
-#define FLOTILLA_BROKER_GROUP_LAG_SURVEY_H
+#ifndef FLOTILLA_BROKER_LAG_LAG_SURVEY_H
+#define FLOTILLA_BROKER_LAG_LAG_SURVEY_H
 
 #include "broker/group/ends.h"
-#include "broker/group/lag_observe.h"
+#include "broker/lag/lag_observe.h"
 
 struct lag_survey;
 

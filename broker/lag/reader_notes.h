@@ -5,8 +5,8 @@
  * about the same time, the later position counts, which cannot raise a false alarm.
  *
  * Owned by struct lag and used only on the event loop. */
-#ifndef FLOTILLA_BROKER_GROUP_READER_NOTES_H
-#define FLOTILLA_BROKER_GROUP_READER_NOTES_H
+#ifndef FLOTILLA_BROKER_LAG_READER_NOTES_H
+#define FLOTILLA_BROKER_LAG_READER_NOTES_H
 
 #include "broker/partition/partition.h"
 #include "common/rpc/request.h"

@@ -1,8 +1,8 @@
 /* Puts a group's verdict into words, with remedies. Nothing here has effects. */
-#ifndef FLOTILLA_BROKER_GROUP_LAG_FINDINGS_H
-#define FLOTILLA_BROKER_GROUP_LAG_FINDINGS_H
+#ifndef FLOTILLA_BROKER_LAG_LAG_FINDINGS_H
+#define FLOTILLA_BROKER_LAG_LAG_FINDINGS_H
 
-#include "broker/group/lag_verdict.h"
+#include "broker/lag/lag_verdict.h"
 #include "common/health/problems.h"
 
 enum problem_code lag_findings_code(enum lag_finding finding);

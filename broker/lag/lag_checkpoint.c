@@ -1,6 +1,6 @@
-#include "broker/group/lag_checkpoint.h"
+#include "broker/lag/lag_checkpoint.h"
 
-#include "broker/group/reader_notes.h"
+#include "broker/lag/reader_notes.h"
 #include "common/base/assert.h"
 #include "proto/gen/lag_saved.h"
 

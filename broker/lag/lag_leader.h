@@ -2,11 +2,11 @@
  * Raft group stays asleep, and it downloads nothing from the bucket.
  *
  * Owned by struct lag and used only on the event loop. Its calls end when the replicas close. */
-#ifndef FLOTILLA_BROKER_GROUP_LAG_LEADER_H
-#define FLOTILLA_BROKER_GROUP_LAG_LEADER_H
+#ifndef FLOTILLA_BROKER_LAG_LAG_LEADER_H
+#define FLOTILLA_BROKER_LAG_LAG_LEADER_H
 
 #include "broker/coordinator/leader_channel.h"
-#include "broker/group/reader_notes.h"
+#include "broker/lag/reader_notes.h"
 
 enum { LAG_READERS_PER_CALL = 1024 };
 

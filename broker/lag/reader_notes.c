@@ -1,4 +1,4 @@
-#include "broker/group/reader_notes.h"
+#include "broker/lag/reader_notes.h"
 
 #include <stdlib.h>
 
