@@ -18,7 +18,6 @@
 #include "broker/gateway/gateway.h"
 #include "broker/group/coordinator.h"
 #include "broker/group/failing_groups.h"
-#include "broker/lag/lag.h"
 #include "broker/group/lowest_commit.h"
 #include "broker/handlers/admission.h"
 #include "broker/handlers/api_table.h"
@@ -27,10 +26,12 @@
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/queue_open.h"
 #include "broker/handlers/share_final.h"
+#include "broker/lag/lag.h"
 #include "broker/metadata/auto_create.h"
 #include "broker/metadata/cluster_restore.h"
 #include "broker/metadata/topic_traffic.h"
 #include "broker/mirror/mirror_service.h"
+#include "broker/partition/arrivals.h"
 #include "broker/partition/compactor.h"
 #include "broker/recovery_point/group_mirror.h"
 #include "broker/recovery_point/offsets_bucket.h"
@@ -385,7 +386,11 @@ static enum status open_agent(struct broker *b, struct err *err)
         .authorizer = service_authorizer(b->node.service),
     });
     b->group_mirrors = group_mirrors_new(b->coordinator);
+    b->arrivals =
+        arrivals_open(b->env, b->config->data, b->catalog, &b->node.identity.feature_level);
     b->lag = lag_new(&(struct lag_opts){ .env = b->env,
+                                         .arrivals = b->arrivals,
+                                         .default_limit_ms = b->config->group_lag_limit_ms,
                                          .history = &b->history,
                                          .coordinator = b->coordinator,
                                          .catalog = b->catalog,
@@ -624,6 +629,8 @@ static void on_replicas_closed(void *owner)
 {
     struct broker *b = owner;
     lag_end(b->lag);
+    b->closing++;
+    arrivals_close(b->arrivals, on_part_closed, b);
     offsets_uploader_free(b->offsets_uploader);
     b->offsets_uploader = NULL;
     offsets_loader_end(b->offsets_loader);
@@ -677,6 +684,7 @@ void broker_free(struct broker *b)
     agent_free(b->agent);
     tiering_heartbeat_free(b->tiering_heartbeat);
     lag_free(b->lag);
+    arrivals_free(b->arrivals);
     group_mirrors_free(b->group_mirrors);
     offsets_loader_free(b->offsets_loader);
     coordinator_free(b->coordinator);

@@ -4,9 +4,9 @@
 
 #include "broker/group/consumer/modern_group.h"
 #include "broker/group/coordinator.h"
-#include "broker/lag/lag_metrics.h"
 #include "broker/handlers/fetch_session.h"
 #include "broker/handlers/topic_view.h"
+#include "broker/lag/lag_metrics.h"
 #include "broker/partition/compactor.h"
 #include "broker/topic_metrics.h"
 

@@ -21,7 +21,7 @@ void findings_report(const struct broker *b, struct arena *a, struct broker_hear
     struct problems ps = { .arena = a, .list = &q->findings };
     list_coordinated(b, a, &q->coordinated);
     bool knows_groups = lag_add_findings(b->lag, &ps);
-    bool knows_queues = share_unattended_add_findings(b->shares, &ps);
+    bool knows_queues = share_unattended_add_findings(b->shares, b->arrivals, &ps);
     floods_add_findings(service_activity(b->node.service), (int32_t)b->config->node_id,
                         env_now_ms(b->env), &ps);
     refusals_add_findings(service_refusals(b->node.service), env_now_ms(b->env), &ps);

@@ -12,6 +12,7 @@
 struct auto_create;
 struct coordinator;
 struct history;
+struct arrivals;
 struct lag;
 struct fetch_sessions;
 struct forwarder;
@@ -47,7 +48,8 @@ struct broker {
     struct staging *staging;
     struct transaction_coordinator *transactions;
     struct coordinator *coordinator; /* of consumer groups */
-    struct lag *lag;                 /* theirs, for the metrics */
+    struct arrivals *arrivals;
+    struct lag *lag; /* theirs, for the metrics */
     struct fetch_sessions *fetch_sessions;
     struct share_service *shares; /* the partition side of share groups */
     struct mirror_service *mirrors;

@@ -21,6 +21,13 @@ bool group_topics_may_include(struct group_topics *topics, struct slice topic)
            (modern != NULL && modern_group_patterns_may_match(modern, topic));
 }
 
+const struct name_counts *group_topics_named(struct group_topics *topics)
+{
+    if (consumer_group_streams(topics->group) != NULL) return &topics->names;
+    if (!topics->is_collected) collect(topics);
+    return topics->is_complete ? &topics->names : NULL;
+}
+
 void group_topics_close(struct group_topics *topics)
 {
     name_counts_close(&topics->names);

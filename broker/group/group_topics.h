@@ -16,6 +16,8 @@ struct group_topics {
 
 /* Also true if a member's subscription does not decode or its pattern is not resolved yet. */
 bool group_topics_may_include(struct group_topics *topics, struct slice topic);
+/* The topics that members name, without those that only match a pattern. NULL if one does not decode. */
+const struct name_counts *group_topics_named(struct group_topics *topics);
 void group_topics_close(struct group_topics *topics);
 
 #endif

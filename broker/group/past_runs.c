@@ -48,6 +48,7 @@ uint32_t past_runs_sum(const struct past_runs *all, struct slice group_id,
     if (g == NULL) return 0;
     struct rebalance_causes sum = causes->repeats > 0 ? *causes : g->causes;
     sum.repeats = causes->repeats + g->causes.repeats;
+    sum.crashes = causes->crashes + g->causes.crashes;
     sum.rebalances = causes->rebalances + g->causes.rebalances;
     *causes = sum;
     return g->runs;

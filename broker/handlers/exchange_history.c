@@ -1,7 +1,7 @@
 /* ExchangeHistory gives the controller leader this broker's events, traffic and backlogs. */
 #include "broker/context/context.h"
-#include "broker/lag/lag.h"
 #include "broker/handlers/handlers.h"
+#include "broker/lag/lag.h"
 #include "broker/metadata/topic_traffic.h"
 #include "broker/share/share_backlogs.h"
 #include "common/base/array.h"
@@ -35,15 +35,14 @@ static void add_group(void *arg, struct history_group row)
 static bool is_dormant(const struct lag_group *g, const struct lag_topic *t)
 {
     for (const struct lag_partition *p = t->partitions; p < t->partitions + t->partitions_n; p++)
-        if (p->owner != NULL || p->history.advanced_wall_ms > g->wall_ms - DORMANT_MS) return false;
-    return !t->has[LAG_STUCK];
+        if (p->owner != NULL || p->history.moved_wall_ms > g->wall_ms - DORMANT_MS) return false;
+    return !t->has[LAG_STUCK] && !t->has[LAG_BLOCKED];
 }
 
 static void add_lag(void *report, const struct lag_group *g)
 {
     for (uint32_t i = 0; g->summary.is_complete && i < g->topics_n; i++) {
         const struct lag_topic *t = &g->topics[i];
-        if (!lag_topic_is_charted(t)) continue;
         add_group(report, (struct history_group){ g->id,
                                                   slice_of_text(t->name),
                                                   { .lag = (double)t->summary.records },

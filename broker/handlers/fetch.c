@@ -18,7 +18,6 @@
 #include <stdlib.h>
 
 #include "broker/context/context.h"
-#include "broker/lag/lag.h"
 #include "broker/handlers/advertised.h"
 #include "broker/handlers/fetch_budget.h"
 #include "broker/handlers/fetch_records.h"
@@ -28,6 +27,7 @@
 #include "broker/handlers/nearest.h"
 #include "broker/handlers/target.h"
 #include "broker/handlers/transfers.h"
+#include "broker/lag/lag.h"
 #include "broker/partition/forwarded_batch.h"
 #include "broker/partition/partition_remote.h"
 #include "common/rpc/gate.h"

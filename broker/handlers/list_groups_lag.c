@@ -1,10 +1,10 @@
 #include "broker/handlers/list_groups_lag.h"
 
 #include "broker/context/context.h"
-#include "broker/lag/lag.h"
-#include "broker/lag/lag_findings.h"
 #include "broker/handlers/group_view.h"
 #include "broker/handlers/handlers.h"
+#include "broker/lag/lag.h"
+#include "broker/lag/lag_findings.h"
 #include "common/base/feature_level.h"
 #include "common/rpc/authorize.h"
 
@@ -25,8 +25,9 @@ static bool report_partitions(const struct lag_topic *t, struct arena *a,
             .index = p->index,
             .committed_offset = p->committed_offset,
             .end_offset = p->log->end_offset,
-            .records = p->records,
-            .age_ms = p->age_ms,
+            .records = p->wait.records,
+            .age_ms = p->wait.waited_ms,
+            .wait = &t->partitions[i].wait,
         };
     }
     return true;
@@ -44,8 +45,8 @@ static struct lag_report *report_of(const struct lag_listing *l, const struct la
         struct lag_report_topic *t = &report->topics.at[i];
         t->name = slice_of_text(g->topics[i].name);
         t->summary = g->topics[i].summary;
-        const struct lag_partition *blocked = lag_topic_worst(&g->topics[i], LAG_BLOCKED);
-        t->blocking_producer_id = blocked != NULL ? blocked->log->producer_id : -1;
+        t->wait = (struct wait_facts *)&g->topics[i].worst->wait; /* the survey outlives it */
+        t->blocking_producer_id = g->topics[i].has[LAG_BLOCKED] ? t->wait->producer_id : -1;
         if (l->has_partitions && !report_partitions(&g->topics[i], a, &t->partitions)) return NULL;
     }
     struct problems ps = { .arena = a,

@@ -62,6 +62,7 @@ struct lag_survey *lag_new_survey(const struct lag *l, const struct request *vie
                                                      .cluster = l->opts.cluster,
                                                      .channel = l->opts.channel,
                                                      .ends = l->ends,
+                                                     .default_limit_ms = l->opts.default_limit_ms,
                                                      .viewer = viewer });
 }
 
@@ -148,9 +149,9 @@ static void survey(struct lag *l, const struct desk *d)
         if (consumer_group_look(d, g->id) == NULL) lag_survey_add(w->running, d, g->id, previous);
     for (const struct consumer_group *g = NULL; (g = consumer_group_next(d, g)) != NULL;)
         lag_survey_add(w->running, d, consumer_group_id(g), previous);
-    /* An empty group without offsets expires within minutes, also if its only member has hung. */
+    /* An empty group without offsets expires within minutes, also if its only member keeps crashing. */
     for (const struct lag_group *g = NULL; (g = lag_survey_next(previous, g)) != NULL;)
-        if (lag_group_is_pending(g) && lag_survey_find(w->running, g->id) == NULL)
+        if (lag_rebalances_are_pending(g) && lag_survey_find(w->running, g->id) == NULL)
             lag_survey_add(w->running, d, g->id, previous);
     lag_survey_free(loaded);
     if (lag_survey_start(w->running, on_surveyed, w)) on_surveyed(w);
@@ -199,7 +200,7 @@ struct lag *lag_new(const struct lag_opts *opts)
     ASSERT(l != NULL);
     l->opts = *opts;
     l->done = -1;
-    lag_leader_init(&l->leader, opts->env, opts->catalog, opts->channel);
+    lag_leader_init(&l->leader, opts->env, opts->catalog, opts->arrivals, opts->channel);
     l->ends = ends_new(&(struct ends_opts){ .env = opts->env,
                                             .catalog = opts->catalog,
                                             .cluster = opts->cluster,

@@ -15,6 +15,7 @@
 #include "broker/lag/lag_survey.h"
 #include "broker/lag/reader_notes.h"
 
+struct arrivals;
 struct history;
 struct lag;
 struct problems;
@@ -26,6 +27,8 @@ struct lag_opts {
     const struct cluster *cluster;
     struct mesh *mesh;
     struct leader_channel *channel;
+    const struct arrivals *arrivals;
+    int64_t default_limit_ms;       /* -1: none */
     struct history *const *history; /* set before the event loop runs */
 };
 

@@ -1,8 +1,17 @@
 #include "broker/lag/lag_checkpoint.h"
 
-#include "broker/lag/reader_notes.h"
 #include "common/base/assert.h"
 #include "proto/gen/lag_saved.h"
+
+enum { NOTABLE_WAIT_MS = 25000 }; /* several times the usual pause between commits */
+
+/* Of struct lag_partition_history. */
+/* clang-format off */
+#define SAVED_FIELDS(X) \
+    X(position) X(next_offset) X(has_record) X(is_cut) X(is_fetched) X(moved_wall_ms) \
+    X(sampled_offset) X(sampled_wall_ms) X(is_at_least) \
+    X(lost_wall_ms) X(missing_records) X(skipped_records) X(skipped_ago_ms)
+/* clang-format on */
 
 static void *allocate(struct arena *a, size_t n, size_t size_bytes)
 {
@@ -11,100 +20,47 @@ static void *allocate(struct arena *a, size_t n, size_t size_bytes)
     return memory;
 }
 
+/* The next coordinator can work out the others from the commits and the leaders' replies. */
 static bool is_notable(const struct lag_partition *p)
 {
     const struct lag_partition_history *h = &p->history;
-    return h->waited_ms >= LAG_LONG_WAIT_MS || h->pace_ms >= LAG_LONG_WAIT_MS ||
-           h->blocked_ms >= LAG_LONG_WAIT_MS || h->missing_records > 0 || h->skipped_records > 0 ||
-           (p->committed_offset < 0 && h->has_first_offset && h->age_ms >= LAG_FIRST_FETCH_MS);
+    return h->is_set && (p->wait.waited_ms >= NOTABLE_WAIT_MS || p->wait.waited_ms < 0 ||
+                         h->missing_records > 0 || h->skipped_records > 0 ||
+                         (p->committed_offset < 0 && (p->owner == NULL || !h->is_fetched)));
 }
 
-/* Timers that have no effect are left out, so that a quiet group's checkpoint does not change. */
+/* A timer that has no effect is left out, so that a quiet group's checkpoint does not change. */
 static struct lag_saved_partition save_partition(const struct lag_partition *p)
 {
     const struct lag_partition_history *h = &p->history;
-    struct slice none = slice_of_text("");
-    bool waits = h->waited_ms > 0;
-    struct member_name name = { none, none, none };
-    if (waits && h->last_owner != NULL) name = h->last_owner->name;
-    return (struct lag_saved_partition){
-        .index = p->index,
-        .position = h->position,
-        .next_offset = h->next_offset,
-        .timestamp_ms = h->timestamp_ms,
-        .has_commit = p->committed_offset >= 0,
-        .has_record = h->has_record,
-        .began_at_end = h->began_at_end,
-        .has_first_offset = h->has_first_offset,
-        .is_cut = h->is_cut,
-        .fetches_on = h->fetches_on,
-        .is_stuck = h->is_stuck,
-        .member_id = name.id,
-        .client_id = name.client_id,
-        .host = name.host,
-        .waited_ms = h->waited_ms,
-        .waiting_since_wall_ms = h->waiting_since_wall_ms,
-        .absent_ms = waits ? h->absent_ms : 0,
-        .fetching_ms = waits ? h->fetching_ms : 0,
-        .pace_ms = h->pace_ms,
-        .blocked_ms = h->blocked_ms,
-        .missing_records = h->missing_records,
-        .skipped_records = h->skipped_records,
-        .skipped_ago_ms = h->skipped_records > 0 ? h->skipped_ago_ms : 0,
-    };
+    struct lag_saved_partition s;
+    lag_saved_partition_init(&s);
+    s.index = p->index;
+    s.has_commit = p->committed_offset >= 0;
+#define SAVE(field) s.field = h->field;
+    SAVED_FIELDS(SAVE)
+    if (h->skipped_records == 0) s.skipped_ago_ms = 0;
+    return s;
 }
 
-static void load_partition(const struct lag_saved_partition *s, struct arena *a,
+static void load_partition(const struct lag_group *g, const struct lag_saved_partition *s,
                            struct lag_partition *p)
 {
     p->index = s->index;
     p->committed_offset = s->has_commit ? s->position : -1;
-    p->history = (struct lag_partition_history){
-        .is_set = true,
-        .age_ms = LAG_FIRST_FETCH_MS,
-        .rewinds = UINT32_MAX,
-        .position = s->position,
-        .next_offset = s->next_offset,
-        .timestamp_ms = s->timestamp_ms,
-        .has_record = s->has_record,
-        .began_at_end = s->began_at_end,
-        .has_first_offset = s->has_first_offset,
-        .is_cut = s->is_cut,
-        .fetches_on = s->fetches_on,
-        .is_stuck = s->is_stuck,
-        .waited_ms = s->waited_ms,
-        .waiting_since_wall_ms = s->waiting_since_wall_ms,
-        .absent_ms = s->absent_ms,
-        .fetching_ms = s->fetching_ms,
-        .pace_ms = s->pace_ms,
-        .blocked_ms = s->blocked_ms,
-        .missing_records = s->missing_records,
-        .skipped_records = s->skipped_records,
-        .skipped_ago_ms = s->skipped_ago_ms,
-    };
-    if (s->member_id.n == 0) return;
-    struct lag_member *m = allocate(a, 1, sizeof *m);
-    m->name = (struct member_name){ s->member_id, s->client_id, s->host };
-    m->client = reader_notes_client(s->client_id, member_name_address(m->name));
-    p->history.last_owner = m;
+    p->history.is_set = true;
+#define LOAD(field) p->history.field = s->field;
+    SAVED_FIELDS(LOAD)
+    if (s->moved_wall_ms == 0) p->history.moved_wall_ms = s->waiting_since_wall_ms; /* by 0.6.0 */
+    if (p->history.moved_wall_ms == 0) p->history.moved_wall_ms = g->wall_ms;
 }
 
-static struct lag_saved_topic save_topic(const struct lag_group *g, const struct lag_topic *t,
-                                         struct arena *a)
+static struct lag_saved_topic save_topic(const struct lag_topic *t, struct arena *a)
 {
-    const struct lag_topic_history *h = &t->history;
     struct lag_saved_topic s = { .id = t->id,
                                  .name = slice_of_text(t->name),
-                                 .listed = h->listed,
-                                 .is_falling_behind = h->is_falling_behind,
-                                 .partition_count = h->partitions_n };
-    if (h->listed & 1U << LAG_FALLING_BEHIND) s.samples.n = h->samples_n;
-    s.samples.at = allocate(a, s.samples.n, sizeof *s.samples.at);
-    for (uint32_t i = 0; i < s.samples.n; i++) {
-        struct lag_sample x = h->samples[i];
-        s.samples.at[i] = (struct lag_saved_sample){ x.at_ms - g->now_ms + g->wall_ms, x.written,
-                                                     x.read, x.records };
-    }
+                                 .listed = t->history.listed,
+                                 .unsubscribed_wall_ms = t->history.unsubscribed_wall_ms };
     s.partitions.at = allocate(a, t->partitions_n, sizeof *s.partitions.at);
     for (uint32_t i = 0; i < t->partitions_n; i++)
         if (is_notable(&t->partitions[i]))
@@ -115,21 +71,14 @@ static struct lag_saved_topic save_topic(const struct lag_group *g, const struct
 static void load_topic(const struct lag_group *g, const struct lag_saved_topic *s, struct arena *a,
                        struct lag_topic *t)
 {
-    struct lag_topic_history *h = &t->history;
     t->id = s->id;
     t->name = arena_text(a, s->name);
-    h->listed = s->listed;
-    h->is_falling_behind = s->is_falling_behind;
-    h->partitions_n = s->partition_count;
-    for (uint32_t i = 0; i < s->samples.n && i < LAG_TREND_SAMPLES; i++) {
-        struct lag_saved_sample x = s->samples.at[i];
-        h->samples[h->samples_n++] =
-            (struct lag_sample){ x.wall_ms - g->wall_ms + g->now_ms, x.written, x.read, x.records };
-    }
+    t->history.listed = s->listed;
+    t->history.unsubscribed_wall_ms = s->unsubscribed_wall_ms;
     t->partitions_n = s->partitions.n;
     t->partitions = allocate(a, t->partitions_n, sizeof *t->partitions);
     for (uint32_t i = 0; i < t->partitions_n; i++)
-        load_partition(&s->partitions.at[i], a, &t->partitions[i]);
+        load_partition(g, &s->partitions.at[i], &t->partitions[i]);
 }
 
 /* Returns the number of bytes written, which is 0 if the group does not fit. */
@@ -137,12 +86,14 @@ static size_t save_group(const struct lag_group *g, struct arena *a, uint8_t *ou
                          size_t free_bytes)
 {
     struct lag_saved_group s = { .id = g->id,
-                                 .stall_carried_ms = g->history.stall.left_ms,
-                                 .repeats_carried_ms = g->history.repeating.left_ms };
+                                 .emptied_wall_ms = g->history.emptied_wall_ms,
+                                 .stall_carried_ms = g->history.rebalances.stall.left_ms,
+                                 .repeats_carried_ms = g->history.rebalances.repeating.left_ms };
     s.topics.at = allocate(a, g->topics_n, sizeof *s.topics.at);
     for (uint32_t i = 0; i < g->topics_n; i++) {
-        struct lag_saved_topic t = save_topic(g, &g->topics[i], a);
-        if (t.listed != 0 || t.partitions.n > 0) s.topics.at[s.topics.n++] = t;
+        struct lag_saved_topic t = save_topic(&g->topics[i], a);
+        if (t.listed != 0 || t.partitions.n > 0 || t.unsubscribed_wall_ms > 0)
+            s.topics.at[s.topics.n++] = t;
     }
     if (s.topics.n == 0 && s.stall_carried_ms == 0 && s.repeats_carried_ms == 0) return 0;
     struct writer w;
@@ -179,8 +130,9 @@ bool lag_checkpoint_read(struct reader *r, struct arena *a, struct lag_group *g)
     lag_saved_group_decode(r, 0, a, &s);
     if (!reader_ok(r)) return false;
     g->id = s.id;
-    g->history.stall = (struct lag_carry){ true, s.stall_carried_ms };
-    g->history.repeating = (struct lag_carry){ true, s.repeats_carried_ms };
+    g->history.emptied_wall_ms = s.emptied_wall_ms;
+    g->history.rebalances.stall = (struct lag_carry){ true, s.stall_carried_ms };
+    g->history.rebalances.repeating = (struct lag_carry){ true, s.repeats_carried_ms };
     g->topics_n = s.topics.n;
     g->topics = allocate(a, g->topics_n, sizeof *g->topics);
     for (uint32_t i = 0; i < g->topics_n; i++) load_topic(g, &s.topics.at[i], a, &g->topics[i]);

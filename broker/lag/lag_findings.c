@@ -1,7 +1,6 @@
 #include "broker/lag/lag_findings.h"
 
 #include <inttypes.h>
-#include <time.h>
 
 #include "broker/group/core/group_id.h"
 #include "common/health/duration.h"
@@ -15,8 +14,8 @@ struct finding {
     /* Not for findings about rebalances. */
     const struct lag_topic *topic;
     const char *topic_name;
-    const struct lag_partition *partition; /* of those with the finding, the one that lags most */
-    uint32_t partitions_n;
+    const struct lag_partition *partition; /* the worst one that has the finding */
+    struct wait_facts *wait;
 };
 
 static const char *printable(struct problems *ps, struct slice text)
@@ -32,103 +31,90 @@ static const char *member_text(struct problems *ps, struct member_name name)
                          printable(ps, name.client_id), printable(ps, member_name_address(name)));
 }
 
-static const char *place_text(const struct finding *f)
+/* An id that had to be escaped or cut would name another group in a command. */
+static bool may_name_group(const struct finding *f)
 {
-    uint32_t others = f->partitions_n - 1;
-    return problems_text(f->ps, "offset %" PRId64 " of topic %s, partition %d%s",
-                         f->partition->history.next_offset, f->topic_name, f->partition->index,
-                         others > 0 ? problems_text(f->ps, " (and in %u more)", others) : "");
+    return slice_equal_text(f->group->id, f->id);
 }
 
-/* An id that had to be escaped or cut would name another group in a command. */
 static void remedy_on_group(const struct finding *f, struct remedy_command command)
 {
     command.operands[0] = f->id;
-    if (slice_equal_text(f->group->id, f->id)) remedy_run(f->ps, &command);
+    if (may_name_group(f)) remedy_run(f->ps, &command);
 }
 
-static const char *consumer_text(const struct finding *f)
+static void remedy_cause(const struct finding *f)
 {
-    const struct lag_partition *p = f->partition;
-    if (p->owner != NULL) return member_text(f->ps, p->owner->name);
-    if (p->history.absent_ms > 0 && p->history.last_owner != NULL)
-        return problems_text(f->ps, "%s has left, and",
-                             member_text(f->ps, p->history.last_owner->name));
-    return p->history.absent_ms > 0 ? "its consumer has left, and" : "a consumer that is no member";
+    static const char *const actions[WAIT_CAUSES] = {
+        [WAIT_NO_MEMBER] = "start the group's consumers",
+        [WAIT_NO_COMMIT] = "start the group's consumers, or find out why they do not commit",
+        [WAIT_UNASSIGNED] = "restart a consumer, so that the group learns of all partitions",
+        [WAIT_REBALANCE] = "find the consumer that crashes or delays the rebalance",
+        [WAIT_NO_PROGRESS] = "read that consumer's log, and fix or restart it",
+        [WAIT_READING] = "add consumers, up to one per partition, or make them faster",
+    };
+    if (f->wait->cause == WAIT_TRANSACTION)
+        remedy_run(f->ps, &(struct remedy_command){
+                              "fix that producer, or abort its transaction, which this lists",
+                              "transaction list", .options = { "--open" } });
+    else if (f->wait->cause == WAIT_READING && f->topic->summary.trend == LAG_TREND_SHRINKING)
+        remedy_act(f->ps, REMEDY_REPAIR, REMEDY_NO_NODE, "wait, because it is catching up");
+    else
+        remedy_act(f->ps, REMEDY_REPAIR, REMEDY_NO_NODE, "%s", actions[f->wait->cause]);
 }
 
-static void remedy_show_record(const struct finding *f, const char *description, int64_t offset)
+static const char *detail_text(const struct finding *f)
 {
-    const struct lag_partition *p = f->partition;
-    if (offset < p->log->start_offset) offset = p->log->start_offset;
-    remedy_run(f->ps,
-               &(struct remedy_command){
-                   description, "consume", .operands = { f->topic_name },
-                   .options = { "--partition", problems_text(f->ps, "%d", p->index), "--from",
-                                problems_text(f->ps, "%" PRId64, offset), "--count", "1" } });
-}
-
-static bool add_stuck(const struct finding *f)
-{
-    const struct lag_partition *p = f->partition;
+    const struct lag_summary *s = &f->topic->summary;
     struct problems *ps = f->ps;
-    time_t seconds = (time_t)(p->history.waiting_since_wall_ms / 1000);
-    char since[32] = "";
-    struct tm utc;
-    if (gmtime_r(&seconds, &utc) != NULL) strftime(since, sizeof since, "%Y-%m-%dT%H:%M:%SZ", &utc);
-    if (!problems_add(ps, f->code, f->id,
-                      "group %s is stuck at %s, with a lag of %" PRId64 ": %s has %s since %s (%s)",
-                      f->id, place_text(f), p->records, consumer_text(f),
-                      p->committed_offset >= 0 ? "not advanced" : "not made its first commit",
-                      since,
-                      duration_of(f->group->wall_ms - p->history.waiting_since_wall_ms).text))
-        return false;
-    remedy_show_record(f, "show the first uncommitted record", p->history.next_offset);
-    remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
-               "read that consumer's log, and fix or restart it");
-    return true;
+    const char *text = "";
+    if (f->wait->cause == WAIT_TRANSACTION)
+        text = problems_text(ps, " (producer %" PRId64 ")", f->wait->producer_id);
+    else if (f->wait->cause == WAIT_NO_PROGRESS && f->partition->owner != NULL)
+        text = problems_text(ps, " by %s", member_text(ps, f->partition->owner->name));
+    if (f->wait->position != WAIT_POSITION_COMMIT)
+        text = problems_text(ps, "%s; without a commit, this counts from its %s", text,
+                             f->wait->position == WAIT_POSITION_FETCH ? "latest fetch"
+                                                                      : "subscription");
+    if (s->loses_records_in_ms < 0) return text;
+    return problems_text(ps, "%s; retention may delete unread records in %s", text,
+                         duration_of(s->loses_records_in_ms).text);
 }
 
-static bool add_undecided(const struct finding *f)
+/* It names no record. A client may commit a record before it has processed it, and a hang in one
+ * partition stops all others of that consumer, so the oldest unread record is no evidence. */
+static bool add_over_limit(const struct finding *f)
 {
-    const struct lag_partition *p = f->partition;
-    const struct lag_partition_history *h = &p->history;
-    bool is_located = p->committed_offset >= 0 || h->has_first_offset;
-    const char *doubt =
-        !is_located
-            ? "it may have started at the end"
-            : "it still fetches, so it either commits rarely or never, or hangs while its library reads ahead";
+    const struct lag_topic *t = f->topic;
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < t->partitions_n; i++) n += wait_is_over_limit(&t->partitions[i].wait);
+    const char *place = n > 1 ? problems_text(f->ps, "%u partitions", n)
+                              : problems_text(f->ps, "partition %d", f->partition->index);
+    f->wait->records = t->summary.records;
     if (!problems_add(f->ps, f->code, f->id,
-                      "group %s, topic %s, partition %d: %s has not committed for at least %s; %s",
-                      f->id, f->topic_name, p->index, consumer_text(f),
-                      duration_of(is_located ? h->waited_ms : h->age_ms).text, doubt))
+                      "group %s %s in %s of topic %s, with a lag of %" PRId64
+                      ": records have waited %s; %s%s",
+                      f->id, f->code == FINDING_GROUP_STUCK ? "is stuck" : "is behind", place,
+                      f->topic_name, t->summary.records, wait_measure_text(f->wait).text,
+                      wait_cause_text(f->wait).text, detail_text(f)))
         return false;
-    remedy_show_record(f, "if it should have committed, show the first uncommitted record",
-                       is_located ? h->next_offset : 0);
-    return true;
-}
-
-static bool add_blocked(const struct finding *f)
-{
-    const struct lag_log *log = f->partition->log;
-    if (!problems_add(f->ps, f->code, f->id,
-                      "group %s waits at %s, for a transaction that producer %" PRId64
-                      " has kept open for %s",
-                      f->id, place_text(f), log->producer_id,
-                      duration_of(f->partition->history.blocked_ms).text))
-        return false;
-    remedy_run(f->ps, &(struct remedy_command){
-                          "fix that producer, or abort its transaction, which this lists",
-                          "transaction list", .options = { "--open" } });
+    remedy_cause(f);
+    if (may_name_group(f)) remedy_raise_limit(f->ps, f->id, f->wait->waited_ms, t->limit_max_ms);
+    if (!f->group->has_members && t->has_commits && f->wait->cause != WAIT_READING)
+        remedy_on_group(f, (struct remedy_command){
+                               "delete its offsets, if it no longer reads this topic",
+                               "group delete-offsets", .operands = { [1] = f->topic_name } });
     return true;
 }
 
 static bool add_overtaken(const struct finding *f)
 {
-    int64_t missed = f->topic->summary.missed_records;
+    int64_t missed = f->wait->missed_records = f->topic->summary.missed_records;
+    f->wait->cause_since_ms = -1;
+    f->wait->since_ms = f->partition->history.lost_wall_ms;
     if (!problems_add(f->ps, f->code, f->id,
                       "group %s has missed %" PRId64
-                      " record%s of topic %s, which retention or a trim deleted unread",
+                      " record%s of topic %s, because retention or a trim overtook it",
                       f->id, missed, missed == 1 ? "" : "s", f->topic_name))
         return false;
     remedy_run(f->ps, &(struct remedy_command){ "check that the retention is long enough",
@@ -140,35 +126,19 @@ static bool add_overtaken(const struct finding *f)
     return true;
 }
 
-static bool add_falling_behind(const struct finding *f)
+static void date_rebalance(const struct finding *f, int64_t lasted_ms)
 {
-    const struct lag_summary *s = &f->topic->summary;
-    struct problems *ps = f->ps;
-    const char *age = s->age_ms < 0 ? "" : problems_text(ps, " (%s)", duration_of(s->age_ms).text);
-    const char *loss = s->loses_records_in_ms < 0
-                           ? ""
-                           : problems_text(ps, "; retention may delete unread records in %s",
-                                           duration_of(s->loses_records_in_ms).text);
-    if (!problems_add(ps, f->code, f->id,
-                      "group %s is falling behind on topic %s: it lags by %" PRId64
-                      " records%s, and reads %.1f a second while %.1f arrive%s",
-                      f->id, f->topic_name, s->records, age, s->read_per_second,
-                      s->written_per_second, loss))
-        return false;
-    remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "%s",
-               s->read_per_second > 0
-                   ? "add consumers, up to one per partition, or make them faster"
-                   : "start the group's consumers");
-    remedy_on_group(f, (struct remedy_command){ "see which partitions lag",
-                                                .name = "group describe" });
-    return true;
+    f->wait->cause = WAIT_REBALANCE;
+    f->wait->waited_ms = lasted_ms;
+    f->wait->since_ms = f->group->wall_ms - lasted_ms;
 }
 
 static bool add_stalled(const struct finding *f)
 {
-    const struct lag_group *g = f->group;
+    const struct lag_rebalances *g = &f->group->rebalances;
+    date_rebalance(f, f->group->history.rebalances.waited_ms);
     if (!problems_add(f->ps, f->code, f->id, "a rebalance of group %s has waited %s for %s to %s",
-                      f->id, duration_of(g->history.waited_ms).text,
+                      f->id, duration_of(f->wait->waited_ms).text,
                       member_text(f->ps, g->awaited->name), g->awaited_action))
         return false;
     remedy_act(f->ps, REMEDY_REPAIR, REMEDY_NO_NODE,
@@ -178,14 +148,15 @@ static bool add_stalled(const struct finding *f)
 
 static bool add_repeating(const struct finding *f)
 {
-    const struct lag_streak *streak = &f->group->history.streak;
-    const struct rebalance_causes *c = f->group->causes;
+    const struct lag_repeats *recent = &f->group->history.rebalances.recent;
+    const struct rebalance_causes *c = f->group->rebalances.causes;
+    date_rebalance(f, f->group->now_ms - recent->first_ms);
     struct member_name name = { slice_of_text(c->member_id), slice_of_text(c->client_id),
                                 slice_of_text(c->host) };
     if (!problems_add(
             f->ps, f->code, f->id,
             "group %s has rebalanced %u times in %s, because a member keeps %s; the last was %s",
-            f->id, streak->rebalances, duration_of(f->group->now_ms - streak->first_ms).text,
+            f->id, recent->rebalances, duration_of(f->wait->waited_ms).text,
             c->has_left ? "joining and leaving" : "requesting it", member_text(f->ps, name)))
         return false;
     remedy_act(f->ps, REMEDY_REPAIR, REMEDY_NO_NODE, "check whether that consumer %s",
@@ -199,8 +170,7 @@ static bool add_carried(const struct finding *f)
     const char *reason =
         f->topic == NULL
             ? "its new coordinator is still watching its rebalances"
-            : problems_text(f->ps, "a partition of topic %s has no leader that replies",
-                            f->topic_name);
+            : problems_text(f->ps, "a partition of topic %s could not be measured", f->topic_name);
     if (!problems_add(f->ps, f->code, f->id, "group %s has not been seen to recover; %s", f->id,
                       reason))
         return false;
@@ -213,11 +183,10 @@ static const struct {
     bool is_per_topic;
     bool (*add)(const struct finding *f); /* returns whether it is listed */
 } kinds[LAG_FINDINGS] = {
-    [LAG_STUCK] = { FINDING_GROUP_STUCK, true, add_stuck },
-    [LAG_UNDECIDED] = { FINDING_GROUP_UNDECIDED, true, add_undecided },
-    [LAG_BLOCKED] = { FINDING_GROUP_BLOCKED_BY_TRANSACTION, true, add_blocked },
+    [LAG_STUCK] = { FINDING_GROUP_STUCK, true, add_over_limit },
+    [LAG_BLOCKED] = { FINDING_GROUP_BLOCKED_BY_TRANSACTION, true, add_over_limit },
     [LAG_OVERTAKEN] = { FINDING_GROUP_OVERTAKEN, true, add_overtaken },
-    [LAG_FALLING_BEHIND] = { FINDING_GROUP_FALLING_BEHIND, true, add_falling_behind },
+    [LAG_FALLING_BEHIND] = { FINDING_GROUP_FALLING_BEHIND, true, add_over_limit },
     [LAG_REBALANCE_STALLED] = { FINDING_GROUP_REBALANCE_STALLED, false, add_stalled },
     [LAG_REBALANCE_REPEATING] = { FINDING_GROUP_REBALANCE_REPEATING, false, add_repeating },
 };
@@ -231,16 +200,21 @@ enum problem_code lag_findings_code(enum lag_finding finding)
 static void add_finding(const struct lag_group *g, const struct lag_topic *t, enum lag_finding kind,
                         struct problems *ps)
 {
-    struct finding f = { ps, kinds[kind].code, g, .topic = t };
+    struct wait_facts wait;
+    struct finding f = { ps, kinds[kind].code, g, .topic = t, .wait = &wait };
+    wait_facts_init(&wait);
     if (problems_omit(ps, f.code)) return;
     f.id = printable(ps, g->id);
     if (t != NULL) {
         f.topic_name = problems_text(ps, "%s", t->name);
-        f.partition = lag_topic_worst(t, kind);
-        for (uint32_t i = 0; i < t->partitions_n; i++) f.partitions_n += t->partitions[i].has[kind];
+        f.partition = t->worst;
+        for (uint32_t i = 0; !f.partition->has[kind] && i < t->partitions_n; i++)
+            f.partition = &t->partitions[i];
+        if (f.partition->has[kind]) wait = f.partition->wait;
     }
     bool is_carried = t != NULL ? t->is_carried[kind] : g->is_carried[kind];
     if (!(is_carried ? add_carried(&f) : kinds[kind].add(&f))) return;
+    if (!is_carried) problems_set_wait(ps, &wait);
     if (t != NULL) problems_set_topic(ps, f.topic_name);
     /* ACLs match the id, not its printable form. Bytes beyond the longest ACL change no decision. */
     size_t id_bytes = g->id.n > ACL_NAME_BYTES_MAX ? ACL_NAME_BYTES_MAX + 1 : g->id.n;

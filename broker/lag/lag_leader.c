@@ -1,7 +1,7 @@
 /* 1. Note the log's offsets, and what is known of each reader's client.
  * 2. If a reader is behind, queue the call. The broker runs one of these searches at a time.
  * 3. For each reader, skip markers and aborted batches until a record is found.
- * 4. Reply.
+ * 4. Reply, with the time that each such record has waited.
  *
  * After SEARCH_MS or a failed read, a reading tells how far the search got. The coordinator continues
  * from there in its next round, and does not ask again for a record that it knows. */
@@ -108,12 +108,27 @@ static bool search_on(struct search *s)
     return true;
 }
 
+static void date_readings(struct search *s, const struct partition *p)
+{
+    for (uint32_t i = 0; i < s->reply.readings.n; i++) {
+        struct lag_reading *r = &s->reply.readings.at[i];
+        int64_t offset = r->next_offset >= 0 ? r->next_offset : s->call.readers.at[i].offset;
+        if (offset < 0 || offset >= s->reply.log.end_offset) continue;
+        struct arrival a = arrivals_find(s->leader->arrivals, p, offset);
+        r->waited_ms = a.waited_ms;
+        r->sampled_offset =
+            a.end_offset < s->reply.log.end_offset ? a.end_offset : s->reply.log.end_offset;
+        r->is_at_least = a.is_at_least;
+    }
+}
+
 static void finish(struct search *take_s)
 {
+    struct partition *p = catalog_leader(take_s->leader->catalog, take_s->raft_group);
     struct writer w;
     writer_init(&w, NULL);
+    if (p != NULL) date_readings(take_s, p);
     lag_reply_encode(&w, 0, &take_s->reply);
-    struct partition *p = catalog_leader(take_s->leader->catalog, take_s->raft_group);
     if (p != NULL) log_cuts_write(&w, p);
     leader_reply(take_s->caller, KAFKA_NONE, writer_finish_buf(&w));
     arena_close(&take_s->arena);
@@ -150,8 +165,10 @@ static bool begin_readings(struct search *s, const struct partition *p)
         const struct lag_reader *reader = &s->call.readers.at[i];
         struct lag_reading *r = &s->reply.readings.at[i];
         *r = reader_notes_find(&s->leader->notes, p, reader->client);
-        int64_t offset = reader->offset >= 0 ? reader->offset : r->first_offset;
-        if (offset < 0 || (!reader->wants_record && offset >= log->start_offset)) continue;
+        bool follows = reader->follows_fetches && r->fetches > 0 && !r->is_fetch_old;
+        int64_t offset = follows ? r->fetch_offset : reader->offset;
+        bool is_known = !reader->wants_record && offset == reader->offset;
+        if (offset < 0 || (is_known && offset >= log->start_offset)) continue;
         r->next_offset = offset > log->start_offset ? offset : log->start_offset;
         needs_search |= r->next_offset < log->end_offset;
     }
@@ -203,9 +220,11 @@ static void serve(void *owner, struct partition *p, struct slice body, struct le
 }
 
 void lag_leader_init(struct lag_leader *l, struct env *env, const struct catalog *catalog,
-                     struct leader_channel *channel)
+                     const struct arrivals *arrivals, struct leader_channel *channel)
 {
-    *l = (struct lag_leader){ .env = env, .catalog = catalog, .notes.env = env };
+    *l = (struct lag_leader){
+        .env = env, .catalog = catalog, .arrivals = arrivals, .notes.env = env
+    };
     list_init(&l->searches);
     leader_channel_serve(channel, LEADER_CALL_LAG, serve, l);
 }

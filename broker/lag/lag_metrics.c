@@ -92,17 +92,15 @@ static void add(struct count *c, struct slice group, const char *topic, const ch
 
 static void count_topics(void *arg, const struct lag_group *g)
 {
-    for (uint32_t i = 0; i < g->topics_n; i++) {
-        const struct lag_topic *t = &g->topics[i];
-        if (lag_topic_is_charted(t)) add(arg, g->id, t->name, NULL, &t->summary);
-    }
+    for (uint32_t i = 0; i < g->topics_n; i++)
+        add(arg, g->id, g->topics[i].name, NULL, &g->topics[i].summary);
 }
 
 static void count_findings(void *arg, const struct lag_group *g)
 {
     static const struct lag_summary one = { .records = 1 };
     for (enum lag_finding f = 0; f < LAG_FINDINGS; f++) {
-        if (!g->has[f] || f == LAG_UNDECIDED) continue;
+        if (!g->has[f]) continue;
         const char *code = problem_row(lag_findings_code(f))->code;
         if (f == LAG_REBALANCE_STALLED || f == LAG_REBALANCE_REPEATING)
             add(arg, g->id, "", code, &one);
@@ -156,8 +154,8 @@ void lag_metrics_open(struct lag *l, struct metrics *m)
                  "Reported by the group's coordinator.",
                  (const char *[]){ "consumer_group", "topic" }, 2, read_lag, l);
     metrics_read(m, METRIC_GAUGE, "consumer_group_lag_seconds",
-                 "Age of the oldest record that a consumer group has not yet consumed from a "
-                 "topic. It is absent while it is unknown.",
+                 "How long the oldest record that a consumer group has not yet consumed from a "
+                 "topic has waited, by the brokers' clocks. It is absent while it is unknown.",
                  (const char *[]){ "consumer_group", "topic" }, 2, read_lag_seconds, l);
     metrics_read(m, METRIC_GAUGE, "consumer_group_findings",
                  "1 while a consumer group has a finding with this code, such as group_stuck. "

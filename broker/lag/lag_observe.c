@@ -5,14 +5,15 @@
 #include "broker/group/consumer_group.h"
 #include "broker/group/coordinator_impl.h"
 #include "broker/group/core/subscription.h"
-#include "broker/lag/reader_notes.h"
+#include "broker/group/group_topics.h"
 #include "broker/group/standby_offset.h"
 #include "broker/group/streams/task_set.h"
+#include "broker/lag/reader_notes.h"
 #include "common/base/assert.h"
 #include "common/rpc/authorize.h"
 #include "proto/gen/consumer_assignment.h"
 
-/* A partition has a committed offset, or an owner. */
+/* A partition has a committed offset or an owner, or the group subscribes to it. */
 struct claim {
     const struct cluster_topic *topic;
     int32_t partition;
@@ -23,10 +24,12 @@ struct claim {
 struct observation {
     const struct cluster *cluster;
     struct arena *arena;
+    int64_t default_limit_ms;
     struct lag_group *group;
     struct claim *claims;
     size_t claims_n, capacity;
     bool is_full;
+    struct group_topics subscribed; /* its group is NULL unless the subscriptions are known */
 };
 
 static void *allocate(struct observation *o, size_t n, size_t size_bytes)
@@ -45,7 +48,7 @@ static struct slice copy_text(struct observation *o, struct slice text)
 
 static void add_claim(struct observation *o, struct claim claim)
 {
-    o->is_full |= o->claims_n >= o->arena->limit_bytes / sizeof(struct lag_partition);
+    o->is_full |= o->claims_n / 3 >= o->arena->limit_bytes / sizeof(struct lag_partition);
     if (o->is_full || claim.topic == NULL || claim.topic->is_deleting ||
         cluster_partition(claim.topic, claim.partition) == NULL)
         return;
@@ -73,12 +76,11 @@ static void observe_offsets(struct observation *o, const struct ledger_group *st
 
 /* ---- members ---- */
 
-static struct lag_member *add_member(struct observation *o, struct member_name name,
-                                     struct lag_member known)
+static struct lag_member *add_member(struct observation *o, struct member_name name)
 {
     struct lag_member *m = allocate(o, 1, sizeof *m);
     if (m == NULL) return NULL;
-    *m = known;
+    o->group->has_members = true;
     m->name = (struct member_name){ copy_text(o, name.id), copy_text(o, name.client_id),
                                     copy_text(o, name.host) };
     m->client = reader_notes_client(name.client_id, member_name_address(name));
@@ -88,10 +90,11 @@ static struct lag_member *add_member(struct observation *o, struct member_name n
 static void note_awaited(struct observation *o, const struct lag_member *m, const char *action,
                          int32_t epoch)
 {
-    if (o->is_full || o->group->awaited != NULL) return;
-    o->group->awaited = m;
-    o->group->awaited_action = action;
-    o->group->wait_id = siphash13(&(struct siphash_secret){ .k0 = (uint32_t)epoch }, m->name.id);
+    if (o->is_full || o->group->rebalances.awaited != NULL) return;
+    o->group->rebalances.awaited = m;
+    o->group->rebalances.awaited_action = action;
+    o->group->rebalances.wait_id =
+        siphash13(&(struct siphash_secret){ .k0 = (uint32_t)epoch }, m->name.id);
 }
 
 static void claim_assignment(struct observation *o, struct lag_member *m, struct slice bytes)
@@ -115,13 +118,9 @@ static const struct rebalance_causes *observe_classic(struct observation *o,
 {
     struct classic_facts facts;
     classic_group_facts(g, &facts);
-    o->group->is_paused = facts.state != CLASSIC_STABLE;
+    o->group->is_paused = facts.state == CLASSIC_PREPARING || facts.state == CLASSIC_COMPLETING;
     for (const struct classic_member *m = NULL; (m = classic_group_next_member(g, m)) != NULL;) {
-        struct lag_member *member =
-            add_member(o, classic_member_name(m),
-                       (struct lag_member){ .poll_timeout_ms = m->rebalance_timeout_ms,
-                                            .has_committed =
-                                                m->commit_generation == facts.generation });
+        struct lag_member *member = add_member(o, classic_member_name(m));
         if (slice_equal_text(facts.protocol_type, SUBSCRIPTION_PROTOCOL_TYPE))
             claim_assignment(o, member, m->assignment);
         if (facts.state == CLASSIC_PREPARING && m->join == NULL)
@@ -161,10 +160,7 @@ static const struct rebalance_causes *observe_modern(struct observation *o,
     struct modern_facts facts;
     modern_group_facts(g, &facts);
     for (const struct modern_member *m = NULL; (m = modern_group_next_member(g, m)) != NULL;) {
-        struct lag_member *member =
-            add_member(o, modern_member_name(m),
-                       (struct lag_member){ .poll_timeout_ms = m->rebalance_timeout_ms,
-                                            .has_committed = m->commit_epoch == m->epoch });
+        struct lag_member *member = add_member(o, modern_member_name(m));
         claim_set(o, member, &m->assigned, topology);
         claim_set(o, member, &m->revoking, topology);
         if (m->state == MODERN_UNREVOKED)
@@ -184,23 +180,50 @@ static void observe_members(struct observation *o, const struct desk *d)
         const struct classic_group *classic = consumer_group_classic(live);
         causes = *(classic != NULL ? observe_classic(o, classic) : observe_modern(o, live));
     }
-    o->group->runs = past_runs_sum(&d->coordinator->past_runs, o->group->id, &causes);
-    if (live == NULL && o->group->runs == 0) return;
+    o->group->rebalances.runs = past_runs_sum(&d->coordinator->past_runs, o->group->id, &causes);
+    o->group->rebalances.coordinated_ms = (int64_t)d->opened_ms;
+    if (o->group->has_members) o->subscribed.group = live;
+    if (live == NULL && o->group->rebalances.runs == 0) return;
     struct rebalance_causes *copy = allocate(o, 1, sizeof *copy);
     if (copy != NULL) *copy = causes;
-    o->group->causes = copy;
+    o->group->rebalances.causes = copy;
 }
 
-/* A partition without a commit would otherwise disappear with the member that was stuck in it. */
-static void observe_abandoned(struct observation *o, const struct lag_group *previous)
+/* ---- subscriptions ---- */
+
+static void claim_topic(struct observation *o, const struct cluster_topic *t)
 {
-    for (uint32_t i = 0; i < previous->topics_n; i++) {
+    for (size_t i = 0; t != NULL && i < t->partitions_n; i++)
+        add_claim(o, (struct claim){ t, .partition = (int32_t)i });
+}
+
+static void claim_named(void *arg, struct slice name)
+{
+    struct observation *o = arg;
+    claim_topic(o, cluster_topic_by_name(o->cluster, name));
+}
+
+/* The coordinator itself assigns every partition that a pattern or a topology of the newer protocols
+ * covers. Without members, the partitions of the last subscription stay until the offsets are deleted. */
+static void observe_subscriptions(struct observation *o, const struct ledger_group *stored,
+                                  const struct lag_group *previous)
+{
+    const struct name_counts *named =
+        o->subscribed.group != NULL ? group_topics_named(&o->subscribed) : NULL;
+    if (named != NULL)
+        name_counts_each(named, claim_named, o);
+    else
+        o->subscribed.group = NULL;
+    for (uint32_t i = 0; previous != NULL && i < previous->topics_n; i++) {
         const struct lag_topic *t = &previous->topics[i];
-        for (const struct lag_partition *p = t->partitions; p < t->partitions + t->partitions_n;
-             p++)
-            if (p->committed_offset < 0 && p->history.waited_ms >= LAG_LONG_WAIT_MS)
+        struct slice name = slice_of_text(t->name);
+        if (named != NULL ? !group_topics_may_include(&o->subscribed, name)
+                          : t->has_commits && (stored == NULL || !ledger_topic(stored, name)))
+            continue;
+        for (uint32_t j = 0; j < t->partitions_n; j++)
+            if (t->partitions[j].committed_offset < 0)
                 add_claim(o, (struct claim){ cluster_topic_by_id(o->cluster, t->id),
-                                             .partition = p->index });
+                                             .partition = t->partitions[j].index });
     }
 }
 
@@ -217,18 +240,23 @@ static void add_topic(struct observation *o, const struct claim *claims, size_t 
 {
     const struct cluster_topic *known = claims->topic;
     bool expires = known->config.is_deleted && !known->config.has_queue_retention;
+    bool is_mirrored = known->mirror != NULL && known->mirror->phase < MIRROR_PHASE_ENDED;
     size_t distinct = 1;
     for (size_t i = 1; i < n; i++) distinct += claims[i].partition != claims[i - 1].partition;
     struct lag_topic *t = &o->group->topics[o->group->topics_n++];
     t->id = known->topic_id;
     t->name = (const char *)copy_text(o, slice_of_text(known->name)).at;
     t->retention_ms = expires ? known->config.retention_ms : -1;
+    t->limit_ms = group_lag_limit_ms(cluster_group_config(o->cluster, o->group->id),
+                                     o->default_limit_ms, &known->config);
+    t->limit_max_ms = group_lag_limit_ms(&(struct group_config){ 0 }, INT64_MAX, &known->config);
     t->partitions = allocate(o, distinct, sizeof *t->partitions);
     for (size_t i = 0; t->partitions != NULL && i < n; i++) {
         if (i == 0 || claims[i].partition != claims[i - 1].partition)
             t->partitions[t->partitions_n++].committed_offset = -1;
         struct lag_partition *p = &t->partitions[t->partitions_n - 1];
         p->index = claims[i].partition;
+        p->leader_term = cluster_partition(known, p->index)->leader_term;
         if (claims[i].offset == NULL) {
             if (claims[i].owner != NULL) p->owner = claims[i].owner;
             continue;
@@ -237,6 +265,9 @@ static void add_topic(struct observation *o, const struct claim *claims, size_t 
         p->committed_offset = offset.offset;
         p->commit_wall_ms = offset.commit_ms;
         p->is_copy = offset.is_copy;
+        t->has_commits = true;
+        if (offset.commit_ms > t->commit_wall_ms) t->commit_wall_ms = offset.commit_ms;
+        t->is_standby |= is_mirrored && (offset.is_copy || offset.is_provisional);
         if (offset.is_provisional) continue;
         p->commit_term = offset.leader_epoch > (int64_t)offset.partition_term
                              ? (uint32_t)offset.leader_epoch
@@ -281,30 +312,37 @@ static void inherit(struct lag_group *g, const struct lag_group *previous)
     }
 }
 
-/* An inherited last owner is in the memory of the previous observation. */
-static void note_owners(struct observation *o, struct lag_topic *t)
+static void follow_subscription(struct observation *o, struct lag_topic *t)
 {
+    struct lag_topic_history *h = &t->history;
+    bool is_subscribed = group_topics_may_include(&o->subscribed, slice_of_text(t->name));
     for (struct lag_partition *p = t->partitions; p < t->partitions + t->partitions_n; p++) {
-        const struct lag_member *last = p->history.last_owner;
-        bool keeps = p->owner == NULL && last != NULL && p->history.waited_ms >= LAG_LONG_WAIT_MS;
-        if (p->owner != NULL && last != NULL && !slice_equal(p->owner->name.id, last->name.id))
-            p->history.has_new_owner = true;
-        p->history.last_owner = keeps ? add_member(o, last->name, *last) : p->owner;
+        is_subscribed |= p->owner != NULL;
+        /* All records of a new partition have arrived since the subscription. */
+        if (h->subscribed_n > 0 && p->index >= (int64_t)h->subscribed_n && !p->history.is_set)
+            p->history = (struct lag_partition_history){ true, .moved_wall_ms = o->group->wall_ms };
     }
+    h->subscribed_n =
+        is_subscribed ? (uint32_t)cluster_topic_by_id(o->cluster, t->id)->partitions_n : 0;
+    if (is_subscribed || h->unsubscribed_wall_ms == 0)
+        h->unsubscribed_wall_ms = is_subscribed ? 0 : o->group->wall_ms;
 }
 
 bool lag_observe(const struct lag_observer *observer, const struct desk *d,
                  const struct lag_group *previous, struct lag_group *g)
 {
-    struct observation o = { observer->cluster, observer->arena, .group = g };
+    struct observation o = { observer->cluster, observer->arena, observer->default_limit_ms,
+                             .group = g };
     const struct ledger_group *stored = ledger_group(d->ledger, g->id);
     if (stored != NULL) observe_offsets(&o, stored);
     observe_members(&o, d);
-    if (previous != NULL) observe_abandoned(&o, previous);
+    observe_subscriptions(&o, stored, previous);
     g->id = copy_text(&o, g->id);
     if (o.claims_n > 0) add_topics(&o, observer->viewer);
     free(o.claims);
     if (!o.is_full && previous != NULL) inherit(g, previous);
-    for (uint32_t i = 0; !o.is_full && i < g->topics_n; i++) note_owners(&o, &g->topics[i]);
+    for (uint32_t i = 0; !o.is_full && o.subscribed.group != NULL && i < g->topics_n; i++)
+        follow_subscription(&o, &g->topics[i]);
+    group_topics_close(&o.subscribed);
     return !o.is_full;
 }

@@ -1,5 +1,5 @@
-/* Copies what lag_verdict needs from a classic, consumer or streams group: its committed offsets, the
- * owners of its partitions, and the state of its rebalances. */
+/* Copies what lag_verdict needs from a classic, consumer or streams group: its committed offsets, its
+ * subscriptions, the owners of its partitions, and the state of its rebalances. */
 #ifndef FLOTILLA_BROKER_LAG_LAG_OBSERVE_H
 #define FLOTILLA_BROKER_LAG_LAG_OBSERVE_H
 
@@ -11,6 +11,7 @@ struct lag_observer {
     const struct cluster *cluster;
     struct arena *arena;          /* of the result */
     const struct request *viewer; /* topics that it may not describe are left out; may be NULL */
+    int64_t default_limit_ms;
 };
 
 /* Fills `g`, of which only the id and the times are set. The history comes from `previous`, which may

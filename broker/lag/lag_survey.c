@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
+#include "broker/group/log_cuts.h"
 #include "broker/lag/lag_checkpoint.h"
 #include "broker/lag/lag_leader.h"
-#include "broker/group/log_cuts.h"
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
 
@@ -73,6 +73,7 @@ void lag_survey_free(struct lag_survey *s)
 static void judge(struct lag_survey *s)
 {
     for (struct surveyed_group *g = s->groups; g != NULL; g = g->hh.next) {
+        g->group.wall_ms = env_wall_ms(s->opts.env); /* no earlier than any leader's reply */
         lag_verdict(&g->group);
         if (memchr(g->group.has, true, sizeof g->group.has) == NULL) continue;
         g->next_with_finding = s->with_finding;
@@ -168,7 +169,8 @@ static bool add_readers(struct lag_survey *s, struct lag_topic *t)
 void lag_survey_add(struct lag_survey *s, const struct desk *d, struct slice group_id,
                     const struct lag_survey *previous)
 {
-    struct lag_observer observer = { s->opts.cluster, &s->arena, s->opts.viewer };
+    struct lag_observer observer = { s->opts.cluster, &s->arena, s->opts.viewer,
+                                     s->opts.default_limit_ms };
     struct surveyed_group *g = arena_alloc(&s->arena, sizeof *g);
     s->unmeasured++;
     if (g == NULL) return;

@@ -19,6 +19,7 @@ struct lag_survey_opts {
     struct leader_channel *channel;
     struct ends *ends; /* replaces the calls below feature level 6, and gives only end offsets */
     const struct request *viewer; /* whose ACLs and memory limit apply; may be NULL */
+    int64_t default_limit_ms;
 };
 
 struct lag_survey *lag_survey_new(const struct lag_survey_opts *opts);

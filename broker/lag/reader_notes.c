@@ -2,12 +2,10 @@
 
 #include <stdlib.h>
 
-#include "common/activity/activity.h"
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 
-/* A coordinator has read a note by then, so another connection may replace it. */
-enum { PROTECTED_MS = 40000 };
+enum { RECENT_MS = 30000 }; /* a coordinator has read a note by then */
 
 struct reader_note {
     struct reader_key {
@@ -15,10 +13,9 @@ struct reader_note {
     } key;
     struct lag_reading reading;
     /* Serial numbers of connections. */
-    uint64_t beginner; /* it has set the first offset */
-    uint64_t fetcher;  /* of the last fetch */
-    uint64_t began_ms;
-    struct recent_ref client; /* the fetcher's struct activity_client */
+    uint64_t fetcher, skipper; /* of the noted fetch, and of the last one below the log's start */
+    uint64_t newest;
+    uint64_t fetched_ms;
     UT_hash_handle hh;
 };
 
@@ -91,32 +88,13 @@ static struct reader_note *note_of(struct reader_notes *all, const struct reques
     return note != NULL ? note : add(all, key, c->reader_hash);
 }
 
-/* Some clients ask for both ends before they choose, so within a connection the lower one counts. */
-static bool move_first_offset(const struct reader_notes *all, struct reader_note *note,
-                              uint64_t connection, int64_t offset)
+/* A fetch session does not repeat a partition at whose end it waits. */
+static bool is_recent(const struct reader_notes *all, const struct reader_note *note,
+                      const struct partition *p)
 {
-    int64_t before = note->reading.first_offset;
-    uint64_t now_ms = env_now_ms(all->env);
-    bool replaces = connection == note->beginner
-                        ? offset < before
-                        : offset > before || now_ms - note->began_ms > PROTECTED_MS;
-    if (!replaces) return false;
-    note->reading.first_offset = offset;
-    note->beginner = connection;
-    note->began_ms = now_ms;
-    return offset != before;
-}
-
-void reader_notes_end(struct reader_notes *all, const struct request *r, const struct partition *p,
-                      int64_t offset)
-{
-    struct reader_note *note = note_of(all, r, p);
-    if (note == NULL) return;
-    if (move_first_offset(all, note, r->caller->serial, offset) ||
-        offset == note->reading.first_offset) {
-        note->reading.began_at_end = true;
-        note->began_ms = env_now_ms(all->env);
-    }
+    return note->reading.fetches > 0 &&
+           (env_now_ms(all->env) - note->fetched_ms <= RECENT_MS ||
+            note->reading.fetch_offset == (int64_t)partition_high_watermark(p));
 }
 
 void reader_notes_fetch(struct reader_notes *all, const struct request *r,
@@ -124,19 +102,27 @@ void reader_notes_fetch(struct reader_notes *all, const struct request *r,
 {
     struct reader_note *note = note_of(all, r, p);
     if (note == NULL) return;
+    struct lag_reading *reading = &note->reading;
     uint64_t connection = r->caller->serial;
-    note->reading.is_shared |= connection < note->fetcher;
-    note->fetcher = connection;
-    note->client = r->client;
-    note->reading.fetches++;
-    note->reading.rewinds += offset < note->reading.fetch_offset && !note->reading.is_shared;
-    note->reading.fetch_offset = offset;
+    bool is_new = connection > note->newest, resumes = reading->first_offset < 0;
+    if (is_new) note->newest = connection;
     if (offset < start_offset) {
-        note->reading.skipped_from = offset;
-        note->reading.skipped_to = start_offset;
-    } else if (offset == start_offset && move_first_offset(all, note, connection, offset)) {
-        note->reading.began_at_end = false;
+        reading->skipped_from = offset;
+        reading->skipped_to = start_offset;
+        reading->first_offset = -1;
+        note->skipper = connection;
+    } else if (is_new || (resumes && connection == note->skipper)) {
+        reading->first_offset = offset;
+        reading->began_at_end = offset > start_offset;
+        if (resumes && reading->skipped_to > 0) reading->skipped_to = offset;
     }
+    if (offset > (int64_t)partition_high_watermark(p) ||
+        (connection != note->fetcher && offset < reading->fetch_offset && is_recent(all, note, p)))
+        return;
+    note->fetcher = connection;
+    note->fetched_ms = env_now_ms(all->env);
+    reading->fetches = reading->fetches % UINT32_MAX + 1;
+    reading->fetch_offset = offset;
 }
 
 struct lag_reading reader_notes_find(const struct reader_notes *all, const struct partition *p,
@@ -148,9 +134,8 @@ struct lag_reading reader_notes_find(const struct reader_notes *all, const struc
     struct lag_reading reading;
     lag_reading_init(&reading);
     if (note == NULL) return reading;
-    const struct activity_client *fetcher = recent_ref_get(note->client);
     reading = note->reading;
-    reading.is_connected = fetcher != NULL && fetcher->connections > 0;
+    reading.is_fetch_old = !is_recent(all, note, p);
     return reading;
 }
 

@@ -1,8 +1,8 @@
 /* What a partition's leader has seen of its readers that their commits do not show: where a client
  * began to read, where it fetches now, and which deleted records it asked for.
  *
- * Fetch names no group, so a client is known by its client id and host. If two such clients begin at
- * about the same time, the later position counts, which cannot raise a false alarm.
+ * Fetch names no group, so a client is known by its client id and host. If two such clients fetch at
+ * about the same time, the higher offset counts, which cannot raise a false alarm.
  *
  * Owned by struct lag and used only on the event loop. */
 #ifndef FLOTILLA_BROKER_LAG_READER_NOTES_H
@@ -22,9 +22,6 @@ struct reader_notes {
 /* The same on every broker, and never 0. The host has no leading slash. */
 uint64_t reader_notes_client(struct slice client_id, struct slice host);
 
-/* ListOffsets has told the client that the partition ends at this offset. */
-void reader_notes_end(struct reader_notes *all, const struct request *r, const struct partition *p,
-                      int64_t offset);
 void reader_notes_fetch(struct reader_notes *all, const struct request *r,
                         const struct partition *p, int64_t offset, int64_t start_offset);
 /* A reading with what is known of the client, and no record yet. */

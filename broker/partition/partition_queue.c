@@ -71,16 +71,6 @@ uint64_t partition_queue_expired_offset(const struct partition *p)
            partition_offsets_beyond_retention(p, &limits, env_wall_ms(p->shard->env));
 }
 
-bool partition_queue_is_overdue(const struct partition *p, uint64_t offset)
-{
-    if (offset >= p->high_watermark) return false;
-    if (append_check_place(p) == STATUS_DISK_FULL) return true;
-    struct topic_config limits = topic_config_default();
-    if (p->spec.config.retention_ms >= 0) limits.retention_ms = p->spec.config.retention_ms;
-    return offset < p->log_start_offset +
-                        partition_offsets_beyond_retention(p, &limits, env_wall_ms(p->shard->env));
-}
-
 /* ---- discarding ---- */
 
 bool partition_queue_has_low_disk(const struct partition *p)

@@ -45,8 +45,6 @@ bool partition_queue_is_full(struct partition *p);
 bool partition_queue_takes_new_work(struct partition *p);
 /* The offset below which ordinary retention would delete the records, or a low disk needs their room. */
 uint64_t partition_queue_expired_offset(const struct partition *p);
-/* Whether keeping the record is a burden: it is older than retention.ms, or a disk is low. */
-bool partition_queue_is_overdue(const struct partition *p, uint64_t offset);
 
 /* ---- finished records behind unfinished ones ---- */
 

@@ -53,7 +53,6 @@ struct share_partition {
     struct share_retention retention;
     struct share_writer writer;
     struct share_rate sent;
-    uint64_t attended_ms; /* see share_unattended.h */
     struct env_timer dead_letter_timer;
 };
 

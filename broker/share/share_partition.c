@@ -58,7 +58,6 @@ static void on_lead(void *state)
 {
     struct share_partition *sp = state;
     list_push_back(&sp->service->led, &sp->led_node);
-    sp->attended_ms = env_now_ms(sp->service->opts.env);
     sp->sent = (struct share_rate){ .period_start_ms = env_now_ms(sp->service->opts.env) };
     for (const struct share_group_state *g = NULL; (g = share_state_next(&sp->state, g)) != NULL;)
         delivery_add(sp, g);

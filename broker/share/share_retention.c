@@ -333,7 +333,8 @@ static void watch_progress(struct share_partition *sp)
 {
     struct share_retention *r = &sp->retention;
     uint64_t offset = first_unfinished_offset(sp);
-    bool is_overdue = partition_queue_is_overdue(sp->partition, offset);
+    bool is_overdue = offset < partition_high_watermark(sp->partition) &&
+                      partition_queue_has_low_disk(sp->partition);
     r->is_stalled = is_overdue && r->was_overdue && offset == r->checked_offset;
     r->was_overdue = is_overdue;
     r->checked_offset = offset;

@@ -46,8 +46,7 @@ int64_t share_survey_unreached(const struct share_delivery *d)
     return messages_below(d, (int64_t)partition_high_watermark(d->owner->partition));
 }
 
-/* The high watermark if the log has no unfinished message. */
-static int64_t oldest_offset(const struct share_delivery *d)
+int64_t share_survey_oldest_offset(const struct share_delivery *d)
 {
     const struct share_survey *s = &d->survey;
     const struct share_record *r =
@@ -57,6 +56,13 @@ static int64_t oldest_offset(const struct share_delivery *d)
     for (size_t i = 0; i < s->holes_n && s->holes[i].first_offset <= offset; i++)
         offset = higher(offset, s->holes[i].end_offset);
     return offset;
+}
+
+bool share_survey_knows_oldest(const struct share_delivery *d)
+{
+    int64_t offset = share_survey_oldest_offset(d);
+    return offset < higher(d->window.end_offset, d->survey.end_offset) ||
+           !share_survey_is_running(d);
 }
 
 /* A producer's clock may be ahead. */
@@ -69,8 +75,8 @@ static int64_t age_of(const struct share_delivery *d, int64_t timestamp_ms)
 int64_t share_survey_oldest_age_ms(const struct share_delivery *d)
 {
     const struct share_survey *s = &d->survey;
-    return s->oldest_offset == oldest_offset(d) ? age_of(d, s->oldest_timestamp_ms)
-                                                : s->oldest_age_ms;
+    return s->oldest_offset == share_survey_oldest_offset(d) ? age_of(d, s->oldest_timestamp_ms)
+                                                             : s->oldest_age_ms;
 }
 
 /* ---- step 1 ---- */
@@ -157,7 +163,7 @@ static int64_t timestamp_at(const struct share_chunk *c, int64_t offset)
 static bool date_oldest(struct share_delivery *d)
 {
     struct share_survey *s = &d->survey;
-    if (s->dating_offset < 0) s->dating_offset = oldest_offset(d);
+    if (s->dating_offset < 0) s->dating_offset = share_survey_oldest_offset(d);
     if (s->dating_offset >= (int64_t)partition_high_watermark(d->owner->partition)) {
         s->oldest_offset = -1;
         s->oldest_age_ms = share_window_unfinished(&d->window) > 0 ? -1 : 0;

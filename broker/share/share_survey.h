@@ -45,8 +45,12 @@ void share_survey_close(struct share_delivery *d);
 bool share_survey_start(struct share_delivery *d, int64_t bytes_max, struct partition_watch *watch);
 bool share_survey_is_running(const struct share_delivery *d);
 
-/* For share_counts.c. */
+/* For share_counts.c and share_unattended.c. */
 int64_t share_survey_unreached(const struct share_delivery *d);
+/* The high watermark if the log has no unfinished message. */
+int64_t share_survey_oldest_offset(const struct share_delivery *d);
+/* False while a survey has yet to tell whether that offset holds a message. */
+bool share_survey_knows_oldest(const struct share_delivery *d);
 int64_t share_survey_oldest_age_ms(const struct share_delivery *d);
 
 #endif

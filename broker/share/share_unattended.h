@@ -1,20 +1,26 @@
-/* Finds the queues whose messages wait while no worker takes any. Dead-letter queues are left out,
- * because their messages are meant to wait. Used only on the event loop. */
+/* Finds the queues and share groups whose oldest unfinished message has waited beyond the group's lag
+ * limit. Dead-letter queues are left out, because their messages are meant to wait. Used only on the
+ * event loop. */
 #ifndef FLOTILLA_BROKER_SHARE_SHARE_UNATTENDED_H
 #define FLOTILLA_BROKER_SHARE_SHARE_UNATTENDED_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "broker/group/core/group_id.h"
 #include "common/base/array.h"
 #include "common/base/limits.h"
+#include "common/health/wait.h"
 
-struct problems;
+struct arrivals;
 struct share_service;
 
 struct unattended_queue {
     char topic[LIMIT_TOPIC_NAME + 1];
-    int64_t waited_ms;
+    char group[GROUP_ID_LABEL_SIZE]; /* empty: no group reads it */
+    bool is_group_exact;
+    struct wait_facts wait;
+    int64_t limit_max_ms;
 };
 
 /* The result of the latest scan of the led partitions, which heartbeats repeat until next_ms. */
@@ -25,8 +31,8 @@ struct share_unattended {
     uint64_t visits; /* of partitions, by all scans */
 };
 
-/* Call it for every heartbeat, because it also notes which queues have workers. Returns false while
- * an overdue queue has not been watched for long enough, as after a change of leader. */
-bool share_unattended_add_findings(struct share_service *s, struct problems *ps);
+/* Returns false while a queue over its limit has yet to be examined. */
+bool share_unattended_add_findings(struct share_service *s, const struct arrivals *arrivals,
+                                   struct problems *ps);
 
 #endif

@@ -126,6 +126,7 @@ struct config_broker {
     int64_t group_session_min_ms, group_session_max_ms; /* that a member may ask for */
     int64_t group_consumer_session_ms;                  /* of those who cannot ask */
     int64_t group_initial_delay_ms;
+    int64_t group_lag_limit_ms; /* or CONFIG_UNLIMITED */
     int32_t group_members_max;
     /* transactions, by Kafka's names */
     int32_t transaction_partitions;  /* of __transaction_state, when it is created */

@@ -169,6 +169,10 @@ static const struct row rows[] = {
         .help = "Topic that receives the records that are rejected or reach the delivery limit. If it is "
                 "empty, those records are skipped." },
       .set = set_dead_letter_topic, .expected = "a topic name that does not begin with __, or nothing" },
+    { { GROUP_LAG_LIMIT, TOPIC_OPTION_LONG, "0", NULL,
+        "How long a record may wait for the group before the status lists it. -1 means no limit. 0 means the "
+        "brokers' group.lag.limit.ms (15 minutes), or 25 hours for a share group.", -1, INT64_MAX },
+      FIELD(lag_limit_ms) },
     { { "share.auto.offset.reset", TOPIC_OPTION_STRING, "latest", NULL,
         .help = "Where the group starts in a partition that it has not read before: latest, earliest, or "
                 "by_duration:PnDTnHnMn.nS for the records of that last period." },
@@ -388,4 +392,14 @@ int64_t group_config_backoff_ms(const struct group_config *c, int32_t attempt)
         if (factor < max_ms) factor *= factor;
     }
     return backoff_ms < max_ms ? (int64_t)backoff_ms : c->retry_backoff_max_ms;
+}
+
+int64_t group_lag_limit_ms(const struct group_config *c, int64_t default_ms,
+                           const struct topic_config *topic)
+{
+    int64_t limit_ms = c->lag_limit_ms != 0 ? c->lag_limit_ms : default_ms;
+    int64_t cap_ms = topic->retention_ms / 5 * 4; /* which leaves time to act */
+    bool expires = topic->is_deleted && topic->retention_ms >= 0 &&
+                   (!topic->has_queue_retention || topic->expires_unfinished);
+    return expires && cap_ms < limit_ms ? cap_ms : limit_ms;
 }

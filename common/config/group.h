@@ -25,11 +25,13 @@ struct streams_config {
 };
 enum { STREAMS_SESSION_TIMEOUT_MS = 45000, STREAMS_HEARTBEAT_INTERVAL_MS = 5000 };
 #define STREAMS_ASSIGNOR "sticky"
+#define GROUP_LAG_LIMIT "flotilla.lag.limit.ms"
 
 /* Splits streams.rack.aware.assignment.tags into its names, and returns their number. */
 size_t streams_config_tags(const struct streams_config *c, struct slice out[LIMIT_STREAMS_TAGS]);
 
 struct group_config {
+    int64_t lag_limit_ms; /* 0: not set. -1: none. See group_lag_limit_ms. */
     struct streams_config streams;
     /* Of a consumer protocol group (KIP-848). 0: the broker's own setting applies. */
     int64_t consumer_session_timeout_ms, consumer_heartbeat_interval_ms;
@@ -81,5 +83,8 @@ void group_config_apply(struct group_config *c, struct slice name, struct slice 
 enum status group_config_check(const struct group_config *c, struct err *err);
 /* How long a record waits after its delivery number `attempt`, counted from 1, has failed. */
 int64_t group_config_backoff_ms(const struct group_config *c, int32_t attempt);
+/* How long a record of the topic may wait for the group. -1 means no limit, also as the default. */
+int64_t group_lag_limit_ms(const struct group_config *c, int64_t default_ms,
+                           const struct topic_config *topic);
 
 #endif

@@ -523,6 +523,11 @@ const struct config_option config_options[] = {
       .help = "Session timeout of consumers that use group.protocol=consumer (KIP-848), which "
               "cannot request their own. Their heartbeat interval is 5 seconds or a third of "
               "this value, whichever is shorter." },
+    { "group.lag.limit.ms", CONFIG_DURATION, 1, DAYS(36500), .or_minus_one = true, .plain_ms = true,
+      .preset = "15m", OF_BROKER(group_lag_limit_ms),
+      .help = "How long a record may wait for a consumer group before the status lists the group. "
+              "-1 sets no limit. flotilla group config --lag-limit overrides it for one group. "
+              "Give every broker the same value." },
     { "errors.deadletterqueue.topic.name.prefix", CONFIG_TEXT, 0, LIMIT_TOPIC_NAME,
       .preset = "dlq.", OF_BROKER(dead_letter_prefix),
       .help = "Prefix that the name of a share group's dead-letter topic must have. Empty allows "

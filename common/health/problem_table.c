@@ -312,7 +312,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_QUEUE_ABANDONED] = {
         "queue_abandoned", PROBLEM_SEVERITY_WARNING, "topic",
-        .meaning = "A topic with queue retention keeps records beyond `retention.ms` or on a low "
+        .meaning = "A topic with queue retention keeps records on a low "
                    "disk, because a share group makes no progress or none exists.",
         .remedy = "Start the group's workers, or remove the group from the topic.",
         .page = "reference/queue-retention.md",
@@ -429,21 +429,21 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [FINDING_GROUP_STUCK] = {
         "group_stuck", PROBLEM_SEVERITY_WARNING, "group",
         .is_finding = true,
-        .meaning = "A member holds a partition with waiting records, and its offset does not advance.",
-        .remedy = "Look at the record and at the member that the message names.",
+        .meaning = "Records have waited beyond the group's lag limit, and their reader makes no progress.",
+        .remedy = "Read the log of the member that the message names, and fix or restart it.",
     },
     [FINDING_GROUP_UNDECIDED] = {
         "group_undecided", PROBLEM_SEVERITY_WARNING, "group",
         .is_finding = true,
-        .meaning = "A group does not commit, which may be harmless. The status lists it apart from the findings.",
+        .meaning = "Only a broker of 0.6.0 reports it, for a group that does not commit. It is not shown.",
         .remedy = "If it should have committed, treat it as stuck.",
     },
     [FINDING_GROUP_FALLING_BEHIND] = {
         "group_falling_behind", PROBLEM_SEVERITY_WARNING, "group",
         .is_finding = true,
-        .meaning = "The group reads more slowly than its topics are written, or is stopped and "
-                   "about to lose records.",
-        .remedy = "Add consumers, or keep the records longer.",
+        .meaning = "Records have waited beyond the group's lag limit for another reason: it has no "
+                   "member, a partition has none, or it reads too slowly.",
+        .remedy = "Start or add consumers, or set the limit with `flotilla group config --lag-limit`.",
     },
     [FINDING_GROUP_OVERTAKEN] = {
         "group_overtaken", PROBLEM_SEVERITY_WARNING, "group",
@@ -454,7 +454,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [FINDING_GROUP_BLOCKED_BY_TRANSACTION] = {
         "group_blocked_by_transaction", PROBLEM_SEVERITY_WARNING, "group",
         .is_finding = true,
-        .meaning = "An open transaction keeps the group from reading later records.",
+        .meaning = "Records have waited beyond the group's lag limit behind an open transaction.",
         .remedy = "End the transaction in the producer that the message names.",
     },
     [FINDING_GROUP_REBALANCE_STALLED] = {
@@ -472,8 +472,8 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [FINDING_QUEUE_UNATTENDED] = {
         "queue_unattended", PROBLEM_SEVERITY_WARNING, "topic",
         .is_finding = true,
-        .meaning = "Messages have waited in a queue for over a day or will soon expire, and no worker takes them.",
-        .remedy = "Start the queue's workers.",
+        .meaning = "A message of a queue or share group has waited beyond the lag limit, by default 25 hours.",
+        .remedy = "Start or add workers, or set the limit with `flotilla group config --lag-limit`.",
     },
 
     /* Findings about clients */

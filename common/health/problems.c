@@ -153,6 +153,8 @@ void problems_merge(struct problems *ps, const struct problem *finding)
     struct problem p = *finding;
     struct slice *texts[] = { &p.code, &p.object_kind, &p.object, &p.message, &p.topic, &p.group };
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) own_text(ps, texts[i]);
+    if (p.wait != NULL) p.wait = duplicate(ps, p.wait, 1, sizeof *p.wait);
+    if (p.wait != NULL) own_text(ps, &p.wait->transactional_id);
     p.remedies.at = duplicate(ps, p.remedies.at, p.remedies.n, sizeof *p.remedies.at);
     for (uint32_t i = 0; p.remedies.at != NULL && i < p.remedies.n; i++)
         own_remedy(ps, &p.remedies.at[i]);

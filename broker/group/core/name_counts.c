@@ -50,6 +50,13 @@ uint32_t name_counts_get(const struct name_counts *counts, struct slice name)
     return entry != NULL ? entry->count : 0;
 }
 
+void name_counts_each(const struct name_counts *counts, void (*each)(void *arg, struct slice name),
+                      void *arg)
+{
+    for (const struct name_count *entry = counts->table; entry != NULL; entry = entry->hh.next)
+        each(arg, slice_of(entry->name, entry->hh.keylen));
+}
+
 void name_counts_close(struct name_counts *counts)
 {
     struct name_count *entry, *next;

@@ -18,6 +18,8 @@ void name_counts_add(struct name_counts *counts, struct slice name);
 /* The name must have been added. */
 void name_counts_remove(struct name_counts *counts, struct slice name);
 uint32_t name_counts_get(const struct name_counts *counts, struct slice name);
+void name_counts_each(const struct name_counts *counts, void (*each)(void *arg, struct slice name),
+                      void *arg);
 void name_counts_close(struct name_counts *counts);
 
 #endif

@@ -4,6 +4,9 @@
  * therefore counts as a repeat only if the member had joined after the previous repeat. A member that
  * stays causes a repeat if it keeps requesting rebalances while the membership is unchanged.
  *
+ * A crash is the expiry of a member that had only just joined. Its successors join before its session
+ * ends, so the repeats alone would notice a crash loop late.
+ *
  * Plain data inside a group, which is not stored. All zeros is the initial state. */
 #ifndef FLOTILLA_BROKER_GROUP_CORE_REBALANCE_CAUSES_H
 #define FLOTILLA_BROKER_GROUP_CORE_REBALANCE_CAUSES_H
@@ -23,7 +26,7 @@ static inline struct slice member_name_address(struct member_name name)
 }
 
 struct rebalance_causes {
-    uint32_t rebalances, repeats;
+    uint32_t rebalances, repeats, crashes;
     uint32_t requests; /* by members, since the membership last changed */
     /* The member that caused the last repeat. Longer names are cut. */
     bool has_left;
@@ -34,6 +37,9 @@ struct rebalance_causes {
 uint32_t rebalance_causes_join(struct rebalance_causes *c);
 void rebalance_causes_leave(struct rebalance_causes *c, struct member_name member,
                             uint32_t repeats_at_join);
+/* Before rebalance_causes_leave. The member sent heartbeats for that long. */
+void rebalance_causes_expire(struct rebalance_causes *c, struct member_name member,
+                             int64_t lived_ms);
 void rebalance_causes_request(struct rebalance_causes *c, struct member_name member);
 
 #endif

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controller/cli/views/problem_view.h"
 #include "proto/gen/lag_report.h"
 #include "proto/wire.h"
 
@@ -20,6 +21,7 @@ const struct column group_line_columns[] = {
     { "LAG", "lag", COLUMN_NUMBER },
     { "MEMBER", "member_id", COLUMN_TEXT },
     { "BEHIND", "behind", COLUMN_PROSE },
+    { "POSITION", "position", COLUMN_PROSE },
     { 0 },
 };
 
@@ -307,7 +309,9 @@ json_t *group_line_rows(const struct group_lines *lines)
         if (l->is_shared)
             json_object_set_new(json_array_get(rows, i), "members", json_integer(l->members_n));
         else
-            json_object_set_new(json_array_get(rows, i), "lag_ms", show_id(l->age_ms));
+            json_object_update_new(json_array_get(rows, i),
+                                   json_pack("{s:o, s:o}", "lag_ms", show_id(l->age_ms), "wait",
+                                             problem_view_wait(l->wait)));
     }
     return rows;
 }

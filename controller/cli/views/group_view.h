@@ -49,7 +49,8 @@ struct group_line {
     uint32_t members_n;
     /* The brokers report the lag of a share group, and from feature level 6 that of any group. */
     bool is_reported;
-    int64_t lag, age_ms; /* -1: not known */
+    int64_t lag, age_ms;           /* -1: not known */
+    const struct wait_facts *wait; /* may be NULL */
 };
 
 struct group_lines {

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "common/health/duration.h"
+#include "common/health/wait.h"
 #include "controller/cli/views/problem_view.h"
 
 static const char *const trends[] = { [LAG_TREND_STEADY] = "steady",
@@ -10,18 +11,13 @@ static const char *const trends[] = { [LAG_TREND_STEADY] = "steady",
                                       [LAG_TREND_UNKNOWN] = NULL,
                                       [LAG_TREND_GROWING] = "growing" };
 
-static json_t *rate_tree(double per_second)
-{
-    return per_second >= 0 ? json_real(per_second) : json_null();
-}
-
 static void put_summary(const struct lag_summary *s, json_t *object)
 {
     json_object_update_new(
         object,
         json_pack("{s:o, s:s?, s:o, s:o, s:o, s:o, s:o}", "lag_ms", show_id(s->age_ms), "trend",
-                  trends[s->trend], "written_per_second", rate_tree(s->written_per_second),
-                  "read_per_second", rate_tree(s->read_per_second), "catches_up_in_ms",
+                  trends[s->trend], "written_per_second", problem_view_rate(s->written_per_second),
+                  "read_per_second", problem_view_rate(s->read_per_second), "catches_up_in_ms",
                   show_id(s->catches_up_in_ms), "loses_records_in_ms",
                   show_id(s->loses_records_in_ms), "missed_records",
                   show_id(s->is_complete || s->missed_records > 0 ? s->missed_records : -1)));
@@ -34,13 +30,17 @@ void lag_view_put(const struct lag_report *report, json_t *group)
     unknown.trend = LAG_TREND_UNKNOWN;
     put_summary(report != NULL && report->topics.n > 0 ? &report->summary : &unknown, group);
     json_t *topics = report != NULL ? json_array() : json_null();
+    const struct wait_facts *worst = NULL;
     for (uint32_t i = 0; report != NULL && i < report->topics.n; i++) {
         const struct lag_report_topic *t = &report->topics.at[i];
         json_t *row = json_pack("{s:o, s:o}", "topic", show_text(t->name), "lag",
                                 show_id(t->summary.is_complete ? t->summary.records : -1));
         if (t->partitions.n > 0) put_summary(&t->summary, row); /* a list stays short */
+        json_object_set_new(row, "wait", problem_view_wait(t->wait));
+        if (t->wait != NULL && (worst == NULL || wait_is_worse(t->wait, worst))) worst = t->wait;
         json_array_append_new(topics, row);
     }
+    json_object_set_new(group, "wait", problem_view_wait(worst));
     json_object_set_new(group, "topics", topics);
     const struct problem_array none = { .is_null = true };
     problem_view_put_each_finding(report != NULL ? &report->findings : &none, group);
@@ -51,9 +51,13 @@ static void put_words(json_t *row)
     const json_t *age_ms = json_object_get(row, "lag_ms"),
                  *findings = json_object_get(row, "findings");
     json_t *codes = json_array(), *last = NULL;
+    const json_t *wait = json_object_get(row, "wait");
+    bool is_at_least = json_is_true(json_object_get(wait, "is_at_least"));
     if (json_is_integer(age_ms))
         json_object_set_new(row, "behind",
-                            json_string(duration_of(json_integer_value(age_ms)).text));
+                            json_sprintf("%s%s", is_at_least ? "at least " : "",
+                                         duration_of(json_integer_value(age_ms)).text));
+    if (json_is_object(wait)) json_object_set(row, "position", json_object_get(wait, "position"));
     for (size_t i = 0; i < json_array_size(findings); i++) {
         json_t *code = json_object_get(json_array_get(findings, i), "code");
         if (!json_equal(code, last)) json_array_append(codes, code);
@@ -74,7 +78,10 @@ static void add_topic(const struct lag_report_topic *t, struct config_text *text
     const struct lag_summary *s = &t->summary;
     config_text_add(text, "topic %.*s: lag %" PRId64 "%s", (int)t->name.n, (const char *)t->name.at,
                     s->records, s->is_complete ? "" : " or more");
-    if (s->age_ms >= 0) config_text_add(text, ", %s behind", duration_of(s->age_ms).text);
+    if (s->age_ms > 0 && t->wait != NULL)
+        config_text_add(text, ", waited %s", wait_measure_text(t->wait).text);
+    else if (s->age_ms >= 0)
+        config_text_add(text, ", %s behind", duration_of(s->age_ms).text);
     if (s->trend != LAG_TREND_UNKNOWN)
         config_text_add(text, ", %s (%.1f/s written, %.1f/s read)", trends[s->trend],
                         s->written_per_second, s->read_per_second);
@@ -82,6 +89,9 @@ static void add_topic(const struct lag_report_topic *t, struct config_text *text
         config_text_add(text, ", catches up in %s", duration_of(s->catches_up_in_ms).text);
     if (s->loses_records_in_ms >= 0)
         config_text_add(text, ", may lose records in %s", duration_of(s->loses_records_in_ms).text);
+    if (t->wait != NULL && t->wait->cause != WAIT_READING && wait_cause_name(t->wait) != NULL)
+        config_text_add(text, "; partition %d: %s", t->wait->partition,
+                        wait_cause_text(t->wait).text);
     config_text_add(text, "\n");
 }
 
@@ -118,6 +128,7 @@ void lag_view_fill(const struct lag_report *report, struct group_lines *lines)
             line->end = p->end_offset;
             line->lag = p->records;
             line->age_ms = p->age_ms;
+            line->wait = p->wait;
         }
     }
 }

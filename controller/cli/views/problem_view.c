@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/health/wait.h"
 #include "controller/cli/format/escape.h"
 #include "controller/cli/format/show.h"
 
@@ -67,6 +68,29 @@ void problem_view_put(const struct problem_array *problems, json_t *object)
     json_object_set_new(object, "problems", all);
 }
 
+json_t *problem_view_rate(double per_second)
+{
+    return per_second >= 0 ? json_real(per_second) : json_null();
+}
+
+json_t *problem_view_wait(const struct wait_facts *w)
+{
+    if (w == NULL) return json_null();
+    struct wait_text cause = wait_cause_text(w);
+    return json_pack(
+        "{s:o, s:b, s:o, s:o, s:b, s:o, s:o, s:s?, s:s?, s:o, s:s?, s:o, s:I, s:o, s:o, s:o, s:o}",
+        "waited_ms", show_id(w->waited_ms), "is_at_least", w->is_at_least, "since_ms",
+        show_id(w->since_ms), "limit_ms", show_id(w->limit_ms), "is_over_limit",
+        wait_is_over_limit(w), "partition", show_id(w->partition), "offset", show_id(w->offset),
+        "position", wait_position_name(w), "cause", wait_cause_name(w), "cause_since_ms",
+        show_id(w->cause_since_ms), "cause_text", cause.text[0] != '\0' ? cause.text : NULL,
+        "records", show_id(w->records), "missed_records", (json_int_t)w->missed_records,
+        "written_per_second", problem_view_rate(w->written_per_second), "read_per_second",
+        problem_view_rate(w->read_per_second), "producer_id", show_id(w->producer_id),
+        "transactional_id", show_text(w->transactional_id));
+}
+
+/* Only a coordinator of 0.6.0 reports it, and it is not shown. */
 static bool is_undecided(const struct problem *finding)
 {
     return slice_equal_text(finding->code, problem_row(FINDING_GROUP_UNDECIDED)->code);
@@ -82,13 +106,15 @@ bool problem_view_needs_attention(const struct problem_array *findings)
 void problem_view_put_each_finding(const struct problem_array *findings, json_t *object)
 {
     json_t *certain = findings->is_null ? json_null() : json_array();
-    json_t *undecided = json_copy(certain);
+    json_t *undecided = json_copy(certain); /* it stays empty */
     for (uint32_t i = 0; i < findings->n; i++) {
         const struct problem *f = &findings->at[i];
+        if (is_undecided(f)) continue;
         json_t *tree = problem_tree(f);
         json_object_set_new(tree, "topic", show_text(f->topic));
         json_object_set_new(tree, "group", show_text(f->group));
-        json_array_append_new(is_undecided(f) ? undecided : certain, tree);
+        json_object_set_new(tree, "wait", problem_view_wait(f->wait));
+        json_array_append_new(certain, tree);
     }
     json_object_set_new(object, "findings", certain);
     json_object_set_new(object, "undecided", undecided);
@@ -192,9 +218,6 @@ void problem_view_add_each_finding(const struct problem_array *findings, struct 
     for (uint32_t i = 0; i < findings->n; i++)
         if (is_first_of_code(findings, i) && !is_undecided(&findings->at[i]))
             add_code(findings, findings->at[i].code, "finding", FINDINGS_SHOWN_PER_CODE, text);
-    struct slice undecided = slice_of_text(problem_row(FINDING_GROUP_UNDECIDED)->code);
-    if (problems_count(findings, undecided) > 0) config_text_add(text, "\nPossibly harmless:\n");
-    add_code(findings, undecided, "note", FINDINGS_SHOWN_PER_CODE, text);
 }
 
 void problem_view_add_findings(const struct cluster_status_response *s, struct config_text *text)

@@ -24,5 +24,8 @@ json_t *problem_view_remedies(const struct problem *p);
 json_t *problem_view_impaired_nodes(const struct cluster_status_response *s);
 /* One object for each row of the table. */
 json_t *problem_view_table(void);
+/* Both are JSON's null for an unknown value, which is a NULL `w`. */
+json_t *problem_view_wait(const struct wait_facts *w);
+json_t *problem_view_rate(double per_second);
 
 #endif

@@ -33,10 +33,12 @@ static void name_producer(struct cli *cli, struct brokers *b, const struct lag_r
                           const struct problem_array *findings)
 {
     struct slice id = transactional_id_of(cli, b, t->blocking_producer_id);
+    if (t->wait != NULL) t->wait->transactional_id = id;
     const char *code = problem_row(FINDING_GROUP_BLOCKED_BY_TRANSACTION)->code;
     for (uint32_t i = 0; id.n > 0 && i < findings->n; i++) {
         struct problem *f = &findings->at[i];
         if (!slice_equal_text(f->code, code) || !slice_equal(f->topic, t->name)) continue;
+        if (f->wait != NULL) f->wait->transactional_id = id;
         const char *message =
             arena_printf(&cli->arena, "%.*s; its transactional id is %.*s", (int)f->message.n,
                          (const char *)f->message.at, (int)id.n, (const char *)id.at);
