@@ -578,7 +578,7 @@ enum kafka_error consumer_group_commit(struct desk *d, struct slice group_id,
     cg = wake(d, group_id);
     enum kafka_error result =
         cg->modern != NULL
-            ? modern_group_commit(cg->modern, member_id, generation)
+            ? modern_group_check(cg->modern, member_id, generation)
             : classic_group_commit(cg->classic, member_id, instance_id, generation, now_ms(cg));
     settle(cg);
     return result;

@@ -134,6 +134,7 @@ void classic_disarm(struct classic_group *g, struct classic_alarm *a)
 
 void classic_expect(struct classic_group *g, struct classic_member *m, uint64_t now_ms)
 {
+    if (m->joined_ms == 0) m->joined_ms = now_ms;
     if (m->join == NULL && m->sync == NULL)
         classic_arm(g, &m->silence, now_ms + (uint32_t)m->session_timeout_ms, classic_on_silence);
     else
@@ -145,6 +146,8 @@ void classic_on_silence(struct classic_group *g, struct classic_alarm *a, uint64
     struct classic_member *m = CONTAINER_OF(a, struct classic_member, silence);
     char id[CLASSIC_MEMBER_ID_SIZE];
     slice_to_text(m->is.id, id, sizeof id);
+    rebalance_causes_expire(&g->causes, classic_member_name(m),
+                            (int64_t)(now_ms - m->joined_ms) - m->session_timeout_ms);
     classic_remove(g, m);
     classic_go_on_without(g, CLASSIC_MEMBER_SILENT, slice_of_text(id), SLICE_NULL, now_ms);
 }

@@ -418,7 +418,6 @@ enum kafka_error classic_group_commit(struct classic_group *g, struct slice memb
     if (why != KAFKA_NONE) return why;
     if (generation != g->generation) return KAFKA_ILLEGAL_GENERATION;
     classic_expect(g, m, now_ms);
-    m->commit_generation = generation;
     /* COMPLETING: it does not know yet whether the partition is still its own */
     return g->state == CLASSIC_COMPLETING ? KAFKA_REBALANCE_IN_PROGRESS : KAFKA_NONE;
 }

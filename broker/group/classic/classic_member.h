@@ -40,7 +40,7 @@ struct classic_member {
     struct classic_sync *sync; /* that waits for the leader's assignment */
     bool knows_its_id;         /* else, when its connection ends, nobody will ever ask for it */
     bool has_synced;           /* in this generation */
-    int32_t commit_generation; /* of its last commit at this coordinator */
+    uint64_t joined_ms;        /* when its first session began at this coordinator */
     uint32_t repeats_at_join;  /* see rebalance_causes.h */
     struct classic_alarm silence;
     struct list node; /* in the group's order of joining */

@@ -223,7 +223,10 @@ static void lose(struct modern_group *g, struct modern_member *m, enum modern_re
 
 static void on_silence(struct modern_group *g, struct modern_alarm *a, uint64_t now_ms)
 {
-    lose(g, CONTAINER_OF(a, struct modern_member, silence), MODERN_MEMBER_SILENT);
+    struct modern_member *m = CONTAINER_OF(a, struct modern_member, silence);
+    rebalance_causes_expire(&g->causes, modern_member_name(m),
+                            (int64_t)(m->heard_ms - m->joined_ms));
+    lose(g, m, MODERN_MEMBER_SILENT);
 }
 
 static void on_not_revoked(struct modern_group *g, struct modern_alarm *a, uint64_t now_ms)
@@ -262,6 +265,8 @@ int32_t modern_heartbeat_interval_ms(const struct modern_group *g)
 void modern_expect(struct modern_group *g, struct modern_member *m, uint64_t now_ms)
 {
     int32_t time_ms = m->session_timeout_ms > 0 ? m->session_timeout_ms : session_timeout_ms(g);
+    if (m->joined_ms == 0) m->joined_ms = now_ms;
+    m->heard_ms = now_ms;
     modern_arm(g, &m->silence, now_ms + (uint32_t)time_ms, on_silence);
 }
 
@@ -396,13 +401,6 @@ enum kafka_error modern_group_check(const struct modern_group *g, struct slice m
     if (m == NULL) return KAFKA_UNKNOWN_MEMBER_ID;
     if (m->epoch == epoch) return KAFKA_NONE;
     return m->is_classic ? KAFKA_ILLEGAL_GENERATION : KAFKA_STALE_MEMBER_EPOCH;
-}
-
-enum kafka_error modern_group_commit(struct modern_group *g, struct slice member_id, int32_t epoch)
-{
-    struct modern_member *m = modern_find(g, member_id);
-    if (m != NULL) m->commit_epoch = epoch;
-    return modern_group_check(g, member_id, epoch);
 }
 
 bool modern_group_had(const struct modern_group *g, struct slice member_id, int32_t epoch,

@@ -98,8 +98,6 @@ void modern_group_heartbeat(struct modern_group *g, struct modern_heartbeat *h,
 /* May this member, in this epoch, commit or fetch offsets? */
 enum kafka_error modern_group_check(const struct modern_group *g, struct slice member_id,
                                     int32_t epoch);
-/* The same for a commit, which the member remembers. */
-enum kafka_error modern_group_commit(struct modern_group *g, struct slice member_id, int32_t epoch);
 /* Has it had this partition from that epoch on? Then it may commit its offset, though its epoch has risen
  * since: it may not have heard of that yet (KIP-1251). */
 bool modern_group_had(const struct modern_group *g, struct slice member_id, int32_t epoch,

@@ -53,9 +53,9 @@ struct modern_member {
     struct slice regex;       /* its subscription pattern; null: none */
     struct slice client_id, client_host;
     int32_t rebalance_timeout_ms;
-    bool is_classic;            /* speaks the classic protocol: JoinGroup, SyncGroup, Heartbeat */
-    int32_t commit_epoch;       /* of its last commit at this coordinator */
-    int32_t session_timeout_ms; /* that such a one asked for; 0: the consumer groups' own */
+    bool is_classic;              /* speaks the classic protocol: JoinGroup, SyncGroup, Heartbeat */
+    uint64_t joined_ms, heard_ms; /* its first and last heartbeat at this coordinator */
+    int32_t session_timeout_ms;   /* that such a one asked for; 0: the consumer groups' own */
     /* The group's epoch that its assignment belongs to; its client says it with every heartbeat. */
     int32_t epoch, previous_epoch;
     enum modern_member_state state;
