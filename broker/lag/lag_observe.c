@@ -204,7 +204,8 @@ static void claim_named(void *arg, struct slice name)
 }
 
 /* The coordinator itself assigns every partition that a pattern or a topology of the newer protocols
- * covers. Without members, the partitions of the last subscription stay until the offsets are deleted. */
+ * covers. Without members, the partitions of the last subscription stay until the offsets are deleted.
+ * A group without members or offsets, such as that of a tool that has exited, waits for nothing. */
 static void observe_subscriptions(struct observation *o, const struct ledger_group *stored,
                                   const struct lag_group *previous)
 {
@@ -214,6 +215,7 @@ static void observe_subscriptions(struct observation *o, const struct ledger_gro
         name_counts_each(named, claim_named, o);
     else
         o->subscribed.group = NULL;
+    if (!o->group->has_members && (stored == NULL || stored->offsets_n == 0)) return;
     for (uint32_t i = 0; previous != NULL && i < previous->topics_n; i++) {
         const struct lag_topic *t = &previous->topics[i];
         struct slice name = slice_of_text(t->name);

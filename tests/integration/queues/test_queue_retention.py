@@ -78,7 +78,9 @@ def leave_two_old_jobs(cluster, *settings):
 
 
 def assert_old_jobs_are_kept_until_done(cluster):
-    await_problem(cluster, "queue_abandoned")
+    cluster.flotilla("group", "config", "workers", "--lag-limit", "10s")
+    eventually("the jobs are listed",
+               lambda: "queue_unattended" in [f["code"] for f in cluster.cluster_status()["findings"]], 120)
     assert work(cluster, 2) == ["a", "b"]
 
 
@@ -91,7 +93,8 @@ def test_on_a_low_disk_workers_can_join_and_an_abandoned_group_can_be_removed(st
     cluster.change(settings=[*SETTINGS, "broker:low_disk=1000TiB"])
     cluster["broker1"].start()
     await_problem(cluster, "broker_disk_full")
-    assert_old_jobs_are_kept_until_done(cluster)
+    await_problem(cluster, "queue_abandoned")
+    assert work(cluster, 2) == ["a", "b"]
     cluster.flotilla("group", "delete-offsets", "old", "jobs")
     await_log(cluster)
 

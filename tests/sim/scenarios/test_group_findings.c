@@ -1,10 +1,14 @@
-/* Groups with and without a fault share one cluster, in which the seed restarts brokers. Two
- * invariants are checked: no group ever has a finding other than that of its fault, and once the cluster
- * is calm, every fault has its finding. */
+/* Groups with and without a fault share one cluster, in which the seed restarts brokers. The invariants:
+ *
+ * G1. No group ever has a finding other than that of its fault.
+ * G2. Once the cluster is calm, every fault has its finding.
+ * G3. A group is listed for its lag exactly when a plain record of the writes, commits and fetches
+ *     says that its oldest unread record has waited beyond its limit. */
 #include <stdio.h>
 
 #include "broker/findings.h"
 #include "broker/lag/lag.h"
+#include "broker/partition/arrivals.h"
 #include "common/history/history.h"
 #include "common/raft/host_private.h"
 #include "controller/api/status.h"
@@ -75,7 +79,7 @@ struct world {
         struct consumer_group_heartbeat_topic_partitions_array owned;
     } members[ROLES][MEMBERS];
     int started, ticks;
-    int32_t poll_timeout_ms;
+    const char *other_topic; /* to which members subscribe instead; may be NULL */
 };
 
 static int coordinating_broker(struct world *w, enum role role)
@@ -94,7 +98,7 @@ static int coordinating_broker(struct world *w, enum role role)
 
 static void beat(struct world *w, enum role role, struct app_member *m)
 {
-    struct slice topic = slice_of_text(roles[role].topic);
+    struct slice topic = slice_of_text(w->other_topic != NULL ? w->other_topic : roles[role].topic);
     struct consumer_group_heartbeat_request q;
     struct consumer_group_heartbeat_response a;
     struct blocking_call c;
@@ -102,7 +106,7 @@ static void beat(struct world *w, enum role role, struct app_member *m)
     q.group_id = slice_of_text(roles[role].group);
     q.member_id = slice_of_text(m->id);
     q.member_epoch = m->epoch;
-    q.rebalance_timeout_ms = w->poll_timeout_ms;
+    q.rebalance_timeout_ms = HALF_HOUR_MS;
     q.subscribed_topic_names = (struct string_array){ .at = &topic, .n = 1 };
     q.topic_partitions = m->owned;
     consumer_group_heartbeat_request_encode(blocking_call_begin(&c, w->s->k,
@@ -133,7 +137,7 @@ static void restart_member(struct world *w, enum role role, int index)
     beat(w, role, m);
 }
 
-static void commit_at(struct world *w, enum role role, int64_t offset)
+static bool try_commit(struct world *w, enum role role, int64_t offset)
 {
     const struct app_member *m = w->members[role];
     struct offset_commit_partition p = { .committed_offset = offset, .committed_leader_epoch = -1 };
@@ -148,10 +152,33 @@ static void commit_at(struct world *w, enum role role, int64_t offset)
     offset_commit_request_encode(blocking_call_begin(&c, w->s->k, coordinating_broker(w, role),
                                                      API_OFFSET_COMMIT, 9),
                                  9, &q);
-    (void)blocking_call_run(&c, &w->arena);
+    struct offset_commit_response r;
+    if (!blocking_call_run(&c, &w->arena)) return false;
+    offset_commit_response_decode(&c.body, 9, &w->arena, &r);
+    return r.topics.at[0].partitions.at[0].error_code == 0;
 }
 
-/* Whether the object has the expected finding. Any other but group_undecided fails the test. */
+static void commit_at(struct world *w, enum role role, int64_t offset)
+{
+    (void)try_commit(w, role, offset);
+}
+
+static void set_limit(struct scene *s, const char *group, const char *limit)
+{
+    struct sim_operator op = { s->f, .admin = sysadmin_new(s->f, "operator") };
+    if (operator_runs(&op, "group config %s --lag-limit %s", group, limit) != 0)
+        fail_msg("%s", op.error);
+    sysadmin_free(op.admin);
+}
+
+static void fetch_at(struct world *w, enum role role, int64_t offset)
+{
+    struct fetch_partition_result fetched;
+    (void)blocking_fetch(w->s->k, roles[role].topic, 0, offset, &w->arena, &fetched);
+}
+
+/* Whether the object has the expected finding. Any other fails the test, except that a stuck group is
+ * falling behind while it has only just begun to read, or has no member. */
 static bool is_listed(struct scene *s, const char *object, int expected)
 {
     bool is_found = false;
@@ -163,10 +190,10 @@ static bool is_listed(struct scene *s, const char *object, int expected)
         struct problem_array all = q.findings;
         for (uint32_t i = 0; i < all.n; i++) {
             int code = (int)problem_code_of(all.at[i].code);
-            if (!slice_equal_text(all.at[i].object, object) ||
-                (code == FINDING_GROUP_UNDECIDED && code != expected))
-                continue;
-            if (code != expected) fail_msg("false alarm: %s", arena_text(&a, all.at[i].message));
+            if (!slice_equal_text(all.at[i].object, object)) continue;
+            if (code != expected &&
+                (code != FINDING_GROUP_FALLING_BEHIND || expected != FINDING_GROUP_STUCK))
+                fail_msg("false alarm: %s", arena_text(&a, all.at[i].message));
             is_found = true;
             problem_tally_note_code(s->f, all.at[i].code);
         }
@@ -185,6 +212,7 @@ static void tick(struct world *w)
         (void)is_listed(w->s, roles[role].group, roles[role].finding);
     }
     commit_at(w, SLOW, w->ticks);
+    fetch_at(w, LISTENER, blocking_log_end(w->s->k, "busy", 0));
     if (sim_random(w->s->k->sim, 3) > 0) commit_at(w, STEADY, (int64_t)w->ticks * PER_TICK);
     if (w->ticks % 3 == 0) restart_member(w, CRASHING, 1);
     for (enum role role = LONE; role <= IDLE_JOB && w->ticks % 3 == 1; role++) {
@@ -197,7 +225,7 @@ static void tick(struct world *w)
 
 static void open_world(struct world *w, struct scene *s)
 {
-    *w = (struct world){ .s = s, .poll_timeout_ms = HALF_HOUR_MS };
+    *w = (struct world){ .s = s };
     arena_init(&w->arena, SIZE_MAX);
     find_coordinator(s, 0, "stuck");
     assert_int_equal(kafka_create_topic(s->k, "busy", 1, 3, SETTLE_MS, NULL), 0);
@@ -209,6 +237,9 @@ static void open_world(struct world *w, struct scene *s)
     assert_int_equal(blocking_delete_records(s->k, "old", 0, 10), 0);
     commit_at(w, OVERTAKEN, 3);
     commit_at(w, NIGHTLY, 0);
+    const enum role impatient[] = { STUCK, UNCOMMITTED, SLOW, LISTENER, MARKER };
+    for (size_t i = 0; i < sizeof impatient / sizeof *impatient; i++)
+        set_limit(s, roles[impatient[i]].group, "60s");
 }
 
 /* The log gets a record, its marker, an aborted record and another marker. */
@@ -238,7 +269,7 @@ static void check_sample(void *arg, const struct history_entry *entry)
 {
     for (uint32_t i = 0; i < entry->sample->groups.n; i++) {
         const struct history_group *g = &entry->sample->groups.at[i];
-        if (slice_equal_text(g->id, "listener")) assert_true(g->backlog.lag <= 0);
+        if (slice_equal_text(g->id, "listener")) assert_true(g->backlog.lag < BACKLOG);
         if (slice_equal_text(g->id, "nightly")) assert_true(g->is_dormant);
         if (slice_equal_text(g->id, "steady")) assert_false(g->is_dormant);
     }
@@ -262,7 +293,6 @@ static void run_groups(void *arg, uint64_t seed)
             restart_member(&w, role, 0);
     for (int i = 1; i < MEMBERS; i++) restart_member(&w, DEPLOYED, i);
     restart_member(&w, HANGING, 1);
-    assert_int_equal(blocking_log_end(s->k, "busy", 0), BACKLOG); /* the listener starts there */
     for (int round = 0; round < 2; round++) {
         int node = BROKER(1 + (int)sim_random(s->k->sim, NODES));
         for (uint64_t n = 2 + sim_random(s->k->sim, 10); n > 0; n--) tick(&w);
@@ -286,7 +316,7 @@ static void run_groups(void *arg, uint64_t seed)
             fail_msg("group %s has no finding", roles[role].group);
     history_set_each(history_entries(flotilla_controller(s->f, 1)->history), HISTORY_CLASS_SAMPLE,
                      0, check_sample, NULL);
-    assert_false(has_series(s, "{consumer_group=\"listener\""));
+    assert_true(has_series(s, "consumer_group=\"stuck\",topic=\"busy\",code=\"group_stuck\""));
     assert_true(has_series(s, "consumer_group_lag{consumer_group=\"uncommitted\""));
     assert_true(has_series(s, "findings{consumer_group=\"slow\",topic=\"busy\""));
     arena_close(&w.arena);
@@ -421,16 +451,14 @@ TEST(a_fault_is_listed_or_called_unknown_after_its_coordinator_moves)
     arena_close(&w.arena);
 }
 
-static const char *stuck_since(struct world *w, enum role role)
+static int64_t waits_since_ms(struct world *w, enum role role)
 {
     struct problem_array listed = status_of(w).findings;
-    for (uint32_t i = 0; i < listed.n; i++) {
-        const char *since = strstr(arena_text(&w->arena, listed.at[i].message), " since ");
-        if (since != NULL && slice_equal_text(listed.at[i].group, roles[role].group))
-            return arena_text(&w->arena, slice_of(since, strlen(" since 2000-01-01T00:00:00Z")));
-    }
-    fail_msg("group %s is not stuck", roles[role].group);
-    return "";
+    for (uint32_t i = 0; i < listed.n; i++)
+        if (listed.at[i].wait != NULL && slice_equal_text(listed.at[i].group, roles[role].group))
+            return listed.at[i].wait->since_ms;
+    fail_msg("group %s is not listed", roles[role].group);
+    return 0;
 }
 
 static void tick_with_faults(struct world *w, int ticks)
@@ -441,15 +469,14 @@ static void tick_with_faults(struct world *w, int ticks)
         for (enum role role = 0; is_known && role <= CRASHING; role++)
             if (!is_listed(w->s, roles[role].group, roles[role].finding))
                 fail_msg("group %s has lost its finding", roles[role].group);
-        assert_no_finding_has_ended(w->s->f);
+        if (w->members[STUCK][0].id[0] != '\0') assert_no_finding_has_ended(w->s->f);
     }
 }
 
-static void restart_at_random(struct world *w)
+static void restart_some(struct world *w, uint64_t chosen)
 {
     struct sim *sim = w->s->k->sim;
     int nodes[] = { CONTROLLER(1), BROKER(1), BROKER(2), BROKER(3) };
-    uint64_t chosen = sim_random(sim, 16) | 1U << coordinating_broker(w, STUCK);
     for (int i = 0; i <= NODES; i++) {
         if ((chosen >> i & 1) == 0) continue;
         if (sim_random(sim, 2) == 0)
@@ -461,6 +488,11 @@ static void restart_at_random(struct world *w)
     for (int i = 0; i <= NODES; i++)
         if (chosen >> i & 1) flotilla_start(w->s->f, nodes[i]);
     flotilla_settle(w->s->f, SETTLE_MS);
+}
+
+static void restart_at_random(struct world *w)
+{
+    restart_some(w, sim_random(w->s->k->sim, 16) | 1U << coordinating_broker(w, STUCK));
 }
 
 static void run_restarts(void *arg, uint64_t seed)
@@ -476,19 +508,19 @@ static void run_restarts(void *arg, uint64_t seed)
         if (role != OVERTAKEN) restart_member(&w, role, 0);
     restart_member(&w, HANGING, 1);
     assert_int_equal(blocking_fetch(w.s->k, "old", 0, 10, &w.arena, &fetched), 0);
-    for (int i = 0; i < 28; i++) tick(&w);
-    const char *since[] = { stuck_since(&w, STUCK), stuck_since(&w, UNCOMMITTED) };
-    stop_member(&w, seed % 2 == 0 ? STUCK : UNCOMMITTED, 0);
+    for (int i = 0; i < 32; i++) tick(&w);
+    int64_t since_ms[] = { waits_since_ms(&w, STUCK), waits_since_ms(&w, UNCOMMITTED) };
+    if (seed % 2 == 0) stop_member(&w, STUCK, 0);
     for (int round = 0; round < 4; round++) {
         restart_at_random(&w);
         tick_with_faults(&w, 1 + (int)sim_random(w.s->k->sim, 6));
     }
     tick_with_faults(&w, 30);
     assert_false(is_undecided(&w));
-    assert_string_equal(stuck_since(&w, STUCK), since[0]);
-    assert_string_equal(stuck_since(&w, UNCOMMITTED), since[1]);
+    assert_in_range(waits_since_ms(&w, STUCK), since_ms[0] - TICK_MS, since_ms[0]);
+    assert_in_range(waits_since_ms(&w, UNCOMMITTED), since_ms[1] - TICK_MS, since_ms[1]);
     assert_true(has_series(w.s, "findings{consumer_group=\"uncommitted\""));
-    commit_at(&w, STUCK, 8);
+    commit_at(&w, STUCK, INT32_MAX);
     restart_at_random(&w);
     for (int i = 0; i < 5; i++) tick(&w);
     assert_false(is_listed(w.s, "stuck", FINDING_GROUP_STUCK));
@@ -516,74 +548,190 @@ TEST(a_fault_is_called_unknown_while_its_group_has_no_coordinator)
     arena_close(&w.arena);
 }
 
-/* The member fetches each new record, and commits none. */
-static void read_ahead(struct world *w, int seconds)
+/* ---- G3 ---- */
+
+enum {
+    RULE_TICKS = 240,
+    SURVEY_MS = 25000, /* two rounds of the coordinator, and a tick */
+    UNSAMPLED_MS =
+        55000 /* a kill loses the samples since the last save, and none is taken meanwhile */
+};
+
+struct reader_record {
+    enum role role;
+    int64_t limit_ms; /* -1: off */
+    int64_t position;
+    int paused_ticks;
+    uint64_t over_ms, within_ms; /* when it was last over its limit; and last not clearly over it */
+};
+
+struct plain_record {
+    uint64_t written_ms[BACKLOG + RULE_TICKS * PER_TICK];
+    int64_t end_offset;
+    uint64_t restarted_ms;
+    int listed, unlisted; /* comparisons that were made */
+};
+
+static uint64_t now_ms_of(struct world *w)
 {
-    for (int i = 0; i < seconds * 1000 / TICK_MS; i++) {
-        struct fetch_partition_result fetched;
-        int64_t offset = w->ticks > 0 ? 20 + w->ticks : 10;
-        assert_int_equal(blocking_fetch(w->s->k, "old", 0, offset, &w->arena, &fetched), 0);
-        assert_int_equal(blocking_produce_values(w->s->k, "old", 0, 0, 1), 0);
-        w->ticks++;
-        beat(w, UNCOMMITTED, w->members[UNCOMMITTED]);
-        flotilla_run(w->s->f, TICK_MS);
-        (void)is_listed(w->s, "uncommitted", HARMLESS);
-        assert_false(has_series(w->s, "{consumer_group=\"uncommitted\""));
+    return sim_now_ms(w->s->k->sim);
+}
+
+static void record_writes(struct world *w, struct plain_record *r, uint64_t began_ms)
+{
+    int64_t end = blocking_log_end(w->s->k, "busy", 0);
+    while (r->end_offset < end) r->written_ms[r->end_offset++] = began_ms;
+}
+
+/* A reader pauses, catches up, crawls or is reset to an earlier offset. */
+static void move_reader(struct world *w, const struct plain_record *r, struct reader_record *x)
+{
+    struct sim *sim = w->s->k->sim;
+    if (w->members[x->role][0].id[0] != '\0') beat(w, x->role, w->members[x->role]);
+    if (x->paused_ticks-- > 0) return;
+    uint64_t choice = sim_random(sim, 20);
+    if (choice < 2) x->paused_ticks = (int)sim_random(sim, 60);
+    if (choice == 0)
+        x->position = (int64_t)sim_random(sim, (uint64_t)r->end_offset);
+    else if (choice < 8 || x->position == r->end_offset)
+        x->position = r->end_offset;
+    else
+        x->position++;
+    if (x->role == LISTENER) fetch_at(w, x->role, x->position);
+    for (int tries = 0; x->role != LISTENER && !try_commit(w, x->role, x->position); tries++) {
+        assert_true(tries < 100);
+        flotilla_run(w->s->f, 100);
     }
 }
 
-static void read_until_poll_timeout(struct world *w, struct scene *s)
+static void compare_with_rule(struct world *w, struct plain_record *r, struct reader_record *x)
 {
-    open_world(w, s);
-    w->poll_timeout_ms = 150000;
-    restart_member(w, UNCOMMITTED, 0);
-    read_ahead(w, 150);
-    assert_true(is_listed(s, "uncommitted", FINDING_GROUP_UNDECIDED));
+    uint64_t now_ms = now_ms_of(w);
+    int64_t waited_ms =
+        x->position < r->end_offset ? (int64_t)(now_ms - r->written_ms[x->position]) : 0;
+    if (x->limit_ms >= 0 && waited_ms > x->limit_ms) x->over_ms = now_ms;
+    if (x->limit_ms < 0 || waited_ms <= x->limit_ms + UNSAMPLED_MS) x->within_ms = now_ms;
+    bool is_found = is_listed(w->s, roles[x->role].group, FINDING_GROUP_STUCK);
+    bool must_be = now_ms - x->within_ms > SURVEY_MS, must_not = now_ms - x->over_ms > SURVEY_MS;
+    if (now_ms - r->restarted_ms <= SURVEY_MS) return;
+    if (is_found ? must_not : must_be)
+        fail_msg("G3: group %s has waited %lld ms with a limit of %lld ms, but is%s listed",
+                 roles[x->role].group, (long long)waited_ms, (long long)x->limit_ms,
+                 is_found ? "" : " not");
+    r->listed += must_be;
+    r->unlisted += must_not;
 }
 
-TEST(a_reader_without_commits_is_harmless_once_it_outlasts_its_poll_timeout)
+static void run_rule(void *arg, uint64_t seed)
 {
+    struct reader_record readers[] = {
+        { STUCK, .limit_ms = 60000 },    { SLOW, .limit_ms = 60000 },
+        { LISTENER, .limit_ms = 60000 }, { LONE, .limit_ms = 180000 },
+        { STEADY, .limit_ms = 900000 },  { NIGHTLY, .limit_ms = -1 },
+    };
+    enum { READERS = sizeof readers / sizeof *readers };
+    struct plain_record r = { .end_offset = 0 };
     struct world w;
-    read_until_poll_timeout(&w, *state);
-    read_ahead(&w, 70);
-    assert_false(is_listed(w.s, "uncommitted", FINDING_GROUP_UNDECIDED));
+    void *state;
+    share_setup_with_seed(&state, seed);
+    struct scene *s = state;
+    uint64_t began_ms = sim_now_ms(s->k->sim);
+    open_world(&w, s);
+    record_writes(&w, &r, began_ms);
+    set_limit(s, "lone", "3m");
+    set_limit(s, "nightly", "off");
+    for (int i = 0; i < READERS; i++) {
+        enum role role = readers[i].role;
+        if (role == STUCK || role == LISTENER) restart_member(&w, role, 0);
+        if (role == LISTENER)
+            fetch_at(&w, role, 0);
+        else
+            assert_true(try_commit(&w, role, 0));
+    }
+    for (int tick = 0; tick < RULE_TICKS; tick++) {
+        began_ms = now_ms_of(&w);
+        if (sim_random(s->k->sim, 3) > 0)
+            (void)blocking_produce_values(s->k, "busy", 0, 0, PER_TICK);
+        record_writes(&w, &r, began_ms);
+        for (int i = 0; i < READERS; i++) move_reader(&w, &r, &readers[i]);
+        flotilla_run(s->f, TICK_MS);
+        for (int i = 0; i < READERS; i++) compare_with_rule(&w, &r, &readers[i]);
+        if (tick % 40 != 39) continue;
+        /* A fetch that no survey has seen is lost with its leader, so clients repeat it. */
+        restart_some(&w, tick % 80 == 79 ? 15 : sim_random(s->k->sim, 16));
+        fetch_at(&w, LISTENER, readers[2].position);
+        r.restarted_ms = now_ms_of(&w);
+    }
+    assert_true(r.listed > 0 && r.unlisted > 0);
     arena_close(&w.arena);
+    scene_teardown(&state);
 }
 
-TEST(a_reader_without_commits_is_stuck_once_it_leaves_and_stays_connected)
+TEST_WITH(the_listing_follows_the_rule_across_restarts, NULL, NULL)
 {
-    struct world w;
-    read_until_poll_timeout(&w, *state);
-    stop_member(&w, UNCOMMITTED, 0);
-    flotilla_run(w.s->f, 900000);
-    assert_true(is_listed(w.s, "uncommitted", FINDING_GROUP_STUCK));
-    arena_close(&w.arena);
+    sim_for_seeds(1, 3, run_rule, NULL);
 }
 
-TEST(deleting_a_group_ends_its_finding_although_it_has_no_commit)
+TEST(deleting_a_group_ends_its_finding_at_once)
 {
     struct world w;
-    read_until_poll_timeout(&w, *state);
-    stop_member(&w, UNCOMMITTED, 0);
-    flotilla_run(w.s->f, 50000);
-    assert_true(is_listed(w.s, "uncommitted", FINDING_GROUP_STUCK));
+    open_world(&w, *state);
+    commit_at(&w, SLOW, 0);
+    flotilla_run(w.s->f, 90000);
+    assert_true(is_listed(w.s, "slow", FINDING_GROUP_FALLING_BEHIND));
     struct sim_operator op = { w.s->f, .admin = sysadmin_new(w.s->f, "operator") };
-    if (operator_runs(&op, "group delete uncommitted --yes") != 0) fail_msg("%s", op.error);
-    flotilla_run(w.s->f, 30000);
-    assert_false(is_listed(w.s, "uncommitted", FINDING_GROUP_STUCK));
+    if (operator_runs(&op, "group delete slow --yes") != 0) fail_msg("%s", op.error);
+    assert_false(is_listed(w.s, "slow", FINDING_GROUP_FALLING_BEHIND));
     sysadmin_free(op.admin);
     arena_close(&w.arena);
 }
 
-TEST(a_reader_without_commits_that_closes_is_harmless)
+TEST(a_reader_without_commits_is_not_listed_once_it_has_left)
 {
     struct world w;
-    read_until_poll_timeout(&w, *state);
+    open_world(&w, *state);
+    restart_member(&w, UNCOMMITTED, 0);
+    fetch_at(&w, UNCOMMITTED, 10);
+    flotilla_run(w.s->f, 20000);
     stop_member(&w, UNCOMMITTED, 0);
-    kafka_free(w.s->k);
-    w.s->k = kafka_new(w.s->f, "another", (int[]){ 1, 2, 3, 0 });
-    flotilla_run(w.s->f, 60000);
-    assert_false(is_listed(w.s, "uncommitted", FINDING_GROUP_UNDECIDED));
+    flotilla_run(w.s->f, 90000);
+    assert_false(is_listed(w.s, "uncommitted", HARMLESS));
+    arena_close(&w.arena);
+}
+
+TEST(a_topic_that_the_members_no_longer_subscribe_to_is_exempt_also_while_they_are_away)
+{
+    struct world w;
+    open_world(&w, *state);
+    commit_at(&w, SLOW, 0);
+    flotilla_run(w.s->f, TICK_MS);
+    w.other_topic = "idle";
+    restart_member(&w, SLOW, 0);
+    flotilla_run(w.s->f, 30000);
+    stop_member(&w, SLOW, 0);
+    restart_some(&w, 15);
+    flotilla_run(w.s->f, 90000);
+    assert_false(is_listed(w.s, "slow", HARMLESS));
+    commit_at(&w, SLOW, 1);
+    flotilla_run(w.s->f, 25000);
+    assert_true(is_listed(w.s, "slow", FINDING_GROUP_FALLING_BEHIND));
+    arena_close(&w.arena);
+}
+
+TEST(members_that_keep_dying_soon_after_they_join_are_listed_within_three_minutes)
+{
+    struct world w;
+    open_world(&w, *state);
+    restart_member(&w, CRASHING, 0);
+    for (int i = 0; i < 30; i++) {
+        if (i % 6 == 0) {
+            w.members[CRASHING][1] = (struct app_member){ .epoch = 0 }; /* it does not leave */
+            restart_member(&w, CRASHING, 1);
+        }
+        beat(&w, CRASHING, w.members[CRASHING]);
+        flotilla_run(w.s->f, TICK_MS);
+    }
+    assert_true(is_listed(w.s, "crashing", FINDING_GROUP_REBALANCE_REPEATING));
     arena_close(&w.arena);
 }
 
@@ -635,7 +783,7 @@ TEST(a_partition_without_a_leader_keeps_only_its_own_findings_open)
     arena_close(&w.arena);
 }
 
-TEST(a_queue_without_workers_is_listed_before_its_messages_expire)
+TEST(a_queue_is_listed_before_its_messages_expire)
 {
     struct scene *s = *state;
     share_admin_configure_topic(s->k, "t",
@@ -647,32 +795,32 @@ TEST(a_queue_without_workers_is_listed_before_its_messages_expire)
     assert_true(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
 }
 
-TEST(an_overdue_queue_is_called_unknown_until_its_new_leader_lists_it)
+TEST(a_queue_follows_the_limit_of_its_group_also_after_a_restart)
 {
     struct scene *s = *state;
-    struct world w = { .s = s };
-    arena_init(&w.arena, SIZE_MAX);
     share_admin_configure_topic(s->k, "t",
                                 SETTINGS(TOPIC_QUEUE_GROUP, "g", TOPIC_QUEUE_RETENTION, "true"));
     append(s, "ab");
-    sim_wall_jump(s->k->sim, 26 * (int64_t)HOUR_MS);
-    flotilla_stop(s->f, BROKER(flotilla_partition_leader(s->f, "t", 0)));
-    flotilla_run(s->f, 200000);
-    assert_true(is_undecided(&w));
-    flotilla_run(s->f, 130000);
-    assert_true(is_listed(s, "t", FINDING_QUEUE_UNATTENDED) && !is_undecided(&w));
-    arena_close(&w.arena);
+    flotilla_run(s->f, 90000);
+    restart_some(&(struct world){ .s = s }, 15);
+    assert_false(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
+    set_limit(s, "g", "80s");
+    flotilla_run(s->f, TICK_MS);
+    assert_true(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
+    set_limit(s, "g", "off");
+    assert_false(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
 }
 
-TEST(a_queue_without_workers_is_listed_after_a_day_unless_it_holds_dead_letters)
+TEST(a_queue_is_listed_after_25_hours_even_with_a_worker_unless_it_holds_dead_letters)
 {
     struct scene *s = *state;
     share_admin_configure_topic(s->k, "t",
                                 SETTINGS(TOPIC_QUEUE_GROUP, "g", TOPIC_QUEUE_RETENTION, "true"));
     append(s, "ab");
     assert_int_equal(queue_ask(s, receive_of(1, 1000)).response.messages.n, 1);
+    flotilla_run(s->f, 10000);
     sim_wall_jump(s->k->sim, 24 * (int64_t)HOUR_MS);
-    flotilla_run(s->f, 320000);
+    flotilla_run(s->f, 20000);
     assert_false(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
     sim_wall_jump(s->k->sim, 2 * (int64_t)HOUR_MS);
     flotilla_run(s->f, 20000);
@@ -680,9 +828,28 @@ TEST(a_queue_without_workers_is_listed_after_a_day_unless_it_holds_dead_letters)
     configure(s, SETTINGS("errors.deadletterqueue.topic.name", "t"));
     assert_false(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
     configure(s, SETTINGS("errors.deadletterqueue.topic.name", "another"));
-    assert_true(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
     assert_int_equal(queue_ask(s, receive_of(1, HALF_HOUR_MS)).response.messages.n, 1);
-    assert_false(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
+    assert_true(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
+}
+
+TEST(thinned_samples_never_overstate_a_wait_and_miss_at_most_30_seconds_of_15_minutes)
+{
+    enum { WRITES = 3 * ARRIVALS_SAMPLES_MAX };
+    struct scene *s = *state;
+    uint64_t written_ms[WRITES];
+    for (int i = 0; i < WRITES; i++) {
+        written_ms[i] = sim_now_ms(s->k->sim);
+        append(s, "a");
+        flotilla_run(s->f, TICK_MS);
+    }
+    struct broker *b = flotilla_broker(s->f, flotilla_partition_leader(s->f, "t", 0));
+    const struct cluster_topic *t = cluster_topic_by_name(b->cluster, slice_of_text("t"));
+    const struct partition *p = catalog_leader(b->catalog, t->partitions[0].raft_group);
+    for (int i = 0; i < WRITES; i++) {
+        int64_t waited_ms = (int64_t)(sim_now_ms(s->k->sim) - written_ms[i]);
+        int64_t error_ms = waited_ms - arrivals_find(b->arrivals, p, i).waited_ms;
+        assert_in_range(error_ms + 100, 0, waited_ms <= 900000 ? 30000 : waited_ms / 10);
+    }
 }
 
 TEST_FIXTURE(share_setup, scene_teardown)

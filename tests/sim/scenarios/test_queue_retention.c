@@ -686,33 +686,15 @@ TEST(a_dead_letter_for_a_full_queue_waits_with_its_original_and_has_its_value)
 
 /* ---- problems ---- */
 
-TEST(an_abandoned_group_is_a_problem_whose_lossy_remedy_frees_the_records)
+TEST(old_records_alone_do_not_make_a_group_abandoned)
 {
     struct scene *s = *state;
     RUN("group reset old t --share --to beginning --yes");
     append(s, "abc");
-    change(s, SHARE_ACTION_RESET, "g", 0, 3);
-    assert_int_equal(settled_start(s, 0), 0);
-    assert_true(operator_step(&op));
     set(s, "retention.ms", "1000");
-    assert_true(operator_awaits(&op, PROBLEM_QUEUE_ABANDONED));
-    assert_false(operator_resolves(&op, SEVERAL_CHECKS_MS));
-    assert_non_null(strstr(op.problem, "share group old holds back 3 records"));
-    op.may_lose_records = true;
-    assert_true(operator_resolves(&op, SETTLE_MS));
-    assert_int_equal(settled_start(s, 0), 3);
-}
-
-TEST(a_group_that_works_through_old_records_is_not_abandoned)
-{
-    struct scene *s = *state;
-    append_many(s, 'a', 40);
-    set(s, "retention.ms", "1");
-    for (int64_t offset = 1; offset <= 40; offset++) {
-        change(s, SHARE_ACTION_RESET, "g", 0, offset);
-        flotilla_run(s->f, 200);
-        assert_false(operator_sees(&op, PROBLEM_QUEUE_ABANDONED));
-    }
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    assert_false(operator_sees(&op, PROBLEM_QUEUE_ABANDONED));
+    assert_int_equal(settled_start(s, 0), 0);
 }
 
 TEST(expired_jobs_are_a_problem_but_trimmed_ones_are_not)
