@@ -89,6 +89,28 @@ tests:
           - {labels: '{alertname="FlotillaConsumerGroupStuck", consumer_group="hung"}', value: 1}
           - {labels: '{alertname="FlotillaConsumerGroupOvertaken", consumer_group="late"}', value: 1}
 
+  - name: a dead consumer fires after its limit of 15 minutes, and also by the expression of 0.5.0
+    interval: 1m
+    input_series:
+      - series: consumer_group_lag{job="flotilla", consumer_group="dead", topic="t"}
+        values: 0+1200x60
+      - series: consumer_group_lag_seconds{job="flotilla", consumer_group="dead", topic="t"}
+        values: 0+60x60
+      - series: consumer_group_findings{job="flotilla", consumer_group="dead", topic="t", code="group_falling_behind"}
+        values: _x16 1+0x44
+    promql_expr_test:
+      - expr: count by (alertname, consumer_group) (ALERTS{alertstate="firing"})
+        eval_time: 47m
+        exp_samples:
+          - {labels: '{alertname="FlotillaConsumerLagGrowing", consumer_group="dead"}', value: 1}
+      - expr: |
+          count_over_time((
+            deriv(max by (job, consumer_group, topic) (consumer_group_lag{job=~"flotilla.*"})[15m:1m]) > 0
+            and max by (job, consumer_group, topic) (consumer_group_lag{job=~"flotilla.*"}) > 1000)[40m:1m]) >= bool 30
+        eval_time: 33m
+        exp_samples:
+          - {labels: '{job="flotilla", consumer_group="dead", topic="t"}', value: 1}
+
   - name: forwarding pages only while records keep waiting
     interval: 1m
     input_series:

@@ -114,6 +114,7 @@ groups:
     rules:
       # The series moves to another broker with the group's coordinator.
       - alert: FlotillaConsumerLagGrowing
+        # A group without a consumer is group_falling_behind once it exceeds its lag limit.
         # The second part covers a lag whose age is unknown, as it is below feature level 6.
         expr: |
           max by (job, consumer_group, topic) (

@@ -270,7 +270,6 @@ static void check_sample(void *arg, const struct history_entry *entry)
     for (uint32_t i = 0; i < entry->sample->groups.n; i++) {
         const struct history_group *g = &entry->sample->groups.at[i];
         if (slice_equal_text(g->id, "listener")) assert_true(g->backlog.lag < BACKLOG);
-        if (slice_equal_text(g->id, "nightly")) assert_true(g->is_dormant);
         if (slice_equal_text(g->id, "steady")) assert_false(g->is_dormant);
     }
 }

@@ -686,15 +686,23 @@ TEST(a_dead_letter_for_a_full_queue_waits_with_its_original_and_has_its_value)
 
 /* ---- problems ---- */
 
-TEST(old_records_alone_do_not_make_a_group_abandoned)
+TEST(an_abandoned_group_is_a_problem_only_on_a_low_disk)
 {
     struct scene *s = *state;
     RUN("group reset old t --share --to beginning --yes");
     append(s, "abc");
+    change(s, SHARE_ACTION_RESET, "g", 0, 3);
     set(s, "retention.ms", "1000");
-    flotilla_run(s->f, SEVERAL_CHECKS_MS);
-    assert_false(operator_sees(&op, PROBLEM_QUEUE_ABANDONED));
     assert_int_equal(settled_start(s, 0), 0);
+    assert_false(operator_sees(&op, PROBLEM_QUEUE_ABANDONED));
+    for (int i = 1; i <= BROKERS; i++) {
+        struct sim_disk *d = flotilla_disk(s->f, BROKER(i));
+        sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d) - (900 << 10));
+    }
+    assert_true(operator_awaits(&op, PROBLEM_QUEUE_ABANDONED));
+    RUN("group delete-offsets old t --yes");
+    assert_int_equal(settled_start(s, 0), 3);
+    assert_false(operator_sees(&op, PROBLEM_QUEUE_ABANDONED));
 }
 
 TEST(expired_jobs_are_a_problem_but_trimmed_ones_are_not)

@@ -1,0 +1,78 @@
+"""The lag limit with librdkafka: its option, the brokers' default, and what is and is not listed."""
+
+import time
+
+from cluster import eventually
+from confluent_kafka import Consumer, Producer
+
+PATIENCE_S = 120
+SETTINGS = ["broker:offsets.topic.num.partitions=1"]
+DAY_MS = 86_400_000
+
+
+def findings(cluster):
+    return {f["group"]: f for f in cluster.cluster_status()["findings"] if f["group"]}
+
+
+def limit_ms(cluster, group):
+    return cluster.ask("group", "describe", group)["wait"]["limit_ms"]
+
+
+def test_the_limit_is_the_groups_or_the_brokers_and_stays_below_the_retention(start_cluster):
+    cluster = start_cluster(1, 1, settings=[*SETTINGS, "broker:group.lag.limit.ms=30m"])
+    cluster.flotilla("topic", "create", "orders", "--config", "retention.ms=10h", "--wait")
+    cluster.flotilla("group", "reset", "billing", "orders")
+    assert limit_ms(cluster, "billing") == 1_800_000
+    for limit, expected in (("2h", 7_200_000), ("25h", 28_800_000), ("off", None), ("default", 1_800_000)):
+        cluster.flotilla("group", "config", "billing", "--lag-limit", limit)
+        assert limit_ms(cluster, "billing") == expected
+    for bad in ("0", "15", "soon"):
+        refused = cluster.run("group", "config", "billing", "--lag-limit", bad)
+        assert (refused.returncode, f"invalid --lag-limit: '{bad}'" in refused.stderr) == (2, True)
+
+
+def test_a_partition_without_a_member_is_listed_but_old_timestamps_are_not(start_cluster):
+    cluster = start_cluster(1, 1, settings=SETTINGS)
+    cluster.flotilla("topic", "create", "orders", "-p", 1, "--wait")
+    producer = Producer({"bootstrap.servers": cluster.bootstrap})
+    producer.produce("orders", "dated yesterday", timestamp=int(time.time() * 1000) - DAY_MS)
+    assert producer.flush(PATIENCE_S) == 0
+    cluster.flotilla("group", "reset", "later", "orders")
+    cluster.flotilla("group", "config", "billing", "--lag-limit", "1s")
+    consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "billing", "log_level": 0,
+                         "auto.offset.reset": "earliest", "topic.metadata.refresh.interval.ms": 3_600_000})
+    try:
+        consumer.subscribe(["orders"])
+        consumer.commit(eventually("the record", lambda: consumer.poll(1), PATIENCE_S), asynchronous=False)
+        eventually("a survey has seen the member", lambda: cluster.ask("group", "describe", "billing")["trend"],
+                   PATIENCE_S, 1)
+        cluster.flotilla("topic", "grow", "orders", 2)
+        cluster.flotilla("produce", "orders", "--partition", 1, stdin="a\nb\n")
+        finding = eventually("the finding", lambda: findings(cluster).get("billing"), PATIENCE_S, 1)
+        wait = finding["wait"]
+        assert (finding["code"], wait["cause"], wait["position"], wait["partition"], wait["records"]) == (
+            "group_falling_behind", "unassigned", "subscription", 1, 2)
+        assert "later" not in findings(cluster)
+        assert 0 < cluster.ask("group", "describe", "later")["lag_ms"] < DAY_MS
+        cluster.flotilla(*next(r["arguments"][1:] for r in finding["remedies"] if "--lag-limit" in (r["command"] or "")))
+        assert cluster.ask("group", "describe", "billing")["findings"] == []
+    finally:
+        consumer.close()
+
+
+def test_a_standby_copies_the_limit_and_applies_it_only_after_a_failover(start_cluster):
+    source, standby = start_cluster(1, 1, settings=SETTINGS), start_cluster(1, 1, settings=SETTINGS)
+    source.flotilla("topic", "create", "orders", "--wait")
+    source.flotilla("produce", "orders", stdin="a\n")
+    source.flotilla("group", "reset", "billing", "orders")
+    source.flotilla("group", "config", "billing", "--lag-limit", "1s")
+    standby.flotilla("mirror", "create", "east", source.bootstrap, "--standby", "--wait", "--timeout", "120s")
+    standby.flotilla("mirror", "verify", "east")
+    eventually("the record has waited", lambda: (standby.ask("group", "describe", "billing")["lag_ms"] or 0) > 1000,
+               PATIENCE_S, 1)
+    described = standby.ask("group", "describe", "billing")
+    assert (described["wait"]["cause"], described["findings"]) == ("standby", [])
+    source["broker1"].kill()
+    standby.flotilla("mirror", "failover", "east")
+    finding = eventually("the finding", lambda: findings(standby).get("billing"), PATIENCE_S, 1)
+    assert (finding["code"], finding["wait"]["limit_ms"]) == ("group_falling_behind", 1000)
