@@ -43,7 +43,7 @@ def test_a_partition_without_a_member_is_listed_but_old_timestamps_are_not(start
                          "auto.offset.reset": "earliest", "topic.metadata.refresh.interval.ms": 3_600_000})
     try:
         consumer.subscribe(["orders"])
-        consumer.commit(eventually("the record", lambda: consumer.poll(1), PATIENCE_S), asynchronous=False)
+        consumer.commit(message=eventually("the record", lambda: consumer.poll(1), PATIENCE_S), asynchronous=False)
         eventually("a survey has seen the member", lambda: cluster.ask("group", "describe", "billing")["trend"],
                    PATIENCE_S, 1)
         cluster.flotilla("topic", "grow", "orders", 2)
