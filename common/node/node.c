@@ -196,6 +196,7 @@ static double account_used(void *arg)
 enum status node_open(struct node *n, const struct node_opts *opts, struct err *err)
 {
     *n = (struct node){ .env = opts->env, .program = opts->program, .owner = opts->owner };
+    n->opened_ms = env_now_ms(n->env);
     enum status s = identity_open(opts->env, opts->data_folder, opts->self, &n->identity, err);
     if (s != STATUS_OK) return s;
     snprintf(n->identity.host, sizeof n->identity.host, "%s", opts->host);

@@ -90,6 +90,7 @@ enum node_check { NODE_CHECK_ADDRESS, NODE_CHECK_CERTIFICATE, NODE_CHECK_ID, NOD
 
 struct node {
     struct env *env;
+    uint64_t opened_ms;
     struct identity identity;
     struct acquaintances *known;
     struct metrics *metrics;

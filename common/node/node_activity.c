@@ -202,5 +202,6 @@ struct describe_node_activity *node_activity_describe(struct request *r,
                                .now_ms = env_now_ms(node_of(r)->env),
                                .out = arena_alloc(&r->arena, sizeof *l.out) };
     if (l.out == NULL) return NULL;
+    l.out->known_for_ms = (int64_t)(l.now_ms - node_of(r)->opened_ms);
     return add_clients(&l) && add_partitions(&l) && add_refusals(&l) ? l.out : NULL;
 }

@@ -137,6 +137,10 @@ void activity_sum_add(json_t *sum, int32_t broker_id, const struct describe_node
     }
     json_t *clients = json_array(), *partitions = json_object_get(sum, "partitions");
     add_flag(sum, "is_truncated", a->clients_omitted > 0);
+    const json_t *known_for_ms = json_object_get(sum, "known_for_ms");
+    if (a->known_for_ms >= 0 &&
+        (known_for_ms == NULL || a->known_for_ms < json_integer_value(known_for_ms)))
+        json_object_set_new(sum, "known_for_ms", json_integer(a->known_for_ms));
     for (uint32_t i = 0; i < a->clients.n; i++)
         json_array_append(clients, add_client(sum, &a->clients.at[i]));
     for (uint32_t i = 0; i < a->uses.n; i++)

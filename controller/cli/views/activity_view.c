@@ -144,6 +144,13 @@ void activity_view_add(json_t *tree, size_t rows_max, struct config_text *text)
         config_text_add(text, "Recent clients, with the rates of the last 20 seconds:\n");
         add_table(clients, rows_max, add_client_cells, client_columns, text);
     }
+    if (json_object_get(tree, "known_for_ms") != NULL &&
+        (partitions != NULL || json_array_size(clients) == 0)) {
+        json_t *age = activity_view_duration(count_of(tree, "known_for_ms"));
+        config_text_add(text, "This covers the time since a broker last started, %s ago.\n",
+                        json_string_value(age));
+        json_decref(age);
+    }
     if (json_is_true(json_object_get(tree, "is_truncated")))
         config_text_add(text, "The brokers have listed only their busiest clients.\n");
     if (partitions != NULL && json_array_size(clients) > 0) {

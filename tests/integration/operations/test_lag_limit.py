@@ -76,3 +76,9 @@ def test_a_standby_copies_the_limit_and_applies_it_only_after_a_failover(start_c
     standby.flotilla("mirror", "failover", "east")
     finding = eventually("the finding", lambda: findings(standby).get("billing"), PATIENCE_S, 1)
     assert (finding["code"], finding["wait"]["limit_ms"]) == ("group_falling_behind", 1000)
+
+
+def test_a_topic_without_known_clients_says_since_when(start_cluster):
+    cluster = start_cluster(1, 1, settings=SETTINGS)
+    cluster.flotilla("topic", "create", "nightly", "--wait")
+    assert "since a broker last started" in cluster.flotilla("topic", "describe", "nightly")
