@@ -550,6 +550,12 @@ group.initial.rebalance.delay.ms: 0ms
 # Allowed: 1ms to 1d, in ms, s, m, h or d (a plain number is ms).
 group.consumer.session.timeout.ms: 45s
 
+# How long a record may wait for a consumer group before the status lists the group. -1 sets no
+# limit. flotilla group config --lag-limit overrides it for one group. Give every broker the
+# same value.
+# Allowed: -1, or 1ms to 36500d, in ms, s, m, h or d (a plain number is ms).
+group.lag.limit.ms: 15m
+
 # Prefix that the name of a share group's dead-letter topic must have. Empty allows any name.
 # Allowed: text of 0 to 249 bytes.
 errors.deadletterqueue.topic.name.prefix: dlq.
