@@ -54,7 +54,8 @@ def test_a_partition_without_a_member_is_listed_but_old_timestamps_are_not(start
             "group_falling_behind", "unassigned", "subscription", 1, 2)
         assert "later" not in findings(cluster)
         assert 0 < cluster.ask("group", "describe", "later")["lag_ms"] < DAY_MS
-        cluster.flotilla(*next(r["arguments"][1:] for r in finding["remedies"] if "--lag-limit" in (r["command"] or "")))
+        remedy = next(r for r in finding["remedies"] if "--lag-limit" in (r["command"] or ""))
+        cluster.flotilla(*remedy["arguments"][1:])
         assert cluster.ask("group", "describe", "billing")["findings"] == []
     finally:
         consumer.close()
