@@ -40,10 +40,12 @@ def test_a_partition_without_a_member_is_listed_but_old_timestamps_are_not(start
     cluster.flotilla("group", "reset", "later", "orders")
     cluster.flotilla("group", "config", "billing", "--lag-limit", "1s")
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "billing", "log_level": 0,
-                         "auto.offset.reset": "earliest", "topic.metadata.refresh.interval.ms": 3_600_000})
+                         "auto.offset.reset": "earliest", "topic.metadata.refresh.interval.ms": 600_000})
     try:
         consumer.subscribe(["orders"])
-        consumer.commit(message=eventually("the record", lambda: consumer.poll(1), PATIENCE_S), asynchronous=False)
+        record = eventually("the record", lambda: consumer.poll(1), PATIENCE_S)
+        assert record.error() is None
+        consumer.commit(record, asynchronous=False)
         eventually("a survey has seen the member", lambda: cluster.ask("group", "describe", "billing")["trend"],
                    PATIENCE_S, 1)
         cluster.flotilla("topic", "grow", "orders", 2)

@@ -49,7 +49,7 @@ static void reply_as_leader(const struct scene *s, struct lag_partition *p)
     r->has_record = offset < p->log->stable_offset - s->markers;
     r->next_offset =
         r->has_record || offset > p->log->stable_offset ? offset : p->log->stable_offset;
-    for (int i = s->steps; !s->has_old_leader && i-- > 0 && s->ends[i] > r->next_offset;) {
+    for (int i = s->steps - 1; !s->has_old_leader && i >= 0 && s->ends[i] > r->next_offset; i--) {
         r->waited_ms = (int64_t)(s->steps - 1 - i) * STEP_S * 1000;
         r->sampled_offset = s->ends[i];
     }
