@@ -9,6 +9,7 @@ enum {
     REPEATS_MIN = 4,
     CRASHES_MIN = 3,
     REPEAT_GAP_MAX_MS = 420000, /* above the default max.poll.interval.ms */
+    DEPLOYMENT_GAP_MS = 120000,
     REPEAT_LISTED_MS = 60000,
     RESTART_GAP_MAX_MS = 35000, /* cron starts a job at most once a minute */
 };
@@ -60,6 +61,15 @@ static bool is_scheduled_job(const struct lag_group *g)
                        : g->now_ms - g->history.rebalances.recent.last_ms > RESTART_GAP_MAX_MS;
 }
 
+/* Deployments a few minutes apart look like a member that keeps exceeding max.poll.interval.ms. Only
+ * the latter leaves a record unread from one time to the next. */
+static bool has_recovered(const struct lag_group *g, const struct lag_repeats *s)
+{
+    int64_t gap_ms = g->now_ms - s->last_ms;
+    return !are_listed(s) && s->crashes == 0 && gap_ms > DEPLOYMENT_GAP_MS &&
+           g->summary.age_ms < gap_ms;
+}
+
 static void judge_repeats(struct lag_group *g, int64_t step_ms)
 {
     static const struct rebalance_causes none;
@@ -67,7 +77,7 @@ static void judge_repeats(struct lag_group *g, int64_t step_ms)
     struct lag_rebalance_history *h = &g->history.rebalances;
     struct lag_repeats *s = &h->recent;
     bool was_forgotten = c->repeats < h->repeats || c->rebalances < h->rebalances;
-    if (was_forgotten || s->repeats + s->crashes == 0 ||
+    if (was_forgotten || s->repeats + s->crashes == 0 || has_recovered(g, s) ||
         g->now_ms - s->last_ms > repeat_timeout_ms(s))
         *s = (struct lag_repeats){ .first_ms = g->now_ms - step_ms };
     if (!was_forgotten && step_ms > 0 && !is_excused(g, &h->repeating)) {

@@ -262,7 +262,7 @@ TEST(a_rebalance_is_stalled_only_while_it_waits_for_the_same_member)
     assert_int_equal(run(s, 70, 0, 0), ONLY(LAG_REBALANCE_STALLED));
 }
 
-TEST(a_deployment_and_its_rollback_do_not_repeat_but_a_crash_loop_does)
+TEST(frequent_deployments_do_not_repeat_but_a_loop_that_leaves_a_record_unread_does)
 {
     struct scene *s = *state;
     struct member_name name = { .id = slice_of_text("m") };
@@ -274,6 +274,12 @@ TEST(a_deployment_and_its_rollback_do_not_repeat_but_a_crash_loop_does)
         assert_int_equal(observe(s), NOTHING);
     }
     run(s, 600, 0, 0);
+    for (int i = 0; i < 6; i++) {
+        rebalance_causes_leave(&s->causes, name, rebalance_causes_join(&s->causes));
+        assert_int_equal(run(s, 180, 1, 1), NOTHING);
+    }
+    s->is_standby = true; /* so that the record that now waits has no finding of its own */
+    run(s, 30, 1, 0);
     for (int i = 1; i <= 4; i++) {
         rebalance_causes_leave(&s->causes, name, rebalance_causes_join(&s->causes));
         assert_int_equal(run(s, 300, 0, 0), i == 4 ? ONLY(LAG_REBALANCE_REPEATING) : NOTHING);
