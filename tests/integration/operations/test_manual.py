@@ -125,6 +125,7 @@ def test_lagging_group_is_found_and_reset(start_cluster):
     with Page("troubleshooting", cluster) as page:
         assert "The cluster is" in page.run("cluster status")
         assert "lag 100" in page.run("group describe")
+        assert "1 setting changed" in page.run("--lag-limit")
         page.run("group reset")
         assert "orders" in page.run("cluster connections")
         assert "writer" in page.run("topic describe")
