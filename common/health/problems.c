@@ -153,6 +153,12 @@ void problems_merge(struct problems *ps, const struct problem *finding)
     struct problem p = *finding;
     struct slice *texts[] = { &p.code, &p.object_kind, &p.object, &p.message, &p.topic, &p.group };
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) own_text(ps, texts[i]);
+    if (p.brief != NULL) p.brief = duplicate(ps, p.brief, 1, sizeof *p.brief);
+    if (p.brief != NULL) {
+        struct slice *parts[] = { &p.brief->impact, &p.brief->cause, &p.brief->principal,
+                                  &p.brief->address, &p.brief->client_id };
+        for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) own_text(ps, parts[i]);
+    }
     p.remedies.at = duplicate(ps, p.remedies.at, p.remedies.n, sizeof *p.remedies.at);
     for (uint32_t i = 0; p.remedies.at != NULL && i < p.remedies.n; i++)
         own_remedy(ps, &p.remedies.at[i]);

@@ -67,6 +67,16 @@ void problem_view_put(const struct problem_array *problems, json_t *object)
     json_object_set_new(object, "problems", all);
 }
 
+static json_t *brief_tree(const struct problem_brief *b)
+{
+    if (b == NULL) return json_null();
+    return json_pack("{s:o, s:o, s:o?, s:o?, s:o?}", "impact", show_text(b->impact), "cause",
+                     show_text(b->cause), "principal",
+                     b->principal.n > 0 ? show_text(b->principal) : NULL, "address",
+                     b->address.n > 0 ? show_text(b->address) : NULL, "client_id",
+                     b->client_id.n > 0 ? show_text(b->client_id) : NULL);
+}
+
 static bool is_undecided(const struct problem *finding)
 {
     return slice_equal_text(finding->code, problem_row(FINDING_GROUP_UNDECIDED)->code);
@@ -86,6 +96,7 @@ void problem_view_put_each_finding(const struct problem_array *findings, json_t 
     for (uint32_t i = 0; i < findings->n; i++) {
         const struct problem *f = &findings->at[i];
         json_t *tree = problem_tree(f);
+        json_object_set_new(tree, "brief", brief_tree(f->brief));
         json_object_set_new(tree, "topic", show_text(f->topic));
         json_object_set_new(tree, "group", show_text(f->group));
         json_array_append_new(is_undecided(f) ? undecided : certain, tree);
