@@ -198,6 +198,7 @@ static void state_init(struct exchange_state *s, struct gateway *g,
                        const struct exchange_request *request, struct exchange_transport *transport)
 {
     *s = (struct exchange_state){ .x.request = *request, .gateway = g, .transport = transport };
+    exchange_login_note_software(s);
     s->x.number = atomic_fetch_add(&g->requests_n, 1);
     arena_init(&s->x.arena, LIMIT_HTTP_API_MEMORY_BYTES);
     list_init(&s->node);
@@ -230,6 +231,7 @@ static struct exchange_response finish(struct exchange_state *s,
     if (s->is_rejected) protocol->reject(&s->x, s->rejection, s->rejection_text);
     ASSERT(s->x.response.body != NULL);
     add_retry_after(&s->x);
+    exchange_errors_report(s);
     gateway_metrics_count(s->gateway->metrics, s);
     arena_close(&s->x.arena);
     set_used(s, 0);

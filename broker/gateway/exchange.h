@@ -51,6 +51,7 @@ struct exchange {
     struct arena arena;    /* freed after the response; an allocation can fail */
     uint64_t number;       /* counts the requests since this broker started */
     const char *operation; /* a static label for the metrics, which the protocol sets */
+    bool is_write;         /* it brings records; the protocol sets that too */
     /* Not 0: all further calls fail, and an error response gets it as Retry-After. */
     unsigned retry_after_s;
 };
@@ -85,6 +86,12 @@ void exchange_respond(struct exchange *x, int status, const char *content_type, 
                       size_t size_bytes);
 /* Follows exchange_respond. `name` is static, and `value` is copied. */
 void exchange_add_header(struct exchange *x, const char *name, const char *value);
+
+/* Names the topic or queue for exchange_note_error. */
+void exchange_set_topic(struct exchange *x, struct slice name);
+/* The response, or one of its items, is this error. The latest call counts, and the gateway records
+ * it for the client. `cause` is static, or NULL for the status's name. */
+void exchange_note_error(struct exchange *x, int status, const char *cause, const char *message);
 
 /* Charges memory, such as that for decompression, to the budget of all requests until this one ends.
  * The parsed body and the responses to calls are charged already. False: the request is rejected. */

@@ -44,7 +44,7 @@ static void parse_signature(struct exchange_state *s)
 }
 
 /* The first product of User-Agent is the library. The rest can differ between its requests. */
-static void note_software(struct exchange_state *s)
+void exchange_login_note_software(struct exchange_state *s)
 {
     const char *agent = exchange_header(&s->x, "User-Agent");
     if (agent == NULL) return;
@@ -56,7 +56,6 @@ static void note_software(struct exchange_state *s)
 void exchange_login_prepare(struct exchange_state *s)
 {
     unsigned methods = s->gateway->opts.config->http_api.authentication;
-    note_software(s);
     s->authorization = exchange_header(&s->x, "Authorization");
     if (methods == 0)
         s->login_state = LOGIN_DONE;
@@ -90,6 +89,16 @@ static void audit_success(struct exchange_state *s, const char *mechanism)
                                         .ip = ip,
                                         .listener = GATEWAY_LISTENER,
                                         .mechanism = mechanism });
+}
+
+bool exchange_login_knows_address(const struct exchange_state *s)
+{
+    const struct gateway *g = s->gateway;
+    for (const struct audited_login *l = g->audited; l < g->audited + GATEWAY_AUDITED_LOGINS; l++)
+        if (l->until_ms > 0 && env_now_ms(g->opts.env) < l->until_ms + AUDIT_EVERY_MS &&
+            memcmp(&l->ip, &s->x.request.ip, sizeof l->ip) == 0)
+            return true;
+    return false;
 }
 
 static struct authenticator *authenticator_of(const struct exchange_state *s)

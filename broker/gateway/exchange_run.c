@@ -89,6 +89,11 @@ void exchange_on_login(struct exchange_state *s)
 void exchange_begin_run(struct exchange *x)
 {
     struct exchange_state *s = exchange_state_of(x);
+    if (s->error.is_recording) {
+        if (s->gateway->state != GATEWAY_CLOSED) exchange_errors_record(s);
+        s->transport->on_run_end(s->transport);
+        return;
+    }
     list_push_back(&s->gateway->running, &s->node);
     if (!check_broker(s))
         exchange_settle(s);

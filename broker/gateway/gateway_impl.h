@@ -7,6 +7,7 @@
 #include "broker/coordinator/leader_channel.h"
 #include "broker/gateway/gateway.h"
 #include "broker/gateway/take_back.h"
+#include "common/activity/activity.h"
 #include "common/config/config.h"
 #include "common/node/node.h"
 #include "common/rpc/http_login.h"
@@ -61,6 +62,12 @@ struct exchange_state {
     bool is_rejected, is_abandoned;
     enum exchange_rejection rejection;
     char rejection_text[512];
+    struct noted_error {
+        int status; /* 0: none */
+        const char *cause;
+        char topic[ACTIVITY_NAME_MAX + 1], message[ACTIVITY_MESSAGE_MAX + 1];
+        bool is_recording; /* the current run only records it */
+    } error;
     /* The login. */
     enum { LOGIN_NEEDED, LOGIN_RUNNING, LOGIN_DONE } login_state;
     const char *authorization;
@@ -122,12 +129,22 @@ void exchange_interrupt(struct exchange_state *s);
 
 /* ---- exchange_login.c ---- */
 
+void exchange_login_note_software(struct exchange_state *s);
 /* Off the loop, before the first run. May reject the request. */
 void exchange_login_prepare(struct exchange_state *s);
 /* Leads to exchange_on_login, possibly from inside. */
 void exchange_login_start(struct exchange_state *s);
 /* Rejects the request and returns false if its credentials are no longer valid. */
 bool exchange_login_review(struct exchange_state *s);
+/* Whether a client at this address has logged in with a password or a token in the last minute. */
+bool exchange_login_knows_address(const struct exchange_state *s);
+
+/* ---- exchange_errors.c ---- */
+
+/* Off the loop, once the response is final. It takes a run if the response has an error. */
+void exchange_errors_report(struct exchange_state *s);
+/* That run. */
+void exchange_errors_record(struct exchange_state *s);
 
 /* ---- exchange_calls.c ---- */
 

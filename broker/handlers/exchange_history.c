@@ -7,6 +7,7 @@
 #include "common/base/array.h"
 #include "common/history/history.h"
 #include "common/history/history_traffic.h"
+#include "common/rpc/request_activity.h"
 
 enum { DORMANT_MS = 3600000 };
 
@@ -20,7 +21,8 @@ struct report {
 static void add_topic(void *arg, const char *name, struct traffic t)
 {
     struct report *report = arg;
-    struct history_traffic traffic = { t.produced_bytes, t.produced_records, t.fetched_bytes };
+    struct history_traffic traffic = { t.produced_bytes, t.produced_records,
+                                       .fetched_bytes = t.fetched_bytes };
     history_traffic_add(&report->total.traffic, traffic);
     if (name != NULL)
         ARRAY_APPEND(&report->topics, (struct history_topic){ slice_of_text(name), traffic });
@@ -56,6 +58,7 @@ static void take_traffic(struct broker *b, struct report *report)
     uint64_t duration_ms = env_now_ms(b->env) - b->traffic_sampled_ms;
     b->traffic_sampled_ms += duration_ms;
     report->total.node_id = b->node.identity.process.node_id;
+    report->total.traffic = activity_take_requests(service_activity(b->node.service));
     topic_traffic_take_topics(b->traffic, add_topic, report);
     lag_each(b->lag, add_lag, report);
     share_backlogs_each(b->shares, add_group, report);

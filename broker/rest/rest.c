@@ -85,6 +85,7 @@ static void serve(struct exchange *x)
     char *query = arena_text(&x->arena, slice_of_text(x->request.target));
     size_t n = split_path(strsep(&query, "?"), path);
     bool is_topics = strcmp(path[0], "topics") == 0;
+    if (is_topics && n > 1) exchange_set_topic(x, slice_of_text(path[1]));
     if (is_topics && n == 1) {
         if (begin(x, "GET", "ListTopics")) route_list_topics(x);
     } else if (is_topics && n == 2) {

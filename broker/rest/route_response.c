@@ -75,6 +75,8 @@ json_t *route_kafka_error(enum kafka_error error, struct slice text)
 bool route_fail_with(struct exchange *x, json_t *take_body)
 {
     json_int_t code = json_integer_value(json_object_get(take_body, "error_code"));
+    exchange_note_error(x, (int)(code / 100), NULL,
+                        json_string_value(json_object_get(take_body, "message")));
     respond(x, (int)(code / 100), take_body);
     if (code == ROUTE_UNAUTHENTICATED)
         exchange_add_header(x, "WWW-Authenticate", "Basic realm=\"Flotilla\"");

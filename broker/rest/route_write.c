@@ -209,6 +209,7 @@ void route_write_records(struct exchange *x, struct slice topic)
 {
     struct topic_write w = { .name = topic };
     enum field_encoding encoding;
+    x->is_write = true;
     if (!check_uncompressed(x) || !find_encoding(x, &encoding)) return;
     w.records_n = record_json_parse(x, encoding, &w.records);
     if (w.records_n == 0 || !exchange_reserve(x, (size_t)w.records_n * RESULT_BYTES)) return;

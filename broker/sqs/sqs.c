@@ -97,6 +97,7 @@ static void respond_error(struct exchange *x, const struct sqs_error *e)
 {
     const struct sqs_error_type *type = sqs_error_type(e->code);
     const char *fault = sqs_error_is_senders(e) ? "Sender" : "Receiver";
+    exchange_note_error(x, type->http_status, type->shape, e->message.text);
     if (is_query_protocol(x)) {
         /* Amazon's text differs between its protocols, and old applications compare it. */
         json_t *message =
@@ -175,6 +176,7 @@ static bool parse_url(struct sqs_request *r)
 static bool begin(struct sqs_request *r, const struct operation *operation)
 {
     r->exchange->operation = operation->name;
+    r->exchange->is_write = operation->serve == sqs_send_message;
     r->permission = operation->permission;
     r->is_batch = operation->is_batch;
     return operation->unsupported == NULL ||

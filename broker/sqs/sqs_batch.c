@@ -56,9 +56,11 @@ static const struct sqs_error *error_of_request(const struct sqs_request *r,
     return found;
 }
 
-static void print_failure(const struct sqs_error *e, json_t *out)
+static void print_failure(struct exchange *x, const struct sqs_error *e, json_t *out)
 {
-    json_object_set_new(out, "Code", json_string(sqs_error_type(e->code)->query_code));
+    const struct sqs_error_type *type = sqs_error_type(e->code);
+    exchange_note_error(x, type->http_status, type->shape, e->message.text);
+    json_object_set_new(out, "Code", json_string(type->query_code));
     json_object_set_new(out, "Message", sqs_error_message(e));
     json_object_set_new(out, "SenderFault", json_boolean(sqs_error_is_senders(e)));
 }
@@ -83,7 +85,7 @@ bool sqs_batch_respond(struct sqs_request *r, struct sqs_batch *batch,
         json_t *result = json_object();
         sqs_json_set_text(result, "Id", x->id);
         if (x->error.code != SQS_OK)
-            print_failure(&x->error, result);
+            print_failure(r->exchange, &x->error, result);
         else if (print != NULL)
             print(arg, i, result);
         json_array_append_new(x->error.code == SQS_OK ? successful : failed, result);

@@ -15,6 +15,7 @@
 void sqs_request_set_name(struct sqs_request *r, struct slice name)
 {
     ASSERT(topic_name_is_valid(name));
+    exchange_set_topic(r->exchange, name);
     r->name = arena_text(&r->arena, name);
     r->staging_name = arena_printf(&r->arena, "%s" SQS_STAGING_SUFFIX, r->name);
 }

@@ -1,5 +1,7 @@
 #include "common/activity/activity.h"
 
+enum { NAMES_MAX = 4 };
+
 struct topic_key {
     struct uuid topic_id;
     uint64_t number; /* a client's serial, or a partition's index */
@@ -13,6 +15,10 @@ void activity_init(struct activity *a)
     recent_table_init(&a->uses, sizeof(struct activity_use), ACTIVITY_USES_MAX, ACTIVITY_KEEP_MS);
     recent_table_init(&a->partitions, sizeof(struct activity_partition), ACTIVITY_PARTITIONS_MAX,
                       ACTIVITY_RATES_MS);
+    recent_table_init(&a->groups, sizeof(struct activity_group), ACTIVITY_GROUPS_MAX,
+                      ACTIVITY_KEEP_MS);
+    recent_table_init(&a->errors, sizeof(struct activity_error), ACTIVITY_ERRORS_MAX,
+                      ACTIVITY_ERRORS_KEEP_MS);
 }
 
 void activity_close(struct activity *a)
@@ -20,6 +26,8 @@ void activity_close(struct activity *a)
     recent_table_close(&a->clients);
     recent_table_close(&a->uses);
     recent_table_close(&a->partitions);
+    recent_table_close(&a->groups);
+    recent_table_close(&a->errors);
 }
 
 static size_t append_text(char *key, size_t position, const char *text, size_t bytes_max)
@@ -100,6 +108,80 @@ void activity_add_transfer(struct activity *a, struct activity_client *c,
     add_load(&a->load, t, now_ms);
     if (t->has_offset) sample_fetch(&use->sample, t, now_ms);
     ASSERT(use->bytes[t->direction].total <= c->load.bytes[t->direction].total);
+}
+
+/* Finds or adds the client's row for these names, and points `stored` to their copies. */
+static void *use_named_row(struct recent_table *t, struct recent_ref client,
+                           const struct slice names[], size_t n, const char *stored[],
+                           uint64_t now_ms)
+{
+    char key[sizeof client.serial + NAMES_MAX * (size_t)(ACTIVITY_NAME_MAX + 1)];
+    size_t starts[NAMES_MAX], end = sizeof client.serial;
+    ASSERT(n <= NAMES_MAX);
+    memcpy(key, &client.serial, end);
+    for (size_t i = 0; i < n; i++) {
+        starts[i] = end;
+        slice_to_text(names[i], key + end, ACTIVITY_NAME_MAX + 1);
+        end += strlen(key + end) + 1;
+    }
+    struct recent_row *row = recent_table_use(t, slice_of(key, end), now_ms).row;
+    for (size_t i = 0; i < n; i++) stored[i] = (const char *)row->key + starts[i];
+    return row;
+}
+
+void activity_add_group(struct activity *a, struct recent_ref client, struct slice group,
+                        uint64_t now_ms)
+{
+    const char *name;
+    struct activity_group *g = use_named_row(&a->groups, client, &group, 1, &name, now_ms);
+    g->client = client;
+    g->group = name;
+}
+
+void activity_begin_errors(struct activity *a)
+{
+    a->failed_responses++;
+    a->requests.errors++;
+}
+
+bool activity_add_error(struct activity *a, struct recent_ref client, const struct client_error *e,
+                        uint64_t now_ms)
+{
+    const struct slice names[NAMES_MAX] = { slice_of_text(e->request), slice_of_text(e->cause),
+                                            e->topic, e->group };
+    const char *stored[NAMES_MAX];
+    struct activity_error *row =
+        use_named_row(&a->errors, client, names, NAMES_MAX, stored, now_ms);
+    if (row->last_response == a->failed_responses) return false;
+    row->last_response = a->failed_responses;
+    row->client = client;
+    row->request = stored[0];
+    row->cause = stored[1];
+    row->topic = stored[2];
+    row->group = stored[3];
+    row->is_rejection = e->is_rejection;
+    row->count++;
+    slice_to_text(e->message, row->message, sizeof row->message);
+    if (e->is_rejection && a->last_rejected_response != a->failed_responses) {
+        a->last_rejected_response = a->failed_responses;
+        a->requests.rejections++;
+    }
+    ASSERT(a->requests.rejections <= a->requests.errors && row->count <= a->failed_responses);
+    return true;
+}
+
+void activity_add_write(struct activity *a, uint64_t duration_us)
+{
+    a->requests.writes++;
+    a->requests.write_us += duration_us;
+    if (duration_us > a->requests.slowest_write_us) a->requests.slowest_write_us = duration_us;
+}
+
+struct history_traffic activity_take_requests(struct activity *a)
+{
+    struct history_traffic taken = a->requests;
+    a->requests = (struct history_traffic){ 0 };
+    return taken;
 }
 
 double activity_byte_rate(const struct rate_meter bytes[ACTIVITY_DIRECTIONS], uint64_t now_ms)

@@ -12,11 +12,17 @@
 #include "common/activity/recent_table.h"
 #include "common/base/uuid.h"
 #include "common/security/principal.h"
+#include "proto/gen/history_common.h"
 
 enum {
     ACTIVITY_CLIENTS_MAX = 20000,
     ACTIVITY_USES_MAX = 50000,
     ACTIVITY_PARTITIONS_MAX = 100000,
+    ACTIVITY_GROUPS_MAX = 50000,
+    ACTIVITY_ERRORS_MAX = 10000,
+    ACTIVITY_ERRORS_KEEP_MS = 3600 * 1000,
+    ACTIVITY_NAME_MAX = 512, /* of a topic or group, as in ACLs */
+    ACTIVITY_MESSAGE_MAX = 255,
     ACTIVITY_KEEP_MS = 25 * 3600 * 1000, /* so that a nightly job is always listed */
     ACTIVITY_RATES_MS = RATE_WINDOW_MS + RATE_BUCKET_MS + RECENT_PRECISION_MS, /* then they are 0 */
     ACTIVITY_CACHE_ROWS = 2048,
@@ -72,13 +78,39 @@ struct activity_partition {
     struct rate_meter bytes[ACTIVITY_DIRECTIONS];
 };
 
+/* One client's membership of a group, or its commits to that group. */
+struct activity_group {
+    struct recent_row row;
+    struct recent_ref client;
+    const char *group; /* in the row's key */
+};
+
+/* An error in a response. The slices may be null. */
+struct client_error {
+    const char *request, *cause; /* "Produce" and "MESSAGE_TOO_LARGE" */
+    struct slice topic, group, message;
+    bool is_rejection; /* repeating the request cannot succeed */
+};
+
+/* The responses to one client that had the same error. */
+struct activity_error {
+    struct recent_row row;
+    struct recent_ref client;
+    const char *request, *cause, *topic, *group; /* in the row's key; the last two may be empty */
+    char message[ACTIVITY_MESSAGE_MAX + 1];      /* the latest */
+    bool is_rejection;
+    uint64_t count, last_response;
+};
+
 struct activity {
-    struct recent_table clients, uses, partitions;
-    struct activity_load load; /* of all clients */
+    struct recent_table clients, uses, partitions, groups, errors;
+    struct history_traffic requests; /* the writes and errors since the history's last sample */
+    struct activity_load load;       /* of all clients */
     /* Set by a broker. Returns NULL for a deleted topic. */
     const char *(*topic_name)(void *owner, struct uuid topic_id);
     void *owner;
     /* private */
+    uint64_t failed_responses, last_rejected_response;
     struct recent_row *use_cache[ACTIVITY_CACHE_ROWS], *partition_cache[ACTIVITY_CACHE_ROWS];
 };
 
@@ -99,6 +131,15 @@ struct recent_ref activity_identify(struct activity *a, const struct activity_id
                                     uint64_t now_ms);
 void activity_add_transfer(struct activity *a, struct activity_client *c,
                            const struct activity_transfer *t, uint64_t now_ms);
+void activity_add_group(struct activity *a, struct recent_ref client, struct slice group,
+                        uint64_t now_ms);
+/* Precedes the errors of each response that has any. */
+void activity_begin_errors(struct activity *a);
+/* Returns false if this response has had the same error already, as for another partition. */
+bool activity_add_error(struct activity *a, struct recent_ref client, const struct client_error *e,
+                        uint64_t now_ms);
+void activity_add_write(struct activity *a, uint64_t duration_us);
+struct history_traffic activity_take_requests(struct activity *a);
 /* Written and read together. */
 double activity_byte_rate(const struct rate_meter bytes[ACTIVITY_DIRECTIONS], uint64_t now_ms);
 

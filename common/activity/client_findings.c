@@ -22,3 +22,19 @@ const char *finding_client(struct problems *ps, const struct activity_identity *
                          identity->software[0] != '\0' ? ", " : "",
                          trace_escape(slice_of_text(identity->software), software));
 }
+
+void finding_set_brief(struct problems *ps, const struct activity_identity *client,
+                       const char *impact, const char *cause)
+{
+    char address[IP_TEXT_SIZE];
+    struct problem_brief *brief = arena_alloc(ps->arena, sizeof *brief);
+    ps->list->at[ps->list->n - 1].brief = brief;
+    if (brief == NULL) return;
+    *brief = (struct problem_brief){
+        slice_of_text(impact),
+        slice_of_text(cause),
+        slice_of_text(client != NULL ? problems_text(ps, "%s", client->principal) : ""),
+        slice_of_text(client != NULL ? problems_text(ps, "%s", ip_text(&client->ip, address)) : ""),
+        slice_of_text(client != NULL ? problems_text(ps, "%s", client->client_id) : ""),
+    };
+}

@@ -17,5 +17,9 @@ void refusal_explain(const struct refusals *all, const struct refusal *r, struct
 const char *finding_byte_rate(struct problems *ps, double bytes_per_second);
 /* "User:alice at 10.0.0.7 (client id billing, librdkafka 2.3.0)", in the arena. */
 const char *finding_client(struct problems *ps, const struct activity_identity *identity);
+/* Summarizes the finding that was just listed. `client` may be NULL. The other two texts are not
+ * copied. */
+void finding_set_brief(struct problems *ps, const struct activity_identity *client,
+                       const char *impact, const char *cause);
 
 #endif

@@ -66,6 +66,8 @@ static void add_flood(const struct search *s, struct flood f)
     if (!problems_add(s->ps, FINDING_CLIENT_FLOODING, who, "%s floods broker %d: %s", who,
                       s->broker_id, f.what))
         return;
+    finding_set_brief(s->ps, &f.client->identity,
+                      problems_text(s->ps, "load on broker %d", s->broker_id), f.what);
     if (f.topic != NULL) problems_set_topic(s->ps, problems_text(s->ps, "%s", f.topic));
     suggest_quota(s->ps, &f);
     remedy_act(s->ps, REMEDY_REPAIR, REMEDY_NO_NODE, "%s", f.advice);

@@ -1,6 +1,8 @@
 /* Says who was refused, on what and why, with the narrowest command that would allow it. */
 #include "common/activity/client_findings.h"
 
+#include <inttypes.h>
+
 static const struct resource_words {
     const char *noun, *option;
 } RESOURCES[ACL_RESOURCE_END] = {
@@ -28,10 +30,19 @@ static bool add(struct problems *ps, const struct refusal *r, const char *what, 
                                     .software = "" };
     const char *object = problems_text(ps, "%s %s", finding_client(ps, &id), what);
     id.client_id = r->client_id;
-    return problems_add(ps,
-                        r->kind == REFUSAL_THROTTLED ? FINDING_CLIENT_THROTTLED
-                                                     : FINDING_CLIENT_REFUSED,
-                        object, "%s %s: %s", finding_client(ps, &id), what, why);
+    enum problem_code code =
+        r->kind == REFUSAL_THROTTLED ? FINDING_CLIENT_THROTTLED : FINDING_CLIENT_REFUSED;
+    if (!problems_add(ps, code, object, "%s %s: %s", finding_client(ps, &id), what, why))
+        return false;
+    id.principal = principal_text(&r->principal);
+    const char *outcome = r->kind == REFUSAL_THROTTLED ? "delayed" : "failed";
+    finding_set_brief(ps, &id,
+                      problems_text(ps, "%" PRIu64 " %s %s", r->series.count,
+                                    precedes_login ? "logins" : "requests", outcome),
+                      r->kind == REFUSAL_REJECTED ? copy(ps, r->rejection.cause)
+                      : r->kind == REFUSAL_DENIED ? what
+                                                  : copy(ps, why));
+    return true;
 }
 
 /* ---- denials ---- */
@@ -114,7 +125,23 @@ static void explain_denial(const struct refusals *all, const struct refusal *r, 
                    "stop the application, or give it access to the %s that it needs", noun);
 }
 
-/* ---- logins and quotas ---- */
+/* ---- rejections, logins and quotas ---- */
+
+static void explain_rejection(const struct refusal *r, struct problems *ps)
+{
+    enum acl_resource_type type = r->rejection.resource_type;
+    bool has_name = r->name[0] != '\0';
+    const char *what =
+        problems_text(ps, "was rejected with %s%s", r->rejection.cause,
+                      has_name ? problems_text(ps, " on %s %s", RESOURCES[type].noun, r->name)
+                               : "");
+    if (!add(ps, r, what,
+             r->rejection.reason[0] != '\0' ? r->rejection.reason : "a retry cannot succeed"))
+        return;
+    if (has_name && type == ACL_RESOURCE_TOPIC) problems_set_topic(ps, copy(ps, r->name));
+    if (has_name && type == ACL_RESOURCE_GROUP) problems_set_group(ps, copy(ps, r->name));
+    remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "%s", r->rejection.advice);
+}
 
 static void explain_login(const struct refusal *r, struct problems *ps)
 {
@@ -171,6 +198,7 @@ void refusal_explain(const struct refusals *all, const struct refusal *r, struct
     case REFUSAL_DENIED: explain_denial(all, r, ps); break;
     case REFUSAL_LOGIN_FAILED: explain_login(r, ps); break;
     case REFUSAL_THROTTLED: explain_throttle(r, ps); break;
+    case REFUSAL_REJECTED: explain_rejection(r, ps); break;
     }
 }
 

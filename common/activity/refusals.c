@@ -1,5 +1,6 @@
 #include "common/activity/refusals.h"
 
+#include "common/base/java_hash.h"
 #include "common/config/internal_topic.h"
 
 enum {
@@ -9,6 +10,7 @@ enum {
      * waits up to five minutes before it restarts them. */
     DENIAL_GAP_MS = 6 * 60000,
     LOGIN_GAP_MS = 60000,
+    REJECTION_GAP_MS = 60000,
     THROTTLE_GAP_MS = 5000,
 };
 
@@ -25,7 +27,7 @@ void refusals_close(struct refusals *all)
 
 struct cause {
     enum refusal_kind kind;
-    uint8_t numbers[2];
+    uint32_t numbers[2];
     struct slice name;
     uint64_t gap_ms;
 };
@@ -33,11 +35,12 @@ struct cause {
 static struct refusal *count(struct refusals *all, const struct authorizer_client *client,
                              struct cause cause, uint64_t now_ms)
 {
-    char key[3 + sizeof *client->ip + PRINCIPAL_TEXT_SIZE + ACL_NAME_BYTES_MAX + 1];
+    enum { IP_POSITION = 1 + sizeof cause.numbers };
+    char key[IP_POSITION + sizeof *client->ip + PRINCIPAL_TEXT_SIZE + ACL_NAME_BYTES_MAX + 1];
     key[0] = (char)cause.kind;
     memcpy(key + 1, cause.numbers, sizeof cause.numbers);
-    memcpy(key + 3, client->ip, sizeof *client->ip);
-    char *principal = key + 3 + sizeof *client->ip;
+    memcpy(key + IP_POSITION, client->ip, sizeof *client->ip);
+    char *principal = key + IP_POSITION + sizeof *client->ip;
     char *name = stpcpy(principal, principal_text(client->principal)) + 1;
     slice_to_text(cause.name, name, ACL_NAME_BYTES_MAX + 1);
     struct slice used = slice_of(key, (size_t)(name - key) + strlen(name));
@@ -106,6 +109,24 @@ void refusals_add_throttle(struct refusals *all, const struct authorizer_client 
     };
     r->is_exact = !r->quota.limit.is_per_client_id ||
                   (usage->client_id.n > 0 && slice_equal_text(usage->client_id, r->client_id));
+}
+
+void refusals_add_rejection(struct refusals *all, const struct authorizer_client *client,
+                            const struct client_error *e, struct slice identity, const char *advice,
+                            uint64_t now_ms)
+{
+    enum acl_resource_type type = e->group.n > 0 ? ACL_RESOURCE_GROUP : ACL_RESOURCE_TOPIC;
+    struct cause cause = { REFUSAL_REJECTED,
+                           { java_hash(slice_of_text(e->cause)) + type, java_hash(identity) },
+                           e->group.n > 0 ? e->group : e->topic,
+                           REJECTION_GAP_MS };
+    struct refusal *r = count(all, client, cause, now_ms);
+    r->rejection.resource_type = type;
+    slice_to_text(slice_of_text(e->cause), r->rejection.cause, sizeof r->rejection.cause);
+    r->rejection.advice = advice;
+    /* Other messages may name a second resource, which the reader may not be allowed to describe. */
+    slice_to_text(e->group.n == 0 && e->topic.n > 0 ? e->message : SLICE_NULL, r->rejection.reason,
+                  sizeof r->rejection.reason);
 }
 
 struct authorizer_decision refusal_review(const struct refusals *all, const struct refusal *r)

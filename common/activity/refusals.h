@@ -1,5 +1,5 @@
-/* The denials, failed logins and throttled requests of the last hour on one node. Repeats share a
- * row, whatever their connection or client id.
+/* The denials, rejected requests, failed logins and throttled requests of the last hour on one node.
+ * Repeats share a row, whatever their connection or client id.
  *
  * Owned by the service and used only on the event loop. */
 #ifndef FLOTILLA_ACTIVITY_REFUSALS_H
@@ -11,7 +11,7 @@
 
 enum { REFUSALS_MAX = 1000, REFUSALS_KEEP_MS = 3600 * 1000 };
 
-enum refusal_kind { REFUSAL_DENIED, REFUSAL_LOGIN_FAILED, REFUSAL_THROTTLED };
+enum refusal_kind { REFUSAL_DENIED, REFUSAL_LOGIN_FAILED, REFUSAL_THROTTLED, REFUSAL_REJECTED };
 
 struct refusal {
     struct recent_row row;
@@ -34,6 +34,12 @@ struct refusal {
         } denial;
         char login_reason[160];
         struct {
+            enum acl_resource_type resource_type; /* of `name`, unless that is empty */
+            const char *advice;                   /* static */
+            char cause[64];
+            char reason[ACTIVITY_MESSAGE_MAX + 1];
+        } rejection;
+        struct {
             enum quota_kind kind;
             struct quota limit;
         } quota;
@@ -54,6 +60,11 @@ void refusals_add_login(struct refusals *all, const struct authorizer_client *cl
                         const char *mechanism, const char *reason, uint64_t now_ms);
 void refusals_add_throttle(struct refusals *all, const struct authorizer_client *client,
                            const struct quota_usage *usage, uint64_t delay_ms, uint64_t now_ms);
+/* Rejections that differ in `identity`, such as a transactional id, are separate series. `advice`
+ * is static. */
+void refusals_add_rejection(struct refusals *all, const struct authorizer_client *client,
+                            const struct client_error *e, struct slice identity, const char *advice,
+                            uint64_t now_ms);
 
 /* What the ACLs say now about a denial. */
 struct authorizer_decision refusal_review(const struct refusals *all, const struct refusal *r);

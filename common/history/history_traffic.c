@@ -11,6 +11,12 @@ void history_traffic_add(struct history_traffic *sum, struct history_traffic mor
     sum->produced_bytes += more.produced_bytes;
     sum->produced_records += more.produced_records;
     sum->fetched_bytes += more.fetched_bytes;
+    sum->writes += more.writes;
+    sum->write_us += more.write_us;
+    sum->errors += more.errors;
+    sum->rejections += more.rejections;
+    if (more.slowest_write_us > sum->slowest_write_us)
+        sum->slowest_write_us = more.slowest_write_us;
 }
 
 static int by_name(const void *a, const void *b)

@@ -6,6 +6,7 @@
 #include "common/node/node.h"
 #include "common/rpc/authorize.h"
 #include "common/rpc/request_activity.h"
+#include "common/rpc/visibility.h"
 
 struct listing {
     struct request *request;
@@ -95,19 +96,75 @@ static uint32_t find_candidates(const struct listing *l, struct candidate *out)
     return n;
 }
 
+/* The client's index in the listing, or -1. */
+static int64_t index_of(const struct listing *l, const struct candidate *listed,
+                        struct recent_ref client)
+{
+    struct candidate key = { .client = recent_ref_get(client) };
+    const struct candidate *c =
+        key.client != NULL ? bsearch(&key, listed, l->out->clients.n, sizeof key, by_serial) : NULL;
+    return c != NULL ? c - listed : -1;
+}
+
+static bool may_see(const struct listing *l, enum acl_resource_type type, const char *name)
+{
+    return name[0] == '\0' || may_describe(l, type, slice_of_text(name));
+}
+
+static bool add_groups(const struct listing *l, const struct candidate *listed)
+{
+    struct describe_node_group_array *out = &l->out->groups;
+    const struct activity_group *g = NULL;
+    out->at = allocate(l, &l->activity->groups, sizeof *out->at);
+    while (out->at != NULL && (g = older(l, &l->activity->groups, g)) != NULL) {
+        int64_t client = index_of(l, listed, g->client);
+        if (client < 0 || !may_see(l, ACL_RESOURCE_GROUP, g->group)) continue;
+        out->at[out->n++] = (struct describe_node_group){ (uint32_t)client, slice_of_text(g->group),
+                                                          l->now_ms - g->row.used_ms };
+    }
+    return out->at != NULL;
+}
+
+static bool add_errors(const struct listing *l, const struct candidate *listed)
+{
+    struct describe_node_error_array *out = &l->out->errors;
+    const struct activity_error *e = NULL;
+    /* A message may name any other topic, group or transactional id. */
+    bool sees_all = visibility_of(l->request).describes_all &&
+                    may_see(l, ACL_RESOURCE_TRANSACTIONAL_ID, ACL_WILDCARD);
+    out->at = allocate(l, &l->activity->errors, sizeof *out->at);
+    while (out->at != NULL && (e = older(l, &l->activity->errors, e)) != NULL) {
+        int64_t client = index_of(l, listed, e->client);
+        if (client < 0 || !may_see(l, ACL_RESOURCE_TOPIC, e->topic) ||
+            !may_see(l, ACL_RESOURCE_GROUP, e->group) ||
+            (!slice_is_null(l->q->topic) && !slice_equal_text(l->q->topic, e->topic)))
+            continue;
+        out->at[out->n++] = (struct describe_node_error){
+            .client = (uint32_t)client,
+            .request = slice_of_text(e->request),
+            .cause = slice_of_text(e->cause),
+            .topic = slice_of_text(e->topic),
+            .group = slice_of_text(e->group),
+            .message = slice_of_text(sees_all ? e->message : ""),
+            .is_rejection = e->is_rejection,
+            .count = e->count,
+            .idle_ms = l->now_ms - e->row.used_ms,
+        };
+    }
+    return out->at != NULL;
+}
+
 static bool add_uses(const struct listing *l, const struct candidate *listed)
 {
     struct describe_node_use_array *out = &l->out->uses;
     const struct activity_use *use = NULL;
     out->at = allocate(l, &l->activity->uses, sizeof *out->at);
     while (out->at != NULL && (use = older(l, &l->activity->uses, use)) != NULL) {
-        struct candidate key = { .client = recent_ref_get(use->client) };
-        if (key.client == NULL) continue;
-        const struct candidate *c = bsearch(&key, listed, l->out->clients.n, sizeof key, by_serial);
-        struct slice topic = c != NULL ? listed_name(l, use->topic_id) : SLICE_NULL;
+        int64_t client = index_of(l, listed, use->client);
+        struct slice topic = client >= 0 ? listed_name(l, use->topic_id) : SLICE_NULL;
         if (slice_is_null(topic)) continue;
         out->at[out->n++] = (struct describe_node_use){
-            .client = (uint32_t)(c - listed),
+            .client = (uint32_t)client,
             .topic = topic,
             .is_writer = use->has_direction[ACTIVITY_WRITE],
             .is_reader = use->has_direction[ACTIVITY_READ],
@@ -142,7 +199,7 @@ static bool add_clients(const struct listing *l)
             .traffic = traffic_of(l, c->load.bytes),
         };
     }
-    return add_uses(l, all);
+    return add_uses(l, all) && add_groups(l, all) && add_errors(l, all);
 }
 
 static bool add_partitions(const struct listing *l)
@@ -161,12 +218,15 @@ static bool add_partitions(const struct listing *l)
 
 static bool is_refusal_listed(const struct listing *l, const struct refusal *r)
 {
-    const struct authorizer_action *action = &r->denial.action;
-    bool has_resource = r->kind == REFUSAL_DENIED && !action->is_any_resource;
+    bool is_rejection = r->kind == REFUSAL_REJECTED;
+    bool has_resource = is_rejection
+                            ? r->name[0] != '\0'
+                            : r->kind == REFUSAL_DENIED && !r->denial.action.is_any_resource;
+    enum acl_resource_type type =
+        is_rejection ? r->rejection.resource_type : r->denial.action.resource_type;
     if (slice_is_null(l->q->topic))
-        return !has_resource || may_describe(l, action->resource_type, action->resource_name);
-    return has_resource && action->resource_type == ACL_RESOURCE_TOPIC &&
-           slice_equal(action->resource_name, l->q->topic);
+        return !has_resource || may_describe(l, type, slice_of_text(r->name));
+    return has_resource && type == ACL_RESOURCE_TOPIC && slice_equal_text(l->q->topic, r->name);
 }
 
 static bool add_refusals(const struct listing *l)

@@ -110,14 +110,6 @@ void gate_report_login(struct gate *g, const struct audit_event *event)
     refusals_add_login(g->refusals, &client, event->mechanism, event->detail, env_now_ms(g->env));
 }
 
-void gate_session_note_no_login(const struct gate_session *s, const char *reason)
-{
-    struct authorizer_client client = { &s->caller->principal, &s->caller->ip,
-                                        .client_id = slice_of_text(s->caller->client_id) };
-    if (s->listener->kind == LISTENER_KAFKA)
-        refusals_add_login(s->gate->refusals, &client, "", reason, env_now_ms(s->gate->env));
-}
-
 void gate_session_audit(const struct gate_session *s, struct audit_event event)
 {
     event.ip = &s->caller->ip;
@@ -131,7 +123,11 @@ void gate_session_end(struct gate_session *s, enum session_end end, const char *
     char left_out[TRACE_LEFT_OUT_SIZE], name[TRACE_ESCAPED_SIZE];
     const struct principal *principal = &s->caller->principal;
     ++*g->ended_total[end];
-    if (end == SESSION_END_PROTOCOL) gate_session_note_no_login(s, reason);
+    if (end == SESSION_END_PROTOCOL && s->listener->kind == LISTENER_KAFKA) {
+        struct authorizer_client client = { principal, &s->caller->ip,
+                                            .client_id = slice_of_text(s->caller->client_id) };
+        refusals_add_login(g->refusals, &client, "", reason, env_now_ms(g->env));
+    }
     if (trace_ration_take(&g->log, env_now_us(g->env), left_out))
         TRACE_WARN(g->env->trace, "session closed listener=%s peer=%s principal=%s reason=\"%s\"%s",
                    s->caller->listener, s->caller->address,

@@ -67,8 +67,6 @@ struct gate_session {
 void gate_session_set_state(struct gate_session *s, enum session_state state);
 /* Counts and logs the end, and closes the connection once its responses have left. */
 void gate_session_end(struct gate_session *s, enum session_end end, const char *reason);
-/* Remembers a client that did not get as far as presenting credentials. */
-void gate_session_note_no_login(const struct gate_session *s, const char *reason);
 /* Writes an audit event with the session's address and listener. */
 void gate_session_audit(const struct gate_session *s, struct audit_event event);
 

@@ -2,6 +2,7 @@
 
 #include "common/rpc/service.h"
 #include "proto/gen/api.h"
+#include "proto/response.h"
 
 enum { POLL_US_MAX = 5000 }; /* a request that takes longer has waited for records */
 
@@ -55,12 +56,31 @@ static bool is_query(int16_t api_key)
     }
 }
 
-void request_activity_end(const struct request *r, uint64_t duration_us)
+static bool shows_group(int16_t api_key)
 {
-    if (r->has_moved_records || duration_us > POLL_US_MAX || !is_query(r->header.api_key)) return;
+    switch (api_key) {
+    case API_SYNC_GROUP:
+    case API_HEARTBEAT:
+    case API_CONSUMER_GROUP_HEARTBEAT:
+    case API_SHARE_GROUP_HEARTBEAT:
+    case API_STREAMS_GROUP_HEARTBEAT:
+    case API_OFFSET_COMMIT:
+    case API_TXN_OFFSET_COMMIT: return true;
+    default: return false;
+    }
+}
+
+void request_activity_end(struct activity *a, const struct request *r, uint64_t duration_us)
+{
     struct activity_client *c = recent_ref_get(r->client);
+    int16_t api_key = r->header.api_key;
+    uint64_t now_ms = (r->received_us + duration_us) / 1000;
     if (c == NULL) return;
-    rate_meter_add(&c->polls, (r->received_us + duration_us) / 1000, 1);
+    if (api_key == API_PRODUCE) activity_add_write(a, duration_us);
+    if (shows_group(api_key) && !r->failed && r->decoded != NULL)
+        activity_add_group(a, r->client, request_subject_of(api_key, r->decoded).group, now_ms);
+    if (r->has_moved_records || duration_us > POLL_US_MAX || !is_query(api_key)) return;
+    rate_meter_add(&c->polls, now_ms, 1);
     c->poll_api = r->api->name;
 }
 

@@ -13,7 +13,7 @@ struct refusals *service_refusals(struct service *s);
 
 /* Sets r->client. */
 void request_activity_begin(struct activity *a, struct request *r);
-void request_activity_end(const struct request *r, uint64_t duration_us);
+void request_activity_end(struct activity *a, const struct request *r, uint64_t duration_us);
 void request_activity_disconnect(const struct caller *caller);
 
 #endif

@@ -74,10 +74,10 @@ static json_t *add_client(json_t *sum, const struct describe_node_client *c)
 {
     json_t *row =
         row_of(json_object_get(sum, "clients"),
-               json_pack("{s:o, s:o, s:o, s:o, s:s, s:{}}", "principal", show_text(c->principal),
-                         "address", show_ip(c->ip), "client_id", show_optional(c->client_id),
-                         "software", show_optional(c->software), "protocol",
-                         c->is_http ? "http" : "kafka", "topics"));
+               json_pack("{s:o, s:o, s:o, s:o, s:s, s:{}, s:{}, s:{}}", "principal",
+                         show_text(c->principal), "address", show_ip(c->ip), "client_id",
+                         show_optional(c->client_id), "software", show_optional(c->software),
+                         "protocol", c->is_http ? "http" : "kafka", "topics", "groups", "errors"));
     add_count(row, "connections", c->connections);
     json_object_set_new(row, "requests_per_second",
                         json_real(number_of(row, "requests_per_second") + c->request_rate));
@@ -95,6 +95,27 @@ static void add_use(json_t *client, const struct describe_node_use *use)
     add_flag(row, "is_reader", use->is_reader);
     add_traffic(row, &use->traffic);
     add_sighting(row, use->idle_ms);
+}
+
+static void add_group(json_t *client, const struct describe_node_group *g)
+{
+    if (client == NULL) return;
+    add_sighting(row_of(json_object_get(client, "groups"),
+                        json_pack("{s:o}", "group", show_text(g->group))),
+                 g->idle_ms);
+}
+
+static void add_error(json_t *client, const struct describe_node_error *e)
+{
+    if (client == NULL) return;
+    json_t *row = row_of(json_object_get(client, "errors"),
+                         json_pack("{s:o, s:o, s:o, s:o}", "cause", show_text(e->cause), "request",
+                                   show_text(e->request), "topic", show_optional(e->topic), "group",
+                                   show_optional(e->group)));
+    add_flag(row, "is_rejection", e->is_rejection);
+    add_count(row, "count", e->count);
+    if (add_sighting(row, e->idle_ms))
+        json_object_set_new(row, "message", show_optional(e->message));
 }
 
 static void add_refusal(json_t *sum, const struct describe_node_refusal *r)
@@ -141,6 +162,10 @@ void activity_sum_add(json_t *sum, int32_t broker_id, const struct describe_node
         json_array_append(clients, add_client(sum, &a->clients.at[i]));
     for (uint32_t i = 0; i < a->uses.n; i++)
         add_use(json_array_get(clients, a->uses.at[i].client), &a->uses.at[i]);
+    for (uint32_t i = 0; i < a->groups.n; i++)
+        add_group(json_array_get(clients, a->groups.at[i].client), &a->groups.at[i]);
+    for (uint32_t i = 0; i < a->errors.n; i++)
+        add_error(json_array_get(clients, a->errors.at[i].client), &a->errors.at[i]);
     for (uint32_t i = 0; i < a->refusals.n; i++) add_refusal(sum, &a->refusals.at[i]);
     for (uint32_t i = 0; i < a->partitions.n; i++)
         add_partition(json_array_get(partitions, (size_t)a->partitions.at[i].index),
@@ -199,6 +224,8 @@ void activity_sum_finish(json_t *sum)
     json_object_foreach(json_object_get(sum, "clients"), identity, client)
     {
         rank(client, "topics");
+        rank(client, "groups");
+        rank(client, "errors");
         if (partitions != NULL) narrow_to_topic(client);
     }
     rank(sum, "clients");

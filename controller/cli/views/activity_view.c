@@ -16,17 +16,20 @@ static const struct column partition_columns[] = {
 };
 
 static const struct column client_columns[] = {
-    { "PRINCIPAL", "principal", COLUMN_TEXT },
-    { "ADDRESS", "address", COLUMN_TEXT },
-    { "CLIENT ID", "client_id", COLUMN_TEXT },
-    { "SOFTWARE", "software", COLUMN_TEXT },
-    { "WRITES", "writes", COLUMN_NUMBER },
-    { "READS", "reads", COLUMN_NUMBER },
-    { "IDLE", "idle", COLUMN_NUMBER },
-    { "REQUESTS", "requests", COLUMN_PROSE },
-    { "TOPICS", "names", COLUMN_PROSE },
-    { "ROLE", "role", COLUMN_PROSE },
-    { 0 },
+    { "PRINCIPAL", "principal", COLUMN_TEXT }, { "ADDRESS", "address", COLUMN_TEXT },
+    { "CLIENT ID", "client_id", COLUMN_TEXT }, { "SOFTWARE", "software", COLUMN_TEXT },
+    { "WRITES", "writes", COLUMN_NUMBER },     { "READS", "reads", COLUMN_NUMBER },
+    { "IDLE", "idle", COLUMN_NUMBER },         { "REQUESTS", "requests", COLUMN_PROSE },
+    { "TOPICS", "names", COLUMN_PROSE },       { "ROLE", "role", COLUMN_PROSE },
+    { "GROUPS", "group_names", COLUMN_PROSE }, { 0 },
+};
+
+static const struct column error_columns[] = {
+    { "PRINCIPAL", "principal", COLUMN_TEXT }, { "ADDRESS", "address", COLUMN_TEXT },
+    { "CLIENT ID", "client_id", COLUMN_TEXT }, { "REQUEST", "request", COLUMN_TEXT },
+    { "ERROR", "cause", COLUMN_TEXT },         { "TIMES", "count", COLUMN_NUMBER },
+    { "AGO", "idle", COLUMN_NUMBER },          { "TOPIC", "topic", COLUMN_PROSE },
+    { "GROUP", "group", COLUMN_PROSE },        { 0 },
 };
 
 json_t *activity_view_duration(uint64_t duration_ms)
@@ -61,23 +64,29 @@ static const char *role_of(const json_t *use)
     return json_is_true(json_object_get(use, "is_reader")) ? "writer and reader" : "writer";
 }
 
-static json_t *topics_cell(const json_t *topics)
+static json_t *names_cell(const json_t *rows, const char *key)
 {
-    size_t n = json_array_size(topics);
+    size_t n = json_array_size(rows);
     if (n == 0) return json_null();
     json_t *names = json_array();
     for (size_t i = 0; i < n && i < TOPICS_SHOWN; i++)
-        json_array_append(names, json_object_get(json_array_get(topics, i), "topic"));
+        json_array_append(names, json_object_get(json_array_get(rows, i), key));
     if (n > TOPICS_SHOWN) json_array_append_new(names, json_sprintf("+%zu", n - TOPICS_SHOWN));
     return names;
+}
+
+static void add_idle_cell(json_t *row)
+{
+    json_object_set_new(row, "idle", activity_view_duration(count_of(row, "idle_ms")));
 }
 
 static void add_client_cells(json_t *row)
 {
     const json_t *requests = json_object_get(row, "requests_per_second");
     add_rate_cells(row);
-    json_object_set_new(row, "idle", activity_view_duration(count_of(row, "idle_ms")));
-    json_object_set_new(row, "names", topics_cell(json_object_get(row, "topics")));
+    add_idle_cell(row);
+    json_object_set_new(row, "names", names_cell(json_object_get(row, "topics"), "topic"));
+    json_object_set_new(row, "group_names", names_cell(json_object_get(row, "groups"), "group"));
     if (requests != NULL)
         json_object_set_new(row, "requests", json_sprintf("%.1f/s", json_real_value(requests)));
     else
@@ -104,6 +113,24 @@ static void add_table(const json_t *rows, size_t rows_max, void (*add_cells)(jso
     add_remainder(rows, rows_max, text);
     free(table);
     json_decref(shown);
+}
+
+static void add_errors(const json_t *clients, size_t rows_max, struct config_text *text)
+{
+    json_t *rows = json_array();
+    for (size_t i = 0; i < json_array_size(clients); i++) {
+        const json_t *errors = json_object_get(json_array_get(clients, i), "errors");
+        for (size_t j = 0; j < json_array_size(errors); j++) {
+            json_t *row = json_copy(json_array_get(errors, j));
+            json_object_update_missing(row, json_array_get(clients, i));
+            json_array_append_new(rows, row);
+        }
+    }
+    if (json_array_size(rows) > 0) {
+        config_text_add(text, "\nErrors in the last hour, including those that clients retry:\n");
+        add_table(rows, rows_max, add_idle_cell, error_columns, text);
+    }
+    json_decref(rows);
 }
 
 /* A name must not be able to forge a line with a remedy. */
@@ -150,6 +177,7 @@ void activity_view_add(json_t *tree, size_t rows_max, struct config_text *text)
         config_text_add(text, "\n");
         add_table(partitions, SIZE_MAX, add_rate_cells, partition_columns, text);
     }
+    if (partitions == NULL) add_errors(clients, rows_max, text);
     if (json_array_size(refusals) > 0)
         config_text_add(text, "\nRefused or throttled in the last hour:\n");
     for (size_t i = 0; i < json_array_size(refusals) && i < rows_max; i++)

@@ -3,9 +3,11 @@
  * C1: A client's listed bytes are exactly those that it wrote and read, also after it has disconnected.
  * C2: A broker that does not report never makes a rate look like zero.
  * C3: Harmless load causes no finding. An incident does, and its finding ends after the remedy.
- * C4: No listing names a topic that the caller may not describe. */
+ * C4: No listing names a topic that the caller may not describe.
+ * C5: Each error response is counted exactly once. */
 #include <stdlib.h>
 
+#include "proto/kafka_error.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/blocking_client.h"
 #include "tests/sim/cluster/flotilla_story.h"
@@ -236,5 +238,60 @@ TEST(a_listing_hides_the_topics_that_its_caller_may_not_describe)
     json_t *described = operator_reads(&s.o, "topic describe --clients orders -o json");
     assert_null(json_object_get(described, "activity"));
     json_decref(described);
+    story_end(&s);
+}
+
+static int64_t listed_errors(struct story *s, const char *cause)
+{
+    json_t *listed = operator_reads(&s->o, "cluster connections --clients -o json");
+    const json_t *clients = json_object_get(listed, "clients");
+    int64_t count = 0;
+    for (size_t i = 0; i < json_array_size(clients); i++) {
+        const json_t *errors = json_object_get(json_array_get(clients, i), "errors");
+        for (size_t j = 0; j < json_array_size(errors); j++) {
+            const json_t *e = json_array_get(errors, j);
+            if (strcmp(json_string_value(json_object_get(e, "cause")), cause) == 0)
+                count += json_integer_value(json_object_get(e, "count"));
+        }
+    }
+    json_decref(listed);
+    return count;
+}
+
+static void write_too_much(struct story *s)
+{
+    produce(s, (int32_t)(s->steps % PARTITIONS), 5000);
+    flotilla_run(s->f, 1000);
+}
+
+static void read_beyond_the_end(struct story *s)
+{
+    struct arena arena;
+    struct fetch_partition_result result;
+    arena_init(&arena, MIB(1));
+    assert_int_equal(blocking_fetch(s->k, "orders", 0, 1000000, &arena, &result),
+                     KAFKA_OFFSET_OUT_OF_RANGE);
+    arena_close(&arena);
+    flotilla_run(s->f, 1000);
+}
+
+TEST(each_error_is_counted_once_and_only_repeated_rejections_are_a_finding)
+{
+    struct story s;
+    story_begin(&s, 5);
+    RUN(&s, "topic config orders --set max.message.bytes=2000");
+    keep_doing(&s, read_beyond_the_end, 30000);
+    assert_true(listed_errors(&s, "OFFSET_OUT_OF_RANGE") > 10);
+    assert_no_finding(&s);
+
+    for (s.steps = 0; s.steps < 30; s.steps++) write_too_much(&s);
+    assert_int_equal(listed_errors(&s, "MESSAGE_TOO_LARGE"), 30);
+    WANT(s.f, operator_sees(&s.o, FINDING_CLIENT_REFUSED));
+    flotilla_run(s.f, 70000);
+    assert_no_finding(&s);
+
+    RUN(&s, "acl add User:* --deny --operation describe --topic orders");
+    flotilla_run(s.f, 2000);
+    assert_false(lists(&s, "orders"));
     story_end(&s);
 }

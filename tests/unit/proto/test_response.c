@@ -12,10 +12,10 @@ struct codes {
     size_t n;
 };
 
-static void collect(void *arg, int16_t code)
+static void collect(void *arg, const struct response_error *e)
 {
     struct codes *codes = arg;
-    codes->at[codes->n++] = code;
+    codes->at[codes->n++] = e->code;
 }
 
 static struct codes errors_of(int16_t api_key, int16_t version, const void *response)

@@ -1,0 +1,91 @@
+/* Records an error response of the HTTP API for its client, on the broker that sends it. The tables
+ * belong to the event loop, so a failed request visits the loop once more. */
+#include "broker/gateway/gateway_impl.h"
+
+#include <stdio.h>
+
+#include "common/rpc/gate.h"
+#include "common/rpc/request_activity.h"
+
+void exchange_set_topic(struct exchange *x, struct slice name)
+{
+    struct noted_error *e = &exchange_state_of(x)->error;
+    slice_to_text(name, e->topic, sizeof e->topic);
+}
+
+void exchange_note_error(struct exchange *x, int status, const char *cause, const char *message)
+{
+    struct noted_error *e = &exchange_state_of(x)->error;
+    e->status = status;
+    e->cause = cause;
+    slice_to_text(slice_of_text(message), e->message, sizeof e->message);
+}
+
+void exchange_errors_report(struct exchange_state *s)
+{
+    /* A Kafka connection records its own response, and a readiness probe is no client. */
+    bool is_probe = s->x.operation != NULL && strcmp(s->x.operation, "Ready") == 0;
+    if (s->error.status == 0 || s->is_abandoned || s->x.request.principal != NULL || is_probe)
+        return;
+    s->error.is_recording = true;
+    (void)s->transport->run(s->transport, &s->x);
+}
+
+/* Many libraries send their credentials only after a 401, and health checks ask for "/". */
+static void record_missing_login(struct exchange_state *s, struct service *service)
+{
+    const struct exchange_request *q = &s->x.request;
+    struct audit_event event = { .kind = AUDIT_AUTHENTICATION,
+                                 .outcome = AUDIT_FAILURE,
+                                 .principal = &s->principal,
+                                 .ip = &q->ip,
+                                 .listener = GATEWAY_LISTENER,
+                                 .client_id = slice_of_text(GATEWAY_CLIENT_ID),
+                                 .detail = s->rejection_text };
+    bool is_check = strcmp(q->target, "/") == 0 && strcmp(q->method, "POST") != 0;
+    if (s->authorization == NULL && (is_check || exchange_login_knows_address(s)))
+        audit_record(service_audit(service), &event);
+    else
+        gate_report_login(service_gate(service), &event);
+}
+
+void exchange_errors_record(struct exchange_state *s)
+{
+    const struct noted_error *noted = &s->error;
+    struct service *service = s->gateway->opts.node->service;
+    struct activity *a = service_activity(service);
+    uint64_t now_ms = env_now_ms(s->gateway->opts.env);
+    bool is_too_large = s->is_rejected && s->rejection == EXCHANGE_TOO_LARGE;
+    if (s->login_state == LOGIN_NEEDED &&
+        (s->rejection == EXCHANGE_NO_CREDENTIALS || s->rejection == EXCHANGE_BAD_CREDENTIALS))
+        record_missing_login(s, service);
+
+    /* A caller that has not logged in gets one row for its address, whatever it sends. */
+    bool is_known = s->gateway->opts.config->http_api.authentication == 0 ||
+                    s->principal.kind != PRINCIPAL_ANONYMOUS;
+    struct activity_identity identity = { s->x.request.ip, principal_text(&s->principal),
+                                          GATEWAY_CLIENT_ID, is_known ? s->software : "" };
+    struct recent_ref client = activity_identify(a, &identity, now_ms);
+    ((struct activity_client *)client.row)->is_http = true;
+
+    char status[16];
+    snprintf(status, sizeof status, "HTTP %d", noted->status);
+    /* A 403 is a denial or a throttled request, which have findings of their own. */
+    bool loses_records =
+        is_too_large || (s->x.is_write && is_known && noted->status < 500 && noted->status != 401 &&
+                         noted->status != 403 && noted->status != 429);
+    struct client_error e = {
+        .request = s->x.operation != NULL ? s->x.operation : "unknown",
+        .cause = noted->cause != NULL ? noted->cause : status,
+        .topic = slice_of_text(is_known ? noted->topic : ""),
+        .message = slice_of_text(noted->message),
+        .is_rejection = loses_records || (noted->status == 403 && s->x.retry_after_s == 0),
+    };
+    activity_begin_errors(a);
+    activity_add_error(a, client, &e, now_ms);
+    struct authorizer_client who = { &s->principal, &s->x.request.ip,
+                                     .client_id = slice_of_text(GATEWAY_CLIENT_ID) };
+    if (loses_records)
+        refusals_add_rejection(service_refusals(service), &who, &e, SLICE_NULL,
+                               "correct the application's requests", now_ms);
+}
