@@ -29,6 +29,10 @@ static bool judge_topic(const struct wanted_partition *partitions, size_t n,
         return true;
     const char *topic = problems_text(ps, "%s", hot->topic);
     problems_set_topic(ps, topic);
+    finding_set_brief(ps, NULL,
+                      problems_text(ps, "%s of writes", finding_byte_rate(ps, highest.mean)),
+                      problems_text(ps, "the other partitions average %s",
+                                    finding_byte_rate(ps, others)));
     remedy_run(ps, &(struct remedy_command){ "find its writers, and make them spread their keys",
                                              "topic describe", .operands = { topic } });
     return true;
