@@ -163,6 +163,9 @@ def test_the_console_lists_clients_refusals_and_rates(cluster, tmp_path):
         browser.click("Clients", "//aside")
         assert row_with("Client id", MARKUP)["Topics"] == "orders"
         browser.wait("the remedy", lambda: "acl add User:intern --operation Write" in browser.text("main"))
+        browser.click("report")
+        assert row_with("Error", "TOPIC_AUTHORIZATION_FAILED")["Topic"] == "orders"
+        browser.click("Clients", "//aside")
         browser.click("clicks")
         assert LIBRARY in row_with("Role", "Writer")["Library"]
         browser.click("Traffic and partitions")

@@ -25,7 +25,8 @@ def day(now_ms):
     for age in range(2800):
         records = int(60000 + 25000 * math.sin(age / 130) + 3000 * math.sin(age / 3) * math.sin(age / 11))
         traffic = {"produced_bytes": records * 900, "produced_records": records,
-                   "fetched_bytes": records * (4000 if 100 < age < 130 else 1700)}
+                   "fetched_bytes": records * (4000 if 100 < age < 130 else 1700), "writes": 1000,
+                   "write_us": 4_000_000, "slowest_write_us": 25_000, "errors": 90, "rejections": 30}
         backlog = {"lag": records, "waiting": records, "in_flight": 9000, "sent_per_second": records / 30,
                    "finished_per_second": 2000}
         if not 500 < age < 540:
@@ -96,7 +97,7 @@ def test_event_is_marked_and_zoomed_into_and_the_cli_reads_its_time(cluster, bro
     browser.wait("the marks", lambda: spans(browser, ".mark.info"))
     assert spans(browser, ".period.bad")
     assert spans(browser, ".partial")
-    x = spans(browser, ".mark.info line")[0][0]
+    x = spans(browser, ".mark.info")[0][0] + 5
     point_at(browser, x).perform()
     browser.wait("the tooltip", lambda: MARKUP in browser.text(".tip"))
     point_at(browser, x - 20).click_and_hold().move_by_offset(40, 0).release().perform()
@@ -108,3 +109,22 @@ def test_event_is_marked_and_zoomed_into_and_the_cli_reads_its_time(cluster, bro
     browser.click("24 h")
     browser.click("Time")
     browser.wait("the whole day", lambda: browser.rows(".events")[0]["What"] == "ten hours ago")
+
+
+def test_latency_and_errors_are_charted_and_a_filter_chooses_the_events(browser):
+    def legends():
+        return browser.run("return [...document.querySelectorAll('.legend')].slice(2).map((e) => e.textContent)")
+
+    browser.go("brokers", "1")
+    browser.go("overview")
+    browser.click("6 h")
+    browser.wait("the marks", lambda: spans(browser, ".mark.info"))
+    assert spans(browser, ".mark line") == []
+    plots = browser.driver.find_elements("css selector", ".plot")
+    for i, wanted in enumerate(["Mean4 msSlowest25 ms", "Ordinary2/sRejections1/s"]):
+        ActionChains(browser.driver).move_to_element(plots[2 + i]).perform()
+        browser.wait(wanted, lambda i=i, wanted=wanted: legends()[i] == wanted)
+    browser.choose("kind", "problem", "//main")
+    browser.type("events", "broker 2", "main")
+    browser.wait("two events", lambda: [row["Kind"] for row in browser.rows(".events")] == ["Problem ended", "Problem"])
+    assert spans(browser, ".mark.info") == []

@@ -298,6 +298,8 @@ STEPS = [
     Step("dlq/replay", {"args": [GROUP], "options": {"reason": "rejected"}}, f"dlq replay {GROUP} --reason rejected",
          audited_api="ShareRecords"),
     Step("queue-redrive", {"name": GROUP}, f"queue redrive {GROUP}", audited_api="Redrive"),
+    Step("group/configure", {"args": [GROUP], "options": {"lag-limit": "2h"}}, f"group config {GROUP} --lag-limit 2h"),
+    Step("group/delete-offsets", {"args": [GROUP, "trimmed"]}, f"group delete-offsets {GROUP} trimmed"),
     Step("user/create", {"user": "dave", "password": "p"}, "user create dave",
          "user delete dave --if-exists", "AlterUserScramCredentials"),
     Step("user/password", {"user": "dave", "password": "p"}, "user password dave"),

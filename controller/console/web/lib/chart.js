@@ -14,9 +14,8 @@ import { card } from "./widgets.js";
 const REMEMBERED_MS = 10 * 60000;
 const SPAN_MS_MIN = 30000;
 const GAP_MS_MIN = 60000; // between two refreshes, or after the last point
-const HEIGHT = 190;
+const HEIGHTS = { low: 126, normal: 190 };
 const MARGIN = { top: 10, right: 6, bottom: 32, left: 72 };
-const BOTTOM = HEIGHT - MARGIN.bottom;
 const GRID_LINES = 4;
 const GRID_STEPS = [1, 2, 3, 5, 10, 15, 20, 30, 50, 75, 100, 150, 200, 250, 400, 500];
 const TICK_SECONDS = [10, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200];
@@ -42,16 +41,16 @@ function gridStep(max, base) {
 /** @param {Point} point */
 export const startOf = (point) => point.time - (point.duration_ms ?? 0);
 
-/** @type {(start: number, end: number, x: Scale) => any[]} */
-function timeAxis(start, end, x) {
+/** @type {(start: number, end: number, x: Scale, height: number) => any[]} */
+function timeAxis(start, end, x, height) {
   const least = ((end - start) * TICK_WIDTH) / (x(end) - x(start));
   const step = 1000 * (TICK_SECONDS.find((seconds) => seconds * 1000 >= least) ?? 86400);
   const shift = new Date(end).getTimezoneOffset() * 60000;
-  const nodes = [svg("text", { x: 12, y: HEIGHT - 4 }, zone(end))];
+  const nodes = [svg("text", { x: 12, y: height - 4 }, zone(end))];
   for (let time = Math.ceil((start - shift) / step) * step + shift; time <= end; time += step) {
-    nodes.push(svg("line.grid", { x1: x(time), x2: x(time), y1: MARGIN.top, y2: BOTTOM }),
+    nodes.push(svg("line.grid", { x1: x(time), x2: x(time), y1: MARGIN.top, y2: height - MARGIN.bottom }),
       x(end) - x(time) > TICK_WIDTH / 4 &&
-        svg("text", { x: x(time), y: HEIGHT - 4, "text-anchor": "middle" }, clock(time).slice(0, step < 60000 ? 8 : 5)));
+        svg("text", { x: x(time), y: height - 4, "text-anchor": "middle" }, clock(time).slice(0, step < 60000 ? 8 : 5)));
   }
   return nodes;
 }
@@ -88,17 +87,16 @@ function marksOf(events, x) {
   return marks;
 }
 
-/** @type {(selector: string, x1: number, x2: number, y?: number, height?: number) => any} */
-function band(selector, x1, x2, y = MARGIN.top, height = BOTTOM - MARGIN.top) {
-  return svg(selector, { x: Math.min(x1, x2), width: Math.max(Math.abs(x2 - x1), 1), y, height });
-}
-
 /**
  * @param {string} title
- * @param {{key: string, label: string}[]} series
- * @param {{format: Function, base?: number, onZoom?: (start: number, end: number) => void}} options
+ * @param {{key: string, label: string, tone?: string}[]} series
+ * @param {{format: Function, base?: number, isLow?: boolean, onZoom?: (start: number, end: number) => void}} options
  */
-export function chart(title, series, { format, base = 1000, onZoom }) {
+export function chart(title, series, { format, base = 1000, isLow, onZoom }) {
+  const height = isLow ? HEIGHTS.low : HEIGHTS.normal, bottom = height - MARGIN.bottom;
+  /** @type {(selector: string, x1: number, x2: number, y?: number, height?: number) => any} */
+  const band = (selector, x1, x2, y = MARGIN.top, extent = bottom - MARGIN.top) =>
+    svg(selector, { x: Math.min(x1, x2), width: Math.max(Math.abs(x2 - x1), 1), y, height: extent });
   /** @type {Point[]} */
   let points = [];
   /** @type {ClusterEvent[]} */
@@ -111,7 +109,7 @@ export function chart(title, series, { format, base = 1000, onZoom }) {
   /** @type {Scale} */
   const timeAt = (at) => Math.round(start + ((at - MARGIN.left) / (width - MARGIN.left)) * (end - start));
   const legend = h("div.legend");
-  const picture = svg("svg", { height: HEIGHT, role: "img", "aria-label": title });
+  const picture = svg("svg", { height, role: "img", "aria-label": title });
   const tip = h("div.tip", { hidden: true });
   const plot = h("div.plot", {
     onpointermove(event) {
@@ -142,11 +140,11 @@ export function chart(title, series, { format, base = 1000, onZoom }) {
   }
 
   function curves(y, marked) {
-    return series.map(({ key }, i) => svg(`g.series-${i}`,
+    return series.map(({ key, tone }, i) => svg(`g.${tone ?? `series-${i}`}`,
       stretches(points, key).map((stretch) => {
         const path = `M${stretch.map((p) => `${x(p.time).toFixed(1)},${y(p[key]).toFixed(1)}`).join("L")}`;
         return svg(stretch[1].is_partial ? "g.partial" : "g",
-          svg("path.area", { d: `${path}V${BOTTOM}H${x(stretch[0].time)}Z` }), svg("path.line", { d: path }));
+          svg("path.area", { d: `${path}V${bottom}H${x(stretch[0].time)}Z` }), svg("path.line", { d: path }));
       }),
       marked?.[key] != null && svg("circle", { cx: x(marked.time), cy: y(marked[key]), r: 3 })));
   }
@@ -164,26 +162,26 @@ export function chart(title, series, { format, base = 1000, onZoom }) {
   function draw() {
     width = Math.max(plot.clientWidth - MARGIN.right, 2 * MARGIN.left);
     const step = gridStep(Math.max(0, ...points.flatMap((p) => series.map((s) => p[s.key] ?? 0))), base);
-    const y = (value) => BOTTOM - (value / (step * GRID_LINES)) * (BOTTOM - MARGIN.top);
+    const y = (value) => bottom - (value / (step * GRID_LINES)) * (bottom - MARGIN.top);
     const time = timeAt(pointerX ?? width);
     const gaps = gapsOf(points, start, end);
     const isInGap = gaps.some(([from, to]) => from <= time && time <= to && to !== points.at(-1)?.time);
     const marked = isInGap ? undefined : points.find((point) => point.time >= time) ?? points.at(-1);
     const marks = marksOf(events, x);
-    fill(picture, grid(step, y), timeAxis(start, end, x),
+    const near = marks.filter((mark) => pointerX !== null && Math.abs(mark.at - pointerX) < MARK_WIDTH);
+    fill(picture, grid(step, y), timeAxis(start, end, x, height),
       gaps.map(([from, to]) => band("rect.gap", x(from), x(to))),
       periods(events, start, end).map(({ event, from, to }) =>
-        band(`rect.period.${eventTone(event)}`, x(from), x(to), BOTTOM + 7, 3)),
+        band(`rect.period.${eventTone(event)}`, x(from), x(to), bottom + 7, 3)),
       curves(y, marked),
       marks.map((mark) => svg(`g.mark.${worstTone(mark.events)}`,
-        svg("line", { x1: mark.at, x2: mark.at, y1: MARGIN.top, y2: BOTTOM }),
-        svg("path", { d: `M${mark.at},${BOTTOM + 2}l5,8h-10z` }))),
+        near.includes(mark) && svg("line", { x1: mark.at, x2: mark.at, y1: MARGIN.top, y2: bottom }),
+        svg("path", { d: `M${mark.at},${bottom + 2}l5,8h-10z` }))),
       dragX !== null && band("rect.selection", dragX, pointerX),
-      pointerX !== null && svg("line.cursor", { x1: pointerX, x2: pointerX, y1: MARGIN.top, y2: BOTTOM }));
-    fill(legend, series.map(({ key, label }, i) =>
-      h(`span.series-${i}`, h("i"), label, h("strong", format(marked?.[key])))));
+      pointerX !== null && svg("line.cursor", { x1: pointerX, x2: pointerX, y1: MARGIN.top, y2: bottom }));
+    fill(legend, series.map(({ key, label, tone }, i) =>
+      h(`span.${tone ?? `series-${i}`}`, h("i"), label, h("strong", format(marked?.[key])))));
     tip.hidden = pointerX === null;
-    const near = marks.filter((mark) => Math.abs(mark.at - pointerX) < MARK_WIDTH);
     if (!tip.hidden) showTip(near.flatMap((mark) => mark.events), marked);
   }
 

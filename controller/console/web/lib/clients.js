@@ -3,18 +3,20 @@ import { h, link } from "./dom.js";
 import { byteRate, duration, number, rate, text } from "./format.js";
 import { remedyLine } from "./problems.js";
 import { numberColumn, table, textColumn } from "./table.js";
-import { card, twoLines } from "./widgets.js";
+import { badge, card, someLinks } from "./widgets.js";
 
 /**
- * @typedef {{principal: string, address: string, client_id: ?string, software: ?string, protocol: string,
- *   connections: number, topics?: {topic: string}[], is_writer?: boolean, is_reader?: boolean}} Client
- * @typedef {{object: string, message: string, remedies: import("./problems.js").Remedy[]}} Refusal
+ * @typedef {{request: string, cause: string, topic: ?string, group: ?string, message: ?string, count: number,
+ *   is_rejection: boolean}} ClientError
+ * @typedef {{principal: string, address: string, client_id: ?string}} Identity
+ * @typedef {Identity & {software: ?string, protocol: string, connections: number, topics?: {topic: string}[],
+ *   groups: {group: string}[], errors: ClientError[], is_writer?: boolean, is_reader?: boolean}} Client
+ * @typedef {Identity & {object: string, message: string, remedies: import("./problems.js").Remedy[]}} Refusal
  */
 
 export const CLIENTS_EVERY_MS = 3000;
-const TOPICS_SHOWN = 3;
 
-const lastSeen = numberColumn("Last seen", "idle_ms", (/** @type {number} */ ms) =>
+export const lastSeen = numberColumn("Last seen", "idle_ms", (/** @type {number} */ ms) =>
   (ms < 2000 ? "now" : `${duration(Math.round(ms / 1000) * 1000)} ago`));
 
 /** @param {Client} client */
@@ -23,55 +25,94 @@ const identity = (client) => [client.principal, client.address, client.client_id
 /** @param {Client} client */
 const role = (client) => (client.is_writer && client.is_reader ? "Both" : client.is_writer ? "Writer" : "Reader");
 
-/** @param {Client} client */
-function library({ software }) {
-  const [name, version] = text(software).split(" ");
-  return twoLines(name, version);
-}
+const topicsOf = (/** @type {Client} */ client) => (client.topics ?? []).map(({ topic }) => topic);
+const groupsOf = (/** @type {Client} */ client) => client.groups.map(({ group }) => group);
+const total = (/** @type {ClientError[]} */ errors) => errors.reduce((sum, error) => sum + error.count, 0);
 
 /** @param {Client} client */
-function topicLinks({ topics = [] }) {
-  const more = topics.length - TOPICS_SHOWN;
-  return h("div.chips", topics.slice(0, TOPICS_SHOWN).map(({ topic }) => link(topic, "topics", topic, "clients")),
-    more > 0 && `and ${number(more)} more`);
+function errorsCell({ errors }) {
+  const rejections = errors.filter((error) => error.is_rejection);
+  return h("span", { title: [...new Set(errors.map((error) => error.cause))].join(", ") },
+    rejections.length > 0 ? badge(number(total(rejections)), "bad") : h("span.remark", number(total(errors))));
 }
 
-/** @param {boolean} isOfTopic */
-function clientTable(isOfTopic) {
-  return table({
+/** @type {(title: string, value: (client: Client) => ?string) => object} */
+const nameColumn = (title, value) => ({
+  title, value, cell: (/** @type {Client} */ row) => h("span.name.plain-name", { title: value(row) }, text(value(row))),
+});
+
+/** @param {"all" | "topic" | "one"} scope */
+export function clientTable(scope) {
+  const who = [
+    {
+      ...textColumn("Client id", "client_id"),
+      cell: (/** @type {Client} */ row) => link(row.client_id ?? "(none)", "clients", row.address, row.principal, row.client_id ?? ""),
+    },
+    nameColumn("User", (row) => row.principal.replace(/^User:/, "")),
+    nameColumn("Address", (row) => row.address),
+  ];
+  const library = nameColumn("Library", (row) => row.software);
+  const groups = { title: "Groups", cell: (/** @type {Client} */ row) => someLinks(groupsOf(row), "groups") };
+  const requests = numberColumn("Requests", "requests_per_second", rate);
+  const list = table({
     empty: "No recent client is known.",
     key: identity,
-    search: {
+    search: scope !== "one" && {
       label: "Filter clients",
-      text: (/** @type {Client} */ row) => [identity(row), ...(row.topics ?? []).map(({ topic }) => topic)].join(" "),
+      text: (/** @type {Client} */ row) =>
+        [identity(row), ...topicsOf(row), ...groupsOf(row), ...row.errors.map((error) => error.cause)].join(" "),
     },
     columns: [
-      { ...textColumn("User", "principal"), cell: (/** @type {Client} */ row) => twoLines(row.principal, row.address) },
-      {
-        ...textColumn("Client id", "client_id"),
-        cell: (/** @type {Client} */ row) => h("span.name", { title: row.client_id }, text(row.client_id)),
-      },
-      { ...textColumn("Library", "software"), cell: library },
-      isOfTopic ? { title: "Role", value: role } : { title: "Topics", cell: topicLinks },
+      ...{
+        all: [...who, groups, { title: "Topics", cell: (/** @type {Client} */ row) => someLinks(topicsOf(row), "topics", "clients") }],
+        topic: [...who, library, groups, { title: "Role", value: role }],
+        one: [textColumn("Library", "software"), {
+          ...numberColumn("Connections", "connections"),
+          cell: (/** @type {Client} */ row) => (row.protocol === "http" ? "HTTP" : number(row.connections)),
+        }],
+      }[scope],
       numberColumn("Writes", "written_bytes_per_second", byteRate),
       numberColumn("Reads", "read_bytes_per_second", byteRate),
-      ...isOfTopic ? [] : [numberColumn("Requests", "requests_per_second", rate)],
-      {
-        ...numberColumn("Connections", "connections"),
-        cell: (/** @type {Client} */ row) => (row.protocol === "http" ? "HTTP" : number(row.connections)),
-      },
+      ...scope === "topic" ? [] : [requests],
+      { title: "Errors", isNumber: true, value: (/** @type {Client} */ row) => total(row.errors), cell: errorsCell },
       lastSeen,
     ],
   });
+  list.node.classList.add("dense");
+  return list;
 }
 
-function refusalTable() {
+export function refusalsCard() {
   const cell = (/** @type {Refusal} */ row) => h("div.refusal", row.message, ...row.remedies.map(remedyLine));
-  return table({
+  const list = table({
     pageSize: 5,
     key: (/** @type {Refusal} */ row) => row.object,
     columns: [{ ...textColumn("What happened", "message"), cell }, numberColumn("Times", "count"), lastSeen],
   });
+  const node = card("Refused or throttled in the last hour", list.node);
+  node.hidden = true;
+  return {
+    node,
+    update(/** @type {Refusal[]} */ refusals) {
+      list.update(refusals);
+      node.hidden = refusals.length === 0;
+    },
+  };
+}
+
+/**
+ * @param {import("./view.js").View} view
+ * @param {string | undefined} topic
+ * @param {(found: {clients: Client[], refusals: Refusal[]}) => void} onLoad
+ */
+export function pollClients(view, topic, onLoad) {
+  view.poll(async (/** @type {(action: string, parameters: object) => Promise<any>} */ call) => {
+    const found = await call("clients", { topic });
+    const unknown = found.unknown_brokers.join(", ");
+    view.say("unknown clients", unknown && `The clients of these brokers are unknown: ${unknown}.`, "warn");
+    view.say("truncated clients", found.is_truncated && "The brokers have listed only their busiest clients.", "plain");
+    onLoad(found);
+  }, CLIENTS_EVERY_MS);
 }
 
 /**
@@ -79,21 +120,15 @@ function refusalTable() {
  * @param {string} [topic]
  */
 export function clientsPanel(view, topic) {
-  const clients = clientTable(topic !== undefined);
-  const refusals = refusalTable();
-  const refused = card("Refused or throttled in the last hour", refusals.node);
-  refused.hidden = true;
-  view.poll(async (/** @type {(action: string, parameters: object) => Promise<any>} */ call) => {
-    const found = await call("clients", { topic });
-    const unknown = found.unknown_brokers.join(", ");
-    view.say("unknown clients", unknown && `The clients of these brokers are unknown: ${unknown}.`, "warn");
-    view.say("truncated clients", found.is_truncated && "The brokers have listed only their busiest clients.", "plain");
+  const clients = clientTable(topic === undefined ? "all" : "topic");
+  const refusals = refusalsCard();
+  pollClients(view, topic, (found) => {
     clients.update(found.clients);
     refusals.update(found.refusals);
-    refused.hidden = found.refusals.length === 0;
-  }, CLIENTS_EVERY_MS);
+  });
   return {
-    node: h("div.stack", refused, card("Recent clients", clients.node), h("p.remark",
-      "The busiest clients come first. Rates cover the last 20 seconds. A broker lists a client for a day, or until it restarts.")),
+    node: h("div.stack", card("Recent clients", clients.node), refusals.node, h("p.remark",
+      "The busiest clients come first. Rates cover the last 20 seconds, and errors the last hour. " +
+      "A broker lists a client for a day, or until it restarts.")),
   };
 }

@@ -91,8 +91,18 @@ export function address(...segments) {
   return `#/${segments.map(encodeURIComponent).join("/")}`;
 }
 
+const NAME_END_LENGTH = 14;
+
+// A name that lacks room loses its middle, because generated names differ at their ends.
+export function shortName(text) {
+  const letters = [...String(text)];
+  if (letters.length <= 2 * NAME_END_LENGTH) return text;
+  return h("span.shortened", { title: text }, h("span", letters.slice(0, -NAME_END_LENGTH).join("")),
+    h("span", letters.slice(-NAME_END_LENGTH).join("")));
+}
+
 export function link(text, ...segments) {
-  return h("a.name", { href: address(...segments), title: text }, text);
+  return h("a.name", { href: address(...segments), title: text }, shortName(text));
 }
 
 const ICONS = {

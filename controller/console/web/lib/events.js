@@ -1,6 +1,7 @@
 // Shows the events of the history, in a table and on charts.
 import { h, link } from "./dom.js";
 import { clock, dateTimeSeconds, sentence } from "./format.js";
+import { select } from "./forms.js";
 import { table, textColumn } from "./table.js";
 import { badge } from "./widgets.js";
 
@@ -9,7 +10,7 @@ import { badge } from "./widgets.js";
  *   principal: ?string, address: ?string, message: string}} ClusterEvent
  */
 
-const PAGE_SIZE = 6;
+const PAGE_SIZE = 20;
 const TONES = new Map([
   ["crash", "bad"], ["problem", "bad"], ["finding", "warn"], ["reset", "info"], ["setting", "info"],
   ["problem_ended", "good"], ["finding_ended", "good"],
@@ -59,9 +60,25 @@ function objectCell({ object, topic, group }) {
   return /^broker \d+$/.test(object) ? link(object, "brokers", object.split(" ")[1]) : object;
 }
 
-export function eventsTable() {
-  return table({
-    empty: "No event was recorded in this time.",
+/** The filter also chooses the events on the charts. @param {() => void} onFilter */
+export function eventsTable(onFilter) {
+  /** @type {ClusterEvent[]} */
+  let all = [];
+  function apply() {
+    list.update(all.filter(passes));
+    onFilter();
+  }
+  const words = h("input", { type: "search", name: "events", placeholder: "Filter events", "aria-label": "Filter events", oninput: apply });
+  const kinds = select({ name: "kind", "aria-label": "Kind of events", onchange: apply },
+    [["", "All kinds"], ["problem", "Problems"], ["finding", "Findings"], ["other", "Changes and restarts"]]);
+  /** @param {ClusterEvent} event */
+  function passes({ kind, code, object, message, principal }) {
+    return (!kinds.value || kinds.value === (/^(problem|finding)/.exec(kind)?.[0] ?? "other")) &&
+      [kind, code, object, message, principal].join(" ").toLowerCase().includes(words.value.trim().toLowerCase());
+  }
+  const list = table({
+    tools: [words, kinds],
+    empty: "No such event was recorded in this time.",
     pageSize: PAGE_SIZE,
     columns: [
       { ...textColumn("Time", "time_ms"), format: dateTimeSeconds },
@@ -71,4 +88,5 @@ export function eventsTable() {
       textColumn("By", "principal"),
     ],
   });
+  return { node: list.node, passes, update: (/** @type {ClusterEvent[]} */ events) => list.update((all = events).filter(passes)) };
 }

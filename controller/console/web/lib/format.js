@@ -24,6 +24,9 @@ export const duration = known((ms) => {
   return `${Number((ms / size).toFixed(1))} ${name}`;
 });
 
+export const roughly = known((ms) =>
+  (ms < 120000 ? `${Math.floor(Math.max(ms, 0) / 1000)} s` : duration(ms - (ms % 60000))));
+
 /** @param {number} ms @returns {string} the browser's time zone at that time: "UTC" or "+01:00" */
 export function zone(ms) {
   const minutes = -new Date(ms).getTimezoneOffset();

@@ -5,9 +5,10 @@ import { badge } from "./widgets.js";
 export const isPartOfSqsQueue = (name) => /.\.sqs(-delayed)?$/.test(name);
 
 // The workers of an SQS queue are no members, so its group always has the state Empty.
-export function groupBadge({ state, type, group }) {
+// "Stable" describes only the membership, so it is green only if the group has no finding.
+export function groupBadge({ state, type, group, findings }) {
   if (type === "share" && isPartOfSqsQueue(group)) return badge("SQS queue");
-  const tone = { Stable: "good", Empty: "plain", Dead: "plain" }[state] ?? "warn";
+  const tone = { Stable: findings?.length ? "plain" : "good", Empty: "plain", Dead: "plain" }[state] ?? "warn";
   return badge(state.replace(/([a-z])([A-Z])/g, (_, a, b) => `${a} ${b.toLowerCase()}`), tone);
 }
 

@@ -2,7 +2,7 @@
 import { chart, startOf } from "./chart.js";
 import { h, patch } from "./dom.js";
 import { eventsTable } from "./events.js";
-import { byteRate, dateTimeSeconds, plural, rate } from "./format.js";
+import { byteRate, dateTimeSeconds, duration, plural, rate } from "./format.js";
 import { card } from "./widgets.js";
 
 /** @typedef {import("./chart.js").Point} Point */
@@ -16,6 +16,15 @@ const TRAFFIC = [
   ["Throughput", [{ key: "produced_bytes", label: "In" }, { key: "fetched_bytes", label: "Out" }],
     { format: byteRate, base: 1024 }],
   ["Records", [{ key: "produced_records", label: "In" }], { format: rate }],
+];
+
+// Only the history has these, and only for the cluster and its brokers.
+/** @type {Parameters<typeof chart>[]} */
+const REQUESTS = [
+  ["Write latency", [{ key: "mean_write_ms", label: "Mean" }, { key: "slowest_write_ms", label: "Slowest" }],
+    { format: duration }],
+  ["Errors", [{ key: "other_errors", label: "Ordinary" }, { key: "rejections", label: "Rejections", tone: "bad" }],
+    { format: rate }],
 ];
 
 // The choice holds for all pages.
@@ -47,9 +56,11 @@ export function historyCharts(view, scope, live = [], kinds = TRAFFIC) {
   let shown = { range: wanted, points: [], events: [], skewMs: 0 };
   /** @type {(start: number, end: number) => void} */
   const onZoom = (start, end) => choose({ span_ms: Math.max(end - start, 2 * MINUTE_MS), until_ms: end });
-  const charts = kinds.map(([title, series, options]) => chart(title, series, { ...options, onZoom }));
+  const all = kinds === TRAFFIC && !scope.topic ? [...kinds, ...REQUESTS] : kinds;
+  const charts = all.map(([title, series, options]) =>
+    chart(title, series, { ...options, onZoom, isLow: all.length > kinds.length }));
   const ranges = h("div.ranges", { role: "group", "aria-label": "Time range" });
-  const list = eventsTable();
+  const list = eventsTable(() => update());
   const remark = h("span.remark");
   list.node.classList.add("events");
 
@@ -67,7 +78,8 @@ export function historyCharts(view, scope, live = [], kinds = TRAFFIC) {
     // A young cluster fills the width with what it has.
     const oldest = Math.min(points.length ? startOf(points[0]) : end, events[0]?.time_ms ?? end);
     const start = Math.max(end - range.span_ms, range.until_ms ? 0 : oldest);
-    for (const one of charts) one.update(points, { start, end, events });
+    const frame = { start, end, events: events.filter(list.passes) };
+    charts.forEach((one, i) => one.update(i < kinds.length ? points : shown.points, frame));
     patch(ranges, [
       h("span.remark", range.until_ms
         ? `${dateTimeSeconds(start)} to ${dateTimeSeconds(end)}` : "Drag across a chart to zoom in."),
@@ -92,9 +104,10 @@ export function historyCharts(view, scope, live = [], kinds = TRAFFIC) {
     update();
   }, EVERY_MS);
   update();
+  const events = kinds === TRAFFIC ? card("Events", list.node, remark) : remark;
   return {
-    node: h("div.stack", ranges, h(charts.length > 1 ? "div.columns" : "div", charts.map((one) => one.node)),
-      kinds === TRAFFIC ? card("Events", list.node, remark) : remark),
+    node: h("div.stack", ranges, h(charts.length > 1 ? "div.columns.charts" : "div", charts.map((one) => one.node)), events),
+    events, // a page may move it
     update,
   };
 }

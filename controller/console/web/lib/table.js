@@ -56,11 +56,12 @@ export function pager(size, onMove) {
 
 // `search` is {label, text(row)}. `onShow` is called after the user chose other rows to see.
 // `key(row)` tells the rows apart, so that the keyboard focus stays with its row across a refresh.
+// `onOpen(row)` is called after a click on a row, which then needs a button for the keyboard.
 /**
  * @param {{columns: any[], empty?: string, search?: any, tools?: any, sortBy?: string, pageSize?: number,
- *   onShow?: () => void, key?: (row: any) => unknown}} options
+ *   onShow?: () => void, key?: (row: any) => unknown, onOpen?: (row: any) => void}} options
  */
-export function table({ columns, empty, search, tools, sortBy, pageSize = 25, onShow, key }) {
+export function table({ columns, empty, search, tools, sortBy, pageSize = 25, onShow, key, onOpen }) {
   key ??= (row) => [columns[0].value?.(row), row.partition, row.offset].join();
   let rows = null;
   let order = sortBy && { column: columns.find((column) => column.title === sortBy) };
@@ -117,7 +118,7 @@ export function table({ columns, empty, search, tools, sortBy, pageSize = 25, on
     pages.update(found.length);
     self.shown = found.slice(pages.first, pages.first + pageSize);
     patch(body, self.shown.map((row) =>
-      h("tr", { "data-key": key(row) }, columns.map((column) => cell(column, row)))));
+      h("tr", { "data-key": key(row), ...onOpen && { onclick: () => onOpen(row) } }, columns.map((column) => cell(column, row)))));
     nothing.textContent = wanted ? "Nothing matches the filter." : empty;
     nothing.hidden = found.length > 0;
   }

@@ -2,7 +2,7 @@
 import { call } from "./api.js";
 import { fill, h, link, patch } from "./dom.js";
 import { duration } from "./format.js";
-import { Permissions } from "./permissions.js";
+import { denial, Permissions } from "./permissions.js";
 import { LOADING, notice } from "./widgets.js";
 
 // A refresh that took long is repeated less often, so that open consoles cannot keep a large
@@ -75,6 +75,15 @@ export class View {
     this.#permissions.guard(control, action);
     this.explainPermissions(this.#permissions.summary());
     return control;
+  }
+
+  // Like permit, for the controls of a dialog about another topic or group than the page's.
+  guardFor(scope) {
+    const denied = this.#scope && call("permissions", scope).catch(() => ({}));
+    return (control, action) => {
+      denied?.then(({ [action]: missing }) => missing && Object.assign(control, { disabled: true, title: denial(missing) }));
+      return control;
+    };
   }
 
   // A failure leaves the controls as they are. The page's own requests report its cause.

@@ -1,5 +1,5 @@
 // Small parts that the pages share. A tone is "good", "warn", "bad", "info" or "plain".
-import { address, h, icon, patch } from "./dom.js";
+import { address, h, icon, link, patch } from "./dom.js";
 
 const TOAST_MS = 6000;
 export const LOADING = "Loading…";
@@ -65,6 +65,13 @@ export function tabs(labels, current, ...segments) {
   return h("nav.tabs", { "aria-label": "Parts of this page" }, Object.entries(labels).map(([name, label]) =>
     h("a", { href: address(...segments, name), "aria-current": name === current && "page" },
       label)));
+}
+
+// A link to the first of these topics or groups, and the number of the others.
+export function someLinks(names, section, ...tab) {
+  const [first, ...others] = names;
+  return first === undefined ? "–" : h("div.some", link(first, section, first, ...tab),
+    others.length > 0 && h("span.remark", { title: others.join(", ") }, `+${others.length}`));
 }
 
 // A name with a second, quieter line.

@@ -1,17 +1,19 @@
-import { findingNotices, trendTable } from "../group/lag.js";
+import { causeColumn, findingBadges, positionColumn, trendTable, waitColumn } from "../group/lag.js";
 import { shareCards } from "../group/share.js";
 import { call } from "../lib/api.js";
 import { remember } from "../lib/chart.js";
-import { address, h, link, patch } from "../lib/dom.js";
-import { compact, duration, number, plural, sentence } from "../lib/format.js";
+import { address, h, link, patch, shortName } from "../lib/dom.js";
+import { findingsCard } from "../lib/findings.js";
+import { compact, number, plural, sentence, text } from "../lib/format.js";
 import {
   confirmDeletion, field, openDialog, optionalNumber, positionFields, select,
 } from "../lib/forms.js";
 import { groupBadge, topicsOf } from "../lib/groups.js";
 import { historyCharts } from "../lib/history.js";
 import { denial } from "../lib/permissions.js";
-import { undecidedNotices } from "../lib/problems.js";
+import { setLagLimit } from "../lib/remedies.js";
 import { numberColumn, previewTable, table, textColumn } from "../lib/table.js";
+import { limitText, recordLink, waitText } from "../lib/waits.js";
 import { button, card, figures, notice, toast } from "../lib/widgets.js";
 
 function offsetsPreview(group, rows) {
@@ -80,8 +82,9 @@ function offsetsTable(isShareGroup) {
       numberColumn(isShareGroup ? "First unfinished" : "Committed", "committed"),
       numberColumn("End offset", "end"),
       numberColumn("Lag", "lag"),
-      ...isShareGroup ? [] : [numberColumn("Behind", "lag_ms", duration)],
-      isShareGroup ? numberColumn("Members", "members") : textColumn("Member", "member_id"),
+      ...isShareGroup ? [] : [waitColumn, causeColumn, positionColumn,
+        { title: "Oldest unread", cell: (row) => recordLink(row.topic, row.wait, number(row.wait?.offset)) }],
+      isShareGroup ? numberColumn("Members", "members") : { ...textColumn("Member", "member_id"), format: (id) => h("span.name", shortName(text(id))) },
     ],
   });
 }
@@ -105,7 +108,7 @@ function render(view, { group: name }) {
   const points = [];
   const state = h("div.line");
   const rebalance = h("span.remark");
-  const summary = figures("Lag", "Members", "Partitions", "Protocol", "Coordinator");
+  const summary = figures("Longest wait", "Lag", "Members", "Partitions", "Protocol", "Coordinator");
   const lag = historyCharts(view, { group: name }, points,
     [["Lag", [{ key: "lag", label: "Records" }], { format: compact }]]);
   const members = table({
@@ -122,6 +125,7 @@ function render(view, { group: name }) {
   let offsets = null;
   let tasks = null;
   const status = h("div.stack", { hidden: true });
+  const findings = findingsCard(view);
   const trends = trendTable();
   const trendCard = card("Topics", trends.node);
   trendCard.hidden = true;
@@ -130,16 +134,18 @@ function render(view, { group: name }) {
     beside: state,
     actions: [
       view.permit(button("Delete", () => deleteGroup(name), { kind: "quiet-danger" }), "group/delete"),
+      view.permit(button("Set lag limit", () => setLagLimit(name)), "group/configure"),
       view.permit(button("Reset offsets", () => group && resetOffsets(group, refresh), { kind: "primary" }),
         "group/reset"),
     ],
   });
-  view.append(status, summary.node, trendCard, lag.node, card("Members", members.node, rebalance));
+  view.append(status, findings.node, summary.node, trendCard, lag.node, card("Members", members.node, rebalance));
 
   const refresh = view.poll(async (load) => {
     group = await load("group/describe", { args: [name] });
     if (!offsets) {
       offsets = offsetsTable(group.type === "share");
+      offsets.node.classList.add("dense");
       view.append(card("Offsets", offsets.node));
       if (group.type === "share") lag.node.after(...shareCards(view, name));
     }
@@ -148,15 +154,15 @@ function render(view, { group: name }) {
       lag.node.after(card("Tasks", tasks.node));
     }
     tasks?.update(group.tasks ?? []);
-    const notices = [...group.status ? [notice(group.status, "warn")] : [], ...findingNotices(group),
-      ...undecidedNotices(group.undecided)];
-    status.hidden = notices.length === 0;
-    patch(status, notices);
+    status.hidden = !group.status;
+    patch(status, [group.status && notice(group.status, "warn")]);
+    findings.update(group.findings);
     trendCard.hidden = !group.topics?.length;
     trends.update(group.topics ?? []);
     const knownLag = group.is_lag_complete || group.lag > 0 ? group.lag : null;
-    patch(state, [groupBadge(group)]);
+    patch(state, [groupBadge(group), ...findingBadges(group)]);
     summary.update({
+      "Longest wait": [waitText(group.wait), group.wait && `limit: ${limitText(group.wait).toLowerCase()}`],
       Lag: knownLag === null ? "Unknown" : [number(knownLag), group.is_lag_complete ? "records" : "or more"],
       Members: number(group.members.length),
       Partitions: [number(group.partitions.length), `of ${plural(topicsOf(group).length, "topic")}`],

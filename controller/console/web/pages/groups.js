@@ -1,42 +1,37 @@
-import { findingsColumn, lagColumns, listGroups } from "../group/lag.js";
+import { causeColumn, findingsColumn, listGroups, waitColumn, worstFirst } from "../group/lag.js";
 import { detailedTable } from "../lib/detailed-table.js";
-import { h, link } from "../lib/dom.js";
+import { link } from "../lib/dom.js";
 import { groupBadge, topicsOf } from "../lib/groups.js";
-import { number, sentence } from "../lib/format.js";
+import { sentence } from "../lib/format.js";
 import { numberColumn, textColumn } from "../lib/table.js";
-import { card } from "../lib/widgets.js";
-
-const TOPICS_SHOWN = 3;
-
-function topicLinks(topics = []) {
-  const more = topics.length - TOPICS_SHOWN;
-  return h("div.chips", topics.slice(0, TOPICS_SHOWN).map((topic) => link(topic, "topics", topic)),
-    more > 0 && `and ${number(more)} more`);
-}
+import { card, someLinks } from "../lib/widgets.js";
 
 function render(view) {
   view.heading("Consumer groups");
-  view.append(card(null, detailedTable(view, {
+  const list = detailedTable(view, {
     name: "group",
     empty: "There are no consumer groups that you may see.",
     search: { label: "Filter groups", text: (row) => row.group },
-    sortBy: "Lag",
     columns: [
       { ...textColumn("Group", "group"), cell: (row) => link(row.group, "groups", row.group) },
       { ...textColumn("State", "state"), cell: groupBadge },
       findingsColumn,
-      ...lagColumns,
+      waitColumn,
+      numberColumn("Lag", "lag"),
+      causeColumn,
       { ...textColumn("Protocol", "type"), format: sentence },
-      { title: "Topics", cell: (row) => topicLinks(row.topics) },
+      { title: "Topics", cell: (row) => someLinks(row.topics ?? [], "topics") },
       numberColumn("Members", "members"),
     ],
-    list: async (call) => (await listGroups(call))
+    list: async (call) => (await listGroups(call)).sort(worstFirst)
       .map((row) => ({ ...row, hasDetails: row.topics != null, topics: row.topics?.map((each) => each.topic) })),
     async describe(call, name) {
       const group = await call("group/describe", { args: [name] });
       return { members: group.members.length, topics: topicsOf(group) };
     },
-  })));
+  });
+  list.classList.add("dense");
+  view.append(card(null, list));
 }
 
 export default { path: "groups", nav: { label: "Consumer groups", icon: "people", order: 40, isForAll: true }, render };

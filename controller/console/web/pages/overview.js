@@ -1,8 +1,9 @@
 import { brokerBadge, diskColumn, STATUS_EVERY_MS, unhealthyTable } from "../lib/cluster.js";
 import { h, link, patch } from "../lib/dom.js";
+import { findingsCard } from "../lib/findings.js";
 import { bytes, number } from "../lib/format.js";
 import { historyCharts } from "../lib/history.js";
-import { findingCards, problemNotices } from "../lib/problems.js";
+import { problemNotices } from "../lib/problems.js";
 import { numberColumn, table, textColumn } from "../lib/table.js";
 import { clusterTraffic, pollTraffic, rateColumn, sum } from "../lib/traffic.js";
 import { badge, card, figures } from "../lib/widgets.js";
@@ -40,6 +41,7 @@ function render(view) {
   const health = h("div.line");
   const identity = h("span.remark");
   const problem = h("div.stack");
+  const findings = findingsCard(view, { hasClients: true });
   const summary = figures("Brokers", "Controllers", "Topics", "Partitions", "Data on disk");
   const charts = historyCharts(view, {}, clusterTraffic.points);
   const unhealthy = unhealthyTable(TOP_ROWS);
@@ -65,14 +67,17 @@ function render(view) {
   });
   unhealthyCard.hidden = true;
   view.heading("Overview", { beside: health, actions: identity });
-  view.append(problem, summary.node, unhealthyCard, charts.node, h("div.columns",
+  view.append(summary.node, problem, findings.node, unhealthyCard, charts.node, h("div.columns",
     card("Brokers", brokers.node, link("All brokers", "brokers")),
-    card("Busiest topics", topics.node, link("All topics", "topics"))));
+    card("Busiest topics", topics.node, link("All topics", "topics"))), charts.events);
 
   view.poll(async (call) => {
     const status = await call("cluster");
     patch(health, [healthBadge(status), ...status.findings?.length ? [badge("Applications need attention", "warn")] : []]);
-    patch(problem, [...problemNotices(status.problems), ...findingCards(status)]);
+    patch(problem, problemNotices(status.problems));
+    findings.update(status.findings, status.brokers_without_findings);
+    // The figures make room, so that the charts stay in view.
+    summary.node.className = findings.node.hidden ? "figures card" : "brief-figures";
     identity.textContent = `Cluster ${status.cluster_id}`;
     summary.update(statusFigures(status));
     unhealthyCard.hidden = unhealthy.update(status) === 0;

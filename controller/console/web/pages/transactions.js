@@ -2,8 +2,9 @@
 import { detailedTable } from "../lib/detailed-table.js";
 import { h, link } from "../lib/dom.js";
 import { duration, number } from "../lib/format.js";
-import { numberColumn, textColumn } from "../lib/table.js";
-import { badge, card } from "../lib/widgets.js";
+import { abortTransaction } from "../lib/remedies.js";
+import { actionsColumn, numberColumn, textColumn } from "../lib/table.js";
+import { badge, button, card } from "../lib/widgets.js";
 
 /** @typedef {{transactional_id: string, state: string, partitions?: string[]}} Transaction */
 
@@ -40,6 +41,8 @@ function render(view) {
       { title: "Partitions", cell: partitionLinks },
       numberColumn("Producer id", "producer_id", String),
       numberColumn("Coordinator", "coordinator"),
+      actionsColumn((/** @type {Transaction} */ row) =>
+        row.state === "Ongoing" && button("Abort", () => abortTransaction(row.transactional_id), { kind: "quiet" })),
     ],
     list: (call) => call("transaction/list", { options: { open: true } }),
     async describe(call, id) {
@@ -50,7 +53,7 @@ function render(view) {
   view.heading("Open transactions");
   view.append(card(null, list), h("p.remark",
     "A read_committed consumer stops at the first open transaction of a partition. The coordinator aborts " +
-    "a transaction at its timeout, and ", h("code", "flotilla transaction abort"), " does so at once."));
+    "a transaction at its timeout."));
 }
 
 export default { path: "transactions", nav: { label: "Transactions", icon: "commit", order: 52, isForAll: true }, render };

@@ -5,6 +5,7 @@ import { address, h, patch } from "../lib/dom.js";
 import { compact, number, plural, rate } from "../lib/format.js";
 import { historyCharts } from "../lib/history.js";
 import { menu } from "../lib/menu.js";
+import { setLagLimit } from "../lib/remedies.js";
 import { badge, button, figures } from "../lib/widgets.js";
 import { deleteQueue, purgeQueue } from "./dialogs.js";
 import { age, count, fullBadge, fullText, hasNoDeadLetterQueue, TYPES } from "./figures.js";
@@ -62,6 +63,7 @@ export function renderQueue(view, type, name) {
         () => (location.hash = address(isSqs ? "topics" : "groups", name))),
       redrive,
       menu("More actions", [
+        button("Set lag limit", () => queue && setLagLimit(queue.group ?? `${name}.sqs`)),
         view.permit(button("Purge", () => queue && purgeQueue(queue, refresh), { kind: "quiet-danger" }), "group/reset"),
         view.permit(button("Delete", () => queue && deleteQueue(queue), { kind: "quiet-danger" }),
           isSqs ? "topic/delete" : "group/delete"),

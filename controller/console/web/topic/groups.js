@@ -1,5 +1,5 @@
 // The tab with the groups that read a topic.
-import { findingsColumn, listGroups } from "../group/lag.js";
+import { findingsColumn, listGroups, waitColumn } from "../group/lag.js";
 import { detailedTable } from "../lib/detailed-table.js";
 import { link } from "../lib/dom.js";
 import { sentence } from "../lib/format.js";
@@ -32,6 +32,7 @@ export function groupsTab(view, topic) {
       { ...textColumn("Protocol", "type"), format: sentence },
       numberColumn("Members", "members"),
       numberColumn("Partitions", "partitions"),
+      waitColumn,
       numberColumn("Lag in this topic", "lag"),
     ],
     async list(call) {
@@ -40,7 +41,7 @@ export function groupsTab(view, topic) {
       const listed = new Map((found.is_complete ? await listGroups(call) : []).map((row) => [row.group, row]));
       return found.groups.map((/** @type {Group} */ row) => {
         const { findings, topics } = listed.get(row.group) ?? {};
-        return { ...row, findings, lag: topics?.find((each) => each.topic === topic)?.lag };
+        return { ...topics?.find((each) => each.topic === topic), ...row, findings };
       });
     },
     async describe(call, name) {

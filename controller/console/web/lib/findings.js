@@ -1,0 +1,153 @@
+// The findings about applications as a table with one line each. A line opens the finding's details.
+import { h, link, shortName } from "./dom.js";
+import { dateTimeSeconds, number, plural, roughly, sentence, text } from "./format.js";
+import { showDialog } from "./forms.js";
+import { remedyList } from "./remedies.js";
+import { table } from "./table.js";
+import { limitText, POSITIONS, recordLink, waitText } from "./waits.js";
+import { badge, button, card } from "./widgets.js";
+
+/**
+ * @typedef {{principal: ?string, address: ?string, client_id: ?string, impact: string, cause: string}} Brief
+ * @typedef {import("./problems.js").Problem & {object: string, object_kind: string, topic: ?string, group: ?string,
+ *   wait?: ?import("./waits.js").Wait, brief?: ?Brief, began_ms?: number}} Finding
+ * @typedef {import("./view.js").View} View
+ */
+
+const ROWS_IN_VIEW = 7; // see .findings in style.css
+const BEGINNINGS_EVERY_MS = 10000;
+// Findings without lost or waiting records come in this order.
+/** @type {Record<string, [string, string]>} */
+const KINDS = {
+  group_overtaken: ["Lost records", "bad"],
+  group_stuck: ["Stuck", "warn"],
+  group_blocked_by_transaction: ["Blocked", "warn"],
+  group_falling_behind: ["Falling behind", "warn"],
+  queue_unattended: ["Queue waiting", "warn"],
+  group_rebalance_stalled: ["Hung rebalance", "warn"],
+  group_rebalance_repeating: ["Rebalancing", "warn"],
+  client_refused: ["Refused", "info"],
+  client_flooding: ["Flooding", "info"],
+  client_throttled: ["Throttled", "plain"],
+  partition_hot: ["Hot partition", "plain"],
+};
+
+/** @type {(finding: {code: string}) => [string, string]} */
+const kindOf = ({ code }) => KINDS[code] ?? [sentence(code.replaceAll("_", " ")), "warn"];
+export const findingBadge = (/** @type {{code: string}} */ finding) => badge(...kindOf(finding));
+const hasLost = (/** @type {Finding} */ finding) => finding.code === "group_overtaken";
+const sinceMs = (/** @type {Finding} */ finding) => finding.wait?.since_ms ?? finding.began_ms;
+const causeOf = (/** @type {Finding} */ f) => f.wait?.cause_text ?? f.brief?.cause ?? f.message;
+
+/** Lost records come first, then the longest waits. @type {(a: Finding, b: Finding) => number} */
+export function byUrgency(a, b) {
+  /** @type {((finding: Finding) => number)[]} */
+  const weights = [(f) => Number(hasLost(f)), (f) => (hasLost(f) ? f.wait?.missed_records : f.wait?.waited_ms) ?? 0,
+    (f) => -Object.keys(KINDS).indexOf(f.code)];
+  return weights.map((weight) => weight(b) - weight(a)).find(Boolean) ?? a.object.localeCompare(b.object);
+}
+
+/** @param {Finding} finding */
+function nameOf({ object, object_kind: kind, brief }) {
+  return kind === "client" && brief ? brief.client_id ?? `${brief.principal} at ${brief.address}` : object;
+}
+
+/** @param {Finding} finding */
+function impactOf(finding) {
+  const { wait, brief } = finding;
+  if (!wait) return text(brief?.impact);
+  if (hasLost(finding)) return `${plural(wait.missed_records, "record")} lost`;
+  return [waitText(wait), wait.records && plural(wait.records, "record")].filter(Boolean).join(" · ");
+}
+
+/** @param {Finding} finding @returns {[string, any][]} */
+function factsOf(finding) {
+  const { code, group, topic, wait, brief, object_kind: kind } = finding;
+  const since = sinceMs(finding);
+  return [
+    ["Client", brief?.address && link(nameOf(finding), "clients", brief.address, brief.principal, brief.client_id ?? "")],
+    ["Group", group && link(group, "groups", group)],
+    ["Topic", topic && link(topic, "topics", topic, ...kind === "partition" ? ["partitions"] : [])],
+    ["Since", since && dateTimeSeconds(since)],
+    ["Impact", impactOf(finding)],
+    ["Lag limit", wait?.is_over_limit && limitText(wait)],
+    ["Oldest unread record", topic && recordLink(topic, wait)],
+    ["Measured from", POSITIONS[wait?.position ?? ""]],
+    ["Code", h("code", code)],
+  ];
+}
+
+/** @type {(view: View, finding: Finding) => void} */
+function showDetails(view, finding) {
+  showDialog(`${kindOf(finding)[0]}: ${nameOf(finding)}`, [
+    h("p", finding.message),
+    h("dl.facts", factsOf(finding).filter(([, value]) => value).map(([name, value]) => [h("dt", name), h("dd", value)])),
+    remedyList(view, finding),
+  ]);
+}
+
+/**
+ * The history knows when the findings without a wait began.
+ * @type {(view: View, onChange: () => void) => (finding: Finding) => number | undefined}
+ */
+function watchBeginnings(view, onChange) {
+  /** @type {import("./events.js").ClusterEvent[]} */
+  let events = [];
+  view.poll(async (/** @type {Function} */ call) => {
+    events = (await call("history", { kind: "finding" }).catch(() => ({ events }))).events;
+    onChange();
+  }, BEGINNINGS_EVERY_MS);
+  return ({ code, object, object_kind: kind }) => {
+    const latest = events.filter((event) => event.code === code && event.object === `${kind} ${object}`).at(-1);
+    return latest?.kind === "finding" ? latest.time_ms : undefined;
+  };
+}
+
+/** A card that is hidden while there is nothing to show. @param {View} view */
+export function findingsCard(view, { hasClients = false } = {}) {
+  /** @type {Finding[]} */
+  let all = [];
+  const remark = h("span.remark");
+  const expand = button("Show all", () => {
+    expand.textContent = node.classList.toggle("expanded") ? "Show fewer" : "Show all";
+  }, { kind: "quiet" });
+  /** @type {(title: string, value: (finding: Finding) => string) => object} */
+  const clipped = (title, value) => ({ title, cell: (/** @type {Finding} */ f) => h("span", { title: value(f) }, value(f)) });
+  const list = table({
+    empty: "There are no findings.",
+    pageSize: 100,
+    search: hasClients && { label: "Filter findings", text: (/** @type {Finding} */ f) => `${kindOf(f)[0]} ${f.message}` },
+    tools: [h("h2", "Findings"), remark, expand],
+    key: (/** @type {Finding} */ f) => JSON.stringify([f.code, f.object, f.topic]),
+    onOpen: (/** @type {Finding} */ f) => showDetails(view, f),
+    columns: [
+      { title: "Finding", value: (/** @type {Finding} */ f) => kindOf(f)[0], cell: findingBadge },
+      {
+        title: "What", value: nameOf,
+        cell: (/** @type {Finding} */ f) => h("button.opener", { type: "button", title: nameOf(f) }, shortName(nameOf(f))),
+      },
+      { title: "Topic", value: (/** @type {Finding} */ f) => f.topic, format: (/** @type {?string} */ t) => shortName(text(t)) },
+      { title: "Since", value: sinceMs, format: (/** @type {?number} */ ms) => text(ms && `${roughly(Date.now() - ms)} ago`) },
+      clipped("Impact", impactOf),
+      clipped("Cause", causeOf),
+    ],
+  });
+  const node = card(null, list.node);
+  const show = () => list.update(all.map((finding) => ({ ...finding, began_ms: beginningOf?.(finding) })));
+  const beginningOf = hasClients ? watchBeginnings(view, show) : null;
+  node.classList.add("findings");
+  node.hidden = true;
+  return {
+    node,
+    /** @type {(findings: ?Finding[], unknownBrokers?: number[]) => void} */
+    update(findings, unknownBrokers = []) {
+      all = [...findings ?? []].sort(byUrgency);
+      const omitted = all.reduce((count, finding) => count + finding.omitted, 0);
+      remark.textContent = `${number(all.length)}${omitted ? `, and ${number(omitted)} that are not listed` : ""}` +
+        (unknownBrokers.length ? `. Findings are unknown for these brokers: ${unknownBrokers.join(", ")}.` : "");
+      node.hidden = all.length + unknownBrokers.length === 0;
+      expand.hidden = all.length <= ROWS_IN_VIEW;
+      show();
+    },
+  };
+}
