@@ -159,6 +159,8 @@ void problems_merge(struct problems *ps, const struct problem *finding)
                                   &p.brief->address, &p.brief->client_id };
         for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) own_text(ps, parts[i]);
     }
+    if (p.wait != NULL) p.wait = duplicate(ps, p.wait, 1, sizeof *p.wait);
+    if (p.wait != NULL) own_text(ps, &p.wait->transactional_id);
     p.remedies.at = duplicate(ps, p.remedies.at, p.remedies.n, sizeof *p.remedies.at);
     for (uint32_t i = 0; p.remedies.at != NULL && i < p.remedies.n; i++)
         own_remedy(ps, &p.remedies.at[i]);

@@ -9,12 +9,13 @@
  * A broker whose copy of the history may be outdated records none.
  *
  * Owned by struct broker and used only on the event loop. */
-#ifndef FLOTILLA_BROKER_GROUP_LAG_H
-#define FLOTILLA_BROKER_GROUP_LAG_H
+#ifndef FLOTILLA_BROKER_LAG_LAG_H
+#define FLOTILLA_BROKER_LAG_LAG_H
 
-#include "broker/group/lag_survey.h"
-#include "broker/group/reader_notes.h"
+#include "broker/lag/lag_survey.h"
+#include "broker/lag/reader_notes.h"
 
+struct arrivals;
 struct history;
 struct lag;
 struct problems;
@@ -26,6 +27,8 @@ struct lag_opts {
     const struct cluster *cluster;
     struct mesh *mesh;
     struct leader_channel *channel;
+    const struct arrivals *arrivals;
+    int64_t default_limit_ms;       /* -1: none */
     struct history *const *history; /* set before the event loop runs */
 };
 
