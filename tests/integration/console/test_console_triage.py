@@ -95,7 +95,7 @@ def browser(cluster, tmp_path_factory):
 def open_finding(browser, name):
     browser.go("clients")
     browser.go("overview")
-    browser.click("Show all")
+    browser.click_at("//button[starts-with(., 'Show all ')]")
     browser.click(name)
     browser.wait("the details", lambda: name in browser.text("dialog h2"))
 
@@ -107,7 +107,7 @@ def is_clipped(browser):
 def test_findings_take_one_line_each_with_lost_records_first_and_the_charts_stay_in_view(cluster, browser):
     browser.go("overview")
     browser.wait("the findings and their beginnings", lambda: len(browser.rows(".findings")) == FINDINGS
-                 and all(row["Since"].endswith("ago") for row in browser.rows(".findings")))
+                 and all(":" in row["Since"] for row in browser.rows(".findings")))
     rows = browser.rows(".findings")
     assert [(row["Finding"], row["Impact"]) for row in rows[:2]] == [("Lost records", "1,200 records lost")] * 2
     assert [row["Finding"] for row in rows[-4:]] == ["Refused"] * 3 + ["Throttled"]

@@ -3,7 +3,7 @@ import { h, link } from "./dom.js";
 import { byteRate, duration, number, rate, text } from "./format.js";
 import { remedyLine } from "./problems.js";
 import { numberColumn, table, textColumn } from "./table.js";
-import { badge, card, someLinks } from "./widgets.js";
+import { card, someLinks } from "./widgets.js";
 
 /**
  * @typedef {{request: string, cause: string, topic: ?string, group: ?string, message: ?string, count: number,
@@ -32,8 +32,10 @@ const total = (/** @type {ClientError[]} */ errors) => errors.reduce((sum, error
 /** @param {Client} client */
 function errorsCell({ errors }) {
   const rejections = errors.filter((error) => error.is_rejection);
-  return h("span", { title: [...new Set(errors.map((error) => error.cause))].join(", ") },
-    rejections.length > 0 ? badge(number(total(rejections)), "bad") : h("span.remark", number(total(errors))));
+  const shown = rejections.length > 0 ? rejections : errors;
+  const words = shown.map(({ cause, topic, group }) => [cause, topic ?? group].filter(Boolean).join(" on "));
+  return h(rejections.length > 0 ? "div.cause.rejected" : "div.cause.remark", { title: words.join("\n") },
+    shown.length > 0 ? [h("strong", `${number(total(shown))} `), words[0], words.length > 1 && ", and others"] : text(null));
 }
 
 /** @type {(title: string, value: (client: Client) => ?string) => object} */
@@ -74,7 +76,7 @@ export function clientTable(scope) {
       numberColumn("Writes", "written_bytes_per_second", byteRate),
       numberColumn("Reads", "read_bytes_per_second", byteRate),
       ...scope === "topic" ? [] : [requests],
-      { title: "Errors", isNumber: true, value: (/** @type {Client} */ row) => total(row.errors), cell: errorsCell },
+      { title: "Errors", value: (/** @type {Client} */ row) => -total(row.errors), cell: errorsCell },
       lastSeen,
     ],
   });

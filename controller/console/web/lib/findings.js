@@ -1,7 +1,8 @@
 // The findings about applications as a table with one line each. A line opens the finding's details.
 import { h, link, shortName } from "./dom.js";
-import { dateTimeSeconds, number, plural, roughly, sentence, text } from "./format.js";
+import { clock, dateTimeSeconds, number, plural, sentence, text } from "./format.js";
 import { showDialog } from "./forms.js";
+import { isPartOfSqsQueue } from "./groups.js";
 import { remedyList } from "./remedies.js";
 import { table } from "./table.js";
 import { limitText, POSITIONS, recordLink, waitText } from "./waits.js";
@@ -17,27 +18,29 @@ import { badge, button, card } from "./widgets.js";
 const ROWS_IN_VIEW = 7; // see .findings in style.css
 const BEGINNINGS_EVERY_MS = 10000;
 // Findings without lost or waiting records come in this order.
-/** @type {Record<string, [string, string]>} */
+/** @type {Record<string, string[]>} the label, the tone, and the cause if the code implies it */
 const KINDS = {
-  group_overtaken: ["Lost records", "bad"],
+  group_overtaken: ["Lost records", "bad", "deleted by retention or a trim"],
   group_stuck: ["Stuck", "warn"],
   group_blocked_by_transaction: ["Blocked", "warn"],
   group_falling_behind: ["Falling behind", "warn"],
   queue_unattended: ["Queue waiting", "warn"],
-  group_rebalance_stalled: ["Hung rebalance", "warn"],
-  group_rebalance_repeating: ["Rebalancing", "warn"],
+  group_rebalance_stalled: ["Hung rebalance", "warn", "a member does not respond"],
+  group_rebalance_repeating: ["Rebalancing", "warn", "a member keeps causing rebalances"],
   client_refused: ["Refused", "info"],
   client_flooding: ["Flooding", "info"],
   client_throttled: ["Throttled", "plain"],
   partition_hot: ["Hot partition", "plain"],
 };
 
-/** @type {(finding: {code: string}) => [string, string]} */
+/** @type {(finding: {code: string}) => string[]} */
 const kindOf = ({ code }) => KINDS[code] ?? [sentence(code.replaceAll("_", " ")), "warn"];
-export const findingBadge = (/** @type {{code: string}} */ finding) => badge(...kindOf(finding));
+export const findingBadge = (/** @type {{code: string}} */ finding) => badge(kindOf(finding)[0], kindOf(finding)[1]);
 const hasLost = (/** @type {Finding} */ finding) => finding.code === "group_overtaken";
 const sinceMs = (/** @type {Finding} */ finding) => finding.wait?.since_ms ?? finding.began_ms;
-const causeOf = (/** @type {Finding} */ f) => f.wait?.cause_text ?? f.brief?.cause ?? f.message;
+const causeOf = (/** @type {Finding} */ f) => kindOf(f)[2] ?? f.wait?.cause_text ?? f.brief?.cause ?? f.message;
+const day = (/** @type {number} */ ms) => dateTimeSeconds(ms).slice(0, 10);
+const sinceText = (/** @type {number} */ ms) => (day(ms) === day(Date.now()) ? clock(ms) : dateTimeSeconds(ms).slice(5, 16));
 
 /** Lost records come first, then the longest waits. @type {(a: Finding, b: Finding) => number} */
 export function byUrgency(a, b) {
@@ -66,7 +69,9 @@ function factsOf(finding) {
   const since = sinceMs(finding);
   return [
     ["Client", brief?.address && link(nameOf(finding), "clients", brief.address, brief.principal, brief.client_id ?? "")],
-    ["Group", group && link(group, "groups", group)],
+    code === "queue_unattended" && group
+      ? ["Queue", isPartOfSqsQueue(group) ? link(topic, "queues", "sqs", topic) : link(group, "queues", "share", group)]
+      : ["Group", group && link(group, "groups", group)],
     ["Topic", topic && link(topic, "topics", topic, ...kind === "partition" ? ["partitions"] : [])],
     ["Since", since && dateTimeSeconds(since)],
     ["Impact", impactOf(finding)],
@@ -109,7 +114,7 @@ export function findingsCard(view, { hasClients = false } = {}) {
   let all = [];
   const remark = h("span.remark");
   const expand = button("Show all", () => {
-    expand.textContent = node.classList.toggle("expanded") ? "Show fewer" : "Show all";
+    expand.textContent = node.classList.toggle("expanded") ? "Show fewer" : `Show all ${all.length}`;
   }, { kind: "quiet" });
   /** @type {(title: string, value: (finding: Finding) => string) => object} */
   const clipped = (title, value) => ({ title, cell: (/** @type {Finding} */ f) => h("span", { title: value(f) }, value(f)) });
@@ -117,7 +122,7 @@ export function findingsCard(view, { hasClients = false } = {}) {
     empty: "There are no findings.",
     pageSize: 100,
     search: hasClients && { label: "Filter findings", text: (/** @type {Finding} */ f) => `${kindOf(f)[0]} ${f.message}` },
-    tools: [h("h2", "Findings"), remark, expand],
+    tools: [h("h2", "Findings"), expand, remark],
     key: (/** @type {Finding} */ f) => JSON.stringify([f.code, f.object, f.topic]),
     onOpen: (/** @type {Finding} */ f) => showDetails(view, f),
     columns: [
@@ -127,7 +132,7 @@ export function findingsCard(view, { hasClients = false } = {}) {
         cell: (/** @type {Finding} */ f) => h("button.opener", { type: "button", title: nameOf(f) }, shortName(nameOf(f))),
       },
       { title: "Topic", value: (/** @type {Finding} */ f) => f.topic, format: (/** @type {?string} */ t) => shortName(text(t)) },
-      { title: "Since", value: sinceMs, format: (/** @type {?number} */ ms) => text(ms && `${roughly(Date.now() - ms)} ago`) },
+      { title: "Since", value: sinceMs, format: (/** @type {?number} */ ms) => text(ms && sinceText(ms)) },
       clipped("Impact", impactOf),
       clipped("Cause", causeOf),
     ],
@@ -143,8 +148,13 @@ export function findingsCard(view, { hasClients = false } = {}) {
     update(findings, unknownBrokers = []) {
       all = [...findings ?? []].sort(byUrgency);
       const omitted = all.reduce((count, finding) => count + finding.omitted, 0);
-      remark.textContent = `${number(all.length)}${omitted ? `, and ${number(omitted)} that are not listed` : ""}` +
-        (unknownBrokers.length ? `. Findings are unknown for these brokers: ${unknownBrokers.join(", ")}.` : "");
+      const labels = all.map((finding) => kindOf(finding)[0].toLowerCase());
+      remark.textContent = [
+        ...all.length > ROWS_IN_VIEW ? [...new Set(labels)].map((l) => `${l} ${labels.filter((o) => o === l).length}`) : [],
+        omitted && `${number(omitted)} more are not listed`,
+        unknownBrokers.length && `Findings are unknown for these brokers: ${unknownBrokers.join(", ")}.`,
+      ].filter(Boolean).join(" · ");
+      expand.textContent = node.classList.contains("expanded") ? "Show fewer" : `Show all ${all.length}`;
       node.hidden = all.length + unknownBrokers.length === 0;
       expand.hidden = all.length <= ROWS_IN_VIEW;
       show();

@@ -70,7 +70,7 @@ export function table({ columns, empty, search, tools, sortBy, pageSize = 25, on
   const body = h("tbody");
   const nothing = emptyState(LOADING);
   const pages = pager(pageSize, choose);
-  const filter = search && h("input", {
+  const filter = !search ? null : h("input", {
     type: "search", placeholder: search.label, "aria-label": search.label, oninput: restart,
   });
 
