@@ -16,7 +16,7 @@ MARKUP = "<b class=injected>"
 STOPPED = {
     "billing": "orders", "fraud-scoring": "payments", "search-indexer": "products", "warehouse-sync": "orders",
     "email-receipts": "payments", "nightly-export": "clicks", "recommendations": "clicks", MARKUP: "products",
-    "order-enrichment": f"{STORE}-repartition", "state-backup": f"{STORE}-changelog", "s3-sink": "clicks",
+    "order-enrichment-streams-production": f"{STORE}-repartition", "state-backup": f"{STORE}-changelog", "s3-sink": "clicks",
 }
 REJECTED = {"image-uploader": "thumbnails", "profile-service": "profiles", "sensor-gateway": "readings"}
 FINDINGS = 20

@@ -32,10 +32,11 @@ const total = (/** @type {ClientError[]} */ errors) => errors.reduce((sum, error
 /** @param {Client} client */
 function errorsCell({ errors }) {
   const rejections = errors.filter((error) => error.is_rejection);
-  const shown = rejections.length > 0 ? rejections : errors;
-  const words = shown.map(({ cause, topic, group }) => [cause, topic ?? group].filter(Boolean).join(" on "));
-  return h(rejections.length > 0 ? "div.cause.rejected" : "div.cause.remark", { title: words.join("\n") },
-    shown.length > 0 ? [h("strong", `${number(total(shown))} `), words[0], words.length > 1 && ", and others"] : text(null));
+  const title = errors.map(({ cause, topic, group }) => [cause, topic ?? group].filter(Boolean).join(" on ")).join("\n");
+  if (rejections.length === 0) return h("span.remark", { title }, text(errors.length ? `${number(total(errors))} ordinary` : null));
+  const [{ cause, count, topic, group }, ...others] = rejections;
+  return h("div.cause.rejected", { title }, h("div", cause),
+    h("div", `${number(count)}×`, (topic ?? group) && ` on ${topic ?? group}`, others.length > 0 && `, +${others.length}`));
 }
 
 /** @type {(title: string, value: (client: Client) => ?string) => object} */
@@ -55,7 +56,6 @@ export function clientTable(scope) {
   ];
   const library = nameColumn("Library", (row) => row.software);
   const groups = { title: "Groups", cell: (/** @type {Client} */ row) => someLinks(groupsOf(row), "groups") };
-  const requests = numberColumn("Requests", "requests_per_second", rate);
   const list = table({
     empty: "No recent client is known.",
     key: identity,
@@ -71,16 +71,15 @@ export function clientTable(scope) {
         one: [textColumn("Library", "software"), {
           ...numberColumn("Connections", "connections"),
           cell: (/** @type {Client} */ row) => (row.protocol === "http" ? "HTTP" : number(row.connections)),
-        }],
+        }, numberColumn("Requests", "requests_per_second", rate)],
       }[scope],
       numberColumn("Writes", "written_bytes_per_second", byteRate),
       numberColumn("Reads", "read_bytes_per_second", byteRate),
-      ...scope === "topic" ? [] : [requests],
       { title: "Errors", value: (/** @type {Client} */ row) => -total(row.errors), cell: errorsCell },
       lastSeen,
     ],
   });
-  list.node.classList.add("dense");
+  list.node.classList.add("dense", scope === "one" ? "client" : "clients");
   return list;
 }
 

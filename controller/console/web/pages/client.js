@@ -30,7 +30,7 @@ function render(view, { address, principal, id = "" }) {
     ],
   });
   const topics = table({
-    empty: "It has used no topic.",
+    empty: "It has written and read no topic.",
     pageSize: 10,
     columns: [linkColumn("Topic", "topic", "topics"), numberColumn("Writes", "written_bytes_per_second", byteRate),
       numberColumn("Reads", "read_bytes_per_second", byteRate), lastSeen],
@@ -38,7 +38,7 @@ function render(view, { address, principal, id = "" }) {
   const groups = table({ empty: "It has used no group.", pageSize: 10, columns: [linkColumn("Group", "group", "groups"), lastSeen] });
   view.heading(id || principal, { parent: ["Clients", "clients"], beside: h("span.remark", `${principal} at ${address}`) });
   view.append(card(null, clients.node), refusals.node,
-    card("Errors in the last hour", errors.node, h("span.remark", "Gray errors are normal during elections and rebalances.")),
+    card("Errors in the last hour", errors.node, h("span.remark", "Grey errors are normal during elections and rebalances.")),
     h("div.columns", card("Topics", topics.node), card("Groups", groups.node)));
   pollClients(view, undefined, (found) => {
     /** @param {{address: string, principal: string, client_id: ?string}} row */
