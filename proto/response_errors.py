@@ -48,7 +48,8 @@ def visits(struct: Struct, prefix: str, versions: Range, scope: dict[str, str], 
         value, i = prefix + field.name, f"i{depth}"
         conditions = [test] if (test := field.versions.test(versions)) else []
         if field.name == CODE or field.counted:
-            error = {"code": value} | scope | members(struct, prefix, {field.name.replace("_code", "_message"): "message"})
+            message = members(struct, prefix, {field.name.replace("_code", "_message"): "message"})
+            error = {"code": value} | scope | message
             lines += [f"if ({' && '.join([*conditions, f'{value} != 0'])})",
                       f"    visit(arg, &(struct response_error){initializer(error)});"]
         elif field in item_arrays(struct):
@@ -68,7 +69,8 @@ def subject(struct: Struct) -> list[str]:
 
 def names() -> list[str]:
     header = pathlib.Path(__file__).with_name("kafka_error.h").read_text()
-    return [f'case KAFKA_{name}: return "{FULL_NAMES.get(name, name)}";' for name in re.findall(r"KAFKA_(\w+) =", header)]
+    return [f'case KAFKA_{name}: return "{FULL_NAMES.get(name, name)}";'
+            for name in re.findall(r"KAFKA_(\w+) =", header)]
 
 
 def first_code(struct: Struct, prefix: str) -> list[str]:

@@ -133,4 +133,5 @@ def test_repeated_rejections_are_a_finding_and_a_login_after_a_challenge_is_none
         return findings if any(f["brief"]["client_id"] == "uploader" and f["brief"]["cause"] == "MESSAGE_TOO_LARGE"
                                and int(f["brief"]["impact"].split()[0]) > 15 for f in findings) else None
 
-    assert [(f["code"], f["topic"]) for f in eventually("the finding", find, WAIT_S, 1)] == [("client_refused", "small")]
+    findings = eventually("the finding", find, WAIT_S, 1)
+    assert [(f["code"], f["topic"]) for f in findings] == [("client_refused", "small")]

@@ -16,7 +16,8 @@ MARKUP = "<b class=injected>"
 STOPPED = {
     "billing": "orders", "fraud-scoring": "payments", "search-indexer": "products", "warehouse-sync": "orders",
     "email-receipts": "payments", "nightly-export": "clicks", "recommendations": "clicks", MARKUP: "products",
-    "order-enrichment-streams-production": f"{STORE}-repartition", "state-backup": f"{STORE}-changelog", "s3-sink": "clicks",
+    "order-enrichment-streams-production": f"{STORE}-repartition", "state-backup": f"{STORE}-changelog",
+    "s3-sink": "clicks",
 }
 REJECTED = {"image-uploader": "thumbnails", "profile-service": "profiles", "sensor-gateway": "readings"}
 FINDINGS = 20
@@ -77,7 +78,7 @@ def cluster(tmp_path_factory):
         thread = threading.Thread(target=run_applications, args=[running, done])
         thread.start()
         try:
-            eventually("every incident is listed", lambda: len(running.cluster_status()["findings"]) >= FINDINGS, 240, 2)
+            eventually("all are listed", lambda: len(running.cluster_status()["findings"]) >= FINDINGS, 240, 2)
             yield running
         finally:
             done.set()
@@ -101,7 +102,8 @@ def open_finding(browser, name):
 
 
 def is_clipped(browser):
-    return browser.run("return [...document.querySelectorAll('main .scroll')].some((e) => e.scrollWidth > e.clientWidth)")
+    return browser.run("""return [...document.querySelectorAll('main .scroll')]
+        .some((e) => e.scrollWidth > e.clientWidth)""")
 
 
 def test_findings_take_one_line_each_with_lost_records_first_and_the_charts_stay_in_view(cluster, browser):
@@ -114,7 +116,7 @@ def test_findings_take_one_line_each_with_lost_records_first_and_the_charts_stay
     assert {row["Cause"] for row in rows[-4:-1]} == {"MESSAGE_TOO_LARGE", "INVALID_RECORD", "INVALID_TIMESTAMP"}
     began = {f["object"]: f["wait"]["since_ms"] for f in cluster.cluster_status()["findings"] if f["wait"]}
     assert began[rows[2]["What"]] <= began[rows[-5]["What"]]
-    assert browser.run("return Math.max(...[...document.querySelectorAll('.findings tr')].map((e) => e.offsetHeight))") < 40
+    assert max(browser.run("return [...document.querySelectorAll('.findings tr')].map((e) => e.offsetHeight)")) < 40
     bottoms = browser.run("return [...document.querySelectorAll('.plot')].map((e) => e.getBoundingClientRect().bottom)")
     assert len(bottoms) == 4 and max(bottoms) <= DESKTOP[1]
     assert browser.run("return document.querySelector('.injected')") is None
@@ -123,7 +125,7 @@ def test_findings_take_one_line_each_with_lost_records_first_and_the_charts_stay
 
 def test_a_listed_group_is_never_green_and_its_page_shows_the_facts(browser):
     browser.go("groups")
-    browser.wait("the groups", lambda: any(row["State"] == "Stable" and row["Findings"] == "Stuck" for row in browser.rows()))
+    browser.wait("the groups", lambda: ("Stable", "Stuck") in [(r["State"], r["Findings"]) for r in browser.rows()])
     assert browser.rows()[0]["Findings"] == "Lost records"
     assert not browser.text("main .badge.good") and not is_clipped(browser)
     browser.go("groups", "shipping")
@@ -159,7 +161,8 @@ def test_buttons_apply_the_remedies(cluster, browser):
     browser.click("Set the lag limit", "//dialog")
     browser.type("limit", "3h")
     confirm("Set the limit")
-    eventually("the limit", lambda: cluster.ask("group", "describe", "nightly-export")["wait"]["limit_ms"] == 10_800_000)
+    eventually("the limit",
+               lambda: cluster.ask("group", "describe", "nightly-export")["wait"]["limit_ms"] == 10_800_000)
 
     open_finding(browser, "bulk-importer")
     browser.click("Set the quota", "//dialog")
