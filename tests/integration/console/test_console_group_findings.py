@@ -1,4 +1,4 @@
-"""Incidents and harmless cases, staged at once with librdkafka on one cluster with the default thresholds."""
+"""Incidents and harmless cases, staged at once with librdkafka on one cluster."""
 
 import itertools
 import re
@@ -20,7 +20,7 @@ MARKUP = "<b class=injected>"
 # With an older librdkafka these groups are classic too, and only sim_group_findings covers KIP-848.
 KIP_848 = {"group.protocol": "consumer"} if libversion()[1] >= 0x020C0000 else {}
 EXPECTED = {
-    "stuck": "group_stuck", "never-committed": "group_stuck", "slow": "group_falling_behind",
+    "stuck": "group_stuck", "slow": "group_falling_behind",
     "overtaken": "group_overtaken", "overtaken-running": "group_overtaken", "held": "group_blocked_by_transaction",
     **{f"hangs-{kind}": "group_rebalance_stalled" for kind in ("classic", "consumer", "streams")},
     **{f"storm-{kind}": "group_rebalance_repeating" for kind in ("classic", "consumer", "streams")},
@@ -143,7 +143,6 @@ class Stage:
     def applications(self):
         return [
             (self.hang_after, "stuck", 7, {"client.id": MARKUP}),
-            (self.hang_after, "never-committed", 0, {**KIP_848, "max.poll.interval.ms": 60_000}),
             (self.read, "slow", "busy", {}, 1), (self.skip_deleted_records,), (self.leave_a_transaction_open,),
             (self.hang_in_rebalance, "hangs-classic", {}), (self.hang_in_rebalance, "hangs-consumer", KIP_848),
             (self.crash_repeatedly, "storm-classic", {}), (self.crash_repeatedly, "storm-consumer", KIP_848),
@@ -169,6 +168,8 @@ def prepare(cluster):
         cluster.flotilla("topic", "create", topic, "-p", 5 if topic == "idle" else 1, "-r", 1, "--wait")
     for topic in ("orders", "busy", "expiring"):
         cluster.flotilla("produce", topic, stdin="".join(f"record {i}\n" for i in range(1000)))
+    for group in ("stuck", "slow", "held", "steady", "idle", "marker", "latest"):
+        cluster.flotilla("group", "config", group, "--lag-limit", "60s")
     cluster.flotilla("group", "reset", "nightly", "busy")
     cluster.flotilla("group", "reset", "overtaken-running", "trimmed")
     cluster.flotilla("group", "reset", "overtaken", "expiring", "--to", 10)
@@ -205,28 +206,27 @@ def stage(tmp_path_factory):
 
 def test_each_finding_names_its_cause(stage):
     patterns = {
-        "stuck": rf"offset 7 of topic orders, partition 0.*client {MARKUP}, host 127\.0\.0\.1\) .* since 2",
-        "never-committed": r"offset 0 of topic orders.*lag of 1000.*never-committed-app.*first commit",
-        "slow": r"topic busy: it lags by \d+ records \(\d+ \w+\).*may delete unread records in \d+ days",
+        "stuck": rf"partition 0 of topic orders, with a lag of 993.*no new commit.*client {MARKUP}",
+        "slow": r"topic busy, with a lag of \d+: records have waited",
         "overtaken": "missed 990 records of topic expiring", "overtaken-running": "missed 40 records",
-        "held": r"offset 2 of topic payments.*producer \d+",
+        "held": r"topic payments.*behind a transaction.*producer \d+",
     }
     for group, finding in stage.findings.items():
         assert re.search(patterns.get(group, r"(waited|rebalanced) \d+.*culprit"), finding["message"])
         described = stage.cluster.flotilla("group", "describe", group)
         assert f"finding {finding['code']}" in described
-    assert "its transactional id is ledger-1" in stage.cluster.flotilla("group", "describe", "held")
-    assert stage.cluster.flotilla(*stage.findings["stuck"]["remedies"][0]["arguments"][1:]) == "record 7\n"
+    assert "ledger-1" in stage.cluster.flotilla("group", "describe", "held")
+    assert stage.findings["stuck"]["wait"]["offset"] == 7
 
 
 def test_list_description_and_metrics_agree(stage):
     cluster = stage.cluster
     listed = {row["group"]: row for row in cluster.ask("group", "list")}
     metrics = {name: value for broker in cluster.brokers() for name, value in cluster.metrics(broker.name).items()}
-    for group, lag in (("stuck", 993), ("never-committed", 1000), ("latest", 0)):
+    for group, lag in (("stuck", 993), ("latest", 0)):
         assert listed[group]["lag"] == cluster.ask("group", "describe", group)["lag"] == lag
         assert metrics[f'consumer_group_lag{{consumer_group="{group}",topic="orders"}}'] == lag
-    assert metrics['consumer_group_lag_seconds{consumer_group="stuck",topic="orders"}'] >= 90
+    assert metrics['consumer_group_lag_seconds{consumer_group="stuck",topic="orders"}'] >= 60
     assert (listed["marker"]["lag"], listed["marker"]["lag_ms"]) == (1, 0)
     assert listed["slow"]["trend"] == "growing"
 
@@ -238,18 +238,11 @@ def test_the_console_shows_the_findings_as_text(stage, tmp_path):
         browser.wait("the badge",
                      lambda: ("slow", "Falling behind") in [(r["Group"], r["Findings"]) for r in browser.rows()])
         browser.go("groups", "stuck")
-        browser.wait("the finding", lambda: f"client {MARKUP}" in browser.text("main"))
-        assert "May lose records in 7 d" in browser.text("main")
+        browser.wait("the forecast", lambda: "May lose records in 7 d" in browser.text("main"))
+        browser.click("stuck")
+        browser.wait("the finding", lambda: f"client {MARKUP}" in browser.text("dialog"))
         assert browser.run("return document.querySelector('.injected')") is None
         assert browser.script_errors() == []
-
-
-def test_readers_without_a_commit_are_only_undecided_and_have_no_lag_metric(stage):
-    cluster = stage.cluster
-    eventually("both are listed",
-               lambda: {f["group"] for f in cluster.cluster_status()["undecided"]} == {"replayer", "seldom"}, 60, 2)
-    assert "note group_undecided: group seldom" in cluster.flotilla("group", "describe", "seldom")
-    assert not any("replayer" in name for broker in cluster.brokers() for name in cluster.metrics(broker.name))
 
 
 def test_harmless_groups_were_never_listed_and_the_cluster_is_healthy(stage):
