@@ -168,7 +168,7 @@ def prepare(cluster):
         cluster.flotilla("topic", "create", topic, "-p", 5 if topic == "idle" else 1, "-r", 1, "--wait")
     for topic in ("orders", "busy", "expiring"):
         cluster.flotilla("produce", topic, stdin="".join(f"record {i}\n" for i in range(1000)))
-    for group in ("stuck", "slow", "held", "steady", "idle", "marker", "latest"):
+    for group in ("stuck", "slow", "held", "idle", "marker", "latest"):
         cluster.flotilla("group", "config", group, "--lag-limit", "60s")
     cluster.flotilla("group", "reset", "nightly", "busy")
     cluster.flotilla("group", "reset", "overtaken-running", "trimmed")

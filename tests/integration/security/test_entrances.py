@@ -299,7 +299,8 @@ STEPS = [
          audited_api="ShareRecords"),
     Step("queue-redrive", {"name": GROUP}, f"queue redrive {GROUP}", audited_api="Redrive"),
     Step("group/configure", {"args": [GROUP], "options": {"lag-limit": "2h"}}, f"group config {GROUP} --lag-limit 2h"),
-    Step("group/delete-offsets", {"args": [GROUP, "trimmed"]}, f"group delete-offsets {GROUP} trimmed"),
+    Step("group/delete-offsets", {"args": [GROUP, "trimmed"]}, f"group delete-offsets {GROUP} trimmed",
+         f"group reset {GROUP} trimmed --share"),
     Step("user/create", {"user": "dave", "password": "p"}, "user create dave",
          "user delete dave --if-exists", "AlterUserScramCredentials"),
     Step("user/password", {"user": "dave", "password": "p"}, "user password dave"),
@@ -353,8 +354,8 @@ def test_a_console_action_is_decided_like_its_command_foretold_and_audited(clust
     assert allowed(lambda user: consoles[user].post(step.action, step.parameters).json().get("error", "")) == expected
     assert allowed(directly) == expected
     for user in STAFF:
-        # Without Describe on the cluster, Kafka's protocol tells nothing about its settings.
-        is_knowable = user != "stranger" or not step.action.startswith(("quota/", "broker/settings"))
+        # Without Describe on the cluster or the group, Kafka's protocol tells nothing about its settings.
+        is_knowable = user != "stranger" or not step.action.startswith(("quota/", "broker/settings", "group/conf"))
         denied = consoles[user].call("permissions", topic="trimmed", group=GROUP)
         assert (step.action in denied) == (user not in expected and is_knowable)
     for user, outcome in {"viewer": "denied", "operator": "success"}.items() if step.audited_api else ():

@@ -45,8 +45,8 @@ const sinceText = (/** @type {number} */ ms) => (day(ms) === day(Date.now()) ? c
 /** Lost records come first, then the longest waits. @type {(a: Finding, b: Finding) => number} */
 export function byUrgency(a, b) {
   /** @type {((finding: Finding) => number)[]} */
-  const weights = [(f) => Number(hasLost(f)), (f) => (hasLost(f) ? f.wait?.missed_records : f.wait?.waited_ms) ?? 0,
-    (f) => -Object.keys(KINDS).indexOf(f.code)];
+  const weights = [(f) => Number(hasLost(f)), (f) => (hasLost(f) && f.wait?.missed_records) || 0,
+    (f) => -(f.wait?.since_ms ?? Number.MAX_SAFE_INTEGER), (f) => -Object.keys(KINDS).indexOf(f.code)];
   return weights.map((weight) => weight(b) - weight(a)).find(Boolean) ?? a.object.localeCompare(b.object);
 }
 
