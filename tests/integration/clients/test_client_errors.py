@@ -1,6 +1,7 @@
 """Each error response is listed for its client, whichever entrance it has left through."""
 
 import json
+import struct
 
 import pytest
 from cluster import eventually
@@ -8,6 +9,7 @@ from confluent_kafka import Consumer, Producer
 from servers.http_api import http_api_of, with_http_api
 from servers.secure_cluster import SecureCluster
 from servers.sqs_clients import error_of, sqs_client
+from wire import APIS, request_header
 
 PASSWORD = "correct horse battery"
 WAIT_S = 120
@@ -90,6 +92,26 @@ def test_an_error_of_a_forwarded_request_is_listed_but_is_no_rejection(cluster):
               timeout_ms=60000)
     error = errors(cluster)["CreateTopics", "TOPIC_ALREADY_EXISTS", "small"]
     assert (error["count"], error["is_rejection"]) == (1, False)
+
+
+@pytest.mark.parametrize(("frame", "cause"), [
+    (struct.pack(">ihhih", 10, 900, 0, 1, -1), "connection closed"),
+    (struct.pack(">ihhih", 2**31 - 1, 0, 9, 1, -1), "request too large"),
+])
+def test_a_connection_that_is_closed_instead_of_a_response_is_listed(cluster, frame, cause):
+    with cluster.connect("broker1", certs=cluster.issue_user("app")) as c:
+        query = request_header(APIS["ListGroups"], 0, 1, "raw")
+        c.sendall(struct.pack(">i", len(query)) + query)
+        assert c.recv(4096)
+        c.sendall(frame)
+        eventually(cause, lambda: ("unknown", cause, None) in errors(cluster, client_id="raw"), WAIT_S)
+
+
+def test_a_sasl_mechanism_that_is_not_offered_is_audited(cluster):
+    with cluster.wire("broker1") as c:
+        assert c.ask("SaslHandshake", 1, mechanism="GSSAPI")["error_code"] == 33
+    log = cluster["broker1"].folder / "audit.log"
+    eventually("the audit line", lambda: "does not offer its SASL mechanism" in log.read_text())
 
 
 def test_rest_and_sqs_errors_are_counted_once_through_any_broker(cluster):
