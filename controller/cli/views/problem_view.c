@@ -68,6 +68,16 @@ void problem_view_put(const struct problem_array *problems, json_t *object)
     json_object_set_new(object, "problems", all);
 }
 
+static json_t *brief_tree(const struct problem_brief *b)
+{
+    if (b == NULL) return json_null();
+    return json_pack("{s:o, s:o, s:o?, s:o?, s:o?}", "impact", show_text(b->impact), "cause",
+                     show_text(b->cause), "principal",
+                     b->principal.n > 0 ? show_text(b->principal) : NULL, "address",
+                     b->address.n > 0 ? show_text(b->address) : NULL, "client_id",
+                     b->client_id.n > 0 ? show_text(b->client_id) : NULL);
+}
+
 json_t *problem_view_rate(double per_second)
 {
     return per_second >= 0 ? json_real(per_second) : json_null();
@@ -111,6 +121,7 @@ void problem_view_put_each_finding(const struct problem_array *findings, json_t 
         const struct problem *f = &findings->at[i];
         if (is_undecided(f)) continue;
         json_t *tree = problem_tree(f);
+        json_object_set_new(tree, "brief", brief_tree(f->brief));
         json_object_set_new(tree, "topic", show_text(f->topic));
         json_object_set_new(tree, "group", show_text(f->group));
         json_object_set_new(tree, "wait", problem_view_wait(f->wait));
