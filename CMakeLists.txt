@@ -187,7 +187,7 @@ if(EXISTS ${GENERATE} AND schemas)
     string(REPLACE "\n" ";" generated "${generated}")
     add_custom_command(OUTPUT ${generated}
                        COMMAND ${Python3_EXECUTABLE} -B ${GENERATE} --out ${gen_dir} ${schemas}
-                       DEPENDS ${generate_parts} ${schemas}
+                       DEPENDS ${generate_parts} ${schemas} proto/kafka_error.h
                        COMMENT "proto/schema -> C" VERBATIM)
 endif()
 
