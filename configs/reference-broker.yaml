@@ -302,6 +302,13 @@ max.connections.per.ip: 2000
 # Allowed: 1s to 1d, in ms, s, m, h or d (a plain number is ms).
 replica.lag.time.max.ms: 30s
 
+# When another broker stops responding and has been replaced as a leader, tell librdkafka's
+# clients and the CLI. This broker hides the other one in Metadata, closes producers'
+# connections between two requests, and gives consumers a retriable error. If false, clients
+# wait for their own timeouts.
+# Allowed: true or false.
+reconnect_clients: true
+
 # Time for which the files of a deleted topic stay in the trash directory before they are
 # removed.
 # Allowed: 0ms to 365d, in ms, s, m, h or d.

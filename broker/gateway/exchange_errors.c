@@ -85,7 +85,9 @@ void exchange_errors_record(struct exchange_state *s)
     activity_add_error(a, client, &e, now_ms);
     struct authorizer_client who = { &s->principal, &s->x.request.ip,
                                      .client_id = slice_of_text(GATEWAY_CLIENT_ID) };
+    const char *advice = is_known ? "correct the application's requests"
+                                  : "send smaller bodies; the user is unknown, because the broker "
+                                    "checks the size before the login";
     if (loses_records)
-        refusals_add_rejection(service_refusals(service), &who, &e, SLICE_NULL,
-                               "correct the application's requests", now_ms);
+        refusals_add_rejection(service_refusals(service), &who, &e, SLICE_NULL, advice, now_ms);
 }

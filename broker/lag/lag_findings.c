@@ -203,15 +203,15 @@ static void add_finding(const struct lag_group *g, const struct lag_topic *t, en
     struct wait_facts wait;
     struct finding f = { ps, kinds[kind].code, g, .topic = t, .wait = &wait };
     wait_facts_init(&wait);
-    if (problems_omit(ps, f.code)) return;
-    f.id = printable(ps, g->id);
     if (t != NULL) {
-        f.topic_name = problems_text(ps, "%s", t->name);
         f.partition = t->worst;
         for (uint32_t i = 0; !f.partition->has[kind] && i < t->partitions_n; i++)
             f.partition = &t->partitions[i];
         if (f.partition->has[kind]) wait = f.partition->wait;
     }
+    if (problems_omit_least_urgent(ps, f.code, t != NULL ? &wait : NULL)) return;
+    f.id = printable(ps, g->id);
+    if (t != NULL) f.topic_name = problems_text(ps, "%s", t->name);
     bool is_carried = t != NULL ? t->is_carried[kind] : g->is_carried[kind];
     if (!(is_carried ? add_carried(&f) : kinds[kind].add(&f))) return;
     if (!is_carried) problems_set_wait(ps, &wait);

@@ -113,7 +113,7 @@ static uint64_t scan_partitions(struct share_service *s, const struct arrivals *
 
 static void add_finding(const struct unattended_queue *q, struct problems *ps)
 {
-    if (problems_omit(ps, FINDING_QUEUE_UNATTENDED)) return;
+    if (problems_omit_least_urgent(ps, FINDING_QUEUE_UNATTENDED, &q->wait)) return;
     const char *topic = problems_text(ps, "%s", q->topic),
                *group = problems_text(ps, "%s", q->group);
     if (!problems_add(ps, FINDING_QUEUE_UNATTENDED, topic,

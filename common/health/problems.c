@@ -73,6 +73,36 @@ bool problems_omit(struct problems *ps, enum problem_code code)
     return true;
 }
 
+bool problems_is_more_urgent(const struct wait_facts *a, const struct wait_facts *b)
+{
+    if (a == NULL || b == NULL) return false;
+    return a->waited_ms != b->waited_ms ? a->waited_ms > b->waited_ms
+                                        : a->missed_records > b->missed_records;
+}
+
+bool problems_omit_least_urgent(struct problems *ps, enum problem_code code,
+                                const struct wait_facts *wait)
+{
+    struct problem *at = ps->list->at;
+    uint32_t least = ps->list->n;
+    if (!is_full(ps, code)) return false;
+    for (uint32_t i = 0; i < ps->list->n; i++) {
+        if (!slice_equal_text(at[i].code, problem_row(code)->code) ||
+            !problems_is_more_urgent(wait, at[i].wait))
+            continue;
+        least = i;
+        wait = at[i].wait;
+    }
+    if (least == ps->list->n) return problems_omit(ps, code);
+
+    uint32_t omitted = at[least].omitted + 1;
+    memmove(at + least, at + least + 1, (--ps->list->n - least) * sizeof *at);
+    ps->listed[code]--;
+    for (uint32_t i = 0; i < ps->list->n; i++) ps->last[problem_code_of(at[i].code)] = i;
+    at[ps->last[code]].omitted += omitted;
+    return false;
+}
+
 bool problems_add(struct problems *ps, enum problem_code code, const char *object,
                   const char *format, ...)
 {
@@ -145,9 +175,8 @@ void problems_merge(struct problems *ps, const struct problem *finding)
 {
     enum problem_code code = problem_code_of(finding->code);
     if (code == PROBLEM_CODES || !problem_row(code)->is_finding) return;
-    bool is_new = !is_listed(ps->list, finding);
-    if (!is_new || is_full(ps, code)) {
-        ps->list->at[ps->last[code]].omitted += finding->omitted + is_new;
+    if (is_listed(ps->list, finding) || problems_omit_least_urgent(ps, code, finding->wait)) {
+        ps->list->at[ps->last[code]].omitted += finding->omitted;
         return;
     }
     struct problem p = *finding;

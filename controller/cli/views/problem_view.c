@@ -203,15 +203,22 @@ static bool is_first_of_code(const struct problem_array *problems, uint32_t inde
 static void add_code(const struct problem_array *problems, struct slice code, const char *label,
                      size_t shown_max, struct config_text *text)
 {
-    size_t shown = 0, count = problems_count(problems, code);
-    for (uint32_t i = 0; i < problems->n && shown < shown_max; i++) {
+    size_t listed = 0, count = problems_count(problems, code);
+    const struct problem *sorted[PROBLEMS_LISTED_PER_CODE];
+    for (uint32_t i = 0; i < problems->n && listed < PROBLEMS_LISTED_PER_CODE; i++) {
         if (!slice_equal(problems->at[i].code, code)) continue;
-        add_problem(&problems->at[i], label, text);
-        shown++;
+        size_t j = listed++;
+        for (; j > 0 && problems_is_more_urgent(problems->at[i].wait, sorted[j - 1]->wait); j--)
+            sorted[j] = sorted[j - 1];
+        sorted[j] = &problems->at[i];
     }
-    if (count > shown)
-        config_text_add(text, "\n... and %zu more with the code %.*s; see -o json\n", count - shown,
-                        (int)code.n, (const char *)code.at);
+    size_t shown = listed < shown_max ? listed : shown_max;
+    for (size_t i = 0; i < shown; i++) add_problem(sorted[i], label, text);
+    if (count == shown) return;
+    bool needs_list = count > listed && slice_equal_text(sorted[0]->object_kind, "group");
+    config_text_add(text, "\n... and %zu more with the code %.*s; see %s\n", count - shown,
+                    (int)code.n, (const char *)code.at,
+                    needs_list ? "flotilla group list" : "-o json");
 }
 
 void problem_view_add(const struct problem_array *problems, struct config_text *text)

@@ -174,3 +174,14 @@ def test_buttons_apply_the_remedies(cluster, browser):
     browser.click("Abort the transaction", "//dialog")
     confirm("Abort")
     eventually("the abort", lambda: cluster.ask("transaction", "list", "--open") == [])
+
+
+def test_a_listed_queue_shows_its_finding_in_the_list_and_on_its_page(cluster, browser):
+    cluster.flotilla("queue", "create", "jobs")
+    cluster.flotilla("group", "config", "jobs.sqs", "--lag-limit", "20s")
+    cluster.flotilla("produce", "jobs", stdin="waiting\n")
+    eventually("it is listed", lambda: "jobs" in [row["topic"] for row in cluster.cluster_status()["findings"]], 120, 2)
+    for page in (["queues"], ["queues", "sqs", "jobs"]):
+        browser.go("groups")
+        browser.go(*page)
+        browser.wait("the finding", lambda: "Queue waiting" in browser.text("main .findings"))

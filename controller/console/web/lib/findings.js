@@ -1,4 +1,5 @@
 // The findings about applications as a table with one line each. A line opens the finding's details.
+import { STATUS_EVERY_MS } from "./cluster.js";
 import { h, link, shortName } from "./dom.js";
 import { clock, dateTimeSeconds, number, plural, sentence, text } from "./format.js";
 import { showDialog } from "./forms.js";
@@ -52,7 +53,9 @@ export function byUrgency(a, b) {
 
 /** @param {Finding} finding */
 function nameOf({ object, object_kind: kind, brief }) {
-  return kind === "client" && brief ? brief.client_id ?? `${brief.principal} at ${brief.address}` : object;
+  if (kind !== "client" || !brief) return object;
+  // All REST and SQS clients have this one id.
+  return brief.client_id && brief.client_id !== "flotilla-http" ? brief.client_id : `${brief.principal} at ${brief.address}`;
 }
 
 /** @param {Finding} finding */
@@ -160,4 +163,18 @@ export function findingsCard(view, { hasClients = false } = {}) {
       show();
     },
   };
+}
+
+/**
+ * The findings about the chosen queues. They come from the status, which needs a permission on the cluster.
+ * @type {(view: View, isChosen?: (finding: Finding) => boolean) => HTMLElement}
+ */
+export function queueFindingsCard(view, isChosen = () => true) {
+  const findings = findingsCard(view);
+  if (!view.seesCluster) return findings.node;
+  view.poll(async (/** @type {Function} */ call) => {
+    const all = /** @type {Finding[]} */ ((await call("cluster").catch(() => ({}))).findings ?? []);
+    findings.update(all.filter((finding) => finding.code === "queue_unattended" && isChosen(finding)));
+  }, STATUS_EVERY_MS);
+  return findings.node;
 }

@@ -24,8 +24,11 @@ export const duration = known((ms) => {
   return `${Number((ms / size).toFixed(1))} ${name}`;
 });
 
-export const roughly = known((ms) =>
-  (ms < 120000 ? `${Math.floor(Math.max(ms, 0) / 1000)} s` : duration(ms - (ms % 60000))));
+// As the brokers write a duration in their messages, beside which it is shown.
+export const roughly = known((ms) => {
+  const [size, name] = [[86400000, "days"], [3600000, "h"], [60000, "min"]].find(([size]) => ms >= 2 * size) ?? [1000, "s"];
+  return `${Math.round(Math.max(ms, 0) / size)} ${name}`;
+});
 
 /** @param {number} ms @returns {string} the browser's time zone at that time: "UTC" or "+01:00" */
 export function zone(ms) {

@@ -1,5 +1,6 @@
 import { detailedTable } from "../lib/detailed-table.js";
 import { h, link } from "../lib/dom.js";
+import { queueFindingsCard } from "../lib/findings.js";
 import { isPartOfSqsQueue } from "../lib/groups.js";
 import { numberColumn, table, textColumn } from "../lib/table.js";
 import { button, card } from "../lib/widgets.js";
@@ -68,7 +69,7 @@ function render(view) {
   view.heading("Queues", {
     actions: view.permit(button("Create queue", createQueue, { kind: "primary", iconName: "plus" }), "topic/create"),
   });
-  view.append(card(null, queues(view)));
+  view.append(queueFindingsCard(view), card(null, queues(view)));
   if (view.seesCluster) view.append(stagingCard(view));
 }
 

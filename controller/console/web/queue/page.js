@@ -2,6 +2,7 @@
 import { deadLettersCard, pendingCard } from "../group/share.js";
 import { remember } from "../lib/chart.js";
 import { address, h, patch } from "../lib/dom.js";
+import { queueFindingsCard } from "../lib/findings.js";
 import { compact, number, plural, rate } from "../lib/format.js";
 import { historyCharts } from "../lib/history.js";
 import { menu } from "../lib/menu.js";
@@ -70,6 +71,7 @@ export function renderQueue(view, type, name) {
       ]),
     ],
   });
+  view.append(queueFindingsCard(view, (finding) => (isSqs ? finding.topic : finding.group) === name));
   view.append(summary.node, lastRedrive.node);
 
   const refresh = view.poll(async (/** @type {Function} */ load) => {

@@ -4,6 +4,7 @@
 #include "common/base/feature_level.h"
 #include "common/base/limits.h"
 #include "common/health/health.h"
+#include "common/health/wait.h"
 #include "tests/lib/c/test.h"
 
 struct found {
@@ -169,6 +170,33 @@ TEST(findings_of_several_brokers_are_listed_once_and_counted_beyond_the_limit)
     assert_true(slice_equal_text(all.at[19].group, "g19") && all.at[19].topic.at == NULL);
     assert_true(slice_equal_text(all.at[19].remedies.at[0].command.at[3], "g19"));
     arena_close(&kept);
+}
+
+TEST(a_full_list_of_findings_keeps_the_longest_waits_and_counts_the_others)
+{
+    struct arena arena;
+    struct problem_array all = { 0 };
+    struct problems merged = { .arena = &arena, .list = &all };
+    arena_init(&arena, MIB(4));
+    for (int broker = 0; broker < 2; broker++) {
+        struct problem_array reported = { 0 };
+        struct problems ps = { .arena = &arena, .list = &reported };
+        for (int i = 0; i < 50; i++) {
+            struct wait_facts wait = { .waited_ms = 2 * (i * 7 % 50) + broker };
+            const char *group = problems_text(&ps, "g%d", (int)wait.waited_ms);
+            (void)problems_add(&ps, FINDING_GROUP_REBALANCE_STALLED, group, "it is stalled");
+            if (problems_omit_least_urgent(&ps, FINDING_GROUP_STUCK, &wait)) continue;
+            assert_true(problems_add(&ps, FINDING_GROUP_STUCK, group, "it is stuck"));
+            problems_set_wait(&ps, &wait);
+        }
+        for (uint32_t i = 0; i < reported.n; i++) problems_merge(&merged, &reported.at[i]);
+    }
+    assert_int_equal(all.n, 2 * FINDINGS_LISTED_PER_CODE);
+    assert_int_equal(problems_count(&all, slice_of_text("group_stuck")), 100);
+    assert_int_equal(problems_count(&all, slice_of_text("group_rebalance_stalled")), 100);
+    for (uint32_t i = 0; i < all.n; i++)
+        assert_true(all.at[i].wait == NULL || all.at[i].wait->waited_ms >= 80);
+    arena_close(&arena);
 }
 
 TEST(an_overlong_text_is_shortened_between_characters)
