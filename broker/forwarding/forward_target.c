@@ -35,7 +35,8 @@ const struct cluster_topic *forward_target_find(const struct forwarder *f,
 
 bool forward_target_endangers_jobs(const struct partition *p, const struct cluster_topic *target)
 {
-    if (!partition_may_be_queue(p)) return false;
+    /* A job that waited in a queue with a period would expire there, without a dead letter. */
+    if (!partition_may_keep_unfinished(p)) return false;
     for (size_t i = 0; i < target->configs_n; i++)
         if (strcmp(target->configs[i].name, TOPIC_QUEUE_RETENTION) == 0) return false;
     return true;

@@ -61,6 +61,13 @@ bool partition_may_be_queue(const struct partition *p)
     return p->spec.config.has_queue_retention || queue_has_missed_setting(p);
 }
 
+bool partition_may_keep_unfinished(const struct partition *p)
+{
+    const struct topic_config *c = &p->spec.config;
+    bool has_period = c->expires_unfinished && c->is_deleted;
+    return (c->has_queue_retention && !has_period) || queue_has_missed_setting(p);
+}
+
 uint64_t partition_queue_expired_offset(const struct partition *p)
 {
     if (append_check_place(p) == STATUS_DISK_FULL) return p->high_watermark;

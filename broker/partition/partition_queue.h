@@ -38,6 +38,8 @@ void partition_limit_staged(struct partition *p, int64_t limit_bytes);
 enum status partition_admit_staged(struct partition *p, struct partition_append *a);
 /* Whether the topic has queue retention, or had it in newer metadata than this broker has. */
 bool partition_may_be_queue(const struct partition *p);
+/* Whether it may be a queue, and no period deletes its unfinished records. */
+bool partition_may_keep_unfinished(const struct partition *p);
 /* Whether the backlog has reached retention.bytes. */
 bool partition_queue_is_full(struct partition *p);
 /* Whether the partition would take a producer's batch now: it is not full, no disk is low, and it has
