@@ -80,7 +80,8 @@ static enum queue_outcome resolve(const struct share_delivery *d, enum queue_act
         return QUEUE_OUTCOME_INVALID;
     bool is_current = lease->delivery_count == r->failed_deliveries &&
                       (r->phase == SHARE_LEASED || r->phase == SHARE_AVAILABLE);
-    if (!deletes && !is_current) return QUEUE_OUTCOME_NOT_IN_FLIGHT;
+    /* A slow worker must not change the lease of another, and some exit on an error. */
+    if (!deletes && !is_current) return QUEUE_OUTCOME_DONE;
     *out = r;
     return QUEUE_OUTCOME_DONE;
 }

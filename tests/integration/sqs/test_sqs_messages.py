@@ -86,6 +86,14 @@ def test_three_brokers_send_receive_and_delete_one_message(cluster, sqs, queue):
                                                       ReceiptHandle=message["ReceiptHandle"], VisibilityTimeout=1)
 
 
+def test_a_late_change_of_visibility_succeeds_and_leaves_the_later_lease(sqs, queue):
+    sqs.send_message(QueueUrl=queue, MessageBody="slow")
+    (first,) = receive(sqs, queue, VisibilityTimeout=0)
+    receive(sqs, queue)
+    sqs.change_message_visibility(QueueUrl=queue, ReceiptHandle=first["ReceiptHandle"], VisibilityTimeout=0)
+    assert counts(sqs, queue) == (0, 1, 0)
+
+
 def test_a_message_without_a_redrive_policy_is_never_discarded(sqs, queue):
     sqs.send_message(QueueUrl=queue, MessageBody="job")
     for number in range(1, 9):

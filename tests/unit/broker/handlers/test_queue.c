@@ -188,7 +188,8 @@ TEST(earlier_handle_deletes_but_only_the_current_one_changes_the_visibility)
     expect_receive(s, 1, 0, "");
     assert_int_equal(hide_for(s, first, 0), QUEUE_OUTCOME_DONE);
     struct queue_lease second = expect_receive(s, 1, HALF_HOUR_MS, "0x2");
-    assert_int_equal(hide_for(s, first, 0), QUEUE_OUTCOME_NOT_IN_FLIGHT);
+    assert_int_equal(hide_for(s, first, 0), QUEUE_OUTCOME_DONE);
+    expect_counts(s, 0, 1);
     assert_int_equal(delete_lease(s, first), QUEUE_OUTCOME_DONE);
     assert_int_equal(delete_lease(s, second), QUEUE_OUTCOME_DONE);
     assert_int_equal(hide_for(s, second, 0), QUEUE_OUTCOME_NOT_IN_FLIGHT);
