@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <strings.h>
 
 #include "broker/sqs/sqs_form.h"
 #include "broker/sqs/sqs_printer.h"
@@ -49,9 +50,17 @@ static const struct operation {
 
 /* ---- responses ---- */
 
+/* Some clients send X-Amz-Target with a form, and curl labels JSON as a form unless it is told a type. */
 static bool is_query_protocol(const struct exchange *x)
 {
-    return exchange_header(x, "X-Amz-Target") == NULL;
+    static const char form[] = "application/x-www-form-urlencoded";
+    if (exchange_header(x, "X-Amz-Target") == NULL) return true;
+    const char *type = exchange_header(x, "Content-Type");
+    if (type == NULL || strncasecmp(type, form, strlen(form)) != 0) return false;
+    struct slice body = x->request.body;
+    if (body.n == 0) return strstr(x->request.target, "Action=") != NULL;
+    const uint8_t *action = memmem(body.at, body.n, "Action=", strlen("Action="));
+    return action != NULL && memchr(body.at, '{', (size_t)(action - body.at)) == NULL;
 }
 
 /* Applications index the SDK's RequestId without a check. */
@@ -245,7 +254,7 @@ static bool dispatch_query(struct sqs_request *r)
 static void serve(struct exchange *x)
 {
     struct slice target = slice_of_text(exchange_header(x, "X-Amz-Target"));
-    bool is_query = slice_is_null(target);
+    bool is_query = is_query_protocol(x);
     struct sqs_request r = { .exchange = x, .out = json_object() };
     arena_init(&r.arena, SIZE_MAX);
     bool has_succeeded = is_query ? dispatch_query(&r) : dispatch_json(&r, target);

@@ -120,6 +120,17 @@ def test_a_byte_order_mark_is_skipped(cluster, api):
     assert bodies(receive(cluster.sqs(), "marked", 2)) == ["form", "json"]
 
 
+def test_a_form_may_have_a_target_header_and_json_may_have_the_content_type_of_a_form(cluster, api):
+    result(api, "CreateQueue", {"QueueName": "mixed"})
+    form = api.with_header("Content-Type", "application/x-www-form-urlencoded;charset=utf-8")
+    perl = form.with_header("X-Amz-Target", "AmazonSQSv20121105.SendMessage")
+    result(perl, "SendMessage", {"MessageBody": "form"}, "/000000000000/mixed")
+    assert "NonExistentQueue" in error(perl.request("POST", "/", "Action=PurgeQueue&QueueUrl=absent"))
+    curl = form.with_header("X-Amz-Target", "AmazonSQS.SendMessage")
+    curl.request("POST", "/", b'{"QueueUrl": "mixed", "MessageBody": "&Action=json"}').ok()
+    assert bodies(receive(cluster.sqs(), "mixed", 2)) == ["&Action=json", "form"]
+
+
 SEND = "Action=SendMessage&QueueUrl=idle&MessageBody="
 FAULTS = {
     "no queue": ("Action=PurgeQueue&QueueUrl=absent", "AWS.SimpleQueueService.NonExistentQueue"),
