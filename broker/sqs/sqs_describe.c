@@ -22,7 +22,15 @@ bool sqs_get_queue_url(struct sqs_request *r)
 /* ---- GetQueueAttributes ---- */
 
 /* The attributes that need the same permission. */
-enum part { PART_PUBLIC, PART_TOPIC_SETTINGS, PART_REDRIVE, PART_COUNTS, PART_DELAYED, PARTS };
+enum part {
+    PART_PUBLIC,
+    PART_VISIBILITY,
+    PART_TOPIC_SETTINGS,
+    PART_REDRIVE,
+    PART_COUNTS,
+    PART_DELAYED,
+    PARTS
+};
 
 /* `All` leaves out the parts that the user may not read, but a part that is named must be permitted. */
 struct description {
@@ -32,6 +40,7 @@ struct description {
 
 static enum part part_of(struct slice name)
 {
+    if (slice_equal_text(name, "VisibilityTimeout")) return PART_VISIBILITY;
     if (sqs_attributes_is_topic_setting(name)) return PART_TOPIC_SETTINGS;
     if (slice_equal_text(name, "RedrivePolicy")) return PART_REDRIVE;
     if (slice_equal_text(name, AVAILABLE) || slice_equal_text(name, IN_FLIGHT)) return PART_COUNTS;
@@ -65,6 +74,13 @@ static bool parse_description(struct sqs_request *r, struct description *d)
     return true;
 }
 
+/* Workers plan their jobs by the visibility timeout, and each receive reveals it to them anyway. */
+static bool may_receive(struct sqs_request *r)
+{
+    return exchange_may_quietly(r->exchange, ACL_OP_READ, ACL_RESOURCE_TOPIC,
+                                slice_of_text(r->name));
+}
+
 static void choose_parts(struct sqs_request *r, struct description *d)
 {
     struct exchange *x = r->exchange;
@@ -73,6 +89,7 @@ static void choose_parts(struct sqs_request *r, struct description *d)
     if (wants(d, "All")) {
         is_shown[PART_TOPIC_SETTINGS] =
             exchange_may_quietly(x, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_TOPIC, topic);
+        is_shown[PART_VISIBILITY] = is_shown[PART_TOPIC_SETTINGS] || may_receive(r);
         is_shown[PART_REDRIVE] =
             exchange_may_quietly(x, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_GROUP, group);
         is_shown[PART_COUNTS] =
@@ -87,7 +104,7 @@ static bool plan_counts(struct sqs_request *r, void *arg)
 {
     struct description *d = arg;
     choose_parts(r, d);
-    if (d->is_named[PART_TOPIC_SETTINGS] &&
+    if ((d->is_named[PART_TOPIC_SETTINGS] || (d->is_named[PART_VISIBILITY] && !may_receive(r))) &&
         !sqs_request_authorize(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_TOPIC, r->name))
         return false;
     if (d->is_named[PART_REDRIVE] &&

@@ -165,8 +165,11 @@ def test_the_roles_producer_and_consumer_get_the_attributes_that_they_may_know(c
 
     public = {"QueueArn", "SqsManagedSseEnabled"}
     of_group = ["ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible"]
-    for user in (producer, consumer):
-        assert set(attributes(user, "roles")) == {*public, "ApproximateNumberOfMessagesDelayed", *of_group}
+    for user, own in ((producer, []), (consumer, ["VisibilityTimeout"])):
+        assert set(attributes(user, "roles")) == {*public, "ApproximateNumberOfMessagesDelayed", *of_group, *own}
+    timeout = {"QueueUrl": "roles", "AttributeNames": ["VisibilityTimeout"]}
+    assert consumer.get_queue_attributes(**timeout)["Attributes"] == {"VisibilityTimeout": "30"}
+    assert "AccessDenied" in error_of(producer.get_queue_attributes, **timeout)
     assert set(attributes(cluster.user("write:roles", "all:roles.sqs-delayed:--deny"), "roles")) == {*public, *of_group}
     for user in (producer, consumer):
         shown = user.get_queue_attributes(QueueUrl="roles", AttributeNames=of_group)["Attributes"]
