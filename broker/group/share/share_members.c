@@ -5,6 +5,10 @@
 #include "broker/group/share/share_assignor.h"
 #include "common/base/assert.h"
 
+/* Up to these sizes every member gets every partition, so that no job waits behind a long one while
+ * another member is idle. Their product bounds the group's memory and its share sessions. */
+enum { SMALL_GROUP_MEMBERS_MAX = 32, SMALL_GROUP_PARTITIONS_MAX = 4096 };
+
 void share_members_init(struct share_members *all)
 {
     *all = (struct share_members){ .epoch = 1, .target_epoch = 1 };
@@ -230,16 +234,37 @@ static void assign_topic(const struct share_subscribed *s, const struct share_to
     arena_close(&a);
 }
 
+static void assign_whole_topic(const struct share_subscribed *s, const struct share_topic *t)
+{
+    for (uint32_t i = 0; i < s->members_n; i++)
+        for (uint32_t j = 0; j < t->slots_n; j++)
+            if (t->slots[j].state == SHARE_SLOT_READY)
+                partition_set_add(&s->members[i]->next_target,
+                                  topic_partition_of(t->topic_id, (int32_t)j));
+}
+
+static bool is_small_group(const struct share_members *all, const struct share_topics *topics)
+{
+    uint64_t partitions = 0;
+    for (const struct share_subscribed *s = all->subscribed; s != NULL; s = s->hh.next) {
+        const struct share_topic *t = share_topics_find(topics, s->name);
+        if (t != NULL) partitions += t->slots_n;
+    }
+    return all->n <= SMALL_GROUP_MEMBERS_MAX && partitions <= SMALL_GROUP_PARTITIONS_MAX;
+}
+
 bool share_members_assign(struct share_members *all, const struct share_topics *topics)
 {
     struct arena a;
     uint32_t first_member = 0;
-    bool has_changed = false;
+    bool has_changed = false, is_small = is_small_group(all, topics);
     arena_init(&a, SIZE_MAX); /* as large as the members' own lists of topics */
     list_subscribers(all, &a);
     for (struct share_subscribed *s = all->subscribed; s != NULL; s = s->hh.next) {
         const struct share_topic *t = share_topics_find(topics, s->name);
-        if (t != NULL) {
+        if (t != NULL && is_small) {
+            assign_whole_topic(s, t);
+        } else if (t != NULL) {
             assign_topic(s, t, first_member);
             first_member += t->slots_n % s->members_n;
         }

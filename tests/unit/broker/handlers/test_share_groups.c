@@ -88,7 +88,7 @@ static int create_unreplicated(struct scene *s, char name[8])
 
 /* ---- members ---- */
 
-TEST(members_divide_the_partitions_and_surplus_members_share_them)
+TEST(every_member_of_a_small_group_gets_every_partition)
 {
     struct scene *s = *state;
     struct consumer m[6] = { join(s, "a", "t") };
@@ -100,16 +100,13 @@ TEST(members_divide_the_partitions_and_surplus_members_share_them)
 
     m[1] = join(s, "b", "t");
     beat(s, &m[0]);
-    assert_int_equal(m[0].partitions ^ m[1].partitions, ALL);
+    assert_int_equal(m[0].partitions & m[1].partitions, ALL);
     const char *ids[] = { "a", "b", "c", "d", "e", "f" };
-    int sharing[PARTITIONS] = { 0 };
     for (int i = 2; i < 6; i++) m[i] = join(s, ids[i], "t");
     for (int i = 0; i < 6; i++) {
         beat(s, &m[i]);
-        assert_int_equal(__builtin_popcount(m[i].partitions), 1);
-        sharing[__builtin_ctz(m[i].partitions)]++;
+        assert_int_equal(m[i].partitions, ALL);
     }
-    for (int i = 0; i < PARTITIONS; i++) assert_int_equal(sharing[i], 2);
 
     for (int i = 1; i < 6; i++) assert_int_equal(leave(s, &m[i]), 0);
     beat(s, &m[0]);
@@ -155,6 +152,7 @@ TEST(a_large_group_assigns_once_a_second_and_ends_at_group_max_size)
     for (int i = 0; i < 40; i++) {
         snprintf(ids[i], sizeof ids[i], "m%d", i);
         last = join(s, ids[i], "t");
+        if (i < 32) assert_int_equal(last.partitions, ALL);
     }
     assert_int_equal(last.partitions, 0);
     assert_int_equal(last.interval_ms, 500);
