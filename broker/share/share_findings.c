@@ -102,6 +102,15 @@ static void report_exhausted(const struct share_partition *sp, struct arena *a,
     }
 }
 
+/* For a full window that has ready messages. The group delivers those, but reaches no new one. */
+static enum queue_finding_kind largest_part_of_window(const struct share_counts *c)
+{
+    int64_t retries = c->waiting - c->unreached - c->blocked + c->backing_off;
+    int64_t held = c->in_flight - c->backing_off;
+    if (c->blocked >= retries && c->blocked >= held) return QUEUE_FINDING_FULL_BEHIND_KEYS;
+    return retries >= held ? QUEUE_FINDING_FULL_OF_RETRIES : QUEUE_FINDING_FULL_IN_FLIGHT;
+}
+
 /* Failed messages that fill the window are reported as exhausted, or as stalled forwarding. */
 static void report_full_windows(const struct share_partition *sp, struct arena *a,
                                 struct queue_finding_array *out)
@@ -109,7 +118,10 @@ static void report_full_windows(const struct share_partition *sp, struct arena *
     for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
         if (share_delivery_room(d) > 0) continue;
         struct share_counts c = share_counts_of(d);
-        if (c.limit == SHARE_LIMIT_NONE || c.limit == SHARE_LIMIT_FAILED) continue;
+        if (c.limit == SHARE_LIMIT_FAILED) continue;
+        if (c.limit == SHARE_LIMIT_NONE &&
+            (c.unreached == 0 || c.failed > SHARE_UNFINISHED_MAX / 2))
+            continue;
         char group[GROUP_ID_LABEL_SIZE];
         struct queue_finding finding = {
             .kind = QUEUE_FINDING_FULL_OF_OTHER_GROUPS,
@@ -117,6 +129,7 @@ static void report_full_windows(const struct share_partition *sp, struct arena *
             .group_id = slice_of_text(share_group_text(d, group)),
             .records = c.unreached,
         };
+        if (c.limit == SHARE_LIMIT_NONE) finding.kind = largest_part_of_window(&c);
         if (c.limit == SHARE_LIMIT_IN_FLIGHT) finding.kind = QUEUE_FINDING_FULL_IN_FLIGHT;
         if (c.limit == SHARE_LIMIT_KEY_ORDER) finding.kind = QUEUE_FINDING_FULL_BEHIND_KEYS;
         if (c.limit != SHARE_LIMIT_OTHER_GROUPS || c.unreached > 0)

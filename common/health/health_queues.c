@@ -158,6 +158,11 @@ void health_of_queues(struct problems *ps, const struct cluster_status_response 
             add_full_window(
                 ps, &q, "too many wait behind an earlier record with their key",
                 "look for a stuck record with flotilla group pending, or use more keys");
+        if (f->kind == QUEUE_FINDING_FULL_OF_RETRIES)
+            add_full_window(
+                ps, &q, "too many wait for another attempt",
+                "fix what makes them fail, or move them aside with a dead-letter queue and "
+                "a limit on attempts: a RedrivePolicy, or flotilla group config --dead-letters");
         if (f->kind == QUEUE_FINDING_FULL_OF_OTHER_GROUPS)
             add_full_window(ps, &q, "its share groups together hold too many",
                             "find the groups that hold them with flotilla queue list");

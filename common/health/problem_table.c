@@ -334,8 +334,10 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [PROBLEM_QUEUE_WINDOW_FULL] = {
         "queue_window_full", PROBLEM_SEVERITY_WARNING, "topic",
         .meaning = "A share group gets no new records from a partition, because 65,536 are in "
-                   "flight or wait behind their key, or all groups together hold 393,216.",
-        .remedy = "Finish the records that the workers hold, or use more keys.",
+                   "flight, wait for another attempt or wait behind their key, or all groups "
+                   "together hold 393,216.",
+        .remedy = "Finish the records that the workers hold, give failing ones a dead-letter "
+ "queue, or use more keys.",
         .page = "reference/queues.md",
     },
     [PROBLEM_DEAD_LETTERS_UNPROTECTED] = {

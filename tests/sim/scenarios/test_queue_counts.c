@@ -240,6 +240,21 @@ TEST(window_that_one_key_fills_is_not_reported_as_in_flight)
     sysadmin_free(op.admin);
 }
 
+TEST(window_that_failing_messages_fill_is_reported_once_a_new_one_waits)
+{
+    struct scene *s = *state;
+    for (int i = 0; i < 7; i++) append_many(s, '.', 10000);
+    for (int i = 0; i < 100 && described(s).in_flight < SHARE_UNFINISHED_MAX; i++)
+        queue_ask(s, receive_of(SHARE_QUEUE_RECORDS_MAX, 60000));
+    expect_counts(s, 70000 - SHARE_UNFINISHED_MAX, SHARE_UNFINISHED_MAX);
+    flotilla_run(s->f, 70000);
+    expect_counts(s, 70000, 0);
+    struct sim_operator op = { .f = s->f, .admin = sysadmin_new(s->f, "operator") };
+    assert_true(operator_awaits(&op, PROBLEM_QUEUE_WINDOW_FULL));
+    assert_non_null(strstr(op.problem, "too many wait for another attempt"));
+    sysadmin_free(op.admin);
+}
+
 TEST(counters_of_lost_jobs_exist_before_the_group_has_any_event)
 {
     struct scene *s = *state;
