@@ -1,5 +1,7 @@
 /* The target's side of forwarding: its leader appends each batch that arrives through the leader
  * channel, unless its producer table shows an overlap, and replies with the next sequence number. */
+#include "broker/forwarding/forward_target.h"
+
 #include <stdlib.h>
 
 #include "broker/forwarding/forwarder_impl.h"
@@ -82,7 +84,7 @@ static void on_appended(struct partition_append *append, enum status result)
 
 /* The partition admits dead letters and due jobs on a low disk, because each frees its own size. They must
  * still leave the room that the logs need to record that. */
-static bool is_disk_nearly_full(const struct forwarder *f)
+bool forward_target_is_disk_nearly_full(const struct forwarder *f)
 {
     uint64_t free_bytes, total_bytes;
     catalog_disk(f->opts.catalog, &free_bytes, &total_bytes);
@@ -102,7 +104,7 @@ static void serve_batch(void *owner, struct partition *p, struct slice body,
         leader_reply(caller, KAFKA_INVALID_REQUEST, NULL);
         return;
     }
-    if (is_disk_nearly_full(f)) {
+    if (forward_target_is_disk_nearly_full(f)) {
         leader_reply(caller, KAFKA_STORAGE_ERROR, NULL);
         return;
     }

@@ -269,12 +269,11 @@ static enum status append_forwarded(struct partition *p, struct partition_append
 }
 
 /* A failed job keeps its queue's segments until its dead letter is written. A delayed job likewise keeps
- * those of its staging topic. */
+ * those of its staging topic, and a dead letter those of its topic until it is redriven. */
 static bool frees_its_source(const struct partition *p, const struct record_batch *b)
 {
-    bool is_due_job = p->spec.config.has_queue_retention &&
-                      producer_id_is_forwarder(b->producer_id) && !forwarded_batch_is_redriven(b);
-    return is_due_job || forwarded_batch_has_dead_letters(b);
+    bool is_job = p->spec.config.has_queue_retention && producer_id_is_forwarder(b->producer_id);
+    return is_job || forwarded_batch_has_dead_letters(b);
 }
 
 /* NOT_READY, BUSY: it stays at the head of the line. */

@@ -284,8 +284,8 @@ static bool is_begun_work(const struct partition *p, const struct record_batch *
 
 bool partition_queue_takes_new_work(struct partition *p)
 {
-    return !partition_queue_is_full(p) && !partition_queue_has_low_disk(p) &&
-           !insync_is_too_small(p);
+    bool has_disk = p->spec.config.has_queue_retention || !partition_queue_has_low_disk(p);
+    return !partition_queue_is_full(p) && has_disk && !insync_is_too_small(p);
 }
 
 static enum status admit(struct partition *p, struct partition_append *a)

@@ -42,8 +42,9 @@ bool partition_may_be_queue(const struct partition *p);
 bool partition_may_keep_unfinished(const struct partition *p);
 /* Whether the backlog has reached retention.bytes. */
 bool partition_queue_is_full(struct partition *p);
-/* Whether the partition would take a producer's batch now: it is not full, no disk is low, and it has
- * enough in-sync replicas. A redrive asks first, and its batches then pass the size limit. */
+/* Whether the partition would take a redrive's batch now: it is not full, it has enough in-sync
+ * replicas, and no disk is low unless queue retention frees the room again. A redrive asks first, and
+ * its batches then pass the size limit. */
 bool partition_queue_takes_new_work(struct partition *p);
 /* The offset below which ordinary retention would delete the records, or a low disk needs their room. */
 uint64_t partition_queue_expired_offset(const struct partition *p);

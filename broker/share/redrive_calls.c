@@ -1,9 +1,11 @@
 /* Serves LEADER_CALL_REDRIVE. A call that starts or cancels a task proposes the entry, and is told to
  * come again until it finds that entry applied. */
 #include "proto/gen/redrive_calls.h"
+#include "broker/forwarding/forward_target.h"
 #include "broker/partition/partition_queue.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_counts.h"
+#include "broker/share/share_impl.h"
 
 enum { FINISHED_BITMAP_BYTES = 2048 };
 
@@ -28,11 +30,13 @@ static enum kafka_error cancel(struct share_partition *sp, struct uuid id)
     return LEADER_REPLY_RETRY;
 }
 
-static enum kafka_error consider_offer(struct partition *p, struct slice addressee)
+static enum kafka_error consider_offer(const struct share_service *s, struct partition *p,
+                                       struct slice addressee)
 {
     if (addressee.n > 0 && !share_reader_has_addressee(p, addressee))
         return KAFKA_GROUP_ID_NOT_FOUND;
-    bool has_room = partition_check_writable(p) == STATUS_OK && partition_queue_takes_new_work(p);
+    bool has_room = partition_check_writable(p) == STATUS_OK && partition_queue_takes_new_work(p) &&
+                    !forward_target_is_disk_nearly_full(s->opts.forwarder);
     return has_room ? KAFKA_NONE : KAFKA_STORAGE_ERROR;
 }
 
@@ -83,7 +87,7 @@ void redrive_serve_call(void *service, struct partition *p, struct slice body,
     else if (call.action == REDRIVE_ACTION_CANCEL)
         error = cancel(partition_extension(p, EXTENSION_SHARE), call.task.id);
     else if (call.action == REDRIVE_ACTION_OFFER)
-        error = consider_offer(p, call.task.group_id);
+        error = consider_offer(service, p, call.task.group_id);
     bool has_body = error == KAFKA_NONE && call.action != REDRIVE_ACTION_OFFER;
     leader_reply(caller, error, has_body ? encode_reply(p, &facts, &call) : NULL);
 }

@@ -317,6 +317,32 @@ TEST(a_redrive_waits_for_a_full_target_and_continues_at_the_next_leader)
     assert_string_equal(take(&a), "3-4x1");
 }
 
+static void leave_free_on_disks(struct scene *s, uint64_t free_bytes)
+{
+    for (int i = 1; i <= BROKERS; i++) {
+        struct sim_disk *d = flotilla_disk(s->f, BROKER(i));
+        sim_disk_set_others(d, 0);
+        sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d) - free_bytes);
+    }
+    assert_true(operator_awaits(&op, PROBLEM_BROKER_DISK_FULL));
+    flotilla_run(s->f, 10000);
+}
+
+TEST(a_low_disk_admits_a_redrive_only_to_a_topic_that_workers_empty)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    create_dead_letter_queue(s, "");
+    reject_new(s, &a, 0, "ab");
+    leave_free_on_disks(s, 900 << 10);
+    assert_int_equal(operator_runs(&op, "queue redrive g --timeout 3s"), 3);
+    share_admin_configure_topic(s->k, "t", SETTINGS(TOPIC_QUEUE_RETENTION, "true"));
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    assert_int_equal(log_start_of(s, "dlq.t"), 2);
+    a = member_of(s, "b");
+    assert_string_equal(take(&a), "2-3x1");
+}
+
 /* Leaves "ab" in the dead-letter queue, whose group is "d", and a redrive that waits for room in "t". */
 static void start_waiting_redrive(struct scene *s, struct share_member *m)
 {
