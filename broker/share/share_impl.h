@@ -36,6 +36,7 @@ struct share_service {
     struct share_findings_scan scan;
     struct share_unattended unattended;
     struct metric_family *counter_families[SHARE_COUNTERS];
+    uint64_t counters_version; /* of the metadata, when the counters of deleted topics last ended */
     void (*on_closed)(void *arg);
     void *on_closed_arg;
 };

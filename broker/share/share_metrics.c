@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "broker/share/share_impl.h"
-#include "common/base/metrics.h"
+#include "common/base/metrics_drop.h"
 
 enum family { ACKNOWLEDGEMENTS, LOCK_TIMEOUTS, EXPIRED, DISCARDED, DEAD_LETTERS, FAMILIES };
 
@@ -66,9 +66,36 @@ static uint64_t *series_of(const struct share_delivery *d, enum share_counter co
                                                  counters[counter].label });
 }
 
+static bool is_of_deleted_topic(void *service, const char *const *labels)
+{
+    const struct share_service *s = service;
+    return cluster_topic_by_name(s->opts.cluster, slice_of_text(labels[1])) == NULL;
+}
+
+/* Temporary queues would otherwise use up the series of each family. */
+static void end_counters_of_deleted_topics(struct share_service *s)
+{
+    size_t dropped = 0;
+    if (cluster_is_incomplete(s->opts.cluster)) return;
+    s->counters_version = cluster_version(s->opts.cluster);
+    for (size_t i = 0; i < SHARE_COUNTERS; i++)
+        if (i == 0 || s->counter_families[i] != s->counter_families[i - 1])
+            dropped += metrics_drop(s->counter_families[i], is_of_deleted_topic, s);
+    if (dropped == 0) return;
+    /* A deleted topic's partition may still lead, and a group counted as "other" may now have room. */
+    LIST_FOR_EACH(node, &s->led)
+    {
+        const struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
+        for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
+            memset((void *)d->counters, 0, sizeof d->counters);
+    }
+}
+
 /* A rate misses the first increase of a series that did not exist before. */
 void share_metrics_begin(const struct share_delivery *d)
 {
+    struct share_service *s = d->owner->service;
+    if (s->counters_version != cluster_version(s->opts.cluster)) end_counters_of_deleted_topics(s);
     for (int each = SHARE_ACK_TYPES; each < SHARE_COUNTERS; each++)
         (void)series_of(d, (enum share_counter)each);
 }
@@ -171,6 +198,7 @@ static void emit_age(struct metrics_reading *into, const struct series *s)
 
 static void read_lag(void *arg, struct metrics_reading *into)
 {
+    end_counters_of_deleted_topics(arg); /* once in each scrape */
     emit_each(arg, into, emit_lag);
 }
 

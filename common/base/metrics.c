@@ -8,6 +8,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/list.h"
+#include "common/base/metrics_drop.h"
 
 struct series {
     struct list node;
@@ -220,6 +221,22 @@ static void series_free(struct metric_family *f, struct series *s)
 {
     for (size_t i = 0; i < f->label_count; i++) free(s->labels[i]);
     free(s);
+}
+
+size_t metrics_drop(struct metric_family *f,
+                    bool (*has_ended)(void *arg, const char *const *label_values), void *arg)
+{
+    size_t dropped = 0;
+    for (struct list *it = f->series.next, *next; it != &f->series; it = next) {
+        struct series *s = LIST_ENTRY(it, struct series, node);
+        next = it->next;
+        if (s == f->other || !has_ended(arg, (const char *const *)s->labels)) continue;
+        list_remove(it);
+        series_free(f, s);
+        dropped++;
+    }
+    f->series_count -= dropped;
+    return dropped;
 }
 
 /* ---- asked when somebody looks ---- */
