@@ -68,6 +68,21 @@ bool partition_may_keep_unfinished(const struct partition *p)
     return (c->has_queue_retention && !has_period) || queue_has_missed_setting(p);
 }
 
+int64_t partition_queue_first_age_ms(const struct partition *p)
+{
+    if (!has_log(p)) return -1;
+    size_t n, i = 0;
+    int64_t timestamp_ms = -1, now_ms = env_wall_ms(p->shard->env);
+    struct rlog_segment_facts *segments = rlog_all_segments(replica_log(p->replica), &n);
+    while (i < n && segments[i].offset_end <= p->log_start_offset) i++;
+    if (i < n && segments[i].offset_base >= p->log_start_offset)
+        timestamp_ms = segments[i].timestamp_first_ms;
+    if (i < n && timestamp_ms < 0) timestamp_ms = segments[i].timestamp_max_ms;
+    free(segments);
+    if (timestamp_ms < 0) return -1;
+    return now_ms > timestamp_ms ? now_ms - timestamp_ms : 0;
+}
+
 uint64_t partition_queue_expired_offset(const struct partition *p)
 {
     if (append_check_place(p) == STATUS_DISK_FULL) return p->high_watermark;

@@ -1,5 +1,6 @@
 #include "broker/share/share_counts.h"
 
+#include "broker/partition/partition_queue.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 
@@ -70,9 +71,10 @@ struct share_counts share_counts_without_state(const struct partition *p)
     struct partition_facts facts;
     partition_facts(p, &facts);
     int64_t n = (int64_t)(facts.high_watermark - facts.log_start_offset);
-    return (struct share_counts){
-        .waiting = n, .unfinished = n, .unreached = n, .oldest_age_ms = n > 0 ? -1 : 0
-    };
+    return (struct share_counts){ .waiting = n,
+                                  .unfinished = n,
+                                  .unreached = n,
+                                  .oldest_age_ms = n > 0 ? partition_queue_first_age_ms(p) : 0 };
 }
 
 int64_t share_counts_dead_letters(const struct partition *p)

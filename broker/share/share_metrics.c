@@ -121,12 +121,14 @@ struct series {
     UT_hash_handle hh;
 };
 
-static void add_to_series(struct series **all, const struct share_delivery *d)
+static void add_to_series(struct series **all, const struct partition *p, struct slice group,
+                          struct share_counts c)
 {
     struct series key, *found;
     memset(&key, 0, sizeof key);
-    share_group_text(d, key.labels.group);
-    slice_to_text(slice_of_text(topic_of(d)), key.labels.topic, sizeof key.labels.topic);
+    group_id_label(group, key.labels.group);
+    slice_to_text(slice_of_text(partition_spec(p)->topic), key.labels.topic,
+                  sizeof key.labels.topic);
     HASH_FIND(hh, *all, &key.labels, sizeof key.labels, found);
     if (found == NULL) {
         if (HASH_COUNT(*all) >= METRICS_EMITTED_MAX) return;
@@ -135,7 +137,7 @@ static void add_to_series(struct series **all, const struct share_delivery *d)
         *found = key;
         HASH_ADD(hh, *all, labels, sizeof found->labels, found);
     }
-    struct share_counts c = share_counts_of(d), *sum = &found->sum;
+    struct share_counts *sum = &found->sum;
     sum->waiting += c.waiting;
     sum->in_flight += c.in_flight;
     sum->failed += c.failed;
@@ -143,6 +145,17 @@ static void add_to_series(struct series **all, const struct share_delivery *d)
     sum->unreached += c.unreached;
     if (c.oldest_age_ms > sum->oldest_age_ms || (c.oldest_age_ms < 0 && sum->oldest_age_ms == 0))
         sum->oldest_age_ms = c.oldest_age_ms;
+}
+
+/* A queue's group has no state in a partition before the first receive. */
+static void add_if_unread_queue(void *all, struct partition *p)
+{
+    struct slice own = slice_of_text(partition_spec(p)->config.queue_group);
+    if (own.n == 0 || share_delivery_find(p, own) != NULL) return;
+    struct partition_facts facts;
+    partition_facts(p, &facts);
+    if (facts.is_serving && !facts.is_closing_committed)
+        add_to_series((struct series **)all, p, own, share_counts_without_state(p));
 }
 
 typedef void emit_fn(struct metrics_reading *into, const struct series *s);
@@ -155,9 +168,10 @@ static void emit_each(const struct share_service *s, struct metrics_reading *int
         const struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
         for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
             (void)share_survey_start(d, SHARE_SURVEY_SCRAPE_BYTES, NULL);
-            add_to_series(&all, d);
+            add_to_series(&all, sp->partition, d->state->group_id, share_counts_of(d));
         }
     }
+    catalog_each(s->opts.catalog, add_if_unread_queue, (void *)&all);
     struct series *each = all;
     HASH_CLEAR(hh, all);
     while (each != NULL) {
