@@ -333,7 +333,7 @@ static enum kafka_error check(struct redrive_rounds *x)
     if (is_change && is_ambiguous(x))
         return refuse(
             x, KAFKA_INVALID_REQUEST,
-            "An SQS queue and a share group have that name. Name the dead-letter queue instead.");
+            "An SQS queue and a share group have that name. Name the dead-letter queue with --from instead.");
     if (cluster_feature_level(b->cluster) < FEATURE_LEVEL_6) return KAFKA_UNSUPPORTED_VERSION;
     if (is_start_or_check(x) && t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED)
         return KAFKA_POLICY_VIOLATION;

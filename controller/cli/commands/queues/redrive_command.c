@@ -12,6 +12,7 @@ struct redriving {
     struct cli *cli;
     struct brokers *brokers;
     struct redrive_request q;
+    const char *name;  /* as the operator gave it */
     const char *topic; /* of the dead letters */
 };
 
@@ -80,20 +81,18 @@ static int report(struct redriving *r, const struct redrive_task *task)
                         "others. %s",
                         task->moved, r->topic, redrive_failure_explain(task->failure));
     if (task->status == REDRIVE_STATUS_COMPLETED && task->left > 0) {
-        const char *why =
-            arena_printf(&cli->arena,
-                         "%" PRId64
-                         " stayed, because workers of %s held them or they have no known "
-                         "source. To move those without one, redrive %s with --to",
-                         task->left, r->topic, r->topic);
+        const char *why = arena_printf(
+            &cli->arena,
+            "%" PRId64 " stayed, because workers of %s held them or they have no known "
+            "source. To move those without one, run flotilla queue redrive --from %s --to QUEUE",
+            task->left, r->topic, r->topic);
         if (task->moved == 0) return cli_fail(cli, CLI_FAILED, "no dead letter has moved: %s", why);
         cli_warn(cli, "%s", why);
     }
     json_t *tree =
-        json_pack("{s:o, s:s, s:s, s:I, s:I}", "queue",
-                  show_text(slice_of_text(args_positional(cli->args, 0))), "dead_letter_topic",
-                  r->topic, "status", redrive_status_text(task->status), "moved",
-                  (json_int_t)task->moved, "left", (json_int_t)task->left);
+        json_pack("{s:o, s:s, s:s, s:I, s:I}", "queue", show_text(slice_of_text(r->name)),
+                  "dead_letter_topic", r->topic, "status", redrive_status_text(task->status),
+                  "moved", (json_int_t)task->moved, "left", (json_int_t)task->left);
     if (task->status == REDRIVE_STATUS_RUNNING)
         return cli_done(cli, tree, "The dead letters in %s are moving\n", r->topic);
     int failed =
@@ -114,11 +113,18 @@ static bool is_same_work(const struct redriving *r, const struct redrive_respons
 
 int run_queue_redrive(struct cli *cli, const struct args *args)
 {
+    const char *queue = args_positional(args, 0), *from = args_text(args, "from", NULL);
+    if ((queue == NULL) == (from == NULL))
+        return cli_fail(cli, CLI_USAGE, "give either QUEUE or --from DEAD-LETTER-QUEUE");
+    const char *name = from != NULL ? from : queue;
     enum cli_exit exit;
     struct redriving r = { .cli = cli,
+                           .name = name,
                            .brokers = cli_brokers(cli, &exit),
                            .q = { .action = REDRIVE_ACTION_LIST,
-                                  .name = slice_of_text(args_positional(args, 0)),
+                                  .name = slice_of_text(name),
+                                  .name_kind = from != NULL ? REDRIVE_NAME_KIND_DEAD_LETTER_TOPIC
+                                                            : REDRIVE_NAME_KIND_ANY,
                                   .destination = slice_of_text(args_text(args, "to", "")),
                                   .max_per_second = (int32_t)args_number(args, "rate", 0) } };
     if (r.brokers == NULL) return exit;
@@ -131,9 +137,10 @@ int run_queue_redrive(struct cli *cli, const struct args *args)
     if (cancels && running == NULL)
         return cli_fail(cli, CLI_NOT_FOUND, "no redrive of %s is running", r.topic);
     if (cancels && a.group_id.n > 0 && !slice_equal(running->group_id, a.group_id))
-        return cli_fail(cli, CLI_FAILED,
-                        "the running redrive moves other dead letters; to cancel it, name %s",
-                        r.topic);
+        return cli_fail(
+            cli, CLI_FAILED,
+            "the running redrive moves other dead letters; to cancel it, run flotilla queue redrive --from %s --cancel",
+            r.topic);
     enum redrive_action action = cancels ? REDRIVE_ACTION_CANCEL : REDRIVE_ACTION_START;
     uint8_t random[sizeof r.q.task_id.bytes];
     env_random(cli->opts->env, random, sizeof random);

@@ -1,0 +1,48 @@
+"""Redrives in a chain of queues: jobs has the dead-letter queue retry, which has the dead-letter queue parked."""
+
+import pytest
+from cluster import eventually
+from servers.sqs_clients import bodies, counts, receive
+from servers.sqs_cluster import SqsCluster
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with SqsCluster(tmp_path_factory.mktemp("chain") / "cluster", 1, 1) as started:
+        yield started
+
+
+def fail_one(sqs, queue, dead_letter_queue):
+    eventually("the dead letter", lambda: sqs.receive_message(QueueUrl=queue, VisibilityTimeout=0)
+               and counts(sqs, queue) == (0, 0, 0) and counts(sqs, dead_letter_queue)[0] == 1)
+
+
+def test_the_advised_redrive_moves_the_messages_that_stayed_and_no_others(cluster):
+    sqs = cluster.sqs()
+    for queue, dead_letter_queue in (("retry", "parked"), ("jobs", "retry")):
+        cluster.flotilla("queue", "create", queue, "--dead-letters", dead_letter_queue, "--max-attempts", 1)
+    sqs.send_message(QueueUrl="jobs", MessageBody="hopeless")
+    fail_one(sqs, "jobs", "retry")
+    fail_one(sqs, "retry", "parked")
+    sqs.send_message(QueueUrl="retry", MessageBody="wanted")
+    advice = cluster.run("queue", "redrive", "jobs", "--yes").stderr.strip().partition("run flotilla ")[2]
+    assert advice == "queue redrive --from retry --to QUEUE"
+    assert cluster.ask(*advice.replace("QUEUE", "jobs").split())["moved"] == 1
+    assert bodies(receive(sqs, "jobs")) == ["wanted"]
+    assert counts(sqs, "parked") == (1, 0, 0)
+
+
+@pytest.mark.parametrize("words", [(), ("jobs", "--from", "retry")])
+def test_a_redrive_needs_exactly_one_name(cluster, words):
+    done = cluster.run("queue", "redrive", *words)
+    assert (done.returncode, "either QUEUE or --from" in done.stderr) == (2, True)
+
+
+def test_a_replay_warns_that_a_redrive_repeats_its_jobs(cluster):
+    sqs = cluster.sqs()
+    cluster.flotilla("queue", "create", "tried", "--dead-letters", "tried-dead", "--max-attempts", 1)
+    sqs.send_message(QueueUrl="tried", MessageBody="job")
+    fail_one(sqs, "tried", "tried-dead")
+    for options in (["--dry-run"], ["--yes"], ["--to", "tried", "--yes"]):
+        done = cluster.run("dlq", "replay", "tried", *options)
+        assert (done.returncode, "a later redrive" in done.stderr) == (0, True)
