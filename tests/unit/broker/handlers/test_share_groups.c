@@ -141,7 +141,7 @@ TEST(invalid_heartbeats_get_kafkas_errors_and_a_lost_response_is_repeated)
     }
     beat(s, &a);
     assert_true(a.was_told);
-    assert_int_equal(__builtin_popcount(a.partitions), 1);
+    assert_int_equal(a.partitions, ALL);
 }
 
 TEST(a_large_group_assigns_once_a_second_and_ends_at_group_max_size)
@@ -177,7 +177,7 @@ TEST(a_new_coordinator_keeps_members_and_expires_the_silent_one)
     assert_int_equal(a.epoch, before.epoch);
     assert_false(a.was_told);
     assert_int_equal(a.interval_ms, 1000);
-    for (int i = 0; i < 20 && a.partitions != ALL; i++) {
+    for (int i = 0; i < 20 && describe(s).members.n > 1; i++) {
         flotilla_run(s->f, 1000);
         beat(s, &a);
     }
