@@ -516,6 +516,21 @@ TEST(redrive_on_the_standby_stops_the_return_until_it_is_cancelled)
     work((struct share_consumer){ .at = SOURCE }, JOBS);
 }
 
+TEST(the_return_advises_a_cancellation_with_from_for_a_redrive_of_a_whole_topic)
+{
+    begin_with_dead_letters();
+    require("mirror promote m --wait --yes --timeout 60s");
+    require("queue redrive --from dlq.jobs --rate 1 --no-wait");
+    struct sim_operator op = { TARGET->f, .admin = TARGET->admin };
+    json_t *result = operator_reads(&op, RETURN " --yes --timeout 90s --no-promote -o json");
+    char *text = json_dumps(result, 0);
+    expect_words(slice_of_text(text), "flotilla queue redrive --from dlq.jobs --cancel");
+    free(text);
+    json_decref(result);
+    require("queue redrive --from dlq.jobs --cancel");
+    require(RETURN " --yes --timeout 90s");
+}
+
 TEST(redrive_on_the_primary_stops_the_return_until_it_is_cancelled)
 {
     begin_with_dead_letters();

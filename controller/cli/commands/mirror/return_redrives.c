@@ -26,11 +26,13 @@ static void note_task(struct mirror_return *r, enum return_side side, struct sli
                              mirror_selects_topic(selection, topic);
     if (task->status != REDRIVE_STATUS_RUNNING || !may_change_copies) return;
     struct slice name = task->source.n > 0 ? task->source : task->group_id;
+    const char *words = name.n > 0
+                            ? arena_text(&r->arena, name)
+                            : arena_printf(&r->arena, "--from %s", arena_text(&r->arena, topic));
     struct running_redrive *found = arena_alloc(&r->arena, sizeof *found);
-    *found = (struct running_redrive){ .topic = arena_text(&r->arena, topic),
-                                       .name = arena_text(&r->arena, name.n > 0 ? name : topic),
-                                       .side = side,
-                                       .next = r->redrives };
+    *found = (struct running_redrive){
+        .topic = arena_text(&r->arena, topic), .name = words, .side = side, .next = r->redrives
+    };
     r->redrives = found;
 }
 
