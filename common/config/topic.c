@@ -743,9 +743,8 @@ void topic_config_protect_sqs_queue(struct topic_config *c)
     }
     c->has_queue_retention = true;
     c->expires_unfinished = c->retention_ms >= 0 && c->retention_ms < SQS_PERIOD_MAX_MS;
-    /* An operator who has replaced the settings of SQS may have readers without committed offsets. */
-    c->keeps_finished =
-        !c->expires_unfinished || c->segment_ms != c->retention_ms / SQS_SEGMENTS_PER_PERIOD;
+    /* An operator who has chosen more than any period may have readers without committed offsets. */
+    c->keeps_finished = !c->expires_unfinished;
 }
 
 enum status topic_config_check(const struct topic_config *c, struct err *err)

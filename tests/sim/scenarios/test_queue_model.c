@@ -267,6 +267,18 @@ TEST(disk_use_follows_the_unfinished_messages_through_crashes_and_snapshot_trans
     sim_for_seeds(1, 2, run_at_random, NULL);
 }
 
+TEST(a_period_that_is_changed_as_a_topic_setting_keeps_no_deleted_message)
+{
+    begin(1, NULL);
+    set_period("345600");
+    share_admin_configure_topic(cluster.client, "jobs",
+                                (const char *const[]){ "retention.ms", "86400000", NULL });
+    leave_one_in_flight();
+    pass_through(200);
+    check_disk_use();
+    drain_and_end();
+}
+
 TEST(the_delivery_state_of_one_message_does_not_grow_the_log)
 {
     begin(1, NULL);
