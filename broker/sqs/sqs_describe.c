@@ -77,8 +77,9 @@ static bool parse_description(struct sqs_request *r, struct description *d)
 /* Workers plan their jobs by the visibility timeout, and each receive reveals it to them anyway. */
 static bool may_receive(struct sqs_request *r)
 {
-    return exchange_may_quietly(r->exchange, ACL_OP_READ, ACL_RESOURCE_TOPIC,
-                                slice_of_text(r->name));
+    struct exchange *x = r->exchange;
+    return exchange_may_quietly(x, ACL_OP_READ, ACL_RESOURCE_TOPIC, slice_of_text(r->name)) &&
+           exchange_may_quietly(x, ACL_OP_READ, ACL_RESOURCE_GROUP, slice_of_text(r->queue.group));
 }
 
 static void choose_parts(struct sqs_request *r, struct description *d)
