@@ -324,7 +324,8 @@ TEST(low_disks_get_room_within_a_minute_although_retention_checks_are_rare)
     flotilla_run(cluster.f, PATIENCE_MS); /* The first check comes early. */
     leave_one_in_flight();
     pass_through(400);
-    for (int n = 1; n <= BROKERS; n++) leave_free(n, 900 << 10);
+    /* So little that no disk stops being low before its compaction. */
+    for (int n = 1; n <= BROKERS; n++) leave_free(n, 700 << 10);
     flotilla_run(cluster.f, 6000);
     assert_false(try_send(0));
     flotilla_run(cluster.f, 54000 - SETTLE_MS);
