@@ -61,6 +61,28 @@ bool partition_may_be_queue(const struct partition *p)
     return p->spec.config.has_queue_retention || queue_has_missed_setting(p);
 }
 
+bool partition_may_keep_unfinished(const struct partition *p)
+{
+    const struct topic_config *c = &p->spec.config;
+    bool has_period = c->expires_unfinished && c->is_deleted;
+    return (c->has_queue_retention && !has_period) || queue_has_missed_setting(p);
+}
+
+int64_t partition_queue_first_age_ms(const struct partition *p)
+{
+    if (!has_log(p)) return -1;
+    size_t n, i = 0;
+    int64_t timestamp_ms = -1, now_ms = env_wall_ms(p->shard->env);
+    struct rlog_segment_facts *segments = rlog_all_segments(replica_log(p->replica), &n);
+    while (i < n && segments[i].offset_end <= p->log_start_offset) i++;
+    if (i < n && segments[i].offset_base >= p->log_start_offset)
+        timestamp_ms = segments[i].timestamp_first_ms;
+    if (i < n && timestamp_ms < 0) timestamp_ms = segments[i].timestamp_max_ms;
+    free(segments);
+    if (timestamp_ms < 0) return -1;
+    return now_ms > timestamp_ms ? now_ms - timestamp_ms : 0;
+}
+
 uint64_t partition_queue_expired_offset(const struct partition *p)
 {
     if (append_check_place(p) == STATUS_DISK_FULL) return p->high_watermark;
@@ -277,8 +299,8 @@ static bool is_begun_work(const struct partition *p, const struct record_batch *
 
 bool partition_queue_takes_new_work(struct partition *p)
 {
-    return !partition_queue_is_full(p) && !partition_queue_has_low_disk(p) &&
-           !insync_is_too_small(p);
+    bool has_disk = p->spec.config.has_queue_retention || !partition_queue_has_low_disk(p);
+    return !partition_queue_is_full(p) && has_disk && !insync_is_too_small(p);
 }
 
 static enum status admit(struct partition *p, struct partition_append *a)

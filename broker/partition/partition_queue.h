@@ -38,11 +38,17 @@ void partition_limit_staged(struct partition *p, int64_t limit_bytes);
 enum status partition_admit_staged(struct partition *p, struct partition_append *a);
 /* Whether the topic has queue retention, or had it in newer metadata than this broker has. */
 bool partition_may_be_queue(const struct partition *p);
+/* Whether it may be a queue, and no period deletes its unfinished records. */
+bool partition_may_keep_unfinished(const struct partition *p);
 /* Whether the backlog has reached retention.bytes. */
 bool partition_queue_is_full(struct partition *p);
-/* Whether the partition would take a producer's batch now: it is not full, no disk is low, and it has
- * enough in-sync replicas. A redrive asks first, and its batches then pass the size limit. */
+/* Whether the partition would take a redrive's batch now: it is not full, it has enough in-sync
+ * replicas, and no disk is low unless queue retention frees the room again. A redrive asks first, and
+ * its batches then pass the size limit. */
 bool partition_queue_takes_new_work(struct partition *p);
+/* The age of the record at the log start offset by its timestamp, without reading the log. It is a
+ * lower bound unless the record begins a local segment whose first timestamp is known. -1: unknown. */
+int64_t partition_queue_first_age_ms(const struct partition *p);
 /* The offset below which ordinary retention would delete the records, or a low disk needs their room. */
 uint64_t partition_queue_expired_offset(const struct partition *p);
 

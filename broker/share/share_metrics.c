@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "broker/share/share_impl.h"
-#include "common/base/metrics.h"
+#include "common/base/metrics_drop.h"
 
 enum family { ACKNOWLEDGEMENTS, LOCK_TIMEOUTS, EXPIRED, DISCARDED, DEAD_LETTERS, FAMILIES };
 
@@ -66,9 +66,36 @@ static uint64_t *series_of(const struct share_delivery *d, enum share_counter co
                                                  counters[counter].label });
 }
 
+static bool is_of_deleted_topic(void *service, const char *const *labels)
+{
+    const struct share_service *s = service;
+    return cluster_topic_by_name(s->opts.cluster, slice_of_text(labels[1])) == NULL;
+}
+
+/* Temporary queues would otherwise use up the series of each family. */
+static void end_counters_of_deleted_topics(struct share_service *s)
+{
+    size_t dropped = 0;
+    if (cluster_is_incomplete(s->opts.cluster)) return;
+    s->counters_version = cluster_version(s->opts.cluster);
+    for (size_t i = 0; i < SHARE_COUNTERS; i++)
+        if (i == 0 || s->counter_families[i] != s->counter_families[i - 1])
+            dropped += metrics_drop(s->counter_families[i], is_of_deleted_topic, s);
+    if (dropped == 0) return;
+    /* A deleted topic's partition may still lead, and a group counted as "other" may now have room. */
+    LIST_FOR_EACH(node, &s->led)
+    {
+        const struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
+        for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
+            memset((void *)d->counters, 0, sizeof d->counters);
+    }
+}
+
 /* A rate misses the first increase of a series that did not exist before. */
 void share_metrics_begin(const struct share_delivery *d)
 {
+    struct share_service *s = d->owner->service;
+    if (s->counters_version != cluster_version(s->opts.cluster)) end_counters_of_deleted_topics(s);
     for (int each = SHARE_ACK_TYPES; each < SHARE_COUNTERS; each++)
         (void)series_of(d, (enum share_counter)each);
 }
@@ -94,12 +121,14 @@ struct series {
     UT_hash_handle hh;
 };
 
-static void add_to_series(struct series **all, const struct share_delivery *d)
+static void add_to_series(struct series **all, const struct partition *p, struct slice group,
+                          struct share_counts c)
 {
     struct series key, *found;
     memset(&key, 0, sizeof key);
-    share_group_text(d, key.labels.group);
-    slice_to_text(slice_of_text(topic_of(d)), key.labels.topic, sizeof key.labels.topic);
+    group_id_label(group, key.labels.group);
+    slice_to_text(slice_of_text(partition_spec(p)->topic), key.labels.topic,
+                  sizeof key.labels.topic);
     HASH_FIND(hh, *all, &key.labels, sizeof key.labels, found);
     if (found == NULL) {
         if (HASH_COUNT(*all) >= METRICS_EMITTED_MAX) return;
@@ -108,7 +137,7 @@ static void add_to_series(struct series **all, const struct share_delivery *d)
         *found = key;
         HASH_ADD(hh, *all, labels, sizeof found->labels, found);
     }
-    struct share_counts c = share_counts_of(d), *sum = &found->sum;
+    struct share_counts *sum = &found->sum;
     sum->waiting += c.waiting;
     sum->in_flight += c.in_flight;
     sum->failed += c.failed;
@@ -116,6 +145,17 @@ static void add_to_series(struct series **all, const struct share_delivery *d)
     sum->unreached += c.unreached;
     if (c.oldest_age_ms > sum->oldest_age_ms || (c.oldest_age_ms < 0 && sum->oldest_age_ms == 0))
         sum->oldest_age_ms = c.oldest_age_ms;
+}
+
+/* A queue's group has no state in a partition before the first receive. */
+static void add_if_unread_queue(void *all, struct partition *p)
+{
+    struct slice own = slice_of_text(partition_spec(p)->config.queue_group);
+    if (own.n == 0 || share_delivery_find(p, own) != NULL) return;
+    struct partition_facts facts;
+    partition_facts(p, &facts);
+    if (facts.is_serving && !facts.is_closing_committed)
+        add_to_series((struct series **)all, p, own, share_counts_without_state(p));
 }
 
 typedef void emit_fn(struct metrics_reading *into, const struct series *s);
@@ -128,9 +168,10 @@ static void emit_each(const struct share_service *s, struct metrics_reading *int
         const struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
         for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
             (void)share_survey_start(d, SHARE_SURVEY_SCRAPE_BYTES, NULL);
-            add_to_series(&all, d);
+            add_to_series(&all, sp->partition, d->state->group_id, share_counts_of(d));
         }
     }
+    catalog_each(s->opts.catalog, add_if_unread_queue, (void *)&all);
     struct series *each = all;
     HASH_CLEAR(hh, all);
     while (each != NULL) {
@@ -171,6 +212,7 @@ static void emit_age(struct metrics_reading *into, const struct series *s)
 
 static void read_lag(void *arg, struct metrics_reading *into)
 {
+    end_counters_of_deleted_topics(arg); /* once in each scrape */
     emit_each(arg, into, emit_lag);
 }
 
