@@ -240,6 +240,18 @@ static void on_alive_changed(void *owner)
     watches_look(c);
 }
 
+/* The change costs every broker a full image, so it is announced only if a broker is missing. */
+static void on_first_reports_due(void *owner)
+{
+    struct controller *c = owner;
+    if (!controller_leads(c)) return;
+    const struct wanted *w = reconciler_wanted(c->reconciler);
+    size_t alive_n = 0;
+    for (size_t i = 0; i < w->brokers_n; i++)
+        alive_n += sessions_is_alive(c->sessions, w->brokers[i].place.node_id);
+    if (alive_n == 0 || alive_n < w->brokers_n) on_alive_changed(c);
+}
+
 static void on_compared(void *owner)
 {
     propose_found(owner);
@@ -289,6 +301,7 @@ static void open_parts(struct controller *c)
         .timeout_ms = (uint64_t)c->config->broker_session_timeout_ms,
         .on_changed = on_report,
         .on_alive_changed = on_alive_changed,
+        .on_first_reports_due = on_first_reports_due,
         .owner = c,
     });
     c->reconciler = reconciler_new(&(struct reconciler_opts){

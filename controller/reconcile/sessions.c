@@ -245,7 +245,7 @@ static void expire_unreported(struct sessions *s, uint64_t now_ms)
 {
     if (s->cleared_ms == 0 || now_ms - s->cleared_ms < s->opts.timeout_ms) return;
     s->cleared_ms = 0;
-    s->opts.on_alive_changed(s->opts.owner);
+    if (s->opts.on_first_reports_due != NULL) s->opts.on_first_reports_due(s->opts.owner);
 }
 
 static void on_watch(struct env_timer *t)

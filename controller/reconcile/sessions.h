@@ -24,6 +24,8 @@ struct sessions_opts {
     void (*on_changed)(void *owner);
     /* Who is alive is different: brokers want to know. */
     void (*on_alive_changed)(void *owner);
+    /* One timeout has passed since sessions_clear. May be NULL. */
+    void (*on_first_reports_due)(void *owner);
     void *owner;
 };
 

@@ -85,7 +85,7 @@ TEST(one_more_acl_writes_a_few_bytes_and_survives_a_power_loss)
 {
     struct scene *s = *state;
     create_acls(s, 1);
-    flotilla_run(s->f, 30000); /* A new leader sends a full image after one session timeout. */
+    flotilla_run(s->f, 10000);
     create_acls(s, 1);
     const struct env_counts *counts = env_counts_start(flotilla_broker(s->f, 1)->env);
     for (int i = 0; i < 20; i++) create_acls(s, 1);

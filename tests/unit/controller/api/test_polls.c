@@ -115,8 +115,6 @@ TEST(a_broker_that_falls_silent_is_news)
     begin(&s);
     int64_t known = know_all(&s);
     ask(&s, known, 60000);
-    told(&s); /* a new leader's wait for its first reports is over */
-    ask(&s, known, 60000);
     struct get_topic_metadata_response a = told(&s);
     assert_int_equal(a.image.version, known);
     assert_true(a.image.are_brokers_full);
