@@ -86,6 +86,16 @@ void lag_forget(struct lag *l, const struct desk *d, struct slice group_id)
     lag_survey_remove(w->running, group_id);
 }
 
+void lag_note_reset(struct lag *l, struct slice group_id)
+{
+    struct desk *d;
+    if (coordinator_desk(l->opts.coordinator, group_id, &d) != KAFKA_NONE) return;
+    struct watch *w = find_watch(l, d);
+    if (w == NULL) return;
+    lag_survey_note_reset(w->last, group_id);
+    lag_survey_note_reset(w->running, group_id);
+}
+
 static void record_checkpoint(struct watch *w)
 {
     const struct lag_opts *opts = &w->lag->opts;
@@ -151,7 +161,9 @@ static void survey(struct lag *l, const struct desk *d)
         lag_survey_add(w->running, d, consumer_group_id(g), previous);
     /* An empty group without offsets expires within minutes, also if its only member keeps crashing. */
     for (const struct lag_group *g = NULL; (g = lag_survey_next(previous, g)) != NULL;)
-        if (lag_rebalances_are_pending(g) && lag_survey_find(w->running, g->id) == NULL)
+        if (lag_survey_find(w->running, g->id) == NULL &&
+            (lag_rebalances_are_pending(g) ||
+             (g->topics_n > 0 && lag_observe_has_own_limit(l->opts.cluster, g->id))))
             lag_survey_add(w->running, d, g->id, previous);
     lag_survey_free(loaded);
     if (lag_survey_start(w->running, on_surveyed, w)) on_surveyed(w);

@@ -41,6 +41,8 @@ struct reader_notes *lag_reader_notes(struct lag *l);
 
 /* The group is being deleted, so a later one of its name inherits no verdict. */
 void lag_forget(struct lag *l, const struct desk *d, struct slice group_id);
+/* A tool has just moved the group's offsets, so its commits so far show no reader. */
+void lag_note_reset(struct lag *l, struct slice group_id);
 /* These two read the last surveys. */
 void lag_each(const struct lag *l, void (*each)(void *arg, const struct lag_group *g), void *arg);
 /* Returns whether every group has been judged, so that one without a finding has no fault. */

@@ -59,8 +59,7 @@ static struct lag_saved_topic save_topic(const struct lag_topic *t, struct arena
 {
     struct lag_saved_topic s = { .id = t->id,
                                  .name = slice_of_text(t->name),
-                                 .listed = t->history.listed,
-                                 .unsubscribed_wall_ms = t->history.unsubscribed_wall_ms };
+                                 .listed = t->history.listed };
     s.partitions.at = allocate(a, t->partitions_n, sizeof *s.partitions.at);
     for (uint32_t i = 0; i < t->partitions_n; i++)
         if (is_notable(&t->partitions[i]))
@@ -74,7 +73,6 @@ static void load_topic(const struct lag_group *g, const struct lag_saved_topic *
     t->id = s->id;
     t->name = arena_text(a, s->name);
     t->history.listed = s->listed;
-    t->history.unsubscribed_wall_ms = s->unsubscribed_wall_ms;
     t->partitions_n = s->partitions.n;
     t->partitions = allocate(a, t->partitions_n, sizeof *t->partitions);
     for (uint32_t i = 0; i < t->partitions_n; i++)
@@ -87,13 +85,13 @@ static size_t save_group(const struct lag_group *g, struct arena *a, uint8_t *ou
 {
     struct lag_saved_group s = { .id = g->id,
                                  .emptied_wall_ms = g->history.emptied_wall_ms,
+                                 .reset_wall_ms = g->history.reset_wall_ms,
                                  .stall_carried_ms = g->history.rebalances.stall.left_ms,
                                  .repeats_carried_ms = g->history.rebalances.repeating.left_ms };
     s.topics.at = allocate(a, g->topics_n, sizeof *s.topics.at);
     for (uint32_t i = 0; i < g->topics_n; i++) {
         struct lag_saved_topic t = save_topic(&g->topics[i], a);
-        if (t.listed != 0 || t.partitions.n > 0 || t.unsubscribed_wall_ms > 0)
-            s.topics.at[s.topics.n++] = t;
+        if (t.listed != 0 || t.partitions.n > 0) s.topics.at[s.topics.n++] = t;
     }
     if (s.topics.n == 0 && s.stall_carried_ms == 0 && s.repeats_carried_ms == 0) return 0;
     struct writer w;
@@ -131,6 +129,7 @@ bool lag_checkpoint_read(struct reader *r, struct arena *a, struct lag_group *g)
     if (!reader_ok(r)) return false;
     g->id = s.id;
     g->history.emptied_wall_ms = s.emptied_wall_ms;
+    g->history.reset_wall_ms = s.reset_wall_ms;
     g->history.rebalances.stall = (struct lag_carry){ true, s.stall_carried_ms };
     g->history.rebalances.repeating = (struct lag_carry){ true, s.repeats_carried_ms };
     g->topics_n = s.topics.n;

@@ -49,13 +49,14 @@ static void remedy_cause(const struct finding *f)
         [WAIT_NO_MEMBER] = "start the group's consumers",
         [WAIT_NO_COMMIT] = "start the group's consumers, or find out why they do not commit",
         [WAIT_UNASSIGNED] = "restart a consumer, so that the group learns of all partitions",
+        [WAIT_UNSUBSCRIBED] = "start the consumers that read this topic",
         [WAIT_REBALANCE] = "find the consumer that crashes or delays the rebalance",
         [WAIT_NO_PROGRESS] = "read that consumer's log, and fix or restart it",
         [WAIT_READING] = "add consumers, up to one per partition, or make them faster",
     };
     if (f->wait->cause == WAIT_TRANSACTION)
         remedy_run(f->ps, &(struct remedy_command){
-                              "fix that producer, or abort its transaction, which this lists",
+                              "fix that producer, or find its open transaction and abort it",
                               "transaction list", .options = { "--open" } });
     else if (f->wait->cause == WAIT_READING && f->topic->summary.trend == LAG_TREND_SHRINKING)
         remedy_act(f->ps, REMEDY_REPAIR, REMEDY_NO_NODE, "wait, because it is catching up");
@@ -77,8 +78,15 @@ static const char *detail_text(const struct finding *f)
                              f->wait->position == WAIT_POSITION_FETCH ? "latest fetch"
                                                                       : "subscription");
     if (s->loses_records_in_ms < 0) return text;
-    return problems_text(ps, "%s; retention may delete unread records in %s", text,
-                         duration_of(s->loses_records_in_ms).text);
+    return problems_text(ps, "%s; retention may delete unread records %s", text,
+                         wait_forecast_text(s->loses_records_in_ms).text);
+}
+
+static bool has_commits(const struct lag_group *g)
+{
+    for (uint32_t i = 0; i < g->topics_n; i++)
+        if (g->topics[i].has_commits) return true;
+    return false;
 }
 
 /* It names no record. A client may commit a record before it has processed it, and a hang in one
@@ -100,10 +108,16 @@ static bool add_over_limit(const struct finding *f)
         return false;
     remedy_cause(f);
     if (may_name_group(f)) remedy_raise_limit(f->ps, f->id, f->wait->waited_ms, t->limit_max_ms);
-    if (!f->group->has_members && t->has_commits && f->wait->cause != WAIT_READING)
+    if ((f->group->has_members && !t->is_unsubscribed) || f->wait->cause == WAIT_READING)
+        return true;
+    if (t->has_commits)
         remedy_on_group(f, (struct remedy_command){
                                "delete its offsets, if it no longer reads this topic",
                                "group delete-offsets", .operands = { [1] = f->topic_name } });
+    else if (!has_commits(f->group))
+        remedy_on_group(f, (struct remedy_command){ "remove its own limit, if it is no longer used",
+                                                    "group config",
+                                                    .options = { "--lag-limit", "default" } });
     return true;
 }
 

@@ -203,9 +203,14 @@ static void claim_named(void *arg, struct slice name)
     claim_topic(o, cluster_topic_by_name(o->cluster, name));
 }
 
+bool lag_observe_has_own_limit(const struct cluster *c, struct slice group_id)
+{
+    return cluster_group_config(c, group_id)->lag_limit_ms > 0;
+}
+
 /* The coordinator itself assigns every partition that a pattern or a topology of the newer protocols
  * covers. Without members, the partitions of the last subscription stay until the offsets are deleted.
- * A group without members or offsets, such as that of a tool that has exited, waits for nothing. */
+ * A group without members or offsets may be that of a tool that has exited, so it needs its own limit. */
 static void observe_subscriptions(struct observation *o, const struct ledger_group *stored,
                                   const struct lag_group *previous)
 {
@@ -215,7 +220,9 @@ static void observe_subscriptions(struct observation *o, const struct ledger_gro
         name_counts_each(named, claim_named, o);
     else
         o->subscribed.group = NULL;
-    if (!o->group->has_members && (stored == NULL || stored->offsets_n == 0)) return;
+    if (!o->group->has_members && (stored == NULL || stored->offsets_n == 0) &&
+        !lag_observe_has_own_limit(o->cluster, o->group->id))
+        return;
     for (uint32_t i = 0; previous != NULL && i < previous->topics_n; i++) {
         const struct lag_topic *t = &previous->topics[i];
         struct slice name = slice_of_text(t->name);
@@ -268,8 +275,8 @@ static void add_topic(struct observation *o, const struct claim *claims, size_t 
         p->commit_wall_ms = offset.commit_ms;
         p->is_copy = offset.is_copy;
         t->has_commits = true;
-        if (offset.commit_ms > t->commit_wall_ms) t->commit_wall_ms = offset.commit_ms;
-        t->is_standby |= is_mirrored && (offset.is_copy || offset.is_provisional);
+        t->is_standby |=
+            is_mirrored && (offset.is_copy || (offset.is_provisional && offset.source_offset > 0));
         if (offset.is_provisional) continue;
         p->commit_term = offset.leader_epoch > (int64_t)offset.partition_term
                              ? (uint32_t)offset.leader_epoch
@@ -326,8 +333,7 @@ static void follow_subscription(struct observation *o, struct lag_topic *t)
     }
     h->subscribed_n =
         is_subscribed ? (uint32_t)cluster_topic_by_id(o->cluster, t->id)->partitions_n : 0;
-    if (is_subscribed || h->unsubscribed_wall_ms == 0)
-        h->unsubscribed_wall_ms = is_subscribed ? 0 : o->group->wall_ms;
+    t->is_unsubscribed = !is_subscribed;
 }
 
 bool lag_observe(const struct lag_observer *observer, const struct desk *d,

@@ -18,5 +18,7 @@ struct lag_observer {
  * be NULL. Returns false if the arena is full. */
 bool lag_observe(const struct lag_observer *observer, const struct desk *d,
                  const struct lag_group *previous, struct lag_group *g);
+/* Such a group keeps its last subscription even without members and offsets. */
+bool lag_observe_has_own_limit(const struct cluster *c, struct slice group_id);
 
 #endif

@@ -9,7 +9,6 @@ enum {
     REPEATS_MIN = 4,
     CRASHES_MIN = 3,
     REPEAT_GAP_MAX_MS = 420000, /* above the default max.poll.interval.ms */
-    DEPLOYMENT_GAP_MS = 120000,
     REPEAT_LISTED_MS = 60000,
     RESTART_GAP_MAX_MS = 35000, /* cron starts a job at most once a minute */
 };
@@ -61,12 +60,12 @@ static bool is_scheduled_job(const struct lag_group *g)
                        : g->now_ms - g->history.rebalances.recent.last_ms > RESTART_GAP_MAX_MS;
 }
 
-/* Deployments a few minutes apart look like a member that keeps exceeding max.poll.interval.ms. Only
+/* Deployments and autoscaling look like a member that keeps exceeding max.poll.interval.ms. Only
  * the latter leaves a record unread from one time to the next. */
 static bool has_recovered(const struct lag_group *g, const struct lag_repeats *s)
 {
     int64_t gap_ms = g->now_ms - s->last_ms;
-    return !are_listed(s) && s->crashes == 0 && gap_ms > DEPLOYMENT_GAP_MS &&
+    return !are_listed(s) && s->crashes == 0 && gap_ms > RESTART_GAP_MAX_MS &&
            g->summary.age_ms < gap_ms;
 }
 

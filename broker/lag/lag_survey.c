@@ -237,6 +237,23 @@ void lag_survey_remove(struct lag_survey *s, struct slice group_id)
     g->group.topics_n = 0;
 }
 
+void lag_survey_note_reset(struct lag_survey *s, struct slice group_id)
+{
+    struct surveyed_group *g;
+    if (s == NULL) return;
+    HASH_FIND(hh, s->groups, group_id.at, group_id.n, g);
+    if (g == NULL) {
+        struct slice id = arena_slice(&s->arena, group_id);
+        g = arena_alloc(&s->arena, sizeof *g);
+        if (g == NULL || slice_is_null(id)) return;
+        g->group = (struct lag_group){ .id = id,
+                                       .now_ms = (int64_t)env_now_ms(s->opts.env),
+                                       .summary = LAG_SUMMARY_EMPTY };
+        HASH_ADD_KEYPTR(hh, s->groups, id.at, id.n, g);
+    }
+    g->group.history.reset_wall_ms = env_wall_ms(s->opts.env);
+}
+
 bool lag_survey_is_complete(const struct lag_survey *s)
 {
     return s->unmeasured == 0;

@@ -36,6 +36,8 @@ bool lag_survey_start(struct lag_survey *s, void (*cb)(void *arg), void *arg);
 
 /* `s` may be NULL, or running. */
 void lag_survey_remove(struct lag_survey *s, struct slice group_id);
+/* Likewise. A group that the survey lacks is added without topics. */
+void lag_survey_note_reset(struct lag_survey *s, struct slice group_id);
 /* Whether every group has fitted, and every leader has replied. */
 bool lag_survey_is_complete(const struct lag_survey *s);
 /* The results. `s` may be NULL. NULL begins and ends an iteration. */

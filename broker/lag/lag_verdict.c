@@ -192,17 +192,18 @@ static void judge_loss(const struct lag_group *g, struct lag_partition *p, int64
 
 /* ---- the rule ---- */
 
-static enum wait_cause exemption_of(const struct lag_topic *t)
+/* Whether a consumer that is no member has made the latest commit. */
+static bool has_outside_commit(const struct lag_group *g, const struct lag_partition *p)
 {
-    if (t->is_standby) return WAIT_STANDBY;
-    return t->history.unsubscribed_wall_ms > t->commit_wall_ms ? WAIT_UNSUBSCRIBED : WAIT_NONE;
+    return p->commit_wall_ms > larger(g->history.emptied_wall_ms, g->history.reset_wall_ms);
 }
 
 /* A group that assigns its own partitions has no members, and shows only by its commits. */
-static bool has_reader(const struct lag_group *g, const struct lag_partition *p)
+static bool has_reader(const struct lag_group *g, const struct lag_topic *t,
+                       const struct lag_partition *p)
 {
-    if (g->has_members) return p->owner != NULL || g->is_paused;
-    return !p->is_copy && p->commit_wall_ms > g->history.emptied_wall_ms &&
+    if (g->has_members) return p->owner != NULL || (g->is_paused && !t->is_unsubscribed);
+    return !p->is_copy && has_outside_commit(g, p) &&
            g->wall_ms - p->commit_wall_ms < RECENT_COMMIT_MS;
 }
 
@@ -216,20 +217,21 @@ static bool has_progress(const struct lag_group *g, const struct lag_partition *
 static enum wait_cause find_cause(const struct lag_group *g, const struct lag_topic *t,
                                   const struct lag_partition *p, int64_t *since_ms)
 {
-    if (exemption_of(t) != WAIT_NONE) return exemption_of(t);
+    if (t->is_standby) return WAIT_STANDBY;
+    if (t->is_unsubscribed) return WAIT_UNSUBSCRIBED;
+    if (!g->has_members && !has_reader(g, t, p)) {
+        *since_ms = has_outside_commit(g, p) ? p->commit_wall_ms : g->history.emptied_wall_ms;
+        if (*since_ms == 0) *since_ms = -1;
+        return has_outside_commit(g, p) ? WAIT_NO_COMMIT : WAIT_NO_MEMBER;
+    }
     if (p->wait.producer_id >= 0) {
         *since_ms = smaller(g->wall_ms - p->log->transaction_age_ms, p->wait.since_ms);
         return WAIT_TRANSACTION;
     }
-    if (!g->has_members && !has_reader(g, p)) {
-        *since_ms = larger(g->history.emptied_wall_ms, p->commit_wall_ms);
-        if (*since_ms == 0) *since_ms = -1;
-        return p->commit_wall_ms > g->history.emptied_wall_ms ? WAIT_NO_COMMIT : WAIT_NO_MEMBER;
-    }
     if (g->is_paused || (g->rebalances.awaited != NULL && p->owner == NULL) ||
         g->history.rebalances.recent.crashes > 1 || g->history.rebalances.repeating.left_ms > 0)
         return WAIT_REBALANCE;
-    if (!has_reader(g, p)) return WAIT_UNASSIGNED;
+    if (!has_reader(g, t, p)) return WAIT_UNASSIGNED;
     if (has_progress(g, p)) return WAIT_READING;
     *since_ms = p->history.moved_wall_ms;
     return WAIT_NO_PROGRESS;
@@ -246,7 +248,7 @@ static void judge_wait(const struct lag_group *g, const struct lag_topic *t,
     if (w->cause == WAIT_TRANSACTION)
         p->has[LAG_BLOCKED] = true;
     else
-        p->has[has_reader(g, p) && !has_progress(g, p) ? LAG_STUCK : LAG_FALLING_BEHIND] = true;
+        p->has[has_reader(g, t, p) && !has_progress(g, p) ? LAG_STUCK : LAG_FALLING_BEHIND] = true;
 }
 
 /* ---- topics ---- */
@@ -345,7 +347,7 @@ static void judge_topic(struct lag_group *g, struct lag_topic *t, int64_t step_m
     for (struct lag_partition *p = t->partitions; p < t->partitions + t->partitions_n; p++) {
         wait_facts_init(&p->wait);
         p->wait.partition = p->index;
-        p->wait.limit_ms = exemption_of(t) == WAIT_NONE ? t->limit_ms : -1;
+        p->wait.limit_ms = t->is_standby ? -1 : t->limit_ms;
         if (p->history.leader_term != 0 &&
             (p->history.leader_term != p->leader_term || p->log->end_offset < 0))
             g->history.rebalances.leader_moved_ms = g->now_ms;

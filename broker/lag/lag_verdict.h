@@ -67,9 +67,8 @@ struct lag_topic_history {
         double written, read; /* sums of offsets */
         uint32_t partitions_n;
     } older, newer;
-    uint32_t subscribed_n;        /* the topic's partitions, when a member last subscribed to it */
-    int64_t unsubscribed_wall_ms; /* since when the members do not subscribe to it, or 0 */
-    uint32_t listed;              /* a bit for each finding of the previous observation */
+    uint32_t subscribed_n; /* the topic's partitions, when a member last subscribed to it */
+    uint32_t listed;       /* a bit for each finding of the previous observation */
 };
 
 struct lag_topic {
@@ -78,8 +77,8 @@ struct lag_topic {
     int64_t retention_ms, limit_ms; /* -1: none */
     int64_t limit_max_ms;           /* that the retention allows */
     bool is_standby;                /* a mirror copies the group's offsets in it */
+    bool is_unsubscribed;           /* the group has members, and none subscribes to it */
     bool has_commits;
-    int64_t commit_wall_ms; /* the latest */
     struct lag_partition *partitions;
     uint32_t partitions_n;
     struct lag_topic_history history;
@@ -94,6 +93,7 @@ struct lag_group_history {
     int64_t at_ms;
     bool had_members;
     int64_t emptied_wall_ms; /* when the last member was seen to have left, or 0 */
+    int64_t reset_wall_ms;   /* when a tool last moved the offsets, or 0 */
     struct lag_rebalance_history rebalances;
 };
 

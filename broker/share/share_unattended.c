@@ -5,6 +5,7 @@
 #include "broker/share/share_impl.h"
 
 enum { DEFAULT_LIMIT_MS = 25 * 3600 * 1000 }; /* a nightly job has run by then */
+enum { RECENT_DELIVERY_MS = 60000 };          /* which shows that the queue has a worker */
 
 /* Every replica that starts or stops causes heartbeats, so not each of them can examine all queues. */
 enum { UNPAUSED_PARTITIONS_MAX = 8, PAUSE_MS_PER_PARTITION = 10, PAUSE_MAX_MS = 30000 };
@@ -12,6 +13,7 @@ enum { UNPAUSED_PARTITIONS_MAX = 8, PAUSE_MS_PER_PARTITION = 10, PAUSE_MAX_MS = 
 struct scan {
     struct share_service *service;
     const struct arrivals *arrivals;
+    bool is_incomplete;
     bool knows_dead_letter_topics;
     struct name_counts dead_letter_topics;
 };
@@ -23,56 +25,72 @@ static bool gets_dead_letters(struct scan *scan, const struct partition_spec *sp
          !scan->knows_dead_letter_topics && (g = cluster_next_group(cluster, g)) != NULL;)
         name_counts_add(&scan->dead_letter_topics, slice_of_text(g->config.dead_letter_topic));
     scan->knows_dead_letter_topics = true;
-    return spec->config.is_dead_letter_topic ||
-           name_counts_get(&scan->dead_letter_topics, slice_of_text(spec->topic)) > 0;
+    return name_counts_get(&scan->dead_letter_topics, slice_of_text(spec->topic)) > 0;
 }
 
 /* `d` is NULL if the group has no state in the partition yet. */
-static struct wait_facts measure(const struct scan *scan, const struct share_partition *sp,
+static struct wait_facts measure(const struct scan *scan, const struct partition *p,
                                  struct slice group, const struct share_delivery *d)
 {
-    const struct partition_spec *spec = partition_spec(sp->partition);
-    struct share_counts c =
-        d != NULL ? share_counts_of(d) : share_counts_without_state(sp->partition);
+    const struct partition_spec *spec = partition_spec(p);
+    struct env *env = scan->service->opts.env;
+    struct share_counts c = d != NULL ? share_counts_of(d) : share_counts_without_state(p);
     struct wait_facts w;
     wait_facts_init(&w);
-    if (c.unfinished == 0) return w;
-    w.offset = d != NULL ? share_survey_oldest_offset(d)
-                         : (int64_t)partition_high_watermark(sp->partition) - c.unfinished;
-    struct arrival a = arrivals_find(scan->arrivals, sp->partition, w.offset);
-    w.waited_ms = a.waited_ms;
-    w.is_at_least = a.is_at_least;
-    w.since_ms = env_wall_ms(scan->service->opts.env) - a.waited_ms;
     w.limit_ms = group_lag_limit_ms(cluster_group_config(scan->service->opts.cluster, group),
                                     DEFAULT_LIMIT_MS, &spec->config);
     w.partition = spec->id.partition;
-    w.cause = c.in_flight > 0 || c.finished_per_second > 0 ? WAIT_IN_PROGRESS : WAIT_NO_WORKER;
+    w.waited_ms = w.records = 0;
+    if (c.unfinished == 0) return w;
+    w.offset = d != NULL ? share_survey_oldest_offset(d)
+                         : (int64_t)partition_high_watermark(p) - c.unfinished;
+    struct arrival a = arrivals_find(scan->arrivals, p, w.offset);
+    w.waited_ms = a.waited_ms;
+    w.is_at_least = a.is_at_least;
+    w.since_ms = env_wall_ms(env) - a.waited_ms;
+    int64_t idle_ms =
+        d != NULL && d->delivered_ms > 0 ? (int64_t)(env_now_ms(env) - d->delivered_ms) : -1;
+    bool has_worker = c.in_flight > 0 || (idle_ms >= 0 && idle_ms < RECENT_DELIVERY_MS);
+    w.cause = has_worker ? WAIT_IN_PROGRESS : WAIT_NO_WORKER;
+    if (!has_worker && idle_ms >= 0) w.cause_since_ms = env_wall_ms(env) - idle_ms;
     w.records = c.unfinished;
     w.written_per_second = c.sent_per_second;
     w.read_per_second = c.finished_per_second;
     return w;
 }
 
-static void judge(struct scan *scan, const struct share_partition *sp, struct slice group,
-                  struct share_delivery *d)
+/* Returns whether it is listed. Otherwise only the wait is set. */
+static bool examine(struct scan *scan, const struct partition *p, struct slice group,
+                    struct share_delivery *d, struct unattended_queue *q)
 {
-    struct share_unattended *u = &scan->service->unattended;
-    const struct partition_spec *spec = partition_spec(sp->partition);
-    struct unattended_queue q = { .wait = measure(scan, sp, group, d) };
-    if (!wait_is_over_limit(&q.wait) || gets_dead_letters(scan, spec)) return;
+    const struct partition_spec *spec = partition_spec(p);
+    q->wait = measure(scan, p, group, d);
+    if (spec->config.is_dead_letter_topic ||
+        (wait_is_over_limit(&q->wait) && gets_dead_letters(scan, spec)))
+        q->wait.limit_ms = -1;
+    if (!wait_is_over_limit(&q->wait)) return false;
     /* The offset may be that of a transaction marker. */
     if (d != NULL) (void)share_survey_start(d, SHARE_SURVEY_SCRAPE_BYTES, NULL);
     if (d != NULL && !share_survey_knows_oldest(d)) {
-        u->is_complete = false;
-        return;
+        scan->is_incomplete = true;
+        wait_facts_init(&q->wait);
+        return false;
     }
-    q.wait = measure(scan, sp, group, d);
-    if (!wait_is_over_limit(&q.wait)) return;
-    slice_to_text(slice_of_text(spec->topic), q.topic, sizeof q.topic);
-    group_id_label(group, q.group);
-    q.is_group_exact = group.n > 0 && slice_equal_text(group, q.group);
-    q.limit_max_ms = group_lag_limit_ms(&(struct group_config){ 0 }, INT64_MAX, &spec->config);
-    ARRAY_APPEND(&u->queues, q);
+    q->wait = measure(scan, p, group, d);
+    slice_to_text(slice_of_text(spec->topic), q->topic, sizeof q->topic);
+    group_id_label(group, q->group);
+    q->is_group_exact = group.n > 0 && slice_equal_text(group, q->group);
+    q->is_queue_group = share_is_queue_group(p, group);
+    q->limit_max_ms = group_lag_limit_ms(&(struct group_config){ 0 }, INT64_MAX, &spec->config);
+    return wait_is_over_limit(&q->wait);
+}
+
+static void judge(struct scan *scan, const struct share_partition *sp, struct slice group,
+                  struct share_delivery *d)
+{
+    struct unattended_queue q;
+    if (examine(scan, sp->partition, group, d, &q))
+        ARRAY_APPEND(&scan->service->unattended.queues, q);
 }
 
 /* The longest wait of each queue and group comes first. */
@@ -92,7 +110,6 @@ static uint64_t scan_partitions(struct share_service *s, const struct arrivals *
     struct share_unattended *u = &s->unattended;
     uint64_t n = 0;
     ARRAY_FREE(&u->queues);
-    u->is_complete = true;
     LIST_FOR_EACH(node, &s->led)
     {
         struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
@@ -107,6 +124,7 @@ static uint64_t scan_partitions(struct share_service *s, const struct arrivals *
             judge(&scan, sp, own, NULL);
     }
     name_counts_close(&scan.dead_letter_topics);
+    u->is_complete = !scan.is_incomplete;
     if (u->queues.n > 0) qsort(u->queues.at, u->queues.n, sizeof *u->queues.at, compare_queues);
     return n;
 }
@@ -116,19 +134,38 @@ static void add_finding(const struct unattended_queue *q, struct problems *ps)
     if (problems_omit(ps, FINDING_QUEUE_UNATTENDED)) return;
     const char *topic = problems_text(ps, "%s", q->topic),
                *group = problems_text(ps, "%s", q->group);
-    if (!problems_add(ps, FINDING_QUEUE_UNATTENDED, topic,
-                      "a message of queue %s has waited %s; %s", topic,
-                      wait_measure_text(&q->wait).text, wait_cause_text(&q->wait).text))
+    const char *reader = q->is_queue_group || group[0] == '\0'
+                             ? problems_text(ps, "queue %s", topic)
+                             : problems_text(ps, "share group %s in topic %s", group, topic);
+    if (!problems_add(ps, FINDING_QUEUE_UNATTENDED, topic, "a message of %s has waited %s; %s",
+                      reader, wait_measure_text(&q->wait).text, wait_cause_text(&q->wait).text))
         return;
     problems_set_topic(ps, topic);
     if (group[0] != '\0') problems_set_group(ps, group);
     problems_set_wait(ps, &q->wait);
     remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "%s",
                q->wait.cause == WAIT_NO_WORKER
-                   ? "start the queue's workers"
+                   ? "start its workers"
                    : "add workers, or look for a stuck message with flotilla group pending");
     remedy_run(ps, &(struct remedy_command){ "see how many wait", .name = "queue list" });
     if (q->is_group_exact) remedy_raise_limit(ps, group, q->wait.waited_ms, q->limit_max_ms);
+}
+
+struct wait_facts share_unattended_describe(struct share_service *s,
+                                            const struct arrivals *arrivals,
+                                            const struct partition *p, struct slice group,
+                                            struct share_delivery *d, struct problems *ps)
+{
+    struct scan scan = { s, .arrivals = arrivals };
+    struct unattended_queue q;
+    if (partition_check_writable(p) != STATUS_OK) {
+        q.wait = measure(&scan, p, group, d);
+        q.wait.limit_ms = -1;
+    } else if (examine(&scan, p, group, d, &q)) {
+        add_finding(&q, ps);
+    }
+    name_counts_close(&scan.dead_letter_topics);
+    return q.wait;
 }
 
 bool share_unattended_add_findings(struct share_service *s, const struct arrivals *arrivals,

@@ -13,12 +13,14 @@
 #include "common/health/wait.h"
 
 struct arrivals;
+struct partition;
+struct share_delivery;
 struct share_service;
 
 struct unattended_queue {
     char topic[LIMIT_TOPIC_NAME + 1];
     char group[GROUP_ID_LABEL_SIZE]; /* empty: no group reads it */
-    bool is_group_exact;
+    bool is_group_exact, is_queue_group;
     struct wait_facts wait;
     int64_t limit_max_ms;
 };
@@ -34,5 +36,11 @@ struct share_unattended {
 /* Returns false while a queue over its limit has yet to be examined. */
 bool share_unattended_add_findings(struct share_service *s, const struct arrivals *arrivals,
                                    struct problems *ps);
+/* Measures one group in a led partition now, and adds its finding if it has one. `d` is NULL if the
+ * group has no state in the partition yet. */
+struct wait_facts share_unattended_describe(struct share_service *s,
+                                            const struct arrivals *arrivals,
+                                            const struct partition *p, struct slice group,
+                                            struct share_delivery *d, struct problems *ps);
 
 #endif

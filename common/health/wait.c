@@ -42,9 +42,9 @@ const char *wait_cause_name(const struct wait_facts *w)
 struct wait_text wait_measure_text(const struct wait_facts *w)
 {
     struct wait_text t;
-    snprintf(t.text, sizeof t.text, "%s%s (limit %s)", w->is_at_least ? "at least " : "",
-             duration_of(w->waited_ms).text,
-             w->limit_ms >= 0 ? duration_of(w->limit_ms).text : "off");
+    snprintf(t.text, sizeof t.text, "%s%s (%s%s)", w->is_at_least ? "at least " : "",
+             duration_of(w->waited_ms).text, w->limit_ms >= 0 ? "limit " : "no limit",
+             w->limit_ms >= 0 ? duration_of(w->limit_ms).text : "");
     return t;
 }
 
@@ -56,6 +56,8 @@ struct wait_text wait_cause_text(const struct wait_facts *w)
         text = "no commit, and no further fetch";
     else if (w->cause == WAIT_NO_PROGRESS)
         text = "no new commit";
+    else if (w->cause == WAIT_NO_WORKER && w->cause_since_ms >= 0)
+        text = "no worker has taken a message";
     if (w->cause == WAIT_READING && w->read_per_second >= 0)
         snprintf(t.text, sizeof t.text, "reads %.1f/s while %.1f/s arrive", w->read_per_second,
                  w->written_per_second);
@@ -64,6 +66,13 @@ struct wait_text wait_cause_text(const struct wait_facts *w)
                  duration_of(w->since_ms + w->waited_ms - w->cause_since_ms).text);
     else
         snprintf(t.text, sizeof t.text, "%s", text);
+    return t;
+}
+
+struct wait_text wait_forecast_text(int64_t in_ms)
+{
+    struct wait_text t = { "at any moment" };
+    if (in_ms >= 1000) snprintf(t.text, sizeof t.text, "in %s", duration_of(in_ms).text);
     return t;
 }
 

@@ -48,6 +48,8 @@ const char *wait_cause_name(const struct wait_facts *w);
 struct wait_text wait_measure_text(const struct wait_facts *w);
 /* "no member for 20 min" */
 struct wait_text wait_cause_text(const struct wait_facts *w);
+/* "in 20 min", or "at any moment" */
+struct wait_text wait_forecast_text(int64_t in_ms);
 
 /* Copies the facts into the finding that was just listed. */
 void problems_set_wait(struct problems *ps, const struct wait_facts *w);

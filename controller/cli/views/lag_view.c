@@ -88,7 +88,8 @@ static void add_topic(const struct lag_report_topic *t, struct config_text *text
     if (s->catches_up_in_ms > 0)
         config_text_add(text, ", catches up in %s", duration_of(s->catches_up_in_ms).text);
     if (s->loses_records_in_ms >= 0)
-        config_text_add(text, ", may lose records in %s", duration_of(s->loses_records_in_ms).text);
+        config_text_add(text, ", may lose records %s",
+                        wait_forecast_text(s->loses_records_in_ms).text);
     if (t->wait != NULL && t->wait->cause != WAIT_READING && wait_cause_name(t->wait) != NULL)
         config_text_add(text, "; partition %d: %s", t->wait->partition,
                         wait_cause_text(t->wait).text);

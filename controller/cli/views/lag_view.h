@@ -1,5 +1,5 @@
-/* Shows a coordinator's report on a group's lag. It computes nothing. The report is NULL for a share
- * group and below feature level 6. */
+/* Shows a coordinator's report on a group's lag. It computes nothing. The report is NULL if no broker
+ * has made one, as below feature level 6. */
 #ifndef FLOTILLA_CLI_LAG_VIEW_H
 #define FLOTILLA_CLI_LAG_VIEW_H
 

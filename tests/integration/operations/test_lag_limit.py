@@ -3,7 +3,7 @@
 import time
 
 from cluster import eventually
-from confluent_kafka import Consumer, Producer
+from confluent_kafka import Consumer, Producer, TopicPartition
 
 PATIENCE_S = 120
 SETTINGS = ["broker:offsets.topic.num.partitions=1"]
@@ -26,6 +26,9 @@ def test_the_limit_is_the_groups_or_the_brokers_and_stays_below_the_retention(st
     for limit, expected in (("2h", 7_200_000), ("25h", 28_800_000), ("off", None), ("default", 1_800_000)):
         cluster.flotilla("group", "config", "billing", "--lag-limit", limit)
         assert limit_ms(cluster, "billing") == expected
+    assert "lag limit: 30 min" in cluster.flotilla("group", "config", "billing")
+    cluster.flotilla("group", "config", "billing", "--lag-limit", "2h")
+    assert "lag limit: 2 h" in cluster.flotilla("group", "config", "billing")
     for bad in ("0", "15", "soon"):
         refused = cluster.run("group", "config", "billing", "--lag-limit", bad)
         assert (refused.returncode, f"invalid --lag-limit: '{bad}'" in refused.stderr) == (2, True)
@@ -75,10 +78,44 @@ def test_a_standby_copies_the_limit_and_applies_it_only_after_a_failover(start_c
                PATIENCE_S, 1)
     described = standby.ask("group", "describe", "billing")
     assert (described["wait"]["cause"], described["findings"]) == ("standby", [])
+    assert "limit off" not in standby.flotilla("group", "describe", "billing")
+    standby.flotilla("group", "config", "only-here", "--lag-limit", "1s")
+    consumer = Consumer({"bootstrap.servers": standby.bootstrap, "group.id": "only-here", "log_level": 0})
+    consumer.commit(offsets=[TopicPartition("orders", 0, 0)], asynchronous=False)
+    consumer.close()
+    eventually("a group that the source lacks is listed", lambda: findings(standby).get("only-here"), PATIENCE_S, 1)
     source["broker1"].kill()
     standby.flotilla("mirror", "failover", "east")
     finding = eventually("the finding", lambda: findings(standby).get("billing"), PATIENCE_S, 1)
     assert (finding["code"], finding["wait"]["limit_ms"]) == ("group_falling_behind", 1000)
+
+
+def test_a_queue_takes_its_limit_by_name(start_cluster):
+    cluster = start_cluster(1, 1, settings=SETTINGS)
+    cluster.flotilla("queue", "create", "jobs")
+    cluster.flotilla("produce", "jobs", stdin="a\n")
+    assert "group jobs.sqs: 1 setting changed" in cluster.flotilla("group", "config", "jobs", "--lag-limit", "1s")
+    assert "jobs.sqs" in cluster.run("group", "config", "jobs").stderr
+    finding = eventually("the finding", lambda: findings(cluster).get("jobs.sqs"), PATIENCE_S, 1)
+    assert "a message of queue jobs has waited" in finding["message"]
+
+
+def test_a_share_group_is_named_and_the_group_commands_show_its_wait(start_cluster):
+    cluster = start_cluster(1, 1, settings=SETTINGS)
+    cluster.flotilla("topic", "create", "orders", "-p", 2, "--wait")
+    cluster.flotilla("group", "reset", "workers", "orders", "--share", "--to", "beginning")
+    cluster.flotilla("produce", "orders", "--partition", 1, stdin="a\n")
+    eventually("the wait", lambda: cluster.ask("group", "describe", "workers")["lag_ms"], 30, 1)
+    described = cluster.ask("group", "describe", "workers")
+    wait = described["wait"]
+    assert (wait["limit_ms"], wait["cause"], wait["partition"]) == (25 * 3_600_000, "no_worker", 1)
+    assert described["findings"] == []
+    assert "lag limit: 25 h" in cluster.flotilla("group", "config", "workers")
+    cluster.flotilla("group", "config", "workers", "--lag-limit", "1s")
+    finding = eventually("the finding", lambda: findings(cluster).get("workers"), PATIENCE_S, 1)
+    assert "share group workers" in finding["message"]
+    assert "queue_unattended" in cluster.flotilla("group", "list")
+    assert "(limit 1 s)" in cluster.flotilla("group", "describe", "workers")
 
 
 def test_a_topic_without_known_clients_says_since_when(start_cluster):

@@ -137,6 +137,15 @@ static void restart_member(struct world *w, enum role role, int index)
     beat(w, role, m);
 }
 
+/* The default client id is the CLI's, whose commits are resets. */
+static void name_as_consumer(struct blocking_call *c)
+{
+    c->request.call.header.client_id = slice_of_text("consumer");
+    buf_unref(writer_finish_buf(&c->writer));
+    writer_init(&c->writer, NULL);
+    request_header_encode(&c->writer, &c->request.call.header);
+}
+
 static bool try_commit(struct world *w, enum role role, int64_t offset)
 {
     const struct app_member *m = w->members[role];
@@ -149,9 +158,10 @@ static bool try_commit(struct world *w, enum role role, int64_t offset)
                                        .member_id = slice_of_text(m->id),
                                        .topics = { .at = &t, .n = 1 } };
     struct blocking_call c;
-    offset_commit_request_encode(blocking_call_begin(&c, w->s->k, coordinating_broker(w, role),
-                                                     API_OFFSET_COMMIT, 9),
-                                 9, &q);
+    struct writer *out =
+        blocking_call_begin(&c, w->s->k, coordinating_broker(w, role), API_OFFSET_COMMIT, 9);
+    name_as_consumer(&c);
+    offset_commit_request_encode(out, 9, &q);
     struct offset_commit_response r;
     if (!blocking_call_run(&c, &w->arena)) return false;
     offset_commit_response_decode(&c.body, 9, &w->arena, &r);
@@ -685,7 +695,43 @@ TEST(deleting_a_group_ends_its_finding_at_once)
     arena_close(&w.arena);
 }
 
-TEST(a_reader_without_commits_is_not_listed_once_it_has_left)
+static void run_command(struct scene *s, const char *command)
+{
+    struct sim_operator op = { s->f, .admin = sysadmin_new(s->f, "operator") };
+    if (operator_runs(&op, "%s", command) != 0) fail_msg("%s", op.error);
+    sysadmin_free(op.admin);
+}
+
+static struct problem assert_finding_says(struct world *w, const char *group, const char *words)
+{
+    struct problem_array listed = status_of(w).findings;
+    for (uint32_t i = 0; i < listed.n; i++) {
+        if (!slice_equal_text(listed.at[i].group, group)) continue;
+        const char *message = arena_text(&w->arena, listed.at[i].message);
+        if (strstr(message, words) == NULL) fail_msg("expected '%s' in: %s", words, message);
+        return listed.at[i];
+    }
+    fail_msg("group %s is not listed", group);
+    return (struct problem){ 0 };
+}
+
+TEST(a_reader_without_commits_and_without_its_own_limit_is_not_listed_once_it_has_left)
+{
+    struct world w;
+    open_world(&w, *state);
+    set_limit(w.s, "uncommitted", "default");
+    restart_member(&w, UNCOMMITTED, 0);
+    fetch_at(&w, UNCOMMITTED, 10);
+    flotilla_run(w.s->f, 20000);
+    stop_member(&w, UNCOMMITTED, 0);
+    for (int i = 0; i < 20; i++) {
+        flotilla_run(w.s->f, 60000);
+        assert_false(is_listed(w.s, "uncommitted", HARMLESS));
+    }
+    arena_close(&w.arena);
+}
+
+TEST(a_reader_without_commits_that_has_its_own_limit_is_listed_after_its_group_has_expired)
 {
     struct world w;
     open_world(&w, *state);
@@ -693,27 +739,49 @@ TEST(a_reader_without_commits_is_not_listed_once_it_has_left)
     fetch_at(&w, UNCOMMITTED, 10);
     flotilla_run(w.s->f, 20000);
     stop_member(&w, UNCOMMITTED, 0);
-    flotilla_run(w.s->f, 90000);
+    flotilla_run(w.s->f, 900000);
+    restart_some(&w, 15);
+    flotilla_run(w.s->f, 30000);
+    assert_finding_says(&w, "uncommitted", "no member for 1");
+    set_limit(w.s, "uncommitted", "default");
+    flotilla_run(w.s->f, SURVEY_MS);
     assert_false(is_listed(w.s, "uncommitted", HARMLESS));
     arena_close(&w.arena);
 }
 
-TEST(a_topic_that_the_members_no_longer_subscribe_to_is_exempt_also_while_they_are_away)
+TEST(a_topic_that_no_member_subscribes_to_is_listed_until_its_offsets_are_deleted)
 {
     struct world w;
     open_world(&w, *state);
     commit_at(&w, SLOW, 0);
-    flotilla_run(w.s->f, TICK_MS);
     w.other_topic = "idle";
     restart_member(&w, SLOW, 0);
-    flotilla_run(w.s->f, 30000);
-    stop_member(&w, SLOW, 0);
-    restart_some(&w, 15);
-    flotilla_run(w.s->f, 90000);
+    for (int i = 0; i < 18; i++) {
+        beat(&w, SLOW, w.members[SLOW]);
+        flotilla_run(w.s->f, TICK_MS);
+    }
+    struct problem p = assert_finding_says(&w, "slow", "no member subscribes to the topic");
+    assert_int_equal(p.remedies.n, 3);
+    run_command(w.s, "group delete-offsets slow busy --yes");
+    flotilla_run(w.s->f, SURVEY_MS);
     assert_false(is_listed(w.s, "slow", HARMLESS));
-    commit_at(&w, SLOW, 1);
-    flotilla_run(w.s->f, 25000);
-    assert_true(is_listed(w.s, "slow", FINDING_GROUP_FALLING_BEHIND));
+    arena_close(&w.arena);
+}
+
+TEST(a_reset_of_the_offsets_is_no_reader)
+{
+    struct world w;
+    open_world(&w, *state);
+    flotilla_run(w.s->f, 90000);
+    run_command(w.s, "group reset slow busy --yes");
+    flotilla_run(w.s->f, SURVEY_MS);
+    assert_finding_says(&w, "slow", "; no member");
+    run_command(w.s, "group reset slow busy --shift-by 1 --yes");
+    flotilla_run(w.s->f, SURVEY_MS);
+    assert_finding_says(&w, "slow", "; no member");
+    commit_at(&w, SLOW, 2);
+    flotilla_run(w.s->f, 20000);
+    assert_finding_says(&w, "slow", "; reads ");
     arena_close(&w.arena);
 }
 
@@ -808,6 +876,23 @@ TEST(a_queue_follows_the_limit_of_its_group_also_after_a_restart)
     assert_true(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
     set_limit(s, "g", "off");
     assert_false(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
+}
+
+TEST(a_worker_that_keeps_failing_is_a_worker_until_it_stops)
+{
+    struct world w = { .s = *state };
+    arena_init(&w.arena, SIZE_MAX);
+    share_admin_configure_topic(w.s->k, "t",
+                                SETTINGS(TOPIC_QUEUE_GROUP, "g", TOPIC_QUEUE_RETENTION, "true"));
+    set_limit(w.s, "g", "20s");
+    append(w.s, "a");
+    flotilla_run(w.s->f, 40000);
+    assert_int_equal(queue_ask(w.s, receive_of(1, 1000)).response.messages.n, 1);
+    flotilla_run(w.s->f, 20000);
+    assert_finding_says(&w, "g", "workers take messages");
+    flotilla_run(w.s->f, 100000);
+    assert_finding_says(&w, "g", "no worker has taken a message for ");
+    arena_close(&w.arena);
 }
 
 TEST(a_queue_is_listed_after_25_hours_even_with_a_worker_unless_it_holds_dead_letters)

@@ -200,6 +200,16 @@ TEST(a_wait_behind_a_transaction_keeps_its_code)
     assert_int_equal(observe(s), NOTHING);
 }
 
+TEST(a_group_without_members_is_not_blocked_by_a_transaction)
+{
+    struct scene *s = *state;
+    observe(s);
+    s->is_stopped = true;
+    s->log[0].end_offset = s->log[0].producer_id = 7;
+    assert_int_equal(run(s, 600, 0, 0), ONLY(LAG_FALLING_BEHIND));
+    assert_int_equal(s->p[0].wait.cause, WAIT_NO_MEMBER);
+}
+
 TEST(a_leader_without_samples_gives_a_wait_of_at_least_what_the_coordinator_has_seen)
 {
     struct scene *s = *state;
@@ -260,6 +270,16 @@ TEST(a_rebalance_is_stalled_only_while_it_waits_for_the_same_member)
     for (s->g.rebalances.wait_id = 1; s->g.rebalances.wait_id < 5; s->g.rebalances.wait_id++)
         assert_int_equal(run(s, 50, 0, 0), NOTHING);
     assert_int_equal(run(s, 70, 0, 0), ONLY(LAG_REBALANCE_STALLED));
+}
+
+TEST(autoscaling_that_leaves_no_record_unread_does_not_repeat)
+{
+    struct scene *s = *state;
+    struct member_name name = { .id = slice_of_text("m") };
+    for (int i = 0; i < 10; i++) {
+        rebalance_causes_leave(&s->causes, name, rebalance_causes_join(&s->causes));
+        assert_int_equal(run(s, 100, 1, 1), NOTHING);
+    }
 }
 
 TEST(frequent_deployments_do_not_repeat_but_a_loop_that_leaves_a_record_unread_does)
