@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "broker/context/context.h"
+#include "broker/lag/lag.h"
 #include "common/config/text.h"
 #include "common/rpc/authorize.h"
 #include "proto/gen/coordinator_value.h"
@@ -96,6 +97,7 @@ static void report_topic(const struct request *r, struct slice group_id,
 void offset_reset_report(const struct request *r, struct slice group_id,
                          const struct offset_move *moves, size_t n)
 {
+    lag_note_reset(broker_of(r)->lag, group_id);
     for (size_t first = 0, end = 0; first < n; first = end) {
         while (end < n && slice_equal(moves[end].topic, moves[first].topic)) end++;
         report_topic(r, group_id, moves + first, end - first);
