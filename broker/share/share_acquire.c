@@ -162,6 +162,7 @@ static void deliver(struct acquisition *a, struct share_record *r, struct piece 
     if (r->phase == SHARE_LEASED) count = r->failed_deliveries;
     if (is_lease(a)) r->failed_deliveries = count;
     add_offset(a->out, r->offset, count);
+    a->delivery->delivered_ms = env_now_ms(share_env(a->delivery));
     a->budget->records--;
     a->budget->has_records = true;
     a->out->is_written |= share_hold_grant(a->delivery, r, a->hold);

@@ -82,6 +82,7 @@ struct share_delivery {
     struct share_reader reader;
     struct share_survey survey;
     struct share_rate finished;
+    uint64_t delivered_ms; /* when this leader last gave a record to a worker, or 0 */
     /* Each waiting member is in one of these lists. The first has waited longer than the second. The
      * third has those that found the log being read; all of them are woken when the read ends. */
     struct list offered_watches, watches, load_watches;
