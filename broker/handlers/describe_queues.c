@@ -15,6 +15,7 @@
 #include "broker/metadata/cluster_mirrors.h"
 #include "broker/share/share_counts.h"
 #include "broker/share/share_survey.h"
+#include "broker/share/share_unattended.h"
 #include "broker/staging/staging_query.h"
 #include "common/config/staging_topic.h"
 
@@ -107,6 +108,14 @@ static void add_share(struct description *x, struct describe_queues_topic *topic
     share.sent_per_second = counts.sent_per_second;
     share.finished_per_second = counts.finished_per_second;
     share.has_state = d != NULL;
+    struct problems ps = { .arena = &x->request->arena,
+                           .list = &share.findings,
+                           .feature_level = cluster_feature_level(x->broker->cluster) };
+    share.wait = slice_is_null(share.group_id) ? NULL : arena_alloc(ps.arena, sizeof *share.wait);
+    if (share.wait != NULL)
+        *share.wait =
+            share_unattended_describe(x->broker->shares, x->broker->arrivals, p, group, d, &ps);
+    if (ps.is_incomplete) share.findings.n = 0;
     if (may(x, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_GROUP, group)) {
         const struct group_config *config = cluster_group_config(x->broker->cluster, group);
         share.dead_letter_topic = slice_of_text(config->dead_letter_topic);
