@@ -5,6 +5,9 @@
  * 3. The client may have asked the silent broker. A new connection that takes the ticket therefore
  *    becomes due after a pause, up to RECONNECTS_MAX times.
  *
+ * Metadata hides the broker only from the connections of a round. An admin client would take the
+ * shorter list for the whole cluster, and no error would tell it of the broker's return.
+ *
  * A Metadata request on a connection ends this for it. Clients with one address, user and client id
  * share their tickets, so the limit holds for them together. */
 #include "broker/handlers/client_reconnects.h"
@@ -19,6 +22,9 @@
 enum {
     /* A client that has been idle here for longer would ask the silent broker anyway. */
     RECENT_MS = 10000,
+    /* Lets the other survivors hide the broker too. A client that learned of the new leaders and kept
+     * its old connection would let new records overtake those that wait there. */
+    FIRST_DELAY_MS = 300,
     IDLE_DELAY_MS = 2500, /* lets a transaction's coordinator try twice first */
     BUSY_DELAY_MS = 300,  /* to find a moment without a Produce request in flight */
     TICKET_MS = 10000,
@@ -44,7 +50,7 @@ struct client_reconnects {
     struct tickets *tickets; /* at most one for each connection that this round has closed */
     uint64_t *closed_total;
     /* Of the current step. */
-    enum broker_hiding possible;
+    enum reconnect_scope scope;
     size_t budget;
     bool takes_repeats;
 };
@@ -60,7 +66,7 @@ static const char *librdkafka_version(const char *software)
     return version != NULL ? version + strspn(version, " -v") : "";
 }
 
-enum broker_hiding client_hiding(const struct caller *caller)
+static enum broker_hiding client_hiding(const struct caller *caller)
 {
     if (caller->software[0] == '\0') /* as from the CLI and from mirrors */
         return strcmp(caller->client_id, "flotilla") == 0 ? HIDING_OMITS : HIDING_NONE;
@@ -70,23 +76,28 @@ enum broker_hiding client_hiding(const struct caller *caller)
     return major > 2 || strtoul(rest + 1, NULL, 10) >= 10 ? HIDING_OMITS : HIDING_CLEARS_PORT;
 }
 
+static bool is_unused(const struct caller *caller)
+{
+    return caller->last_api_key == API_API_VERSIONS ||
+           caller->last_api_key == API_SASL_AUTHENTICATE;
+}
+
 /* Only the connection to a transaction's coordinator is made again without a request to send. */
 static enum connection_use use_of(const struct caller *caller)
 {
     int16_t key = caller->last_api_key;
     if (key == API_PRODUCE) return USE_PRODUCE;
-    bool is_unused = key == API_API_VERSIONS || key == API_SASL_AUTHENTICATE;
-    return key == API_ADD_PARTITIONS_TO_TXN || is_unused ? USE_TRANSACTIONS : USE_OTHER;
+    return key == API_ADD_PARTITIONS_TO_TXN || is_unused(caller) ? USE_TRANSACTIONS : USE_OTHER;
 }
 
 /* ---- tickets ---- */
 
 static struct tickets *tickets_find(const struct client_reconnects *r, const struct caller *caller,
-                                    char key[KEY_SIZE])
+                                    enum connection_use use, char key[KEY_SIZE])
 {
     struct tickets *t;
     int host_n = (int)(strrchr(caller->address, ':') - caller->address);
-    snprintf(key, KEY_SIZE, "%d %.*s %s %s", use_of(caller), host_n, caller->address,
+    snprintf(key, KEY_SIZE, "%d %.*s %s %s", use, host_n, caller->address,
              principal_text(&caller->principal), caller->client_id);
     HASH_FIND_STR(r->tickets, key, t);
     return t;
@@ -95,7 +106,7 @@ static struct tickets *tickets_find(const struct client_reconnects *r, const str
 static void ticket_leave(struct client_reconnects *r, const struct caller *caller)
 {
     char key[KEY_SIZE];
-    struct tickets *t = tickets_find(r, caller, key);
+    struct tickets *t = tickets_find(r, caller, use_of(caller), key);
     if (t == NULL) {
         t = calloc(1, sizeof *t);
         ASSERT(t != NULL);
@@ -110,7 +121,7 @@ static void ticket_leave(struct client_reconnects *r, const struct caller *calle
 static uint8_t ticket_take(struct client_reconnects *r, const struct caller *caller)
 {
     char key[KEY_SIZE];
-    struct tickets *t = tickets_find(r, caller, key);
+    struct tickets *t = tickets_find(r, caller, use_of(caller), key);
     for (uint8_t i = 1; t != NULL && i < RECONNECTS_MAX && caller->opened_us / 1000 < t->until_ms;
          i++) {
         if (t->n[i] == 0) continue;
@@ -118,6 +129,14 @@ static uint8_t ticket_take(struct client_reconnects *r, const struct caller *cal
         return i;
     }
     return 0;
+}
+
+static bool has_reconnected(const struct client_reconnects *r, const struct caller *caller)
+{
+    char key[KEY_SIZE];
+    return r->tickets != NULL && caller->opened_us > r->began_us &&
+           (tickets_find(r, caller, USE_PRODUCE, key) != NULL ||
+            tickets_find(r, caller, USE_TRANSACTIONS, key) != NULL);
 }
 
 static void tickets_clear(struct client_reconnects *r)
@@ -138,7 +157,8 @@ static void join_round(struct client_reconnects *r, struct caller *caller)
     uint64_t due_ms = caller->opened_us / 1000 + RECONNECT_PAUSE_MS;
     if (caller->opened_us <= r->began_us) {
         caller->reconnects = 0;
-        due_ms = r->began_us / 1000 + RECONNECT_PAUSE_MS * r->round.rank / r->round.survivors_n;
+        due_ms = r->began_us / 1000 + FIRST_DELAY_MS +
+                 RECONNECT_PAUSE_MS * r->round.rank / r->round.survivors_n;
     } else if (env_now_ms(r->env) < due_ms) {
         return;
     } else if ((caller->reconnects = ticket_take(r, caller)) == 0) {
@@ -167,21 +187,33 @@ static bool is_due(const struct client_reconnects *r, const struct connection *c
 }
 
 /* The CLI and mirrors, which name no software, ask by themselves. */
-static bool can_be_told(const struct client_reconnects *r, const struct caller *caller)
+static bool can_be_told(const struct caller *caller)
 {
-    enum broker_hiding hiding = caller->software[0] != '\0' ? client_hiding(caller) : HIDING_NONE;
-    return hiding == HIDING_OMITS || hiding == r->possible;
+    return caller->software[0] != '\0' && client_hiding(caller) != HIDING_NONE;
+}
+
+enum broker_hiding client_reconnects_hiding(const struct client_reconnects *r,
+                                            const struct caller *caller)
+{
+    bool is_in_round = caller->reconnect_round != 0 || has_reconnected(r, caller);
+    return is_in_round || caller->software[0] == '\0' ? client_hiding(caller) : HIDING_NONE;
+}
+
+bool client_may_have_left(const struct caller *caller)
+{
+    return client_hiding(caller) != HIDING_NONE && !caller->has_used_acks_0;
 }
 
 static void visit_connection(void *arg, struct connection *c)
 {
     struct client_reconnects *r = arg;
     struct caller *caller = connection_user(c);
-    if (r->budget == 0 || use_of(caller) == USE_OTHER) return;
+    bool is_fetching = caller->last_api_key == API_FETCH;
+    if (!is_fetching && (use_of(caller) == USE_OTHER || r->scope == RECONNECT_CONSUMERS)) return;
     if (caller->has_used_acks_0) return; /* its client would not repeat a discarded request */
-    if (!can_be_told(r, caller)) return;
+    if (!can_be_told(caller) || (is_unused(caller) && !has_reconnected(r, caller))) return;
     if (caller->reconnect_round != r->round_number) join_round(r, caller);
-    if (!is_due(r, c)) return;
+    if (is_fetching || r->budget == 0 || !is_due(r, c)) return;
     ASSERT(caller->reconnects < RECONNECTS_MAX);
     connection_finish(c);
     caller->reconnect_due_ms = 0;
@@ -195,10 +227,10 @@ static void visit_listener(void *arg, struct listener *l)
     if (!listener_is_internal(l)) listener_each(l, visit_connection, arg);
 }
 
-void client_reconnects_step(struct client_reconnects *r, enum broker_hiding possible)
+void client_reconnects_step(struct client_reconnects *r, enum reconnect_scope scope)
 {
-    ASSERT(r->round_number > 0 && possible != HIDING_NONE);
-    r->possible = possible;
+    ASSERT(r->round_number > 0);
+    r->scope = scope;
     r->budget = RECONNECTS_PER_STEP;
     r->takes_repeats = false; /* most repeats are needless, so first attempts go before them */
     service_each_listener(r->service, visit_listener, r);
@@ -209,7 +241,7 @@ void client_reconnects_step(struct client_reconnects *r, enum broker_hiding poss
 bool client_reconnects_claim_fetch(struct client_reconnects *r, struct caller *caller)
 {
     uint64_t now_ms = env_now_ms(r->env);
-    if (caller->opened_us > r->began_us || !can_be_told(r, caller)) return false;
+    if (caller->opened_us > r->began_us || !can_be_told(caller)) return false;
     if (caller->reconnect_round != r->round_number) join_round(r, caller);
     if (caller->reconnect_due_ms == 0 || now_ms < caller->reconnect_due_ms) return false;
     caller->reconnect_due_ms =
@@ -221,7 +253,6 @@ void client_reconnects_begin(struct client_reconnects *r, const struct reconnect
 {
     tickets_clear(r);
     r->round = *round;
-    r->possible = HIDING_OMITS;
     r->round_number++;
     r->began_us = env_now_us(r->env);
 }

@@ -24,8 +24,6 @@ enum broker_hiding {
     HIDING_CLEARS_PORT, /* it lists the broker with port 0 */
 };
 
-enum broker_hiding client_hiding(const struct caller *caller);
-
 struct reconnect_round {
     int32_t silent_id, self_id;
     size_t survivors_n, rank; /* of this broker among the survivors, from 0 */
@@ -36,9 +34,14 @@ struct client_reconnects *client_reconnects_new(struct env *env, struct service 
 void client_reconnects_free(struct client_reconnects *r);
 /* Every client that is connected now may be waiting for the silent broker. */
 void client_reconnects_begin(struct client_reconnects *r, const struct reconnect_round *round);
-/* Closes connections that are due. `possible` is HIDING_OMITS once Metadata lists the silent broker to
- * no client, and otherwise HIDING_CLEARS_PORT. */
-void client_reconnects_step(struct client_reconnects *r, enum broker_hiding possible);
+enum reconnect_scope { RECONNECT_ALL, RECONNECT_CONSUMERS };
+/* Closes connections that are due. */
+void client_reconnects_step(struct client_reconnects *r, enum reconnect_scope scope);
+/* HIDING_NONE unless the caller takes part in a round, or is the CLI or a mirror. */
+enum broker_hiding client_reconnects_hiding(const struct client_reconnects *r,
+                                            const struct caller *caller);
+/* Whether other brokers can have made this client repeat its requests elsewhere. */
+bool client_may_have_left(const struct caller *caller);
 /* Whether the caller's current Fetch is to fail. */
 bool client_reconnects_claim_fetch(struct client_reconnects *r, struct caller *caller);
 /* The connection stays open in this round. */

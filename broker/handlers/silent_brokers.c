@@ -5,22 +5,26 @@
  * 3. The suspect is forgotten when it responds, or after HIDDEN_MS.
  *
  * After an ordinary leadership transfer the ping is answered. A broker that has crashed refuses
- * connections, so its clients have noticed by themselves, and it is never hidden. */
+ * connections, so its clients have noticed by themselves, and it is never hidden.
+ *
+ * The last part of this file is what the silent broker itself does when it returns. */
 #include "broker/handlers/silent_brokers.h"
 
 #include <stdlib.h>
 
-#include "broker/handlers/client_reconnects.h"
 #include "broker/handlers/topic_view.h"
 #include "broker/metadata/cluster_announcements.h"
 #include "common/base/assert.h"
+#include "common/raft/stall.h"
 #include "common/rpc/mesh_probe.h"
 #include "proto/gen/fetch.h"
 
 enum {
     TICK_MS = 100,
     CONFIRM_MS = 500,
-    HIDDEN_MS = 300000, /* by then, librdkafka has refreshed its metadata by itself */
+    HIDDEN_MS = 300000,    /* by then, librdkafka has refreshed its metadata by itself */
+    AFTER_STALL_MS = 3000, /* until a broker has heard what happened during its stall */
+    LINK_IDLE_MS = 2000,   /* a link that is in use is pinged sooner */
 };
 
 enum peer_state { PEER_RESPONSIVE, PEER_SUSPECTED, PEER_HIDDEN };
@@ -39,6 +43,9 @@ struct silent_brokers {
     struct client_reconnects *reconnects;
     struct env_timer tick;
     bool has_hidden; /* as of the last tick */
+    /* Of this broker's own silence; 0 if there is none. */
+    uint64_t lost_group;  /* a Raft group that it has stopped leading without a transfer */
+    uint64_t returned_us; /* when it heard of that group's new leader */
 };
 
 static struct peer *find(const struct silent_brokers *s, int32_t node_id)
@@ -64,6 +71,12 @@ bool silent_brokers_include(const struct silent_brokers *s, int32_t node_id)
     const struct peer *p = find(s, node_id);
     return p != NULL && p->state == PEER_HIDDEN && !has_responded(s, p) &&
            !broker_is_followed(s->broker, node_id);
+}
+
+enum broker_hiding silent_brokers_hiding(const struct silent_brokers *s,
+                                         const struct caller *caller)
+{
+    return client_reconnects_hiding(s->reconnects, caller);
 }
 
 void silent_brokers_note_told(struct silent_brokers *s, struct caller *caller)
@@ -121,6 +134,26 @@ static bool may_lead(const struct broker *b, int32_t node_id)
     return q.is_found;
 }
 
+static void search_small_partitions(void *arg, const struct cluster_topic *t)
+{
+    struct leader_search *q = arg;
+    for (size_t i = 0; i < t->partitions_n; i++) {
+        const struct cluster_partition *p = &t->partitions[i];
+        for (size_t j = 0; p->replicas_n < 3 && j < p->replicas_n; j++)
+            q->is_found |= p->replicas[j].broker == q->suspect->node_id;
+    }
+}
+
+/* A producer of such a partition must keep its connection to the broker. If it then learned of the
+ * other partitions' new leaders, new records would overtake those that wait on that connection. A
+ * survivor cannot know which producers these are, so it leaves all of them alone. */
+static bool is_irreplaceable(const struct broker *b, int32_t node_id)
+{
+    struct leader_search q = { b, cluster_broker(b->cluster, node_id), false };
+    if (q.suspect != NULL) cluster_each_known_topic(b->cluster, search_small_partitions, &q);
+    return q.is_found;
+}
+
 static bool is_due(const struct silent_brokers *s, const struct peer *p)
 {
     const struct broker *b = s->broker;
@@ -146,7 +179,8 @@ static void hide(struct silent_brokers *s, struct peer *p)
     p->state = PEER_HIDDEN;
     if (p->paid_until_ms < now_ms) p->paid_until_ms = now_ms;
     p->paid_until_ms += SILENT_BROKER_INTERVAL_MS;
-    TRACE_INFO(b->env->trace, "telling clients to leave a silent broker broker=%d", p->node_id);
+    TRACE_INFO(b->env->trace, "telling clients to leave a silent broker broker=%d clients=%s",
+               p->node_id, is_irreplaceable(b, p->node_id) ? "consumers" : "all");
     struct reconnect_round round = { .silent_id = p->node_id,
                                      .self_id = b->config->node_id,
                                      .survivors_n = 1 };
@@ -158,7 +192,8 @@ static void on_tick(struct env_timer *t)
 {
     struct silent_brokers *s = CONTAINER_OF(t, struct silent_brokers, tick);
     const struct broker *b = s->broker;
-    bool has_suspects = false, has_listed = false;
+    bool has_suspects = false;
+    enum reconnect_scope scope = RECONNECT_ALL;
     s->has_hidden = false;
     for (struct peer *p = s->peers; p != NULL; p = p->hh.next) {
         if (p->state == PEER_RESPONSIVE) continue;
@@ -172,10 +207,9 @@ static void on_tick(struct env_timer *t)
         if (p->state == PEER_SUSPECTED && is_due(s, p)) hide(s, p);
         if (!silent_brokers_include(s, p->node_id)) continue;
         s->has_hidden = true;
-        has_listed |= broker_is_listed(b, known);
+        if (is_irreplaceable(b, p->node_id)) scope = RECONNECT_CONSUMERS;
     }
-    if (s->has_hidden)
-        client_reconnects_step(s->reconnects, has_listed ? HIDING_CLEARS_PORT : HIDING_OMITS);
+    if (s->has_hidden) client_reconnects_step(s->reconnects, scope);
     if (has_suspects) env_timer_start(b->env, t, TICK_MS, on_tick);
 }
 
@@ -200,6 +234,65 @@ static void on_replaced(void *arg, int32_t former_leader)
     (void)mesh_probe_waits(b->node.mesh, process_of(p), &probe);
     list_remove(&probe.node); /* only its ping is needed */
     if (!env_timer_is_running(&s->tick)) env_timer_start(b->env, &s->tick, TICK_MS, on_tick);
+}
+
+/* ---- this broker's return ---- */
+
+/* Clients and relaying brokers have repeated their requests at the new leaders. Their kernels still
+ * retransmit the first copies, even from closed sockets, and a leader would execute those again.
+ * A connection with traffic since the return has none left, or has been reset by its peer. */
+static void end_if_abandoned(void *arg, struct connection *c)
+{
+    const struct silent_brokers *s = arg;
+    const struct caller *caller = connection_user(c);
+    bool is_broker = caller->said_hello && caller->greeting.process.role == PROCESS_BROKER;
+    uint64_t active_us = connection_active_us(c), idle_us = env_now_us(s->broker->env) - active_us;
+    if (is_broker && active_us < s->returned_us && idle_us > LINK_IDLE_MS * UINT64_C(1000))
+        connection_close(c);
+}
+
+static void finish_if_abandoned(void *arg, struct connection *c)
+{
+    const struct silent_brokers *s = arg;
+    if (connection_active_us(c) < s->returned_us && client_may_have_left(connection_user(c)))
+        connection_finish(c);
+}
+
+static void fence_listener(void *arg, struct listener *l)
+{
+    const struct broker *b = ((const struct silent_brokers *)arg)->broker;
+    if (listener_is_internal(l))
+        listener_each(l, end_if_abandoned, arg);
+    else if (b->config->reconnects_clients && !is_irreplaceable(b, b->config->node_id))
+        listener_each(l, finish_if_abandoned, arg);
+}
+
+static bool was_stalled(const struct broker *b)
+{
+    uint64_t now_ms = env_now_ms(b->env), ended_ms = stall_latest(b->node.host, now_ms).ended_ms;
+    return ended_ms != 0 && now_ms - ended_ms < AFTER_STALL_MS;
+}
+
+void silent_brokers_on_leadership(struct silent_brokers *s, const struct partition *p)
+{
+    const struct broker *b = s->broker;
+    const struct rlog_id *id = &partition_spec(p)->id;
+    const struct cluster_topic *t = cluster_topic_by_id(b->cluster, id->topic_id);
+    const struct cluster_partition *known = t != NULL ? cluster_partition(t, id->partition) : NULL;
+    if (known == NULL || known->replicas_n < 3) return;
+    struct partition_facts f;
+    partition_facts(p, &f);
+    bool led = known->leader_broker == b->config->node_id, leads = f.role == REPLICA_LEADER;
+    /* A transfer ends with a newer term. A leader that hears no majority steps down in its own. */
+    if (led && !leads && (f.term == known->leader_term || was_stalled(b)))
+        s->lost_group = known->raft_group;
+    if (s->lost_group == known->raft_group && f.leader_node >= 0) {
+        s->lost_group = 0;
+        if (f.leader_node != b->config->node_id) s->returned_us = env_now_us(b->env);
+    }
+    if (!leads || s->returned_us == 0) return;
+    service_each_listener(b->node.service, fence_listener, s);
+    s->returned_us = 0;
 }
 
 struct silent_brokers *silent_brokers_new(struct broker *b)

@@ -30,7 +30,8 @@ struct lane {
     struct patient_producer *producer;
     int leader; /* 0: unknown */
     int64_t sent, in_flight;
-    bool has_failed; /* nothing is sent until all requests in flight have ended */
+    struct link *link; /* of the requests in flight */
+    bool has_failed;   /* nothing is sent until all requests in flight have ended */
     struct request requests[IN_FLIGHT];
 };
 
@@ -40,6 +41,7 @@ struct patient_producer {
     struct peer peers[PATIENT_BROKERS];
     struct lane lanes[PATIENT_PARTITIONS];
     struct env_timer tick;
+    struct patient_listings listings;
     bool is_stopped, is_closing;
     int open_links;
 };
@@ -57,8 +59,13 @@ static void on_metadata(struct call *c, enum status result, struct reader *body)
     bool is_usable[PATIENT_BROKERS + 1] = { false };
     for (uint32_t i = 0; i < a.brokers.n; i++)
         is_usable[a.brokers.at[i].node_id] = a.brokers.at[i].port == KAFKA_PORT;
-    for (int n = 1; n <= PATIENT_BROKERS; n++)
+    bool is_incomplete = false;
+    for (int n = 1; n <= PATIENT_BROKERS; n++) {
         if (!is_usable[n]) link_cut(p->peers[n - 1].link);
+        is_incomplete |= !is_usable[n];
+    }
+    p->listings.all++;
+    p->listings.incomplete += is_incomplete;
     for (uint32_t i = 0; i < a.topics.at[0].partitions.n; i++) {
         int32_t leader = a.topics.at[0].partitions.at[i].leader_id;
         ASSERT(leader < 0 || is_usable[leader]);
@@ -78,7 +85,11 @@ static void ask_for_metadata(struct patient_producer *p)
     struct writer w;
     asked->is_asked = true;
     call_begin(&asked->metadata, asked->link, API_METADATA, METADATA_V, &w);
-    kafka_metadata_encode(&w, METADATA_V, p->opts.topic);
+    struct metadata_topic topics[] = { { .name = slice_of_text(p->opts.topic) },
+                                       { .name = slice_of_text(p->opts.other_topic) } };
+    struct metadata_request q = { .topics = { .at = topics,
+                                              .n = 1 + (p->opts.other_topic != NULL) } };
+    metadata_request_encode(&w, METADATA_V, &q);
     call_send(&asked->metadata, &w, TIMEOUT_MS, on_metadata);
 }
 
@@ -130,6 +141,7 @@ static void send_record(struct patient_producer *p, struct lane *lane, struct li
     struct request *r = &lane->requests[lane->sent++ % IN_FLIGHT];
     struct writer w;
     r->lane = lane;
+    lane->link = link;
     call_begin(&r->call, link, API_PRODUCE, PRODUCE_V, &w);
     produce_request_encode(&w, PRODUCE_V, &q);
     if (!p->opts.uses_acks_0) {
@@ -145,6 +157,10 @@ static void on_tick(struct env_timer *t)
 {
     struct patient_producer *p = CONTAINER_OF(t, struct patient_producer, tick);
     env_timer_start(p->k->env, t, p->opts.pause_ms, on_tick);
+    if (p->opts.is_admin) {
+        ask_for_metadata(p);
+        return;
+    }
     for (struct lane *lane = p->lanes; lane < p->lanes + PATIENT_PARTITIONS; lane++) {
         if (lane->has_failed && lane->in_flight == 0) {
             lane->has_failed = false;
@@ -153,7 +169,10 @@ static void on_tick(struct env_timer *t)
         if (lane->leader == 0) ask_for_metadata(p);
         if (lane->leader == 0 || lane->has_failed || p->is_stopped) continue;
         struct link *link = p->peers[lane->leader - 1].link;
-        if (link_is_up(link) && lane->in_flight < IN_FLIGHT) send_record(p, lane, link);
+        if (lane->in_flight > 0 && link != lane->link)
+            lane->facts.overtaking += link_is_up(lane->link);
+        else if (link_is_up(link) && lane->in_flight < IN_FLIGHT)
+            send_record(p, lane, link);
     }
 }
 
@@ -175,8 +194,9 @@ static void on_connected(void *owner, struct link *link)
     api_versions_request_init(&q);
     q.client_software_name = slice_of_text(peer->producer->opts.software_name);
     q.client_software_version = slice_of_text(peer->producer->opts.software_version);
-    call_begin(&peer->hello, link, API_API_VERSIONS, VERSIONS_V, &w);
-    api_versions_request_encode(&w, VERSIONS_V, &q);
+    int16_t version = q.client_software_name.n > 0 ? VERSIONS_V : 0; /* the CLI names none */
+    call_begin(&peer->hello, link, API_API_VERSIONS, version, &w);
+    api_versions_request_encode(&w, version, &q);
     call_send_hello(&peer->hello, &w, on_versions);
 }
 
@@ -232,6 +252,11 @@ void patient_producer_free(struct patient_producer *p)
     for (size_t i = 0; i < PATIENT_BROKERS; i++) link_close(p->peers[i].link, on_link_closed, p);
     while (p->open_links > 0) flotilla_run(p->k->f, 1);
     free(p);
+}
+
+struct patient_listings patient_producer_listings(const struct patient_producer *p)
+{
+    return p->listings;
 }
 
 const struct patient_partition *patient_producer_partition(const struct patient_producer *p,

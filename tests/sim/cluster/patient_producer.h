@@ -12,9 +12,11 @@
 enum { PATIENT_BROKERS = 3, PATIENT_PARTITIONS = 3 };
 
 struct patient_producer_opts {
-    const char *topic; /* with PATIENT_PARTITIONS partitions */
+    const char *topic;       /* with PATIENT_PARTITIONS partitions */
+    const char *other_topic; /* is only named in Metadata requests; may be NULL */
     const char *software_name, *software_version;
     bool uses_acks_0;
+    bool is_admin;                            /* it asks for Metadata instead of writing */
     uint64_t pause_ms;                        /* between two records of a partition */
     void (*on_closed)(void *arg, int broker); /* that broker has ended a connection */
     void *arg;
@@ -27,12 +29,19 @@ void patient_producer_stop(struct patient_producer *p);
 void patient_producer_free(struct patient_producer *p);
 
 struct patient_partition {
-    int64_t acked;     /* with acks=0: sent */
-    int64_t misplaced; /* records whose offset was not their number */
+    int64_t acked;      /* with acks=0: sent */
+    int64_t misplaced;  /* records whose offset was not their number */
+    int64_t overtaking; /* records that were due at one broker while older ones waited at another */
     uint64_t longest_gap_ms, acked_ms;
 };
 
 const struct patient_partition *patient_producer_partition(const struct patient_producer *p,
                                                            int32_t partition);
+/* The Metadata responses that it got, and those of them that omitted or moved a broker. */
+struct patient_listings {
+    int all, incomplete;
+};
+
+struct patient_listings patient_producer_listings(const struct patient_producer *p);
 
 #endif

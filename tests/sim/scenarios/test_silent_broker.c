@@ -5,7 +5,11 @@
  * B3  Closing loses no response, so a producer without idempotence writes each record once, in order.
  * B4  A broker closes at most RECONNECTS_MAX connections of a client in a round, and at most
  *     RECONNECTS_PER_STEP of all clients in a step. One broker causes a bounded number of rounds.
- * B5  Metadata never hides a broker that it names as a leader (patient_producer.c asserts it). */
+ * B5  Metadata never hides a broker that it names as a leader (patient_producer.c asserts it).
+ * B6  A producer learns of a new leader only together with the loss of the old one, so no record
+ *     overtakes another.
+ * B7  A broker that leads again executes no request that was sent to it during its silence.
+ * B8  Metadata hides no broker from a client that neither produces nor fetches. */
 #include "broker/handlers/client_reconnects.h"
 #include "broker/handlers/silent_brokers.h"
 #include "proto/gen/api_versions.h"
@@ -135,6 +139,7 @@ static void expect_exact_logs_on_survivors(struct world *w, const struct client 
 {
     patient_producer_stop(c->producer);
     for (int32_t p = 0; p < PARTITIONS; p++) {
+        assert_int_equal(partition_of(c, p)->overtaking, 0); /* B6 */
         if (p == w->lost) continue;
         assert_int_equal(partition_of(c, p)->misplaced, 0); /* B3 */
         assert_int_equal(blocking_log_end(w->k, TOPIC, p), partition_of(c, p)->acked);
@@ -320,6 +325,16 @@ static void elect_preferred_leaders(const struct world *w)
     arena_close(&arena);
 }
 
+static void lead_again(const struct world *w)
+{
+    for (int i = 0; flotilla_partition_leader(w->f, TOPIC, w->lost) != w->victim; i++) {
+        assert_in_range(i, 0, 100);
+        elect_preferred_leaders(w);
+        flotilla_run(w->f, 200);
+    }
+    flotilla_run(w->f, 200);
+}
+
 /* The survivor sees one of the victim's partitions move to the third broker, and cannot reach the
  * victim, which leads on for the others. */
 TEST(a_broker_that_only_one_other_cannot_reach_is_not_hidden)
@@ -353,6 +368,8 @@ TEST(a_broker_that_clients_still_use_as_a_sole_replica_is_listed_to_them)
     world_begin(&w, 1, NULL);
     create(w.k, "single", PARTITIONS, 1);
     struct client *c = add_client(&w, (struct patient_producer_opts){ .topic = "single" });
+    add_client(&w, (struct patient_producer_opts){
+                       .topic = "single", .software_name = "", .is_admin = true }); /* B5 */
     flotilla_run(w.f, 2000);
     cut_from_brokers(&w);
     flotilla_run(w.f, 12000);
@@ -362,6 +379,44 @@ TEST(a_broker_that_clients_still_use_as_a_sole_replica_is_listed_to_them)
         assert_in_range(now_ms(&w) - partition_of(c, p)->acked_ms, 0, 1000);
     }
     for (int n = 1; n <= BROKERS; n++) assert_in_range(c->closes[n], 0, RECONNECTS_MAX); /* B4 */
+    world_end(&w);
+}
+
+static void write_beside_a_small_topic(void *replicas, uint64_t seed)
+{
+    static struct world w;
+    world_begin(&w, seed, NULL);
+    create(w.k, "small", PARTITIONS, *(int16_t *)replicas);
+    flotilla_run(w.f, 3000);
+    while (w.clients_n < 4)
+        add_client(&w, (struct patient_producer_opts){ .other_topic = "small" });
+    go_silent(&w);
+    flotilla_run(w.f, 12000);
+    for (size_t i = 0; i < w.clients_n; i++) {
+        assert_int_equal(partition_of(&w.clients[i], w.lost)->overtaking, 0); /* B6 */
+        assert_int_equal(closes_of(&w.clients[i]), 0);
+    }
+    world_end(&w);
+}
+
+TEST(a_producer_that_also_uses_a_topic_with_fewer_than_three_replicas_keeps_its_order)
+{
+    for (int16_t replicas = 1; replicas <= 2; replicas++)
+        sim_for_seeds(1, 2, write_beside_a_small_topic, &replicas);
+}
+
+TEST(an_admin_client_is_told_of_all_brokers)
+{
+    static struct world w;
+    begin_with_a_client(&w);
+    struct client *c = add_client(&w, (struct patient_producer_opts){ .is_admin = true });
+    go_silent(&w);
+    flotilla_run(w.f, 3000);
+    int before = patient_producer_listings(c->producer).all;
+    flotilla_run(w.f, 2000);
+    assert_true(has_resumed(&w, &w.clients[0]));
+    assert_true(patient_producer_listings(c->producer).all > before);
+    assert_int_equal(patient_producer_listings(c->producer).incomplete, 0); /* B8 */
     world_end(&w);
 }
 
@@ -390,11 +445,7 @@ TEST(a_broker_that_pauses_again_and_again_causes_few_rounds)
     uint64_t began_ms = now_ms(&w);
     size_t pauses = 0;
     for (; now_ms(&w) - began_ms < 2 * SILENT_BROKER_INTERVAL_MS; pauses++) {
-        while (flotilla_partition_leader(w.f, TOPIC, w.lost) != w.victim) {
-            elect_preferred_leaders(&w);
-            flotilla_run(w.f, 200);
-        }
-        flotilla_run(w.f, 200);
+        lead_again(&w);
         sim_process_stall(process_of(&w, w.victim), 3500);
         flotilla_run(w.f, 4000);
     }
@@ -416,6 +467,44 @@ static void expect_ok(struct sim_http *take_call)
 {
     assert_int_equal(sim_http_wait(take_call), 200);
     sim_http_free(take_call);
+}
+
+/* The victim leads again before the kernels of the clients and of the relaying broker retransmit. */
+static void return_before_the_retransmissions(void *arg, uint64_t seed)
+{
+    static struct world w;
+    char body[64];
+    world_begin(&w, seed, NULL);
+    struct sim_process *victim = process_of(&w, w.victim);
+    struct client *c = add_client(&w, (struct patient_producer_opts){ 0 });
+    go_silent(&w);
+    if (sim_process_is_paused(victim)) { /* as a whole virtual machine is */
+        sim_cut(victim, kafka_process(w.k), SIM_BOTH_WAYS);
+        cut_from_brokers(&w);
+    }
+    snprintf(body, sizeof body, "{\"records\":[{\"partition\":%d,\"value\":1}]}", w.lost);
+    struct sim_http *call = start_http(&w, NULL, "/topics/" TOPIC, body);
+    w.survivor = 1 + 2 + 3 - w.victim - w.survivor; /* either may become the successor */
+    expect_ok(start_http(&w, NULL, "/topics/" TOPIC, body));
+    expect_ok(call);
+    flotilla_run(w.f, 10000);
+    assert_true(has_resumed(&w, c));
+    patient_producer_stop(c->producer);
+    int64_t end_offset = blocking_log_end(w.k, TOPIC, w.lost);
+    w.victim_may_lead = true;
+    sim_heal(victim, process_of(&w, flotilla_partition_leader(w.f, TOPIC, w.lost)), SIM_BOTH_WAYS);
+    sim_heal(victim, flotilla_process(w.f, CONTROLLER(1)), SIM_BOTH_WAYS);
+    if (sim_process_is_paused(victim)) sim_process_resume(victim);
+    lead_again(&w);
+    sim_heal_all(flotilla_sim(w.f));
+    flotilla_run(w.f, 10000);
+    assert_int_equal(blocking_log_end(w.k, TOPIC, w.lost), end_offset); /* B7 */
+    world_end(&w);
+}
+
+TEST(a_broker_that_leads_again_writes_no_late_copy_of_a_repeated_request)
+{
+    sim_for_seeds(1, 4, return_before_the_retransmissions, NULL);
 }
 
 static void call_across_the_silence(void *arg, uint64_t seed)
