@@ -79,6 +79,7 @@ static void on_leadership(void *owner, struct partition *p)
     if (b->mirrors != NULL) mirror_service_on_leadership(b->mirrors, p);
     if (b->tiering != NULL) tiering_service_on_leadership(b->tiering, p);
     if (b->leader_channel != NULL) leader_channel_on_leaders(b->leader_channel);
+    if (b->silent_brokers != NULL) silent_brokers_on_leadership(b->silent_brokers, p);
     if (b->agent != NULL) agent_on_leadership(b->agent, p);
 }
 
