@@ -89,8 +89,10 @@ void remedy_raise_limit(struct problems *ps, const char *group, int64_t waited_m
                         int64_t limit_max_ms)
 {
     enum { HOUR_MS = 3600000, NIGHTLY_MS = 25 * HOUR_MS, WEEKLY_MS = 8 * 24 * HOUR_MS };
-    const char *limit = waited_ms < NIGHTLY_MS ? "25h" : "8d";
-    if (waited_ms >= WEEKLY_MS || waited_ms >= limit_max_ms) limit = "off";
+    int64_t limit_ms = waited_ms < NIGHTLY_MS ? NIGHTLY_MS : WEEKLY_MS;
+    const char *limit = limit_ms == NIGHTLY_MS ? "25h" : "8d";
+    /* The retention would lower such a limit, and the group would be listed again. */
+    if (waited_ms >= limit_ms || limit_ms > limit_max_ms) limit = "off";
     remedy_run(ps, &(struct remedy_command){ "if such a wait is normal, change the group's limit",
                                              "group config", .operands = { group },
                                              .options = { "--lag-limit", limit } });

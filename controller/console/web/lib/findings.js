@@ -52,7 +52,8 @@ export function byUrgency(a, b) {
 }
 
 /** @param {Finding} finding */
-function nameOf({ object, object_kind: kind, brief }) {
+function nameOf({ code, group, object, object_kind: kind, brief }) {
+  if (code === "queue_unattended" && group && !isPartOfSqsQueue(group)) return group;
   if (kind !== "client" || !brief) return object;
   // All REST and SQS clients have this one id.
   return brief.client_id && brief.client_id !== "flotilla-http" ? brief.client_id : `${brief.principal} at ${brief.address}`;

@@ -199,6 +199,20 @@ TEST(a_full_list_of_findings_keeps_the_longest_waits_and_counts_the_others)
     arena_close(&arena);
 }
 
+TEST(the_remedy_names_no_limit_that_the_retention_would_lower)
+{
+    struct arena arena;
+    struct problem_array all = { 0 };
+    struct problems ps = { .arena = &arena, .list = &all };
+    arena_init(&arena, MIB(1));
+    assert_true(problems_add(&ps, FINDING_GROUP_STUCK, "g", "it is stuck"));
+    remedy_raise_limit(&ps, "g", 3600000, INT64_MAX);
+    remedy_raise_limit(&ps, "g", 3600000, INT64_C(19) * 3600000);
+    assert_true(slice_equal_text(all.at[0].remedies.at[0].command.at[5], "25h"));
+    assert_true(slice_equal_text(all.at[0].remedies.at[1].command.at[5], "off"));
+    arena_close(&arena);
+}
+
 TEST(an_overlong_text_is_shortened_between_characters)
 {
     struct arena arena;
