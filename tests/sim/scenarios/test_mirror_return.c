@@ -177,22 +177,33 @@ TEST(producer_that_writes_twice_a_minute_stops_the_return)
     require(STANDBY, RETURN " --dry-run");
 }
 
-TEST(producer_with_pauses_of_minutes_stops_the_return_until_it_is_overdue)
+TEST(pauses_between_old_records_do_not_stop_the_return)
 {
-    enum { PAUSE_MS = 120000 };
+    mirror_story_begin(1, NULL, NULL);
+    fill(PRIMARY, "t", 1);
+    create_standby();
+    fail_over();
+    for (int i = 0; i < 2; i++) {
+        flotilla_run(PRIMARY->f, 120000);
+        assert_int_equal(blocking_produce_values(PRIMARY->client, "t", 0, 10, 1), 0);
+    }
+    require(STANDBY, RETURN);
+    assert_int_equal(saved_records(), 2);
+}
+
+TEST(producer_that_has_shown_no_pause_yet_stops_the_return)
+{
     mirror_story_begin(1, NULL, NULL);
     struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
     fill(PRIMARY, "t", 1);
     create_standby();
     fail_over();
-    for (int i = 0; i < 2; i++) {
-        flotilla_run(PRIMARY->f, PAUSE_MS);
-        assert_int_equal(blocking_produce_values(PRIMARY->client, "t", 0, 10, 1), 0);
-    }
-    assert_int_equal(operator_runs(&op, RETURN), 1);
-    flotilla_run(PRIMARY->f, PAUSE_MS);
-    require(STANDBY, RETURN);
-    assert_int_equal(saved_records(), 2);
+    assert_int_equal(produce_one(PRIMARY, "t"), 0);
+    struct kafka_writer *w =
+        kafka_writer_new(PRIMARY->client, "w", "t", 0, (struct sim_range){ 55000, 55000 });
+    flotilla_run(PRIMARY->f, 1000);
+    assert_int_equal(operator_runs(&op, RETURN " --dry-run"), 1);
+    kafka_writer_stop(w);
 }
 
 TEST(resumed_return_accepts_a_share_group_whose_topic_has_grown)

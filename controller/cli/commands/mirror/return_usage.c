@@ -1,9 +1,8 @@
 /* A return replaces the primary's records with the standby's. After a drill or a false alarm, the
  * applications have never left the primary, and that must not happen. Before a return begins:
  *
- * 1. If the primary's logs have grown since the switch, watch them for ten seconds. A new record from a
- *    client is a blocker. What the brokers write themselves does not count. If a log's last records
- *    show longer pauses, watch for up to a minute, and report a pause that may last even longer.
+ * 1. If the primary's logs have grown since the switch, watch them for a minute. A new record from a
+ *    client is a blocker, and ends the watch. What the brokers write themselves does not count.
  *    New records are read every second. One that retention deletes unread is a blocker too.
  * 2. Wait until no selected group has members there, because those from before a crash stay until their
  *    sessions expire. A group that keeps its members is a blocker. */
@@ -13,8 +12,8 @@
 #include "controller/cli/commands/records/record_commands.h"
 #include "proto/mirror_selection.h"
 
-enum { WATCH_MS = 10000, SESSIONS_EXPIRE_MS = 60000, POLL_MS = 1000 };
-enum { WATCH_MAX_MS = 60000, RECENT_RECORDS = 1000 };
+enum { WATCH_MS = 60000, SESSIONS_EXPIRE_MS = 60000, POLL_MS = 1000 };
+enum { RECENT_RECORDS = 1000 };
 
 static void report_usage(struct mirror_return *r, enum finding_kind kind, const char *area,
                          struct slice name, const char *what)
@@ -31,8 +30,6 @@ static void report_usage(struct mirror_return *r, enum finding_kind kind, const 
 struct writes {
     bool is_found;
     bool has_unread; /* records of any writer were deleted before they were read */
-    int64_t last_ms, longest_pause_ms;
-    unsigned long_pauses;
 };
 
 static bool add_client_record(void *arg, struct consume_range *range, const struct record *record)
@@ -43,11 +40,6 @@ static bool add_client_record(void *arg, struct consume_range *range, const stru
         if (slice_equal_text(h.key, HEADER_ID) || slice_equal_text(h.key, "__dlq.errors.topic"))
             return true;
     w->is_found = true;
-    if (record->timestamp_ms <= w->last_ms) return true;
-    int64_t pause_ms = w->last_ms > 0 ? record->timestamp_ms - w->last_ms : 0;
-    if (pause_ms > w->longest_pause_ms) w->longest_pause_ms = pause_ms;
-    w->long_pauses += pause_ms > WATCH_MS;
-    w->last_ms = record->timestamp_ms;
     return true;
 }
 
@@ -64,51 +56,6 @@ static int read_writes(struct mirror_return *r, struct remote *primary,
     out->has_unread |= range.has_skipped;
     offsets_close(&at);
     return result;
-}
-
-/* How much longer the partition must stay silent until its producers count as stopped. */
-static int64_t doubt_ms(struct remote *primary, const struct writes *w)
-{
-    int64_t now_ms = env_wall_ms(primary->cli->opts->env);
-    if (w->last_ms > now_ms + WATCH_MAX_MS) return 0; /* the timestamps are no times of writing */
-    return w->last_ms + (w->longest_pause_ms * 3 / 2) - now_ms;
-}
-
-/* Reads what follows the switch, and the record before. *watch_ms stays 0 if no log has grown. */
-static int read_tails(struct mirror_return *r, struct remote *primary,
-                      const struct partition_offset *ends, size_t n, struct writes *tails,
-                      int64_t *watch_ms)
-{
-    int result = CLI_DONE;
-    for (size_t i = 0; result == CLI_DONE && i < n; i++) {
-        struct partition_offset start = ends[i];
-        int64_t from = return_switch_offset(&r->forward, start.topic, start.partition);
-        if (ends[i].offset <= from) continue;
-        if (*watch_ms == 0) *watch_ms = WATCH_MS;
-        inventory_offsets(primary, OFFSET_START, &start, 1);
-        if (start.offset < 0) continue;
-        result = read_writes(r, primary, &ends[i], from > start.offset ? from - 1 : start.offset,
-                             &tails[i]);
-        int64_t ms = doubt_ms(primary, &tails[i]);
-        if (ms > *watch_ms) *watch_ms = ms < WATCH_MAX_MS ? ms : WATCH_MAX_MS;
-    }
-    return result;
-}
-
-/* A crash can leave one late record behind, but hardly several with pauses between them. */
-static bool report_rare_producer(struct mirror_return *r, struct remote *primary,
-                                 struct slice topic, const struct writes *tail)
-{
-    int64_t left_s = doubt_ms(primary, tail) / 1000;
-    if (left_s <= 0 || tail->long_pauses == 0) return false;
-    report_usage(
-        r, tail->long_pauses > 1 ? return_blocker_unless_forced(r) : FINDING_WARNING, "producers",
-        topic,
-        arena_printf(
-            &r->arena,
-            "a producer with pauses of %lld s may still write to it on the primary; stop that, and then wait %lld s or use --force",
-            (long long)(tail->longest_pause_ms / 1000), (long long)left_s));
-    return tail->long_pauses > 1;
 }
 
 /* Reads what each log has gained since `read_ends`, and advances those. */
@@ -152,20 +99,25 @@ static int watch_producers(struct mirror_return *r, struct remote *primary, bool
                 ARRAY_APPEND(&ends, (struct partition_offset){ name, .partition = (int32_t)k });
     }
     int64_t *before = arena_array(&r->arena, ends.n, sizeof *before);
-    struct writes *tails = arena_array(&r->arena, ends.n, sizeof *tails);
     struct writes *growth = arena_array(&r->arena, ends.n, sizeof *growth);
-    int64_t watch_ms = 0;
+    bool has_grown = false;
+    int result = CLI_DONE;
     inventory_offsets(primary, OFFSET_END, ends.at, ends.n);
-    for (size_t i = 0; i < ends.n; i++) before[i] = ends.at[i].offset;
-    int result = read_tails(r, primary, ends.at, ends.n, tails, &watch_ms);
-    if (result == CLI_DONE && watch_ms > 0)
-        ticker_show(primary->cli, &(struct ticker){ 0 }, "watching the primary for producers");
+    for (size_t i = 0; i < ends.n; i++) {
+        const struct partition_offset *end = &ends.at[i];
+        before[i] = end->offset;
+        has_grown |= end->offset > return_switch_offset(&r->forward, end->topic, end->partition);
+    }
+    if (has_grown)
+        ticker_show(primary->cli, &(struct ticker){ 0 },
+                    "watching the primary for producers, for one minute");
     struct loop *loop = &primary->cli->loop;
-    uint64_t until_ms = loop_now_ms(loop) + (uint64_t)watch_ms;
-    for (bool is_over = watch_ms == 0; result == CLI_DONE && !is_over;) {
+    uint64_t until_ms = loop_now_ms(loop) + WATCH_MS;
+    for (bool is_over = !has_grown; result == CLI_DONE && !is_over;) {
         loop_sleep(loop, POLL_MS);
         is_over = loop_now_ms(loop) >= until_ms;
         result = read_growth(r, primary, ends.at, ends.n, before, growth);
+        for (size_t i = 0; i < ends.n; i++) is_over |= growth[i].is_found;
     }
     struct slice reported = SLICE_NULL;
     for (size_t i = 0; result == CLI_DONE && i < ends.n; i++) {
@@ -178,8 +130,7 @@ static int watch_producers(struct mirror_return *r, struct remote *primary, bool
     }
     for (size_t i = 0; !*is_used && i < ends.n; i++)
         if (!slice_equal(ends.at[i].topic, reported) &&
-            (report_unread(r, ends.at[i].topic, &growth[i]) ||
-             report_rare_producer(r, primary, ends.at[i].topic, &tails[i])))
+            report_unread(r, ends.at[i].topic, &growth[i]))
             reported = ends.at[i].topic;
     ARRAY_FREE(&ends);
     return result;
