@@ -2,6 +2,7 @@
 #include "common/storage/durable.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/init_producer_id.h"
+#include "proto/gen/join_group.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/mirror_offsets.h"
@@ -90,6 +91,18 @@ TEST(standby_fails_its_check_until_an_interrupted_return_is_finished)
     expect_words(findings(), "flotilla mirror return");
     require(STANDBY, RETURN);
     assert_int_equal(check_standby(), 0);
+}
+
+/* Whether the dry run succeeds with a finding that has these words. */
+static bool plan_says(const char *words)
+{
+    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
+    json_t *plan = operator_reads(&op, RETURN " --dry-run --json");
+    char *text = json_dumps(plan, 0);
+    bool is_found = strstr(text, words) != NULL;
+    free(text);
+    json_decref(plan);
+    return is_found;
 }
 
 TEST(default_that_differs_stops_the_return)
@@ -204,6 +217,54 @@ TEST(producer_that_has_shown_no_pause_yet_stops_the_return)
     flotilla_run(PRIMARY->f, 1000);
     assert_int_equal(operator_runs(&op, RETURN " --dry-run"), 1);
     kafka_writer_stop(w);
+}
+
+/* The member stays for longer than any test runs. */
+static void add_member(struct served_cluster *c, const char *group)
+{
+    struct join_group_protocol protocol = { slice_of_text("range"), slice_of("", 0) };
+    struct join_group_request q = { .group_id = slice_of_text(group),
+                                    .session_timeout_ms = 900000,
+                                    .rebalance_timeout_ms = 900000,
+                                    .member_id = slice_of_text(""),
+                                    .protocol_type = slice_of_text("consumer"),
+                                    .protocols = { .at = &protocol, .n = 1 } };
+    struct join_group_response a;
+    CALL(c, 1, API_JOIN_GROUP, join_group, 3, &q, &a);
+    assert_int_equal(a.error_code, 0);
+}
+
+static void fail_over_beside_other_topics(void)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(PRIMARY, "t", 1);
+    fill(PRIMARY, "logs", 1);
+    fill(STANDBY, "own", 1);
+    require(STANDBY, "mirror create m " SOURCE_PREFIX
+                     "broker1:9092 --topic t --standby --wait --timeout 60s");
+    fail_over();
+    mirror_offsets_commit(PRIMARY, "indexer", "logs", 0, 5);
+}
+
+TEST(groups_that_read_no_mirrored_topic_do_not_stop_the_return)
+{
+    fail_over_beside_other_topics();
+    mirror_offsets_commit(STANDBY, "local", "own", 0, 5);
+    add_member(PRIMARY, "indexer");
+    add_member(PRIMARY, "without-offsets");
+    add_member(STANDBY, "local");
+    assert_false(plan_says("indexer"));
+    require(STANDBY, RETURN);
+}
+
+TEST(group_that_also_reads_a_mirrored_topic_stops_the_return)
+{
+    fail_over_beside_other_topics();
+    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
+    mirror_offsets_commit(PRIMARY, "indexer", "t", 0, 5);
+    add_member(PRIMARY, "indexer");
+    assert_int_equal(operator_runs(&op, RETURN " --dry-run"), 1);
+    expect_words(slice_of_text(op.error), "members of the primary's groups");
 }
 
 TEST(resumed_return_accepts_a_share_group_whose_topic_has_grown)

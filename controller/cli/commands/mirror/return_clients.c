@@ -55,7 +55,7 @@ static void plan_group(struct mirror_return *r, const struct listed_group *g, js
                      "it would lose its offsets in topic %s, and may then skip records. %s",
                      arena_text(&r->arena, topic), remedy);
     }
-    if (reported.n == 0 && json_object_size(ours) > 0 && json_object_size(theirs) == 0 &&
+    if (reported.n == 0 && return_concerns_offsets(r, ours) && json_object_size(theirs) == 0 &&
         mirror_selects_group(&r->forward.selection, g->id))
         findings_add(
             &r->plan, FINDING_WARNING, "groups", group,

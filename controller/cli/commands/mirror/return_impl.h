@@ -124,8 +124,15 @@ int return_plan_usage(struct mirror_return *r, struct remote *primary);
 
 /* ---- return_standby.c ---- */
 
-/* Whether the mirror selects the group, and it has members. */
-bool return_group_is_active(const struct mirror_return *r, const struct listed_group *g);
+/* Whether one of a group's offsets (group_offsets.h) is in a topic that the mirror selects. */
+bool return_concerns_offsets(const struct mirror_return *r, json_t *offsets);
+
+enum new_groups { NEW_GROUPS_IGNORED, NEW_GROUPS_KEPT }; /* those that have no offsets yet */
+
+/* Leaves only the selected groups that have members, and offsets in a selected topic. A group whose
+ * offsets cannot be read stays. */
+void return_keep_active_groups(const struct mirror_return *r, struct remote *cluster,
+                               enum new_groups new_groups, struct listed_groups *groups);
 /* Waits until no selected group has members. */
 int return_await_consumers(struct mirror_return *r, struct cli *cli);
 int return_pause_deliveries(struct mirror_return *r, struct cli *cli);

@@ -3,6 +3,7 @@
  * A staging topic writes to its target like a producer, so the standby's are paused for the promotion.
  * The standby's mirror clears that setting when it follows the primary again. */
 #include "common/config/staging_topic.h"
+#include "controller/cli/commands/mirror/group_offsets.h"
 #include "controller/cli/commands/mirror/inventory.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
 #include "controller/cli/commands/mirror/return_impl.h"
@@ -13,24 +14,48 @@
 
 enum operation { OPERATION_SET, OPERATION_DELETE };
 
-bool return_group_is_active(const struct mirror_return *r, const struct listed_group *g)
+bool return_concerns_offsets(const struct mirror_return *r, json_t *offsets)
 {
-    return !slice_equal_text(g->state, "Empty") && !slice_equal_text(g->state, "Dead") &&
-           mirror_selects_group(&r->forward.selection, g->id);
+    for (void *i = json_object_iter(offsets); i != NULL; i = json_object_iter_next(offsets, i)) {
+        const struct metadata_topic_result topic = { .name = group_offsets_topic(
+                                                         json_object_iter_key(i)) };
+        if (inventory_is_copied(&r->forward.selection, &topic)) return true;
+    }
+    return false;
 }
 
+void return_keep_active_groups(const struct mirror_return *r, struct remote *cluster,
+                               enum new_groups new_groups, struct listed_groups *groups)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < groups->n; i++) {
+        const struct listed_group *g = &groups->at[i];
+        if (!slice_equal_text(g->state, "Empty") && !slice_equal_text(g->state, "Dead") &&
+            mirror_selects_group(&r->forward.selection, g->id))
+            groups->at[n++] = *g;
+    }
+    json_t *all = group_offsets_read(cluster, groups->at, n);
+    groups->n = 0;
+    for (size_t i = 0; i < n; i++) {
+        json_t *offsets = json_array_get(all, i);
+        if (!json_is_object(offsets) || return_concerns_offsets(r, offsets) ||
+            (json_object_size(offsets) == 0 && new_groups == NEW_GROUPS_KEPT))
+            groups->at[groups->n++] = groups->at[i];
+    }
+    json_decref(all);
+}
+
+/* A group without offsets may be about to commit its first, which the primary would then lack. */
 static bool may_have_consumers(const struct mirror_return *r, struct remote *standby,
                                struct arena *a, struct err *why)
 {
     struct listed_groups groups;
     if (!inventory_groups(standby, a, &groups, why)) return true;
-    for (size_t i = 0; i < groups.n; i++) {
-        const struct listed_group *g = &groups.at[i];
-        if (!return_group_is_active(r, g)) continue;
-        err_set(why, "group %s still has members on the standby; stop them", arena_text(a, g->id));
-        return true;
-    }
-    return false;
+    return_keep_active_groups(r, standby, NEW_GROUPS_KEPT, &groups);
+    if (groups.n > 0)
+        err_set(why, "group %s still has members on the standby; stop them",
+                arena_text(a, groups.at->id));
+    return groups.n > 0;
 }
 
 int return_await_consumers(struct mirror_return *r, struct cli *cli)

@@ -4,8 +4,8 @@
  * 1. If the primary's logs have grown since the switch, watch them for a minute. A new record from a
  *    client is a blocker, and ends the watch. What the brokers write themselves does not count.
  *    New records are read every second. One that retention deletes unread is a blocker too.
- * 2. Wait until no selected group has members there, because those from before a crash stay until their
- *    sessions expire. A group that keeps its members is a blocker. */
+ * 2. Wait until no group of the selected topics has members there, because those from before a crash
+ *    stay until their sessions expire. A group that keeps its members is a blocker. */
 #include "common/config/staging_topic.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
 #include "controller/cli/commands/mirror/return_impl.h"
@@ -144,18 +144,14 @@ static bool find_members(struct mirror_return *r, struct remote *primary, bool r
     struct listed_groups groups;
     struct arena arena;
     struct err ignored;
-    bool is_found = false;
     arena_init(&arena, MIRROR_ARENA_BYTES);
     if (!inventory_groups(primary, &arena, &groups, &ignored)) groups.n = 0;
-    for (size_t i = 0; i < groups.n; i++) {
-        if (!return_group_is_active(r, &groups.at[i])) continue;
-        is_found = true;
-        if (reports)
-            report_usage(r, return_blocker_unless_forced(r), "groups", groups.at[i].id,
-                         "it has members on the primary; stop them, or use --force");
-    }
+    return_keep_active_groups(r, primary, NEW_GROUPS_IGNORED, &groups);
+    for (size_t i = 0; reports && i < groups.n; i++)
+        report_usage(r, return_blocker_unless_forced(r), "groups", groups.at[i].id,
+                     "it has members on the primary; stop them, or use --force");
     arena_close(&arena);
-    return is_found;
+    return groups.n > 0;
 }
 
 int return_plan_usage(struct mirror_return *r, struct remote *primary)
