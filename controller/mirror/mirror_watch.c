@@ -6,7 +6,6 @@
 #include "common/base/assert.h"
 #include "common/config/staging_topic.h"
 #include "common/security/audit.h"
-#include "controller/mirror/defaults_check.h"
 #include "controller/mirror/registry_check.h"
 #include "controller/mirror/schema_sync.h"
 #include "controller/mirror/source_probe.h"
@@ -242,7 +241,6 @@ struct mirror_watch *mirror_watch_new(struct mirroring *m, const struct mirror_r
     w->user_check = user_check_new(w);
     w->visibility_check = visibility_check_new(w);
     w->registry_check = registry_check_new(w);
-    w->defaults_check = defaults_check_new(w);
     return w;
 }
 
@@ -263,7 +261,6 @@ void mirror_watch_free(struct mirror_watch *w)
     user_check_free(w->user_check);
     visibility_check_free(w->visibility_check);
     registry_check_free(w->registry_check);
-    defaults_check_free(w->defaults_check);
     source_ends_free(w->source_ends);
     struct watched_topic *t = w->watched;
     HASH_CLEAR(hh, w->watched);

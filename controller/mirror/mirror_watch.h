@@ -103,7 +103,6 @@ struct mirror_watch {
     struct user_check *user_check;
     struct visibility_check *visibility_check;
     struct registry_check *registry_check;
-    struct defaults_check *defaults_check;
     char default_retention_ms[24]; /* of the source, as its topics inherit it; empty if none does */
     struct command_op promotion_op;
     bool is_proposing_promotion;

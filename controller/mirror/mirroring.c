@@ -3,7 +3,6 @@
 #include "controller/mirror/mirroring.h"
 
 #include "common/base/assert.h"
-#include "controller/mirror/defaults_check.h"
 #include "controller/mirror/mirror_watch.h"
 #include "controller/mirror/recovery_point.h"
 #include "controller/mirror/registry_check.h"
@@ -159,7 +158,6 @@ static void on_timer(struct env_timer *t)
         user_check_step(w->user_check);
         visibility_check_step(w->visibility_check);
         registry_check_step(w->registry_check);
-        defaults_check_step(w->defaults_check);
         source_ends_step(w->source_ends);
         promotion_step(w);
         schema_sync_step(w->schema_sync);

@@ -1,6 +1,5 @@
 #include "controller/mirror/source_items.h"
 
-#include "controller/mirror/defaults_check.h"
 #include "controller/mirror/registry_check.h"
 #include "controller/mirror/staging_check.h"
 #include "controller/mirror/topic_plan.h"
@@ -92,9 +91,8 @@ static void list_group_settings(const struct mirror_watch *w, struct mirror_inve
 
 /* Each function accounts for one part of the source. */
 static void (*const listers[])(const struct mirror_watch *w, struct mirror_inventory *inv) = {
-    list_other_topics,   list_acls,           list_quotas,
-    list_group_settings, user_check_list,     visibility_check_list,
-    registry_check_list, defaults_check_list,
+    list_other_topics,     list_acls,           list_quotas, list_group_settings, user_check_list,
+    visibility_check_list, registry_check_list,
 };
 
 static bool is_access_problem(const struct mirror_item *item)

@@ -153,6 +153,8 @@ def test_a_switch_and_its_return_change_nothing_that_no_check_has_named(tmp_path
         # A user that the primary has deleted looks like the standby's own, which must fail nothing.
         assert [row["kind"] for row in findings if row["subject"] == "first-user"] == ["warning"]
         report = failures(done, findings) + json.dumps("first-user")
+        # The standby may have its own defaults, so those only get a warning.
+        report += json.dumps([row for row in findings if row["area"] == "brokers"])
         assert "-log" not in report and "-queue" not in report, "only what needs the operator may differ"
         west.flotilla("mirror", "promote", "east", "--wait", *PATIENCE)
         assert_equal_unless_named(expected, west, report)
@@ -166,8 +168,9 @@ def test_a_switch_and_its_return_change_nothing_that_no_check_has_named(tmp_path
                  "--source-registry", registry_of(west).url)
         done = west.run(*words, "--dry-run")
         findings = json.loads(done.stdout)["findings"]
-        # A new user and a deleted group lose nothing, so they only get a warning.
-        report = failures(done, findings) + json.dumps([row for row in findings if row["area"] in ("users", "groups")])
+        # A new user, a deleted group and another default lose nothing, so they only get a warning.
+        warned = [row for row in findings if row["area"] in ("users", "groups", "brokers")]
+        report = failures(done, findings) + json.dumps(warned)
         west.flotilla(*words, "--yes", "--force", *PATIENCE)
         assert_equal_unless_named(expected, east, report)
 

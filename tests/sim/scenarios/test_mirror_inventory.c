@@ -163,32 +163,24 @@ TEST(topic_that_is_copied_again_keeps_its_local_settings)
     assert_int_equal(local_topic("t")->config.local_retention_ms, 5000);
 }
 
-TEST(standby_needs_the_topic_defaults_of_its_source_wherever_they_are_set)
+TEST(standby_may_have_its_own_defaults_because_the_copies_do_not_get_them)
 {
-    const struct flotilla_opts source = {
-        ONE_BROKER, .broker_sets = { "log.retention.ms=1d", "log.retention.bytes=1GiB" }
-    };
+    const struct flotilla_opts source = { ONE_BROKER,
+                                          .broker_sets = { "log.retention.bytes=1GiB" } };
     const struct flotilla_opts target = { ONE_BROKER, .broker_sets = { "log.retention.ms=1d" } };
     mirror_story_begin(9, &source, &target);
-    struct sim_operator there = { .f = t.source.f, .admin = t.source.admin };
-    struct sim_operator here = { .f = t.target.f,
-                                 .admin = t.target.admin,
-                                 .may_lose_records = true };
+    struct sim_operator here = { .f = t.target.f, .admin = t.target.admin };
+    assert_int_equal(operator_runs(&here, "cluster config set log.cleanup.policy compact"), 0);
     fill(SOURCE, "t", 1);
     start_mirror("", "");
-    EVENTUALLY(check_passes(MIRROR_MAX_AGE_MS)); /* a migration may change the defaults */
     assert_int_equal(operator_runs(&here, "mirror update m --standby"), 0);
-    EVENTUALLY(has_states("log.retention.bytes", "not_copied "));
-    assert_true(has_states("log.retention.ms", ""));
-    assert_true(operator_resolves(&here, PATIENCE_MS));
-
-    assert_int_equal(operator_runs(&there, "cluster config set log.retention.ms -- -1"), 0);
-    EVENTUALLY(has_states("log.retention.ms", "not_copied "));
-    assert_true(operator_resolves(&here, PATIENCE_MS));
-    EVENTUALLY(check_passes(MIRROR_MAX_AGE_MS));
-
-    assert_int_equal(operator_runs(&here, "cluster config set log.cleanup.policy compact"), 0);
-    EVENTUALLY(has_states("log.cleanup.policy", "not_copied "));
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    assert_true(check_passes(MIRROR_MAX_AGE_MS));
+    assert_int_equal(operator_runs(&here, "mirror verify m"), 0);
+    const struct topic_config *copy = &local_topic("t")->config;
+    assert_int_equal(copy->retention_ms, topic_config_default().retention_ms);
+    assert_int_equal(copy->retention_bytes, 1 << 30);
+    assert_false(copy->is_compacted);
 }
 
 /* The test's own count of the source's records is the reference, and not the mirror's view. */

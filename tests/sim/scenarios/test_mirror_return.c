@@ -105,17 +105,15 @@ static bool plan_says(const char *words)
     return is_found;
 }
 
-TEST(default_that_differs_stops_the_return)
+TEST(default_that_differs_is_named_and_does_not_stop_the_return)
 {
     mirror_story_begin(1, NULL, NULL);
+    require(STANDBY, "cluster config set log.retention.ms 1d");
     fill(PRIMARY, "t", 1);
     create_standby();
     fail_over();
-    require(STANDBY, "cluster config set log.retention.ms 1d");
-    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
-    assert_int_equal(operator_runs(&op, RETURN), 1);
-    expect_words(slice_of_text(op.error), "1 blocker");
-    require(STANDBY, RETURN " --force");
+    assert_true(plan_says("log.retention.ms"));
+    require(STANDBY, RETURN);
 }
 
 static bool has_acl(struct served_cluster *c, const char *user, const char *topic)

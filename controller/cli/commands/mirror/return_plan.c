@@ -576,12 +576,9 @@ static void plan_defaults(struct planning *p)
     const struct topic_settings theirs = broker_settings_read(&p->standby, &p->r->arena);
     const struct topic_settings ours = broker_settings_read(&p->primary, &p->r->arena);
     const struct defaults_comparison c = {
-        &theirs,
-        &ours,
-        "on the standby",
-        "on the primary",
-        return_blocker_unless_forced(p->r),
-        "the standby's topics keep its value. Correct either with flotilla cluster config set, or use --force"
+        &theirs,          &ours,
+        "on the standby", "on the primary",
+        FINDING_WARNING,  "a topic that was created on the standby keeps the standby's value"
     };
     broker_settings_compare_defaults(&c, &p->r->plan);
 }

@@ -1,5 +1,6 @@
 /* Compares the lists of topics, their partition counts and their settings. */
 #include "common/base/assert.h"
+#include "controller/cli/commands/mirror/broker_settings.h"
 #include "controller/cli/commands/mirror/inventory.h"
 #include "controller/cli/commands/mirror/inventory_view.h"
 #include "controller/cli/commands/mirror/left_behind.h"
@@ -154,6 +155,17 @@ size_t verification_settings(struct verification *v, struct topic_settings *out[
     return n;
 }
 
+/* Only topics that are created after a switch get the standby's own defaults. */
+static void compare_defaults(struct verification *v)
+{
+    const struct topic_settings source = broker_settings_read(v->remotes[SIDE_SOURCE], &v->arena);
+    const struct topic_settings local = broker_settings_read(v->remotes[SIDE_LOCAL], &v->arena);
+    const struct defaults_comparison c = {
+        &source, &local, "at the source", "here", FINDING_WARNING, "see flotilla cluster config"
+    };
+    broker_settings_compare_defaults(&c, v->findings);
+}
+
 void verify_settings(struct verification *v)
 {
     struct topic_settings *settings[SIDES];
@@ -161,4 +173,5 @@ void verify_settings(struct verification *v)
     report_inventory(v, VERIFY_SETTINGS);
     for (size_t i = 0; i < n; i++)
         compare_settings(v, &settings[SIDE_SOURCE][i], &settings[SIDE_LOCAL][i]);
+    if (v->mirror.is_standby) compare_defaults(v);
 }
