@@ -116,6 +116,9 @@ bool tiering_backup_report(struct partition *p, const struct backup_job *job,
         uint64_t end_offset = restorable_end_offset(tp, &facts);
         out->pending = end_offset < target_offset;
         out->waiting_offsets = out->pending > 0 ? target_offset - end_offset : 0;
+        const char *delay = tiering_leader_transaction_delay(tp->leader, 0);
+        if (out->pending > 0 && out->delay.n == 0 && delay != NULL)
+            out->delay = slice_of_text(delay);
         out->pending |= !janitor_mark_now(tp->janitor, serial);
     } else if (job->kind >= BACKUP_JOB_KIND_LIST) {
         partition_verifier_report(tp, job->kind, serial, out);

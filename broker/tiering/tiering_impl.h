@@ -139,6 +139,8 @@ bool tiering_leader_has_lost(const struct tiering_leader *l, const struct remote
 uint64_t tiering_leader_lag_ms(const struct tiering_leader *l);
 /* Whether records wait that this leader has not seen arrive, so that they may be older than its lag. */
 bool tiering_leader_has_backlog(const struct tiering_leader *l);
+/* NULL unless an open transaction prevents an upload that was due after a lag of `due_ms`. */
+const char *tiering_leader_transaction_delay(const struct tiering_leader *l, uint64_t due_ms);
 /* NULL if uploads are not failing. */
 const char *tiering_leader_error(const struct tiering_leader *l);
 

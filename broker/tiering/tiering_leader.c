@@ -648,29 +648,28 @@ bool tiering_leader_has_lost(const struct tiering_leader *l, const struct remote
     return lost_uploads_include(&l->lost, key);
 }
 
-static bool is_held_up_by_transaction(const struct tiering_leader *l)
+const char *tiering_leader_transaction_delay(const struct tiering_leader *l, uint64_t due_ms)
 {
     const struct manifest *m = &l->tp->manifest;
-    uint64_t end_offset = uploaded_end_offset(l);
-    uint64_t due_ms = end_offset < l->hurried_end_offset
-                          ? 0
-                          : (uint64_t)l->tp->service->opts.config->upload_every_ms;
-    bool is_blocked = l->stable_offset <= end_offset ||
+    bool is_blocked = l->stable_offset <= uploaded_end_offset(l) ||
                       (m->rebuild.generation != 0 && l->stable_offset < m->rebuild_end_offset);
-    return is_blocked && l->stable_offset < l->committed_offset &&
-           tiering_leader_lag_ms(l) >= due_ms + TRANSACTION_SHOWN_MS;
+    if (!is_blocked || l->stable_offset >= l->committed_offset ||
+        tiering_leader_lag_ms(l) < due_ms + TRANSACTION_SHOWN_MS)
+        return NULL;
+    return "an open transaction keeps all later records out of the bucket; see `flotilla "
+           "transaction list`";
 }
 
 const char *tiering_leader_error(const struct tiering_leader *l)
 {
     if (l->failure.text != NULL) return l->failure.text;
     if (outage_ahead(l) != NULL) return outage_ahead(l)->error.text;
-    if (is_held_up_by_transaction(l))
-        return "an open transaction keeps all later records out of the bucket; see `flotilla "
-               "transaction list`";
+    uint64_t every_ms = (uint64_t)l->tp->service->opts.config->upload_every_ms;
+    const char *delay = tiering_leader_transaction_delay(l, every_ms);
+    if (delay != NULL) return delay;
+    /* Once it is due, the other topics may take one more interval to end their transactions. */
     if (l->wait == COMPACTED_OVERDUE &&
-        tiering_leader_lag_ms(l) >=
-            (uint64_t)l->tp->service->opts.config->upload_every_ms + TRANSACTION_SHOWN_MS)
+        tiering_leader_lag_ms(l) >= (2 * every_ms) + TRANSACTION_SHOWN_MS)
         return "a compacted topic is uploaded after the others, and one of those is behind";
     const char *attempt = l->upload != NULL ? upload_failure(l->upload) : "";
     return attempt[0] != '\0' ? attempt : NULL;

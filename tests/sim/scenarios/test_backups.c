@@ -455,6 +455,43 @@ TEST(a_restore_brings_back_everything_before_a_finished_upload)
     end_world();
 }
 
+static bool has_upload_error(const char *topic)
+{
+    const struct broker *b = flotilla_broker(here.f, 1);
+    struct uuid id = cluster_topic_by_name(b->cluster, slice_of_text(topic))->topic_id;
+    return tiering_status(catalog_find(b->catalog, id, 0, CATALOG_ANY_RAFT_GROUP)).error[0] != '\0';
+}
+
+static void put_state(void)
+{
+    struct record r = { .timestamp_ms = tiered_wall_ms(&world),
+                        .key = slice_of_text("k"),
+                        .value = slice_of_text("v") };
+    AWAIT(blocking_produce(here.client, "state", 0,
+                           record_batch_new(NULL, &r, 1, RECORD_BATCH_PLAIN), NULL) == 0);
+}
+
+TEST(transaction_is_an_upload_error_only_if_it_outlasts_the_interval)
+{
+    const char *settings[] = { "remote.storage.enable", "true", "cleanup.policy", "compact", NULL };
+    begin_world(1, 1, "remote.upload_every=60s");
+    assert_int_equal(kafka_create_configured(here.client, "state", 1, settings, 20000, NULL), 0);
+    for (int transaction = 1; transaction <= 8; transaction++) {
+        for (int i = 0; i < 9; i++) {
+            tiered_append(&world, (struct tiered_batch){ .transaction = transaction });
+            put_state();
+            if (transaction == 7) poll_job(BACKUP_JOB_KIND_UPLOAD, UINT64_MAX);
+            flotilla_run(here.f, 5000);
+            assert_false(has_upload_error(TIERED_TOPIC));
+            assert_false(has_upload_error("state"));
+        }
+        tiered_end_transaction(&world, transaction, TXN_COMMIT);
+    }
+    tiered_append(&world, (struct tiered_batch){ .transaction = 9 });
+    AWAIT(has_upload_error(TIERED_TOPIC));
+    end_world();
+}
+
 TEST(no_job_ends_and_the_age_grows_while_a_partition_has_no_leader)
 {
     begin_world(1, 3, "remote.upload_every=1s");
