@@ -184,6 +184,14 @@ enum kafka_error group_mirror_admit_deletion(struct group_mirrors *all, const st
             !group_mirror_is_released(goal, group_id) && (g == NULL || g->absent_listings == 0))
             return KAFKA_POLICY_VIOLATION;
     }
+    /* After a switch, a deletion counts as a local use, or the next round would copy the group again. */
+    for (struct group_mirror *m = all->open; m != NULL; m = m->hh.next) {
+        const struct stored_mirror *goal = group_mirror_goal(m);
+        struct desk *copy_desk = group_mirror_copy_desk(m, group_id);
+        if (goal->is_standby && goal->phase >= MIRROR_PHASE_ENDING && copy_desk != NULL &&
+            !share_group_has_id(copy_desk, group_id))
+            standby_admit(m, copy_desk, group_id);
+    }
     return KAFKA_NONE;
 }
 

@@ -138,6 +138,16 @@ TEST(standby_refuses_to_delete_the_offsets_that_a_switch_needs)
     assert_int_equal(delete_copied_group("g"), 0);
 }
 
+TEST(group_that_is_deleted_after_a_promotion_is_not_copied_again)
+{
+    become_standby();
+    promote();
+    assert_int_equal(delete_copied_group("g"), 0);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(copied("t"), -1);
+    assert_int_equal(findings().n, 0);
+}
+
 TEST(dry_run_of_a_deletion_knows_the_refusal_of_a_standby)
 {
     struct sim_operator op = { TARGET->f, .admin = TARGET->admin };
