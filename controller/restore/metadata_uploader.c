@@ -16,6 +16,8 @@
 
 enum {
     RETRY_MS = 30000,
+    /* Backups for new schemas are spaced so that they upload at most about 1 MB/s. */
+    SCHEMA_BACKUP_BYTES_PER_MS = 1000,
     /* After a restore, a former owner that still runs can overwrite the backup for so long. */
     FORMER_OWNER_MS = 3 * 60 * 1000,
 };
@@ -44,6 +46,7 @@ struct metadata_uploader {
     bool has_new_key;
     bool is_contested; /* a restore has ended within FORMER_OWNER_MS */
     uint64_t due_ms, made_ms;
+    uint64_t schemas_revision; /* when the last backup was begun */
     uint64_t changed_ms; /* when a change that is not uploaded was first seen; 0: there is none */
     struct backup_jobs jobs;
     uint64_t job_serial, job_version; /* of the newest job */
@@ -111,6 +114,7 @@ static void make_backup(struct metadata_uploader *u)
     struct store *store = store_of(u);
     struct buf *file = NULL;
     if (backup_task_is_running(store, BACKUP_FOR_BUCKET)) return;
+    u->schemas_revision = schemas_state(store).revision;
     if (backup_size_bytes(store) > BACKUP_INLINE_BYTES_MAX) {
         backup_task_make(store, BACKUP_FOR_BUCKET, u->config->data, secrets, send_backup, u);
         return;
@@ -150,11 +154,21 @@ static bool is_needed(const struct metadata_uploader *u)
             schemas_state(store_of(u)).versions > 0);
 }
 
+/* Full objects are uploaded at once, and their records are unreadable without their schema. */
+static bool has_new_schemas(const struct metadata_uploader *u)
+{
+    struct store *store = store_of(u);
+    return schemas_state(store).revision != u->schemas_revision &&
+           env_now_ms(u->env) >=
+               u->made_ms + (backup_size_bytes(store) / SCHEMA_BACKUP_BYTES_PER_MS);
+}
+
 /* A backup is not replaced on its way to the bucket, or a slow store would never finish one. */
 static bool is_backup_due(const struct metadata_uploader *u)
 {
     return (store_facts(store_of(u))->version != u->made.version || u->has_new_key) &&
-           env_now_ms(u->env) >= u->due_ms && (!u->is_sending || u->object.error.text[0] != '\0');
+           (env_now_ms(u->env) >= u->due_ms || has_new_schemas(u)) &&
+           (!u->is_sending || u->object.error.text[0] != '\0');
 }
 
 static void keep_history(struct metadata_uploader *u)

@@ -19,6 +19,7 @@
 #include "proto/gen/offset_fetch.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_story.h"
+#include "tests/sim/cluster/registry_client.h"
 #include "tests/sim/cluster/restore_admin.h"
 #include "tests/sim/cluster/tiered_cluster.h"
 
@@ -489,6 +490,27 @@ TEST(transaction_is_an_upload_error_only_if_it_outlasts_the_interval)
     }
     tiered_append(&world, (struct tiered_batch){ .transaction = 9 });
     AWAIT(has_upload_error(TIERED_TOPIC));
+    end_world();
+}
+
+static int ask_registry(const char *method, const char *target, const char *body)
+{
+    struct registry_client *client = registry_client_new(here.f);
+    int status = registry_client_ask(client, 1, method, target, body)->status;
+    registry_client_free(client);
+    return status;
+}
+
+TEST(new_schema_is_backed_up_without_waiting_for_the_interval)
+{
+    begin_world(1, 1, "remote.upload_every=1h");
+    run_job(BACKUP_JOB_KIND_UPLOAD);
+    assert_int_equal(ask_registry("POST", "/subjects/events-value/versions",
+                                  "{\"schema\":\"\\\"string\\\"\"}"),
+                     200);
+    flotilla_run(here.f, 3000);
+    lose_and_restore();
+    assert_int_equal(ask_registry("GET", "/schemas/ids/1", NULL), 200);
     end_world();
 }
 
