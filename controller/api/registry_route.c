@@ -182,8 +182,8 @@ static void ask_leader(struct registry_route *route)
                                                                       .body = request->body });
     struct buf *bytes = writer_finish_buf(&w);
     route->has_asked_leader = true;
-    route->expects_copy =
-        mirrored_registry_expects(metadata_group_store(c->metadata), rest_id_of(request));
+    route->expects_copy = mirrored_registry_expects(metadata_group_store(c->metadata),
+                                                    rest_id_of(request), rest_guid_of(request));
     if (bytes == NULL) {
         writer_close(&w);
         ask_locally(route);

@@ -290,6 +290,13 @@ int32_t rest_id_of(const struct rest_request *request)
     return m.route != NULL ? id_of(&m) : 0;
 }
 
+struct uuid rest_guid_of(const struct rest_request *request)
+{
+    struct match m = match_request(request);
+    struct uuid guid;
+    return m.route != NULL && schema_guid_parse(m.guid, &guid) ? guid : (struct uuid){ { 0 } };
+}
+
 /* A malformed id or GUID stays zero, which no schema has. */
 static void parse_identifiers(struct rest_call *c, const struct match *m)
 {

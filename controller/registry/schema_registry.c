@@ -179,7 +179,7 @@ static void conclude(struct rest_call *c)
         rest_fail(c, REST_UNAVAILABLE, "The cluster is being restored from its bucket. Try again.");
         finish(c);
     } else {
-        if (mirrored_registry_expects(c->store, c->in.id))
+        if (mirrored_registry_expects(c->store, c->in.id, c->in.guid))
             c->registry->copy_wanted_ms = env_now_ms(c->registry->env);
         forget_progress(c);
         c->confirmation.cb = on_confirmed;

@@ -70,5 +70,7 @@ enum rest_kind {
 enum rest_kind rest_kind_of(const struct rest_request *request);
 /* The schema id in the path, or 0. */
 int32_t rest_id_of(const struct rest_request *request);
+/* The GUID in the path, or zero. */
+struct uuid rest_guid_of(const struct rest_request *request);
 
 #endif

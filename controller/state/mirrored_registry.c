@@ -43,13 +43,15 @@ static bool follows_closely(int32_t id, int64_t last_id)
 }
 
 /* The next id is far above the stored ones if either registry has skipped some. */
-bool mirrored_registry_expects(struct store *s, int32_t id)
+bool mirrored_registry_expects(struct store *s, int32_t id, struct uuid guid)
 {
     struct err ignored;
-    return id > 0 && store_feature_level(s) >= FEATURE_LEVEL_4 &&
-           (follows_closely(id, highest_stored_id(s)) ||
-            follows_closely(id, schemas_state(s).next_id - 1)) &&
-           mirrored_registry_source(s, &ignored) != 0;
+    if (store_feature_level(s) < FEATURE_LEVEL_4) return false;
+    bool may_be_new = id > 0
+                          ? follows_closely(id, highest_stored_id(s)) ||
+                                follows_closely(id, schemas_state(s).next_id - 1)
+                          : !uuid_is_zero(guid) && schemas_find(s, SCHEMA_KEY_GUID, guid, 0) == 0;
+    return may_be_new && mirrored_registry_source(s, &ignored) != 0;
 }
 
 /* A reverse mirror's source began as a copy of this registry, and has been the one in use since. */

@@ -19,8 +19,9 @@ bool mirror_copies_schemas(const struct stored_mirror *m);
 uint64_t mirrored_registry_source(struct store *s, struct err *why);
 /* What a mirror that starts to copy now gets as its first_copied_id. */
 int64_t mirrored_registry_first_id(struct store *s, bool is_reverse);
-/* Whether a mirror copies schemas, and its source may have given out this id since the last copy. */
-bool mirrored_registry_expects(struct store *s, int32_t id);
+/* Whether a mirror copies schemas, and its source may have given out this id or GUID since the
+ * last copy. The one that a request does not name is zero. */
+bool mirrored_registry_expects(struct store *s, int32_t id, struct uuid guid);
 
 /* ---- for the commands ---- */
 

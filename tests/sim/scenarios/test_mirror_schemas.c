@@ -356,6 +356,25 @@ TEST(lookup_of_an_id_that_is_not_copied_yet_fetches_it_and_is_no_miss)
     registry_client_free(client);
 }
 
+TEST(lookup_of_a_guid_that_is_not_copied_yet_fetches_it_and_is_no_miss)
+{
+    static const char copied[] = "/schemas/guids/00000000-0000-4000-8000-00000000000a";
+    static const char unknown[] = "/schemas/guids/00000000-0000-4000-8000-00000000000b";
+    begin_with(19, 1);
+    scripted_registry_add("a", 1, 5, "old");
+    start_copying();
+    set(scripted_registry_add("a", 2, 6, "new"), "guid",
+        "\"00000000-0000-4000-8000-00000000000a\"");
+    struct registry_client *client = registry_client_new(t.target.f);
+    assert_int_equal(registry_client_ask(client, 1, "GET", copied, NULL)->status, 200);
+    assert_int_equal(registry_client_ask(client, 1, "GET", "/schemas/guids/x", NULL)->status, 404);
+    scripted_registry.is_down = true;
+    assert_int_equal(registry_client_ask(client, 1, "GET", unknown, NULL)->status, 503);
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "");
+    assert_int_equal(registry_client_ask(client, 1, "GET", unknown, NULL)->status, 404);
+    registry_client_free(client);
+}
+
 /* ---- the end of the copying ---- */
 
 TEST(promotion_copies_once_more_and_then_reports_registrations_at_the_source)
