@@ -226,6 +226,27 @@ static void note_default_retention(struct mirror_watch *w, const struct describe
     }
 }
 
+/* False if a broker has not reported its default, or has another one. */
+static bool is_default_of_all_brokers(const struct mirror_watch *w, const struct mirror_setting *s)
+{
+    size_t n = broker_reports_count(w->all->reports), agreeing = 0;
+    for (size_t i = 0; i < n; i++) {
+        const struct mirror_report_response *report = broker_reports_at(w->all->reports, i);
+        for (uint32_t k = 0; report != NULL && k < report->topic_defaults.n; k++)
+            agreeing += slice_equal_text(report->topic_defaults.at[k].name, s->option->name) &&
+                        slice_equal_text(report->topic_defaults.at[k].value, s->inherited);
+    }
+    return n > 0 && agreeing == n;
+}
+
+/* A topic that returns to its own cluster follows that cluster's defaults again, wherever that changes
+ * no value now. A stored default would outlast a later change of the brokers' files. */
+static void release_defaults(const struct mirror_watch *w, struct mirror_settings *wanted)
+{
+    for (struct mirror_setting *s = wanted->copied; s < wanted->copied + wanted->copied_n; s++)
+        if (s->inherited != NULL && is_default_of_all_brokers(w, s)) s->inherited = NULL;
+}
+
 static enum status plan_settings(struct planning *p, struct watched_topic *t,
                                  const struct mirror_topic_row *row,
                                  const struct describe_configs_result *r,
@@ -248,6 +269,9 @@ static enum status plan_settings(struct planning *p, struct watched_topic *t,
     }
     bool copies_schemas = p->batch->watch->row.stored.first_copied_id != 0;
     ASSERT(mirror_settings_plan(source, r->configs.n, &p->defaults, copies_schemas, a, &wanted));
+    if (p->batch->watch->row.stored.is_reverse && row != NULL &&
+        row->stored.phase == MIRROR_PHASE_PROMOTING)
+        release_defaults(p->batch->watch, &wanted);
     text_list_clear(&t->skipped_settings);
     for (size_t i = 0; i < wanted.skipped_n; i++)
         text_list_add(&t->skipped_settings, "%s", wanted.skipped[i]);

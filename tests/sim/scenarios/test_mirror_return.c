@@ -265,6 +265,32 @@ TEST(group_that_also_reads_a_mirrored_topic_stops_the_return)
     expect_words(slice_of_text(op.error), "members of the primary's groups");
 }
 
+static bool inherits_retention(struct served_cluster *c, const char *topic)
+{
+    const struct cluster_topic *found =
+        cluster_topic_by_name(flotilla_broker(c->f, 1)->cluster, slice_of_text(topic));
+    for (size_t i = 0; i < found->configs_n; i++)
+        if (strcmp(found->configs[i].name, TOPIC_INHERITED_PREFIX "retention.ms") == 0) return true;
+    return false;
+}
+
+TEST(topics_follow_the_defaults_of_the_primary_again_after_a_return)
+{
+    mirror_story_begin(1, NULL, NULL);
+    require(STANDBY, "cluster config set log.retention.ms 30d");
+    fill(PRIMARY, "continued", 1);
+    fill(PRIMARY, "diverged", 1);
+    create_standby();
+    fail_over();
+    assert_int_equal(produce_one(PRIMARY, "diverged"), 0);
+    fill(STANDBY, "new", 1);
+    require(STANDBY, RETURN " --force");
+    assert_false(inherits_retention(PRIMARY, "continued"));
+    assert_false(inherits_retention(PRIMARY, "diverged"));
+    assert_true(inherits_retention(PRIMARY, "new"));
+    assert_true(inherits_retention(STANDBY, "continued"));
+}
+
 TEST(resumed_return_accepts_a_share_group_whose_topic_has_grown)
 {
     mirror_story_begin(1, NULL, NULL);
