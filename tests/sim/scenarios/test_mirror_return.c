@@ -265,6 +265,20 @@ TEST(group_that_also_reads_a_mirrored_topic_stops_the_return)
     expect_words(slice_of_text(op.error), "members of the primary's groups");
 }
 
+TEST(return_does_not_claim_to_save_a_tail_that_the_primary_has_deleted)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(PRIMARY, "t", 1);
+    create_standby();
+    fail_over();
+    assert_int_equal(blocking_produce_values(PRIMARY->client, "t", 0, 10, 10), 0);
+    assert_int_equal(blocking_delete_records(PRIMARY->client, "t", 0, 17), 0);
+    assert_true(plan_says("(3 offsets) is saved"));
+    assert_true(plan_says("already deleted 7 offsets"));
+    require(STANDBY, RETURN);
+    assert_int_equal(saved_records(), 3);
+}
+
 static bool inherits_retention(struct served_cluster *c, const char *topic)
 {
     const struct cluster_topic *found =

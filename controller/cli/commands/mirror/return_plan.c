@@ -315,6 +315,24 @@ static bool may_reach_switch_offset(struct planning *p, const struct partition_o
     return stable.offset != end->offset;
 }
 
+/* Retention runs as soon as the primary starts. Returns the offsets of the tails that it has deleted. */
+static int64_t report_deleted_tails(struct planning *p, const char *name, const int64_t *starts,
+                                    const struct partition_offset *ends, uint32_t n)
+{
+    const struct partition_offset *firsts = offsets_of(p, &p->primary, OFFSET_START, name, n);
+    int64_t deleted = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        int64_t first = firsts[i].offset < ends[i].offset ? firsts[i].offset : ends[i].offset;
+        if (first > starts[i]) deleted += first - starts[i];
+    }
+    if (deleted > 0)
+        findings_add(&p->r->plan, FINDING_WARNING, "topics", name,
+                     "the primary has already deleted %" PRId64
+                     " offset%s that the standby had not copied, so those cannot be saved",
+                     deleted, deleted == 1 ? "" : "s");
+    return deleted;
+}
+
 static void plan_tails(struct planning *p, const char *name, uint32_t n)
 {
     struct mirror_return *r = p->r;
@@ -356,7 +374,13 @@ static void plan_tails(struct planning *p, const char *name, uint32_t n)
         !is_recopied && may_be_compacted(p, name) && has_grown_on_standby(p, name, ends, n);
     if (is_recopied || is_compacted) ARRAY_APPEND(&p->recopied, slice_of_text(name));
     r->expects_tails |= has_diverged || is_replaced;
-    if (has_diverged)
+    int64_t deleted_offsets = has_diverged ? report_deleted_tails(p, name, starts, ends, n) : 0;
+    tail_offsets -= deleted_offsets;
+    if (deleted_offsets > 0 && tail_offsets == 0)
+        findings_add(&r->plan, FINDING_WARNING, "topics", name,
+                     "diverged, with nothing left to save. The topic is deleted on the primary and "
+                     "copied again, with its local settings");
+    else if (has_diverged)
         findings_add(&r->plan, FINDING_WARNING, "topics", name,
                      "diverged: what only the primary has (%" PRId64 " offset%s) is saved in %s. "
                      "The topic is then deleted there and copied again, with its local settings",
