@@ -1,8 +1,11 @@
 #include "controller/mirror/user_check.h"
 
+#include <stdlib.h>
+
 #include "common/base/assert.h"
 #include "common/security/access.h"
 #include "common/security/mirror_access.h"
+#include "common/security/principal.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_user_scram_credentials.h"
 #include "proto/kafka_error.h"
@@ -21,7 +24,9 @@ struct user_check {
     struct arena arena;
     struct describe_user_scram_credentials_result_array users;
     bool lists_access_keys;
-    const char *refusal; /* NULL if the source has listed its users */
+    const char *refusal;  /* NULL if the source has listed its users */
+    struct command_op op; /* stores their names */
+    bool is_proposing;
 };
 
 struct user_check *user_check_new(struct mirror_watch *w)
@@ -36,6 +41,7 @@ struct user_check *user_check_new(struct mirror_watch *w)
 
 void user_check_free(struct user_check *c)
 {
+    if (c->is_proposing) command_forget(&c->op);
     arena_close(&c->response_arena);
     arena_close(&c->arena);
     free(c);
@@ -57,6 +63,75 @@ static const char *refusal_of(enum status result,
     return a->error_code != 0 ? "the source refuses to list its users" : NULL;
 }
 
+static int compare_names(const void *a, const void *b)
+{
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+static bool has_name(const struct string_array *sorted, struct slice name)
+{
+    return sorted->n > 0 &&
+           bsearch(&name, sorted->at, sorted->n, sizeof name, compare_names) != NULL;
+}
+
+/* The users of the last listing, sorted. */
+static struct string_array listed_names(const struct user_check *c, struct arena *a)
+{
+    struct string_array names = { .at = arena_array(a, c->users.n + (size_t)1, sizeof *names.at) };
+    ASSERT(names.at != NULL);
+    for (uint32_t i = 0; i < c->users.n; i++) names.at[names.n++] = c->users.at[i].user;
+    qsort(names.at, names.n, sizeof *names.at, compare_names);
+    return names;
+}
+
+/* For a user that the source has had. */
+static bool is_left_over(const struct mirror_watch *w, const struct string_array *listed,
+                         struct slice user)
+{
+    return !has_name(listed, user) && access_has_user(store_access(mirror_watch_store(w)), user);
+}
+
+static void on_stored(struct command_op *op, enum status result)
+{
+    CONTAINER_OF(op, struct user_check, op)->is_proposing = false;
+}
+
+/* Only the stored names tell a user that the source has deleted from one of the standby's own. After a
+ * failure, the next listing tries again. */
+static void store_names(struct user_check *c)
+{
+    struct mirror_watch *w = c->watch;
+    const struct stored_mirror *m = &w->row.stored;
+    struct arena arena;
+    if (c->is_proposing || w->is_closing || !m->is_standby ||
+        store_feature_level(mirror_watch_store(w)) < FEATURE_LEVEL_7)
+        return;
+    arena_init(&arena, SIZE_MAX); /* the size of the response bounds it */
+    const struct string_array listed = listed_names(c, &arena);
+    struct string_array names = { .at = arena_array(&arena, LIMIT_USERS, sizeof *names.at) };
+    for (uint32_t i = 0; i < m->source_users.n; i++)
+        if (is_left_over(w, &listed, m->source_users.at[i]))
+            names.at[names.n++] = m->source_users.at[i];
+    for (uint32_t i = 0; i < listed.n && names.n < LIMIT_USERS; i++)
+        if (listed.at[i].n <= PRINCIPAL_NAME_MAX) names.at[names.n++] = listed.at[i];
+    qsort(names.at, names.n, sizeof *names.at, compare_names);
+    bool is_stored = names.n == m->source_users.n;
+    for (uint32_t i = 0; is_stored && i < names.n; i++)
+        is_stored = slice_equal(names.at[i], m->source_users.at[i]);
+    if (!is_stored) {
+        struct metadata_command command = { .kind = METADATA_COMMAND_UPDATE_MIRROR };
+        metadata_command_update_mirror_init(&command.update_mirror);
+        command.update_mirror.name = m->name;
+        command.update_mirror.since_version = m->since_version;
+        command.update_mirror.sets_source_users = true;
+        command.update_mirror.source_users = names;
+        c->is_proposing = true;
+        c->op.cb = on_stored;
+        mirror_watch_propose(w, &c->op, &command);
+    }
+    arena_close(&arena);
+}
+
 static void finish(struct user_check *c, enum status result,
                    const struct describe_user_scram_credentials_response *a)
 {
@@ -73,6 +148,7 @@ static void finish(struct user_check *c, enum status result,
     c->users.n = 0;
     if (c->refusal == NULL) c->users = a->results;
     c->lists_access_keys = c->refusal == NULL && a->lists_access_keys;
+    if (c->refusal == NULL) store_names(c);
 }
 
 static void on_named(struct kafka_call *call, enum status result, void *response)
@@ -203,6 +279,27 @@ static void list_each(const struct mirror_watch *w, int64_t age_ms, struct mirro
     }
 }
 
+/* A deletion is not copied, so a switch would let these users in again. */
+static void list_left_over(const struct mirror_watch *w, struct mirror_inventory *inv)
+{
+    const struct stored_mirror *m = &w->row.stored;
+    struct arena arena;
+    if (w->user_check->listed_ms == 0 || !mirror_phase_is_copying(m->phase)) return;
+    arena_init(&arena, SIZE_MAX); /* the size of the response bounds it */
+    const struct string_array listed = listed_names(w->user_check, &arena);
+    for (uint32_t i = 0; i < m->source_users.n; i++) {
+        struct slice user = m->source_users.at[i];
+        if (!is_left_over(w, &listed, user) ||
+            mirror_patterns_match(&m->selection.user_excludes, user))
+            continue;
+        mirror_inventory_not_copied(inv, MIRROR_ITEM_KIND_USER, user, "users_not_copied",
+                                    "the source has deleted it, but it can still log in here");
+        mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "user", "delete",
+                                mirror_inventory_text(inv, user), NULL);
+    }
+    arena_close(&arena);
+}
+
 void user_check_list(const struct mirror_watch *w, struct mirror_inventory *inv)
 {
     const enum mirror_item_kind kind = MIRROR_ITEM_KIND_USER;
@@ -218,4 +315,5 @@ void user_check_list(const struct mirror_watch *w, struct mirror_inventory *inv)
     } else {
         list_each(w, mirror_watch_age_ms(w, c->listed_ms), inv);
     }
+    if (!skips_users(&w->row.stored) && c->refusal == NULL) list_left_over(w, inv);
 }

@@ -1,5 +1,6 @@
 /* Lists the SCRAM users of a mirror's source every 30 s. A password cannot be read from a cluster, so
- * the inventory can only name the users that are missing here, and those whose access keys differ.
+ * the inventory can only name the users that are missing here, those whose access keys differ, and
+ * on a standby those that the source has deleted.
  *
  * A part of a watch (mirror_watch.h), and private to controller/mirror. */
 #ifndef FLOTILLA_CONTROLLER_MIRROR_USER_CHECK_H

@@ -148,11 +148,12 @@ def test_a_switch_and_its_return_change_nothing_that_no_check_has_named(tmp_path
         expected = view(east)
         for topic in [row["topic"] for row in east.ask("topic", "list") if row["topic"].endswith(("later", "delayed"))]:
             east.flotilla("topic", "config", topic, "--set", "flotilla.deliver.paused=true")
+        eventually("the standby notices the deleted user",
+                   lambda: "user delete first-user" in west.run("mirror", "status", "east").stdout, 120, pause=2)
         done = west.run("mirror", "verify", "east", "--catch-up", "45s", "--json")
         findings = json.loads(done.stdout)["findings"]
-        # A user that the primary has deleted looks like the standby's own, which must fail nothing.
-        assert [row["kind"] for row in findings if row["subject"] == "first-user"] == ["warning"]
-        report = failures(done, findings) + json.dumps("first-user")
+        assert [row["kind"] for row in findings if row["subject"] == "first-user"] == ["difference"]
+        report = failures(done, findings)
         # The standby may have its own defaults, so those only get a warning.
         report += json.dumps([row for row in findings if row["area"] == "brokers"])
         assert "-log" not in report and "-queue" not in report, "only what needs the operator may differ"

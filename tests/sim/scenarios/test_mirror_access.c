@@ -11,6 +11,7 @@
 #include "proto/gen/delete_acls.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_story.h"
+#include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/cluster/sim_secure.h"
 
 #define PASSWORD "correct-horse-battery"
@@ -495,6 +496,51 @@ static struct alter_mirror_request with_password(enum alter_mirror_action action
 static void require(struct alter_mirror_request q)
 {
     mirror_admin_require(TARGET, &q);
+}
+
+static void create_user(struct served_cluster *c, const char *name)
+{
+    const uint8_t salted[SCRAM_KEY_BYTES_MAX] = { 1 };
+    struct alter_user_scram_credentials_upsertion user = {
+        .name = slice_of_text(name),
+        .mechanism = SCRAM_SHA_256,
+        .iterations = SCRAM_ITERATIONS_MIN,
+        .salt = slice_of_text("salt"),
+        .salted_password = slice_of(salted, scram_key_bytes(SCRAM_SHA_256)),
+    };
+    struct alter_user_scram_credentials_request q = { .upsertions = { .at = &user, .n = 1 } };
+    struct alter_user_scram_credentials_response a;
+    CALL(c, VIA_CONTROLLER, API_ALTER_USER_SCRAM_CREDENTIALS, alter_user_scram_credentials, 0, &q,
+         &a);
+    assert_int_equal(a.results.at->error_code, 0);
+}
+
+TEST(user_that_the_primary_deleted_fails_the_check_and_a_user_of_the_standby_does_not)
+{
+    begin_with_scram_source(9, NULL);
+    struct sim_operator there = { .f = t.source.f, .admin = t.source.admin };
+    struct sim_operator here = { .f = t.target.f, .admin = t.target.admin };
+    create_user(SOURCE, "partner");
+    create_user(TARGET, "partner");
+    create_user(TARGET, "own");
+    start_mirror("", "");
+    assert_int_equal(operator_runs(&here, "mirror update m --standby --exclude-user mover"), 0);
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    assert_true(operator_runs(&here, "mirror status m --check") == 0);
+
+    flotilla_stop(t.target.f, CONTROLLER(1));
+    assert_int_equal(operator_runs(&there, "user delete partner --yes"), 0);
+    flotilla_start(t.target.f, CONTROLLER(1));
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    expect_words(findings(), "user partner: the source has deleted it");
+    assert_false(operator_runs(&here, "mirror status m --check") == 0);
+
+    assert_int_equal(operator_runs(&here, "user delete partner --yes"), 0);
+    EVENTUALLY(operator_runs(&here, "mirror status m --check") == 0);
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    create_user(TARGET, "partner"); /* now it is the standby's own */
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    assert_true(operator_runs(&here, "mirror status m --check") == 0);
 }
 
 static void count_password(void *count, const struct sim_sent *x)

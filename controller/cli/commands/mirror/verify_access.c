@@ -181,24 +181,41 @@ static void verify_access_keys(struct verification *v)
     if (!access_keys_compare(&keys, v->findings, &err)) report_unchecked(v, "users", &err);
 }
 
+/* The controllers remember the source's users, and list one that it has deleted. */
+static bool is_deleted_at_source(const struct mirror_inventory *inv, const char *user)
+{
+    for (const struct mirror_item *i = inv->items.at; i < inv->items.at + inv->items.n; i++)
+        if (i->kind == MIRROR_ITEM_KIND_USER && i->state == MIRROR_ITEM_STATE_NOT_COPIED &&
+            slice_equal_text(i->name, user))
+            return true;
+    return false;
+}
+
 /* Users are not copied, so neither is their deletion, and a switch would let them in again.
- * Nothing tells such a user from the standby's own, so it fails no verification. */
+ * Any other user may be the standby's own, so it fails no verification. */
 static void report_standby_users(struct verification *v, const json_t *source, json_t *local)
 {
     const char *user;
     const json_t *mechanisms;
     void *next;
     if (!v->mirror.is_standby || v->mirror.phase == MIRROR_PHASE_ENDED) return;
+    struct mirror_inventory inv;
+    mirror_inventory_take(&inv, &v->mirror);
     json_object_foreach_safe(local, next, user, mechanisms)
     {
         if (json_object_get(source, user) != NULL || slice_equal_text(v->mirror.user, user) ||
             mirror_patterns_match(&v->mirror.selection.user_excludes, slice_of_text(user)))
             continue;
-        findings_add(
-            v->findings, FINDING_WARNING, "users", user,
-            "only the standby has it. If the primary has deleted it, run flotilla user delete here; otherwise run flotilla mirror update --exclude-user");
+        if (is_deleted_at_source(&inv, user))
+            findings_add(v->findings, FINDING_DIFFERENCE, "users", user,
+                         "the primary has deleted it; run flotilla user delete here");
+        else
+            findings_add(
+                v->findings, FINDING_WARNING, "users", user,
+                "only the standby has it. If the primary has deleted it, run flotilla user delete here; otherwise run flotilla mirror update --exclude-user");
         json_object_del(local, user);
     }
+    mirror_inventory_close(&inv);
 }
 
 void verify_users(struct verification *v)
