@@ -91,8 +91,10 @@ static bool is_blocked(const struct copy_plan *p, const struct listed_version *v
              schemas_find(p->store, SCHEMA_KEY_GUID, schema->guid, id - 1) != id)
         err_set(why, "id %d has another GUID here", id);
     else if (rival != NULL && rival->id < p->first_copied_id)
-        err_set(why, "it has id %d at the source, but %d here; delete it here permanently", id,
-                rival->id);
+        err_set(
+            why,
+            "it has id %d at the source, but %d here; delete it here permanently. While a mirror copies the registry, that needs mirror update --no-source-registry first, and --source-registry again afterwards",
+            id, rival->id);
     else if (referrer != 0 && !schemas_has_content(p->store, rival->id, *schema))
         err_set(why, "it has id %d at the source, but %d here, where schema %d refers to it", id,
                 rival->id, referrer);
