@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 import pytest
-from cluster import ROOT, build_bin, eventually
+from cluster import HOST, ROOT, build_bin, eventually, free_ports
 from manual.doc_pages import code_blocks, run_snippet, write_snippet
 
 RECORDS = "".join(f"order {number}\n" for number in range(100))
@@ -207,6 +207,28 @@ def test_partition_is_recovered_from_its_only_survivor(start_cluster):
         assert "__consumer_offsets-0" in page.run("xargs")
         page.run("broker replace")
     assert brokers_of_orders(cluster) == {1, 2, 3}
+    assert_healthy_with_all_records(cluster)
+
+
+@pytest.mark.full
+def test_a_controller_moves_to_another_address_without_costing_the_quorum(start_cluster):
+    cluster = start_cluster(3, 1)
+    create_orders(cluster)
+    first, second, moved = cluster.controllers()
+    new_address, old_port = f"{HOST}:{free_ports(1)}", moved.port
+    with Page("move-controller", cluster) as page:
+        page.replacements["node4.example:9190"] = new_address
+        moved.stop()
+        moved.wipe()
+        moved.port = lambda listener: int(new_address.split(":")[1]) if listener == "control" else old_port(listener)
+        moved.start()  # every start writes the node's configuration, with the new list
+        page.run("--replaces 3")
+    for node in (first, second, cluster["broker1"]):
+        wait_healthy(cluster)
+        node.stop()
+        eventually("the metadata can change", lambda: cluster.flotilla(
+            "acl", "add", node.name, "--cluster", "--operation", "describe"), 120)  # noqa: B023
+        node.start()
     assert_healthy_with_all_records(cluster)
 
 
