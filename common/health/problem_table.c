@@ -391,7 +391,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [PROBLEM_BUCKET_FAILING] = {
         "bucket_failing", PROBLEM_SEVERITY_WARNING, "node",
         .meaning = "A node's requests to the bucket fail.",
-        .remedy = "Run `flotilla remote check`, and repair the store or the credentials.",
+        .remedy = "Run `flotilla remote check`, and repair the store or the credentials. After a move, the message asks for `flotilla remote claim` instead.",
         .page = "operations/connect-bucket.md",
     },
     [PROBLEM_BUCKET_FENCED] = {

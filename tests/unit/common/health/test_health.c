@@ -10,6 +10,7 @@ struct found {
     size_t count, listed;
     bool is_healthy, is_lossy;
     char command[512]; /* of the first problem's last remedy */
+    char text[512];    /* likewise */
 };
 
 static struct found evaluate(struct cluster_status_response s, enum problem_code code)
@@ -27,6 +28,7 @@ static struct found evaluate(struct cluster_status_response s, enum problem_code
         if (problem_code_of(p->code) != code || f.listed++ > 0) continue;
         const struct remedy *r = &p->remedies.at[p->remedies.n - 1];
         f.is_lossy = r->is_lossy;
+        slice_to_text(r->description, f.text, sizeof f.text);
         for (size_t j = 0, n = 0; j < r->command.n; j++)
             n += (size_t)snprintf(f.command + n, sizeof f.command - n, "%s%s", j > 0 ? " " : "",
                                   arena_text(&arena, r->command.at[j]));
@@ -179,4 +181,16 @@ TEST(an_overlong_text_is_shortened_between_characters)
     assert_int_equal(strlen(problems_text(&ps, "%*s€€", INT16_MAX - 3, "")), INT16_MAX);
     assert_int_equal(strlen(problems_text(&ps, "%*s€€", INT16_MAX - 2, "")), INT16_MAX - 2);
     arena_close(&arena);
+}
+
+TEST(remedy_for_a_bucket_that_needs_a_claim_does_not_blame_the_store)
+{
+    struct cluster_status_remote_finding finding = {
+        .code = slice_of_text("bucket_failing"),
+        .detail = slice_of_text("if the cluster has moved here, run `flotilla remote claim`"),
+    };
+    const struct cluster_status_response s = { .remote_findings = { .at = &finding, .n = 1 } };
+    assert_non_null(strstr(evaluate(s, PROBLEM_BUCKET_FAILING).text, "do what the message says"));
+    finding.detail = slice_of_text("HTTP status 403");
+    assert_non_null(strstr(evaluate(s, PROBLEM_BUCKET_FAILING).text, "repair the store"));
 }
