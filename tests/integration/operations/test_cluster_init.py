@@ -107,6 +107,8 @@ def test_an_existing_cluster_is_neither_replaced_nor_renumbered(root):
         (THREE, 5, "use --update"),
         ((*reversed(THREE), "--update"), 2, "position is its node id"),
         ((THREE[0], "--update"), 2, "position is its node id"),
+        ((THREE[0], "d.example", "e.example", "--update"), 2, "position is its node id"),
+        ((THREE[0], "d.example", THREE[2], THREE[1], "--update"), 2, "position is its node id"),
         ((*THREE, "--update", "--quorum", "1", "--allow", "10.0.0.0/8"), 2, "give their number with --quorum"),
     ):
         done = init(root, *words)
@@ -115,6 +117,37 @@ def test_an_existing_cluster_is_neither_replaced_nor_renumbered(root):
 
     (root / "certs/ca.pem").unlink()
     assert "restore the cluster's CA" in init(root, *THREE, "--update").stderr
+
+
+def hosts_in_certificate(root, host, role):
+    certificate = x509.load_pem_x509_certificate((root / host / "tls" / role / "cert.pem").read_bytes())
+    names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    return names.get_values_for_type(x509.DNSName)
+
+
+@pytest.mark.parametrize("edits_the_list", [False, True])
+def test_update_replaces_one_machine_with_its_certificates(root, edits_the_list):
+    machines = ("a.example", "d.example", "c.example")
+    assert init(root, *THREE, "--allow", "10.0.0.0/24").returncode == 0
+    kept = contents(root / "c.example/tls")
+    if edits_the_list:
+        (root / "machines.txt").write_text("\n".join(machines) + "\n")
+    done = init(root, *machines, "--update")
+    assert done.returncode == 0, done.stderr
+    assert edits_the_list or "d.example replaces b.example" in done.stderr
+    for role in ("broker", "controller"):
+        assert hosts_in_certificate(root, "d.example", role) == ["d.example"]
+        assert configuration(root, "d.example", role)["node_id"] == 2
+    assert "2@d.example:9190" in configuration(root, "a.example", "broker")["controllers"]
+    assert contents(root / "c.example/tls") == kept
+
+
+def test_update_issues_no_certificate_again_for_another_spelling_of_a_host(root):
+    machines = ("A.example", "fd00:0::1", "10.0.0.3")
+    assert init(root, *machines).returncode == 0
+    before = contents(root)
+    assert init(root, *machines, "--update").returncode == 0
+    assert contents(root) == before
 
 
 RACKS = ("--rack", "east", "--rack", "zone #2", "--rack", "north")
