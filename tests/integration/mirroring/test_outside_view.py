@@ -172,7 +172,7 @@ def test_a_switch_and_its_return_change_nothing_that_no_check_has_named(tmp_path
         # A new user, a deleted group and another default lose nothing, so they only get a warning.
         warned = [row for row in findings if row["area"] in ("users", "groups", "brokers")]
         report = failures(done, findings) + json.dumps(warned)
-        west.flotilla(*words, "--yes", "--force", *PATIENCE)
+        west.flotilla(*words, "--yes", "--force", *PATIENCE, seconds=300)
         assert_equal_unless_named(expected, east, report)
 
 

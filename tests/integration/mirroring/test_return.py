@@ -12,6 +12,8 @@ from wire import Connection
 
 pytestmark = pytest.mark.full
 
+RETURN_SECONDS = 300  # a return watches a primary that has grown for one minute
+
 
 @pytest.fixture
 def east(start_cluster):
@@ -29,7 +31,8 @@ def fail_over(east, west, *options):
 
 
 def go_back(east, west, tails, *options):
-    return west.run("mirror", "return", "east", "--to", east.controller_addresses, "--tails", tails, "--json", *options)
+    return west.run("mirror", "return", "east", "--to", east.controller_addresses, "--tails", tails, "--json", *options,
+                    seconds=RETURN_SECONDS)
 
 
 def test_return_saves_tails_and_keeps_local_settings_twice(east, west, tmp_path):
@@ -133,10 +136,11 @@ def test_a_failed_switch_between_secure_clusters_leaves_no_promotion_and_no_paus
         with SteadyProducer("forgotten", "orders", west.rdkafka(**west.mtls(west.admin))) as producer:
             producer.wait_until_flowing()
             eventually("the promotion times out",
-                       lambda: "was cancelled" in west.run(*words, "--timeout", "25s").stderr, 200)
+                       lambda: "was cancelled" in west.run(*words, "--timeout", "25s", seconds=RETURN_SECONDS).stderr,
+                       200)
         assert [row["state"] for row in east.ask("mirror", "list")] == ["mirroring"]
         eventually("the standby delivers again", lambda: not is_paused(west))
-        west.flotilla(*words, *PATIENCE)
+        west.flotilla(*words, *PATIENCE, seconds=RETURN_SECONDS)
         assert not is_paused(east) and not is_paused(west)
         east.flotilla("produce", "later", "--delay", "1s", stdin="delivered at home\n")
         eventually("it arrives on the standby", lambda: "at home" in west.flotilla("consume", "orders"), 120)
