@@ -440,7 +440,12 @@ def probes(cluster: TestCluster, release: Release) -> Iterator[tuple[str, Callab
     if release.feature_level >= 5:
         with level_3_data.new_source(cluster.folder / "third-source", cluster.binaries) as source:
             level_5_data.write(cluster, source)
-        yield from map(repeatable, LEVEL_5_READING_COMMANDS)
+            # The status needs a mirror's problem whose remedy is a command: here, a user that is missing.
+            source.flotilla("user", "create", "dave", stdin="a long password\n")
+            cluster.flotilla("mirror", "create", "gaps", source.bootstrap, "--standby", "--topic", "gaps*",
+                             "--group", "gaps*", "--no-quotas")
+            yield from map(repeatable, LEVEL_5_READING_COMMANDS)
+        cluster.flotilla("mirror", "delete", "gaps", "--yes")
         yield from map(once, LEVEL_5_FINAL_COMMANDS)
         for method, route in REST_ROUTES:
             yield f"REST {method} {route}", functools.partial(rest_facts, cluster, method, route)
