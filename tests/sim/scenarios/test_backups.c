@@ -19,6 +19,7 @@
 #include "proto/gen/offset_fetch.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_story.h"
+#include "tests/sim/cluster/registry_client.h"
 #include "tests/sim/cluster/restore_admin.h"
 #include "tests/sim/cluster/tiered_cluster.h"
 
@@ -452,6 +453,64 @@ TEST(a_restore_brings_back_everything_before_a_finished_upload)
     assert_int_equal(tiered_consume(&world, 0, 0, ISOLATION_COMMITTED), 2 * TIERED_BATCH_RECORDS);
     assert_int_equal(committed("job"), offset);
     assert_int_equal(blocking_log_end(here.client, "later", 0), 0);
+    end_world();
+}
+
+static bool has_upload_error(const char *topic)
+{
+    const struct broker *b = flotilla_broker(here.f, 1);
+    struct uuid id = cluster_topic_by_name(b->cluster, slice_of_text(topic))->topic_id;
+    return tiering_status(catalog_find(b->catalog, id, 0, CATALOG_ANY_RAFT_GROUP)).error[0] != '\0';
+}
+
+static void put_state(void)
+{
+    struct record r = { .timestamp_ms = tiered_wall_ms(&world),
+                        .key = slice_of_text("k"),
+                        .value = slice_of_text("v") };
+    AWAIT(blocking_produce(here.client, "state", 0,
+                           record_batch_new(NULL, &r, 1, RECORD_BATCH_PLAIN), NULL) == 0);
+}
+
+TEST(transaction_is_an_upload_error_only_if_it_outlasts_the_interval)
+{
+    const char *settings[] = { "remote.storage.enable", "true", "cleanup.policy", "compact", NULL };
+    begin_world(1, 1, "remote.upload_every=60s");
+    assert_int_equal(kafka_create_configured(here.client, "state", 1, settings, 20000, NULL), 0);
+    for (int transaction = 1; transaction <= 8; transaction++) {
+        for (int i = 0; i < 9; i++) {
+            tiered_append(&world, (struct tiered_batch){ .transaction = transaction });
+            put_state();
+            if (transaction == 7) poll_job(BACKUP_JOB_KIND_UPLOAD, UINT64_MAX);
+            flotilla_run(here.f, 5000);
+            assert_false(has_upload_error(TIERED_TOPIC));
+            assert_false(has_upload_error("state"));
+        }
+        tiered_end_transaction(&world, transaction, TXN_COMMIT);
+    }
+    tiered_append(&world, (struct tiered_batch){ .transaction = 9 });
+    AWAIT(has_upload_error(TIERED_TOPIC));
+    end_world();
+}
+
+static int ask_registry(const char *method, const char *target, const char *body)
+{
+    struct registry_client *client = registry_client_new(here.f);
+    int status = registry_client_ask(client, 1, method, target, body)->status;
+    registry_client_free(client);
+    return status;
+}
+
+TEST(new_schema_is_backed_up_without_waiting_for_the_interval)
+{
+    begin_world(1, 1, "remote.upload_every=1h");
+    run_job(BACKUP_JOB_KIND_UPLOAD);
+    assert_int_equal(ask_registry("POST", "/subjects/events-value/versions",
+                                  "{\"schema\":\"\\\"string\\\"\"}"),
+                     200);
+    flotilla_run(here.f, 3000);
+    lose_and_restore();
+    assert_int_equal(ask_registry("GET", "/schemas/ids/1", NULL), 200);
     end_world();
 }
 

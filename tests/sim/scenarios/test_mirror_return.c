@@ -2,6 +2,7 @@
 #include "common/storage/durable.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/init_producer_id.h"
+#include "proto/gen/join_group.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/mirror_offsets.h"
@@ -92,17 +93,27 @@ TEST(standby_fails_its_check_until_an_interrupted_return_is_finished)
     assert_int_equal(check_standby(), 0);
 }
 
-TEST(default_that_differs_stops_the_return)
+/* Whether the dry run succeeds with a finding that has these words. */
+static bool plan_says(const char *words)
+{
+    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
+    json_t *plan = operator_reads(&op, RETURN " --dry-run --json");
+    char *text = json_dumps(plan, 0);
+    bool is_found = strstr(text, words) != NULL;
+    free(text);
+    json_decref(plan);
+    return is_found;
+}
+
+TEST(default_that_differs_is_named_and_does_not_stop_the_return)
 {
     mirror_story_begin(1, NULL, NULL);
+    require(STANDBY, "cluster config set log.retention.ms 1d");
     fill(PRIMARY, "t", 1);
     create_standby();
     fail_over();
-    require(STANDBY, "cluster config set log.retention.ms 1d");
-    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
-    assert_int_equal(operator_runs(&op, RETURN), 1);
-    expect_words(slice_of_text(op.error), "1 blocker");
-    require(STANDBY, RETURN " --force");
+    assert_true(plan_says("log.retention.ms"));
+    require(STANDBY, RETURN);
 }
 
 static bool has_acl(struct served_cluster *c, const char *user, const char *topic)
@@ -177,22 +188,121 @@ TEST(producer_that_writes_twice_a_minute_stops_the_return)
     require(STANDBY, RETURN " --dry-run");
 }
 
-TEST(producer_with_pauses_of_minutes_stops_the_return_until_it_is_overdue)
+TEST(pauses_between_old_records_do_not_stop_the_return)
 {
-    enum { PAUSE_MS = 120000 };
+    mirror_story_begin(1, NULL, NULL);
+    fill(PRIMARY, "t", 1);
+    create_standby();
+    fail_over();
+    for (int i = 0; i < 2; i++) {
+        flotilla_run(PRIMARY->f, 120000);
+        assert_int_equal(blocking_produce_values(PRIMARY->client, "t", 0, 10, 1), 0);
+    }
+    require(STANDBY, RETURN);
+    assert_int_equal(saved_records(), 2);
+}
+
+TEST(producer_that_has_shown_no_pause_yet_stops_the_return)
+{
     mirror_story_begin(1, NULL, NULL);
     struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
     fill(PRIMARY, "t", 1);
     create_standby();
     fail_over();
-    for (int i = 0; i < 2; i++) {
-        flotilla_run(PRIMARY->f, PAUSE_MS);
-        assert_int_equal(blocking_produce_values(PRIMARY->client, "t", 0, 10, 1), 0);
-    }
-    assert_int_equal(operator_runs(&op, RETURN), 1);
-    flotilla_run(PRIMARY->f, PAUSE_MS);
+    assert_int_equal(produce_one(PRIMARY, "t"), 0);
+    struct kafka_writer *w =
+        kafka_writer_new(PRIMARY->client, "w", "t", 0, (struct sim_range){ 55000, 55000 });
+    flotilla_run(PRIMARY->f, 1000);
+    assert_int_equal(operator_runs(&op, RETURN " --dry-run"), 1);
+    kafka_writer_stop(w);
+}
+
+/* The member stays for longer than any test runs. */
+static void add_member(struct served_cluster *c, const char *group)
+{
+    struct join_group_protocol protocol = { slice_of_text("range"), slice_of("", 0) };
+    struct join_group_request q = { .group_id = slice_of_text(group),
+                                    .session_timeout_ms = 900000,
+                                    .rebalance_timeout_ms = 900000,
+                                    .member_id = slice_of_text(""),
+                                    .protocol_type = slice_of_text("consumer"),
+                                    .protocols = { .at = &protocol, .n = 1 } };
+    struct join_group_response a;
+    CALL(c, 1, API_JOIN_GROUP, join_group, 3, &q, &a);
+    assert_int_equal(a.error_code, 0);
+}
+
+static void fail_over_beside_other_topics(void)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(PRIMARY, "t", 1);
+    fill(PRIMARY, "logs", 1);
+    fill(STANDBY, "own", 1);
+    require(STANDBY, "mirror create m " SOURCE_PREFIX
+                     "broker1:9092 --topic t --standby --wait --timeout 60s");
+    fail_over();
+    mirror_offsets_commit(PRIMARY, "indexer", "logs", 0, 5);
+}
+
+TEST(groups_that_read_no_mirrored_topic_do_not_stop_the_return)
+{
+    fail_over_beside_other_topics();
+    mirror_offsets_commit(STANDBY, "local", "own", 0, 5);
+    add_member(PRIMARY, "indexer");
+    add_member(PRIMARY, "without-offsets");
+    add_member(STANDBY, "local");
+    assert_false(plan_says("indexer"));
     require(STANDBY, RETURN);
-    assert_int_equal(saved_records(), 2);
+}
+
+TEST(group_that_also_reads_a_mirrored_topic_stops_the_return)
+{
+    fail_over_beside_other_topics();
+    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
+    mirror_offsets_commit(PRIMARY, "indexer", "t", 0, 5);
+    add_member(PRIMARY, "indexer");
+    assert_int_equal(operator_runs(&op, RETURN " --dry-run"), 1);
+    expect_words(slice_of_text(op.error), "members of the primary's groups");
+}
+
+TEST(return_does_not_claim_to_save_a_tail_that_the_primary_has_deleted)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(PRIMARY, "t", 1);
+    create_standby();
+    fail_over();
+    assert_int_equal(blocking_produce_values(PRIMARY->client, "t", 0, 10, 10), 0);
+    assert_int_equal(blocking_delete_records(PRIMARY->client, "t", 0, 17), 0);
+    assert_true(plan_says("(3 offsets) is saved"));
+    assert_true(plan_says("already deleted 7 offsets"));
+    require(STANDBY, RETURN);
+    assert_int_equal(saved_records(), 3);
+}
+
+static bool inherits_retention(struct served_cluster *c, const char *topic)
+{
+    const struct cluster_topic *found =
+        cluster_topic_by_name(flotilla_broker(c->f, 1)->cluster, slice_of_text(topic));
+    for (size_t i = 0; i < found->configs_n; i++)
+        if (strcmp(found->configs[i].name, TOPIC_INHERITED_PREFIX "retention.ms") == 0) return true;
+    return false;
+}
+
+TEST(topics_follow_the_defaults_of_the_primary_again_after_a_return)
+{
+    mirror_story_begin(1, NULL, NULL);
+    require(STANDBY, "cluster config set log.retention.ms 30d");
+    fill(PRIMARY, "continued", 1);
+    fill(PRIMARY, "diverged", 1);
+    create_standby();
+    fail_over();
+    assert_int_equal(produce_one(PRIMARY, "diverged"), 0);
+    fill(STANDBY, "new", 1);
+    require(STANDBY, RETURN " --force");
+    assert_false(inherits_retention(PRIMARY, "continued"));
+    assert_false(inherits_retention(PRIMARY, "diverged"));
+    assert_true(inherits_retention(PRIMARY, "new"));
+    assert_true(inherits_retention(STANDBY, "continued"));
 }
 
 TEST(resumed_return_accepts_a_share_group_whose_topic_has_grown)
