@@ -486,6 +486,7 @@ STORY(a_listener_at_its_limit_is_a_warning_until_the_limit_is_raised)
     begin_with(seed, usual_options());
     int node = any_broker();
     restart_with(node, (const char *[]){ "max.connections=16", NULL });
+    flotilla_run(f, 3000); /* The other nodes must connect again before the listener is full. */
     follow_advice();
     struct raw *clients = calloc(CONNECTIONS, sizeof *clients);
     for (int i = 0; i < CONNECTIONS; i++)
