@@ -172,6 +172,7 @@ export function findingsCard(view, { hasClients = false } = {}) {
  */
 export function queueFindingsCard(view, isChosen = () => true) {
   const findings = findingsCard(view);
+  findings.update([]);
   if (!view.seesCluster) return findings.node;
   view.poll(async (/** @type {Function} */ call) => {
     const all = /** @type {Finding[]} */ ((await call("cluster").catch(() => ({}))).findings ?? []);
