@@ -234,6 +234,11 @@ struct patient_producer *patient_producer_new(struct kafka *k,
     return p;
 }
 
+void patient_producer_refresh(struct patient_producer *p)
+{
+    ask_for_metadata(p);
+}
+
 void patient_producer_stop(struct patient_producer *p)
 {
     p->is_stopped = true;

@@ -24,6 +24,8 @@ struct patient_producer_opts {
 
 struct patient_producer *patient_producer_new(struct kafka *k,
                                               const struct patient_producer_opts *opts);
+/* Asks for Metadata, as librdkafka does every five minutes. */
+void patient_producer_refresh(struct patient_producer *p);
 /* Both run the world. The first sends no new record, and waits a second for the last ones. */
 void patient_producer_stop(struct patient_producer *p);
 void patient_producer_free(struct patient_producer *p);
