@@ -1,22 +1,19 @@
 /* 1. In a round, each connection that is older than the round becomes due. The survivors take turns,
  *    because a client needs a connection to one of them for its Metadata request.
- * 2. A producer's due connection is finished (connection_finish), which leaves a ticket for it. A
- *    consumer's stays open, and its next Fetch gets an error instead.
- * 3. The client may have asked the silent broker. A new connection that takes the ticket therefore
- *    becomes due after a pause, up to RECONNECTS_MAX times.
+ * 2. A producer's due connection is finished (connection_finish). A consumer's stays open, and its
+ *    next Fetch gets an error instead.
+ * 3. The client may have asked the silent broker. During the first RECONNECT_REPEATS_MS of the round,
+ *    a producer's new connection therefore becomes due after a pause.
+ * 4. When the broker returns, an admin client gets no error that would make it ask again. Its idle
+ *    connections that got a response with a hidden broker are finished.
  *
- * Metadata hides the broker only from the connections of a round. An admin client would take the
- * shorter list for the whole cluster, and no error would tell it of the broker's return.
- *
- * A Metadata request on a connection ends this for it. Clients with one address, user and client id
- * share their tickets, so the limit holds for them together. */
+ * A response that hides the broker ends steps 1 to 3 for its connection. No decision relates one
+ * connection to another, because different clients can share an address, a user and a client id. */
 #include "broker/handlers/client_reconnects.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/base/hash_table.h"
 #include "proto/gen/api.h"
 
 enum {
@@ -27,27 +24,21 @@ enum {
     FIRST_DELAY_MS = 300,
     IDLE_DELAY_MS = 2500, /* lets a transaction's coordinator try twice first */
     BUSY_DELAY_MS = 300,  /* to find a moment without a Produce request in flight */
-    TICKET_MS = 10000,
-    KEY_SIZE = 640,
 };
 
-/* Other connections stay open. A consumer that loses its group's coordinator may ask the silent broker
+/* The reconnect_due_ms of a connection that got a response with a hidden broker, and has not been seen
+ * to produce, fetch or serve a group member. The reconnect_round of such a connection is 0. */
+#define DUE_ON_RETURN UINT64_MAX
+
+/* Only producers' connections are closed. A consumer that loses its group's coordinator may ask the silent broker
  * for it and miss its heartbeats, and a share consumer would lose its acquired records. */
-enum connection_use { USE_OTHER, USE_PRODUCE, USE_TRANSACTIONS };
-
-struct tickets {
-    char key[KEY_SIZE];
-    uint32_t n[RECONNECTS_MAX]; /* by the number of reconnections so far */
-    uint64_t until_ms;
-    UT_hash_handle hh;
-};
+enum connection_use { USE_OTHER, USE_CONSUME, USE_PRODUCE, USE_TRANSACTIONS };
 
 struct client_reconnects {
     struct env *env;
     struct service *service;
     uint64_t round_number, began_us;
     struct reconnect_round round;
-    struct tickets *tickets; /* at most one for each connection that this round has closed */
     uint64_t *closed_total;
     /* Of the current step. */
     enum reconnect_scope scope;
@@ -66,104 +57,42 @@ static const char *librdkafka_version(const char *software)
     return version != NULL ? version + strspn(version, " -v") : "";
 }
 
-static enum broker_hiding client_hiding(const struct caller *caller)
+enum broker_hiding client_hiding(const struct caller *caller)
 {
     if (caller->software[0] == '\0') /* as from the CLI and from mirrors */
         return strcmp(caller->client_id, "flotilla") == 0 ? HIDING_OMITS : HIDING_NONE;
     char *rest;
     unsigned long major = strtoul(librdkafka_version(caller->software), &rest, 10);
     if (major < 2 || *rest != '.') return HIDING_NONE;
-    return major > 2 || strtoul(rest + 1, NULL, 10) >= 10 ? HIDING_OMITS : HIDING_CLEARS_PORT;
+    return major > 2 || strtoul(rest + 1, NULL, 10) >= 10 ? HIDING_CLEARS_LISTED_PORT
+                                                          : HIDING_CLEARS_PORT;
 }
 
-static bool is_unused(const struct caller *caller)
-{
-    return caller->last_api_key == API_API_VERSIONS ||
-           caller->last_api_key == API_SASL_AUTHENTICATE;
-}
-
-/* Only the connection to a transaction's coordinator is made again without a request to send. */
 static enum connection_use use_of(const struct caller *caller)
 {
-    int16_t key = caller->last_api_key;
-    if (key == API_PRODUCE) return USE_PRODUCE;
-    return key == API_ADD_PARTITIONS_TO_TXN || is_unused(caller) ? USE_TRANSACTIONS : USE_OTHER;
-}
-
-/* ---- tickets ---- */
-
-static struct tickets *tickets_find(const struct client_reconnects *r, const struct caller *caller,
-                                    enum connection_use use, char key[KEY_SIZE])
-{
-    struct tickets *t;
-    int host_n = (int)(strrchr(caller->address, ':') - caller->address);
-    snprintf(key, KEY_SIZE, "%d %.*s %s %s", use, host_n, caller->address,
-             principal_text(&caller->principal), caller->client_id);
-    HASH_FIND_STR(r->tickets, key, t);
-    return t;
-}
-
-static void ticket_leave(struct client_reconnects *r, const struct caller *caller)
-{
-    char key[KEY_SIZE];
-    struct tickets *t = tickets_find(r, caller, use_of(caller), key);
-    if (t == NULL) {
-        t = calloc(1, sizeof *t);
-        ASSERT(t != NULL);
-        memcpy(t->key, key, strlen(key));
-        HASH_ADD_STR(r->tickets, key, t);
-    }
-    t->n[caller->reconnects]++;
-    t->until_ms = env_now_ms(r->env) + TICKET_MS;
-}
-
-/* Returns the client's reconnections so far, or 0 if it has no ticket. */
-static uint8_t ticket_take(struct client_reconnects *r, const struct caller *caller)
-{
-    char key[KEY_SIZE];
-    struct tickets *t = tickets_find(r, caller, use_of(caller), key);
-    for (uint8_t i = 1; t != NULL && i < RECONNECTS_MAX && caller->opened_us / 1000 < t->until_ms;
-         i++) {
-        if (t->n[i] == 0) continue;
-        t->n[i]--;
-        return i;
-    }
-    return 0;
-}
-
-static bool has_reconnected(const struct client_reconnects *r, const struct caller *caller)
-{
-    char key[KEY_SIZE];
-    return r->tickets != NULL && caller->opened_us > r->began_us &&
-           (tickets_find(r, caller, USE_PRODUCE, key) != NULL ||
-            tickets_find(r, caller, USE_TRANSACTIONS, key) != NULL);
-}
-
-static void tickets_clear(struct client_reconnects *r)
-{
-    struct tickets *t, *next;
-    HASH_ITER(hh, r->tickets, t, next)
-    {
-        HASH_DEL(r->tickets, t);
-        free(t);
+    switch (caller->last_api_key) {
+    case API_PRODUCE: return USE_PRODUCE;
+    case API_ADD_PARTITIONS_TO_TXN: return USE_TRANSACTIONS;
+    case API_FETCH:
+    case API_SHARE_FETCH:
+    case API_SHARE_ACKNOWLEDGE:
+    case API_HEARTBEAT:
+    case API_CONSUMER_GROUP_HEARTBEAT:
+    case API_SHARE_GROUP_HEARTBEAT:
+    case API_OFFSET_COMMIT: return USE_CONSUME;
+    default: return USE_OTHER;
     }
 }
 
-/* ---- rounds ---- */
-
-/* A new connection joins only when it is due, because its first requests do not show its use. */
 static void join_round(struct client_reconnects *r, struct caller *caller)
 {
     uint64_t due_ms = caller->opened_us / 1000 + RECONNECT_PAUSE_MS;
-    if (caller->opened_us <= r->began_us) {
-        caller->reconnects = 0;
+    if (caller->opened_us <= r->began_us)
         due_ms = r->began_us / 1000 + FIRST_DELAY_MS +
                  RECONNECT_PAUSE_MS * r->round.rank / r->round.survivors_n;
-    } else if (env_now_ms(r->env) < due_ms) {
-        return;
-    } else if ((caller->reconnects = ticket_take(r, caller)) == 0) {
+    else if (caller->reconnect_due_ms == DUE_ON_RETURN)
         due_ms = 0;
-    }
+    caller->reconnects = 0;
     caller->reconnect_round = r->round_number;
     caller->reconnect_due_ms = due_ms;
 }
@@ -174,10 +103,9 @@ static bool is_due(const struct client_reconnects *r, const struct connection *c
     uint64_t now_ms = env_now_ms(r->env), due_ms = caller->reconnect_due_ms;
     uint64_t active_ms = connection_active_us(c) / 1000;
     if (caller->reconnect_round != r->round_number || due_ms == 0 || now_ms < due_ms) return false;
-    if (caller->reconnects > 0 && !r->takes_repeats) return false;
-    if (use_of(caller) == USE_TRANSACTIONS)
-        return caller->reconnects > 0 || (caller->last_api_key == API_ADD_PARTITIONS_TO_TXN &&
-                                          now_ms < active_ms + RECENT_MS);
+    bool is_repeat = caller->opened_us > r->began_us;
+    if (is_repeat && !r->takes_repeats) return false;
+    if (use_of(caller) == USE_TRANSACTIONS) return now_ms < active_ms + RECENT_MS;
     if (connection_requests(c) > 0) return now_ms >= due_ms + BUSY_DELAY_MS;
     if (now_ms < active_ms + RECONNECT_PAUSE_MS) return true;
     /* A producer that waits for the silent broker's response does not connect again. Half of the
@@ -192,34 +120,36 @@ static bool can_be_told(const struct caller *caller)
     return caller->software[0] != '\0' && client_hiding(caller) != HIDING_NONE;
 }
 
-enum broker_hiding client_reconnects_hiding(const struct client_reconnects *r,
-                                            const struct caller *caller)
-{
-    bool is_in_round = caller->reconnect_round != 0 || has_reconnected(r, caller);
-    return is_in_round || caller->software[0] == '\0' ? client_hiding(caller) : HIDING_NONE;
-}
-
 bool client_may_have_left(const struct caller *caller)
 {
     return client_hiding(caller) != HIDING_NONE && !caller->has_used_acks_0;
+}
+
+static void finish(struct client_reconnects *r, struct connection *c)
+{
+    struct caller *caller = connection_user(c);
+    connection_finish(c);
+    caller->reconnect_due_ms = 0;
+    r->budget--;
+    ++*r->closed_total;
 }
 
 static void visit_connection(void *arg, struct connection *c)
 {
     struct client_reconnects *r = arg;
     struct caller *caller = connection_user(c);
-    bool is_fetching = caller->last_api_key == API_FETCH;
-    if (!is_fetching && (use_of(caller) == USE_OTHER || r->scope == RECONNECT_CONSUMERS)) return;
+    enum connection_use use = use_of(caller);
     if (caller->has_used_acks_0) return; /* its client would not repeat a discarded request */
-    if (!can_be_told(caller) || (is_unused(caller) && !has_reconnected(r, caller))) return;
-    if (caller->reconnect_round != r->round_number) join_round(r, caller);
-    if (is_fetching || r->budget == 0 || !is_due(r, c)) return;
-    ASSERT(caller->reconnects < RECONNECTS_MAX);
-    connection_finish(c);
-    caller->reconnect_due_ms = 0;
-    if (++caller->reconnects < RECONNECTS_MAX) ticket_leave(r, caller);
-    r->budget--;
-    ++*r->closed_total;
+    if (!can_be_told(caller)) return;
+    if (use != USE_OTHER && caller->reconnect_round != r->round_number) join_round(r, caller);
+    if (r->budget == 0) return;
+    if (r->scope == RECONNECT_ADMINS) {
+        if (caller->reconnect_due_ms == DUE_ON_RETURN && connection_requests(c) == 0 &&
+            env_now_ms(r->env) >= connection_active_us(c) / 1000 + BUSY_DELAY_MS)
+            finish(r, c);
+    } else if (r->scope == RECONNECT_ALL && (use == USE_PRODUCE || use == USE_TRANSACTIONS)) {
+        if (is_due(r, c)) finish(r, c);
+    }
 }
 
 static void visit_listener(void *arg, struct listener *l)
@@ -234,8 +164,8 @@ void client_reconnects_step(struct client_reconnects *r, enum reconnect_scope sc
     r->budget = RECONNECTS_PER_STEP;
     r->takes_repeats = false; /* most repeats are needless, so first attempts go before them */
     service_each_listener(r->service, visit_listener, r);
-    r->takes_repeats = true;
-    service_each_listener(r->service, visit_listener, r);
+    r->takes_repeats = env_now_ms(r->env) < r->began_us / 1000 + RECONNECT_REPEATS_MS;
+    if (r->takes_repeats) service_each_listener(r->service, visit_listener, r);
 }
 
 bool client_reconnects_claim_fetch(struct client_reconnects *r, struct caller *caller)
@@ -251,7 +181,6 @@ bool client_reconnects_claim_fetch(struct client_reconnects *r, struct caller *c
 
 void client_reconnects_begin(struct client_reconnects *r, const struct reconnect_round *round)
 {
-    tickets_clear(r);
     r->round = *round;
     r->round_number++;
     r->began_us = env_now_us(r->env);
@@ -259,8 +188,9 @@ void client_reconnects_begin(struct client_reconnects *r, const struct reconnect
 
 void client_reconnects_note_told(struct client_reconnects *r, struct caller *caller)
 {
-    caller->reconnect_round = r->round_number;
-    caller->reconnect_due_ms = 0;
+    bool may_be_admin = caller->reconnect_round == 0;
+    if (!may_be_admin) caller->reconnect_round = r->round_number;
+    caller->reconnect_due_ms = may_be_admin ? DUE_ON_RETURN : 0;
 }
 
 struct client_reconnects *client_reconnects_new(struct env *env, struct service *service,
@@ -281,6 +211,5 @@ struct client_reconnects *client_reconnects_new(struct env *env, struct service 
 
 void client_reconnects_free(struct client_reconnects *r)
 {
-    tickets_clear(r);
     free(r);
 }

@@ -9,10 +9,12 @@
 #include "common/rpc/service.h"
 
 enum {
-    /* For one client at one broker in a round. librdkafka's reconnect backoff doubles each time, and
-     * would then delay the healthy partitions. */
-    RECONNECTS_MAX = 5,
+    /* Connections that are newer than a round are closed only this long. librdkafka's reconnect
+     * backoff doubles each time, and would then delay the healthy partitions. */
+    RECONNECT_REPEATS_MS = 5000,
     RECONNECT_PAUSE_MS = 1000,
+    /* What follows from them for one client at one broker in a round. */
+    RECONNECTS_MAX = RECONNECT_REPEATS_MS / RECONNECT_PAUSE_MS,
     RECONNECTS_PER_STEP = 20, /* for all clients */
     FETCH_ERRORS_MAX = 2,     /* for one connection in a round */
 };
@@ -22,6 +24,8 @@ enum broker_hiding {
     HIDING_NONE,        /* nothing is known to work, so the client is left alone */
     HIDING_OMITS,       /* it leaves the broker out */
     HIDING_CLEARS_PORT, /* it lists the broker with port 0 */
+    /* The same while other clients are given the broker. Afterwards, leaving it out is enough. */
+    HIDING_CLEARS_LISTED_PORT,
 };
 
 struct reconnect_round {
@@ -34,17 +38,17 @@ struct client_reconnects *client_reconnects_new(struct env *env, struct service 
 void client_reconnects_free(struct client_reconnects *r);
 /* Every client that is connected now may be waiting for the silent broker. */
 void client_reconnects_begin(struct client_reconnects *r, const struct reconnect_round *round);
-enum reconnect_scope { RECONNECT_ALL, RECONNECT_CONSUMERS };
+/* RECONNECT_ADMINS is for the time after the silent broker's return. */
+enum reconnect_scope { RECONNECT_ALL, RECONNECT_CONSUMERS, RECONNECT_ADMINS };
 /* Closes connections that are due. */
 void client_reconnects_step(struct client_reconnects *r, enum reconnect_scope scope);
-/* HIDING_NONE unless the caller takes part in a round, or is the CLI or a mirror. */
-enum broker_hiding client_reconnects_hiding(const struct client_reconnects *r,
-                                            const struct caller *caller);
+/* Depends only on the client's software. */
+enum broker_hiding client_hiding(const struct caller *caller);
 /* Whether other brokers can have made this client repeat its requests elsewhere. */
 bool client_may_have_left(const struct caller *caller);
 /* Whether the caller's current Fetch is to fail. */
 bool client_reconnects_claim_fetch(struct client_reconnects *r, struct caller *caller);
-/* The connection stays open in this round. */
+/* The connection stays open while the broker is silent. */
 void client_reconnects_note_told(struct client_reconnects *r, struct caller *caller);
 
 #endif

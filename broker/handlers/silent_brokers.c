@@ -1,7 +1,8 @@
 /* 1. A broker announces that it leads a partition, which it does only after a majority has elected it.
  *    The former leader becomes a suspect, and is pinged.
  * 2. The suspect is hidden once it has been silent for CONFIRM_MS, no connected broker follows it, and
- *    it leads no partition that could replace it. A round of reconnections begins.
+ *    it leads no partition that could replace it. A round of reconnections begins, unless the broker
+ *    has caused too many.
  * 3. The suspect is forgotten when it responds, or after HIDDEN_MS.
  *
  * After an ordinary leadership transfer the ping is answered. A broker that has crashed refuses
@@ -22,9 +23,10 @@
 enum {
     TICK_MS = 100,
     CONFIRM_MS = 500,
-    HIDDEN_MS = 300000,    /* by then, librdkafka has refreshed its metadata by itself */
-    AFTER_STALL_MS = 3000, /* until a broker has heard what happened during its stall */
-    LINK_IDLE_MS = 2000,   /* a link that is in use is pinged sooner */
+    HIDDEN_MS = 300000,      /* by then, librdkafka has refreshed its metadata by itself */
+    AFTER_STALL_MS = 3000,   /* until a broker has heard what happened during its stall */
+    AFTER_RETURN_MS = 30000, /* to find a moment at which an admin client is idle */
+    LINK_IDLE_MS = 2000,     /* a link that is in use is pinged sooner */
 };
 
 enum peer_state { PEER_RESPONSIVE, PEER_SUSPECTED, PEER_HIDDEN };
@@ -32,6 +34,7 @@ enum peer_state { PEER_RESPONSIVE, PEER_SUSPECTED, PEER_HIDDEN };
 struct peer {
     int32_t node_id;
     enum peer_state state;
+    bool has_round; /* since it was hidden */
     uint64_t suspected_us;
     uint64_t paid_until_ms; /* each round adds SILENT_BROKER_INTERVAL_MS */
     UT_hash_handle hh;
@@ -42,7 +45,8 @@ struct silent_brokers {
     struct peer *peers; /* at most one for each broker that has been in the metadata */
     struct client_reconnects *reconnects;
     struct env_timer tick;
-    bool has_hidden; /* as of the last tick */
+    bool has_hidden;          /* with a round, as of the last tick */
+    uint64_t admins_until_ms; /* a hidden broker has returned, and admin clients are told */
     /* Of this broker's own silence; 0 if there is none. */
     uint64_t lost_group;  /* a Raft group that it has stopped leading without a transfer */
     uint64_t returned_us; /* when it heard of that group's new leader */
@@ -73,15 +77,11 @@ bool silent_brokers_include(const struct silent_brokers *s, int32_t node_id)
            !broker_is_followed(s->broker, node_id);
 }
 
-enum broker_hiding silent_brokers_hiding(const struct silent_brokers *s,
-                                         const struct caller *caller)
-{
-    return client_reconnects_hiding(s->reconnects, caller);
-}
-
 void silent_brokers_note_told(struct silent_brokers *s, struct caller *caller)
 {
-    client_reconnects_note_told(s->reconnects, caller);
+    for (const struct peer *p = s->peers; p != NULL; p = p->hh.next)
+        if (silent_brokers_include(s, p->node_id))
+            client_reconnects_note_told(s->reconnects, caller);
 }
 
 /* librdkafka uses no fetch session, and accepts a response that has only one of its partitions. */
@@ -158,7 +158,6 @@ static bool is_due(const struct silent_brokers *s, const struct peer *p)
 {
     const struct broker *b = s->broker;
     return env_now_us(b->env) - p->suspected_us >= CONFIRM_MS * UINT64_C(1000) &&
-           p->paid_until_ms <= env_now_ms(b->env) + SILENT_BROKER_INTERVAL_MS &&
            mesh_is_silent(b->node.mesh, process_of(p)) && !may_lead(b, p->node_id);
 }
 
@@ -171,12 +170,15 @@ static void count_survivor(void *arg, struct process_id peer, struct link *link)
     round->rank += peer.node_id < round->self_id;
 }
 
-static void hide(struct silent_brokers *s, struct peer *p)
+/* Only rounds are limited. A survivor that has none left still hides the broker, because another
+ * survivor's round can send clients to it. */
+static void begin_round_if_allowed(struct silent_brokers *s, struct peer *p)
 {
     const struct broker *b = s->broker;
     uint64_t now_ms = env_now_ms(b->env);
-    ASSERT(p->state == PEER_SUSPECTED && b->config->reconnects_clients);
-    p->state = PEER_HIDDEN;
+    ASSERT(p->state == PEER_HIDDEN && b->config->reconnects_clients);
+    if (p->has_round || p->paid_until_ms > now_ms + SILENT_BROKER_INTERVAL_MS) return;
+    p->has_round = true;
     if (p->paid_until_ms < now_ms) p->paid_until_ms = now_ms;
     p->paid_until_ms += SILENT_BROKER_INTERVAL_MS;
     TRACE_INFO(b->env->trace, "telling clients to leave a silent broker broker=%d clients=%s",
@@ -192,7 +194,7 @@ static void on_tick(struct env_timer *t)
 {
     struct silent_brokers *s = CONTAINER_OF(t, struct silent_brokers, tick);
     const struct broker *b = s->broker;
-    bool has_suspects = false;
+    bool has_suspects = false, is_hiding = false;
     enum reconnect_scope scope = RECONNECT_ALL;
     s->has_hidden = false;
     for (struct peer *p = s->peers; p != NULL; p = p->hh.next) {
@@ -200,17 +202,24 @@ static void on_tick(struct env_timer *t)
         const struct cluster_broker *known = cluster_broker(b->cluster, p->node_id);
         if (known == NULL || known->is_stopping || has_responded(s, p) ||
             env_now_us(b->env) - p->suspected_us > HIDDEN_MS * UINT64_C(1000)) {
+            if (p->state == PEER_HIDDEN && has_responded(s, p))
+                s->admins_until_ms = env_now_ms(b->env) + AFTER_RETURN_MS;
             p->state = PEER_RESPONSIVE;
+            p->has_round = false;
             continue;
         }
         has_suspects = true;
-        if (p->state == PEER_SUSPECTED && is_due(s, p)) hide(s, p);
+        if (p->state == PEER_SUSPECTED && is_due(s, p)) p->state = PEER_HIDDEN;
         if (!silent_brokers_include(s, p->node_id)) continue;
-        s->has_hidden = true;
+        begin_round_if_allowed(s, p);
+        s->has_hidden |= p->has_round;
+        is_hiding = true;
         if (is_irreplaceable(b, p->node_id)) scope = RECONNECT_CONSUMERS;
     }
     if (s->has_hidden) client_reconnects_step(s->reconnects, scope);
-    if (has_suspects) env_timer_start(b->env, t, TICK_MS, on_tick);
+    bool tells_admins = env_now_ms(b->env) < s->admins_until_ms;
+    if (tells_admins && !is_hiding) client_reconnects_step(s->reconnects, RECONNECT_ADMINS);
+    if (has_suspects || tells_admins) env_timer_start(b->env, t, TICK_MS, on_tick);
 }
 
 static void on_replaced(void *arg, int32_t former_leader)
@@ -263,7 +272,7 @@ static void fence_listener(void *arg, struct listener *l)
     const struct broker *b = ((const struct silent_brokers *)arg)->broker;
     if (listener_is_internal(l))
         listener_each(l, end_if_abandoned, arg);
-    else if (b->config->reconnects_clients && !is_irreplaceable(b, b->config->node_id))
+    else if (b->config->reconnects_clients)
         listener_each(l, finish_if_abandoned, arg);
 }
 

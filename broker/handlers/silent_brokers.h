@@ -18,8 +18,6 @@ void silent_brokers_stop(struct silent_brokers *s);
 void silent_brokers_free(struct silent_brokers *s);
 
 bool silent_brokers_include(const struct silent_brokers *s, int32_t node_id);
-enum broker_hiding silent_brokers_hiding(const struct silent_brokers *s,
-                                         const struct caller *caller);
 /* The caller gets a Metadata response that hides them. */
 void silent_brokers_note_told(struct silent_brokers *s, struct caller *caller);
 /* True: the Fetch request is taken. It got an error that makes its consumer ask for Metadata. */

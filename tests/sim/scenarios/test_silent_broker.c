@@ -7,13 +7,16 @@
  *     RECONNECTS_PER_STEP of all clients in a step. One broker causes a bounded number of rounds.
  * B5  Metadata never hides a broker that it names as a leader (patient_producer.c asserts it).
  * B6  A producer learns of a new leader only together with the loss of the old one, so no record
- *     overtakes another.
- * B7  A broker that leads again executes no request that was sent to it during its silence.
- * B8  Metadata hides no broker from a client that neither produces nor fetches. */
+ *     overtakes another. That holds on a connection of any age.
+ * B7  A broker that leads again executes no request that was sent to it during its silence,
+ *     whatever the replication of its other partitions.
+ * B8  Metadata hides no broker from a request for the brokers alone. A client that neither produces
+ *     nor fetches, and was given a hidden broker, is disconnected when that broker returns. */
 #include "broker/handlers/client_reconnects.h"
 #include "broker/handlers/silent_brokers.h"
 #include "proto/gen/api_versions.h"
 #include "proto/gen/elect_leaders.h"
+#include "proto/gen/metadata.h"
 #include "proto/kafka_error.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/blocking_client.h"
@@ -217,25 +220,35 @@ static void on_versions(struct call *c, enum status result, struct reader *body)
     assert_int_equal(result, STATUS_OK);
 }
 
+static struct link *survivor_link(const struct world *w)
+{
+    return w->k->brokers[w->survivor - 1].fetch_link;
+}
+
+static void name_software(const struct world *w, const char *name)
+{
+    static struct call call;
+    struct api_versions_request q;
+    struct writer out;
+    api_versions_request_init(&q);
+    q.client_software_name = slice_of_text(name);
+    q.client_software_version = slice_of_text("2.16.0");
+    call_begin(&call, survivor_link(w), API_API_VERSIONS, 3, &out);
+    api_versions_request_encode(&out, 3, &q);
+    call_send(&call, &out, PATIENCE_MS, on_versions);
+}
+
 /* Of a consumer that never asks for Metadata. */
 static int count_fetch_errors(const char *software_name)
 {
     static struct world w;
-    struct api_versions_request q;
-    struct call call;
-    struct writer out;
     struct arena arena;
     int32_t kept = 0;
     int errors = 0;
     world_begin(&w, 1, NULL);
     while (flotilla_partition_leader(w.f, TOPIC, kept) != w.survivor) kept++;
     arena_init(&arena, MIB(16));
-    api_versions_request_init(&q);
-    q.client_software_name = slice_of_text(software_name);
-    q.client_software_version = slice_of_text("2.16.0");
-    call_begin(&call, w.k->brokers[w.survivor - 1].fetch_link, API_API_VERSIONS, 3, &out);
-    api_versions_request_encode(&out, 3, &q);
-    call_send(&call, &out, PATIENCE_MS, on_versions);
+    name_software(&w, software_name);
     go_silent(&w);
     for (int i = 0; i < 100; i++, flotilla_run(w.f, 100)) {
         struct fetch_partition_result result;
@@ -256,12 +269,12 @@ TEST(a_known_consumer_keeps_its_connection_and_gets_few_retriable_errors)
     assert_int_equal(count_fetch_errors("apache-kafka-java"), 0);         /* B2 */
 }
 
-TEST(a_client_that_connects_after_the_failover_stays_connected)
+TEST(a_client_that_connects_after_the_repeats_stays_connected)
 {
     static struct world w;
     world_begin(&w, 1, NULL);
     go_silent(&w);
-    flotilla_run(w.f, 4000);
+    flotilla_run(w.f, 3000 + RECONNECT_REPEATS_MS);
     struct client *c = add_client(&w, (struct patient_producer_opts){ 0 });
     flotilla_run(w.f, 8000);
     assert_true(has_resumed(&w, c));
@@ -405,18 +418,82 @@ TEST(a_producer_that_also_uses_a_topic_with_fewer_than_three_replicas_keeps_its_
         sim_for_seeds(1, 2, write_beside_a_small_topic, &replicas);
 }
 
-TEST(an_admin_client_is_told_of_all_brokers)
+struct listing {
+    struct call call;
+    int32_t node_id, port; /* -1: the broker is omitted */
+    bool is_done;
+};
+
+static void on_listing(struct call *c, enum status result, struct reader *body)
+{
+    struct listing *l = CONTAINER_OF(c, struct listing, call);
+    struct metadata_response a;
+    struct arena arena;
+    assert_int_equal(result, STATUS_OK);
+    arena_init(&arena, MIB(1));
+    metadata_response_decode(body, 12, &arena, &a);
+    for (uint32_t i = 0; i < a.brokers.n; i++)
+        if (a.brokers.at[i].node_id == l->node_id) l->port = a.brokers.at[i].port;
+    arena_close(&arena);
+    l->is_done = true;
+}
+
+/* Asks the survivor for the topic, or with NULL for the brokers alone. */
+static int32_t victim_port(const struct world *w, const char *topic)
+{
+    struct listing l = { .node_id = w->victim, .port = -1 };
+    struct metadata_topic asked = { .name = slice_of_text(topic) };
+    struct metadata_request q = { .topics = { .at = &asked, .n = topic != NULL } };
+    struct writer out;
+    call_begin(&l.call, survivor_link(w), API_METADATA, 12, &out);
+    metadata_request_encode(&out, 12, &q);
+    call_send(&l.call, &out, PATIENCE_MS, on_listing);
+    while (!l.is_done) flotilla_run(w->f, 1);
+    return l.port;
+}
+
+TEST(metadata_hides_the_broker_with_a_topic_and_lists_it_without_one)
 {
     static struct world w;
     begin_with_a_client(&w);
-    struct client *c = add_client(&w, (struct patient_producer_opts){ .is_admin = true });
+    go_silent(&w);
+    flotilla_run(w.f, 4000);
+    name_software(&w, "librdkafka");
+    assert_true(victim_port(&w, NULL) > 0);      /* B8 */
+    assert_int_equal(victim_port(&w, TOPIC), 0); /* B6 */
+    assert_true(victim_port(&w, NULL) > 0);
+    world_end(&w);
+}
+
+TEST(a_producer_that_connects_during_a_round_never_gets_the_silent_broker)
+{
+    static struct world w;
+    begin_with_a_client(&w);
     go_silent(&w);
     flotilla_run(w.f, 3000);
-    int before = patient_producer_listings(c->producer).all;
-    flotilla_run(w.f, 2000);
-    assert_true(has_resumed(&w, &w.clients[0]));
-    assert_true(patient_producer_listings(c->producer).all > before);
-    assert_int_equal(patient_producer_listings(c->producer).incomplete, 0); /* B8 */
+    struct client *c = add_client(&w, (struct patient_producer_opts){ 0 });
+    flotilla_run(w.f, 8000);
+    struct patient_listings listings = patient_producer_listings(c->producer);
+    assert_true(has_resumed(&w, c));
+    assert_int_equal(listings.incomplete, listings.all); /* B6 */
+    world_end(&w);
+}
+
+TEST(an_admin_client_that_got_a_hidden_broker_is_disconnected_once_when_it_returns)
+{
+    static struct world w;
+    world_begin(&w, 2, NULL);
+    struct client *c =
+        add_client(&w, (struct patient_producer_opts){ .is_admin = true, .pause_ms = 600000 });
+    go_silent(&w);
+    flotilla_run(w.f, 4000);
+    for (int i = 0; i < 20; i++, flotilla_run(w.f, 100)) patient_producer_refresh(c->producer);
+    assert_true(patient_producer_listings(c->producer).incomplete > 0);
+    assert_int_equal(closes_of(c), 0);
+    w.victim_may_lead = true;
+    sim_process_resume(process_of(&w, w.victim));
+    flotilla_run(w.f, 10000);
+    assert_int_equal(c->closes[w.survivor], 1); /* B8 */
     world_end(&w);
 }
 
@@ -470,11 +547,12 @@ static void expect_ok(struct sim_http *take_call)
 }
 
 /* The victim leads again before the kernels of the clients and of the relaying broker retransmit. */
-static void return_before_the_retransmissions(void *arg, uint64_t seed)
+static void return_before_the_retransmissions(void *small_topic, uint64_t seed)
 {
     static struct world w;
     char body[64];
     world_begin(&w, seed, NULL);
+    if (small_topic != NULL) create(w.k, small_topic, PARTITIONS, 1);
     struct sim_process *victim = process_of(&w, w.victim);
     struct client *c = add_client(&w, (struct patient_producer_opts){ 0 });
     go_silent(&w);
@@ -487,7 +565,10 @@ static void return_before_the_retransmissions(void *arg, uint64_t seed)
     w.survivor = 1 + 2 + 3 - w.victim - w.survivor; /* either may become the successor */
     expect_ok(start_http(&w, NULL, "/topics/" TOPIC, body));
     expect_ok(call);
-    flotilla_run(w.f, 10000);
+    flotilla_run(w.f, 8000);
+    for (int i = 0; small_topic != NULL && i < 20; i++, flotilla_run(w.f, 50))
+        patient_producer_refresh(c->producer); /* no round covers it */
+    flotilla_run(w.f, 2000);
     assert_true(has_resumed(&w, c));
     patient_producer_stop(c->producer);
     int64_t end_offset = blocking_log_end(w.k, TOPIC, w.lost);
@@ -505,6 +586,12 @@ static void return_before_the_retransmissions(void *arg, uint64_t seed)
 TEST(a_broker_that_leads_again_writes_no_late_copy_of_a_repeated_request)
 {
     sim_for_seeds(1, 4, return_before_the_retransmissions, NULL);
+}
+
+TEST(a_broker_with_a_sole_replica_writes_no_late_copy_either)
+{
+    char small_topic[] = "small";
+    sim_for_seeds(1, 2, return_before_the_retransmissions, small_topic);
 }
 
 static void call_across_the_silence(void *arg, uint64_t seed)
