@@ -64,8 +64,10 @@ enum broker_hiding client_hiding(const struct caller *caller)
     char *rest;
     unsigned long major = strtoul(librdkafka_version(caller->software), &rest, 10);
     if (major < 2 || *rest != '.') return HIDING_NONE;
-    return major > 2 || strtoul(rest + 1, NULL, 10) >= 10 ? HIDING_CLEARS_LISTED_PORT
-                                                          : HIDING_CLEARS_PORT;
+    if (major == 2 && strtoul(rest + 1, NULL, 10) < 10) return HIDING_CLEARS_PORT;
+    /* Only an omission ends the connection to a coordinator. An admin client would take the shorter
+     * list for the whole cluster, but none of its connections ever joins a round. */
+    return caller->reconnect_round != 0 ? HIDING_OMITS : HIDING_CLEARS_LISTED_PORT;
 }
 
 static enum connection_use use_of(const struct caller *caller)

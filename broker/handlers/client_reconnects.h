@@ -42,7 +42,7 @@ void client_reconnects_begin(struct client_reconnects *r, const struct reconnect
 enum reconnect_scope { RECONNECT_ALL, RECONNECT_CONSUMERS, RECONNECT_ADMINS };
 /* Closes connections that are due. */
 void client_reconnects_step(struct client_reconnects *r, enum reconnect_scope scope);
-/* Depends only on the client's software. */
+/* Whether it is HIDING_NONE depends only on the client's software. */
 enum broker_hiding client_hiding(const struct caller *caller);
 /* Whether other brokers can have made this client repeat its requests elsewhere. */
 bool client_may_have_left(const struct caller *caller);

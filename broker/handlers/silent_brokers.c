@@ -25,6 +25,7 @@ enum {
     CONFIRM_MS = 500,
     HIDDEN_MS = 300000,      /* by then, librdkafka has refreshed its metadata by itself */
     AFTER_STALL_MS = 3000,   /* until a broker has heard what happened during its stall */
+    RETURN_DELAY_MS = 3000,  /* until the other survivors have heard of a return too */
     AFTER_RETURN_MS = 30000, /* to find a moment at which an admin client is idle */
     LINK_IDLE_MS = 2000,     /* a link that is in use is pinged sooner */
 };
@@ -218,7 +219,9 @@ static void on_tick(struct env_timer *t)
     }
     if (s->has_hidden) client_reconnects_step(s->reconnects, scope);
     bool tells_admins = env_now_ms(b->env) < s->admins_until_ms;
-    if (tells_admins && !is_hiding) client_reconnects_step(s->reconnects, RECONNECT_ADMINS);
+    bool is_delayed = env_now_ms(b->env) + AFTER_RETURN_MS < s->admins_until_ms + RETURN_DELAY_MS;
+    if (tells_admins && !is_delayed && !is_hiding)
+        client_reconnects_step(s->reconnects, RECONNECT_ADMINS);
     if (has_suspects || tells_admins) env_timer_start(b->env, t, TICK_MS, on_tick);
 }
 

@@ -10,8 +10,8 @@
  *     overtakes another. That holds on a connection of any age.
  * B7  A broker that leads again executes no request that was sent to it during its silence,
  *     whatever the replication of its other partitions.
- * B8  Metadata hides no broker from a request for the brokers alone. A client that neither produces
- *     nor fetches, and was given a hidden broker, is disconnected when that broker returns. */
+ * B8  Metadata hides no broker from an admin client that names no topic. One that was given a
+ *     hidden broker is disconnected when that broker returns. */
 #include "broker/handlers/client_reconnects.h"
 #include "broker/handlers/silent_brokers.h"
 #include "proto/gen/api_versions.h"
@@ -438,12 +438,13 @@ static void on_listing(struct call *c, enum status result, struct reader *body)
     l->is_done = true;
 }
 
-/* Asks the survivor for the topic, or with NULL for the brokers alone. */
+/* Asks the survivor for the topic, with "" for all topics, or with NULL for the brokers alone. */
 static int32_t victim_port(const struct world *w, const char *topic)
 {
     struct listing l = { .node_id = w->victim, .port = -1 };
     struct metadata_topic asked = { .name = slice_of_text(topic) };
     struct metadata_request q = { .topics = { .at = &asked, .n = topic != NULL } };
+    if (topic != NULL && topic[0] == '\0') q = (struct metadata_request){ .topics.is_null = true };
     struct writer out;
     call_begin(&l.call, survivor_link(w), API_METADATA, 12, &out);
     metadata_request_encode(&out, 12, &q);
@@ -461,7 +462,7 @@ TEST(metadata_hides_the_broker_with_a_topic_and_lists_it_without_one)
     name_software(&w, "librdkafka");
     assert_true(victim_port(&w, NULL) > 0);      /* B8 */
     assert_int_equal(victim_port(&w, TOPIC), 0); /* B6 */
-    assert_true(victim_port(&w, NULL) > 0);
+    assert_true(victim_port(&w, "") > 0);        /* B8 */
     world_end(&w);
 }
 
@@ -552,7 +553,10 @@ static void return_before_the_retransmissions(void *small_topic, uint64_t seed)
     static struct world w;
     char body[64];
     world_begin(&w, seed, NULL);
-    if (small_topic != NULL) create(w.k, small_topic, PARTITIONS, 1);
+    if (small_topic != NULL) {
+        create(w.k, small_topic, PARTITIONS, 1);
+        flotilla_run(w.f, 3000);
+    }
     struct sim_process *victim = process_of(&w, w.victim);
     struct client *c = add_client(&w, (struct patient_producer_opts){ 0 });
     go_silent(&w);
@@ -565,10 +569,10 @@ static void return_before_the_retransmissions(void *small_topic, uint64_t seed)
     w.survivor = 1 + 2 + 3 - w.victim - w.survivor; /* either may become the successor */
     expect_ok(start_http(&w, NULL, "/topics/" TOPIC, body));
     expect_ok(call);
-    flotilla_run(w.f, 8000);
+    flotilla_run(w.f, 3000);
     for (int i = 0; small_topic != NULL && i < 20; i++, flotilla_run(w.f, 50))
         patient_producer_refresh(c->producer); /* no round covers it */
-    flotilla_run(w.f, 2000);
+    flotilla_run(w.f, small_topic != NULL ? 6000 : 7000);
     assert_true(has_resumed(&w, c));
     patient_producer_stop(c->producer);
     int64_t end_offset = blocking_log_end(w.k, TOPIC, w.lost);
@@ -591,7 +595,7 @@ TEST(a_broker_that_leads_again_writes_no_late_copy_of_a_repeated_request)
 TEST(a_broker_with_a_sole_replica_writes_no_late_copy_either)
 {
     char small_topic[] = "small";
-    sim_for_seeds(1, 2, return_before_the_retransmissions, small_topic);
+    sim_for_seeds(1, 4, return_before_the_retransmissions, small_topic);
 }
 
 static void call_across_the_silence(void *arg, uint64_t seed)
