@@ -211,8 +211,8 @@ static void on_tick(struct env_timer *t)
         }
         has_suspects = true;
         if (p->state == PEER_SUSPECTED && is_due(s, p)) p->state = PEER_HIDDEN;
+        if (p->state == PEER_HIDDEN) begin_round_if_allowed(s, p);
         if (!silent_brokers_include(s, p->node_id)) continue;
-        begin_round_if_allowed(s, p);
         s->has_hidden |= p->has_round;
         is_hiding = true;
         if (is_irreplaceable(b, p->node_id)) scope = RECONNECT_CONSUMERS;
