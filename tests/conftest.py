@@ -40,6 +40,14 @@ def fail_if_skipped_in_a_release(report):
         report.outcome, report.longrepr = "failed", f"TESTS_MAY_SKIP is set. {report.longrepr[2]}"
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(items):
+    """With --dist loadgroup, a file stays on one worker unless it says that its tests share nothing."""
+    for item in items:
+        if not item.get_closest_marker("independent"):
+            item.add_marker(pytest.mark.xdist_group(item.path.stem))
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_make_collect_report():
     fail_if_skipped_in_a_release((yield).get_result())

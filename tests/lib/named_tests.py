@@ -20,7 +20,7 @@ ROOT = Path(__file__).resolve().parents[2]
 PARTS = {"unit/**/test_*.c": "unit", "sim/*/test_*.c": "sim", "fuzz/fuzz_*.c": "unit",
          "integration/**/test_*.py": "pytest", "integration/console/test_*.py": "console",
          "upgrade/test_*.py": "pytest", "migration/test_*.py": "migration"}
-PYTEST_WORKERS_MAX = 7
+PYTEST_WORKERS = 10
 DEFINITION = re.compile(r"^(?:(?:TEST|TEST_WITH|STORY)\(\s*|def (?=test_)|static void (?=\w+\(void \*\*state\)))(\w+)",
                         re.M)
 
@@ -119,8 +119,7 @@ def commands(selection: Selection, build: Path) -> list[list[str]]:
         else:
             result.append([str(build / "tests" / source.program), *tests])
     # The workers mostly wait for their clusters.
-    files_n = sum(source.program is None for source in selection)
-    workers = ["--numprocesses", str(min(files_n, PYTEST_WORKERS_MAX)), "--dist", "loadfile"] if files_n > 1 else []
+    workers = ["--numprocesses", str(PYTEST_WORKERS), "--dist", "loadgroup"] if len(python) > 1 else []
     return [*result, ["tests/lib/pytest", *workers, *python]] if python else result
 
 

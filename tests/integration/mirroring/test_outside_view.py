@@ -16,7 +16,7 @@ from servers.sqs_clients import attributes
 from servers.sqs_cluster import SqsCluster
 from wire import Connection
 
-pytestmark = pytest.mark.full
+pytestmark = [pytest.mark.full, pytest.mark.independent]
 
 TOPIC, BROKER, GROUP = 2, 4, 32
 PASSWORD = "a long password\n"

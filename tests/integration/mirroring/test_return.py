@@ -10,7 +10,7 @@ from servers.mirrors import PATIENCE, SMALL, GroupMember, fill, records, wait_co
 from servers.secure_cluster import SecureCluster, SteadyProducer
 from wire import Connection
 
-pytestmark = pytest.mark.full
+pytestmark = [pytest.mark.full, pytest.mark.independent]
 
 RETURN_SECONDS = 300  # a return watches a primary that has grown for one minute
 

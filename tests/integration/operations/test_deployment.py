@@ -46,6 +46,10 @@ def assert_survives_the_loss_of_the_first_machine(network, records):
     network.nodes[0].power_off()
     network.admin.run("echo later | flotilla produce orders --timeout 2m")
     assert network.admin.run("flotilla consume orders --timeout 2m").split() == [*records, "later"]
+    # A new controller leader takes a broker for alive until its session timeout, and could place the topic there.
+    eventually("the broker is offline",
+               lambda: "broker_offline" in [row["code"] for row in ask(network, "cluster status")["problems"]],
+               PATIENCE_S)
     network.admin.run("flotilla topic create later --replication 1 --timeout 2m")
 
 
