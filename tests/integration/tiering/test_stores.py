@@ -19,6 +19,7 @@ OPTIONS = {"remote": FAST, "settings": [*SETTINGS, "broker:offsets.topic.num.par
 
 
 @pytest.mark.full
+@pytest.mark.independent
 @pytest.mark.parametrize("make_store", [*REAL_STORES, *IMITATIONS])
 def test_a_store_that_passes_the_check_tiers_and_restores(tmp_path: Path, make_store: Callable[[Path], Store]) -> None:
     with make_store(tmp_path / "store") as store:
