@@ -13,8 +13,8 @@ DRIVER = """
 import os, pathlib, runpy, sys
 main = runpy.run_path(sys.argv.pop(1))["main"]
 tool, here = main.__globals__, pathlib.Path.cwd()
-tool.update(build=lambda _: here / "program", BUILD=here, CORPUS=here / "corpus", ALL_SEEDS=100, excuses=set,
-            hits_by_name=dict, shrink_failed=lambda *_: None)
+tool.update(build=lambda _: here / "program", BUILD=here, CORPUS=here / "corpus", ALL_SEEDS=100,
+            excuses=lambda: {"guard rare"}, hits_by_name=dict, shrink_failed=lambda *_: None)
 vars(tool["results"]).update(FOLDER=here, VERSION=os.environ["VERSION"], write=lambda: None)
 main()
 """
@@ -27,8 +27,8 @@ for seed in $(seq "$SIM_SEED" $((SIM_SEED + ${SIM_SEEDS:-1} - 1))); do
     [ "$seed" != "$fail" ] || { echo "seed $seed did not end well" >&2; status=1; continue; }
     event=other
     [ "$seed" != "$rare" ] || event=crash
-    printf '{"seed": %s, "virtual_ms": 1, "acked": 300, "corners": {}, "deeds": {"rot bit": 5, "%s": 1}}\\n' \\
-        "$seed" "$event"
+    printf '{"seed": %s, "virtual_ms": 1, "acked": 300, "corners": {"guard rare": 0}, ' "$seed"
+    printf '"deeds": {"rot bit": 5, "%s": 1}}\\n' "$event"
 done
 exit "${status:-0}"
 """
@@ -79,6 +79,11 @@ def test_seeds_add_up_within_a_version_and_are_never_used_again(simulate):
     simulate()
     assert [one["first_seed"] for one in simulate()[1]["runs"]] == [1, 51]
     assert [one["first_seed"] for one in simulate(version="2.0.0")[1]["runs"]] == [101]
+
+
+def test_a_corner_without_a_hit_is_not_forgotten(simulate):
+    saved = simulate()[1]
+    assert saved["corners"] == saved["recent"]["corners"] == {"guard rare": 0}
 
 
 def test_an_event_that_is_too_rare_in_several_runs_stays_open_until_later_seeds_have_it(simulate):
