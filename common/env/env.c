@@ -198,6 +198,11 @@ enum status env_file_syncfs(struct env_file *file)
     return file->ops->syncfs(file);
 }
 
+enum status env_file_writeback(struct env_file *file, enum env_writeback step)
+{
+    return file->ops->writeback(file, step);
+}
+
 void env_file_prefetch(struct env_file *file, uint64_t position, size_t size_bytes)
 {
     if (file->ops->prefetch != NULL) file->ops->prefetch(file, position, size_bytes);

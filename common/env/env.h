@@ -203,6 +203,11 @@ enum status env_file_truncate(struct env_file *file, uint64_t size_bytes);
 enum status env_file_datasync(struct env_file *file);
 /* Everything written before on the file system that holds `file`. */
 enum status env_file_syncfs(struct env_file *file);
+/* Sends the file's dirty pages to the disk, or waits for those that are on their way. Neither makes
+ * anything durable: the disk may cache them, and the file's size is not committed. The next sync
+ * does not repeat an error that is reported here, so it is as fatal as a failed sync. */
+enum env_writeback { ENV_WRITEBACK_START, ENV_WRITEBACK_WAIT };
+enum status env_file_writeback(struct env_file *file, enum env_writeback step);
 /* What is on disk of it leaves the kernel's cache, so that the next read asks the disk. A wish. */
 void env_file_uncache(struct env_file *file);
 /* Asks the kernel to read this range into its cache, and does not wait for it. A hint. */
@@ -387,6 +392,7 @@ struct env_file_ops {
     enum status (*truncate)(struct env_file *file, uint64_t size_bytes);
     enum status (*datasync)(struct env_file *file);
     enum status (*syncfs)(struct env_file *file);
+    enum status (*writeback)(struct env_file *file, enum env_writeback step);
     void (*uncache)(struct env_file *file);                                        /* may be NULL */
     void (*prefetch)(struct env_file *file, uint64_t position, size_t size_bytes); /* may be NULL */
     enum status (*lock)(struct env_file *file);

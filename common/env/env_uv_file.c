@@ -147,6 +147,16 @@ static enum status file_syncfs(struct env_file *file)
     return syncfs(fd_of(file)) == 0 ? STATUS_OK : fail(file, "sync the file system of");
 }
 
+/* Some sandboxes refuse the call. It has then done nothing, and the sync that follows does it all. */
+static enum status file_writeback(struct env_file *file, enum env_writeback step)
+{
+    unsigned flags =
+        step == ENV_WRITEBACK_START ? SYNC_FILE_RANGE_WRITE : SYNC_FILE_RANGE_WAIT_BEFORE;
+    if (sync_file_range(fd_of(file), 0, 0, flags) == 0) return STATUS_OK;
+    bool is_refused = errno == ENOSYS || errno == EPERM || errno == EOPNOTSUPP;
+    return is_refused ? STATUS_OK : fail(file, "write back");
+}
+
 static void file_prefetch(struct env_file *file, uint64_t position, size_t size_bytes)
 {
     (void)posix_fadvise(fd_of(file), (off_t)position, (off_t)size_bytes, POSIX_FADV_WILLNEED);
@@ -174,6 +184,7 @@ static const struct env_file_ops file_ops = {
     .truncate = file_truncate,
     .datasync = file_datasync,
     .syncfs = file_syncfs,
+    .writeback = file_writeback,
     .uncache = file_uncache,
     .prefetch = file_prefetch,
     .lock = file_lock,

@@ -1,9 +1,10 @@
 /* A round of the group commit:
  *
- * 1. Members gather while the previous round runs.
+ * 1. Members gather while the previous round runs. Medium appends gather a little longer.
  * 2. Each member hands over its bytes. One that has none any more is left out.
  * 3. One job writes them in order, and syncs them if one call can do that.
- * 4. Otherwise up to 16 jobs sync the files.
+ * 4. Otherwise that job waits until the data of all files is on the disk, and then up to 16 jobs
+ *    sync the files. The first sync commits all their sizes in one transaction of the file system.
  * 5. Each member gets its result, in the order of step 1.
  *
  * A large append takes steps 2, 3 and 5 alone, in one of eight jobs that run beside the rounds. The
@@ -20,7 +21,8 @@
  * ATC 2020). What was not synced is read back, rewritten and synced by the next start.
  *
  * One call for all is syncfs. It also waits for data that is not ours, so a round far beyond its
- * usual time turns it off for a minute. */
+ * usual time turns it off for a minute. It writes every dirty index and inode in place as well. That
+ * suits a flush of the journal, but rounds of medium appends follow each other too quickly for it. */
 #include "common/storage/group_commit.h"
 
 #include <stdio.h>
@@ -34,6 +36,9 @@ enum {
     SYNC_JOBS = 16,
     LARGE_APPENDS = 8,
     BUFFERS_IDLE_MS = 1000,
+    FULL_APPEND_BYTES =
+        72 << 10, /* Java's default producer has five batches of 16 KiB in flight. */
+    LINGER_US_MAX = 50000,
     USUAL_CLASSES = 16, /* usual times are kept by the power of two of a round's members */
     SLOW_FACTOR = 4,
     SLOW_US_MIN = 50000, /* below this nothing is slow, whatever is usual */
@@ -64,6 +69,8 @@ struct group_commit {
     uint64_t disk_id;        /* that the anchor lies on */
     struct list gathering;
     struct env_deferred start;
+    struct env_timer linger;
+    uint64_t linger_until_us; /* 0: the next round has not begun to wait */
 
     /* the round */
     bool runs;
@@ -72,6 +79,8 @@ struct group_commit {
     bool all_synced; /* by round_work itself */
     struct commit_member **members;
     size_t n, capacity;
+    size_t medium_n;
+    bool is_pipelined; /* a medium append had several entries */
     uint64_t began_us;
     uint64_t syncs;
     struct env_job job;
@@ -148,6 +157,7 @@ void group_commit_free(struct group_commit *gc)
     env_defer_cancel(&gc->start);
     env_defer_cancel(&gc->large_start);
     env_timer_stop(gc->env, &gc->buffers_idle);
+    env_timer_stop(gc->env, &gc->linger);
     env_file_close(gc->anchor);
     for (size_t i = 0; i < LARGE_APPENDS; i++) direct_buffer_close(&gc->large[i].direct);
     direct_buffer_close(&gc->direct);
@@ -165,15 +175,51 @@ bool group_commit_reaches(const struct group_commit *gc, uint64_t disk_id)
 void group_commit_add(struct group_commit *gc, struct commit_member *m)
 {
     if (m->node.next == NULL) list_init(&m->node);
+    if (!gc->runs) env_defer(gc->env, &gc->start, round_start);
     if (list_is_linked(&m->node)) return;
     m->is_large = false;
     list_push_back(&gc->gathering, &m->node);
-    if (!gc->runs) env_defer(gc->env, &gc->start, round_start);
 }
 
 void group_commit_remove(struct commit_member *m)
 {
     if (m->node.next != NULL) list_remove(&m->node);
+}
+
+static void on_lingered(struct env_timer *t)
+{
+    struct group_commit *gc = CONTAINER_OF(t, struct group_commit, linger);
+    env_defer(gc->env, &gc->start, round_start);
+}
+
+/* Whether only medium appends wait, and their producers have yet to refill their windows. A lone
+ * request has no others to wait for. gc->n is still that of the previous round. */
+static bool expects_more(const struct group_commit *gc)
+{
+    if (!gc->is_pipelined) return false;
+    uint64_t bytes = 0;
+    size_t n = 0;
+    LIST_FOR_EACH(node, &gc->gathering)
+    {
+        const struct commit_member *m = LIST_ENTRY(node, struct commit_member, node);
+        if (m->medium_bytes == 0) return false;
+        bytes += m->medium_bytes;
+        n++;
+    }
+    return n > 0 && bytes < FULL_APPEND_BYTES * (n > gc->n ? n : gc->n);
+}
+
+/* Each file of a round costs the disk about 12 KiB besides its entries: its last block again, and
+ * the file system's metadata. The round therefore waits for more, for half of its usual time. */
+static bool round_lingers(struct group_commit *gc)
+{
+    uint64_t now_us = env_now_us(gc->env), half_us = gc->stats.duration_usual_us / 2;
+    if (!expects_more(gc)) return false;
+    if (gc->linger_until_us == 0)
+        gc->linger_until_us = now_us + (half_us < LINGER_US_MAX ? half_us : LINGER_US_MAX);
+    if (now_us >= gc->linger_until_us) return false;
+    env_timer_start_us(gc->env, &gc->linger, gc->linger_until_us - now_us, on_lingered);
+    return true;
 }
 
 /* ---- 2 the round begins ---- */
@@ -196,20 +242,26 @@ static void round_join(struct group_commit *gc, struct commit_member *m)
         ASSERT(gc->members != NULL);
     }
     gc->members[gc->n++] = m;
+    gc->medium_n += m->medium_bytes > 0;
+    gc->is_pipelined |= m->medium_bytes > 0 && m->count > 1;
 }
 
 static bool may_syncfs(const struct group_commit *gc)
 {
     if (gc->anchor == NULL || gc->n < 2) return false;
-    if (gc->n >= ALWAYS_SYNCFS_FILES) return true;
-    return gc->mode == SYNC_FILESYSTEM || env_now_us(gc->env) >= gc->file_mode_until_us;
+    if (gc->mode == SYNC_FILESYSTEM) return true;
+    if (gc->medium_n > gc->n / 2) return false;
+    return gc->n >= ALWAYS_SYNCFS_FILES || env_now_us(gc->env) >= gc->file_mode_until_us;
 }
 
 static void round_start(struct env_deferred *d)
 {
     struct group_commit *gc = CONTAINER_OF(d, struct group_commit, start);
-    if (gc->runs) return;
-    gc->n = 0;
+    if (gc->runs || list_is_empty(&gc->gathering) || round_lingers(gc)) return;
+    env_timer_stop(gc->env, &gc->linger);
+    gc->linger_until_us = 0;
+    gc->is_pipelined = false;
+    gc->n = gc->medium_n = 0;
     for (struct list *node; (node = list_pop_front(&gc->gathering)) != NULL;)
         round_join(gc, LIST_ENTRY(node, struct commit_member, node));
     if (gc->n == 0) return;
@@ -258,6 +310,15 @@ static void round_syncfs(struct group_commit *gc)
     }
 }
 
+static void round_writeback(struct group_commit *gc, enum env_writeback step)
+{
+    for (size_t i = 0; i < gc->n; i++) {
+        if (gc->members[i]->result != STATUS_OK) continue;
+        enum status s = env_file_writeback(gc->members[i]->file, step);
+        if (s != STATUS_OK) member_fatal(gc, s, "sync_file_range");
+    }
+}
+
 static void round_work(struct env_job *job)
 {
     struct group_commit *gc = CONTAINER_OF(job, struct group_commit, job);
@@ -267,7 +328,11 @@ static void round_work(struct env_job *job)
         written += gc->members[i]->result == STATUS_OK;
     }
     gc->all_synced = written < 2 || gc->by_syncfs;
-    if (!gc->all_synced) return;
+    if (!gc->all_synced) {
+        round_writeback(gc, ENV_WRITEBACK_START);
+        round_writeback(gc, ENV_WRITEBACK_WAIT);
+        return;
+    }
     if (written >= 2) {
         round_syncfs(gc);
         return;

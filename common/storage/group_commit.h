@@ -27,6 +27,8 @@ struct commit_member {
     bool is_elsewhere;
     /* Its bytes are unlikely to be read soon, so bulk data bypasses the page cache. */
     bool is_cold;
+    /* The size of its append if the journal declines that for lack of bandwidth. Otherwise 0. */
+    uint64_t medium_bytes;
     /* private */
     bool was_cold; /* when the round began */
     bool is_large; /* which queue `node` is in */
@@ -51,7 +53,7 @@ enum status group_commit_new(struct env *env, const char *folder, enum sync_mode
 void group_commit_free(struct group_commit *gc);
 /* Whether its syncfs covers this disk (env_disk.id). Any thread. */
 bool group_commit_reaches(const struct group_commit *gc, uint64_t disk_id);
-/* Idempotent while waiting; a member in the running round is put in the next. */
+/* A member in the running round is put in the next. Call it again when `medium_bytes` has grown. */
 void group_commit_add(struct group_commit *gc, struct commit_member *m);
 /* Queues the member for a job of its own instead. It must have no write in progress. */
 void group_commit_add_large(struct group_commit *gc, struct commit_member *m);

@@ -89,12 +89,13 @@ void journal_count_append(struct journal *j, uint64_t bytes, uint64_t wait_us)
     if (!journal_is_enabled(j)) return;
     bool was_trying = p->state == JOURNAL_POLICY_TRYING;
     journal_policy_count(p, env_now_us(j->env), bytes, wait_us);
-    if (was_trying && p->state == JOURNAL_POLICY_BYPASSING &&
-        journal_policy_found_segments_faster(p))
+    if (was_trying && p->state == JOURNAL_POLICY_BYPASSING)
         TRACE_INFO(j->env->trace,
                    "disk is short of bandwidth, journaling only small appends for a while "
-                   "directory=%s journal_wait_us=%" PRIu64 " segment_wait_us=%" PRIu64,
-                   j->folder, p->journal_wait_us, p->segment_wait_us);
+                   "directory=%s journal_wait_us=%" PRIu64 " segment_wait_us=%" PRIu64
+                   " journal_kb_per_s=%" PRIu64 " segment_kb_per_s=%" PRIu64,
+                   j->folder, p->journal.wait_us, p->segments.wait_us, p->journal.bytes_per_ms,
+                   p->segments.bytes_per_ms);
 }
 
 /* ---- members ---- */

@@ -3,7 +3,7 @@
  * 1. Watching: medium appends are journaled. It goes on if there are many, and they wait long.
  * 2. Measuring: the same once more. Only now does the wait include the competition of the flushes.
  * 3. Settling: medium appends go to their segments, and take the journaled entries along.
- * 4. Trying: it measures the wait on that path.
+ * 4. Trying: it measures the wait and the throughput on that path.
  * 5. Keeping or bypassing: the faster path is used for at least 30 times as long as the trial took.
  *    Step 1 follows. That step halves the rate of a disk that is short of bandwidth, so bypassing
  *    lasts up to ten times as long while the wait stays about the same.
@@ -20,9 +20,6 @@ enum {
     HOLD_FACTOR = 30,
     HOLD_MIN_US = 30 * 1000 * 1000,
     STEADY_HOLD_FACTOR = 10,
-    WIDE_APPENDS_PER_SYNC = 16,
-    SLOW_DISK_BYTES_PER_US = 32,
-    SLOW_DISK_WAIT_US = 20 * 1000,
 };
 
 static uint64_t mean_wait_us(const struct journal_period *period)
@@ -36,20 +33,20 @@ static bool is_under_pressure(const struct journal_period *period)
     return period->medium_bytes >= period->bytes / 8 && mean_wait_us(period) >= LONG_WAIT_US;
 }
 
-bool journal_policy_found_segments_faster(const struct journal_policy *p)
+static struct journal_result result_of(const struct journal_period *period, uint64_t now_us)
 {
-    return p->segment_wait_us * 10 < p->journal_wait_us * 9;
+    return (struct journal_result){
+        .wait_us = mean_wait_us(period),
+        .bytes_per_ms = period->bytes * 1000 / (now_us - period->began_us),
+    };
 }
 
-/* The journal wins a close result, because it needs less CPU time. But where many logs share each sync
- * anyway, it saves little, and choosing it wrongly would halve the rate of a slow disk. */
+/* At a fixed rate only the waits differ. At full speed they can be equal, because producers keep the
+ * same bytes in flight. The journal wins a close result, because it needs less CPU time. */
 static bool segments_win(const struct journal_policy *p)
 {
-    bool is_wide = p->period.appends >= WIDE_APPENDS_PER_SYNC * p->period.syncs;
-    bool is_slow =
-        p->journal_bytes_per_us < SLOW_DISK_BYTES_PER_US && p->journal_wait_us >= SLOW_DISK_WAIT_US;
-    return is_wide && is_slow ? p->segment_wait_us * 2 < p->journal_wait_us * 3
-                              : journal_policy_found_segments_faster(p);
+    return p->segments.wait_us * 10 < p->journal.wait_us * 9 ||
+           p->segments.bytes_per_ms * 5 > p->journal.bytes_per_ms * 6;
 }
 
 static bool result_holds(const struct journal_policy *p, uint64_t now_us)
@@ -57,8 +54,8 @@ static bool result_holds(const struct journal_policy *p, uint64_t now_us)
     uint64_t age_us = now_us - p->trial_ended_us, wait_us = mean_wait_us(&p->period);
     if (age_us < p->hold_us) return true;
     return p->state == JOURNAL_POLICY_BYPASSING && age_us < STEADY_HOLD_FACTOR * p->hold_us &&
-           p->period.bytes >= PERIOD_BYTES && wait_us * 2 < p->segment_wait_us * 3 &&
-           p->segment_wait_us * 2 < wait_us * 3;
+           p->period.bytes >= PERIOD_BYTES && wait_us * 2 < p->segments.wait_us * 3 &&
+           p->segments.wait_us * 2 < wait_us * 3;
 }
 
 static enum journal_policy_state end_trial(struct journal_policy *p, uint64_t now_us)
@@ -66,7 +63,7 @@ static enum journal_policy_state end_trial(struct journal_policy *p, uint64_t no
     uint64_t hold_us = HOLD_FACTOR * (now_us - p->trial_began_us);
     p->trial_ended_us = now_us;
     p->hold_us = hold_us > HOLD_MIN_US ? hold_us : HOLD_MIN_US;
-    p->segment_wait_us = mean_wait_us(&p->period);
+    p->segments = result_of(&p->period, now_us);
     return segments_win(p) ? JOURNAL_POLICY_BYPASSING : JOURNAL_POLICY_KEEPING;
 }
 
@@ -78,8 +75,7 @@ static enum journal_policy_state end_period(struct journal_policy *p, uint64_t n
     case JOURNAL_POLICY_WATCHING:
         return is_under_pressure(&p->period) ? JOURNAL_POLICY_MEASURING : JOURNAL_POLICY_WATCHING;
     case JOURNAL_POLICY_MEASURING:
-        p->journal_wait_us = mean_wait_us(&p->period);
-        p->journal_bytes_per_us = p->period.bytes / (now_us - p->period.began_us);
+        p->journal = result_of(&p->period, now_us);
         p->trial_began_us = now_us;
         return is_under_pressure(&p->period) ? JOURNAL_POLICY_SETTLING : JOURNAL_POLICY_WATCHING;
     case JOURNAL_POLICY_SETTLING: return JOURNAL_POLICY_TRYING;
@@ -94,17 +90,17 @@ void journal_policy_count(struct journal_policy *p, uint64_t now_us, uint64_t by
                           uint64_t wait_us)
 {
     struct journal_period *period = &p->period;
-    period->bytes += bytes;
-    period->appends++;
-    period->syncs += now_us != period->last_us;
+    uint64_t length_us = period->bytes >= PERIOD_BYTES ? PERIOD_MIN_US : PERIOD_MAX_US;
+    /* One sync can finish half of a period's bytes, so a period never ends among its appends. */
+    if (now_us != period->last_us && period->last_us - period->began_us >= length_us) {
+        p->state = end_period(p, period->last_us);
+        *period = (struct journal_period){ .began_us = period->last_us };
+    }
     period->last_us = now_us;
+    period->bytes += bytes;
     if (bytes > JOURNAL_SMALL_BYTES && bytes <= JOURNAL_MEDIUM_BYTES) period->medium_bytes += bytes;
     if (wait_us > 0) period->timed_bytes += bytes;
     period->waited_byte_us += (double)bytes * (double)wait_us;
-    uint64_t length_us = period->bytes >= PERIOD_BYTES ? PERIOD_MIN_US : PERIOD_MAX_US;
-    if (now_us - period->began_us < length_us) return;
-    p->state = end_period(p, now_us);
-    *period = (struct journal_period){ .began_us = now_us };
 }
 
 bool journal_policy_takes_medium(const struct journal_policy *p)

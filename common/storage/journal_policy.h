@@ -2,7 +2,7 @@
  *
  * The journal saves disk requests, but writes each byte twice. Which of the two a disk is short of
  * cannot be asked, and changes when a cloud volume has used up its credits. The policy therefore
- * tries both paths under load, and keeps the one on which appends wait less. Both are durable.
+ * tries both paths under load, and keeps the faster one. Both are durable.
  *
  * Plain data without I/O, owned by struct journal. A zeroed struct is the initial state. */
 #ifndef FLOTILLA_STORAGE_JOURNAL_POLICY_H
@@ -25,17 +25,19 @@ enum journal_policy_state {
 
 struct journal_period {
     uint64_t began_us, last_us;
-    uint64_t appends, syncs; /* Appends that become durable in one turn count as one sync. */
     uint64_t bytes, medium_bytes;
     uint64_t timed_bytes;
     double waited_byte_us; /* the sum of each timed append's size times its wait */
 };
 
+struct journal_result {
+    uint64_t wait_us, bytes_per_ms;
+};
+
 struct journal_policy {
     enum journal_policy_state state;
     struct journal_period period;
-    uint64_t journal_wait_us, segment_wait_us; /* the means of the latest trial */
-    uint64_t journal_bytes_per_us;
+    struct journal_result journal, segments; /* of the latest trial */
     uint64_t trial_began_us, trial_ended_us, hold_us;
 };
 
@@ -43,7 +45,5 @@ struct journal_policy {
 void journal_policy_count(struct journal_policy *p, uint64_t now_us, uint64_t bytes,
                           uint64_t wait_us);
 bool journal_policy_takes_medium(const struct journal_policy *p);
-/* Whether appends waited clearly less without the journal in the latest trial. */
-bool journal_policy_found_segments_faster(const struct journal_policy *p);
 
 #endif

@@ -134,7 +134,10 @@ void rlog_write_next(struct rlog *l)
     }
     if (!can_write(l) || (is_journaled && !rlog_journal_flush_is_due(l))) return;
     if (!rlog_files_ready(l)) return;
-    if (!is_journaled && rlog_unwritten_bytes(l) > journal_large_bytes(l->shard->journal))
+    uint64_t bytes = is_journaled ? 0 : rlog_unwritten_bytes(l);
+    const struct journal *j = l->shard->journal;
+    l->member.medium_bytes = j != NULL && bytes > journal_append_bytes_max(j) ? bytes : 0;
+    if (bytes > journal_large_bytes(j))
         group_commit_add_large(l->shard->group_commit, &l->member);
     else
         group_commit_add(l->shard->group_commit, &l->member);

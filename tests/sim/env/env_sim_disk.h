@@ -82,11 +82,12 @@ enum sim_disk_op {
     SIM_OP_LIST = 1 << 12,
     SIM_OP_LOCK = 1 << 13,
     SIM_OP_LOOK = 1 << 14, /* exists, size, disk */
+    SIM_OP_WRITEBACK = 1 << 15,
     /* what changes something, or makes it durable */
     SIM_OPS_CHANGING = SIM_OP_CREATE | SIM_OP_WRITE | SIM_OP_TRUNCATE | SIM_OP_SYNC |
                        SIM_OP_SYNCFS | SIM_OP_MAKE_FOLDER | SIM_OP_RENAME | SIM_OP_UNLINK |
                        SIM_OP_REMOVE_FOLDER | SIM_OP_SYNC_FOLDER,
-    SIM_OPS_ALL = (1 << 15) - 1,
+    SIM_OPS_ALL = (1 << 16) - 1,
 };
 
 enum sim_fault {

@@ -396,6 +396,18 @@ static enum status file_datasync(struct env_file *file)
     return tell(&f->errors_told, i->errors, &i->errors_told) ? STATUS_IO : STATUS_OK;
 }
 
+/* It makes nothing durable. A wait reports the errors that the next sync would have reported. */
+static enum status file_writeback(struct env_file *file, enum env_writeback step)
+{
+    struct sim_file *f = file_of(file);
+    struct sim_inode *i = f->inode;
+    struct verdict v = op_begin(f->env, SIM_OP_WRITEBACK, f->path);
+    if (v.refused && f->env->life != SIM_ALIVE) return v.status;
+    if (v.refused) writeback_fails(i, kept_of(v.amount));
+    if (step == ENV_WRITEBACK_START) return STATUS_OK;
+    return tell(&f->errors_told, i->errors, &i->errors_told) ? STATUS_IO : STATUS_OK;
+}
+
 struct syncfs {
     struct verdict v;
     struct rng *dice;
@@ -508,6 +520,7 @@ static const struct env_file_ops file_ops = {
     .truncate = file_truncate,
     .datasync = file_datasync,
     .syncfs = file_syncfs,
+    .writeback = file_writeback,
     .lock = file_lock,
 };
 

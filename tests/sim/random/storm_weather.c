@@ -418,7 +418,7 @@ static bool hang_disk(struct storm *s, const int32_t *a)
 }
 
 enum {
-    SYNCS = SIM_OP_SYNC | SIM_OP_SYNCFS | SIM_OP_SYNC_FOLDER,
+    SYNCS = SIM_OP_SYNC | SIM_OP_SYNCFS | SIM_OP_SYNC_FOLDER | SIM_OP_WRITEBACK,
     WRITES = SIM_OP_WRITE | SIM_OP_RENAME,
 };
 

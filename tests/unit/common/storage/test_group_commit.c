@@ -14,7 +14,8 @@ struct member {
     struct env_file *file;
     char path[32];
     uint64_t position;
-    struct slice piece;
+    struct slice piece[2];
+    size_t rest_n; /* 1: it has a second entry, which is empty */
     unsigned wants, taken, done;
     enum status result;
     bool again; /* adds itself when it is done */
@@ -36,11 +37,11 @@ static size_t take(struct commit_member *m, struct env_file **file, uint64_t *po
     if (x->wants == 0) return 0;
     x->wants--;
     x->taken++;
-    if (x->piece.n == 0) x->piece = slice_of("0123456789", 10);
+    if (x->piece[0].n == 0) x->piece[0] = slice_of("0123456789", 10);
     *file = x->file;
     *position = x->position;
-    *pieces = &x->piece;
-    return 1;
+    *pieces = x->piece;
+    return 1 + x->rest_n;
 }
 
 static void done(struct commit_member *m, enum status result)
@@ -48,7 +49,7 @@ static void done(struct commit_member *m, enum status result)
     struct member *x = (struct member *)m;
     x->done++;
     x->result = result;
-    if (result == STATUS_OK) x->position += x->piece.n;
+    if (result == STATUS_OK) x->position += x->piece[0].n;
     x->f->done_order[x->f->done_n++] = (size_t)(x - x->f->members);
     if (x->again) {
         x->again = false;
@@ -349,7 +350,7 @@ TEST(round_that_is_slow_only_for_its_own_bytes_keeps_syncfs_on)
     struct fixture *f = fixture_new(SYNC_AUTO, true);
     add(f, 0, 8);
     settle(f);
-    for (size_t i = 0; i < 8; i++) f->members[i].piece = slice_of(flush, sizeof flush);
+    for (size_t i = 0; i < 8; i++) f->members[i].piece[0] = slice_of(flush, sizeof flush);
     run_delayed_round(f, 200);
     assert_true(stats_of(f).using_syncfs);
     run_delayed_round(f, 3000);
@@ -379,6 +380,99 @@ TEST(a_stamp_is_covered_by_a_later_syncfs_and_not_after_a_failed_one)
     add(f, 0, 4);
     settle(f);
     assert_false(group_commit_covers(f->gc, stamp)); /* whose page it was nobody knows */
+    fixture_free(f);
+}
+
+/* ---- medium appends ---- */
+
+static void set_medium(struct fixture *f, size_t n, uint64_t bytes, size_t entries)
+{
+    for (size_t i = 0; i < n; i++) {
+        f->members[i].m.medium_bytes = bytes;
+        f->members[i].rest_n = entries - 1;
+    }
+}
+
+TEST(medium_appends_are_written_back_together_and_then_synced_one_by_one)
+{
+    struct fixture *f = fixture_new(SYNC_AUTO, true);
+    set_medium(f, 12, 16 << 10, 1);
+    add(f, 0, 12);
+    settle(f);
+    assert_int_equal(sim_disk_ops(f->s.disk, SIM_OP_SYNCFS), 0);
+    assert_int_equal(sim_disk_ops(f->s.disk, SIM_OP_WRITEBACK), 2 * 12);
+    for (size_t i = 0; i < 12; i++) {
+        size_t n = 0;
+        (void)sim_disk_peek_durable(f->s.disk, f->members[i].path, &n);
+        assert_int_equal(n, 10);
+    }
+    add(f, 0, MEMBERS); /* Most of these are flushes. */
+    settle(f);
+    assert_int_equal(sim_disk_ops(f->s.disk, SIM_OP_SYNCFS), 1);
+    fixture_free(f);
+}
+
+TEST(write_error_that_the_wait_for_writeback_consumes_stops_the_process)
+{
+    struct fixture *f = fixture_new(SYNC_FILE, true);
+    sim_disk_fail_next(f->s.disk, SIM_OP_WRITE, "file02", 1, SIM_FAULT_WRITEBACK, 0);
+    add(f, 0, 5);
+    settle(f);
+    assert_false(sim_process_is_alive(f->s.process));
+    assert_int_equal(f->done_n, 0);
+    assert_non_null(strstr(sim_process_fatal(f->s.process), "sync_file_range failed"));
+    fixture_free(f);
+}
+
+/* Rounds of three medium appends have taken about 40 ms, so the next one may linger for 20. */
+static struct fixture *fixture_after_slow_round(size_t entries)
+{
+    struct fixture *f = fixture_new(SYNC_AUTO, true);
+    sim_disk_fail_next(f->s.disk, SIM_OP_SYNC, NULL, 1, SIM_FAULT_HANG, 40);
+    set_medium(f, 3, 16 << 10, entries);
+    add(f, 0, 3);
+    settle(f);
+    return f;
+}
+
+TEST(round_lingers_for_half_its_usual_time_while_producers_refill_their_windows)
+{
+    struct fixture *f = fixture_after_slow_round(2);
+    add(f, 0, 1);
+    sim_run_for(f->s.sim, 15);
+    add(f, 1, 2);
+    assert_int_equal(f->members[0].taken, 1);
+    sim_run_for(f->s.sim, 15);
+    assert_int_equal(f->members[0].taken, 2);
+    settle(f);
+    assert_int_equal(stats_of(f).rounds, 2);
+    fixture_free(f);
+}
+
+TEST(round_stops_lingering_when_the_windows_are_full_or_another_kind_of_write_waits)
+{
+    struct fixture *f = fixture_after_slow_round(2);
+    add(f, 0, 3);
+    set_medium(f, 3, 80 << 10, 2);
+    add(f, 0, 1);
+    assert_int_equal(f->members[2].taken, 2);
+    settle(f);
+    fixture_free(f);
+
+    f = fixture_after_slow_round(2);
+    add(f, 0, 1);
+    add(f, 10, 1);
+    assert_int_equal(f->members[10].taken, 1);
+    settle(f);
+    fixture_free(f);
+}
+
+TEST(producer_with_one_request_in_flight_does_not_linger)
+{
+    struct fixture *f = fixture_after_slow_round(1);
+    add(f, 0, 1);
+    assert_int_equal(f->members[0].taken, 2);
+    settle(f);
     fixture_free(f);
 }
 
@@ -465,7 +559,7 @@ TEST(large_appends_keep_their_buffers_until_the_load_ends)
     static uint8_t batch[256 << 10];
     struct fixture *f = fixture_new(SYNC_AUTO, true);
     for (size_t i = 0; i < 3; i++) {
-        f->members[i].piece = slice_of(batch, sizeof batch);
+        f->members[i].piece[0] = slice_of(batch, sizeof batch);
         f->members[i].m.is_cold = true;
     }
     aligned_allocations = 0;

@@ -1,5 +1,5 @@
 /* Appends of 8 to 128 KiB with a journal of the default size, and the large ones beside them. */
-#include "common/storage/journal_policy.h"
+#include "common/storage/journal_inside.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim_device.h"
 #include "tests/unit/common/storage/stories.h"
@@ -133,6 +133,30 @@ TEST(disk_that_is_short_of_bandwidth_gets_medium_appends_once)
     world_free(w);
 }
 
+TEST(medium_appends_that_linger_survive_a_power_loss_at_every_operation)
+{
+    bool has_crashed = true;
+    for (uint64_t operation = 1; has_crashed; operation++) {
+        struct world *w = journaling_world(operation);
+        w->shard.segment_bytes = KIB(100);
+        w->shard.journal->policy =
+            (struct journal_policy){ .state = JOURNAL_POLICY_BYPASSING, .hold_us = UINT64_MAX };
+        sim_disk_crash_at(w->s.disk, operation, SIM_POWER_LOSS);
+        for (int i = 0; i < 12; i++) {
+            append_records(w, 2, KIB(8));
+            if (i % 3 == 0) run_ms(w, 5);
+            if (i == 7) cut(w, model_last(w));
+        }
+        run_ms(w, 1000);
+        has_crashed = !alive(w);
+        assert_true(has_crashed || w->durable == model_last(w));
+        sim_disk_crash_at(w->s.disk, 0, 0);
+        expect_start(w, world_restart(w, SIM_POWER_LOSS));
+        expect_goes_on(w);
+        world_free(w);
+    }
+}
+
 /* ---- the policy alone ---- */
 
 struct disk_model {
@@ -162,26 +186,30 @@ static uint64_t journaled_percent(struct journal_policy *p, uint64_t *now_us,
     return journaled_permille(p, now_us, disk, 8) / 10;
 }
 
-static uint64_t permille_from_start(struct disk_model disk, int writers)
+/* Syncs that each finish many appends, and come at their own intervals on the two paths. */
+static enum journal_policy_state verdict_on(uint64_t journal_every_us, uint64_t segment_every_us)
 {
     struct journal_policy p = { .state = JOURNAL_POLICY_WATCHING };
-    uint64_t now_us = 0;
-    return journaled_permille(&p, &now_us, disk, writers);
+    for (uint64_t now_us = 0; p.state < JOURNAL_POLICY_KEEPING;) {
+        now_us += journal_policy_takes_medium(&p) ? journal_every_us : segment_every_us;
+        for (int i = 0; i < 100; i++) journal_policy_count(&p, now_us, KIB(78), 350000);
+    }
+    return p.state;
 }
 
-TEST(policy_gives_a_close_result_to_the_segments_only_for_a_wide_load_on_a_slow_disk)
+TEST(policy_decides_by_throughput_if_the_waits_are_equal)
 {
-    struct disk_model close = { KIB(16), 5000, 5500 }, slow = { KIB(16), 30000, 33000 };
-    assert_in_range(permille_from_start(close, 8), 950, 1000);
-    assert_in_range(permille_from_start(close, 33), 950, 1000);
-    assert_in_range(permille_from_start(slow, 8), 900, 1000);
-    assert_in_range(permille_from_start(slow, 33), 0, 50);
+    assert_int_equal(verdict_on(460000, 350000), JOURNAL_POLICY_BYPASSING);
+    assert_int_equal(verdict_on(380000, 350000), JOURNAL_POLICY_KEEPING);
+    assert_int_equal(verdict_on(300000, 350000), JOURNAL_POLICY_KEEPING);
 }
 
 TEST(policy_rarely_repeats_the_trial_on_a_disk_that_stays_short_of_bandwidth)
 {
     struct disk_model disk_of_30_mb_per_s = { KIB(16), 36000, 18000 };
-    assert_in_range(permille_from_start(disk_of_30_mb_per_s, 33), 1, 10);
+    struct journal_policy p = { .state = JOURNAL_POLICY_WATCHING };
+    uint64_t now_us = 0;
+    assert_in_range(journaled_permille(&p, &now_us, disk_of_30_mb_per_s, 33), 1, 10);
 }
 
 TEST(policy_follows_the_faster_path_when_the_disk_changes)
