@@ -13,6 +13,7 @@ from suite import (
     internals,
     java_defaults,
     jobs,
+    limited_disks,
     mirroring,
     outages,
     overload,
@@ -55,6 +56,6 @@ OTHERS: tuple[type[Workload], ...] = (
     outages.Startup, partitions.Lifecycle, quotas.Quotas, console.Console, *dimensions.ALL,
     groups.FirstGroup, groups.GroupFailover, groups.Heartbeats, groups.Commits, groups.Offsets,
     simulated.LargeCluster, simulated.StandIns, schema_registry.SchemaRegistry, validation.Validation,
-    jobs.Jobs, jobs.Polls,
+    jobs.Jobs, jobs.Polls, *limited_disks.ALL,
 )
 WORKLOADS = {kind.name: kind for kind in (*OTHERS, *COMPARED)}

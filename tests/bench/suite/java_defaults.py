@@ -51,7 +51,7 @@ class JavaLoad(Workload):
         self.topic = self.system.create_topic(self.name, self.sized(self.partitions, smoke=traffic.PARTITIONS))
         if (self.mode, self.uses_tls) not in shared_client().warm_modes:
             shared_client().warm_modes.add((self.mode, self.uses_tls))
-            self.load(self.sized(self.CLIENT_WARM_UP_S))
+            self.load(self.sized(self.CLIENT_WARM_UP_S), self.options.seconds)
 
     def connection_settings(self) -> list[str]:
         if not (certs := self.system.client_options().get("certs")):
@@ -65,11 +65,11 @@ class JavaLoad(Workload):
         """A sample has the growth of each, per record."""
         return {"cpu_s_per_million": 1e6 * self.system.cpu_s()}
 
-    def load(self, warm_up_s: int) -> Figures:
+    def load(self, warm_up_s: int, seconds: float) -> Figures:
         client = shared_client()
         try:
             client.start(self.system.bootstrap, self.topic, self.mode, self.record_bytes, self.rate, warm_up_s,
-                         self.options.seconds, *self.connection_settings())
+                         seconds, *self.connection_settings())
             before, began = self.counters(), time.monotonic()
             figures = json.loads(client.read_line())
             after, records = self.counters(), figures["records_per_s"] * (time.monotonic() - began)
@@ -83,7 +83,7 @@ class JavaLoad(Workload):
                           "cpu_percent": figures["records_per_s"] * figures["cpu_s_per_million"] / 1e4}
 
     def sample(self) -> Figures:
-        return self.load(self.sized(self.warm_up_s))
+        return self.load(self.sized(self.warm_up_s), self.options.seconds)
 
 
 class Java(JavaLoad):

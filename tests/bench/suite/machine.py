@@ -82,11 +82,20 @@ def parallel_mb_per_s(directory: Path, seconds: float, delay_s: float) -> float:
         return sum(pool.map(write, range(WRITERS))) / 1e6 / (time.monotonic() - began)
 
 
-def disk_requests(directory: Path) -> int | None:
-    """The write requests that the directory's device has completed for all processes. None without a device."""
+def _disk_counter(directory: Path, field: int) -> int | None:
     device = directory.stat().st_dev
     counters = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
-    return int(counters.read_text().split()[4]) if counters.exists() else None
+    return int(counters.read_text().split()[field]) if counters.exists() else None
+
+
+def disk_requests(directory: Path) -> int | None:
+    """The write requests that the directory's device has completed for all processes. None without a device."""
+    return _disk_counter(directory, 4)
+
+
+def disk_written_bytes(directory: Path) -> int:
+    """The bytes of those requests. 0 without a device."""
+    return 512 * (_disk_counter(directory, 6) or 0)
 
 
 @contextlib.contextmanager

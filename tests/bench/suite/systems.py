@@ -63,10 +63,18 @@ QUIET_CORES = 0.3
 QUIET_WAIT_S = 1.5
 
 
+def link_data(broker_folder: Path, disk: Path) -> None:
+    """Puts the data directory of a broker that has not started yet on that disk."""
+    broker_folder.mkdir(parents=True, exist_ok=True)
+    disk.mkdir()
+    (broker_folder / "data").symlink_to(disk)
+
+
 class System(ABC):
     """Three brokers on this machine, and their controllers."""
 
     directory: Path | None = None  # holds all its data; None if the benchmark did not start it
+    disks: Sequence[Path] = ()  # one directory for each broker, which holds its records instead
 
     def __init__(self, name: str) -> None:
         self.name = name
@@ -134,7 +142,7 @@ class System(ABC):
 
     def evict_page_cache(self) -> None:
         os.sync()
-        for path in self.directory.rglob("*") if self.directory else ():
+        for path in (path for top in (self.directory, *self.disks) if top for path in top.rglob("*")):
             with contextlib.suppress(FileNotFoundError, IsADirectoryError), path.open("rb") as file:
                 os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
@@ -163,6 +171,8 @@ class Flotilla(System):
             logins = (f"{node.name}:listeners.login.bind={HOST}:{self.cluster.port + LOGIN_PORTS + node.number}"
                       for node in self.cluster.brokers())
             with_http_api(self.cluster).change(settings=[*self.cluster.settings, *LOGIN_SETTINGS, *logins])
+        for broker, disk in zip(self.cluster.brokers(), self.disks, strict=False):
+            link_data(broker.folder, disk)
         self.cluster.environment.update(self.environment)
         self.cluster.up(wait=False)
 
@@ -176,7 +186,8 @@ class Flotilla(System):
             for node in self.cluster.nodes.values():
                 node.kill()
             release_ports(self.cluster.first_port)
-            shutil.rmtree(self.cluster.folder)
+            for folder in (self.cluster.folder, *self.disks):
+                shutil.rmtree(folder)
             self.cluster = None
 
     def broker(self, node_id: int) -> Any:

@@ -43,6 +43,7 @@ class Workload:
     accepts: ClassVar[Sequence[str]] = ()  # which of the options --size and --brokers it follows
     programs: ClassVar[Sequence[str]] = ()  # build targets that it needs besides the servers and the generators
     needs_java: ClassVar[bool] = False
+    needs_disks: ClassVar[bool] = False  # True if it runs only with --disks
 
     def __init__(self, system: System, options: Namespace) -> None:
         self.system, self.options = system, options

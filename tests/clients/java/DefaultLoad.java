@@ -36,10 +36,10 @@ public final class DefaultLoad {
             count++;
         }
 
-        double medianMillis() {
+        double millisAt(int percentile) {
             int[] kept = Arrays.copyOf(micros, Math.min(count, micros.length));
             Arrays.sort(kept);
-            return kept.length == 0 ? 0 : kept[kept.length / 2] / 1000.0;
+            return kept.length == 0 ? 0 : kept[kept.length * percentile / 100] / 1000.0;
         }
     }
 
@@ -132,8 +132,8 @@ public final class DefaultLoad {
         } while (acknowledged.count == 0);
         isCounting = false;
         System.out.printf(Locale.ROOT, "{\"records_per_s\": %.1f, \"received_per_s\": %.1f, \"p50_ms\": %.3f, "
-                + "\"end_to_end_p50_ms\": %.3f}%n", acknowledged.count / took, received.count / took,
-                acknowledged.medianMillis(), received.medianMillis());
+                + "\"p99_ms\": %.3f, \"end_to_end_p50_ms\": %.3f}%n", acknowledged.count / took, received.count / took,
+                acknowledged.millisAt(50), acknowledged.millisAt(99), received.millisAt(50));
         isOver = true;
         producer.close(Duration.ZERO);
         if (consumer != null) consumer.join();

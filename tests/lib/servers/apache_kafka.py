@@ -79,10 +79,10 @@ class Broker:
             return
         file = self.folder / "server.properties"
         if not file.exists():
-            self.folder.mkdir(parents=True)
+            self.folder.mkdir(parents=True, exist_ok=True)
             file.write_text("".join(f"{name}={value}\n" for name, value in self.configuration().items()))
             subprocess.run(self.java("kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", file), check=True,
-                           stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+                           cwd=self.folder, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         with open(self.folder / "log", "ab") as log:
             self.process = subprocess.Popen(self.java("kafka.Kafka", file, flags=self.kafka.jvm), cwd=self.folder,
                                             stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)

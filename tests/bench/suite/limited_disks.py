@@ -1,0 +1,113 @@
+"""Workloads that give each broker a disk of its own, whose limits --disk-limits states."""
+
+import os
+import time
+from collections.abc import Sequence
+from typing import ClassVar
+
+from suite import generators, java_defaults, machine, systems, traffic
+from suite.generators import Figures
+from suite.workload import PRODUCE_LATENCY, Metric, Workload
+
+# Flotilla first tries whether its journal suits the disk, which takes about four seconds at 25 MB/s.
+WARM_UP_S = 6
+# Unsynced Kafka accepts several times the disk's bandwidth, so a shorter load gives the disk as much work.
+UNSYNCED_SHORTENING = 4
+METRICS = (Metric("payload_percent", "Share of the bandwidth that becomes payload, %", higher_is_better=True),
+           Metric("mb_per_s", "Written, MB/s", higher_is_better=True))
+
+
+class OnLimitedDisks(Workload):
+    runs_on: ClassVar[Sequence[str]] = systems.ALL
+    metrics: ClassVar[Sequence[Metric]] = METRICS
+    needs_disks = True
+    needs_own_cluster = True
+    needs_warm_jvm = False  # The disk is the limit even for a cold JVM.
+    starts_empty = True
+
+    def write(self, warm_up_s: int, seconds: float) -> Figures:
+        raise NotImplementedError
+
+    def sample(self) -> Figures:
+        """For unsynced Kafka, the time counts until its page cache has been written."""
+        if self.system.name == systems.KAFKA:
+            seconds = self.options.seconds / UNSYNCED_SHORTENING
+            accepted_mb = self.write(0, seconds)["mb_per_s"] * seconds
+            ended = time.monotonic()
+            os.sync()
+            mb_per_s = accepted_mb / (seconds + time.monotonic() - ended)
+        else:
+            mb_per_s = self.write(self.sized(WARM_UP_S), self.options.seconds)["mb_per_s"]
+        return {"mb_per_s": mb_per_s, "payload_percent": 100 * mb_per_s / self.options.disk_limits.mb_per_s}
+
+
+class LimitedJava(OnLimitedDisks, java_defaults.JavaLoad):
+    """Java's default producer on limited disks: no keys, 12 partitions."""
+
+    name = "limited-java"
+
+    def write(self, warm_up_s: int, seconds: float) -> Figures:
+        self.topic = self.system.create_topic(self.name, self.sized(self.partitions, smoke=3))
+        return self.load(warm_up_s, seconds)
+
+
+class LimitedKeyed(LimitedJava):
+    """The workload limited-java with keys, over 100 partitions."""
+
+    name = "limited-keyed"
+    mode = "keyed"
+    partitions = 100
+
+
+class LimitedNarrow(LimitedJava):
+    """The workload limited-java over 3 partitions."""
+
+    name = "limited-narrow"
+    partitions = 3
+
+
+class LimitedBulk(OnLimitedDisks):
+    """librdkafka's large batches on limited disks, over 12 partitions."""
+
+    name = "limited-bulk"
+
+    def write(self, warm_up_s: int, seconds: float) -> Figures:
+        topic = self.system.create_topic(self.name, traffic.PARTITIONS)
+        return generators.run("bench_load", self.system, lambda: time.sleep(seconds), do="write", warm_up=warm_up_s,
+                              topic=topic)
+
+
+class CatchUp(OnLimitedDisks, java_defaults.JavaLoad):
+    """A consumer reads a backlog from limited disks, while Java's producer writes at half of their bandwidth."""
+
+    name = "limited-catch-up"
+    runs_on = systems.FLOTILLAS
+    metrics = (Metric("kept_percent", "The producer keeps this share of its rate, %", higher_is_better=True),
+               Metric("read_mb_per_s", "The consumer reads, MB/s", higher_is_better=True),
+               Metric("rest_percent", "Its share of the bandwidth that the writes leave, %", higher_is_better=True),
+               *PRODUCE_LATENCY)
+
+    def sample(self) -> Figures:
+        """The consumer reads from all three disks, so the backlog is twice what one disk can deliver in a sample."""
+        system, bytes_per_s = self.system, self.options.disk_limits.mb_per_s * 1e6
+        records = self.sized(int(2 * self.options.seconds * bytes_per_s / self.record_bytes))
+        backlog = {"topic": system.create_topic("backlog", traffic.PARTITIONS), "records": records}
+        generators.run("bench_load", system, do="fill", **backlog)
+        system.evict_page_cache()
+        self.topic = system.create_topic(self.name, traffic.PARTITIONS)
+        self.rate = int(bytes_per_s / 2 / self.record_bytes)
+        self.load(self.sized(2 * WARM_UP_S), 0.5)
+        figures: Figures = {}
+
+        def write() -> None:
+            before, began = sum(map(machine.disk_written_bytes, system.disks)), time.monotonic()
+            figures.update(self.load(0, self.options.seconds / 2))
+            written_per_s = (sum(map(machine.disk_written_bytes, system.disks)) - before) / (time.monotonic() - began)
+            figures["left_mb_per_s"] = (len(system.disks) * bytes_per_s - written_per_s) / 1e6
+
+        read_mb_per_s = generators.run("bench_load", system, write, do="read", **backlog)["mb_per_s"]
+        return figures | {"kept_percent": 100 * figures["records_per_s"] / self.rate, "read_mb_per_s": read_mb_per_s,
+                          "rest_percent": 100 * read_mb_per_s / figures["left_mb_per_s"]}
+
+
+ALL = (LimitedJava, LimitedKeyed, LimitedNarrow, LimitedBulk, CatchUp)
