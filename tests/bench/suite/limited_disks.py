@@ -1,8 +1,10 @@
 """Workloads that give each broker a disk of its own, whose limits --disk-limits states."""
 
-import os
+import subprocess
 import time
 from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import ClassVar
 
 from suite import generators, java_defaults, machine, systems, traffic
@@ -17,12 +19,15 @@ METRICS = (Metric("payload_percent", "Share of the bandwidth that becomes payloa
            Metric("mb_per_s", "Written, MB/s", higher_is_better=True))
 
 
+def sync_file_system(folder: Path) -> None:
+    subprocess.run(["sync", "--file-system", folder], check=True)
+
+
 class OnLimitedDisks(Workload):
     runs_on: ClassVar[Sequence[str]] = systems.ALL
     metrics: ClassVar[Sequence[Metric]] = METRICS
     needs_disks = True
     needs_own_cluster = True
-    needs_warm_jvm = False  # The disk is the limit even for a cold JVM.
     starts_empty = True
 
     def write(self, warm_up_s: int, seconds: float) -> Figures:
@@ -34,7 +39,8 @@ class OnLimitedDisks(Workload):
             seconds = self.options.seconds / UNSYNCED_SHORTENING
             accepted_mb = self.write(0, seconds)["mb_per_s"] * seconds
             ended = time.monotonic()
-            os.sync()
+            with ThreadPoolExecutor() as pool:
+                list(pool.map(sync_file_system, self.system.disks))
             mb_per_s = accepted_mb / (seconds + time.monotonic() - ended)
         else:
             mb_per_s = self.write(self.sized(WARM_UP_S), self.options.seconds)["mb_per_s"]
