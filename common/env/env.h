@@ -180,6 +180,9 @@ enum env_open {
     ENV_OPEN_IN_PLACE = 16,
     ENV_OPEN_PRIVATE = 32, /* with WRITE: the file gets mode 0600, also if it already exists */
     ENV_OPEN_SECRET = 64,  /* fails with INVALID if every user of the machine can read the file */
+    /* Reads leave the disk's queue to the writes: all such files together have at most one small
+     * request in it, and nothing is read ahead. */
+    ENV_OPEN_YIELDING = 128,
 };
 
 enum status env_file_open(struct env *env, const char *path, unsigned flags, struct env_file **out);

@@ -3,8 +3,10 @@
 #include <fcntl.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <sys/vfs.h>
@@ -19,12 +21,14 @@ struct uv_file {
     int fd;
     bool is_direct;      /* the descriptor has O_DIRECT now */
     bool refuses_direct; /* the file system does not support it, or needs a larger alignment */
+    bool is_yielding;    /* ENV_OPEN_YIELDING */
     char path[];         /* as it was opened; for error messages */
 };
 
 enum { PIECES_AT_ONCE = 128, FOR_FOLDERS = 16 };
 /* A read of this size is part of a scan. Saying so doubles the kernel's readahead window. */
 enum { SEQUENTIAL_READ_BYTES = 128 << 10 };
+enum { YIELDING_READ_BYTES = 64 << 10 };
 
 static int fd_of(struct env_file *file)
 {
@@ -53,15 +57,47 @@ static void file_close(struct env_file *file)
     free(file);
 }
 
+/* Unlike a read with RWF_NOWAIT, this starts no request. */
+static bool is_cached(int fd, size_t n, uint64_t position)
+{
+    size_t page_bytes = (size_t)getpagesize(), before = position % page_bytes;
+    size_t pages_n = (before + n + page_bytes - 1) / page_bytes;
+    void *map = mmap(NULL, before + n, PROT_READ, MAP_SHARED, fd, (off_t)(position - before));
+    if (map == MAP_FAILED) return false;
+    unsigned char *pages = malloc(pages_n);
+    bool has_all = pages != NULL && mincore(map, before + n, pages) == 0;
+    for (size_t i = 0; has_all && i < pages_n; i++) has_all = pages[i] & 1;
+    free(pages);
+    munmap(map, before + n);
+    return has_all;
+}
+
+/* Each step of a sync waits for the request that is ahead of it. With requests of 128 KiB, Java's
+ * producer fell short of half of a slow disk's bandwidth. */
+static ssize_t pread_in_turn(int fd, void *at, size_t n, off_t position)
+{
+    static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER;
+    size_t room = YIELDING_READ_BYTES - (size_t)position % YIELDING_READ_BYTES;
+    pthread_mutex_lock(&turn);
+    ssize_t result = pread(fd, at, n < room ? n : room, position);
+    pthread_mutex_unlock(&turn);
+    return result;
+}
+
 static enum status file_read(struct env_file *file, void *at, size_t n, uint64_t position,
                              size_t *got)
 {
     *got = 0;
     if (!set_direct(file, false)) return fail(file, "read");
-    if (n >= SEQUENTIAL_READ_BYTES) (void)posix_fadvise(fd_of(file), 0, 0, POSIX_FADV_SEQUENTIAL);
+    const struct uv_file *f = (struct uv_file *)file;
+    if (n >= SEQUENTIAL_READ_BYTES && !f->is_yielding)
+        (void)posix_fadvise(f->fd, 0, 0, POSIX_FADV_SEQUENTIAL);
+    bool takes_turns = f->is_yielding && !is_cached(f->fd, n, position);
     while (*got < n) {
-        ssize_t result =
-            pread(fd_of(file), (uint8_t *)at + *got, n - *got, (off_t)(position + *got));
+        uint8_t *rest = (uint8_t *)at + *got;
+        off_t from = (off_t)(position + *got);
+        ssize_t result = takes_turns ? pread_in_turn(f->fd, rest, n - *got, from)
+                                     : pread(f->fd, rest, n - *got, from);
         if (result == 0) break;
         if (result > 0)
             *got += (size_t)result;
@@ -159,6 +195,7 @@ static enum status file_writeback(struct env_file *file, enum env_writeback step
 
 static void file_prefetch(struct env_file *file, uint64_t position, size_t size_bytes)
 {
+    if (((struct uv_file *)file)->is_yielding) return;
     (void)posix_fadvise(fd_of(file), (off_t)position, (off_t)size_bytes, POSIX_FADV_WILLNEED);
 }
 
@@ -250,10 +287,12 @@ enum status env_uv_file_open(struct env *env, const char *path, unsigned flags,
     }
     if (flags & ENV_OPEN_PRIVATE) (void)fchmod(fd, 0600); /* some file systems have no modes */
     if (flags & ENV_OPEN_IN_PLACE) disable_copy_on_write(fd);
+    if (flags & ENV_OPEN_YIELDING) (void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
     size_t path_bytes = strlen(path) + 1;
     struct uv_file *file = malloc(sizeof *file + path_bytes);
     ASSERT(file != NULL);
     *file = (struct uv_file){ .file.ops = &file_ops, .fd = fd };
+    file->is_yielding = (flags & ENV_OPEN_YIELDING) != 0;
     memcpy(file->path, path, path_bytes);
     *out = &file->file;
     return STATUS_OK;

@@ -83,9 +83,17 @@ uint64_t journal_append_bytes_max(const struct journal *j)
     return journal_policy_takes_medium(&j->policy) ? journal_large_bytes(j) : JOURNAL_SMALL_BYTES;
 }
 
+bool journal_has_slow_appends(const struct journal *j)
+{
+    return j != NULL && env_now_us(j->env) < j->slow_until_us;
+}
+
 void journal_count_append(struct journal *j, uint64_t bytes, uint64_t wait_us)
 {
+    enum { SLOW_WAIT_US = 40 * 1000, SLOW_FOR_US = 2 * 1000 * 1000 };
     struct journal_policy *p = &j->policy;
+    if (wait_us > SLOW_WAIT_US && bytes <= journal_large_bytes(j))
+        j->slow_until_us = env_now_us(j->env) + SLOW_FOR_US;
     if (!journal_is_enabled(j)) return;
     bool was_trying = p->state == JOURNAL_POLICY_TRYING;
     journal_policy_count(p, env_now_us(j->env), bytes, wait_us);

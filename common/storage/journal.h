@@ -65,6 +65,8 @@ uint64_t journal_large_bytes(const struct journal *j);
 uint64_t journal_append_bytes_max(const struct journal *j);
 /* Reports an append that has become durable, here or in its segment; see journal_policy.h. */
 void journal_count_append(struct journal *j, uint64_t bytes, uint64_t wait_us);
+/* Whether a small or medium append has waited long in the last seconds. `j` may be NULL. */
+bool journal_has_slow_appends(const struct journal *j);
 /* Queues the member for the next frame. Idempotent. */
 void journal_add(struct journal *j, struct journal_member *m);
 /* The segment is synced up to `stored_index`, and the log has durably lost what followed

@@ -101,6 +101,7 @@ struct journal {
     struct journal_current current;
     struct journal_write write;
     struct journal_policy policy;
+    uint64_t slow_until_us; /* see journal_has_slow_appends */
 
     enum journal_phase phase;
     bool is_starting;            /* this round of recycling introduces a new salt */

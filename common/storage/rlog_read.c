@@ -17,6 +17,8 @@
 enum { RECORDS_AT_ONCE = 512, CHUNK_BYTES = 4 << 20 };
 /* A reader that fills a buffer of this size is behind, and will continue where it stopped. */
 enum { PREFETCH_BYTES_MIN = 128 << 10 };
+/* A read that has queued for this long no longer yields to appends, so that it is not starved. */
+enum { YIELD_US_MAX = 4 * 1000 * 1000 };
 
 struct read_run {
     struct read_job base;
@@ -30,6 +32,7 @@ struct read_run {
     size_t bytes_max;
     uint64_t end_offset;
     bool skip_internal, uncaches, sizes_only;
+    uint64_t yields_until_us; /* of env_clock_us; 0 = it does not yield */
     bool is_at_end_offset;
     struct entry *entries;
     size_t n, capacity;
@@ -382,6 +385,10 @@ static void read_next(struct read_run *run)
     expect_bytes(run, run->bytes_max < s->size_bytes ? run->bytes_max : (size_t)s->size_bytes);
     rlog_read_job_pin(l, &run->base, s);
     if (!run->op->from_disk) run->base.awaited_ms = env_now_ms(l->env);
+    /* A producer with little in flight loses its rate if its appends queue behind a consumer's reads.
+     * Large appends fill the disk's queue themselves, and a follower's reads restore redundancy. */
+    bool yields = run->skip_internal && journal_has_slow_appends(l->shard->journal);
+    run->yields_until_us = yields ? env_clock_us(l->env) + YIELD_US_MAX : 0;
     env_spawn(l->env, &run->base.job, run->op->from_disk ? ENV_JOB_IDLE : ENV_JOB_READ, read_work,
               read_done);
 }
@@ -520,7 +527,8 @@ static void read_work(struct env_job *job)
     struct segment_files files;
     uint64_t from = run->from_index, first = run->view.head.first_index;
     run->looked_at = (struct rlog_range){ first, first + 1 };
-    run->result = segment_view_open(&run->view, ENV_OPEN_READ, &files);
+    unsigned yielding = env_clock_us(job->env) < run->yields_until_us ? ENV_OPEN_YIELDING : 0;
+    run->result = segment_view_open(&run->view, ENV_OPEN_READ | yielding, &files);
     if (run->result != STATUS_OK) {
         run->result = segment_unopened(&run->view, run->result, &run->err);
         return;

@@ -15,7 +15,7 @@ struct sim_file {
     struct sim_env *env;
     struct sim_inode *inode;
     char *path; /* when it was opened: faults go by it */
-    bool writable;
+    bool writable, is_yielding;
     uint64_t errors_told, disk_errors_told; /* the kernel's cursors of this descriptor */
 };
 
@@ -498,7 +498,7 @@ void sim_files_free(struct sim_env *e)
 
 static void file_prefetch(struct env_file *file, uint64_t position, size_t size_bytes)
 {
-    file_of(file)->inode->disk->prefetched_bytes += size_bytes;
+    if (!file_of(file)->is_yielding) file_of(file)->inode->disk->prefetched_bytes += size_bytes;
 }
 
 uint64_t sim_disk_prefetched_bytes(const struct sim_disk *d)
@@ -534,6 +534,7 @@ static struct env_file *file_new(struct sim_env *e, struct sim_inode *i, const c
     sim_inode_hold(i);
     f->path = strdup(normal);
     f->writable = (flags & ENV_OPEN_WRITE) != 0;
+    f->is_yielding = (flags & ENV_OPEN_YIELDING) != 0;
     f->errors_told = i->errors_told;
     f->disk_errors_told = e->process->disk->errors_told;
     list_init(&f->node);

@@ -173,6 +173,32 @@ TEST(syncs_of_file_file_system_and_folder_reach_the_kernel)
     env_file_close(file);
 }
 
+TEST(yielding_file_returns_the_same_bytes_from_the_disk_and_from_the_cache)
+{
+    enum { SIZE = 300000, FROM = 1234 };
+    static uint8_t bytes[SIZE], got[SIZE];
+    struct fixture *f = *state;
+    struct env_file *file = create(f, "a");
+    for (size_t i = 0; i < SIZE; i++) bytes[i] = (uint8_t)(i * 7 + i / 256);
+    assert_int_equal(env_file_write(file, bytes, SIZE, 0), STATUS_OK);
+    assert_int_equal(env_file_writeback(file, ENV_WRITEBACK_START), STATUS_OK);
+    assert_int_equal(env_file_writeback(file, ENV_WRITEBACK_WAIT), STATUS_OK);
+    assert_int_equal(env_file_datasync(file), STATUS_OK);
+    env_file_uncache(file);
+    env_file_close(file);
+    assert_int_equal(env_file_open(f->env, fixture_path(f, "a"), ENV_OPEN_READ | ENV_OPEN_YIELDING,
+                                   &file),
+                     STATUS_OK);
+    for (size_t wanted = SIZE; wanted >= SIZE - FROM; wanted -= FROM) {
+        size_t n;
+        memset(got, 0, SIZE);
+        assert_int_equal(env_file_read(file, got, wanted, FROM, &n), STATUS_OK);
+        assert_int_equal(n, SIZE - FROM);
+        assert_memory_equal(got, bytes + FROM, n);
+    }
+    env_file_close(file);
+}
+
 TEST(a_full_disk_is_told_from_a_broken_one)
 {
     struct fixture *f = *state;

@@ -77,6 +77,45 @@ static uint64_t read_at(struct world *w, uint64_t offset)
     return read_up_to(w, offset, READ_BYTES);
 }
 
+static bool reads_ahead(struct world *w, bool is_consumer)
+{
+    uint64_t before = sim_disk_prefetched_bytes(w->s.disk);
+    struct read_call call = call_at(w, 0);
+    call.op.skip_internal = is_consumer;
+    assert_int_equal(read_log(w, &call), STATUS_OK);
+    rlog_read_close(&call.op);
+    return sim_disk_prefetched_bytes(w->s.disk) > before;
+}
+
+static void append_slowly(struct world *w, size_t value_bytes)
+{
+    sim_disk_fail_next(w->s.disk, SIM_OP_SYNC, NULL, 1, SIM_FAULT_HANG, 100);
+    append_records(w, 1, value_bytes);
+    run_ms(w, 200);
+}
+
+TEST(consumer_yields_to_medium_appends_only_while_those_wait_long)
+{
+    struct world *w = malloc(sizeof *w);
+    world_init(w, 1, NULL);
+    w->tail_bytes = 0;
+    w->journal_bytes = MIB(16);
+    w->segment_bytes = MIB(16);
+    assert_int_equal(world_start(w), STATUS_OK);
+    assert_true(world_promise(w));
+    append_backlog(w, ENTRIES, ENTRY_BYTES);
+    make_cold(w);
+    run_ms(w, 3000);
+    append_slowly(w, KIB(200));
+    assert_true(reads_ahead(w, true));
+    append_slowly(w, KIB(16));
+    assert_false(reads_ahead(w, true));
+    assert_true(reads_ahead(w, false));
+    run_ms(w, 3000);
+    assert_true(reads_ahead(w, true));
+    world_free(w);
+}
+
 /* A Fetch's limit for a partition depends on the other partitions and on the free memory. */
 TEST(reader_with_changing_limits_reads_the_disk_once)
 {
