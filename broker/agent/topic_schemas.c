@@ -12,7 +12,6 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/config/staging_topic.h"
 #include "proto/gen/api.h"
 #include "proto/gen/controller_verify.h"
 
@@ -38,11 +37,8 @@ struct topic_schemas {
 static struct allowed_schemas *allowed_in(const struct cluster *c, const struct cluster_topic *t)
 {
     if (t == NULL) return NULL;
-    if (!is_staging_topic(t->topic_id)) return t->schemas;
-    const struct cluster_topic *target = NULL;
-    for (size_t i = 0; i < t->configs_n; i++)
-        if (strcmp(t->configs[i].name, STAGING_DELIVER_TO) == 0)
-            target = cluster_topic_by_name(c, slice_of_text(t->configs[i].value));
+    if (t->staging_target == NULL) return t->schemas;
+    const struct cluster_topic *target = cluster_topic_by_name(c, slice_of_text(t->staging_target));
     return target != NULL ? target->schemas : NULL;
 }
 

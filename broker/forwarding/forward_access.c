@@ -77,7 +77,7 @@ static bool may_copy(const struct forwarder *f, enum copy_path_kind kind, struct
 static bool may_copy_staged(const struct forwarder *f, const struct cluster_topic *source,
                             struct slice target)
 {
-    enum copy_path_kind kind = slice_equal(target, topic_entry(source, STAGING_DELIVER_TO))
+    enum copy_path_kind kind = slice_equal(target, slice_of_text(source->staging_target))
                                    ? COPY_PATH_DELIVERY
                                    : COPY_PATH_CHECK_REQUESTS;
     return may_copy(f, kind, topic_entry(source, copy_path_type(kind)->owner_entry), source,
@@ -153,10 +153,10 @@ const char *forward_access_refuse_staging(const struct forwarder *f, const struc
     const struct cluster *cluster = f->opts.cluster;
     const struct cluster_topic *t = slice_is_null(name) ? cluster_topic_by_id(cluster, topic_id)
                                                         : cluster_topic_by_name(cluster, name);
-    if (t == NULL || !is_staging_topic(t->topic_id) ||
+    if (t == NULL || t->staging_target == NULL ||
         cluster_feature_level(cluster) < FEATURE_LEVEL_3)
         return NULL;
-    struct slice target = topic_entry(t, STAGING_DELIVER_TO);
+    struct slice target = slice_of_text(t->staging_target);
     if (is_denied_explicitly(r, target))
         return "An ACL denies the Write permission on the topic that this staging topic delivers to.";
     if (delivers_to_its_queue(f, t, target) &&

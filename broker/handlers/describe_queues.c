@@ -17,7 +17,6 @@
 #include "broker/share/share_survey.h"
 #include "broker/share/share_unattended.h"
 #include "broker/staging/staging_query.h"
-#include "common/config/staging_topic.h"
 
 enum { RECHECK_MS = 20, LISTING_SURVEY_BYTES = 1 << 20 };
 
@@ -145,7 +144,7 @@ static void visit_topic(void *arg, const struct cluster_topic *t)
 {
     struct description *x = arg;
     struct slice name = slice_of_text(t->name), own = slice_of_text(t->config.queue_group);
-    if (t->is_internal || is_staging_topic(t->topic_id)) return;
+    if (t->is_internal || t->config.role.kind == TOPIC_STAGING) return;
     struct describe_queues_topic topic = { .name = name,
                                            .topic_id = t->topic_id,
                                            .partitions = (int32_t)t->partitions_n,
@@ -190,13 +189,10 @@ static void visit_topic(void *arg, const struct cluster_topic *t)
 static void visit_staging_topic(void *arg, const struct cluster_topic *t)
 {
     struct description *x = arg;
-    struct describe_queues_topic *target = NULL;
-    for (size_t i = 0; is_staging_topic(t->topic_id) && i < t->configs_n; i++) {
-        if (strcmp(t->configs[i].name, STAGING_DELIVER_TO) != 0) continue;
-        struct slice name = slice_of_text(t->configs[i].value);
-        target =
-            bsearch(&name, x->response.topics.at, x->response.topics.n, sizeof *target, by_name);
-    }
+    if (t->staging_target == NULL) return;
+    struct slice name = slice_of_text(t->staging_target);
+    struct describe_queues_topic *target =
+        bsearch(&name, x->response.topics.at, x->response.topics.n, sizeof *target, by_name);
     if (target == NULL) return;
     target->staging_partitions += (int32_t)t->partitions_n;
     struct staged_messages_request count = { .topic = slice_of_text(t->name) };

@@ -15,7 +15,6 @@
 #include "broker/metadata/cluster_queues.h"
 #include "common/base/feature_level.h"
 #include "common/base/queue_names.h"
-#include "common/config/staging_topic.h"
 #include "common/security/copy_path.h"
 
 enum { TIMEOUT_MS = 8000 };
@@ -289,7 +288,7 @@ static enum kafka_error check_start(struct redrive_rounds *x)
     const struct cluster_topic *t = cluster_topic_by_name(b->cluster, target);
     if (t == NULL)
         return refuse(x, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "The destination does not exist.");
-    if (t->is_internal || is_staging_topic(t->topic_id) ||
+    if (t->is_internal || t->config.role.kind == TOPIC_STAGING ||
         (t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED))
         return refuse(x, KAFKA_INVALID_REQUEST,
                       "The destination is an internal topic, a staging topic or a mirror's copy.");

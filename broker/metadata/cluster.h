@@ -101,6 +101,7 @@ struct cluster_topic {
         char *name, *value;
     } *configs; /* what was set */
     size_t configs_n;
+    const char *staging_target; /* the topic that a staging topic delivers to; otherwise NULL */
     struct cluster_partition *partitions; /* by partition number: partitions[i].partition == i */
     size_t partitions_n;
     /* NULL for an ordinary topic. See cluster_mirrors.h. */

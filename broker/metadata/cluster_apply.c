@@ -9,8 +9,8 @@
 
 #include "broker/metadata/cluster_impl.h"
 #include "common/base/assert.h"
-#include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
+#include "common/config/topic_role.h"
 #include "common/config/topic.h"
 
 struct draft {
@@ -61,28 +61,16 @@ static void set_if_known(struct topic_config *config, const char *name, const ch
     topic_config_apply(config, slice_of_text(name), slice_of_text(value));
 }
 
-static bool is_created_by_sqs(const struct cluster_topic *t)
-{
-    for (size_t i = 0; i < t->configs_n; i++)
-        if (strcmp(t->configs[i].name, SQS_SETTING_CREATED) == 0)
-            return strcmp(t->configs[i].value, "0") != 0;
-    return false;
-}
-
 static void topic_configure(const struct cluster *c, struct cluster_topic *t)
 {
     t->config = c->defaults;
+    t->staging_target = NULL;
     for (size_t i = 0; i < t->configs_n; i++)
         set_if_known(&t->config, t->configs[i].name, t->configs[i].value);
-    if (t->is_internal || is_staging_topic(t->topic_id)) t->config.is_tiered = false;
-    if (t->is_internal || is_staging_topic(t->topic_id)) t->config.has_queue_retention = false;
-    /* The controllers reject this combination, but a later default can still ask for compaction. */
-    if (t->config.has_queue_retention && t->config.is_compacted) {
-        t->config.is_compacted = false;
-        t->config.is_deleted = true;
-    }
-    if (is_created_by_sqs(t) && !t->is_internal && !is_staging_topic(t->topic_id))
-        topic_config_protect_sqs_queue(&t->config);
+    topic_role_resolve(&t->config, t->topic_id, t->is_internal);
+    for (size_t i = 0; t->config.role.kind == TOPIC_STAGING && i < t->configs_n; i++)
+        if (strcmp(t->configs[i].name, STAGING_DELIVER_TO) == 0)
+            t->staging_target = t->configs[i].value;
 }
 
 /* For the whole cluster a default is set by the topic's name of it or by the broker's. */

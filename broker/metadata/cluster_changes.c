@@ -4,16 +4,13 @@
 
 #include "broker/metadata/cluster_impl.h"
 #include "common/base/feature_level.h"
-#include "common/config/staging_topic.h"
 
 /* ---- indexes ---- */
 
 /* "" for any topic but a staging topic. */
 static const char *target_of(const struct cluster_topic *t)
 {
-    for (size_t i = 0; is_staging_topic(t->topic_id) && i < t->configs_n; i++)
-        if (strcmp(t->configs[i].name, STAGING_DELIVER_TO) == 0) return t->configs[i].value;
-    return "";
+    return t->staging_target != NULL ? t->staging_target : "";
 }
 
 /* "" if the name is too long for a topic. */
@@ -104,9 +101,9 @@ void cluster_changes_remove(struct cluster *c, const struct cluster_topic *t)
 /* A staging topic is backed up whenever its target is tiered. */
 static void inherit_tiering(const struct cluster *c, struct cluster_topic *t)
 {
-    if (c->feature_level < FEATURE_LEVEL_5 || !is_staging_topic(t->topic_id)) return;
+    if (c->feature_level < FEATURE_LEVEL_5 || t->config.role.kind != TOPIC_STAGING) return;
     const struct cluster_topic *target = cluster_topic_by_name(c, slice_of_text(target_of(t)));
-    if (target != NULL && is_staging_topic(target->topic_id)) target = NULL;
+    if (target != NULL && target->config.role.kind == TOPIC_STAGING) target = NULL;
     t->config.is_tiered = target != NULL && target->config.is_tiered;
     t->config.is_upload_disabled = target != NULL && target->config.is_upload_disabled;
     t->config.deletes_on_disable = target != NULL && target->config.deletes_on_disable;

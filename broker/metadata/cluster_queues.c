@@ -1,21 +1,15 @@
 #include "broker/metadata/cluster_queues.h"
 
 #include "common/base/queue_names.h"
-#include "common/config/staging_topic.h"
 
 const struct cluster_topic *cluster_queue_of_staging(const struct cluster *cluster,
                                                      const struct cluster_topic *staging)
 {
-    for (size_t i = 0; staging != NULL && i < staging->configs_n; i++) {
-        if (strcmp(staging->configs[i].name, STAGING_DELIVER_TO) != 0) continue;
-        const char *target = staging->configs[i].value;
-        const struct cluster_topic *queue = cluster_topic_by_name(cluster, slice_of_text(target));
-        if (queue != NULL && queue->config.queue_group[0] != '\0' &&
-            strncmp(staging->name, target, strlen(target)) == 0 &&
-            strcmp(staging->name + strlen(target), SQS_STAGING_SUFFIX) == 0)
-            return queue;
-    }
-    return NULL;
+    const char *target = staging != NULL ? staging->staging_target : NULL;
+    if (target == NULL || !queue_name_is(slice_of_text(staging->name), target, SQS_STAGING_SUFFIX))
+        return NULL;
+    const struct cluster_topic *queue = cluster_topic_by_name(cluster, slice_of_text(target));
+    return queue != NULL && queue->config.queue_group[0] != '\0' ? queue : NULL;
 }
 
 bool cluster_gets_dead_letters(const struct cluster *cluster, struct slice topic)

@@ -30,8 +30,9 @@ static int64_t retention_ms_of(const struct copier *c)
     const struct partition_spec *spec = partition_spec(c->partition);
     const struct topic_config *config = &spec->config;
     bool keeps_all = is_staging_topic(spec->id.topic_id) ||
-                     (config->has_queue_retention && !config->expires_unfinished);
-    return keeps_all || config->retention_ms < 0 ? INT64_MAX : config->retention_ms;
+                     (config->has_queue_retention && !config->role.has_period);
+    int64_t ms = config->role.has_period ? config->role.period_ms : config->retention_ms;
+    return keeps_all || ms < 0 ? INT64_MAX : ms;
 }
 
 /* A reverse mirror continues a log that may have been purged further than the source's, whose groups

@@ -210,7 +210,7 @@ static void expire_unfinished(struct partition *p, int64_t wall_ms)
 {
     if (queue_has_missed_setting(p)) return; /* the period may have been removed */
     struct topic_config limits = topic_config_default();
-    limits.retention_ms = p->spec.config.retention_ms;
+    limits.retention_ms = p->spec.config.role.period_ms;
     uint64_t start = p->log_start_offset + partition_offsets_beyond_retention(p, &limits, wall_ms);
     uint64_t stable = partition_last_stable_offset(p), needed = extensions_first_needed_offset(p);
     if (stable < start) start = stable;
@@ -249,7 +249,7 @@ void partition_retain(struct partition *p, int64_t wall_ms)
     const struct remote_log *remote = remote_log_of(p, &state);
     if (remote != NULL) remote->on_retention_check(state);
     if (!p->is_serving || p->is_retaining || partition_is_restoring(p)) return;
-    if (p->spec.config.expires_unfinished && p->spec.config.is_deleted)
+    if (p->spec.config.role.has_period && p->spec.config.is_deleted)
         expire_unfinished(p, wall_ms);
     uint64_t start = wanted_log_start(p, wall_ms);
     if (p->spec.config.has_queue_retention || partition_extension(p, EXTENSION_SHARE) != NULL)

@@ -64,8 +64,7 @@ bool partition_may_be_queue(const struct partition *p)
 bool partition_may_keep_unfinished(const struct partition *p)
 {
     const struct topic_config *c = &p->spec.config;
-    bool has_period = c->expires_unfinished && c->is_deleted;
-    return (c->has_queue_retention && !has_period) || queue_has_missed_setting(p);
+    return (c->has_queue_retention && topic_config_expiry_ms(c) < 0) || queue_has_missed_setting(p);
 }
 
 int64_t partition_queue_first_age_ms(const struct partition *p)

@@ -65,8 +65,9 @@ bool retention_exceeds_local(const struct rlog_segment_facts *active,
 
 int64_t retention_period_ms(const struct topic_config *config)
 {
-    if (!config->is_deleted || config->retention_ms < 0) return 0;
-    return config->retention_ms >= 4 ? config->retention_ms / 4 : 1;
+    int64_t ms = config->role.has_period ? config->role.period_ms : config->retention_ms;
+    if (!config->is_deleted || ms < 0) return 0;
+    return ms >= 4 ? ms / 4 : 1;
 }
 
 int64_t retention_roll_age_ms(const struct topic_config *config)

@@ -16,7 +16,6 @@
 #include "broker/metadata/cluster_mirrors.h"
 #include "broker/share/redrive.h"
 #include "common/base/array.h"
-#include "common/config/staging_topic.h"
 #include "proto/gen/redrive_calls.h"
 
 enum {
@@ -182,7 +181,7 @@ static enum redrive_failure check_target(const struct redrive_run *run,
                                   name))
         return REDRIVE_FAILURE_DENIED;
     const struct cluster_topic *t = cluster_topic_by_name(opts->cluster, name);
-    if (t == NULL || t->partitions_n == 0 || t->is_internal || is_staging_topic(t->topic_id) ||
+    if (t == NULL || t->partitions_n == 0 || t->is_internal || t->config.role.kind == TOPIC_STAGING ||
         !redrive_source.accepts_target(t) ||
         (t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED))
         return REDRIVE_FAILURE_TARGET_REFUSES;

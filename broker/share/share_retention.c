@@ -134,7 +134,7 @@ static void delete_if_read(struct share_partition *sp)
 {
     struct share_retention *r = &sp->retention;
     r->expired_offset = lower(r->deletable_offset, partition_queue_expired_offset(sp->partition));
-    if (partition_spec(sp->partition)->config.keeps_finished)
+    if (partition_spec(sp->partition)->config.role.keeps_finished)
         r->deletable_offset = r->expired_offset;
     ask_for_commits(sp, 0);
 }
@@ -379,7 +379,7 @@ void share_retention_note_log_start(struct share_partition *sp, uint64_t offset)
     char group[GROUP_ID_LABEL_SIZE];
     uint64_t previous = sp->retention.log_start_offset;
     sp->retention.log_start_offset = offset;
-    if (!spec->config.expires_unfinished || !is_absent(sp, group_id) ||
+    if (!spec->config.role.has_period || !is_absent(sp, group_id) ||
         !partition_starts_by_retention(sp->partition))
         return;
     group_id_label(group_id, group);

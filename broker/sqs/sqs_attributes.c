@@ -112,18 +112,8 @@ static int64_t load_setting(const struct cluster_topic *topic, enum sqs_number i
 
 static int64_t load_retention_ms(const struct topic_config *c)
 {
-    bool expires =
-        c->is_deleted && (!c->has_queue_retention || c->expires_unfinished) && c->retention_ms >= 0;
-    return expires && c->retention_ms < RETENTION_MAX_MS ? c->retention_ms : RETENTION_MAX_MS;
-}
-
-/* Whether an operator has made the topic a queue, or has replaced the settings that SQS writes. */
-static bool is_retention_foreign(const struct cluster_topic *topic)
-{
-    const struct topic_config *c = &topic->config;
-    if (load_setting(topic, SQS_CREATED_MS) == 0 || c->keeps_finished) return true;
-    return !c->has_queue_retention && (load_retention_ms(c) == RETENTION_MAX_MS ||
-                                       c->segment_ms != c->retention_ms / SEGMENTS_PER_PERIOD);
+    int64_t ms = topic_config_expiry_ms(c);
+    return ms >= 0 && ms < RETENTION_MAX_MS ? ms : RETENTION_MAX_MS;
 }
 
 static void store_retention(int64_t period_ms, const struct cluster_topic *topic, struct arena *a,
@@ -131,7 +121,10 @@ static void store_retention(int64_t period_ms, const struct cluster_topic *topic
 {
     /* Consumer groups may read a topic whose retention an operator has chosen, so it must not begin to
      * drop finished records. */
-    bool expires = (topic != NULL && is_retention_foreign(topic)) || period_ms < RETENTION_MAX_MS;
+    const struct topic_config *c = topic != NULL ? &topic->config : NULL;
+    bool is_foreign =
+        c != NULL && (c->sqs_created_ms == 0 || !c->has_queue_retention || c->role.keeps_finished);
+    bool expires = is_foreign || period_ms < RETENTION_MAX_MS;
     sqs_settings_add(out, TOPIC_QUEUE_RETENTION, expires ? "false" : "true");
     if (expires) {
         sqs_settings_add_number(out, "retention.ms", period_ms, a);

@@ -74,7 +74,7 @@ static void observe_staging_topic(struct sqs_request *r)
 {
     const struct cluster_topic *t =
         cluster_topic_by_name(exchange_cluster(r->exchange), slice_of_text(r->staging_name));
-    const char *target = t != NULL ? sqs_topic_setting(t, STAGING_DELIVER_TO) : NULL;
+    const char *target = t != NULL ? t->staging_target : NULL;
     if (target == NULL || strcmp(target, r->name) != 0) return;
     r->queue.is_mirrored = is_mirrored(t);
     r->queue.staging_id = t->topic_id;

@@ -85,8 +85,7 @@ int32_t sqs_request_pick_partition(struct sqs_request *r, struct uuid topic_id);
 
 static inline bool sqs_topic_is_queue(const struct cluster_topic *topic)
 {
-    return topic != NULL && topic->config.queue_group[0] != '\0' && !topic->is_internal &&
-           !is_staging_topic(topic->topic_id);
+    return topic != NULL && topic->config.queue_group[0] != '\0';
 }
 
 #endif

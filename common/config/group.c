@@ -398,8 +398,7 @@ int64_t group_lag_limit_ms(const struct group_config *c, int64_t default_ms,
                            const struct topic_config *topic)
 {
     int64_t limit_ms = c->lag_limit_ms != 0 ? c->lag_limit_ms : default_ms;
-    int64_t cap_ms = topic->retention_ms / 5 * 4; /* which leaves time to act */
-    bool expires = topic->is_deleted && topic->retention_ms >= 0 &&
-                   (!topic->has_queue_retention || topic->expires_unfinished);
-    return expires && cap_ms < limit_ms ? cap_ms : limit_ms;
+    int64_t expiry_ms = topic_config_expiry_ms(topic);
+    int64_t cap_ms = expiry_ms / 5 * 4; /* which leaves time to act */
+    return expiry_ms >= 0 && cap_ms < limit_ms ? cap_ms : limit_ms;
 }

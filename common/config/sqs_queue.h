@@ -1,5 +1,5 @@
 /* The topic settings that hold the attributes of an SQS queue, and the names of its parts. Only
- * broker/sqs acts on these settings, so they are not part of struct topic_config. */
+ * broker/sqs acts on these settings, so struct topic_config has only the time of the creation. */
 #ifndef FLOTILLA_CONFIG_SQS_QUEUE_H
 #define FLOTILLA_CONFIG_SQS_QUEUE_H
 

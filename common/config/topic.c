@@ -173,8 +173,9 @@ static const struct row rows[] = {
                 "retention.ms then deletes no unfinished record, and retention.bytes rejects new records. "
                 "Consumer groups keep their unread records for as long as they would without it." },
       FIELD(has_queue_retention) },
-    { .option = { SQS_SETTING_CREATED, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
-        "When CreateQueue created the topic, as Unix time.", 0, INT64_MAX } },
+    { { SQS_SETTING_CREATED, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
+        "When CreateQueue created the topic, as Unix time.", 0, INT64_MAX },
+      FIELD(sqs_created_ms) },
     { .option = { SQS_SETTING_CREATING, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
         "Marks a queue that CreateQueue has not finished, and identifies its redrive policy.", 0, INT64_MAX } },
     { .option = { SQS_SETTING_DELAY, TOPIC_OPTION_INT, "0", NULL, TOPIC_OPTION_HONOURED,
@@ -330,7 +331,8 @@ bool topic_option_is_staging(const struct topic_option *option)
 static bool is_in_config(const struct topic_option *option)
 {
     return option->support == TOPIC_OPTION_HONOURED && !is_replica_list(option) &&
-           !topic_option_is_staging(option) && strstr(option->name, SQS_SETTING_PREFIX) == NULL;
+           !topic_option_is_staging(option) &&
+           (strstr(option->name, SQS_SETTING_PREFIX) == NULL || row_of(option)->position != 0);
 }
 
 static bool is_named(const struct topic_option *option, const char *name)
@@ -732,19 +734,6 @@ void topic_config_apply(struct topic_config *c, struct slice name, struct slice 
     int64_t number = strtoll(parsed.text, NULL, 10);
     memcpy((char *)c + row->position, &number, sizeof number);
     if (c->retention_bytes < 0) c->retention_bytes = -1;
-}
-
-void topic_config_protect_sqs_queue(struct topic_config *c)
-{
-    if (c->has_queue_retention) return;
-    if (c->is_compacted) { /* it cannot have queue retention */
-        c->retention_bytes = -1;
-        return;
-    }
-    c->has_queue_retention = true;
-    c->expires_unfinished = c->retention_ms >= 0 && c->retention_ms < SQS_PERIOD_MAX_MS;
-    /* An operator who has chosen more than any period may have readers without committed offsets. */
-    c->keeps_finished = !c->expires_unfinished;
 }
 
 enum status topic_config_check(const struct topic_config *c, struct err *err)

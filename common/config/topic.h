@@ -41,6 +41,23 @@ enum topic_compression {
     TOPIC_COMPRESSION_ZSTD,
 };
 
+enum topic_kind {
+    TOPIC_ORDINARY,
+    TOPIC_QUEUE, /* it has queue retention, or a group for SQS clients */
+    TOPIC_STAGING,
+    TOPIC_INTERNAL,
+};
+
+/* What a topic is for. Only topic_role_resolve (topic_role.h) sets it. A further property that
+ * depends on several settings of a queue belongs here. */
+struct topic_role {
+    enum topic_kind kind;
+    /* The rest qualifies queue retention, and is zero without it. */
+    bool has_period;     /* unfinished records expire */
+    bool keeps_finished; /* finished records stay as long as in an ordinary topic */
+    int64_t period_ms;
+};
+
 /* The settings that have an effect. */
 struct topic_config {
     int64_t retention_ms;                              /* -1: no limit */
@@ -63,15 +80,14 @@ struct topic_config {
     bool is_deleted, is_compacted; /* cleanup.policy */
     bool is_dead_letter_topic;     /* errors.deadletterqueue.group.enable */
     bool has_queue_retention;      /* flotilla.queue.retention */
-    /* These two qualify queue retention, and are set only by topic_config_protect_sqs_queue. */
-    bool expires_unfinished; /* retention.ms finishes older records */
-    bool keeps_finished;     /* finished records stay as long as in an ordinary topic */
     bool is_tiered;          /* remote.storage.enable */
     bool is_upload_disabled; /* remote.log.copy.disable */
     bool deletes_on_disable; /* remote.log.delete.on.disable */
     bool validates_keys, validates_values;
     enum subject_strategy key_strategy, value_strategy;
-    char queue_group[TOPIC_QUEUE_GROUP_BYTES_MAX + 1]; /* "": the topic is no queue */
+    char queue_group[TOPIC_QUEUE_GROUP_BYTES_MAX + 1]; /* "": SQS clients cannot use it */
+    int64_t sqs_created_ms;                            /* 0 unless CreateQueue has created it */
+    struct topic_role role;
 };
 
 /* The numbers are those of DescribeConfigs. */
@@ -163,9 +179,13 @@ int32_t topic_value_feature_level(const struct topic_option *option, const char 
 struct topic_config topic_config_default(void);
 /* Applies a stored value. A name or value that this build does not know changes nothing. */
 void topic_config_apply(struct topic_config *c, struct slice name, struct slice value);
-/* For a topic that SQS has created, after all stored values. It has queue retention whatever
- * flotilla.queue.retention says, and "false" only lets retention.ms expire its messages. */
-void topic_config_protect_sqs_queue(struct topic_config *c);
+/* The age at which a record is deleted although a reader may still need it, or -1. */
+static inline int64_t topic_config_expiry_ms(const struct topic_config *c)
+{
+    if (!c->is_deleted) return -1;
+    if (!c->has_queue_retention) return c->retention_ms;
+    return c->role.has_period ? c->role.period_ms : -1;
+}
 /* Whether finished or superseded records may be missing above the log start offset. */
 static inline bool topic_config_may_compact(const struct topic_config *c)
 {

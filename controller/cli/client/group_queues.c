@@ -1,8 +1,7 @@
 #include "controller/cli/client/group_queues.h"
 
 #include "common/base/assert.h"
-#include "common/config/sqs_queue.h"
-#include "common/config/topic.h"
+#include "common/config/topic_role.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/share_groups.h"
 #include "proto/config_resource.h"
@@ -28,12 +27,13 @@ static bool ask_any(struct cli *cli, struct brokers *b, const struct exchange *x
     return false;
 }
 
-/* The results are empty if no broker responds. */
+/* Of all settings if `name` is NULL. The results are empty if no broker responds. */
 static struct describe_configs_result_array describe(struct cli *cli, struct brokers *b,
                                                      const struct metadata_topic_result *topics,
                                                      uint32_t n, const char *name)
 {
     struct slice key = slice_of_text(name);
+    struct string_array keys = { .at = &key, .n = name != NULL, .is_null = name == NULL };
     struct describe_configs_request q = { 0 };
     struct describe_configs_response r;
     bool fits = describe_configs_resource_array_init(&q.resources, &cli->arena, n);
@@ -41,7 +41,7 @@ static struct describe_configs_result_array describe(struct cli *cli, struct bro
     for (uint32_t i = 0; i < n; i++)
         q.resources.at[i] = (struct describe_configs_resource){ .type = CONFIG_RESOURCE_TOPIC,
                                                                 .name = topics[i].name,
-                                                                .keys = { .at = &key, .n = 1 } };
+                                                                .keys = keys };
     return ask_any(cli, b, &describe_configs, &q, &r) ? r.results
                                                       : (struct describe_configs_result_array){ 0 };
 }
@@ -65,17 +65,23 @@ bool group_queues_has_setting(struct cli *cli, struct brokers *b, struct slice t
     return is_found;
 }
 
-bool group_queues_keeps_jobs(struct cli *cli, struct brokers *b, struct slice topic)
+struct topic_config group_queues_config(struct cli *cli, struct brokers *b, struct slice topic)
 {
     struct arena outer = scratch_begin(cli);
-    const struct describe_configs_config *x = setting_of(cli, b, topic, TOPIC_QUEUE_RETENTION);
-    bool keeps_jobs = x != NULL && slice_equal_text(x->value, "true");
-    if (!keeps_jobs && x != NULL && x->source == SOURCE_TOPIC) {
-        x = setting_of(cli, b, topic, SQS_SETTING_CREATED);
-        keeps_jobs = x != NULL && !slice_equal_text(x->value, "0");
-    }
+    struct topic_config config = topic_config_default();
+    struct describe_configs_result_array results =
+        describe(cli, b, &(struct metadata_topic_result){ .name = topic }, 1, NULL);
+    for (uint32_t i = 0; results.n == 1 && i < results.at->configs.n; i++)
+        topic_config_apply(&config, results.at->configs.at[i].name,
+                           results.at->configs.at[i].value);
+    topic_role_resolve(&config, (struct uuid){ 0 }, false);
     scratch_end(cli, outer);
-    return keeps_jobs;
+    return config;
+}
+
+bool group_queues_keeps_jobs(struct cli *cli, struct brokers *b, struct slice topic)
+{
+    return group_queues_config(cli, b, topic).has_queue_retention;
 }
 
 bool group_queues_is_unprotected(struct cli *cli, struct brokers *b, struct slice topic)

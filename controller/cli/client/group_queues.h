@@ -3,11 +3,13 @@
 #ifndef FLOTILLA_CLI_GROUP_QUEUES_H
 #define FLOTILLA_CLI_GROUP_QUEUES_H
 
+#include "common/config/topic.h"
 #include "controller/cli/client/brokers.h"
 
 bool group_queues_has_setting(struct cli *cli, struct brokers *b, struct slice topic,
                               const char *name, const char *value);
-/* Whether the topic has flotilla.queue.retention, or SQS has created it. */
+/* The topic's settings and its role. A staging topic counts as an ordinary one. */
+struct topic_config group_queues_config(struct cli *cli, struct brokers *b, struct slice topic);
 bool group_queues_keeps_jobs(struct cli *cli, struct brokers *b, struct slice topic);
 /* Whether the topic is known to set neither value of it, so that no queue moves a job there. */
 bool group_queues_is_unprotected(struct cli *cli, struct brokers *b, struct slice topic);

@@ -2,6 +2,7 @@
 
 #include "broker/sqs/sqs_attributes.h"
 #include "common/config/sqs_queue.h"
+#include "common/config/topic_role.h"
 #include "tests/lib/c/test.h"
 
 static struct arena arena = { .limit_bytes = SIZE_MAX };
@@ -42,11 +43,9 @@ static struct cluster_topic plain_topic(int64_t retention_ms)
 
 static struct cluster_topic created_queue(int64_t retention_ms)
 {
-    static char name[] = SQS_SETTING_CREATED, value[] = "1";
-    static struct config_entry_text created = { name, value };
     struct cluster_topic topic = plain_topic(retention_ms);
-    topic.configs = &created;
-    topic.configs_n = 1;
+    topic.config.sqs_created_ms = 1;
+    topic_role_resolve(&topic.config, topic.topic_id, false);
     return topic;
 }
 
@@ -84,7 +83,6 @@ TEST(defaults_and_ranges_equal_those_of_the_topic_settings)
 TEST(messages_expire_only_if_a_shorter_period_is_asked_for)
 {
     struct cluster_topic created = created_queue(400000);
-    created.config.segment_ms = 100000;
     assert_string_equal(store("Policy", "", NULL), "flotilla.queue.retention=true ");
     assert_string_equal(store("MessageRetentionPeriod", "60", &created),
                         "flotilla.queue.retention=false retention.ms=60000 segment.ms=15000 ");
@@ -97,12 +95,6 @@ TEST(the_longest_period_never_costs_an_adopted_topic_its_history)
     struct cluster_topic hourly = plain_topic(3600000);
     assert_non_null(strstr(store("MessageRetentionPeriod", "1209600", &hourly),
                            "retention=false retention.ms=1209600000 "));
-}
-
-TEST(the_longest_period_keeps_the_history_that_an_operator_has_given_a_queue)
-{
-    struct cluster_topic hourly = created_queue(3600000);
-    assert_non_null(strstr(store("MessageRetentionPeriod", "1209600", &hourly), "retention=false"));
 }
 
 TEST(an_unchanged_attribute_repeats_its_settings_in_case_the_metadata_is_outdated)
