@@ -147,13 +147,15 @@ static bool plan_topic_settings(struct sqs_request *r, void *arg)
     struct sqs_settings settings = { .n = 0 };
     const struct cluster_topic *topic =
         cluster_topic_by_id(exchange_cluster(r->exchange), r->queue.topic_id);
-    if (!check_not_mirrored(r) || !plan_backlog_limit(r, &topic->config, wanted, &settings))
+    int32_t level = cluster_feature_level(exchange_cluster(r->exchange));
+    if (!check_not_mirrored(r) || (!sqs_attributes_has_own_period(topic, level) &&
+        !plan_backlog_limit(r, &topic->config, wanted, &settings)))
         return false;
     if (wanted->has_redrive &&
         (!sqs_request_authorize(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group) ||
          !sqs_admin_check_redrive(r, &wanted->redrive) || !sqs_admin_check_group_unshared(r)))
         return false;
-    sqs_attributes_store(wanted, topic, &r->arena, &settings);
+    sqs_attributes_store(wanted, topic, level, &r->arena, &settings);
     sqs_admin_store_arn_prefix(r, wanted, &settings);
     sqs_settings_add_number(&settings, SQS_SETTING_MODIFIED, exchange_wall_ms(r->exchange),
                             &r->arena);

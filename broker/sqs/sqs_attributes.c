@@ -8,6 +8,7 @@
 #include "broker/sqs/sqs_text.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "common/base/feature_level.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
 
@@ -116,6 +117,26 @@ static int64_t load_retention_ms(const struct topic_config *c)
     return ms >= 0 && ms < RETENTION_MAX_MS ? ms : RETENTION_MAX_MS;
 }
 
+bool sqs_attributes_has_own_period(const struct cluster_topic *topic, int32_t feature_level)
+{
+    return feature_level >= FEATURE_LEVEL_7 && (topic == NULL || topic->config.has_queue_retention);
+}
+
+static void store_own_period(int64_t period_ms, const struct cluster_topic *topic, struct arena *a,
+                             struct sqs_settings *out)
+{
+    sqs_settings_add(out, TOPIC_QUEUE_RETENTION, "true");
+    if (period_ms < RETENTION_MAX_MS)
+        sqs_settings_add_number(out, TOPIC_QUEUE_PERIOD, period_ms, a);
+    else if (topic != NULL)
+        sqs_settings_add(out, TOPIC_QUEUE_PERIOD, NULL);
+    if (topic == NULL || !topic->config.role.has_period || topic->config.queue_period_ms > 0) return;
+    /* These have held the period so far. */
+    sqs_settings_add(out, "retention.ms", NULL);
+    sqs_settings_add(out, "segment.ms", NULL);
+}
+
+/* Before feature level 7, and for a topic with ordinary retention that an operator has made a queue. */
 static void store_retention(int64_t period_ms, const struct cluster_topic *topic, struct arena *a,
                             struct sqs_settings *out)
 {
@@ -291,12 +312,14 @@ static void restore_settings(const struct cluster_topic *topic, uint32_t first, 
 }
 
 void sqs_attributes_store(const struct sqs_attributes *wanted, const struct cluster_topic *topic,
-                          struct arena *a, struct sqs_settings *out)
+ int32_t feature_level, struct arena *a, struct sqs_settings *out)
 {
     for (enum sqs_number i = 0; i < SQS_NUMBERS; i++) {
         if (!wanted->has_number[i]) continue;
         uint32_t first = out->n;
-        if (i == SQS_RETENTION_MS)
+        if (i == SQS_RETENTION_MS && sqs_attributes_has_own_period(topic, feature_level))
+            store_own_period(wanted->numbers[i], topic, a, out);
+        else if (i == SQS_RETENTION_MS)
             store_retention(wanted->numbers[i], topic, a, out);
         else
             sqs_settings_add_number(out, numbers[i].setting, wanted->numbers[i], a);

@@ -168,6 +168,10 @@ static const struct row rows[] = {
     { { TOPIC_QUEUE_GROUP, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
         .help = "Makes the topic a queue for SQS clients, which work it as this share group." },
       .set = set_queue_group, .get = get_queue_group },
+    { { TOPIC_QUEUE_PERIOD, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
+        "Age at which an unfinished record of a topic with queue retention expires. SQS calls it "
+        "MessageRetentionPeriod. 0 means no period.", 0, INT64_MAX },
+      FIELD(queue_period_ms) },
     { { TOPIC_QUEUE_RETENTION, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
         .help = "Keeps each record until every share group has finished it, and deletes it soon after. "
                 "retention.ms then deletes no unfinished record, and retention.bytes rejects new records. "
@@ -660,6 +664,7 @@ int32_t topic_value_feature_level(const struct topic_option *option, const char 
      * value has no effect. */
     struct topic_config c = topic_config_default();
     topic_config_apply(&c, slice_of_text(option->name), slice_of_text(value));
+    if (is_named(option, TOPIC_QUEUE_PERIOD)) return FEATURE_LEVEL_7;
     if (is_named(option, SQS_SETTING_REDRIVE_ARN) || is_named(option, SQS_SETTING_TAGS))
         return FEATURE_LEVEL_6;
     if (topic_option_is_queue(option)) return FEATURE_LEVEL_5;

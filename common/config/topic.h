@@ -16,6 +16,7 @@
 #include "common/base/status.h"
 
 #define TOPIC_QUEUE_RETENTION "flotilla.queue.retention"
+#define TOPIC_QUEUE_PERIOD "flotilla.queue.period.ms"
 #define TOPIC_KEY_VALIDATION "flotilla.key.schema.validation"
 #define TOPIC_VALUE_VALIDATION "flotilla.value.schema.validation"
 #define TOPIC_KEY_STRATEGY "flotilla.key.subject.name.strategy"
@@ -87,6 +88,7 @@ struct topic_config {
     enum subject_strategy key_strategy, value_strategy;
     char queue_group[TOPIC_QUEUE_GROUP_BYTES_MAX + 1]; /* "": SQS clients cannot use it */
     int64_t sqs_created_ms;                            /* 0 unless CreateQueue has created it */
+    int64_t queue_period_ms; /* as stored; 0: none. role.period_ms is in force. */
     struct topic_role role;
 };
 

@@ -29,6 +29,11 @@ static void resolve_queue(struct topic_config *c)
         c->is_deleted = true;
     }
     if (c->sqs_created_ms != 0 && !c->has_queue_retention) read_retention_ms_as_period(c);
+    if (c->has_queue_retention && c->queue_period_ms > 0) {
+        c->role.has_period = true;
+        c->role.period_ms = c->queue_period_ms;
+        c->role.keeps_finished = false;
+    }
     if (c->has_queue_retention || c->queue_group[0] != '\0') c->role.kind = TOPIC_QUEUE;
 }
 
