@@ -153,8 +153,7 @@ const char *forward_access_refuse_staging(const struct forwarder *f, const struc
     const struct cluster *cluster = f->opts.cluster;
     const struct cluster_topic *t = slice_is_null(name) ? cluster_topic_by_id(cluster, topic_id)
                                                         : cluster_topic_by_name(cluster, name);
-    if (t == NULL || t->staging_target == NULL ||
-        cluster_feature_level(cluster) < FEATURE_LEVEL_3)
+    if (t == NULL || t->staging_target == NULL || cluster_feature_level(cluster) < FEATURE_LEVEL_3)
         return NULL;
     struct slice target = slice_of_text(t->staging_target);
     if (is_denied_explicitly(r, target))

@@ -14,6 +14,7 @@
 #include "broker/handlers/target.h"
 #include "broker/metadata/cluster_mirrors.h"
 #include "broker/share/share_counts.h"
+#include "broker/share/share_findings.h"
 #include "broker/share/share_survey.h"
 #include "broker/share/share_unattended.h"
 #include "broker/staging/staging_query.h"
@@ -107,6 +108,7 @@ static void add_share(struct description *x, struct describe_queues_topic *topic
     share.sent_per_second = counts.sent_per_second;
     share.finished_per_second = counts.finished_per_second;
     share.has_state = d != NULL;
+    if (d != NULL) share.full_window = share_findings_full_window(d);
     struct problems ps = { .arena = &x->request->arena,
                            .list = &share.findings,
                            .feature_level = cluster_feature_level(x->broker->cluster) };

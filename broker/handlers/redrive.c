@@ -8,16 +8,20 @@
  *
  * If this broker fails before step 4 is over, a request with the same id completes the start. */
 #include "proto/gen/redrive.h"
+
+#include <stdlib.h>
+
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/queue_open.h"
 #include "broker/handlers/target.h"
 #include "broker/metadata/cluster_mirrors.h"
 #include "broker/metadata/cluster_queues.h"
 #include "common/base/feature_level.h"
+#include "common/base/offset_set.h"
 #include "common/base/queue_names.h"
 #include "common/security/copy_path.h"
 
-enum { TIMEOUT_MS = 8000 };
+enum { TIMEOUT_MS = 8000, CHOSEN_MAX = 1000 };
 
 enum round { ROUND_LIST, ROUND_OPEN, ROUND_START_FIRST, ROUND_LAST };
 
@@ -173,6 +177,33 @@ static void on_reply(struct leader_call *call, enum kafka_error error, struct sl
     if (--x->running == 0) end_round(x);
 }
 
+/* The caller closes the result. */
+static struct offset_set chosen_in(const struct redrive_rounds *x, int32_t partition)
+{
+    struct offset_set offsets = { 0 };
+    for (uint32_t i = 0; i < x->q.chosen.n; i++) {
+        uint64_t offset = (uint64_t)x->q.chosen.at[i].offset;
+        if (x->q.chosen.at[i].partition == partition)
+            offset_set_append(&offsets, offset, offset + 1);
+    }
+    return offsets;
+}
+
+static void encode_chosen_start(const struct redrive_rounds *x, int32_t partition,
+                                struct redrive_call *body, struct writer *w)
+{
+    struct offset_set offsets = chosen_in(x, partition);
+    struct buf *bytes = offset_set_encode(&offsets, UINT64_MAX, SIZE_MAX);
+    int64_t end_offset = (int64_t)offset_set_end(&offsets);
+    if (end_offset < body->task.end_offset) body->task.end_offset = end_offset;
+    body->task.to_move = (int64_t)offset_set_count(&offsets, 0, (uint64_t)body->task.end_offset);
+    redrive_call_encode(w, 0, body);
+    struct redrive_choice choice = { bytes != NULL ? buf_slice(bytes) : slice_of_text("") };
+    redrive_choice_encode(w, 0, &choice);
+    buf_unref(bytes);
+    offset_set_close(&offsets);
+}
+
 static void call_leader(struct redrive_rounds *x, struct redrive_part *part)
 {
     struct redrive_call body = { .action =
@@ -183,7 +214,10 @@ static void call_leader(struct redrive_rounds *x, struct redrive_part *part)
     body.task.to_move = part->unfinished;
     struct writer w;
     writer_init(&w, NULL);
-    redrive_call_encode(&w, 0, &body);
+    if (body.action == REDRIVE_ACTION_START && x->q.chosen.n > 0)
+        encode_chosen_start(x, part->call.partition, &body, &w);
+    else
+        redrive_call_encode(&w, 0, &body);
     leader_call_start(broker_of(x->request)->leader_channel, &part->call, writer_finish_buf(&w));
 }
 
@@ -275,6 +309,33 @@ static enum kafka_error refuse(struct redrive_rounds *x, enum kafka_error error,
     return error;
 }
 
+static int by_offset(const void *left, const void *right)
+{
+    const struct redrive_chosen_letter *a = left, *b = right;
+    return (a->offset > b->offset) - (a->offset < b->offset);
+}
+
+/* Also sorts them. */
+static enum kafka_error check_chosen(struct redrive_rounds *x)
+{
+    struct redrive_chosen_letter_array *all = &x->q.chosen;
+    if (all->n == 0) return KAFKA_NONE;
+    if (cluster_feature_level(broker_of(x->request)->cluster) < FEATURE_LEVEL_7)
+        return refuse(
+            x, KAFKA_UNSUPPORTED_VERSION,
+            "A redrive of chosen dead letters needs feature level 7. Run `flotilla cluster upgrade --finalize`.");
+    if (all->n > CHOSEN_MAX)
+        return refuse(x, KAFKA_INVALID_REQUEST, "A redrive can choose at most 1,000 dead letters.");
+    for (const struct redrive_chosen_letter *l = all->at; l < all->at + all->n; l++)
+        if (l->partition < 0 || l->partition >= x->task.partitions || l->offset < 0 ||
+            l->offset >= INT64_MAX / 2)
+            return refuse(
+                x, KAFKA_INVALID_REQUEST,
+                "The dead-letter queue has no such partition or offset as a chosen id names.");
+    qsort(all->at, all->n, sizeof *all->at, by_offset);
+    return KAFKA_NONE;
+}
+
 static enum kafka_error check_start(struct redrive_rounds *x)
 {
     const struct broker *b = broker_of(x->request);
@@ -338,7 +399,8 @@ static enum kafka_error check(struct redrive_rounds *x)
         return KAFKA_POLICY_VIOLATION;
     if (x->q.action == REDRIVE_ACTION_FIND_FINISHED && cluster_partition(t, x->q.partition) == NULL)
         return refuse(x, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "The partition does not exist.");
-    return is_start_or_check(x) ? check_start(x) : KAFKA_NONE;
+    enum kafka_error error = check_chosen(x);
+    return error == KAFKA_NONE && is_start_or_check(x) ? check_start(x) : error;
 }
 
 void handle_redrive(struct request *take_r)

@@ -23,6 +23,8 @@ static const char *const targets[] = {
     [QUEUE_ADMIN_OPERATION_CREATE_QUEUE] = "AmazonSQS.CreateQueue",
     [QUEUE_ADMIN_OPERATION_PURGE_QUEUE] = "AmazonSQS.PurgeQueue",
     [QUEUE_ADMIN_OPERATION_DELETE_QUEUE] = "AmazonSQS.DeleteQueue",
+    [QUEUE_ADMIN_OPERATION_GET_QUEUE_ATTRIBUTES] = "AmazonSQS.GetQueueAttributes",
+    [QUEUE_ADMIN_OPERATION_SET_QUEUE_ATTRIBUTES] = "AmazonSQS.SetQueueAttributes",
 };
 
 struct sqs_runner {

@@ -10,8 +10,8 @@
 #include "broker/metadata/cluster_impl.h"
 #include "common/base/assert.h"
 #include "common/config/staging_topic.h"
-#include "common/config/topic_role.h"
 #include "common/config/topic.h"
+#include "common/config/topic_role.h"
 
 struct draft {
     const struct cluster_image *image;

@@ -88,8 +88,9 @@ void partition_set_topic_name(struct partition *p, const char *name)
 void partition_configure(struct partition *p, const struct topic_config *config)
 {
     bool was_queue = p->spec.config.has_queue_retention;
-    bool ends_expiry = p->spec.config.role.has_period &&
- (!config->role.has_period || config->role.period_ms > p->spec.config.role.period_ms);
+    bool ends_expiry =
+        p->spec.config.role.has_period &&
+        (!config->role.has_period || config->role.period_ms > p->spec.config.role.period_ms);
     p->spec.config = *config;
     if (is_staging_topic(p->spec.id.topic_id)) staging_topic_force_config(&p->spec.config);
     if (p->replica != NULL) replica_set_options(p->replica, partition_log_options(config));

@@ -249,8 +249,7 @@ void partition_retain(struct partition *p, int64_t wall_ms)
     const struct remote_log *remote = remote_log_of(p, &state);
     if (remote != NULL) remote->on_retention_check(state);
     if (!p->is_serving || p->is_retaining || partition_is_restoring(p)) return;
-    if (p->spec.config.role.has_period && p->spec.config.is_deleted)
-        expire_unfinished(p, wall_ms);
+    if (p->spec.config.role.has_period && p->spec.config.is_deleted) expire_unfinished(p, wall_ms);
     uint64_t start = wanted_log_start(p, wall_ms);
     if (p->spec.config.has_queue_retention || partition_extension(p, EXTENSION_SHARE) != NULL)
         queue_on_retention_check(p, start);

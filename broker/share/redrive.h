@@ -20,6 +20,8 @@ struct redrive {
     struct redrive_task tasks[REDRIVE_TASKS_MAX]; /* oldest first; only the last can be running */
     struct buf *task_bytes[REDRIVE_TASKS_MAX];    /* which their slices point into */
     size_t tasks_n;
+    bool has_choice; /* the running task moves only the offsets in `chosen` */
+    struct offset_set chosen;
     struct offset_set finished; /* redrive_finished.c */
     struct redrive_run *run;    /* the leader's progress in the running task; may be NULL */
 };
@@ -41,6 +43,8 @@ void redrive_forget_below(struct redrive *rd, int64_t offset);
 struct buf *redrive_save(const struct redrive *rd, struct buf *take_share_snapshot);
 enum status redrive_load(struct share_partition *sp, struct slice bytes,
                          struct slice *share_snapshot);
+/* Reads the redrive_choice that may end a message. Returns its offsets; null if there is none. */
+struct slice redrive_read_choice(struct reader *r);
 /* Both return NULL if there is none. `rd` may be NULL. */
 struct redrive_task *redrive_find(struct redrive *rd, struct uuid id);
 struct redrive_task *redrive_running(struct redrive *rd);
@@ -75,8 +79,9 @@ enum redrive_letter_state {
     REDRIVE_LETTER_FINISHED, /* or it is being moved */
 };
 enum redrive_letter_state redrive_letter_state(const struct share_partition *sp, int64_t offset);
-/* Proposes the start of a task that is running, and otherwise its end. */
-void redrive_propose(struct share_partition *sp, const struct redrive_task *task);
+/* Proposes the start of a task that is running, and otherwise its end. `choice` may be null. */
+void redrive_propose(struct share_partition *sp, const struct redrive_task *task,
+                     struct slice choice);
 /* Does what the running task can do now. It may propose. */
 void redrive_step(struct redrive *rd);
 /* The intent that redrive_step has submitted is applied. */

@@ -9,14 +9,19 @@
 
 enum { FINISHED_BITMAP_BYTES = 2048 };
 
-static enum kafka_error start(struct partition *p, const struct redrive_task *task)
+static enum kafka_error start(struct partition *p, const struct redrive_task *task,
+                              struct slice choice)
 {
     struct share_partition *sp = partition_extension_attach(p, EXTENSION_SHARE);
     enum status writable = partition_check_writable(p);
+    const struct redrive_task *running = redrive_running(sp->redrive);
+    /* A redrive of all dead letters must not take a running one of chosen letters for its own. */
+    if (running != NULL && sp->redrive->has_choice && slice_is_null(choice))
+        return KAFKA_CONCURRENT_TRANSACTIONS;
     if (redrive_find(sp->redrive, task->id) != NULL) return KAFKA_NONE;
-    if (redrive_running(sp->redrive) != NULL) return KAFKA_CONCURRENT_TRANSACTIONS;
+    if (running != NULL) return KAFKA_CONCURRENT_TRANSACTIONS;
     if (writable == STATUS_DENIED) return KAFKA_POLICY_VIOLATION;
-    if (writable == STATUS_OK) redrive_propose(sp, task);
+    if (writable == STATUS_OK) redrive_propose(sp, task, choice);
     return LEADER_REPLY_RETRY;
 }
 
@@ -26,7 +31,7 @@ static enum kafka_error cancel(struct share_partition *sp, struct uuid id)
     if (running == NULL || !uuid_equal(running->id, id)) return KAFKA_NONE;
     struct redrive_task task = *running;
     task.status = REDRIVE_STATUS_CANCELLED;
-    redrive_propose(sp, &task);
+    redrive_propose(sp, &task, SLICE_NULL);
     return LEADER_REPLY_RETRY;
 }
 
@@ -75,6 +80,7 @@ void redrive_serve_call(void *service, struct partition *p, struct slice body,
     struct redrive_call call;
     struct reader r = reader_of(body);
     redrive_call_decode(&r, 0, NULL, &call);
+    struct slice choice = redrive_read_choice(&r);
     struct partition_facts facts;
     partition_facts(p, &facts);
     enum kafka_error error = KAFKA_NONE;
@@ -83,7 +89,7 @@ void redrive_serve_call(void *service, struct partition *p, struct slice body,
     else if (!facts.is_serving || facts.is_closing_committed)
         error = LEADER_REPLY_RETRY;
     else if (call.action == REDRIVE_ACTION_START)
-        error = start(p, &call.task);
+        error = start(p, &call.task, choice);
     else if (call.action == REDRIVE_ACTION_CANCEL)
         error = cancel(partition_extension(p, EXTENSION_SHARE), call.task.id);
     else if (call.action == REDRIVE_ACTION_OFFER)

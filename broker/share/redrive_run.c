@@ -109,11 +109,13 @@ enum redrive_letter_state redrive_letter_state(const struct share_partition *sp,
 
 /* ---- step 4 ---- */
 
-void redrive_propose(struct share_partition *sp, const struct redrive_task *task)
+void redrive_propose(struct share_partition *sp, const struct redrive_task *task,
+                     struct slice choice)
 {
     struct writer w;
     writer_init(&w, NULL);
     redrive_entry_encode(&w, 0, &(struct redrive_entry){ .task = *task });
+    if (!slice_is_null(choice)) redrive_choice_encode(&w, 0, &(struct redrive_choice){ choice });
     struct buf *payload = writer_finish_buf(&w);
     ASSERT(payload != NULL);
     struct proposal proposal = { .cb = NULL };
@@ -134,7 +136,7 @@ static void end_task(struct redrive_run *run, struct redrive_task task,
         failure == REDRIVE_FAILURE_NONE ? REDRIVE_STATUS_COMPLETED : REDRIVE_STATUS_FAILED;
     task.failure = failure;
     task.left = run->left;
-    redrive_propose(run->owner->owner, &task);
+    redrive_propose(run->owner->owner, &task, SLICE_NULL);
     pause_for(run, RETRY_MS);
 }
 
@@ -148,6 +150,11 @@ static void resolve_group(const struct redrive_run *run, struct dead_letter_orig
     if (t != NULL && t->config.queue_group[0] != '\0' &&
         !slice_equal_text(o->group_id, t->config.queue_group))
         o->group_id = arena_slice(&run->scan->arena, slice_of_text(t->config.queue_group));
+}
+
+static bool is_chosen(const struct redrive *rd, int64_t offset)
+{
+    return !rd->has_choice || offset_set_has(&rd->chosen, (uint64_t)offset);
 }
 
 static bool is_selected(const struct redrive_task *task, const struct dead_letter_origin *o)
@@ -181,8 +188,8 @@ static enum redrive_failure check_target(const struct redrive_run *run,
                                   name))
         return REDRIVE_FAILURE_DENIED;
     const struct cluster_topic *t = cluster_topic_by_name(opts->cluster, name);
-    if (t == NULL || t->partitions_n == 0 || t->is_internal || t->config.role.kind == TOPIC_STAGING ||
-        !redrive_source.accepts_target(t) ||
+    if (t == NULL || t->partitions_n == 0 || t->is_internal ||
+        t->config.role.kind == TOPIC_STAGING || !redrive_source.accepts_target(t) ||
         (t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED))
         return REDRIVE_FAILURE_TARGET_REFUSES;
     return REDRIVE_FAILURE_NONE;
@@ -231,7 +238,7 @@ static void select_letters(struct redrive_run *run, const struct redrive_task *t
                         : INT64_MAX;
     for (size_t i = run->next; i < run->scan->n && out->n < max; i++) {
         struct redrive_letter *l = &run->scan->letters[i];
-        l->is_decided |= l->offset >= task->end_offset;
+        l->is_decided |= l->offset >= task->end_offset || !is_chosen(run->owner, l->offset);
         if (!l->is_decided) resolve_group(run, &l->origin);
         if (!l->is_decided && !is_selected(task, &l->origin)) {
             l->is_decided = true;
@@ -293,7 +300,7 @@ static bool submit(struct share_partition *sp, const struct redrive_task *task,
     struct forward_item items[ITEMS_MAX];
     for (uint32_t i = 0; i < s->n; i++) {
         int64_t offset = s->letters[i]->offset;
-        ASSERT(offset < task->end_offset &&
+        ASSERT(offset < task->end_offset && is_chosen(sp->redrive, offset) &&
                !offset_set_has(redrive_finished(sp), (uint64_t)offset));
         items[i] = (struct forward_item){ .offset = (uint64_t)offset };
         if (keeper != NULL) items[i].count = (uint32_t)row_of(keeper, offset)->failed_deliveries;
@@ -410,6 +417,8 @@ static void scan_next(struct redrive_run *run, const struct redrive_task *task)
     run->next = 0;
     int64_t first = redrive_first_unfinished(sp, (int64_t)partition_next_log_start(sp->partition));
     const struct share_delivery *keeper = redrive_keeper(sp);
+    const struct offset_set *chosen = &run->owner->chosen;
+    if (chosen->n > 0 && first < (int64_t)chosen->at->first) first = (int64_t)chosen->at->first;
     if (run->offset < first) run->offset = first;
     if (keeper != NULL && run->offset < keeper->window.end_offset) {
         const struct share_record *r = share_window_from(&keeper->window, run->offset);

@@ -17,6 +17,7 @@ void redrive_free(struct redrive *take_rd)
     if (take_rd == NULL) return;
     ASSERT(take_rd->run == NULL);
     for (size_t i = 0; i < take_rd->tasks_n; i++) buf_unref(take_rd->task_bytes[i]);
+    offset_set_close(&take_rd->chosen);
     offset_set_close(&take_rd->finished);
     free(take_rd);
 }
@@ -62,21 +63,39 @@ static void add_task(struct redrive *rd, const struct redrive_task *task)
     rd->task_bytes[rd->tasks_n++] = bytes;
 }
 
+struct slice redrive_read_choice(struct reader *r)
+{
+    struct redrive_choice choice = { .offsets = SLICE_NULL };
+    if (reader_ok(r) && reader_left(r) > 0) redrive_choice_decode(r, 0, NULL, &choice);
+    return choice.offsets;
+}
+
+static void set_choice(struct redrive *rd, struct slice choice)
+{
+    offset_set_close(&rd->chosen);
+    rd->has_choice = !slice_is_null(choice);
+    if (choice.n > 0) rd->chosen = offset_set_decode(choice);
+}
+
 /* Calls are repeated, so an entry may be one of several, or outdated. */
 enum status redrive_apply(struct share_partition *sp, struct slice payload)
 {
     struct redrive_entry entry;
     struct reader r = reader_of(payload);
     redrive_entry_decode(&r, 0, NULL, &entry);
+    struct slice choice = redrive_read_choice(&r);
     if (reader_done(&r) != STATUS_OK || !task_is_valid(&entry.task)) return STATUS_MALFORMED;
     struct redrive *rd = attach(sp);
     struct redrive_task *known = redrive_find(rd, entry.task.id), *running = redrive_running(rd);
     if (entry.task.status == REDRIVE_STATUS_RUNNING) {
-        if (known == NULL && running == NULL) add_task(rd, &entry.task);
+        if (known != NULL || running != NULL) return STATUS_OK;
+        add_task(rd, &entry.task);
+        set_choice(rd, choice);
     } else if (known != NULL && known == running) {
         known->status = entry.task.status;
         known->failure = entry.task.failure;
         known->left = entry.task.left;
+        set_choice(rd, SLICE_NULL);
     }
     return STATUS_OK;
 }
@@ -243,6 +262,12 @@ struct buf *redrive_save(const struct redrive *rd, struct buf *take_share_snapsh
     struct writer w;
     writer_init(&w, NULL);
     redrive_snapshot_encode(&w, 0, &snapshot);
+    if (rd->has_choice) {
+        struct buf *chosen = offset_set_encode(&rd->chosen, UINT64_MAX, SIZE_MAX);
+        struct redrive_choice choice = { chosen != NULL ? buf_slice(chosen) : slice_of_text("") };
+        redrive_choice_encode(&w, 0, &choice);
+        buf_unref(chosen);
+    }
     buf_unref(finished);
     struct buf *bytes = writer_finish_buf(&w);
     ASSERT(bytes != NULL);
@@ -259,6 +284,7 @@ enum status redrive_load(struct share_partition *sp, struct slice bytes,
     struct arena arena;
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
     redrive_snapshot_decode(&r, 0, &arena, &snapshot);
+    set_choice(rd, redrive_read_choice(&r));
     bool is_valid = reader_done(&r) == STATUS_OK;
     for (uint32_t i = 0; is_valid && i < snapshot.tasks.n; i++) {
         is_valid = task_is_valid(&snapshot.tasks.at[i]) && redrive_running(rd) == NULL;

@@ -129,6 +129,7 @@ static void list_records(struct served_call *c, const struct share_delivery *d)
     const struct share_window *w = &d->window;
     struct share_pending_record_array *list = &c->reply.records;
     if (c->request.max_records <= 0) return;
+    c->reply.unreached_offset = w->end_offset;
     uint32_t max = (uint32_t)c->request.max_records;
     if (max > SHARE_CALL_RECORDS_MAX) max = SHARE_CALL_RECORDS_MAX;
     list->at = arena_array(&c->arena, max, sizeof *list->at);

@@ -112,28 +112,35 @@ static enum queue_finding_kind largest_part_of_window(const struct share_counts 
 }
 
 /* Failed messages that fill the window are reported as exhausted, or as stalled forwarding. */
+int8_t share_findings_full_window(const struct share_delivery *d)
+{
+    if (share_delivery_room(d) > 0) return -1;
+    struct share_counts c = share_counts_of(d);
+    switch (c.limit) {
+    case SHARE_LIMIT_IN_FLIGHT: return QUEUE_FINDING_FULL_IN_FLIGHT;
+    case SHARE_LIMIT_KEY_ORDER: return QUEUE_FINDING_FULL_BEHIND_KEYS;
+    case SHARE_LIMIT_FAILED: return -1;
+    case SHARE_LIMIT_OTHER_GROUPS: return c.unreached > 0 ? QUEUE_FINDING_FULL_OF_OTHER_GROUPS : -1;
+    case SHARE_LIMIT_NONE: break;
+    }
+    if (c.unreached == 0 || c.failed > SHARE_UNFINISHED_MAX / 2) return -1;
+    return (int8_t)largest_part_of_window(&c);
+}
+
 static void report_full_windows(const struct share_partition *sp, struct arena *a,
                                 struct queue_finding_array *out)
 {
     for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
-        if (share_delivery_room(d) > 0) continue;
-        struct share_counts c = share_counts_of(d);
-        if (c.limit == SHARE_LIMIT_FAILED) continue;
-        if (c.limit == SHARE_LIMIT_NONE &&
-            (c.unreached == 0 || c.failed > SHARE_UNFINISHED_MAX / 2))
-            continue;
+        int8_t kind = share_findings_full_window(d);
+        if (kind < 0) continue;
         char group[GROUP_ID_LABEL_SIZE];
         struct queue_finding finding = {
-            .kind = QUEUE_FINDING_FULL_OF_OTHER_GROUPS,
+            .kind = kind,
             .topic = slice_of_text(partition_spec(sp->partition)->topic),
             .group_id = slice_of_text(share_group_text(d, group)),
-            .records = c.unreached,
+            .records = share_counts_of(d).unreached,
         };
-        if (c.limit == SHARE_LIMIT_NONE) finding.kind = largest_part_of_window(&c);
-        if (c.limit == SHARE_LIMIT_IN_FLIGHT) finding.kind = QUEUE_FINDING_FULL_IN_FLIGHT;
-        if (c.limit == SHARE_LIMIT_KEY_ORDER) finding.kind = QUEUE_FINDING_FULL_BEHIND_KEYS;
-        if (c.limit != SHARE_LIMIT_OTHER_GROUPS || c.unreached > 0)
-            (void)queue_findings_add(out, a, &finding);
+        (void)queue_findings_add(out, a, &finding);
     }
 }
 

@@ -30,6 +30,8 @@ struct share_findings_scan {
 
 /* The log start offset has passed records that the group had not finished. */
 void share_findings_note_expired(const struct share_delivery *d, uint64_t records);
+/* The enum queue_finding_kind that says why the group reaches no new record, or -1. */
+int8_t share_findings_full_window(const struct share_delivery *d);
 /* For a heartbeat. What does not fit the arena is left out. */
 void share_findings_report(struct share_service *s, struct arena *a,
                            struct queue_finding_array *out);

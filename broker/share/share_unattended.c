@@ -143,10 +143,11 @@ static void add_finding(const struct unattended_queue *q, struct problems *ps)
     problems_set_topic(ps, topic);
     if (group[0] != '\0') problems_set_group(ps, group);
     problems_set_wait(ps, &q->wait);
-    remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "%s",
-               q->wait.cause == WAIT_NO_WORKER
-                   ? "start its workers"
-                   : "add workers, or look for a stuck message with flotilla group pending");
+    remedy_act(
+        ps, REMEDY_REPAIR, REMEDY_NO_NODE, "%s",
+        q->wait.cause == WAIT_NO_WORKER
+            ? "start its workers"
+            : "add workers, or look for a stuck message with flotilla queue peek --state in-flight");
     remedy_run(ps, &(struct remedy_command){ "see how many wait", .name = "queue list" });
     if (q->is_group_exact) remedy_raise_limit(ps, group, q->wait.waited_ms, q->limit_max_ms);
 }

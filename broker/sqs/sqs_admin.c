@@ -149,7 +149,7 @@ static bool plan_topic_settings(struct sqs_request *r, void *arg)
         cluster_topic_by_id(exchange_cluster(r->exchange), r->queue.topic_id);
     int32_t level = cluster_feature_level(exchange_cluster(r->exchange));
     if (!check_not_mirrored(r) || (!sqs_attributes_has_own_period(topic, level) &&
-        !plan_backlog_limit(r, &topic->config, wanted, &settings)))
+                                   !plan_backlog_limit(r, &topic->config, wanted, &settings)))
         return false;
     if (wanted->has_redrive &&
         (!sqs_request_authorize(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group) ||

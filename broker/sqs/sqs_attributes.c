@@ -130,7 +130,8 @@ static void store_own_period(int64_t period_ms, const struct cluster_topic *topi
         sqs_settings_add_number(out, TOPIC_QUEUE_PERIOD, period_ms, a);
     else if (topic != NULL)
         sqs_settings_add(out, TOPIC_QUEUE_PERIOD, NULL);
-    if (topic == NULL || !topic->config.role.has_period || topic->config.queue_period_ms > 0) return;
+    if (topic == NULL || !topic->config.role.has_period || topic->config.queue_period_ms > 0)
+        return;
     /* These have held the period so far. */
     sqs_settings_add(out, "retention.ms", NULL);
     sqs_settings_add(out, "segment.ms", NULL);
@@ -312,7 +313,7 @@ static void restore_settings(const struct cluster_topic *topic, uint32_t first, 
 }
 
 void sqs_attributes_store(const struct sqs_attributes *wanted, const struct cluster_topic *topic,
- int32_t feature_level, struct arena *a, struct sqs_settings *out)
+                          int32_t feature_level, struct arena *a, struct sqs_settings *out)
 {
     for (enum sqs_number i = 0; i < SQS_NUMBERS; i++) {
         if (!wanted->has_number[i]) continue;

@@ -133,7 +133,8 @@ static bool create_topic(struct sqs_request *r, const struct creation *x)
 {
     struct sqs_settings s = { .n = 0 };
     if (!check_creation(r, x)) return false;
-    sqs_attributes_store(&x->wanted, NULL, cluster_feature_level(exchange_cluster(r->exchange)), &r->arena, &s);
+    sqs_attributes_store(&x->wanted, NULL, cluster_feature_level(exchange_cluster(r->exchange)),
+                         &r->arena, &s);
     sqs_admin_store_arn_prefix(r, &x->wanted, &s);
     if (x->tags[0] != '\0') sqs_settings_add(&s, SQS_SETTING_TAGS, x->tags);
     /* The cluster's defaults for logs must not cost a queue its messages. */

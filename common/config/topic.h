@@ -81,9 +81,9 @@ struct topic_config {
     bool is_deleted, is_compacted; /* cleanup.policy */
     bool is_dead_letter_topic;     /* errors.deadletterqueue.group.enable */
     bool has_queue_retention;      /* flotilla.queue.retention */
-    bool is_tiered;          /* remote.storage.enable */
-    bool is_upload_disabled; /* remote.log.copy.disable */
-    bool deletes_on_disable; /* remote.log.delete.on.disable */
+    bool is_tiered;                /* remote.storage.enable */
+    bool is_upload_disabled;       /* remote.log.copy.disable */
+    bool deletes_on_disable;       /* remote.log.delete.on.disable */
     bool validates_keys, validates_values;
     enum subject_strategy key_strategy, value_strategy;
     char queue_group[TOPIC_QUEUE_GROUP_BYTES_MAX + 1]; /* "": SQS clients cannot use it */

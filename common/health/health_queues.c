@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "common/base/feature_level.h"
+#include "common/base/queue_names.h"
 #include "common/health/health.h"
 #include "proto/queue_finding.h"
 
@@ -9,13 +10,24 @@
 struct queue {
     const struct queue_finding *finding;
     const char *topic, *group;
+    const char *sqs_name; /* the SQS queue whose group it is, or NULL */
 };
+
+/* The group of an SQS queue is no name that its users know. */
+static const char *reader_text(struct problems *ps, const struct queue *q)
+{
+    return q->sqs_name != NULL ? problems_text(ps, "queue %s", q->sqs_name)
+                               : problems_text(ps, "share group %s", q->group);
+}
 
 static const char *backlog_text(struct problems *ps, const struct queue *q)
 {
     if (q->group[0] == '\0')
         return problems_text(ps, "no share group reads its %" PRId64 " record%s",
                              q->finding->records, q->finding->records == 1 ? "" : "s");
+    if (q->sqs_name != NULL)
+        return problems_text(ps, "%" PRId64 " message%s unfinished", q->finding->records,
+                             q->finding->records == 1 ? " is" : "s are");
     return problems_text(ps, "share group %s holds back %" PRId64 " record%s", q->group,
                          q->finding->records, q->finding->records == 1 ? "" : "s");
 }
@@ -23,8 +35,9 @@ static const char *backlog_text(struct problems *ps, const struct queue *q)
 static void remedy_workers(struct problems *ps, const struct queue *q)
 {
     remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "start workers%s",
-               q->group[0] == '\0' ? ""
-                                   : ", or look for a stuck record with flotilla group pending");
+               q->group[0] == '\0'
+                   ? ""
+                   : ", or look for a stuck record with flotilla queue peek --state in-flight");
 }
 
 static void remedy_give_up(struct problems *ps, const struct queue *q)
@@ -34,6 +47,11 @@ static void remedy_give_up(struct problems *ps, const struct queue *q)
                            "if the group is no longer used, remove it from the topic",
                            "group delete-offsets", .operands = { q->group, q->topic },
                            .is_lossy = true });
+    else if (q->sqs_name != NULL)
+        remedy_run(ps, &(struct remedy_command){
+                           "if the messages are not needed, let them expire after a week",
+                           "queue config", .operands = { q->topic },
+                           .options = { "--sqs", "--retention", "7d" }, .is_lossy = true });
     else
         remedy_run(ps, &(struct remedy_command){
                            "if the records are not needed, let them expire after a week",
@@ -73,10 +91,17 @@ static void add_abandoned(struct problems *ps, const struct queue *q)
 static void add_expired(struct problems *ps, const struct queue *q)
 {
     if (!problems_add(ps, PROBLEM_QUEUE_RECORDS_EXPIRED, q->topic,
-                      "retention deleted %" PRId64
-                      " record%s of topic %s that share group %s had not finished",
-                      q->finding->records, q->finding->records == 1 ? "" : "s", q->topic, q->group))
+                      "retention deleted %" PRId64 " record%s of topic %s that %s had not finished",
+                      q->finding->records, q->finding->records == 1 ? "" : "s", q->topic,
+                      reader_text(ps, q)))
         return;
+    if (q->sqs_name != NULL) {
+        remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "add workers");
+        remedy_run(ps, &(struct remedy_command){ "choose the longest retention period",
+                                                 "queue config", .operands = { q->sqs_name },
+                                                 .options = { "--sqs", "--retention", "14d" } });
+        return;
+    }
     remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "add workers, or raise the topic's retention");
     if (ps->feature_level >= FEATURE_LEVEL_5 && !q->finding->is_compacted)
         remedy_run(
@@ -90,13 +115,17 @@ static void add_expired(struct problems *ps, const struct queue *q)
 static void add_exhausted(struct problems *ps, const struct queue *q)
 {
     if (!problems_add(ps, PROBLEM_QUEUE_RECORDS_EXHAUSTED, q->topic,
-                      "queue %s keeps %" PRId64
-                      " record%s that failed every attempt in share group %s",
-                      q->topic, q->finding->records, q->finding->records == 1 ? "" : "s", q->group))
+                      "queue %s keeps %" PRId64 " record%s that failed every attempt%s", q->topic,
+                      q->finding->records, q->finding->records == 1 ? "" : "s",
+                      q->sqs_name != NULL ? "" : problems_text(ps, " in share group %s", q->group)))
         return;
     remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
-               "give the group a dead-letter topic with flotilla group config --dead-letters");
-    if (q->finding->is_group_removable)
+               "give it a dead-letter queue with flotilla queue config --dead-letters");
+    if (q->sqs_name != NULL)
+        remedy_run(ps, &(struct remedy_command){
+                           "retry without a limit", "queue config", .operands = { q->sqs_name },
+                           .options = { "--sqs", "--set", "share.delivery.count.limit=-1" } });
+    else if (q->finding->is_group_removable)
         remedy_run(ps, &(struct remedy_command){
                            "retry without a limit", "group config", .operands = { q->group },
                            .options = { "--set", "share.delivery.count.limit=-1" } });
@@ -106,17 +135,17 @@ static void add_full_window(struct problems *ps, const struct queue *q, const ch
                             const char *remedy)
 {
     if (problems_add(ps, PROBLEM_QUEUE_WINDOW_FULL, q->topic,
-                     "share group %s gets no new records from a partition of %s, because %s",
-                     q->group, q->topic, cause))
+                     "%s gets no new records from a partition of %s, because %s",
+                     reader_text(ps, q), q->topic, cause))
         remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "%s", remedy);
 }
 
 static void add_unprotected(struct problems *ps, const struct queue *q)
 {
     if (!problems_add(ps, PROBLEM_DEAD_LETTERS_UNPROTECTED, q->topic,
-                      "share group %s writes no failed job of a queue to %s, whose retention would "
+                      "%s writes no failed job to %s, whose retention would "
                       "delete its only copy",
-                      q->group, q->topic))
+                      reader_text(ps, q), q->topic))
         return;
     remedy_run(ps, &(struct remedy_command){
                        "keep the dead letters", "topic config", .operands = { q->topic },
@@ -131,10 +160,9 @@ static void add_unprotected(struct problems *ps, const struct queue *q)
 
 static void add_untiered(struct problems *ps, const struct queue *q)
 {
-    if (problems_add(
-            ps, PROBLEM_DEAD_LETTERS_UNTIERED, q->topic,
-            "share group %s reads a tiered topic, but a restore would lose its dead letters in %s",
-            q->group, q->topic))
+    if (problems_add(ps, PROBLEM_DEAD_LETTERS_UNTIERED, q->topic,
+                     "%s reads a tiered topic, but a restore would lose its dead letters in %s",
+                     reader_text(ps, q), q->topic))
         remedy_run(ps, &(struct remedy_command){
                            "copy them to the bucket", "topic config", .operands = { q->topic },
                            .options = { "--set", "remote.storage.enable=true" } });
@@ -144,7 +172,9 @@ void health_of_queues(struct problems *ps, const struct cluster_status_response 
 {
     for (uint32_t i = 0; i < s->queue_findings.n; i++) {
         const struct queue_finding *f = &s->queue_findings.at[i];
-        struct queue q = { f, problems_copy(ps, f->topic), problems_copy(ps, f->group_id) };
+        struct slice own = queue_name_before(f->group_id, SQS_GROUP_SUFFIX);
+        struct queue q = { f, problems_copy(ps, f->topic), problems_copy(ps, f->group_id),
+                           own.n > 0 ? problems_copy(ps, own) : NULL };
         if (f->kind == QUEUE_FINDING_FULL) add_full(ps, &q);
         if (f->kind == QUEUE_FINDING_ABANDONED) add_abandoned(ps, &q);
         if (f->kind == QUEUE_FINDING_EXPIRED) add_expired(ps, &q);
@@ -157,12 +187,12 @@ void health_of_queues(struct problems *ps, const struct cluster_status_response 
         if (f->kind == QUEUE_FINDING_FULL_BEHIND_KEYS)
             add_full_window(
                 ps, &q, "too many wait behind an earlier record with their key",
-                "look for a stuck record with flotilla group pending, or use more keys");
+                "look for a stuck record with flotilla queue peek --state in-flight, or use more keys");
         if (f->kind == QUEUE_FINDING_FULL_OF_RETRIES)
             add_full_window(
                 ps, &q, "too many wait for another attempt",
                 "fix what makes them fail, or move them aside with a dead-letter queue and "
-                "a limit on attempts: a RedrivePolicy, or flotilla group config --dead-letters");
+                "a limit on attempts: flotilla queue config --dead-letters");
         if (f->kind == QUEUE_FINDING_FULL_OF_OTHER_GROUPS)
             add_full_window(ps, &q, "its share groups together hold too many",
                             "find the groups that hold them with flotilla queue list");

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/base/queue_names.h"
 #include "common/health/duration.h"
 
 static const struct {
@@ -93,6 +94,14 @@ void remedy_raise_limit(struct problems *ps, const char *group, int64_t waited_m
     const char *limit = limit_ms == NIGHTLY_MS ? "25h" : "8d";
     /* The retention would lower such a limit, and the group would be listed again. */
     if (waited_ms >= limit_ms || limit_ms > limit_max_ms) limit = "off";
+    struct slice queue = queue_name_before(slice_of_text(group), SQS_GROUP_SUFFIX);
+    if (queue.n > 0) {
+        remedy_run(ps, &(struct remedy_command){
+                           "if such a wait is normal, change the queue's limit", "queue config",
+                           .operands = { problems_copy(ps, queue) },
+                           .options = { "--sqs", "--lag-limit", limit } });
+        return;
+    }
     remedy_run(ps, &(struct remedy_command){ "if such a wait is normal, change the group's limit",
                                              "group config", .operands = { group },
                                              .options = { "--lag-limit", limit } });

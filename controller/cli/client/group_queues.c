@@ -91,6 +91,13 @@ bool group_queues_is_unprotected(struct cli *cli, struct brokers *b, struct slic
     return setting != NULL && setting->source != SOURCE_TOPIC;
 }
 
+enum queue_use group_queues_use_of(struct cli *cli, struct brokers *b, struct slice topic)
+{
+    struct topic_config config = group_queues_config(cli, b, topic);
+    if (!config.has_queue_retention) return QUEUES_NONE;
+    return topic_config_expiry_ms(&config) >= 0 ? QUEUES_EXPIRING : QUEUES_USED;
+}
+
 /* Partition 0 knows a topic's groups, so no coordinator is needed. */
 static enum queue_use use_among(struct cli *cli, struct brokers *b, const char *group,
                                 struct describe_configs_result_array topics, uint64_t until_ms,
@@ -103,7 +110,8 @@ static enum queue_use use_among(struct cli *cli, struct brokers *b, const char *
         bool has_state =
             loop_now_ms(&cli->loop) < until_ms &&
             share_groups_peek(cli, b, slice_of_text(group), t->name, 0, &state) == KAFKA_NONE;
-        use = has_state ? QUEUES_USED : QUEUES_UNUSED;
+        enum queue_use own = has_state ? group_queues_use_of(cli, b, t->name) : QUEUES_UNUSED;
+        if (own > use) use = own;
     }
     return use;
 }

@@ -15,10 +15,13 @@ bool group_queues_keeps_jobs(struct cli *cli, struct brokers *b, struct slice to
 bool group_queues_is_unprotected(struct cli *cli, struct brokers *b, struct slice topic);
 
 enum queue_use {
-    QUEUES_NONE,   /* no topic has queue retention */
-    QUEUES_UNUSED, /* the share group has no state in those that have it */
+    QUEUES_NONE,     /* no topic has queue retention */
+    QUEUES_UNUSED,   /* the share group has no state in those that have it */
+    QUEUES_EXPIRING, /* those that it reads have a period, so no failed job waits in them */
     QUEUES_USED,
 };
+/* What a group that reads this topic has. */
+enum queue_use group_queues_use_of(struct cli *cli, struct brokers *b, struct slice topic);
 enum queue_use group_queues_use(struct cli *cli, struct brokers *b, const char *group);
 
 #endif

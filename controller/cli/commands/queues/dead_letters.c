@@ -15,6 +15,8 @@
 
 #define HEADER_PREFIX "__dlq.errors."
 
+enum { PREVIEW_BYTES = 40 };
+
 /* A stretch of one partition, with a bit for each finished dead letter. */
 struct finished_page {
     int64_t first_offset;
@@ -37,6 +39,17 @@ struct reading {
 const char *dead_letter_reason_name(enum dead_letter_reason reason)
 {
     return reason == DEAD_LETTER_REJECTED ? "rejected" : "delivery_limit";
+}
+
+json_t *dead_letters_preview(struct slice bytes)
+{
+    uint8_t text[PREVIEW_BYTES + 3];
+    size_t n = PREVIEW_BYTES;
+    if (bytes.n <= sizeof text) return show_text(bytes);
+    while (n > 0 && (bytes.at[n] & 0xc0) == 0x80) n--;
+    memcpy(text, bytes.at, n);
+    memset(text + n, '.', 3);
+    return show_text(slice_of(text, n + 3));
 }
 
 /* -1 unless the text is a decimal number of at most `max`. */
@@ -79,7 +92,6 @@ static bool take_header(const struct record_header *h, struct dead_letter *out, 
 
 static bool is_selected(const struct reading *r, const struct dead_letter *d, struct slice group)
 {
-    const char *topic = args_text(r->args, "topic", NULL);
     const char *reason = dead_letter_reason_name(d->reason);
     const char *queue = r->owner.queue;
     bool is_owned = slice_equal_text(group, r->owner.group) ||
@@ -90,6 +102,8 @@ static bool is_selected(const struct reading *r, const struct dead_letter *d, st
         is_owned = is_owned && slice_equal_text(d->topic, queue);
     if (!is_owned || !topic_name_is_valid(d->topic) || d->partition < 0 || d->offset < 0)
         return false;
+    if (!args_has_option(r->args, "until")) return true;
+    const char *topic = args_text(r->args, "topic", NULL);
     return (topic == NULL || slice_equal_text(d->topic, topic)) &&
            args_number(r->args, "partition", d->partition) == d->partition &&
            args_number(r->args, "offset", d->offset) == d->offset &&
@@ -136,6 +150,7 @@ static bool on_record(void *arg, struct consume_range *range, const struct recor
     struct slice group = SLICE_NULL;
     struct writer own;
     writer_init(&own, NULL);
+    letter.copy_partition = range->partition;
     letter.copy.headers_n = 0;
     size_t end = 0;
     for (struct record_header h; record_header_next(&headers, &h);) {
@@ -218,10 +233,11 @@ int dead_letters_read(struct cli *cli, struct brokers *b, struct dead_letters_ow
     struct reading r = {
         .cli = cli, .brokers = b, .args = cli->args, .owner = owner, .cb = cb, .arg = arg
     };
-    struct start_at from, until = { .kind = START_AT_END };
+    struct start_at from = { .kind = START_AT_BEGINNING }, until = { .kind = START_AT_END };
     struct offsets at;
-    if (offsets_option(cli, "from", &from) != CLI_DONE ||
-        (args_has(cli->args, "until") && offsets_option(cli, "until", &until) != CLI_DONE))
+    if (args_has_option(cli->args, "until") &&
+        (offsets_option(cli, "from", &from) != CLI_DONE ||
+         (args_has(cli->args, "until") && offsets_option(cli, "until", &until) != CLI_DONE)))
         return CLI_USAGE;
     int failed = group_config_dead_letter_topic(cli, b, owner.group, topic_name);
     if (failed != CLI_DONE) return failed;

@@ -1,34 +1,18 @@
-/* flotilla queue list, describe, create, purge and delete. The changes to an SQS queue are SQS's own
- * operations, which a broker runs for the command. */
+/* flotilla queue list, describe, purge and delete. */
 #include <inttypes.h>
 
-#include "common/base/assert.h"
-#include "common/config/topic.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/leader_question.h"
 #include "controller/cli/client/share_groups.h"
+#include "controller/cli/commands/queues/queue_client.h"
 #include "controller/cli/commands/queues/queue_rows.h"
 #include "controller/cli/commands/queues/redrive_client.h"
 #include "proto/gen/api.h"
 #include "proto/gen/queue.h"
-#include "proto/gen/queue_admin.h"
 #include "proto/kafka_error.h"
 #include "proto/redrive_failure.h"
 
-enum { ADMIN_REQUEST_MS = 45000, DEFAULT_ATTEMPTS = 5 };
-
-static const struct exchange queue_admin = EXCHANGE(API_QUEUE_ADMIN, 0);
 static const struct exchange queue_api = EXCHANGE(API_QUEUE, 0);
-
-static const char *text_at(const json_t *row, const char *key)
-{
-    return json_string_value(json_object_get(row, key));
-}
-
-static bool is_sqs(const json_t *row)
-{
-    return strcmp(text_at(row, "type"), "sqs") == 0;
-}
 
 /* ---- figures as text ---- */
 
@@ -60,16 +44,17 @@ static const char *age_text(struct cli *cli, const json_t *row)
 
 static bool lacks_dead_letter_queue(const json_t *row)
 {
-    return text_at(row, "dead_letter_queue") == NULL &&
+    return queue_text(row, "dead_letter_queue") == NULL &&
            !json_is_null(json_object_get(row, "dead_letters"));
 }
 
 static const char *full_text(const json_t *row)
 {
-    const char *cause = text_at(row, "full_of");
+    const char *cause = queue_text(row, "full_of");
     if (cause == NULL) return NULL;
     if (strcmp(cause, "in_flight") == 0) return "full: too many messages are in flight";
     if (strcmp(cause, "key_order") == 0) return "full: too many messages wait behind their key";
+    if (strcmp(cause, "retries") == 0) return "full: too many messages wait for another attempt";
     if (strcmp(cause, "failed") == 0) return "full: too many failed messages have not moved";
     return "full: other groups hold too many messages of a partition";
 }
@@ -116,40 +101,6 @@ int run_queue_list(struct cli *cli, const struct args *args)
     return cli_show(cli, rows, columns);
 }
 
-/* The caller frees *out. */
-static int find_queue(struct cli *cli, struct brokers **b, json_t **out)
-{
-    enum cli_exit exit;
-    json_t *rows;
-    const char *name = args_positional(cli->args, 0);
-    bool wants_group = args_has(cli->args, "share-group");
-    *out = NULL;
-    *b = cli_brokers(cli, &exit);
-    if (*b == NULL) return exit;
-    int failed = queue_rows_get(cli, *b, name, &rows);
-    if (failed != CLI_DONE) return failed;
-    size_t found = 0;
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        json_t *row = json_array_get(rows, i);
-        if (is_sqs(row) ? wants_group : args_has(cli->args, "sqs")) continue;
-        *out = found++ == 0 ? row : NULL;
-    }
-    json_incref(*out);
-    json_decref(rows);
-    if (*out != NULL) return CLI_DONE;
-    if (found > 1) {
-        (void)cli_fail(
-            cli, CLI_USAGE,
-            "%s is the name of an SQS queue and of a share group; add --sqs or --share-group",
-            cli_name(cli, name));
-        return CLI_USAGE;
-    }
-    (void)cli_fail(cli, CLI_NOT_FOUND,
-                   "there is no %s %s that you may see; see flotilla queue list",
-                   wants_group ? "share group" : "queue", cli_name(cli, name));
-    return CLI_NOT_FOUND;
-}
-
 static const char *with_part(struct cli *cli, const json_t *row, const char *key, const char *part,
                              const char *what)
 {
@@ -161,8 +112,8 @@ static const char *with_part(struct cli *cli, const json_t *row, const char *key
 static const char *type_text(struct cli *cli, const json_t *row)
 {
     const json_t *topics = json_object_get(row, "topics");
-    const char *text = is_sqs(row) ? "SQS queue" : "share group";
-    for (size_t i = 0; !is_sqs(row) && i < json_array_size(topics); i++)
+    const char *text = queue_is_sqs(row) ? "SQS queue" : "share group";
+    for (size_t i = 0; !queue_is_sqs(row) && i < json_array_size(topics); i++)
         text = arena_printf(&cli->arena, "%s%s%s", text, i == 0 ? " that reads " : ", ",
                             json_string_value(json_array_get(topics, i)));
     return text;
@@ -170,7 +121,7 @@ static const char *type_text(struct cli *cli, const json_t *row)
 
 static const char *dead_letters_text(struct cli *cli, const json_t *row)
 {
-    const char *target = text_at(row, "dead_letter_queue");
+    const char *target = queue_text(row, "dead_letter_queue");
     if (target == NULL) return lacks_dead_letter_queue(row) ? "no dead-letter queue" : "unknown";
     const char *text =
         arena_printf(&cli->arena, "%s in %s", count_text(cli, row, "dead_letters"), target);
@@ -185,12 +136,12 @@ static const char *add_last_redrive(struct cli *cli, struct brokers *b, json_t *
 {
     struct redrive_request q = { .action = REDRIVE_ACTION_LIST,
                                  .name = slice_of_text(args_positional(cli->args, 0)),
-                                 .name_kind = is_sqs(row) ? REDRIVE_NAME_KIND_ANY
-                                                          : REDRIVE_NAME_KIND_GROUP_OR_QUEUE,
+                                 .name_kind = queue_is_sqs(row) ? REDRIVE_NAME_KIND_ANY
+                                                                : REDRIVE_NAME_KIND_GROUP_OR_QUEUE,
                                  .destination = slice_of_text("") };
     struct redrive_response a;
     json_object_set_new(row, "last_redrive", json_null());
-    if (!is_sqs(row) && lacks_dead_letter_queue(row)) return "none";
+    if (!queue_is_sqs(row) && lacks_dead_letter_queue(row)) return "none";
     /* Without those counts a leader may be missing, for which the request would wait. */
     const char *count = lacks_dead_letter_queue(row) ? "waiting" : "dead_letters";
     if (json_is_null(json_object_get(row, count)) ||
@@ -220,7 +171,7 @@ int run_queue_describe(struct cli *cli, const struct args *args)
 {
     struct brokers *b;
     json_t *row;
-    int failed = find_queue(cli, &b, &row);
+    int failed = queue_client_find(cli, &b, &row);
     if (failed != CLI_DONE) return failed;
     if (full_text(row) != NULL) cli_warn(cli, "the queue is %s", full_text(row));
     const char *last_redrive = add_last_redrive(cli, b, row);
@@ -239,58 +190,11 @@ int run_queue_describe(struct cli *cli, const struct args *args)
 
 /* ---- SQS's operations ---- */
 
-struct outcome {
-    enum cli_exit exit;
-    const char *message;
-};
-
-static struct outcome outcome_of(struct cli *cli, const struct queue_admin_response *a)
-{
-    if (a->http_status == 200) return (struct outcome){ CLI_DONE, "" };
-    json_t *body = json_loadb((const char *)a->body.at, a->body.n, 0, NULL);
-    const char *type = text_at(body, "__type"), *message = text_at(body, "message");
-    struct outcome o = { a->http_status >= 500 ? CLI_TIMED_OUT : CLI_FAILED,
-                         arena_printf(&cli->arena, "%s",
-                                      message != NULL ? message : "It failed.") };
-    if (type != NULL && strstr(type, "QueueDoesNotExist") != NULL) o.exit = CLI_NOT_FOUND;
-    if (type != NULL && strstr(type, "QueueNameExists") != NULL) o.exit = CLI_EXISTS;
-    json_decref(body);
-    return o;
-}
-
-/* A broker before 0.6.0 closes the connection. Each operation can be repeated at the next one. */
-static struct outcome run_sqs(struct cli *cli, struct brokers *b,
-                              enum queue_admin_operation operation, const json_t *parameters)
-{
-    struct int32_array all;
-    if (brokers_all(b, loop_now_ms(&cli->loop) + cli->timeout_ms, &cli->arena, &all) != CLI_DONE)
-        return (struct outcome){ CLI_TIMED_OUT, "No broker responds." };
-    size_t size_bytes = json_dumpb(parameters, NULL, 0, 0);
-    char *text = arena_alloc(&cli->arena, size_bytes + 1);
-    ASSERT(text != NULL);
-    json_dumpb(parameters, text, size_bytes, 0);
-    struct queue_admin_request q = { operation, slice_of(text, size_bytes) };
-    struct outcome o = { CLI_TIMED_OUT, "No broker of version 0.6.0 or later responds." };
-    for (uint32_t i = 0; i < all.n && o.exit == CLI_TIMED_OUT; i++) {
-        struct queue_admin_response a;
-        struct err err;
-        if (brokers_ask(b, all.at[i], &queue_admin, &q, ADMIN_REQUEST_MS, &cli->arena, &a, &err) !=
-            STATUS_OK)
-            continue;
-        if (a.http_status != 0)
-            o = outcome_of(cli, &a);
-        else if (a.error_message.n > 0)
-            o.message = arena_text(&cli->arena, a.error_message);
-        if (a.error_code == KAFKA_INVALID_REQUEST) o.exit = CLI_FAILED;
-    }
-    return o;
-}
-
 static int run_on_queue(struct cli *cli, struct brokers *b, enum queue_admin_operation operation,
                         const char *name)
 {
     json_t *parameters = json_pack("{s:s}", "QueueUrl", name);
-    struct outcome o = run_sqs(cli, b, operation, parameters);
+    struct sqs_outcome o = queue_client_run(cli, b, operation, parameters);
     json_decref(parameters);
     return o.exit == CLI_DONE ? CLI_DONE : cli_fail(cli, o.exit, "queue %s: %s", name, o.message);
 }
@@ -300,88 +204,13 @@ static json_t *name_of(const char *name)
     return json_pack("{s:o}", "queue", show_text(slice_of_text(name)));
 }
 
-/* ---- create ---- */
-
-/* NULL after a usage error. */
-static json_t *attributes_of(struct cli *cli, const struct args *args)
-{
-    static const char *const durations[][2] = { { "visibility-timeout", "VisibilityTimeout" },
-                                                { "delay", "DelaySeconds" },
-                                                { "retention", "MessageRetentionPeriod" } };
-    const char *target = args_text(args, "dead-letters", NULL);
-    const char *fault = target == NULL && args_has(args, "max-attempts")
-                            ? "--max-attempts needs --dead-letters"
-                            : NULL;
-    json_t *attributes = json_object();
-    for (size_t i = 0; i < sizeof durations / sizeof *durations; i++) {
-        int64_t ms = args_number(args, durations[i][0], -1);
-        if (ms < 0) continue;
-        if (ms % 1000 != 0)
-            fault = arena_printf(&cli->arena, "--%s takes whole seconds", durations[i][0]);
-        json_object_set_new(attributes, durations[i][1], json_sprintf("%" PRId64, ms / 1000));
-    }
-    if (target != NULL && !topic_name_is_valid(slice_of_text(target)))
-        fault = "--dead-letters takes the name of a queue";
-    if (fault != NULL) {
-        json_decref(attributes);
-        (void)cli_fail(cli, CLI_USAGE, "%s", fault);
-        return NULL;
-    }
-    if (target != NULL)
-        json_object_set_new(
-            attributes, "RedrivePolicy",
-            json_sprintf("{\"deadLetterTargetArn\":\"arn:aws:sqs:us-east-1:000000000000:%s\","
-                         "\"maxReceiveCount\":%" PRId64 "}",
-                         target, args_number(args, "max-attempts", DEFAULT_ATTEMPTS)));
-    return attributes;
-}
-
-static struct outcome create(struct cli *cli, struct brokers *b, const char *name,
-                             json_t *attributes)
-{
-    json_t *parameters = json_pack("{s:o, s:O*}", "QueueName", show_text(slice_of_text(name)),
-                                   "Attributes", attributes);
-    struct outcome o = run_sqs(cli, b, QUEUE_ADMIN_OPERATION_CREATE_QUEUE, parameters);
-    json_decref(parameters);
-    return o;
-}
-
-/* The dead-letter queue is created only once nothing else stops the queue. */
-int run_queue_create(struct cli *cli, const struct args *args)
-{
-    enum cli_exit exit;
-    const char *name = args_positional(args, 0), *target = args_text(args, "dead-letters", NULL);
-    json_t *attributes = attributes_of(cli, args);
-    if (attributes == NULL) return CLI_USAGE;
-    struct brokers *b = cli_brokers(cli, &exit);
-    if (b == NULL) {
-        json_decref(attributes);
-        return exit;
-    }
-    const char *subject = name;
-    struct outcome o = create(cli, b, name, attributes);
-    if (target != NULL && strstr(o.message, "Dead letter target does not exist") != NULL) {
-        o = create(cli, b, target, NULL);
-        if (o.exit == CLI_DONE)
-            o = create(cli, b, name, attributes);
-        else
-            subject = target;
-    }
-    json_decref(attributes);
-    if (o.exit != CLI_DONE)
-        return cli_fail(cli, o.exit, "queue %s: %s", cli_name(cli, subject), o.message);
-    return cli_done(cli, name_of(name), "queue %s is ready%s%s\n", name,
-                    target != NULL ? ", with the dead-letter queue " : "",
-                    target != NULL ? target : "");
-}
-
 /* ---- purge and delete ---- */
 
 static const char *messages_text(struct cli *cli, const json_t *row)
 {
     static const char *const states[] = { "waiting", "in_flight", "failed", "delayed" };
     int64_t n = 0;
-    for (size_t i = 0; i < (is_sqs(row) ? 4U : 3U); i++) {
+    for (size_t i = 0; i < (queue_is_sqs(row) ? 4U : 3U); i++) {
         if (json_is_null(json_object_get(row, states[i]))) return "an unknown number of messages";
         n += json_integer_value(json_object_get(row, states[i]));
     }
@@ -394,7 +223,7 @@ static int check_not_mirrored(struct cli *cli, const char *name, const json_t *r
     if (!json_is_true(json_object_get(row, "is_mirrored"))) return CLI_DONE;
     return cli_fail(cli, CLI_FAILED,
                     "queue %s %s a mirror's copy. Change it at the source, or promote it first.",
-                    cli_name(cli, name), is_sqs(row) ? "is" : "reads");
+                    cli_name(cli, name), queue_is_sqs(row) ? "is" : "reads");
 }
 
 static struct slice message_of(const void *response)
@@ -436,9 +265,10 @@ static int purge_group(struct cli *cli, struct brokers *b, const char *group, co
 
 static int purge(struct cli *cli, struct brokers *b, const char *name, const json_t *row)
 {
-    const char *what = arena_printf(&cli->arena, "%s of %s %s", messages_text(cli, row),
-                                    is_sqs(row) ? "queue" : "share group", cli_name(cli, name));
-    if (!is_sqs(row) && json_is_null(json_object_get(row, "waiting")))
+    const char *what =
+        arena_printf(&cli->arena, "%s of %s %s", messages_text(cli, row),
+                     queue_is_sqs(row) ? "queue" : "share group", cli_name(cli, name));
+    if (!queue_is_sqs(row) && json_is_null(json_object_get(row, "waiting")))
         return cli_fail(cli, CLI_FAILED,
                         "share group %s may read topics that are offline, on an older broker, or "
                         "hidden from you, so nothing was purged",
@@ -446,8 +276,8 @@ static int purge(struct cli *cli, struct brokers *b, const char *name, const jso
     if (check_not_mirrored(cli, name, row) != CLI_DONE) return CLI_FAILED;
     if (args_is_dry_run(cli->args)) return dry_run_done(cli, json_deep_copy(row), "purge %s", what);
     if (!confirm(cli, "Purge %s?", what)) return CLI_FAILED;
-    int failed = is_sqs(row) ? run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_PURGE_QUEUE, name)
-                             : purge_group(cli, b, name, row);
+    int failed = queue_is_sqs(row) ? run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_PURGE_QUEUE, name)
+                                   : purge_group(cli, b, name, row);
     return failed != CLI_DONE ? failed : cli_done(cli, name_of(name), "purged %s\n", what);
 }
 
@@ -455,31 +285,72 @@ int run_queue_purge(struct cli *cli, const struct args *args)
 {
     struct brokers *b;
     json_t *row;
-    int result = find_queue(cli, &b, &row);
+    int result = queue_client_find(cli, &b, &row);
     if (result == CLI_DONE) result = purge(cli, b, args_positional(args, 0), row);
     json_decref(row);
     return result;
 }
 
-static int delete_queue(struct cli *cli, struct brokers *b, const char *name, const json_t *row)
+static bool has_text(const json_t *array, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(array); i++)
+        if (slice_equal_text(show_string(json_array_get(array, i)), text)) return true;
+    return false;
+}
+
+/* Warns of the queues whose dead letters go to this one, and of the share groups that read its topic.
+ * Sets *out to their names. */
+static int find_dependents(struct cli *cli, struct brokers *b, const char *name, json_t **out)
+{
+    json_t *rows;
+    int failed = queue_rows_get(cli, b, NULL, &rows);
+    if (failed != CLI_DONE) return failed;
+    *out = json_array();
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *other = cli_name(cli, queue_text(row, "queue"));
+        const char *target = queue_text(row, "dead_letter_queue");
+        if (target != NULL && strcmp(target, name) == 0)
+            cli_warn(cli,
+                     "%s is the dead-letter queue of %s, whose failed messages then cannot move; "
+                     "give it another one with flotilla queue config",
+                     name, other);
+        else if (!queue_is_sqs(row) && has_text(json_object_get(row, "topics"), name))
+            cli_warn(cli, "share group %s also reads %s, and loses its messages", other, name);
+        else
+            continue;
+        json_array_append(*out, json_object_get(row, "queue"));
+    }
+    json_decref(rows);
+    return CLI_DONE;
+}
+
+static int delete_queue(struct cli *cli, struct brokers *b, const char *name, json_t *row)
 {
     const char *what = arena_printf(&cli->arena, "queue %s with %s", name, messages_text(cli, row));
+    json_t *dependents;
     if (check_not_mirrored(cli, name, row) != CLI_DONE) return CLI_FAILED;
+    int failed = find_dependents(cli, b, name, &dependents);
+    if (failed != CLI_DONE) return failed;
+    json_object_set_new(row, "dependents", dependents);
     if (args_is_dry_run(cli->args))
         return dry_run_done(cli, json_deep_copy(row), "delete %s", what);
     if (!confirm(cli, "Delete %s?", what)) return CLI_FAILED;
-    int failed = run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_DELETE_QUEUE, name);
-    return failed != CLI_DONE ? failed : cli_done(cli, name_of(name), "deleted %s\n", what);
+    failed = run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_DELETE_QUEUE, name);
+    if (failed != CLI_DONE) return failed;
+    json_t *tree = name_of(name);
+    json_object_set(tree, "dependents", dependents);
+    return cli_done(cli, tree, "deleted %s\n", what);
 }
 
 int run_queue_delete(struct cli *cli, const struct args *args)
 {
     struct brokers *b;
     json_t *row;
-    int result = find_queue(cli, &b, &row);
+    int result = queue_client_find(cli, &b, &row);
     if (result == CLI_DONE)
-        result = is_sqs(row) ? delete_queue(cli, b, args_positional(args, 0), row)
-                             : run_group_delete(cli, args);
+        result = queue_is_sqs(row) ? delete_queue(cli, b, args_positional(args, 0), row)
+                                   : run_group_delete(cli, args);
     json_decref(row);
     return result;
 }

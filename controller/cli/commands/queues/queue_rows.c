@@ -13,6 +13,7 @@
 #include "proto/gen/api.h"
 #include "proto/gen/describe_queues.h"
 #include "proto/kafka_error.h"
+#include "proto/queue_finding.h"
 
 enum { REQUEST_MS = 5000 };
 
@@ -165,6 +166,14 @@ static void add_share(json_t *row, const struct describe_queues_share *s, struct
     json_t *age = json_object_get(row, "oldest_age_ms");
     if (s->oldest_age_ms > json_integer_value(age)) json_integer_set(age, s->oldest_age_ms);
     if (s->oldest_age_ms < 0) forget(row, "oldest_age_ms");
+    static const char *const crowds[QUEUE_FINDING_KINDS] = {
+        [QUEUE_FINDING_FULL_IN_FLIGHT] = "in_flight",
+        [QUEUE_FINDING_FULL_BEHIND_KEYS] = "key_order",
+        [QUEUE_FINDING_FULL_OF_RETRIES] = "retries",
+    };
+    if (s->full_window >= 0 && s->full_window < QUEUE_FINDING_KINDS &&
+        crowds[s->full_window] != NULL)
+        json_object_set_new(row, "full_of", json_string(crowds[s->full_window]));
     if (s->limit != DESCRIBE_QUEUES_LIMIT_NONE)
         json_object_set_new(row, "full_of", json_string(limits[s->limit]));
     if (!slice_is_null(s->group_id)) json_object_set_new(row, "group", show_text(s->group_id));

@@ -10,10 +10,11 @@
 enum { REQUEST_MS = 15000, PAUSE_MS = 100 };
 
 static const struct exchange redrive = EXCHANGE(API_REDRIVE, 0);
+static const struct exchange redrive_chosen = EXCHANGE(API_REDRIVE, 1);
 static const struct exchange api_versions = EXCHANGE(API_API_VERSIONS, 3);
 
 /* Such a broker closes the connection, as one does that has died. */
-static bool lacks_api(struct cli *cli, struct brokers *b)
+static bool lacks_level(struct cli *cli, struct brokers *b, int level)
 {
     struct api_versions_request q = { .client_software_name = slice_of_text("flotilla"),
                                       .client_software_version = slice_of_text("0") };
@@ -24,7 +25,7 @@ static bool lacks_api(struct cli *cli, struct brokers *b)
         return false;
     for (uint32_t i = 0; i < r.supported_features.n; i++)
         if (slice_equal_text(r.supported_features.at[i].name, FLOTILLA_FEATURE))
-            return r.supported_features.at[i].version_max < FEATURE_LEVEL_6;
+            return r.supported_features.at[i].version_max < level;
     return false;
 }
 
@@ -32,18 +33,18 @@ int16_t redrive_client_ask(struct cli *cli, struct brokers *b, const struct redr
                            struct redrive_response *out)
 {
     uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
+    int level = q->chosen.n > 0 ? FEATURE_LEVEL_7 : FEATURE_LEVEL_6;
+    const struct exchange *x = q->chosen.n > 0 ? &redrive_chosen : &redrive;
     for (;; loop_sleep(&cli->loop, PAUSE_MS)) {
         struct err err;
-        if (brokers_ask(b, BROKERS_ANY, &redrive, q, REQUEST_MS, &cli->arena, out, &err) !=
-            STATUS_OK) {
-            bool is_old = lacks_api(cli, b);
+        if (brokers_ask(b, BROKERS_ANY, x, q, REQUEST_MS, &cli->arena, out, &err) != STATUS_OK) {
+            bool is_old = lacks_level(cli, b, level);
             redrive_response_init(out);
             out->error_code = is_old ? KAFKA_UNSUPPORTED_VERSION : KAFKA_REQUEST_TIMED_OUT;
-            out->error_message =
-                arena_slice(&cli->arena,
-                            slice_of_text(
-                                is_old ? "A redrive needs feature level 6. Upgrade the brokers."
-                                       : err.text));
+            if (is_old)
+                err_set(&err, "%s needs feature level %d. Upgrade the brokers.",
+                        q->chosen.n > 0 ? "A redrive of chosen dead letters" : "A redrive", level);
+            out->error_message = arena_slice(&cli->arena, slice_of_text(err.text));
         }
         bool is_passing = out->error_code == KAFKA_REQUEST_TIMED_OUT ||
                           out->error_code == KAFKA_COORDINATOR_NOT_AVAILABLE;

@@ -1,6 +1,8 @@
 /* flotilla queue redrive: starts a redrive at the brokers, or finds the same one running, and waits for it. */
 #include <inttypes.h>
 
+#include "common/base/assert.h"
+#include "common/config/staging_topic.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/commands/queues/redrive_client.h"
@@ -80,6 +82,12 @@ static int report(struct redriving *r, const struct redrive_task *task)
                         "the redrive has moved %" PRId64 " of the dead letters in %s, and has left "
                         "others. %s",
                         task->moved, r->topic, redrive_failure_explain(task->failure));
+    if (task->status == REDRIVE_STATUS_COMPLETED && task->moved < r->q.chosen.n)
+        return cli_fail(cli, CLI_FAILED,
+                        "%" PRId64
+                        " of %u chosen dead letters moved from %s. The others are finished, "
+                        "held by a worker, or not from this queue; see flotilla queue peek",
+                        task->moved, r->q.chosen.n, r->topic);
     if (task->status == REDRIVE_STATUS_COMPLETED && task->left > 0) {
         const char *why = arena_printf(
             &cli->arena,
@@ -106,9 +114,30 @@ static int report(struct redriving *r, const struct redrive_task *task)
 static bool is_same_work(const struct redriving *r, const struct redrive_response *a,
                          const struct redrive_task *task)
 {
-    return slice_equal(task->group_id, a->group_id) &&
+    return r->q.chosen.n == 0 && slice_equal(task->group_id, a->group_id) &&
            slice_equal(task->destination, r->q.destination) &&
            (r->q.max_per_second == 0 || r->q.max_per_second == task->max_per_second);
+}
+
+static int parse_chosen(struct cli *cli, struct redrive_chosen_letter_array *out)
+{
+    out->at = arena_array(&cli->arena, cli->args->options_n + 1, sizeof *out->at);
+    ASSERT(out->at != NULL);
+    const char *id;
+    for (size_t i = 0; (id = args_repeated(cli->args, "id", i)) != NULL; i++) {
+        struct redrive_chosen_letter *l = &out->at[out->n];
+        uint64_t offset;
+        if (!staged_id_parse(slice_of_text(id), &l->partition, &offset))
+            return cli_fail(
+                cli, CLI_USAGE,
+                "invalid --id '%s': expected an ID that flotilla queue peek has printed, such as 0-17",
+                cli_name(cli, id));
+        l->offset = (int64_t)offset;
+        const struct redrive_chosen_letter *same = out->at;
+        while (same->partition != l->partition || same->offset != l->offset) same++;
+        out->n += same == l;
+    }
+    return CLI_DONE;
 }
 
 int run_queue_redrive(struct cli *cli, const struct args *args)
@@ -128,10 +157,12 @@ int run_queue_redrive(struct cli *cli, const struct args *args)
                                   .destination = slice_of_text(args_text(args, "to", "")),
                                   .max_per_second = (int32_t)args_number(args, "rate", 0) } };
     if (r.brokers == NULL) return exit;
+    if (parse_chosen(cli, &r.q.chosen) != CLI_DONE) return CLI_USAGE;
     struct redrive_response a;
     int failed = redrive_client_require(cli, r.brokers, &r.q, &a);
     if (failed != CLI_DONE) return failed;
     r.topic = arena_text(&cli->arena, a.topic);
+    int64_t at_most = r.q.chosen.n > 0 && r.q.chosen.n < a.unfinished ? r.q.chosen.n : a.unfinished;
     const struct redrive_task *running = running_task(&a);
     bool cancels = args_has(args, "cancel");
     if (cancels && running == NULL)
@@ -150,14 +181,14 @@ int run_queue_redrive(struct cli *cli, const struct args *args)
     const char *what =
         cancels ? arena_printf(&cli->arena, "cancel the redrive of %s", r.topic)
                 : arena_printf(&cli->arena, "move up to %" PRId64 " dead letters out of %s",
-                               a.unfinished, r.topic);
+                               at_most, r.topic);
     if (args_is_dry_run(args)) {
         r.q.action = REDRIVE_ACTION_CHECK;
         if (!cancels) failed = redrive_client_require(cli, r.brokers, &r.q, &a);
         if (failed != CLI_DONE) return failed;
         return dry_run_done(cli,
                             json_pack("{s:s, s:I}", "dead_letter_topic", r.topic, "at_most",
-                                      (json_int_t)a.unfinished),
+                                      (json_int_t)at_most),
                             "%s", what);
     }
     if (!joins && !confirm(cli, "Really %s?", what)) return CLI_FAILED;

@@ -3,7 +3,7 @@ import { call } from "../lib/api.js";
 import { isGoneOrDenied } from "../lib/detailed-table.js";
 import { h, link } from "../lib/dom.js";
 import { dateTimeSeconds, duration, number, plural, sentence } from "../lib/format.js";
-import { openDialog, showDialog } from "../lib/forms.js";
+import { openDialog } from "../lib/forms.js";
 import { actionsColumn, numberColumn, table, textColumn } from "../lib/table.js";
 import { badge, button, card, emptyState, toast } from "../lib/widgets.js";
 import { preview, recordContent, shortenedNotice } from "../topic/record-row.js";
@@ -23,7 +23,7 @@ const placeColumns = () => [
   numberColumn("Attempts", "attempts"),
 ];
 
-export function pendingCard(view, group) {
+function pendingCard(view, group) {
   const remark = h("span.remark");
   const records = table({
     empty: "No record is at a worker or waits for a retry.",
@@ -44,11 +44,6 @@ export function pendingCard(view, group) {
   return card("Pending records", records.node, remark);
 }
 
-function show(letter) {
-  showDialog(`Dead letter of offset ${letter.offset} of ${letter.topic}-${letter.partition}`,
-    [shortenedNotice(letter), recordContent(letter)]);
-}
-
 function replay(group, letter) {
   const { topic, partition, offset } = letter;
   openDialog({
@@ -67,31 +62,27 @@ function replay(group, letter) {
   });
 }
 
-// Other groups may share the topic, so the card says whose dead letters it counts. A queue's page offers
-// only its redrive, because a replay leaves the dead letters unfinished, and a redrive would run them again.
-export function deadLettersCard(view, group, owner) {
-  const canReplay = owner === "group";
+// Other groups may share the topic, so the card says whose dead letters it counts.
+function deadLettersCard(view, group) {
   const remark = h("span.remark");
   const failure = emptyState();
   const replayAll = view.permit(button("Replay many", () => replayMany(group)), "dlq/replay");
   failure.hidden = replayAll.hidden = true;
   const letters = table({
-    empty: `This ${owner} has no dead letters.`,
+    empty: "This group has no dead letters.",
     pageSize: 10,
     columns: [
       ...placeColumns(),
       { ...textColumn("Reason", "reason"), format: words },
       { ...textColumn("Failed at", "timestamp_ms"), format: dateTimeSeconds },
       { title: "Value", cell: (row) => h("div.clamped.letter", preview(row, "value")) },
-      actionsColumn((row) => (canReplay
-        ? view.permit(button("Replay", () => replay(group, row), { kind: "quiet" }), "dlq/replay")
-        : button("Show", () => show(row), { kind: "quiet" }))),
+      actionsColumn((row) => view.permit(button("Replay", () => replay(group, row), { kind: "quiet" }), "dlq/replay")),
     ],
   });
-  const refresh = view.poll(async (load) => {
+  view.poll(async (load) => {
     try {
       const list = await load("dlq/list", { args: [group], options: { count: DEAD_LETTERS_MAX } });
-      remark.textContent = `${plural(list.total, "dead letter")} of this ${owner} in ${list.dead_letter_topic}` +
+      remark.textContent = `${plural(list.total, "dead letter")} of this group in ${list.dead_letter_topic}` +
         (list.total > list.records.length ? `; the oldest ${list.records.length} are shown` : "");
       letters.update(list.records);
       failure.textContent = "";
@@ -105,10 +96,9 @@ export function deadLettersCard(view, group, owner) {
     failure.hidden = failure.textContent === "";
     letters.node.hidden = !failure.hidden;
   }, DEAD_LETTERS_EVERY_MS);
-  const actions = h("div.actions", remark, canReplay && replayAll);
-  return { node: card("Dead letters", [letters.node, failure], actions), refresh };
+  return card("Dead letters", [letters.node, failure], h("div.actions", remark, replayAll));
 }
 
 export function shareCards(view, group) {
-  return [deadLettersCard(view, group, "group").node, pendingCard(view, group)];
+  return [deadLettersCard(view, group), pendingCard(view, group)];
 }

@@ -6,7 +6,7 @@ import { button, toast } from "./widgets.js";
 
 /** @typedef {{args: string[], options: Record<string, string | boolean>}} Parameters */
 
-const FLAGS = ["cluster", "deny", "prefixed", "default-client-id", "open", "clients"];
+const FLAGS = ["cluster", "deny", "prefixed", "default-client-id", "open", "clients", "sqs"];
 /** @type {Record<string, [string, string]>} the label and the kind of the button that confirms */
 const CHANGES = {
   "acl/add": ["Add the ACL", "primary"],
@@ -20,6 +20,7 @@ const PAGES = {
   "topic/describe": (topic) => ["Open its clients", "topics", topic, "clients"],
   "group/describe": (group) => ["Open the group", "groups", group],
   "transaction/list": () => ["Open the transactions", "transactions"],
+  "queue/config": (queue) => ["Open the queue", "queues", "sqs", queue],
   "queue/list": () => ["Open the queues", "queues"],
   "cluster/connections": () => ["Open the clients", "clients"],
   "user/password": () => ["Open the users", "access", "users"],
@@ -37,19 +38,19 @@ function parametersOf([...words]) {
   return parsed;
 }
 
-/** @type {(group: string, suggestion?: string) => void} */
-export function setLagLimit(group, suggestion = "") {
+/** @type {(name: string, suggestion?: string, isSqs?: boolean) => void} */
+export function setLagLimit(name, suggestion = "", isSqs = false) {
   openDialog({
     title: "Set the lag limit",
     action: "Set the limit",
     content: [
-      h("p", "The group ", h("code", group), " is listed while its oldest unread record has waited longer than this. " +
+      h("p", isSqs ? "The queue " : "The group ", h("code", name), " is listed while its oldest unread record has waited longer than this. " +
         "Where records expire, the limit is at most 80 % of their retention."),
       field("Limit", h("input", { name: "limit", value: suggestion, required: true, autocomplete: "off" }),
         "A duration such as 30m or 25h, off, or default."),
     ],
-    submit: ({ limit }) =>
-      change("group/configure", { args: [group], options: { "lag-limit": limit.trim() } }, "Set the lag limit."),
+    submit: ({ limit }) => change(isSqs ? "queue/configure" : "group/configure",
+      { args: [name], options: { "lag-limit": limit.trim(), sqs: isSqs || undefined } }, "Set the lag limit."),
   });
 }
 
@@ -82,8 +83,8 @@ function remedyButton({ arguments: words, command, description }, guard) {
   if (!words) return null;
   const action = `${words[1]}/${words[2]}`;
   const parameters = parametersOf(words.slice(3));
-  const { args: [name], options: { "lag-limit": limit } } = parameters;
-  if (limit) return guard(button("Set the lag limit", () => setLagLimit(name, String(limit))), "group/configure");
+  const { args: [name], options: { "lag-limit": limit, sqs } } = parameters;
+  if (limit) return guard(button("Set the lag limit", () => setLagLimit(name, String(limit), Boolean(sqs))), "group/configure");
   if (PAGES[action]) {
     const [label, ...segments] = PAGES[action](name);
     return h("a", { href: address(...segments) }, label);

@@ -3,12 +3,10 @@ import { call } from "../lib/api.js";
 import { address, h } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
 import { confirmDeletion, field, nameConfirmation, openDialog, optionalNumber } from "../lib/forms.js";
-import { toast } from "../lib/widgets.js";
+import { notice, toast } from "../lib/widgets.js";
+import { parametersOf } from "./figures.js";
 
 /** @typedef {import("./figures.js").Queue} Queue */
-
-/** @param {Queue} queue */
-const parametersOf = (queue) => ({ args: [queue.queue], options: { [queue.type === "share" ? "share-group" : "sqs"]: true } });
 
 /** @param {Queue} queue */
 function messages(queue) {
@@ -64,6 +62,13 @@ export function purgeQueue(queue, onPurged) {
 }
 
 /** @param {Queue} queue */
+async function dependents(queue) {
+  const plan = await call("queue/delete", parametersOf(queue, { "dry-run": true }), { onWarning() {} });
+  if (plan.dependents.length === 0) return h("p", "No other queue depends on it.");
+  return notice(`These queues send their dead letters to it or read it: ${plan.dependents.join(", ")}.`, "warn");
+}
+
+/** @param {Queue} queue */
 export function deleteQueue(queue) {
   confirmDeletion({
     noun: "queue",
@@ -71,6 +76,7 @@ export function deleteQueue(queue) {
     consequence: queue.type === "sqs"
       ? `The queue is deleted with ${messages(queue)}. Its dead-letter queue stays.`
       : "The share group forgets what it has finished. It must have no members, and its topics stay.",
+    preview: queue.type === "sqs" ? () => dependents(queue) : undefined,
     async submit() {
       await call("queue/delete", parametersOf(queue));
       toast("Deleted the queue.");

@@ -18,6 +18,7 @@ const WHY_UNKNOWN = "A partition has no leader or an older one, or you lack a pe
 const FULL = {
   in_flight: "too many messages are in flight",
   key_order: "too many messages wait behind an earlier one with their key",
+  retries: "too many messages wait for another attempt",
   failed: "too many failed messages have not moved to a dead-letter queue",
   other_groups: "the groups of a partition together hold too many messages",
 };
@@ -29,6 +30,10 @@ const orUnknown = (format) => (value) =>
 export const count = orUnknown(number);
 export const perSecond = orUnknown(rate);
 export const age = orUnknown((ms) => (ms === 0 ? "None" : duration(Math.ceil(ms / 1000) * 1000)));
+
+/** @type {(queue: Pick<Queue, "queue" | "type">, options?: object) => object} */
+export const parametersOf = (queue, options = {}) =>
+  ({ args: [queue.queue], options: { [queue.type === "share" ? "share-group" : "sqs"]: true, ...options } });
 
 /** @param {Queue} queue */
 export const queueLink = (queue) => link(queue.queue, "queues", queue.type, queue.queue);

@@ -1,5 +1,4 @@
 // The page of one queue, which is an SQS queue or a share group.
-import { deadLettersCard, pendingCard } from "../group/share.js";
 import { remember } from "../lib/chart.js";
 import { address, h, patch } from "../lib/dom.js";
 import { queueFindingsCard } from "../lib/findings.js";
@@ -10,7 +9,9 @@ import { setLagLimit } from "../lib/remedies.js";
 import { badge, button, figures } from "../lib/widgets.js";
 import { deleteQueue, purgeQueue } from "./dialogs.js";
 import { age, count, fullBadge, fullText, hasNoDeadLetterQueue, TYPES } from "./figures.js";
+import { messagesCard } from "./messages.js";
 import { redriveCard, startRedrive } from "./redrive.js";
+import { settingsCard } from "./settings.js";
 
 /** @typedef {import("./figures.js").Queue} Queue */
 
@@ -41,11 +42,10 @@ const figuresOf = (queue) => ({
 export function renderQueue(view, type, name) {
   /** @type {?Queue} */
   let queue = null;
-  let hasCards = false;
   /** @type {?boolean} */
   let isDeadLetterQueue = null;
-  /** @type {?ReturnType<typeof deadLettersCard>} */
-  let letters = null;
+  /** @type {?ReturnType<typeof messagesCard>} */
+  let messages = null;
   /** @type {any[]} */
   const points = [];
   const state = h("div.line", badge(TYPES[type]));
@@ -53,18 +53,21 @@ export function renderQueue(view, type, name) {
   /** @type {?ReturnType<typeof historyCharts>} */
   let charts = null;
   const isSqs = type === "sqs";
-  const redrive = button("Redrive", () => queue && startRedrive(queue, refresh), { kind: "primary" });
+  const redrive = button("Redrive", () => queue && startRedrive(queue, queue.dead_letter_queue === null, refresh), { kind: "primary" });
+  // A queue in a chain has dead letters of its own, and holds those of other queues.
+  const giveBack = button("Return messages", () => queue && startRedrive(queue, true, refresh));
   const lastRedrive = redriveCard(() => refresh());
-  redrive.hidden = true;
+  redrive.hidden = giveBack.hidden = true;
   view.heading(name, {
     parent: ["Queues", "queues"],
     beside: state,
     actions: [
-      button(isSqs ? "Records and settings" : "Members and offsets",
+      button(isSqs ? "Topic" : "Members and offsets",
         () => (location.hash = address(isSqs ? "topics" : "groups", name))),
+      giveBack,
       redrive,
       menu("More actions", [
-        button("Set lag limit", () => queue && setLagLimit(queue.group ?? `${name}.sqs`)),
+        button("Set lag limit", () => queue && setLagLimit(name, "", isSqs)),
         view.permit(button("Purge", () => queue && purgeQueue(queue, refresh), { kind: "quiet-danger" }), "group/reset"),
         view.permit(button("Delete", () => queue && deleteQueue(queue), { kind: "quiet-danger" }),
           isSqs ? "topic/delete" : "group/delete"),
@@ -78,27 +81,26 @@ export function renderQueue(view, type, name) {
     const row = /** @type {Queue} */ (await load("queue/describe", { args: [name], options: { sqs: isSqs, "share-group": !isSqs } }));
     if (row.type !== type) throw new Error(`There is no SQS queue ${name} that you may see.`);
     const [before, now] = [queue?.last_redrive, row.last_redrive];
-    if (before?.status !== now?.status || before?.started_ms !== now?.started_ms) letters?.refresh();
+    if (before?.status !== now?.status || before?.started_ms !== now?.started_ms) messages?.refresh();
     queue = row;
     const hasTarget = row.dead_letter_queue !== null;
-    if (isSqs && hasNoDeadLetterQueue(row)) {
+    if (isSqs) {
       isDeadLetterQueue ??= (await load("queue/list")).some((/** @type {Queue} */ other) => other.dead_letter_queue === name);
     }
+    giveBack.hidden = !(hasTarget && isDeadLetterQueue);
+    if (!giveBack.hidden) view.permit(giveBack, "record/read");
     redrive.hidden = !(hasTarget || isDeadLetterQueue) || now?.status === "running";
     if (!redrive.hidden) view.permit(redrive, hasTarget ? "queue-redrive" : "record/read");
     lastRedrive.update(row);
-    patch(state, [badge(isDeadLetterQueue ? "Dead-letter queue" : TYPES[type]), fullBadge(row)].filter(Boolean));
+    patch(state, [badge(isDeadLetterQueue && !hasTarget ? "Dead-letter queue" : TYPES[type]), fullBadge(row)].filter(Boolean));
     view.say(fullText, fullText(row), "warn");
     summary.update(figuresOf(row));
     remember(points, row);
     if (!charts) {
+      messages = messagesCard(view, row, () => Boolean(isDeadLetterQueue), () => refresh());
       charts = historyCharts(view, { group: row.group ?? `${name}.sqs` }, points, CHARTS);
-      view.append(charts.node);
+      view.append(messages.node, charts.node, settingsCard(view, row, () => refresh()));
     }
     charts.update();
-    if (hasCards || row.group === null) return;
-    hasCards = true;
-    if (hasTarget) letters = deadLettersCard(view, row.group, "queue");
-    view.append(...(letters ? [letters.node] : []), pendingCard(view, row.group));
   });
 }

@@ -10,33 +10,35 @@ import { badge, button, card, notice, toast } from "../lib/widgets.js";
 /** @type {Record<string, string>} */
 const TONES = { running: "info", cancelling: "warn", completed: "good", failed: "bad" };
 
-/** @type {(queue: Queue, options: object) => Promise<any>} */
-const redrive = (queue, options) => call("queue-redrive", { name: queue.queue, options });
+// With `isFrom`, the queue's own messages return to the queues in which they failed.
+/** @type {(queue: Queue, isFrom: boolean, options: object) => Promise<any>} */
+const redrive = (queue, isFrom, options) =>
+  call("queue-redrive", isFrom ? { options: { ...options, from: queue.queue } } : { name: queue.queue, options });
 
 // The plan counts the dead letters of all queues that share the topic. Only a listing tells them apart,
 // and that can time out on a long topic.
-/** @param {Queue} queue */
-async function preview(queue) {
-  const plan = await redrive(queue, { "dry-run": true });
-  const own = queue.dead_letter_queue === null ? plan.at_most
+/** @type {(queue: Queue, isFrom: boolean) => Promise<any>} */
+async function preview(queue, isFrom) {
+  const plan = await redrive(queue, isFrom, { "dry-run": true });
+  const own = isFrom ? plan.at_most
     : await call("dlq/list", { args: [queue.group], options: { count: 1 } }).then((list) => list.total, () => plan.at_most);
   if (plan.at_most === 0) throw new Objection("There is no dead letter to move.", "plain");
   if (own === 0) throw new Objection(`No dead letter in ${plan.dead_letter_topic} is from ${queue.queue}.`, "plain");
   return h("p", "Up to ", h("strong", plural(own, "message")), " would be moved.");
 }
 
-/** @type {(queue: Queue, onStarted: () => void) => void} */
-export function startRedrive(queue, onStarted) {
-  const what = queue.dead_letter_queue === null
+/** @type {(queue: Queue, isFrom: boolean, onStarted: () => void) => void} */
+export function startRedrive(queue, isFrom, onStarted) {
+  const what = isFrom
     ? `messages of ${queue.queue} back to the queues in which they failed`
     : `dead letters of ${queue.queue} back from ${queue.dead_letter_queue}`;
   openDialog({
     title: "Redrive dead letters",
     action: "Redrive",
     content: h("p", `This moves the unfinished ${what}, once each. It continues if you leave this page.`),
-    preview: () => preview(queue),
+    preview: () => preview(queue, isFrom),
     async submit() {
-      await redrive(queue, { "no-wait": true });
+      await redrive(queue, isFrom, { "no-wait": true });
       toast("The redrive has begun.");
       onStarted();
     },
@@ -51,7 +53,7 @@ function cancelRedrive(queue, onCancelled) {
     dismissal: "Keep running",
     content: h("p", "The dead letters that have moved stay moved. The others stay where they are."),
     async submit() {
-      await redrive(queue, { cancel: true, "no-wait": true });
+      await redrive(queue, queue.dead_letter_queue === null, { cancel: true, "no-wait": true });
       onCancelled();
     },
   });

@@ -1,0 +1,232 @@
+/* flotilla queue create and config. The settings of an SQS queue are SQS's attributes, and those of a
+ * share group are group settings. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "common/config/sqs_queue.h"
+#include "common/config/topic.h"
+#include "common/health/duration.h"
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/commands/group/group_config.h"
+#include "controller/cli/commands/queues/queue_client.h"
+
+enum { DEFAULT_ATTEMPTS = 5 };
+
+static const struct duration_attribute {
+    const char *option, *attribute, *key, *label;
+} durations[] = {
+    { "visibility-timeout", "VisibilityTimeout", "visibility_timeout_ms", "Visibility timeout" },
+    { "delay", "DelaySeconds", "delay_ms", "Delay" },
+    { "retention", "MessageRetentionPeriod", "retention_ms", "Retention" },
+};
+enum { DURATIONS = sizeof durations / sizeof *durations };
+
+/* ---- attributes ---- */
+
+/* Adds the options' attributes. `row` is NULL for a new queue. Returns CLI_DONE or CLI_USAGE. */
+static int add_attributes(struct cli *cli, const json_t *row, json_t *out)
+{
+    const struct args *args = cli->args;
+    for (const struct duration_attribute *d = durations; d < durations + DURATIONS; d++) {
+        int64_t ms = args_number(args, d->option, -1);
+        if (ms < 0) continue;
+        if (ms % 1000 != 0) return cli_fail(cli, CLI_USAGE, "--%s takes whole seconds", d->option);
+        json_object_set_new(out, d->attribute, json_sprintf("%" PRId64, ms / 1000));
+    }
+    if (!args_has(args, "dead-letters") && !args_has(args, "max-attempts")) return CLI_DONE;
+    const char *target = args_text(args, "dead-letters", queue_text(row, "dead_letter_queue"));
+    if (target == NULL) return cli_fail(cli, CLI_USAGE, "--max-attempts needs --dead-letters");
+    if (!topic_name_is_valid(slice_of_text(target)))
+        return cli_fail(cli, CLI_USAGE, "--dead-letters takes the name of a queue");
+    int64_t attempts = json_integer_value(json_object_get(row, "max_attempts"));
+    attempts = args_number(args, "max-attempts", attempts > 0 ? attempts : DEFAULT_ATTEMPTS);
+    json_object_set_new(
+        out, "RedrivePolicy",
+        json_sprintf("{\"deadLetterTargetArn\":\"arn:aws:sqs:us-east-1:000000000000:%s\","
+                     "\"maxReceiveCount\":%" PRId64 "}",
+                     target, attempts));
+    return CLI_DONE;
+}
+
+static struct sqs_outcome send_attributes(struct cli *cli, struct brokers *b,
+                                          enum queue_admin_operation operation, const char *name,
+                                          json_t *attributes)
+{
+    const char *key = operation == QUEUE_ADMIN_OPERATION_CREATE_QUEUE ? "QueueName" : "QueueUrl";
+    json_t *parameters =
+        json_pack("{s:o, s:O*}", key, show_text(slice_of_text(name)), "Attributes", attributes);
+    struct sqs_outcome o = queue_client_run(cli, b, operation, parameters);
+    json_decref(parameters);
+    return o;
+}
+
+/* The dead-letter queue is created only once nothing else stops the operation. */
+static int write_attributes(struct cli *cli, struct brokers *b,
+                            enum queue_admin_operation operation, json_t *attributes)
+{
+    const char *name = args_positional(cli->args, 0), *subject = name;
+    const char *target = args_text(cli->args, "dead-letters", NULL);
+    struct sqs_outcome o = send_attributes(cli, b, operation, name, attributes);
+    if (o.exit != CLI_DONE && target != NULL &&
+        strstr(o.message, "Dead letter target does not exist") != NULL) {
+        o = send_attributes(cli, b, QUEUE_ADMIN_OPERATION_CREATE_QUEUE, target, NULL);
+        if (o.exit == CLI_DONE)
+            o = send_attributes(cli, b, operation, name, attributes);
+        else
+            subject = target;
+    }
+    if (o.exit == CLI_DONE) return CLI_DONE;
+    bool differs = strstr(o.message, "a different value for attribute") != NULL;
+    return cli_fail(cli, o.exit, "queue %s: %s%s", cli_name(cli, subject), o.message,
+                    differs ? ". Change it with flotilla queue config." : "");
+}
+
+int run_queue_create(struct cli *cli, const struct args *args)
+{
+    enum cli_exit exit;
+    const char *name = args_positional(args, 0), *target = args_text(args, "dead-letters", NULL);
+    json_t *attributes = json_object();
+    int failed = add_attributes(cli, NULL, attributes);
+    if (failed == CLI_DONE) {
+        struct brokers *b = cli_brokers(cli, &exit);
+        failed = b != NULL
+                     ? write_attributes(cli, b, QUEUE_ADMIN_OPERATION_CREATE_QUEUE, attributes)
+                     : (int)exit;
+    }
+    json_decref(attributes);
+    if (failed != CLI_DONE) return failed;
+    return cli_done(cli, json_pack("{s:o}", "queue", show_text(slice_of_text(name))),
+                    "queue %s is ready%s%s\n", name,
+                    target != NULL ? ", with the dead-letter queue " : "",
+                    target != NULL ? target : "");
+}
+
+/* ---- showing ---- */
+
+/* Sets the durations in *tree, and adds their lines to *text. */
+static int describe_durations(struct cli *cli, struct brokers *b, json_t *tree, const char **text)
+{
+    const char *name = args_positional(cli->args, 0);
+    json_t *parameters =
+        json_pack("{s:s, s:[s, s, s]}", "QueueUrl", name, "AttributeNames", durations[0].attribute,
+                  durations[1].attribute, durations[2].attribute);
+    struct sqs_outcome o =
+        queue_client_run(cli, b, QUEUE_ADMIN_OPERATION_GET_QUEUE_ATTRIBUTES, parameters);
+    json_decref(parameters);
+    if (o.exit != CLI_DONE) return cli_fail(cli, o.exit, "queue %s: %s", name, o.message);
+    json_t *response = json_loads(o.message, 0, NULL);
+    for (const struct duration_attribute *d = durations; d < durations + DURATIONS; d++) {
+        const char *seconds = queue_text(json_object_get(response, "Attributes"), d->attribute);
+        int64_t ms = seconds != NULL ? 1000 * (int64_t)strtol(seconds, NULL, 10) : 0;
+        bool is_never = ms == SQS_PERIOD_MAX_MS;
+        json_object_set_new(tree, d->key, show_id(is_never ? -1 : ms));
+        *text = arena_printf(&cli->arena, "%s%-20s%s\n", *text, d->label,
+                             is_never ? "until finished" : duration_of(ms).text);
+    }
+    json_decref(response);
+    return CLI_DONE;
+}
+
+static int show(struct cli *cli, struct brokers *b, const json_t *row, const char *group)
+{
+    const char *target = queue_text(row, "dead_letter_queue"), *text = "";
+    json_t *attempts = json_object_get(row, "max_attempts"), *settings = NULL, *value;
+    json_t *tree = json_pack("{s:O, s:O, s:s?, s:O}", "queue", json_object_get(row, "queue"),
+                             "type", json_object_get(row, "type"), "dead_letter_queue", target,
+                             "max_attempts", attempts);
+    int failed = queue_is_sqs(row) ? describe_durations(cli, b, tree, &text) : CLI_DONE;
+    if (failed == CLI_DONE) failed = group_config_own_settings(cli, b, group, &settings);
+    if (failed != CLI_DONE) {
+        json_decref(tree);
+        return failed;
+    }
+    text = arena_printf(&cli->arena, "%s%-20s%s\n", text, "Dead-letter queue",
+                        target != NULL ? target : "none");
+    if (json_is_integer(attempts)) {
+        text = arena_printf(&cli->arena, "%s%-20s%" JSON_INTEGER_FORMAT "\n", text, "Attempts",
+                            json_integer_value(attempts));
+        json_object_del(settings, "share.delivery.count.limit");
+    }
+    json_object_del(settings, "errors.deadletterqueue.topic.name");
+    const char *name;
+    json_object_foreach(settings, name, value)
+    {
+        text = arena_printf(&cli->arena, "%s%s=%s\n", text, name, json_string_value(value));
+    }
+    json_object_set_new(tree, "settings", settings);
+    return cli_done(cli, tree, "%s", text);
+}
+
+/* ---- changing ---- */
+
+/* A shorter period deletes the older messages at the next retention check. */
+static bool confirm_expiry(struct cli *cli, const json_t *row)
+{
+    int64_t period_ms = args_number(cli->args, "retention", SQS_PERIOD_MAX_MS);
+    int64_t age_ms = json_integer_value(json_object_get(row, "oldest_age_ms"));
+    if (period_ms == SQS_PERIOD_MAX_MS || age_ms <= period_ms) return true;
+    cli_warn(cli, "the oldest message has waited %s; all that are older than %s expire",
+             duration_of(age_ms).text, duration_of(period_ms).text);
+    return args_is_dry_run(cli->args) || confirm(cli, "Let them expire?");
+}
+
+static int change(struct cli *cli, struct brokers *b, const json_t *row, const char *group,
+                  json_t *attributes)
+{
+    const struct args *args = cli->args;
+    const char *name = cli_name(cli, args_positional(args, 0));
+    bool removes_target = args_has(args, "no-dead-letters");
+    struct group_change rest = { .removes_dead_letters = removes_target && !queue_is_sqs(row) };
+    if (removes_target && (args_has(args, "dead-letters") || args_has(args, "max-attempts")))
+        return cli_fail(cli, CLI_USAGE,
+                        "--no-dead-letters excludes --dead-letters and --max-attempts");
+    if (queue_is_sqs(row)) {
+        if (add_attributes(cli, row, attributes) != CLI_DONE) return CLI_USAGE;
+        if (removes_target) json_object_set_new(attributes, "RedrivePolicy", json_string(""));
+    } else if (args_has(args, "delay") || args_has(args, "retention")) {
+        return cli_fail(
+            cli, CLI_USAGE,
+            "%s is a share group, and only an SQS queue has --delay and --retention; see flotilla topic config",
+            name);
+    } else {
+        rest.dead_letters = args_text(args, "dead-letters", NULL);
+        rest.attempts = args_number(args, "max-attempts", 0);
+        if (args_number(args, "visibility-timeout", -1) == 0)
+            return cli_fail(cli, CLI_USAGE,
+                            "the --visibility-timeout of a share group cannot be 0");
+        rest.lock_ms = args_number(args, "visibility-timeout", 0);
+    }
+    if (group_change_plan(cli, &rest) != CLI_DONE) return CLI_USAGE;
+    if (!confirm_expiry(cli, row)) return CLI_FAILED;
+    if (args_is_dry_run(args))
+        return dry_run_done(cli, json_deep_copy(row), "change queue %s", name);
+    int failed = rest.configs.n > 0 ? group_change_apply(cli, b, group, &rest) : CLI_DONE;
+    if (failed == CLI_DONE && json_object_size(attributes) > 0)
+        failed = write_attributes(cli, b, QUEUE_ADMIN_OPERATION_SET_QUEUE_ATTRIBUTES, attributes);
+    if (failed != CLI_DONE) return failed;
+    return cli_done(cli, json_pack("{s:O}", "queue", json_object_get(row, "queue")),
+                    "changed queue %s\n", name);
+}
+
+int run_queue_config(struct cli *cli, const struct args *args)
+{
+    static const char *const changes[] = { "dead-letters", "no-dead-letters",
+                                           "max-attempts", "visibility-timeout",
+                                           "delay",        "retention",
+                                           "lag-limit",    "set",
+                                           "unset" };
+    struct brokers *b;
+    json_t *row;
+    const char *group;
+    bool is_change = false;
+    for (size_t i = 0; i < sizeof changes / sizeof *changes; i++)
+        is_change |= args_has(args, changes[i]);
+    int result = queue_client_find(cli, &b, &row);
+    if (result == CLI_DONE) result = queue_client_group(cli, b, row, &group);
+    json_t *attributes = json_object();
+    if (result == CLI_DONE)
+        result = is_change ? change(cli, b, row, group, attributes) : show(cli, b, row, group);
+    json_decref(attributes);
+    json_decref(row);
+    return result;
+}

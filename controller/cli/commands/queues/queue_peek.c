@@ -1,0 +1,291 @@
+/* flotilla queue peek lists a queue's messages in one state. It only reads logs and delivery state, so
+ * no message is hidden or uses up an attempt. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/base/queue_names.h"
+#include "common/config/staging_topic.h"
+#include "common/config/text.h"
+#include "controller/cli/client/leader_question.h"
+#include "controller/cli/client/share_groups.h"
+#include "controller/cli/commands/queues/dead_letters.h"
+#include "controller/cli/commands/queues/queue_client.h"
+#include "controller/cli/commands/records/record_commands.h"
+#include "controller/cli/commands/records/record_printer.h"
+#include "controller/cli/records/record_view.h"
+#include "proto/gen/api.h"
+#include "proto/gen/staged_messages.h"
+#include "proto/kafka_error.h"
+
+enum {
+    COUNT_DEFAULT = 20,
+    PAGE_RECORDS = 10000,
+    READ_GAP_MAX = 1000, /* more records between two messages are skipped with another Fetch */
+    LISTED_BYTES_MAX = 256 << 20,
+    LIST_IS_FULL = -1, /* ends a read like a failure */
+};
+
+static const struct exchange staged_messages = EXCHANGE(API_STAGED_MESSAGES, 0);
+
+static const struct column columns[] = {
+    { "ID", "id", COLUMN_TEXT },
+    { "TIME", "time", COLUMN_TEXT },
+    { "DUE", "due", COLUMN_TEXT },
+    { "ATTEMPTS", "attempts", COLUMN_NUMBER },
+    { "KEY", "key", COLUMN_TEXT },
+    { "VALUE", "value", COLUMN_TEXT },
+    { 0 },
+};
+
+struct peeked {
+    int64_t offset, attempts;
+    int64_t due_ms; /* wall clock; -1: none */
+};
+
+struct peek {
+    struct cli *cli;
+    struct brokers *brokers;
+    const char *group, *state;
+    struct record_printer printer;
+    json_t *rows; /* of the table */
+    FILE *json;   /* with -o json, the array of the messages so far */
+    size_t listed, count_max;
+    /* The partition that is being read. `wanted` has room for count_max, and is ascending. */
+    struct offsets topic;
+    struct peeked *wanted;
+    size_t wanted_n, next;
+};
+
+static bool is_full(const struct peek *p)
+{
+    return p->listed == p->count_max || ftell(p->json) > LISTED_BYTES_MAX;
+}
+
+static void list(struct peek *p, const char *topic, int32_t partition, const struct record *record,
+                 struct peeked m, const char *id)
+{
+    json_t *row;
+    if (p->cli->is_json) {
+        row = record_tree(topic, partition, record);
+        json_object_set_new(row, "due_ms", show_id(m.due_ms));
+    } else {
+        struct record shown = record_printer_decode(&p->printer, topic, partition, record);
+        row =
+            json_pack("{s:o, s:o, s:o, s:o}", "time", show_time(shown.timestamp_ms), "due",
+                      m.due_ms >= 0 ? show_time(m.due_ms) : json_null(), "key",
+                      dead_letters_preview(shown.key), "value", dead_letters_preview(shown.value));
+    }
+    json_object_set_new(row, "id", json_string(id));
+    json_object_set_new(row, "attempts", show_id(m.attempts));
+    if (p->cli->is_json && p->listed > 0) fputc(',', p->json);
+    if (p->cli->is_json)
+        record_printer_print_tree(&p->printer, row, topic, record, p->json);
+    else
+        json_array_append_new(p->rows, row);
+    p->listed++;
+}
+
+/* ---- reading the wanted messages ---- */
+
+/* Behind the wanted messages, it lists every record as one that has had no attempt. */
+static bool on_record(void *arg, struct consume_range *range, const struct record *record)
+{
+    struct peek *p = arg;
+    char id[STAGED_ID_SIZE];
+    struct peeked m = { record->offset, 0, -1 };
+    while (p->next < p->wanted_n && p->wanted[p->next].offset < record->offset) p->next++;
+    if (p->next < p->wanted_n) m = p->wanted[p->next];
+    if (m.offset == record->offset)
+        list(p, p->topic.topic, range->partition, record, m,
+             staged_id_text(range->partition, (uint64_t)record->offset, id));
+    return !is_full(p);
+}
+
+static int read_range(struct peek *p, int32_t partition, int64_t first, int64_t end)
+{
+    struct consume_range range = { partition, first, end, .skips_trimmed = true };
+    return first < end && !is_full(p) ? consume_ranges(&p->topic, &range, 1, on_record, p)
+                                      : CLI_DONE;
+}
+
+static int read_wanted(struct peek *p, int32_t partition)
+{
+    int failed = CLI_DONE;
+    for (size_t first = 0, end = 1; failed == CLI_DONE && first < p->wanted_n; first = end++) {
+        while (end < p->wanted_n &&
+               p->wanted[end].offset - p->wanted[end - 1].offset <= READ_GAP_MAX)
+            end++;
+        p->next = first;
+        failed = read_range(p, partition, p->wanted[first].offset, p->wanted[end - 1].offset + 1);
+    }
+    p->wanted_n = 0;
+    return failed;
+}
+
+/* ---- the states ---- */
+
+static const char *state_of(enum share_record_status status)
+{
+    if (status == SHARE_RECORD_STATUS_ARCHIVING) return "failed";
+    bool is_waiting =
+        status == SHARE_RECORD_STATUS_AVAILABLE || status == SHARE_RECORD_STATUS_BLOCKED;
+    return is_waiting ? "waiting" : "in-flight";
+}
+
+/* Sets *unreached to the offset from which all records wait, or to -1 if the broker does not say. */
+static int find_reached(struct peek *p, int32_t partition, int64_t *unreached)
+{
+    struct share_records_request q = { slice_of_text(p->group), slice_of_text(p->topic.topic),
+                                       partition, .max_records = PAGE_RECORDS };
+    struct share_reply page;
+    if (share_groups_peek(p->cli, p->brokers, q.group_id, q.topic, partition, &page) ==
+        KAFKA_GROUP_ID_NOT_FOUND)
+        return offsets_find(&p->topic, partition, TIMESTAMP_EARLIEST, unreached);
+    size_t room = p->count_max - p->listed;
+    while (q.from_offset >= 0 && p->wanted_n < room) {
+        int failed = share_groups_records(p->cli, p->brokers, &q, &page);
+        if (failed != CLI_DONE) return failed;
+        int64_t now_ms = env_wall_ms(p->cli->opts->env);
+        for (uint32_t i = 0; i < page.records.n && p->wanted_n < room; i++) {
+            const struct share_pending_record *r = &page.records.at[i];
+            if (strcmp(state_of(r->status), p->state) != 0) continue;
+            p->wanted[p->wanted_n++] =
+                (struct peeked){ r->offset, r->delivery_count,
+                                 r->due_in_ms >= 0 ? now_ms + r->due_in_ms : -1 };
+        }
+        q.from_offset = page.next_offset > q.from_offset ? page.next_offset : -1;
+        *unreached = q.from_offset < 0 ? page.unreached_offset : -1;
+    }
+    return CLI_DONE;
+}
+
+static int list_unfinished(struct peek *p, int32_t partition)
+{
+    int64_t unreached = -1, end = 0;
+    int failed = find_reached(p, partition, &unreached);
+    if (failed == CLI_DONE) failed = read_wanted(p, partition);
+    if (failed != CLI_DONE || unreached < 0 || strcmp(p->state, "waiting") != 0) return failed;
+    failed = offsets_find(&p->topic, partition, TIMESTAMP_LATEST, &end);
+    return failed == CLI_DONE ? read_range(p, partition, unreached, end) : failed;
+}
+
+static int by_offset(const void *left, const void *right)
+{
+    const struct peeked *a = left, *b = right;
+    return (a->offset > b->offset) - (a->offset < b->offset);
+}
+
+static int list_delayed(struct peek *p, int32_t partition)
+{
+    struct staged_messages_request q = { slice_of_text(p->topic.topic), partition,
+                                         .after_due_ms = -1, .after_offset = -1,
+                                         .max_messages = (int32_t)(p->count_max - p->listed) };
+    struct staged_messages_response r = { 0 };
+    struct leader_question question = { .partition = partition, &staged_messages, &q };
+    int failed = leader_question_ask(&p->topic, &question, &r);
+    if (failed != CLI_DONE) return failed;
+    for (uint32_t i = 0; i < r.messages.n && i < p->count_max; i++)
+        p->wanted[p->wanted_n++] =
+            (struct peeked){ r.messages.at[i].offset, 0, r.messages.at[i].due_ms };
+    qsort(p->wanted, p->wanted_n, sizeof *p->wanted, by_offset);
+    return read_wanted(p, partition);
+}
+
+static int list_topic(struct peek *p, const char *topic,
+                      int (*list_partition)(struct peek *p, int32_t partition))
+{
+    int failed = offsets_open(&p->topic, p->cli, p->brokers, topic, -1);
+    p->topic.is_read_committed = true;
+    for (uint32_t i = 0; failed == CLI_DONE && i < p->topic.place.partitions_n && !is_full(p); i++)
+        failed = list_partition(p, (int32_t)i);
+    offsets_close(&p->topic);
+    return failed;
+}
+
+static int on_dead_letter(void *arg, const struct dead_letter *d)
+{
+    struct peek *p = arg;
+    char id[STAGED_ID_SIZE];
+    struct record original = d->copy;
+    original.offset = d->offset;
+    list(p, arena_text(&p->cli->arena, d->topic), d->partition, &original,
+         (struct peeked){ d->offset, d->attempts, -1 },
+         staged_id_text(d->copy_partition, (uint64_t)d->copy.offset, id));
+    return is_full(p) ? LIST_IS_FULL : CLI_DONE;
+}
+
+static int list_queue(struct peek *p, const json_t *row)
+{
+    const char *name = args_positional(p->cli->args, 0), *holder;
+    const json_t *topics = json_object_get(row, "topics"),
+                 *delayed = json_object_get(row, "delayed");
+    int failed = CLI_DONE;
+    if (strcmp(p->state, "dead") == 0) {
+        if (queue_text(row, "dead_letter_queue") == NULL &&
+            json_is_integer(json_object_get(row, "dead_letters")))
+            return CLI_DONE;
+        struct dead_letters_owner owner = { p->group, queue_is_sqs(row) ? name : NULL };
+        failed = dead_letters_read(p->cli, p->brokers, owner, on_dead_letter, p, &holder);
+        return failed == LIST_IS_FULL ? CLI_DONE : failed;
+    }
+    if (strcmp(p->state, "delayed") == 0) {
+        if (json_is_integer(delayed) && json_integer_value(delayed) == 0) return CLI_DONE;
+        if (!queue_is_sqs(row))
+            return cli_fail(
+                p->cli, CLI_FAILED,
+                "the delayed messages of a share group are in the topics to which its producers write; see flotilla staged list");
+        return list_topic(p, arena_printf(&p->cli->arena, "%s" SQS_STAGING_SUFFIX, name),
+                          list_delayed);
+    }
+    for (size_t i = 0; failed == CLI_DONE && i < json_array_size(topics); i++)
+        failed = list_topic(p, json_string_value(json_array_get(topics, i)), list_unfinished);
+    return failed;
+}
+
+static int show(struct peek *p, const json_t *row, const char *json_text, bool is_cut)
+{
+    if (p->cli->is_json)
+        return record_printer_show(&p->printer,
+                                   json_pack("{s:O, s:s, s:b}", "queue",
+                                             json_object_get(row, "queue"), "state", p->state,
+                                             "may_have_more", is_cut),
+                                   "messages", json_text);
+    struct config_text text = { 0 };
+    if (p->listed > 0) {
+        char *table = show_table(p->rows, columns);
+        config_text_add(&text, "%s\n", table);
+        free(table);
+    }
+    config_text_add(&text, "%zu %s message%s%s\n", p->listed, p->state, p->listed == 1 ? "" : "s",
+                    is_cut ? "; --count lists more" : "");
+    return cli_print(p->cli, config_text_take(&text));
+}
+
+int run_queue_peek(struct cli *cli, const struct args *args)
+{
+    char *json_text = NULL;
+    size_t json_bytes = 0;
+    json_t *row = NULL;
+    struct peek p = { .cli = cli,
+                      .state = args_text(args, "state", "waiting"),
+                      .rows = json_array(),
+                      .json = open_memstream(&json_text, &json_bytes),
+                      .count_max = (size_t)args_number(args, "count", COUNT_DEFAULT) };
+    p.wanted = arena_array(&cli->arena, p.count_max, sizeof *p.wanted);
+    ASSERT(p.json != NULL && p.wanted != NULL);
+    fputc('[', p.json);
+    int result = record_printer_open_decoding(&p.printer, cli);
+    if (result == CLI_DONE) result = queue_client_find(cli, &p.brokers, &row);
+    if (result == CLI_DONE) result = queue_client_group(cli, p.brokers, row, &p.group);
+    if (result == CLI_DONE) result = list_queue(&p, row);
+    bool is_cut = is_full(&p);
+    fputc(']', p.json);
+    fclose(p.json);
+    if (result == CLI_DONE) result = show(&p, row, json_text, is_cut);
+    record_printer_close(&p.printer);
+    free(json_text);
+    json_decref(p.rows);
+    json_decref(row);
+    return result;
+}

@@ -1,0 +1,85 @@
+// A queue's messages in one state. Looking at them receives none.
+import { call } from "../lib/api.js";
+import { isGoneOrDenied } from "../lib/detailed-table.js";
+import { h } from "../lib/dom.js";
+import { dateTimeSeconds } from "../lib/format.js";
+import { openDialog, select, showDialog } from "../lib/forms.js";
+import { actionsColumn, numberColumn, table, textColumn } from "../lib/table.js";
+import { button, card, emptyState, toast } from "../lib/widgets.js";
+import { preview, recordContent, shortenedNotice } from "../topic/record-row.js";
+import { parametersOf } from "./figures.js";
+
+/** @typedef {import("./figures.js").Queue} Queue */
+
+const MESSAGES_MAX = 100;
+const MESSAGES_EVERY_MS = 10000; // a listing reads the messages from the log
+const STATES = [["waiting", "Waiting"], ["in-flight", "In flight"], ["delayed", "Delayed"], ["failed", "Failed"],
+  ["dead", "Dead letters"]];
+
+/** @param {any} message */
+const contentOf = (message) => [shortenedNotice(message), recordContent(message)];
+
+/** @type {(parameters: {name?: string, options: object}, message: any, onMoved: () => void) => void} */
+function redriveOne(parameters, message, onMoved) {
+  openDialog({
+    title: `Redrive message ${message.id}`,
+    action: "Redrive",
+    isWide: true,
+    content: [h("p", "This moves only this message back to the queue in which it failed."), contentOf(message)],
+    async submit() {
+      await call("queue-redrive", { ...parameters, options: { ...parameters.options, id: message.id } });
+      toast("Moved the message back.");
+      onMoved();
+    },
+  });
+}
+
+/**
+ * @param {import("../lib/view.js").View} view
+ * @param {Queue} queue
+ * @param {() => boolean} isDeadLetterQueue
+ * @param {() => void} onMoved
+ */
+export function messagesCard(view, queue, isDeadLetterQueue, onMoved) {
+  const state = select({ name: "state", "aria-label": "State of the messages", onchange: () => refresh() }, STATES);
+  state.value = queue.dead_letters && !queue.waiting ? "dead" : "waiting";
+  const remark = h("span.remark"), failure = emptyState("");
+  /** @param {any} message */
+  function redriveButton(message) {
+    const isDead = message.state === "dead";
+    if (!isDead && !(message.state === "waiting" && isDeadLetterQueue())) return null;
+    const parameters = isDead ? { name: queue.queue, options: {} } : { options: { from: queue.queue } };
+    const start = () => redriveOne(parameters, message, () => [refresh(), onMoved()]);
+    return view.permit(button("Redrive this", start, { kind: "quiet" }), isDead ? "queue-redrive" : "record/read");
+  }
+  const list = table({
+    empty: "No message is in this state.",
+    pageSize: 10,
+    columns: [
+      textColumn("ID", "id"),
+      queue.topics.length > 1 && textColumn("Topic", "topic"),
+      { ...textColumn("Time", "timestamp_ms"), format: dateTimeSeconds },
+      { ...textColumn("Due", "due_ms"), format: dateTimeSeconds },
+      numberColumn("Attempts", "attempts"),
+      { title: "Value", cell: (/** @type {any} */ row) => h("div.clamped.letter", preview(row, "value")) },
+      actionsColumn((/** @type {any} */ row) =>
+        [button("Show", () => showDialog(`Message ${row.id}`, contentOf(row)), { kind: "quiet" }), redriveButton(row)]),
+    ].filter(Boolean),
+  });
+  failure.hidden = true;
+  const refresh = view.poll(async (/** @type {Function} */ load) => {
+    try {
+      const page = await load("queue/peek", parametersOf(queue, { state: state.value, count: MESSAGES_MAX }));
+      if (page.state !== state.value) return;
+      remark.textContent = page.may_have_more ? `The first ${page.messages.length}` : "";
+      list.update(page.messages.map((/** @type {object} */ message) => ({ ...message, state: page.state })));
+      failure.textContent = "";
+    } catch (error) {
+      if (!isGoneOrDenied(error)) throw error;
+      failure.textContent = /** @type {Error} */ (error).message;
+    }
+    failure.hidden = failure.textContent === "";
+    list.node.hidden = !failure.hidden;
+  }, MESSAGES_EVERY_MS);
+  return { node: card("Messages", [list.node, failure], h("div.actions", remark, state)), refresh };
+}

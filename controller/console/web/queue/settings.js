@@ -1,0 +1,114 @@
+// Shows and changes a queue's settings.
+import { call } from "../lib/api.js";
+import { isGoneOrDenied } from "../lib/detailed-table.js";
+import { h, patch } from "../lib/dom.js";
+import { duration, number } from "../lib/format.js";
+import { change, field, openDialog } from "../lib/forms.js";
+import { button, card, notice } from "../lib/widgets.js";
+import { parametersOf } from "./figures.js";
+
+/**
+ * @typedef {import("./figures.js").Queue} Queue
+ * @typedef {{queue: string, type: Queue["type"], dead_letter_queue: ?string, max_attempts: ?number,
+ *   visibility_timeout_ms?: number, delay_ms?: number, retention_ms?: ?number, settings: Record<string, string>}} Settings
+ */
+
+const SETTINGS_EVERY_MS = 10000;
+const LAG_LIMIT = "flotilla.lag.limit.ms";
+
+/** As the command line takes it. @param {number} ms */
+function durationText(ms) {
+  const units = /** @type {[string, number][]} */ ([["d", 86400000], ["h", 3600000], ["m", 60000]]);
+  const [letter, size] = units.find(([, unit]) => ms > 0 && ms % unit === 0) ?? ["s", 1000];
+  return `${ms / size}${letter}`;
+}
+
+/** @param {Settings} s @returns {[string, string, string, string][]} the option, the label, the value and a hint */
+function fieldsOf(s) {
+  /** @type {[string, string, string, string][]} */
+  const common = [
+    ["dead-letters", "Dead-letter queue", s.dead_letter_queue ?? "", "It is created if it is missing. Empty: none"],
+    ["max-attempts", "Attempts", String(s.max_attempts ?? ""), "Before a message moves there"],
+  ];
+  if (s.type === "share") return common;
+  return [
+    ...common,
+    ["visibility-timeout", "Visibility timeout", durationText(s.visibility_timeout_ms ?? 0), "How long a received message stays hidden"],
+    ["delay", "Delay", durationText(s.delay_ms ?? 0), "Of each new message, up to 15m"],
+    ["retention", "Retention", s.retention_ms ? durationText(s.retention_ms) : "", "Older messages expire. Empty or 14d: never"],
+  ];
+}
+
+// Only what the user has changed is sent, so that no other change is undone.
+/** @type {(s: Settings, values: Record<string, string>) => Record<string, string | boolean>} */
+function optionsOf(s, values) {
+  /** @type {Record<string, string | boolean>} */
+  const options = {};
+  for (const [option, , before] of fieldsOf(s)) {
+    const value = values[option].trim();
+    if (value === before) continue;
+    if (value) options[option] = value;
+    else if (option === "dead-letters") options["no-dead-letters"] = true;
+    else if (option === "retention") options.retention = "14d";
+  }
+  return options;
+}
+
+/** @type {(s: Settings, onChanged: () => void) => void} */
+function edit(s, onChanged) {
+  openDialog({
+    title: `Settings of ${s.queue}`,
+    action: "Save",
+    content: fieldsOf(s).map(([name, label, value, hint]) =>
+      field(label, h("input", { name, value, autocomplete: "off", autocapitalize: "none" }), hint)),
+    async preview(/** @type {Record<string, string>} */ values) {
+      const { retention } = optionsOf(s, values);
+      let warning = "";
+      if (retention) {
+        await call("queue/configure", parametersOf(s, { retention, "dry-run": true }),
+          { onWarning: (/** @type {string} */ text) => (warning = text) });
+      }
+      return warning ? notice(warning, "warn") : h("span");
+    },
+    async submit(/** @type {Record<string, string>} */ values) {
+      const options = optionsOf(s, values);
+      if (Object.keys(options).length > 0) await change("queue/configure", parametersOf(s, options), "Saved the settings.");
+      onChanged();
+    },
+  });
+}
+
+/** @param {Settings} s @returns {[string, any][]} */
+function factsOf(s) {
+  const { [LAG_LIMIT]: limit, ...others } = s.settings;
+  return [
+    ["Dead-letter queue", s.dead_letter_queue ?? "None"],
+    ["Attempts", s.max_attempts && number(s.max_attempts)],
+    ["Visibility timeout", s.type === "sqs" && duration(s.visibility_timeout_ms)],
+    ["Delay", s.type === "sqs" && (s.delay_ms ? duration(s.delay_ms) : "None")],
+    ["Retention", s.type === "sqs" && (s.retention_ms ? duration(s.retention_ms) : "Until finished")],
+    ["Lag limit", limit && (Number(limit) < 0 ? "Off" : duration(Number(limit)))],
+    ...Object.entries(others),
+  ];
+}
+
+// The card is hidden from a user who may not describe the settings.
+/** @type {(view: import("../lib/view.js").View, queue: Queue, onChanged: () => void) => HTMLElement} */
+export function settingsCard(view, queue, onChanged) {
+  /** @type {?Settings} */
+  let settings = null;
+  const facts = h("dl.facts.queue-settings");
+  const action = button("Edit settings", () => settings && edit(settings, () => [refresh(), onChanged()]));
+  const node = card("Settings", facts, view.permit(action, queue.type === "sqs" ? "topic/configure" : "group/configure"));
+  node.hidden = true;
+  const refresh = view.poll(async (/** @type {Function} */ load) => {
+    settings = await load("queue/settings", parametersOf(queue)).catch((/** @type {Error} */ error) => {
+      if (!isGoneOrDenied(error)) throw error;
+      return null;
+    });
+    node.hidden = !settings;
+    if (!settings) return;
+    patch(facts, factsOf(settings).filter(([, value]) => value).flatMap(([name, value]) => [h("dt", name), h("dd", value)]));
+  }, SETTINGS_EVERY_MS);
+  return node;
+}
