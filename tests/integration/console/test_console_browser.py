@@ -262,6 +262,42 @@ def test_a_redrive_is_started_shown_and_cancelled_by_clicking(cluster, browser):
     assert cluster.ask("queue", "describe", "faxes")["last_redrive"]["status"] == "completed"
 
 
+def test_a_queue_is_changed_looked_into_and_redriven_in_part_by_clicking(cluster, browser):
+    def values():
+        return [row["Value"] for row in browser.rows() if "ID" in row]
+
+    cluster.flotilla("queue", "create", "bills")
+    cluster.flotilla("queue", "create", "unpaid", "--dead-letters", "parked")
+    cluster.flotilla("produce", "bills", stdin=f"first\n{MARKUP}\n")
+    browser.go("queues", "sqs", "bills")
+    browser.wait("the waiting messages are listed", lambda: values() == ["first", MARKUP])
+    browser.click("Edit settings")
+    browser.type("dead-letters", "unpaid")
+    browser.type("retention", "4d")
+    browser.submit("Save")
+    browser.wait("the settings show", lambda: "unpaid" in browser.text(".queue-settings"))
+    assert cluster.ask("queue", "config", "bills")["retention_ms"] == 345600000
+    cluster.flotilla("consume", "bills", "--share", "bills.sqs", "--follow", "--count", 2, "--ack", "reject",
+                     "--timeout", "2m")
+    wait_figure(browser, "Dead letters", "2")
+    browser.choose("state", "dead", "//main")
+    browser.click("Redrive this")
+    assert ".sqs" not in browser.text("body")
+    browser.submit("Redrive")
+    browser.wait("the other one stays", lambda: values() == [MARKUP])
+
+    browser.go("queues", "sqs", "unpaid")
+    browser.click("More actions")
+    browser.click("Delete")
+    browser.wait("the dependent is named", lambda: "bills" in browser.text("dialog"))
+    browser.submit("Cancel")
+    browser.click("Return messages")
+    browser.wait("the plan shows", lambda: "Up to 1 message" in browser.text("dialog"))
+    browser.submit("Redrive")
+    browser.go("queues", "sqs", "bills")
+    wait_figure(browser, "Waiting", "2")
+
+
 def test_a_queue_named_with_markup_is_shown_as_text(cluster, browser):
     cluster.flotilla("topic", "create", "marked", "--partitions", 1, "--wait")
     cluster.flotilla("group", "reset", MARKUP + "q", "marked", "--share")

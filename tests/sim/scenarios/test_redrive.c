@@ -317,6 +317,31 @@ TEST(a_redrive_waits_for_a_full_target_and_continues_at_the_next_leader)
     assert_string_equal(take(&a), "3-4x1");
 }
 
+TEST(a_redrive_of_chosen_dead_letters_moves_only_those_also_at_the_next_leader)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    create_dead_letter_queue(s, "");
+    reject_new(s, &a, 0, "abcd");
+    append(s, "e");
+    share_admin_configure_topic(s->k, "t",
+                                SETTINGS(TOPIC_QUEUE_RETENTION, "true", "retention.bytes", "10"));
+    RUN("queue redrive g --id 0-3 --id 0-1 --no-wait");
+    assert_int_equal(operator_runs(&op, "queue redrive g"), 1);
+    assert_non_null(strstr(op.error, "Another redrive"));
+    for (int i = 0; i < BROKERS; i++) kill_leader(s, "dlq.t");
+    a = member_of(s, "b");
+    share_admin_configure_topic(s->k, "t", SETTINGS("retention.bytes", "-1"));
+    char values[64] = "";
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    share_admin_read_from(s->k, "t", 0, 4, add_value, values);
+    assert_string_equal(values, "ebd");
+    assert_int_equal(operator_runs(&op, "queue redrive g --id 0-1"), 1);
+    RUN("queue redrive g");
+    share_admin_read_from(s->k, "t", 0, 7, add_value, values);
+    assert_string_equal(values, "ebdac");
+}
+
 static void leave_free_on_disks(struct scene *s, uint64_t free_bytes)
 {
     for (int i = 1; i <= BROKERS; i++) {

@@ -6,7 +6,7 @@
  * G2  A member that was told its epoch is not fenced or forgotten within its session.
  * G3  An acknowledged reset stays in effect until the next reset or deletion.
  * G4  After an acknowledged deletion, no partition has state of the group.
- * G5  Without faults, the members' assignments cover all partitions. */
+ * G5  Without faults, every member has every partition, so no job waits beside an idle member. */
 #include <stdio.h>
 
 #include "tests/lib/c/test.h"
@@ -86,7 +86,6 @@ static void join_and_leave(struct scene *s)
         { .id = "a" }, { .id = "b" }, { .id = "c" }, { .id = "d" }
     };
     size_t n = 1 + draw(s, MEMBERS), struck = draw(s, 2) == 0 ? 0 : draw(s, n);
-    uint32_t covered = 0;
     for (size_t i = 0; i < n; i++) {
         if (i == struck) s->during_request = strike;
         beat(s, &members[i]);
@@ -95,9 +94,10 @@ static void join_and_leave(struct scene *s)
     for (size_t i = 0; i < n; i++) check_assigned_state(s, &members[i]);
     for (size_t i = 0; i < n; i++) {
         beat(s, &members[i]);
-        covered |= members[i].partitions;
+        if (members[i].partitions != ALL)
+            kafka_fail(s->k, "G5: %s has only the partitions %#x", members[i].id,
+                       (unsigned)members[i].partitions);
     }
-    if (covered != ALL) kafka_fail(s->k, "G5: the assigned partitions are %#x", covered);
     for (size_t i = 0; i < n; i++) {
         int attempts = 0;
         while (should_retry(s, leave(s, &members[i]), &attempts)) continue;

@@ -98,7 +98,8 @@ TEST(from_level_7_the_period_is_a_setting_of_its_own_and_replaces_the_older_form
     level = FEATURE_LEVEL_7;
     assert_string_equal(store("MessageRetentionPeriod", "60", NULL),
                         "flotilla.queue.retention=true flotilla.queue.period.ms=60000 ");
-    assert_string_equal(store("MessageRetentionPeriod", "1209600", &older),
+    assert_string_equal(
+        store("MessageRetentionPeriod", "1209600", &older),
         "flotilla.queue.retention=true flotilla.queue.period.ms= retention.ms= segment.ms= ");
     assert_non_null(strstr(store("MessageRetentionPeriod", "60", &adopted), "retention.ms=60000"));
     level = FEATURE_LEVEL_6;

@@ -36,7 +36,8 @@ TEST(retention_ms_is_the_period_only_of_an_older_sqs_queue_without_the_setting)
     } rows[] = {
         { RESOLVE(plain, CREATED, "retention.ms", "60000"), 60000, false },
         { RESOLVE(plain, CREATED, "retention.ms", "1209600000"), -1, true },
-        { RESOLVE(plain, CREATED, "retention.ms", "60000", TOPIC_QUEUE_RETENTION, "true"), -1, false },
+        { RESOLVE(plain, CREATED, "retention.ms", "60000", TOPIC_QUEUE_RETENTION, "true"), -1,
+          false },
         { RESOLVE(plain, CREATED, "retention.ms", "60000", TOPIC_QUEUE_PERIOD, "7"), 7, false },
         { RESOLVE(plain, CREATED, "retention.ms", "-1", TOPIC_QUEUE_PERIOD, "7"), 7, false },
         { RESOLVE(plain, TOPIC_QUEUE_RETENTION, "true", TOPIC_QUEUE_PERIOD, "7"), 7, false },

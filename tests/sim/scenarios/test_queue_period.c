@@ -1,0 +1,162 @@
+/* Queues get their settings at feature level 6, the cluster is upgraded, and their periods change.
+ *
+ * - Q20: an upgrade changes no queue's period, and deletes no unfinished message.
+ * - Q21: after SQS has set a period, deleted messages leave the log, whatever retention.ms says, and
+ *   unfinished ones expire by that period alone. */
+#include <stdlib.h>
+
+#include "broker/context/context.h"
+#include "broker/partition/catalog.h"
+#include "common/base/feature_level.h"
+#include "controller/controller.h"
+#include "tests/lib/c/test.h"
+#include "tests/sim/cluster/share_admin.h"
+#include "tests/sim/cluster/sim_http.h"
+#include "tests/sim/cluster/sim_operator.h"
+#include "tests/sim/cluster/two_clusters.h"
+
+enum { PATIENCE_MS = 60000, SETTLE_MS = 10000, MINUTE_MS = 60000 };
+
+#define SET(queue, ...)                                                                            \
+    share_admin_configure_topic(cluster.client, queue, (const char *const[]){ __VA_ARGS__, NULL })
+
+static const char *const queues[] = { "endless", "daily", "history", "limited" };
+enum { QUEUES = sizeof queues / sizeof *queues };
+
+static struct served_cluster cluster;
+static json_t *response;
+
+static const json_t *call(const char *operation, const char *queue, json_t *take_parameters)
+{
+    json_object_set_new(take_parameters, "QueueUrl", json_string(queue));
+    json_object_set_new(take_parameters, "QueueName", json_string(queue));
+    char *body = json_dumps(take_parameters, 0);
+    struct sim_http *h =
+        sim_http_start(cluster.f, &(struct sim_http_request){ .broker = 1,
+                                                              .sqs_operation = operation,
+                                                              .body = slice_of_text(body) });
+    int status = sim_http_wait(h);
+    json_decref(response);
+    response = json_incref(sim_http_json(h));
+    sim_http_free(h);
+    json_decref(take_parameters);
+    free(body);
+    if (status != 200) fail_msg("%s: %s", operation, json_dumps(response, 0));
+    return response;
+}
+
+static long attribute(const char *queue, const char *name)
+{
+    call("GetQueueAttributes", queue, json_pack("{s:[s]}", "AttributeNames", name));
+    return strtol(json_string_value(json_object_get(json_object_get(response, "Attributes"), name)),
+                  NULL, 10);
+}
+
+static void set_period(const char *queue, const char *seconds)
+{
+    call("SetQueueAttributes", queue,
+         json_pack("{s:{s:s}}", "Attributes", "MessageRetentionPeriod", seconds));
+}
+
+static void send_one(const char *queue)
+{
+    call("SendMessage", queue, json_pack("{s:s}", "MessageBody", "job"));
+}
+
+static void delete_one(const char *queue)
+{
+    call("ReceiveMessage", queue, json_pack("{s:i}", "WaitTimeSeconds", 20));
+    json_t *message = json_array_get(json_object_get(response, "Messages"), 0);
+    call("DeleteMessage", queue,
+         json_pack("{s:O}", "ReceiptHandle", json_object_get(message, "ReceiptHandle")));
+}
+
+static uint64_t records_in_log(const char *queue)
+{
+    struct partition_facts facts;
+    flotilla_run(cluster.f, SETTLE_MS);
+    partition_facts(catalog_find(flotilla_broker(cluster.f, 1)->catalog,
+                                 share_admin_topic_id(cluster.client, queue), 0,
+                                 CATALOG_ANY_RAFT_GROUP),
+                    &facts);
+    return facts.high_watermark - facts.log_start_offset;
+}
+
+static void begin_at_level_6(void)
+{
+    struct flotilla *f =
+        flotilla_new(1, &(struct flotilla_opts){
+                            .controllers = 3,
+                            .brokers = 1,
+                            .broker_sets = { "offsets.topic.num.partitions=1",
+                                             "log.retention.ms=60000",
+                                             "log.retention.check.interval.ms=1s" } });
+    flotilla_start_all(f);
+    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_6;
+    flotilla_settle(f, PATIENCE_MS);
+    cluster = (struct served_cluster){ f, kafka_new(f, "client", (int[]){ 1, 0 }),
+                                       sysadmin_new(f, "admin") };
+    for (size_t i = 0; i < QUEUES; i++) call("CreateQueue", queues[i], json_object());
+    assert_int_equal(cluster_feature_level(flotilla_broker(f, 1)->cluster), FEATURE_LEVEL_6);
+    set_period("daily", "86400");
+    set_period("history", "86400");
+    SET("history", "retention.ms", "-1");
+    SET("limited", "retention.bytes", "1000");
+    set_period("limited", "3600");
+    for (size_t i = 0; i < QUEUES; i++) send_one(queues[i]);
+}
+
+static void upgrade(void)
+{
+    struct sim_operator op = { .f = cluster.f, .admin = cluster.admin };
+    flotilla_kill(cluster.f, CONTROLLER(1), SIM_KILL);
+    flotilla_start(cluster.f, CONTROLLER(1));
+    flotilla_settle(cluster.f, PATIENCE_MS);
+    flotilla_run(cluster.f, SETTLE_MS);
+    if (operator_runs(&op, "cluster upgrade --finalize") != 0) fail_msg("%s", op.error);
+    flotilla_run(cluster.f, SETTLE_MS);
+    assert_true(cluster_feature_level(flotilla_broker(cluster.f, 1)->cluster) >= FEATURE_LEVEL_7);
+}
+
+static void end(void)
+{
+    json_decref(response);
+    response = NULL;
+    served_cluster_free(&cluster);
+}
+
+TEST(an_upgrade_changes_no_period_and_deletes_no_unfinished_message)
+{
+    static const long periods_s[QUEUES] = { 1209600, 86400, 1209600, 3600 };
+    begin_at_level_6();
+    upgrade();
+    flotilla_run(cluster.f, 5 * (uint64_t)MINUTE_MS);
+    for (size_t i = 0; i < QUEUES; i++)
+        if (attribute(queues[i], "MessageRetentionPeriod") != periods_s[i] ||
+            attribute(queues[i], "ApproximateNumberOfMessages") != 1)
+            fail_msg("Q20: queue %s has %s", queues[i], json_dumps(response, 0));
+    delete_one("history");
+    assert_int_equal(records_in_log("history"), 1);
+    end();
+}
+
+TEST(a_changed_period_keeps_no_deleted_message_and_alone_decides_the_expiry)
+{
+    begin_at_level_6();
+    upgrade();
+    for (size_t i = 0; i < QUEUES; i++) {
+        set_period(queues[i], "300");
+        SET(queues[i], TOPIC_QUEUE_RETENTION, i < 2 ? "true" : "false", "retention.ms",
+            i % 2 == 0 ? "-1" : "1000", "retention.bytes", "-1");
+        delete_one(queues[i]);
+        if (records_in_log(queues[i]) != 0) fail_msg("Q21: %s keeps a deleted message", queues[i]);
+    }
+    for (long expected = 1; expected >= 0; expected--) {
+        for (size_t i = 0; expected == 1 && i < QUEUES; i++) send_one(queues[i]);
+        flotilla_run(cluster.f, 4 * (uint64_t)MINUTE_MS);
+        for (size_t i = 0; i < QUEUES; i++)
+            if (attribute(queues[i], "ApproximateNumberOfMessages") != expected)
+                fail_msg("Q21: queue %s has %s", queues[i], json_dumps(response, 0));
+    }
+    end();
+}
