@@ -160,3 +160,18 @@ TEST(a_changed_period_keeps_no_deleted_message_and_alone_decides_the_expiry)
     }
     end();
 }
+
+TEST(the_period_setting_and_a_redrive_of_chosen_dead_letters_need_level_7)
+{
+    begin_at_level_6();
+    struct sim_operator op = { .f = cluster.f, .admin = cluster.admin };
+    call("SetQueueAttributes", "daily",
+         json_pack("{s:{s:s}}", "Attributes", "RedrivePolicy",
+                   "{\"deadLetterTargetArn\":\"arn:aws:sqs:a:1:endless\",\"maxReceiveCount\":1}"));
+    assert_int_equal(operator_runs(&op, "queue redrive daily --id 0-0"), 1);
+    assert_non_null(strstr(op.error, "level 7"));
+    assert_int_equal(operator_runs(&op, "topic config daily --set " TOPIC_QUEUE_PERIOD "=60000"),
+                     1);
+    assert_non_null(strstr(op.error, "level 7"));
+    end();
+}
