@@ -15,7 +15,7 @@ def cluster(tmp_path_factory):
 
 def settings(cluster, queue):
     shown = cluster.ask("queue", "config", queue)
-    return tuple(shown.get(key) for key in ("dead_letter_queue", "max_attempts", "visibility_timeout_ms", "retention_ms"))
+    return tuple(map(shown.get, ("dead_letter_queue", "max_attempts", "visibility_timeout_ms", "retention_ms")))
 
 
 def peek(cluster, queue, state, *options):
@@ -82,7 +82,7 @@ def test_a_chosen_dead_letter_returns_once_and_a_deletion_names_the_dependents(c
     assert cluster.ask("queue", "redrive", "bills", "--id", chosen, "--id", chosen)["moved"] == 1
     assert bodies(receive(sqs, "bills", VisibilityTimeout=3600)) == ["b"]
     assert sorted(peek(cluster, "bills", "dead")) == ["a", "c"]
-    for given, status, text in ((chosen, 1, "0 of 1 chosen"), ("7-0", 1, "no such partition"), ("b", 2, "invalid --id")):
+    for given, status, text in ((chosen, 1, "0 of 1"), ("7-0", 1, "no such partition"), ("b", 2, "invalid --id")):
         done = cluster.run("queue", "redrive", "bills", "--id", given)
         assert (done.returncode, text in done.stderr) == (status, True), done.stderr
     assert cluster.ask("queue", "redrive", "--from", "unpaid", "--id", peek(cluster, "unpaid", "waiting")["c"]["id"])

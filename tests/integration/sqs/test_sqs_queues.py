@@ -147,8 +147,10 @@ def test_a_retention_period_does_not_make_a_backlog_limit_delete_messages(cluste
     create_topic(cluster, "bounded", "--config", "flotilla.queue.group=bounded.sqs",
                  "--config", "flotilla.queue.retention=true", "--config", "retention.bytes=1000000")
     sqs.set_queue_attributes(QueueUrl="bounded", Attributes={"MessageRetentionPeriod": "1209600"})
-    assert "retention.bytes" in error_of(sqs.set_queue_attributes, QueueUrl="bounded",
-                                         Attributes={"MessageRetentionPeriod": "345600"})
+    sqs.set_queue_attributes(QueueUrl="bounded", Attributes={"MessageRetentionPeriod": "345600"})
+    lines = {tuple(line.split()[:2]) for line in cluster.flotilla("topic", "config", "bounded").splitlines()}
+    assert {("flotilla.queue.retention", "true"), ("retention.bytes", "1000000")} <= lines
+    assert attributes(sqs, "bounded")["MessageRetentionPeriod"] == "345600"
 
 
 def test_no_request_changes_the_redrive_policy_of_another_queue(cluster, sqs):

@@ -76,7 +76,7 @@ export function deleteQueue(queue) {
     consequence: queue.type === "sqs"
       ? `The queue is deleted with ${messages(queue)}. Its dead-letter queue stays.`
       : "The share group forgets what it has finished. It must have no members, and its topics stay.",
-    preview: queue.type === "sqs" ? () => dependents(queue) : undefined,
+    preview: /** @type {any} */ (queue.type === "sqs" ? () => dependents(queue) : undefined),
     async submit() {
       await call("queue/delete", parametersOf(queue));
       toast("Deleted the queue.");
