@@ -168,13 +168,18 @@ static const struct row rows[] = {
     { { TOPIC_QUEUE_GROUP, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
         .help = "Makes the topic a queue for SQS clients, which work it as this share group." },
       .set = set_queue_group, .get = get_queue_group },
+    { { TOPIC_QUEUE_PERIOD, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
+        "Age at which an unfinished record of a topic with queue retention expires. SQS calls it "
+        "MessageRetentionPeriod. 0 means no period.", 0, INT64_MAX },
+      FIELD(queue_period_ms) },
     { { TOPIC_QUEUE_RETENTION, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
         .help = "Keeps each record until every share group has finished it, and deletes it soon after. "
                 "retention.ms then deletes no unfinished record, and retention.bytes rejects new records. "
                 "Consumer groups keep their unread records for as long as they would without it." },
       FIELD(has_queue_retention) },
-    { .option = { SQS_SETTING_CREATED, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
-        "When CreateQueue created the topic, as Unix time.", 0, INT64_MAX } },
+    { { SQS_SETTING_CREATED, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
+        "When CreateQueue created the topic, as Unix time.", 0, INT64_MAX },
+      FIELD(sqs_created_ms) },
     { .option = { SQS_SETTING_CREATING, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
         "Marks a queue that CreateQueue has not finished, and identifies its redrive policy.", 0, INT64_MAX } },
     { .option = { SQS_SETTING_DELAY, TOPIC_OPTION_INT, "0", NULL, TOPIC_OPTION_HONOURED,
@@ -330,7 +335,8 @@ bool topic_option_is_staging(const struct topic_option *option)
 static bool is_in_config(const struct topic_option *option)
 {
     return option->support == TOPIC_OPTION_HONOURED && !is_replica_list(option) &&
-           !topic_option_is_staging(option) && strstr(option->name, SQS_SETTING_PREFIX) == NULL;
+           !topic_option_is_staging(option) &&
+           (strstr(option->name, SQS_SETTING_PREFIX) == NULL || row_of(option)->position != 0);
 }
 
 static bool is_named(const struct topic_option *option, const char *name)
@@ -658,6 +664,7 @@ int32_t topic_value_feature_level(const struct topic_option *option, const char 
      * value has no effect. */
     struct topic_config c = topic_config_default();
     topic_config_apply(&c, slice_of_text(option->name), slice_of_text(value));
+    if (is_named(option, TOPIC_QUEUE_PERIOD)) return FEATURE_LEVEL_7;
     if (is_named(option, SQS_SETTING_REDRIVE_ARN) || is_named(option, SQS_SETTING_TAGS))
         return FEATURE_LEVEL_6;
     if (topic_option_is_queue(option)) return FEATURE_LEVEL_5;
@@ -732,19 +739,6 @@ void topic_config_apply(struct topic_config *c, struct slice name, struct slice 
     int64_t number = strtoll(parsed.text, NULL, 10);
     memcpy((char *)c + row->position, &number, sizeof number);
     if (c->retention_bytes < 0) c->retention_bytes = -1;
-}
-
-void topic_config_protect_sqs_queue(struct topic_config *c)
-{
-    if (c->has_queue_retention) return;
-    if (c->is_compacted) { /* it cannot have queue retention */
-        c->retention_bytes = -1;
-        return;
-    }
-    c->has_queue_retention = true;
-    c->expires_unfinished = c->retention_ms >= 0 && c->retention_ms < SQS_PERIOD_MAX_MS;
-    /* An operator who has chosen more than any period may have readers without committed offsets. */
-    c->keeps_finished = !c->expires_unfinished;
 }
 
 enum status topic_config_check(const struct topic_config *c, struct err *err)
