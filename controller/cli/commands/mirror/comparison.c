@@ -210,6 +210,8 @@ static bool waits_for_keys(const struct comparison *c)
 
 /* ---- records ---- */
 
+enum { ABSENT_RANGES_MAX = 1 << 20 };
+
 static bool field_equal(struct slice a, struct slice b)
 {
     return slice_is_null(a) == slice_is_null(b) && slice_equal(a, b);
@@ -226,6 +228,7 @@ static void count_equal(struct comparison *c, int64_t first_offset, int64_t reco
     if (is_repetition(c)) return;
     c->last_equal = (struct resume_point){ first_offset, c->result.records };
     c->result.records += records;
+    if (c->result.absent.n > 0) return;
     if (c->suspects == NULL && c->print_max == UINT64_MAX) c->result.resume = c->last_equal;
 }
 
@@ -236,7 +239,9 @@ static void merge_source_only(struct comparison *c, const struct record *r)
         stream_restart(&c->streams[SIDE_SOURCE], r->offset, r->offset);
     } else if (c->opts.is_compacted) {
         suspect_add(c, r->key);
-    } else if (!c->opts.may_discard[SIDE_LOCAL]) {
+    } else if (c->opts.lists_absent && c->result.absent.n < ABSENT_RANGES_MAX) {
+        offset_set_append(&c->result.absent, (uint64_t)r->offset, (uint64_t)r->offset + 1);
+    } else if (c->opts.lists_absent || !c->opts.may_discard[SIDE_LOCAL]) {
         tally(&c->result.missing, r->offset);
     }
 }
@@ -390,6 +395,7 @@ struct comparison *comparison_new(const struct comparison_opts *opts)
 void comparison_free(struct comparison *c)
 {
     if (c == NULL) return;
+    offset_set_close(&c->result.absent);
     while (c->suspects != NULL) suspect_clear(c, c->suspects);
     for (enum side side = 0; side < SIDES; side++) {
         close_batch(&c->streams[side]);
@@ -493,6 +499,21 @@ bool comparison_is_done(const struct comparison *c)
 const struct comparison_result *comparison_result(const struct comparison *c)
 {
     return &c->result;
+}
+
+void comparison_excuse(struct comparison *c, int64_t start, const struct offset_set *discarded)
+{
+    uint64_t end = offset_set_end(&c->result.absent);
+    struct offset_set fine = offset_set_complement(&c->result.absent, 0, end);
+    offset_set_add_all(&fine, discarded);
+    struct offset_set missing = offset_set_complement(&fine, (uint64_t)start, end);
+    if (missing.n > 0) {
+        tally(&c->result.missing, (int64_t)missing.at->first);
+        c->result.missing.count += (int64_t)offset_set_count(&missing, 0, end) - 1;
+    }
+    offset_set_close(&missing);
+    offset_set_close(&fine);
+    offset_set_close(&c->result.absent);
 }
 
 bool comparison_differs(const struct comparison *c)

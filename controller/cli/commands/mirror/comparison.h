@@ -7,6 +7,7 @@
 #define FLOTILLA_CLI_MIRROR_COMPARISON_H
 
 #include "common/base/err.h"
+#include "common/base/offset_set.h"
 #include "common/base/siphash.h"
 #include "proto/gen/fetch.h"
 
@@ -18,6 +19,7 @@ struct comparison_opts {
     int64_t resume_offset; /* an earlier run has found the records below it equal */
     bool is_compacted;
     bool may_discard[SIDES]; /* the side is or was a working queue, which removes finished jobs */
+    bool lists_absent;       /* the local side has to account for the records that it lacks */
     /* How many more keys may be remembered. Comparisons that run together share this count. All but one
      * of them must have a reserve, and wait while no more than that is left. */
     size_t *keys_left;
@@ -39,6 +41,7 @@ struct resume_point {
 struct comparison_result {
     int64_t records, bytes;      /* that are equal; `bytes` counts the source's batches */
     struct offset_tally missing; /* only the source has them */
+    struct offset_set absent;    /* likewise, with lists_absent, until comparison_excuse */
     struct offset_tally extra;   /* only the copy has them */
     struct offset_tally changed; /* the same offset holds different records */
     struct offset_tally stale;   /* keys of a compacted topic whose latest values differ */
@@ -66,6 +69,9 @@ bool comparison_feed(struct comparison *c, enum side side, const struct fetch_pa
 void comparison_feed_end(struct comparison *c, enum side side);
 /* A log start has moved during the comparison. */
 void comparison_set_starts(struct comparison *c, const int64_t start[SIDES]);
+
+/* The absent records are missing, unless they are below the local log start or have been discarded. */
+void comparison_excuse(struct comparison *c, int64_t start, const struct offset_set *discarded);
 
 bool comparison_is_done(const struct comparison *c);
 const struct comparison_result *comparison_result(const struct comparison *c);

@@ -93,7 +93,7 @@ static bool is_pending(const struct partition_offset *item)
 struct offset_query {
     int64_t timestamp;
     int16_t version;
-    bool is_read_committed;
+    bool is_read_committed, wants_discarded;
 };
 
 static void fill_list_offsets(const struct remote *r, int32_t leader, struct offset_query query,
@@ -103,7 +103,8 @@ static void fill_list_offsets(const struct remote *r, int32_t leader, struct off
     struct list_offsets_partition *partitions = allocate(a, n, sizeof *partitions);
     struct list_offsets_topic *topic = NULL;
     *q = (struct list_offsets_request){ .replica_id = -1,
-                                        .isolation_level = query.is_read_committed };
+                                        .isolation_level = query.is_read_committed,
+                                        .wants_discarded = query.wants_discarded };
     q->topics.at = allocate(a, n, sizeof *q->topics.at);
     for (const struct partition_offset *item = items; item < items + n; item++) {
         if (!is_pending(item) || remote_leader(r, item->topic, item->partition) != leader) continue;
@@ -134,6 +135,9 @@ static void take_offsets(const struct list_offsets_response *response, struct of
             if (item == NULL || (p->error_code == 0 && p->offset < 0 && !is_search)) continue;
             item->error_code = p->error_code;
             item->offset = p->error_code == 0 ? p->offset : -1;
+            if (!query.wants_discarded) continue;
+            offset_set_close(item->discarded);
+            *item->discarded = offset_set_decode(p->discarded);
         }
     }
 }
@@ -187,6 +191,8 @@ void inventory_offsets(struct remote *r, enum offset_kind kind, struct partition
 {
     static const struct offset_query queries[] = {
         [OFFSET_START] = { TIMESTAMP_OF_START, .version = LIST_OFFSETS_VERSION },
+        [OFFSET_START_AND_DISCARDED] = { TIMESTAMP_OF_START, .version = NEWEST_VERSION,
+                                         .wants_discarded = true },
         [OFFSET_STABLE] = { TIMESTAMP_OF_END, .version = LIST_OFFSETS_VERSION,
                             .is_read_committed = true },
         [OFFSET_END] = { TIMESTAMP_OF_END, .version = LIST_OFFSETS_VERSION },

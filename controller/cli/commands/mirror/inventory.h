@@ -4,6 +4,7 @@
 #ifndef FLOTILLA_CLI_MIRROR_INVENTORY_H
 #define FLOTILLA_CLI_MIRROR_INVENTORY_H
 
+#include "common/base/offset_set.h"
 #include "common/config/mirror_settings.h"
 #include "controller/cli/commands/mirror/remote.h"
 #include "proto/gen/describe_acls.h"
@@ -26,7 +27,8 @@ const struct metadata_response *inventory_topics_named(struct remote *r, const s
 struct partition_offset {
     struct slice topic;
     int32_t partition;
-    int64_t since_ms; /* above 0: replaces the time of inventory_offsets_since */
+    int64_t since_ms;             /* above 0: replaces the time of inventory_offsets_since */
+    struct offset_set *discarded; /* is set by OFFSET_START_AND_DISCARDED */
     /* Results. */
     int64_t offset; /* -1 if no leader has given it */
     int16_t error_code;
@@ -34,6 +36,7 @@ struct partition_offset {
 
 enum offset_kind {
     OFFSET_START,
+    OFFSET_START_AND_DISCARDED, /* for one partition of a Flotilla's queue */
     OFFSET_STABLE,
     OFFSET_END,
     OFFSET_LOCAL_START, /* below it, records are only in a bucket; UNSUPPORTED_VERSION before Kafka 3.5 */

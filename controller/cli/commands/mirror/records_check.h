@@ -18,7 +18,7 @@ struct silence {
 struct partition_check {
     const struct describe_mirrors_topic *topic;
     int32_t partition;
-    bool is_compacted, may_be_tiered[SIDES], may_discard[SIDES];
+    bool is_compacted, may_be_tiered[SIDES], may_discard[SIDES], lists_absent;
     int64_t tombstone_retention_ms;
     int64_t promoted_at; /* -1 while the partition is a mirror */
     int64_t start[SIDES], end[SIDES];

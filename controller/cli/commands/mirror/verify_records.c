@@ -84,10 +84,26 @@ static void report_tally(struct records_check *c, const struct partition_check *
                      tally.first_offset);
 }
 
+/* The copy of a queue may compact finished jobs away before its source does. The question follows the
+ * comparison, because the copy goes on discarding. */
+static void explain_absent(struct records_check *c, struct partition_check *p)
+{
+    struct offset_set discarded = { 0 };
+    struct partition_offset start = { p->topic->name, p->partition, .discarded = &discarded };
+    inventory_offsets(c->v->remotes[SIDE_LOCAL], OFFSET_START_AND_DISCARDED, &start, 1);
+    if (start.offset >= 0)
+        comparison_excuse(p->comparison, start.offset, &discarded);
+    else
+        partition_check_fail(c, p,
+                             "its leader here does not say which finished jobs it has discarded");
+    offset_set_close(&discarded);
+}
+
 static void end_comparison(struct records_check *c, struct partition_check *p)
 {
     const struct comparison_result *r = comparison_result(p->comparison);
     if (r->failure.text[0] != '\0') partition_check_fail(c, p, r->failure.text);
+    if (r->absent.n > 0) explain_absent(c, p);
     report_tally(c, p, r->missing, "records that only the source has");
     report_tally(c, p, r->extra, "records that only this cluster has");
     report_tally(c, p, r->changed, "records that differ");
@@ -113,6 +129,7 @@ static void begin_comparison(struct records_check *c, struct partition_check *p)
         p->earlier = (struct checkpoint){ .time_ms = c->began_wall_ms };
     struct comparison_opts opts = { .resume_offset = p->earlier.resume.offset,
                                     .is_compacted = p->is_compacted,
+                                    .lists_absent = p->lists_absent,
                                     .keys_left = &c->keys_left,
                                     .keys_reserved = KEYS_RESERVED };
     memcpy(opts.start, p->start, sizeof opts.start);

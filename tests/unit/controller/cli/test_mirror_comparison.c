@@ -83,6 +83,8 @@ static void respond(struct comparison *c, enum side side, const struct log *log,
     ARRAY_FREE(&bytes);
 }
 
+static struct offset_set discarded_here;
+
 static struct comparison_result run(struct comparison *c, const struct log logs[SIDES],
                                     size_t limit)
 {
@@ -93,6 +95,7 @@ static struct comparison_result run(struct comparison *c, const struct log logs[
             if (comparison_wants(c, side, &offset)) respond(c, side, &logs[side], offset, limit);
         }
     }
+    comparison_excuse(c, 0, &discarded_here);
     struct comparison_result result = *comparison_result(c);
     comparison_free(c);
     return result;
@@ -332,4 +335,14 @@ TEST(only_the_side_that_has_worked_a_queue_may_lack_its_finished_jobs)
     expect(queue, "0:a,b,c 3:d", "0:a 3:d", "equal 2 missing 2@1");
     queue.may_discard[SIDE_LOCAL] = true;
     expect(queue, "0:a,b,c 3:d", "0:a 3:x", "equal 1 changed 1@3");
+}
+
+TEST(a_standby_may_lack_only_the_jobs_that_it_has_discarded)
+{
+    const struct comparison_opts standby = { .may_discard = { true, true }, .lists_absent = true };
+    expect(standby, "0:a,b,c,d 4:e", "0:a 4:e", "equal 2 missing 3@1");
+    offset_set_append(&discarded_here, 1, 3);
+    expect(standby, "0:a,b,c,d 4:e", "0:a 4:e", "equal 2 missing 1@3");
+    expect(standby, "0:a,b,c 4:e", "0:a 3:d,e", "equal 2");
+    offset_set_close(&discarded_here);
 }
