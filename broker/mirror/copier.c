@@ -50,6 +50,7 @@ void copier_free(struct copier *c)
 {
     copier_stop(c);
     continued_log_forget(c);
+    source_discards_close(c);
     copier_release_below(c, UINT64_MAX);
     copier_clear_failures(c);
     env_timer_stop(copier_env(c), &c->repeat_timer);
@@ -138,6 +139,7 @@ static enum status begin(struct copier *c, const struct stored_mirror_topic *goa
     c->hole_end_offset = c->gap_end_offset = 0;
     c->checked_retention_ms = -1;
     continued_log_forget(c);
+    source_discards_forget(c);
     c->source_start = (struct barrier){ 0 };
     c->log_start_offset = facts.log_start_offset;
     return copier_propose(c, (struct mirror_entry){ .kind = MIRROR_ENTRY_BEGIN,
@@ -199,6 +201,7 @@ static enum status copy(struct copier *c, const struct stored_mirror *mirror,
         return STATUS_OK;
     }
     if (c->step == COPIER_FETCHING && source_check_awaits_purge(c)) copier_stop(c);
+    source_discards_poll(c);
     if (c->step != COPIER_STOPPED) return copier_append(c);
     enum status s = continued_log_search(c);
     if (s != STATUS_OK) return s;

@@ -23,6 +23,7 @@ struct mirror_service {
     size_t held_bytes; /* fetched and not yet committed, or reserved for a running Fetch */
     size_t sessions_n;
     size_t searches_reading_n; /* see continued_log.c */
+    size_t discards_calls_n;   /* see source_discards.c */
     size_t operations_n;       /* links and jobs that a close must wait for */
     struct metric_family *copied_bytes;
     struct trace_ration failures_ration;
@@ -65,6 +66,13 @@ struct uncommitted {
     size_t bytes;
 };
 
+/* What the source of a queue has discarded; see source_discards.c. */
+struct source_discards {
+    struct barrier barrier;     /* its metadata are the encoded offsets */
+    struct discards_call *call; /* NULL unless one runs */
+    struct env_timer timer;     /* runs until the next call is due */
+};
+
 struct copier {
     struct mirror_service *service;
     struct partition *partition;
@@ -73,6 +81,7 @@ struct copier {
     struct barrier source_start; /* the source's log start offset */
     int64_t gap_ms;              /* when the copy last skipped deleted records; -1: never */
     int64_t gap_end_offset;
+    struct source_discards discards;
     int64_t leads_since_ms;
     struct list service_node, due_node;
     struct env_timer repeat_timer; /* after the log has refused an entry */
@@ -246,6 +255,14 @@ enum status copier_record_sync(struct copier *c, int64_t interval_min_ms);
 /* OK: state.last_batch is ready for the first comparison. NOT_READY, BUSY: call again. */
 enum status continued_log_search(struct copier *c);
 void continued_log_forget(struct copier *c);
+
+/* source_discards.c */
+/* Asks the source, if that is due. */
+void source_discards_poll(struct copier *c);
+void source_discards_open(struct copier *c, int64_t copied_until_ms);
+/* The log is about to follow another source. */
+void source_discards_forget(struct copier *c);
+void source_discards_close(struct copier *c);
 
 /* source_link.c */
 /* NULL if the mirror's secrets were withheld. */

@@ -183,6 +183,8 @@ void mirror_service_note_copied(struct mirror_service *m, const struct mirror_re
     LIST_FOR_EACH(node, &m->copiers)
     {
         struct copier *c = LIST_ENTRY(node, struct copier, service_node);
+        if (c->link != NULL && c->link->since_version == copied->mirror)
+            source_discards_open(c, copied->until_ms);
         if (c->link != NULL && c->link->since_version == copied->mirror &&
             barrier_open(&c->source_start, copied->until_ms))
             copier_wake(c);

@@ -122,6 +122,13 @@ bool partition_queue_is_worth_discarding(const struct partition *p,
     return bytes >= cleaning_queue_gain_min_bytes(&p->spec.config, partition_queue_has_low_disk(p));
 }
 
+void partition_queue_follow_source(struct partition *p, struct slice safe, struct slice latest)
+{
+    void *state;
+    const struct queue_readers *readers = readers_of(p, &state);
+    readers->follow_source(state, safe, latest);
+}
+
 const struct offset_set *partition_discarded(const struct partition *p)
 {
     static const struct offset_set none;

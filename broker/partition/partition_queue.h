@@ -14,6 +14,8 @@ struct queue_readers {
     void (*add_unfinished)(const void *state, struct offset_set *out);
     /* On every replica: the offsets whose records compaction may remove. */
     const struct offset_set *(*discarded)(const void *state);
+    /* See partition_queue_follow_source. */
+    void (*follow_source)(void *state, struct slice safe, struct slice latest);
     /* Nothing else needs the records below the offset. The extension may pass it, or a lower one,
      * to partition_retain_from, now or later. */
     void (*on_retention_check)(void *state, uint64_t deletable_offset);
@@ -63,6 +65,9 @@ uint64_t partition_queue_uploaded_offset(const struct partition *p);
 /* Whether the records at these offsets are large enough for a compaction. */
 bool partition_queue_is_worth_discarding(const struct partition *p,
                                          const struct offset_set *offsets);
+/* For a mirror's copy: the encoded offsets that its source has discarded, as last seen and as far as they
+ * have passed the barrier. They are forgotten when leadership ends. */
+void partition_queue_follow_source(struct partition *p, struct slice safe, struct slice latest);
 /* On every replica. Never NULL, and valid until the next entry is applied. */
 const struct offset_set *partition_discarded(const struct partition *p);
 /* On every replica: no compacted segment has these offsets any more. */

@@ -6,6 +6,7 @@
  *    partition that was added later, but will start at its beginning.
  * 3. If the partition was a mirror's copy, the leader asks each group's coordinator whether the
  *    group's progress is final. A switch does not wait for the coordinators to undo the drills.
+ *    A partition that is still a copy skips this, and only discards what its source has discarded.
  * 4. The leader asks each partition of __consumer_offsets for the lowest committed offset. Consumer
  *    groups keep their unread records for as long as ordinary retention would.
  * 5. The leader proposes the log start offset, no higher than what all groups have finished by now. It
@@ -76,6 +77,8 @@ static void delete_below(struct share_partition *sp, uint64_t offset)
     offset = lower(offset, share_writer_lowest_offset(&sp->writer));
     offset = lower(offset, forwarder_first_open_offset(sp->partition));
     if (!config->has_queue_retention || !config->is_deleted) return;
+    if (sp->retention.skips_coordinators && partition_check_writable(sp->partition) == STATUS_OK)
+        return;
     partition_retain_from(sp->partition, offset);
     share_discard_below(sp, discard_end_offset);
 }
@@ -198,9 +201,13 @@ static void delete_if_final(struct share_partition *sp, uint64_t offset)
     if (cluster_restore_id(sp->service->opts.cluster) != 0) return;
     if (sp->retention.is_calling || offset <= partition_next_log_start(p)) return;
     sp->retention.deletable_offset = offset;
+    sp->retention.skips_coordinators = partition_check_writable(p) != STATUS_OK;
     if (partition_extension(p, EXTENSION_MIRROR) == NULL) {
         delete_if_read(sp);
-    } else if (partition_check_writable(p) == STATUS_OK) {
+    } else if (sp->retention.skips_coordinators) {
+        sp->retention.start_offset_max = 0; /* only the source moves the log start offset */
+        delete_if_read(sp);
+    } else {
         /* Without a group, only redrives finish records. */
         const struct share_group_state *first = group_after(sp, slice_of_text(""));
         char of_redrives[LIMIT_TOPIC_NAME + sizeof REDRIVE_GROUP_SUFFIX];
@@ -412,6 +419,7 @@ const struct queue_readers share_queue_readers = {
     .first_unfinished_offset = first_unfinished_offset,
     .add_unfinished = add_unfinished,
     .discarded = discarded,
+    .follow_source = share_discard_follow_source,
     .on_retention_check = on_retention_check,
     .on_enabled = mark_queue,
     .has_missed_setting = has_missed_setting,

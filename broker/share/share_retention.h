@@ -15,6 +15,7 @@ struct share_partition;
 struct share_retention {
     struct leader_call call; /* to partition 0, and then to the coordinators */
     bool is_calling;
+    bool skips_coordinators;   /* the running calls began in a mirror's copy */
     bool has_marked_queue;     /* in this term */
     uint64_t deletable_offset; /* when the first call began; consumer groups lower it */
     uint64_t start_offset_max; /* the log start offset stays at or below it */
