@@ -13,6 +13,19 @@ void share_discard_close(struct share_discard *x)
 {
     offset_set_close(&x->needed);
     offset_set_close(&x->kept);
+    offset_set_close(&x->source_safe);
+    offset_set_close(&x->source_latest);
+}
+
+void share_discard_follow_source(void *share_partition, struct slice safe, struct slice latest)
+{
+    struct share_partition *sp = share_partition;
+    struct share_discard *x = &sp->retention.discard;
+    if (!share_partition_leads(sp)) return;
+    offset_set_close(&x->source_safe);
+    offset_set_close(&x->source_latest);
+    x->source_safe = offset_set_decode(safe);
+    x->source_latest = offset_set_decode(latest);
 }
 
 static void add_from(struct offset_set *out, uint64_t offset)
@@ -53,11 +66,36 @@ void share_discard_add_unfinished(const struct share_partition *sp, struct offse
     add_from(out, share_writer_lowest_reset_offset(&sp->writer));
 }
 
+static bool is_copy(const struct share_partition *sp)
+{
+    return partition_check_writable(sp->partition) != STATUS_OK;
+}
+
+/* A low disk stops the copying, so the barrier stays closed, and the copied groups finish nothing more.
+ * Only following the source at once makes room again, as with the log start offset. */
+static bool is_stopped_copy(const struct share_partition *sp)
+{
+    return is_copy(sp) && partition_queue_has_low_disk(sp->partition);
+}
+
+/* The local groups cannot tell what a copy may discard: a drill is undone, some of the source's groups may
+ * be missing here, and a reset at the source brings back every record that it has not discarded. */
+static void add_kept_by_source(const struct share_partition *sp, struct offset_set *out)
+{
+    const struct share_discard *x = &sp->retention.discard;
+    struct offset_set kept =
+        offset_set_complement(is_stopped_copy(sp) ? &x->source_latest : &x->source_safe, 0,
+                              UINT64_MAX);
+    offset_set_add_all(out, &kept);
+    offset_set_close(&kept);
+}
+
 static void add_needed(const struct share_partition *sp, struct offset_set *out)
 {
     struct partition_facts facts;
     partition_facts(sp->partition, &facts);
-    share_discard_add_unfinished(sp, out);
+    if (is_copy(sp)) add_kept_by_source(sp, out);
+    if (!is_stopped_copy(sp)) share_discard_add_unfinished(sp, out);
     partition_queue_add_pinned(sp->partition, out);
     add_from(out, facts.last_stable_offset);
 }
@@ -72,16 +110,18 @@ static struct offset_set choose(const struct share_partition *sp, uint64_t end_o
     struct offset_set old = { 0 };
     offset_set_add_all(&old, kept);
     offset_set_add_all(&old, &sp->state.discarded);
-    /* The log start offset will take the records before the first unfinished one. */
-    struct offset_set gain =
-        offset_set_complement(&old, share_retention_holder(sp).offset, end_offset);
+    /* The log start offset will take the records before the first unfinished one, except in a copy. */
+    uint64_t from =
+        is_copy(sp) ? partition_next_log_start(sp->partition) : share_retention_holder(sp).offset;
+    struct offset_set gain = offset_set_complement(&old, from, end_offset);
     if (!partition_queue_is_worth_discarding(sp->partition, &gain)) offset_set_close(&chosen);
     offset_set_close(&gain);
     offset_set_close(&old);
     return chosen;
 }
 
-/* As with the log start offset, a finished record stays until the next check unless a disk is low. */
+/* As with the log start offset, a finished record stays until the next check unless a disk is low.
+ * For a copy, the source has waited already. */
 uint64_t share_discard_plan(struct share_partition *sp)
 {
     struct share_discard *x = &sp->retention.discard;
@@ -90,7 +130,8 @@ uint64_t share_discard_plan(struct share_partition *sp)
     x->kept = x->needed;
     x->needed = (struct offset_set){ 0 };
     if (x->kept.n == 0) add_from(&x->kept, 0);
-    if (partition_queue_has_low_disk(sp->partition)) offset_set_close(&x->kept);
+    x->is_copy = is_copy(sp);
+    if (x->is_copy || partition_queue_has_low_disk(sp->partition)) offset_set_close(&x->kept);
     add_needed(sp, &x->needed);
     offset_set_add_all(&x->kept, &x->needed);
     struct offset_set chosen = choose(sp, partition_queue_uploaded_offset(sp->partition));
@@ -109,16 +150,25 @@ static void assert_finished(const struct share_partition *sp, const struct offse
     }
 }
 
+static void assert_discarded_by_source(const struct share_discard *x,
+                                       const struct offset_set *chosen)
+{
+    struct offset_set kept = offset_set_complement(chosen, 0, UINT64_MAX);
+    offset_set_add_all(&kept, &x->source_latest);
+    ASSERT(kept.n == 1 && kept.at->first == 0);
+    offset_set_close(&kept);
+}
+
 void share_discard_below(struct share_partition *sp, uint64_t end_offset)
 {
     struct share_discard *x = &sp->retention.discard;
-    if (x->end_offset == 0 || partition_check_writable(sp->partition) != STATUS_OK ||
-        share_writer_is_discarding(&sp->writer))
+    if (x->end_offset == 0 || x->is_copy != is_copy(sp) || share_writer_is_discarding(&sp->writer))
         return;
     add_needed(sp, &x->kept); /* a group may have been created or rewound since the check */
     struct offset_set chosen = choose(sp, lower(end_offset, x->end_offset));
     if (chosen.n > 0) {
-        assert_finished(sp, &chosen);
+        if (x->is_copy) assert_discarded_by_source(x, &chosen);
+        if (!is_stopped_copy(sp)) assert_finished(sp, &chosen);
         share_writer_discard(&sp->writer, offset_set_encode(&chosen, UINT64_MAX, SIZE_MAX));
     }
     offset_set_close(&chosen);
