@@ -3,7 +3,11 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/offset_set.h"
 #include "common/remote/offsets_backup_file.h"
+
+/* Of one file. A restore repeats the jobs that are left out. */
+enum { FINISHED_BYTES_MAX = OFFSETS_BACKUP_BYTES_MAX / 8 };
 
 struct backed_up_group {
     struct slice id;
@@ -72,6 +76,8 @@ static void load_offset(struct backed_up_group *g, const struct offsets_backup_o
                              safe);
     h->stored_offset = o->offset;
     h->deleted_wall_ms = o->deleted_ms;
+    const struct barrier_observation finished = { o->offset, o->finished, at_ms, at_ms };
+    if (g->is_share) held_offset_observe_finished(h, finished, finished);
 }
 
 int64_t backup_table_load(struct backup_table *t, const struct buf *file, int64_t assumed_ms,
@@ -103,8 +109,15 @@ void backup_table_observe(struct backup_table *t, struct backup_key key,
     const struct barrier_observation start = { .offset = 0, .asked_ms = t->captured_ms };
     struct backed_up_group *g = group_of(t, key.group_id, key.is_share);
     if (seen.offset == BARRIER_DELETED) seen.offset--;
-    if (seen.offset >= 0 || held_offsets_find(g->offsets, key.partition) == NULL)
-        held_offsets_observe(&g->offsets, key.partition, start, seen.offset >= 0 ? seen : start);
+    struct held_offset *h = held_offsets_find(g->offsets, key.partition);
+    if (seen.offset < 0 && h != NULL) return;
+    if (seen.offset < 0) seen = start;
+    /* A group that returns after its deletion has finished nothing yet. */
+    if (h != NULL && h->barrier.safe.offset == BARRIER_DELETED) h->has_finished = false;
+    struct barrier_observation position = seen;
+    if (key.is_share) position.metadata = SLICE_NULL;
+    h = held_offsets_observe(&g->offsets, key.partition, start, position);
+    if (key.is_share) held_offset_observe_finished(h, start, seen);
 }
 
 void backup_table_end_capture(struct backup_table *t, int64_t asked_ms, int64_t now_ms)
@@ -154,8 +167,33 @@ static int64_t date_deletions(struct backup_table *t, int64_t wall_ms, size_t de
     return expired_ms;
 }
 
+/* A replay need not lower the number of finished offsets, because workers finish others meanwhile. It is a
+ * rewind all the same, so an offset counts only if it is still finished. */
+static struct slice safe_finished(const struct held_offset *h, size_t bytes_max, struct arena *a)
+{
+    uint64_t start = (uint64_t)h->stored_offset;
+    struct offset_set safe = offset_set_decode(barrier_metadata(&h->finished.safe));
+    struct offset_set latest = offset_set_decode(barrier_metadata(&h->finished.latest));
+    uint64_t end = offset_set_end(&safe);
+    struct offset_set unfinished = offset_set_complement(&safe, start, end);
+    struct offset_set unfinished_now =
+        offset_set_complement(&latest, (uint64_t)h->barrier.latest.offset, end);
+    offset_set_add_all(&unfinished, &unfinished_now);
+    struct offset_set finished = offset_set_complement(&unfinished, start, end);
+    struct buf *bytes = offset_set_encode(&finished, UINT64_MAX, bytes_max);
+    struct slice encoded = bytes != NULL ? arena_slice(a, buf_slice(bytes)) : slice_of("", 0);
+    buf_unref(bytes);
+    offset_set_close(&finished);
+    offset_set_close(&unfinished_now);
+    offset_set_close(&unfinished);
+    offset_set_close(&latest);
+    offset_set_close(&safe);
+    return encoded;
+}
+
 static struct offsets_backup_group encode_group(struct backup_table *t, struct backed_up_group *g,
-                                                int64_t expired_ms, struct arena *a)
+                                                int64_t expired_ms, size_t *finished_bytes_left,
+                                                struct arena *a)
 {
     struct offsets_backup_group out = { .group_id = g->id, .is_share = g->is_share };
     struct held_offset *h, *next;
@@ -170,6 +208,8 @@ static struct offsets_backup_group encode_group(struct backup_table *t, struct b
             continue;
         }
         if (h->deleted_wall_ms == 0) h->stored_offset = b->safe.offset;
+        struct slice finished = safe_finished(h, *finished_bytes_left, a);
+        *finished_bytes_left -= finished.n;
         bool has_later =
             t->as_of_wall_ms != 0 && barrier_is_waiting(b) && b->latest.offset != BARRIER_DELETED;
         out.offsets.at[out.offsets.n++] =
@@ -178,7 +218,8 @@ static struct offsets_backup_group encode_group(struct backup_table *t, struct b
                                             h->stored_offset,
                                             barrier_metadata(&b->safe),
                                             .latest_offset = has_later ? b->latest.offset : -1,
-                                            .deleted_ms = h->deleted_wall_ms };
+                                            .deleted_ms = h->deleted_wall_ms,
+                                            .finished = finished };
     }
     return out;
 }
@@ -188,12 +229,13 @@ struct buf *backup_table_encode(struct backup_table *t, int64_t wall_ms, size_t 
     struct arena arena;
     struct offsets_backup out = { .as_of_ms = t->as_of_wall_ms };
     int64_t expired_ms = date_deletions(t, wall_ms, deleted_max);
+    size_t finished_bytes_left = FINISHED_BYTES_MAX;
     arena_init(&arena, SIZE_MAX); /* in proportion to the table */
     out.groups.at = arena_array(&arena, HASH_COUNT(t->groups[false]) + HASH_COUNT(t->groups[true]),
                                 sizeof *out.groups.at);
     for (struct backed_up_group *g = next_group(t, NULL), *next; g != NULL; g = next) {
         next = next_group(t, g);
-        out.groups.at[out.groups.n] = encode_group(t, g, expired_ms, &arena);
+        out.groups.at[out.groups.n] = encode_group(t, g, expired_ms, &finished_bytes_left, &arena);
         out.groups.n += g->offsets != NULL;
         if (g->offsets == NULL) remove_group(t, g);
     }

@@ -32,7 +32,8 @@ struct backup_key {
     bool is_share;
     struct offset_key partition;
 };
-/* A negative offset is unknown, and only makes sure that the group has one. */
+/* A negative offset is unknown, and only makes sure that the group has one. The metadata of a share
+ * group are its finished offsets above the start offset, encoded. */
 void backup_table_observe(struct backup_table *t, struct backup_key key,
                           struct barrier_observation seen);
 /* Unless the capture is partial, an offset that was not observed since asked_ms has been deleted. */

@@ -18,8 +18,6 @@
 #include "common/base/offset_set.h"
 
 enum { END_CALL_MS = 1000, GROUPS_PER_PASS = 100 };
-/* The finished offsets of all partitions of a share group. Its record can hold them twice. */
-enum { GROUP_FINISHED_BYTES_MAX = 256 << 10 };
 
 struct group_store {
     struct store_pass *pass;

@@ -7,6 +7,9 @@
 #include "common/base/hash_table.h"
 #include "common/base/uuid.h"
 
+/* The finished offsets of all partitions of a share group. Its record can hold them twice. */
+enum { GROUP_FINISHED_BYTES_MAX = 256 << 10 };
+
 struct offset_key {
     struct uuid topic_id;
     int32_t partition;
@@ -15,7 +18,7 @@ struct offset_key {
 struct held_offset {
     struct offset_key key;
     struct barrier barrier;
-    /* What a mirrored share group has finished above that offset. The metadata are the encoded offsets
+    /* What a share group has finished above that offset. The metadata are the encoded offsets
      * (common/base/offset_set.h). The position is the number of all finished offsets, so that it falls
      * with a rewind. */
     struct barrier finished;

@@ -6,8 +6,9 @@
 #include "broker/group/share_calls.h"
 #include "broker/group/share_group.h"
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 
-enum { CALL_TIMEOUT_MS = 5000 };
+enum { CALL_TIMEOUT_MS = 5000, PARTITION_FINISHED_BYTES_MAX = 64 << 10 };
 
 struct start_lookup {
     struct leader_call call;
@@ -46,6 +47,11 @@ static void on_done(struct env_deferred *d)
     offsets_capture_cancel(c);
 }
 
+static bool keeps_finished(const struct offsets_capture *c)
+{
+    return cluster_feature_level(c->opts->cluster) >= FEATURE_LEVEL_7;
+}
+
 static void observe(struct offsets_capture *c, struct backup_key key, int64_t offset,
                     struct slice metadata)
 {
@@ -62,7 +68,7 @@ static void on_start_offset(struct leader_call *call, enum kafka_error error, st
     struct share_reply reply;
     if (error == KAFKA_NONE) share_reply_decode(&reader, 0, &c->arena, &reply);
     if (error == KAFKA_NONE && reader_ok(&reader)) {
-        if (reply.start_offset >= 0) observe(c, l->key, reply.start_offset, SLICE_NULL);
+        if (reply.start_offset >= 0) observe(c, l->key, reply.start_offset, reply.finished);
     } else if (error != KAFKA_UNKNOWN_TOPIC_ID) {
         c->is_partial = true;
         observe(c, l->key, -1, SLICE_NULL);
@@ -78,6 +84,7 @@ static void ask_start_offset(struct offsets_capture *c, struct backup_key key)
     share_call_init(&call);
     call.action = SHARE_ACTION_DESCRIBE;
     call.group_id = key.group_id;
+    if (keeps_finished(c)) call.finished_bytes_max = PARTITION_FINISHED_BYTES_MAX;
     *l = (struct start_lookup){ .call = { .kind = LEADER_CALL_SHARE,
                                           .topic_id = key.partition.topic_id,
                                           .partition = key.partition.partition,
@@ -88,6 +95,14 @@ static void ask_start_offset(struct offsets_capture *c, struct backup_key key)
     list_init(&l->node);
     list_push_back(&c->lookups, &l->node);
     leader_call_start(c->opts->channel, &l->call, share_calls_encode(&call));
+}
+
+static void observe_source(struct offsets_capture *c, struct backup_key key,
+                           const struct share_slot *slot)
+{
+    bool has_finished = keeps_finished(c) && slot->source_finished != NULL;
+    observe(c, key, slot->source_offset,
+            has_finished ? buf_slice(slot->source_finished) : SLICE_NULL);
 }
 
 /* A topic that is not tiered returns empty, so the group starts at 0 there. */
@@ -105,7 +120,7 @@ static void add_start_offsets(struct offsets_capture *c, struct desk *d, struct 
             if (!known->config.is_tiered)
                 observe(c, key, 0, SLICE_NULL);
             else if (t->is_provisional)
-                observe(c, key, t->slots[i].source_offset, SLICE_NULL);
+                observe_source(c, key, &t->slots[i]);
             else
                 ask_start_offset(c, key);
         }

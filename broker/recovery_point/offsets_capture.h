@@ -1,5 +1,5 @@
 /* Shows a table the offsets of one coordinator partition: the committed offsets of its consumer
- * groups at once, and the start offsets of its share groups from the partitions' leaders.
+ * groups at once, and the start offsets and finished offsets of its share groups from the partitions' leaders.
  *
  * Owned by its starter and used only on the event loop. */
 #ifndef FLOTILLA_BROKER_RECOVERY_POINT_OFFSETS_CAPTURE_H

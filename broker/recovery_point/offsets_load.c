@@ -14,10 +14,12 @@
 #include "broker/group/share_group.h"
 #include "broker/metadata/cluster_restore.h"
 #include "broker/partition/partition_restored.h"
+#include "broker/recovery_point/held_offsets.h"
 #include "broker/recovery_point/log_ranges.h"
 #include "broker/recovery_point/offset_batch.h"
 #include "broker/recovery_point/offsets_bucket.h"
 #include "common/base/assert.h"
+#include "common/base/offset_set.h"
 #include "common/remote/backup_keys.h"
 #include "common/remote/bucket_node.h"
 #include "common/remote/offsets_backup_file.h"
@@ -130,6 +132,21 @@ static int64_t clamped(const struct offsets_loader *l, const struct offsets_back
     return offset < end ? offset : end;
 }
 
+/* New jobs will get the offsets from the restored end on, and must not count as finished. */
+static struct slice clamped_finished(struct offsets_loader *l,
+                                     const struct offsets_backup_offset *o, size_t bytes_max)
+{
+    int64_t end =
+        log_ranges_get(&l->ranges, (struct offset_key){ o->topic_id, o->partition }).end_offset;
+    if (end <= 0 || cluster_feature_level(opts_of(l)->cluster) < FEATURE_LEVEL_6) return SLICE_NULL;
+    struct offset_set all = offset_set_decode(o->finished);
+    struct buf *bytes = offset_set_encode(&all, (uint64_t)end, bytes_max);
+    struct slice finished = bytes != NULL ? arena_slice(&l->arena, buf_slice(bytes)) : SLICE_NULL;
+    buf_unref(bytes);
+    offset_set_close(&all);
+    return finished;
+}
+
 static void write_done(struct offsets_loader *l, enum kafka_error result)
 {
     l->has_failed |= result != KAFKA_NONE;
@@ -181,16 +198,20 @@ static void reset_share_group(struct offsets_loader *l, struct desk *d,
                               const struct offsets_backup_group *g)
 {
     struct share_offsets_change *change = &begin_write(l)->share;
+    size_t finished_bytes_left = GROUP_FINISHED_BYTES_MAX;
     change->group_id = g->group_id;
     change->items = arena_array(&l->arena, g->offsets.n, sizeof *change->items);
     for (size_t i = 0; i < g->offsets.n; i++) {
         const struct offsets_backup_offset *o = &g->offsets.at[i];
         const struct cluster_topic *t = topic_of(l, o);
         if (t == NULL) continue;
+        struct slice finished = clamped_finished(l, o, finished_bytes_left);
+        finished_bytes_left -= finished.n;
         change->items[change->n++] =
             (struct share_offsets_item){ .topic = arena_slice(&l->arena, slice_of_text(t->name)),
                                          .partition = o->partition,
-                                         .start_offset = clamped(l, o) };
+                                         .start_offset = clamped(l, o),
+                                         .finished = finished };
     }
     enum kafka_error error = change->n > 0 ? share_group_copy_offsets(d, change) : KAFKA_NONE;
     if (change->n == 0 || error != KAFKA_NONE) write_done(l, error);
