@@ -1,16 +1,21 @@
 /* Compares an SQS queue with a plain set of messages: its disk use (Q14), its size limit (Q15) and the
- * expiry of its messages (Q16). docs/development/simulation.md states the invariants. */
+ * expiry of its messages (Q16), and what its standby (Q17, Q18) and its backup (Q19) keep.
+ * docs/development/simulation.md states the invariants. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "broker/context/context.h"
 #include "broker/partition/catalog.h"
+#include "broker/partition/partition_queue.h"
 #include "common/base/feature_level.h"
 #include "common/base/metrics.h"
 #include "controller/controller.h"
 #include "tests/lib/c/test.h"
+#include "tests/sim/cluster/restore_admin.h"
 #include "tests/sim/cluster/share_admin.h"
+#include "tests/sim/cluster/sim_bucket.h"
 #include "tests/sim/cluster/sim_http.h"
+#include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/cluster/two_clusters.h"
 #include "tests/sim/env/env_sim_disk.h"
 
@@ -27,7 +32,8 @@ enum {
     SLACK_BYTES = 3 << 19,
 };
 
-enum job_fate { FINISHED, WAITING, IN_FLIGHT };
+/* MAY_RETURN: it was finished too late for a copy, which may or may not deliver it again. */
+enum job_fate { FINISHED, WAITING, IN_FLIGHT, MAY_RETURN };
 
 /* A message's body begins with its number. */
 static struct {
@@ -39,7 +45,9 @@ static struct {
     int n;
 } model;
 
-static struct served_cluster cluster;
+static struct served_cluster cluster; /* that has the working queue */
+static struct served_cluster standby;
+static struct sim_bucket *bucket;
 static json_t *response;
 
 static uint64_t draw(uint64_t below)
@@ -117,7 +125,8 @@ static struct job *receive(void)
     const char *body = json_string_value(json_object_get(got, "Body"));
     struct job *m = &model.at[strtol(body, NULL, 10)];
     assert_int_equal(strlen(body), BODY_BYTES);
-    if (m->fate != WAITING) fail_msg("Q2: message %td is delivered again", m - model.at);
+    if (m->fate != WAITING && m->fate != MAY_RETURN)
+        fail_msg("Q2: message %td is delivered again", m - model.at);
     m->fate = IN_FLIGHT;
     snprintf(m->handle, sizeof m->handle, "%s",
              json_string_value(json_object_get(got, "ReceiptHandle")));
@@ -165,14 +174,19 @@ static void set_period(const char *seconds)
 }
 
 /* An empty disk makes the broker's replica come back through a snapshot transfer. */
-static void disturb_a_broker(void)
+static void disturb_a_broker_of(struct flotilla *f)
 {
     int node = BROKER(1 + (int)draw(BROKERS));
-    flotilla_kill(cluster.f, node, SIM_POWER_LOSS);
-    if (draw(2) == 0) flotilla_wipe(cluster.f, node);
-    flotilla_start(cluster.f, node);
-    flotilla_run(cluster.f, PATIENCE_MS);
-    flotilla_settle(cluster.f, PATIENCE_MS);
+    flotilla_kill(f, node, SIM_POWER_LOSS);
+    if (draw(2) == 0) flotilla_wipe(f, node);
+    flotilla_start(f, node);
+    flotilla_run(f, PATIENCE_MS);
+    flotilla_settle(f, PATIENCE_MS);
+}
+
+static void disturb_a_broker(void)
+{
+    disturb_a_broker_of(cluster.f);
 }
 
 static void begin(uint64_t seed, const char *broker_setting)
@@ -192,13 +206,18 @@ static void begin(uint64_t seed, const char *broker_setting)
 
 /* ---- the checks ---- */
 
+static const struct partition *replica_at(const struct served_cluster *c, int broker)
+{
+    struct uuid topic_id = share_admin_topic_id(c->client, "jobs");
+    const struct partition *p =
+        catalog_find(flotilla_broker(c->f, broker)->catalog, topic_id, 0, CATALOG_ANY_RAFT_GROUP);
+    assert_non_null(p);
+    return p;
+}
+
 static struct rlog *log_at(int broker)
 {
-    const struct partition *p =
-        catalog_find(flotilla_broker(cluster.f, broker)->catalog,
-                     share_admin_topic_id(cluster.client, "jobs"), 0, CATALOG_ANY_RAFT_GROUP);
-    assert_non_null(p);
-    return replica_log(partition_replica(p));
+    return replica_log(partition_replica(replica_at(&cluster, broker)));
 }
 
 static void check_disk_use(void)
@@ -226,6 +245,10 @@ static void drain_and_end(void)
     json_decref(response);
     response = NULL;
     served_cluster_free(&cluster);
+    if (standby.f != NULL) served_cluster_free(&standby);
+    if (bucket != NULL) sim_bucket_free(bucket);
+    standby.f = NULL;
+    bucket = NULL;
 }
 
 /* ---- disk use ---- */
@@ -244,19 +267,25 @@ TEST(one_message_in_flight_keeps_at_most_three_segments)
     drain_and_end();
 }
 
+static void work_at_random(void)
+{
+    for (int step = 0; step < 100; step++) {
+        send_one();
+        struct job *m = draw(30) > 0 ? receive() : NULL;
+        if (m != NULL && draw(12) > 0) delete_message(m);
+        m = &model.at[draw((uint64_t)model.n)];
+        if (m->fate == IN_FLIGHT) delete_message(m);
+        if (draw(40) == 0) flotilla_run(cluster.f, draw(3 * (uint64_t)CHECK_MS));
+        if (draw(100) == 0)
+            disturb_a_broker_of(standby.f != NULL && draw(2) == 0 ? standby.f : cluster.f);
+    }
+}
+
 static void run_at_random(void *arg, uint64_t seed)
 {
     begin(seed, seed % 2 == 0 ? "log.segment.bytes=1MiB" : NULL);
     for (int round = 0; round < 4; round++) {
-        for (int step = 0; step < 100; step++) {
-            send_one();
-            struct job *m = draw(30) > 0 ? receive() : NULL;
-            if (m != NULL && draw(12) > 0) delete_message(m);
-            m = &model.at[draw((uint64_t)model.n)];
-            if (m->fate == IN_FLIGHT) delete_message(m);
-            if (draw(40) == 0) flotilla_run(cluster.f, draw(3 * (uint64_t)CHECK_MS));
-            if (draw(100) == 0) disturb_a_broker();
-        }
+        work_at_random();
         check_disk_use();
     }
     drain_and_end();
@@ -294,11 +323,16 @@ TEST(the_delivery_state_of_one_message_does_not_grow_the_log)
     drain_and_end();
 }
 
-static void leave_free(int broker, uint64_t bytes)
+static void leave_free_at(struct flotilla *f, int broker, uint64_t bytes)
 {
-    struct sim_disk *d = flotilla_disk(cluster.f, BROKER(broker));
+    struct sim_disk *d = flotilla_disk(f, BROKER(broker));
     sim_disk_set_others(d, 0);
     sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d) - bytes);
+}
+
+static void leave_free(int broker, uint64_t bytes)
+{
+    leave_free_at(cluster.f, broker, bytes);
 }
 
 TEST(finished_messages_behind_one_in_flight_make_room_on_low_disks)
@@ -512,4 +546,295 @@ static void expire_at_random(void *arg, uint64_t seed)
 TEST(a_retention_period_finishes_and_counts_exactly_the_old_messages)
 {
     sim_for_seeds(1, 2, expire_at_random, NULL);
+}
+
+/* ---- a standby ---- */
+
+static void require(const struct served_cluster *c, const char *command)
+{
+    struct sim_operator op = { c->f, .admin = c->admin };
+    if (operator_runs(&op, "%s", command) != 0) fail_msg("%s: %s", command, op.error);
+}
+
+#define CREATE_STANDBY                                                                             \
+    "mirror create m " SOURCE_PREFIX "broker1:9092 --standby --wait --timeout 60s"
+
+static void begin_with_standby(uint64_t seed, const char *creation)
+{
+    const struct flotilla_opts opts = { .controllers = 1,
+                                        .brokers = BROKERS,
+                                        .controller_sets = { "replace_after=10s" },
+                                        .broker_sets = { "offsets.topic.num.partitions=1",
+                                                         "log.retention.check.interval.ms=1s",
+                                                         "low_disk=4MiB" } };
+    struct two_clusters both = two_clusters_start(seed, &opts, &opts);
+    cluster = both.source;
+    standby = both.target;
+    model.n = 0;
+    succeed("CreateQueue", json_pack("{s:s}", "QueueName", "jobs"));
+    require(&cluster, "topic create results --partitions 1 --wait");
+    require(&standby, creation);
+    leave_one_in_flight();
+}
+
+static uint64_t discarded_at(const struct served_cluster *c)
+{
+    return offset_set_count(partition_discarded(replica_at(c, 1)), 0, UINT64_MAX);
+}
+
+/* The standby waits for a megabyte to discard after its primary has done so. */
+static void check_standby(void)
+{
+    check_disk_use();
+    flotilla_run(cluster.f, SETTLE_MS);
+    for (int n = 1; n <= BROKERS; n++) {
+        const struct partition *p = replica_at(&standby, n);
+        struct rlog_facts facts;
+        rlog_facts(replica_log(partition_replica(p)), &facts);
+        if (facts.size_bytes > 2 * unfinished_bytes() + SLACK_BYTES + MIB(1))
+            fail_msg("Q17: the standby's broker %d has %llu bytes for %llu unfinished ones", n,
+                     (unsigned long long)facts.size_bytes, (unsigned long long)unfinished_bytes());
+        assert_int_equal(partition_high_watermark(p), model.n);
+        for (int i = 0; i < model.n; i++)
+            if (model.at[i].fate != FINISHED && offset_set_has(partition_discarded(p), (uint64_t)i))
+                fail_msg("Q18: the standby has discarded the unfinished message %d", i);
+    }
+    require(&standby, "mirror status m --check");
+    require(&standby, "mirror verify m");
+}
+
+static void expect_nothing_discarded(const char *because)
+{
+    flotilla_run(cluster.f, 2 * (uint64_t)SETTLE_MS);
+    if (discarded_at(&standby) > 0) fail_msg("Q18: the standby has discarded although %s", because);
+}
+
+/* No copy has the leases. */
+static void forget_leases(void)
+{
+    for (struct job *m = model.at; m < model.at + model.n; m++)
+        if (m->fate == IN_FLIGHT) m->fate = WAITING;
+}
+
+static void swap_clusters(void)
+{
+    struct served_cluster former = cluster;
+    cluster = standby;
+    standby = former;
+    forget_leases();
+    flotilla_run(cluster.f, SETTLE_MS);
+}
+
+static void switch_at_random(void *arg, uint64_t seed)
+{
+    begin_with_standby(seed, CREATE_STANDBY);
+    for (int round = 0; round < 2; round++) {
+        work_at_random();
+        check_standby();
+    }
+    assert_true(discarded_at(&standby) > 0);
+    require(&standby, seed % 2 == 0 ? "mirror failover m --yes --timeout 60s"
+                                    : "mirror promote m --wait --yes --timeout 60s");
+    swap_clusters();
+    work_at_random();
+    check_disk_use();
+    require(&cluster, "mirror return m --to " SOURCE_PREFIX
+                      "controller1:9190 --tails /tails --yes --timeout 120s");
+    swap_clusters();
+    drain_and_end();
+}
+
+TEST(a_standby_follows_the_unfinished_messages_through_crashes_a_switch_and_the_return)
+{
+    sim_for_seeds(1, 2, switch_at_random, NULL);
+}
+
+TEST(a_standby_discards_nothing_ahead_of_the_barrier_even_after_a_drill)
+{
+    begin_with_standby(1, CREATE_STANDBY);
+    flotilla_run(cluster.f, SETTLE_MS);
+    require(&standby, "mirror pause m results");
+    assert_int_equal(blocking_produce_values(cluster.client, "results", 0, 0, 1), 0);
+    flotilla_run(cluster.f, SETTLE_MS);
+    pass_through(100);
+    check_disk_use();
+    require(&standby, "group reset jobs.sqs jobs --share --to end --yes");
+    expect_nothing_discarded("it lacks the results");
+    require(&standby, "mirror failover m --yes --timeout 60s");
+    for (int i = 0; i < model.n; i++) model.at[i].fate = WAITING;
+    swap_clusters();
+    drain_and_end();
+}
+
+TEST(a_standby_keeps_what_a_reset_at_the_primary_can_bring_back)
+{
+    begin_with_standby(1, CREATE_STANDBY " --exclude-group audit");
+    require(&cluster, "group reset audit jobs --share --to beginning --yes");
+    pass_through(100);
+    expect_nothing_discarded("the primary has not");
+    require(&cluster, "group reset jobs.sqs jobs --share --to beginning --yes");
+    for (int i = 0; i < model.n; i++) model.at[i].fate = WAITING;
+    require(&standby, "mirror promote m --wait --yes --timeout 60s");
+    swap_clusters();
+    drain_and_end();
+}
+
+static void keep_for_own_group(const char *reset)
+{
+    begin_with_standby(1, CREATE_STANDBY " --exclude-group audit");
+    require(&standby, reset);
+    pass_through(100);
+    expect_nothing_discarded("its own group has read nothing");
+    assert_true(discarded_at(&cluster) > 0);
+    require(&standby, "mirror verify m");
+    require(&standby, "group delete audit --yes");
+    check_standby();
+    drain_and_end();
+}
+
+TEST(a_standby_keeps_what_its_own_share_group_needs)
+{
+    keep_for_own_group("group reset audit jobs --share --to beginning --yes");
+}
+
+TEST(a_standby_keeps_what_its_own_consumer_group_needs)
+{
+    keep_for_own_group("group reset audit jobs --to beginning --yes");
+}
+
+TEST(a_standby_that_a_backlog_has_filled_copies_again_once_that_is_finished)
+{
+    begin_with_standby(1, CREATE_STANDBY);
+    for (int i = 0; i < 300; i++) send_one();
+    flotilla_run(cluster.f, SETTLE_MS);
+    for (int n = 1; n <= BROKERS; n++) leave_free_at(standby.f, n, MIB(2));
+    flotilla_run(cluster.f, SETTLE_MS);
+    send_one();
+    flotilla_run(cluster.f, SETTLE_MS);
+    assert_true(partition_high_watermark(replica_at(&standby, 1)) < (uint64_t)model.n);
+    while (count(WAITING) > 0) delete_message(receive());
+    flotilla_run(cluster.f, PATIENCE_MS);
+    check_standby();
+    require(&standby, "mirror failover m --yes --timeout 60s");
+    swap_clusters();
+    drain_and_end();
+}
+
+/* A low disk compacts for a smaller gain, so only the standby removes the discarded records. */
+TEST(verify_accepts_the_records_that_only_the_standby_has_compacted_away)
+{
+    begin_with_standby(1, CREATE_STANDBY);
+    for (int i = 0; i < 100; i++) leave_one_in_flight();
+    pass_through(60);
+    flotilla_run(cluster.f, SETTLE_MS);
+    for (int n = 1; n <= BROKERS; n++) leave_free_at(standby.f, n, MIB(4) - 100000);
+    flotilla_run(cluster.f, PATIENCE_MS);
+    struct rlog_facts here, there;
+    rlog_facts(log_at(1), &here);
+    rlog_facts(replica_log(partition_replica(replica_at(&standby, 1))), &there);
+    assert_true(there.size_bytes + MIB(1) < here.size_bytes);
+    check_standby();
+    drain_and_end();
+}
+
+/* ---- a backup ---- */
+
+static void begin_with_bucket(uint64_t seed, int controllers, int32_t level)
+{
+    bucket = sim_bucket_new(seed);
+    struct flotilla *f =
+        flotilla_new(seed, &(struct flotilla_opts){
+                               .controllers = controllers,
+                               .brokers = BROKERS,
+                               .bucket = bucket,
+                               .controller_sets = { "replace_after=10s", "remote.upload_every=1s" },
+                               .broker_sets = { "offsets.topic.num.partitions=1",
+                                                "log.retention.check.interval.ms=1s",
+                                                "remote.upload_every=1s" } });
+    flotilla_start_all(f);
+    if (level < FEATURE_LEVEL_NEWEST)
+        flotilla_controller(f, 1)->node.identity.feature_level_max = level;
+    flotilla_settle(f, PATIENCE_MS);
+    cluster = (struct served_cluster){ f, kafka_new(f, "client", (int[]){ 1, 2, 3, 0 }),
+                                       sysadmin_new(f, "admin") };
+    model.n = 0;
+    succeed("CreateQueue", json_pack("{s:s}", "QueueName", "jobs"));
+    flotilla_run(f, 3000);
+    require(&cluster, "topic config jobs --set remote.storage.enable=true");
+    require(&cluster,
+            "topic create results --partitions 1 --config remote.storage.enable=true --wait");
+    leave_one_in_flight();
+}
+
+static void lose_cluster_and_restore(void)
+{
+    int controllers = flotilla_controllers(cluster.f);
+    for (int n = 1; n <= controllers; n++) flotilla_kill(cluster.f, CONTROLLER(n), SIM_POWER_LOSS);
+    for (int n = 1; n <= BROKERS; n++) flotilla_kill(cluster.f, BROKER(n), SIM_POWER_LOSS);
+    for (int n = 1; n <= controllers; n++) flotilla_wipe(cluster.f, CONTROLLER(n));
+    for (int n = 1; n <= BROKERS; n++) flotilla_wipe(cluster.f, BROKER(n));
+    sim_bucket_options(bucket)->on_request = NULL;
+    flotilla_start_all(cluster.f);
+    flotilla_settle(cluster.f, PATIENCE_MS);
+    restore_admin_start(&cluster);
+    restore_admin_await(&cluster);
+    forget_leases();
+    flotilla_run(cluster.f, SETTLE_MS);
+}
+
+static void restore_at_random(void *arg, uint64_t seed)
+{
+    begin_with_bucket(seed, 1, FEATURE_LEVEL_NEWEST);
+    for (int round = 0; round < 2; round++) {
+        work_at_random();
+        flotilla_run(cluster.f, SETTLE_MS);
+        /* Q19: only the messages that are finished from now on may return. */
+        for (struct job *m = model.at + 1; m < model.at + model.n; m++) {
+            if (m->fate != IN_FLIGHT || draw(2) == 0) continue;
+            delete_message(m);
+            m->fate = MAY_RETURN;
+            flotilla_run(cluster.f, draw(CHECK_MS));
+        }
+        lose_cluster_and_restore();
+    }
+    drain_and_end();
+}
+
+TEST(a_restore_repeats_only_the_messages_that_were_finished_last)
+{
+    sim_for_seeds(1, 2, restore_at_random, NULL);
+}
+
+static enum sim_bucket_fault fail_uploads_of(void *topic_id, const struct sim_bucket_request *r)
+{
+    bool fails = r->verb == BUCKET_PUT && strstr(r->key, topic_id) != NULL;
+    return fails ? SIM_BUCKET_FAIL : SIM_BUCKET_NO_FAULT;
+}
+
+TEST(a_restore_repeats_the_messages_whose_results_are_not_in_the_bucket)
+{
+    static char results[UUID_TEXT_SIZE];
+    begin_with_bucket(1, 1, FEATURE_LEVEL_NEWEST);
+    pass_through(10);
+    flotilla_run(cluster.f, SETTLE_MS);
+    uuid_to_text(share_admin_topic_id(cluster.client, "results"), results);
+    sim_bucket_options(bucket)->on_request = fail_uploads_of;
+    sim_bucket_options(bucket)->arg = results;
+    assert_int_equal(blocking_produce_values(cluster.client, "results", 0, 0, 1), 0);
+    pass_through(10);
+    flotilla_run(cluster.f, SETTLE_MS);
+    disturb_a_broker();
+    for (int i = 11; i < model.n; i++) model.at[i].fate = WAITING;
+    lose_cluster_and_restore();
+    drain_and_end();
+}
+
+TEST(a_backup_from_below_feature_level_7_repeats_all_behind_the_oldest_unfinished_message)
+{
+    begin_with_bucket(1, 3, FEATURE_LEVEL_6);
+    pass_through(10);
+    flotilla_run(cluster.f, SETTLE_MS);
+    for (int i = 0; i < model.n; i++) model.at[i].fate = WAITING;
+    lose_cluster_and_restore();
+    drain_and_end();
 }
