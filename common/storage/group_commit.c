@@ -3,8 +3,8 @@
  * 1. Members gather while the previous round runs. Medium appends gather a little longer.
  * 2. Each member hands over its bytes. One that has none any more is left out.
  * 3. One job writes them in order, and syncs them if one call can do that.
- * 4. Otherwise that job waits until the data of all files is on the disk, and then up to 16 jobs
- *    sync the files. The first sync commits all their sizes in one transaction of the file system.
+ * 4. Otherwise up to 16 jobs sync the files. For appends, the first job has waited until the data of
+ *    all files is on the disk, so one transaction of the file system commits all their sizes.
  * 5. Each member gets its result, in the order of step 1.
  *
  * A large append takes steps 2, 3 and 5 alone, in one of eight jobs that run beside the rounds. The
@@ -79,7 +79,7 @@ struct group_commit {
     bool all_synced; /* by round_work itself */
     struct commit_member **members;
     size_t n, capacity;
-    size_t medium_n;
+    size_t medium_n, flushes_n;
     bool is_pipelined; /* a medium append had several entries */
     uint64_t began_us;
     uint64_t syncs;
@@ -243,6 +243,7 @@ static void round_join(struct group_commit *gc, struct commit_member *m)
     }
     gc->members[gc->n++] = m;
     gc->medium_n += m->medium_bytes > 0;
+    gc->flushes_n += m->is_flush;
     gc->is_pipelined |= m->medium_bytes > 0 && m->count > 1;
 }
 
@@ -261,7 +262,7 @@ static void round_start(struct env_deferred *d)
     env_timer_stop(gc->env, &gc->linger);
     gc->linger_until_us = 0;
     gc->is_pipelined = false;
-    gc->n = gc->medium_n = 0;
+    gc->n = gc->medium_n = gc->flushes_n = 0;
     for (struct list *node; (node = list_pop_front(&gc->gathering)) != NULL;)
         round_join(gc, LIST_ENTRY(node, struct commit_member, node));
     if (gc->n == 0) return;
@@ -329,6 +330,8 @@ static void round_work(struct env_job *job)
     }
     gc->all_synced = written < 2 || gc->by_syncfs;
     if (!gc->all_synced) {
+        /* A flush is in no hurry, and all its data at once would hold up the journal's frames. */
+        if (gc->flushes_n > gc->n / 2) return;
         round_writeback(gc, ENV_WRITEBACK_START);
         round_writeback(gc, ENV_WRITEBACK_WAIT);
         return;

@@ -29,6 +29,7 @@ struct commit_member {
     bool is_cold;
     /* The size of its append if the journal declines that for lack of bandwidth. Otherwise 0. */
     uint64_t medium_bytes;
+    bool is_flush; /* Its entries are durable in the journal already. */
     /* private */
     bool was_cold; /* when the round began */
     bool is_large; /* which queue `node` is in */

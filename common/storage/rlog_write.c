@@ -137,6 +137,7 @@ void rlog_write_next(struct rlog *l)
     uint64_t bytes = is_journaled ? 0 : rlog_unwritten_bytes(l);
     const struct journal *j = l->shard->journal;
     l->member.medium_bytes = j != NULL && bytes > journal_append_bytes_max(j) ? bytes : 0;
+    l->member.is_flush = is_journaled;
     if (bytes > journal_large_bytes(j))
         group_commit_add_large(l->shard->group_commit, &l->member);
     else

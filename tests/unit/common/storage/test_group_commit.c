@@ -412,6 +412,17 @@ TEST(medium_appends_are_written_back_together_and_then_synced_one_by_one)
     fixture_free(f);
 }
 
+TEST(flushes_are_not_written_back_all_at_once)
+{
+    struct fixture *f = fixture_new(SYNC_FILE, true);
+    for (size_t i = 0; i < MEMBERS; i++) f->members[i].m.is_flush = i > 0;
+    add(f, 0, MEMBERS);
+    settle(f);
+    assert_int_equal(sim_disk_ops(f->s.disk, SIM_OP_WRITEBACK), 0);
+    assert_int_equal(sim_disk_ops(f->s.disk, SIM_OP_SYNC), MEMBERS);
+    fixture_free(f);
+}
+
 TEST(write_error_that_the_wait_for_writeback_consumes_stops_the_process)
 {
     struct fixture *f = fixture_new(SYNC_FILE, true);
