@@ -1,0 +1,26 @@
+/* The name under which a standby keeps its copy of a deleted topic, once the source has created that
+ * name again: __deleted.YYYYMMDD-HHMMSS.NAME. The time is that of the renaming, in UTC.
+ *
+ * The name is all that is stored. It decides when the copy expires, and which ACLs apply to it. */
+#ifndef FLOTILLA_BASE_KEPT_NAME_H
+#define FLOTILLA_BASE_KEPT_NAME_H
+
+#include "common/base/slice.h"
+
+#define KEPT_NAME_PREFIX "__deleted."
+/* What precedes the original name. Each 0 stands for a digit. */
+#define KEPT_NAME_HEAD KEPT_NAME_PREFIX "00000000-000000."
+enum { KEPT_NAME_HEAD_BYTES = sizeof KEPT_NAME_HEAD - 1 };
+
+/* The original name. It is empty for any other topic. */
+static inline struct slice kept_name_original(struct slice name)
+{
+    if (name.n <= KEPT_NAME_HEAD_BYTES) return SLICE_NULL;
+    for (size_t i = 0; i < KEPT_NAME_HEAD_BYTES; i++) {
+        uint8_t c = name.at[i] >= '0' && name.at[i] <= '9' ? '0' : name.at[i];
+        if (c != (uint8_t)KEPT_NAME_HEAD[i]) return SLICE_NULL;
+    }
+    return slice_of(name.at + KEPT_NAME_HEAD_BYTES, name.n - KEPT_NAME_HEAD_BYTES);
+}
+
+#endif
