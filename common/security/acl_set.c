@@ -17,6 +17,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
+#include "common/base/kept_name.h"
 #include "common/security/acl.h"
 #include "common/security/distinguished_name.h"
 
@@ -590,8 +591,13 @@ static struct acl_decision decide(const struct candidates *found, enum acl_opera
 struct acl_decision acl_set_decide(const struct acl_set *set, const struct acl_query *query)
 {
     struct candidates found;
-    find_candidates(set, query, &found);
-    return decide(&found, query->operation, query->resource_name, ACL_PATTERN_LITERAL);
+    struct acl_query q = *query;
+    /* The renamed copy of a deleted topic keeps that topic's ACLs. They let no client create one. */
+    struct slice original = kept_name_original(q.resource_name);
+    if (original.n > 0 && q.resource_type == ACL_RESOURCE_TOPIC && q.operation != ACL_OP_CREATE)
+        q.resource_name = original;
+    find_candidates(set, &q, &found);
+    return decide(&found, q.operation, q.resource_name, ACL_PATTERN_LITERAL);
 }
 
 struct acl_decision acl_set_decide_any(const struct acl_set *set, const struct acl_query *query)

@@ -45,6 +45,19 @@ TEST(deny_of_a_short_prefix_beats_a_literal_allow_and_is_named)
     acl_set_free(set);
 }
 
+TEST(renamed_copy_of_a_deleted_topic_has_the_acls_of_its_original_name)
+{
+    struct acl_set *set =
+        ACL_SET(ALLOW("User:alice", ALL, "orders"), ALLOW("User:alice", READ, "__+"),
+                DENY("User:alice", READ, "sal+"));
+    assert_true(alice_may(set, ACL_OP_DELETE, "__deleted.20270104-141804.orders"));
+    assert_false(alice_may(set, ACL_OP_CREATE, "__deleted.20270104-141804.orders"));
+    assert_false(alice_may(set, ACL_OP_READ, "__deleted.20270104-141804.salaries"));
+    assert_false(alice_may(set, ACL_OP_READ, "__deleted.20270104-141804.orders2"));
+    assert_false(alice_may(set, ACL_OP_DELETE, "__deleted.2027010x-141804.orders"));
+    acl_set_free(set);
+}
+
 TEST(allow_implies_describe_and_deny_does_not)
 {
     struct acl_set *set =
