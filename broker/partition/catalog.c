@@ -260,6 +260,7 @@ void catalog_name_topic(struct catalog *c, struct uuid topic_id, const char *nam
     struct topic_ref *t = topic_ref_of(c, topic_id);
     /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): other padding costs a walk, no more */
     bool is_same = t->is_named && memcmp(&t->config, config, sizeof *config) == 0;
+    is_same = is_same && strcmp(t->name, name) == 0;
     snprintf(t->name, sizeof t->name, "%s", name);
     t->config = *config;
     t->is_named = true;
