@@ -1,5 +1,6 @@
 #include "proto/mirror_selection.h"
 
+#include "common/base/kept_name.h"
 #include "common/base/queue_names.h"
 
 static bool starts_with(struct slice text, struct slice prefix)
@@ -75,6 +76,7 @@ bool mirror_topic_is_internal(struct slice name, bool is_internal)
         "__consumer_offsets", "__transaction_state", "__share_group_state", "__remote_log_metadata",
         "__cluster_metadata", "_confluent-*",        "_redpanda.*",
     };
+    if (kept_name_original(name).n > 0) return true;
     /* ksqlDB is an application, and its state is in such topics. */
     if (starts_with(name, slice_of_text("_confluent-ksql-"))) return is_internal;
     for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)

@@ -190,6 +190,13 @@ bool mirror_topic_is_deleted(const struct describe_mirrors_topic *t)
     return t->at_source == DESCRIBE_MIRRORS_AT_SOURCE_DELETED;
 }
 
+bool mirror_has_deleted_copy(const struct describe_mirrors_mirror *m, struct uuid source_topic_id)
+{
+    for (uint32_t i = 0; i < m->deleted_ids.n; i++)
+        if (uuid_equal(m->deleted_ids.at[i].source_topic_id, source_topic_id)) return true;
+    return false;
+}
+
 bool mirror_topic_is_gone(const struct describe_mirrors_topic *t)
 {
     return mirror_topic_is_deleted(t) || t->at_source == DESCRIBE_MIRRORS_AT_SOURCE_MISSING;

@@ -65,5 +65,7 @@ void mirror_item_line(const struct mirror_item *item, struct err *out);
 bool mirror_topic_is_deleted(const struct describe_mirrors_topic *t);
 /* The same, or the controllers are about to confirm that. */
 bool mirror_topic_is_gone(const struct describe_mirrors_topic *t);
+/* Whether the promoted copy of that topic was deleted in the mirror's cluster. */
+bool mirror_has_deleted_copy(const struct describe_mirrors_mirror *m, struct uuid source_topic_id);
 
 #endif

@@ -151,6 +151,7 @@ static bool describe_mirror(const struct mirror_watch *w, const struct describe_
     out->phase = m->phase;
     out->are_groups_released = m->are_groups_released;
     out->forced_groups = m->forced_groups;
+    out->deleted_ids = m->deleted_ids;
     out->reason = w->reason;
     if (w->reason != MIRROR_REASON_NONE) out->detail = slice_of_text(w->detail.text);
     out->topics_compared_ms_ago = mirror_watch_age_ms(w, w->topics_compared_ms);

@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/config/staging_topic.h"
 #include "common/security/audit.h"
+#include "controller/mirror/kept_copies.h"
 #include "controller/mirror/registry_check.h"
 #include "controller/mirror/schema_sync.h"
 #include "controller/mirror/source_probe.h"
@@ -147,6 +148,7 @@ bool mirror_watch_observe(const struct mirror_watch *w, const struct mirror_topi
         .is_excluded = !mirror_selects_topic(&w->row.stored.selection, name),
         .is_listed = w->reason == MIRROR_REASON_NONE && source != NULL && source->error_code == 0,
     };
+    out->awaits_renaming = kept_copies_will_rename(w, out);
     return true;
 }
 

@@ -82,7 +82,8 @@ struct mirror_watch {
     size_t refused_denials;
     /* The last listing was denied, or could not be stored. */
     bool are_acls_outdated, are_quotas_outdated;
-    bool has_kept_rules; /* that the source has lost together with topics */
+    bool has_present_topic; /* the last listing had one of the topics that were copied */
+    bool has_kept_rules;    /* that the source has lost together with topics */
 
     /* All are times of env_now_ms, or 0. */
     uint64_t confirmed_ms; /* when the latest confirmation of a promotion was noticed */

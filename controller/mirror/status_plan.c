@@ -22,6 +22,23 @@ static bool is_deleted(const struct observed_topic *t)
     return t->row->stored.is_source_deleted && !t->is_recreated;
 }
 
+enum describe_mirrors_kept status_plan_kept(const struct observed_topic *t)
+{
+    enum describe_mirrors_kept kept = DESCRIBE_MIRRORS_KEPT_YES;
+    if (!t->row->stored.is_source_deleted) return DESCRIBE_MIRRORS_KEPT_NO;
+    if (mirror_phase_is_copying(t->row->stored.phase)) return kept;
+    if (t->row->stored.phase == MIRROR_PHASE_ENDING) return DESCRIBE_MIRRORS_KEPT_UNKNOWN;
+    for (int32_t i = 0; i < t->row->partitions; i++) {
+        const struct mirror_partition_report *r = t->partitions[i].report;
+        /* A partition that was added after the promotion has the end -1. */
+        if (r == NULL)
+            kept = DESCRIBE_MIRRORS_KEPT_UNKNOWN;
+        else if (r->log_end_offset > 0 && r->log_end_offset > directives_of(t->row, i).end_offset)
+            return DESCRIBE_MIRRORS_KEPT_NO;
+    }
+    return kept;
+}
+
 /* -1 if it is unknown. */
 static int64_t lag_of(const struct observed_topic *t, int32_t partition)
 {
@@ -63,6 +80,7 @@ int64_t status_plan_uncopied(const struct observed_topic *t, char *ranges, size_
     bool is_cut = false;
     ranges[0] = '\0';
     if (t->row->stored.phase != MIRROR_PHASE_ENDED || t->is_returned || t->is_excluded) return 0;
+    if (t->awaits_renaming) return 0; /* the ends are those of its successor */
     for (size_t i = 0; i < t->ends_n; i++) {
         /* A partition without an end entry was added to the source after the promotion. */
         int64_t from = directives_of(t->row, (int32_t)i).end_offset, to = source_end_of(t, i);
@@ -179,6 +197,7 @@ static enum describe_mirrors_at_source at_source_of(const struct observed_topic 
         return t->is_missing || reason == MIRROR_REASON_SOURCE_DELETED
                    ? DESCRIBE_MIRRORS_AT_SOURCE_MISSING
                    : DESCRIBE_MIRRORS_AT_SOURCE_PRESENT;
+    if (t->awaits_renaming) return DESCRIBE_MIRRORS_AT_SOURCE_MISSING;
     if (t->is_recreated) return DESCRIBE_MIRRORS_AT_SOURCE_RECREATED;
     return stored->is_source_deleted && !t->is_listed ? DESCRIBE_MIRRORS_AT_SOURCE_DELETED
                                                       : DESCRIBE_MIRRORS_AT_SOURCE_PRESENT;
@@ -202,6 +221,7 @@ bool status_plan_topic(const struct stored_mirror *m, const struct observed_topi
     out->state = state_of(m, stored, out);
     out->at_source = at_source_of(t, out->reason);
     out->successor_id = t->successor_id;
+    out->kept = status_plan_kept(t);
     out->has_unaccepted_loss = status_plan_has_lost_records(t);
     out->uncopied_ranges = arena_slice(a, slice_of_text(ranges));
     return !slice_is_null(out->uncopied_ranges);

@@ -19,4 +19,6 @@ int64_t status_plan_uncopied(const struct observed_topic *t, char *ranges, size_
 /* Whether the topic has the finding `records_lost`. */
 bool status_plan_has_lost_records(const struct observed_topic *t);
 
+enum describe_mirrors_kept status_plan_kept(const struct observed_topic *t);
+
 #endif

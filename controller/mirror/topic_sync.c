@@ -4,7 +4,8 @@
  * 2. Ask by name for those that are copied but were not listed. A listing also omits denied topics.
  * 3. Ask a source about its own mirrors: where one has ended, if a reverse mirror is to continue
  *    there, or whether one explains why the source has grown after a promotion.
- * 4. Compare, and commit which topics are attached, or deleted at the source.
+ * 4. Compare, and commit which topics are attached, deleted at the source, or renamed or expired
+ *    (kept_copies.h).
  * 5. Create, grow and configure topics in batches (topic_batch.h).
  *
  * If the source does not respond, that becomes the mirror's reason, and nothing changes. A comparison
@@ -12,6 +13,7 @@
 #include "controller/mirror/mirror_watch.h"
 
 #include "common/base/assert.h"
+#include "controller/mirror/kept_copies.h"
 #include "controller/mirror/status_plan.h"
 #include "controller/mirror/topic_batch.h"
 #include "controller/mirror/topic_plan.h"
@@ -182,6 +184,7 @@ static void compare_copy(struct topic_sync *s, const struct mirror_topic_row *ro
     t->is_recreated |=
         row->stored.is_source_deleted && source != NULL && presence == SOURCE_IS_UNSURE;
     t->successor_id = t->is_recreated ? source->id : (struct uuid){ 0 };
+    s->watch->has_present_topic |= presence == SOURCE_HAS_TOPIC;
     if (presence != SOURCE_LACKS_TOPIC) t->missing_rounds = 0;
     if (!mirror_phase_is_copying(row->stored.phase)) return;
     if (presence == SOURCE_LACKS_TOPIC) {
@@ -204,6 +207,18 @@ static void compare_copy(struct topic_sync *s, const struct mirror_topic_row *ro
     }
 }
 
+/* The source has deleted its promoted copy of `local`, and has created the name again. The local topic
+ * is attached like the copy of a deleted topic, so that it is renamed. */
+static bool is_superseded(const struct topic_sync *s, const struct topic_row *local)
+{
+    if (!s->watch->row.stored.is_standby ||
+        store_feature_level(mirror_watch_store(s->watch)) < FEATURE_LEVEL_7)
+        return false;
+    for (uint32_t i = 0; i < s->theirs->mirrors.n; i++)
+        if (mirror_has_deleted_copy(&s->theirs->mirrors.at[i], local->topic_id)) return true;
+    return false;
+}
+
 static enum status try_attach(struct topic_sync *s, const struct stored_mirror_topic *promoted,
                               const struct topic_row *local, const struct kafka_topic *source,
                               struct err *why)
@@ -215,6 +230,11 @@ static enum status try_attach(struct topic_sync *s, const struct stored_mirror_t
     if (s->theirs == NULL) return STATUS_NOT_FOUND;
     enum status status =
         topic_plan_reverse(s->theirs, promoted, local, source, &s->arena, &change.offsets, why);
+    if (status == STATUS_NOT_FOUND && is_superseded(s, local)) {
+        change.source_topic_id = local->topic_id; /* any id but the successor's */
+        change.is_source_deleted = true;
+        status = STATUS_OK;
+    }
     if (status == STATUS_OK) ARRAY_APPEND(&s->changes, change);
     if (status == STATUS_CONFLICT) s->promoted_here = source->name;
     return status;
@@ -349,6 +369,27 @@ static void on_changed(struct command_op *op, enum status result)
     next_batch(s);
 }
 
+/* The names stay in the arena. */
+static void tidy_kept_copies(struct topic_sync *s, struct arena *a)
+{
+    struct mirror_watch *w = s->watch;
+    struct metadata_command_changed_topic_array changes = kept_copies_plan(w, a);
+    for (uint32_t i = 0; i < changes.n; i++) {
+        struct topic_row topic;
+        ASSERT(query_topic_by_id(mirror_watch_store(w), a, changes.at[i].topic_id, &topic) ==
+               STATUS_OK);
+        if (changes.at[i].change == COMMAND_MIRROR_CHANGE_RENAME) {
+            TRACE_INFO(w->env->trace, "renaming a deleted topic's copy mirror=%s topic=%s to=%s",
+                       w->name, topic.name, arena_text(a, changes.at[i].new_name));
+            set_aside(mirror_watch_topic(w, topic.name), MIRROR_REASON_NONE, NULL);
+        } else {
+            TRACE_INFO(w->env->trace, "deleting an expired copy mirror=%s topic=%s", w->name,
+                       topic.name);
+        }
+        ARRAY_APPEND(&s->changes, changes.at[i]);
+    }
+}
+
 static void propose_changes(struct topic_sync *s)
 {
     struct metadata_command command = {
@@ -387,6 +428,8 @@ static void compare(struct topic_sync *s)
 {
     struct mirror_watch *w = s->watch;
     const struct kafka_metadata *metadata = kafka_client_metadata(w->client);
+    struct arena scratch;
+    w->has_present_topic = false;
     for (size_t i = 0; i < w->topics.n; i++) compare_copy(s, &w->topics.at[i]);
     for (size_t i = 0; i < metadata->topics.n; i++)
         if (is_new(w, metadata->topics.at[i])) compare_new(s, metadata->topics.at[i]);
@@ -399,10 +442,13 @@ static void compare(struct topic_sync *s)
     if (s->promoted_here != NULL) refuse_wrong_direction(s);
     note_unmatched_patterns(w);
     note_late_topics(s);
+    arena_init(&scratch, SIZE_MAX); /* the limits on topics and partitions bound it */
+    tidy_kept_copies(s, &scratch);
     if (s->changes.n > 0)
         propose_changes(s);
     else
         next_batch(s);
+    arena_close(&scratch);
 }
 
 /* ---- 3 ---- */

@@ -69,6 +69,11 @@ struct slice query_mirror_steered_name(struct store *s, const struct mirror_topi
 /* Whether the copy may be deleted without a promotion, because the source has deleted its topic. */
 bool mirror_topic_is_orphan(struct store *s, const struct stored_mirror_topic *t);
 
+/* The renamed copies (common/base/kept_name.h) whose names sort before `oldest_head`, or that are not
+ * among the `newest` of their original name. Returns their number, which is at most `max`. */
+size_t query_expired_copies(struct store *s, const char *oldest_head, int32_t newest,
+                            struct uuid *out, size_t max);
+
 /* A standby's own ACLs and quotas may be from when it was in use, or from an earlier mirror. It marks
  * those that the source has too, and then follows their changes. */
 static inline bool mirror_adopts_rules(const struct stored_mirror *m, int32_t feature_level)

@@ -50,7 +50,9 @@ def test_a_deleted_topic_with_its_acl_stops_no_check_and_no_promotion(source, st
     assert len(records(standby, "scratch")) == 10
 
 
-def test_the_advice_for_a_recreated_topic_and_a_missing_user_is_accepted(source, standby):
+def test_the_advice_for_a_recreated_topic_and_a_missing_user_is_accepted(start_cluster, source):
+    standby = start_cluster(settings=SMALL)  # with --standby, it would copy the new topic by itself
+    standby.flotilla("mirror", "create", "east", source.bootstrap, "--wait", *PATIENCE)
     source.flotilla("topic", "delete", "scratch", "--wait")
     fill(source, "scratch", 3)
     eventually("it is noticed", lambda: "created again" in check(standby).stderr, 120)
