@@ -62,12 +62,14 @@ static void plan_group(struct mirror_return *r, const struct listed_group *g, js
             "only the primary has it, and keeps it. If it was deleted on the standby, delete it on the primary with flotilla group delete");
 }
 
-static struct string_array copied_topics(struct mirror_return *r, const struct remote *standby)
+static struct string_array copied_topics(struct mirror_return *r, const struct remote *primary,
+                                         const struct remote *standby)
 {
     const struct metadata_topic_result_array *all = &standby->metadata.topics;
     struct string_array names = { .at = arena_array(&r->arena, all->n, sizeof *names.at) };
     for (uint32_t i = 0; i < all->n; i++)
-        if (inventory_is_copied(&r->forward.selection, &all->at[i]))
+        if (inventory_is_copied(&r->forward.selection, &all->at[i]) &&
+            !return_renames(r, primary, all->at[i].name))
             names.at[names.n++] = arena_slice(&r->arena, all->at[i].name);
     return names;
 }
@@ -79,7 +81,7 @@ void return_plan_groups(struct mirror_return *r, struct remote *primary, struct 
 {
     struct listed_groups ours, theirs;
     struct err err;
-    struct string_array all_topics = copied_topics(r, standby);
+    struct string_array all_topics = copied_topics(r, primary, standby);
     if (!inventory_groups(primary, &r->arena, &ours, &err) ||
         !inventory_groups(standby, &r->arena, &theirs, &err)) {
         findings_add(&r->plan, return_blocker_unless_forced(r), "groups", NULL, "%s", err.text);

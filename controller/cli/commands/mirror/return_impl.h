@@ -46,10 +46,12 @@ struct mirror_return {
     struct alter_mirror_request creation;
     enum return_stage stage;
     bool has_reverse_mirror, expects_tails;
+    int32_t primary_feature_level;
     struct findings plan;
     struct topic_settings *staging; /* of the staging topics that the standby's mirror had copied */
     size_t staging_n;
-    bool *is_replaced; /* for each topic of `forward`; may be NULL */
+    bool *is_replaced;          /* for each topic of `forward`; may be NULL */
+    struct uuid_array kept_ids; /* of the topics that return_exclude_kept_copies has left out */
     struct running_redrive *redrives;
     json_t *saved_tails, *saved_repeats;
 };
@@ -100,6 +102,16 @@ void return_read_staging_topics(struct mirror_return *r, struct remote *standby)
 struct int64_array return_staged_ends(struct mirror_return *r, const char *target);
 /* Whether a broker has written the record for such a message. */
 bool return_is_repeated(const struct int64_array *staged_ends, const struct record *record);
+
+/* ---- return_kept.c ---- */
+
+/* Removes from r->forward.selection the copies that only keep a deleted topic's records. */
+int return_exclude_kept_copies(struct mirror_return *r, struct cli *cli);
+/* Fails if one of them was written to since. */
+int return_check_kept_copies(struct mirror_return *r, struct cli *cli);
+/* Whether the reverse mirror renames the primary's topic, if the standby has another of that name. */
+bool return_renames(const struct mirror_return *r, const struct remote *primary,
+                    struct slice topic);
 
 /* ---- return_queues.c ---- */
 

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "common/base/feature_level.h"
+#include "common/base/kept_name.h"
 #include "common/config/staging_topic.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/commands/mirror/broker_settings.h"
@@ -153,7 +154,8 @@ int return_compare_logs(struct remote *standby, struct offsets *primary, int64_t
 /* ---- both clusters ---- */
 
 /* The brokers and the controllers can be named separately, so both must prove their cluster. */
-static int open_cluster(struct cli *cli, const char *role, struct remote *out)
+static int open_cluster(struct cli *cli, const char *role, struct remote *out,
+                        int32_t *feature_level)
 {
     struct cluster_status_response status;
     char id[UUID_TEXT_SIZE];
@@ -161,6 +163,7 @@ static int open_cluster(struct cli *cli, const char *role, struct remote *out)
     if (result == CLI_DONE) result = remote_open_local(out, cli);
     if (result != CLI_DONE) return cli_fail(cli, (enum cli_exit)result, "cannot read %s", role);
     out->name = role;
+    *feature_level = status.feature_level;
     uuid_to_text(status.cluster_id, id);
     if (!slice_equal_text(out->metadata.cluster_id, id))
         return cli_fail(cli, CLI_USAGE,
@@ -208,8 +211,10 @@ int return_inspect_standby(struct mirror_return *r, struct cli *cli)
     if (result == CLI_NOT_FOUND)
         cli_fail(cli, CLI_NOT_FOUND,
                  "run this command against the standby, and name the primary with --to");
-    if (result == CLI_DONE) result = open_cluster(cli, "the standby", &standby);
+    if (result == CLI_DONE) result = open_cluster(cli, "the standby", &standby, &(int32_t){ 0 });
     if (result == CLI_DONE) result = check_restart(r, cli);
+    if (result == CLI_DONE && r->forward.phase == MIRROR_PHASE_ENDED)
+        result = return_exclude_kept_copies(r, cli);
     if (result == CLI_DONE && r->forward.phase == MIRROR_PHASE_ENDED)
         result = return_find_redrives(r, ON_STANDBY, &standby);
     if (result == CLI_DONE) {
@@ -471,6 +476,12 @@ static void plan_topic(struct planning *p, const struct metadata_topic_result *t
     else if (ours == NULL)
         findings_add(&r->plan, FINDING_NOTE, "topics", name,
                      "only on the standby, and copied in full");
+    else if (!is_original && return_renames(r, &p->primary, theirs->name))
+        findings_add(
+            &r->plan, FINDING_WARNING, "topics", name,
+            "the standby has deleted it and created it again. The primary's is renamed to " KEPT_NAME_PREFIX
+            "TIME.%s, and the new one is copied",
+            name);
     else if (!is_original && copier != NULL)
         findings_add(
             &r->plan, FINDING_WARNING, "topics", name,
@@ -633,7 +644,7 @@ static int plan_copy(struct planning *p, struct cli *cli)
 int return_inspect_primary(struct mirror_return *r, struct cli *cli)
 {
     struct planning p = { .r = r };
-    int result = open_cluster(cli, "the primary", &p.primary);
+    int result = open_cluster(cli, "the primary", &p.primary, &r->primary_feature_level);
     if (result == CLI_DONE &&
         !slice_equal(p.primary.metadata.cluster_id, r->forward.source_cluster_id))
         result = cli_fail(
