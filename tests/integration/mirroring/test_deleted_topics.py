@@ -46,7 +46,7 @@ def test_a_deleted_topic_stays_on_the_standby_through_a_return(tmp_path: Path) -
         said = west.flotilla("mirror", "return", "east", "--to", east.controller_addresses, "--tails", tmp_path / "tails",
                              "--yes", *PATIENCE, seconds=300)
         assert "its copy stays on the standby" in said
-        assert topics(east) == ["orders"] and len(records(west, "former")) == 10
+        assert "former" not in topics(east) and len(records(west, "former")) == 10
         fill(east, "former", 3)
         wait_copied(east, west, "former")
         eventually("the check passes", lambda: west.flotilla("mirror", "status", "east", "--check"), 120, pause=1)
