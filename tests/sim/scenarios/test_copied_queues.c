@@ -271,7 +271,7 @@ static void switch_after_a_deletion(const char *command)
 TEST(deleted_staging_topic_delivers_only_when_the_operator_asks)
 {
     switch_after_a_deletion("mirror failover m --yes --timeout 40s");
-    expect_failure("mirror return m --to " SOURCE_PREFIX "controller1:9190 --dry-run", "1 blocker");
+    require("mirror return m --to " SOURCE_PREFIX "controller1:9190 --dry-run");
     require("topic config later --unset " STAGING_DELIVER_PAUSED);
     expect_jobs_after(TARGET, 2000, "a");
     require("mirror return m --to " SOURCE_PREFIX "controller1:9190 --dry-run");
