@@ -28,11 +28,9 @@ static const char *head_at(int64_t wall_ms, struct arena *a)
 {
     time_t seconds = (time_t)(wall_ms / 1000);
     struct tm utc;
-    char *head = arena_alloc(a, KEPT_NAME_HEAD_BYTES + 1);
-    ASSERT(head != NULL && gmtime_r(&seconds, &utc) != NULL);
-    size_t n = strftime(head, KEPT_NAME_HEAD_BYTES + 1, KEPT_NAME_PREFIX "%Y%m%d-%H%M%S.", &utc);
-    ASSERT(n == KEPT_NAME_HEAD_BYTES);
-    return head;
+    ASSERT(gmtime_r(&seconds, &utc) != NULL);
+    return arena_printf(a, KEPT_NAME_PREFIX "%04d%02d%02d-%02d%02d%02d.", utc.tm_year + 1900,
+                        utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec);
 }
 
 /* Clients ignore a leader epoch below one that they have seen for the same name. Returns 0 until

@@ -369,7 +369,7 @@ static void on_changed(struct command_op *op, enum status result)
     next_batch(s);
 }
 
-/* The names stay in the arena. */
+/* The new names are in the arena. */
 static void tidy_kept_copies(struct topic_sync *s, struct arena *a)
 {
     struct mirror_watch *w = s->watch;

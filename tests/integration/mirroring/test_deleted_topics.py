@@ -43,8 +43,8 @@ def test_a_deleted_topic_stays_on_the_standby_through_a_return(tmp_path: Path) -
         west.flotilla("mirror", "create", "east", east.bootstrap, "--standby", "--wait", *PATIENCE)
         east.flotilla("topic", "delete", "former", "--wait")
         west.flotilla("mirror", "promote", "east", "--wait", *PATIENCE, seconds=120)
-        said = west.flotilla("mirror", "return", "east", "--to", east.controller_addresses, "--tails", tmp_path / "tails",
-                             "--yes", *PATIENCE, seconds=300)
+        said = west.flotilla("mirror", "return", "east", "--to", east.controller_addresses,
+                             "--tails", tmp_path / "tails", "--yes", *PATIENCE, seconds=300)
         assert "its copy stays on the standby" in said
         assert "former" not in topics(east) and len(records(west, "former")) == 10
         fill(east, "former", 3)

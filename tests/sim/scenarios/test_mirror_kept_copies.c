@@ -142,6 +142,26 @@ TEST(primary_that_has_replaced_all_topics_fails_the_check_and_renames_nothing)
     assert_int_equal(records_in(STANDBY, "t"), 10);
 }
 
+TEST(standby_renames_nothing_until_its_upgrade_is_finalized)
+{
+    struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
+    arena_init(&arena, SIZE_MAX);
+    t.source = served_cluster_start(
+        flotilla_new_beside(f, SOURCE_PREFIX, &(struct flotilla_opts){ ONE_BROKER }));
+    flotilla_start_all(f);
+    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_6;
+    flotilla_settle(f, PATIENCE_MS);
+    t.target = (struct served_cluster){ f, kafka_new(f, "client", (const int[]){ 1, 0 }),
+                                        sysadmin_new(f, "admin") };
+    fill(PRIMARY, "orders", 1);
+    fill(PRIMARY, "t", 1);
+    require(STANDBY, CREATE_STANDBY);
+    delete_t();
+    create_again("t", 3);
+    EVENTUALLY(contains(findings(), "created again"));
+    assert_int_equal(records_in(STANDBY, "t"), 10);
+}
+
 TEST(queue_that_is_created_again_has_only_its_own_jobs_after_a_switch)
 {
     start_clusters();
@@ -242,6 +262,21 @@ TEST(copy_that_is_written_to_after_the_switch_returns)
     assert_int_equal(records_in(PRIMARY, "t"), 11);
     assert_int_equal(produce_one(PRIMARY, "t"), 0);
     await_end(STANDBY, "t", 12);
+}
+
+TEST(write_to_a_copy_during_the_return_stops_the_switch_and_is_not_left_behind)
+{
+    start_standby();
+    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
+    delete_t();
+    require(STANDBY, PROMOTE);
+    struct kafka_writer *w =
+        kafka_writer_new(STANDBY->client, "w", "t", 0, (struct sim_range){ 1000, 1000 });
+    assert_int_equal(operator_runs(&op, RETURN), 1);
+    expect_words(slice_of_text(op.error), "after the plan had left it out");
+    kafka_writer_stop(w);
+    require(STANDBY, RETURN);
+    assert_in_range(records_in(PRIMARY, "t"), 11, 100);
 }
 
 TEST(copy_does_not_stop_a_return_to_a_primary_that_has_created_its_name_again)
