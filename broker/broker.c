@@ -208,7 +208,6 @@ static const struct node_program node_program = {
     .on_unsupported = on_unsupported,
     .check_address = broker_check_address,
     .may_greet = broker_check_hello,
-    .check_advertised = broker_check_advertised,
     .list_witnesses = broker_list_witnesses,
     .on_admitted = on_admitted,
     .prepare_accept = prepare_accept,

@@ -12,7 +12,6 @@
 #include "common/security/access.h"
 #include "common/security/authorizer.h"
 #include "proto/gen/api.h"
-#include "proto/gen/hello.h"
 
 static bool is_controller_address(struct broker *b, const struct env_ip *ip)
 {
@@ -52,9 +51,11 @@ const char *broker_check_address(void *owner, struct process_id process, const s
     return NULL;
 }
 
+/* A controller with a new id may have responded at a configured address. It must be able to call
+ * back, because it gives this broker no metadata before that. */
 static const char *check_controller_hello(struct broker *b, const struct greeting *theirs)
 {
-    if (!agent_knows(b->agent, theirs->process))
+    if (!agent_knows(b->agent, theirs->process) && !acquaintances_has_run(b->node.known, theirs))
         return "no controller of this cluster has that node id";
     return broker_check_controller(b, theirs);
 }
@@ -73,26 +74,6 @@ const char *broker_check_hello(void *owner, const struct greeting *theirs,
     if (theirs->process.role == PROCESS_CONTROLLER) return check_controller_hello(owner, theirs);
     if (theirs->process.role == PROCESS_BROKER) return check_broker_hello(owner, theirs);
     return "only controllers and brokers may send Hello";
-}
-
-static bool is_known_controller_address(const struct broker *b, const struct hello_request *hello)
-{
-    const struct cluster_controller *members;
-    size_t n = cluster_controllers(b->cluster, &members);
-    for (size_t i = 0; i < n; i++)
-        if (node_advertises(hello, members[i].host, members[i].port)) return true;
-    return n == 0 || node_is_configured(hello, &b->config->controllers);
-}
-
-/* A node that has really moved is admitted as soon as this broker's metadata has its new address. */
-const char *broker_check_advertised(void *owner, const struct hello_request *hello)
-{
-    const struct broker *b = owner;
-    if (hello->me.role == NODE_ROLE_CONTROLLER)
-        return is_known_controller_address(b, hello) ? NULL : HELLO_OTHER_ADDRESS;
-    const struct cluster_broker *listed = cluster_broker(b->cluster, hello->me.node_id);
-    const struct cluster_listener *at = listed != NULL ? cluster_listener(listed, "control") : NULL;
-    return at == NULL || node_advertises(hello, at->host, at->port) ? NULL : HELLO_OTHER_ADDRESS;
 }
 
 static void add_witness(void *check, const struct cluster_broker *peer)

@@ -14,7 +14,6 @@
 #include "common/rpc/service.h"
 
 struct broker;
-struct hello_request;
 
 /* Applies the configuration, at start-up and after each reload. */
 void broker_admission_configure(struct broker *b);
@@ -26,8 +25,6 @@ const char *broker_check_hello(void *owner, const struct greeting *theirs,
                                const struct caller *caller);
 /* Returns the reason to reject a controller that has left the quorum, or NULL. */
 const char *broker_check_controller(void *owner, const struct greeting *controller);
-/* Returns the reason to reject a node that the metadata has at another address, or NULL. */
-const char *broker_check_advertised(void *owner, const struct hello_request *hello);
 void broker_list_witnesses(void *owner);
 
 #endif

@@ -211,6 +211,13 @@ enum status acquaintances_judge(struct acquaintances *a, struct uuid own_cluster
     return STATUS_OK;
 }
 
+enum status acquaintances_check(const struct acquaintances *a, const struct greeting *g,
+                                struct err *err)
+{
+    struct acquaintance *q = find(a, g->process);
+    return q != NULL ? judge_folder(a, q, g, err) : STATUS_OK;
+}
+
 void acquaintances_make_way(struct acquaintances *a, const struct greeting *g)
 {
     struct acquaintance *q = find(a, g->process);
@@ -277,6 +284,12 @@ const struct greeting *acquaintances_latest_run(const struct acquaintances *a,
 {
     struct acquaintance *q = find(a, g->process);
     return q != NULL ? run_of(q, g) : NULL;
+}
+
+bool acquaintances_has_run(const struct acquaintances *a, const struct greeting *g)
+{
+    const struct greeting *latest = acquaintances_latest_run(a, g);
+    return latest != NULL && same_run(latest, g);
 }
 
 void acquaintances_each(const struct acquaintances *a,

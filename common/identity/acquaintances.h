@@ -40,7 +40,13 @@ struct greeting {
  * directory once held. False for another directory. */
 bool greeting_is_outdated(const struct greeting *run, const struct greeting *seen);
 
-enum greeting_news { GREETING_SAME, GREETING_FIRST, GREETING_REBOOTED, GREETING_OTHER_FOLDER };
+enum greeting_news {
+    GREETING_SAME,
+    GREETING_FIRST,
+    GREETING_REBOOTED,
+    GREETING_OTHER_FOLDER,
+    GREETING_UNCONFIRMED, /* only from hello_answer, which has rejected the caller */
+};
 
 struct acquaintances;
 
@@ -50,6 +56,9 @@ void acquaintances_free(struct acquaintances *a);
  * says which, and what to do; nothing is remembered. */
 enum status acquaintances_judge(struct acquaintances *a, struct uuid own_cluster_id,
                                 const struct greeting *g, enum greeting_news *news,
+                                struct err *err);
+/* The same judgement of a process of this cluster, without remembering it. */
+enum status acquaintances_check(const struct acquaintances *a, const struct greeting *g,
                                 struct err *err);
 /* Before it is judged: this folder has the right to its id, and whoever lives under that with another one
  * does not count. */
@@ -73,6 +82,7 @@ void acquaintances_learn(struct acquaintances *a, const struct greeting *run);
 /* The latest known run of g's data directory, or NULL. Borrowed as above. */
 const struct greeting *acquaintances_latest_run(const struct acquaintances *a,
                                                 const struct greeting *g);
+bool acquaintances_has_run(const struct acquaintances *a, const struct greeting *g);
 /* Visits the latest run of every known directory, in the order that acquaintances_learn needs. */
 void acquaintances_each(const struct acquaintances *a,
                         void (*each)(void *arg, const struct greeting *run), void *arg);

@@ -22,6 +22,7 @@
 #include "common/raft/commit_marks.h"
 #include "common/raft/host_restore.h"
 #include "common/remote/bucket_node.h"
+#include "common/rpc/hello_race.h"
 #include "common/storage/journal.h"
 #include "proto/gen/api.h"
 #include "proto/gen/peer_frame.h"
@@ -295,7 +296,9 @@ static uint64_t peer_grace_ms(void *owner, struct process_id p)
 
 /* ---- rows of every program ---- */
 
-/* An outdated caller is rejected as such, because that makes it check its data directory. */
+/* A copy of this cluster can say all that the original says, but cannot respond at its addresses.
+ * A new run is therefore admitted, and remembered, only after this node has called it.
+ * An outdated caller is rejected as such, because that makes it check its data directory. */
 static const char *may_greet(void *hello, const struct greeting *theirs,
                              const struct caller *caller)
 {
@@ -303,32 +306,39 @@ static const char *may_greet(void *hello, const struct greeting *theirs,
     struct node *n = node_of(r);
     const struct hello_request *q = REQUEST_DECODED(r, hello);
     const struct greeting *seen = acquaintances_latest_run(n->known, theirs);
-    const char *why = NULL;
-    if (n->program->check_advertised != NULL && !caller->said_hello && q->port != 0 &&
-        q->standing == STANDING_MEMBER && uuid_equal(theirs->cluster_id, n->identity.cluster_id) &&
-        (seen == NULL || !greeting_is_outdated(theirs, seen)) &&
-        node_is_authentic(n, theirs->process, caller))
-        why = n->program->check_advertised(n->owner, q);
-    return why != NULL ? why : node_check_hello(n, theirs, caller);
+    const char *why = node_check_hello(n, theirs, caller);
+    if (why != NULL || caller->said_hello || q->standing != STANDING_MEMBER ||
+        uuid_is_zero(theirs->cluster_id) ||
+        !uuid_equal(theirs->cluster_id, n->identity.cluster_id) ||
+        acquaintances_has_run(n->known, theirs) ||
+        (seen != NULL && greeting_is_outdated(theirs, seen)))
+        return why;
+    if (theirs->process.role == PROCESS_BROKER && n->program->check_new_broker_run != NULL)
+        return n->program->check_new_broker_run(n->owner, r);
+    return HELLO_UNCONFIRMED;
 }
 
 void node_handle_hello(struct request *take_r)
 {
     struct node *n = node_of(take_r);
     struct greeting theirs;
-    enum greeting_news news;
+    enum greeting_news news = GREETING_SAME;
     const struct hello_request *q = REQUEST_DECODED(take_r, hello);
     if (q->is_check) {
         witness_respond(n->witness, take_r);
         return;
     }
-    if (!hello_answer(take_r, &n->identity, n->known, may_greet, take_r, &theirs, &news)) return;
-    if (news == GREETING_REBOOTED || news == GREETING_OTHER_FOLDER) {
-        service_cut_callers(n->service, &theirs);
-        host_peer_down(n->host, theirs.process, true);
-    }
+    bool is_first =
+        q->standing == STANDING_MEMBER && take_r->caller != NULL && !take_r->caller->said_hello;
+    bool is_admitted =
+        hello_answer(take_r, &n->identity, n->known, may_greet, take_r, &theirs, &news);
+    if (!is_admitted && news != GREETING_UNCONFIRMED) return;
     struct link *k = mesh_link(n->mesh, theirs.process);
     if (k != NULL) link_redial_now(k); /* it is there: no reason to wait out a back-off */
+    if (!is_admitted) return;
+    if (is_first) service_cut_callers(n->service, &theirs);
+    if (news == GREETING_REBOOTED || news == GREETING_OTHER_FOLDER)
+        host_peer_down(n->host, theirs.process, true);
     if (n->program->on_greeted != NULL) n->program->on_greeted(n->owner, &theirs, news);
 }
 

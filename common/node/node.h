@@ -22,7 +22,6 @@
 struct bucket;
 struct config_remote;
 struct directory_check;
-struct hello_request;
 struct hello_testimony;
 struct node;
 struct witness;
@@ -41,10 +40,10 @@ struct node_program {
      * certificate have been checked (node_checks.h). */
     const char *(*may_greet)(void *owner, const struct greeting *theirs,
                              const struct caller *caller);
-    /* Why the address that the caller advertises rules it out, or NULL. A copy of the whole cluster
-     * differs from its original only in its addresses. It may list the caller as rejected, but
-     * remembers no run of it. A program may have none. */
-    const char *(*check_advertised)(void *owner, const struct hello_request *hello);
+    /* Decides about a broker's run that has not responded on this node's own connection. Returns
+     * HELLO_UNCONFIRMED, another reason, or NULL to let it register an address. A program without
+     * it admits no such run. */
+    const char *(*check_new_broker_run)(void *owner, const struct request *hello);
     /* A hello was accepted, on their link or on ours. */
     void (*on_greeted)(void *owner, const struct greeting *theirs, enum greeting_news news);
     void (*on_peer_up)(void *owner, struct process_id p);

@@ -1,10 +1,6 @@
 #include "common/node/node_checks.h"
 
 #include <stdio.h>
-#include <strings.h>
-
-#include "common/config/config.h"
-#include "proto/gen/hello.h"
 
 /* ---- the checks ---- */
 
@@ -56,20 +52,6 @@ bool node_is_authentic(struct node *n, struct process_id process, const struct c
            check_address(n, process, &caller->ip) == NULL &&
            check_certificate(n, &caller->secure) == NULL &&
            (!secure_peer_is_node(&caller->secure) || secure_peer_is(&caller->secure, process));
-}
-
-bool node_advertises(const struct hello_request *hello, const char *host, uint16_t port)
-{
-    return hello->port == port && hello->host.n == strlen(host) &&
-           strncasecmp((const char *)hello->host.at, host, hello->host.n) == 0;
-}
-
-bool node_is_configured(const struct hello_request *hello, const struct config_controllers *list)
-{
-    for (size_t i = 0; i < list->count; i++)
-        if (node_advertises(hello, list->item[i].address.host, list->item[i].address.port))
-            return true;
-    return false;
 }
 
 /* ---- changes of the settings ---- */

@@ -13,8 +13,6 @@
 
 #include "common/node/node.h"
 
-struct config_controllers;
-
 /* Returns NULL, or the reason to reject the Hello, which is valid until the next call. */
 const char *node_check_hello(struct node *n, const struct greeting *theirs,
                              const struct caller *caller);
@@ -36,10 +34,5 @@ void node_checks_open(struct node *n);
 
 /* Whether the caller's address and certificate fit that process. Nothing is counted. */
 bool node_is_authentic(struct node *n, struct process_id process, const struct caller *caller);
-
-/* For a program's check_advertised: whether the caller says that it is at this address, or at that
- * of a configured controller. */
-bool node_advertises(const struct hello_request *hello, const char *host, uint16_t port);
-bool node_is_configured(const struct hello_request *hello, const struct config_controllers *list);
 
 #endif

@@ -45,7 +45,8 @@ void hello_ping(struct hello *h, struct link *k, uint64_t timeout_ms);
 
 /* The other side: decodes, judges, remembers in r->caller, answers. `may` is the program's word on
  * whether this process may say it at all (allow lists, known controllers): why not; NULL = yes.
- * Returns true and the news when it was accepted. */
+ * Returns true and the news when it was accepted. If `may` returns HELLO_UNCONFIRMED (hello_race.h)
+ * and nothing else is wrong, the caller learns this process's run, and must try again. */
 bool hello_answer(struct request *take_r, const struct identity *self, struct acquaintances *known,
                   const char *(*may)(void *arg, const struct greeting *theirs,
                                      const struct caller *caller),

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #define HELLO_NOT_REGISTERED "the broker is not registered yet, or is awaiting replacement"
-/* Or the caller has moved, and the metadata that says so is still on its way. */
-#define HELLO_OTHER_ADDRESS "this cluster knows that node at another address"
+/* The first Hello of a restarted node usually precedes the call back to it. */
+#define HELLO_UNCONFIRMED "it has not responded at the address that this cluster has for it"
 /* A Hello can also be overtaken by a later one of the same process. */
 #define HELLO_AGE_FELL                                                                             \
     "its age has fallen, so it was reverted to an outdated copy, or its handshake was delayed"
@@ -19,7 +19,7 @@ enum { HELLO_RACE_MS = 10000 };
 static inline bool hello_is_race(const char *rejection)
 {
     return strstr(rejection, HELLO_NOT_REGISTERED) != NULL ||
-           strstr(rejection, HELLO_OTHER_ADDRESS) != NULL ||
+           strstr(rejection, HELLO_UNCONFIRMED) != NULL ||
            strstr(rejection, HELLO_AGE_FELL) != NULL;
 }
 

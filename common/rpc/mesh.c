@@ -286,15 +286,15 @@ static void on_greeted(struct hello *h, enum status result, const struct greetin
                 theirs->process.node_id);
         result = STATUS_CONFLICT;
     }
+    if ((news == GREETING_REBOOTED || news == GREETING_OTHER_FOLDER) && is_expected(p, theirs))
+        m->opts.events->on_down(m->opts.owner, process_of(p), true);
     if (result != STATUS_OK) {
         if (result == STATUS_DENIED || result == STATUS_FENCED || result == STATUS_CONFLICT ||
-            result == STATUS_UNSUPPORTED_VERSION)
+            result == STATUS_UNSUPPORTED_VERSION || hello_is_race(h->err.text))
             trace_refusal(p, h->err.text);
         if (link_state(p->link) == LINK_HELLO) link_reject(p->link, result);
         return;
     }
-    if (news == GREETING_REBOOTED || news == GREETING_OTHER_FOLDER)
-        m->opts.events->on_down(m->opts.owner, process_of(p), true);
     p->theirs = *theirs;
     p->refusal.text[0] = '\0';
     link_accept(p->link);

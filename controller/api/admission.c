@@ -1,11 +1,10 @@
 #include "controller/api/admission.h"
 
-#include <stdio.h>
-
 #include "common/net/allow.h"
 #include "common/node/directory_check.h"
 #include "common/node/heartbeat_writer.h"
 #include "common/node/node_checks.h"
+#include "common/rpc/hello_race.h"
 #include "common/security/access.h"
 #include "controller/api/authority.h"
 #include "controller/api/status_outdated.h"
@@ -156,37 +155,29 @@ const char *admission_may_greet(void *owner, const struct greeting *theirs,
     return why;
 }
 
-static bool has_broker_moved(struct controller *c, const struct hello_request *q, struct arena *a)
-{
-    struct broker_row row;
-    if (query_broker(metadata_group_store(c->metadata), a, q->me.node_id, &row) != STATUS_OK)
-        return false;
-    for (size_t i = 0; i < row.listeners_n; i++)
-        if (strcmp(row.listeners[i].name, "control") == 0)
-            return !node_advertises(q, row.listeners[i].host, row.listeners[i].port);
-    return false;
-}
-
-static bool has_controller_moved(struct controller *c, const struct hello_request *q,
-                                 struct arena *a)
-{
-    struct controller_rows rows = { .n = 0 };
-    (void)query_controllers(metadata_group_store(c->metadata), a, &rows);
-    for (size_t i = 0; i < rows.n; i++)
-        if (uuid_equal(rows.at[i].folder_id, q->me.folder_id))
-            return !node_advertises(q, rows.at[i].host, rows.at[i].port) &&
-                   !node_is_configured(q, &c->config->controllers);
-    return false;
-}
-
+/* Whether the caller advertises another address than the one at which this controller calls it. */
 static bool has_moved(struct controller *c, const struct hello_request *q)
 {
+    const struct link *k = mesh_link(c->node.mesh, greeting_of(&q->me).process);
+    const struct env_address *at = k != NULL ? link_address(k) : NULL;
+    return at != NULL && (q->port != at->port || !slice_equal_text(q->host, at->host));
+}
+
+static bool is_registered(struct controller *c, int32_t node_id)
+{
     struct arena arena;
+    struct broker_row row;
     arena_init(&arena, MIB(1));
-    bool result = q->me.role == NODE_ROLE_BROKER ? has_broker_moved(c, q, &arena)
-                                                 : has_controller_moved(c, q, &arena);
+    enum status s = query_broker(metadata_group_store(c->metadata), &arena, node_id, &row);
     arena_close(&arena);
-    return result;
+    return s == STATUS_OK && row.state != BROKER_REMOVED;
+}
+
+/* A refused connection is part of every restart, and is what a stopped original causes. */
+static bool is_out_of_reach(const struct link *k)
+{
+    enum status s = k != NULL ? link_last_failure(k) : STATUS_OK;
+    return s == STATUS_TIMED_OUT || s == STATUS_UNREACHABLE || s == STATUS_DENIED;
 }
 
 /* The controllers of a copy have restarted, so their incarnation ids are unknown here. */
@@ -207,23 +198,25 @@ static bool is_seed_a_member(struct controller *c, const struct hello_request *q
     return is_member && q->seed_draw != 0;
 }
 
-/* Only the configurations tell a node that has moved from a node of a copy of this cluster. */
-const char *admission_check_advertised(void *owner, const struct hello_request *hello)
+/* Only the configurations tell a broker that has moved from one of a copy of this cluster. */
+const char *admission_check_new_broker_run(void *owner, const struct request *hello)
 {
-    static const char why[] =
+    static const char is_foreign[] =
         "it has a new address, and its `controllers` lists no running controller of this cluster. Add this one, unless that node belongs to a copy of this cluster";
     struct controller *c = owner;
+    const struct hello_request *q = REQUEST_DECODED(hello, hello);
+    struct greeting theirs = greeting_of(&q->me);
     struct session_facts session;
-    if (!hello->is_learned || !has_moved(c, hello) || is_seed_a_member(c, hello)) return NULL;
+    bool is_elsewhere = has_moved(c, q);
+    if (!is_registered(c, q->me.node_id)) return NULL;
+    if (is_elsewhere && (!q->is_learned || is_seed_a_member(c, q))) return NULL;
+    const char *why = is_elsewhere ? is_foreign : HELLO_UNCONFIRMED;
     /* While the broker of that id runs, the caller is a copy, which is no problem of this cluster. */
-    if (hello->me.role == NODE_ROLE_BROKER && metadata_group_leads(c->metadata) &&
-        !(sessions_find(c->sessions, hello->me.node_id, &session) && session.is_alive)) {
-        struct greeting theirs = greeting_of(&hello->me);
-        char address[LIMIT_ADDRESS];
-        snprintf(address, sizeof address, "%.*s:%u", (int)hello->host.n,
-                 (const char *)hello->host.at, hello->port);
-        outsiders_note_broker(&c->outsiders, &theirs, address, why, env_now_ms(c->env));
-    }
+    if ((is_elsewhere || is_out_of_reach(mesh_link(c->node.mesh, theirs.process))) &&
+        metadata_group_leads(c->metadata) &&
+        !(sessions_find(c->sessions, q->me.node_id, &session) && session.is_alive))
+        outsiders_note_broker(&c->outsiders, &theirs, hello->caller->address, why,
+                              env_now_ms(c->env));
     return why;
 }
 

@@ -8,7 +8,6 @@
 #include "common/rpc/service.h"
 
 struct controller;
-struct hello_request;
 
 /* Applies the configuration, at start-up and after each reload. */
 void admission_configure(struct controller *c);
@@ -17,7 +16,7 @@ enum status admission_authorize(void *owner, const struct request *r, struct err
 /* Both return NULL to accept the handshake, or the reason to reject it. */
 const char *admission_check_address(void *owner, struct process_id process,
                                     const struct env_ip *ip);
-const char *admission_check_advertised(void *owner, const struct hello_request *hello);
+const char *admission_check_new_broker_run(void *owner, const struct request *hello);
 const char *admission_may_greet(void *owner, const struct greeting *theirs,
                                 const struct caller *caller);
 

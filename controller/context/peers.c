@@ -98,8 +98,8 @@ static void want_peers(struct wanted_peers *w, struct arena *arena)
     struct controller_rows controllers = { 0 };
     struct broker_rows brokers = { 0 };
     if (query_controllers(store, arena, &controllers) != STATUS_OK) return;
-    if (metadata_group_leads(c->metadata) && query_brokers(store, arena, &brokers) != STATUS_OK)
-        return;
+    /* A follower calls the brokers too, because it admits only the runs that have responded. */
+    if (query_brokers(store, arena, &brokers) != STATUS_OK) return;
     LIST_FOR_EACH(it, &c->candidates)
     {
         const struct candidate *x = LIST_ENTRY(it, struct candidate, node);

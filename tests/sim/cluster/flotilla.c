@@ -153,6 +153,16 @@ void flotilla_reconfigure(struct flotilla *f, int node, const char *const *sets)
     f->nodes[node].config = config_of(f, node, sets);
 }
 
+void flotilla_configure_like(struct flotilla *f, const struct flotilla *original)
+{
+    for (int node = 1; node < FLOTILLA_CLONE; node++) {
+        if (f->nodes[node].config == NULL) continue;
+        ASSERT(!flotilla_is_alive(f, node));
+        config_free(f->nodes[node].config);
+        f->nodes[node].config = config_of(original, node, NULL);
+    }
+}
+
 /* ---- birth ---- */
 
 /* 0 if the process is no node of this cluster. */

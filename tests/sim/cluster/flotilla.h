@@ -79,6 +79,8 @@ void flotilla_reconfigure(struct flotilla *f, int node, const char *const *sets)
 void flotilla_wipe(struct flotilla *f, int node);
 /* Replaces the data directory of a dead node by the one on `snapshot`. */
 void flotilla_restore_snapshot(struct flotilla *f, int node, const struct sim_disk *snapshot);
+/* Gives the dead nodes of `f` the original's `controllers` and advertised addresses. */
+void flotilla_configure_like(struct flotilla *f, const struct flotilla *original);
 /* FLOTILLA_CLONE, which is dead, becomes a copy of that node. A broker advertises its new address. */
 void flotilla_clone(struct flotilla *f, int node, const struct sim_disk *snapshot);
 /* It runs, and its data directory has passed the check. */

@@ -1,5 +1,5 @@
-/* A copy of the whole cluster runs at other addresses, beside its original. No configuration of the
- * copy names a node of the original, but its metadata does. Each seed draws:
+/* A copy of the whole cluster runs at other addresses, beside its original. It has the original's
+ * configuration unchanged, or one with only its own addresses. Each seed draws:
  *
  * 1. whether the original is stopped for the copy's start, or runs and is cut off meanwhile;
  * 2. a broker and a controller of the copy that never start, so that their old addresses stay current;
@@ -37,8 +37,21 @@ static bool has_lost_a_node(void *original)
     return false;
 }
 
+/* No node of the original remembers a run of the copy. */
+static void check_runs(struct flotilla *f, struct flotilla *copy)
+{
+    for (int node = 1; node <= FLOTILLA_NODES; node++)
+        for (int other = 1; other <= FLOTILLA_NODES; other++) {
+            const struct node *n = flotilla_node(f, node), *clone = flotilla_node(copy, other);
+            if (n == NULL || clone == NULL) continue;
+            const struct greeting *seen = acquaintances_find(n->known, clone->identity.process);
+            WANT(f, seen == NULL || seen->draw != clone->identity.draw);
+        }
+}
+
 static void run_beside(void *arg, uint64_t seed)
 {
+    bool is_unchanged = *(const bool *)arg;
     struct flotilla_opts opts = { .controllers = seed % 3 == 0 ? 1 : 3, .brokers = BROKERS };
     struct served_cluster original = served_cluster_start(flotilla_new(seed, &opts));
     struct flotilla *f = original.f, *copy = flotilla_new_beside(f, "copy-", &opts);
@@ -55,18 +68,25 @@ static void run_beside(void *arg, uint64_t seed)
         if (is_stopped) flotilla_stop(f, node);
         flotilla_restore_snapshot(copy, node, flotilla_disk(f, node));
     }
+    if (is_unchanged) flotilla_configure_like(copy, f);
     if (!is_stopped) clusters_cut(f, copy);
     for (int node = 1; node <= FLOTILLA_NODES; node++)
         if (exists(f, node) && !(is_partial && (node == BROKER(3) || node == CONTROLLER(3))))
             flotilla_start(copy, node);
     flotilla_run(f, AGING_MS);
-    if (!is_partial) flotilla_settle(copy, PATIENCE_MS); /* so a whole cluster can be moved */
+    if (!is_partial && !is_unchanged)
+        flotilla_settle(copy, PATIENCE_MS); /* so a whole cluster can be moved */
 
     clusters_heal(f, copy);
-    flotilla_start_all(f);
+    for (int node = 1; node <= FLOTILLA_NODES; node++) {
+        if (!exists(f, node) || flotilla_is_alive(f, node)) continue;
+        flotilla_start(f, node);
+        flotilla_run(f, sim_random(sim, 3000)); /* the copy calls before the other nodes do */
+    }
     for (int round = 0; round < 8; round++) {
         if (flotilla_run_until(f, has_lost_a_node, f, 6000))
             fail_msg("a copy of the cluster has made a node of the original outdated");
+        check_runs(f, copy);
         restart_some_node(sim_random(sim, 3) == 0 ? copy : f);
     }
     if (!operator_resolves(&o, PATIENCE_MS)) fail_msg("the original has a problem: %s", o.problem);
@@ -78,7 +98,12 @@ static void run_beside(void *arg, uint64_t seed)
 
 TEST(a_copy_of_the_whole_cluster_never_disturbs_the_original)
 {
-    sim_for_seeds(1, 12, run_beside, NULL);
+    sim_for_seeds(1, 12, run_beside, &(bool){ false });
+}
+
+TEST(a_copy_with_unchanged_configuration_never_disturbs_the_original)
+{
+    sim_for_seeds(1, 12, run_beside, &(bool){ true });
 }
 
 /* The steps of docs/operations/restore-snapshots.md, after which the firewall fails. */

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "broker/broker.h"
+#include "common/rpc/hello_race.h"
 #include "controller/controller.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
@@ -79,7 +80,8 @@ static void on_connected(void *owner, struct link *k)
     hello_start(&((struct claim *)owner)->hello, k);
 }
 
-/* Sends `node` the Hello of broker 2's next start, from `host`, and returns whether it was accepted. */
+/* Sends `node` the Hello of broker 2's next start, from `host`, and returns whether it passed the
+ * checks. Only the call back to broker 2's address is then missing. */
 static bool claim_to_be_broker2(struct flotilla *f, struct sim_process *host, int node,
                                 struct sim_secure with)
 {
@@ -110,7 +112,7 @@ static bool claim_to_be_broker2(struct flotilla *f, struct sim_process *host, in
     flotilla_run(f, 200);
     acquaintances_free(c.hello.known);
     assert_int_equal(sim_process_exit(p), 0);
-    return c.result == STATUS_OK;
+    return strcmp(c.hello.err.text, HELLO_UNCONFIRMED) == 0;
 }
 
 static struct sim_secure tls_with(struct sim_certificate certificate)
@@ -129,7 +131,7 @@ static void assert_rejected(struct flotilla *f, struct sim_process *host, int no
                      flotilla_node(f, BROKER(2))->identity.boot);
 }
 
-TEST(hello_that_passes_all_three_checks_is_accepted)
+TEST(hello_that_passes_all_three_checks_awaits_the_call_back)
 {
     struct flotilla *f = start(1, SECURE_REQUIRE);
     assert_true(claim_to_be_broker2(f, flotilla_process(f, BROKER(2)), BROKER(1),
