@@ -38,16 +38,6 @@ struct schema_registry_request mirror_subjects_request(void)
                                              slice_of_text("") };
 }
 
-/* A subject that is named after a record's type can be used in any topic. */
-static bool may_be_used(const struct mirror_selection *s, struct slice subject)
-{
-    struct slice topic = subject_topic(subject);
-    struct slice suffix = slice_of(subject.at + topic.n, subject.n - topic.n);
-    return mirror_selects_topic(s, topic) ||
-           !(slice_equal_text(suffix, "-key") || slice_equal_text(suffix, "-value") ||
-             mirror_patterns_match(&s->topic_excludes, topic));
-}
-
 bool mirror_subjects_find(const struct mirror_selection *s,
                           const struct schema_registry_response *a, struct err *found)
 {
@@ -56,7 +46,7 @@ bool mirror_subjects_find(const struct mirror_selection *s,
     for (size_t i = 0; i < json_array_size(subjects) && !is_found; i++) {
         struct slice subject = slice_of_text(json_string_value(json_array_get(subjects, i)));
         char text[TRACE_ESCAPED_SIZE];
-        is_found = subject.n > 0 && may_be_used(s, subject);
+        is_found = subject.n > 0 && mirror_selects_topic(s, subject_topic(subject));
         if (is_found) err_set(found, "the subject %s", trace_escape(subject, text));
     }
     json_decref(subjects);
