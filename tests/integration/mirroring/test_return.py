@@ -6,6 +6,7 @@ import re
 import pytest
 from cluster import eventually
 from confluent_kafka import KafkaError
+from servers.builtin_registry import record
 from servers.mirrors import PATIENCE, SMALL, GroupMember, fill, records, wait_copied
 from servers.secure_cluster import SecureCluster, SteadyProducer
 from wire import Connection
@@ -35,6 +36,10 @@ def go_back(east, west, tails, *options):
                     seconds=RETURN_SECONDS)
 
 
+def assert_refused_before_the_watch(done, option):
+    assert (done.returncode, option in done.stderr, "watching" in done.stderr) == (1, True, False), done.stderr
+
+
 def test_return_saves_tails_and_keeps_local_settings_twice(east, west, tmp_path):
     fill(east, "orders", 20, "--partitions", 3, "--config", "local.retention.ms=1h")
     fill(east, "idle")
@@ -52,10 +57,9 @@ def test_return_saves_tails_and_keeps_local_settings_twice(east, west, tmp_path)
         fill(west, f"new-{turn}")
         expected = records(west, "orders")
 
-        assert "only the primary has (2 offsets)" in go_back(east, west, tmp_path, "--dry-run").stdout
-        assert east.ask("mirror", "list") == []
         done = go_back(east, west, tmp_path, "--yes", *PATIENCE)
         assert done.returncode == 0, done.stderr
+        assert "only the primary has (2 offsets)" in done.stdout
         (saved,) = json.loads(done.stdout)["tails"]
         assert set((tmp_path / saved["file"]).read_text().splitlines()) == tail
         assert records(east, "orders") == expected
@@ -90,8 +94,8 @@ def test_dry_run_knows_the_obstacles_and_a_refused_return_changes_nothing(east, 
     west.flotilla("topic", "grow", "orders", 2, "--wait")
     east.flotilla("produce", "orders", "--partition", 1, stdin="still writable\n")
     for option in ("--dry-run", "--yes"):
-        assert "--tails" in go_back(east, west, tmp_path / "no" / "such", option).stderr
-    assert "--yes" in go_back(east, west, tmp_path).stderr
+        assert_refused_before_the_watch(go_back(east, west, tmp_path / "no" / "such", option), "--tails")
+    assert_refused_before_the_watch(go_back(east, west, tmp_path), "--yes")
     assert east.ask("mirror", "list") == []
     done = go_back(east, west, tmp_path, "--yes", *PATIENCE)
     assert (done.returncode, [row["records"] for row in json.loads(done.stdout)["tails"]]) == (0, [1]), done.stderr
@@ -329,6 +333,7 @@ def test_the_return_names_what_the_primary_changed_after_the_last_reading(east, 
     east.flotilla("quota", "set", "--for-user", "limited", "producer_byte_rate=2MiB")
     east.flotilla("topic", "config", "orders", "--set", "retention.ms=-1")
     east.flotilla("topic", "create", "jobs", "--config", "flotilla.queue.retention=true", "--wait")
+    east.flotilla("produce", "jobs", stdin="withdrawn\n")
 
     def findings():
         rows = json.loads(go_back(east, west, tmp_path, "--dry-run").stdout)["findings"]
@@ -336,3 +341,26 @@ def test_the_return_names_what_the_primary_changed_after_the_last_reading(east, 
 
     expected = {("warning", "acls"), ("warning", "quotas"), ("warning", "settings"), ("blocker", "topics")}
     eventually("the plan names each change", lambda: expected <= findings(), 120)
+
+
+def test_what_the_return_does_not_touch_neither_blocks_nor_warns(start_cluster, east, tmp_path):
+    west = start_cluster(settings=[*SMALL, "broker:log.retention.ms=86400000"])
+    fill(east, "app-orders")
+    (tmp_path / "payment.avsc").write_text(record("Payment"))
+    register = ("schema", "register", tmp_path / "payment.avsc", "--subject", "com.example.Payment")
+    east.flotilla(*register)
+    fail_over(east, west, "--topic", "app-*")
+    west.flotilla(*register)
+    east.flotilla("topic", "create", "app-empty-queue", "--config", "flotilla.queue.retention=true", "--wait")
+    fill(east, "app-later")
+    fill(east, "other", 500)
+    east.flotilla("group", "config", "workers", "--dead-letters=dlq.other", "--set=share.auto.offset.reset=earliest")
+    east.flotilla("consume", "other", "--share", "workers", "--follow", "--count", 500, "--ack", "reject", *PATIENCE)
+    eventually("the dead letters have arrived", lambda: len(records(east, "dlq.other")) == 500, 120)
+    east.flotilla("queue", "redrive", "--from", "dlq.other", "--rate", 1, "--no-wait", "--yes")
+
+    with SteadyProducer("shop", "app-later", {"bootstrap.servers": east.bootstrap}) as producer:
+        producer.wait_until_flowing()
+        done = go_back(east, west, tmp_path, "--yes", *PATIENCE)
+    assert [row for row in json.loads(done.stdout)["findings"] if row["kind"] != "note"] == []
+    assert done.returncode == 0, done.stderr

@@ -4,6 +4,7 @@
 
 #include "common/base/feature_level.h"
 #include "common/config/staging_topic.h"
+#include "controller/cli/client/confirm.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/commands/mirror/broker_settings.h"
 #include "controller/cli/commands/mirror/inventory.h"
@@ -23,6 +24,7 @@ struct planning {
     struct remote primary, standby;
     struct describe_mirrors_mirror_array mirrors; /* of the primary */
     ARRAY_OF(struct slice) recopied; /* the topics that the primary may delete and copy again */
+    bool has_new_topics;             /* a selected topic was created on the standby */
 };
 
 static int compare_name(const void *name, const void *topic)
@@ -488,7 +490,18 @@ static void plan_topic(struct planning *p, const struct metadata_topic_result *t
             ours->partitions.n);
     else
         plan_tails(p, name, ours->partitions.n);
+    p->has_new_topics |= copy == NULL;
     if (is_original && copier == NULL && r->stage == RETURN_NOT_BEGUN) plan_settings(p, name);
+}
+
+/* Also true if a partition is unavailable. */
+static bool has_records_on_primary(struct planning *p, const char *name, uint32_t n)
+{
+    const struct partition_offset *starts = offsets_of(p, &p->primary, OFFSET_START, name, n);
+    const struct partition_offset *ends = offsets_of(p, &p->primary, OFFSET_END, name, n);
+    for (uint32_t i = 0; i < n; i++)
+        if (ends[i].offset < 0 || ends[i].offset > starts[i].offset) return true;
+    return false;
 }
 
 /* The standby may have deleted it. An ordinary topic then only takes space, but a queue would run
@@ -498,13 +511,14 @@ static void plan_kept_topic(struct planning *p, const struct metadata_topic_resu
     struct mirror_return *r = p->r;
     const char *name = arena_text(&r->arena, t->name);
     struct topic_settings settings;
+    uint32_t partitions = t->partitions.n;
     bool delivers = is_staging_topic(t->topic_id);
     struct arena outer = scratch_begin(p->primary.cli);
     delivers = delivers || read_settings(&p->primary, name, &settings) != CLI_DONE ||
                inventory_setting(&settings, TOPIC_QUEUE_GROUP).n > 0 ||
                slice_equal_text(inventory_setting(&settings, TOPIC_QUEUE_RETENTION), "true");
     scratch_end(p->primary.cli, outer);
-    if (delivers)
+    if (delivers && has_records_on_primary(p, name, partitions))
         findings_add(
             &r->plan, return_blocker_unless_forced(r), "topics", name,
             "only the primary has it, and would deliver its messages. If it was deleted on the standby, delete it on the primary with flotilla topic delete; otherwise use --force");
@@ -624,7 +638,7 @@ static int plan_copy(struct planning *p, struct cli *cli)
                                                .n = (uint32_t)p->recopied.n });
     ARRAY_FREE(&p->recopied);
     return_plan_access(p->r, &p->primary, &p->standby);
-    plan_defaults(p);
+    if (p->has_new_topics) plan_defaults(p);
     if (p->r->expects_tails && args_has(cli->args, "dry-run"))
         result = return_try_directory(p->r, cli);
     return result == CLI_DONE ? plan_creation(p->r, &p->standby, cli) : result;
@@ -642,6 +656,10 @@ int return_inspect_primary(struct mirror_return *r, struct cli *cli)
             arena_text(&r->arena, p.primary.metadata.cluster_id), r->name,
             arena_text(&r->arena, r->forward.source_cluster_id));
     if (result == CLI_DONE) result = find_stage(&p, cli);
+    if (result == CLI_DONE && r->stage < RETURN_PROMOTING && !args_has(cli->args, "dry-run") &&
+        !confirm_is_explicit(r->cli))
+        result = cli_fail(cli, CLI_FAILED,
+                          "there is no terminal to ask on; --yes goes on without asking");
     if (result == CLI_DONE && r->stage == RETURN_NOT_BEGUN)
         result = return_plan_usage(r, &p.primary);
     if (result == CLI_DONE && r->stage == RETURN_NOT_BEGUN)

@@ -22,7 +22,7 @@ static void note_task(struct mirror_return *r, enum return_side side, struct sli
 {
     const struct mirror_selection *selection = &r->forward.selection;
     struct slice target = task->destination.n > 0 ? task->destination : task->source;
-    bool may_change_copies = target.n == 0 || mirror_selects_topic(selection, target) ||
+    bool may_change_copies = (target.n > 0 && mirror_selects_topic(selection, target)) ||
                              mirror_selects_topic(selection, topic);
     if (task->status != REDRIVE_STATUS_RUNNING || !may_change_copies) return;
     struct slice name = task->source.n > 0 ? task->source : task->group_id;

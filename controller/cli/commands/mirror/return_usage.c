@@ -1,7 +1,7 @@
 /* A return replaces the primary's records with the standby's. After a drill or a false alarm, the
  * applications have never left the primary, and that must not happen. Before a return begins:
  *
- * 1. If the primary's logs have grown since the switch, watch them for a minute. A new record from a
+ * 1. If the copied logs have grown on the primary, watch them for a minute. A new record from a
  *    client is a blocker, and ends the watch. What the brokers write themselves does not count.
  *    New records are read every second. One that retention deletes unread is a blocker too.
  * 2. Wait until no group of the selected topics has members there, because those from before a crash
@@ -92,7 +92,10 @@ static int watch_producers(struct mirror_return *r, struct remote *primary, bool
     ARRAY_OF(struct partition_offset) ends = { 0 };
     for (uint32_t i = 0; i < primary->metadata.topics.n; i++) {
         const struct metadata_topic_result *t = &primary->metadata.topics.at[i];
-        if (!inventory_is_copied(&r->forward.selection, t)) continue;
+        const struct describe_mirrors_topic *copy = return_topic_in(&r->forward, t->name);
+        if (!inventory_is_copied(&r->forward.selection, t) || copy == NULL ||
+            !uuid_equal(copy->source_topic_id, t->topic_id))
+            continue;
         struct slice name = arena_slice(&r->arena, t->name);
         for (uint32_t k = 0; k < t->partitions.n; k++)
             if (t->partitions.at[k].leader_id >= 0)
@@ -108,7 +111,9 @@ static int watch_producers(struct mirror_return *r, struct remote *primary, bool
         before[i] = end->offset;
         has_grown |= end->offset > return_switch_offset(&r->forward, end->topic, end->partition);
     }
-    if (has_grown)
+    /* A log that has grown has a tail to save. */
+    if (has_grown) result = return_try_directory(r, primary->cli);
+    if (has_grown && result == CLI_DONE)
         ticker_show(primary->cli, &(struct ticker){ 0 },
                     "watching the primary for producers, for one minute");
     struct loop *loop = &primary->cli->loop;
