@@ -10,6 +10,8 @@ from hosts import machines
 from manual.doc_pages import code_blocks
 
 SET_UP, CHECK, FIRST_USER, ADD_CONTROLLERS = code_blocks("docs/operations/deployment.md", "sh")
+(MOVE_CONTROLLER,) = code_blocks("docs/operations/move-controller.md", "sh")
+REPLACE_BROKER = next(block for block in code_blocks("docs/operations/replace-broker.md", "sh") if "replace" in block)
 INSTALL_PACKAGE = "touch flotilla_test.deb; apt install ./flotilla_test.deb"
 PATIENCE_S = 120
 SIGN_IN = """
@@ -23,10 +25,10 @@ assert console.getresponse().status == 200
 
 
 @pytest.fixture
-def network(tmp_path):
+def network(request, tmp_path):
     if not machines.are_available():
         pytest.skip("namespaces need root")
-    with machines.Network(tmp_path, 3) as started:
+    with machines.Network(tmp_path, getattr(request, "param", 3)) as started:
         (started.admin.home / "flotilla_test.deb").touch()
         yield started
 
@@ -114,6 +116,28 @@ def test_a_secure_one_node_cluster_grows_to_three_machines(network):
 
     network.admin.run(SET_UP.replace("cluster init", "cluster init --update"))
     network.admin.run(ADD_CONTROLLERS)
+    assert_survives_the_loss_of_the_first_machine(network, ["first"])
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("network", [4], indirect=True)
+def test_a_lost_machine_is_replaced_by_one_with_another_name(network):
+    admin = network.admin
+    admin.run(SET_UP)
+    admin.run(CHECK)
+    eventually("every broker has registered", lambda: len(ask(network, "broker list")) == 3, PATIENCE_S)
+    admin.run("flotilla topic create orders --wait -t 2m; echo first | flotilla produce orders -t 2m")
+    network.nodes[2].power_off()
+
+    set_up = SET_UP.replace("cluster init", "cluster init --update").replace("node3", "node4")
+    set_up = set_up.replace("profile create production --use", "profile set production")
+    admin.run(re.sub(r"for host in [^;]*", "for host in node4.example", set_up))
+    admin.run(MOVE_CONTROLLER)
+    eventually("the broker awaits its replacement", lambda: "replace" in admin.run("flotilla broker list"), PATIENCE_S)
+    admin.run(REPLACE_BROKER)
+    for host in ("node1.example", "node2.example"):
+        admin.run(CHECK)
+        admin.run(re.sub(r"for host in [^;]*", f"for host in {host}", set_up))
     assert_survives_the_loss_of_the_first_machine(network, ["first"])
 
 
