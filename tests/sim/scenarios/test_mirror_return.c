@@ -112,6 +112,8 @@ TEST(default_that_differs_is_named_and_does_not_stop_the_return)
     fill(PRIMARY, "t", 1);
     create_standby();
     fail_over();
+    assert_false(plan_says("log.retention.ms"));
+    fill(STANDBY, "new", 1);
     assert_true(plan_says("log.retention.ms"));
     require(STANDBY, RETURN);
 }
