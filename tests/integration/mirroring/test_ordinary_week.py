@@ -50,7 +50,8 @@ class Week:
 
     def end_day(self) -> None:
         def offsets(cluster: TestCluster) -> dict[int, int]:
-            return {row["partition"]: row["committed"] for row in cluster.ask("group", "describe", "billing")["partitions"]}
+            rows = cluster.ask("group", "describe", "billing")["partitions"]
+            return {row["partition"]: row["committed"] for row in rows}
 
         def is_quiet() -> bool:
             warnings[:] = self.warnings()
