@@ -9,6 +9,7 @@
 #include "tests/lib/c/test.h"
 
 #include "common/node/node.h"
+#include "common/rpc/hello_race.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/cluster/two_clusters.h"
@@ -104,6 +105,27 @@ TEST(a_copy_of_the_whole_cluster_never_disturbs_the_original)
 TEST(a_copy_with_unchanged_configuration_never_disturbs_the_original)
 {
     sim_for_seeds(1, 12, run_beside, &(bool){ true });
+}
+
+TEST(a_broker_that_calls_but_cannot_be_called_back_is_listed_with_that_reason)
+{
+    struct flotilla_opts opts = { .controllers = 1, .brokers = BROKERS };
+    struct served_cluster original = served_cluster_start(flotilla_new(1, &opts));
+    struct flotilla *f = original.f, *copy = flotilla_new_beside(f, "copy-", &opts);
+    struct sim_operator o = { .f = f, .admin = original.admin };
+    flotilla_stop(f, BROKER(3));
+    sim_cut(flotilla_process(f, CONTROLLER(1)), flotilla_process(f, BROKER(3)), SIM_BOTH_WAYS);
+    flotilla_restore_snapshot(copy, BROKER(3), flotilla_disk(f, BROKER(3)));
+    flotilla_configure_like(copy, f);
+    flotilla_start(copy, BROKER(3));
+    flotilla_run(f, AGING_MS);
+    json_t *status = operator_reads(&o, "cluster status --json");
+    char *text = json_dumps(status, 0);
+    WANT(f, strstr(text, HELLO_UNCONFIRMED) != NULL);
+    free(text);
+    json_decref(status);
+    flotilla_free(copy);
+    served_cluster_free(&original);
 }
 
 /* The steps of docs/operations/restore-snapshots.md, after which the firewall fails. */
