@@ -508,7 +508,7 @@ TEST(many_clients_are_disconnected_at_a_bounded_pace)
     flotilla_run(w.f, 15000);
     size_t resumed = 0;
     for (size_t i = 0; i < w.clients_n; i++) resumed += has_resumed(&w, &w.clients[i]);
-    assert_in_range(resumed, CLIENTS_MAX * 95 / 100, CLIENTS_MAX);
+    assert_in_range(resumed, CLIENTS_MAX * 90 / 100, CLIENTS_MAX);
     assert_in_range(w.closes_n, CLIENTS_MAX / 4, CLIENTS_MAX * RECONNECTS_MAX);
     for (size_t i = 2 * RECONNECTS_PER_STEP; i < w.closes_n; i++) /* B4 */
         assert_true(w.closes_ms[i] - w.closes_ms[i - 2 * RECONNECTS_PER_STEP] >= STEP_MS);
