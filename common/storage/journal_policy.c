@@ -41,11 +41,13 @@ static struct journal_result result_of(const struct journal_period *period, uint
     };
 }
 
-/* At a fixed rate only the waits differ. At full speed they can be equal, because producers keep the
- * same bytes in flight. The journal wins a close result, because it needs less CPU time. */
+/* At a fixed rate only the waits differ. At full speed they can be about equal, because producers keep
+ * the same bytes in flight. More throughput with much longer waits only means that the load has
+ * grown. The journal wins a close result, because it needs less CPU time. */
 static bool segments_win(const struct journal_policy *p)
 {
-    return p->segments.wait_us * 10 < p->journal.wait_us * 9 ||
+    if (p->segments.wait_us * 10 < p->journal.wait_us * 9) return true;
+    return p->segments.wait_us * 3 < p->journal.wait_us * 4 &&
            p->segments.bytes_per_ms * 5 > p->journal.bytes_per_ms * 6;
 }
 

@@ -187,21 +187,25 @@ static uint64_t journaled_percent(struct journal_policy *p, uint64_t *now_us,
 }
 
 /* Syncs that each finish many appends, and come at their own intervals on the two paths. */
-static enum journal_policy_state verdict_on(uint64_t journal_every_us, uint64_t segment_every_us)
+static enum journal_policy_state verdict_on(uint64_t journal_every_us, uint64_t segment_every_us,
+                                            uint64_t segment_wait_us)
 {
     struct journal_policy p = { .state = JOURNAL_POLICY_WATCHING };
     for (uint64_t now_us = 0; p.state < JOURNAL_POLICY_KEEPING;) {
-        now_us += journal_policy_takes_medium(&p) ? journal_every_us : segment_every_us;
-        for (int i = 0; i < 100; i++) journal_policy_count(&p, now_us, KIB(78), 350000);
+        bool takes = journal_policy_takes_medium(&p);
+        now_us += takes ? journal_every_us : segment_every_us;
+        for (int i = 0; i < 100; i++)
+            journal_policy_count(&p, now_us, KIB(78), takes ? 350000 : segment_wait_us);
     }
     return p.state;
 }
 
 TEST(policy_decides_by_throughput_if_the_waits_are_equal)
 {
-    assert_int_equal(verdict_on(460000, 350000), JOURNAL_POLICY_BYPASSING);
-    assert_int_equal(verdict_on(380000, 350000), JOURNAL_POLICY_KEEPING);
-    assert_int_equal(verdict_on(300000, 350000), JOURNAL_POLICY_KEEPING);
+    assert_int_equal(verdict_on(460000, 350000, 350000), JOURNAL_POLICY_BYPASSING);
+    assert_int_equal(verdict_on(460000, 350000, 700000), JOURNAL_POLICY_KEEPING);
+    assert_int_equal(verdict_on(380000, 350000, 350000), JOURNAL_POLICY_KEEPING);
+    assert_int_equal(verdict_on(300000, 350000, 350000), JOURNAL_POLICY_KEEPING);
 }
 
 TEST(policy_rarely_repeats_the_trial_on_a_disk_that_stays_short_of_bandwidth)
