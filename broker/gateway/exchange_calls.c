@@ -45,8 +45,7 @@ struct started_call {
 static struct relay_request envelope_of(const struct exchange_state *s)
 {
     const struct authorizer *authorizer = service_authorizer(s->gateway->opts.node->service);
-    return (struct relay_request){
-        .principal = slice_of_text(principal_text(&s->principal)),
+    struct relay_request q = {
         .client_address = slice_of_text(s->x.request.address),
         .client_software = slice_of_text(s->software),
         .client_ip = slice_of(s->x.request.ip.bytes, sizeof s->x.request.ip.bytes),
@@ -54,6 +53,8 @@ static struct relay_request envelope_of(const struct exchange_state *s)
         .is_super_user = authorizer_is_super_user(authorizer, &s->principal),
         .target = RELAY_TARGET_ANY_BROKER,
     };
+    relayed_set_user(&q, s->gateway->opts.node->service, &s->principal);
+    return q;
 }
 
 static void end_call(struct started_call *c, enum kafka_error error)

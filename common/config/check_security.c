@@ -185,7 +185,24 @@ static bool complete_listeners(struct config *c, bool *authenticates, struct err
         if (!complete_listener(c, (int)i, err)) return false;
         *authenticates |= all->item[i].authentication != 0;
     }
-    return complete_http_api(c, err);
+    if (!complete_http_api(c, err)) return false;
+    security_of(c)->oauth.is_offered =
+        c->values.broker.http_api.authentication & CONFIG_AUTH_OAUTHBEARER;
+    return true;
+}
+
+static bool check_token_header(struct config *c, struct err *err)
+{
+    static const char allowed[] =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+    const char *header = c->values.controller.console_token_header;
+    struct config_slot slot = config_slot_named(c, "console_token_header");
+    if (!is_set(header)) return true;
+    if (header[strspn(header, allowed)] != '\0')
+        return refuse(c, slot, "must be the name of an HTTP header, such as Authorization", err);
+    if (c->values.controller.authentication == 0)
+        return refuse(c, slot, "needs a controller with authentication", err);
+    return check_oauth(c, slot, err);
 }
 
 static bool complete_controller_port(struct config *c, bool *authenticates, struct err *err)
@@ -199,7 +216,12 @@ static bool complete_controller_port(struct config *c, bool *authenticates, stru
     *authenticates = k->authentication != 0;
     if (has_tls && !(k->authentication & CONFIG_AUTH_MTLS))
         return refuse(c, slot, "must include mtls unless tls.cluster is off", err);
-    return check_authentication(c, slot, has_tls, &k->listen, NULL, err);
+    k->security.oauth.is_offered =
+        is_set(k->security.oauth.jwks) &&
+        ((k->authentication & CONFIG_AUTH_OAUTHBEARER) || is_set(k->console_token_header) ||
+         config_address_is_set(&k->schema_registry.listen));
+    return check_authentication(c, slot, has_tls, &k->listen, NULL, err) &&
+           check_token_header(c, err);
 }
 
 bool config_complete_security(struct config *c, struct err *err)

@@ -173,6 +173,7 @@ struct config_controller {
     int32_t default_replication;
     bool console;
     char console_hosts[CONFIG_TEXT_SIZE];
+    char console_token_header[CONFIG_TEXT_SIZE];
     struct config_schema_registry schema_registry;
     unsigned authentication; /* of administrators: enum config_authentication, or-ed */
     struct config_security security;

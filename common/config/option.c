@@ -204,6 +204,11 @@ const struct config_option config_options[] = {
     { "oauth.principal_claim", CONFIG_TEXT, 1, 255, .preset = "sub",
       OF_BOTH(security.oauth.principal_claim),
       .help = "Claim of a token that holds the user name." },
+    { "oauth.groups_claim", OPTIONAL_TEXT, OF_BOTH(security.oauth.groups_claim),
+      .help =
+          "Claim of a token that lists the user's groups, which ACLs name as Group:NAME. Dots select "
+          "a nested claim, as in realm_access.roles. Empty means that users have no groups. Set it "
+          "on every node that accepts tokens, and only at feature level 7." },
     { "connections.max.reauth.ms", CONFIG_DURATION, 0, DAYS(365), .plain_ms = true, .preset = "0",
       OF_BOTH(security.max_reauth_ms),
       .help =
@@ -247,6 +252,10 @@ const struct config_option config_options[] = {
       .help =
           "Comma-separated host names under which browsers may reach the console, besides localhost and the hosts of http and advertised. "
           "With insecure, setting it also serves a console without authentication beyond loopback, where its sign-in link can be overheard." },
+    { "console_token_header", OPTIONAL_TEXT, OF_CONTROLLER(console_token_header),
+      .help =
+          "HTTP header in which a sign-on proxy passes the user's signed token to the console, with or "
+          "without Bearer. The oauth options verify it. Empty disables single sign-on." },
     { "schema_registry.listen", CONFIG_ADDRESS, .preset = "", OF_CONTROLLER(schema_registry.listen),
       .help =
           "Address on which the built-in schema registry serves Confluent's REST API, usually port 8081. It uses HTTPS if http_tls is set, and requires a login if authentication is set. Empty turns the server off." },

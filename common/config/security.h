@@ -69,7 +69,9 @@ struct config_oauth {
     char issuer[CONFIG_TEXT_SIZE];
     char audience[CONFIG_TEXT_SIZE];
     char principal_claim[CONFIG_TEXT_SIZE];
+    char groups_claim[CONFIG_TEXT_SIZE];
     bool allow_missing_audience;
+    bool is_offered; /* derived: some port of this process accepts tokens */
 };
 
 /* A reload overwrites the first three fields in place, on the event loop. Read them when they are

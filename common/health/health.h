@@ -26,6 +26,7 @@ void health_of_brokers(struct problems *ps, const struct cluster_status_response
 void health_of_outdated(struct problems *ps, const struct cluster_status_response *s);
 void health_of_listeners(struct problems *ps, const struct cluster_status_response *s);
 void health_of_certificates(struct problems *ps, const struct cluster_status_response *s);
+void health_of_acls(struct problems *ps, const struct cluster_status_response *s);
 void health_of_topics(struct problems *ps, const struct cluster_status_response *s);
 void health_of_groups(struct problems *ps, const struct cluster_status_response *s);
 void health_of_queues(struct problems *ps, const struct cluster_status_response *s);

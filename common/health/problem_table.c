@@ -196,6 +196,15 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Correct the file that its log names, before it restarts.",
     },
 
+    /* Access */
+    [PROBLEM_GROUP_DENY_DISARMED] = {
+        "group_deny_disarmed", PROBLEM_SEVERITY_ERROR, "cluster",
+        .feature_level = FEATURE_LEVEL_7,
+        .meaning = "A Deny ACL names a group of users, but no node reads groups from tokens, or some node accepts tokens without reading them.",
+        .remedy = "Set `oauth.groups_claim` on every node that accepts tokens. Or deny each member, and delete the ACL.",
+        .page = "operations/single-sign-on.md",
+    },
+
     /* Partitions and replicas */
     [PROBLEM_PARTITION_UNAVAILABLE] = {
         "partition_unavailable", PROBLEM_SEVERITY_CRITICAL, "partition",

@@ -5,6 +5,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* How a process treats OAuth tokens. */
+enum token_use { TOKEN_USE_NONE, TOKEN_USE_WITHOUT_GROUPS, TOKEN_USE_WITH_GROUPS };
+
 struct security_status {
     bool is_configured;    /* false: it uses neither TLS nor ACLs, and all other fields are zero */
     uint8_t tls_mode;      /* enum secure_mode */
@@ -15,6 +18,7 @@ struct security_status {
     int64_t certificate_expires_ms;       /* the earliest, in wall-clock time; 0 = it has none */
     /* A listener that was recently at a limit of its connections, also without is_configured. */
     char full_listener[32];
+    uint8_t token_use; /* enum token_use; also without is_configured */
 };
 
 #endif

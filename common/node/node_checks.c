@@ -121,7 +121,8 @@ static void find_full(void *name, struct listener *l)
 void node_checks_refresh(struct node *n)
 {
     const struct secure *secure = n->env->secure;
-    struct security_status status = { .authorization = n->identity.security.authorization };
+    struct security_status status = { .authorization = n->identity.security.authorization,
+                                      .token_use = n->identity.security.token_use };
     if (secure != NULL) {
         status.tls_mode = (uint8_t)secure->mode;
         status.has_reload_failed = secure->has_reload_failed;

@@ -46,7 +46,8 @@ static enum status open_oauth(struct node *n, const struct config_oauth *config,
         .policy = { .issuer = config->issuer,
                     .audience = config->audience,
                     .principal_claim = config->principal_claim,
-                    .allows_missing_audience = config->allow_missing_audience },
+                    .allows_missing_audience = config->allow_missing_audience,
+                    .groups_claim = config->groups_claim[0] != '\0' ? config->groups_claim : NULL },
         .data_directory = n->identity.folder,
     };
     return oauth_open(&opts, out, err);
@@ -67,6 +68,12 @@ enum status node_security_open(struct node *n, const struct config_security *con
     };
     struct principal self;
     enum status s = STATUS_OK;
+    if (config->oauth.groups_claim[0] != '\0')
+        settings.authenticator.groups = authorizer_groups(service_authorizer(n->service));
+    if (config->oauth.is_offered)
+        n->identity.security.token_use = settings.authenticator.groups != NULL
+                                             ? TOKEN_USE_WITH_GROUPS
+                                             : TOKEN_USE_WITHOUT_GROUPS;
     set_authorization(n, config);
     for (size_t i = 0; i < config->super_users.count; i++)
         authorizer_add_super_user(service_authorizer(n->service), config->super_users.item[i]);
@@ -76,6 +83,9 @@ enum status node_security_open(struct node *n, const struct config_security *con
                             (const char *)principal_name(&self).at, err);
     if (s == STATUS_OK && config->oauth.jwks[0] != '\0')
         s = open_oauth(n, &config->oauth, &settings.authenticator.token_verifier, err);
+    /* A controller replaces this by the level of its store. */
+    authenticator_watch_level(gate_authenticator(service_gate(n->service)),
+                              &n->identity.feature_level);
     if (s == STATUS_OK) gate_configure(service_gate(n->service), &settings);
     return s;
 }

@@ -42,8 +42,8 @@ static struct slice take_item(struct slice *rest)
 
 static json_t *parse(struct slice item)
 {
-    return json_loadb((const char *)item.at, item.n, JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL,
-                      NULL);
+    return json_loadb((const char *)item.at, item.n,
+                      JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_REJECT_DUPLICATES, NULL);
 }
 
 /* The entry of `names` that a quoted name stands for, or NULL. */

@@ -4,7 +4,8 @@
  * 2. The header names an RSA or ECDSA algorithm, and no critical extension. cjose would also accept HMAC.
  * 3. The set has a key with the header's id, of the type that the algorithm needs.
  * 4. The signature is valid.
- * 5. The issuer, audience, period of validity and user are acceptable. */
+ * 5. The issuer, audience, period of validity and user are acceptable.
+ * 6. With a groups claim in the policy, all groups can be read. */
 #include "common/oauth/jwt.h"
 
 #include <cjose/cjose.h>
@@ -15,6 +16,7 @@
 
 #include "common/base/assert.h"
 #include "common/oauth/claims.h"
+#include "common/oauth/groups_claim.h"
 
 enum {
     CLOCK_SKEW_MS = 30000,
@@ -347,6 +349,17 @@ static const char *check_claims(const json_t *claims, const struct jwt_policy *p
     return NULL;
 }
 
+static const char *read_groups(struct slice part, const char *path, struct buf **groups)
+{
+    uint8_t *bytes = NULL;
+    size_t n = 0;
+    if (!cjose_base64url_decode((const char *)part.at, part.n, &bytes, &n, NULL))
+        return "the token's claims are malformed";
+    const char *why = groups_claim_read(slice_of(bytes, n), path, groups);
+    free(bytes);
+    return why;
+}
+
 static enum token_verdict check_header(struct slice part, const struct jwks *keys,
                                        struct signer *signer, const char **reason)
 {
@@ -390,5 +403,7 @@ enum token_verdict jwt_verify(struct slice token, const struct jwks *keys,
                                                            policy->principal_claim, NULL });
     out->reason = check_claims(claims, policy, wall_ms, out);
     json_decref(claims);
+    if (out->reason == NULL && policy->groups_claim != NULL)
+        out->reason = read_groups(parts[PAYLOAD], policy->groups_claim, &out->groups);
     return out->reason == NULL ? TOKEN_VALID : TOKEN_INVALID;
 }

@@ -6,6 +6,7 @@
 #include "common/rpc/service.h"
 #include "common/security/audit.h"
 #include "proto/config_resource.h"
+#include "proto/gen/forward.h"
 
 struct authorizer_client request_client(const struct request *r)
 {
@@ -23,6 +24,15 @@ struct authorizer_client request_client(const struct request *r)
             authenticator_denies(gate_authenticator(service_gate(r->service)), &r->principal);
     }
     return client;
+}
+
+void forward_set_client(struct forward_request *q, const struct group_table *table,
+                        const struct principal *client)
+{
+    struct token_groups groups = group_table_export(table, client);
+    q->principal = slice_of_text(principal_text(client));
+    q->groups = groups.list;
+    q->groups_lifetime_ms = groups.lifetime_ms;
 }
 
 static bool check(const struct request *r, struct authorizer_action action)

@@ -19,6 +19,11 @@ struct forwarded_client {
 /* For code that asks the authorizer itself. Valid as long as the request. */
 struct authorizer_client request_client(const struct request *r);
 
+/* Puts the client and its groups into `q`, which borrows them until the caller returns to the loop. */
+struct forward_request;
+void forward_set_client(struct forward_request *q, const struct group_table *table,
+                        const struct principal *client);
+
 /* Whether the request may go ahead. A denial is counted, logged and audited. */
 bool request_may(const struct request *r, enum acl_operation operation, enum acl_resource_type type,
                  struct slice name);

@@ -110,6 +110,16 @@ void gate_report_login(struct gate *g, const struct audit_event *event)
     refusals_add_login(g->refusals, &client, event->mechanism, event->detail, env_now_ms(g->env));
 }
 
+void gate_trace_token_refusal(struct gate *g, const struct audit_event *login)
+{
+    char left_out[TRACE_LEFT_OUT_SIZE], name[TRACE_ESCAPED_SIZE], address[IP_TEXT_SIZE];
+    if (trace_ration_take(&g->log, env_now_us(g->env), left_out))
+        TRACE_WARN(g->env->trace, "token rejected listener=%s peer=%s principal=%s reason=\"%s\"%s",
+                   login->listener, ip_text(login->ip, address),
+                   trace_escape(slice_of_text(principal_text(login->principal)), name),
+                   login->detail, left_out);
+}
+
 void gate_session_audit(const struct gate_session *s, struct audit_event event)
 {
     event.ip = &s->caller->ip;

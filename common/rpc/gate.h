@@ -40,6 +40,8 @@ void gate_reload(struct gate *g);
 void gate_watch(struct gate *g, void (*on_change)(void *arg), void *arg);
 /* Writes a login to the audit log, and remembers a failed one among the refusals. */
 void gate_report_login(struct gate *g, const struct audit_event *event);
+/* Logs why a token was not accepted on an HTTP port, where no session is closed that would say so. */
+void gate_trace_token_refusal(struct gate *g, const struct audit_event *login);
 /* Shortens a wait for records, so that it ends before the caller's session expires. */
 int32_t gate_limit_wait_ms(const struct request *r, int32_t wait_ms);
 

@@ -38,18 +38,19 @@ static void on_step(void *arg, const struct sasl_step *step)
     struct http_login *login = arg;
     login->principal = step->principal;
     login->lifetime_ms = step->lifetime_ms;
+    struct audit_event event = {
+        .kind = AUDIT_AUTHENTICATION,
+        .outcome = step->result == SASL_SUCCESS ? AUDIT_SUCCESS : AUDIT_FAILURE,
+        .principal = &login->principal,
+        .ip = login->ip,
+        .listener = login->listener,
+        .mechanism = auth_method_name(login->method),
+        .detail = step->reason,
+    };
     if (step->result != SASL_SUCCESS || !login->is_success_quiet)
-        gate_report_login(service_gate(login->service),
-                          &(struct audit_event){
-                              .kind = AUDIT_AUTHENTICATION,
-                              .outcome =
-                                  step->result == SASL_SUCCESS ? AUDIT_SUCCESS : AUDIT_FAILURE,
-                              .principal = &login->principal,
-                              .ip = login->ip,
-                              .listener = login->listener,
-                              .mechanism = auth_method_name(login->method),
-                              .detail = step->reason,
-                          });
+        gate_report_login(service_gate(login->service), &event);
+    if (step->result != SASL_SUCCESS && login->method == AUTH_OAUTHBEARER)
+        gate_trace_token_refusal(service_gate(login->service), &event);
     finish(login, step->result);
 }
 

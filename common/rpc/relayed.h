@@ -43,6 +43,10 @@ struct relayed {
     bool is_finished, is_abandoned;
 };
 
+/* Puts the user and its groups into `q`, which borrows them until the caller returns to the loop. */
+void relayed_set_user(struct relay_request *q, const struct service *s,
+                      const struct principal *user);
+
 /* Copies what it needs of `q`. */
 void relayed_start(struct relayed *r, const struct relay_request *q);
 /* Tells the handler that its caller has gone, so that it stops waiting. The callback still runs. */

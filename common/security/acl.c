@@ -148,7 +148,7 @@ static bool check_resource(const struct acl_binding *b, struct err *err)
     return false;
 }
 
-static bool check_principal(struct slice principal, struct err *err)
+bool acl_principal_check(struct slice principal, struct err *err)
 {
     if (!check_text("principal", principal, ACL_PRINCIPAL_BYTES_MAX, err)) return false;
     const uint8_t *colon = memchr(principal.at, ':', principal.n);
@@ -170,7 +170,7 @@ static bool check_host(struct slice host, struct err *err)
 enum status acl_binding_check(const struct acl_binding *binding, struct err *err)
 {
     bool is_valid =
-        check_resource(binding, err) && check_principal(binding->principal, err) &&
+        check_resource(binding, err) && acl_principal_check(binding->principal, err) &&
         check_host(binding->host, err) &&
         check_range("operation", (int)binding->operation, ACL_OP_ALL, ACL_OP_END, err) &&
         check_range("permission type", (int)binding->permission, ACL_PERMISSION_DENY,

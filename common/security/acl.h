@@ -88,6 +88,8 @@ struct acl_binding {
 /* Whether the binding may be stored: OK, or INVALID with the cause. The enums may hold any number
  * from the wire. */
 enum status acl_binding_check(const struct acl_binding *binding, struct err *err);
+/* The part of that check that concerns the principal. */
+bool acl_principal_check(struct slice principal, struct err *err);
 bool acl_binding_equal(const struct acl_binding *a, const struct acl_binding *b);
 /* "Allow User:alice Read on Topic prefixed:orders- from *". A checked binding always fits. */
 enum { ACL_BINDING_TEXT_SIZE = ACL_NAME_BYTES_MAX + ACL_PRINCIPAL_BYTES_MAX + 128 };
@@ -115,6 +117,8 @@ struct acl_query {
     enum acl_operation operation; /* neither ANY nor ALL */
     enum acl_resource_type resource_type;
     struct slice resource_name;
+    const struct slice *groups; /* further principals whose ACLs apply, such as "Group:eng" */
+    size_t groups_n;
 };
 
 struct acl_decision {
@@ -137,6 +141,10 @@ void acl_set_add(struct acl_set *set, const struct acl_binding *bindings, size_t
 void acl_set_remove(struct acl_set *set, const struct acl_binding *binding);
 /* How often a binding has been put into an index, which is what changes cost. */
 uint64_t acl_set_indexed_total(const struct acl_set *set);
+/* Rises with every addition and removal. */
+uint64_t acl_set_changes(const struct acl_set *set);
+/* False only if no binding has this principal. */
+bool acl_set_may_name(const struct acl_set *set, struct slice principal);
 
 enum { ACL_SET_LEVELS_MAX = 8 };
 

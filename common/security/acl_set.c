@@ -2,7 +2,7 @@
  *
  * Bindings are grouped into scopes, one for each principal and host that they name. A query visits
  * at most six scopes: its principal, that principal's former spelling or User:*, with its address
- * or *. Hash tables find them.
+ * or *. Each of its groups adds two. Hash tables find them.
  *
  * Within a scope, the patterns of each resource type are sorted by name, and each points to the
  * longest prefixed pattern that its own name begins with. Every name that sorts between a prefix
@@ -73,7 +73,7 @@ struct level {
 struct acl_set {
     struct level *levels[ACL_SET_LEVELS_MAX]; /* the oldest and largest first */
     size_t levels_n;
-    uint64_t indexed_total;
+    uint64_t indexed_total, changes;
 };
 
 enum {
@@ -376,6 +376,7 @@ static void merge_levels(struct acl_set *set, size_t first, const struct acl_bin
 void acl_set_add(struct acl_set *set, const struct acl_binding *bindings, size_t count)
 {
     if (count == 0) return;
+    set->changes++;
     size_t first = set->levels_n;
     for (size_t merged_n = count; first > 0; merged_n += set->levels[--first]->count) {
         size_t n = set->levels[first - 1]->count;
@@ -401,6 +402,7 @@ static size_t count_before(const struct level *level, const struct acl_binding *
 
 void acl_set_remove(struct acl_set *set, const struct acl_binding *binding)
 {
+    set->changes++;
     for (size_t l = 0; l < set->levels_n; l++) {
         struct level *level = set->levels[l];
         size_t i = count_before(level, binding);
@@ -438,6 +440,11 @@ void acl_set_free(struct acl_set *set)
 uint64_t acl_set_indexed_total(const struct acl_set *set)
 {
     return set->indexed_total;
+}
+
+uint64_t acl_set_changes(const struct acl_set *set)
+{
+    return set != NULL ? set->changes : 0;
 }
 
 /* ---- listing ---- */
@@ -508,9 +515,29 @@ size_t acl_set_count_matches(const struct acl_set *set, const struct acl_filter 
 
 /* The patterns that a query has to consider. */
 struct candidates {
-    const struct pattern_list *lists[SCOPES_PER_QUERY * ACL_SET_LEVELS_MAX];
+    const struct pattern_list **lists; /* `few`, or allocated for a query with groups */
     size_t n;
+    const struct pattern_list *few[SCOPES_PER_QUERY * ACL_SET_LEVELS_MAX];
 };
+
+static void candidates_close(struct candidates *found)
+{
+    if (found->lists != found->few) free((void *)found->lists);
+}
+
+static const struct subject *find_subject(const struct level *level, struct slice principal)
+{
+    const struct subject *subject;
+    HASH_FIND(hh, level->by_principal, principal.at, principal.n, subject);
+    return subject;
+}
+
+bool acl_set_may_name(const struct acl_set *set, struct slice principal)
+{
+    for (size_t l = 0; l < levels_of(set); l++)
+        if (find_subject(set->levels[l], principal) != NULL) return true;
+    return false;
+}
 
 static void add_candidates(struct candidates *found, const struct subject *subject,
                            const struct acl_query *query)
@@ -528,6 +555,8 @@ static void find_candidates(const struct acl_set *set, const struct acl_query *q
 {
     ASSERT(query->resource_type >= ACL_RESOURCE_TOPIC && query->resource_type < ACL_RESOURCE_END);
     ASSERT(query->operation > ACL_OP_ALL && query->operation < ACL_OP_END);
+    size_t lists_max = (SCOPES_PER_QUERY + 2 * query->groups_n) * levels_of(set);
+    found->lists = query->groups_n == 0 ? found->few : zeroed(lists_max, sizeof *found->lists);
     found->n = 0;
     if (query->principal.n == 0) return;
     char storage[PRINCIPAL_TEXT_SIZE];
@@ -542,6 +571,8 @@ static void find_candidates(const struct acl_set *set, const struct acl_query *q
             add_candidates(found, subject, query);
         }
         add_candidates(found, level->any_user, query);
+        for (size_t g = 0; g < query->groups_n; g++)
+            add_candidates(found, find_subject(level, query->groups[g]), query);
     }
 }
 
@@ -591,7 +622,10 @@ struct acl_decision acl_set_decide(const struct acl_set *set, const struct acl_q
 {
     struct candidates found;
     find_candidates(set, query, &found);
-    return decide(&found, query->operation, query->resource_name, ACL_PATTERN_LITERAL);
+    struct acl_decision decision =
+        decide(&found, query->operation, query->resource_name, ACL_PATTERN_LITERAL);
+    candidates_close(&found);
+    return decision;
 }
 
 struct acl_decision acl_set_decide_any(const struct acl_set *set, const struct acl_query *query)
@@ -601,17 +635,17 @@ struct acl_decision acl_set_decide_any(const struct acl_set *set, const struct a
     /* Only the wildcard applies to the empty prefix, and it settles the question either way. */
     struct acl_decision decision =
         decide(&found, query->operation, slice_of_text(""), ACL_PATTERN_PREFIXED);
-    if (decision.rule != NULL) return decision;
     for (size_t i = 0; i < found.n; i++) {
-        for (size_t k = 0; k < found.lists[i]->n; k++) {
+        for (size_t k = 0; decision.rule == NULL && k < found.lists[i]->n; k++) {
             const struct pattern *p = &found.lists[i]->at[k];
             struct acl_decision own = { .is_allowed = false };
             weigh(p, query->operation, &own);
             if (!own.is_allowed) continue;
             own = decide(&found, query->operation, p->name, p->rules->binding->pattern_type);
-            if (own.is_allowed) return own;
+            if (own.is_allowed) decision = own;
         }
     }
+    candidates_close(&found);
     return decision;
 }
 
@@ -624,5 +658,6 @@ struct acl_decision acl_set_decide_every(const struct acl_set *set, const struct
     for (size_t i = 0; i < found.n; i++)
         for (size_t k = 0; decision.is_allowed && k < found.lists[i]->n; k++)
             weigh(&found.lists[i]->at[k], query->operation, &decision);
+    candidates_close(&found);
     return decision;
 }

@@ -4,8 +4,10 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "common/base/feature_level.h"
 #include "common/base/hash_table.h"
 #include "common/security/access.h"
+#include "common/security/group_table.h"
 #include "common/security/password_checker.h"
 
 enum {
@@ -30,7 +32,8 @@ struct authenticator {
     struct env *env;
     struct authenticator_settings settings;
     const struct access *access;
-    unsigned offered; /* the methods of all listeners */
+    const int32_t *feature_level; /* may be NULL */
+    unsigned offered;             /* the methods of all listeners */
     struct password_checker *passwords;
     struct failures *failures; /* ordered by their latest failure */
     struct failures *regulars; /* those of each user that has logged in from an address */
@@ -61,6 +64,26 @@ struct authenticator *authenticator_new(struct env *env, struct metrics *metrics
 void authenticator_configure(struct authenticator *a, const struct authenticator_settings *settings)
 {
     a->settings = *settings;
+}
+
+void authenticator_watch_level(struct authenticator *a, const int32_t *feature_level)
+{
+    a->feature_level = feature_level;
+}
+
+const char *authenticator_add_groups(struct authenticator *a, struct token_claims *claims)
+{
+    ASSERT(a->settings.groups != NULL || claims->groups == NULL);
+    if (a->settings.groups == NULL) return NULL;
+    /* An older node would ignore the groups of a forwarded request. */
+    if (a->feature_level == NULL || *a->feature_level < FEATURE_LEVEL_7)
+        return "oauth.groups_claim needs feature level 7; run flotilla cluster upgrade --finalize, or "
+               "remove the option";
+    if (claims->groups == NULL) return NULL;
+    struct token_groups set = { buf_slice(claims->groups), (int32_t)claims->lifetime_ms };
+    return group_table_import(a->settings.groups, set, &claims->principal)
+               ? NULL
+               : "the unexpired tokens have too many different sets of groups";
 }
 
 void authenticator_offer(struct authenticator *a, unsigned methods)

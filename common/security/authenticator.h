@@ -11,6 +11,7 @@
 
 struct access;
 struct authenticator;
+struct group_table;
 struct password_checker;
 struct stored_access_key;
 
@@ -19,11 +20,14 @@ struct authenticator_settings {
     bool (*is_denied)(const void *owner, const struct principal *principal);
     const void *owner;
     struct token_verifier *token_verifier; /* NULL without OAUTHBEARER */
+    struct group_table *groups;            /* NULL unless the verifier reads groups */
 };
 
 struct authenticator *authenticator_new(struct env *env, struct metrics *metrics);
 void authenticator_configure(struct authenticator *a,
                              const struct authenticator_settings *settings);
+/* Borrows the variable that holds the cluster's feature level. Until then the level is unknown. */
+void authenticator_watch_level(struct authenticator *a, const int32_t *feature_level);
 /* Notes the methods of a listener. */
 void authenticator_offer(struct authenticator *a, unsigned methods);
 /* Borrowed until the next call. NULL, as at first, means that the users are not known. */
@@ -51,6 +55,8 @@ const struct stored_access_key *authenticator_access_key(const struct authentica
 struct env *authenticator_env(const struct authenticator *a);
 struct password_checker *authenticator_password_checker(const struct authenticator *a);
 struct token_verifier *authenticator_token_verifier(const struct authenticator *a);
+/* Gives the principal of a valid token its groups. Returns NULL, or why that is not possible now. */
+const char *authenticator_add_groups(struct authenticator *a, struct token_claims *claims);
 bool authenticator_knows_users(const struct authenticator *a);
 /* The credential that `method` checks the user's password against; NULL if there is none. */
 const struct scram_credential *authenticator_credential(const struct authenticator *a,

@@ -14,6 +14,7 @@ struct authorizer {
     char **super_users;
     size_t super_users_n;
     const struct acl_set *acls;
+    struct group_table *groups;
     uint64_t generation;
     struct metric_family *denials;
     struct trace_ration lines;
@@ -44,6 +45,7 @@ struct authorizer *authorizer_new(struct env *env, struct metrics *metrics, stru
     ASSERT(a != NULL);
     a->env = env;
     a->audit = audit;
+    a->groups = group_table_new(env);
     a->denials = metrics_counters(metrics, "authorization_denials_total",
                                   "Operations that the ACLs do not allow, by resource type. In "
                                   "audit mode they went ahead nevertheless.",
@@ -64,6 +66,7 @@ void authorizer_free(struct authorizer *a)
     if (a == NULL) return;
     for (size_t i = 0; i < a->super_users_n; i++) free(a->super_users[i]);
     free(a->super_users);
+    group_table_free(a->groups);
     free(a);
 }
 
@@ -94,6 +97,12 @@ void authorizer_set_acls(struct authorizer *a, const struct acl_set *acls)
 {
     a->acls = acls;
     a->generation++;
+    group_table_forget_acls(a->groups);
+}
+
+struct group_table *authorizer_groups(const struct authorizer *a)
+{
+    return a->groups;
 }
 
 enum authorizer_mode authorizer_mode(const struct authorizer *a)
@@ -114,6 +123,18 @@ bool authorizer_is_super_user(const struct authorizer *a, const struct principal
     return false;
 }
 
+static struct acl_decision decide_by_acls(const struct authorizer *a, uint64_t groups,
+                                          const struct authorizer_action *action,
+                                          struct acl_query *query)
+{
+    if (groups != 0 && !group_table_complete(a->groups, a->acls, groups, query))
+        return (struct acl_decision){ .is_allowed = false };
+    if (action->is_any_resource) return acl_set_decide_any(a->acls, query);
+    if (action->is_every_resource) return acl_set_decide_every(a->acls, query);
+    return groups != 0 ? group_table_decide(a->groups, a->acls, groups, query)
+                       : acl_set_decide(a->acls, query);
+}
+
 struct authorizer_decision authorizer_decide(const struct authorizer *a,
                                              const struct authorizer_client *client,
                                              const struct authorizer_action *action)
@@ -130,10 +151,7 @@ struct authorizer_decision authorizer_decide(const struct authorizer *a,
         .resource_type = action->resource_type,
         .resource_name = action->resource_name,
     };
-    struct acl_decision by_acls = action->is_any_resource ? acl_set_decide_any(a->acls, &query)
-                                  : action->is_every_resource
-                                      ? acl_set_decide_every(a->acls, &query)
-                                      : acl_set_decide(a->acls, &query);
+    struct acl_decision by_acls = decide_by_acls(a, client->principal->groups, action, &query);
     enum authorizer_verdict otherwise =
         mode == AUTHORIZER_AUDIT ? AUTHORIZER_WOULD_DENY : AUTHORIZER_DENIED;
     return (struct authorizer_decision){

@@ -6,8 +6,7 @@
 #ifndef FLOTILLA_SECURITY_AUTHORIZER_H
 #define FLOTILLA_SECURITY_AUTHORIZER_H
 
-#include "common/security/acl.h"
-#include "common/security/principal.h"
+#include "common/security/group_table.h"
 
 struct audit;
 struct metrics;
@@ -71,6 +70,7 @@ void authorizer_add_super_user(struct authorizer *a, const char *principal);
 /* Borrows the set until the next call. With NULL, only super users are granted anything. */
 void authorizer_set_acls(struct authorizer *a, const struct acl_set *acls);
 
+struct group_table *authorizer_groups(const struct authorizer *a);
 enum authorizer_mode authorizer_mode(const struct authorizer *a);
 /* Changes whenever a decision may have changed. */
 uint64_t authorizer_generation(const struct authorizer *a);

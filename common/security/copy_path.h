@@ -5,12 +5,14 @@
  * copying lasts. From feature level 3 the controller stores the owner as a hidden entry among the
  * settings of the topic or group. A path without an owner is not checked.
  *
+ * Memberships of groups are not stored. A caller whose permissions come from one of its groups makes
+ * that group the owner.
+ *
  * Everything here is pure. */
 #ifndef FLOTILLA_SECURITY_COPY_PATH_H
 #define FLOTILLA_SECURITY_COPY_PATH_H
 
-#include "common/security/acl.h"
-#include "common/security/principal.h"
+#include "common/security/authorizer.h"
 
 enum copy_path_kind {
     COPY_PATH_DELIVERY,       /* from a staging topic to its target */
@@ -38,5 +40,19 @@ enum { COPY_OWNER_TEXT_SIZE = IP_TEXT_SIZE + PRINCIPAL_TEXT_SIZE };
 const char *copy_owner_text(const struct copy_owner *owner, char out[COPY_OWNER_TEXT_SIZE]);
 /* Returns false, and leaves an anonymous owner, for any other text. */
 bool copy_owner_parse(struct slice text, struct copy_owner *out);
+
+/* What the owner of a path must be allowed, and then what it may turn out to need. */
+struct copy_needs {
+    struct authorizer_action at[4];
+    size_t n, required_n;
+};
+/* For a caller that has passed the checks with all its groups. Among its user and then each of its groups,
+ * the first that meets all required needs and the most others becomes the owner. Returns false if none
+ * does, unless ACLs are not enforced. A caller without groups is always the owner. */
+bool copy_owner_choose(const struct authorizer *a, const struct authorizer_client *caller,
+                       const struct copy_needs *needs, struct copy_owner *out);
+#define COPY_OWNER_REFUSAL                                                                         \
+    "Brokers copy on behalf of one owner, but neither the user nor any single one of its groups "  \
+    "may both read the source and write to the destination."
 
 #endif

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/security/access_rows.h"
+#include "common/security/group_list.h"
 #include "proto/mirror_selection.h"
 
 static void refuse(struct mirror_refusals *refusals, char *text)
@@ -63,13 +64,15 @@ bool mirror_selects_acl(const struct mirror_selection *s, int8_t resource_type, 
     return is_topic ? mirror_selects_topic(s, name) : mirror_selects_group(s, name);
 }
 
-/* Redpanda and Confluent also apply ACLs to groups and roles. Such a row could be stored here, but the
- * members would get what it denies them. */
+/* Redpanda and Confluent also apply ACLs to roles, and Group:* may mean every group. Such a row could be
+ * stored here, but the members would get what it denies them. */
 static bool is_disarmed(const struct acl_binding *acl, struct err *why)
 {
     const struct slice type = slice_of_text("User:");
-    err_set(why, "only a User: principal can match here, so deny each member at the source");
-    return acl->permission == ACL_PERMISSION_DENY &&
+    err_set(why, "only a user or a named group can match here, so deny each member at the source");
+    bool is_named_group =
+        group_is_principal(acl->principal) && !slice_equal_text(acl->principal, GROUP_PREFIX "*");
+    return acl->permission == ACL_PERMISSION_DENY && !is_named_group &&
            (acl->principal.n < type.n || !slice_equal(slice_of(acl->principal.at, type.n), type));
 }
 
@@ -113,6 +116,15 @@ bool mirror_acls_plan(const struct mirror_selection *selection,
     }
     rows->n = sort_unique(rows->at, rows->n, sizeof *rows->at, stored_acl_compare);
     return true;
+}
+
+uint32_t stored_acls_count_group_denials(const struct stored_acl_array *rows)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < rows->n; i++)
+        count += rows->at[i].permission == ACL_PERMISSION_DENY &&
+                 group_is_principal(rows->at[i].principal);
+    return count;
 }
 
 /* ---- quotas ---- */

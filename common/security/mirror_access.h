@@ -31,6 +31,10 @@ bool mirror_acls_plan(const struct mirror_selection *selection,
 bool mirror_quotas_plan(const struct describe_client_quotas_response *source, struct arena *a,
                         struct stored_quota_array *rows, struct mirror_refusals *refusals);
 
+/* A Deny for a group is copied even while it cannot match, so that a node that starts to read groups never
+ * has the Allows without it. A check must then fail; see controller/reconcile/group_rules.h. */
+uint32_t stored_acls_count_group_denials(const struct stored_acl_array *rows);
+
 /* The order of the tables, for qsort and bsearch. A quota's value does not count, nor does `mirror`. */
 int stored_acl_compare(const void *left, const void *right);
 int stored_quota_compare(const void *left, const void *right);

@@ -10,10 +10,8 @@
 static const char ANONYMOUS[] = "User:ANONYMOUS";
 
 static const char *const PREFIXES[] = {
-    [PRINCIPAL_ANONYMOUS] = "User:",
-    [PRINCIPAL_USER] = "User:",
-    [PRINCIPAL_ADMIN] = "Admin:",
-    [PRINCIPAL_NODE] = "Node:",
+    [PRINCIPAL_ANONYMOUS] = "User:", [PRINCIPAL_USER] = "User:",   [PRINCIPAL_ADMIN] = "Admin:",
+    [PRINCIPAL_NODE] = "Node:",      [PRINCIPAL_GROUP] = "Group:",
 };
 
 static const char *const METHOD_NAMES[AUTH_METHODS] = {

@@ -19,12 +19,16 @@ enum principal_kind {
     PRINCIPAL_USER,      /* User:alice, from SASL or a client certificate */
     PRINCIPAL_ADMIN,     /* Admin:root, only from an administrator's certificate */
     PRINCIPAL_NODE,      /* Node:broker/1, a process of this cluster */
+    PRINCIPAL_GROUP,     /* Group:eng, only as the owner of a copy path; it never logs in */
 };
 
 struct principal {
     enum principal_kind kind;
     /* private */
     char text[PRINCIPAL_TEXT_SIZE];
+    /* The groups of the user's token, as a handle of this process (group_table.h); 0 if it has none.
+     * Code that sends the principal to another process must send its groups too. */
+    uint64_t groups;
 };
 
 /* A name has 1 to PRINCIPAL_NAME_MAX bytes of UTF-8 without control characters. */
@@ -34,7 +38,7 @@ bool principal_name_is_reserved(struct slice name);
 /* Returns false, and leaves `p` anonymous, if the name is invalid. */
 bool principal_init(struct principal *p, enum principal_kind kind, struct slice name);
 void principal_init_node(struct principal *p, struct process_id node);
-/* The reverse of principal_text. Returns false, and leaves `p` anonymous, for any other text. */
+/* The reverse of principal_text. Returns false, and leaves `p` anonymous, for a group or any other text. */
 bool principal_parse(struct principal *p, struct slice text);
 /* "User:alice". Valid as long as `p`. */
 const char *principal_text(const struct principal *p);
@@ -42,6 +46,7 @@ const char *principal_text(const struct principal *p);
 struct slice principal_name(const struct principal *p);
 /* Whether `text`, from a list such as `super_users`, names `p`; see distinguished_name.h. */
 bool principal_matches(const struct principal *p, const char *text);
+/* Ignores the groups. */
 bool principal_equal(const struct principal *a, const struct principal *b);
 
 enum auth_method {

@@ -173,12 +173,16 @@ static void judge_scram_final(struct sasl_server *s)
 static void judge(struct env_timer *t);
 
 static void accept_token(struct sasl_server *s, const struct oauthbearer_message *message,
-                         const struct token_claims *claims)
+                         struct token_claims *claims)
 {
+    s->step.reason = authenticator_add_groups(s->authenticator, claims);
+    buf_unref(claims->groups);
     s->step.principal = claims->principal;
     s->step.lifetime_ms = claims->lifetime_ms;
-    if (message->authorization_id.kind == PRINCIPAL_ANONYMOUS ||
-        principal_equal(&message->authorization_id, &claims->principal))
+    if (s->step.reason != NULL)
+        report(s, SASL_UNAVAILABLE);
+    else if (message->authorization_id.kind == PRINCIPAL_ANONYMOUS ||
+             principal_equal(&message->authorization_id, &claims->principal))
         succeed_unless_denied(s);
     else
         fail(s, "the authorization id differs from the token's user");
@@ -194,7 +198,10 @@ static void judge_token(struct sasl_server *s)
         claims.reason == NULL ? verifier->verify(verifier, message.token, &claims) : TOKEN_INVALID;
     switch (verdict) {
     case TOKEN_VALID: accept_token(s, &message, &claims); break;
-    case TOKEN_INVALID: fail(s, claims.reason); break;
+    case TOKEN_INVALID:
+        s->step.principal = claims.principal; /* known if only its groups are unreadable */
+        fail(s, claims.reason);
+        break;
     case TOKEN_KEY_PENDING: env_timer_start(s->env, &s->timer, KEY_POLL_MS, judge); break;
     }
 }

@@ -4,6 +4,7 @@
 #ifndef FLOTILLA_SECURITY_TOKEN_VERIFIER_H
 #define FLOTILLA_SECURITY_TOKEN_VERIFIER_H
 
+#include "common/base/buf.h"
 #include "common/security/principal.h"
 
 enum token_verdict {
@@ -16,6 +17,7 @@ struct token_claims {
     struct principal principal;
     int64_t lifetime_ms; /* from now on; positive */
     const char *reason;  /* why the token is not valid; static, and quotes nothing from it */
+    struct buf *groups;  /* see group_list.h; the caller's. NULL unless a valid token has groups. */
 };
 
 struct token_verifier {

@@ -102,15 +102,38 @@ static bool can_own(const struct request *r)
            (r->forwarded != NULL && r->forwarded->origin.mode == AUTHORIZER_ENFORCE);
 }
 
+/* A group's sources are known only if it is a queue's. Otherwise the owner should at least be one of its
+ * consumers. The broker creates a missing dead-letter topic on the owner's behalf. */
+static bool choose_owner(const struct review *x, struct slice destination, struct copy_owner *out)
+{
+    struct acl_resource source = x->of->resource;
+    bool is_of_group = source.type == ACL_RESOURCE_GROUP;
+    struct slice topic =
+        is_of_group ? queue_name_before(source.name, SQS_GROUP_SUFFIX) : source.name;
+    bool must_read = topic.n > 0 &&
+                     request_may_quietly(x->call->request, ACL_OP_READ, ACL_RESOURCE_TOPIC, topic);
+    struct copy_needs needs = {
+        .at = { { ACL_OP_WRITE, ACL_RESOURCE_TOPIC, .resource_name = destination },
+                { ACL_OP_READ, ACL_RESOURCE_TOPIC, topic, .is_any_resource = topic.n == 0 },
+                { ACL_OP_READ, ACL_RESOURCE_GROUP, .resource_name = source.name },
+                { ACL_OP_CREATE, ACL_RESOURCE_TOPIC, .resource_name = destination } },
+        .n = is_of_group ? 4 : 2,
+        .required_n = must_read ? 2 : 1,
+    };
+    struct authorizer_client caller = request_client(x->call->request);
+    return copy_owner_choose(service_authorizer(x->call->request->service), &caller, &needs, out);
+}
+
+/* `owner` is NULL if the path has no destination. */
 static struct admin_outcome set_owner(struct review *x, const struct copy_path_type *type,
-                                      bool has_destination)
+                                      const struct copy_owner *owner)
 {
     const struct request *r = x->call->request;
     struct config_entry entry = { slice_of_text(type->owner_entry), SLICE_NULL };
     if (store_feature_level(store_of(x)) < FEATURE_LEVEL_3) return admin_fine();
-    if (has_destination && can_own(r)) {
+    if (owner != NULL && can_own(r)) {
         char text[COPY_OWNER_TEXT_SIZE];
-        copy_owner_text(&(struct copy_owner){ r->principal, r->ip }, text);
+        copy_owner_text(owner, text);
         entry.value = slice_of_text(arena_text(x->call->arena, slice_of_text(text)));
         if (slice_is_null(entry.value)) return admin_out_of_memory();
     } else if (x->of->resource.type == ACL_RESOURCE_TOPIC && uuid_is_zero(x->of->topic_id)) {
@@ -140,19 +163,23 @@ static struct admin_outcome review_path(struct review *x, const struct copy_path
     bool is_redirected = keep_if_changed(x, type->setting);
     bool copies_more = keep_if_changed(x, type->contents_setting) &&
                        slice_equal_text(value_of(&x->changes, type->contents_setting), "true");
-    if (destination.n == 0) return is_named ? set_owner(x, type, false) : admin_fine();
+    if (destination.n == 0) return is_named ? set_owner(x, type, NULL) : admin_fine();
+    struct copy_owner owner;
+    bool has_owner = choose_owner(x, destination, &owner);
     if (is_redirected || copies_more) {
         struct admin_outcome o =
             authorize(x, is_redirected ? type->setting : type->contents_setting, destination);
         if (o.code != 0) return o;
-    } else if (!is_named || !may_take_over(x, destination)) {
+        if (!has_owner)
+            return admin_fail(x->call, KAFKA_TOPIC_AUTHORIZATION_FAILED, COPY_OWNER_REFUSAL);
+    } else if (!is_named || !has_owner || !may_take_over(x, destination)) {
         return admin_fine();
     }
     /* The owner always travels with the destination that it was checked for. */
     if (!is_redirected)
         x->changes.at[x->changes.n++] =
             (struct config_entry){ slice_of_text(type->setting), destination };
-    return set_owner(x, type, true);
+    return set_owner(x, type, &owner);
 }
 
 /* Sharing the group of another queue blocks changes of that queue's RedrivePolicy. */

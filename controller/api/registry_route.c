@@ -191,7 +191,6 @@ static void ask_leader(struct registry_route *route)
     }
     struct piece body = { bytes, buf_slice(bytes) };
     struct relay_request q = {
-        .principal = slice_of_text(principal_text(&route->principal)),
         .client_address = slice_of_text(route->address),
         .client_ip = slice_of(route->ip.bytes, sizeof route->ip.bytes),
         .target = RELAY_TARGET_CONTROLLER_LEADER,
@@ -199,6 +198,7 @@ static void ask_leader(struct registry_route *route)
         .api_key = API_SCHEMA_REGISTRY,
         .body = records_of(&body),
     };
+    relayed_set_user(&q, c->node.service, &route->principal);
     route->is_relaying = true;
     route->relay = (struct relay_route){ .cb = on_relayed };
     relay_route_start(c, &route->relay, &q);

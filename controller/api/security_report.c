@@ -1,6 +1,9 @@
 #include "controller/api/security_report.h"
 
 #include "common/node/node_checks.h"
+#include "common/security/access.h"
+#include "common/security/mirror_access.h"
+#include "controller/reconcile/group_rules.h"
 
 static void add(struct controller *c, enum process_role role, int32_t node_id, struct arena *arena,
                 struct cluster_status_response *a)
@@ -27,6 +30,20 @@ static void add(struct controller *c, enum process_role role, int32_t node_id, s
         .plaintext_client_connections = status->plaintext_client_connections,
         .certificate_expires_ms = status->certificate_expires_ms,
     };
+}
+
+bool security_report_add_group_rules(struct controller *c, struct arena *arena,
+                                     struct cluster_status_response *a)
+{
+    struct err why;
+    struct cluster_status_group_rules *rules = arena_alloc(arena, sizeof *rules);
+    if (rules == NULL) return false;
+    *rules = group_rules_judge(&c->node, a->feature_level, &why);
+    rules->reason = slice_of_text(arena_text(arena, rules->reason));
+    if (rules->state != CLUSTER_STATUS_GROUP_RULES_STATE_ARMED && c->access != NULL)
+        rules->denials = stored_acls_count_group_denials(&access_rows(c->access)->acls);
+    a->group_rules = rules;
+    return !slice_is_null(rules->reason);
 }
 
 void security_report_add(struct controller *c, struct arena *arena,

@@ -10,5 +10,8 @@
  * if the arena is full. */
 void security_report_add(struct controller *c, struct arena *arena,
                          struct cluster_status_response *a);
+/* Says whether ACLs for groups can match. Returns false if the arena is full. */
+bool security_report_add_group_rules(struct controller *c, struct arena *arena,
+                                     struct cluster_status_response *a);
 
 #endif

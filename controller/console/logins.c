@@ -15,7 +15,8 @@ void login_secret_new(struct env *env, char out[LOGIN_SECRET_SIZE])
 static bool is_live(const struct login *login, uint64_t now_ms)
 {
     return login->cookie[0] != '\0' && now_ms < login->active_ms + LOGIN_IDLE_MS &&
-           now_ms < login->started_ms + LOGIN_LIFETIME_MS;
+           now_ms < login->started_ms + LOGIN_LIFETIME_MS &&
+           (login->token_expires_ms == 0 || now_ms < login->token_expires_ms);
 }
 
 static struct login *slot_for(struct logins *all, const struct principal *user, uint64_t now_ms)

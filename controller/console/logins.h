@@ -21,6 +21,7 @@ struct login {
     struct principal user;
     uint32_t password_stamp; /* from users_check_password */
     uint64_t started_ms, active_ms;
+    uint64_t token_expires_ms; /* of a proxy's token with which it began; 0 for other sessions */
 };
 
 /* Zeroed: empty. */

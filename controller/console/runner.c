@@ -30,7 +30,8 @@ struct sending {
     struct bridge_call call;
     struct relay_route route;
     struct controller *controller;
-    const struct relay_request *request;
+    struct relay_request *request;
+    const struct principal *user;
     enum status result;
     struct buf *response;
     struct err *err;
@@ -51,6 +52,7 @@ static void on_routed(struct relay_route *route, enum status result, struct piec
 static void start_sending(struct bridge_call *call)
 {
     struct sending *s = CONTAINER_OF(call, struct sending, call);
+    relayed_set_user(s->request, s->controller->node.service, s->user);
     relay_route_start(s->controller, &s->route, s->request);
 }
 
@@ -75,11 +77,11 @@ static enum status send_request(struct cli_relay *relay, struct relay_request *q
                          .route = { .cb = on_routed },
                          .controller = o->controller,
                          .request = q,
+                         .user = o->user,
                          .err = err };
     if (run->aborted.text[0] == '\0' && env_now_ms(&run->env.env) > run->until_ms)
         err_set(&run->aborted, "the action did not finish within %d s", RUN_MS_MAX / 1000);
     if (run->aborted.text[0] != '\0') return give_up(run, err);
-    q->principal = slice_of_text(principal_text(o->user));
     q->client_address = slice_of_text(o->request->address);
     q->client_ip = slice_of(o->request->ip.bytes, sizeof o->request->ip.bytes);
     if (!bridge_run(o->bridge, &s.call)) {

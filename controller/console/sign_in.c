@@ -122,16 +122,35 @@ static void set_cookie(const struct sign_in *s, const struct http_request *reque
     http_response_add_header(response, "Set-Cookie", header);
 }
 
-/* `user` is NULL for a browser that is not signed in, which learns only how to sign in. */
-static json_t *session_tree(const struct sign_in *s, const struct principal *user)
+/* NULL unless single sign-on is configured and the request has the header. */
+static const char *proxy_token(const struct sign_in *s, const struct http_request *request)
 {
+    const char *header = s->controller->config->console_token_header;
+    return header[0] != '\0' ? http_request_header(request, header) : NULL;
+}
+
+/* Who has signed in, and with what. */
+struct proof {
+    struct principal user;
+    uint32_t password_stamp;
+    uint64_t token_expires_ms; /* as in struct login */
+};
+
+/* `proof` is NULL for a browser that is not signed in, which learns only how to sign in. */
+static json_t *session_tree(const struct sign_in *s, const struct http_request *request,
+                            const struct proof *proof)
+{
+    struct users users = { s->controller, s->bridge };
     const char *method = s->uses_passwords ? "password" : "token";
-    if (user == NULL) return json_pack("{s:s, s:n}", "sign_in", method, "user");
-    bool is_super_user = users_is_super_user((struct users){ s->controller, s->bridge }, user);
-    return json_pack("{s:s, s:o, s:b, s:i, s:s, s:s}", "sign_in", method, "user",
-                     show_text(principal_name(user)), "is_super_user", is_super_user, "controller",
-                     s->controller->config->node_id, "version", FLOTILLA_VERSION, "commit",
-                     version_commit());
+    if (proof == NULL)
+        return json_pack("{s:s, s:n, s:o*}", "sign_in", method, "user", "has_proxy_token",
+                         proxy_token(s, request) != NULL ? json_true() : NULL);
+    const struct principal *user = &proof->user;
+    return json_pack("{s:s, s:o, s:b, s:i, s:s, s:s, s:o*}", "sign_in", method, "user",
+                     show_text(principal_name(user)), "is_super_user",
+                     users_is_super_user(users, user), "controller", s->controller->config->node_id,
+                     "version", FLOTILLA_VERSION, "commit", version_commit(), "groups",
+                     proof->token_expires_ms != 0 ? users_groups(users, user) : NULL);
 }
 
 /* With the mutex held. */
@@ -148,21 +167,32 @@ static void forget_login(struct sign_in *s, const struct http_request *request)
     pthread_mutex_unlock(&s->mutex);
 }
 
+/* The lifetime counts from before the check, so the session cannot outlast the token. */
+static enum user_verdict verify_proxy_token(struct sign_in *s, const struct http_request *request,
+                                            const char *token, struct proof *proof)
+{
+    int64_t lifetime_ms = 0;
+    uint64_t began_ms = now_ms(s);
+    enum user_verdict verdict = users_check_token((struct users){ s->controller, s->bridge },
+                                                  request, token, &proof->user, &lifetime_ms);
+    proof->token_expires_ms = began_ms + (uint64_t)lifetime_ms;
+    return verdict;
+}
+
 static enum user_verdict verify(struct sign_in *s, const struct http_request *request,
-                                const json_t *parameters, struct principal *user,
-                                uint32_t *password_stamp)
+                                const json_t *parameters, struct proof *proof)
 {
     struct users users = { s->controller, s->bridge };
     if (s->uses_passwords) {
         struct slice name = show_string(json_object_get(parameters, "user"));
         struct slice password = show_string(json_object_get(parameters, "password"));
-        enum user_verdict verdict =
-            users_check_password(users, request, name, password, user, password_stamp);
+        enum user_verdict verdict = users_check_password(users, request, name, password,
+                                                         &proof->user, &proof->password_stamp);
         if (password.n > 0) explicit_bzero((void *)password.at, password.n);
         return verdict;
     }
     bool matches = spend_token(s, json_string_value(json_object_get(parameters, "token")));
-    *user = (struct principal){ .kind = PRINCIPAL_ANONYMOUS };
+    proof->user = (struct principal){ .kind = PRINCIPAL_ANONYMOUS };
     users_audit_token(users, &request->ip, matches);
     return matches ? USER_ACCEPTED : USER_REJECTED;
 }
@@ -170,27 +200,35 @@ static enum user_verdict verify(struct sign_in *s, const struct http_request *re
 void sign_in_begin(struct sign_in *s, const struct http_request *request, const json_t *parameters,
                    struct http_response *response)
 {
-    struct principal user;
-    uint32_t password_stamp = 0;
-    switch (verify(s, request, parameters, &user, &password_stamp)) {
+    struct proof proof = { .password_stamp = 0 };
+    const char *token =
+        json_object_get(parameters, "password") == NULL ? proxy_token(s, request) : NULL;
+    switch (token != NULL ? verify_proxy_token(s, request, token, &proof)
+                          : verify(s, request, parameters, &proof)) {
     case USER_ACCEPTED: break;
     case USER_REJECTED:
         console_respond_error(
             response, HTTP_UNAUTHORIZED,
-            s->uses_passwords ? "the user name or the password is wrong"
-                              : "the token is wrong or was used already; the file " CONSOLE_URL_FILE
-                                " has a new one");
+            token != NULL
+                ? "the token from your sign-on was not accepted; the controller's log says why"
+            : s->uses_passwords
+                ? "the user name or the password is wrong"
+                : "the token is wrong or was used already; the file " CONSOLE_URL_FILE
+                  " has a new one");
         return;
     case USER_UNKNOWN_NOW:
         console_respond_error(response, HTTP_UNAVAILABLE,
-                              "this controller cannot check passwords now; try again");
+                              token != NULL
+                                  ? "this controller cannot accept tokens now; its log says why"
+                                  : "this controller cannot check passwords now; try again");
         return;
     }
-    json_t *tree = session_tree(s, &user);
+    json_t *tree = session_tree(s, request, &proof);
     forget_login(s, request);
     pthread_mutex_lock(&s->mutex);
-    struct login *login = logins_add(&s->logins, s->controller->env, &user, now_ms(s));
-    login->password_stamp = password_stamp;
+    struct login *login = logins_add(&s->logins, s->controller->env, &proof.user, now_ms(s));
+    login->password_stamp = proof.password_stamp;
+    login->token_expires_ms = proof.token_expires_ms;
     json_object_set_new(tree, "csrf_token", json_string(login->csrf_token));
     set_cookie(s, request, login->cookie, response);
     pthread_mutex_unlock(&s->mutex);
@@ -199,10 +237,9 @@ void sign_in_begin(struct sign_in *s, const struct http_request *request, const 
 
 /* Returns HTTP_OK and the user, or the status with which to reject the request. */
 static enum http_code find_user(struct sign_in *s, const struct http_request *request,
-                                struct principal *user)
+                                struct proof *proof)
 {
     enum http_code code = HTTP_UNAUTHORIZED;
-    uint32_t password_stamp = 0;
     pthread_mutex_lock(&s->mutex);
     struct login *login = login_of(s, request);
     if (login != NULL)
@@ -210,14 +247,15 @@ static enum http_code find_user(struct sign_in *s, const struct http_request *re
                    ? HTTP_OK
                    : HTTP_FORBIDDEN;
     if (code == HTTP_OK) {
-        *user = login->user;
-        password_stamp = login->password_stamp;
+        *proof = (struct proof){ login->user, login->password_stamp, login->token_expires_ms };
         if (http_request_header(request, "X-Background") == NULL) login->active_ms = now_ms(s);
     }
     pthread_mutex_unlock(&s->mutex);
     if (code != HTTP_OK || !s->uses_passwords) return code;
     enum user_verdict verdict =
-        users_admit((struct users){ s->controller, s->bridge }, user, password_stamp);
+        users_admit((struct users){ s->controller, s->bridge }, &proof->user,
+                    proof->token_expires_ms != 0 ? AUTH_OAUTHBEARER : AUTH_PLAIN,
+                    proof->password_stamp);
     if (verdict == USER_REJECTED) forget_login(s, request);
     if (verdict == USER_UNKNOWN_NOW) return HTTP_UNAVAILABLE;
     return verdict == USER_ACCEPTED ? HTTP_OK : HTTP_UNAUTHORIZED;
@@ -226,15 +264,17 @@ static enum http_code find_user(struct sign_in *s, const struct http_request *re
 void sign_in_describe(struct sign_in *s, const struct http_request *request,
                       struct http_response *response)
 {
-    struct principal user;
-    bool is_signed_in = find_user(s, request, &user) == HTTP_OK;
-    console_respond(response, HTTP_OK, session_tree(s, is_signed_in ? &user : NULL));
+    struct proof proof;
+    bool is_signed_in = find_user(s, request, &proof) == HTTP_OK;
+    console_respond(response, HTTP_OK, session_tree(s, request, is_signed_in ? &proof : NULL));
 }
 
 bool sign_in_check(struct sign_in *s, const struct http_request *request, struct principal *user,
                    struct http_response *rejection)
 {
-    enum http_code code = find_user(s, request, user);
+    struct proof proof = { .password_stamp = 0 };
+    enum http_code code = find_user(s, request, &proof);
+    *user = proof.user;
     if (code == HTTP_UNAUTHORIZED)
         console_respond_error(rejection, code, "the session has ended; sign in again");
     else if (code == HTTP_FORBIDDEN)

@@ -18,7 +18,7 @@ struct sign_in *sign_in_new(struct controller *controller, struct bridge *bridge
 /* Removes the one-time link. */
 void sign_in_free(struct sign_in *s);
 
-/* `login`: the parameters are {user, password} or {token}. */
+/* `login`: the parameters are {user, password} or {token}, or empty for the token of a proxy. */
 void sign_in_begin(struct sign_in *s, const struct http_request *request, const json_t *parameters,
                    struct http_response *response);
 /* `session`: how to sign in, and who is signed in, if anyone. */

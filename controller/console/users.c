@@ -1,9 +1,17 @@
 #include "controller/console/users.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+
+#include "common/base/assert.h"
 #include "common/net/http_connections.h"
 #include "common/rpc/gate.h"
+#include "common/rpc/http_login.h"
 #include "common/security/authorizer.h"
+#include "common/security/group_list.h"
 #include "common/security/sasl_server.h"
+#include "controller/cli/format/show.h"
 
 struct question {
     struct bridge_call call;
@@ -12,7 +20,11 @@ struct question {
     const struct env_ip *ip;
     struct slice name, password;
     struct principal user;
+    enum auth_method method;
     uint32_t password_stamp;
+    char *authorization;
+    struct http_login login;
+    json_t *groups;
     const struct authorizer_client *client;
     const struct authorizer_action *action;
     enum user_verdict verdict;
@@ -108,23 +120,102 @@ enum user_verdict users_check_password(struct users users, const struct http_req
     return verdict;
 }
 
+/* ---- a proxy's token ---- */
+
+static void on_token_judged(struct http_login *login, enum sasl_result result)
+{
+    struct question *q = CONTAINER_OF(login, struct question, login);
+    q->user = login->principal;
+    if (result == SASL_SUCCESS) q->verdict = USER_ACCEPTED;
+    if (result == SASL_FAILURE) q->verdict = USER_REJECTED;
+    audit(q, auth_method_name(AUTH_OAUTHBEARER), NULL);
+    bridge_finish(&q->call);
+}
+
+static bool may_delay_token(struct http_login *login)
+{
+    return may_delay(CONTAINER_OF(login, struct question, login));
+}
+
+static void start_token(struct bridge_call *call)
+{
+    struct question *q = question_of(call);
+    q->login = (struct http_login){ .env = q->controller->env,
+                                    .service = q->controller->node.service,
+                                    .ip = q->ip,
+                                    .listener = "console",
+                                    .is_success_quiet = true,
+                                    .cb = on_token_judged,
+                                    .may_delay = may_delay_token };
+    http_login_start(&q->login, q->authorization);
+}
+
+static void abandon_token(struct bridge_call *call)
+{
+    http_login_abandon(&question_of(call)->login);
+}
+
+enum user_verdict users_check_token(struct users users, const struct http_request *request,
+                                    const char *token, struct principal *user, int64_t *lifetime_ms)
+{
+    static const char scheme[] = "Bearer ";
+    struct question q = { .call = { .start = start_token, .abandon = abandon_token },
+                          .request = request,
+                          .ip = &request->ip,
+                          .verdict = USER_UNKNOWN_NOW };
+    bool has_scheme = strncasecmp(token, scheme, strlen(scheme)) == 0;
+    int n = asprintf(&q.authorization, "%s%s", has_scheme ? "" : scheme, token);
+    ASSERT(n > 0);
+    enum user_verdict verdict = ask(users, &q);
+    explicit_bzero(q.authorization, (size_t)n);
+    free(q.authorization);
+    ASSERT(verdict != USER_ACCEPTED ||
+           (q.login.method == AUTH_OAUTHBEARER && q.login.lifetime_ms > 0));
+    *user = q.user;
+    *lifetime_ms = q.login.lifetime_ms;
+    return verdict;
+}
+
+static void start_groups(struct bridge_call *call)
+{
+    struct question *q = question_of(call);
+    const struct authorizer *authorizer = service_authorizer(q->controller->node.service);
+    struct slice rest = group_table_export(authorizer_groups(authorizer), &q->user).list;
+    size_t n = strlen(GROUP_PREFIX);
+    for (struct slice group; (group = group_list_next(&rest)).n > 0;)
+        json_array_append_new(q->groups, show_text(slice_of(group.at + n, group.n - n)));
+    bridge_finish(call);
+}
+
+json_t *users_groups(struct users users, const struct principal *user)
+{
+    struct question q = { .call = { .start = start_groups },
+                          .user = *user,
+                          .groups = json_array() };
+    ask(users, &q);
+    return q.groups;
+}
+
 /* ---- the others ---- */
 
 static void start_admit(struct bridge_call *call)
 {
     struct question *q = question_of(call);
-    bool is_admitted = authenticator_admits(authenticator_of(q), &q->user, AUTH_PLAIN) &&
-                       authenticator_password_stamp(authenticator_of(q),
-                                                    principal_name(&q->user)) == q->password_stamp;
+    bool is_admitted =
+        authenticator_admits(authenticator_of(q), &q->user, q->method) &&
+        (q->method != AUTH_PLAIN ||
+         authenticator_password_stamp(authenticator_of(q), principal_name(&q->user)) ==
+             q->password_stamp);
     q->verdict = is_admitted ? USER_ACCEPTED : USER_REJECTED;
     bridge_finish(call);
 }
 
 enum user_verdict users_admit(struct users users, const struct principal *user,
-                              uint32_t password_stamp)
+                              enum auth_method method, uint32_t password_stamp)
 {
     return ask(users, &(struct question){ .call = { .start = start_admit },
                                           .user = *user,
+                                          .method = method,
                                           .password_stamp = password_stamp });
 }
 

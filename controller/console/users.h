@@ -3,6 +3,8 @@
 #ifndef FLOTILLA_CONTROLLER_CONSOLE_USERS_H
 #define FLOTILLA_CONTROLLER_CONSOLE_USERS_H
 
+#include <jansson.h>
+
 #include "common/bridge/bridge.h"
 #include "common/security/authorizer.h"
 #include "controller/context/context.h"
@@ -25,9 +27,17 @@ enum user_verdict {
 enum user_verdict users_check_password(struct users users, const struct http_request *request,
                                        struct slice name, struct slice password,
                                        struct principal *user, uint32_t *password_stamp);
-/* Whether a user who signed in earlier still has that password and is not in deny_principals. */
+/* As OAUTHBEARER does. `token` may begin with "Bearer ". If it is accepted, this sets *user, with its
+ * groups, and the token's lifetime. */
+enum user_verdict users_check_token(struct users users, const struct http_request *request,
+                                    const char *token, struct principal *user,
+                                    int64_t *lifetime_ms);
+/* The names of the user's groups, as a new array. */
+json_t *users_groups(struct users users, const struct principal *user);
+/* Whether a user who signed in earlier is not in deny_principals and, with AUTH_PLAIN, still has that
+ * password. */
 enum user_verdict users_admit(struct users users, const struct principal *user,
-                              uint32_t password_stamp);
+                              enum auth_method method, uint32_t password_stamp);
 bool users_is_super_user(struct users users, const struct principal *user);
 /* Asks this controller's ACLs, and reports no denial. True if the controller is stopping. */
 bool users_may(struct users users, const struct authorizer_client *client,

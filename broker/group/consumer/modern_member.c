@@ -51,6 +51,7 @@ bool modern_member_identify(struct modern_member *m, const struct modern_identit
         ASSERT(m->identity != NULL);
         if (m->account != NULL) account_add(m->account, sizeof *m->identity);
     } else if (principal_equal(&m->identity->principal, &identity->principal) &&
+               m->identity->principal.groups == identity->principal.groups &&
                memcmp(&m->identity->ip, &identity->ip, sizeof identity->ip) == 0) {
         return false;
     }

@@ -6,6 +6,7 @@
 #include "common/config/name_mistake.h"
 #include "common/config/topic.h"
 #include "common/security/access_rows.h"
+#include "common/security/group_list.h"
 #include "common/security/principal.h"
 #include "common/security/subject_topic.h"
 
@@ -68,8 +69,16 @@ static bool is_dead_principal(struct slice principal, struct err *why)
         return dead(why, "administrators and nodes are super users, to which no ACL applies; lock "
                          "one out with deny_principals or flotilla cert revoke");
     if (name_has_stray_characters(principal, why)) return true;
-    if (take(&name, "Group:") || take(&name, "Role:"))
-        return dead(why, "principals have no groups or roles; name each user");
+    if (take(&name, GROUP_PREFIX))
+        return slice_equal_text(name, ACL_WILDCARD) &&
+               dead(why, "* is no wildcard for groups; for every user, write '*' on its own");
+    if (take(&name, "Role:"))
+        return dead(why, "principals have no roles; name a group or each user");
+    if (name.n > 6 && strncasecmp((const char *)name.at, GROUP_PREFIX, 6) == 0) {
+        err_set(why, "types are case-sensitive; write " GROUP_PREFIX "%.*s", (int)name.n - 6,
+                (const char *)name.at + 6);
+        return true;
+    }
     if (name.n > 5 && strncasecmp((const char *)name.at, "User:", 5) == 0)
         name = slice_of(name.at + 5, name.n - 5);
     err_set(why, "every client's principal begins with User:; write User:%.*s", SHOWN(name));

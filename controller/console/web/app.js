@@ -6,11 +6,12 @@
 //             is shown only to users who have Describe on the cluster.
 //   render    (view, parameters); see lib/view.js
 import pages from "./pages.js";
-import { call, onSignedOut, resumeSession, signOut } from "./lib/api.js";
+import { call, onSessionEnded, onSignedOut, resumeSession, signOut } from "./lib/api.js";
 import { h, icon } from "./lib/dom.js";
 import { View } from "./lib/view.js";
 import { emptyState, notice, toast } from "./lib/widgets.js";
 import { signIn, signInFromAddress } from "./sign-in.js";
+import { groupsLine, maySignInUnasked, noteSignOut, renewSession, signInByProxy } from "./single-sign-on.js";
 
 let main = null;
 let view = null;
@@ -98,9 +99,10 @@ function sidebar() {
     h("footer",
       h("div.account",
         h("strong", session.sign_in === "token" ? "Local session" : session.user),
+        groupsLine(session),
         h("span", `Controller ${session.controller} · v${session.version}+${session.commit}`)),
       tool("Switch between light and dark", "contrast", toggleTheme),
-      tool("Sign out", "exit", () => signOut().catch((error) => toast(error.message, "bad")))));
+      tool("Sign out", "exit", () => signOut(noteSignOut).catch((error) => toast(error.message, "bad")))));
 }
 
 // If no broker can tell, the pages report their own errors.
@@ -112,14 +114,24 @@ async function maySeeCluster() {
 async function start() {
   view?.close();
   main = null;
-  const tokenError = await signInFromAddress();
+  const previous = session;
+  let signInError = await signInFromAddress();
   try {
     session = await resumeSession();
   } catch (error) {
+    // The proxy's own session has ended. It can send only a page, and not a call, to the provider.
+    if (previous?.groups && error.status === 401) location.reload();
     document.body.replaceChildren(h("main.sign-in", notice(error.message, "bad")));
     return;
   }
-  if (!session.user) session = await signIn(session, tokenError);
+  // A newly loaded page takes the proxy's present token, which may have other groups or another user.
+  if (session.groups ? !previous : session.has_proxy_token && maySignInUnasked()) {
+    session = await signInByProxy().catch((error) => {
+      signInError = error.message;
+      return { ...session, user: null, groups: undefined, has_proxy_token: true };
+    });
+  }
+  if (!session.user) session = await signIn(session, signInError);
   seesCluster = await maySeeCluster();
   if (location.hash === "#/overview") history.replaceState(null, "", `#/${home()}`);
   main = h("main", { tabindex: -1 });
@@ -131,5 +143,6 @@ addEventListener("hashchange", () => {
   if (location.hash.startsWith("#token=")) location.reload();
   else showPage();
 });
+onSessionEnded(() => renewSession(session));
 onSignedOut(() => main && start());
 start();

@@ -2,7 +2,8 @@
 import { createSession } from "./lib/api.js";
 import { h } from "./lib/dom.js";
 import { field } from "./lib/forms.js";
-import { notice } from "./lib/widgets.js";
+import { button, notice } from "./lib/widgets.js";
+import { signInByProxy } from "./single-sign-on.js";
 
 // The token is in the fragment, which browsers send to no server. Returns why it failed, if it did.
 export async function signInFromAddress() {
@@ -46,9 +47,12 @@ export function signIn(server, firstError) {
         submit.disabled = false;
       }
     }
+    const useProxy = () =>
+      signInByProxy().then(resolve, (error) => problem.replaceChildren(notice(error.message, "bad")));
     const form = h("form.card", { onsubmit },
       h("img", { src: "logo.svg", alt: "" }),
       h("h1", "Sign in to Flotilla"),
+      server.has_proxy_token && button("Continue with single sign-on", useProxy),
       server.sign_in === "password" ? passwordFields() : tokenFields(),
       problem, submit);
     document.title = "Sign in · Flotilla";

@@ -14,8 +14,15 @@ int acl_paths_list(struct cli *cli, const struct acl_list *acls, const struct ac
  * Unless `kept` is NULL, it warns of each such path that those ACLs do not cover. */
 bool acl_paths_warn(struct cli *cli, const struct acl_set *deleted, const struct acl_set *kept);
 
+/* The groups of the principal that `acl explain` is about, as in "Group:eng". */
+struct acl_groups {
+    struct slice *at;
+    size_t n;
+};
+
 /* Prints the rows of `acl explain`, one for each question, with the paths that bear on each. */
-int acl_paths_explain(struct cli *cli, const struct acl_set *set, const struct acl_list *questions,
-                      json_t *take_rows, const struct column *columns);
+int acl_paths_explain(struct cli *cli, const struct acl_set *set, const struct acl_groups *groups,
+                      const struct acl_list *questions, json_t *take_rows,
+                      const struct column *columns);
 
 #endif

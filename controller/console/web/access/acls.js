@@ -96,7 +96,7 @@ function aclFields(old) {
     h("fieldset", h("legend", "Operations"), operations));
   return {
     nodes: [
-      h("div.fields", field("Principal", principal, "A user's name, or * for every user"),
+      h("div.fields", field("Principal", principal, "A user's name, Group:NAME, or * for every user"),
         field("Host", host, "An IP address")),
       !old && presetFields(custom),
       custom,

@@ -8,6 +8,8 @@ const RESPONSE_MS_MAX = 75000;
 const REQUEST_BYTES_MAX = 65536;
 
 let signedOut = () => {};
+let renew = async () => false;
+let renewal = null; // shared by all calls that find the session ended
 
 export class ApiError extends Error {
   constructor(message, status) {
@@ -40,10 +42,23 @@ async function post(name, parameters, { signal, isRefresh } = {}) {
   return answer;
 }
 
+// An action that got the status 401 has not run, so it can be repeated in a new session.
+async function postInSession(name, parameters, options) {
+  const csrfToken = localStorage.getItem(CSRF_TOKEN);
+  try {
+    return await post(name, parameters, options);
+  } catch (error) {
+    if (error.status !== 401) throw error;
+    if (renewal?.csrfToken !== csrfToken) renewal = { csrfToken, isRenewed: renew() };
+    if (!await renewal.isRenewed) throw error;
+    return post(name, parameters, options);
+  }
+}
+
 // Resolves to the action's result. `options.onWarning` gets what the command warned of, or "".
 export async function call(name, parameters = {}, options = {}) {
   try {
-    const answer = await post(name, parameters, options);
+    const answer = await postInSession(name, parameters, options);
     options.onWarning?.(answer.warning);
     return answer.result;
   } catch (error) {
@@ -56,6 +71,11 @@ export function onSignedOut(handler) {
   signedOut = handler;
 }
 
+// The handler resolves to whether it has begun a new session of the same user.
+export function onSessionEnded(handler) {
+  renew = handler;
+}
+
 export function resumeSession() {
   return post("session", {});
 }
@@ -66,8 +86,9 @@ export async function createSession(credentials) {
   return session;
 }
 
-export async function signOut() {
+export async function signOut(onEnded) {
   await call("logout");
+  onEnded();
   localStorage.removeItem(CSRF_TOKEN);
   location.reload(); // forgets what the pages remember of this user's data
 }

@@ -1,0 +1,96 @@
+#include "common/oauth/groups_claim.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+
+#include "common/base/array.h"
+#include "common/base/assert.h"
+#include "common/oauth/claims.h"
+#include "common/security/group_list.h"
+
+static const char MALFORMED[] =
+    "the token's groups claim is neither a string nor an array of strings; see oauth.groups_claim";
+
+struct names {
+    ARRAY_OF(struct slice) all;
+};
+
+static bool is_absent(const json_t *claim)
+{
+    return claim == NULL || json_is_null(claim);
+}
+
+/* A provider leaves a reference in place of a claim that is too large. Microsoft Entra does so above 200
+ * groups, or sets `hasgroups`, which concerns only its claim `groups`. */
+static bool is_omitted(const json_t *claims, const char *path, const char *outermost)
+{
+    const json_t *references = json_object_get(claims, "_claim_names");
+    const json_t *has_groups = json_object_get(claims, "hasgroups");
+    return (!is_absent(references) && !json_is_object(references)) ||
+           json_object_get(references, path) != NULL ||
+           json_object_get(references, outermost) != NULL ||
+           (strcmp(path, "groups") == 0 && !is_absent(has_groups) && !json_is_false(has_groups));
+}
+
+/* Returns false if the path leads through a value that is not an object. */
+static bool find_claim(const json_t *claims, const char *path, const json_t **out)
+{
+    *out = json_object_get(claims, path);
+    if (*out != NULL) return true;
+    for (*out = claims; !is_absent(*out); path++) {
+        size_t n = strcspn(path, ".");
+        if (!json_is_object(*out)) return false;
+        *out = json_object_getn(*out, path, n);
+        path += n;
+        if (*path == '\0') break;
+    }
+    return true;
+}
+
+static void split_at_commas(const char *text, struct names *names)
+{
+    while (*text != '\0') {
+        struct slice name = slice_of(text, strcspn(text, ","));
+        text += name.n + (text[name.n] == ',');
+        while (name.n > 0 && isspace(name.at[0])) name = slice_of(name.at + 1, name.n - 1);
+        while (name.n > 0 && isspace(name.at[name.n - 1])) name.n--;
+        ARRAY_APPEND(&names->all, name);
+    }
+}
+
+static bool collect(const json_t *claim, struct names *names)
+{
+    if (json_is_string(claim)) split_at_commas(json_string_value(claim), names);
+    for (size_t i = 0; i < json_array_size(claim); i++) {
+        const char *name = json_string_value(json_array_get(claim, i));
+        if (name == NULL) return false;
+        ARRAY_APPEND(&names->all, slice_of_text(name));
+    }
+    return is_absent(claim) || json_is_string(claim) || json_is_array(claim);
+}
+
+const char *groups_claim_read(struct slice payload, const char *path, struct buf **groups)
+{
+    char *outermost = strndup(path, strcspn(path, "."));
+    ASSERT(outermost != NULL);
+    json_t *claims = claims_pick(payload, (const char *const[]){ path, outermost, "_claim_names",
+                                                                 "hasgroups", NULL });
+    const json_t *claim;
+    struct names names = { 0 };
+    const char *why = NULL;
+    *groups = NULL;
+    if (claims == NULL)
+        why = "the token's groups claim is not valid JSON, or is repeated";
+    else if (is_omitted(claims, path, outermost))
+        why =
+            "the provider has left the groups out of the token; have it send only the groups that "
+            "are assigned to this application";
+    else if (!find_claim(claims, path, &claim) || !collect(claim, &names))
+        why = MALFORMED;
+    else if (!group_list_build(names.all.at, names.all.n, groups))
+        why = "the token has more than 2048 groups";
+    ARRAY_FREE(&names.all);
+    json_decref(claims);
+    free(outermost);
+    return why;
+}

@@ -1,0 +1,14 @@
+/* Reads a user's groups from the claim that `oauth.groups_claim` names. */
+#ifndef FLOTILLA_OAUTH_GROUPS_CLAIM_H
+#define FLOTILLA_OAUTH_GROUPS_CLAIM_H
+
+#include "common/base/buf.h"
+
+/* `path` is the name of a claim, or else names that lead to a nested one, separated by dots.
+ *
+ * Returns NULL and sets *groups to a list of common/security/group_list.h, which is NULL if the user has
+ * no groups. If any group cannot be read, it returns a static reason instead, because a Deny could name
+ * that group. */
+const char *groups_claim_read(struct slice payload, const char *path, struct buf **groups);
+
+#endif

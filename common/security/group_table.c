@@ -1,0 +1,190 @@
+#include "common/security/group_table.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/base/crc32c.h"
+#include "common/base/hash_table.h"
+#include "common/security/group_list.h"
+
+enum { SWEEP_INTERVAL_MS = 5000, DECISIONS = 4096, DECISION_TEXT_BYTES = 192 };
+
+#define UNKNOWN_HANDLE UINT64_MAX
+
+struct entry {
+    uint64_t handle;
+    uint64_t until_ms;
+    size_t size_bytes;
+    struct slice list; /* stored behind `named` */
+    UT_hash_handle by_list, by_handle;
+    uint64_t acl_epoch; /* for which `named` was found */
+    size_t named_n;
+    struct slice named[]; /* with room for all groups */
+};
+
+/* It has no padding, so it is compared as bytes. */
+struct question {
+    uint64_t handle;
+    struct env_ip host;
+    uint16_t operation, resource_type, principal_bytes, name_bytes;
+    uint8_t text[DECISION_TEXT_BYTES]; /* the principal, then the resource's name */
+};
+
+struct remembered {
+    uint64_t acl_epoch;
+    struct acl_decision decision;
+    struct question question;
+};
+
+struct group_table {
+    struct env *env;
+    struct entry *by_list, *by_handle;
+    size_t size_bytes;
+    uint64_t last_handle, sweep_ms;
+    uint64_t acl_epoch;           /* from 1; rises whenever the ACLs are found changed */
+    uint64_t acl_changes;         /* acl_set_changes in this epoch */
+    struct remembered *decisions; /* DECISIONS of them, from the first entry on */
+};
+
+struct group_table *group_table_new(struct env *env)
+{
+    struct group_table *t = calloc(1, sizeof *t);
+    ASSERT(t != NULL);
+    t->env = env;
+    t->acl_epoch = 1;
+    return t;
+}
+
+static void sweep(struct group_table *t, uint64_t now_ms)
+{
+    for (struct entry *e = t->by_list, *next; e != NULL; e = next) {
+        next = e->by_list.next;
+        if (now_ms < e->until_ms) continue;
+        ASSERT(t->by_list != NULL && t->by_handle != NULL);
+        HASH_DELETE(by_list, t->by_list, e);
+        HASH_DELETE(by_handle, t->by_handle, e);
+        t->size_bytes -= e->size_bytes;
+        free(e);
+    }
+}
+
+void group_table_free(struct group_table *t)
+{
+    sweep(t, UINT64_MAX);
+    ASSERT(t->size_bytes == 0);
+    free(t->decisions);
+    free(t);
+}
+
+/* ---- sets ---- */
+
+/* Handles are consecutive numbers that no client chooses, so each is its own hash. */
+static struct entry *find(const struct group_table *t, uint64_t handle)
+{
+    struct entry *e;
+    HASH_FIND_BYHASHVALUE(by_handle, t->by_handle, &handle, sizeof handle, (unsigned)handle, e);
+    return e != NULL && env_now_ms(t->env) < e->until_ms ? e : NULL;
+}
+
+/* NULL if the table is full. */
+static struct entry *add(struct group_table *t, struct slice list, size_t count, uint64_t now_ms)
+{
+    size_t size_bytes = sizeof(struct entry) + count * sizeof(struct slice) + list.n;
+    if (now_ms >= t->sweep_ms) {
+        t->sweep_ms = now_ms + SWEEP_INTERVAL_MS;
+        sweep(t, now_ms);
+    }
+    if (t->size_bytes + size_bytes > GROUP_TABLE_BYTES_MAX) return NULL;
+    if (t->decisions == NULL) t->decisions = calloc(DECISIONS, sizeof *t->decisions);
+    struct entry *e = calloc(1, size_bytes);
+    ASSERT(e != NULL && t->decisions != NULL);
+    e->handle = ++t->last_handle;
+    e->size_bytes = size_bytes;
+    e->list = slice_of(memcpy(e->named + count, list.at, list.n), list.n);
+    HASH_ADD_KEYPTR(by_list, t->by_list, e->list.at, e->list.n, e);
+    HASH_ADD_BYHASHVALUE(by_handle, t->by_handle, handle, sizeof e->handle, (unsigned)e->handle, e);
+    t->size_bytes += size_bytes;
+    return e;
+}
+
+bool group_table_import(struct group_table *t, struct token_groups set, struct principal *principal)
+{
+    principal->groups = set.list.n == 0 ? 0 : UNKNOWN_HANDLE;
+    if (set.list.n == 0 || set.lifetime_ms <= -GROUP_TABLE_GRACE_MS) return true;
+    uint64_t now_ms = env_now_ms(t->env);
+    struct entry *e;
+    HASH_FIND(by_list, t->by_list, set.list.at, set.list.n, e);
+    if (e == NULL) {
+        size_t count = group_list_count(set.list);
+        if (count == 0) return true;
+        e = add(t, set.list, count, now_ms);
+        if (e == NULL) return false;
+    }
+    uint64_t until_ms = now_ms + (uint64_t)((int64_t)set.lifetime_ms + GROUP_TABLE_GRACE_MS);
+    if (until_ms > e->until_ms) e->until_ms = until_ms;
+    principal->groups = e->handle;
+    return true;
+}
+
+struct token_groups group_table_export(const struct group_table *t,
+                                       const struct principal *principal)
+{
+    if (principal->groups == 0) return (struct token_groups){ .list = slice_of_text("") };
+    const struct entry *e = find(t, principal->groups);
+    if (e == NULL) return (struct token_groups){ .list = slice_of_text("unknown") };
+    int64_t left_ms = (int64_t)(e->until_ms - env_now_ms(t->env));
+    return (struct token_groups){ e->list, (int32_t)(left_ms - GROUP_TABLE_GRACE_MS) };
+}
+
+/* ---- decisions ---- */
+
+void group_table_forget_acls(struct group_table *t)
+{
+    t->acl_epoch++;
+}
+
+bool group_table_complete(struct group_table *t, const struct acl_set *acls, uint64_t handle,
+                          struct acl_query *query)
+{
+    struct entry *e = find(t, handle);
+    if (e == NULL) return false;
+    /* A set also changes in place, before the authorizer hears of it. */
+    uint64_t changes = acl_set_changes(acls);
+    t->acl_epoch += changes != t->acl_changes;
+    t->acl_changes = changes;
+    if (e->acl_epoch != t->acl_epoch) {
+        e->acl_epoch = t->acl_epoch;
+        e->named_n = 0;
+        for (struct slice rest = e->list; rest.n > 0;) {
+            struct slice group = group_list_next(&rest);
+            if (acl_set_may_name(acls, group)) e->named[e->named_n++] = group;
+        }
+    }
+    query->groups = e->named;
+    query->groups_n = e->named_n;
+    return true;
+}
+
+struct acl_decision group_table_decide(struct group_table *t, const struct acl_set *acls,
+                                       uint64_t handle, const struct acl_query *query)
+{
+    struct slice principal = query->principal, name = query->resource_name;
+    struct question q;
+    if (query->groups_n == 0 || name.n == 0 || principal.n + name.n > sizeof q.text)
+        return acl_set_decide(acls, query);
+    q.handle = handle;
+    q.host = query->host;
+    q.operation = (uint16_t)query->operation;
+    q.resource_type = (uint16_t)query->resource_type;
+    q.principal_bytes = (uint16_t)principal.n;
+    q.name_bytes = (uint16_t)name.n;
+    memcpy(mempcpy(q.text, principal.at, principal.n), name.at, name.n);
+    size_t used_bytes = offsetof(struct question, text) + principal.n + name.n;
+    struct remembered *r = &t->decisions[crc32c(0, &q, used_bytes) % DECISIONS];
+    if (r->acl_epoch != t->acl_epoch || memcmp(&r->question, &q, used_bytes) != 0) {
+        r->acl_epoch = t->acl_epoch;
+        r->decision = acl_set_decide(acls, query);
+        memcpy(&r->question, &q, used_bytes);
+    }
+    return r->decision;
+}

@@ -1,0 +1,54 @@
+#include "controller/reconcile/group_rules.h"
+
+#include "common/base/feature_level.h"
+
+struct census {
+    const struct node *node;
+    bool has_reader, has_unknown;
+    struct process_id
+        ignoring; /* a node that accepts tokens without groups; the id -1 if none does */
+};
+
+static void count(struct census *c, struct process_id process, const struct security_status *status)
+{
+    c->has_reader |= status->token_use == TOKEN_USE_WITH_GROUPS;
+    if (status->token_use == TOKEN_USE_WITHOUT_GROUPS && c->ignoring.node_id < 0)
+        c->ignoring = process;
+}
+
+/* A node that this process has never reached is judged when it returns. */
+static void count_peer(void *arg, struct process_id process, struct link *k)
+{
+    struct census *c = arg;
+    const struct greeting *g = acquaintances_find(c->node->known, process);
+    c->has_unknown |= g == NULL;
+    if (g != NULL) count(c, process, &g->security);
+}
+
+struct cluster_status_group_rules group_rules_judge(struct node *node, int32_t feature_level,
+                                                    struct err *why)
+{
+    struct census c = { .node = node, .ignoring.node_id = -1 };
+    count(&c, node->identity.process, &node->identity.security);
+    mesh_each(node->mesh, count_peer, &c);
+    struct cluster_status_group_rules rules = { .state = CLUSTER_STATUS_GROUP_RULES_STATE_INERT,
+                                                .node_id = -1 };
+    if (feature_level < FEATURE_LEVEL_7) {
+        err_set(why, "groups need feature level 7; run flotilla cluster upgrade --finalize");
+    } else if (c.ignoring.node_id >= 0) {
+        if (c.has_reader) rules.state = CLUSTER_STATUS_GROUP_RULES_STATE_PARTIAL;
+        rules.role = (enum node_role)c.ignoring.role;
+        rules.node_id = c.ignoring.node_id;
+        err_set(why, "%s %d accepts OAuth tokens without oauth.groups_claim",
+                c.ignoring.role == PROCESS_BROKER ? "broker" : "controller", c.ignoring.node_id);
+    } else if (c.has_reader) {
+        rules.state = CLUSTER_STATUS_GROUP_RULES_STATE_ARMED;
+        *why = (struct err){ "" };
+    } else {
+        if (c.has_unknown) rules.state = CLUSTER_STATUS_GROUP_RULES_STATE_UNKNOWN;
+        err_set(why, "no %snode takes groups from OAuth tokens; see oauth.groups_claim",
+                c.has_unknown ? "reachable " : "");
+    }
+    rules.reason = slice_of_text(why->text);
+    return rules;
+}

@@ -1,0 +1,16 @@
+/* Decides whether ACLs for a Group: principal can match in this cluster. Mirrors ask it directly.
+ * `acl add`, the checks of a migration and the table of problems get its verdict in ClusterStatus.
+ *
+ * It runs on the controller leader, which has the latest Hello of every node that it has reached. */
+#ifndef FLOTILLA_CONTROLLER_RECONCILE_GROUP_RULES_H
+#define FLOTILLA_CONTROLLER_RECONCILE_GROUP_RULES_H
+
+#include "common/node/node.h"
+#include "proto/gen/cluster_status.h"
+
+/* A Deny is armed if the cluster is at feature level 7, some node accepts tokens, and every such node
+ * has `oauth.groups_claim`. The result has no counts of ACLs, and its `reason` is in *why. */
+struct cluster_status_group_rules group_rules_judge(struct node *node, int32_t feature_level,
+                                                    struct err *why);
+
+#endif
