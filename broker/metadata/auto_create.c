@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "common/rpc/authorize.h"
+#include "common/rpc/service.h"
 #include "proto/gen/api.h"
 #include "proto/gen/create_topics.h"
 #include "proto/gen/forward.h"
@@ -19,6 +20,7 @@ struct creation {
     char name[LIMIT_TOPIC_NAME + 1];
     char client_address[ENV_PEER_TEXT_SIZE];
     struct principal principal;
+    const struct group_table *groups; /* of that principal; NULL for the broker itself */
     struct authorizer_origin origin;
     struct uuid request_id;
     bool is_for_dead_letters, is_tiered, has_queue_retention;
@@ -83,6 +85,7 @@ static struct creation *creation_new(struct auto_create *a, struct slice name,
     if (asked_by != NULL) memcpy(c->client_address, asked_by->address, sizeof c->client_address);
     if (asked_by != NULL && internal_topic_named(name) == INTERNAL_TOPIC_NONE) {
         c->principal = asked_by->principal;
+        c->groups = authorizer_groups(service_authorizer(asked_by->service));
         c->origin = request_origin(asked_by);
         if (!slice_is_null(asked_by->header.client_id))
             c->client_id = buf_copy(NULL, asked_by->header.client_id);
@@ -225,7 +228,7 @@ static void encode(struct ask *a, struct writer *w)
     struct forward_request q;
     struct piece piece = { .buf = c->body, .slice = buf_slice(c->body) };
     forward_request_init(&q);
-    q.principal = slice_of_text(principal_text(&c->principal));
+    forward_set_client(&q, c->groups, &c->principal);
     q.authorization_mode = (int8_t)c->origin.mode;
     q.is_super_user = c->origin.is_super_user;
     q.client_address = slice_of_text(c->client_address);
