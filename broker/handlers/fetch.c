@@ -665,6 +665,7 @@ static struct fetch_conditions conditions_now(const struct fetch *f)
     return (struct fetch_conditions){
         .metadata_version = cluster_version(f->broker->cluster),
         .acl_generation = authorizer_generation(service_authorizer(f->request->service)),
+        .groups = f->request->principal.groups,
         .period = (env_now_ms(f->broker->env) + (uint32_t)f->q.session_id) / period_ms,
     };
 }

@@ -475,7 +475,7 @@ void fetch_session_answer(struct fetch_sessions *s, const struct principal *prin
 bool fetch_conditions_equal(const struct fetch_conditions *a, const struct fetch_conditions *b)
 {
     return a->metadata_version == b->metadata_version && a->acl_generation == b->acl_generation &&
-           a->period == b->period;
+           a->groups == b->groups && a->period == b->period;
 }
 
 void fetch_session_link(struct fetch_sessions *s, const struct principal *principal,

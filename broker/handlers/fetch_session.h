@@ -43,6 +43,7 @@ void fetch_session_answer(struct fetch_sessions *s, const struct principal *prin
 /* What can change the result for a partition without calling its watches. */
 struct fetch_conditions {
     uint64_t metadata_version, acl_generation;
+    uint64_t groups; /* of the principal, which another login may change */
     uint64_t period; /* advances with time */
 };
 bool fetch_conditions_equal(const struct fetch_conditions *a, const struct fetch_conditions *b);
