@@ -342,6 +342,32 @@ static enum kafka_error check(struct redrive_rounds *x)
     return is_start_or_check(x) ? check_start(x) : KAFKA_NONE;
 }
 
+/* Without a destination, each message returns to the topic that it came from. */
+static enum kafka_error choose_owner(struct redrive_rounds *x)
+{
+    const struct cluster_topic *t =
+        cluster_topic_by_id(broker_of(x->request)->cluster, x->topic_id);
+    struct slice target = x->q.destination.n > 0 ? x->q.destination : x->task.source;
+    struct slice keeper = slice_of_text(t->config.queue_group);
+    struct copy_needs needs = {
+        .at = { { ACL_OP_READ, ACL_RESOURCE_TOPIC, .resource_name = x->response.topic } }, .n = 1
+    };
+    if (keeper.n > 0)
+        needs.at[needs.n++] =
+            (struct authorizer_action){ ACL_OP_READ, ACL_RESOURCE_GROUP, .resource_name = keeper };
+    needs.required_n = needs.n + (target.n > 0);
+    needs.at[needs.n++] = (struct authorizer_action){ ACL_OP_WRITE, ACL_RESOURCE_TOPIC, target,
+                                                      .is_any_resource = target.n == 0 };
+    struct authorizer_client caller = request_client(x->request);
+    struct copy_owner owner;
+    char text[COPY_OWNER_TEXT_SIZE];
+    if (!copy_owner_choose(service_authorizer(x->request->service), &caller, &needs, &owner) &&
+        is_start_or_check(x))
+        return refuse(x, KAFKA_TOPIC_AUTHORIZATION_FAILED, COPY_OWNER_REFUSAL);
+    x->task.owner = keep_text(x, copy_owner_text(&owner, text));
+    return KAFKA_NONE;
+}
+
 void handle_redrive(struct request *take_r)
 {
     struct redrive_rounds *x = arena_alloc(&take_r->arena, sizeof *x);
@@ -349,13 +375,11 @@ void handle_redrive(struct request *take_r)
     redrive_response_init(&x->response);
     redrive_task_init(&x->task);
     enum kafka_error error = check(x);
+    if (error == KAFKA_NONE) error = choose_owner(x);
     if (error != KAFKA_NONE) {
         respond(x, error);
         return;
     }
-    char owner[COPY_OWNER_TEXT_SIZE];
-    x->task.owner =
-        keep_text(x, copy_owner_text(&(struct copy_owner){ take_r->principal, take_r->ip }, owner));
     x->task.id = x->q.task_id;
     x->task.started_ms = env_wall_ms(broker_of(take_r)->env);
     x->task.destination = x->q.destination;
