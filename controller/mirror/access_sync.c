@@ -451,6 +451,7 @@ static bool select_acls(struct access_sync *s, const struct describe_acls_respon
     note_refusals(s, "ACLs", &refusals);
     note_local_grants(s);
     s->watch->refused_denials = refusals.denials;
+    s->watch->group_denials = stored_acls_count_group_denials(&s->acls);
     return true;
 }
 

@@ -80,6 +80,7 @@ struct mirror_watch {
     struct text_list late_topics; /* that the source has, and that came too late to be copied */
     struct err group_settings_failure; /* empty if the last comparison has copied them all */
     size_t refused_denials;
+    size_t group_denials; /* copied ones, which match only if the nodes read groups */
     /* The last listing was denied, or could not be stored. */
     bool are_acls_outdated, are_quotas_outdated;
     bool has_kept_rules; /* that the source has lost together with topics */

@@ -5,6 +5,7 @@
 #include "controller/mirror/topic_plan.h"
 #include "controller/mirror/user_check.h"
 #include "controller/mirror/visibility_check.h"
+#include "controller/reconcile/group_rules.h"
 
 /* Accounts for a topic of the source that the mirror has no copy of. */
 static void list_other_topic(const struct mirror_watch *w, const struct kafka_topic *source,
@@ -45,6 +46,7 @@ static void list_other_topics(const struct mirror_watch *w, struct mirror_invent
 static void list_acls(const struct mirror_watch *w, struct mirror_inventory *inv)
 {
     const enum mirror_item_kind kind = MIRROR_ITEM_KIND_ACL;
+    struct err why;
     if (w->has_kept_rules)
         mirror_inventory_not_copied(
             inv, kind, SLICE_NULL, "acls_kept",
@@ -60,6 +62,12 @@ static void list_acls(const struct mirror_watch *w, struct mirror_inventory *inv
         mirror_inventory_not_copied(
             inv, kind, SLICE_NULL, "acl_refused",
             "a Deny ACL of the source cannot be copied, so this cluster allows more");
+    else if (w->group_denials > 0 &&
+             group_rules_judge(w->all->opts.node, store_feature_level(mirror_watch_store(w)), &why)
+                     .state != CLUSTER_STATUS_GROUP_RULES_STATE_ARMED)
+        mirror_inventory_not_copied(
+            inv, kind, SLICE_NULL, "acl_refused",
+            "a Deny ACL for a group cannot match here, so this cluster allows more: %s", why.text);
     else
         mirror_inventory_copied(inv, kind, SLICE_NULL,
                                 mirror_watch_age_ms(w, w->access_settled_ms));
