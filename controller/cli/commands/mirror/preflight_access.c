@@ -1,8 +1,10 @@
 /* The preflight checks of ACLs, quotas and users. */
 #include "common/base/assert.h"
 #include "common/security/authorizer.h"
+#include "common/security/group_list.h"
 #include "common/security/mirror_access.h"
 #include "common/security/subject_topic.h"
+#include "controller/cli/client/access_client.h"
 #include "controller/cli/commands/mirror/extra_acls.h"
 #include "controller/cli/commands/mirror/passwords.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
@@ -26,14 +28,28 @@ static void add_refusals(struct inspection *x, const char *area, const struct mi
                      r->count, area);
 }
 
+static void check_group(struct inspection *x, const struct stored_acl *row)
+{
+    const char *why =
+        access_client_why_group_is_dead(x->source->cli, (enum acl_permission)row->permission);
+    if (why == NULL) return;
+    findings_add(x->findings, FINDING_WARNING, "acls", text_of(x, row->principal),
+                 row->permission == ACL_PERMISSION_DENY
+                     ? "its Deny cannot match here, which fails the check before the promotion: %s"
+                     : "its members lose what it allows, unless you allow each of them: %s",
+                 why);
+}
+
 static void check_principals(struct inspection *x, const struct stored_acl_array *acls)
 {
     for (uint32_t i = 0; i < acls->n; i++) {
         const char *principal = text_of(x, acls->at[i].principal);
-        if (!principal_has_known_type(acls->at[i].principal))
+        if (group_is_principal(acls->at[i].principal))
+            check_group(x, &acls->at[i]);
+        else if (!principal_has_known_type(acls->at[i].principal))
             findings_add(
                 x->findings, FINDING_WARNING, "acls", principal,
-                "only a User: principal can match here, so its members lose what it allows; allow each of them");
+                "only a user or a group can match here, so its members lose what it allows; allow each of them");
         if (strncmp(principal, "User:", 5) != 0 || strcmp(principal, ACL_ANY_USER) == 0 ||
             json_object_get(x->acl_users, principal + 5) != NULL)
             continue;

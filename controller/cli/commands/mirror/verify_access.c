@@ -3,7 +3,9 @@
 
 #include "common/base/assert.h"
 #include "common/security/access_rows.h"
+#include "common/security/group_list.h"
 #include "common/security/mirror_access.h"
+#include "controller/cli/client/access_client.h"
 #include "controller/cli/commands/mirror/access_keys.h"
 #include "controller/cli/commands/mirror/extra_acls.h"
 #include "controller/cli/commands/mirror/inventory.h"
@@ -85,6 +87,21 @@ static int32_t drop_kept_acls(const struct verification *v, struct stored_acl_ar
     return (int32_t)(all.n - acls[SIDE_LOCAL].n);
 }
 
+static void check_group_denials(struct verification *v, const struct stored_acl_array *source)
+{
+    access_client_forget_group_rules(v->cli); /* a migration may have asked hours ago */
+    for (uint32_t i = 0, shown = 0; i < source->n && shown < MIRROR_REFUSALS_SHOWN; i++) {
+        struct acl_binding acl = access_acl_from_row(&source->at[i]);
+        if (acl.permission != ACL_PERMISSION_DENY || !group_is_principal(acl.principal)) continue;
+        const char *why = access_client_why_group_is_dead(v->cli, acl.permission);
+        if (why == NULL) return;
+        char text[ACL_BINDING_TEXT_SIZE];
+        acl_binding_text(&acl, text);
+        findings_add(v->findings, FINDING_DIFFERENCE, "acls", text, "cannot match here: %s", why);
+        shown++;
+    }
+}
+
 void verify_acls(struct verification *v)
 {
     struct stored_acl_array acls[SIDES];
@@ -103,6 +120,7 @@ void verify_acls(struct verification *v)
     v->compared[VERIFY_ACLS] = acls[SIDE_SOURCE].n;
     report_refusals(v, "acls", &refusals[SIDE_SOURCE]);
     report_missing_acls(v, acls);
+    check_group_denials(v, &acls[SIDE_SOURCE]);
     int32_t kept = drop_kept_acls(v, acls);
     struct extra_acls_opts extra = {
         .source = v->remotes[SIDE_SOURCE],
