@@ -32,6 +32,7 @@ struct cluster_status_group_rules group_rules_judge(struct node *node, int32_t f
     count(&c, node->identity.process, &node->identity.security);
     mesh_each(node->mesh, count_peer, &c);
     struct cluster_status_group_rules rules = { .state = CLUSTER_STATUS_GROUP_RULES_STATE_INERT,
+                                                .role = NODE_ROLE_BROKER,
                                                 .node_id = -1 };
     if (feature_level < FEATURE_LEVEL_7) {
         err_set(why, "groups need feature level 7; run flotilla cluster upgrade --finalize");
