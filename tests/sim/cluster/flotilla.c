@@ -119,6 +119,8 @@ static void config_text(const struct flotilla *f, int node, char out[CONFIG_TEXT
         snprintf(
             out + strlen(out), CONFIG_TEXT - strlen(out),
             "remote: {endpoint: \"https://store.test\", bucket: sim, credentials_file: unused}\n");
+    if (f->opts.config_lines != NULL)
+        snprintf(out + strlen(out), CONFIG_TEXT - strlen(out), "%s", f->opts.config_lines);
 }
 
 static struct config *config_of(const struct flotilla *f, int node, const char *const *own_sets)

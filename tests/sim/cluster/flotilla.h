@@ -36,6 +36,7 @@ struct flotilla_opts {
     struct sim_bucket *bucket; /* that all nodes are configured with; may be NULL */
     uint32_t nodes_without_bucket; /* exceptions: bit 1 << node */
     struct sim_identity *identity; /* gives the nodes their credentials and tokens; may be NULL */
+    const char *config_lines;      /* for every node's configuration file; may be NULL */
     /* Called at each start of a node, before its program opens. May be NULL. */
     void (*before_open)(int node, struct env *env);
 };

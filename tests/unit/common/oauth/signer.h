@@ -15,7 +15,7 @@
     "\"y\":\"x_FEzRu9m36HLN_tue659LNpXW6pCyStikYjKIWI5a0\""
 #define SIGNER_JWKS(id) "{\"keys\":[{\"kid\":\"" id "\"," SIGNER_POINT "}]}"
 
-static const struct jwt_policy SIGNER_POLICY = { "issuer", "kafka", "sub", false };
+static const struct jwt_policy SIGNER_POLICY = { "issuer", "kafka", "sub", false, NULL };
 
 /* The caller frees the token. */
 static inline char *sign_with(const char *key, const char *header, struct slice claims)

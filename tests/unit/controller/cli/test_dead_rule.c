@@ -62,7 +62,10 @@ TEST(a_mistyped_principal_gets_the_right_spelling)
                     { "User:cn = ana, OU=Shop", "write CN=ana,OU=Shop" },
                     { "User:/CN=ana/O=Shop", "RFC2253" },
                     { "User:a\tb", "control characters" },
-                    { "Group:staff", "no groups" },
+                    { "Group:/eng/data platform, west", NULL },
+                    { "Group:*", "no wildcard" },
+                    { "group:staff", "write Group:staff" },
+                    { "Role:staff", "no roles" },
                     { "Admin:root", "deny_principals" },
                     { 0 },
                 });

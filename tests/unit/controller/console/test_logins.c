@@ -37,6 +37,15 @@ static int teardown(void **state)
     return 0;
 }
 
+TEST(a_session_ends_with_its_token)
+{
+    struct fixture *f = *state;
+    struct login *login = logins_add(&f->all, &f->env, &f->alice, 1000);
+    login->token_expires_ms = 5000;
+    assert_non_null(logins_find(&f->all, login->cookie, 4999));
+    assert_null(logins_find(&f->all, login->cookie, 5000));
+}
+
 TEST(only_the_whole_cookie_finds_a_session)
 {
     struct fixture *f = *state;

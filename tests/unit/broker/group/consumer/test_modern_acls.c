@@ -17,12 +17,19 @@ static void use_acls(struct acl_set *take_acls)
     acls = take_acls;
 }
 
+static uint64_t zero_time(struct env *env)
+{
+    return 0;
+}
+
+static struct env clock_env = { .ops = &(const struct env_ops){ .now_us = zero_time } };
+
 static int setup(void **state)
 {
     crowd_setup(state);
     struct crowd *f = *state;
     metrics = metrics_new();
-    f->all.authorizer = authorizer = authorizer_new(NULL, metrics, NULL);
+    f->all.authorizer = authorizer = authorizer_new(&clock_env, metrics, NULL);
     authorizer_set_mode(authorizer, AUTHORIZER_ENFORCE);
     use_acls(ACL_SET(ALLOW(ACL_ANY_USER, READ, "orders"), ALLOW("User:alice", READ, "payroll")));
     crowd_topic(f, "payroll", PAYROLL_ID, PAYROLL_PARTITIONS);
@@ -85,6 +92,21 @@ TEST(acl_changes_move_partitions_without_a_new_subscription)
     use_acls(ACL_SET(ALLOW(ACL_ANY_USER, READ, "payroll")));
     calm(f, 4);
     assert_int_equal(bob->uses_n, PAYROLL_PARTITIONS / 2);
+}
+
+TEST(a_login_with_other_groups_changes_the_matches)
+{
+    struct crowd *f = *state;
+    use_acls(ACL_SET(ALLOW(ACL_ANY_USER, READ, "orders"), ALLOW("Group:hr", READ, "payroll")));
+    struct consumer *bob = join_with_pattern(f, "bob");
+    struct token_groups groups = { slice_of("Group:hr", sizeof "Group:hr"), 60000 };
+    assert_true(
+        group_table_import(authorizer_groups(authorizer), groups, &bob->identity.principal));
+    calm(f, 4);
+    assert_int_equal(payroll_partitions(f, bob), PAYROLL_PARTITIONS);
+    bob->identity.principal.groups = 0;
+    calm(f, 4);
+    assert_int_equal(payroll_partitions(f, bob), 0);
 }
 
 TEST(pattern_is_filtered_when_audit_mode_ends)

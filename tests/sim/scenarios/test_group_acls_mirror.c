@@ -1,0 +1,82 @@
+/* A Deny for a group, while the nodes' options change:
+ *
+ * A6  A mirror's check passes only if every copied Deny can match. `acl list` and the table
+ *     of problems agree with it. */
+#include "common/security/access.h"
+#include "common/security/mirror_access.h"
+#include "tests/lib/c/test.h"
+#include "tests/sim/cluster/mirror_story.h"
+#include "tests/sim/cluster/sim_operator.h"
+#include "tests/sim/cluster/token_story.h"
+
+static struct sim_operator here;
+
+static void restart_broker(int n, const char *option)
+{
+    flotilla_stop(t.target.f, BROKER(n));
+    flotilla_reconfigure(t.target.f, BROKER(n), (const char *const[]){ option, NULL });
+    flotilla_start(t.target.f, BROKER(n));
+    flotilla_settle(t.target.f, 60000);
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+}
+
+static bool is_marked(const char *listing)
+{
+    json_t *rows = operator_reads(&here, listing);
+    assert_int_equal(json_array_size(rows), 1);
+    bool has_problem = json_object_get(json_array_get(rows, 0), "problem") != NULL;
+    json_decref(rows);
+    return has_problem;
+}
+
+static void expect_armed(bool is_armed)
+{
+    const struct access *access = cluster_access(flotilla_broker(t.target.f, 1)->cluster);
+    assert_int_equal(stored_acls_count_group_denials(&access_rows(access)->acls), 1);
+    if ((operator_runs(&here, "mirror status m --check") == 0) != is_armed)
+        fail_msg("A6: the check %s: %s", is_armed ? "fails" : "passes", here.error);
+    assert_int_equal(operator_sees(&here, PROBLEM_GROUP_DENY_DISARMED), !is_armed);
+    assert_int_equal(is_marked("acl list Group:interns -o json"), !is_armed);
+}
+
+TEST(a_copied_deny_passes_the_check_only_while_every_node_reads_groups)
+{
+    mirror_story_begin(1, NULL,
+                       &(struct flotilla_opts){ .controllers = 1,
+                                                .brokers = 3,
+                                                .broker_sets = { ACCEPTS_TOKENS },
+                                                WITH_KEY_SET });
+    struct sim_operator there = { .f = t.source.f, .admin = t.source.admin };
+    here = (struct sim_operator){ .f = t.target.f, .admin = t.target.admin };
+    assert_int_equal(operator_runs(&there,
+                                   "acl add Group:staff --operation read --topic t --force"),
+                     0);
+    assert_int_equal(
+        operator_runs(&there, "acl add Group:interns --deny --operation read --topic t --force"),
+        0);
+    start_mirror("", "");
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    expect_armed(false);
+    assert_true(is_marked("acl list Group:staff -o json"));
+
+    restart_broker(1, READS_GROUPS);
+    restart_broker(2, READS_GROUPS);
+    expect_armed(false);
+    assert_non_null(strstr(here.error, "broker 3 accepts OAuth tokens without"));
+    assert_false(is_marked("acl list Group:staff -o json"));
+    restart_broker(3, READS_GROUPS);
+    expect_armed(true);
+
+    /* A broker that is down accepts no token, also for a controller that has never seen it. */
+    flotilla_stop(t.target.f, BROKER(3));
+    flotilla_stop(t.target.f, CONTROLLER(1));
+    flotilla_start(t.target.f, CONTROLLER(1));
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    assert_false(operator_sees(&here, PROBLEM_GROUP_DENY_DISARMED));
+    flotilla_start(t.target.f, BROKER(3));
+    flotilla_settle(t.target.f, 60000);
+    restart_broker(2, NULL);
+    expect_armed(false);
+}
+
+TEST_FIXTURE(NULL, mirror_story_end)

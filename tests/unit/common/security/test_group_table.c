@@ -1,0 +1,166 @@
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/base/metrics.h"
+#include "common/security/copy_path.h"
+#include "common/security/group_list.h"
+#include "tests/lib/c/test.h"
+#include "tests/sim/env/env_sim.h"
+#include "tests/unit/common/security/acls.h"
+
+enum { TOKEN_MS = 10000 };
+#define LIST(text) slice_of(text, sizeof(text))
+
+static struct sim_single world;
+static struct metrics *metrics;
+static struct authorizer *authorizer;
+static struct acl_set *acls;
+static const struct env_ip ip;
+
+static void use_acls(struct acl_set *take_acls)
+{
+    authorizer_set_acls(authorizer, take_acls);
+    acl_set_free(acls);
+    acls = take_acls;
+}
+
+static int setup(void **state)
+{
+    world = sim_single_new(1, NULL, NULL);
+    metrics = metrics_new();
+    authorizer = authorizer_new(world.env, metrics, NULL);
+    authorizer_set_mode(authorizer, AUTHORIZER_ENFORCE);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    use_acls(NULL);
+    authorizer_free(authorizer);
+    metrics_free(metrics);
+    sim_free(world.sim);
+    return 0;
+}
+
+static struct principal member(const char *name, struct slice list)
+{
+    struct principal p;
+    assert_true(principal_init(&p, PRINCIPAL_USER, slice_of_text(name)));
+    assert_true(group_table_import(authorizer_groups(authorizer),
+                                   (struct token_groups){ list, TOKEN_MS }, &p));
+    return p;
+}
+
+static bool may(struct principal p, struct authorizer_action action)
+{
+    action.resource_type = ACL_RESOURCE_TOPIC;
+    return authorizer_decide(authorizer, &(struct authorizer_client){ &p, .ip = &ip }, &action)
+               .verdict == AUTHORIZER_GRANTED;
+}
+
+static bool may_read(struct principal p, const char *topic)
+{
+    return may(p, (struct authorizer_action){ ACL_OP_READ, .resource_name = slice_of_text(topic) });
+}
+
+TEST(a_deny_for_the_user_or_any_group_wins)
+{
+    use_acls(ACL_SET(ALLOW("Group:a", READ, "*"), DENY("Group:b", READ, "secret"),
+                     DENY("User:bob", READ, "t"), ALLOW("User:ann", READ, "secret")));
+    struct principal ann = member("ann", LIST("Group:a\0Group:b")),
+                     bob = member("bob", LIST("Group:a\0Group:b"));
+    assert_int_equal(ann.groups, bob.groups);
+    assert_true(may_read(ann, "t") && !may_read(bob, "t") && !may_read(ann, "secret"));
+    assert_false(
+        may(ann, (struct authorizer_action){ ACL_OP_WRITE, .resource_name = slice_of_text("t") }));
+    assert_false(may_read(member("ann", LIST("Group:A")), "t"));
+    assert_true(may(ann, (struct authorizer_action){ ACL_OP_READ, .is_any_resource = true }));
+    assert_false(may(ann, (struct authorizer_action){ ACL_OP_READ, .is_every_resource = true }));
+    assert_true(may(member("ann", LIST("Group:a")),
+                    (struct authorizer_action){ ACL_OP_READ, .is_every_resource = true }));
+}
+
+TEST(a_remembered_decision_follows_every_change_of_the_acls)
+{
+    const struct acl_binding deny = DENY("Group:b", READ, "t");
+    struct principal ann = member("ann", LIST("Group:a\0Group:b"));
+    use_acls(ACL_SET(ALLOW("Group:a", READ, "other")));
+    assert_false(may_read(ann, "t"));
+    use_acls(ACL_SET(ALLOW("Group:a", READ, "t")));
+    assert_true(may_read(ann, "t"));
+    acl_set_add(acls, &deny, 1);
+    assert_false(may_read(ann, "t"));
+    acl_set_remove(acls, &deny);
+    assert_true(may_read(ann, "t"));
+}
+
+TEST(a_malformed_list_is_allowed_nothing)
+{
+    use_acls(ACL_SET(ALLOW(ACL_ANY_USER, READ, "t")));
+    assert_true(may_read(member("ann", slice_of_text("")), "t"));
+    assert_false(may_read(member("ann", slice_of_text("Group:unterminated")), "t"));
+    assert_false(may_read(member("ann", LIST("Group:b\0Group:a")), "t"));
+    assert_false(may_read(member("ann", LIST("User:root")), "t"));
+}
+
+static bool import_large_set(unsigned number, struct principal *p)
+{
+    static char list[GROUP_LIST_MAX * 500];
+    size_t n = 0;
+    for (unsigned i = 0; i < 2000; i++)
+        n += (size_t)sprintf(list + n, "Group:%05u%0480u", i, number) + 1;
+    return group_table_import(authorizer_groups(authorizer),
+                              (struct token_groups){ slice_of(list, n), TOKEN_MS }, p);
+}
+
+TEST(a_full_table_takes_only_known_sets_until_tokens_expire)
+{
+    struct principal first = member("ann", LIST("Group:a")), p = first;
+    unsigned count = 0;
+    use_acls(ACL_SET(ALLOW(ACL_ANY_USER, READ, "t")));
+    while (import_large_set(count, &p)) assert_true(++count < 70);
+    assert_true(count > 60 && !may_read(p, "t"));
+    assert_true(import_large_set(0, &p) && may_read(p, "t"));
+    sim_run_for(world.sim, TOKEN_MS + GROUP_TABLE_GRACE_MS - 1);
+    assert_true(may_read(first, "t"));
+    sim_run_for(world.sim, 1);
+    assert_true(import_large_set(count, &p));
+    assert_int_not_equal(member("ann", LIST("Group:a")).groups, first.groups);
+    assert_false(may_read(first, "t"));
+}
+
+/* The owner must read "in" and write "out", and should read "extra". */
+static const char *owner_for(struct principal caller)
+{
+    static struct copy_owner owner;
+    const struct copy_needs needs = {
+        .at = { { ACL_OP_READ, ACL_RESOURCE_TOPIC, .resource_name = slice_of_text("in") },
+                { ACL_OP_WRITE, ACL_RESOURCE_TOPIC, .resource_name = slice_of_text("out") },
+                { ACL_OP_READ, ACL_RESOURCE_TOPIC, .resource_name = slice_of_text("extra") } },
+        .n = 3,
+        .required_n = 2
+    };
+    char text[COPY_OWNER_TEXT_SIZE];
+    if (!copy_owner_choose(authorizer, &(struct authorizer_client){ &caller, .ip = &ip }, &needs,
+                           &owner))
+        return "none";
+    assert_true(copy_owner_parse(slice_of_text(copy_owner_text(&owner, text)), &owner));
+    return principal_text(&owner.principal);
+}
+
+TEST(the_owner_is_the_user_or_else_the_first_group_whose_rules_suffice)
+{
+    use_acls(ACL_SET(ALLOW("Group:a", READ, "in"), ALLOW("Group:b", WRITE, "out"),
+                     ALLOW("Group:c", READ, "in"), ALLOW("Group:c", WRITE, "out"),
+                     ALLOW("Group:d", READ, "in"), ALLOW("Group:d", WRITE, "out"),
+                     ALLOW("Group:e", ALL, "*"), ALLOW("User:root", ALL, "*")));
+    assert_string_equal(owner_for(member("root", LIST("Group:e"))), "User:root");
+    assert_string_equal(owner_for(member("ann", LIST("Group:a\0Group:c\0Group:d"))), "Group:c");
+    assert_string_equal(owner_for(member("ann", LIST("Group:c\0Group:e"))), "Group:e");
+    assert_string_equal(owner_for(member("ann", LIST("Group:a\0Group:b"))), "none");
+    authorizer_set_mode(authorizer, AUTHORIZER_AUDIT);
+    assert_string_equal(owner_for(member("ann", LIST("Group:a\0Group:c"))), "Group:c");
+    assert_string_equal(owner_for(member("ann", LIST("Group:a\0Group:b"))), "User:ann");
+}
+
+TEST_FIXTURE(setup, teardown)
