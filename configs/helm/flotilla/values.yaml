@@ -66,8 +66,17 @@ external:
   annotations: {} # {id} is the broker's id, or "bootstrap"
   sourceRanges: []
 
+# Logins with the tokens of an identity provider. Setting jwks turns them on.
+oauth:
+  jwks: "" # https:// URL of its key set
+  issuer: ""
+  audience: []
+  principalClaim: sub
+  groupsClaim: "" # lets acls name Group:NAME
+
 console:
   hosts: [] # further names that browsers use
+  tokenHeader: "" # in which a sign-on proxy passes the user's token
 
 schemaRegistry:
   enabled: false

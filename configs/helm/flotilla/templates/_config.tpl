@@ -25,7 +25,19 @@ controllers:
 allow: [10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16{{ if $.Values.ipv6 }}, "fc00::/7"{{ end }}]
 http: "{{ $any }}:{{ (get $f $role).ports.http }}"
 {{ ternary "http_tls" "insecure" $f.secure }}: true
+{{- if ($.Values.oauth).jwks }}
+{{- with $.Values.oauth }}
+{{- range $key, $value := dict "jwks" .jwks "issuer" .issuer "audience" (join "," .audience) "principal_claim" .principalClaim "groups_claim" .groupsClaim }}
+{{- if $value }}
+oauth.{{ $key }}: {{ quote $value }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- if eq $role "controller" }}
+{{- with $.Values.console.tokenHeader }}
+console_token_header: {{ quote . }}
+{{- end }}
 listen: "{{ $any }}:9190"
 console_hosts: {{ concat (list "localhost" (include "flotilla.serviceNames" (list $ "console"))) $.Values.console.hosts | join "," }}
 {{- if $.Values.schemaRegistry.enabled }}
@@ -49,7 +61,7 @@ listeners.{{ $listener }}.kind: kafka
 listeners.{{ $listener }}.bind: "{{ $any }}:{{ $port }}"
 {{- if $f.secure }}
 listeners.{{ $listener }}.tls.enabled: true
-listeners.{{ $listener }}.authentication: [mtls, scram-sha-512]
+listeners.{{ $listener }}.authentication: [mtls, scram-sha-512{{ if ($.Values.oauth).jwks }}, oauthbearer{{ end }}]
 {{- end }}
 {{- end }}
 {{- end }}

@@ -232,6 +232,17 @@ flotilla cluster scale --brokers {{ len $f.broker.ids }} --background --timeout 
 {{/* Denials come first, so that a failure leaves no user with more access than the values give. */}}
 {{- define "flotilla.provisionScript" -}}
 {{ include "flotilla.growScript" . }}
+{{- if contains "\"principal\":\"Group:" (toJson .Values.acls) }}
+# An upgrade that sets oauth.groupsClaim may still be restarting the pods. Until then, acl explain warns.
+await_groups() {
+    for _ in $(seq 200); do
+        warning=$(flotilla acl explain any Group:any --operation describe --cluster 2>&1 > /dev/null) || true
+        [ -n "$warning" ] || return 0
+        sleep 3
+    done
+    fail "acls names a group, which needs oauth.groupsClaim. $warning"
+}
+{{- end }}
 {{- include "flotilla.aclCommands" (list $ "deny") }}
 {{- range $i, $topic := .Values.topics }}
 run 'topics[{{ $i }}]' /dev/null topic create --if-not-exists
@@ -252,6 +263,9 @@ run 'users[{{ $i }}]' $password user create --if-not-exists -- {{ include "floti
 {{- $allows := eq (last .) "allow" }}
 {{- range $i, $acl := (first .).Values.acls }}
 {{- if eq $allows (not .deny) }}
+{{- if hasPrefix "Group:" .principal }}
+await_groups
+{{- end }}
 run 'acls[{{ $i }}]' /dev/null acl add
 {{- range $flag := list "producer" "consumer" "cluster" "prefixed" "deny" }}{{ if get $acl $flag }} --{{ $flag }}{{ end }}{{ end }}
 {{- range $option, $words := dict "operation" .operations "topic" .topics "group" .groups "transactional-id" .transactionalIds }}

@@ -41,10 +41,17 @@
 {{- end }}
 
 {{- if not $f.secure }}
-{{- range $value, $isSet := dict "users" $v.users "acls" $v.acls "tls.certManager.enabled" $v.tls.certManager.enabled "external.type LoadBalancer" (eq $v.external.type "LoadBalancer") }}
+{{- range $value, $isSet := dict "users" $v.users "acls" $v.acls "oauth.jwks" ($v.oauth).jwks "tls.certManager.enabled" $v.tls.certManager.enabled "external.type LoadBalancer" (eq $v.external.type "LoadBalancer") }}
 {{- if $isSet }}
 {{- fail (printf "%s needs a secure cluster, so insecure and dev must be false" $value) }}
 {{- end }}
+{{- end }}
+{{- end }}
+
+{{- $controller := include "flotilla.config" (list $ "controller") | fromYaml }}
+{{- if or ($v.oauth).jwks ($v.oauth).groupsClaim $v.console.tokenHeader }}
+{{- if not (and ($v.oauth).jwks (get $controller "oauth.issuer") (or (get $controller "oauth.audience") (get $controller "oauth.allow_missing_audience"))) }}
+{{- fail "logins with tokens need oauth.jwks, oauth.issuer and oauth.audience" }}
 {{- end }}
 {{- end }}
 
