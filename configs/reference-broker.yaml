@@ -202,6 +202,12 @@ oauth.allow_missing_audience: false
 # Allowed: text of 1 to 255 bytes.
 oauth.principal_claim: sub
 
+# Claim of a token that lists the user's groups, which ACLs name as Group:NAME. Dots select a
+# nested claim, as in realm_access.roles. Empty means that users have no groups. Set it on every
+# node that accepts tokens, and only at feature level 7.
+# Allowed: text of 0 to 511 bytes.
+oauth.groups_claim: ""
+
 # Time after which a SASL client must authenticate again or is disconnected (KIP-368). 0 means
 # no limit other than the expiry of an OAUTHBEARER token.
 # Allowed: 0ms to 365d, in ms, s, m, h or d (a plain number is ms).

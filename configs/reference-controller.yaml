@@ -125,6 +125,12 @@ oauth.allow_missing_audience: false
 # Allowed: text of 1 to 255 bytes.
 oauth.principal_claim: sub
 
+# Claim of a token that lists the user's groups, which ACLs name as Group:NAME. Dots select a
+# nested claim, as in realm_access.roles. Empty means that users have no groups. Set it on every
+# node that accepts tokens, and only at feature level 7.
+# Allowed: text of 0 to 511 bytes.
+oauth.groups_claim: ""
+
 # Time after which a SASL client must authenticate again or is disconnected (KIP-368). 0 means
 # no limit other than the expiry of an OAUTHBEARER token.
 # Allowed: 0ms to 365d, in ms, s, m, h or d (a plain number is ms).
@@ -165,6 +171,11 @@ console: true
 # authentication beyond loopback, where its sign-in link can be overheard.
 # Allowed: text of 0 to 511 bytes.
 console_hosts: ""
+
+# HTTP header in which a sign-on proxy passes the user's signed token to the console, with or
+# without Bearer. The oauth options verify it. Empty disables single sign-on.
+# Allowed: text of 0 to 511 bytes.
+console_token_header: ""
 
 # Address on which the built-in schema registry serves Confluent's REST API, usually port 8081.
 # It uses HTTPS if http_tls is set, and requires a login if authentication is set. Empty turns
