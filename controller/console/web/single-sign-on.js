@@ -43,7 +43,8 @@ export function groupsLine({ user, groups }) {
   if (groups.length === 0) return h("span", "No groups");
   const onclick = () => showDialog(`Groups of ${user}`, [
     h("p", "Your identity provider lists them in your token. ACLs name them as ", h("code", "Group:NAME"), "."),
-    h("ul.group-names", groups.map((name) => h("li", name))),
+    h("div.group-names", { tabindex: 0, role: "region", "aria-label": "Groups" },
+      h("ul", groups.map((name) => h("li", name)))),
   ]);
   return h("button.groups", { type: "button", title: "Show your groups", onclick },
     groups.length === 1 ? groups[0] : plural(groups.length, "group"));
