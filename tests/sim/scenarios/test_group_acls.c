@@ -436,6 +436,14 @@ TEST(a_principal_that_outlives_its_token_is_denied_at_every_node)
         flotilla_run(cluster.f, 10000);
         for (size_t i = 0; i < COUNT; i++) run_step(&visits[i], send_request);
     }
-    for (size_t i = 0; i < COUNT; i++) INVARIANT("A5", visits[i].outcome == DENIED);
+    for (size_t i = 0; i < COUNT; i++) {
+        const struct http_login *login = &visits[i].login;
+        struct authorizer_action read = { ACL_OP_READ, ACL_RESOURCE_TOPIC,
+                                          .resource_name = slice_of_text("t") };
+        struct authorizer_decision at_login =
+            authorizer_decide(service_authorizer(login->service),
+                              &(struct authorizer_client){ &login->principal, .ip = &IP }, &read);
+        INVARIANT("A5", visits[i].outcome == DENIED && at_login.verdict == AUTHORIZER_DENIED);
+    }
     story_end();
 }
