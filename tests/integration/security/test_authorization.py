@@ -13,6 +13,7 @@ from access import acl_matrix
 from access.acl_cases import CASES, codes, succeed
 from access.acl_client import OPERATIONS, Acl, create_acls, create_users, delete_acl, log_in
 from cluster import HOST, ClusterError, TestCluster, eventually, free_ports
+from servers.identity_provider import AUDIENCE, ISSUER, IdentityProvider
 from streams_wire import Member, partition_count, settle, subtopology
 from wire import APIS, Closed, Connection, recent_batch, request_header
 
@@ -52,8 +53,8 @@ class SecuredCluster(TestCluster):
         with Connection(self.controller) as connection:
             create_users(connection, users)
 
-    def secure_controller(self):
-        self.settings += ["controllers:authentication=SCRAM-SHA-256", "controllers:super_users=User:root"]
+    def secure_controller(self, mechanisms="SCRAM-SHA-256"):
+        self.settings += [f"controllers:authentication={mechanisms}", "controllers:super_users=User:root"]
         self["controller1"].stop()
         self["controller1"].start()
         self["controller1"].wait_ready()
@@ -143,6 +144,33 @@ def test_controller_requires_exactly_the_declared_permissions(secured):
     # A controller describes only the settings of topics.
     chosen = [case for case in cases_of("controller") if case.api != "DescribeConfigs" or not case.variant]
     assert_no_violations(secured.matrix.run(chosen, secured.cluster.controller, None))
+
+
+@pytest.mark.ci
+def test_every_permission_can_be_given_to_a_group(tmp_path):
+    def log_in_as_member(address, user):
+        token = provider.token(user, groups=["everyone", user, "~last"])
+        connection = Connection(address, 120)
+        connection.ask("SaslHandshake", 1, mechanism="OAUTHBEARER")
+        succeed(connection, "SaslAuthenticate", 2, auth_bytes=f"n,,\1auth=Bearer {token}\1\1".encode())
+        return connection
+
+    cluster = SecuredCluster(tmp_path, "brokers:listeners.sasl.authentication=SCRAM-SHA-256,OAUTHBEARER")
+    with IdentityProvider(tmp_path) as provider:
+        (cluster.folder / "common.yaml").write_text(
+            f"oauth: {{jwks: '{provider.url}/keys', jwks_ca: {provider.ca}, issuer: '{ISSUER}', audience: {AUDIENCE}, "
+            "groups_claim: groups}\n")
+        with cluster:
+            cluster.add_users("root")
+            cluster.secure_controller("SCRAM-SHA-256,OAUTHBEARER")
+            with log_in(cluster.sasl, "root") as admin:
+                matrix = acl_matrix.Matrix(admin, "Group", log_in_as_member)
+                for is_kafkas in (True, False):
+                    chosen = [case for case in cases_of("broker")
+                              if (APIS[case.api].key < api_tables.FIRST_CONTROL_KEY) == is_kafkas]
+                    assert_no_violations(matrix.run(chosen, cluster.sasl, cluster.anonymous))
+                chosen = [case for case in cases_of("controller") if case.api != "DescribeConfigs" or not case.variant]
+                assert_no_violations(matrix.run(chosen, cluster.controller, None))
 
 
 def test_audit_log_names_the_client_of_every_denial_and_change(secured, broker_results):

@@ -1,6 +1,7 @@
 """Every rule at every entrance. A rule's keywords name the entrances to which it does not apply, and say why.
 
 All cells share one cluster. Each has its own user, queue and client address, so none is affected by another's limits.
+The table runs a second time on another cluster, where clients log in with tokens and every ACL names a group.
 """
 
 import contextlib
@@ -18,7 +19,7 @@ from cluster import HOST, eventually
 from servers.builtin_registry import with_registry
 from servers.http_api import http_api_of
 from servers.https_cluster import HttpsApiCluster
-from servers.identity_provider import IdentityProvider, OAuthCluster
+from servers.identity_provider import GroupsCluster, IdentityProvider, OAuthCluster
 from servers.sqs_clients import error_of, sqs_client
 
 PATIENCE_S = 120
@@ -44,15 +45,27 @@ def rule(**reasons_against):
 
 
 class Cluster(HttpsApiCluster, OAuthCluster):
-    pass
+    principal_type = "User"
+
+
+class ClusterWithGroups(HttpsApiCluster, GroupsCluster):
+    principal_type = "Group"
 
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("rules")
+    yield from run_cluster(Cluster, tmp_path_factory.mktemp("rules"))
+
+
+@pytest.fixture(scope="module")
+def cluster_with_groups(tmp_path_factory):
+    yield from run_cluster(ClusterWithGroups, tmp_path_factory.mktemp("rules-by-group"))
+
+
+def run_cluster(kind, folder):
     settings = ["super_users=User:owner", "brokers:max.connections.per.ip=24"]
     with IdentityProvider(folder) as provider, \
-            with_registry(Cluster(folder / "cluster", provider, settings=settings)) as running, \
+            with_registry(kind(folder / "cluster", provider, settings=settings)) as running, \
             running.wire("broker1", certs=running.admin) as admin:
         running.provider, running.as_admin = provider, admin
         admin.socket.settimeout(PATIENCE_S)
@@ -69,14 +82,22 @@ def owner_of(client):
 
 
 def permission_of(client):
-    return Acl("Allow", "All", "Topic", client.queue, is_prefixed=True)
+    return Acl("Allow", "All", "Topic", client.queue, is_prefixed=True, principal_type=client.cluster.principal_type)
+
+
+def token_of(client, **claims):
+    """Its user is a member of the group with the same name."""
+    return client.cluster.provider.token(client.user, **{"groups": ["everyone", client.user], **claims})
 
 
 def new_client(cluster, entrance):
     """Its user may do everything with its empty queue."""
     number = next(NUMBERS)
     client = entrance(cluster, f"127.0.1.{number}", f"queue{number}x", f"user{number}x")
-    create_users(cluster.as_admin, [client.user])
+    if cluster.principal_type == "Group":
+        client.token = token_of(client)
+    else:
+        create_users(cluster.as_admin, [client.user])
     create_acls(cluster.as_admin, [(client.user, permission_of(client)),
                                    (client.user, replace(permission_of(client), resource_type="Group"))])
     until_served(owner_of(client).create, client.queue)
@@ -158,7 +179,7 @@ def acls_decide(client):
 @rule()
 def logins_and_denials_are_audited_with_user_and_address(client):
     until_served(client.write)
-    replace(client, password="wrong").write()
+    replace(client, password="wrong", token=client.token and token_of(client, groups=[0])).write()
     delete_acl(client.cluster.as_admin, client.user, permission_of(client))
     eventually("a denial", lambda: client.write() == Outcome.DENIED, PATIENCE_S)
     eventually("all three are audited", lambda: {"success", "failure", "denied"} <= {
@@ -219,7 +240,7 @@ def a_denied_principal_gets_nothing_from_its_wait(client):
 @rule(**NEVER_WAITS)
 def an_expired_token_gets_nothing_from_its_wait(client):
     expiry = int(time.time()) + 3
-    client.token = client.cluster.provider.token(client.user, exp=expiry)
+    client.token = token_of(client, exp=expiry)
 
     def expire():
         logged_in = time.time()  # at the latest. A token that arrives late gets 30 s for the skew of clocks.
@@ -371,3 +392,18 @@ SLOW = {guesses_are_slowed_but_not_the_users_who_share_their_address, an_expired
     for check, reasons_against in RULES.items() for name, entrance in ENTRANCES.items() if name not in reasons_against])
 def test_rule(cluster, check, entrance):
     check(new_client(cluster, entrance))
+
+
+# Passwords and access keys carry no groups.
+WITHOUT_TOKENS = {a_login_needs_the_password_of_an_existing_user, a_deleted_user_gets_nothing_from_its_wait,
+                  guesses_are_slowed_but_not_the_users_who_share_their_address,
+                  penalized_logins_beyond_the_share_of_waiting_requests_are_refused_at_once,
+                  a_changed_password_gets_nothing_from_its_wait, a_deleted_key_gets_nothing_from_its_wait}
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(("check", "entrance"), [
+    pytest.param(check, entrance, id=f"{check.__name__}-{name}") for check, reasons_against in RULES.items()
+    for name, entrance in ENTRANCES.items() if name not in reasons_against and check not in WITHOUT_TOKENS])
+def test_rule_with_groups(cluster_with_groups, check, entrance):
+    check(new_client(cluster_with_groups, entrance))

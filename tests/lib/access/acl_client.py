@@ -4,7 +4,7 @@ import base64
 import hashlib
 import hmac
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from cluster import ClusterError, eventually
 from wire import Closed, Connection
@@ -43,13 +43,14 @@ class Acl:
     name: str
     is_prefixed: bool = False
     host: str = "*"
+    principal_type: str = field(default="User", repr=False)
 
     def binding(self, user: str) -> Fields:
         return {
             "resource_type": RESOURCE_TYPES.index(self.resource_type),
             "resource_name": self.name,
             "pattern_type": PREFIXED if self.is_prefixed else LITERAL,
-            "principal": f"User:{user}",
+            "principal": f"{self.principal_type}:{user}",
             "host": self.host,
             "operation": OPERATIONS.index(self.operation),
             "permission": PERMISSIONS.index(self.permission),

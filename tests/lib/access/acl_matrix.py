@@ -11,7 +11,7 @@ It uses only Kafka's protocol, so the same code records Kafka's answers (tests/c
 import contextlib
 import itertools
 import zlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -110,10 +110,12 @@ def outcome_of(case: Case, scene: Scene, request: Fields, response: Fields) -> O
 
 
 class Matrix:
-    """`admin` is a super user's connection to the only broker."""
+    """`admin` is a super user's connection to the only broker. With the principal type "Group", the ACLs name a group
+    in place of each user, and `connect` must log the user in as a member of the group with its name."""
 
-    def __init__(self, admin: Connection) -> None:
-        self.admin = admin
+    def __init__(self, admin: Connection, principal_type: str = "User",
+                 connect: Callable[[str, str], Connection] = log_in) -> None:
+        self.admin, self.principal_type, self.connect = admin, principal_type, connect
         self.served = {row["key"] for row in admin.ask("ApiVersions", 0)["api_keys"]}
         self.numbers = itertools.count(1)
         self.topic_id = succeed(admin, "CreateTopics", 7, **cases.creation(cases.THE_TOPIC))["topics"][0]["topic_id"]
@@ -140,7 +142,8 @@ class Matrix:
 
     def _create_principals(self) -> None:
         users = {role.user: role.acls for case in cases.CASES for role in roles_of(case)}
-        create_acls(self.admin, [(user, rule) for user, acls in users.items() for rule in sorted(acls)])
+        create_acls(self.admin, [(user, replace(rule, principal_type=self.principal_type))
+                                 for user, acls in users.items() for rule in sorted(acls)])
         create_users(self.admin, [*users, cases.SUBJECT])
 
     def snapshot(self) -> Fields:
@@ -198,7 +201,7 @@ class Matrix:
             def send(case: Case, scenes: list[Scene], role: Role) -> list[Result]:
                 key = ANONYMOUS if role.name == ANONYMOUS else role.user
                 if key not in connections and key != ANONYMOUS:
-                    connections[key] = stack.enter_context(log_in(address, role.user))
+                    connections[key] = stack.enter_context(self.connect(address, role.user))
                 return [self._send(connections[key], case, scene, role) for scene in scenes if key in connections]
 
             before = self._settled_snapshot()

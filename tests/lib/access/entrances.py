@@ -183,7 +183,11 @@ class Console(Http):
 
     def call(self, action: str, **body: Any) -> Outcome:
         headers = {"Origin": f"https://{HOST}:{self.port}"}
-        response = self.request("POST", "/console/api/login", {"user": self.user, "password": self.password}, headers)
+        if self.token:
+            response = self.request("POST", "/console/api/login", {}, headers | {"X-Token": self.token})
+        else:
+            response = self.request("POST", "/console/api/login", {"user": self.user, "password": self.password},
+                                    headers)
         if response.status == 200:
             headers |= {"Cookie": response.headers["Set-Cookie"].split(";")[0],
                         "X-CSRF-Token": response.body["csrf_token"]}

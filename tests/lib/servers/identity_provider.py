@@ -107,3 +107,15 @@ class OAuthCluster(SecureCluster):
         for node in self.brokers():
             lines = node.security_configuration().replace("PLAIN]", "PLAIN, OAUTHBEARER]")
             node.security_configuration = lambda lines=lines: lines + self.extra_lines
+
+
+class GroupsCluster(OAuthCluster):
+    """All its nodes read the claim `groups`, and the console takes a token from the header X-Token."""
+
+    def __init__(self, folder: Path, provider: IdentityProvider, **more: Any) -> None:
+        super().__init__(folder, provider, **more)
+        self.provider = provider
+        self.extra_lines += "oauth.groups_claim: groups\n"
+        for node in self.controllers():
+            lines = f"{node.security_configuration()}{self.extra_lines}console_token_header: X-Token\n"
+            node.security_configuration = lambda lines=lines: lines

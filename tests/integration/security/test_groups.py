@@ -1,0 +1,157 @@
+"""ACLs for the groups of a token, on real processes. test_authorization.py and test_rules_by_entrance.py also run
+their tables with groups."""
+
+import json
+import subprocess
+import time
+
+import pytest
+from access.acl_cases import codes
+from access.entrances import ENTRANCES, Console, Kafka, Outcome, Sqs
+from cluster import HOST, build_bin, eventually
+from servers.builtin_registry import with_registry
+from servers.https_cluster import HttpsApiCluster
+from servers.identity_provider import GroupsCluster, IdentityProvider
+from web.console_client import ConsoleClient
+
+PATIENCE_S = 60
+
+
+class Cluster(HttpsApiCluster, GroupsCluster):
+    pass
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("groups")
+    settings = ["brokers:auto.create.topics.enable=true"]
+    with IdentityProvider(folder) as provider, \
+            with_registry(Cluster(folder / "cluster", provider, settings=settings)) as running:
+        running.flotilla("acl", "add", "Group:staff", "--operation", "all", "--topic", "*", "--group", "*")
+        running.flotilla("acl", "add", "Group:interns", "--deny", "--operation", "all", "--topic", "*")
+        staff = client_of(running, Sqs, groups=["staff"])
+        eventually("the queue is created", lambda: staff.create("jobs") == Outcome.SERVED, PATIENCE_S)
+        yield running
+
+
+def client_of(cluster, entrance, user="ann", queue="jobs", **claims):
+    return entrance(cluster, HOST, queue, user, token=cluster.provider.token(user, **claims))
+
+
+@pytest.mark.parametrize("entrance", ENTRANCES.values())
+def test_one_token_gets_the_same_decision_at_every_entrance(cluster, entrance):
+    many = [f"/project {n}, engineering" for n in range(200)]
+    member = client_of(cluster, entrance, groups=[*many, "staff"])
+    eventually("a member is served", lambda: member.write() == Outcome.SERVED, PATIENCE_S)
+    for user, groups in (("ann", [*many, "staff", "interns"]), ("ann", many), ("ann", None), ("Group:staff", [])):
+        assert client_of(cluster, entrance, user, groups=groups).write() == Outcome.DENIED
+    assert client_of(cluster, entrance, groups=["staff"], hasgroups=True).write() == Outcome.UNAUTHENTICATED
+    listener = {"http": "console"}.get(entrance.listener, entrance.listener)
+    eventually("the log says why", lambda: client_of(cluster, entrance, hasgroups=True).write() and any(
+        f"listener={listener} " in line and "ann" in line and "left the groups out" in line
+        for _, _, line in cluster.log_lines(entrance.node)), PATIENCE_S, pause=1)
+
+
+def test_a_topic_is_created_automatically_only_with_all_groups(cluster):
+    def has_created(topic, groups):
+        client_of(cluster, Kafka, groups=groups).call("Metadata", 9, topics=[{"name": topic}])
+        return topic in cluster.flotilla("topic", "list")
+
+    cluster.flotilla("acl", "add", "Group:no-creation", "--deny", "--operation", "create", "--topic", "*")
+    assert not has_created("forbidden", ["staff", "no-creation"])
+    eventually("the topic is created", lambda: has_created("automatic", ["staff"]), PATIENCE_S)
+
+
+def test_a_new_login_without_the_group_ends_an_idle_fetch_session(cluster):
+    cluster.flotilla("topic", "create", "idle", "--partitions", 1, "--wait")
+    topics = [{"name": "idle", "partitions": [{"index": 0, "max_bytes": 1 << 20}]}]
+    with cluster.wire("broker1") as connection:
+        assert client_of(cluster, Kafka, groups=["staff"]).log_in(connection)
+        session = connection.ask("Fetch", 12, session_epoch=0, topics=topics)["session_id"]
+        assert not codes(connection.ask("Fetch", 12, session_id=session, session_epoch=1, topics=[]))
+        assert client_of(cluster, Kafka, groups=["alumni"]).log_in(connection)
+        assert codes(connection.ask("Fetch", 12, session_id=session, session_epoch=2, topics=[])) == {29}
+
+
+def test_a_team_owns_its_dead_letters_and_redrives_as_long_as_its_acls_last(cluster):
+    rules = ["Group:shop", "--operation", "all", "--topic", "shop", "--group", "shop", "--prefixed"]
+    cluster.flotilla("acl", "add", *rules)
+    worker = client_of(cluster, Sqs, queue="shop", groups=["everyone", "shop"])
+    dead = client_of(cluster, Sqs, queue="shop-dead", groups=["everyone", "shop"])
+    arn = "arn:aws:sqs:us-east-1:000000000000:shop-dead"
+    assert worker.create("shop-dead") == Outcome.SERVED
+    policy = json.dumps({"deadLetterTargetArn": arn, "maxReceiveCount": 1})
+    assert worker.call("CreateQueue", QueueName="shop", Attributes={"RedrivePolicy": policy}) == Outcome.SERVED
+    assert "Group:shop" in cluster.flotilla("acl", "paths")
+
+    def receives(client):
+        client.call("ReceiveMessage", QueueUrl=client.queue, VisibilityTimeout=1, WaitTimeSeconds=1)
+        return "an order" in client.last_response
+
+    def has_dead_letter():
+        receives(worker)
+        dead.call("GetQueueAttributes", QueueUrl=dead.queue, AttributeNames=["ApproximateNumberOfMessages"])
+        return '"1"' in dead.last_response
+
+    eventually("the message is sent", lambda: worker.write("an order") == Outcome.SERVED, PATIENCE_S)
+    eventually("it becomes a dead letter", has_dead_letter, PATIENCE_S)
+    cluster.flotilla("acl", "add", "Group:readers", "--consumer", "--topic", "shop-dead", "--group", "*")
+    cluster.flotilla("acl", "add", "Group:writers", "--operation", "write", "--topic", "shop")
+    split = client_of(cluster, Sqs, groups=["readers", "writers"])
+    assert split.call("StartMessageMoveTask", SourceArn=arn, DestinationArn=arn.removesuffix("-dead")) == Outcome.DENIED
+    assert dead.call("StartMessageMoveTask", SourceArn=arn) == Outcome.SERVED
+    eventually("the message is back", lambda: receives(worker), PATIENCE_S)
+    assert "Group:shop has no" in cluster.run("acl", "delete", *rules, "--yes").stderr
+
+
+def test_explain_names_the_group_that_decides(cluster):
+    def reason(*principals):
+        return cluster.ask("acl", "explain", *principals, "--operation", "read", "--topic", "t")[0]["reason"]
+
+    assert reason("ann", "Group:staff").startswith("Allow Group:staff")
+    assert reason("ann", "Group:staff", "Group:interns").startswith("Deny Group:interns")
+    assert reason("Group:staff").startswith("Allow Group:staff")
+    assert reason("ann") == reason("User:Group:staff") == "no ACL allows it"
+    assert "write Group:staff" in cluster.run("acl", "explain", "ann", "staff", "--consumer", "--topic", "t",
+                                              "--group", "g").stderr
+    assert not any("problem" in row for row in cluster.ask("acl", "list", "Group:interns"))
+
+
+def console(cluster, headers):
+    client = ConsoleClient(cluster["controller1"], cluster.ssl_context())
+    client.headers |= headers
+    return client
+
+
+def test_the_console_trusts_only_a_signed_token_in_its_own_header(cluster):
+    token = cluster.provider.token("ann", groups=["staff", "b"])
+    for headers in ({"X-Token": "ann"}, {"X-Token": token[:-4] + "AAAA"}, {"Authorization": f"Bearer {token}"},
+                    {"X-Forwarded-User": "ann"}, {"X-Token": cluster.provider.token("ann", aud="another")}):
+        assert console(cluster, headers).login().status == 401
+    assert console(cluster, {"X-Token": token}).login(user="ann", password="wrong").status == 401
+    assert console(cluster, {"X-Token": token}).post("topic/list").status == 401
+    assert console(cluster, {"X-Token": token, "Origin": "https://other.example"}).login().status == 403
+    for value in (token, f"bearer {token}"):
+        session = console(cluster, {"X-Token": value}).login().json()
+        assert (session["user"], session["groups"]) == ("ann", ["b", "staff"])
+
+
+def test_a_session_of_the_console_ends_with_its_token(cluster):
+    end = int(time.time()) + 4
+    client = console(cluster, {"X-Token": cluster.provider.token("ann", exp=end - 30)})  # the skew of clocks is 30 s
+    client.login()
+    eventually("the token has expired", lambda: time.time() > end + 0.1)
+    assert client.post("topic/list").status == 401
+    assert Console(cluster, HOST, "jobs", "ann", token=client.headers["X-Token"]).write() == Outcome.UNAUTHENTICATED
+
+
+@pytest.mark.parametrize(("lines", "complaint"), [
+    ("console_token_header: X-Token\n", "needs a controller with authentication"),
+    ("console_token_header: X-Token\nauthentication: [PLAIN]\n", "needs oauth.jwks"),
+    ("console_token_header: 'X-Token: a'\n", "the name of an HTTP header"),
+])
+def test_an_incomplete_configuration_of_single_sign_on_is_refused(tmp_path, lines, complaint):
+    (tmp_path / "c.yaml").write_text(f"node_id: 1\ndata: {tmp_path}/data\ncontrollers: [1@{HOST}:9190]\n{lines}")
+    done = subprocess.run([build_bin() / "flotilla-controller", "--config", tmp_path / "c.yaml", "--check-config"],
+                          capture_output=True, text=True, check=False)
+    assert done.returncode != 0 and complaint in done.stderr
