@@ -208,7 +208,7 @@ const struct config_option config_options[] = {
       .help =
           "Claim of a token that lists the user's groups, which ACLs name as Group:NAME. Dots select "
           "a nested claim, as in realm_access.roles. Empty means that users have no groups. Set it "
-          "on every node that accepts tokens, and only at feature level 7." },
+          "on every node that accepts tokens, after any upgrade has been finalized." },
     { "connections.max.reauth.ms", CONFIG_DURATION, 0, DAYS(365), .plain_ms = true, .preset = "0",
       OF_BOTH(security.max_reauth_ms),
       .help =

@@ -41,8 +41,9 @@ bool group_list_build(struct slice *names, size_t count, struct buf **out)
     *out = buf_new(NULL, size_bytes);
     char *next = (char *)(*out)->bytes;
     for (size_t i = 0; i < kept; i++) {
-        next = mempcpy(stpcpy(next, GROUP_PREFIX), names[i].at, names[i].n);
-        *next++ = '\0';
+        memcpy(next, GROUP_PREFIX, PREFIX_BYTES);
+        slice_to_text(names[i], next + PREFIX_BYTES, names[i].n + 1);
+        next += PREFIX_BYTES + names[i].n + 1;
     }
     ASSERT(group_list_count(buf_slice(*out)) == kept);
     return true;

@@ -178,7 +178,8 @@ struct acl_decision group_table_decide(struct group_table *t, const struct acl_s
     q.resource_type = (uint16_t)query->resource_type;
     q.principal_bytes = (uint16_t)principal.n;
     q.name_bytes = (uint16_t)name.n;
-    memcpy(mempcpy(q.text, principal.at, principal.n), name.at, name.n);
+    memcpy(q.text, principal.at, principal.n);
+    memcpy(q.text + principal.n, name.at, name.n);
     size_t used_bytes = offsetof(struct question, text) + principal.n + name.n;
     struct remembered *r = &t->decisions[crc32c(0, &q, used_bytes) % DECISIONS];
     if (r->acl_epoch != t->acl_epoch || memcmp(&r->question, &q, used_bytes) != 0) {

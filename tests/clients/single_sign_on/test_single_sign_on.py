@@ -2,6 +2,7 @@
 
 import copy
 import json
+import multiprocessing
 import subprocess
 import time
 from dataclasses import dataclass
@@ -64,7 +65,6 @@ class Company:
                                        "oauth_cb": fetch_token, "reconnect.backoff.max.ms": 500, **more})
 
     def consumer(self, client, topic):
-        # librdkafka hangs while closing if it has offsets that it may not commit.
         settings = {"group.id": f"{topic}.{client}", "auto.offset.reset": "earliest", "enable.auto.commit": False,
                     "topic.metadata.refresh.interval.ms": 2000}
         consumer = Consumer(self.rdkafka(client, **settings))
@@ -141,16 +141,30 @@ def test_java_creates_and_uses_a_topic_of_the_team(company, count, tmp_path):
 
 
 def test_a_consumer_that_leaves_the_group_is_refused_until_it_returns(company):
-    company.cluster.flotilla("produce", "payments.feed", stdin="before\n")
-    consumer = company.consumer("leaver", "payments.feed")
-    assert next_message(consumer).value() == b"before"
-    company.keycloak.set_membership("service-account-leaver", "/payments", False)
-    refusals = (KafkaError.TOPIC_AUTHORIZATION_FAILED, KafkaError.GROUP_AUTHORIZATION_FAILED)
-    eventually("the consumer is refused", lambda: next_message(consumer).error().code() in refusals, PATIENCE_S)
-    company.cluster.flotilla("produce", "payments.feed", stdin="after\n")
-    company.keycloak.set_membership("service-account-leaver", "/payments", True)
-    eventually("the consumer reads again", lambda: next_message(consumer).value() == b"after", PATIENCE_S)
-    consumer.close()
+    def consume():
+        consumer = company.consumer("leaver", "payments.feed")
+        while True:
+            message = next_message(consumer)
+            seen.put(message.error().code() if message.error() else message.value())
+
+    def await_any(*wanted):
+        eventually(f"the consumer gets one of {wanted}", lambda: seen.get(timeout=PATIENCE_S) in wanted, PATIENCE_S, 0)
+
+    # librdkafka 2.0 never finishes closing after such a refusal, so the consumer has a process of its own.
+    context = multiprocessing.get_context("fork")
+    seen, process = context.Queue(), context.Process(target=consume)
+    process.start()
+    try:
+        company.cluster.flotilla("produce", "payments.feed", stdin="before\n")
+        await_any(b"before")
+        company.keycloak.set_membership("service-account-leaver", "/payments", False)
+        await_any(KafkaError.TOPIC_AUTHORIZATION_FAILED, KafkaError.GROUP_AUTHORIZATION_FAILED)
+        company.cluster.flotilla("produce", "payments.feed", stdin="after\n")
+        company.keycloak.set_membership("service-account-leaver", "/payments", True)
+        await_any(b"after")
+    finally:
+        process.kill()
+        process.join()
 
 
 @pytest.mark.parametrize("count", COUNTS)

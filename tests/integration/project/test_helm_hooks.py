@@ -1,7 +1,9 @@
 """The scripts of the Helm chart's hooks, with the variables and files that the kubelet would give them."""
 
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
-from cluster import eventually
+from cluster import HOST, eventually, free_ports
 from hosts.chart import Pod, has_helm, render, run, secrets_of, write_parent
 
 pytestmark = pytest.mark.skipif(not has_helm(), reason="Helm is not installed")
@@ -48,6 +50,23 @@ def test_the_hooks_provision_and_guard_a_cluster(start_cluster):
         assert done.returncode == 1 and "broker.replicas was not lowered" in done.stderr
         done = run_hook(more_controllers, "check-changes", cluster, **services)
         assert done.returncode == 1 and "controller.replicas cannot change from 1 to 3" in done.stderr
+
+
+def test_the_acls_of_a_group_wait_until_the_brokers_read_groups(start_cluster):
+    cluster = start_cluster(controllers=1, brokers=1)
+    acls = [{"principal": "Group:/interns", "operations": ["read"], "topics": ["salaries"], "deny": True}]
+    broker = cluster["broker1"]
+    with ThreadPoolExecutor() as pool:
+        hook = pool.submit(run_hook, render(**SINGLE, acls=acls), "provision", cluster)
+        eventually("the hook has asked twice", lambda: hook.done() or cluster.metrics("controller1").get(
+            'requests_total{api="DescribeAcls"}', 0) >= 2, 120)
+        broker.stop()
+        (cluster.folder / "common.yaml").write_text(
+            f"oauth: {{jwks: 'https://{HOST}:{free_ports(1)}/keys', issuer: shop, audience: log, groups_claim: g}}\n")
+        cluster.settings.append("broker1:listeners.kafka.authentication=OAUTHBEARER")
+        broker.start()
+        assert hook.result().returncode == 0, hook.result().stderr
+    assert "Group:/interns" in cluster.flotilla("acl", "list")
 
 
 def test_a_denial_that_fails_leaves_no_permission(shared_cluster):
