@@ -1,5 +1,6 @@
 """Workloads that give each broker a disk of its own, whose limits --disk-limits states."""
 
+import statistics
 import subprocess
 import time
 from collections.abc import Sequence
@@ -33,15 +34,22 @@ class OnLimitedDisks(Workload):
     def write(self, warm_up_s: int, seconds: float) -> Figures:
         raise NotImplementedError
 
+    def written_mb(self) -> float:
+        """The mean of the disks."""
+        return statistics.mean(map(machine.disk_written_bytes, self.system.disks)) / 1e6
+
+    def unsynced_mb_per_s(self) -> float:
+        """In a long run the kernel's writeback never pauses, so only the time in which the disks work counts."""
+        seconds, before_mb = self.options.seconds / UNSYNCED_SHORTENING, self.written_mb()
+        accepted_mb = self.write(0, seconds)["mb_per_s"] * seconds
+        disk_s, ended = (self.written_mb() - before_mb) / self.options.disk_limits.mb_per_s, time.monotonic()
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(sync_file_system, self.system.disks))
+        return accepted_mb / max(seconds, disk_s + time.monotonic() - ended)
+
     def sample(self) -> Figures:
-        """For unsynced Kafka, the time counts until its page cache has been written."""
         if self.system.name == systems.KAFKA:
-            seconds = self.options.seconds / UNSYNCED_SHORTENING
-            accepted_mb = self.write(0, seconds)["mb_per_s"] * seconds
-            ended = time.monotonic()
-            with ThreadPoolExecutor() as pool:
-                list(pool.map(sync_file_system, self.system.disks))
-            mb_per_s = accepted_mb / (seconds + time.monotonic() - ended)
+            mb_per_s = self.unsynced_mb_per_s()
         else:
             mb_per_s = self.write(self.sized(WARM_UP_S), self.options.seconds)["mb_per_s"]
         return {"mb_per_s": mb_per_s, "payload_percent": 100 * mb_per_s / self.options.disk_limits.mb_per_s}
@@ -106,10 +114,10 @@ class CatchUp(OnLimitedDisks, java_defaults.JavaLoad):
         figures: Figures = {}
 
         def write() -> None:
-            before, began = sum(map(machine.disk_written_bytes, system.disks)), time.monotonic()
+            before, began = self.written_mb(), time.monotonic()
             figures.update(self.load(0, self.options.seconds / 2))
-            written_per_s = (sum(map(machine.disk_written_bytes, system.disks)) - before) / (time.monotonic() - began)
-            figures["left_mb_per_s"] = (len(system.disks) * bytes_per_s - written_per_s) / 1e6
+            written_mb_per_s = (self.written_mb() - before) / (time.monotonic() - began)
+            figures["left_mb_per_s"] = len(system.disks) * (bytes_per_s / 1e6 - written_mb_per_s)
 
         read_mb_per_s = generators.run("bench_load", system, write, do="read", **backlog)["mb_per_s"]
         return figures | {"kept_percent": 100 * figures["records_per_s"] / self.rate, "read_mb_per_s": read_mb_per_s,
