@@ -368,6 +368,7 @@ struct env_uv *env_uv_new(const struct env_uv_opts *opts)
     size_thread_pool();
     keep_freed_buffers();
     ASSERT(uv_mutex_init(&u->trace_mutex) == 0);
+    ASSERT(uv_mutex_init(&u->read_turn) == 0);
     u->trace = (struct trace){ .level_min = opts->trace_level_min, .write = on_trace };
     u->trace_fd = opts->trace_fd == 0 ? STDERR_FILENO : opts->trace_fd;
     u->trace_format = opts->trace_format;
@@ -438,6 +439,7 @@ void env_uv_free(struct env_uv *u)
     ASSERT(uv_loop_close(&u->loop) == 0);
     env_uv_names_forget(u);
     env_close(&u->env);
+    uv_mutex_destroy(&u->read_turn);
     uv_mutex_destroy(&u->trace_mutex);
     log_history_close(&u->history);
     free(u);

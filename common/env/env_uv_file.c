@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
@@ -21,7 +20,7 @@ struct uv_file {
     int fd;
     bool is_direct;      /* the descriptor has O_DIRECT now */
     bool refuses_direct; /* the file system does not support it, or needs a larger alignment */
-    bool is_yielding;    /* ENV_OPEN_YIELDING */
+    uv_mutex_t *turn;    /* NULL without ENV_OPEN_YIELDING */
     char path[];         /* as it was opened; for error messages */
 };
 
@@ -74,13 +73,12 @@ static bool is_cached(int fd, size_t n, uint64_t position)
 
 /* Each step of a sync waits for the request that is ahead of it. With requests of 128 KiB, Java's
  * producer fell short of half of a slow disk's bandwidth. */
-static ssize_t pread_in_turn(int fd, void *at, size_t n, off_t position)
+static ssize_t pread_in_turn(const struct uv_file *f, void *at, size_t n, off_t position)
 {
-    static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER;
     size_t room = YIELDING_READ_BYTES - (size_t)position % YIELDING_READ_BYTES;
-    pthread_mutex_lock(&turn);
-    ssize_t result = pread(fd, at, n < room ? n : room, position);
-    pthread_mutex_unlock(&turn);
+    uv_mutex_lock(f->turn);
+    ssize_t result = pread(f->fd, at, n < room ? n : room, position);
+    uv_mutex_unlock(f->turn);
     return result;
 }
 
@@ -90,13 +88,13 @@ static enum status file_read(struct env_file *file, void *at, size_t n, uint64_t
     *got = 0;
     if (!set_direct(file, false)) return fail(file, "read");
     const struct uv_file *f = (struct uv_file *)file;
-    if (n >= SEQUENTIAL_READ_BYTES && !f->is_yielding)
+    if (n >= SEQUENTIAL_READ_BYTES && f->turn == NULL)
         (void)posix_fadvise(f->fd, 0, 0, POSIX_FADV_SEQUENTIAL);
-    bool takes_turns = f->is_yielding && !is_cached(f->fd, n, position);
+    bool takes_turns = f->turn != NULL && !is_cached(f->fd, n, position);
     while (*got < n) {
         uint8_t *rest = (uint8_t *)at + *got;
         off_t from = (off_t)(position + *got);
-        ssize_t result = takes_turns ? pread_in_turn(f->fd, rest, n - *got, from)
+        ssize_t result = takes_turns ? pread_in_turn(f, rest, n - *got, from)
                                      : pread(f->fd, rest, n - *got, from);
         if (result == 0) break;
         if (result > 0)
@@ -195,7 +193,7 @@ static enum status file_writeback(struct env_file *file, enum env_writeback step
 
 static void file_prefetch(struct env_file *file, uint64_t position, size_t size_bytes)
 {
-    if (((struct uv_file *)file)->is_yielding) return;
+    if (((struct uv_file *)file)->turn != NULL) return;
     (void)posix_fadvise(fd_of(file), (off_t)position, (off_t)size_bytes, POSIX_FADV_WILLNEED);
 }
 
@@ -292,7 +290,7 @@ enum status env_uv_file_open(struct env *env, const char *path, unsigned flags,
     struct uv_file *file = malloc(sizeof *file + path_bytes);
     ASSERT(file != NULL);
     *file = (struct uv_file){ .file.ops = &file_ops, .fd = fd };
-    file->is_yielding = (flags & ENV_OPEN_YIELDING) != 0;
+    if (flags & ENV_OPEN_YIELDING) file->turn = &env_uv_of(env)->read_turn;
     memcpy(file->path, path, path_bytes);
     *out = &file->file;
     return STATUS_OK;

@@ -80,6 +80,7 @@ struct env_uv {
     void *on_signal_arg;
     unsigned signals;
 
+    uv_mutex_t read_turn; /* held during each disk read of a file with ENV_OPEN_YIELDING */
     uv_mutex_t jobs_mutex;
     struct list workers_returned; /* guarded by jobs_mutex */
     struct env_uv_wakeup *jobs_finished;

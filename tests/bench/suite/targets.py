@@ -46,7 +46,7 @@ TARGETS = (
            "many_register_ms", 1.1, ("schema-registry", FLOTILLA, "few_register_ms")),
     _relative("Java's defaults: 1.5 times Kafka's rate, MB/s", "java", "mb_per_s", 1.5, KAFKA),
     _relative("Java's defaults: a third of Kafka's CPU, µs", "java", CPU_US, 1 / 3, KAFKA),
-    *(Target(f"Limited disks, {title}: share of the bandwidth that becomes payload, %", workload, "payload_percent", share)
+    *(Target(f"Limited disks, {title}: payload as a share of the bandwidth, %", workload, "payload_percent", share)
       for workload, title, share in (("limited-java", "Java's defaults", 85), ("limited-keyed", "Java with keys", 85),
                                      ("limited-narrow", "Java with 3 partitions", 80),
                                      ("limited-bulk", "large batches", 96))),
