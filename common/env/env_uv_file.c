@@ -5,7 +5,6 @@
 #include <linux/magic.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <sys/vfs.h>
@@ -20,8 +19,9 @@ struct uv_file {
     int fd;
     bool is_direct;      /* the descriptor has O_DIRECT now */
     bool refuses_direct; /* the file system does not support it, or needs a larger alignment */
-    uv_mutex_t *turn;    /* NULL without ENV_OPEN_YIELDING */
-    char path[];         /* as it was opened; for error messages */
+    bool refuses_writeback;
+    uv_mutex_t *turn; /* NULL without ENV_OPEN_YIELDING */
+    char path[];      /* as it was opened; for error messages */
 };
 
 enum { PIECES_AT_ONCE = 128, FOR_FOLDERS = 16 };
@@ -56,19 +56,13 @@ static void file_close(struct env_file *file)
     free(file);
 }
 
-/* Unlike a read with RWF_NOWAIT, this starts no request. */
-static bool is_cached(int fd, size_t n, uint64_t position)
+/* The kernel reads ahead and evicts in order, so the last byte speaks for the range. The systemd units
+ * forbid mincore. */
+static bool is_uncached(int fd, uint64_t end_position)
 {
-    size_t page_bytes = (size_t)getpagesize(), before = position % page_bytes;
-    size_t pages_n = (before + n + page_bytes - 1) / page_bytes;
-    void *map = mmap(NULL, before + n, PROT_READ, MAP_SHARED, fd, (off_t)(position - before));
-    if (map == MAP_FAILED) return false;
-    unsigned char *pages = malloc(pages_n);
-    bool has_all = pages != NULL && mincore(map, before + n, pages) == 0;
-    for (size_t i = 0; has_all && i < pages_n; i++) has_all = pages[i] & 1;
-    free(pages);
-    munmap(map, before + n);
-    return has_all;
+    uint8_t byte;
+    struct iovec last = { &byte, 1 };
+    return preadv2(fd, &last, 1, (off_t)end_position - 1, RWF_NOWAIT) < 0 && errno == EAGAIN;
 }
 
 /* Each step of a sync waits for the request that is ahead of it. With requests of 128 KiB, Java's
@@ -90,7 +84,7 @@ static enum status file_read(struct env_file *file, void *at, size_t n, uint64_t
     const struct uv_file *f = (struct uv_file *)file;
     if (n >= SEQUENTIAL_READ_BYTES && f->turn == NULL)
         (void)posix_fadvise(f->fd, 0, 0, POSIX_FADV_SEQUENTIAL);
-    bool takes_turns = f->turn != NULL && !is_cached(f->fd, n, position);
+    bool takes_turns = f->turn != NULL && is_uncached(f->fd, position + n);
     while (*got < n) {
         uint8_t *rest = (uint8_t *)at + *got;
         off_t from = (off_t)(position + *got);
@@ -181,14 +175,18 @@ static enum status file_syncfs(struct env_file *file)
     return syncfs(fd_of(file)) == 0 ? STATUS_OK : fail(file, "sync the file system of");
 }
 
-/* Some sandboxes refuse the call. It has then done nothing, and the sync that follows does it all. */
+/* Some sandboxes refuse the call, and the sync that follows then does it all. Only the start may be
+ * excused: a wait consumes the file's write error, which FUSE and NFS can give any number. */
 static enum status file_writeback(struct env_file *file, enum env_writeback step)
 {
-    unsigned flags =
-        step == ENV_WRITEBACK_START ? SYNC_FILE_RANGE_WRITE : SYNC_FILE_RANGE_WAIT_BEFORE;
-    if (sync_file_range(fd_of(file), 0, 0, flags) == 0) return STATUS_OK;
-    bool is_refused = errno == ENOSYS || errno == EPERM || errno == EOPNOTSUPP;
-    return is_refused ? STATUS_OK : fail(file, "write back");
+    struct uv_file *f = (struct uv_file *)file;
+    bool starts = step == ENV_WRITEBACK_START;
+    if (f->refuses_writeback ||
+        sync_file_range(f->fd, 0, 0,
+                        starts ? SYNC_FILE_RANGE_WRITE : SYNC_FILE_RANGE_WAIT_BEFORE) == 0)
+        return STATUS_OK;
+    f->refuses_writeback = starts && (errno == ENOSYS || errno == EPERM || errno == EOPNOTSUPP);
+    return f->refuses_writeback ? STATUS_OK : fail(file, "write back");
 }
 
 static void file_prefetch(struct env_file *file, uint64_t position, size_t size_bytes)

@@ -247,11 +247,16 @@ static void round_join(struct group_commit *gc, struct commit_member *m)
     gc->is_pipelined |= m->medium_bytes > 0 && m->count > 1;
 }
 
+static bool is_medium_round(const struct group_commit *gc)
+{
+    return gc->medium_n > gc->n / 2;
+}
+
 static bool may_syncfs(const struct group_commit *gc)
 {
     if (gc->anchor == NULL || gc->n < 2) return false;
     if (gc->mode == SYNC_FILESYSTEM) return true;
-    if (gc->medium_n > gc->n / 2) return false;
+    if (is_medium_round(gc)) return false;
     return gc->n >= ALWAYS_SYNCFS_FILES || env_now_us(gc->env) >= gc->file_mode_until_us;
 }
 
@@ -523,8 +528,8 @@ void group_commit_add_large(struct group_commit *gc, struct commit_member *m)
 void group_commit_stats(const struct group_commit *gc, struct group_commit_stats *out)
 {
     *out = gc->stats;
-    out->using_syncfs = gc->anchor != NULL && (gc->mode == SYNC_FILESYSTEM ||
-                                               env_now_us(gc->env) >= gc->file_mode_until_us);
+    bool is_chosen = !is_medium_round(gc) && env_now_us(gc->env) >= gc->file_mode_until_us;
+    out->using_syncfs = gc->anchor != NULL && (gc->mode == SYNC_FILESYSTEM || is_chosen);
 }
 
 uint64_t group_commit_age_us(const struct group_commit *gc)

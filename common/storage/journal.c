@@ -88,12 +88,22 @@ bool journal_has_slow_appends(const struct journal *j)
     return j != NULL && env_now_us(j->env) < j->slow_until_us;
 }
 
+/* The effect lasts in proportion to the bytes, so 250 kB/s of slow appends sustain it. A trickle of
+ * writes keeps its rate anyway, and must not slow a reader down. */
+static void note_slow_append(struct journal *j, uint64_t bytes)
+{
+    enum { US_PER_BYTE = 4, AHEAD_US_MAX = 2 * 1000 * 1000 };
+    uint64_t now_us = env_now_us(j->env);
+    uint64_t ahead_us =
+        (j->slow_until_us > now_us ? j->slow_until_us - now_us : 0) + bytes * US_PER_BYTE;
+    j->slow_until_us = now_us + (ahead_us < AHEAD_US_MAX ? ahead_us : AHEAD_US_MAX);
+}
+
 void journal_count_append(struct journal *j, uint64_t bytes, uint64_t wait_us)
 {
-    enum { SLOW_WAIT_US = 40 * 1000, SLOW_FOR_US = 2 * 1000 * 1000 };
+    enum { SLOW_WAIT_US = 40 * 1000 };
     struct journal_policy *p = &j->policy;
-    if (wait_us > SLOW_WAIT_US && bytes <= journal_large_bytes(j))
-        j->slow_until_us = env_now_us(j->env) + SLOW_FOR_US;
+    if (wait_us > SLOW_WAIT_US && bytes <= journal_large_bytes(j)) note_slow_append(j, bytes);
     if (!journal_is_enabled(j)) return;
     bool was_trying = p->state == JOURNAL_POLICY_TRYING;
     journal_policy_count(p, env_now_us(j->env), bytes, wait_us);

@@ -33,11 +33,11 @@ static bool is_under_pressure(const struct journal_period *period)
     return period->medium_bytes >= period->bytes / 8 && mean_wait_us(period) >= LONG_WAIT_US;
 }
 
-static struct journal_result result_of(const struct journal_period *period, uint64_t now_us)
+static struct journal_result result_of(const struct journal_period *period)
 {
     return (struct journal_result){
         .wait_us = mean_wait_us(period),
-        .bytes_per_ms = period->bytes * 1000 / (now_us - period->began_us),
+        .bytes_per_ms = period->bytes * 1000 / (period->busy_us + 1),
     };
 }
 
@@ -65,7 +65,7 @@ static enum journal_policy_state end_trial(struct journal_policy *p, uint64_t no
     uint64_t hold_us = HOLD_FACTOR * (now_us - p->trial_began_us);
     p->trial_ended_us = now_us;
     p->hold_us = hold_us > HOLD_MIN_US ? hold_us : HOLD_MIN_US;
-    p->segments = result_of(&p->period, now_us);
+    p->segments = result_of(&p->period);
     return segments_win(p) ? JOURNAL_POLICY_BYPASSING : JOURNAL_POLICY_KEEPING;
 }
 
@@ -77,7 +77,7 @@ static enum journal_policy_state end_period(struct journal_policy *p, uint64_t n
     case JOURNAL_POLICY_WATCHING:
         return is_under_pressure(&p->period) ? JOURNAL_POLICY_MEASURING : JOURNAL_POLICY_WATCHING;
     case JOURNAL_POLICY_MEASURING:
-        p->journal = result_of(&p->period, now_us);
+        p->journal = result_of(&p->period);
         p->trial_began_us = now_us;
         return is_under_pressure(&p->period) ? JOURNAL_POLICY_SETTLING : JOURNAL_POLICY_WATCHING;
     case JOURNAL_POLICY_SETTLING: return JOURNAL_POLICY_TRYING;
@@ -96,8 +96,11 @@ void journal_policy_count(struct journal_policy *p, uint64_t now_us, uint64_t by
     /* One sync can finish half of a period's bytes, so a period never ends among its appends. */
     if (now_us != period->last_us && period->last_us - period->began_us >= length_us) {
         p->state = end_period(p, period->last_us);
-        *period = (struct journal_period){ .began_us = period->last_us };
+        *period =
+            (struct journal_period){ .began_us = period->last_us, .last_us = period->last_us };
     }
+    uint64_t gap_us = now_us - period->last_us;
+    period->busy_us += wait_us > 0 && wait_us < gap_us ? wait_us : gap_us;
     period->last_us = now_us;
     period->bytes += bytes;
     if (bytes > JOURNAL_SMALL_BYTES && bytes <= JOURNAL_MEDIUM_BYTES) period->medium_bytes += bytes;

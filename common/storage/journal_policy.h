@@ -25,6 +25,7 @@ enum journal_policy_state {
 
 struct journal_period {
     uint64_t began_us, last_us;
+    uint64_t busy_us; /* without the pauses of the load */
     uint64_t bytes, medium_bytes;
     uint64_t timed_bytes;
     double waited_byte_us; /* the sum of each timed append's size times its wait */

@@ -199,6 +199,28 @@ TEST(yielding_file_returns_the_same_bytes_from_the_disk_and_from_the_cache)
     env_file_close(file);
 }
 
+static int writeback_error;
+
+int sync_file_range(int fd, off_t position, off_t size_bytes, unsigned flags)
+{
+    errno = writeback_error;
+    return errno != 0 ? -1 : (int)syscall(SYS_sync_file_range, fd, position, size_bytes, flags);
+}
+
+TEST(only_the_start_of_a_writeback_can_be_refused_without_an_error)
+{
+    struct fixture *f = *state;
+    struct env_file *failing = create(f, "a"), *sandboxed = create(f, "b");
+    assert_int_equal(env_file_writeback(failing, ENV_WRITEBACK_START), STATUS_OK);
+    writeback_error = EPERM;
+    assert_int_not_equal(env_file_writeback(failing, ENV_WRITEBACK_WAIT), STATUS_OK);
+    assert_int_equal(env_file_writeback(sandboxed, ENV_WRITEBACK_START), STATUS_OK);
+    assert_int_equal(env_file_writeback(sandboxed, ENV_WRITEBACK_WAIT), STATUS_OK);
+    writeback_error = 0;
+    env_file_close(failing);
+    env_file_close(sandboxed);
+}
+
 TEST(a_full_disk_is_told_from_a_broken_one)
 {
     struct fixture *f = *state;

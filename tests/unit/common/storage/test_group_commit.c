@@ -401,6 +401,7 @@ TEST(medium_appends_are_written_back_together_and_then_synced_one_by_one)
     settle(f);
     assert_int_equal(sim_disk_ops(f->s.disk, SIM_OP_SYNCFS), 0);
     assert_int_equal(sim_disk_ops(f->s.disk, SIM_OP_WRITEBACK), 2 * 12);
+    assert_false(stats_of(f).using_syncfs);
     for (size_t i = 0; i < 12; i++) {
         size_t n = 0;
         (void)sim_disk_peek_durable(f->s.disk, f->members[i].path, &n);

@@ -200,11 +200,16 @@ static enum journal_policy_state verdict_on(uint64_t journal_every_us, uint64_t 
     return p.state;
 }
 
+TEST(pause_of_the_load_does_not_count_against_the_journal)
+{
+    assert_int_equal(verdict_on(700000, 350000, 350000), JOURNAL_POLICY_KEEPING);
+}
+
 TEST(policy_decides_by_throughput_if_the_waits_are_equal)
 {
-    assert_int_equal(verdict_on(460000, 350000, 350000), JOURNAL_POLICY_BYPASSING);
-    assert_int_equal(verdict_on(460000, 350000, 700000), JOURNAL_POLICY_KEEPING);
-    assert_int_equal(verdict_on(380000, 350000, 350000), JOURNAL_POLICY_KEEPING);
+    assert_int_equal(verdict_on(350000, 270000, 350000), JOURNAL_POLICY_BYPASSING);
+    assert_int_equal(verdict_on(350000, 270000, 700000), JOURNAL_POLICY_KEEPING);
+    assert_int_equal(verdict_on(350000, 320000, 350000), JOURNAL_POLICY_KEEPING);
     assert_int_equal(verdict_on(300000, 350000, 350000), JOURNAL_POLICY_KEEPING);
 }
 

@@ -108,7 +108,9 @@ TEST(consumer_yields_to_medium_appends_only_while_those_wait_long)
     run_ms(w, 3000);
     append_slowly(w, KIB(200));
     assert_true(reads_ahead(w, true));
-    append_slowly(w, KIB(16));
+    append_slowly(w, 100);
+    assert_true(reads_ahead(w, true));
+    append_slowly(w, KIB(100));
     assert_false(reads_ahead(w, true));
     assert_true(reads_ahead(w, false));
     run_ms(w, 3000);
