@@ -18,6 +18,10 @@ INSTALLED = (
     "docs/**/*.png",
     "docs/**/*.svg",
     "ARCHITECTURE.md",
+    ".github/*.md",
+    "releases/*.md",
+    "tests/bench/figures.md",
+    "tests/results/README.md",
     "examples/**/*",
     "configs/*.yaml",
     "configs/grafana/*",
@@ -32,7 +36,7 @@ LINK = re.compile(r"\[(?P<text>[^][]*)\]\((?!https?://)(?P<path>[^)#\s]+)(?P<anc
 
 
 def installed_name(name: Path) -> Path:
-    return name.relative_to("docs") if name.is_relative_to("docs") else name
+    return Path(*name.parts[1:]) if name.parts[0] in ("docs", ".github") else name
 
 
 def relink(page: Path, text: str, targets: set[Path]) -> str:

@@ -28,21 +28,22 @@ from collections.abc import Iterator
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from publishing import charts, long_runs, result_summary, result_views  # noqa: E402
+from publishing import charts, long_runs, result_summary, result_views, totals  # noqa: E402
 
 ROOT = Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "tests/results"
 CHARTS = ROOT / "docs/charts"
 BENCHMARKS = "docs/benchmarks.md"
-BENCHMARK_REFERENCE = "docs/reference/benchmark-results.md"
+BENCHMARK_REFERENCE = "tests/bench/figures.md"
 BENCHMARK_OUTPUT = "tests/bench/results.md"  # the only page with targets and the comparison with a release
 CLIENTS = "docs/reference/clients.md"
 README = "README.md"
+LONG_RUNS = "tests/results/README.md"
 TEST_RESULTS = "docs/development/test-results.md"
 SIZING = "docs/operations/sizing.md"
 BENCHMARK_SECTIONS = ROOT / "tests/bench/sections.md"
 SHOWN = {  # {page: [(text that precedes the tables, names of the results)]}
-    TEST_RESULTS: [
+    LONG_RUNS: [
         ("", ("release", "faults", "pipeline", "queue-faults", "churn", "soak", "endurance", "sim", "mutations",
               "crashes", "fuzz")),
         ("## Clients and tools", ("clients", "client-security", "kafka-tools", "apps", "compaction", "differ")),
@@ -189,7 +190,7 @@ def summary(found: dict[str, result_views.Result], reference: list[tuple[str, li
     links = {}
     for text, names in reference:
         anchor = re.sub(r"[^\w -]", "", text.splitlines()[0].lower()).strip().replace(" ", "-")
-        links |= dict.fromkeys(names, f"{BENCHMARK_REFERENCE.removeprefix('docs/')}#{anchor}")
+        links |= dict.fromkeys(names, f"../{BENCHMARK_REFERENCE}#{anchor}")
     machines = sorted({machine_text(found[row.result]) for row in result_summary.ROWS})
     return [f"Measured on {', and on '.join(machines)}:", table_text(result_summary.table(found, links)),
             *(f"![The table's {name} figures](charts/{name}.svg)" for name in result_summary.charts(found))]
@@ -233,6 +234,7 @@ def generated_files():
         files[ROOT / page] = filled(ROOT / page, blocks)
     clients = result_views.client_table(*(found[name]["table"] for name in ("clients", "client-security", "apps")))
     files[ROOT / CLIENTS] = filled(ROOT / CLIENTS, [clients])
+    files[ROOT / TEST_RESULTS] = filled(ROOT / TEST_RESULTS, [totals.table(found)])
     files[ROOT / SIZING] = filled(ROOT / SIZING, sizing(found))
     files[ROOT / README] = filled(ROOT / README, [table_text(result_summary.readme_table(found))])
     return files

@@ -79,6 +79,7 @@ def test_the_readme_has_kafkas_medians_beside_flotillas():
 
 def test_each_comparison_with_kafka_stands_once_in_the_manual():
     manual = "".join(page.read_text() for page in (results.ROOT / "docs").rglob("*.md"))
+    manual += (results.ROOT / results.BENCHMARK_REFERENCE).read_text()
     for name in {row.result for row in result_summary.ROWS}:
         head, *rows = result_views.for_users(results.load(name))["table"]
         for label, ours, kafkas, *_ in rows if "Kafka" in head else ():

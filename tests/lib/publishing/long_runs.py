@@ -1,4 +1,4 @@
-"""Shortens the tables of the long runs for docs/development/test-results.md. Every failure and difference stays."""
+"""Shortens the tables of the long runs for tests/results/README.md. Every failure and difference stays."""
 
 from collections import defaultdict
 
