@@ -8,7 +8,8 @@ import wire
 from cluster import build_bin, eventually, free_ports, local_cluster
 from manual.doc_pages import code_blocks
 
-RECOVER, ACCEPT = code_blocks("docs/operations/restore-snapshots.md", "sh")
+RECOVER, ADD, ACCEPT, CHECK = code_blocks("docs/operations/restore-snapshots.md", "sh")
+(ADVICE,) = code_blocks("docs/operations/restore-snapshots.md", "text")
 
 
 def snapshot(node):
@@ -110,7 +111,7 @@ def test_restored_broker_forms_no_majority_with_a_lagging_one(start_cluster):
     assert len(cluster.replica_folders("broker3")) == 1
 
     first.start()
-    wait_advice(cluster, "flotilla broker replace 3")
+    wait_advice(cluster, ADVICE.replace("127.0.0.1:13003", restored.address("control")))
     cluster.flotilla("broker", "replace", 3, "--wait")
     wait_healthy(cluster)
     assert read(cluster, "orders") == ["old", "new"]
@@ -331,10 +332,10 @@ def test_all_nodes_return_from_snapshots_of_different_times(start_cluster, contr
     recover(first, *(["--force"] if controllers == 1 else []))
     for node in emptied:
         node.start()
-        cluster.flotilla("controller", "add", f"{node.number}@{node.address('control')}", "--wait")
+        cluster.flotilla(*ADD.replace("2@node2.example:9190", f"{node.number}@{node.address('control')}").split()[1:])
     for number in (2, 1):
         cluster.flotilla(*ACCEPT.replace("3", str(number)).split()[1:])
-    wait_healthy(cluster)
+    cluster.flotilla(*CHECK.split()[1:])
     write(cluster, "later", "new")
     assert read(cluster, "orders") == ["old", "broker1", "broker2", "broker3"]
     assert read(cluster, "later") == ["old", "new"]

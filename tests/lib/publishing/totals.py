@@ -1,4 +1,4 @@
-"""Sums up the long runs for docs/development/test-results.md. A column of words keeps every value, so no failure is hidden."""
+"""Sums up the long runs for docs/development/test-results.md. A column of words keeps every failure."""
 
 from collections import Counter
 
