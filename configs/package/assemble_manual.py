@@ -4,7 +4,8 @@
     assemble_manual.py SOURCE_DIRECTORY OUTPUT_DIRECTORY
 
 The output directory is replaced. The pages of docs/ go to its top, so their links are rewritten. A link
-to a file that is not installed, such as source code, becomes plain text.
+to a file that is not installed, such as source code, becomes plain text. A broken link stays, so that
+docs/build-site fails on it.
 """
 
 import os
@@ -39,10 +40,10 @@ def installed_name(name: Path) -> Path:
     return Path(*name.parts[1:]) if name.parts[0] in ("docs", ".github") else name
 
 
-def relink(page: Path, text: str, targets: set[Path]) -> str:
+def relink(source: Path, page: Path, text: str, targets: set[Path]) -> str:
     def replace(link: re.Match[str]) -> str:
         target = Path(os.path.normpath(page.parent / link["path"]))
-        if target not in targets:
+        if target not in targets and (source / target).exists():
             return link["text"]
         path = os.path.relpath(installed_name(target), installed_name(page).parent)
         return f"[{link['text']}]({path}{link['anchor'] or ''})"
@@ -60,7 +61,7 @@ def main() -> None:
     for name in names:
         content = (source / name).read_bytes()
         if name.suffix == ".md":
-            content = relink(name, content.decode(), targets).encode()
+            content = relink(source, name, content.decode(), targets).encode()
         copy = destination / installed_name(name)
         copy.parent.mkdir(parents=True, exist_ok=True)
         copy.write_bytes(content)
