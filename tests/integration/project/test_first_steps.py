@@ -66,6 +66,29 @@ def test_quickstart_leaves_a_cluster_running_and_can_be_repeated(tmp_path):
     assert {node["state"] for node in status()["nodes"]} == {"stopped"}
 
 
+def readme_session() -> list[tuple[str, str]]:
+    """The commands of the README's transcripts, each with a pattern of its output. "..." stands for any text."""
+    steps = re.findall(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", "".join(code_blocks("README.md", "console")), re.M)
+    return [(command.replace("$PWD/build/release/bin", str(build_bin())),
+             ".*".join(map(re.escape, shown.split("...")))) for command, shown in steps]
+
+
+def test_the_commands_of_the_readme_print_what_it_shows(run_isolated, tmp_path):
+    steps = readme_session()
+    lines = [f"examples/quickstart --binaries {build_bin()}"]
+    for number, (command, pattern) in enumerate(steps):
+        printed, expected = tmp_path / f"printed-{number}", tmp_path / f"expected-{number}"
+        line = f"{{ {command}; }} > {printed} 2> {printed}.errors"
+        if command.startswith(("flotilla cluster status", "flotilla group describe")):
+            expected.write_text("(?s)" + pattern.replace("\\\n", r"\n"))
+            line = f"for _ in {{1..240}}; do {line}; grep -qzPf {expected} {printed} && break; sleep 0.5; done"
+        lines.append(line)
+    run_isolated(*lines)
+    assert len(steps) > 5
+    for number, (command, pattern) in enumerate(steps):
+        assert re.fullmatch(pattern, (tmp_path / f"printed-{number}").read_text(), re.S), command
+
+
 @pytest.fixture
 def python_bin():
     """Debian's confluent-kafka has no share consumer."""
