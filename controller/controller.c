@@ -16,6 +16,7 @@
 #include "common/node/directory_check.h"
 #include "common/node/node_security.h"
 #include "common/remote/bucket_node.h"
+#include "common/rpc/gate.h"
 #include "common/security/access.h"
 #include "controller/api/admission.h"
 #include "controller/api/api_table.h"
@@ -97,7 +98,7 @@ static const struct node_program node_program = {
     .on_unsupported = on_unsupported,
     .check_address = admission_check_address,
     .may_greet = admission_may_greet,
-    .check_advertised = admission_check_advertised,
+    .check_new_broker_run = admission_check_new_broker_run,
     .list_witnesses = admission_list_witnesses,
     .on_admitted = on_admitted,
     .on_check = admission_on_check,
@@ -505,6 +506,8 @@ enum status controller_open(struct env *env, const struct config_controller *con
     if (s != STATUS_OK) return s;
     TRACE_INFO(env->trace, "starting controller=%d start_counter=%llu", config->node_id,
                (unsigned long long)c->node.identity.boot);
+    authenticator_watch_level(gate_authenticator(service_gate(c->node.service)),
+                              &store_facts(metadata_group_store(c->metadata))->feature_level);
     c->history = history_open(env, &c->node.identity, service_audit(c->node.service),
                               &store_facts(metadata_group_store(c->metadata))->feature_level);
     directory_check_start(c->node.check);

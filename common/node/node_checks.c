@@ -1,10 +1,6 @@
 #include "common/node/node_checks.h"
 
 #include <stdio.h>
-#include <strings.h>
-
-#include "common/config/config.h"
-#include "proto/gen/hello.h"
 
 /* ---- the checks ---- */
 
@@ -58,20 +54,6 @@ bool node_is_authentic(struct node *n, struct process_id process, const struct c
            (!secure_peer_is_node(&caller->secure) || secure_peer_is(&caller->secure, process));
 }
 
-bool node_advertises(const struct hello_request *hello, const char *host, uint16_t port)
-{
-    return hello->port == port && hello->host.n == strlen(host) &&
-           strncasecmp((const char *)hello->host.at, host, hello->host.n) == 0;
-}
-
-bool node_is_configured(const struct hello_request *hello, const struct config_controllers *list)
-{
-    for (size_t i = 0; i < list->count; i++)
-        if (node_advertises(hello, list->item[i].address.host, list->item[i].address.port))
-            return true;
-    return false;
-}
-
 /* ---- changes of the settings ---- */
 
 static void close_if_address_is_forbidden(void *arg, struct connection *c)
@@ -121,7 +103,8 @@ static void find_full(void *name, struct listener *l)
 void node_checks_refresh(struct node *n)
 {
     const struct secure *secure = n->env->secure;
-    struct security_status status = { .authorization = n->identity.security.authorization };
+    struct security_status status = { .authorization = n->identity.security.authorization,
+                                      .token_use = n->identity.security.token_use };
     if (secure != NULL) {
         status.tls_mode = (uint8_t)secure->mode;
         status.has_reload_failed = secure->has_reload_failed;

@@ -119,6 +119,8 @@ static void config_text(const struct flotilla *f, int node, char out[CONFIG_TEXT
         snprintf(
             out + strlen(out), CONFIG_TEXT - strlen(out),
             "remote: {endpoint: \"https://store.test\", bucket: sim, credentials_file: unused}\n");
+    if (f->opts.config_lines != NULL)
+        snprintf(out + strlen(out), CONFIG_TEXT - strlen(out), "%s", f->opts.config_lines);
 }
 
 static struct config *config_of(const struct flotilla *f, int node, const char *const *own_sets)
@@ -151,6 +153,16 @@ void flotilla_reconfigure(struct flotilla *f, int node, const char *const *sets)
     ASSERT(!flotilla_is_alive(f, node));
     config_free(f->nodes[node].config);
     f->nodes[node].config = config_of(f, node, sets);
+}
+
+void flotilla_configure_like(struct flotilla *f, const struct flotilla *original)
+{
+    for (int node = 1; node < FLOTILLA_CLONE; node++) {
+        if (f->nodes[node].config == NULL) continue;
+        ASSERT(!flotilla_is_alive(f, node));
+        config_free(f->nodes[node].config);
+        f->nodes[node].config = config_of(original, node, NULL);
+    }
 }
 
 /* ---- birth ---- */

@@ -36,6 +36,7 @@ struct flotilla_opts {
     struct sim_bucket *bucket; /* that all nodes are configured with; may be NULL */
     uint32_t nodes_without_bucket; /* exceptions: bit 1 << node */
     struct sim_identity *identity; /* gives the nodes their credentials and tokens; may be NULL */
+    const char *config_lines;      /* for every node's configuration file; may be NULL */
     /* Called at each start of a node, before its program opens. May be NULL. */
     void (*before_open)(int node, struct env *env);
 };
@@ -79,6 +80,8 @@ void flotilla_reconfigure(struct flotilla *f, int node, const char *const *sets)
 void flotilla_wipe(struct flotilla *f, int node);
 /* Replaces the data directory of a dead node by the one on `snapshot`. */
 void flotilla_restore_snapshot(struct flotilla *f, int node, const struct sim_disk *snapshot);
+/* Gives the dead nodes of `f` the original's `controllers` and advertised addresses. */
+void flotilla_configure_like(struct flotilla *f, const struct flotilla *original);
 /* FLOTILLA_CLONE, which is dead, becomes a copy of that node. A broker advertises its new address. */
 void flotilla_clone(struct flotilla *f, int node, const struct sim_disk *snapshot);
 /* It runs, and its data directory has passed the check. */

@@ -3,7 +3,9 @@
 #include <inttypes.h>
 
 #include "common/base/feature_level.h"
+#include "common/base/kept_name.h"
 #include "common/config/staging_topic.h"
+#include "controller/cli/client/confirm.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/commands/mirror/broker_settings.h"
 #include "controller/cli/commands/mirror/inventory.h"
@@ -23,6 +25,7 @@ struct planning {
     struct remote primary, standby;
     struct describe_mirrors_mirror_array mirrors; /* of the primary */
     ARRAY_OF(struct slice) recopied; /* the topics that the primary may delete and copy again */
+    bool has_new_topics;             /* a selected topic was created on the standby */
 };
 
 static int compare_name(const void *name, const void *topic)
@@ -153,7 +156,8 @@ int return_compare_logs(struct remote *standby, struct offsets *primary, int64_t
 /* ---- both clusters ---- */
 
 /* The brokers and the controllers can be named separately, so both must prove their cluster. */
-static int open_cluster(struct cli *cli, const char *role, struct remote *out)
+static int open_cluster(struct cli *cli, const char *role, struct remote *out,
+                        int32_t *feature_level)
 {
     struct cluster_status_response status;
     char id[UUID_TEXT_SIZE];
@@ -161,6 +165,7 @@ static int open_cluster(struct cli *cli, const char *role, struct remote *out)
     if (result == CLI_DONE) result = remote_open_local(out, cli);
     if (result != CLI_DONE) return cli_fail(cli, (enum cli_exit)result, "cannot read %s", role);
     out->name = role;
+    *feature_level = status.feature_level;
     uuid_to_text(status.cluster_id, id);
     if (!slice_equal_text(out->metadata.cluster_id, id))
         return cli_fail(cli, CLI_USAGE,
@@ -208,8 +213,10 @@ int return_inspect_standby(struct mirror_return *r, struct cli *cli)
     if (result == CLI_NOT_FOUND)
         cli_fail(cli, CLI_NOT_FOUND,
                  "run this command against the standby, and name the primary with --to");
-    if (result == CLI_DONE) result = open_cluster(cli, "the standby", &standby);
+    if (result == CLI_DONE) result = open_cluster(cli, "the standby", &standby, &(int32_t){ 0 });
     if (result == CLI_DONE) result = check_restart(r, cli);
+    if (result == CLI_DONE && r->forward.phase == MIRROR_PHASE_ENDED)
+        result = return_exclude_kept_copies(r, cli);
     if (result == CLI_DONE && r->forward.phase == MIRROR_PHASE_ENDED)
         result = return_find_redrives(r, ON_STANDBY, &standby);
     if (result == CLI_DONE) {
@@ -471,6 +478,12 @@ static void plan_topic(struct planning *p, const struct metadata_topic_result *t
     else if (ours == NULL)
         findings_add(&r->plan, FINDING_NOTE, "topics", name,
                      "only on the standby, and copied in full");
+    else if (!is_original && return_renames(r, &p->primary, theirs->name))
+        findings_add(
+            &r->plan, FINDING_WARNING, "topics", name,
+            "the standby has deleted it and created it again. The primary's is renamed to " KEPT_NAME_PREFIX
+            "TIME.%s, and the new one is copied",
+            name);
     else if (!is_original && copier != NULL)
         findings_add(
             &r->plan, FINDING_WARNING, "topics", name,
@@ -488,7 +501,18 @@ static void plan_topic(struct planning *p, const struct metadata_topic_result *t
             ours->partitions.n);
     else
         plan_tails(p, name, ours->partitions.n);
+    p->has_new_topics |= copy == NULL;
     if (is_original && copier == NULL && r->stage == RETURN_NOT_BEGUN) plan_settings(p, name);
+}
+
+/* Also true if a partition is unavailable. */
+static bool has_records_on_primary(struct planning *p, const char *name, uint32_t n)
+{
+    const struct partition_offset *starts = offsets_of(p, &p->primary, OFFSET_START, name, n);
+    const struct partition_offset *ends = offsets_of(p, &p->primary, OFFSET_END, name, n);
+    for (uint32_t i = 0; i < n; i++)
+        if (ends[i].offset < 0 || ends[i].offset > starts[i].offset) return true;
+    return false;
 }
 
 /* The standby may have deleted it. An ordinary topic then only takes space, but a queue would run
@@ -498,13 +522,14 @@ static void plan_kept_topic(struct planning *p, const struct metadata_topic_resu
     struct mirror_return *r = p->r;
     const char *name = arena_text(&r->arena, t->name);
     struct topic_settings settings;
+    uint32_t partitions = t->partitions.n;
     bool delivers = is_staging_topic(t->topic_id);
     struct arena outer = scratch_begin(p->primary.cli);
     delivers = delivers || read_settings(&p->primary, name, &settings) != CLI_DONE ||
                inventory_setting(&settings, TOPIC_QUEUE_GROUP).n > 0 ||
                slice_equal_text(inventory_setting(&settings, TOPIC_QUEUE_RETENTION), "true");
     scratch_end(p->primary.cli, outer);
-    if (delivers)
+    if (delivers && has_records_on_primary(p, name, partitions))
         findings_add(
             &r->plan, return_blocker_unless_forced(r), "topics", name,
             "only the primary has it, and would deliver its messages. If it was deleted on the standby, delete it on the primary with flotilla topic delete; otherwise use --force");
@@ -624,7 +649,7 @@ static int plan_copy(struct planning *p, struct cli *cli)
                                                .n = (uint32_t)p->recopied.n });
     ARRAY_FREE(&p->recopied);
     return_plan_access(p->r, &p->primary, &p->standby);
-    plan_defaults(p);
+    if (p->has_new_topics) plan_defaults(p);
     if (p->r->expects_tails && args_has(cli->args, "dry-run"))
         result = return_try_directory(p->r, cli);
     return result == CLI_DONE ? plan_creation(p->r, &p->standby, cli) : result;
@@ -633,7 +658,7 @@ static int plan_copy(struct planning *p, struct cli *cli)
 int return_inspect_primary(struct mirror_return *r, struct cli *cli)
 {
     struct planning p = { .r = r };
-    int result = open_cluster(cli, "the primary", &p.primary);
+    int result = open_cluster(cli, "the primary", &p.primary, &r->primary_feature_level);
     if (result == CLI_DONE &&
         !slice_equal(p.primary.metadata.cluster_id, r->forward.source_cluster_id))
         result = cli_fail(
@@ -642,6 +667,10 @@ int return_inspect_primary(struct mirror_return *r, struct cli *cli)
             arena_text(&r->arena, p.primary.metadata.cluster_id), r->name,
             arena_text(&r->arena, r->forward.source_cluster_id));
     if (result == CLI_DONE) result = find_stage(&p, cli);
+    if (result == CLI_DONE && r->stage < RETURN_PROMOTING && !args_has(cli->args, "dry-run") &&
+        !confirm_is_explicit(r->cli))
+        result = cli_fail(cli, CLI_FAILED,
+                          "there is no terminal to ask on; --yes goes on without asking");
     if (result == CLI_DONE && r->stage == RETURN_NOT_BEGUN)
         result = return_plan_usage(r, &p.primary);
     if (result == CLI_DONE && r->stage == RETURN_NOT_BEGUN)
