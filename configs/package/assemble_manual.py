@@ -4,7 +4,8 @@
     assemble_manual.py SOURCE_DIRECTORY OUTPUT_DIRECTORY
 
 The output directory is replaced. The pages of docs/ go to its top, so their links are rewritten. A link
-to a file that is not installed, such as source code, becomes plain text.
+to a file that is not installed, such as source code, becomes plain text. A broken link stays, so that
+docs/build-site fails on it.
 """
 
 import os
@@ -18,6 +19,10 @@ INSTALLED = (
     "docs/**/*.png",
     "docs/**/*.svg",
     "ARCHITECTURE.md",
+    ".github/*.md",
+    "releases/*.md",
+    "tests/bench/figures.md",
+    "tests/results/README.md",
     "examples/**/*",
     "configs/*.yaml",
     "configs/grafana/*",
@@ -32,13 +37,13 @@ LINK = re.compile(r"\[(?P<text>[^][]*)\]\((?!https?://)(?P<path>[^)#\s]+)(?P<anc
 
 
 def installed_name(name: Path) -> Path:
-    return name.relative_to("docs") if name.is_relative_to("docs") else name
+    return Path(*name.parts[1:]) if name.parts[0] in ("docs", ".github") else name
 
 
-def relink(page: Path, text: str, targets: set[Path]) -> str:
+def relink(source: Path, page: Path, text: str, targets: set[Path]) -> str:
     def replace(link: re.Match[str]) -> str:
         target = Path(os.path.normpath(page.parent / link["path"]))
-        if target not in targets:
+        if target not in targets and (source / target).exists():
             return link["text"]
         path = os.path.relpath(installed_name(target), installed_name(page).parent)
         return f"[{link['text']}]({path}{link['anchor'] or ''})"
@@ -56,7 +61,7 @@ def main() -> None:
     for name in names:
         content = (source / name).read_bytes()
         if name.suffix == ".md":
-            content = relink(name, content.decode(), targets).encode()
+            content = relink(source, name, content.decode(), targets).encode()
         copy = destination / installed_name(name)
         copy.parent.mkdir(parents=True, exist_ok=True)
         copy.write_bytes(content)
