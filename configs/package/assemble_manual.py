@@ -20,7 +20,6 @@ INSTALLED = (
     "docs/**/*.svg",
     "ARCHITECTURE.md",
     ".github/*.md",
-    "releases/*.md",
     "tests/bench/figures.md",
     "tests/results/README.md",
     "examples/**/*",
