@@ -14,6 +14,7 @@
 #include "broker/mirror/mirror_impl.h"
 #include "broker/partition/partition_extension.h"
 #include "broker/partition/partition_import.h"
+#include "broker/partition/partition_queue.h"
 #include "common/base/feature_level.h"
 #include "common/config/staging_topic.h"
 
@@ -318,6 +319,14 @@ static enum status jump_to_source_start(struct copier *c)
     return s != STATUS_OK ? s : copier_skip_to(c, to);
 }
 
+/* A queue's jobs do not run again after a failover, so it gives them up only if the copying then resumes. */
+static bool needs_room_at_once(struct copier *c)
+{
+    if (!replica_has_low_voter(partition_replica(c->partition))) return false;
+    return !partition_spec(c->partition)->config.has_queue_retention ||
+           partition_queue_may_skip_barrier(c->partition, (uint64_t)c->source_start.latest.offset);
+}
+
 enum status copier_follow_log_start(struct copier *c)
 {
     int64_t start =
@@ -328,7 +337,7 @@ enum status copier_follow_log_start(struct copier *c)
                         (struct barrier_observation){ start, SLICE_NULL, now_ms, now_ms });
     /* On a low disk the copy stops, so the barrier would never open. */
     if (barrier_is_waiting(&c->source_start) &&
-        (replica_has_low_voter(partition_replica(c->partition)) ||
+        (needs_room_at_once(c) ||
          cluster_feature_level(c->service->opts.cluster) < FEATURE_LEVEL_4))
         barrier_open(&c->source_start, INT64_MAX);
     start = c->source_start.safe.offset;

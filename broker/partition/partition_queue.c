@@ -108,17 +108,31 @@ uint64_t partition_queue_uploaded_offset(const struct partition *p)
     return waits ? remote->uploaded_end_offset(state) : UINT64_MAX;
 }
 
-bool partition_queue_is_worth_discarding(const struct partition *p,
-                                         const struct offset_set *offsets)
+uint64_t partition_queue_bytes_of(const struct partition *p, const struct offset_set *offsets)
 {
-    if (offsets->n == 0 || !has_log(p)) return false;
+    if (offsets->n == 0 || !has_log(p)) return 0;
     size_t n;
     uint64_t bytes = 0;
     struct rlog_segment_facts *segments = rlog_all_segments(replica_log(p->replica), &n);
     for (size_t i = 0; i < n; i++)
         bytes += cleaning_bytes_of(&segments[i], &p->cleaning.erased, offsets);
     free(segments);
-    return bytes >= cleaning_queue_gain_min_bytes(&p->spec.config, partition_queue_has_low_disk(p));
+    return bytes;
+}
+
+bool partition_queue_is_worth_discarding(const struct partition *p,
+                                         const struct offset_set *offsets)
+{
+    uint64_t bytes = partition_queue_bytes_of(p, offsets);
+    return bytes > 0 &&
+           bytes >= cleaning_queue_gain_min_bytes(&p->spec.config, partition_queue_has_low_disk(p));
+}
+
+bool partition_queue_may_skip_barrier(struct partition *p, uint64_t source_start)
+{
+    void *state;
+    const struct queue_readers *readers = readers_of(p, &state);
+    return readers->may_skip_barrier(state, source_start);
 }
 
 void partition_queue_follow_source(struct partition *p, struct slice safe, struct slice latest)
@@ -141,6 +155,11 @@ void partition_note_erased(struct partition *p, struct offset_set *take_offsets)
 {
     offset_set_add_all(&p->cleaning.erased, take_offsets);
     offset_set_close(take_offsets);
+}
+
+uint64_t partition_erased_from(const struct partition *p, uint64_t offset)
+{
+    return offset_set_count(&p->cleaning.erased, offset, UINT64_MAX);
 }
 
 /* ---- the size limit ---- */

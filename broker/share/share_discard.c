@@ -1,5 +1,6 @@
 #include "broker/share/share_discard.h"
 
+#include "broker/partition/catalog.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 #include "common/base/feature_level.h"
@@ -71,11 +72,62 @@ static bool is_copy(const struct share_partition *sp)
     return partition_check_writable(sp->partition) != STATUS_OK;
 }
 
+/* The size of the records that only this copy still has. */
+static uint64_t bytes_gone_at_source(const struct share_partition *sp)
+{
+    const struct share_discard *x = &sp->retention.discard;
+    struct offset_set kept = offset_set_complement(&x->source_latest, x->source_start, UINT64_MAX);
+    offset_set_add_all(&kept, &sp->state.discarded);
+    partition_queue_add_pinned(sp->partition, &kept);
+    struct offset_set gone =
+        offset_set_complement(&kept, partition_next_log_start(sp->partition), UINT64_MAX);
+    uint64_t bytes = partition_queue_bytes_of(sp->partition, &gone);
+    offset_set_close(&gone);
+    offset_set_close(&kept);
+    return bytes;
+}
+
+/* A disk accepts writes again at a quarter above low_disk. Another voter reports only that its disk is
+ * low, so that quarter is all that is known of its need. */
+static uint64_t missing_disk_bytes(const struct share_service *s)
+{
+    uint64_t low_bytes = (uint64_t)s->opts.config->low_disk_bytes, free_bytes, total_bytes;
+    catalog_disk(s->opts.catalog, &free_bytes, &total_bytes);
+    if (!catalog_disk_is_low(s->opts.catalog)) free_bytes = low_bytes;
+    uint64_t enough_bytes = low_bytes + low_bytes / 4;
+    return enough_bytes - lower(free_bytes, enough_bytes);
+}
+
 /* A low disk stops the copying, so the barrier stays closed, and the copied groups finish nothing more.
- * Only following the source at once makes room again, as with the log start offset. */
+ * Following the source at once gives up jobs whose results are not here yet. That is justified only if
+ * the copies that this broker leads can together free enough for the copying to resume. */
+static bool would_end_low_disk(struct share_partition *sp)
+{
+    struct share_discard *x = &sp->retention.discard;
+    bool is_stopped = is_copy(sp) && partition_queue_has_low_disk(sp->partition);
+    x->gain_bytes = is_stopped ? bytes_gone_at_source(sp) : 0;
+    if (x->gain_bytes == 0) return false;
+    uint64_t gain_bytes = 0, missing_bytes = missing_disk_bytes(sp->service);
+    LIST_FOR_EACH(node, &sp->service->led)
+    {
+        gain_bytes +=
+            LIST_ENTRY(node, struct share_partition, led_node)->retention.discard.gain_bytes;
+        if (gain_bytes >= missing_bytes) return true;
+    }
+    return false;
+}
+
+bool share_discard_may_skip_barrier(void *share_partition, uint64_t source_start)
+{
+    struct share_partition *sp = share_partition;
+    if (!share_partition_leads(sp)) return false;
+    sp->retention.discard.source_start = source_start;
+    return would_end_low_disk(sp);
+}
+
 static bool is_stopped_copy(const struct share_partition *sp)
 {
-    return is_copy(sp) && partition_queue_has_low_disk(sp->partition);
+    return sp->retention.discard.skips_barrier && partition_queue_has_low_disk(sp->partition);
 }
 
 /* The local groups cannot tell what a copy may discard: a drill is undone, some of the source's groups may
@@ -125,6 +177,7 @@ static struct offset_set choose(const struct share_partition *sp, uint64_t end_o
 uint64_t share_discard_plan(struct share_partition *sp)
 {
     struct share_discard *x = &sp->retention.discard;
+    x->skips_barrier = would_end_low_disk(sp);
     if (cluster_feature_level(sp->service->opts.cluster) < FEATURE_LEVEL_6) return 0;
     offset_set_close(&x->kept);
     x->kept = x->needed;

@@ -85,12 +85,16 @@ static void forget_outdated_holes(struct share_delivery *d)
 {
     struct share_survey *s = &d->survey;
     bool is_read_committed = share_is_read_committed(d, share_config(d));
-    if (is_read_committed != s->is_read_committed) {
+    int64_t from = first_unreached_offset(d);
+    /* A mirror's copy can lose records that its group has not reached, and a survey has counted. */
+    uint64_t erased = partition_erased_from(d->owner->partition, (uint64_t)from);
+    bool has_new_holes = erased > s->erased;
+    s->erased = erased;
+    if (is_read_committed != s->is_read_committed || has_new_holes) {
         s->is_read_committed = is_read_committed;
         s->holes_n = 0;
         s->end_offset = 0;
     }
-    int64_t from = first_unreached_offset(d);
     size_t passed = 0;
     while (passed < s->holes_n && s->holes[passed].end_offset <= from) passed++;
     s->holes_n -= passed;

@@ -29,6 +29,7 @@ struct share_survey {
     size_t holes_n, holes_capacity;
     int64_t end_offset;
     bool is_read_committed; /* whether the holes include aborted records */
+    uint64_t erased;        /* offsets behind the window that compaction had removed by then */
     int64_t bytes_left;
     int64_t dating_offset; /* of the message whose batch is being read, or -1 */
     /* The oldest message of the last survey, and its age then. */

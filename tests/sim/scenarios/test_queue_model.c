@@ -7,6 +7,8 @@
 #include "broker/context/context.h"
 #include "broker/partition/catalog.h"
 #include "broker/partition/partition_queue.h"
+#include "broker/share/share_counts.h"
+#include "broker/share/share_survey.h"
 #include "common/base/feature_level.h"
 #include "common/base/metrics.h"
 #include "controller/controller.h"
@@ -717,6 +719,87 @@ TEST(a_standby_that_a_backlog_has_filled_copies_again_once_that_is_finished)
     check_standby();
     require(&standby, "mirror failover m --yes --timeout 60s");
     swap_clusters();
+    drain_and_end();
+}
+
+/* Other data keeps the disks low, so the results of the finished jobs never arrive. */
+static void finish_while_standby_stays_low(bool finishes_first_job)
+{
+    begin_with_standby(1, CREATE_STANDBY);
+    for (int i = 0; i < 50; i++) send_one();
+    flotilla_run(cluster.f, SETTLE_MS);
+    for (int n = 1; n <= BROKERS; n++) leave_free_at(standby.f, n, MIB(2));
+    flotilla_run(cluster.f, SETTLE_MS);
+    assert_int_equal(blocking_produce_values(cluster.client, "results", 0, 0, 1), 0);
+    flotilla_run(cluster.f, SETTLE_MS);
+    if (finishes_first_job) delete_message(model.at);
+    while (count(WAITING) > 0) delete_message(receive());
+    expect_nothing_discarded("its disks stay low");
+    struct partition_facts facts;
+    partition_facts(replica_at(&standby, 1), &facts);
+    if (facts.log_start_offset > 0) fail_msg("Q18: the standby has trimmed jobs without results");
+    for (int n = 1; n <= BROKERS; n++) flotilla_kill(cluster.f, BROKER(n), SIM_POWER_LOSS);
+    for (int n = 1; n <= BROKERS; n++) leave_free_at(standby.f, n, MIB(64));
+    flotilla_run(cluster.f, SETTLE_MS);
+    require(&standby, "mirror failover m --yes --timeout 60s");
+    for (int i = 0; i < model.n; i++) model.at[i].fate = WAITING;
+    swap_clusters();
+    drain_and_end();
+}
+
+TEST(a_standby_discards_nothing_ahead_of_the_barrier_if_its_disks_would_stay_low)
+{
+    finish_while_standby_stays_low(false);
+}
+
+TEST(a_standby_trims_no_queue_ahead_of_the_barrier_if_its_disks_would_stay_low)
+{
+    finish_while_standby_stays_low(true);
+}
+
+TEST(a_standby_that_a_backlog_has_filled_follows_the_log_start_offset_at_once)
+{
+    begin_with_standby(1, CREATE_STANDBY);
+    for (int i = 0; i < 300; i++) send_one();
+    flotilla_run(cluster.f, SETTLE_MS);
+    for (int n = 1; n <= BROKERS; n++) leave_free_at(standby.f, n, MIB(2));
+    flotilla_run(cluster.f, SETTLE_MS);
+    assert_int_equal(blocking_produce_values(cluster.client, "results", 0, 0, 1), 0);
+    flotilla_run(cluster.f, SETTLE_MS);
+    delete_message(model.at);
+    while (count(WAITING) > 0) delete_message(receive());
+    flotilla_run(cluster.f, PATIENCE_MS);
+    check_standby();
+    drain_and_end();
+}
+
+static int64_t waiting_at_standby(void)
+{
+    for (int n = 1; n <= BROKERS; n++) {
+        struct share_delivery *d = share_delivery_next(replica_at(&standby, n), NULL);
+        if (d == NULL) continue;
+        (void)share_survey_start(d, MIB(16), NULL);
+        flotilla_run(cluster.f, CHECK_MS);
+        return share_counts_of(d).waiting;
+    }
+    return -1;
+}
+
+/* A paused topic keeps the barrier closed, so the copied group does not learn that they are finished. */
+TEST(a_standby_stops_counting_the_jobs_that_it_has_removed_ahead_of_its_group)
+{
+    begin_with_standby(1, CREATE_STANDBY);
+    for (int i = 0; i < 300; i++) send_one();
+    flotilla_run(cluster.f, SETTLE_MS);
+    assert_int_equal(waiting_at_standby(), 301);
+    require(&standby, "mirror pause m results");
+    assert_int_equal(blocking_produce_values(cluster.client, "results", 0, 0, 1), 0);
+    for (int n = 1; n <= BROKERS; n++) leave_free_at(standby.f, n, MIB(2));
+    flotilla_run(cluster.f, SETTLE_MS);
+    (void)waiting_at_standby();
+    while (count(WAITING) > 0) delete_message(receive());
+    flotilla_run(cluster.f, PATIENCE_MS);
+    assert_in_range(waiting_at_standby(), 1, 1 + (int64_t)(301 - discarded_at(&standby)));
     drain_and_end();
 }
 
