@@ -333,7 +333,7 @@ static void expire_below(struct share_delivery *d, int64_t log_start_offset)
     }
     d->expired_offset = log_start_offset;
     share_count(d, SHARE_COUNT_EXPIRED, expired);
-    share_findings_note_expired(d, expired);
+    share_findings_note_expired(d->owner, d->state->group_id, expired);
 }
 
 void share_delivery_expire(struct share_delivery *d)

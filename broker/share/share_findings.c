@@ -26,18 +26,19 @@ static struct share_loss *loss_of(struct share_losses *all, const struct share_l
     return oldest;
 }
 
-void share_findings_note_expired(const struct share_delivery *d, uint64_t records)
+void share_findings_note_expired(const struct share_partition *sp, struct slice group_id,
+                                 uint64_t records)
 {
-    const struct partition_spec *spec = partition_spec(d->owner->partition);
-    if (records == 0 || !partition_starts_by_retention(d->owner->partition)) return;
+    const struct partition_spec *spec = partition_spec(sp->partition);
+    if (records == 0 || !partition_starts_by_retention(sp->partition)) return;
     struct share_loss key = { .topic_id = spec->id.topic_id };
-    share_group_text(d, key.group);
+    group_id_label(group_id, key.group);
     TRACE_WARN(
-        share_env(d)->trace,
+        sp->service->opts.env->trace,
         "retention deleted records that a share group had not finished group=\"%s\" topic=%s partition=%d records=%" PRIu64,
         key.group, spec->topic, spec->id.partition, records);
-    uint64_t now_ms = env_now_ms(share_env(d));
-    struct share_loss *loss = loss_of(&d->owner->service->losses, &key, now_ms);
+    uint64_t now_ms = env_now_ms(sp->service->opts.env);
+    struct share_loss *loss = loss_of(&sp->service->losses, &key, now_ms);
     loss->records += records;
     loss->listed_until_ms = now_ms + LOSS_LISTED_MS;
 }
@@ -47,7 +48,7 @@ static void report_loss(const struct share_service *s, const struct share_loss *
 {
     if (loss->listed_until_ms <= env_now_ms(s->opts.env)) return;
     const struct cluster_topic *t = cluster_topic_by_id(s->opts.cluster, loss->topic_id);
-    if (t == NULL || t->config.has_queue_retention) return;
+    if (t == NULL || (t->config.has_queue_retention && !t->config.role.has_period)) return;
     (void)queue_findings_add(out, a,
                              &(struct queue_finding){ .kind = QUEUE_FINDING_EXPIRED,
                                                       .topic = slice_of_text(t->name),

@@ -9,6 +9,7 @@
 #include "proto/queue_finding.h"
 
 struct share_delivery;
+struct share_partition;
 struct share_service;
 
 /* Recent losses. They outlast the leadership, but not the process. All zeros is empty. */
@@ -29,7 +30,8 @@ struct share_findings_scan {
 };
 
 /* The log start offset has passed records that the group had not finished. */
-void share_findings_note_expired(const struct share_delivery *d, uint64_t records);
+void share_findings_note_expired(const struct share_partition *sp, struct slice group_id,
+                                 uint64_t records);
 /* The enum queue_finding_kind that says why the group reaches no new record, or -1. */
 int8_t share_findings_full_window(const struct share_delivery *d);
 /* For a heartbeat. What does not fit the arena is left out. */

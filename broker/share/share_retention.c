@@ -392,6 +392,7 @@ void share_retention_note_log_start(struct share_partition *sp, uint64_t offset)
     group_id_label(group_id, group);
     *metric_counter(sp->service->counter_families[SHARE_COUNT_EXPIRED],
                     (const char *const[]){ group, spec->topic }) += offset - previous;
+    share_findings_note_expired(sp, group_id, offset - previous);
 }
 
 static void add_unfinished(const void *state, struct offset_set *out)
@@ -420,6 +421,7 @@ const struct queue_readers share_queue_readers = {
     .add_unfinished = add_unfinished,
     .discarded = discarded,
     .follow_source = share_discard_follow_source,
+    .may_skip_barrier = share_discard_may_skip_barrier,
     .on_retention_check = on_retention_check,
     .on_enabled = mark_queue,
     .has_missed_setting = has_missed_setting,

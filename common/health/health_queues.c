@@ -109,7 +109,10 @@ static void add_expired(struct problems *ps, const struct queue *q)
             &(struct remedy_command){
                 "if only share groups read the topic, keep each record just until they have finished it",
                 "topic config", .operands = { q->topic },
-                .options = { "--set", "flotilla.queue.retention=true" }, .is_lossy = true });
+                .options = { "--set", "flotilla.queue.retention=true",
+                             ps->feature_level >= FEATURE_LEVEL_7 ? "--unset" : NULL,
+                             "flotilla.queue.period.ms" },
+                .is_lossy = true });
 }
 
 static void add_exhausted(struct problems *ps, const struct queue *q)

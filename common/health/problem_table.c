@@ -319,9 +319,12 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_QUEUE_RECORDS_EXPIRED] = {
         "queue_records_expired", PROBLEM_SEVERITY_WARNING, "topic",
-        .meaning = "Retention has deleted records that a share group had not finished. It stays "
-                   "listed for a day after the last loss.",
-        .remedy = "Raise the retention, or set `flotilla.queue.retention=true`.",
+        .meaning = "Retention or a queue's period has deleted records that a share group had not "
+                   "finished. It stays listed for a day after the last loss, unless the queue's "
+                   "records no longer expire.",
+        .remedy = "For an SQS queue, run `flotilla queue config QUEUE --retention never`. For another "
+                  "topic, raise the retention, or set `flotilla.queue.retention=true` and unset "
+                  "`flotilla.queue.period.ms`.",
         .page = "reference/queue-retention.md",
     },
     [PROBLEM_QUEUE_RECORDS_EXHAUSTED] = {
