@@ -11,6 +11,7 @@
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
 #include "common/config/topic.h"
+#include "common/config/topic_role.h"
 #include "common/remote/backup_keys.h"
 #include "common/remote/offsets_backup_file.h"
 #include "common/storage/durable.h"
@@ -374,12 +375,13 @@ static void summarize(struct restore_source *s, struct source_topic *t)
     config.retention_ms = INT64_MIN; /* the default is in the brokers' configuration files */
     apply_configs(&config, &s->cluster_configs);
     apply_configs(&config, &t->configs);
-    if (config.has_queue_retention) config.retention_ms = -1;
+    bool has_default_retention =
+        config.is_deleted && !config.has_queue_retention && config.retention_ms == INT64_MIN;
+    if (config.retention_ms == INT64_MIN) config.retention_ms = s->opts.default_retention_ms;
+    topic_role_resolve(&config, t->row.topic_id, t->row.is_internal);
     t->follows_share_groups =
         config.has_queue_retention && config.is_tiered && config.queue_group[0] == '\0';
-    bool has_default_retention = config.is_deleted && config.retention_ms == INT64_MIN;
-    if (has_default_retention) config.retention_ms = s->opts.default_retention_ms;
-    t->retention_ms = config.is_deleted ? config.retention_ms : -1;
+    t->retention_ms = topic_config_expiry_ms(&config);
     t->summary =
         (struct restore_cluster_topic){ .name = arena_slice(&s->arena, slice_of_text(t->row.name)),
                                         .kind = RESTORE_CLUSTER_TOPIC_KIND_UNTIERED,

@@ -659,6 +659,23 @@ TEST(the_preview_counts_what_retention_will_delete)
     end_world();
 }
 
+TEST(the_preview_counts_what_the_period_of_a_queue_will_delete)
+{
+    fill_small_cluster();
+    assert_int_equal(sysadmin_set(here.admin, SYSADMIN_TOPIC, "events", TOPIC_QUEUE_RETENTION,
+                                  "true"),
+                     0);
+    assert_int_equal(sysadmin_set(here.admin, SYSADMIN_TOPIC, "events", TOPIC_QUEUE_PERIOD,
+                                  "60000"),
+                     0);
+    flotilla_run(here.f, 3000);
+    assert_int_equal(ask(RESTORE_CLUSTER_ACTION_PREVIEW).preview->topics.at->expired_offsets, 0);
+    flotilla_kill(here.f, BROKER(1), SIM_POWER_LOSS);
+    flotilla_run(here.f, 60000);
+    assert_int_equal(ask(RESTORE_CLUSTER_ACTION_PREVIEW).preview->topics.at->expired_offsets, 30);
+    end_world();
+}
+
 TEST(the_preview_counts_what_the_default_retention_of_new_brokers_will_delete)
 {
     fill_small_cluster();

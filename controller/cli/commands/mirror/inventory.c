@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/config/topic_role.h"
 #include "common/security/acl.h"
 #include "common/security/mirror_access.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
@@ -335,6 +336,7 @@ struct topic_config inventory_config(const struct topic_settings *settings)
     for (size_t i = 0; i < settings->n; i++)
         if (!slice_is_null(settings->at[i].value))
             topic_config_apply(&config, settings->at[i].name, settings->at[i].value);
+    topic_role_resolve(&config, (struct uuid){ 0 }, false);
     return config;
 }
 

@@ -5,6 +5,7 @@
 #include "common/base/feature_level.h"
 #include "common/base/kept_name.h"
 #include "common/config/staging_topic.h"
+#include "common/health/duration.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/commands/mirror/broker_settings.h"
@@ -429,6 +430,25 @@ static bool has_withdrawn_messages(struct planning *p, const struct describe_mir
            slice_equal_text(inventory_setting(&settings, STAGING_DELIVER_PAUSED), "true");
 }
 
+static const char *period_text(struct cli *cli, const struct topic_settings *settings)
+{
+    struct topic_role role = inventory_config(settings).role;
+    return role.has_period ? arena_printf(&cli->arena, "%s", duration_of(role.period_ms).text)
+                           : "unlimited";
+}
+
+static void plan_period(struct planning *p, const char *name, const struct topic_settings *ours,
+                        const struct topic_settings *theirs)
+{
+    if (ours->failure != NULL || theirs->failure != NULL ||
+        inventory_config(ours).role.period_ms == inventory_config(theirs).role.period_ms)
+        return;
+    findings_add(
+        &p->r->plan, FINDING_WARNING, "settings", name,
+        "the retention period is %s on the primary, but %s on the standby. To keep the primary's, first set it on the standby",
+        period_text(p->primary.cli, ours), period_text(p->primary.cli, theirs));
+}
+
 /* The primary may have changed them after the mirror's last reading, which only the operator knows. */
 static void plan_settings(struct planning *p, const char *name)
 {
@@ -449,6 +469,7 @@ static void plan_settings(struct planning *p, const char *name)
                 "%s is %s on the primary, but %s on the standby. To keep the primary's, first set it on the standby",
                 deleting[i], arena_text(&cli->arena, before), arena_text(&cli->arena, after));
     }
+    plan_period(p, name, &ours, &theirs);
     scratch_end(cli, outer);
 }
 

@@ -3,7 +3,8 @@
 #include <inttypes.h>
 
 #include "common/base/assert.h"
-#include "common/config/topic.h"
+#include "common/config/queue_period.h"
+#include "common/config/topic_role.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/commands/topic/trim_jobs.h"
@@ -134,8 +135,9 @@ static const struct topic_option *option_of(const struct incremental_alter_confi
 
 static bool concerns_retention(const struct incremental_alter_configs_resource *change)
 {
-    static const char *const names[] = { "retention.ms", "retention.bytes", "cleanup.policy",
-                                         TOPIC_QUEUE_RETENTION, "remote.storage.enable" };
+    static const char *const names[] = { "retention.ms",     "retention.bytes",
+                                         "cleanup.policy",   TOPIC_QUEUE_RETENTION,
+                                         TOPIC_QUEUE_PERIOD, "remote.storage.enable" };
     for (uint32_t i = 0; i < change->configs.n; i++)
         for (size_t j = 0; j < sizeof names / sizeof *names; j++)
             if (option_of(change, i) == topic_option_find(slice_of_text(names[j]))) return true;
@@ -182,13 +184,20 @@ static bool read_configs(struct cli *cli, struct brokers *b, const char *topic,
         if (option_of(change, i) != NULL)
             topic_config_apply(after, slice_of_text(option_of(change, i)->name),
                                value_after(now, change, i));
+    struct queue_period_change period = { 0 };
+    for (uint32_t i = 0; change->type == CONFIG_RESOURCE_TOPIC && i < change->configs.n; i++)
+        queue_period_note(&period, change->configs.at[i].name,
+                          change->configs.at[i].operation == OPERATION_SET);
+    (void)queue_period_carry_over(period, after);
+    topic_role_resolve(before, (struct uuid){ 0 }, false);
+    topic_role_resolve(after, (struct uuid){ 0 }, false);
     return true;
 }
 
 static struct retention retention_of(const struct topic_config *c)
 {
     bool applies = c->is_deleted && !c->has_queue_retention;
-    return (struct retention){ applies ? c->retention_ms : -1, applies ? c->retention_bytes : -1,
+    return (struct retention){ topic_config_expiry_ms(c), applies ? c->retention_bytes : -1,
                                c->is_tiered };
 }
 
