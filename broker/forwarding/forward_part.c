@@ -56,7 +56,8 @@ static bool add_item(struct builder *b, uint32_t i, const struct record *origina
                                  .is_move = part->is_move,
                                  .context = part->open->intent.context,
                                  .item = part->open->intent.items[i],
-                                 .original = original };
+                                 .original = original,
+                                 .is_original_forwarded = part->is_original_forwarded };
     writer_init(&copy.headers, NULL);
     if (part->n == 0) part->first = i;
     bool needs_copy = part->is_move && copy.item.offset >= part->kept_offset;

@@ -21,6 +21,7 @@ struct forward_part {
     uint32_t from; /* the first item to consider */
     /* Gets the item's distance from `from`. Its results are those of forward_originals_find. */
     enum status (*find_original)(struct forward_part *part, uint32_t item, struct record *out);
+    bool is_original_forwarded; /* find_original sets it for the record that it has found */
 
     /* The result covers the items [from, end), and at least one. Its records are those of the items
      * [first, first + n); the others had nothing to send. */

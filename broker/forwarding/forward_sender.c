@@ -195,7 +195,10 @@ static void call_target(struct forward_sender *s, struct buf *take_batch)
 static enum status find_original(struct forward_part *part, uint32_t item, struct record *out)
 {
     struct forward_sender *s = CONTAINER_OF(part, struct forward_sender, part);
-    return forward_originals_find(&s->originals, item, out);
+    enum status found = forward_originals_find(&s->originals, item, out);
+    part->is_original_forwarded =
+        found == STATUS_OK && producer_id_is_forwarder(s->originals.walk.header.producer_id);
+    return found;
 }
 
 static void build_work(struct rlog_scatter *op)

@@ -55,6 +55,7 @@ struct forward_copy {
     struct slice context;
     struct forward_item item;
     const struct record *original; /* NULL if it is no longer in the log, or is too large */
+    bool is_original_forwarded;    /* a forwarder has written it, and no client */
     struct slice key, value;       /* null at first; they may point into the original */
     /* private */
     struct writer headers;

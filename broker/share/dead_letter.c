@@ -10,8 +10,12 @@
 #define ERROR_HEADER_PREFIX "__dlq.errors."
 /* Topic names with commas between them. The last is the topic that the dead letter was written to. */
 #define PATH_HEADER ERROR_HEADER_PREFIX "path"
+/* Followed by the rest of the name of an error header that the original had, as a dead letter itself. */
+#define EARLIER "earlier."
 
 enum { PATH_BYTES_MAX = SHARE_DEAD_LETTER_PATH_MAX * (LIMIT_TOPIC_NAME + 1) };
+/* A cycle of queues must not let the headers grow without end. */
+enum { EARLIER_ORIGINS_MAX = 4, EARLIER_KEY_BYTES_MAX = 128 };
 
 static bool is_error_header(struct slice key)
 {
@@ -101,6 +105,39 @@ static void copy_original(struct forward_copy *copy)
         if (!is_error_header(h.key)) forward_copy_add_header(copy, h.key, h.value);
 }
 
+static bool strip_prefix(struct slice *text, const char *prefix)
+{
+    size_t n = strlen(prefix);
+    if (text->n < n || memcmp(text->at, prefix, n) != 0) return false;
+    *text = slice_of(text->at + n, text->n - n);
+    return true;
+}
+
+static void add_renamed(struct forward_copy *copy, const char *prefix, struct slice rest,
+                        struct slice value)
+{
+    char key[EARLIER_KEY_BYTES_MAX];
+    snprintf(key, sizeof key, "%s%.*s", prefix, (int)rest.n, (const char *)rest.at);
+    forward_copy_add_header(copy, slice_of_text(key), value);
+}
+
+/* A job that moves along a chain of queues remembers the earlier ones, so that one redrive after the
+ * other brings it back. A redrive trusts these headers, so only those that a broker wrote are kept. */
+static void keep_earlier_origins(struct forward_copy *copy)
+{
+    if (!copy->is_original_forwarded || !dead_letter_origin_of(copy->original).is_genuine) return;
+    struct reader headers = reader_of(copy->original->headers);
+    for (struct record_header h; record_header_next(&headers, &h);) {
+        if (!strip_prefix(&h.key, ERROR_HEADER_PREFIX)) continue;
+        struct slice field = h.key;
+        int origins = 1;
+        while (strip_prefix(&field, EARLIER)) origins++;
+        if (origins <= EARLIER_ORIGINS_MAX && !slice_equal_text(field, "delivery.count") &&
+            !slice_equal_text(field, "path") && !slice_equal_text(field, "redriven"))
+            add_renamed(copy, ERROR_HEADER_PREFIX EARLIER, h.key, h.value);
+    }
+}
+
 bool dead_letter_compose(struct forward_copy *copy, const struct share_dead_letters *context)
 {
     struct slice path = path_of_original(copy);
@@ -110,6 +147,7 @@ bool dead_letter_compose(struct forward_copy *copy, const struct share_dead_lett
     if (!is_moved && !slice_is_null(path) && !path_may_continue_to(path, copy->target))
         return false;
     if ((context->is_copied || copy->is_move) && copy->original != NULL) copy_original(copy);
+    if (is_moved) keep_earlier_origins(copy);
     add_text(copy, ERROR_HEADER_PREFIX "topic", copy->topic);
     add_number(copy, ERROR_HEADER_PREFIX "partition", (uint64_t)copy->partition);
     add_number(copy, ERROR_HEADER_PREFIX "offset", copy->item.offset);
@@ -163,6 +201,16 @@ struct dead_letter_origin dead_letter_origin_of(const struct record *r)
     return (struct dead_letter_origin){ .is_copy = true };
 }
 
+/* They come last, as in any dead letter that a broker has written. */
+static void restore_earlier_origins(struct forward_copy *copy)
+{
+    if (!copy->is_original_forwarded || !dead_letter_origin_of(copy->original).is_genuine) return;
+    struct reader headers = reader_of(copy->original->headers);
+    for (struct record_header h; record_header_next(&headers, &h);)
+        if (strip_prefix(&h.key, ERROR_HEADER_PREFIX EARLIER))
+            add_renamed(copy, ERROR_HEADER_PREFIX, h.key, h.value);
+}
+
 /* As in SQS, it is a new message, so it gets another id and time. */
 bool dead_letter_compose_return(struct forward_copy *copy, struct slice addressee)
 {
@@ -175,5 +223,6 @@ bool dead_letter_compose_return(struct forward_copy *copy, struct slice addresse
         if (!is_error_header(h.key) && !slice_equal_text(h.key, "sqs:id") &&
             !slice_equal_text(h.key, "sqs:sent"))
             forward_copy_add_header(copy, h.key, h.value);
+    if (addressee.n > 0) restore_earlier_origins(copy);
     return true;
 }

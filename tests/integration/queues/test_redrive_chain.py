@@ -46,3 +46,17 @@ def test_a_replay_warns_that_a_redrive_repeats_its_jobs(cluster):
     for options in (["--dry-run"], ["--yes"], ["--to", "tried", "--yes"]):
         done = cluster.run("dlq", "replay", "tried", *options)
         assert (done.returncode, "a later redrive" in done.stderr) == (0, True)
+
+
+def test_a_job_returns_from_the_end_of_a_chain_to_its_first_queue(cluster):
+    sqs = cluster.sqs()
+    for queue, dead_letter_queue in (("second", "third"), ("first", "second")):
+        cluster.flotilla("queue", "create", queue, "--dead-letters", dead_letter_queue, "--max-attempts", 1)
+    sqs.send_message(QueueUrl="first", MessageBody="job")
+    fail_one(sqs, "first", "second")
+    fail_one(sqs, "second", "third")
+    assert cluster.ask("queue", "redrive", "second")["moved"] == 1
+    assert [m["value"] for m in cluster.ask("queue", "peek", "first", "--state", "dead")["messages"]] == ["job"]
+    assert cluster.ask("queue", "redrive", "first")["moved"] == 1
+    assert bodies(receive(sqs, "first")) == ["job"]
+    assert counts(sqs, "second") == counts(sqs, "third") == (0, 0, 0)

@@ -55,6 +55,50 @@ TEST(resubmitted_record_gets_a_dead_letter_again)
     assert_string_equal(next_path("t", NULL, "a"), "t,a");
 }
 
+/* The topic that a job names as its origin after it has failed in queue b `failures` times in a row, and
+ * has been redriven as often. At first it is a dead letter of queue a. */
+static bool remembers_first_origin(int failures, bool is_forwarded)
+{
+    static const char *const first[][2] = { { "__dlq.errors.topic", "a" },
+                                            { "__dlq.errors.partition", "0" },
+                                            { "__dlq.errors.group", "a.sqs" } };
+    struct writer w;
+    writer_init(&w, NULL);
+    for (size_t i = 0; i < 3; i++)
+        record_header_encode(&w, slice_of_text(first[i][0]), slice_of_text(first[i][1]));
+    struct buf *headers = writer_finish_buf(&w);
+    struct record r = { .headers = buf_slice(headers) };
+    struct slice group = slice_of_text("b.sqs");
+    for (int step = 0; step < 2 * failures; step++) {
+        struct forward_copy copy = { .topic = "b",
+                                     .queue_group = group,
+                                     .target = slice_of_text("z"),
+                                     .is_move = true,
+                                     .original = &r,
+                                     .is_original_forwarded = is_forwarded || step > 0 };
+        writer_init(&copy.headers, NULL);
+        assert_true(
+            step < failures
+                ? dead_letter_compose(&copy, &(struct share_dead_letters){ .group_id = group })
+                : dead_letter_compose_return(&copy, group));
+        buf_unref(headers);
+        headers = writer_finish_buf(&copy.headers);
+        r.headers = buf_slice(headers);
+    }
+    struct dead_letter_origin origin = dead_letter_origin_of(&r);
+    bool remembers = origin.is_genuine && slice_equal_text(origin.topic, "a");
+    buf_unref(headers);
+    return remembers;
+}
+
+TEST(a_job_remembers_four_earlier_queues_but_none_that_a_client_has_named)
+{
+    assert_true(remembers_first_origin(1, true));
+    assert_true(remembers_first_origin(4, true));
+    assert_false(remembers_first_origin(5, true));
+    assert_false(remembers_first_origin(1, false));
+}
+
 TEST(only_an_intent_of_feature_level_6_marks_the_dead_letter_of_a_queue)
 {
     for (uint8_t version = 0; version <= 1; version++) {
