@@ -91,6 +91,12 @@ bool group_queues_is_unprotected(struct cli *cli, struct brokers *b, struct slic
     return setting != NULL && setting->source != SOURCE_TOPIC;
 }
 
+bool group_queues_is_plain_topic(struct cli *cli, struct brokers *b, struct slice topic)
+{
+    const struct describe_configs_config *group = setting_of(cli, b, topic, TOPIC_QUEUE_GROUP);
+    return group != NULL && group->value.n == 0;
+}
+
 enum queue_use group_queues_use_of(struct cli *cli, struct brokers *b, struct slice topic)
 {
     struct topic_config config = group_queues_config(cli, b, topic);

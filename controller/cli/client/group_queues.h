@@ -23,5 +23,7 @@ enum queue_use {
 /* What a group that reads this topic has. */
 enum queue_use group_queues_use_of(struct cli *cli, struct brokers *b, struct slice topic);
 enum queue_use group_queues_use(struct cli *cli, struct brokers *b, const char *group);
+/* Whether the topic is known to exist, and to be no SQS queue. */
+bool group_queues_is_plain_topic(struct cli *cli, struct brokers *b, struct slice topic);
 
 #endif

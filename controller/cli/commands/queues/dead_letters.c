@@ -14,6 +14,7 @@
 #include "proto/kafka_error.h"
 
 #define HEADER_PREFIX "__dlq.errors."
+#define EARLIER_PREFIX HEADER_PREFIX "earlier."
 
 enum { PREVIEW_BYTES = 40 };
 
@@ -86,7 +87,8 @@ static bool take_header(const struct record_header *h, struct dead_letter *out, 
     else if (slice_equal_text(h->key, HEADER_PREFIX "queue"))
         out->is_of_queue = true;
     else
-        return false;
+        return h->key.n > strlen(EARLIER_PREFIX) &&
+               memcmp(h->key.at, EARLIER_PREFIX, strlen(EARLIER_PREFIX)) == 0;
     return true;
 }
 
@@ -227,6 +229,14 @@ struct dead_letters_owner dead_letters_find_owner(struct cli *cli, struct broker
     return owner;
 }
 
+static bool is_missing(struct cli *cli, struct brokers *b, const char *topic)
+{
+    struct topic_place place;
+    struct err err;
+    return brokers_see(b, topic, loop_now_ms(&cli->loop), &cli->arena, &place, &err) &&
+           place.partitions_n == 0 && !place.is_hidden;
+}
+
 int dead_letters_read(struct cli *cli, struct brokers *b, struct dead_letters_owner owner,
                       dead_letter_cb *cb, void *arg, const char **topic_name)
 {
@@ -242,6 +252,11 @@ int dead_letters_read(struct cli *cli, struct brokers *b, struct dead_letters_ow
     int failed = group_config_dead_letter_topic(cli, b, owner.group, topic_name);
     if (failed != CLI_DONE) return failed;
     r.topic = *topic_name;
+    if (owner.queue != NULL && is_missing(cli, b, r.topic))
+        return cli_fail(cli, CLI_NOT_FOUND,
+                        "the dead-letter queue %s does not exist; create it with flotilla queue "
+                        "create %s",
+                        r.topic, r.topic);
     failed = offsets_open(&at, cli, b, *topic_name, -1);
     if (failed == CLI_DONE) failed = read_topic(&r, &at, &from, &until);
     offsets_close(&at);

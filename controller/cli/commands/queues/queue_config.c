@@ -3,10 +3,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "common/config/group.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/topic.h"
 #include "common/health/duration.h"
 #include "controller/cli/client/confirm.h"
+#include "controller/cli/client/group_queues.h"
 #include "controller/cli/commands/group/group_config.h"
 #include "controller/cli/commands/queues/queue_client.h"
 
@@ -23,8 +25,29 @@ enum { DURATIONS = sizeof durations / sizeof *durations };
 
 /* ---- attributes ---- */
 
-/* Adds the options' attributes. `row` is NULL for a new queue. Returns CLI_DONE or CLI_USAGE. */
-static int add_attributes(struct cli *cli, const json_t *row, json_t *out)
+/* Tools such as Terraform compare the whole ARN, so a change keeps its region and account. */
+static int read_arn_prefix(struct cli *cli, struct brokers *b, const char **prefix)
+{
+    const char *name = args_positional(cli->args, 0);
+    json_t *parameters =
+        json_pack("{s:s, s:[s]}", "QueueUrl", name, "AttributeNames", "RedrivePolicy");
+    struct sqs_outcome o =
+        queue_client_run(cli, b, QUEUE_ADMIN_OPERATION_GET_QUEUE_ATTRIBUTES, parameters);
+    json_decref(parameters);
+    if (o.exit != CLI_DONE) return cli_fail(cli, o.exit, "queue %s: %s", name, o.message);
+    json_t *response = json_loads(o.message, 0, NULL);
+    const char *text = queue_text(json_object_get(response, "Attributes"), "RedrivePolicy");
+    json_t *policy = text != NULL ? json_loads(text, 0, NULL) : NULL;
+    const char *arn = queue_text(policy, "deadLetterTargetArn");
+    const char *colon = arn != NULL ? strrchr(arn, ':') : NULL;
+    if (colon != NULL) *prefix = arena_printf(&cli->arena, "%.*s", (int)(colon + 1 - arn), arn);
+    json_decref(policy);
+    json_decref(response);
+    return CLI_DONE;
+}
+
+/* Adds the options' attributes. `b` and `row` are NULL for a new queue. */
+static int add_attributes(struct cli *cli, struct brokers *b, const json_t *row, json_t *out)
 {
     const struct args *args = cli->args;
     for (const struct duration_attribute *d = durations; d < durations + DURATIONS; d++) {
@@ -40,11 +63,13 @@ static int add_attributes(struct cli *cli, const json_t *row, json_t *out)
         return cli_fail(cli, CLI_USAGE, "--dead-letters takes the name of a queue");
     int64_t attempts = json_integer_value(json_object_get(row, "max_attempts"));
     attempts = args_number(args, "max-attempts", attempts > 0 ? attempts : DEFAULT_ATTEMPTS);
-    json_object_set_new(
-        out, "RedrivePolicy",
-        json_sprintf("{\"deadLetterTargetArn\":\"arn:aws:sqs:us-east-1:000000000000:%s\","
-                     "\"maxReceiveCount\":%" PRId64 "}",
-                     target, attempts));
+    const char *prefix = "arn:aws:sqs:us-east-1:000000000000:";
+    int failed = row != NULL ? read_arn_prefix(cli, b, &prefix) : CLI_DONE;
+    if (failed != CLI_DONE) return failed;
+    json_object_set_new(out, "RedrivePolicy",
+                        json_sprintf("{\"deadLetterTargetArn\":\"%s%s\","
+                                     "\"maxReceiveCount\":%" PRId64 "}",
+                                     prefix, target, attempts));
     return CLI_DONE;
 }
 
@@ -86,7 +111,7 @@ int run_queue_create(struct cli *cli, const struct args *args)
     enum cli_exit exit;
     const char *name = args_positional(args, 0), *target = args_text(args, "dead-letters", NULL);
     json_t *attributes = json_object();
-    int failed = add_attributes(cli, NULL, attributes);
+    int failed = add_attributes(cli, NULL, NULL, attributes);
     if (failed == CLI_DONE) {
         struct brokers *b = cli_brokers(cli, &exit);
         failed = b != NULL
@@ -170,6 +195,32 @@ static bool confirm_expiry(struct cli *cli, const json_t *row)
     return args_is_dry_run(cli->args) || confirm(cli, "Let them expire?");
 }
 
+/* SetQueueAttributes accepts an unchanged target that is no queue, which would repair nothing. */
+static int check_target(struct cli *cli, struct brokers *b)
+{
+    const char *target = args_text(cli->args, "dead-letters", NULL);
+    if (target == NULL || !group_queues_is_plain_topic(cli, b, slice_of_text(target)))
+        return CLI_DONE;
+    return cli_fail(cli, CLI_EXISTS,
+                    "%s is a topic, and no queue. To make it one, run flotilla topic config %s "
+                    "--set " TOPIC_QUEUE_GROUP "=%s" SQS_GROUP_SUFFIX
+                    " --set " TOPIC_QUEUE_RETENTION "=true",
+                    target, target, target);
+}
+
+static int check_group_settings(struct cli *cli, const json_t *row,
+                                const struct group_change *change)
+{
+    for (uint32_t i = 0; i < change->configs.n; i++) {
+        const struct topic_option *option = topic_option_find(change->configs.at[i].name);
+        if (option != NULL && group_option_find(change->configs.at[i].name) == NULL)
+            return cli_fail(cli, CLI_USAGE,
+                            "%s is a setting of a topic; change it with flotilla topic config %s",
+                            option->name, queue_is_sqs(row) ? queue_text(row, "queue") : "TOPIC");
+    }
+    return CLI_DONE;
+}
+
 static int change(struct cli *cli, struct brokers *b, const json_t *row, const char *group,
                   json_t *attributes)
 {
@@ -181,7 +232,10 @@ static int change(struct cli *cli, struct brokers *b, const json_t *row, const c
         return cli_fail(cli, CLI_USAGE,
                         "--no-dead-letters excludes --dead-letters and --max-attempts");
     if (queue_is_sqs(row)) {
-        if (add_attributes(cli, row, attributes) != CLI_DONE) return CLI_USAGE;
+        int failed = add_attributes(cli, b, row, attributes);
+        if (failed == CLI_DONE) failed = check_target(cli, b);
+        if (failed != CLI_DONE) return failed;
+        rest.subject = arena_printf(&cli->arena, "queue %s", name);
         if (removes_target) json_object_set_new(attributes, "RedrivePolicy", json_string(""));
     } else if (args_has(args, "delay") || args_has(args, "retention")) {
         return cli_fail(
@@ -196,7 +250,9 @@ static int change(struct cli *cli, struct brokers *b, const json_t *row, const c
                             "the --visibility-timeout of a share group cannot be 0");
         rest.lock_ms = args_number(args, "visibility-timeout", 0);
     }
-    if (group_change_plan(cli, &rest) != CLI_DONE) return CLI_USAGE;
+    if (group_change_plan(cli, &rest) != CLI_DONE ||
+        check_group_settings(cli, row, &rest) != CLI_DONE)
+        return CLI_USAGE;
     if (!confirm_expiry(cli, row)) return CLI_FAILED;
     if (args_is_dry_run(args))
         return dry_run_done(cli, json_deep_copy(row), "change queue %s", name);

@@ -7,6 +7,7 @@
 #include "common/base/queue_names.h"
 #include "common/config/staging_topic.h"
 #include "common/config/text.h"
+#include "common/config/topic.h"
 #include "controller/cli/client/leader_question.h"
 #include "controller/cli/client/share_groups.h"
 #include "controller/cli/commands/queues/dead_letters.h"
@@ -14,6 +15,7 @@
 #include "controller/cli/commands/records/record_commands.h"
 #include "controller/cli/commands/records/record_printer.h"
 #include "controller/cli/records/record_view.h"
+#include "proto/forwarder_id.h"
 #include "proto/gen/api.h"
 #include "proto/gen/staged_messages.h"
 #include "proto/kafka_error.h"
@@ -55,6 +57,9 @@ struct peek {
     struct offsets topic;
     struct peeked *wanted;
     size_t wanted_n, next;
+    bool is_sqs;
+    struct slice addressee; /* the last other group that a redriven record of the partition named */
+    bool has_addressee;     /* that group reads the partition */
 };
 
 static bool is_full(const struct peek *p)
@@ -88,6 +93,27 @@ static void list(struct peek *p, const char *topic, int32_t partition, const str
 
 /* ---- reading the wanted messages ---- */
 
+/* A redriven record is only for the group in which it failed, unless that group has been deleted. */
+static bool is_for_another_group(struct peek *p, const struct consume_range *range,
+                                 const struct record *record)
+{
+    struct reader headers = reader_of(record->headers);
+    struct record_header h;
+    if (!producer_id_is_forwarder(range->producer_id) || !record_header_next(&headers, &h) ||
+        !slice_equal_text(h.key, "__dlq.errors.redriven") || h.value.n == 0 ||
+        slice_equal_text(h.value, p->group))
+        return false;
+    if (slice_equal_text(h.value, TOPIC_QUEUE_GROUP)) return !p->is_sqs;
+    if (!slice_equal(h.value, p->addressee)) {
+        struct share_reply unused;
+        p->addressee = arena_slice(&p->cli->arena, h.value);
+        p->has_addressee =
+            share_groups_peek(p->cli, p->brokers, p->addressee, slice_of_text(p->topic.topic),
+                              range->partition, &unused) != KAFKA_GROUP_ID_NOT_FOUND;
+    }
+    return p->has_addressee;
+}
+
 /* Behind the wanted messages, it lists every record as one that has had no attempt. */
 static bool on_record(void *arg, struct consume_range *range, const struct record *record)
 {
@@ -95,7 +121,10 @@ static bool on_record(void *arg, struct consume_range *range, const struct recor
     char id[STAGED_ID_SIZE];
     struct peeked m = { record->offset, 0, -1 };
     while (p->next < p->wanted_n && p->wanted[p->next].offset < record->offset) p->next++;
-    if (p->next < p->wanted_n) m = p->wanted[p->next];
+    if (p->next < p->wanted_n)
+        m = p->wanted[p->next];
+    else if (is_for_another_group(p, range, record))
+        return true;
     if (m.offset == record->offset)
         list(p, p->topic.topic, range->partition, record, m,
              staged_id_text(range->partition, (uint64_t)record->offset, id));
@@ -163,6 +192,7 @@ static int find_reached(struct peek *p, int32_t partition, int64_t *unreached)
 static int list_unfinished(struct peek *p, int32_t partition)
 {
     int64_t unreached = -1, end = 0;
+    p->addressee = SLICE_NULL;
     int failed = find_reached(p, partition, &unreached);
     if (failed == CLI_DONE) failed = read_wanted(p, partition);
     if (failed != CLI_DONE || unreached < 0 || strcmp(p->state, "waiting") != 0) return failed;
@@ -221,6 +251,7 @@ static int list_queue(struct peek *p, const json_t *row)
     const json_t *topics = json_object_get(row, "topics"),
                  *delayed = json_object_get(row, "delayed");
     int failed = CLI_DONE;
+    p->is_sqs = queue_is_sqs(row);
     if (strcmp(p->state, "dead") == 0) {
         if (queue_text(row, "dead_letter_queue") == NULL &&
             json_is_integer(json_object_get(row, "dead_letters")))
