@@ -139,4 +139,4 @@ def test_a_return_warns_that_it_changes_the_period(tmp_path: Path) -> None:
         west.flotilla("mirror", "failover", "east")
         east.flotilla("queue", "config", "jobs", "--retention", "14d")
         done = west.run("mirror", "return", "east", "--to", east.controller_addresses, "--dry-run")
-        assert "period is unlimited on the primary, but 1" in " ".join(done.stdout.split())
+        assert "period is unlimited on the primary, but 24 h on the standby" in " ".join(done.stdout.split())

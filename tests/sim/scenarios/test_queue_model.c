@@ -773,33 +773,33 @@ TEST(a_standby_that_a_backlog_has_filled_follows_the_log_start_offset_at_once)
     drain_and_end();
 }
 
-static int64_t waiting_at_standby(void)
+static int64_t waiting_at(const struct partition *leader)
 {
-    for (int n = 1; n <= BROKERS; n++) {
-        struct share_delivery *d = share_delivery_next(replica_at(&standby, n), NULL);
-        if (d == NULL) continue;
-        (void)share_survey_start(d, MIB(16), NULL);
-        flotilla_run(cluster.f, CHECK_MS);
-        return share_counts_of(d).waiting;
-    }
-    return -1;
+    struct share_delivery *d = share_delivery_next(leader, NULL);
+    assert_non_null(d);
+    (void)share_survey_start(d, MIB(16), NULL);
+    flotilla_run(cluster.f, CHECK_MS);
+    return share_counts_of(d).waiting;
 }
 
-/* A paused topic keeps the barrier closed, so the copied group does not learn that they are finished. */
+/* A paused topic keeps the barrier closed, so the copied group does not learn that they are finished.
+ * Only the followers' disks are low, because a new leader would count again. */
 TEST(a_standby_stops_counting_the_jobs_that_it_has_removed_ahead_of_its_group)
 {
     begin_with_standby(1, CREATE_STANDBY);
     for (int i = 0; i < 300; i++) send_one();
     flotilla_run(cluster.f, SETTLE_MS);
-    assert_int_equal(waiting_at_standby(), 301);
+    int leader = 1;
+    while (share_delivery_next(replica_at(&standby, leader), NULL) == NULL) leader++;
+    assert_int_equal(waiting_at(replica_at(&standby, leader)), 301);
     require(&standby, "mirror pause m results");
     assert_int_equal(blocking_produce_values(cluster.client, "results", 0, 0, 1), 0);
-    for (int n = 1; n <= BROKERS; n++) leave_free_at(standby.f, n, MIB(2));
+    for (int n = 1; n <= BROKERS; n++)
+        if (n != leader) leave_free_at(standby.f, n, MIB(2));
     flotilla_run(cluster.f, SETTLE_MS);
-    (void)waiting_at_standby();
     while (count(WAITING) > 0) delete_message(receive());
     flotilla_run(cluster.f, PATIENCE_MS);
-    assert_in_range(waiting_at_standby(), 1, 1 + (int64_t)(301 - discarded_at(&standby)));
+    assert_int_equal(waiting_at(replica_at(&standby, leader)), 1);
     drain_and_end();
 }
 
