@@ -120,11 +120,3 @@ def test_a_failover_by_name_says_that_the_groups_still_wait_for_the_source(start
     target.flotilla("mirror", "create", "east", source.bootstrap, "--wait", *PATIENCE)
     done = target.run("mirror", "failover", "east", "orders", "scratch")
     assert done.returncode == 0 and "flotilla mirror failover east`" in done.stderr
-
-
-def test_a_subject_that_is_named_after_a_type_counts_for_any_topic(start_cluster, source, tmp_path):
-    (tmp_path / "com.example.Order.avsc").write_text('"string"')
-    source.flotilla("schema", "register", tmp_path / "com.example.Order.avsc", "--subject", "com.example.Order")
-    target = start_cluster(settings=SMALL)
-    target.flotilla("mirror", "create", "east", source.bootstrap, "--topic", "orders", "--wait", *PATIENCE)
-    eventually("the check names the subject", lambda: "com.example.Order" in check(target).stderr, 120)

@@ -28,6 +28,7 @@ ROWS = (
     Row("Consume, MB/s", "bench-write", "Read, MB/s", "throughput", is_in_readme=True),
     Row("Produce with Java's defaults, MB/s", "bench-java", "Written, MB/s", "throughput", is_in_readme=True),
     Row("The same with keys, MB/s", "bench-java-keyed", "Written, MB/s", is_in_readme=True),
+    Row("Java's defaults on disks of 25 MB/s, MB/s", "bench-limited-java", "Written, MB/s", is_in_readme=True),
     Row("Drain a backlog under load, MB/s", "bench-backlog", "Backlog drained, MB/s", "throughput"),
     Row("Share group on one partition, records/s", "bench-share-rates", "Records/s", is_in_readme=True),
     Row("Produce latency p50, ms", "bench-latency", "Produce latency p50, ms", "latency", is_in_readme=True),
