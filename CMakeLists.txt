@@ -232,7 +232,7 @@ flotilla_library(node     DIR common/node                              LIBS raft
 flotilla_library(program  DIR common/program                           LIBS config env_uv identity net_http oauth s3 tls)
 
 flotilla_library(broker_metadata       DIR broker/metadata       LIBS rpc storage config)
-flotilla_library(broker_partition      DIR broker/partition      LIBS raft config)
+flotilla_library(broker_partition      DIR broker/partition      LIBS raft config security)
 flotilla_library(broker_agent          DIR broker/agent          LIBS broker_metadata broker_partition node)
 flotilla_library(broker_coordinator    DIR broker/coordinator    LIBS broker_partition broker_metadata)
 flotilla_library(broker_forwarding     DIR broker/forwarding     LIBS broker_coordinator)

@@ -67,7 +67,7 @@ static void topic_configure(const struct cluster *c, struct cluster_topic *t)
     t->staging_target = NULL;
     for (size_t i = 0; i < t->configs_n; i++)
         set_if_known(&t->config, t->configs[i].name, t->configs[i].value);
-    topic_role_resolve(&t->config, t->topic_id, t->is_internal);
+    topic_role_resolve(&t->config, t->topic_id, slice_of_text(t->name), t->is_internal);
     for (size_t i = 0; t->config.role.kind == TOPIC_STAGING && i < t->configs_n; i++)
         if (strcmp(t->configs[i].name, STAGING_DELIVER_TO) == 0)
             t->staging_target = t->configs[i].value;

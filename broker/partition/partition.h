@@ -26,6 +26,7 @@ struct append_validation;
 struct verification_queue;
 struct aborted_search;
 struct extension_type;
+struct partition_dedup;
 
 /* See partition_extension.h. The order is that of their entry types and state-file sections. */
 enum extension_kind {
@@ -77,6 +78,7 @@ struct partition_shard {
     /* private to partition_aborted.c */
     struct cached_entry aborted_cache[CACHED_ENTRIES_MAX];
     size_t aborted_cache_next;
+    size_t dedup_bytes; /* of all tables of ids; private to partition_dedup.c */
     /* private to partition_extension.c */
     struct {
         const struct extension_type *type;
@@ -164,6 +166,13 @@ struct append_txn {
     enum txn_verdict verdict; /* why the append failed with REFUSED */
 };
 
+/* A record whose id the partition has already stored. */
+struct append_duplicate {
+    int32_t index;          /* in its batch */
+    uint64_t offset;        /* of the original */
+    struct uuid message_id; /* the original's sqs:id, or zero */
+};
+
 struct partition_append {
     /* One checked batch (record_batch_check); the append takes the reference. Its bytes are stamped
      * in place and must be nobody else's to read. */
@@ -171,6 +180,7 @@ struct partition_append {
     uint64_t timeout_ms;
     bool needs_validation; /* it comes from a client: see batch_validator.h */
     bool is_acks_all;      /* min.insync.replicas applies */
+    bool deduplicates;     /* the sender reads `duplicates`, so its records may have ids */
     /* Only for a batch with BATCH_TRANSACTIONAL. The broker's own batches may have the base sequence
      * -1, which skips the sequence check. */
     struct append_txn txn;
@@ -182,7 +192,8 @@ struct partition_append {
      * before or after the append (was_appended). For transactions, with nothing appended: REFUSED
      * (see txn.verdict), CONFLICT (a plain batch inside its producer's open transaction),
      * UNSUPPORTED_VERSION (this broker has not learned of feature level 2). DENIED, and UNREACHABLE
-     * with a reason: see partition_check_writable. */
+     * with a reason: see partition_check_writable. EXISTS: nothing was appended, because of
+     * `duplicates`. */
     void (*cb)(struct partition_append *a, enum status result);
     uint64_t base_offset;
     int64_t log_append_time_ms; /* -1 unless message.timestamp.type is LogAppendTime */
@@ -191,6 +202,8 @@ struct partition_append {
     const char *reason;
     struct record_fault *faults;
     uint32_t faults_n;
+    const struct append_duplicate *duplicates; /* by index; valid only during cb */
+    uint32_t duplicates_n;
     /* private */
     struct append_validation *validation; /* while it is queued or running */
     struct verification_queue *queue;     /* while it waits for the transaction coordinator */

@@ -68,7 +68,8 @@ struct sqs_call *sqs_call_queue(struct sqs_request *r, struct queue_request requ
     return to_leader(call, request.topic_id, request.partition);
 }
 
-struct sqs_call *sqs_call_produce(struct sqs_request *r, struct uuid topic_id, struct slice batch)
+static struct sqs_call *produce(struct sqs_request *r, struct uuid topic_id, struct slice batch,
+ bool deduplicates)
 {
     struct piece piece = { .slice = batch };
     struct produce_partition partition = { .index = sqs_request_pick_partition(r, topic_id),
@@ -77,9 +78,20 @@ struct sqs_call *sqs_call_produce(struct sqs_request *r, struct uuid topic_id, s
                                    .partitions = { KEEP(r, partition), .n = 1 } };
     struct produce_request request = { .acks = -1,
                                        .timeout_ms = TIMEOUT_MS,
-                                       .topics = { KEEP(r, topic), .n = 1 } };
+                                       .topics = { KEEP(r, topic), .n = 1 },
+ .deduplicates = deduplicates };
     return to_leader(add(r, "write the message", API_PRODUCE, 13, KEEP(r, request)), topic_id,
                      partition.index);
+}
+
+struct sqs_call *sqs_call_produce(struct sqs_request *r, struct uuid topic_id, struct slice batch)
+{
+    return produce(r, topic_id, batch, false);
+}
+
+struct sqs_call *sqs_call_produce_deduplicated(struct sqs_request *r, struct slice batch)
+{
+    return produce(r, r->queue.topic_id, batch, true);
 }
 
 void sqs_call_count_delayed(struct sqs_request *r, int32_t partition)

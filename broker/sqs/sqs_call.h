@@ -39,6 +39,8 @@ bool sqs_call_check_all(struct sqs_request *r);
 struct sqs_call *sqs_call_queue(struct sqs_request *r, struct queue_request request);
 /* To any partition. The batch must outlive the run. */
 struct sqs_call *sqs_call_produce(struct sqs_request *r, struct uuid topic_id, struct slice batch);
+/* The same for the queue's topic, with the response that dedup_batch_read needs. */
+struct sqs_call *sqs_call_produce_deduplicated(struct sqs_request *r, struct slice batch);
 void sqs_call_count_delayed(struct sqs_request *r, int32_t partition);
 void sqs_call_purge_delayed(struct sqs_request *r, int32_t partition);
 void sqs_call_create_topic(struct sqs_request *r, const char *name, int32_t partitions,

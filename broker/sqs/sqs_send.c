@@ -4,10 +4,13 @@
  * 2. Apply the queue's attributes. Produce one record batch to the queue's topic, and one with the
  *    delayed messages to its staging topic.
  * 3. If a topic rejects a record batch for its contents, produce its messages one by one, so that
- *    only the faulty entries fail. */
+ *    only the faulty entries fail.
+ *
+ * A FIFO queue leaves the producing to sqs_ordered_send.h. */
 #include <inttypes.h>
 
 #include "broker/sqs/sqs_batch.h"
+#include "broker/sqs/sqs_ordered_send.h"
 #include "broker/sqs/sqs_record.h"
 #include "broker/sqs/sqs_text.h"
 #include "common/base/assert.h"
@@ -22,6 +25,7 @@ struct send {
     struct slice trace_header; /* of the HTTP request, for the messages that have none */
     struct buf *record_batches[2 + SQS_BATCH_MAX];
     size_t record_batches_n;
+    struct sqs_ordered_send *ordered; /* NULL unless it is a FIFO queue */
 };
 
 static bool parse(struct sqs_request *r, struct send *s)
@@ -114,6 +118,10 @@ static bool plan_together(struct sqs_request *r, void *arg)
         if (e->code == SQS_OK && apply_attributes(r, &s->messages[i], e))
             s->records[i] = make_record(s, &s->messages[i], random[i]);
     }
+    if (cluster_topic_by_id(exchange_cluster(r->exchange), r->queue.topic_id)->config.role.is_fifo) {
+        s->ordered = sqs_ordered_send_plan(r, &s->batch, s->records);
+        return true;
+    }
     produce_together(s, r->queue.topic_id);
     produce_together(s, r->queue.staging_id);
     return true;
@@ -139,6 +147,7 @@ static bool plan_one_by_one(struct sqs_request *r, void *arg)
 static bool send_all(struct sqs_request *r, struct send *s)
 {
     if (!sqs_call_run(r, plan_together, s)) return false;
+    if (s->ordered != NULL) return sqs_ordered_send_finish(s->ordered);
     for (const struct sqs_call *call = r->calls; call != NULL; call = call->next)
         if (s->batch.n > 1 && is_rejected(call)) return sqs_call_run(r, plan_one_by_one, s);
     return true;
@@ -147,6 +156,10 @@ static bool send_all(struct sqs_request *r, struct send *s)
 static void print_result(void *arg, size_t index, json_t *out)
 {
     struct send *s = arg;
+    const struct dedup_item *sent =
+        s->ordered != NULL ? sqs_ordered_send_result(s->ordered, index) : NULL;
+    if (sent != NULL && sent->state == DEDUP_DUPLICATE && !uuid_is_zero(sent->message_id))
+        s->messages[index].id = sqs_text_of_uuid(&s->request->arena, sent->message_id);
     sqs_message_print_sent(&s->messages[index], &s->request->arena, out);
 }
 
@@ -155,5 +168,6 @@ bool sqs_send_message(struct sqs_request *r)
     struct send s = { .request = r };
     bool has_run = parse(r, &s) && send_all(r, &s);
     for (size_t i = 0; i < s.record_batches_n; i++) buf_unref(s.record_batches[i]);
+    if (s.ordered != NULL) sqs_ordered_send_close(s.ordered);
     return has_run && sqs_batch_respond(r, &s.batch, print_result, &s);
 }

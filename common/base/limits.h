@@ -140,6 +140,10 @@
 #define LIMIT_HTTP_API_REPLIES_BYTES MIB(32)
 /* Calls of the HTTP API that one broker serves as a leader. Waits may take half. More: 503. */
 #define LIMIT_HTTP_API_CALLS 32768
+/* The header by which a topic deduplicates. More: INVALID_RECORD. */
+#define LIMIT_DEDUP_ID_BYTES 512
+/* Ids that one partition has stored within five minutes. More: the error of a full queue. */
+#define LIMIT_DEDUP_IDS 1048576
 /* host:port text */
 #define LIMIT_ADDRESS 272
 

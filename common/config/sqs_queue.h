@@ -1,20 +1,30 @@
 /* The topic settings that hold the attributes of an SQS queue, and the names of its parts. Only
- * broker/sqs acts on these settings, so struct topic_config has only the time of the creation. */
+ * broker/sqs acts on these settings, so struct topic_config has only the time of the creation and
+ * the delay. */
 #ifndef FLOTILLA_CONFIG_SQS_QUEUE_H
 #define FLOTILLA_CONFIG_SQS_QUEUE_H
 
 #include "common/base/queue_names.h"
 
 #define SQS_SETTING_PREFIX "flotilla.queue.sqs."
+#define SQS_SETTING_CONTENT_DEDUP SQS_SETTING_PREFIX "content.deduplication"
 #define SQS_SETTING_CREATED SQS_SETTING_PREFIX "created.ms"
 #define SQS_SETTING_CREATING SQS_SETTING_PREFIX "creating"
+#define SQS_SETTING_DEDUP_SCOPE SQS_SETTING_PREFIX "deduplication.scope"
 #define SQS_SETTING_DELAY SQS_SETTING_PREFIX "delay.ms"
 #define SQS_SETTING_MESSAGE_BYTES SQS_SETTING_PREFIX "max.message.bytes"
 #define SQS_SETTING_MODIFIED SQS_SETTING_PREFIX "modified.ms"
 #define SQS_SETTING_REDRIVE_ARN SQS_SETTING_PREFIX "redrive.arn.prefix"
 #define SQS_SETTING_TAGS SQS_SETTING_PREFIX "tags"
+#define SQS_SETTING_THROUGHPUT_LIMIT SQS_SETTING_PREFIX "throughput.limit"
 #define SQS_SETTING_VISIBILITY SQS_SETTING_PREFIX "visibility.ms"
 #define SQS_SETTING_WAIT SQS_SETTING_PREFIX "wait.ms"
+
+/* The values of SQS_SETTING_DEDUP_SCOPE and SQS_SETTING_THROUGHPUT_LIMIT, as SQS spells them. */
+#define SQS_SCOPE_QUEUE "queue"
+#define SQS_SCOPE_GROUP "messageGroup"
+#define SQS_LIMIT_PER_QUEUE "perQueue"
+#define SQS_LIMIT_PER_GROUP "perMessageGroupId"
 
 /* SQS has no value for "never", so its longest retention period stands for that. */
 enum { SQS_PERIOD_MAX_MS = 14 * 24 * 3600 * 1000 };

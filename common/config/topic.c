@@ -33,6 +33,9 @@ static const char *const timestamp_types[] = { "CreateTime", "LogAppendTime", NU
 static const char *const compressions[] = { "producer", "uncompressed", "gzip", "snappy",
                                             "lz4",      "zstd",         NULL };
 
+static const char *const dedup_scopes[] = { SQS_SCOPE_QUEUE, SQS_SCOPE_GROUP, NULL };
+static const char *const throughput_limits[] = { SQS_LIMIT_PER_QUEUE, SQS_LIMIT_PER_GROUP, NULL };
+
 /* In the order of enum subject_strategy. */
 static const char *const strategies[] = { "TopicNameStrategy", "TopicRecordNameStrategy",
                                           "RecordNameStrategy", NULL };
@@ -165,6 +168,11 @@ static const struct row rows[] = {
         .help = "Which subjects a validated key may use instead of TOPIC-key: "
                 "TopicRecordNameStrategy or RecordNameStrategy. The Java package is optional." },
       .choices = strategies, FIELD(key_strategy) },
+    { { TOPIC_QUEUE_DEDUPLICATE, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
+        .help = "Acknowledges a record of the HTTP API without storing it if its partition has stored the "
+                "same " HEADER_DEDUP_ID " header within five minutes. It is fixed when the topic is created, "
+                "and implies append times, no compaction and no recompression." },
+      FIELD(has_deduplication) },
     { { TOPIC_QUEUE_GROUP, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
         .help = "Makes the topic a queue for SQS clients, which work it as this share group." },
       .set = set_queue_group, .get = get_queue_group },
@@ -177,13 +185,19 @@ static const struct row rows[] = {
                 "retention.ms then deletes no unfinished record, and retention.bytes rejects new records. "
                 "Consumer groups keep their unread records for as long as they would without it." },
       FIELD(has_queue_retention) },
+    { .option = { SQS_SETTING_CONTENT_DEDUP, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
+        .help = "The FIFO queue's ContentBasedDeduplication." } },
     { { SQS_SETTING_CREATED, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
         "When CreateQueue created the topic, as Unix time.", 0, INT64_MAX },
       FIELD(sqs_created_ms) },
     { .option = { SQS_SETTING_CREATING, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
         "Marks a queue that CreateQueue has not finished, and identifies its redrive policy.", 0, INT64_MAX } },
-    { .option = { SQS_SETTING_DELAY, TOPIC_OPTION_INT, "0", NULL, TOPIC_OPTION_HONOURED,
-        "The queue's DelaySeconds. It does not delay the records of Kafka producers.", 0, 900000 } },
+    { { SQS_SETTING_DEDUP_SCOPE, TOPIC_OPTION_STRING, SQS_SCOPE_QUEUE, NULL, TOPIC_OPTION_HONOURED,
+        .help = "The FIFO queue's DeduplicationScope: queue or messageGroup." },
+      .choices = dedup_scopes },
+    { { SQS_SETTING_DELAY, TOPIC_OPTION_INT, "0", NULL, TOPIC_OPTION_HONOURED,
+        "The queue's DelaySeconds. Only a FIFO queue also delays the records of Kafka producers.", 0, 900000 },
+      FIELD(sqs_delay_ms) },
     { .option = { SQS_SETTING_MESSAGE_BYTES, TOPIC_OPTION_INT, "1048576", NULL, TOPIC_OPTION_HONOURED,
         "The queue's MaximumMessageSize.", 1024, 1048576 } },
     { .option = { SQS_SETTING_MODIFIED, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
@@ -193,6 +207,9 @@ static const struct row rows[] = {
                 "gave another region or account." } },
     { .option = { SQS_SETTING_TAGS, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
         .help = "The queue's tags, as a comma-separated list of \"KEY\":\"VALUE\"." } },
+    { { SQS_SETTING_THROUGHPUT_LIMIT, TOPIC_OPTION_STRING, SQS_LIMIT_PER_QUEUE, NULL, TOPIC_OPTION_HONOURED,
+        .help = "The FIFO queue's FifoThroughputLimit: perQueue or perMessageGroupId. It limits nothing." },
+      .choices = throughput_limits },
     { .option = { SQS_SETTING_VISIBILITY, TOPIC_OPTION_INT, "30000", NULL, TOPIC_OPTION_HONOURED,
         "The queue's VisibilityTimeout.", 0, 43200000 } },
     { .option = { SQS_SETTING_WAIT, TOPIC_OPTION_INT, "0", NULL, TOPIC_OPTION_HONOURED,
@@ -664,7 +681,10 @@ int32_t topic_value_feature_level(const struct topic_option *option, const char 
      * value has no effect. */
     struct topic_config c = topic_config_default();
     topic_config_apply(&c, slice_of_text(option->name), slice_of_text(value));
-    if (is_named(option, TOPIC_QUEUE_PERIOD)) return FEATURE_LEVEL_7;
+    if (is_named(option, TOPIC_QUEUE_PERIOD) || is_named(option, TOPIC_QUEUE_DEDUPLICATE) ||
+        is_named(option, SQS_SETTING_CONTENT_DEDUP) || is_named(option, SQS_SETTING_DEDUP_SCOPE) ||
+        is_named(option, SQS_SETTING_THROUGHPUT_LIMIT))
+        return FEATURE_LEVEL_7;
     if (is_named(option, SQS_SETTING_REDRIVE_ARN) || is_named(option, SQS_SETTING_TAGS))
         return FEATURE_LEVEL_6;
     if (topic_option_is_queue(option)) return FEATURE_LEVEL_5;
@@ -790,4 +810,10 @@ bool topic_name_is_valid(struct slice name)
         if (!letter && !(c >= '0' && c <= '9') && c != '.' && c != '_' && c != '-') return false;
     }
     return true;
+}
+
+bool topic_name_has_fifo_suffix(struct slice name)
+{
+    size_t n = strlen(TOPIC_FIFO_SUFFIX);
+    return name.n >= n && memcmp(name.at + name.n - n, TOPIC_FIFO_SUFFIX, n) == 0;
 }

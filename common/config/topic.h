@@ -17,6 +17,7 @@
 
 #define TOPIC_QUEUE_RETENTION "flotilla.queue.retention"
 #define TOPIC_QUEUE_PERIOD "flotilla.queue.period.ms"
+#define TOPIC_QUEUE_DEDUPLICATE "flotilla.queue.deduplicate"
 #define TOPIC_KEY_VALIDATION "flotilla.key.schema.validation"
 #define TOPIC_VALUE_VALIDATION "flotilla.value.schema.validation"
 #define TOPIC_KEY_STRATEGY "flotilla.key.subject.name.strategy"
@@ -25,6 +26,14 @@
 #define TOPIC_QUEUE_GROUP "flotilla.queue.group"
 /* Every replica holds a copy of the id. */
 enum { TOPIC_QUEUE_GROUP_BYTES_MAX = 127 };
+
+/* The record header with the id by which a topic deduplicates, and the one that identifies a message
+ * for SQS clients. */
+#define HEADER_DEDUP_ID "flotilla-dedup-id"
+#define HEADER_SQS_ID "sqs:id"
+/* An id counts for the window. Retention keeps its record a minute longer, because clocks differ. */
+enum { DEDUP_WINDOW_MS = 5 * 60 * 1000, DEDUP_RETAINED_MS = 6 * 60 * 1000 };
+#define TOPIC_FIFO_SUFFIX ".fifo"
 
 /* How serializers name the subject of a key or a value. */
 enum subject_strategy {
@@ -53,6 +62,8 @@ enum topic_kind {
  * depends on several settings of a queue belongs here. */
 struct topic_role {
     enum topic_kind kind;
+    bool deduplicates; /* it then has append times and no compaction, and recompresses nothing */
+    bool is_fifo;      /* a queue that deduplicates, and whose name ends in TOPIC_FIFO_SUFFIX */
     /* The rest qualifies queue retention, and is zero without it. */
     bool has_period;     /* unfinished records expire */
     bool keeps_finished; /* finished records stay as long as in an ordinary topic */
@@ -81,6 +92,7 @@ struct topic_config {
     bool is_deleted, is_compacted; /* cleanup.policy */
     bool is_dead_letter_topic;     /* errors.deadletterqueue.group.enable */
     bool has_queue_retention;      /* flotilla.queue.retention */
+    bool has_deduplication;        /* as stored; role.deduplicates is in force */
     bool is_tiered;                /* remote.storage.enable */
     bool is_upload_disabled;       /* remote.log.copy.disable */
     bool deletes_on_disable;       /* remote.log.delete.on.disable */
@@ -88,6 +100,7 @@ struct topic_config {
     enum subject_strategy key_strategy, value_strategy;
     char queue_group[TOPIC_QUEUE_GROUP_BYTES_MAX + 1]; /* "": SQS clients cannot use it */
     int64_t sqs_created_ms;                            /* 0 unless CreateQueue has created it */
+    int64_t sqs_delay_ms;                              /* the queue's DelaySeconds */
     int64_t queue_period_ms; /* as stored; 0: none. role.period_ms is in force. */
     struct topic_role role;
 };
@@ -201,5 +214,6 @@ void topic_config_text(const struct topic_config *c, const struct topic_option *
 
 /* Kafka's rules for topic names: [a-zA-Z0-9._-]{1,249}, not "." nor "..". */
 bool topic_name_is_valid(struct slice name);
+bool topic_name_has_fifo_suffix(struct slice name);
 
 #endif

@@ -37,13 +37,27 @@ static void resolve_queue(struct topic_config *c)
     if (c->has_queue_retention || c->queue_group[0] != '\0') c->role.kind = TOPIC_QUEUE;
 }
 
-void topic_role_resolve(struct topic_config *c, struct uuid topic_id, bool is_internal)
+/* The controllers reject the topic's own settings that disagree, but defaults can still do so. */
+static void resolve_deduplication(struct topic_config *c)
+{
+    c->role.deduplicates = true;
+    c->is_log_append_time = true;
+    c->compression = TOPIC_COMPRESSION_PRODUCER;
+    c->is_deleted |= c->is_compacted;
+    c->is_compacted = false;
+}
+
+void topic_role_resolve(struct topic_config *c, struct uuid topic_id, struct slice name,
+                        bool is_internal)
 {
     memset(&c->role, 0, sizeof c->role); /* configs are compared with memcmp */
     if (is_staging_topic(topic_id)) c->role.kind = TOPIC_STAGING;
     if (is_internal) c->role.kind = TOPIC_INTERNAL;
     if (c->role.kind == TOPIC_ORDINARY) {
+        if (c->has_deduplication) resolve_deduplication(c);
         resolve_queue(c);
+        c->role.is_fifo =
+            c->role.deduplicates && c->role.kind == TOPIC_QUEUE && topic_name_has_fifo_suffix(name);
     } else {
         c->is_tiered = c->has_queue_retention = false;
         memset(c->queue_group, 0, sizeof c->queue_group);

@@ -10,6 +10,7 @@
 
 /* Call it once, after all stored values are applied. It sets c->role, and corrects the settings that
  * the role overrules. From then on, has_queue_retention and queue_group say what is in force. */
-void topic_role_resolve(struct topic_config *c, struct uuid topic_id, bool is_internal);
+void topic_role_resolve(struct topic_config *c, struct uuid topic_id, struct slice name,
+                        bool is_internal);
 
 #endif

@@ -74,7 +74,7 @@ struct topic_config group_queues_config(struct cli *cli, struct brokers *b, stru
     for (uint32_t i = 0; results.n == 1 && i < results.at->configs.n; i++)
         topic_config_apply(&config, results.at->configs.at[i].name,
                            results.at->configs.at[i].value);
-    topic_role_resolve(&config, (struct uuid){ 0 }, false);
+    topic_role_resolve(&config, (struct uuid){ 0 }, topic, false);
     scratch_end(cli, outer);
     return config;
 }

@@ -47,7 +47,7 @@ static struct cluster_topic created_queue(int64_t retention_ms)
 {
     struct cluster_topic topic = plain_topic(retention_ms);
     topic.config.sqs_created_ms = 1;
-    topic_role_resolve(&topic.config, topic.topic_id, false);
+    topic_role_resolve(&topic.config, topic.topic_id, slice_of_text("jobs"), false);
     return topic;
 }
 

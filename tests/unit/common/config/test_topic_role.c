@@ -13,7 +13,7 @@ static struct topic_config resolve(struct uuid topic_id, const char *const *sett
     struct topic_config c = topic_config_default();
     for (; *settings != NULL; settings += 2)
         topic_config_apply(&c, slice_of_text(settings[0]), slice_of_text(settings[1]));
-    topic_role_resolve(&c, topic_id, false);
+    topic_role_resolve(&c, topic_id, slice_of_text("jobs.fifo"), false);
     return c;
 }
 
