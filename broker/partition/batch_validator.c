@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/partition/dedup_headers.h"
 #include "broker/partition/schema_validator.h"
 #include "common/base/assert.h"
 #include "common/compress/recompress.h"
@@ -67,8 +68,8 @@ enum batch_validation_plan batch_validation_plan_with(const struct record_batch 
     if (codec_to_store(batch, config) != record_batch_codec(batch)) return BATCH_VALIDATION_JOB;
     bool limits_record_size = is_compressed && config->max_decompressed_bytes <
                                                    topic_config_default().max_decompressed_bytes;
-    if (rule.allowed == NULL && !config->is_compacted && !limits_record_size &&
-        !timestamps_need_records(batch, config, now_ms))
+    if (rule.allowed == NULL && !config->is_compacted && !config->role.deduplicates &&
+        !limits_record_size && !timestamps_need_records(batch, config, now_ms))
         return BATCH_VALIDATION_NONE;
     return is_compressed || batch->bytes.n > INLINE_BYTES_MAX ? BATCH_VALIDATION_JOB
                                                               : BATCH_VALIDATION_INLINE;
@@ -103,12 +104,22 @@ static void reject_record(struct batch_verdict *v, int32_t index, enum status re
     v->faults[v->faults_n++] = (struct record_fault){ .index = index, .reason = reason };
 }
 
+static bool has_dedup_header(const struct record *r)
+{
+    struct dedup_headers h = dedup_headers_of(r);
+    return !slice_is_null(h.id) || h.fault != NULL;
+}
+
 static void check_record(const struct record *r, int32_t index, const struct topic_config *config,
                          int64_t now_ms, struct batch_verdict *v)
 {
     bool has_time = !config->is_log_append_time && r->timestamp_ms != NO_TIMESTAMP;
     if (config->is_compacted && slice_is_null(r->key))
         reject_record(v, index, STATUS_INVALID, "A record for a compacted topic must have a key.");
+    else if (config->role.deduplicates && has_dedup_header(r))
+        reject_record(v, index, STATUS_INVALID,
+                      "Only the HTTP API deduplicates by the header " HEADER_DEDUP_ID ". Remove "
+                      "the header, and use an idempotent producer.");
     else if (has_time && is_later(r->timestamp_ms, now_ms, config->timestamp_after_max_ms))
         reject_record(v, index, STATUS_BAD_TIMESTAMP,
                       "A record's timestamp is further ahead of the broker's clock than "

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/partition/partition_dedup.h"
 #include "common/base/assert.h"
 #include "common/config/staging_topic.h"
 #include "proto/internal_batch.h"
@@ -33,6 +34,7 @@ static void partition_end_of_life(struct partition *p)
     extensions_free(p);
     aborted_index_free(p->aborted);
     free(p->backlog);
+    free(p->dedup);
     free(p->stopped_why);
     free(p);
 }
@@ -261,6 +263,7 @@ static void apply_batch(struct partition *p, const struct entry *e)
     ASSERT(entry_offset_end(e) > p->high_watermark); /* P2 */
     queue_count_batch(p, e);
     p->high_watermark = entry_offset_end(e);
+    if (p->spec.config.role.deduplicates) dedup_note_progress(p);
 }
 
 static enum status apply_log_start(struct partition *p, const struct entry *e,

@@ -17,6 +17,7 @@
  *                           (partition_insync)
  * 6 on_deadline             waits no more         in line: nothing was appended; in flight: unknown */
 #include "broker/partition/forwarded_batch.h"
+#include "broker/partition/partition_dedup.h"
 #include "broker/partition/partition_impl.h"
 
 #include <stdlib.h>
@@ -55,8 +56,10 @@ static void leave(struct partition_append *a)
 static void call_back(struct partition_append *a, enum status result)
 {
     struct record_fault *faults = a->faults; /* the callback may free the append */
+    const struct append_duplicate *duplicates = a->duplicates;
     a->cb(a, result);
     free(faults);
+    free((void *)duplicates);
 }
 
 /* From a callback of ours or raft's. */
@@ -91,6 +94,8 @@ void partition_append_forget(struct partition_append *a)
     env_defer_cancel(&a->answer);
     free(a->faults);
     a->faults = NULL;
+    free((void *)a->duplicates);
+    a->duplicates = NULL;
 }
 
 void appends_fail_waiting(struct partition *p, enum status why)
@@ -176,6 +181,23 @@ static void on_proven(struct partition_confirm *proof, enum status result)
 {
     answer_now(CONTAINER_OF(proof, struct partition_append, proof),
                result == STATUS_OK ? STATUS_OUT_OF_ORDER : STATUS_NOT_LEADER);
+}
+
+static void on_duplicates_proven(struct partition_confirm *proof, enum status result)
+{
+    answer_now(CONTAINER_OF(proof, struct partition_append, proof),
+               result == STATUS_OK ? STATUS_EXISTS : STATUS_NOT_LEADER);
+}
+
+/* A successor may have purged the originals, so only a confirmed leader names duplicates. */
+static enum status append_unless_duplicate(struct partition *p, struct partition_append *a)
+{
+    enum status s = dedup_append(p, a);
+    if (s != STATUS_EXISTS) return s;
+    list_remove(&a->node);
+    a->proof.cb = on_duplicates_proven;
+    partition_confirm_start(p, &a->proof);
+    return STATUS_OK;
 }
 
 /* A repeat is never appended again. True: the append was dealt with. */
@@ -297,7 +319,9 @@ static enum status append_one(struct partition *p, struct partition_append *a)
     if (s != STATUS_OK) return s;
     if (joined_known(p, a, &s)) return STATUS_OK;
     if (s == STATUS_OK) s = extensions_admit(p, a);
-    return s != STATUS_OK ? s : append_propose(p, a);
+    if (s != STATUS_OK) return s;
+    if (p->spec.config.role.deduplicates || a->deduplicates) return append_unless_duplicate(p, a);
+    return append_propose(p, a);
 }
 
 void appends_drain(struct partition *p)
@@ -333,6 +357,8 @@ void partition_append_start(struct partition *p, struct partition_append *a)
     a->reason = NULL;
     a->faults = NULL;
     a->faults_n = 0;
+    a->duplicates = NULL;
+    a->duplicates_n = 0;
     a->validation = NULL;
     a->queue = NULL;
     a->recompressed_bytes = 0;

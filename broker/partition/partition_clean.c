@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/compactor.h"
+#include "broker/partition/partition_dedup.h"
 #include "broker/partition/partition_impl.h"
 #include "broker/partition/partition_queue.h"
 
@@ -241,6 +242,10 @@ void partition_retain(struct partition *p, int64_t wall_ms)
 {
     struct rlog *log = log_of(p);
     if (log == NULL) return;
+    if (p->spec.config.role.deduplicates) {
+        dedup_note_progress(p);
+        dedup_expire(p);
+    }
     roll_if_emptied(p, log);
     drop_deleted_segments(p, log);
     if (!extensions_replace_retention(p)) schedule_purge(p, log, wall_ms);
@@ -258,6 +263,8 @@ void partition_retain(struct partition *p, int64_t wall_ms)
 
 void partition_retain_from(struct partition *p, uint64_t start)
 {
+    uint64_t kept_offset = partition_dedup_kept_offset(p);
+    if (kept_offset < start) start = kept_offset;
     if (p->is_retaining || start <= p->log_start_offset) return;
     TRACE_INFO(p->shard->env->trace,
                "retention advanced the log start offset partition=%s-%d offset=%llu previous=%llu",

@@ -1,5 +1,6 @@
 #include "broker/partition/partition_extension.h"
 
+#include "broker/partition/partition_dedup.h"
 #include "broker/partition/partition_impl.h"
 #include "broker/partition/partition_queue.h"
 #include "common/base/assert.h"
@@ -61,6 +62,7 @@ void extensions_open(struct partition *p)
 
 static void resign_all(struct partition *p)
 {
+    dedup_resign(p);
     for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) {
         if (!is_leading(p, kind)) continue;
         p->extensions_leading &= (uint8_t)~(1u << kind);

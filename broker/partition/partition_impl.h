@@ -63,7 +63,7 @@ struct partition {
     struct cleaning_state cleaning;
     uint64_t staged_limit_bytes;   /* see partition_limit_staged; 0: none */
     struct backlog_meter *backlog; /* NULL unless the topic is a queue with a size limit */
-    struct partition_dedup *dedup; /* NULL unless it leads, and has lately seen an id */
+    struct partition_dedup *dedup; /* NULL unless the topic deduplicates */
     size_t holds;                  /* operations that will still look at it; freed with the last */
     bool is_freed;
     char *stopped_why; /* NULL while it runs */

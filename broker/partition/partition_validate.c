@@ -118,16 +118,15 @@ static void start_jobs(struct partition_shard *shard)
     }
 }
 
-static void enqueue(struct partition_append *a, struct schema_rule rule, int64_t now_ms)
+static void enqueue(struct partition_append *a, const struct topic_config *config,
+                    struct schema_rule rule, int64_t now_ms)
 {
     struct partition_shard *shard = a->partition->shard;
     struct append_validation *v = malloc(sizeof *v);
     ASSERT(v != NULL);
-    *v = (struct append_validation){ .append = a,
-                                     .batch = a->view,
-                                     .config = a->partition->spec.config,
-                                     .rule = rule,
-                                     .now_ms = now_ms };
+    *v = (struct append_validation){
+        .append = a, .batch = a->view, .config = *config, .rule = rule, .now_ms = now_ms
+    };
     allowed_schemas_ref(rule.allowed);
     a->validation = v;
     if (shard->validations_waiting.next == NULL) list_init(&shard->validations_waiting);
@@ -140,11 +139,17 @@ static enum status validate(struct partition_append *a)
 {
     struct schema_rule rule = schema_rule_of(a);
     const struct topic_config *config = &a->partition->spec.config;
+    struct topic_config allowing_ids;
+    if (a->deduplicates) { /* partition_dedup.c checks them instead */
+        allowing_ids = *config;
+        allowing_ids.role.deduplicates = false;
+        config = &allowing_ids;
+    }
     int64_t now_ms = env_wall_ms(a->partition->shard->env);
     enum batch_validation_plan plan = batch_validation_plan_with(&a->view, config, rule, now_ms);
     if (plan == BATCH_VALIDATION_NONE) return STATUS_OK;
     if (plan == BATCH_VALIDATION_JOB) {
-        enqueue(a, rule, now_ms);
+        enqueue(a, config, rule, now_ms);
         return STATUS_BUSY;
     }
     struct batch_verdict verdict = batch_validate_with(&a->view, config, rule, now_ms);

@@ -51,6 +51,11 @@ uint64_t retention_local_start(const struct rlog_segment_facts *segments, size_t
                                uint64_t end_offset, int64_t now_ms)
 {
     struct topic_config local = local_limits(config);
+    /* A new leader reads the recent ids, and sends wait for that. */
+    for (size_t i = 0; config->role.deduplicates && i < n; i++)
+        if (segments[i].timestamp_max_ms >= now_ms - DEDUP_RETAINED_MS &&
+            segments[i].offset_base < end_offset)
+            end_offset = segments[i].offset_base;
     return retention_log_start(segments, n, &local, local_start_offset, end_offset, now_ms);
 }
 

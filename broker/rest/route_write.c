@@ -4,6 +4,7 @@
  * 2. Look up the topic.
  * 3. Choose the partitions, and build one batch for each.
  * 4. Produce the batches in parallel, and respond with the offset or the error of each record.
+ * 5. In a topic that deduplicates, produce the rest of each batch in which the leader found duplicates.
  *
  * A small request does steps 2 to 4 in one run. A large one builds its batches off the loop. */
 #include "broker/rest/routes.h"
@@ -11,6 +12,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "broker/gateway/dedup_batch.h"
+#include "broker/partition/dedup_headers.h"
 #include "broker/rest/record_json.h"
 #include "common/base/assert.h"
 #include "proto/gen/api.h"
@@ -20,15 +23,17 @@
 enum {
     PRODUCE_VERSION = 13,
     PRODUCE_TIMEOUT_MS = 10000,
+    ROUNDS_MAX = 16, /* of step 5; it repeats only if other senders store the same ids meanwhile */
     SMALL_BODY_BYTES = KIB(16),
     RESULT_BYTES = 512,     /* of memory for the result of one record */
-    OFFSET_TEXT_BYTES = 64, /* at most, in the response for one written record */
+    OFFSET_TEXT_BYTES = 80, /* at most, in the response for one written record */
 };
 
 struct partition_write {
     const struct posted_record *records;
     uint32_t records_n;
-    struct buf *batch;
+    struct buf *batch;        /* NULL once it needs no further call */
+    struct dedup_batch dedup; /* without items unless the topic deduplicates */
     struct exchange_call call;
 };
 
@@ -39,6 +44,8 @@ struct topic_write {
     enum kafka_error error;
     struct uuid topic_id;
     uint32_t partitions_n;
+    bool deduplicates;
+    struct dedup_item *items; /* one for each record, if it does */
     int32_t keyless_partition;
     int32_t highest_partition; /* that a record names */
     struct partition_write *parts;
@@ -90,15 +97,27 @@ static struct buf *batch_of(const struct partition_write *part, int64_t now_ms)
     return batch;
 }
 
-/* Records without a key share a partition, so they keep their order and are written together. */
+static struct buf *first_batch_of(const struct topic_write *w, struct partition_write *part,
+                                  int64_t now_ms)
+{
+    if (!w->deduplicates) return batch_of(part, now_ms);
+    struct dedup_item *items = w->items + (part->records - w->records);
+    for (uint32_t i = 0; i < part->records_n; i++) items[i].record = &part->records[i].record;
+    dedup_batch_init(&part->dedup, items, part->records_n);
+    return dedup_batch_encode(&part->dedup);
+}
+
+/* Records without a key share a partition, so they keep their order and are written together. A
+ * deduplication id stands in for a missing key, because a retry must reach the same partition. */
 static void build_batches(struct topic_write *w, int64_t now_ms)
 {
     for (struct posted_record *r = w->records; r < w->records + w->records_n; r++) {
         r->record.timestamp_ms = now_ms;
         if (r->partition >= 0) continue;
-        r->partition = slice_is_null(r->record.key)
-                           ? w->keyless_partition
-                           : partition_of_key(r->record.key, w->partitions_n);
+        struct slice key = r->record.key;
+        if (w->deduplicates && slice_is_null(key)) key = dedup_headers_of(&r->record).id;
+        r->partition =
+            slice_is_null(key) ? w->keyless_partition : partition_of_key(key, w->partitions_n);
     }
     qsort(w->records, w->records_n, sizeof *w->records, compare_records);
     for (uint32_t i = 0; i < w->records_n; i++) {
@@ -106,20 +125,23 @@ static void build_batches(struct topic_write *w, int64_t now_ms)
             w->parts[w->parts_n++].records = &w->records[i];
         w->parts[w->parts_n - 1].records_n++;
     }
-    for (uint32_t i = 0; i < w->parts_n; i++) w->parts[i].batch = batch_of(&w->parts[i], now_ms);
+    for (uint32_t i = 0; i < w->parts_n; i++)
+        w->parts[i].batch = first_batch_of(w, &w->parts[i], now_ms);
 }
 
 static void produce(struct exchange *x, void *arg)
 {
     struct topic_write *w = arg;
     for (struct partition_write *part = w->parts; part < w->parts + w->parts_n; part++) {
+        if (part->batch == NULL) continue;
         struct piece batch = { part->batch, buf_slice(part->batch) };
         struct produce_partition partition = { part->records->partition, records_of(&batch) };
         struct produce_topic topic = { .topic_id = w->topic_id,
                                        .partitions = { .at = &partition, .n = 1 } };
         struct produce_request request = { .acks = -1,
                                            .timeout_ms = PRODUCE_TIMEOUT_MS,
-                                           .topics = { .at = &topic, .n = 1 } };
+                                           .topics = { .at = &topic, .n = 1 },
+                                           .deduplicates = w->deduplicates };
         part->call = (struct exchange_call){ .target = EXCHANGE_LEADER,
                                              .topic_id = w->topic_id,
                                              .partition = partition.index,
@@ -143,6 +165,9 @@ static void look_up(struct exchange *x, void *arg)
     if (w->error != KAFKA_NONE) return;
     w->topic_id = topic->topic_id;
     w->partitions_n = (uint32_t)topic->partitions_n;
+    w->deduplicates = topic->config.role.deduplicates;
+    if (w->deduplicates) w->items = arena_array(&x->arena, w->records_n, sizeof *w->items);
+    ASSERT(w->items != NULL || !w->deduplicates);
     w->keyless_partition = exchange_pick_partition(x, topic);
     if (!has_all_partitions(w) && cluster_is_incomplete(exchange_cluster(x)))
         w->error = KAFKA_LEADER_NOT_AVAILABLE;
@@ -164,6 +189,53 @@ static json_t *error_of(const struct partition_write *part, int64_t *base_offset
     return route_kafka_error((enum kafka_error)result->error_code, result->error_message);
 }
 
+/* Returns whether any part needs another call. */
+static bool read_duplicates(struct topic_write *w)
+{
+    bool has_rest = false;
+    for (struct partition_write *part = w->parts; part < w->parts + w->parts_n; part++) {
+        if (part->batch == NULL) continue;
+        buf_unref(part->batch);
+        part->batch = NULL;
+        int64_t base_offset;
+        json_t *error = error_of(part, &base_offset);
+        if (error != NULL) {
+            json_decref(error);
+            continue;
+        }
+        const struct produce_response *response = part->call.response;
+        dedup_batch_read(&part->dedup, response->topics.at->partitions.at);
+        if (part->dedup.pending_n == 0) continue;
+        part->batch = dedup_batch_encode(&part->dedup);
+        part->call.response = NULL; /* in case no round is left */
+        part->call.error = KAFKA_REQUEST_TIMED_OUT;
+        has_rest = true;
+    }
+    return has_rest;
+}
+
+static bool write_rest(struct exchange *x, struct topic_write *w)
+{
+    for (int round = 0; w->deduplicates && read_duplicates(w) && round < ROUNDS_MAX; round++)
+        if (!exchange_run(x, produce, w)) return false;
+    return true;
+}
+
+/* A record that was settled as a duplicate has no part in a later error. */
+static json_t *result_of(const struct partition_write *part, uint32_t i, int64_t base_offset,
+                         const json_t *error)
+{
+    const struct dedup_item *item = part->dedup.n > 0 ? &part->dedup.items[i] : NULL;
+    if (item != NULL && item->state != DEDUP_PENDING)
+        return json_pack("{s:i,s:I,s:o*}", "partition", part->call.partition, "offset",
+                         (json_int_t)item->offset, "duplicate",
+                         item->state == DEDUP_DUPLICATE ? json_true() : NULL);
+    return json_pack("{s:i,s:o,s:O*,s:O*}", "partition", part->call.partition, "offset",
+                     error == NULL ? json_integer(base_offset + i) : json_null(), "error_code",
+                     json_object_get(error, "error_code"), "error",
+                     json_object_get(error, "message"));
+}
+
 /* The status is an error if any record failed, so that a client that checks only it loses nothing. */
 static void respond(struct exchange *x, const struct topic_write *w)
 {
@@ -174,12 +246,7 @@ static void respond(struct exchange *x, const struct topic_write *w)
         json_t *error = error_of(part, &base_offset);
         for (uint32_t i = 0; i < part->records_n; i++)
             json_array_set_new(offsets, part->records[i].index,
-                               json_pack("{s:i,s:o,s:O*,s:O*}", "partition", part->call.partition,
-                                         "offset",
-                                         error == NULL ? json_integer(base_offset + i)
-                                                       : json_null(),
-                                         "error_code", json_object_get(error, "error_code"),
-                                         "error", json_object_get(error, "message")));
+                               result_of(part, i, base_offset, error));
         if (first_error == NULL) first_error = json_incref(error);
         json_decref(error);
     }
@@ -218,6 +285,6 @@ void route_write_records(struct exchange *x, struct slice topic)
     for (uint32_t i = 0; i < w.records_n; i++)
         if (w.records[i].partition > w.highest_partition)
             w.highest_partition = w.records[i].partition;
-    if (write_all(x, &w)) respond(x, &w);
+    if (write_all(x, &w) && write_rest(x, &w)) respond(x, &w);
     for (uint32_t i = 0; i < w.parts_n; i++) buf_unref(w.parts[i].batch);
 }

@@ -1,5 +1,6 @@
 #include "broker/share/share_discard.h"
 
+#include "broker/partition/partition_dedup.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 #include "common/base/feature_level.h"
@@ -134,7 +135,9 @@ uint64_t share_discard_plan(struct share_partition *sp)
     if (x->is_copy || partition_queue_has_low_disk(sp->partition)) offset_set_close(&x->kept);
     add_needed(sp, &x->needed);
     offset_set_add_all(&x->kept, &x->needed);
-    struct offset_set chosen = choose(sp, partition_queue_uploaded_offset(sp->partition));
+    uint64_t end_offset = partition_queue_uploaded_offset(sp->partition);
+    if (!x->is_copy) end_offset = lower(end_offset, partition_dedup_kept_offset(sp->partition));
+    struct offset_set chosen = choose(sp, end_offset);
     x->end_offset = offset_set_end(&chosen);
     offset_set_close(&chosen);
     return x->end_offset;

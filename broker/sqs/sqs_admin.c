@@ -199,11 +199,21 @@ bool sqs_set_queue_attributes(struct sqs_request *r)
 
 /* ---- PurgeQueue: delayed messages go first, or one could move to the queue between the steps ---- */
 
+static bool deduplicates(const struct sqs_request *r)
+{
+    return cluster_topic_by_id(exchange_cluster(r->exchange), r->queue.topic_id)
+        ->config.role.deduplicates;
+}
+
 static bool plan_purge_delayed(struct sqs_request *r, void *arg)
 {
     if (!sqs_request_authorize(r, ACL_OP_READ, ACL_RESOURCE_TOPIC, r->name) ||
         !sqs_request_authorize(r, ACL_OP_READ, ACL_RESOURCE_GROUP, r->queue.group) ||
         !check_not_mirrored(r))
+        return false;
+    bool *has_ids = arg;
+    *has_ids = deduplicates(r);
+    if (*has_ids && !sqs_request_authorize(r, ACL_OP_DELETE, ACL_RESOURCE_TOPIC, r->name))
         return false;
     for (int32_t i = 0; i < r->queue.staging_partitions; i++) sqs_call_purge_delayed(r, i);
     return r->calls == NULL ||
@@ -217,10 +227,19 @@ static bool plan_purge(struct sqs_request *r, void *arg)
     return true;
 }
 
+/* The log is the only record of the ids. It goes last, so that no purged message keeps its id. */
+static bool plan_purge_ids(struct sqs_request *r, void *arg)
+{
+    for (int32_t i = 0; i < r->queue.partitions; i++) sqs_call_purge_ids(r, i);
+    return true;
+}
+
 bool sqs_purge_queue(struct sqs_request *r)
 {
-    return sqs_call_run(r, plan_purge_delayed, NULL) && sqs_call_check_all(r) &&
-           sqs_call_run(r, plan_purge, NULL) && sqs_call_check_all(r);
+    bool has_ids = false;
+    return sqs_call_run(r, plan_purge_delayed, &has_ids) && sqs_call_check_all(r) &&
+           sqs_call_run(r, plan_purge, NULL) && sqs_call_check_all(r) &&
+           (!has_ids || (sqs_call_run(r, plan_purge_ids, NULL) && sqs_call_check_all(r)));
 }
 
 /* ---- DeleteQueue ---- */

@@ -69,7 +69,7 @@ struct sqs_call *sqs_call_queue(struct sqs_request *r, struct queue_request requ
 }
 
 static struct sqs_call *produce(struct sqs_request *r, struct uuid topic_id, struct slice batch,
- bool deduplicates)
+                                bool deduplicates)
 {
     struct piece piece = { .slice = batch };
     struct produce_partition partition = { .index = sqs_request_pick_partition(r, topic_id),
@@ -79,7 +79,7 @@ static struct sqs_call *produce(struct sqs_request *r, struct uuid topic_id, str
     struct produce_request request = { .acks = -1,
                                        .timeout_ms = TIMEOUT_MS,
                                        .topics = { KEEP(r, topic), .n = 1 },
- .deduplicates = deduplicates };
+                                       .deduplicates = deduplicates };
     return to_leader(add(r, "write the message", API_PRODUCE, 13, KEEP(r, request)), topic_id,
                      partition.index);
 }
@@ -105,16 +105,26 @@ void sqs_call_count_delayed(struct sqs_request *r, int32_t partition)
               r->queue.staging_id, partition);
 }
 
-void sqs_call_purge_delayed(struct sqs_request *r, int32_t partition)
+static void trim_all(struct sqs_request *r, const char *action, const char *name,
+                     struct uuid topic_id, int32_t partition)
 {
     enum { HIGH_WATERMARK = -1 };
     struct delete_records_partition all = { .index = partition, .offset = HIGH_WATERMARK };
-    struct delete_records_topic topic = { .name = slice_of_text(r->staging_name),
+    struct delete_records_topic topic = { .name = slice_of_text(name),
                                           .partitions = { KEEP(r, all), .n = 1 } };
     struct delete_records_request request = { .topics = { KEEP(r, topic), .n = 1 },
                                               .timeout_ms = TIMEOUT_MS };
-    to_leader(add(r, "purge the delayed messages", API_DELETE_RECORDS, 2, KEEP(r, request)),
-              r->queue.staging_id, partition);
+    to_leader(add(r, action, API_DELETE_RECORDS, 2, KEEP(r, request)), topic_id, partition);
+}
+
+void sqs_call_purge_delayed(struct sqs_request *r, int32_t partition)
+{
+    trim_all(r, "purge the delayed messages", r->staging_name, r->queue.staging_id, partition);
+}
+
+void sqs_call_purge_ids(struct sqs_request *r, int32_t partition)
+{
+    trim_all(r, "purge the deduplication ids", r->name, r->queue.topic_id, partition);
 }
 
 void sqs_call_create_topic(struct sqs_request *r, const char *name, int32_t partitions,

@@ -41,7 +41,8 @@ struct sqs_ordered_send *sqs_ordered_send_plan(struct sqs_request *r, struct sqs
 static bool send_rest(struct sqs_ordered_send *o)
 {
     for (;;) {
-        for (const struct dedup_item *x = o->sending.items; x < o->sending.items + o->sending.n; x++)
+        for (const struct dedup_item *x = o->sending.items; x < o->sending.items + o->sending.n;
+             x++)
             if (x->state == DEDUP_PENDING) o->entries[x - o->items]->call = o->call;
         if (o->call->error != KAFKA_NONE) return true;
         const struct produce_response *response = o->call->sent.response;

@@ -118,7 +118,8 @@ static bool plan_together(struct sqs_request *r, void *arg)
         if (e->code == SQS_OK && apply_attributes(r, &s->messages[i], e))
             s->records[i] = make_record(s, &s->messages[i], random[i]);
     }
-    if (cluster_topic_by_id(exchange_cluster(r->exchange), r->queue.topic_id)->config.role.is_fifo) {
+    if (cluster_topic_by_id(exchange_cluster(r->exchange), r->queue.topic_id)
+            ->config.role.is_fifo) {
         s->ordered = sqs_ordered_send_plan(r, &s->batch, s->records);
         return true;
     }

@@ -126,6 +126,17 @@ static void take_failing_topic(const struct taking *x, const struct describe_mir
         advise_exclusion(x, "--exclude-topic", t->name);
 }
 
+/* Without such a setting, the copy would be another kind of queue. NULL if none was skipped. */
+static const struct slice *skipped_queue_setting(const struct describe_mirrors_topic *t)
+{
+    const struct slice prefix = slice_of_text("flotilla.queue.");
+    for (uint32_t i = 0; i < t->skipped_settings.n; i++) {
+        const struct slice *s = &t->skipped_settings.at[i];
+        if (s->n >= prefix.n && slice_equal(slice_of(s->at, prefix.n), prefix)) return s;
+    }
+    return NULL;
+}
+
 static void take_mirrored_topic(const struct taking *x, const struct describe_mirrors_topic *t)
 {
     const enum mirror_item_kind kind = MIRROR_ITEM_KIND_TOPIC;
@@ -145,6 +156,11 @@ static void take_mirrored_topic(const struct taking *x, const struct describe_mi
                                     " offsets before they were copied",
                                     t->lost_offsets);
         advise_repair(x, t->name, "--keep");
+    } else if (skipped_queue_setting(t) != NULL) {
+        mirror_inventory_not_copied(
+            x->inv, kind, t->name, "setting_not_copied",
+            "its copy lacks %s. Upgrade this cluster to the source's release",
+            text_of(x, *skipped_queue_setting(t)));
     } else if (t->obstacle != DESCRIBE_MIRRORS_OBSTACLE_NONE) {
         mirror_inventory_pending(x->inv, kind, t->name, text_of(x, t->detail));
     } else if (t->state == DESCRIBE_MIRRORS_STATE_UNKNOWN || t->lag_offsets < 0) {

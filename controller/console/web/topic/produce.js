@@ -13,6 +13,8 @@ import { button, notice, toast } from "../lib/widgets.js";
  */
 
 const NULL = "null";
+// A topic that deduplicates rejects this header from the console, and a copy is a new record.
+const DEDUP_ID = "flotilla-dedup-id";
 const SCHEMA = "registry";
 const SCHEMA_FORMATS = ["avro", "protobuf", "json-schema"];
 // A request has 64 KiB, and what the user leaves alone is sent in base64.
@@ -188,7 +190,7 @@ export function produceRecord(topic, onProduced, original, shown = {}) {
     name: "value", label: "Value", nullLabel: "Tombstone (no value)", original, shown: shown.value, subject: `${topic}-value`,
     control: h("textarea", { name: "value", rows: 8, spellcheck: "false" }),
   });
-  const headers = headersEditor(original?.headers ?? []);
+  const headers = headersEditor((original?.headers ?? []).filter((/** @type {Holder} */ one) => one.key !== DEDUP_ID));
   const isInternal = [shown.key, shown.value]
     .some((one) => one && !Object.hasOwn(FORMATS, one.format) && !SCHEMA_FORMATS.includes(one.format));
   if (!original) for (const part of [key, value]) part.suggestSchema();

@@ -1,0 +1,47 @@
+/* The ids that one partition has stored lately, in the order of their offsets.
+ *
+ * Owned by partition_dedup.c. Nothing here has effects but allocation. A zeroed table is empty. */
+#ifndef FLOTILLA_BROKER_PARTITION_DEDUP_TABLE_H
+#define FLOTILLA_BROKER_PARTITION_DEDUP_TABLE_H
+
+#include "common/base/slice.h"
+#include "common/base/uuid.h"
+
+/* The start of an id's SHA-256. A collision would lose a record, so 64 bits are too few. */
+struct dedup_digest {
+    uint8_t bytes[16];
+};
+
+struct dedup_row {
+    struct dedup_digest digest;
+    struct uuid message_id;
+    uint64_t offset;
+    int64_t append_ms;
+};
+
+struct dedup_table {
+    /* private: rows are numbered from 1, and those in (dropped, added] are present */
+    struct dedup_slot *slots;
+    size_t capacity; /* 0 or a power of two */
+    uint64_t dropped, added;
+};
+
+/* Any thread may call these two. */
+struct dedup_digest dedup_digest_of(struct slice id);
+/* A clock can be behind that of an earlier leader, so the window reaches in both directions. */
+bool dedup_is_in_window(int64_t append_ms, int64_t now_ms);
+
+void dedup_table_close(struct dedup_table *t);
+size_t dedup_table_bytes(const struct dedup_table *t);
+/* The latest row of the id that is within the window, or NULL. */
+const struct dedup_row *dedup_table_find(const struct dedup_table *t, struct dedup_digest digest,
+                                         int64_t now_ms);
+/* Makes room for n more rows. False: that would pass LIMIT_DEDUP_IDS, or take more than
+ * `spare_bytes` of further memory. */
+bool dedup_table_reserve(struct dedup_table *t, size_t n, size_t spare_bytes);
+/* The row has room, and a higher offset than all others. */
+void dedup_table_add(struct dedup_table *t, const struct dedup_row *row);
+/* Drops the rows below the log start offset, and the oldest rows while they are outside the window. */
+void dedup_table_expire(struct dedup_table *t, uint64_t log_start_offset, int64_t now_ms);
+
+#endif

@@ -1,0 +1,298 @@
+/* An append to a topic that deduplicates:
+ *
+ * 1. Hash the ids of the batch. A batch without ids skips steps 2 and 3.
+ * 2. Wait until the table covers the whole log. A new leader reads the last five minutes for that.
+ * 3. Look up each id, and wait for any original that has not committed. If there are duplicates,
+ *    name them and append nothing.
+ * 4. Propose the batch, and add its ids to the table.
+ *
+ * If step 2 cannot read the log, or the table has no room, the waiting appends with ids fail
+ * retriably. The next one resumes the scan. */
+#include "broker/partition/partition_dedup.h"
+
+#include <stdlib.h>
+
+#include "broker/partition/dedup_headers.h"
+#include "broker/partition/dedup_scan.h"
+#include "broker/partition/partition_impl.h"
+#include "common/base/assert.h"
+
+enum { PERIOD_MS = 15000, PERIODS = DEDUP_RETAINED_MS / PERIOD_MS + 2 };
+
+/* This replica had applied all records below end_offset at last_ms, by its monotonic clock. */
+struct period {
+    uint64_t first_ms, last_ms, end_offset;
+};
+
+struct partition_dedup {
+    struct period periods[PERIODS]; /* a ring; an unused one has end_offset 0 */
+    size_t newest_period;
+
+    /* The rest is the leader's. The table has every id below end_offset that counts, committed or not. */
+    struct dedup_table table;
+    uint64_t end_offset;
+    struct dedup_scan scan;
+    struct partition *partition;
+    bool is_scanning;
+    bool is_scan_outdated;    /* leadership has ended since it began */
+    enum status scan_failure; /* only while the waiting appends learn of it */
+};
+
+static struct partition_dedup *state_of(struct partition *p)
+{
+    if (p->dedup == NULL) {
+        p->dedup = calloc(1, sizeof *p->dedup);
+        ASSERT(p->dedup != NULL);
+        p->dedup->partition = p;
+    }
+    return p->dedup;
+}
+
+static uint64_t higher(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* ---- what retention keeps ---- */
+
+void dedup_note_progress(struct partition *p)
+{
+    struct partition_dedup *d = state_of(p);
+    struct period *period = &d->periods[d->newest_period];
+    uint64_t now_ms = env_now_ms(p->shard->env);
+    if (period->end_offset == p->high_watermark) return;
+    if (now_ms - period->first_ms >= PERIOD_MS) {
+        d->newest_period = (d->newest_period + 1) % PERIODS;
+        period = &d->periods[d->newest_period];
+        period->first_ms = now_ms;
+    }
+    period->last_ms = now_ms;
+    period->end_offset = p->high_watermark;
+}
+
+/* The periods are precise, and append times from a wrong clock cannot make them keep a record for
+ * ever. The segments' times help a replica that has just started. */
+uint64_t partition_dedup_kept_offset(const struct partition *p)
+{
+    if (!p->spec.config.role.deduplicates) return UINT64_MAX;
+    uint64_t offset = p->log_start_offset, now_ms = env_now_ms(p->shard->env);
+    if (p->replica == NULL || p->is_ended || replica_log(p->replica) == NULL) return offset;
+    size_t n;
+    int64_t old_ms = env_wall_ms(p->shard->env) - DEDUP_RETAINED_MS;
+    struct rlog_segment_facts *segments = partition_retained_segments(p, &n);
+    for (size_t i = 0; i < n && segments[i].timestamp_max_ms < old_ms; i++)
+        offset = higher(offset, segments[i].offset_end);
+    free(segments);
+    for (size_t i = 0; p->dedup != NULL && i < PERIODS; i++)
+        if (now_ms - p->dedup->periods[i].last_ms >= DEDUP_RETAINED_MS)
+            offset = higher(offset, p->dedup->periods[i].end_offset);
+    return offset;
+}
+
+/* ---- the table's memory ---- */
+
+static bool reserve(struct partition_dedup *d, size_t rows)
+{
+    struct partition_shard *shard = d->partition->shard;
+    size_t before = dedup_table_bytes(&d->table), limit_bytes = shard->account->limit_bytes / 2;
+    size_t spare_bytes = limit_bytes > shard->dedup_bytes ? limit_bytes - shard->dedup_bytes : 0;
+    bool has_room = dedup_table_reserve(&d->table, rows, spare_bytes);
+    shard->dedup_bytes += dedup_table_bytes(&d->table) - before;
+    return has_room;
+}
+
+void dedup_expire(struct partition *p)
+{
+    struct dedup_table *table = &state_of(p)->table;
+    p->shard->dedup_bytes -= dedup_table_bytes(table);
+    dedup_table_expire(table, p->log_start_offset, env_wall_ms(p->shard->env));
+    p->shard->dedup_bytes += dedup_table_bytes(table);
+}
+
+void dedup_resign(struct partition *p)
+{
+    struct partition_dedup *d = p->dedup;
+    if (d == NULL) return;
+    if (d->table.capacity > 0) p->shard->dedup_bytes -= dedup_table_bytes(&d->table);
+    dedup_table_close(&d->table);
+    d->end_offset = 0;
+    d->is_scan_outdated = true;
+}
+
+/* ---- step 2 ---- */
+
+static void on_scanned(struct dedup_scan *scan, enum status result);
+
+static void scan_next(struct partition_dedup *d, bool is_first)
+{
+    struct partition *p = d->partition;
+    d->end_offset = higher(d->end_offset, p->log_start_offset);
+    if (d->end_offset >= p->high_watermark) return;
+    d->is_scanning = true;
+    d->is_scan_outdated = false;
+    d->scan =
+        (struct dedup_scan){ .from_offset = d->end_offset, .searches = is_first, .cb = on_scanned };
+    dedup_scan_start(p, &d->scan);
+}
+
+static enum status take_rows(struct partition_dedup *d, const struct dedup_scan *scan)
+{
+    for (const struct dedup_row *row = scan->rows; row < scan->rows + scan->rows_n; row++) {
+        d->end_offset = row->offset;
+        if (!reserve(d, 1)) return STATUS_DISK_FULL;
+        dedup_table_add(&d->table, row);
+    }
+    d->end_offset = scan->end_offset;
+    return STATUS_OK;
+}
+
+static void on_scanned(struct dedup_scan *scan, enum status result)
+{
+    struct partition_dedup *d = CONTAINER_OF(scan, struct partition_dedup, scan);
+    struct partition *p = d->partition;
+    d->is_scanning = false;
+    if (p->is_freed) return;
+    /* After a trim, the next append searches again. */
+    if (!d->is_scan_outdated && result != STATUS_OUT_OF_RANGE) {
+        d->scan_failure = result == STATUS_OK ? take_rows(d, scan) : result;
+        if (d->scan_failure == STATUS_OK) scan_next(d, false);
+    }
+    appends_drain(p);
+    d->scan_failure = STATUS_OK;
+}
+
+static enum status refuse_as_full(struct partition_append *a)
+{
+    a->reason =
+        "The queue is full: the partition has stored 1,048,576 deduplication ids within five "
+        "minutes, or the broker's ids fill half of its `memory`. Send more slowly.";
+    return STATUS_DISK_FULL;
+}
+
+static enum status await_table(struct partition_dedup *d, struct partition_append *a)
+{
+    if (d->scan_failure == STATUS_NOT_LEADER) return STATUS_NOT_LEADER;
+    if (d->scan_failure == STATUS_DISK_FULL) return refuse_as_full(a);
+    if (d->scan_failure != STATUS_OK) {
+        a->reason = "The leader cannot read the deduplication ids of the last five minutes.";
+        return STATUS_UNREACHABLE;
+    }
+    dedup_expire(d->partition);
+    if (!d->is_scanning) scan_next(d, true);
+    bool is_complete = d->end_offset == replica_offset_end(d->partition->replica);
+    return is_complete && !d->is_scanning ? STATUS_OK : STATUS_BUSY;
+}
+
+/* ---- steps 1, 3 and 4 ---- */
+
+/* Until step 4, a row's offset is the index of its record. */
+struct batch_ids {
+    struct dedup_row *rows;
+    size_t n;
+};
+
+static int compare_digests(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct dedup_digest));
+}
+
+static bool has_repeats(const struct batch_ids *ids)
+{
+    if (ids->n < 2) return false;
+    struct dedup_digest *digests = malloc(ids->n * sizeof *digests);
+    ASSERT(digests != NULL);
+    for (size_t i = 0; i < ids->n; i++) digests[i] = ids->rows[i].digest;
+    qsort(digests, ids->n, sizeof *digests, compare_digests);
+    size_t i = 1;
+    while (i < ids->n && compare_digests(&digests[i - 1], &digests[i]) != 0) i++;
+    free(digests);
+    return i < ids->n;
+}
+
+/* Returns NULL, or why the batch is invalid. */
+static const char *read_ids(const struct record_batch *b, struct batch_ids *ids)
+{
+    struct record_iterator it;
+    struct record r;
+    if (!dedup_batch_may_count(b) || b->count > LIMIT_HTTP_API_RECORDS)
+        return "Only the batches of the HTTP API can be deduplicated.";
+    ids->rows = malloc((size_t)b->count * sizeof *ids->rows);
+    ASSERT(ids->rows != NULL);
+    record_iterator_init(&it, b, b->records);
+    for (int64_t index = 0; record_next(&it, &r); index++) {
+        struct dedup_headers h = dedup_headers_of(&r);
+        if (r.offset - b->base_offset != index)
+            return "The records of the batch do not have consecutive offsets.";
+        if (h.fault != NULL) return h.fault;
+        if (slice_is_null(h.id)) continue;
+        ids->rows[ids->n++] =
+            (struct dedup_row){ dedup_digest_of(h.id), h.message_id, .offset = (uint64_t)index };
+    }
+    if (it.status != STATUS_OK) return "The records of the batch are malformed.";
+    return has_repeats(ids) ? "Two records of the batch have the same " HEADER_DEDUP_ID "." : NULL;
+}
+
+static enum status find_duplicates(const struct partition_dedup *d, struct partition_append *a,
+                                   const struct batch_ids *ids)
+{
+    const struct partition *p = d->partition;
+    int64_t now_ms = env_wall_ms(p->shard->env);
+    struct append_duplicate *found = NULL;
+    uint32_t n = 0;
+    for (const struct dedup_row *id = ids->rows; id < ids->rows + ids->n; id++) {
+        const struct dedup_row *original = dedup_table_find(&d->table, id->digest, now_ms);
+        if (original == NULL) continue;
+        if (original->offset >= p->high_watermark) { /* an election may still lose it */
+            free(found);
+            return STATUS_BUSY;
+        }
+        ASSERT(original->offset >= p->log_start_offset);
+        if (found == NULL) found = malloc(ids->n * sizeof *found);
+        ASSERT(found != NULL);
+        found[n++] = (struct append_duplicate){ (int32_t)id->offset, original->offset,
+                                                original->message_id };
+    }
+    a->duplicates = found;
+    a->duplicates_n = n;
+    return n > 0 ? STATUS_EXISTS : STATUS_OK;
+}
+
+static enum status admit(struct partition_dedup *d, struct partition_append *a,
+                         struct batch_ids *ids)
+{
+    a->reason = read_ids(&a->view, ids);
+    if (a->reason != NULL) return STATUS_INVALID;
+    if (ids->n == 0) return STATUS_OK;
+    enum status s = await_table(d, a);
+    if (s == STATUS_OK) s = find_duplicates(d, a, ids);
+    return s == STATUS_OK && !reserve(d, ids->n) ? refuse_as_full(a) : s;
+}
+
+static void remember(struct partition_dedup *d, const struct batch_ids *ids)
+{
+    const struct inflight *f = LIST_ENTRY(d->partition->inflight.prev, struct inflight, node);
+    bool follows_table = !d->is_scanning && f->proposal.offset == d->end_offset;
+    ASSERT(follows_table || ids->n == 0);
+    if (follows_table) d->end_offset += f->proposal.count;
+    for (struct dedup_row *row = ids->rows; row < ids->rows + ids->n; row++) {
+        row->offset += f->proposal.offset;
+        row->append_ms = f->log_append_time_ms;
+        dedup_table_add(&d->table, row);
+    }
+}
+
+enum status dedup_append(struct partition *p, struct partition_append *a)
+{
+    if (!p->spec.config.role.deduplicates) {
+        a->reason = "The leader does not know that the topic deduplicates. Try again.";
+        return STATUS_UNREACHABLE;
+    }
+    struct partition_dedup *d = state_of(p);
+    struct batch_ids ids = { 0 };
+    /* The validator has rejected the ids of other senders. */
+    enum status s = a->deduplicates ? admit(d, a, &ids) : STATUS_OK;
+    if (s == STATUS_OK) s = append_propose(p, a);
+    if (s == STATUS_OK) remember(d, &ids);
+    free(ids.rows);
+    return s;
+}
