@@ -91,7 +91,8 @@ struct verb {
     X(schemas, registry_workload, 37)                                                              \
     X(streams, streams_workload, 41)                                                               \
     X(http, http_workload, 43)                                                                     \
-    X(redrives, redrive_workload, 53)
+    X(redrives, redrive_workload, 53)                                                              \
+    X(dedup, dedup_workload, 47)
 
 enum { SCENARIO_COMBINED_EVERY = 17 };
 

@@ -1,0 +1,373 @@
+/* Deduplication through what the randomized runs are too short or too mild for: the end of the window,
+ * low disks, switches and limits. The invariants are D1 to D4 of docs/development/simulation.md. */
+#include "tests/lib/c/test.h"
+
+#include "controller/inventory/mirror_inventory.h"
+#include "proto/gen/produce.h"
+#include "tests/sim/cluster/dedup_workload.h"
+#include "tests/sim/cluster/mirror_story.h"
+#include "tests/sim/cluster/sim_http.h"
+#include "tests/sim/cluster/sim_operator.h"
+
+#define DEDUP " --config " TOPIC_QUEUE_DEDUPLICATE "=true"
+#define RECORD(id) "{\"value\":1,\"headers\":{\"" HEADER_DEDUP_ID "\":\"" id "\"}}"
+#define MESSAGE_ID "00112233-4455-6677-8899-aabbccddeeff"
+
+enum { BROKERS = 3, MINUTE_MS = 60000 };
+
+static void begin_with(const char *broker_set)
+{
+    const struct flotilla_opts three = {
+        .controllers = 1,
+        .brokers = BROKERS,
+        .broker_sets = { "log.retention.check.interval.ms=5s", "offsets.topic.num.partitions=1",
+                         broker_set },
+    };
+    mirror_story_begin(1, &three, NULL);
+}
+
+static void require(struct served_cluster *c, const char *command)
+{
+    struct sim_operator op = { c->f, .admin = c->admin };
+    if (operator_runs(&op, "%s", command) != 0) fail_msg("%s: %s", command, op.error);
+}
+
+static void expect_failure(const char *command, const char *words)
+{
+    struct sim_operator op = { SOURCE->f, .admin = SOURCE->admin };
+    assert_int_equal(operator_runs(&op, "%s", command), 1);
+    expect_words(slice_of_text(op.error), words);
+}
+
+static int leader_of(const char *topic)
+{
+    EVENTUALLY(flotilla_partition_leader(SOURCE->f, topic, 0) != 0);
+    return flotilla_partition_leader(SOURCE->f, topic, 0);
+}
+
+static void crash_leader(const char *topic)
+{
+    int leader = leader_of(topic);
+    flotilla_kill(SOURCE->f, BROKER(leader), SIM_POWER_LOSS);
+    flotilla_run(SOURCE->f, 4000);
+    flotilla_start(SOURCE->f, BROKER(leader));
+    flotilla_settle(SOURCE->f, PATIENCE_MS);
+}
+
+static struct dedup_tally judge(struct dedup_workload *take_w)
+{
+    struct dedup_tally tally = dedup_workload_judge(take_w);
+    dedup_workload_free(take_w);
+    return tally;
+}
+
+/* ---- the workload ---- */
+
+TEST(ids_count_for_five_minutes_across_crashes_and_their_records_are_deleted_afterwards)
+{
+    begin_with(NULL);
+    struct dedup_workload *w =
+        dedup_workload_new(SOURCE->f, (struct dedup_workload_opts){ .pause_ms = 3000 });
+    for (int minute = 0; minute < 8; minute++) {
+        flotilla_run(SOURCE->f, MINUTE_MS);
+        if (minute % 3 == 2) crash_leader(DEDUP_QUEUE);
+    }
+    struct dedup_tally tally = judge(w);
+    assert_true(tally.stored_again > 0 && tally.deleted > 0);
+    flotilla_run(SOURCE->f, 7 * MINUTE_MS);
+    assert_true(blocking_log_start(SOURCE->client, DEDUP_QUEUE, 0) > (int64_t)tally.stored / 2);
+}
+
+TEST(purge_forgets_the_ids)
+{
+    begin_with(NULL);
+    struct dedup_workload *w =
+        dedup_workload_new(SOURCE->f,
+                           (struct dedup_workload_opts){ .pause_ms = 200, .purge_pause_ms = 6000 });
+    flotilla_run(SOURCE->f, 10000);
+    crash_leader(DEDUP_QUEUE);
+    struct dedup_tally tally = judge(w);
+    assert_true(tally.purges > 0 && tally.stored_again > 0);
+}
+
+static void keep_ids_on_low_disks(bool keeps_first)
+{
+    begin_with("low_disk=8MiB");
+    struct dedup_workload *w =
+        dedup_workload_new(SOURCE->f, (struct dedup_workload_opts){ .pause_ms = 300,
+                                                                    .padding_bytes = 8192,
+                                                                    .keeps_first = keeps_first });
+    flotilla_run(SOURCE->f, 10000);
+    for (int n = 1; n <= BROKERS; n++) {
+        struct sim_disk *d = flotilla_disk(SOURCE->f, BROKER(n));
+        sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d) - MIB(6));
+    }
+    flotilla_run(SOURCE->f, MINUTE_MS);
+    for (int n = 1; n <= BROKERS; n++) sim_disk_set_others(flotilla_disk(SOURCE->f, BROKER(n)), 0);
+    crash_leader(DEDUP_QUEUE);
+    flotilla_run(SOURCE->f, 5000);
+    assert_true(judge(w).deleted > 100);
+}
+
+TEST(low_disk_keeps_the_ids_of_deleted_messages)
+{
+    keep_ids_on_low_disks(false);
+}
+
+TEST(low_disk_keeps_the_ids_of_deleted_messages_behind_an_unfinished_one)
+{
+    keep_ids_on_low_disks(true);
+}
+
+static void switch_to(struct dedup_workload *w, struct served_cluster *c)
+{
+    flotilla_run(c->f, 10000);
+    dedup_workload_pause(w);
+    require(c, "mirror promote m --wait --yes --timeout 100s");
+    dedup_workload_resume(w, c->f);
+}
+
+static void switch_and_return(int purge_pause_ms)
+{
+    begin_with(NULL);
+    struct dedup_workload *w =
+        dedup_workload_new(SOURCE->f, (struct dedup_workload_opts){
+                                          .pause_ms = 500, .purge_pause_ms = purge_pause_ms });
+    start_mirror("", "");
+    switch_to(w, TARGET);
+    struct alter_mirror_request q = creation_from(TARGET);
+    q.is_reverse = true;
+    mirror_admin_require(SOURCE, &q);
+    switch_to(w, SOURCE);
+    flotilla_run(SOURCE->f, 5000);
+    judge(w);
+}
+
+TEST(ids_survive_a_switch_and_a_return)
+{
+    switch_and_return(0);
+}
+
+TEST(purged_ids_stay_forgotten_after_a_switch_and_a_return)
+{
+    switch_and_return(8000);
+}
+
+/* ---- single requests ---- */
+
+static struct sim_http *start_post(int broker, const char *records)
+{
+    const char *body = arena_printf(&arena, "{\"records\":[%s]}", records);
+    return sim_http_start(SOURCE->f, &(struct sim_http_request){ broker, .target = "/topics/t",
+                                                                 .body = slice_of_text(body) });
+}
+
+/* The offsets, such as "0 1* -", where a star marks a duplicate; or the message of an error. */
+static const char *result_of(struct sim_http *take_h)
+{
+    int status = sim_http_wait(take_h);
+    const json_t *body = sim_http_json(take_h), *offsets = json_object_get(body, "offsets");
+    const char *text = status == 200
+                           ? ""
+                           : arena_printf(&arena, "%d %s", status,
+                                          json_string_value(json_object_get(body, "message")));
+    for (size_t i = 0; status == 200 && i < json_array_size(offsets); i++) {
+        const json_t *x = json_array_get(offsets, i);
+        text = arena_printf(&arena, "%s%s%d%s", text, i > 0 ? " " : "",
+                            (int)json_integer_value(json_object_get(x, "offset")),
+                            json_object_get(x, "duplicate") != NULL ? "*" : "");
+    }
+    sim_http_free(take_h);
+    return text;
+}
+
+static const char *post(const char *records)
+{
+    return result_of(start_post(leader_of("t"), records));
+}
+
+static void begin_topic(const char *broker_set)
+{
+    begin_with(broker_set);
+    require(SOURCE, "topic create t --partitions 1 --wait" DEDUP);
+}
+
+TEST(duplicates_get_the_offset_of_their_original_and_the_rest_is_stored_in_order)
+{
+    begin_topic(NULL);
+    assert_string_equal(post(RECORD("a") "," RECORD("a") "," RECORD("b")), "0 0* 1");
+    assert_string_equal(post(RECORD("c") "," RECORD("b") ",{\"value\":1}," RECORD("b")),
+                        "2 1* 3 1*");
+    assert_string_equal(post(RECORD("a") "," RECORD("c")), "0* 2*");
+    assert_int_equal(blocking_log_end(SOURCE->client, "t", 0), 4);
+}
+
+TEST(malformed_ids_are_rejected_and_store_nothing)
+{
+    begin_topic(NULL);
+    expect_words(slice_of_text(post(RECORD("a") "," RECORD(""))), "1 to 512 bytes");
+    expect_words(slice_of_text(post(arena_printf(&arena, RECORD("%513d"), 1))), "1 to 512 bytes");
+    expect_words(slice_of_text(post("{\"value\":1,\"headers\":[{\"key\":\"" HEADER_DEDUP_ID
+                                    "\",\"value\":\"a\"},{\"key\":\"" HEADER_DEDUP_ID
+                                    "\",\"value\":\"b\"}]}")),
+                 "only one header");
+    assert_string_equal(post(arena_printf(&arena, RECORD("%512d") "," RECORD("a"), 1)), "0 1");
+}
+
+TEST(retry_waits_for_its_original_to_commit)
+{
+    begin_topic(NULL);
+    assert_string_equal(post(RECORD("first")), "0");
+    int old = leader_of("t");
+    for (int n = 1; n <= BROKERS; n++)
+        if (n != old) sim_process_stall(flotilla_process(SOURCE->f, BROKER(n)), 200);
+    struct sim_http *original = start_post(old, RECORD("a")), *retry = start_post(old, RECORD("a"));
+    flotilla_run(SOURCE->f, 50);
+    assert_int_equal(sim_http_poll(retry), 0);
+    const char *one = result_of(original), *other = result_of(retry);
+    assert_true(one[0] == '1' && other[0] == '1' && strlen(one) + strlen(other) == 3);
+}
+
+TEST(isolated_leader_names_no_duplicate_because_its_successor_may_trim)
+{
+    begin_topic(NULL);
+    assert_string_equal(post(RECORD("a")), "0");
+    int old = leader_of("t");
+    struct sim_process *isolated = flotilla_process(SOURCE->f, BROKER(old));
+    for (int n = 1; n <= BROKERS; n++)
+        if (n != old) sim_cut(isolated, flotilla_process(SOURCE->f, BROKER(n)), SIM_BOTH_WAYS);
+    struct sim_http *retry = start_post(old, RECORD("a"));
+    EVENTUALLY(leader_of("t") != old);
+    assert_int_equal(blocking_delete_records(SOURCE->client, "t", 0, 1), 0);
+    sim_heal_all(flotilla_sim(SOURCE->f));
+    assert_string_equal(result_of(retry), "1");
+}
+
+static struct buf *batch_with_id(struct record_batch_options options)
+{
+    struct writer w;
+    writer_init(&w, NULL);
+    record_header_encode(&w, slice_of_text(HEADER_SQS_ID), slice_of_text(MESSAGE_ID));
+    record_header_encode(&w, slice_of_text(HEADER_DEDUP_ID), slice_of_text("a"));
+    struct record r = { .value = slice_of_text("v"), .headers_n = 2, .headers = bytes_of(&w) };
+    return record_batch_new(NULL, &r, 1, options);
+}
+
+TEST(kafka_producer_is_rejected_only_with_the_header)
+{
+    begin_topic(NULL);
+    assert_int_equal(blocking_produce(SOURCE->client, "t", 0, batch_with_id(RECORD_BATCH_PLAIN),
+                                      NULL),
+                     KAFKA_INVALID_RECORD);
+    assert_string_equal(post(RECORD("a")), "0");
+    assert_int_equal(produce_one(SOURCE, "t"), 0);
+    assert_string_equal(post(RECORD("a") "," RECORD("b")), "0* 2");
+    create(SOURCE->client, "plain", 1, -1);
+    assert_int_equal(blocking_produce(SOURCE->client, "plain", 0, batch_with_id(RECORD_BATCH_PLAIN),
+                                      NULL),
+                     0);
+}
+
+static struct produce_partition_result produce_as_gateway(const char *topic_name)
+{
+    struct buf *batch = batch_with_id(RECORD_BATCH_PLAIN);
+    struct piece piece = { batch, buf_slice(batch) };
+    struct produce_partition partition = { 0, records_of(&piece) };
+    struct produce_topic topic = { slice_of_text(topic_name),
+                                   .partitions = { &partition, .n = 1 } };
+    struct produce_request q = {
+        .acks = -1, .timeout_ms = 5000, .topics = { &topic, .n = 1 }, .deduplicates = true
+    };
+    struct produce_response a;
+    CALL(SOURCE, leader_of(topic_name), API_PRODUCE, produce, 9, &q, &a);
+    buf_unref(batch);
+    return *a.topics.at->partitions.at;
+}
+
+TEST(each_leader_names_the_message_id_of_the_original)
+{
+    begin_topic(NULL);
+    assert_int_equal(produce_as_gateway("t").duplicates.n, 0);
+    for (int i = 0; i < 2; i++) {
+        struct produce_partition_result result = produce_as_gateway("t");
+        assert_int_equal(result.duplicates.n, 1);
+        assert_memory_equal(result.duplicates.at->message_id.bytes,
+                            "\x00\x11\x22\x33\x44\x55\x66\x77\x88\x99\xaa\xbb\xcc\xdd\xee\xff", 16);
+        crash_leader("t");
+    }
+    create(SOURCE->client, "plain", 1, -1);
+    assert_int_equal(produce_as_gateway("plain").error_code, KAFKA_NOT_ENOUGH_REPLICAS);
+}
+
+static const char *post_new_ids(int first, int n)
+{
+    char *records = arena_alloc(&arena, (size_t)n * 64), *end = records;
+    for (int i = 0; i < n; i++) end += sprintf(end, "%s" RECORD("%d"), i > 0 ? "," : "", first + i);
+    struct sim_http *h = start_post(leader_of("t"), records);
+    if (sim_http_wait(h) != 200) return result_of(h);
+    sim_http_free(h);
+    return NULL;
+}
+
+TEST(full_table_refuses_new_ids_retriably_and_evicts_none)
+{
+    enum { BATCH = 4096, ROWS = 131072 }; /* of 64 bytes, in half of the memory */
+    begin_topic("memory=16MiB");
+    for (int first = 0; first < ROWS; first += BATCH) assert_null(post_new_ids(first, BATCH));
+    for (int i = 0; i < 2; i++) {
+        expect_words(slice_of_text(post(RECORD("new"))), "503 The queue is full");
+        assert_string_equal(post(RECORD("0") "," RECORD("131071")), "0* 131071*");
+        crash_leader("t");
+    }
+    flotilla_run(SOURCE->f, 5 * MINUTE_MS);
+    assert_string_equal(post(RECORD("0")), "131072");
+}
+
+/* ---- the controllers' rules ---- */
+
+TEST(setting_is_fixed_at_creation_and_excludes_what_would_lose_ids)
+{
+    begin_topic(NULL);
+    require(SOURCE, "topic create plain.fifo --partitions 2 --wait");
+    expect_failure("topic config plain.fifo --set " TOPIC_QUEUE_DEDUPLICATE "=true", "is created");
+    expect_failure("topic config t --set " TOPIC_QUEUE_DEDUPLICATE "=false", "is created");
+    expect_failure("topic config t --unset " TOPIC_QUEUE_DEDUPLICATE, "is created");
+    expect_failure("topic config t --set cleanup.policy=compact --yes", "cleanup.policy=delete");
+    expect_failure("topic config t --set message.timestamp.type=CreateTime", "LogAppendTime");
+    expect_failure("topic create u --config compression.type=zstd" DEDUP, "compression.type");
+    require(SOURCE, "topic config t --set message.timestamp.type=LogAppendTime");
+}
+
+TEST(fifo_queue_has_one_partition)
+{
+    begin_topic(NULL);
+    expect_failure("topic create a.fifo --partitions 2" DEDUP, "exactly one partition");
+    require(SOURCE, "topic create a.fifo --partitions 1 --wait" DEDUP);
+    expect_failure("topic grow a.fifo 2 --yes", "exactly one partition");
+    require(SOURCE, "topic grow t 2 --yes");
+}
+
+/* Only a newer source has a setting that this release skips, so the test edits the description. */
+static const char *check_after_skipping(const char *setting)
+{
+    struct describe_mirrors_mirror m = *describe();
+    struct slice skipped = slice_of_text(setting);
+    struct mirror_inventory inv;
+    m.topics.at->skipped_settings = (struct string_array){ .at = &skipped, .n = 1 };
+    mirror_inventory_take(&inv, &m);
+    const struct mirror_item *worst = mirror_inventory_worst(&inv, MIRROR_MAX_AGE_MS);
+    const char *reason = worst != NULL ? arena_text(&arena, worst->reason) : "passes";
+    mirror_inventory_close(&inv);
+    return reason;
+}
+
+TEST(standby_that_has_skipped_a_queue_setting_fails_its_check)
+{
+    begin_topic(NULL);
+    require(TARGET, "mirror create m " SOURCE_PREFIX "broker1:9092 --standby --wait --timeout 60s");
+    assert_true(local_topic("t")->config.role.deduplicates);
+    EVENTUALLY(strcmp(check_after_skipping("remote.storage.enable=true: why"), "passes") == 0);
+    assert_string_equal(check_after_skipping("flotilla.queue.new=1: why"), "setting_not_copied");
+}
+
+TEST_FIXTURE(NULL, mirror_story_end)
