@@ -355,7 +355,8 @@ def test_export_beyond_the_limit_fails_instead_of_being_cut_short(cluster, page)
 
 
 def test_edited_copy_keeps_the_format_of_its_original(cluster, page):
-    fill_topic(cluster, "edited", [{"key": struct.pack(">q", 299), "value": "old", "headers": {"h": "1"}}])
+    headers = {"h": "1", "flotilla-dedup-id": "a"}
+    fill_topic(cluster, "edited", [{"key": struct.pack(">q", 299), "value": "old", "headers": headers}])
     page.go("topics", "edited")
     page.click("Show the record")
     page.click("Edit a copy")
@@ -363,7 +364,7 @@ def test_edited_copy_keeps_the_format_of_its_original(cluster, page):
     page.type("value", "new")
     page.submit("Produce")
     page.wait_cells("Key", [("Int64", "300"), ("Int64", "299")])
-    assert cluster.flotilla("consume", "edited", "--format", "%v %h\\n") == "old h=1\nnew h=1\n"
+    assert cluster.flotilla("consume", "edited", "--format", "%v %h\\n") == "old h=1,flotilla-dedup-id=a\nnew h=1\n"
 
 
 def test_dialogs_explain_hex_and_rejected_rules_in_their_own_terms(cluster, page):

@@ -2,8 +2,10 @@
  * low disks, switches and limits. The invariants are D1 to D4 of docs/development/simulation.md. */
 #include "tests/lib/c/test.h"
 
+#include "common/config/sqs_queue.h"
 #include "controller/inventory/mirror_inventory.h"
 #include "proto/gen/produce.h"
+#include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/dedup_workload.h"
 #include "tests/sim/cluster/mirror_story.h"
 #include "tests/sim/cluster/sim_http.h"
@@ -297,6 +299,34 @@ TEST(each_leader_names_the_message_id_of_the_original)
     }
     create(SOURCE->client, "plain", 1, -1);
     assert_int_equal(produce_as_gateway("plain").error_code, KAFKA_NOT_ENOUGH_REPLICAS);
+}
+
+TEST(fifo_messages_that_fit_only_one_by_one_keep_their_order)
+{
+    begin_with(NULL);
+    require(SOURCE,
+            "topic create a.fifo --partitions 1 --wait --config max.message.bytes=1000 "
+            "--config " TOPIC_QUEUE_GROUP "=g --config " SQS_SETTING_CONTENT_DEDUP "=true" DEDUP);
+    const char *entries = "";
+    for (int i = 0; i < 10; i++)
+        entries =
+            arena_printf(&arena,
+                         "%s%s{\"Id\":\"%d\",\"MessageGroupId\":\"g\",\"MessageBody\":\"%-*d\"}",
+                         entries, i > 0 ? "," : "", i, i == 4 ? 2000 : 300, i);
+    const char *body = arena_printf(&arena, "{\"QueueUrl\":\"a.fifo\",\"Entries\":[%s]}", entries);
+    struct sim_http *h =
+        sim_http_start(SOURCE->f, &(struct sim_http_request){ 1 + leader_of("a.fifo") % BROKERS,
+                                                              "SendMessageBatch",
+                                                              .body = slice_of_text(body) });
+    assert_int_equal(sim_http_wait(h), 200);
+    assert_int_equal(json_array_size(json_object_get(sim_http_json(h), "Failed")), 1);
+    sim_http_free(h);
+    struct consumed_log log = consumed_log_read(SOURCE->client, "a.fifo", 0, ISOLATION_COMMITTED);
+    const char *order = "";
+    for (size_t i = 0; i < log.records.n; i++)
+        order = arena_printf(&arena, "%s%c", order, log.records.at[i].value[0]);
+    consumed_log_close(&log);
+    assert_string_equal(order, "012356789");
 }
 
 static const char *post_new_ids(int first, int n)
