@@ -2,13 +2,13 @@
  * the oldest row changes no link: a chain ends at the first number that has been dropped. */
 #include "broker/partition/dedup_table.h"
 
-#include <openssl/evp.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 #include "common/base/limits.h"
 #include "common/config/topic.h"
+#include "common/security/sha256.h"
 
 enum { CAPACITY_MIN = 16 };
 
@@ -20,10 +20,9 @@ struct dedup_slot {
 
 struct dedup_digest dedup_digest_of(struct slice id)
 {
-    uint8_t hash[EVP_MAX_MD_SIZE];
+    uint8_t hash[SHA256_BYTES];
     struct dedup_digest digest;
-    int is_hashed = EVP_Digest(id.at, id.n, hash, NULL, EVP_sha256(), NULL);
-    ASSERT(is_hashed == 1);
+    sha256_of(id, hash);
     memcpy(digest.bytes, hash, sizeof digest.bytes);
     return digest;
 }

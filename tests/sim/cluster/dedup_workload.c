@@ -330,7 +330,7 @@ static void create_queue(struct flotilla *f)
                                             TOPIC_QUEUE_RETENTION,
                                             "true",
                                             TOPIC_QUEUE_GROUP,
-                                            DEDUP_QUEUE ".sqs",
+                                            "dedup-workers",
                                             "retention.bytes",
                                             "-1",
                                             NULL };
