@@ -14,6 +14,7 @@
 #include "broker/handlers/target.h"
 #include "broker/metadata/cluster_mirrors.h"
 #include "broker/share/share_counts.h"
+#include "broker/share/share_delay.h"
 #include "broker/share/share_findings.h"
 #include "broker/share/share_survey.h"
 #include "broker/share/share_unattended.h"
@@ -94,13 +95,14 @@ static void add_share(struct description *x, struct describe_queues_topic *topic
         int64_t bytes =
             slice_is_null(x->q.name) ? LISTING_SURVEY_BYTES : SHARE_SURVEY_REQUEST_BYTES;
         if (d != NULL && x->step == STEP_START) (void)share_survey_start(d, bytes, NULL);
-        x->is_surveying |= d != NULL && share_survey_is_running(d);
+        x->is_surveying |= d != NULL && (share_survey_is_running(d) || share_delay_is_searching(d));
         return;
     }
     struct share_counts counts = d != NULL ? share_counts_of(d) : share_counts_without_state(p);
     share.waiting = counts.waiting;
     share.in_flight = counts.in_flight;
     share.failed = counts.failed;
+    share.delayed = counts.delayed;
     share.blocked = counts.blocked;
     share.backing_off = counts.backing_off;
     share.limit = (enum describe_queues_limit)counts.limit;
@@ -109,6 +111,8 @@ static void add_share(struct description *x, struct describe_queues_topic *topic
     share.finished_per_second = counts.finished_per_second;
     share.has_state = d != NULL;
     if (d != NULL) share.full_window = share_findings_full_window(d);
+    if (share.full_window == QUEUE_FINDING_FULL_BEHIND_KEYS)
+        share.crowding_records = share_counts_longest_key(d, &share.crowding_offset);
     struct problems ps = { .arena = &x->request->arena,
                            .list = &share.findings,
                            .feature_level = cluster_feature_level(x->broker->cluster) };
@@ -150,7 +154,8 @@ static void visit_topic(void *arg, const struct cluster_topic *t)
     struct describe_queues_topic topic = { .name = name,
                                            .topic_id = t->topic_id,
                                            .partitions = (int32_t)t->partitions_n,
-                                           .is_queue = own.n > 0 };
+                                           .is_queue = own.n > 0,
+                                           .is_fifo = t->config.role.is_fifo };
     topic.is_mirrored = t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED;
     bool is_visible = may(x, ACL_OP_DESCRIBE, ACL_RESOURCE_TOPIC, name);
     bool is_listed = x->q.topics.n > 0 &&

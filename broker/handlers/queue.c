@@ -15,6 +15,7 @@
 #include "broker/handlers/target.h"
 #include "broker/handlers/transfers.h"
 #include "broker/share/share_counts.h"
+#include "broker/share/share_delay.h"
 #include "broker/share/share_limits.h"
 #include "broker/share/share_queue.h"
 #include "broker/share/share_service.h"
@@ -274,9 +275,14 @@ static void count(struct queue_call *c, const struct target *t, struct share_del
             return;
         }
     }
+    if (d != NULL && share_delay_is_searching(d) && time_left_ms(c, SHARE_SURVEY_WAIT_MS) > 0) {
+        resume_after(c, BUSY_RETRY_MS);
+        return;
+    }
     struct share_counts counts =
         d != NULL ? share_counts_of(d) : share_counts_without_state(t->hosted);
     c->response.available = counts.waiting;
+    c->response.delayed = counts.delayed;
     c->response.in_flight = counts.in_flight + counts.failed;
     proceed(c, t, d, SHARE_QUEUE_UNCHANGED);
 }

@@ -357,6 +357,12 @@ static enum kafka_error check_start(struct redrive_rounds *x)
         return refuse(x, KAFKA_INVALID_REQUEST,
                       "The destination must be another topic, without compaction and without "
                       "validation of schemas.");
+    const struct topic_config *source = &cluster_topic_by_id(b->cluster, x->topic_id)->config;
+    if (source->queue_group[0] != '\0' && t->config.queue_group[0] != '\0' &&
+        source->role.is_fifo != t->config.role.is_fifo)
+        return refuse(
+            x, KAFKA_INVALID_REQUEST,
+            "The source and the destination must both be FIFO queues, or both standard queues.");
     return KAFKA_NONE;
 }
 

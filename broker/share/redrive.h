@@ -94,6 +94,7 @@ void redrive_stop(struct redrive *rd);
 struct redrive_scan {
     struct redrive_letter {
         int64_t offset;
+        uint64_t key_hash;
         struct dead_letter_origin origin; /* its slices lie in `arena` */
         bool is_decided;                  /* for the owner */
     } *letters;
@@ -114,6 +115,18 @@ struct redrive_scan {
 struct redrive_scan *redrive_scan_start(struct redrive *rd, int64_t offset);
 /* Accepts NULL, and a scan that is loading. */
 void redrive_scan_free(struct redrive_scan *take_scan);
+
+/* ---- redrive_left.c ---- */
+
+/* The keys of which a task has left a dead letter in a FIFO queue. All zeros is empty. */
+struct redrive_left {
+    struct redrive_left_key *keys;
+    bool is_full; /* so it stands for every key */
+};
+void redrive_left_add(struct redrive_left *left, const struct redrive_letter *l);
+/* Whether an earlier letter with its key was added. */
+bool redrive_left_precedes(const struct redrive_left *left, const struct redrive_letter *l);
+void redrive_left_clear(struct redrive_left *left);
 
 /* ---- redrive_calls.c: the handler of LEADER_CALL_REDRIVE ---- */
 

@@ -8,8 +8,8 @@
  *
  * If a target keeps refusing, the scan passes over its dead letters, and is then repeated.
  *
- * A dead letter that cannot move stays and blocks no other, but the task then ends as failed. A new
- * leader begins again at step 1, and skips what is finished or moving. */
+ * A dead letter that cannot move stays, and the task then ends as failed. It blocks no other, except
+ * for the later ones of its key in a FIFO queue. A new leader begins again at step 1, and skips what is finished or moving. */
 #include <stdlib.h>
 
 #include "broker/forwarding/forward_access.h"
@@ -44,6 +44,7 @@ struct redrive_run {
     bool is_ending;               /* the end of the task is proposed */
     enum redrive_failure failure; /* the first */
     int64_t left;
+    struct redrive_left left_keys;
     struct env_timer pause;
     struct leader_call offer;
     bool is_offering;
@@ -219,6 +220,17 @@ static int32_t partition_of(const struct redrive_run *run, const struct redrive_
     return (o->topic.n > 0 ? o->partition : own) % (int32_t)topic_of(run, task, o)->partitions_n;
 }
 
+static bool is_fifo(const struct redrive_run *run)
+{
+    return partition_spec(run->owner->owner->partition)->config.role.is_fifo;
+}
+
+static void leave(struct redrive_run *run, const struct redrive_letter *l)
+{
+    run->left++;
+    if (is_fifo(run)) redrive_left_add(&run->left_keys, l);
+}
+
 /* The waiting letters of the scan that have the origin of the first. */
 struct selection {
     const struct dead_letter_origin *origin; /* NULL if there are none */
@@ -245,11 +257,17 @@ static void select_letters(struct redrive_run *run, const struct redrive_task *t
             run->left += l->origin.topic.n == 0 && /* it may be a job of the named queue */
                          redrive_letter_state(sp, l->offset) != REDRIVE_LETTER_FINISHED;
         }
-        if (l->is_decided || (out->n > 0 && !have_one_origin(out->origin, &l->origin))) continue;
+        if (l->is_decided) continue;
+        /* In a FIFO queue, no letter overtakes an undecided one. */
+        bool is_foreign = out->n > 0 && !have_one_origin(out->origin, &l->origin);
+        if (is_fifo(run) && (is_foreign || out->is_in_doubt)) break;
+        if (is_foreign) continue;
         enum redrive_letter_state state = redrive_letter_state(sp, l->offset);
+        if (state == REDRIVE_LETTER_WAITING && redrive_left_precedes(&run->left_keys, l))
+            state = REDRIVE_LETTER_HELD;
         out->is_in_doubt |= state == REDRIVE_LETTER_IN_DOUBT;
         l->is_decided = state == REDRIVE_LETTER_FINISHED || state == REDRIVE_LETTER_HELD;
-        run->left += state == REDRIVE_LETTER_HELD;
+        if (state == REDRIVE_LETTER_HELD) leave(run, l);
         if (state != REDRIVE_LETTER_WAITING) continue;
         if (out->n == 0) {
             out->origin = &l->origin;
@@ -388,7 +406,7 @@ static void move_letters(struct redrive_run *run, const struct redrive_task *tas
     }
     run->offered_offset = -1;
     if (s.failure != REDRIVE_FAILURE_NONE) {
-        run->left += s.n;
+        for (uint32_t i = 0; i < s.n; i++) leave(run, s.letters[i]);
         if (run->failure == REDRIVE_FAILURE_NONE) run->failure = s.failure;
     } else if (is_offered && run->offer_error != KAFKA_NONE &&
                ++run->refusals > run->refusals_max) {
@@ -426,6 +444,7 @@ static void scan_next(struct redrive_run *run, const struct redrive_task *task)
     }
     if (run->offset >= task->end_offset && run->postponed.n > 0) {
         run->offset = run->left = 0;
+        redrive_left_clear(&run->left_keys);
         run->postponed.n = run->refusals = 0;
         run->failure = REDRIVE_FAILURE_NONE;
         if (run->refusals_max < REFUSALS_MAX) run->refusals_max *= 2;
@@ -454,6 +473,7 @@ void redrive_stop(struct redrive *rd)
     if (rd->run->is_offering) leader_call_cancel(&rd->run->offer);
     redrive_scan_free(rd->run->scan);
     ARRAY_FREE(&rd->run->postponed);
+    redrive_left_clear(&rd->run->left_keys);
     free(rd->run);
     rd->run = NULL;
 }

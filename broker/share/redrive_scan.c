@@ -71,6 +71,7 @@ static void scan_batch(struct redrive_scan *s, const struct share_span *span)
             origin.is_copy &= it.record_bytes <= FORWARD_RECORD_BYTES_MAX;
             origin.is_genuine &= producer_id_is_forwarder(b.producer_id);
             add_letter(s, r.offset, origin);
+            s->letters[s->n - 1].key_hash = share_chunk_hash_key(r.key);
             next = r.offset + 1;
         }
         decompressed_close(&plain);

@@ -4,7 +4,9 @@
  *
  * While both retries and first deliveries wait, each kind gets half of the deliveries.
  *
- * Under ordering by key, the keys of the window are first read again if they are not known. */
+ * Under ordering by key, the keys of the window are first read again if they are not known.
+ *
+ * A FIFO queue is ordered by key, and its leases take several records of one key: see lease_groups. */
 #include <stdlib.h>
 
 #include "broker/share/share_impl.h"
@@ -13,6 +15,8 @@
 /* One call reads at most so many chunks, so that a long run of aborted or blocked records does not
  * hold up the event loop. */
 enum { CHUNKS_PER_CALL_MAX = 16 };
+/* How far a lease in a FIFO queue looks for further records of its first new group. */
+enum { LOOKAHEAD_RECORDS = 100 };
 
 struct acquisition {
     struct share_delivery *delivery;
@@ -21,7 +25,8 @@ struct acquisition {
     const struct share_hold *hold;
     struct share_budget *budget;
     struct share_acquired *out;
-    int64_t log_start_offset, readable_end_offset;
+    int64_t log_start_offset, readable_end_offset, delayed_offset;
+    bool is_fifo, is_ordered;
     size_t room;                        /* for more unfinished records */
     int64_t retries, last_retry_offset; /* of those that it has delivered */
     const struct share_chunk *chunk;
@@ -55,14 +60,25 @@ static bool is_lease(const struct acquisition *a)
     return a->hold->kind == SHARE_HOLD_LEASE;
 }
 
+static bool leases_groups(const struct acquisition *a)
+{
+    return a->is_fifo && is_lease(a);
+}
+
 int64_t share_delivery_work(const struct share_delivery *d)
 {
     struct partition_facts facts;
     partition_facts(d->owner->partition, &facts);
-    int64_t unreached = readable_end_offset(d, &facts, share_config(d)) - d->window.end_offset;
+    const struct share_window *w = &d->window;
+    int64_t end_offset = readable_end_offset(d, &facts, share_config(d));
+    int64_t delayed_offset = share_delay_offset(d), ready = (int64_t)share_window_ready(w);
+    /* After the delay was raised, the window can hold delayed records. */
+    if (delayed_offset < w->end_offset && !share_window_has_fresh_below(w, delayed_offset))
+        ready -= (int64_t)share_window_fresh(w);
+    int64_t unreached = (end_offset < delayed_offset ? end_offset : delayed_offset) - w->end_offset;
     int64_t room = (int64_t)share_delivery_room(d);
     if (unreached < 0) unreached = 0;
-    return (int64_t)share_window_ready(&d->window) + (unreached < room ? unreached : room);
+    return ready + (unreached < room ? unreached : room);
 }
 
 bool share_delivery_has_work(const struct share_delivery *d)
@@ -154,8 +170,23 @@ static void add_offset(struct share_acquired *out, int64_t offset, int16_t deliv
     };
 }
 
+/* Whether every earlier unfinished record of its key is in the response. */
+static bool is_in_order(const struct acquisition *a, const struct share_record *r)
+{
+    for (size_t i = a->out->ranges_n; i > 0 && share_record_is_blocked(r); i--)
+        if (a->out->ranges[i - 1].first_offset <= r->previous_offset)
+            return a->out->ranges[i - 1].last_offset >= r->previous_offset;
+    return !share_record_is_blocked(r);
+}
+
+static bool is_delayed(const struct acquisition *a, const struct share_record *r)
+{
+    return r->failed_deliveries == 0 && r->offset >= a->delayed_offset;
+}
+
 static void deliver(struct acquisition *a, struct share_record *r, struct piece batch)
 {
+    ASSERT(!a->is_fifo || (r->offset < a->window->keyed_offset && is_in_order(a, r)));
     if (!is_last_batch(a->out, batch)) add_batch(a, batch);
     /* A lease is counted at once, so that it can expire without a write. */
     int16_t count = share_record_next_count(r);
@@ -177,6 +208,7 @@ static bool step_retry(struct acquisition *a, struct share_record *r)
         share_delivery_archive(a->delivery, r, SHARE_OUTCOME_EXHAUSTED, r->failed_deliveries);
         return true;
     }
+    if (is_delayed(a, r)) return false;
     if (r->offset >= a->readable_end_offset || !read_at(a, r->offset, false)) return false;
     const struct share_span *span = span_at(a, r->offset);
     if (span == NULL) {
@@ -199,8 +231,8 @@ static bool step_retry(struct acquisition *a, struct share_record *r)
 static bool step_new(struct acquisition *a)
 {
     int64_t offset = a->window->end_offset;
-    bool is_ordered = a->config->is_ordered_by_key;
-    if (offset >= a->readable_end_offset || a->room == 0 || !read_at(a, offset, is_ordered))
+    if (offset >= a->readable_end_offset || offset >= a->delayed_offset || a->room == 0 ||
+        !read_at(a, offset, a->is_ordered))
         return false;
     const struct share_span *span = share_chunk_span_from(a->chunk, offset);
     if (span == NULL || span->first_offset > offset) {
@@ -212,9 +244,9 @@ static bool step_new(struct acquisition *a)
     if (!budget_admits(a, batch)) return false;
     struct share_record *r = share_window_append(a->window, offset);
     a->room--;
-    if (is_ordered)
+    if (a->is_ordered)
         share_window_link_key(a->window, r, share_chunk_key_hash(a->chunk, span, offset));
-    if (!share_record_is_blocked(r)) deliver(a, r, batch);
+    if (!share_record_is_blocked(r) && !leases_groups(a)) deliver(a, r, batch);
     return true;
 }
 
@@ -228,7 +260,7 @@ static bool deliver_detached(struct acquisition *a)
         if (!read_at(a, r->offset, false)) return true;
         offset = r->offset + 1;
         const struct share_span *span = span_at(a, r->offset);
-        if (span == NULL) continue;
+        if (span == NULL || (a->is_fifo && !is_in_order(a, r))) continue;
         if (!budget_admits(a, a->chunk->batches[span->batch])) return true;
         deliver(a, r, a->chunk->batches[span->batch]);
         a->out->is_repeated = true;
@@ -304,10 +336,145 @@ static void deliver_fairly(struct acquisition *a)
     d->next_retry_offset = takes_turns && share_delivery_work(d) > 0 ? a->last_retry_offset + 1 : 0;
 }
 
+/* ---- the leases of a FIFO queue ---- */
+
+/* The records of one response, in the order in which they were chosen. */
+struct picks {
+    struct pick {
+        int64_t offset;
+        struct piece batch; /* with a reference, because its chunk may leave the cache */
+    } *at;
+    size_t n;
+    int64_t size_bytes;
+};
+
+static bool has_picked(const struct picks *p, const struct share_record *r)
+{
+    for (size_t i = 0; i < p->n; i++)
+        if (p->at[i].offset == r->offset) return true;
+    return false;
+}
+
+static bool add_pick(struct acquisition *a, struct picks *p, int64_t offset, struct piece batch)
+{
+    int64_t size_bytes = (int64_t)batch.slice.n;
+    for (size_t i = 0; i < p->n && size_bytes > 0; i++)
+        if (memcmp(p->at[i].batch.slice.at, batch.slice.at, sizeof(int64_t)) == 0) size_bytes = 0;
+    if (p->n > 0 && size_bytes > 0 && p->size_bytes + size_bytes > a->budget->bytes) return false;
+    p->size_bytes += size_bytes;
+    p->at[p->n++] = (struct pick){ offset, batch };
+    buf_ref(batch.buf);
+    return (int64_t)p->n < a->budget->records;
+}
+
+/* Picks the head of a group and its available successors. Returns whether another group may follow. */
+static bool pick_group(struct acquisition *a, struct picks *p, struct share_record *r)
+{
+    int64_t limit = share_delivery_limit(a->delivery, a->config);
+    /* Records that have failed together become dead letters together. */
+    bool is_exhausted = r->failed_deliveries >= limit;
+    for (; r != NULL && r->phase == SHARE_AVAILABLE && !is_delayed(a, r) &&
+           is_exhausted == (r->failed_deliveries >= limit);
+         r = share_window_find(a->window, r->next_offset)) {
+        if (is_exhausted) {
+            share_delivery_archive(a->delivery, r, SHARE_OUTCOME_EXHAUSTED, r->failed_deliveries);
+            continue;
+        }
+        if (!read_at(a, r->offset, false)) return false;
+        const struct share_span *span = span_at(a, r->offset);
+        if (span == NULL) {
+            share_delivery_finish(a->delivery, r);
+            return true;
+        }
+        if (!add_pick(a, p, r->offset, a->chunk->batches[span->batch])) return false;
+    }
+    return true;
+}
+
+/* The retried groups take turns, as in deliver_fairly. NULL once the turn is back in this response. */
+static struct share_record *next_retried_head(struct acquisition *a, const struct picks *p)
+{
+    struct share_delivery *d = a->delivery;
+    struct share_record *r = share_window_retry_from(a->window, d->next_retry_offset);
+    if (r == NULL || r->offset >= d->retry_round_end) {
+        d->next_retry_offset = 0;
+        d->retry_round_end = a->window->end_offset;
+        r = share_window_retry_from(a->window, 0);
+    }
+    return r != NULL && !has_picked(p, r) ? r : NULL;
+}
+
+/* New and retried groups alternate. A turn passes only with a pick, so a receive that has waited for a
+ * read returns to the same group. */
+static void pick_groups(struct acquisition *a, struct picks *p)
+{
+    struct share_delivery *d = a->delivery;
+    struct share_record *fresh = share_window_first_fresh(a->window);
+    for (bool continues = true; continues;) {
+        struct share_record *retry = next_retried_head(a, p);
+        if (fresh != NULL && is_delayed(a, fresh)) fresh = NULL;
+        struct share_record *head =
+            fresh == NULL || (retry != NULL && d->is_retry_turn) ? retry : fresh;
+        if (head == NULL) return;
+        size_t picked_n = p->n;
+        continues = pick_group(a, p, head);
+        if (p->n > picked_n) d->is_retry_turn = head == fresh && retry != NULL;
+        if (p->n > picked_n && head == retry) d->next_retry_offset = head->offset + 1;
+        if (continues && head == fresh) fresh = share_window_fresh_after(a->window, fresh);
+    }
+}
+
+/* Returns whether the receive should wait for a read, which may fill its response. Every read moves the
+ * end of the window, so a steady stream of sends cannot make it wait without end. */
+static bool look_ahead(struct acquisition *a)
+{
+    struct share_window *w = a->window;
+    const struct share_record *fresh;
+    do {
+        fresh = share_window_first_fresh(w);
+        if (fresh != NULL && w->end_offset > fresh->offset + LOOKAHEAD_RECORDS) return false;
+    } while (step_new(a));
+    const struct share_record *first = share_window_first_ready(w);
+    return a->status == STATUS_NOT_READY && !share_delivery_is_downloading(a->delivery) &&
+           (first == NULL || w->end_offset <= first->offset + LOOKAHEAD_RECORDS) &&
+           (int64_t)share_window_ready(w) < a->budget->records;
+}
+
+static int by_offset(const void *left, const void *right)
+{
+    const struct pick *a = left, *b = right;
+    return (a->offset > b->offset) - (a->offset < b->offset);
+}
+
+/* A record may be leased if every earlier unfinished record of its key is in the same response:
+ *
+ * 1. Link the records behind the first new group into the window.
+ * 2. Pick as many records of one group as there are, and then turn to the next group.
+ * 3. Lease the picks in the order of their offsets. */
+static void lease_groups(struct acquisition *a)
+{
+    if (a->budget->records <= 0 || look_ahead(a)) return;
+    enum status look_status = a->status;
+    a->status = STATUS_OK;
+    a->chunk = NULL;
+    a->chunks_read = 0;
+    struct picks p = { .at = malloc((size_t)a->budget->records * sizeof *p.at) };
+    ASSERT(p.at != NULL);
+    pick_groups(a, &p);
+    if (a->status == STATUS_OK) a->status = look_status;
+    qsort(p.at, p.n, sizeof *p.at, by_offset);
+    for (size_t i = 0; i < p.n; i++) {
+        deliver(a, share_window_find(a->window, p.at[i].offset), p.at[i].batch);
+        buf_unref(p.at[i].batch.buf);
+    }
+    free(p.at);
+}
+
 enum status share_acquire_with(struct share_delivery *d, const struct share_hold *hold,
                                struct share_budget *budget, struct share_acquired *out)
 {
     share_delivery_expire(d);
+    share_delay_update(d);
     struct partition_facts facts;
     partition_facts(d->owner->partition, &facts);
     const struct group_config *config = share_config(d);
@@ -320,12 +487,19 @@ enum status share_acquire_with(struct share_delivery *d, const struct share_hold
         .out = out,
         .log_start_offset = (int64_t)facts.log_start_offset,
         .readable_end_offset = readable_end_offset(d, &facts, config),
+        .delayed_offset = share_delay_offset(d),
+        .is_fifo = share_is_fifo(d),
         .room = share_delivery_room(d),
     };
+    a.is_ordered = a.is_fifo || config->is_ordered_by_key;
+    if (a.is_fifo && !link_keys(&a)) return a.status;
     if (deliver_detached(&a)) return a.status;
-    if (!config->is_ordered_by_key) share_window_forget_keys(a.window);
-    if (config->is_ordered_by_key && !link_keys(&a)) return a.status;
-    if (share_window_ready(a.window) > share_window_fresh(a.window)) {
+    if (!a.is_ordered) share_window_forget_keys(a.window);
+    if (a.is_ordered && !link_keys(&a)) return a.status;
+    if (leases_groups(&a)) {
+        lease_groups(&a);
+        if (a.status == STATUS_OK && share_delay_is_searching(d)) return STATUS_BUSY;
+    } else if (share_window_ready(a.window) > share_window_fresh(a.window)) {
         deliver_fairly(&a);
     } else {
         deliver_from(&a, 0, 0);

@@ -61,7 +61,7 @@ static void describe(struct served_call *c, const struct share_delivery *d)
     if (unwritten < (uint64_t)c->reply.start_offset) c->reply.start_offset = (int64_t)unwritten;
     c->reply.leader_epoch = (int32_t)facts.term;
     struct share_counts counts = share_counts_of(d);
-    c->reply.lag = counts.unfinished;
+    c->reply.lag = counts.unfinished + counts.delayed;
     c->reply.unfinished = (int32_t)(counts.unfinished - counts.unreached);
     c->reply.leased = (int32_t)counts.leased;
     c->reply.has_work = share_delivery_has_work(d);
@@ -130,6 +130,7 @@ static void list_records(struct served_call *c, const struct share_delivery *d)
     struct share_pending_record_array *list = &c->reply.records;
     if (c->request.max_records <= 0) return;
     c->reply.unreached_offset = w->end_offset;
+    if (share_delay_ms(d) > 0) c->reply.delayed_offset = share_delay_offset(d);
     uint32_t max = (uint32_t)c->request.max_records;
     if (max > SHARE_CALL_RECORDS_MAX) max = SHARE_CALL_RECORDS_MAX;
     list->at = arena_array(&c->arena, max, sizeof *list->at);

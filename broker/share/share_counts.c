@@ -41,6 +41,25 @@ static enum share_limit limit_of(const struct share_delivery *d, const struct sh
     return c->failed > c->in_flight ? SHARE_LIMIT_FAILED : SHARE_LIMIT_IN_FLIGHT;
 }
 
+static void separate_delayed(const struct share_delivery *d, struct share_counts *c)
+{
+    const struct share_window *w = &d->window;
+    int64_t offset = share_delay_offset(d);
+    if (offset == INT64_MAX) return;
+    int64_t behind = (int64_t)partition_high_watermark(d->owner->partition) - offset;
+    c->delayed = behind < c->unreached ? behind : c->unreached;
+    c->unreached -= c->delayed;
+    for (size_t i = share_window_search(w, offset); i < w->n; i++) {
+        const struct share_record *r = &w->records[i];
+        if (r->phase != SHARE_AVAILABLE || r->failed_deliveries > 0) continue;
+        c->delayed++;
+        c->blocked -= share_record_is_blocked(r);
+    }
+    c->waiting -= c->delayed;
+    c->unfinished -= c->delayed;
+    ASSERT(c->delayed >= 0 && c->unreached + c->blocked <= c->waiting);
+}
+
 struct share_counts share_counts_of(const struct share_delivery *d)
 {
     const size_t *phases = d->window.counts;
@@ -59,11 +78,17 @@ struct share_counts share_counts_of(const struct share_delivery *d)
     ASSERT(c.waiting + c.in_flight + c.failed == c.unfinished);
     ASSERT(c.unreached >= 0 && c.blocked >= 0 && c.unreached + c.blocked <= c.waiting);
     c.limit = limit_of(d, &c);
+    separate_delayed(d, &c);
     c.oldest_age_ms = c.unfinished > 0 ? share_survey_oldest_age_ms(d) : 0;
     uint64_t now_ms = env_now_ms(share_env(d));
     c.sent_per_second = share_rate_per_second(d->owner->sent, now_ms);
     c.finished_per_second = share_rate_per_second(d->finished, now_ms);
     return c;
+}
+
+int64_t share_counts_longest_key(const struct share_delivery *d, int64_t *offset)
+{
+    return share_is_fifo(d) ? (int64_t)share_window_longest_key(&d->window, offset) : 0;
 }
 
 struct share_counts share_counts_without_state(const struct partition *p)
@@ -81,9 +106,11 @@ int64_t share_counts_dead_letters(const struct partition *p)
 {
     const struct share_partition *sp = partition_extension(p, EXTENSION_SHARE);
     const struct share_delivery *keeper = sp != NULL ? redrive_keeper(sp) : NULL;
-    int64_t kept = keeper != NULL
-                       ? share_counts_of(keeper).unfinished - (int64_t)keeper->window.moving_n
-                       : INT64_MAX;
+    int64_t kept = INT64_MAX;
+    if (keeper != NULL) {
+        struct share_counts c = share_counts_of(keeper);
+        kept = c.unfinished + c.delayed - (int64_t)keeper->window.moving_n;
+    }
     struct partition_facts facts;
     partition_facts(p, &facts);
     uint64_t start = facts.log_start_offset, end = facts.last_stable_offset, n = 0;

@@ -2,7 +2,7 @@
  * attribute, metric, warning and page takes its numbers from here.
  *
  * A message is in exactly one state: delayed, waiting, in flight, failed or finished. A delayed
- * message is still in a staging topic, which counts it. Used only on the event loop. */
+ * message is still in a staging topic, which counts it, unless the queue is a FIFO queue. Used only on the event loop. */
 #ifndef FLOTILLA_BROKER_SHARE_SHARE_COUNTS_H
 #define FLOTILLA_BROKER_SHARE_SHARE_COUNTS_H
 
@@ -23,6 +23,7 @@ struct share_counts {
     int64_t in_flight; /* held by a client, backing off, or in a transition that is being written */
     int64_t failed;    /* and not yet in the dead-letter topic */
     int64_t unfinished; /* the sum of those three */
+    int64_t delayed;    /* in the log of a FIFO queue, and not part of that sum */
     /* Parts of the states. */
     int64_t unreached;   /* waiting, and not in the window yet */
     int64_t blocked;     /* waiting, behind an earlier message with its key */
@@ -41,6 +42,9 @@ struct share_delivery *share_delivery_next(const struct partition *p,
 struct slice share_delivery_group(const struct share_delivery *d);
 
 struct share_counts share_counts_of(const struct share_delivery *d);
+/* For a FIFO queue: the number of messages of the key that has most of the window, and the offset of
+ * one of them. 0 for any other group. */
+int64_t share_counts_longest_key(const struct share_delivery *d, int64_t *offset);
 /* For a group that has no state in the partition yet, and will start at the log start offset. */
 struct share_counts share_counts_without_state(const struct partition *p);
 /* The dead letters that a partition holds. They finish in its queue's group, or in the only group under

@@ -302,6 +302,7 @@ void share_delivery_free(struct share_delivery *d)
     wake_all(&d->offered_watches);
     wake_all(&d->watches);
     share_polls_close(d);
+    share_delay_close(d);
     free(d->detached.rows);
     env_defer_cancel(&d->next_offer);
     env_timer_stop(share_env(d), &d->timer);
@@ -347,6 +348,7 @@ void share_delivery_expire(struct share_delivery *d)
 void share_delivery_settle(struct share_delivery *d)
 {
     share_delivery_expire(d);
+    share_delay_update(d);
     offer_records(d);
     share_polls_offer(d);
 }

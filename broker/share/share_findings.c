@@ -71,14 +71,15 @@ static void report_backlog(const struct share_partition *sp, struct arena *a,
     char group[GROUP_ID_LABEL_SIZE];
     group_id_label(holder.group_id, group);
     const struct share_delivery *d = share_partition_delivery(sp, holder.group_id);
+    struct share_counts c =
+        d != NULL ? share_counts_of(d) : share_counts_without_state(sp->partition);
     struct queue_finding finding = {
         .kind = is_full ? QUEUE_FINDING_FULL : QUEUE_FINDING_ABANDONED,
         .topic = slice_of_text(spec->topic),
         .group_id = slice_of_text(group),
         .is_group_removable = holder.group_id.n > 0 && slice_equal_text(holder.group_id, group) &&
                               strcmp(group, spec->config.queue_group) != 0,
-        .records =
-            (d != NULL ? share_counts_of(d) : share_counts_without_state(sp->partition)).unfinished,
+        .records = c.unfinished + c.delayed,
         .limit_bytes = spec->config.retention_bytes,
     };
     (void)queue_findings_add(out, a, &finding);

@@ -4,6 +4,7 @@
 
 #include "broker/group/core/group_id.h"
 #include "broker/share/share_counts.h"
+#include "broker/share/share_delay.h"
 #include "broker/share/share_delivery.h"
 #include "broker/share/share_findings.h"
 #include "broker/share/share_rate.h"
@@ -98,6 +99,9 @@ struct share_delivery {
     int64_t next_retry_offset; /* where the next request looks for retries, if they take turns */
     int64_t retry_round_end;   /* later retries wait for the next round, so that this one ends */
     int64_t retry_excess;      /* retries beyond their half of the recent deliveries */
+    bool
+        is_retry_turn; /* in a FIFO queue: the last group got first deliveries while retries waited */
+    struct share_delay *delay; /* NULL unless it is a FIFO queue with a delay */
     bool is_queue_open;
     int64_t checked_end_offset; /* of the window, at the last retention check */
     int64_t seen_record_end;    /* share_delivery_skip_markers has found a record just below it */
@@ -121,6 +125,13 @@ static inline bool share_is_queue_group(const struct partition *p, struct slice 
 {
     const char *queue_group = partition_spec(p)->config.queue_group;
     return queue_group[0] != '\0' && slice_equal_text(group_id, queue_group);
+}
+
+/* Other groups that read the topic of a FIFO queue follow their own settings. */
+static inline bool share_is_fifo(const struct share_delivery *d)
+{
+    return partition_spec(d->owner->partition)->config.role.is_fifo &&
+           share_is_queue_group(d->owner->partition, d->state->group_id);
 }
 
 /* An HTTP client cannot tell an aborted record from others. */

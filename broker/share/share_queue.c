@@ -12,10 +12,12 @@ void share_queue_open(struct share_delivery *d)
     d->is_queue_open = true;
 }
 
-/* Every empty receive asks, so a window with room is not counted. */
+/* Every empty receive asks, so a window with room is not counted. As at Amazon, a FIFO queue never
+ * reports this limit. */
 bool share_queue_has_too_many_in_flight(const struct share_delivery *d)
 {
-    return share_delivery_room(d) == 0 && share_counts_of(d).limit == SHARE_LIMIT_IN_FLIGHT;
+    return share_delivery_room(d) == 0 && !share_is_fifo(d) &&
+           share_counts_of(d).limit == SHARE_LIMIT_IN_FLIGHT;
 }
 
 /* ---- receiving ---- */
@@ -116,6 +118,15 @@ static bool is_in_doubt(const struct share_delivery *d, int64_t offset)
     return r != NULL && r->phase == SHARE_WRITING;
 }
 
+/* In a FIFO queue, a late deletion would release the successor while another worker has the record. */
+static bool has_expired(const struct share_delivery *d, const struct queue_lease *lease)
+{
+    if (!share_is_fifo(d) || !names_record_of(d, lease)) return false;
+    const struct share_record *r = share_window_find(&d->window, lease->offset);
+    return r != NULL && r->phase != SHARE_WRITING &&
+           (r->phase != SHARE_LEASED || lease->delivery_count < r->failed_deliveries);
+}
+
 enum share_queue_progress share_queue_change(struct share_delivery *d,
                                              const struct queue_request *q,
                                              struct queue_result *results)
@@ -124,8 +135,10 @@ enum share_queue_progress share_queue_change(struct share_delivery *d,
         if (is_in_doubt(d, q->items.at[i].lease.offset)) return SHARE_QUEUE_BUSY;
     enum share_queue_progress progress = SHARE_QUEUE_UNCHANGED;
     for (uint32_t i = 0; i < q->items.n; i++) {
-        struct share_record *r;
-        results[i].outcome = resolve(d, q->action, &q->items.at[i].lease, &r);
+        const struct queue_lease *lease = &q->items.at[i].lease;
+        struct share_record *r = NULL;
+        results[i].outcome =
+            has_expired(d, lease) ? QUEUE_OUTCOME_EXPIRED : resolve(d, q->action, lease, &r);
         if (r == NULL) continue;
         progress = SHARE_QUEUE_WRITTEN;
         if (q->action == QUEUE_ACTION_DELETE) {

@@ -215,6 +215,7 @@ static void on_loaded(struct share_reader *r)
 bool share_survey_start(struct share_delivery *d, int64_t bytes_max, struct partition_watch *watch)
 {
     struct share_survey *s = &d->survey;
+    share_delay_update(d);
     s->bytes_left = higher(s->bytes_left, bytes_max);
     /* A survey that is in step 2 has not seen the latest records, so it starts again. */
     if (watch != NULL) s->dating_offset = -1;

@@ -45,6 +45,8 @@ static struct wait_facts measure(const struct scan *scan, const struct partition
     w.offset = d != NULL ? share_survey_oldest_offset(d)
                          : (int64_t)partition_high_watermark(p) - c.unfinished;
     struct arrival a = arrivals_find(scan->arrivals, p, w.offset);
+    int64_t delay_ms = d != NULL ? share_delay_ms(d) : 0;
+    if (delay_ms > 0) a.waited_ms = a.waited_ms > delay_ms ? a.waited_ms - delay_ms : 0;
     w.waited_ms = a.waited_ms;
     w.is_at_least = a.is_at_least;
     w.since_ms = env_wall_ms(env) - a.waited_ms;

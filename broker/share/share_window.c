@@ -9,6 +9,7 @@
 struct share_key {
     uint64_t hash;
     int64_t last_offset; /* of the newest unfinished record with this key */
+    size_t records_n;
     UT_hash_handle hh;
 };
 
@@ -94,6 +95,13 @@ struct share_record *share_window_first_fresh(struct share_window *w)
     return &w->records[i];
 }
 
+struct share_record *share_window_fresh_after(struct share_window *w, struct share_record *r)
+{
+    while (++r < w->records + w->n)
+        if (r->is_fresh) return r;
+    return NULL;
+}
+
 struct share_record *share_window_retry_from(struct share_window *w, int64_t offset)
 {
     if (w->ready_n == w->fresh_n) return NULL;
@@ -101,6 +109,14 @@ struct share_record *share_window_retry_from(struct share_window *w, int64_t off
     size_t i = share_window_search(w, offset > first_offset ? offset : first_offset);
     while (i < w->n && (w->records[i].is_fresh || !is_ready(&w->records[i]))) i++;
     return i < w->n ? &w->records[i] : NULL;
+}
+
+bool share_window_has_fresh_below(const struct share_window *w, int64_t offset)
+{
+    if (w->fresh_n == 0) return false;
+    size_t i = share_window_search(w, w->fresh_offset);
+    while (i < w->n && w->records[i].offset < offset && !w->records[i].is_fresh) i++;
+    return i < w->n && w->records[i].offset < offset;
 }
 
 struct share_record *share_window_find(const struct share_window *w, int64_t offset)
@@ -166,18 +182,20 @@ void share_window_link_key(struct share_window *w, struct share_record *r, uint6
         HASH_ADD(hh, w->keys, hash, sizeof key->hash, key);
     }
     key->last_offset = r->offset;
+    key->records_n++;
 }
 
 static void unlink_key(struct share_window *w, const struct share_record *r)
 {
     if (r->key_hash == SHARE_NO_KEY) return;
+    struct share_key *key = key_find(w, r->key_hash);
+    ASSERT(key != NULL);
+    key->records_n--;
     if (r->previous_offset >= 0) record_at(w, r->previous_offset)->next_offset = r->next_offset;
     if (r->next_offset >= 0) {
         set_previous(w, record_at(w, r->next_offset), r->previous_offset);
         return;
     }
-    struct share_key *key = key_find(w, r->key_hash);
-    ASSERT(key != NULL);
     key->last_offset = r->previous_offset;
     if (key->last_offset >= 0) return;
     HASH_DEL(w->keys, key);
@@ -194,6 +212,17 @@ void share_window_forget_keys(struct share_window *w)
         w->records[i].next_offset = -1;
         set_previous(w, &w->records[i], -1);
     }
+}
+
+size_t share_window_longest_key(const struct share_window *w, int64_t *last_offset)
+{
+    size_t longest = 0;
+    for (const struct share_key *key = w->keys; key != NULL; key = key->hh.next) {
+        if (key->records_n <= longest) continue;
+        longest = key->records_n;
+        *last_offset = key->last_offset;
+    }
+    return longest;
 }
 
 /* ---- changing records ---- */

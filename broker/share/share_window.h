@@ -113,8 +113,12 @@ struct share_record *share_window_from(const struct share_window *w, int64_t off
 struct share_record *share_window_first_ready(struct share_window *w);
 /* The first ready record without a failed delivery, or NULL. */
 struct share_record *share_window_first_fresh(struct share_window *w);
+/* The next such record behind `r`, or NULL. */
+struct share_record *share_window_fresh_after(struct share_window *w, struct share_record *r);
 /* The first ready record with one, at or after the offset, or NULL. */
 struct share_record *share_window_retry_from(struct share_window *w, int64_t offset);
+/* Whether a ready record without a failed delivery lies below the offset. */
+bool share_window_has_fresh_below(const struct share_window *w, int64_t offset);
 /* The unfinished record with this offset, or NULL. */
 struct share_record *share_window_find(const struct share_window *w, int64_t offset);
 
@@ -136,5 +140,7 @@ void share_window_tidy(struct share_window *w);
 /* Links the first unfinished record at or after keyed_offset, which moves behind it. */
 void share_window_link_key(struct share_window *w, struct share_record *r, uint64_t key_hash);
 void share_window_forget_keys(struct share_window *w);
+/* Returns the length of the longest list of one key, and sets *last_offset unless that is 0. */
+size_t share_window_longest_key(const struct share_window *w, int64_t *last_offset);
 
 #endif

@@ -81,6 +81,8 @@ static void read_outcome(struct sqs_entry *entry, const struct acknowledgement *
     if (outcome == QUEUE_OUTCOME_NOT_IN_FLIGHT)
         sqs_fail_value(&entry->error, "ReceiptHandle", x->handle,
                        "Message does not exist or is not available for visibility timeout change");
+    else if (outcome == QUEUE_OUTCOME_EXPIRED)
+        sqs_fail_value(&entry->error, "ReceiptHandle", x->handle, "The receipt handle has expired");
     else if (outcome != QUEUE_OUTCOME_DONE)
         fail_handle(&entry->error, x->handle);
 }

@@ -28,8 +28,14 @@ bool sqs_admin_check_redrive(struct sqs_request *r, const struct sqs_redrive *re
     /* An operator can have named a topic that is no queue. */
     bool is_unchanged =
         r->queue.is_queue && strcmp(redrive->target, r->queue.attributes.redrive.target) == 0;
-    return (error == KAFKA_NONE && (is_unchanged || sqs_topic_is_queue(target))) ||
-           sqs_fail_value(&r->error, "RedrivePolicy", name, "Dead letter target does not exist");
+    if (error != KAFKA_NONE || !(is_unchanged || sqs_topic_is_queue(target)))
+        return sqs_fail_value(&r->error, "RedrivePolicy", name,
+                              "Dead letter target does not exist");
+    bool is_fifo = r->queue.is_queue ? sqs_request_is_fifo(r)
+                                     : topic_name_has_fifo_suffix(slice_of_text(r->name));
+    return is_unchanged || target->config.role.is_fifo == is_fifo ||
+           sqs_fail_value(&r->error, "RedrivePolicy", name,
+                          "Dead-letter queue must be same type of queue as the source");
 }
 
 struct sqs_settings sqs_admin_reset_group(struct sqs_request *r, const struct sqs_redrive *redrive)
@@ -148,6 +154,7 @@ static bool plan_topic_settings(struct sqs_request *r, void *arg)
     const struct cluster_topic *topic =
         cluster_topic_by_id(exchange_cluster(r->exchange), r->queue.topic_id);
     int32_t level = cluster_feature_level(exchange_cluster(r->exchange));
+    if (!sqs_attributes_check_flags(wanted, r->queue.attributes.flags, &r->error)) return false;
     if (!check_not_mirrored(r) || (!sqs_attributes_has_own_period(topic, level) &&
                                    !plan_backlog_limit(r, &topic->config, wanted, &settings)))
         return false;

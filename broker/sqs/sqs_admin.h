@@ -6,7 +6,8 @@
 
 /* ---- in a plan ---- */
 
-/* Whether the dead-letter queue exists, and the user may send dead letters to it. */
+/* Whether the dead-letter queue exists, has the type of the queue, and the user may send dead letters
+ * to it. */
 bool sqs_admin_check_redrive(struct sqs_request *r, const struct sqs_redrive *redrive);
 /* The changes that leave the queue's group with this policy and no other setting; possibly none. */
 struct sqs_settings sqs_admin_reset_group(struct sqs_request *r, const struct sqs_redrive *redrive);

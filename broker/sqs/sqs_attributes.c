@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "broker/sqs/sqs_json.h"
 #include "broker/sqs/sqs_limits.h"
@@ -34,7 +35,15 @@ static const struct number {
     [SQS_MODIFIED_MS]   = { "LastModifiedTimestamp", SQS_SETTING_MODIFIED, SECOND_MS, 0, 0, 0 },
 };
 
-#define NO_FIFO "FIFO queues", "For order by key, use a share group with share.ordering=key"
+static const struct flag {
+    const char *name, *setting, *off, *on;
+} flags[SQS_FLAGS] = {
+    [SQS_IS_FIFO]         = { "FifoQueue", TOPIC_QUEUE_DEDUPLICATE, "false", "true" },
+    [SQS_HAS_CONTENT_IDS] = { "ContentBasedDeduplication", SQS_SETTING_CONTENT_DEDUP, "false", "true" },
+    [SQS_HAS_GROUP_SCOPE] = { "DeduplicationScope", SQS_SETTING_DEDUP_SCOPE, SQS_SCOPE_QUEUE, SQS_SCOPE_GROUP },
+    [SQS_HAS_GROUP_LIMIT] = { "FifoThroughputLimit", SQS_SETTING_THROUGHPUT_LIMIT, SQS_LIMIT_PER_QUEUE, SQS_LIMIT_PER_GROUP },
+};
+
 #define NO_POLICIES "access policies", "Grant access with `flotilla acl add`"
 #define NO_ENCRYPTION "server-side encryption", "Encrypt the brokers' disks instead"
 
@@ -42,10 +51,6 @@ static const struct number {
 static const struct unsupported {
     const char *name, *off, *feature, *remedy;
 } unsupported[] = {
-    { "ContentBasedDeduplication", "false", NO_FIFO },
-    { "DeduplicationScope", "", NO_FIFO },
-    { "FifoQueue", "false", NO_FIFO },
-    { "FifoThroughputLimit", "", NO_FIFO },
     { "KmsDataKeyReusePeriodSeconds", "300", NO_ENCRYPTION },
     { "KmsMasterKeyId", "", NO_ENCRYPTION },
     { "Policy", "", NO_POLICIES },
@@ -58,6 +63,13 @@ static const struct number *find_number(struct slice name)
 {
     for (size_t i = 0; i < SQS_NUMBERS; i++)
         if (slice_equal_text(name, numbers[i].name)) return &numbers[i];
+    return NULL;
+}
+
+static const struct flag *find_flag(struct slice name)
+{
+    for (size_t i = 0; i < SQS_FLAGS; i++)
+        if (slice_equal_text(name, flags[i].name)) return &flags[i];
     return NULL;
 }
 
@@ -75,7 +87,7 @@ bool sqs_attributes_is_topic_setting(struct slice name)
 
 bool sqs_attributes_is_known(struct slice name)
 {
-    return find_number(name) != NULL || find_unsupported(name) != NULL ||
+    return find_number(name) != NULL || find_flag(name) != NULL || find_unsupported(name) != NULL ||
            slice_equal_text(name, REDRIVE_POLICY);
 }
 
@@ -222,6 +234,84 @@ bool sqs_redrive_has_setting(const char *name)
     return strcmp(name, DEAD_LETTER_TOPIC) == 0 || strcmp(name, DELIVERY_LIMIT) == 0;
 }
 
+/* ---- the flags of FIFO queues ---- */
+
+static const char *flag_text(enum sqs_flag i, bool is_on)
+{
+    return is_on ? flags[i].on : flags[i].off;
+}
+
+static void load_flags(const struct cluster_topic *topic, bool out[SQS_FLAGS])
+{
+    /* Until it is a queue, a topic that CreateQueue has begun may lack the role. */
+    out[SQS_IS_FIFO] =
+        topic->config.role.deduplicates && topic_name_has_fifo_suffix(slice_of_text(topic->name));
+    for (enum sqs_flag i = SQS_IS_FIFO + 1; out[SQS_IS_FIFO] && i < SQS_FLAGS; i++)
+        out[i] = slice_equal_text(slice_of_text(sqs_topic_setting(topic, flags[i].setting)),
+                                  flags[i].on);
+}
+
+/* Python's clients send True. */
+static bool spells(struct slice text, const char *value)
+{
+    return text.n == strlen(value) && strncasecmp((const char *)text.at, value, text.n) == 0;
+}
+
+static bool parse_flag(const struct flag *row, struct slice text, struct sqs_attributes *out,
+                       struct sqs_error *e)
+{
+    out->has_flag[row - flags] = text.n > 0;
+    out->flags[row - flags] = spells(text, row->on);
+    return text.n == 0 || spells(text, row->on) || spells(text, row->off) ||
+           sqs_fail(e, SQS_INVALID_ATTRIBUTE_VALUE,
+                    "Invalid value for the parameter %s. It must be %s or %s.", row->name, row->off,
+                    row->on);
+}
+
+/* Tools send "false" for a standard queue too. */
+static bool check_standard_flags(const struct sqs_attributes *wanted, struct sqs_error *e)
+{
+    for (enum sqs_flag i = 0; i < SQS_FLAGS; i++) {
+        if (i >= SQS_HAS_GROUP_SCOPE && wanted->has_flag[i])
+            return sqs_fail(e, SQS_INVALID_ATTRIBUTE_NAME,
+                            "You can specify the %s only when FifoQueue is set to true.",
+                            flags[i].name);
+        if (wanted->flags[i])
+            return sqs_fail(e, SQS_INVALID_ATTRIBUTE_NAME, "Unknown Attribute %s.", flags[i].name);
+    }
+    return true;
+}
+
+bool sqs_attributes_check_flags(const struct sqs_attributes *wanted, const bool current[SQS_FLAGS],
+                                struct sqs_error *e)
+{
+    if (!current[SQS_IS_FIFO]) return check_standard_flags(wanted, e);
+    bool next[SQS_FLAGS];
+    for (size_t i = 0; i < SQS_FLAGS; i++)
+        next[i] = wanted->has_flag[i] ? wanted->flags[i] : current[i];
+    if (!next[SQS_IS_FIFO])
+        return sqs_fail(
+            e, SQS_INVALID_ATTRIBUTE_VALUE,
+            "Invalid value for the parameter FifoQueue. Reason: Modifying queue type is not supported.");
+    bool names_limits =
+        wanted->has_flag[SQS_HAS_GROUP_LIMIT] || wanted->has_flag[SQS_HAS_GROUP_SCOPE];
+    return !names_limits || !next[SQS_HAS_GROUP_LIMIT] || next[SQS_HAS_GROUP_SCOPE] ||
+           sqs_fail(
+               e, SQS_INVALID_ATTRIBUTE_VALUE,
+               "Invalid value for the parameter FifoThroughputLimit. Reason: " SQS_LIMIT_PER_GROUP
+               " needs the DeduplicationScope " SQS_SCOPE_GROUP ".");
+}
+
+/* The type is stored only with a new topic. */
+static void store_flags(const struct sqs_attributes *wanted, const struct cluster_topic *topic,
+                        struct sqs_settings *out)
+{
+    if (!(topic != NULL ? topic->config.role.is_fifo : wanted->flags[SQS_IS_FIFO])) return;
+    for (enum sqs_flag i = topic != NULL ? SQS_IS_FIFO + 1 : SQS_IS_FIFO; i < SQS_FLAGS; i++)
+        if (wanted->has_flag[i])
+            sqs_settings_add(out, flags[i].setting, flag_text(i, wanted->flags[i]));
+}
+
 /* ---- all attributes ---- */
 
 static int64_t load_number(const struct cluster_topic *topic, enum sqs_number i)
@@ -239,6 +329,7 @@ struct sqs_attributes sqs_attributes_load(const struct cluster_topic *topic,
 {
     struct sqs_attributes x = { 0 };
     for (enum sqs_number i = 0; i < SQS_NUMBERS; i++) x.numbers[i] = load_number(topic, i);
+    load_flags(topic, x.flags);
     if (group->dead_letter_topic[0] != '\0' && group->delivery_count_limit > 0 &&
         strcmp(group->dead_letter_topic, topic->name) != 0) {
         memcpy(x.redrive.target, group->dead_letter_topic, sizeof x.redrive.target);
@@ -254,6 +345,7 @@ static bool parse_attribute(struct slice name, struct slice text, struct sqs_att
         out->has_redrive = true;
         return parse_redrive(text, &out->redrive, e);
     }
+    if (find_flag(name) != NULL) return parse_flag(find_flag(name), text, out, e);
     const struct unsupported *u = find_unsupported(name);
     if (u != NULL)
         return text.n == 0 || slice_equal_text(text, u->off) ||
@@ -297,6 +389,8 @@ const char *sqs_attributes_difference(const struct sqs_attributes *wanted,
     for (enum sqs_number i = 0; i < SQS_NUMBERS; i++)
         if (wanted->has_number[i] && !reads_same(i, wanted->numbers[i], current->numbers[i]))
             return numbers[i].name;
+    for (enum sqs_flag i = 0; i < SQS_FLAGS; i++)
+        if (wanted->has_flag[i] && wanted->flags[i] != current->flags[i]) return flags[i].name;
     if (wanted->has_redrive && !sqs_redrive_equal(&wanted->redrive, &current->redrive))
         return REDRIVE_POLICY;
     return NULL;
@@ -329,12 +423,15 @@ void sqs_attributes_store(const struct sqs_attributes *wanted, const struct clus
     }
     if (topic == NULL && !wanted->has_number[SQS_RETENTION_MS])
         store_retention(RETENTION_MAX_MS, NULL, a, out);
+    store_flags(wanted, topic, out);
 }
 
 void sqs_attributes_print(const struct sqs_attributes *x, const char *arn_prefix, json_t *out)
 {
     for (size_t i = 0; i < SQS_NUMBERS; i++)
         sqs_json_set_number(out, numbers[i].name, x->numbers[i] / numbers[i].unit);
+    for (enum sqs_flag i = 0; x->flags[SQS_IS_FIFO] && i < SQS_FLAGS; i++)
+        sqs_json_set_text(out, flags[i].name, slice_of_text(flag_text(i, x->flags[i])));
     sqs_json_set_text(out, "SqsManagedSseEnabled", slice_of_text("false"));
     if (x->redrive.max_receives == 0) return;
     json_object_set_new(

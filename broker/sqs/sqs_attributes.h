@@ -17,6 +17,15 @@ enum sqs_number {
     SQS_NUMBERS,
 };
 
+/* The attributes of FIFO queues. Each has two values, and is off in a standard queue. */
+enum sqs_flag {
+    SQS_IS_FIFO,
+    SQS_HAS_CONTENT_IDS,
+    SQS_HAS_GROUP_SCOPE,
+    SQS_HAS_GROUP_LIMIT, /* it has no effect */
+    SQS_FLAGS,
+};
+
 /* Zeroed, it is no policy. */
 struct sqs_redrive {
     char target[LIMIT_TOPIC_NAME + 1];
@@ -25,9 +34,10 @@ struct sqs_redrive {
 
 struct sqs_attributes {
     int64_t numbers[SQS_NUMBERS];
+    bool flags[SQS_FLAGS];
     struct sqs_redrive redrive;
     /* Those that a request names. */
-    bool has_number[SQS_NUMBERS], has_redrive;
+    bool has_number[SQS_NUMBERS], has_flag[SQS_FLAGS], has_redrive;
     /* Of a request's policy, or NULL; see sqs_admin_parse_attributes. */
     const char *arn_prefix;
     bool is_arn_usual; /* QueueArn has the same prefix for this client */
@@ -51,6 +61,9 @@ struct sqs_attributes sqs_attributes_load(const struct cluster_topic *topic,
                                           const struct group_config *group);
 /* Reads the parameter Attributes of CreateQueue or SetQueueAttributes. */
 bool sqs_attributes_parse(const json_t *in, struct sqs_attributes *out, struct sqs_error *e);
+/* Whether a queue with the `current` flags can take the wanted ones. */
+bool sqs_attributes_check_flags(const struct sqs_attributes *wanted, const bool current[SQS_FLAGS],
+                                struct sqs_error *e);
 /* What precedes the queue's name in the ARN of that parameter's RedrivePolicy, which is valid. NULL
  * without a policy. */
 const char *sqs_attributes_arn_prefix(const json_t *in, struct arena *a);

@@ -3,7 +3,7 @@
  * 1. Delete the staging topic of an earlier queue, which would deliver to the new one.
  * 2. Create the topic, with its attributes, its tags and the fingerprint of its redrive policy. Of
  *    concurrent requests only one succeeds, and so decides all attributes.
- * 3. Create the staging topic.
+ * 3. Create the staging topic, unless it is a FIFO queue.
  * 4. Replace the group's settings with the redrive policy.
  * 5. Set flotilla.queue.group, which makes the queue visible.
  *
@@ -14,6 +14,7 @@
 #include "broker/sqs/sqs_admin.h"
 #include "broker/sqs/sqs_tags.h"
 #include "broker/sqs/sqs_text.h"
+#include "common/base/feature_level.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
 
@@ -78,7 +79,8 @@ static enum step next_step(struct sqs_request *r, const struct creation *x)
     const struct sqs_queue *q = &r->queue;
     bool has_staging = !uuid_is_zero(q->staging_id);
     if (uuid_is_zero(q->topic_id)) return has_staging ? STEP_DELETE_LEFTOVER : STEP_CREATE_TOPIC;
-    if (!has_staging && (!q->is_queue || should_add_staging(r))) return STEP_CREATE_STAGING;
+    if (!has_staging && !sqs_request_is_fifo(r) && (!q->is_queue || should_add_staging(r)))
+        return STEP_CREATE_STAGING;
     if (q->is_queue) return STEP_DONE;
     const struct sqs_redrive *redrive = claimed_redrive(q, x);
     if (redrive == NULL) return STEP_AWAIT_OTHER_POLICY;
@@ -101,14 +103,38 @@ static bool check_staging(struct sqs_request *r)
                r->staging_name);
 }
 
+static bool check_fifo_name(struct sqs_request *r)
+{
+    struct slice name = slice_of_text(r->name);
+    return (name.n <= SQS_NAME_MAX && sqs_text_strip_suffix(&name, ".fifo") &&
+            sqs_text_is_name(name)) ||
+           sqs_fail(
+               &r->error, SQS_INVALID_PARAMETER,
+               "The name of a FIFO queue can only include alphanumeric characters, hyphens, or "
+               "underscores, must end with .fifo suffix and be 1 to 80 in length.");
+}
+
+static bool check_type(struct sqs_request *r, const struct sqs_attributes *wanted)
+{
+    struct slice name = slice_of_text(r->name);
+    bool is_fifo = wanted->flags[SQS_IS_FIFO], has_suffix = topic_name_has_fifo_suffix(name);
+    if ((is_fifo || has_suffix) &&
+        cluster_feature_level(exchange_cluster(r->exchange)) < FEATURE_LEVEL_7)
+        return sqs_fail(
+            &r->error, SQS_UNSUPPORTED,
+            "FIFO queues need a finalized upgrade. Run `flotilla cluster upgrade --finalize`.");
+    if (has_suffix && !is_fifo)
+        return sqs_fail(&r->error, SQS_INVALID_PARAMETER,
+                        "A name that ends with .fifo needs the attribute FifoQueue set to true.");
+    return (is_fifo ? check_fifo_name(r) : sqs_text_is_name(name) || fail_name(&r->error)) &&
+           sqs_attributes_check_flags(wanted, wanted->flags, &r->error);
+}
+
 /* Checks what would stop a later step, so that a rejected request leaves nothing behind. */
 static bool check_creation(struct sqs_request *r, const struct creation *x)
 {
     struct slice name = slice_of_text(r->name);
-    if (sqs_text_strip_suffix(&name, ".fifo"))
-        return sqs_fail(&r->error, SQS_UNSUPPORTED,
-                        "Flotilla does not support FIFO queues. Use a name without .fifo.");
-    if (!sqs_text_is_name(name)) return fail_name(&r->error);
+    if (!check_type(r, &x->wanted)) return false;
     if (sqs_text_strip_prefix(&name, "__"))
         return sqs_fail(&r->error, SQS_INVALID_PARAMETER,
                         "Names that begin with two underscores are reserved for internal topics.");
@@ -116,8 +142,8 @@ static bool check_creation(struct sqs_request *r, const struct creation *x)
            sqs_request_authorize(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_TOPIC, r->name) &&
            sqs_request_authorize(r, ACL_OP_READ, ACL_RESOURCE_TOPIC, r->name) &&
            sqs_request_authorize(r, ACL_OP_READ, ACL_RESOURCE_GROUP, r->queue.group) &&
-           check_staging(r) && sqs_admin_check_group_unshared(r) &&
-           sqs_admin_check_redrive(r, &x->wanted.redrive) &&
+           (x->wanted.flags[SQS_IS_FIFO] || check_staging(r)) &&
+           sqs_admin_check_group_unshared(r) && sqs_admin_check_redrive(r, &x->wanted.redrive) &&
            (sqs_admin_reset_group(r, &x->wanted.redrive).n == 0 ||
             sqs_request_authorize(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group));
 }
@@ -177,8 +203,10 @@ static void publish(struct sqs_request *r)
 static bool compare_attributes(struct sqs_request *r, const struct creation *x)
 {
     /* The result reveals settings, unless they are this request's own. */
+    size_t public_n =
+        x->wanted.flags[SQS_IS_FIFO]; /* every creation of a FIFO queue names its type */
     bool names_settings =
-        json_object_size(json_object_get(r->in, "Attributes")) > 0 || x->tags[0] != '\0';
+        json_object_size(json_object_get(r->in, "Attributes")) > public_n || x->tags[0] != '\0';
     if (!x->is_creator && names_settings &&
         !sqs_request_authorize(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_TOPIC, r->name))
         return false;

@@ -111,7 +111,10 @@ static bool plan_counts(struct sqs_request *r, void *arg)
     if (d->is_named[PART_REDRIVE] &&
         !sqs_request_authorize(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group))
         return false;
-    if (d->is_shown[PART_COUNTS])
+    /* The leader of a FIFO queue counts the delayed messages too. */
+    if (sqs_request_is_fifo(r) && !d->is_named[PART_DELAYED])
+        d->is_shown[PART_DELAYED] = d->is_shown[PART_COUNTS];
+    if (d->is_shown[PART_COUNTS] || (sqs_request_is_fifo(r) && d->is_shown[PART_DELAYED]))
         for (int32_t i = 0; i < r->queue.partitions; i++)
             sqs_call_queue(r,
                            (struct queue_request){ .action = QUEUE_ACTION_COUNT, .partition = i });
@@ -142,6 +145,7 @@ static void print_counts(const struct sqs_call *calls, json_t *out)
             const struct queue_response *counts = call->sent.response;
             available += counts->available;
             in_flight += counts->in_flight;
+            delayed += counts->delayed;
         } else {
             const struct staged_messages_response *counts = call->sent.response;
             delayed += counts->delayed_count;

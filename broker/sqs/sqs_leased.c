@@ -14,11 +14,15 @@ struct printing {
     const struct sqs_selection *wanted;
     const char *arn_prefix;
     int32_t partition;
+    const struct queue_message *first;
     const struct queue_message *next, *end; /* the leases that are left */
     size_t decompression_bytes;             /* reserved; only one batch is open at a time */
     json_t *messages;
     struct queue_message printed[SQS_BATCH_MAX];
     struct slice printed_ids[SQS_BATCH_MAX];
+    /* In a FIFO queue. `messages` is in the order of these ranks. */
+    struct slice printed_groups[SQS_BATCH_MAX];
+    uint32_t printed_ranks[SQS_BATCH_MAX];
     uint32_t printed_n;
     size_t printed_bytes;
 };
@@ -42,12 +46,28 @@ static bool has_printed(const struct printing *p, struct slice id)
     return false;
 }
 
+/* The index in `messages` that keeps each group together. As at Amazon, retried groups come last. */
+static size_t place_in_group(struct printing *p, struct slice group,
+                             const struct queue_lease *lease)
+{
+    uint32_t rank = p->printed_n + (lease->delivery_count > 1 ? SQS_BATCH_MAX : 0);
+    size_t index = 0;
+    for (uint32_t i = 0; i < p->printed_n; i++)
+        if (slice_equal(p->printed_groups[i], group)) rank = p->printed_ranks[i];
+    for (uint32_t i = 0; i < p->printed_n; i++) index += p->printed_ranks[i] <= rank;
+    p->printed_groups[p->printed_n] = arena_slice(&p->request->arena, group);
+    p->printed_ranks[p->printed_n] = rank;
+    return index;
+}
+
 /* `record` is NULL if it cannot be decoded. */
 static void print_next(struct printing *p, const struct record *record)
 {
     struct sqs_request *r = p->request;
     const struct queue_message *leased = p->next++;
     if (p->printed_n == SQS_BATCH_MAX || p->printed_bytes >= RESPONSE_BYTES_ENOUGH) return;
+    /* A message must not overtake one that was left out. */
+    if (sqs_request_is_fifo(r) && leased != p->first + p->printed_n) return;
     char handle[QUEUE_RECEIPT_TEXT_SIZE];
     queue_receipt_format(&(struct queue_receipt){ r->queue.topic_id, p->partition, leased->lease },
                          handle);
@@ -55,10 +75,12 @@ static void print_next(struct printing *p, const struct record *record)
                                      .receives = leased->lease.delivery_count,
                                      .first_received_ms = leased->first_received_ms,
                                      .arn_prefix = p->arn_prefix };
-    struct sqs_record_place place = { r->name, p->partition, leased->lease.offset };
+    struct sqs_record_place place = { r->name, p->partition, leased->lease.offset,
+                                      sqs_request_is_fifo(r) };
     struct sqs_message m = sqs_record_to_message(record, place, &r->arena);
     if (has_printed(p, m.id) || !reserve(p, COPIES_OF_MESSAGE * sqs_message_bytes(&m))) return;
-    json_array_append_new(p->messages,
+    json_array_insert_new(p->messages,
+                          m.is_fifo ? place_in_group(p, m.group_id, &leased->lease) : p->printed_n,
                           sqs_message_print_received(&m, &delivery, p->wanted, &r->arena));
     p->printed_ids[p->printed_n] = arena_slice(&r->arena, m.id);
     p->printed[p->printed_n++] = *leased;
@@ -107,6 +129,7 @@ bool sqs_leased_print(struct sqs_request *r, const struct sqs_call *call,
                           .wanted = wanted,
                           .arn_prefix = sqs_request_arn_prefix(r),
                           .partition = call->sent.partition,
+                          .first = response->messages.at,
                           .next = response->messages.at,
                           .end = response->messages.at + response->messages.n,
                           .messages = json_array() };

@@ -9,7 +9,7 @@ enum {
     SQS_ATTRIBUTES_MAX = 10,
     SQS_ATTRIBUTE_NAME_MAX = 256, /* also of a type */
     SQS_NAME_MAX = 80,            /* of a new queue and of a batch entry's id */
-    SQS_GROUP_ID_MAX = 128,
+    SQS_GROUP_ID_MAX = 128,       /* also of a deduplication id */
     SQS_WAIT_MAX_S = 20,
     SQS_DELAY_MAX_S = 15 * 60,
     SQS_VISIBILITY_MAX_S = 12 * 3600,

@@ -1,6 +1,7 @@
 #include "broker/sqs/sqs_message.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <strings.h>
 
@@ -165,29 +166,26 @@ static bool parse_system_attributes(const json_t *in, struct arena *a, struct sq
     return true;
 }
 
-static bool is_group_id(struct slice id)
+static bool parse_id(const json_t *in, const char *name, struct arena *a, struct slice *out,
+                     struct sqs_error *e)
 {
-    for (size_t i = 0; i < id.n; i++)
-        if (id.at[i] <= ' ' || id.at[i] > '~') return false;
-    return id.n > 0 && id.n <= SQS_GROUP_ID_MAX;
+    if (!sqs_json_text(in, name, out, e)) return false;
+    return slice_is_null(*out) || sqs_text_is_id(*out) ||
+           sqs_fail_value(e, name, *out,
+                          arena_printf(a,
+                                       "%s can only include alphanumeric and punctuation "
+                                       "characters. 1 to 128 in length",
+                                       name));
 }
 
 bool sqs_message_parse(const json_t *in, struct arena *a, struct sqs_message *m,
                        struct sqs_error *e)
 {
-    struct slice deduplication_id;
     if (!sqs_json_required_text(in, "MessageBody", &m->body, e) ||
         !sqs_json_duration(in, "DelaySeconds", SQS_DELAY_MAX_S, &m->delay_ms, e) ||
-        !sqs_json_text(in, "MessageGroupId", &m->group_id, e) ||
-        !sqs_json_text(in, "MessageDeduplicationId", &deduplication_id, e))
+        !parse_id(in, "MessageGroupId", a, &m->group_id, e) ||
+        !parse_id(in, "MessageDeduplicationId", a, &m->deduplication_id, e))
         return false;
-    if (!slice_is_null(deduplication_id))
-        return sqs_fail_value(e, "MessageDeduplicationId", deduplication_id,
-                              "Only FIFO queues deduplicate, and Flotilla does not support them");
-    if (!slice_is_null(m->group_id) && !is_group_id(m->group_id))
-        return sqs_fail_value(e, "MessageGroupId", m->group_id,
-                              "MessageGroupId can only include alphanumeric and punctuation "
-                              "characters. 1 to 128 in length");
     if (!sqs_text_is_valid(m->body))
         return sqs_fail(e, SQS_INVALID_CONTENTS,
                         "The message body has an invalid character at byte %zu. The allowed "
@@ -204,11 +202,19 @@ size_t sqs_message_bytes(const struct sqs_message *m)
     return bytes;
 }
 
+/* All numbers have 20 digits, so they also sort as text. */
+static void print_sequence_number(const struct sqs_message *m, json_t *out)
+{
+    if (m->is_fifo)
+        json_object_set_new(out, "SequenceNumber", json_sprintf("1%019" PRId64, m->offset));
+}
+
 void sqs_message_print_sent(const struct sqs_message *m, struct arena *a, json_t *out)
 {
     struct sqs_attribute trace = { slice_of_text(TRACE_HEADER), slice_of_text("String"),
                                    m->trace_header };
     sqs_json_set_text(out, "MessageId", m->id);
+    print_sequence_number(m, out);
     sqs_json_set_text(out, "MD5OfMessageBody", sqs_text_md5_hex(a, m->body));
     sqs_json_set_text(out, "MD5OfMessageAttributes",
                       attributes_md5(m->attributes, m->attributes_n, a));
@@ -262,6 +268,8 @@ static json_t *system_attributes(const struct sqs_message *m, const struct sqs_d
     sqs_json_set_number(all, "ApproximateFirstReceiveTimestamp", d->first_received_ms);
     sqs_json_set_text(all, TRACE_HEADER, m->trace_header);
     sqs_json_set_text(all, "MessageGroupId", m->group_id);
+    sqs_json_set_text(all, "MessageDeduplicationId", m->deduplication_id);
+    print_sequence_number(m, all);
     if (m->source_queue.n > 0)
         json_object_set_new(all, "DeadLetterQueueSourceArn",
                             json_sprintf("%s%.*s", d->arn_prefix, SQS_QUOTE(m->source_queue)));

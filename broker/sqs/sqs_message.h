@@ -20,8 +20,13 @@ struct sqs_message {
     size_t attributes_n;
     struct slice sender, trace_header, group_id; /* each may be null */
     int64_t sent_ms;
+    /* Only in a FIFO queue. The id may be null, and the offset gives the sequence number. */
+    bool is_fifo;
+    struct slice deduplication_id;
+    int64_t offset;
     /* Of a message that is being sent. */
     int64_t delay_ms;
+    bool has_group_scope; /* its deduplication id counts only within its group */
     /* Of a dead letter: the queue that it came from, or null, and its receives there. */
     struct slice source_queue;
     int64_t source_receives;
@@ -33,7 +38,7 @@ bool sqs_message_parse(const json_t *in, struct arena *a, struct sqs_message *m,
                        struct sqs_error *e);
 /* The size that Amazon's limits apply to. */
 size_t sqs_message_bytes(const struct sqs_message *m);
-/* Adds the id and the MD5 sums to the result of a send. */
+/* Adds the id, the MD5 sums and any sequence number to the result of a send. */
 void sqs_message_print_sent(const struct sqs_message *m, struct arena *a, json_t *out);
 
 bool sqs_attribute_check(const struct sqs_attribute *x, struct sqs_error *e);

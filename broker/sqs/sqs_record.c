@@ -41,6 +41,13 @@ static void write_attribute(struct writer *w, const struct sqs_attribute *x, str
     if (!slice_equal_text(x->type, "String")) write_header(w, TYPE_HEADER, x->type);
 }
 
+static struct slice scoped_id(const struct sqs_message *m, struct arena *a)
+{
+    if (!m->has_group_scope) return m->deduplication_id;
+    return slice_of_text(
+        arena_printf(a, "%.*s %.*s", SQS_QUOTE(m->group_id), SQS_QUOTE(m->deduplication_id)));
+}
+
 struct record sqs_record_of_message(const struct sqs_message *m, struct arena *a)
 {
     struct writer w;
@@ -49,12 +56,16 @@ struct record sqs_record_of_message(const struct sqs_message *m, struct arena *a
     write_header(&w, SENT_HEADER, number_text(a, m->sent_ms));
     write_header(&w, SENDER_HEADER, m->sender);
     write_header(&w, TRACE_HEADER, m->trace_header);
-    write_header(&w, GROUP_HEADER, m->group_id);
+    if (m->is_fifo)
+        write_header(&w, HEADER_DEDUP_ID, scoped_id(m, a));
+    else
+        write_header(&w, GROUP_HEADER, m->group_id);
     if (m->delay_ms > 0) write_header(&w, HEADER_DELAY_MS, number_text(a, m->delay_ms));
     for (size_t i = 0; i < m->attributes_n; i++) write_attribute(&w, &m->attributes[i], a);
 
     struct buf *encoded = writer_finish_buf(&w);
     struct record r = { .timestamp_ms = m->sent_ms,
+                        .key = m->is_fifo ? m->group_id : SLICE_NULL,
                         .value = m->body,
                         .headers = arena_slice(a, buf_slice(encoded)) };
     buf_unref(encoded);
@@ -96,7 +107,9 @@ static void read_system_header(struct sqs_message *m, struct record_header h)
     if (slice_equal_text(h.key, ID_HEADER) && sqs_text_is_name(h.value)) m->id = h.value;
     if (slice_equal_text(h.key, SENDER_HEADER)) m->sender = h.value;
     if (slice_equal_text(h.key, TRACE_HEADER)) m->trace_header = h.value;
-    if (slice_equal_text(h.key, GROUP_HEADER)) m->group_id = h.value;
+    if (slice_equal_text(h.key, GROUP_HEADER) && !m->is_fifo) m->group_id = h.value;
+    if (slice_equal_text(h.key, HEADER_DEDUP_ID))
+        m->deduplication_id = sqs_text_last_part(h.value, ' ');
     if (slice_equal_text(h.key, DEAD_LETTER_PREFIX "topic") && topic_name_is_valid(h.value))
         m->source_queue = h.value;
     if (!staging_number_parse(h.value, &number)) return;
@@ -104,10 +117,11 @@ static void read_system_header(struct sqs_message *m, struct record_header h)
     if (slice_equal_text(h.key, DEAD_LETTER_PREFIX "delivery.count")) m->source_receives = number;
 }
 
-static bool is_system_header(struct slice key)
+static bool is_system_header(const struct sqs_message *m, struct slice key)
 {
     return sqs_text_strip_prefix(&key, "sqs:") || sqs_text_strip_prefix(&key, DEAD_LETTER_PREFIX) ||
-           slice_equal_text(key, HEADER_ID);
+           slice_equal_text(key, HEADER_ID) ||
+           (m->is_fifo && slice_equal_text(key, HEADER_DEDUP_ID));
 }
 
 static void read_headers(struct sqs_message *m, const struct record *r)
@@ -118,7 +132,7 @@ static void read_headers(struct sqs_message *m, const struct record *r)
     for (size_t i = 0; i < HEADERS_READ_MAX && record_header_next(&headers, &h); i++) {
         if (last != NULL && slice_equal_text(h.key, TYPE_HEADER)) set_type(last, h.value);
         last = NULL;
-        if (sqs_text_strip_prefix(&h.key, ESCAPE_PREFIX) || !is_system_header(h.key))
+        if (sqs_text_strip_prefix(&h.key, ESCAPE_PREFIX) || !is_system_header(m, h.key))
             last =
                 add_attribute(m, h.key, h.value, SQS_DELIVERED_ATTRIBUTES_MAX - ADDED_ATTRIBUTES);
         else
@@ -136,7 +150,7 @@ static void set_encoded_body(struct sqs_message *m, const char *encoding, struct
 static void read_record(struct sqs_message *m, const struct record *r, struct arena *a)
 {
     read_headers(m, r);
-    if (r->key.n > 0)
+    if (r->key.n > 0 && !(m->is_fifo && slice_equal(r->key, m->group_id)))
         add_attribute(m, slice_of_text(KEY_ATTRIBUTE), r->key, SQS_DELIVERED_ATTRIBUTES_MAX);
     if (slice_is_null(r->value))
         set_encoded_body(m, "null", slice_of_text(""));
@@ -165,13 +179,22 @@ static struct slice derived_id(struct sqs_record_place place, int64_t timestamp_
     return sqs_text_of_uuid(a, uuid_from_random(sum.bytes));
 }
 
+/* Workers expect every message of a FIFO queue to have a group, but a Kafka producer can write any key. */
+static struct slice group_of_key(struct slice key, struct arena *a)
+{
+    return slice_is_null(key) || sqs_text_is_id(key) ? key : sqs_text_md5_hex(a, key);
+}
+
 struct sqs_message sqs_record_to_message(const struct record *r, struct sqs_record_place place,
                                          struct arena *a)
 {
     struct sqs_message m = {
         .attributes = arena_array(a, SQS_DELIVERED_ATTRIBUTES_MAX, sizeof *m.attributes),
         .sent_ms = r != NULL && r->timestamp_ms > 0 ? r->timestamp_ms : 0,
+        .is_fifo = place.is_fifo,
+        .offset = place.offset,
     };
+    if (m.is_fifo && r != NULL) m.group_id = group_of_key(r->key, a);
     if (r == NULL)
         omit_record(&m, place, "cannot be decoded", a);
     else if (r->key.n + r->value.n + r->headers.n > SQS_DELIVERED_BYTES_MAX)
@@ -179,5 +202,9 @@ struct sqs_message sqs_record_to_message(const struct record *r, struct sqs_reco
     else
         read_record(&m, r, a);
     if (slice_is_null(m.id)) m.id = derived_id(place, m.sent_ms, a);
+    if (m.is_fifo && slice_is_null(m.group_id)) m.group_id = m.id;
+    /* As at Amazon, a dead letter has its MessageId there. */
+    if (m.is_fifo && (m.source_queue.n > 0 || !sqs_text_is_id(m.deduplication_id)))
+        m.deduplication_id = m.id;
     return m;
 }

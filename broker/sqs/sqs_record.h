@@ -2,6 +2,9 @@
  * of the same name. Everything else is in headers that begin with "sqs:", which no attribute's name
  * can, so it survives staging, dead-lettering and mirroring. These headers are a stored format.
  *
+ * In a FIFO queue, the group is the record's key, and HEADER_DEDUP_ID holds the deduplication id. If
+ * that counts only within the group, the group and a space precede it.
+ *
  * Nothing here has effects, and any thread may call it. */
 #ifndef FLOTILLA_BROKER_SQS_SQS_RECORD_H
 #define FLOTILLA_BROKER_SQS_SQS_RECORD_H
@@ -16,6 +19,7 @@ struct sqs_record_place {
     const char *topic;
     int32_t partition;
     int64_t offset;
+    bool is_fifo;
 };
 
 /* Every record becomes a message, so that none can block a queue. `r` is NULL if its batch cannot be

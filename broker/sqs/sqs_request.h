@@ -41,6 +41,11 @@ struct sqs_request {
     struct sqs_call *calls, *last_call; /* see sqs_call.h */
 };
 
+static inline bool sqs_request_is_fifo(const struct sqs_request *r)
+{
+    return r->queue.attributes.flags[SQS_IS_FIFO];
+}
+
 /* The operations. They read `in` and add to `out`. */
 bool sqs_cancel_move_task(struct sqs_request *r);
 bool sqs_change_visibility(struct sqs_request *r);

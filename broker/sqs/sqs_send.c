@@ -47,10 +47,36 @@ static bool parse(struct sqs_request *r, struct send *s)
     return true;
 }
 
-static bool apply_attributes(const struct sqs_request *r, struct sqs_message *m,
-                             struct sqs_error *e)
+#define NOT_FOR_TYPE "The request include parameter that is not valid for this queue type"
+
+/* The leader applies the queue's delay, so the message itself has none. */
+static bool apply_fifo_attributes(struct sqs_request *r, struct sqs_message *m, struct sqs_error *e)
+{
+    const bool *flags = r->queue.attributes.flags;
+    if (m->delay_ms > 0)
+        return sqs_fail_value(e, "DelaySeconds",
+                              slice_of_text(
+                                  arena_printf(&r->arena, "%" PRId64, m->delay_ms / 1000)),
+                              NOT_FOR_TYPE);
+    if (slice_is_null(m->group_id)) return sqs_json_fail_missing(e, "MessageGroupId");
+    if (slice_is_null(m->deduplication_id) && !flags[SQS_HAS_CONTENT_IDS])
+        return sqs_fail(e, SQS_INVALID_PARAMETER,
+                        "The queue should either have ContentBasedDeduplication enabled or "
+                        "MessageDeduplicationId provided explicitly");
+    if (slice_is_null(m->deduplication_id))
+        m->deduplication_id = sqs_text_sha256_hex(&r->arena, m->body);
+    m->is_fifo = true;
+    m->has_group_scope = flags[SQS_HAS_GROUP_SCOPE];
+    m->delay_ms = 0;
+    return true;
+}
+
+static bool apply_attributes(struct sqs_request *r, struct sqs_message *m, struct sqs_error *e)
 {
     const int64_t *attributes = r->queue.attributes.numbers;
+    if (sqs_request_is_fifo(r) && !apply_fifo_attributes(r, m, e)) return false;
+    if (!m->is_fifo && !slice_is_null(m->deduplication_id))
+        return sqs_fail_value(e, "MessageDeduplicationId", m->deduplication_id, NOT_FOR_TYPE);
     if (m->delay_ms == DELAY_OF_QUEUE) m->delay_ms = attributes[SQS_DELAY_MS];
     if ((int64_t)sqs_message_bytes(m) > attributes[SQS_MESSAGE_BYTES])
         return sqs_fail(e, SQS_INVALID_PARAMETER,
@@ -118,7 +144,7 @@ static bool plan_together(struct sqs_request *r, void *arg)
         if (e->code == SQS_OK && apply_attributes(r, &s->messages[i], e))
             s->records[i] = make_record(s, &s->messages[i], random[i]);
     }
-    if (cluster_topic_by_id(exchange_cluster(r->exchange), r->queue.topic_id)->config.role.is_fifo) {
+    if (sqs_request_is_fifo(r)) {
         s->ordered = sqs_ordered_send_plan(r, &s->batch, s->records);
         return true;
     }
@@ -158,6 +184,7 @@ static void print_result(void *arg, size_t index, json_t *out)
     struct send *s = arg;
     const struct dedup_item *sent =
         s->ordered != NULL ? sqs_ordered_send_result(s->ordered, index) : NULL;
+    if (sent != NULL) s->messages[index].offset = sent->offset;
     if (sent != NULL && sent->state == DEDUP_DUPLICATE && !uuid_is_zero(sent->message_id))
         s->messages[index].id = sqs_text_of_uuid(&s->request->arena, sent->message_id);
     sqs_message_print_sent(&s->messages[index], &s->request->arena, out);

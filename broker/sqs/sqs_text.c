@@ -34,6 +34,13 @@ bool sqs_text_is_valid(struct slice text)
     return sqs_text_valid_bytes(text) == text.n;
 }
 
+bool sqs_text_is_id(struct slice text)
+{
+    for (size_t i = 0; i < text.n; i++)
+        if (text.at[i] <= ' ' || text.at[i] > '~') return false;
+    return text.n > 0 && text.n <= SQS_GROUP_ID_MAX;
+}
+
 bool sqs_text_is_name(struct slice text)
 {
     for (size_t i = 0; i < text.n; i++)
@@ -132,6 +139,14 @@ static const char *hex(struct arena *a, struct uuid id)
 struct slice sqs_text_md5_hex(struct arena *a, struct slice bytes)
 {
     return slice_of_text(hex(a, sqs_text_md5(bytes)));
+}
+
+struct slice sqs_text_sha256_hex(struct arena *a, struct slice bytes)
+{
+    struct uuid halves[2];
+    int is_done = EVP_Q_digest(NULL, "SHA256", NULL, bytes.at, bytes.n, (uint8_t *)halves, NULL);
+    ASSERT(is_done);
+    return slice_of_text(arena_printf(a, "%s%s", hex(a, halves[0]), hex(a, halves[1])));
 }
 
 struct slice sqs_text_of_uuid(struct arena *a, struct uuid id)

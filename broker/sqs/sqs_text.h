@@ -11,6 +11,8 @@ size_t sqs_text_valid_bytes(struct slice text);
 bool sqs_text_is_valid(struct slice text);
 /* The name of a new queue, or the id of a batch entry. */
 bool sqs_text_is_name(struct slice text);
+/* A MessageGroupId or a MessageDeduplicationId. */
+bool sqs_text_is_id(struct slice text);
 /* A decimal number, with an optional sign, fraction and exponent. */
 bool sqs_text_is_number(struct slice text);
 
@@ -26,6 +28,7 @@ struct slice sqs_text_from_base64(struct arena *a, struct slice text);
 
 struct uuid sqs_text_md5(struct slice bytes);
 struct slice sqs_text_md5_hex(struct arena *a, struct slice bytes);
+struct slice sqs_text_sha256_hex(struct arena *a, struct slice bytes);
 /* In the form 8-4-4-4-12. */
 struct slice sqs_text_of_uuid(struct arena *a, struct uuid id);
 

@@ -56,11 +56,11 @@ static const struct console_action actions[] = {
     { "queue/list", .group = "queue", .command = "list" },
     { "queue/describe", .group = "queue", .command = "describe", .options = "sqs share-group" },
     { "queue/create", .group = "queue", .command = "create",
-      .options = "dead-letters max-attempts visibility-timeout", .is_change = true },
+      .options = "dead-letters max-attempts visibility-timeout deduplicate-by", .is_change = true },
     { "queue/settings", .group = "queue", .command = "config", .options = "sqs share-group" },
     { "queue/configure", .group = "queue", .command = "config",
       .options =
-          "sqs share-group dead-letters no-dead-letters max-attempts visibility-timeout delay retention lag-limit dry-run",
+          "sqs share-group dead-letters no-dead-letters max-attempts visibility-timeout delay retention lag-limit deduplicate-by deduplication-scope dry-run",
       .is_change = true },
     { "queue/peek", .group = "queue", .command = "peek", .options = "sqs share-group state count" },
     { "queue/purge", .group = "queue", .command = "purge", .options = "sqs share-group dry-run",

@@ -17,6 +17,11 @@ static inline bool queue_is_sqs(const json_t *row)
     return strcmp(queue_text(row, "type"), "sqs") == 0;
 }
 
+static inline bool queue_is_fifo(const json_t *row)
+{
+    return json_is_true(json_object_get(row, "is_fifo"));
+}
+
 /* The row (queue_rows.h) of the queue that the command's argument names. The caller frees *out.
  * Returns CLI_DONE or has reported what failed. */
 int queue_client_find(struct cli *cli, struct brokers **b, json_t **out);

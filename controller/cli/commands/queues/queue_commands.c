@@ -7,6 +7,7 @@
 #include "controller/cli/commands/queues/queue_client.h"
 #include "controller/cli/commands/queues/queue_rows.h"
 #include "controller/cli/commands/queues/redrive_client.h"
+#include "controller/cli/commands/records/record_commands.h"
 #include "proto/gen/api.h"
 #include "proto/gen/queue.h"
 #include "proto/kafka_error.h"
@@ -53,6 +54,8 @@ static const char *full_text(const json_t *row)
     const char *cause = queue_text(row, "full_of");
     if (cause == NULL) return NULL;
     if (strcmp(cause, "in_flight") == 0) return "full: too many messages are in flight";
+    if (strcmp(cause, "key_order") == 0 && queue_is_fifo(row))
+        return "full: too many messages wait behind an earlier one of their group";
     if (strcmp(cause, "key_order") == 0) return "full: too many messages wait behind their key";
     if (strcmp(cause, "retries") == 0) return "full: too many messages wait for another attempt";
     if (strcmp(cause, "failed") == 0) return "full: too many failed messages have not moved";
@@ -83,6 +86,7 @@ static void spell_out(struct cli *cli, json_t *row)
         if (c->form == COLUMN_NUMBER)
             json_object_set_new(texts, c->key, json_string(count_text(cli, row, c->key)));
     json_object_set_new(texts, "oldest_age_ms", json_string(age_text(cli, row)));
+    if (queue_is_fifo(row)) json_object_set_new(texts, "type", json_string("sqs-fifo"));
     if (lacks_dead_letter_queue(row)) json_object_set_new(texts, "dead_letters", json_null());
     if (full_text(row) != NULL) json_object_set_new(texts, "full_of", json_string(full_text(row)));
     json_object_update_new(row, texts);
@@ -111,6 +115,7 @@ static const char *with_part(struct cli *cli, const json_t *row, const char *key
 
 static const char *type_text(struct cli *cli, const json_t *row)
 {
+    if (queue_is_fifo(row)) return "SQS FIFO queue";
     const json_t *topics = json_object_get(row, "topics");
     const char *text = queue_is_sqs(row) ? "SQS queue" : "share group";
     for (size_t i = 0; !queue_is_sqs(row) && i < json_array_size(topics); i++)
@@ -167,6 +172,29 @@ static const char *add_last_redrive(struct cli *cli, struct brokers *b, json_t *
     return "none";
 }
 
+static bool on_crowding_record(void *arg, struct consume_range *range, const struct record *record)
+{
+    json_object_set_new(arg, "message_group", show_text(record->key));
+    return false;
+}
+
+/* The group is the key of its messages, so the user reads it from one of them. Returns a line of text. */
+static const char *name_crowding_group(struct cli *cli, struct brokers *b, json_t *row)
+{
+    json_t *crowd = json_object_get(row, "held_up_by");
+    if (!json_is_object(crowd)) return "";
+    int64_t offset = json_integer_value(json_object_get(crowd, "offset"));
+    struct consume_range range = { 0, offset, offset + 1, .skips_trimmed = true };
+    struct offsets topic;
+    if (offsets_open(&topic, cli, b, queue_text(row, "queue"), -1) == CLI_DONE)
+        (void)consume_ranges(&topic, &range, 1, on_crowding_record, crowd);
+    offsets_close(&topic);
+    const char *group = queue_text(crowd, "message_group");
+    return arena_printf(&cli->arena, "Held up by    message group %s, with at least %s messages\n",
+                        group != NULL ? cli_name(cli, group) : "(unknown)",
+                        count_text(cli, crowd, "messages"));
+}
+
 int run_queue_describe(struct cli *cli, const struct args *args)
 {
     struct brokers *b;
@@ -175,17 +203,20 @@ int run_queue_describe(struct cli *cli, const struct args *args)
     if (failed != CLI_DONE) return failed;
     if (full_text(row) != NULL) cli_warn(cli, "the queue is %s", full_text(row));
     const char *last_redrive = add_last_redrive(cli, b, row);
+    const char *crowding = name_crowding_group(cli, b, row);
     return cli_done(cli, row,
                     "Queue         %s\nType          %s\nWaiting       %s\nIn flight     %s\n"
                     "Delayed       %s\nFailed        %s\nOldest        %s\n"
-                    "Per second    %s in, %s out\nDead letters  %s\nLast redrive  %s\n",
+                    "Per second    %s in, %s out\nDead letters  %s\nLast redrive  %s\n%s",
                     cli_name(cli, args_positional(args, 0)), type_text(cli, row),
-                    with_part(cli, row, "waiting", "blocked", "behind their key"),
+                    with_part(cli, row, "waiting", "blocked",
+                              queue_is_fifo(row) ? "behind others of their group"
+                                                 : "behind their key"),
                     with_part(cli, row, "in_flight", "backing_off", "until a retry"),
                     count_text(cli, row, "delayed"), count_text(cli, row, "failed"),
                     age_text(cli, row), count_text(cli, row, "sent_per_second"),
                     count_text(cli, row, "finished_per_second"), dead_letters_text(cli, row),
-                    last_redrive);
+                    last_redrive, crowding);
 }
 
 /* ---- SQS's operations ---- */

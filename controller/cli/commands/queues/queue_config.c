@@ -21,12 +21,56 @@ static const struct duration_attribute {
 };
 enum { DURATIONS = sizeof durations / sizeof *durations };
 
+/* Of FIFO queues. Each has two values, as the option and as SQS spell them. */
+static const struct choice_attribute {
+    const char *option, *attribute, *key, *label, *words[2], *values[2];
+} choices[] = {
+    { "deduplicate-by",
+      "ContentBasedDeduplication",
+      "deduplicate_by",
+      "Deduplicate by",
+      { "id", "content" },
+      { "false", "true" } },
+    { "deduplication-scope",
+      "DeduplicationScope",
+      "deduplication_scope",
+      "Deduplication scope",
+      { "queue", "group" },
+      { SQS_SCOPE_QUEUE, SQS_SCOPE_GROUP } },
+};
+enum { CHOICES = sizeof choices / sizeof *choices };
+
 /* ---- attributes ---- */
+
+static bool has_fifo_name(const char *name)
+{
+    return topic_name_has_fifo_suffix(slice_of_text(name));
+}
+
+static int add_choices(struct cli *cli, bool is_fifo, json_t *out)
+{
+    for (const struct choice_attribute *c = choices; c < choices + CHOICES; c++) {
+        const char *word = args_text(cli->args, c->option, NULL);
+        if (word == NULL) continue;
+        if (!is_fifo)
+            return cli_fail(cli, CLI_USAGE, "only a FIFO queue, whose name ends in .fifo, has --%s",
+                            c->option);
+        json_object_set_new(out, c->attribute,
+                            json_string(c->values[strcmp(word, c->words[1]) == 0]));
+    }
+    /* SQS allows no other limit with this scope. */
+    if (slice_equal_text(slice_of_text(queue_text(out, "DeduplicationScope")), SQS_SCOPE_QUEUE))
+        json_object_set_new(out, "FifoThroughputLimit", json_string(SQS_LIMIT_PER_QUEUE));
+    return CLI_DONE;
+}
 
 /* Adds the options' attributes. `row` is NULL for a new queue. Returns CLI_DONE or CLI_USAGE. */
 static int add_attributes(struct cli *cli, const json_t *row, json_t *out)
 {
     const struct args *args = cli->args;
+    bool is_fifo = row != NULL ? queue_is_fifo(row) : has_fifo_name(args_positional(args, 0));
+    if (row == NULL && is_fifo) json_object_set_new(out, "FifoQueue", json_string("true"));
+    if (add_choices(cli, is_fifo, out) != CLI_DONE) return CLI_USAGE;
     for (const struct duration_attribute *d = durations; d < durations + DURATIONS; d++) {
         int64_t ms = args_number(args, d->option, -1);
         if (ms < 0) continue;
@@ -38,6 +82,9 @@ static int add_attributes(struct cli *cli, const json_t *row, json_t *out)
     if (target == NULL) return cli_fail(cli, CLI_USAGE, "--max-attempts needs --dead-letters");
     if (!topic_name_is_valid(slice_of_text(target)))
         return cli_fail(cli, CLI_USAGE, "--dead-letters takes the name of a queue");
+    if (is_fifo && args_has(args, "dead-letters") && !has_fifo_name(target))
+        return cli_fail(cli, CLI_USAGE,
+                        "the dead-letter queue of a FIFO queue needs a name that ends in .fifo");
     int64_t attempts = json_integer_value(json_object_get(row, "max_attempts"));
     attempts = args_number(args, "max-attempts", attempts > 0 ? attempts : DEFAULT_ATTEMPTS);
     json_object_set_new(
@@ -69,7 +116,12 @@ static int write_attributes(struct cli *cli, struct brokers *b,
     struct sqs_outcome o = send_attributes(cli, b, operation, name, attributes);
     if (o.exit != CLI_DONE && target != NULL &&
         strstr(o.message, "Dead letter target does not exist") != NULL) {
-        o = send_attributes(cli, b, QUEUE_ADMIN_OPERATION_CREATE_QUEUE, target, NULL);
+        if (has_fifo_name(target) && !has_fifo_name(name))
+            return cli_fail(cli, CLI_USAGE,
+                            "only a FIFO queue can have a FIFO queue for its dead letters");
+        json_t *type = has_fifo_name(target) ? json_pack("{s:s}", "FifoQueue", "true") : NULL;
+        o = send_attributes(cli, b, QUEUE_ADMIN_OPERATION_CREATE_QUEUE, target, type);
+        json_decref(type);
         if (o.exit == CLI_DONE)
             o = send_attributes(cli, b, operation, name, attributes);
         else
@@ -103,13 +155,14 @@ int run_queue_create(struct cli *cli, const struct args *args)
 
 /* ---- showing ---- */
 
-/* Sets the durations in *tree, and adds their lines to *text. */
-static int describe_durations(struct cli *cli, struct brokers *b, json_t *tree, const char **text)
+/* Sets the attributes in *tree, and adds their lines to *text. */
+static int describe_attributes(struct cli *cli, struct brokers *b, json_t *tree, const char **text)
 {
     const char *name = args_positional(cli->args, 0);
     json_t *parameters =
-        json_pack("{s:s, s:[s, s, s]}", "QueueUrl", name, "AttributeNames", durations[0].attribute,
-                  durations[1].attribute, durations[2].attribute);
+        json_pack("{s:s, s:[s, s, s, s, s]}", "QueueUrl", name, "AttributeNames",
+                  durations[0].attribute, durations[1].attribute, durations[2].attribute,
+                  choices[0].attribute, choices[1].attribute);
     struct sqs_outcome o =
         queue_client_run(cli, b, QUEUE_ADMIN_OPERATION_GET_QUEUE_ATTRIBUTES, parameters);
     json_decref(parameters);
@@ -123,6 +176,13 @@ static int describe_durations(struct cli *cli, struct brokers *b, json_t *tree, 
         *text = arena_printf(&cli->arena, "%s%-20s%s\n", *text, d->label,
                              is_never ? "until finished" : duration_of(ms).text);
     }
+    for (const struct choice_attribute *c = choices; c < choices + CHOICES; c++) {
+        const char *value = queue_text(json_object_get(response, "Attributes"), c->attribute);
+        if (value == NULL) continue;
+        const char *word = c->words[strcmp(value, c->values[1]) == 0];
+        json_object_set_new(tree, c->key, json_string(word));
+        *text = arena_printf(&cli->arena, "%s%-20s%s\n", *text, c->label, word);
+    }
     json_decref(response);
     return CLI_DONE;
 }
@@ -134,7 +194,7 @@ static int show(struct cli *cli, struct brokers *b, const json_t *row, const cha
     json_t *tree = json_pack("{s:O, s:O, s:s?, s:O}", "queue", json_object_get(row, "queue"),
                              "type", json_object_get(row, "type"), "dead_letter_queue", target,
                              "max_attempts", attempts);
-    int failed = queue_is_sqs(row) ? describe_durations(cli, b, tree, &text) : CLI_DONE;
+    int failed = queue_is_sqs(row) ? describe_attributes(cli, b, tree, &text) : CLI_DONE;
     if (failed == CLI_DONE) failed = group_config_own_settings(cli, b, group, &settings);
     if (failed != CLI_DONE) {
         json_decref(tree);
@@ -183,6 +243,8 @@ static int change(struct cli *cli, struct brokers *b, const json_t *row, const c
     if (queue_is_sqs(row)) {
         if (add_attributes(cli, row, attributes) != CLI_DONE) return CLI_USAGE;
         if (removes_target) json_object_set_new(attributes, "RedrivePolicy", json_string(""));
+    } else if (add_choices(cli, false, attributes) != CLI_DONE) {
+        return CLI_USAGE;
     } else if (args_has(args, "delay") || args_has(args, "retention")) {
         return cli_fail(
             cli, CLI_USAGE,
@@ -210,11 +272,11 @@ static int change(struct cli *cli, struct brokers *b, const json_t *row, const c
 
 int run_queue_config(struct cli *cli, const struct args *args)
 {
-    static const char *const changes[] = { "dead-letters", "no-dead-letters",
-                                           "max-attempts", "visibility-timeout",
-                                           "delay",        "retention",
-                                           "lag-limit",    "set",
-                                           "unset" };
+    static const char *const changes[] = {
+        "dead-letters", "no-dead-letters", "max-attempts",       "visibility-timeout",
+        "delay",        "retention",       "lag-limit",          "set",
+        "unset",        "deduplicate-by",  "deduplication-scope"
+    };
     struct brokers *b;
     json_t *row;
     const char *group;

@@ -125,16 +125,19 @@ static int read_wanted(struct peek *p, int32_t partition)
 
 /* ---- the states ---- */
 
-static const char *state_of(enum share_record_status status)
+static const char *state_of(const struct share_pending_record *r, int64_t delayed_offset)
 {
+    enum share_record_status status = r->status;
     if (status == SHARE_RECORD_STATUS_ARCHIVING) return "failed";
     bool is_waiting =
         status == SHARE_RECORD_STATUS_AVAILABLE || status == SHARE_RECORD_STATUS_BLOCKED;
+    if (is_waiting && r->delivery_count == 0 && r->offset >= delayed_offset) return "delayed";
     return is_waiting ? "waiting" : "in-flight";
 }
 
-/* Sets *unreached to the offset from which all records wait, or to -1 if the broker does not say. */
-static int find_reached(struct peek *p, int32_t partition, int64_t *unreached)
+/* Sets *unreached to the offset from which all records wait, or to -1 if the broker does not say.
+ * Lowers *delayed to the offset from which a FIFO queue delays them. */
+static int find_reached(struct peek *p, int32_t partition, int64_t *unreached, int64_t *delayed)
 {
     struct share_records_request q = { slice_of_text(p->group), slice_of_text(p->topic.topic),
                                        partition, .max_records = PAGE_RECORDS };
@@ -147,9 +150,10 @@ static int find_reached(struct peek *p, int32_t partition, int64_t *unreached)
         int failed = share_groups_records(p->cli, p->brokers, &q, &page);
         if (failed != CLI_DONE) return failed;
         int64_t now_ms = env_wall_ms(p->cli->opts->env);
+        if (page.delayed_offset >= 0) *delayed = page.delayed_offset;
         for (uint32_t i = 0; i < page.records.n && p->wanted_n < room; i++) {
             const struct share_pending_record *r = &page.records.at[i];
-            if (strcmp(state_of(r->status), p->state) != 0) continue;
+            if (strcmp(state_of(r, *delayed), p->state) != 0) continue;
             p->wanted[p->wanted_n++] =
                 (struct peeked){ r->offset, r->delivery_count,
                                  r->due_in_ms >= 0 ? now_ms + r->due_in_ms : -1 };
@@ -162,11 +166,15 @@ static int find_reached(struct peek *p, int32_t partition, int64_t *unreached)
 
 static int list_unfinished(struct peek *p, int32_t partition)
 {
-    int64_t unreached = -1, end = 0;
-    int failed = find_reached(p, partition, &unreached);
+    int64_t unreached = -1, delayed = INT64_MAX, end = 0;
+    bool lists_delayed = strcmp(p->state, "delayed") == 0;
+    int failed = find_reached(p, partition, &unreached, &delayed);
     if (failed == CLI_DONE) failed = read_wanted(p, partition);
-    if (failed != CLI_DONE || unreached < 0 || strcmp(p->state, "waiting") != 0) return failed;
+    if (failed != CLI_DONE || unreached < 0 || (!lists_delayed && strcmp(p->state, "waiting") != 0))
+        return failed;
     failed = offsets_find(&p->topic, partition, TIMESTAMP_LATEST, &end);
+    if (lists_delayed && unreached < delayed) unreached = delayed;
+    if (!lists_delayed && end > delayed) end = delayed;
     return failed == CLI_DONE ? read_range(p, partition, unreached, end) : failed;
 }
 
@@ -229,7 +237,7 @@ static int list_queue(struct peek *p, const json_t *row)
         failed = dead_letters_read(p->cli, p->brokers, owner, on_dead_letter, p, &holder);
         return failed == LIST_IS_FULL ? CLI_DONE : failed;
     }
-    if (strcmp(p->state, "delayed") == 0) {
+    if (strcmp(p->state, "delayed") == 0 && !queue_is_fifo(row)) {
         if (json_is_integer(delayed) && json_integer_value(delayed) == 0) return CLI_DONE;
         if (!queue_is_sqs(row))
             return cli_fail(

@@ -120,9 +120,10 @@ static json_t *row_of(struct census *c, struct slice name, bool is_sqs)
     for (size_t i = 0; i < sizeof figures / sizeof *figures; i++)
         json_object_set_new(row, figures[i],
                             strstr(figures[i], "_per_") != NULL ? json_real(0) : json_integer(0));
-    json_object_update_new(row, json_pack("{s:n, s:n, s:n, s:n, s:b}", "dead_letter_queue",
-                                          "dead_letters", "max_attempts", "full_of", "is_mirrored",
-                                          false));
+    json_object_update_new(row,
+                           json_pack("{s:n, s:n, s:n, s:n, s:b, s:b, s:n}", "dead_letter_queue",
+                                     "dead_letters", "max_attempts", "full_of", "is_mirrored",
+                                     false, "is_fifo", false, "held_up_by"));
     set_by(c->rows, slice_of(key, name.n + 1), row);
     return row;
 }
@@ -159,6 +160,12 @@ static void add_share(json_t *row, const struct describe_queues_share *s, struct
     add(row, "waiting", s->waiting);
     add(row, "in_flight", s->in_flight);
     add(row, "failed", s->failed);
+    add(row, "delayed", s->delayed);
+    if (s->crowding_records > 0)
+        json_object_set_new(row, "held_up_by",
+                            json_pack("{s:n, s:I, s:I}", "message_group", "messages",
+                                      (json_int_t)s->crowding_records, "offset",
+                                      (json_int_t)s->crowding_offset));
     add(row, "blocked", s->blocked);
     add(row, "backing_off", s->backing_off);
     add_rate(row, "sent_per_second", s->sent_per_second);
@@ -233,6 +240,7 @@ static json_t *add_topic(struct census *c, const struct topic_parts *t, struct s
     json_t *row = row_of(c, is_sqs ? name : group, is_sqs);
     json_array_append_new(json_object_get(row, "topics"), show_text(name));
     if (t->at[0]->is_mirrored) json_object_set_new(row, "is_mirrored", json_true());
+    if (is_sqs && t->at[0]->is_fifo) json_object_set_new(row, "is_fifo", json_true());
     add(row, "delayed", t->delayed);
     if (t->delayed < 0) forget(row, "delayed");
     bool *is_counted = calloc((size_t)t->at[0]->partitions + 1, sizeof *is_counted);
@@ -253,7 +261,7 @@ static json_t *add_topic(struct census *c, const struct topic_parts *t, struct s
     for (int32_t i = 0; i < t->at[0]->partitions; i++) {
         if (is_counted[i]) continue;
         if (is_sqs || t->partitions[i].log == NULL) {
-            forget_counts(row, true);
+            forget_counts(row, !(is_sqs && t->at[0]->is_fifo));
         } else if (t->partitions[i].log->records > 0) { /* the group has no state there yet */
             add(row, "waiting", t->partitions[i].log->records);
             forget(row, "oldest_age_ms");

@@ -5,7 +5,7 @@ import { isPartOfSqsQueue } from "../lib/groups.js";
 import { numberColumn, table, textColumn } from "../lib/table.js";
 import { button, card } from "../lib/widgets.js";
 import { createQueue } from "../queue/dialogs.js";
-import { age, count, fullBadge, hasNoDeadLetterQueue, perSecond, queueLink, TYPES } from "../queue/figures.js";
+import { age, count, deadLetterTypeText, fullBadge, hasNoDeadLetterQueue, perSecond, queueLink, typeText } from "../queue/figures.js";
 
 const PAGE_SIZE = 10;
 
@@ -37,7 +37,7 @@ function queues(view) {
     const rows = await call("queue/list");
     const targets = new Set(rows.map((row) => row.dead_letter_queue));
     list.update(rows.map((row) =>
-      ({ ...row, kind: row.type === "sqs" && targets.has(row.queue) ? "Dead-letter queue" : TYPES[row.type] })));
+      ({ ...row, kind: row.type === "sqs" && targets.has(row.queue) ? deadLetterTypeText(row) : typeText(row) })));
   });
   return list.node;
 }

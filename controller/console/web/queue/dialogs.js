@@ -2,7 +2,7 @@
 import { call } from "../lib/api.js";
 import { address, h } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
-import { confirmDeletion, field, nameConfirmation, openDialog, optionalNumber } from "../lib/forms.js";
+import { confirmDeletion, field, nameConfirmation, openDialog, optionalNumber, select } from "../lib/forms.js";
 import { notice, toast } from "../lib/widgets.js";
 import { parametersOf } from "./figures.js";
 
@@ -18,11 +18,18 @@ function messages(queue) {
 export function createQueue() {
   const nameInput = (/** @type {string} */ name, more = {}) =>
     h("input", { name, autocomplete: "off", autocapitalize: "none", ...more });
+  const name = /** @type {HTMLInputElement} */ (nameInput("queue", { required: true }));
+  const duplicates = field("Duplicates",
+    select({ name: "duplicates" }, [["id", "Have the same deduplication id"], ["content", "Have the same id, or else the same body"]]),
+    "A FIFO queue drops them for five minutes");
+  duplicates.hidden = true;
+  name.addEventListener("input", () => (duplicates.hidden = !name.value.endsWith(".fifo")));
   openDialog({
     title: "Create queue",
     action: "Create",
     content: [
-      field("Name", nameInput("queue", { required: true }), "Letters, digits, underscores and hyphens"),
+      field("Name", name, "Letters, digits, underscores and hyphens. End it with .fifo for a FIFO queue"),
+      duplicates,
       field("Visibility timeout", h("input", { name: "visibility", placeholder: "30s" }),
         "How long a received message stays hidden from other workers"),
       h("div.fields",
@@ -30,13 +37,14 @@ export function createQueue() {
         field("Attempts", h("input", { name: "attempts", type: "number", min: 1, max: 1000, placeholder: "5" }),
           "Before a message moves there")),
     ],
-    async submit({ queue, visibility, target, attempts }) {
+    async submit({ queue, visibility, target, attempts, duplicates: deduplicateBy }) {
       await call("queue/create", {
         args: [queue],
         options: {
           "visibility-timeout": visibility.trim() || undefined,
           "dead-letters": target.trim() || undefined,
           "max-attempts": optionalNumber(attempts),
+          "deduplicate-by": queue.endsWith(".fifo") ? deduplicateBy : undefined,
         },
       });
       toast(`Queue ${queue} is ready.`);

@@ -8,11 +8,19 @@ import { badge } from "../lib/widgets.js";
  *   in_flight: ?number, delayed: ?number, failed: ?number, blocked: ?number, backing_off: ?number,
  *   oldest_age_ms: ?number, sent_per_second: ?number, finished_per_second: ?number,
  *   dead_letter_queue: ?string, dead_letters: ?number, max_attempts: ?number, full_of: ?string,
+ *   is_fifo: boolean, held_up_by: ?{message_group: ?string, messages: number},
  *   last_redrive?: ?Redrive}} Queue
  * @typedef {{status: string, started_ms: number, moved: number, left: number, failure: ?string}} Redrive
  */
 
 export const TYPES = { sqs: "SQS queue", share: "Share group" };
+/** @param {Queue} queue */
+export const typeText = (queue) => (queue.is_fifo ? "FIFO queue" : TYPES[queue.type]);
+/** @param {Queue} queue */
+export function deadLetterTypeText(queue) {
+  return queue.is_fifo ? "FIFO dead-letter queue" : "Dead-letter queue";
+}
+
 const WHY_UNKNOWN = "A partition has no leader or an older one, or you lack a permission.";
 /** @type {Record<string, string>} */
 const FULL = {
@@ -42,8 +50,13 @@ export const queueLink = (queue) => link(queue.queue, "queues", queue.type, queu
 export const hasNoDeadLetterQueue = (queue) => queue.dead_letter_queue === null && queue.dead_letters !== null;
 
 /** @param {Queue} queue */
-export const fullText = (queue) =>
-  queue.full_of && `The queue delivers no new message from a partition, because ${FULL[queue.full_of]}.`;
+export function fullText(queue) {
+  const crowd = queue.held_up_by;
+  if (crowd?.message_group) {
+    return `The message group ${crowd.message_group} holds up the others: at least ${number(crowd.messages)} of its messages are unfinished.`;
+  }
+  return queue.full_of && `The queue delivers no new message from a partition, because ${FULL[queue.full_of]}.`;
+}
 
 /** @param {Queue} queue */
 export const fullBadge = (queue) => queue.full_of && badge("Full", "warn");

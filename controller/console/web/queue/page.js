@@ -8,7 +8,7 @@ import { menu } from "../lib/menu.js";
 import { setLagLimit } from "../lib/remedies.js";
 import { badge, button, figures } from "../lib/widgets.js";
 import { deleteQueue, purgeQueue } from "./dialogs.js";
-import { age, count, fullBadge, fullText, hasNoDeadLetterQueue, TYPES } from "./figures.js";
+import { age, count, deadLetterTypeText, fullBadge, fullText, hasNoDeadLetterQueue, TYPES, typeText } from "./figures.js";
 import { messagesCard } from "./messages.js";
 import { redriveCard, startRedrive } from "./redrive.js";
 import { settingsCard } from "./settings.js";
@@ -30,9 +30,9 @@ function deadLetters(queue) {
 
 /** @param {Queue} queue */
 const figuresOf = (queue) => ({
-  Waiting: [count(queue.waiting), queue.blocked ? `${number(queue.blocked)} behind their key` : "for a worker"],
+  Waiting: [count(queue.waiting), queue.blocked ? `${number(queue.blocked)} behind their ${queue.is_fifo ? "group" : "key"}` : "for a worker"],
   "In flight": [count(queue.in_flight), queue.backing_off ? `${number(queue.backing_off)} until a retry` : "at workers"],
-  Delayed: [count(queue.delayed), "by their senders"],
+  Delayed: [count(queue.delayed), queue.is_fifo ? "by the queue" : "by their senders"],
   Failed: [count(queue.failed), "not yet moved"],
   Oldest: [age(queue.oldest_age_ms), "unfinished message"],
   "Dead letters": deadLetters(queue),
@@ -92,7 +92,7 @@ export function renderQueue(view, type, name) {
     redrive.hidden = !(hasTarget || isDeadLetterQueue) || now?.status === "running";
     if (!redrive.hidden) view.permit(redrive, hasTarget ? "queue-redrive" : "record/read");
     lastRedrive.update(row);
-    patch(state, [badge(isDeadLetterQueue && !hasTarget ? "Dead-letter queue" : TYPES[type]), fullBadge(row)].filter(Boolean));
+    patch(state, [badge(isDeadLetterQueue && !hasTarget ? deadLetterTypeText(row) : typeText(row)), fullBadge(row)].filter(Boolean));
     view.say(fullText, fullText(row), "warn");
     summary.update(figuresOf(row));
     remember(points, row);

@@ -10,7 +10,8 @@ import { parametersOf } from "./figures.js";
 /**
  * @typedef {import("./figures.js").Queue} Queue
  * @typedef {{queue: string, type: Queue["type"], dead_letter_queue: ?string, max_attempts: ?number,
- *   visibility_timeout_ms?: number, delay_ms?: number, retention_ms?: ?number, settings: Record<string, string>}} Settings
+ *   visibility_timeout_ms?: number, delay_ms?: number, retention_ms?: ?number,
+ *   deduplicate_by?: string, deduplication_scope?: string, settings: Record<string, string>}} Settings
  */
 
 const SETTINGS_EVERY_MS = 10000;
@@ -31,6 +32,10 @@ function fieldsOf(s) {
     ["max-attempts", "Attempts", String(s.max_attempts ?? ""), "Before a message moves there"],
   ];
   if (s.type === "share") return common;
+  if (s.deduplicate_by && s.deduplication_scope) {
+    common.push(["deduplicate-by", "Deduplicate by", s.deduplicate_by, "id, or content to compare the bodies of messages without an id"],
+      ["deduplication-scope", "Deduplication scope", s.deduplication_scope, "queue, or group to compare only within a message group"]);
+  }
   return [
     ...common,
     ["visibility-timeout", "Visibility timeout", durationText(s.visibility_timeout_ms ?? 0), "How long a received message stays hidden"],
@@ -87,6 +92,8 @@ function factsOf(s) {
     ["Visibility timeout", s.type === "sqs" && duration(s.visibility_timeout_ms)],
     ["Delay", s.type === "sqs" && (s.delay_ms ? duration(s.delay_ms) : "None")],
     ["Retention", s.type === "sqs" && (s.retention_ms ? duration(s.retention_ms) : "Until finished")],
+    ["Deduplicate by", s.deduplicate_by],
+    ["Deduplication scope", s.deduplication_scope],
     ["Lag limit", limit && (Number(limit) < 0 ? "Off" : duration(Number(limit)))],
     ...Object.entries(others),
   ];
