@@ -52,7 +52,7 @@ struct protocol {
 struct load {
     const struct protocol *protocol;
     const char *queue, *topic_id, *key_id, *secret;
-    int64_t senders, workers, batch, pause_ms, seconds;
+    int64_t senders, workers, batch, pause_ms, seconds, groups;
     _Atomic int64_t sent, deleted;
     atomic_size_t latencies_n;
     atomic_bool is_counting;
@@ -67,6 +67,7 @@ struct client {
     char *in, *out; /* of BUFFER_BYTES */
     size_t out_bytes;
     /* SQS */
+    int64_t ids_n; /* for a FIFO queue */
     time_t signed_s;
     char time[sizeof "20130524T000000Z"];
     EVP_MD_CTX *sha256;
@@ -233,6 +234,13 @@ static void sqs_call_for_each(struct client *c, const char *action, const char *
     sqs_begin(c);
     for (size_t i = 0; i < n; i++) {
         if (is_batch) sqs_add(c, "%s{\"Id\":\"%zu\",", i == 0 ? "\"Entries\":[" : ",", i);
+        if (!c->is_worker && c->load->groups > 0) {
+            int64_t id = c->ids_n++;
+            sqs_add(c,
+                    "\"MessageGroupId\":\"%" PRId64 "\",\"MessageDeduplicationId\":\"%d-%" PRId64
+                    "\",",
+                    (id + c->number * c->load->batch) % c->load->groups, c->number, id);
+        }
         sqs_add(c, "\"%s\":\"%.*s\"}", field, (int)(strchrnul(values[i], '"') - values[i]),
                 values[i]);
     }
@@ -558,6 +566,8 @@ int main(int argc, char **argv)
         { "senders", .number = &load.senders, .meaning = "connections that send" },
         { "workers", .number = &load.workers, .meaning = "connections that receive and delete" },
         { "batch", .number = &load.batch, .meaning = "messages per call, at most 10" },
+        { "groups", .number = &load.groups,
+          .meaning = "of a FIFO queue; a sender takes them in turn" },
         { "pause-ms", .number = &load.pause_ms, .meaning = "before each sending" },
         { "seconds", .number = &load.seconds, .meaning = "longest time to measure" },
         { "bootstrap", .text = &bootstrap,
