@@ -12,11 +12,15 @@ from celery import Celery
 botocore.httpsession.where = lambda: os.environ["AWS_CA_BUNDLE"]
 
 HELD = 2  # The first tasks run until the file "release" exists.
+GROUPS = int(os.environ.get("FIFO_GROUPS", "0"))  # 0: a standard queue
 
 app = Celery("celery_tasks", broker=os.environ["BROKER_URL"])
 app.conf.task_acks_late = True
 app.conf.broker_transport_options = {"region": "us-east-1", "is_secure": True,
                                      "visibility_timeout": int(os.environ["VISIBILITY_S"])}
+if GROUPS:
+    app.conf.task_default_queue = "celery.fifo"
+    app.conf.worker_prefetch_multiplier = 1
 
 
 def record(name: str, number: int) -> None:
@@ -36,5 +40,6 @@ def work(number: int) -> None:
 if __name__ == "__main__":
     first, count, seconds = map(int, sys.argv[1:])
     for task in range(first, first + count):
-        work.delay(task)
+        ids = {"MessageGroupId": str(task % GROUPS), "MessageDeduplicationId": str(task)} if GROUPS else {}
+        work.apply_async((task,), **ids)
         time.sleep(seconds / count)

@@ -1,4 +1,4 @@
-# A tagged queue with a dead-letter queue. The key comes from the environment.
+# A tagged queue and a FIFO queue, each with a dead-letter queue. The key comes from the environment.
 terraform {
   required_providers {
     aws = { source = "registry.terraform.io/hashicorp/aws" }
@@ -34,6 +34,24 @@ resource "aws_sqs_queue" "jobs" {
   tags                       = var.tags
   redrive_policy = jsonencode({
     deadLetterTargetArn = replace(aws_sqs_queue.dead.arn, "000000000000", "123456789012")
+    maxReceiveCount     = var.receives
+  })
+}
+
+resource "aws_sqs_queue" "dead_orders" {
+  name       = "dead-orders.fifo"
+  fifo_queue = true
+}
+
+resource "aws_sqs_queue" "orders" {
+  name                        = "orders.fifo"
+  fifo_queue                  = true
+  content_based_deduplication = var.receives > 3
+  deduplication_scope         = "messageGroup"
+  fifo_throughput_limit       = "perMessageGroupId"
+  delay_seconds               = var.receives
+  redrive_policy = jsonencode({
+    deadLetterTargetArn = aws_sqs_queue.dead_orders.arn
     maxReceiveCount     = var.receives
   })
 }

@@ -1,6 +1,7 @@
 """Real clients of SQS, with an access key, through HAProxy and nginx with TLS, at three brokers."""
 
 import contextlib
+import itertools
 import json
 import os
 import shutil
@@ -70,15 +71,18 @@ def service(request, tmp_path, spawn):
 
 
 class Celery:
-    def __init__(self, service, spawn, folder, visibility_s):
+    def __init__(self, service, spawn, folder, visibility_s, groups=0):
+        """With groups it uses a FIFO queue. Celery runs prefetched tasks in any order, so a worker then takes one."""
+        self.queue, self.concurrency = ("celery.fifo", 1) if groups else ("celery", 4)
         self.service, self.spawn, self.folder = service, spawn, folder
         self.python = pinned.python(HERE)
-        self.environment = service.environment | {"VISIBILITY_S": str(visibility_s), "C_FORCE_ROOT": "1"}
+        self.environment = service.environment | {"VISIBILITY_S": str(visibility_s), "C_FORCE_ROOT": "1",
+                                                  "FIFO_GROUPS": str(groups)}
         self.workers = [self.start_worker() for _ in range(2)]
 
     def start_worker(self):
-        return self.spawn("worker", self.python, "-m", "celery", "-A", "celery_tasks", "worker", "--concurrency", 4,
-                          env=self.environment)
+        return self.spawn("worker", self.python, "-m", "celery", "-A", "celery_tasks", "worker", "--concurrency",
+                          self.concurrency, env=self.environment)
 
     def runs(self, name):
         (self.folder / name).touch()
@@ -97,7 +101,7 @@ class Celery:
             self.service.cluster.wait_settled(PATIENCE_S)
             assert submitter.wait(PATIENCE_S) == 0
         (self.folder / "release").touch()
-        url = self.service.sqs.get_queue_url(QueueName="celery")["QueueUrl"]
+        url = self.service.sqs.get_queue_url(QueueName=self.queue)["QueueUrl"]
         eventually("the queue is empty", lambda: counts(self.service.sqs, url) == (0, 0, 0), PATIENCE_S, 1)
 
 
@@ -120,6 +124,23 @@ def test_celery_loses_no_task_through_kills_of_brokers_and_workers(service, spaw
     celery.work_through(kill_broker_and_worker)
     assert set(celery.runs("finished")) == set(range(TASKS))
     print(f"repeated runs: {len(celery.runs('started')) - TASKS}")
+
+
+@pytest.mark.parametrize("service", ["haproxy"], indirect=True)
+def test_celery_keeps_the_order_of_each_group_through_kills_of_brokers_and_workers(service, spawn, tmp_path):
+    def kill_broker_and_worker(broker):
+        broker.kill()
+        kill(celery.workers.pop(0))
+        celery.workers.append(celery.start_worker())
+
+    groups = 8
+    (tmp_path / "release").touch()
+    celery = Celery(service, spawn, tmp_path, visibility_s=15, groups=groups)
+    celery.work_through(kill_broker_and_worker)
+    finished = list(map(int, (tmp_path / "finished").read_text().split()))
+    for group in range(groups):
+        without_repeats = [task for task, _ in itertools.groupby(task for task in finished if task % groups == group)]
+        assert without_repeats == list(range(group, TASKS, groups))
 
 
 def test_a_partly_failed_rest_write_is_not_repeated(service):
@@ -223,5 +244,6 @@ def test_opentofu_applies_changes_and_destroys_queues_without_drift(service, tmp
         assert "No changes." in tofu("plan")
         assert tags(service.sqs, "jobs") == {"managed-by": "opentofu", **wanted}
         assert json.loads(attributes(service.sqs, "jobs")["RedrivePolicy"])["maxReceiveCount"] == receives
+        assert attributes(service.sqs, "orders.fifo")["DeduplicationScope"] == "messageGroup"
     tofu("destroy", "-auto-approve")
     assert "QueueUrls" not in service.sqs.list_queues()

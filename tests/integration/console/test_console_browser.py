@@ -221,6 +221,27 @@ def test_an_sqs_queue_is_one_row_by_its_own_name_and_is_created_purged_and_delet
     browser.wait("the queue is gone", lambda: "reports" not in [row["queue"] for row in cluster.ask("queue", "list")])
 
 
+def test_a_fifo_queue_is_created_by_clicking_and_names_the_group_that_holds_it_up(cluster, browser):
+    browser.go("queues")
+    browser.click("Create queue")
+    browser.type("queue", "orders.fifo")
+    browser.submit("Create")
+    cluster.flotilla("produce", "orders.fifo", "--key", ":", stdin="<b>ann:1\n" * 65536)
+    cluster.flotilla("produce", "orders.fifo", "--key", ":", stdin="bob:1\n")
+
+    def is_held_up():
+        cluster.run("consume", "orders.fifo", "--share", "orders.fifo.sqs", "--count", 2, "--ack", "release")
+        return cluster.ask("queue", "describe", "orders.fifo")["held_up_by"]
+
+    eventually("one group fills the window", is_held_up, 90)
+    browser.go("queues")
+    wait_row(browser, Type="FIFO queue")
+    browser.go("queues", "sqs", "orders.fifo")
+    for words in ("The message group <b>ann holds up the others", "Deduplication scope"):
+        browser.wait(words, lambda words=words: words in browser.text("main"))
+    cluster.flotilla("queue", "delete", "orders.fifo", "--yes")
+
+
 def test_a_redrive_is_started_shown_and_cancelled_by_clicking(cluster, browser):
     def fail(n, more=0):
         cluster.flotilla("produce", "scans", stdin="job\n" * more)

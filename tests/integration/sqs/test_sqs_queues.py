@@ -129,8 +129,6 @@ def test_concurrent_creations_and_deletions_leave_a_usable_name(cluster, sqs):
 
 def test_unsupported_features_say_so_and_create_nothing(cluster, sqs):
     for feature, operation, parameters in [
-        ("FIFO", sqs.create_queue, {"QueueName": "never.fifo"}),
-        ("FIFO", sqs.create_queue, {"QueueName": "never", "Attributes": {"FifoQueue": "true"}}),
         ("SqsManagedSseEnabled out, or set it to false", sqs.create_queue,
          {"QueueName": "never", "Attributes": {"SqsManagedSseEnabled": "true"}}),
         ("flotilla acl add", sqs.create_queue, {"QueueName": "never", "Attributes": {"Policy": "{}"}}),

@@ -12,6 +12,7 @@ import importlib
 import os
 import subprocess
 import sys
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 from unittest import mock
@@ -58,12 +59,13 @@ def _session() -> Any:
 
 
 def sqs_client(endpoint: str, key_id: str = "test", secret: str = "test", ca: Path | None = None,
-               attempts: int = 5) -> Any:
+               attempts: int = 5, new_session: Callable[[], Any] | None = None) -> Any:
     """A boto3 client. It does not validate parameters, so that the server's checks can be tested."""
     assert urlsplit(endpoint).hostname in ("127.0.0.1", "localhost"), endpoint
     # Debian's awscli installs awscrt, with which the SDK would sign in native code.
     with mock.patch.dict(os.environ, sdk_environment() | {"BOTO_DISABLE_CRT": "true"}, clear=True):
-        session = _session()
+        session = _session()  # It also puts the SDK on the path.
+        session = new_session() if new_session else session
         config = importlib.import_module("botocore.config").Config(
             retries={"total_max_attempts": attempts}, proxies={}, parameter_validation=False, read_timeout=120)
         return session.client("sqs", endpoint_url=endpoint, region_name=REGION, aws_access_key_id=key_id,

@@ -123,7 +123,7 @@ TEST(an_unchanged_attribute_repeats_its_settings_in_case_the_metadata_is_outdate
 TEST(an_unsupported_feature_can_only_be_turned_off)
 {
     assert_int_equal(parse("FifoQueue", "false"), SQS_OK);
-    assert_int_equal(parse("FifoQueue", "true"), SQS_UNSUPPORTED);
+    assert_int_equal(parse("FifoQueue", "yes"), SQS_INVALID_ATTRIBUTE_VALUE);
     assert_int_equal(parse("KmsMasterKeyId", "alias/key"), SQS_UNSUPPORTED);
     assert_int_equal(parse("CreatedTimestamp", "0"), SQS_INVALID_ATTRIBUTE_NAME);
 }

@@ -74,7 +74,7 @@ TEST(each_invalid_message_gets_its_error_code)
         { SQS_INVALID_CONTENTS, "{'MessageBody':'a\\u0000'}" },
         { SQS_INVALID_CONTENTS, "{'MessageBody':'\\ufffe'}" },
         { SQS_INVALID_PARAMETER, "{'MessageBody':'a','DelaySeconds':901}" },
-        { SQS_INVALID_PARAMETER, "{'MessageBody':'a','MessageDeduplicationId':'x'}" },
+        { SQS_INVALID_PARAMETER, "{'MessageBody':'a','MessageDeduplicationId':'x y'}" },
         { SQS_INVALID_PARAMETER, "{'MessageBody':'a','MessageSystemAttributes':{'x':{}}}" },
         { SQS_INVALID_PARAMETER, WITH("'a':1") },
         { SQS_INVALID_PARAMETER, WITH("'sqs:id':{'DataType':'String','StringValue':'x'}") },
