@@ -209,7 +209,7 @@ static void send_batch(struct staging_producer *p)
     struct produce_partition place = { .index = p->at.partition, .records = records_of(&piece) };
     struct produce_topic t = { .topic_id = p->at.place.topic_id,
                                .partitions = { .at = &place, .n = 1 } };
-    struct produce_request q = { SLICE_NULL, -1, 3000, { .at = &t, .n = 1 } };
+    struct produce_request q = { SLICE_NULL, -1, 3000, .topics = { .at = &t, .n = 1 } };
     if (is_transactional) q.transactional_id = slice_of_text(txn->id);
     struct writer w;
     kafka_begin(p->w->k, &p->request, kafka_at(p->w->k, p->at.place.leader), API_PRODUCE, &w);

@@ -79,7 +79,7 @@ static void stage(const struct scene *s, const char *value, const char *delay_ms
     struct produce_partition place = { .records = records_of(&piece) };
     struct produce_topic t = { .name = slice_of_text("later"),
                                .partitions = { .at = &place, .n = 1 } };
-    struct produce_request q = { SLICE_NULL, -1, 10000, { .at = &t, .n = 1 } };
+    struct produce_request q = { SLICE_NULL, -1, 10000, .topics = { .at = &t, .n = 1 } };
     struct produce_response a;
     question_begin(&x, s->k, (size_t)s->source - 1, API_PRODUCE, 9);
     produce_request_encode(&x.w, 9, &q);

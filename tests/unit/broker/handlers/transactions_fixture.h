@@ -232,7 +232,7 @@ static inline void produce_send(struct question *x, struct producer *p, int brok
     struct piece piece = { batch, buf_slice(batch) };
     struct produce_partition place = { .index = partition, .records = records_of(&piece) };
     struct produce_topic t = { .name = slice_of_text("t"), .partitions = { .at = &place, .n = 1 } };
-    struct produce_request q = { slice_of_text(p->id), -1, 10000, { .at = &t, .n = 1 } };
+    struct produce_request q = { slice_of_text(p->id), -1, 10000, .topics = { .at = &t, .n = 1 } };
     begin_at(x, p, broker, API_PRODUCE, version);
     produce_request_encode(&x->w, version, &q);
     question_send(x, SETTLE_MS);
