@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "tests/lib/c/test.h"
-#include "tests/sim/cluster/share_admin.h"
 #include "tests/sim/cluster/sim_http.h"
 #include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/cluster/two_clusters.h"
@@ -14,6 +13,7 @@
 #define JOBS "jobs.fifo"
 #define DEAD "dead.fifo"
 #define ARN "arn:aws:sqs:us-east-1:000000000000:"
+#define ONE_RECEIVE "{\"deadLetterTargetArn\":\"" ARN DEAD "\",\"maxReceiveCount\":1}"
 
 enum {
     BROKERS = 3,
@@ -29,7 +29,7 @@ enum {
 enum fate { WAITING, IN_FLIGHT, FINISHED };
 
 /* A message's body is its group and its index. */
-struct message {
+struct job {
     enum fate fate;
     char handle[160]; /* of its latest receive; may be empty */
     char old_handle[160];
@@ -37,7 +37,7 @@ struct message {
 
 static struct model {
     struct group {
-        struct message at[MESSAGES_MAX];
+        struct job at[MESSAGES_MAX];
         int n;
     } groups[GROUPS];
     json_t *last_send, *last_result;
@@ -169,7 +169,7 @@ static void repeat_last_send(void)
 
 /* ---- receiving ---- */
 
-static struct message *next_unfinished(struct group *g, int from)
+static struct job *next_unfinished(struct group *g, int from)
 {
     while (from < g->n && g->at[from].fate == FINISHED) from++;
     return from < g->n ? &g->at[from] : NULL;
@@ -182,12 +182,12 @@ static bool has_waiting_head(void)
     return false;
 }
 
-static struct message *check_delivery(const char *body, int next[GROUPS], int *previous_group)
+static struct job *check_delivery(const char *body, int next[GROUPS], int *previous_group)
 {
     char *rest;
     int group = (int)strtol(body, &rest, 10), index = (int)strtol(rest, NULL, 10);
     struct group *g = &model.groups[group];
-    struct message *m = &g->at[index], *expected = next_unfinished(g, next[group]);
+    struct job *m = &g->at[index], *expected = next_unfinished(g, next[group]);
     if (m->fate == FINISHED) fail_msg("F4: the deleted message %s returns", body);
     if (expected != NULL && expected->fate == IN_FLIGHT)
         fail_msg("F2: message %s is delivered while %td is in flight", body, expected - g->at);
@@ -205,13 +205,12 @@ static int receive_once(int max, int wait_s)
             json_pack("{s:i,s:i,s:i}", "MaxNumberOfMessages", max, "VisibilityTimeout",
                       FIRST_LEASE_S, "WaitTimeSeconds", wait_s));
     const json_t *messages = json_object_get(response, "Messages");
-    struct message *got[BATCH_MAX];
+    struct job *got[BATCH_MAX];
     int n = (int)json_array_size(messages), next[GROUPS] = { 0 }, previous_group = -1;
     assert_in_range(n, 0, max);
     for (int i = 0; i < n; i++) {
         const json_t *message = json_array_get(messages, (size_t)i);
-        struct message *m = got[i] =
-            check_delivery(text_of(message, "Body"), next, &previous_group);
+        struct job *m = got[i] = check_delivery(text_of(message, "Body"), next, &previous_group);
         memcpy(m->old_handle, m->handle, sizeof m->handle);
         snprintf(m->handle, sizeof m->handle, "%s", text_of(message, "ReceiptHandle"));
     }
@@ -232,14 +231,14 @@ static int receive(int max)
 
 /* ---- handles ---- */
 
-static void finish(struct message *m)
+static void finish(struct job *m)
 {
     succeed("DeleteMessage", json_pack("{s:s}", "ReceiptHandle", m->handle));
     m->fate = FINISHED;
 }
 
 /* The repetition of a release that took effect finds its handle expired. */
-static void release(struct message *m, int after_s)
+static void release(struct job *m, int after_s)
 {
     int status = hide_for(m->handle, after_s);
     assert_true(status == 200 || (status == 400 && model.crash_one_in > 0));
@@ -247,7 +246,7 @@ static void release(struct message *m, int after_s)
     m->fate = WAITING;
 }
 
-static void use_expired_handle(const struct message *m)
+static void use_expired_handle(const struct job *m)
 {
     const char *handle = m->fate == WAITING ? m->handle : m->old_handle;
     if (handle[0] == '\0') return;
@@ -258,7 +257,7 @@ static void use_expired_handle(const struct message *m)
 
 static void work_on_group(struct group *g)
 {
-    for (struct message *m = g->at; m < g->at + g->n; m++) {
+    for (struct job *m = g->at; m < g->at + g->n; m++) {
         if (m->fate != FINISHED && draw(4) == 0) use_expired_handle(m);
         int choice = m->fate == IN_FLIGHT ? draw(8) : -1;
         if (choice >= 3) finish(m);
@@ -320,7 +319,7 @@ static void drain(void)
 {
     do {
         for (struct group *g = model.groups; g < model.groups + GROUPS; g++)
-            for (struct message *m = g->at; m < g->at + g->n; m++)
+            for (struct job *m = g->at; m < g->at + g->n; m++)
                 if (m->fate == IN_FLIGHT) finish(m);
     } while (receive(BATCH_MAX) > 0);
     assert_int_equal(count_of("ApproximateNumberOfMessages"), 0);
@@ -333,27 +332,35 @@ static const struct flotilla_opts options = { .controllers = 1,
                                                                "log.retention.check.interval.ms=1s",
                                                                "low_disk=4MiB" } };
 
-static void create_queue(const char *more)
+/* `attribute` may be NULL. */
+static void create_queue(const char *name, const char *attribute, const char *value)
 {
-    char command[200];
-    json_decref(model.last_send);
-    json_decref(model.last_result);
-    memset(&model, 0, sizeof model);
-    queue = JOBS;
-    snprintf(command, sizeof command, "queue create " JOBS " --deduplicate-by content%s", more);
-    require(&cluster, command);
+    json_t *attributes =
+        json_pack("{s:s,s:s}", "FifoQueue", "true", "ContentBasedDeduplication", "true");
+    if (attribute != NULL) json_object_set_new(attributes, attribute, json_string(value));
+    succeed("CreateQueue", json_pack("{s:s,s:o}", "QueueName", name, "Attributes", attributes));
     flotilla_run(cluster.f, 1000);
 }
 
-static void begin(uint64_t seed, const char *more)
+static void begin_in(struct served_cluster c, const char *attribute, const char *value)
 {
-    cluster = served_cluster_start(flotilla_new(seed, &options));
-    create_queue(more);
+    json_decref(model.last_send);
+    json_decref(model.last_result);
+    memset(&model, 0, sizeof model);
+    cluster = c;
+    queue = JOBS;
+    create_queue(DEAD, NULL, NULL);
+    create_queue(JOBS, attribute, value);
+}
+
+static void begin(uint64_t seed, const char *attribute, const char *value)
+{
+    begin_in(served_cluster_start(flotilla_new(seed, &options)), attribute, value);
 }
 
 static void run_with_faults(void *arg, uint64_t seed)
 {
-    begin(seed, "");
+    begin(seed, NULL, NULL);
     work_at_random(150);
     send_batch(-1, BATCH_MAX);
     work_on_low_disks();
@@ -374,8 +381,8 @@ static void swap_clusters(void)
     cluster = standby;
     standby = former;
     for (struct group *g = model.groups; g < model.groups + GROUPS; g++)
-        for (struct message *m = g->at; m < g->at + g->n; m++)
-            *m = (struct message){ .fate = m->fate == FINISHED ? FINISHED : WAITING };
+        for (struct job *m = g->at; m < g->at + g->n; m++)
+            *m = (struct job){ .fate = m->fate == FINISHED ? FINISHED : WAITING };
     flotilla_run(cluster.f, SETTLE_MS);
     repeat_last_send();
 }
@@ -383,9 +390,8 @@ static void swap_clusters(void)
 static void run_with_switches(void *arg, uint64_t seed)
 {
     struct two_clusters both = two_clusters_start(seed, &options, &options);
-    cluster = both.source;
     standby = both.target;
-    create_queue("");
+    begin_in(both.source, NULL, NULL);
     require(&standby,
             "mirror create m " SOURCE_PREFIX "broker1:9092 --standby --wait --timeout 60s");
     work_at_random(80);
@@ -409,7 +415,7 @@ TEST(groups_keep_their_order_through_a_planned_switch_and_the_return)
 
 TEST(a_deep_group_in_flight_blocks_no_other)
 {
-    begin(1, "");
+    begin(1, NULL, NULL);
     for (int i = 0; i < MESSAGES_MAX; i += BATCH_MAX) send_batch(0, BATCH_MAX);
     send_batch(1, 2);
     assert_int_equal(receive(BATCH_MAX), BATCH_MAX);
@@ -419,13 +425,13 @@ TEST(a_deep_group_in_flight_blocks_no_other)
 
 TEST(groups_that_always_fail_take_turns_with_each_other_and_with_new_ones)
 {
-    begin(1, "");
-    for (int group = 0; group < GROUPS; group++) send_batch(group, 20);
+    begin(1, NULL, NULL);
+    for (int group = 0; group < GROUPS; group++) send_batch(group, BATCH_MAX);
     int deliveries[GROUPS] = { 0 };
     for (int i = 0; i < 30; i++) {
         receive(1);
         for (int group = 0; group < GROUPS; group++) {
-            struct message *m = next_unfinished(&model.groups[group], 0);
+            struct job *m = next_unfinished(&model.groups[group], 0);
             if (m == NULL || m->fate != IN_FLIGHT) continue;
             deliveries[group]++;
             if (group < 3)
@@ -456,7 +462,7 @@ static void follow_messages_to(const char *name)
 {
     queue = name;
     for (struct group *g = model.groups; g < model.groups + GROUPS; g++)
-        for (struct message *m = g->at; m < g->at + g->n; m++) *m = (struct message){ 0 };
+        for (struct job *m = g->at; m < g->at + g->n; m++) *m = (struct job){ 0 };
 }
 
 /* Returns the number of messages, which have all failed. */
@@ -467,7 +473,7 @@ static int fail_all(void)
     while (has_waiting_head()) {
         total += receive(1 + draw(BATCH_MAX));
         for (struct group *g = model.groups; g < model.groups + GROUPS; g++) {
-            for (struct message *m = g->at; m < g->at + g->n; m++) {
+            for (struct job *m = g->at; m < g->at + g->n; m++) {
                 if (m->fate != IN_FLIGHT) continue;
                 release(m, 0);
                 m->fate = FINISHED;
@@ -501,7 +507,7 @@ static void move_with_a_crash(void)
 
 static void run_with_dead_letters(void *arg, uint64_t seed)
 {
-    begin(seed, " --dead-letters " DEAD " --max-attempts 1");
+    begin(seed, "RedrivePolicy", ONE_RECEIVE);
     int total = fail_all();
     await_count(DEAD, "ApproximateNumberOfMessages", total);
     follow_messages_to(DEAD);
@@ -527,8 +533,8 @@ TEST(dead_letters_leave_and_return_in_order_although_one_is_held)
 
 TEST(a_group_waits_until_its_dead_letter_is_written)
 {
-    begin(1, " --dead-letters " DEAD " --max-attempts 1");
-    require(&cluster, "queue delete " DEAD " --yes");
+    begin(1, "RedrivePolicy", ONE_RECEIVE);
+    require(&cluster, "topic delete " DEAD " --yes --wait");
     send_batch(0, 2);
     receive(1);
     release(&model.groups[0].at[0], 0);
@@ -536,7 +542,7 @@ TEST(a_group_waits_until_its_dead_letter_is_written)
     assert_int_equal(receive_once(BATCH_MAX, 5), 0);
     crash(JOBS);
     assert_int_equal(receive_once(BATCH_MAX, 20), 0);
-    require(&cluster, "queue create " DEAD);
+    create_queue(DEAD, NULL, NULL);
     model.groups[0].at[0].fate = FINISHED;
     assert_int_equal(receive(BATCH_MAX), 1);
     served_cluster_free(&cluster);
@@ -561,7 +567,7 @@ static void expect_delayed(int delayed, int waiting)
 
 TEST(a_delay_outlasts_its_leader_and_wakes_a_waiting_poll)
 {
-    begin(1, " --delay 50s");
+    begin(1, "DelaySeconds", "50");
     uint64_t sent_ms = now_ms();
     send_batch(0, 2);
     expect_delayed(2, 0);
@@ -577,7 +583,7 @@ TEST(a_delay_outlasts_its_leader_and_wakes_a_waiting_poll)
 
 TEST(a_changed_delay_applies_to_the_messages_that_were_never_delivered)
 {
-    begin(1, "");
+    begin(1, NULL, NULL);
     send_batch(0, 2);
     send_batch(1, 2);
     assert_int_equal(receive(1), 1);
@@ -593,7 +599,7 @@ TEST(a_changed_delay_applies_to_the_messages_that_were_never_delivered)
 
 TEST(an_append_time_in_the_future_does_not_prolong_a_delay_without_end)
 {
-    begin(1, " --delay 20s");
+    begin(1, "DelaySeconds", "20");
     sim_wall_jump(flotilla_sim(cluster.f), 3600000);
     send_batch(0, 1);
     sim_wall_jump(flotilla_sim(cluster.f), -3600000);
