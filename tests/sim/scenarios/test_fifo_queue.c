@@ -401,6 +401,7 @@ static void run_with_switches(void *arg, uint64_t seed)
     swap_clusters();
     work_at_random(80);
     send_batch(-1, BATCH_MAX);
+    flotilla_run(cluster.f, SETTLE_MS); /* the last crash can still block a return */
     require(&cluster, "mirror return m --to " SOURCE_PREFIX
                       "controller1:9190 --tails /tails --yes --timeout 120s");
     swap_clusters();
