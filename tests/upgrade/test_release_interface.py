@@ -9,7 +9,8 @@ from release import RECORDED
 from release_interface import SERVERS, environment_variable, recorded, run_program
 
 # A release lacked the feature that this request names. It is still refused, but now for its missing attribute.
-CORRECTED = {'SQS CreateQueue {"QueueName": "ordered.fifo"}': {"error AWS.SimpleQueueService.UnsupportedOperation;Sender"}}
+CORRECTED = {'SQS CreateQueue {"QueueName": "ordered.fifo"}':
+             {"error AWS.SimpleQueueService.UnsupportedOperation;Sender"}}
 
 each_release = pytest.mark.parametrize("release", RECORDED, ids=str)
 

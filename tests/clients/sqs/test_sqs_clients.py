@@ -88,10 +88,10 @@ class Celery:
         (self.folder / name).touch()
         return sorted(map(int, (self.folder / name).read_text().split()))
 
-    def work_through(self, disturb):
+    def work_through(self, disturb, tasks=TASKS):
         """Disturbs each broker while a third of the tasks is submitted, and waits until the queue is empty."""
         for number, broker in enumerate(self.service.cluster.brokers()):
-            first, end = number * TASKS // 3, (number + 1) * TASKS // 3
+            first, end = number * tasks // 3, (number + 1) * tasks // 3
             submitter = self.spawn("submitter", self.python, HERE / "celery_tasks.py", first, end - first, 8,
                                    env=self.environment)
             eventually("new tasks run", lambda first=first: max([0, *self.runs("finished")]) > first + 20, PATIENCE_S)
@@ -133,14 +133,14 @@ def test_celery_keeps_the_order_of_each_group_through_kills_of_brokers_and_worke
         kill(celery.workers.pop(0))
         celery.workers.append(celery.start_worker())
 
-    groups = 8
+    groups, tasks = 8, 120  # Without prefetching, a worker runs about one task a second.
     (tmp_path / "release").touch()
     celery = Celery(service, spawn, tmp_path, visibility_s=15, groups=groups)
-    celery.work_through(kill_broker_and_worker)
+    celery.work_through(kill_broker_and_worker, tasks)
     finished = list(map(int, (tmp_path / "finished").read_text().split()))
     for group in range(groups):
         without_repeats = [task for task, _ in itertools.groupby(task for task in finished if task % groups == group)]
-        assert without_repeats == list(range(group, TASKS, groups))
+        assert without_repeats == list(range(group, tasks, groups))
 
 
 def test_a_partly_failed_rest_write_is_not_repeated(service):

@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from cluster import TestCluster
+from cluster import TestCluster, eventually
 from confluent_kafka import Consumer
 from streams_wire import Member, create_topic, settle, subtopology
 from web.browser import Browser

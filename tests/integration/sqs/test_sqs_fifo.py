@@ -255,7 +255,8 @@ def test_order_and_deduplication_survive_the_kill_of_the_leader(tmp_path):
         url = create(cluster.sqs(), "jobs.fifo", VisibilityTimeout="3600")
         cluster.wait_settled()
         leader = cluster.topic("jobs.fifo")["partitions"][0]["leader"]
-        clients = [cluster.sqs(f"broker{leader % 3 + 1}"), query_client(cluster.endpoint(f"broker{(leader + 1) % 3 + 1}"))]
+        clients = [cluster.sqs(f"broker{leader % 3 + 1}"),
+                   query_client(cluster.endpoint(f"broker{(leader + 1) % 3 + 1}"))]
         with ThreadPoolExecutor() as pool:
             workers = [pool.submit(eventually, "all jobs run", lambda c=c: work(c), 180, 0) for c in clients]
             send_all()
