@@ -7,7 +7,7 @@
 static struct arena arena = { .limit_bytes = SIZE_MAX };
 static json_t *request;
 static struct sqs_error error;
-static const struct sqs_record_place place = { "jobs", 2, 7 };
+static const struct sqs_record_place place = { "jobs", 2, 7, .is_fifo = false };
 
 #define assert_text(slice, text) assert_string_equal(arena_text(&arena, slice), text)
 #define WITH(attributes) "{'MessageBody':'msg','MessageAttributes':{" attributes "}}"
