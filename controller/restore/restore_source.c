@@ -378,7 +378,7 @@ static void summarize(struct restore_source *s, struct source_topic *t)
     bool has_default_retention =
         config.is_deleted && !config.has_queue_retention && config.retention_ms == INT64_MIN;
     if (config.retention_ms == INT64_MIN) config.retention_ms = s->opts.default_retention_ms;
-    topic_role_resolve(&config, t->row.topic_id, t->row.is_internal);
+    topic_role_resolve(&config, t->row.topic_id, SLICE_NULL, t->row.is_internal);
     t->follows_share_groups =
         config.has_queue_retention && config.is_tiered && config.queue_group[0] == '\0';
     t->retention_ms = topic_config_expiry_ms(&config);

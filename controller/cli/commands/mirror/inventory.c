@@ -336,7 +336,7 @@ struct topic_config inventory_config(const struct topic_settings *settings)
     for (size_t i = 0; i < settings->n; i++)
         if (!slice_is_null(settings->at[i].value))
             topic_config_apply(&config, settings->at[i].name, settings->at[i].value);
-    topic_role_resolve(&config, (struct uuid){ 0 }, false);
+    topic_role_resolve(&config, (struct uuid){ 0 }, SLICE_NULL, false);
     return config;
 }
 

@@ -189,8 +189,8 @@ static bool read_configs(struct cli *cli, struct brokers *b, const char *topic,
         queue_period_note(&period, change->configs.at[i].name,
                           change->configs.at[i].operation == OPERATION_SET);
     (void)queue_period_carry_over(period, after);
-    topic_role_resolve(before, (struct uuid){ 0 }, false);
-    topic_role_resolve(after, (struct uuid){ 0 }, false);
+    topic_role_resolve(before, (struct uuid){ 0 }, SLICE_NULL, false);
+    topic_role_resolve(after, (struct uuid){ 0 }, SLICE_NULL, false);
     return true;
 }
 

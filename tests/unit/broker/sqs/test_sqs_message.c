@@ -7,7 +7,7 @@
 static struct arena arena = { .limit_bytes = SIZE_MAX };
 static json_t *request;
 static struct sqs_error error;
-static const struct sqs_record_place place = { "jobs", 2, 7 };
+static const struct sqs_record_place place = { "jobs", 2, 7, .is_fifo = false };
 
 #define assert_text(slice, text) assert_string_equal(arena_text(&arena, slice), text)
 #define WITH(attributes) "{'MessageBody':'msg','MessageAttributes':{" attributes "}}"
@@ -74,7 +74,7 @@ TEST(each_invalid_message_gets_its_error_code)
         { SQS_INVALID_CONTENTS, "{'MessageBody':'a\\u0000'}" },
         { SQS_INVALID_CONTENTS, "{'MessageBody':'\\ufffe'}" },
         { SQS_INVALID_PARAMETER, "{'MessageBody':'a','DelaySeconds':901}" },
-        { SQS_INVALID_PARAMETER, "{'MessageBody':'a','MessageDeduplicationId':'x'}" },
+        { SQS_INVALID_PARAMETER, "{'MessageBody':'a','MessageDeduplicationId':'x y'}" },
         { SQS_INVALID_PARAMETER, "{'MessageBody':'a','MessageSystemAttributes':{'x':{}}}" },
         { SQS_INVALID_PARAMETER, WITH("'a':1") },
         { SQS_INVALID_PARAMETER, WITH("'sqs:id':{'DataType':'String','StringValue':'x'}") },
