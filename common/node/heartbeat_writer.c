@@ -7,6 +7,7 @@
 #include "common/base/host_port.h"
 #include "common/config/config.h"
 #include "common/node/node.h"
+#include "common/node/witness.h"
 #include "common/remote/owner_heartbeat.h"
 #include "common/rpc/hello.h"
 #include "common/storage/durable.h"
@@ -113,6 +114,9 @@ static enum heartbeat_writer find_anonymous_writer(const struct node *n,
 enum heartbeat_writer heartbeat_find_writer(void *node, const struct owner_heartbeat *beat)
 {
     const struct node *n = node;
+    /* An unchanged clone has all that its original remembers, but does not get the calls to it. */
+    if (!witness_has_heard_itself(n->witness) && !acquaintances_have_taken_us(n->known))
+        return HEARTBEAT_READER_UNREACHED;
     if (beat->boot == 0) return find_anonymous_writer(n, beat);
     const struct greeting own = own_run(n);
     const struct greeting writer = {

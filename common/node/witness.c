@@ -24,6 +24,7 @@ struct accusation {
 
 struct witness {
     struct node *node;
+    bool has_heard_itself;
     char path[STORAGE_PATH_SIZE];
     struct buf *saved, *saving; /* contents of the file; NULL: none */
     enum status result;
@@ -218,6 +219,11 @@ static bool is_of_this_cluster(const struct node *n, const struct greeting *thei
             acquaintances_latest_run(n->known, theirs) != NULL);
 }
 
+bool witness_has_heard_itself(const struct witness *w)
+{
+    return w->has_heard_itself;
+}
+
 void witness_respond(struct witness *w, struct request *take_r)
 {
     const struct identity *self = &w->node->identity;
@@ -229,6 +235,7 @@ void witness_respond(struct witness *w, struct request *take_r)
     hello_testimony_init(&testimony);
     a.testimony = &testimony;
     bool is_self = theirs.draw == self->draw;
+    w->has_heard_itself |= is_self;
     /* A clone's address is rarely admitted here, and this tells it nothing that it could misuse. */
     testimony.is_original = !is_self && uuid_equal(theirs.folder_id, self->folder_id) &&
                             self->standing == STANDING_MEMBER;

@@ -21,5 +21,7 @@ void witness_free(struct witness *w);
 
 /* Responds to a Hello with is_check. */
 void witness_respond(struct witness *w, struct request *take_r);
+/* Whether this node's own check, which it sends to its registered address too, has arrived here. */
+bool witness_has_heard_itself(const struct witness *w);
 
 #endif

@@ -18,6 +18,7 @@ enum heartbeat_writer {
     HEARTBEAT_WRITER_KNOWN,     /* this node has met it, or remembers it as it was when it wrote */
     HEARTBEAT_WRITER_UNKNOWN,   /* this node may run from an older snapshot */
     HEARTBEAT_WRITER_ELSEWHERE, /* it shares no controller's address with this node */
+    HEARTBEAT_READER_UNREACHED, /* no call to this node's address has reached it, as with a clone */
 };
 
 struct bucket_opts {

@@ -157,6 +157,12 @@ static void on_writer_read(struct bucket_request *request, const struct bucket_r
     enum heartbeat_writer writer = has_beat || b->role.has_heartbeat
                                        ? b->opts.find_writer(b->opts.arg, &beat)
                                        : HEARTBEAT_WRITER_KNOWN;
+    if (writer == HEARTBEAT_READER_UNREACHED) {
+        finish(
+            b, BUCKET_UNAVAILABLE,
+            "no node has reached this one at its advertised address yet, so it may be a clone, and does not write to the prefix");
+        return;
+    }
     bool needs_claim = writer == HEARTBEAT_WRITER_ELSEWHERE;
     c->is_original = writer == HEARTBEAT_WRITER_KNOWN;
     if (!c->is_original) {

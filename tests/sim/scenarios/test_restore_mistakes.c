@@ -121,6 +121,41 @@ TEST(a_copy_at_other_addresses_needs_a_claim_although_its_original_is_down)
     EVENTUALLY(owns_bucket(OTHER, BROKER(1)));
 }
 
+TEST(unchanged_clones_of_a_stopped_cluster_leave_its_bucket_alone)
+{
+    begin_with_events("delete");
+    const struct flotilla_opts opts = story_options(1, 1);
+    flotilla_stop(HERE->f, BROKER(1));
+    flotilla_stop(HERE->f, CONTROLLER(1));
+    flotilla_run(HERE->f, UPLOAD_MS);
+    struct flotilla *copy = flotilla_new_beside(HERE->f, "other-", &opts);
+    flotilla_restore_snapshot(copy, CONTROLLER(1), flotilla_disk(HERE->f, CONTROLLER(1)));
+    flotilla_restore_snapshot(copy, BROKER(1), flotilla_disk(HERE->f, BROKER(1)));
+    flotilla_configure_like(copy, HERE->f);
+    flotilla_start_all(copy);
+    struct served_cluster clones = { .f = copy };
+    flotilla_run(HERE->f, PATIENCE_MS);
+    start_all(HERE);
+    upload_objects("events", 1);
+    flotilla_run(HERE->f, PATIENCE_MS);
+    assert_false(owns_bucket(&clones, CONTROLLER(1)) || owns_bucket(&clones, BROKER(1)));
+    assert_true(owns_bucket(HERE, CONTROLLER(1)) && owns_bucket(HERE, BROKER(1)));
+    flotilla_free(copy);
+}
+
+TEST(a_node_that_restarts_while_all_others_are_down_may_write)
+{
+    begin_with_events("delete");
+    for (int i = 0; i < 2; i++) {
+        int node = i == 0 ? BROKER(1) : CONTROLLER(1);
+        kill_all(HERE);
+        flotilla_start(HERE->f, node);
+        EVENTUALLY(owns_bucket(HERE, node));
+        flotilla_start(HERE->f, i == 0 ? CONTROLLER(1) : BROKER(1));
+        flotilla_run(HERE->f, PATIENCE_MS);
+    }
+}
+
 TEST(a_copy_deletes_nothing_although_the_owner_object_has_expired)
 {
     begin_with_events("delete");
