@@ -326,6 +326,7 @@ static void open_parts(struct controller *c)
         .node = &c->node,
         .metadata = c->metadata,
         .registry = c->registry,
+        .sessions = c->sessions,
         .place = mirror_place_topics,
         .on_created = mirror_on_created,
         .on_reported = on_mirrors_reported,

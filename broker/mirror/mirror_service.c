@@ -100,11 +100,22 @@ static enum status check_writable(void *owner, const struct partition *p)
                                                                  : STATUS_UNREACHABLE;
 }
 
+/* A standby's promoted copy of a deleted topic, until a producer writes to the partition. */
+static bool only_keeps_records(const struct mirror_partition *mp)
+{
+    const struct cluster_topic *topic = topic_of(mp->service, mp->partition);
+    if (topic == NULL || topic->mirror == NULL || !topic->mirror->is_source_deleted) return false;
+    const struct stored_mirror *m =
+        cluster_mirror(mp->service->opts.cluster, topic->mirror->mirror);
+    return m != NULL && m->is_standby &&
+           partition_high_watermark(mp->partition) <= mp->state.end_offset;
+}
+
 /* Only the source moves the log start. Local retention could remove records that the source keeps,
  * and would empty the copy of a source that is lost. */
 static uint64_t first_needed_offset(const void *state)
 {
-    return is_importing(state) ? 0 : UINT64_MAX;
+    return is_importing(state) || only_keeps_records(state) ? 0 : UINT64_MAX;
 }
 
 static const struct extension_type mirror_extension = {

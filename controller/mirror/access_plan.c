@@ -82,13 +82,17 @@ static bool applies_to_any(const struct stored_acl *row, const struct mirror_top
     return applies_to(row, topics, first_candidate(row, topics));
 }
 
-/* Clearing promoted topics out of the old cluster must not change who may use them here. */
-static bool applies_only_to_promoted(const struct stored_acl *row,
+/* Clearing promoted topics out of the old cluster must not change who may use them here. A
+ * standby's copy of a deleted topic does not count, because its name will pass to another topic. */
+static bool applies_only_to_promoted(const struct stored_mirror *mirror,
+                                     const struct stored_acl *row,
                                      const struct mirror_topic_rows *topics)
 {
     size_t first = first_candidate(row, topics), i = first;
     for (; applies_to(row, topics, i); i++)
-        if (topics->at[i].stored.phase != MIRROR_PHASE_ENDED) return false;
+        if (topics->at[i].stored.phase != MIRROR_PHASE_ENDED ||
+            (mirror->is_standby && topics->at[i].stored.is_source_deleted))
+            return false;
     return row->resource_type == ACL_RESOURCE_TOPIC && i > first;
 }
 
@@ -122,7 +126,7 @@ struct acl_planning {
 
 static bool should_outlive_mark(const struct acl_planning *p, const struct stored_acl *row)
 {
-    if (applies_only_to_promoted(row, p->topics)) return true;
+    if (applies_only_to_promoted(p->mirror, row, p->topics)) return true;
     return !mirror_selects_acl(&p->mirror->selection, row->resource_type, row->pattern_type,
                                row->resource_name) &&
            (row->resource_type == ACL_RESOURCE_GROUP || applies_to_any(row, p->topics));

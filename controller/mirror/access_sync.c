@@ -19,7 +19,6 @@
 #include "controller/mirror/access_plan.h"
 #include "controller/mirror/group_settings_sync.h"
 #include "controller/mirror/topic_plan.h"
-#include "controller/state/query.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
 #include "proto/mirror_selection.h"
@@ -29,7 +28,7 @@ struct access_sync {
     bool is_running, is_proposing;
     uint64_t started_ms, due_ms;
     /* Of the running round. */
-    bool has_changed, is_incomplete, has_kept_rules;
+    bool has_changed, is_incomplete, has_kept_rules, has_found_emptied;
     struct stored_acl_array acls; /* of the source */
     struct kafka_refresh refresh;
     struct text_list notes;
@@ -86,6 +85,10 @@ static void finish(struct access_sync *s)
     if (w->access_settled_ms == s->started_ms && !w->are_acls_outdated && !w->are_quotas_outdated &&
         w->group_settings_failure.text[0] == '\0')
         w->access_current_ms = s->started_ms;
+    /* No rule has vanished with the topics, so later deletions are revocations. */
+    if (w->access_current_ms == s->started_ms && s->started_ms > w->emptied_ms &&
+        !s->has_found_emptied)
+        w->emptied_ms = 0;
     text_list_clear(&w->access_notes);
     w->access_notes = s->notes;
     s->notes = (struct text_list){ 0 };
@@ -170,33 +173,6 @@ static void refresh_topics(struct access_sync *s,
     kafka_refresh_start(s->watch->client, &s->refresh);
 }
 
-static int64_t created_ms_of(struct access_sync *s, const struct mirror_topic_row *row)
-{
-    struct topic_row topic;
-    enum status status =
-        query_topic_by_id(mirror_watch_store(s->watch), &s->topics_arena, row->topic_id, &topic);
-    return status == STATUS_OK ? topic.created_ms : 0;
-}
-
-/* Clients soon create topics at a source that has returned empty. Only a topic that is as old as a
- * lost one shows that the source has kept its disks. A topic that was promoted as planned may be
- * deleted there on purpose. */
-static bool has_only_newer_topics(struct access_sync *s, const struct source_losses *l)
-{
-    enum { SAME_ROUND_MS = 2000 };
-    int64_t newest_ms = -1;
-    for (size_t i = 0; i < l->lost.n; i++) {
-        const struct mirror_topic_row *row = &l->lost.at[i];
-        if (!mirror_phase_is_copying(row->stored.phase) && !row->stored.is_failover) continue;
-        int64_t created_ms = created_ms_of(s, row);
-        if (created_ms > newest_ms) newest_ms = created_ms;
-    }
-    if (newest_ms < 0) return false;
-    for (size_t i = 0; i < l->present.n; i++)
-        if (created_ms_of(s, &l->present.at[i]) <= newest_ms + SAME_ROUND_MS) return false;
-    return true;
-}
-
 /* Returns false if the round cannot go on. The result is valid in this loop iteration. */
 static bool find_losses(struct access_sync *s, enum status refreshed, struct source_losses *out)
 {
@@ -219,7 +195,9 @@ static bool find_losses(struct access_sync *s, enum status refreshed, struct sou
         struct mirror_topic_rows *list = is_present ? &out->present : &out->lost;
         list->at[list->n++] = *row;
     }
-    if (has_only_newer_topics(s, out)) out->present.n = 0;
+    /* Clients soon create topics at a source that has returned empty. */
+    if (w->emptied_ms != 0) out->present.n = 0;
+    s->has_found_emptied |= source_is_emptied(out);
     return true;
 }
 
@@ -516,7 +494,7 @@ void access_sync_step(struct access_sync *s)
         (now_ms < s->due_ms && s->started_ms >= w->confirmed_ms))
         return;
     s->is_running = true;
-    s->has_changed = s->is_incomplete = s->has_kept_rules = false;
+    s->has_changed = s->is_incomplete = s->has_kept_rules = s->has_found_emptied = false;
     s->started_ms = now_ms;
     if (m->skips_acls) {
         list_groups(s);

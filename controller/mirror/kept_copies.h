@@ -16,4 +16,15 @@ bool kept_copies_will_rename(const struct mirror_watch *w, const struct observed
 struct metadata_command_changed_topic_array kept_copies_plan(const struct mirror_watch *w,
                                                              struct arena *a);
 
+/* Whether the source has promoted a copy of this local topic and then deleted it, so that a reverse
+ * mirror renames the topic. `theirs` may be NULL. */
+bool kept_copies_is_withdrawn(const struct mirror_watch *w,
+                              const struct describe_mirrors_response *theirs,
+                              const struct topic_row *local);
+/* Those renamings. One command makes each topic a copy of a deleted one and renames it, so that no status
+ * shows it as blocked. The arena must have no limit. */
+struct metadata_command_changed_topic_array
+kept_copies_plan_withdrawals(const struct mirror_watch *w,
+                             const struct describe_mirrors_response *theirs, struct arena *a);
+
 #endif

@@ -89,6 +89,8 @@ struct mirror_watch {
     /* All are times of env_now_ms, or 0. */
     uint64_t confirmed_ms; /* when the latest confirmation of a promotion was noticed */
     uint64_t cut_short_ms; /* when is_cut_short was last set for a topic */
+    /* When a listing last lacked all copied topics. It is 0 again once no rule was lost with them. */
+    uint64_t emptied_ms;
     uint64_t topics_compared_ms, access_compared_ms;
     uint64_t topics_listed_ms; /* when the last listing began whose topics are all watched */
     /* When the last comparison began that covered everything and found nothing to change. */

@@ -15,6 +15,7 @@
 struct mirroring;
 struct source_transport;
 struct schema_registry;
+struct sessions;
 
 /* A new topic, or more partitions of an existing one. */
 struct topic_placement {
@@ -32,6 +33,7 @@ struct mirroring_opts {
     struct node *node;
     struct metadata_group *metadata;
     struct schema_registry *registry;
+    const struct sessions *sessions;
     /* Checks and places them as CreateTopics and CreatePartitions would. */
     void (*place)(void *owner, struct arena *a, struct topic_placement *topics, size_t n);
     /* Partitions were created, and their preferred replicas should lead. */
@@ -70,6 +72,13 @@ void mirroring_read_ages(struct mirroring *m, struct metrics_reading *into);
 enum status mirroring_plan_repair(struct mirroring *m, const struct alter_mirror_request *q,
                                   struct arena *a, struct metadata_command *command,
                                   struct string_array *names, struct err *err);
+
+/* Whether a standby's promoted copy of a deleted topic has this name. */
+bool mirroring_may_free_name(struct mirroring *m, struct slice name);
+/* The command that renames that copy, with its staging topics. Propose it before returning to the loop.
+ * False unless the latest reports show that none of them was written to. */
+bool mirroring_plan_renaming(struct mirroring *m, struct slice name, struct arena *a,
+                             struct metadata_command *command);
 
 /* False, with the topics in `err`, if by the latest reports this promotion needs allows_expiry. */
 bool mirroring_check_expiry(struct mirroring *m, const struct alter_mirror_request *q,

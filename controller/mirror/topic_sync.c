@@ -3,7 +3,8 @@
  * 1. List the source's topics.
  * 2. Ask by name for those that are copied but were not listed. A listing also omits denied topics.
  * 3. Ask a source about its own mirrors: where one has ended, if a reverse mirror is to continue
- *    there, or whether one explains why the source has grown after a promotion.
+ *    there, which promoted topics it has deleted, or whether one explains why the source has grown
+ *    after a promotion.
  * 4. Compare, and commit which topics are attached, deleted at the source, or renamed or expired
  *    (kept_copies.h).
  * 5. Create, grow and configure topics in batches (topic_batch.h).
@@ -34,7 +35,7 @@ struct topic_sync {
     uint64_t mirrors_version; /* at the start, to notice a new selection or a resumption */
     /* Of the running comparison. */
     struct arena arena;
-    bool has_changed, is_incomplete;
+    bool has_changed, is_incomplete, has_lost_topic;
     const char
         *promoted_here; /* a topic which shows that this cluster is the one in use, or NULL */
     ARRAY_OF(struct slice) unlisted;
@@ -188,6 +189,7 @@ static void compare_copy(struct topic_sync *s, const struct mirror_topic_row *ro
     if (presence != SOURCE_LACKS_TOPIC) t->missing_rounds = 0;
     if (!mirror_phase_is_copying(row->stored.phase)) return;
     if (presence == SOURCE_LACKS_TOPIC) {
+        s->has_lost_topic = true;
         set_aside(t, MIRROR_REASON_SOURCE_UNREACHABLE, "the source does not list the topic");
         if (row->stored.is_source_deleted) return;
         topic_sync_hurry(s);
@@ -207,18 +209,6 @@ static void compare_copy(struct topic_sync *s, const struct mirror_topic_row *ro
     }
 }
 
-/* The source has deleted its promoted copy of `local`, and has created the name again. The local topic
- * is attached like the copy of a deleted topic, so that it is renamed. */
-static bool is_superseded(const struct topic_sync *s, const struct topic_row *local)
-{
-    if (!s->watch->row.stored.is_standby ||
-        store_feature_level(mirror_watch_store(s->watch)) < FEATURE_LEVEL_7)
-        return false;
-    for (uint32_t i = 0; i < s->theirs->mirrors.n; i++)
-        if (mirror_has_deleted_copy(&s->theirs->mirrors.at[i], local->topic_id)) return true;
-    return false;
-}
-
 static enum status try_attach(struct topic_sync *s, const struct stored_mirror_topic *promoted,
                               const struct topic_row *local, const struct kafka_topic *source,
                               struct err *why)
@@ -230,11 +220,6 @@ static enum status try_attach(struct topic_sync *s, const struct stored_mirror_t
     if (s->theirs == NULL) return STATUS_NOT_FOUND;
     enum status status =
         topic_plan_reverse(s->theirs, promoted, local, source, &s->arena, &change.offsets, why);
-    if (status == STATUS_NOT_FOUND && is_superseded(s, local)) {
-        change.source_topic_id = local->topic_id; /* any id but the successor's */
-        change.is_source_deleted = true;
-        status = STATUS_OK;
-    }
     if (status == STATUS_OK) ARRAY_APPEND(&s->changes, change);
     if (status == STATUS_CONFLICT) s->promoted_here = source->name;
     return status;
@@ -283,6 +268,8 @@ static void compare_new(struct topic_sync *s, const struct kafka_topic *source)
         set_aside(t, MIRROR_REASON_NONE,
                   "a topic of this name is being deleted here; copying starts after that");
         topic_sync_hurry(s);
+    } else if (exists && kept_copies_is_withdrawn(s->watch, s->theirs, &local)) {
+        set_aside(t, MIRROR_REASON_NONE, NULL);
     } else if (exists) {
         compare_namesake(s, t, &local, source, &scratch);
     } else if (t->reason == MIRROR_REASON_NONE || are_settings_due(s, t)) {
@@ -370,10 +357,10 @@ static void on_changed(struct command_op *op, enum status result)
 }
 
 /* The new names are in the arena. */
-static void tidy_kept_copies(struct topic_sync *s, struct arena *a)
+static void add_planned(struct topic_sync *s, struct metadata_command_changed_topic_array changes,
+                        struct arena *a)
 {
     struct mirror_watch *w = s->watch;
-    struct metadata_command_changed_topic_array changes = kept_copies_plan(w, a);
     for (uint32_t i = 0; i < changes.n; i++) {
         struct topic_row topic;
         ASSERT(query_topic_by_id(mirror_watch_store(w), a, changes.at[i].topic_id, &topic) ==
@@ -381,8 +368,9 @@ static void tidy_kept_copies(struct topic_sync *s, struct arena *a)
         if (changes.at[i].change == COMMAND_MIRROR_CHANGE_RENAME) {
             TRACE_INFO(w->env->trace, "renaming a deleted topic's copy mirror=%s topic=%s to=%s",
                        w->name, topic.name, arena_text(a, changes.at[i].new_name));
-            set_aside(mirror_watch_topic(w, topic.name), MIRROR_REASON_NONE, NULL);
-        } else {
+            struct watched_topic *t = mirror_watch_find(w, slice_of_text(topic.name));
+            if (t != NULL) set_aside(t, MIRROR_REASON_NONE, NULL);
+        } else if (changes.at[i].change == COMMAND_MIRROR_CHANGE_EXPIRE) {
             TRACE_INFO(w->env->trace, "deleting an expired copy mirror=%s topic=%s", w->name,
                        topic.name);
         }
@@ -431,6 +419,7 @@ static void compare(struct topic_sync *s)
     struct arena scratch;
     w->has_present_topic = false;
     for (size_t i = 0; i < w->topics.n; i++) compare_copy(s, &w->topics.at[i]);
+    if (s->has_lost_topic && !w->has_present_topic) w->emptied_ms = env_now_ms(w->env);
     for (size_t i = 0; i < metadata->topics.n; i++)
         if (is_new(w, metadata->topics.at[i])) compare_new(s, metadata->topics.at[i]);
     struct watched_topic *t, *next;
@@ -443,7 +432,9 @@ static void compare(struct topic_sync *s)
     note_unmatched_patterns(w);
     note_late_topics(s);
     arena_init(&scratch, SIZE_MAX); /* the limits on topics and partitions bound it */
-    tidy_kept_copies(s, &scratch);
+    add_planned(s, kept_copies_plan(w, &scratch), &scratch);
+    if (s->promoted_here == NULL)
+        add_planned(s, kept_copies_plan_withdrawals(w, s->theirs, &scratch), &scratch);
     if (s->changes.n > 0)
         propose_changes(s);
     else
@@ -489,6 +480,7 @@ static bool has_source_grown(const struct mirror_watch *w, const struct mirror_t
     };
     char ranges[8];
     return (t->is_recreated && row->stored.phase == MIRROR_PHASE_ENDED) ||
+           (w->row.stored.is_reverse && t->missing_rounds > 0 && !row->stored.is_source_deleted) ||
            (t->is_returned && w->row.stored.is_standby) ||
            status_plan_uncopied(&observed, ranges, sizeof ranges) > 0;
 }
@@ -505,7 +497,9 @@ static void compare_with_their_mirrors(struct topic_sync *s)
     struct mirror_watch *w = s->watch;
     const struct kafka_metadata *metadata = kafka_client_metadata(w->client);
     bool has_mirrors = kafka_client_version(w->client, API_DESCRIBE_MIRRORS) >= 0;
-    bool has_new = false, has_grown = false;
+    /* Only the source's mirrors know of deletions, which matter even if it has no topic to copy. */
+    bool has_new = has_mirrors && w->row.stored.is_reverse && w->topics_settled_ms == 0;
+    bool has_grown = false;
     for (size_t i = 0; w->row.stored.is_reverse && !has_new && i < metadata->topics.n; i++)
         has_new = is_new(w, metadata->topics.at[i]);
     for (size_t i = 0; has_mirrors && !has_grown && i < w->topics.n; i++)
@@ -595,7 +589,7 @@ void topic_sync_step(struct topic_sync *s)
                   s->mirrors_version != mirrors_version;
     if (s->is_running || !is_due || w->row.stored.is_paused) return;
     s->is_running = true;
-    s->has_changed = s->is_incomplete = false;
+    s->has_changed = s->is_incomplete = s->has_lost_topic = false;
     s->described = 0;
     s->round++;
     s->started_ms = now_ms;

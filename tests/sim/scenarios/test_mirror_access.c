@@ -239,6 +239,32 @@ TEST(loss_of_the_first_topic_alone_does_not_stop_other_revocations)
     assert_int_equal(findings().n, 0);
 }
 
+/* With seed 1, the first topic is deleted after the second was created, and otherwise before. */
+static void replace_the_first_topic(void *arg, uint64_t seed)
+{
+    mirror_story_begin(seed, NULL, NULL);
+    fill(SOURCE, "hello", 1);
+    start_mirror("", "");
+    await_end(TARGET, "hello", 10);
+    if (seed != 1)
+        assert_int_equal(kafka_delete_topic(t.source.client, "hello", PATIENCE_MS, NULL), 0);
+    flotilla_run(t.target.f, 6000);
+    fill(SOURCE, "t", 1);
+    add_acl(SOURCE, allow("User:ann", ACL_OP_READ, "t"));
+    await_rules("ann:t* ");
+    if (seed == 1)
+        assert_int_equal(kafka_delete_topic(t.source.client, "hello", PATIENCE_MS, NULL), 0);
+    flotilla_run(t.target.f, 6000);
+    assert_int_equal(delete_acls(SOURCE, "User:ann", ACL_OP_ANY), 0);
+    await_rules("");
+    mirror_story_end(NULL);
+}
+
+TEST(deletion_of_the_oldest_topic_does_not_stop_later_revocations)
+{
+    sim_for_seeds(1, 2, replace_the_first_topic, NULL);
+}
+
 TEST(lost_topic_keeps_its_acls_and_other_revocations_are_copied)
 {
     copy_rules_of_two_topics();

@@ -2,13 +2,16 @@
  *
  * K1  Such a copy keeps its records until it expires, also after another topic has taken its name.
  * K2  Its records never reach the primary, unless it was written to after a switch.
- * K3  It holds up no check, offset, switch or return, unless all copied topics are gone. */
+ * K3  It holds up no check, offset, switch or return, unless all copied topics are gone.
+ * K4  A topic that is deleted on the promoted standby does not come back with the return. */
 #include "tests/lib/c/test.h"
 
 #include "common/base/kept_name.h"
+#include "common/security/access.h"
 #include "common/storage/backup_file.h"
 #include "common/storage/durable.h"
 #include "controller/state/snapshot.h"
+#include "proto/gen/create_topics.h"
 #include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/standby_story.h"
 
@@ -319,4 +322,140 @@ TEST(deleted_queue_does_not_stop_the_return_and_stays_deleted)
     require(STANDBY, PROMOTE);
     require(STANDBY, RETURN);
     assert_false(has_topic(PRIMARY, "ci") || has_topic(PRIMARY, "ci.sqs-delayed"));
+}
+
+static bool has_acl_of(struct served_cluster *c, const char *principal)
+{
+    const struct stored_acl_array *acls =
+        &access_rows(cluster_access(flotilla_broker(c->f, 1)->cluster))->acls;
+    for (uint32_t i = 0; i < acls->n; i++)
+        if (slice_equal_text(acls->at[i].principal, principal)) return true;
+    return false;
+}
+
+TEST(revoked_acl_of_a_copy_does_not_pass_to_its_successor_after_a_return)
+{
+    start_clusters();
+    require(PRIMARY, "acl add User:old --topic t --operation read");
+    require(STANDBY, CREATE_STANDBY);
+    delete_t();
+    require(PRIMARY, "acl delete User:old --topic t --operation read --yes");
+    require(STANDBY, PROMOTE);
+    require(STANDBY, RETURN);
+    flotilla_run(STANDBY->f, TWO_ROUNDS_MS);
+    assert_true(has_acl_of(STANDBY, "User:old"));
+    create_again("t", 3);
+    EVENTUALLY(!has_acl_of(STANDBY, "User:old"));
+}
+
+TEST(return_replaces_the_only_topic_if_the_standby_has_created_it_again)
+{
+    start_clusters();
+    require(STANDBY, CREATE_STANDBY " --topic t");
+    require(STANDBY, PROMOTE);
+    require(STANDBY, "topic delete t --yes --wait");
+    fill(STANDBY, "t", 1);
+    require(STANDBY, RETURN);
+    assert_string_equal(kept_sizes(PRIMARY, "t"), "10 ");
+}
+
+TEST(topic_and_queue_that_the_standby_has_deleted_move_aside_on_the_primary)
+{
+    start_clusters();
+    sqs_do(PRIMARY, "CreateQueue", "ci");
+    sqs_send(PRIMARY, "ci", "withdrawn");
+    require(STANDBY, CREATE_STANDBY);
+    require(STANDBY, "mirror failover m --yes --timeout 60s");
+    assert_int_equal(produce_one(PRIMARY, "t"), 0);
+    require(STANDBY, "topic delete t --yes --wait");
+    sqs_do(STANDBY, "DeleteQueue", "ci");
+    require(STANDBY, RETURN);
+    await_passed_check();
+    assert_false(has_topic(PRIMARY, "t") || has_topic(STANDBY, "t"));
+    assert_false(has_topic(PRIMARY, "ci") || has_topic(PRIMARY, "ci.sqs-delayed"));
+    assert_string_equal(kept_sizes(PRIMARY, "t"), "11 ");
+    assert_string_equal(kept_sizes(PRIMARY, "ci"), "1 ");
+}
+
+TEST(topic_that_the_standby_deletes_while_the_primary_copies_it_moves_aside)
+{
+    start_standby();
+    require(STANDBY, PROMOTE);
+    require(STANDBY, RETURN " --no-promote");
+    require(STANDBY, "topic delete t --yes --wait");
+    require(STANDBY, RETURN);
+    assert_false(has_topic(PRIMARY, "t") || has_topic(STANDBY, "t"));
+    assert_string_equal(kept_sizes(PRIMARY, "t"), "10 ");
+}
+
+/* ---- the promoted standby ---- */
+
+TEST(unwritten_copy_gives_up_its_name_to_a_topic_or_a_queue_after_a_switch)
+{
+    start_clusters();
+    sqs_do(PRIMARY, "CreateQueue", "ci");
+    sqs_send(PRIMARY, "ci", "withdrawn");
+    require(STANDBY, CREATE_STANDBY);
+    sqs_do(PRIMARY, "DeleteQueue", "ci");
+    delete_t();
+    require(STANDBY, PROMOTE);
+    struct create_topics_topic asked = { .name = slice_of_text("t"),
+                                         .num_partitions = 1,
+                                         .replication_factor = 1 };
+    struct create_topics_request trial = { .topics = { .at = &asked, .n = 1 },
+                                           .validate_only = true };
+    struct create_topics_response a;
+    CALL(STANDBY, VIA_CONTROLLER, API_CREATE_TOPICS, create_topics, 7, &trial, &a);
+    assert_int_equal(a.topics.at->error_code, 0);
+    assert_int_equal(records_in(STANDBY, "t"), 10);
+    require(STANDBY, "topic create t --wait");
+    EVENTUALLY(blocking_produce_values(STANDBY->client, "t", 0, 100, 3) == 0);
+    sqs_do(STANDBY, "CreateQueue", "ci");
+    sqs_send(STANDBY, "ci", "current");
+    require(STANDBY, RETURN);
+    assert_int_equal(records_in(PRIMARY, "t"), 3);
+    assert_string_equal(sqs_work(PRIMARY, "ci", SQS_FINISHED), "current");
+    assert_string_equal(kept_sizes(STANDBY, "t"), "10 ");
+    assert_string_equal(kept_sizes(STANDBY, "ci"), "1 ");
+}
+
+static void expect_taken_name(void)
+{
+    assert_int_equal(kafka_create_topic(STANDBY->client, "t", 1, 1, PATIENCE_MS, NULL),
+                     KAFKA_TOPIC_ALREADY_EXISTS);
+    assert_string_equal(kept_sizes(STANDBY, "t"), "");
+}
+
+TEST(copy_that_was_just_written_to_keeps_its_name)
+{
+    start_standby();
+    delete_t();
+    require(STANDBY, PROMOTE);
+    assert_int_equal(produce_one(STANDBY, "t"), 0);
+    expect_taken_name();
+}
+
+TEST(copies_keep_their_names_after_a_failover_from_a_primary_without_topics)
+{
+    start_standby();
+    require(PRIMARY, "topic delete orders --yes --wait");
+    delete_t();
+    require(STANDBY, "mirror failover m --yes --timeout 60s");
+    expect_taken_name();
+}
+
+TEST(retention_of_a_copy_begins_with_the_first_write_after_a_switch)
+{
+    start_clusters();
+    require(PRIMARY, "topic config t --set retention.ms=1d");
+    require(STANDBY, CREATE_STANDBY);
+    delete_t();
+    sim_wall_jump(flotilla_sim(STANDBY->f), 2 * (int64_t)DAY_MS);
+    require(STANDBY, PROMOTE);
+    flotilla_run(STANDBY->f, 10000);
+    assert_int_equal(records_in(STANDBY, "t"), 10);
+    assert_int_equal(produce_one(STANDBY, "t"), 0);
+    sim_wall_jump(flotilla_sim(STANDBY->f), 2 * (int64_t)DAY_MS);
+    flotilla_run(STANDBY->f, 10000);
+    assert_int_equal(records_in(STANDBY, "t"), 0);
 }

@@ -521,6 +521,13 @@ static void plan_kept_topic(struct planning *p, const struct metadata_topic_resu
 {
     struct mirror_return *r = p->r;
     const char *name = arena_text(&r->arena, t->name);
+    if (return_renames(r, &p->primary, t->name)) {
+        findings_add(&r->plan, FINDING_WARNING, "topics", name,
+                     "the standby has deleted it. The primary's is renamed to " KEPT_NAME_PREFIX
+                     "TIME.%s",
+                     name);
+        return;
+    }
     struct topic_settings settings;
     uint32_t partitions = t->partitions.n;
     bool delivers = is_staging_topic(t->topic_id);
