@@ -273,10 +273,11 @@ static void add_topic(struct observation *o, const struct claim *claims, size_t 
         struct ledger_offset offset = standby_resolve(o->cluster, o->group->id, *claims[i].offset);
         p->committed_offset = offset.offset;
         p->commit_wall_ms = offset.commit_ms;
-        p->is_copy = offset.is_copy;
+        /* A drill's offset stays behind while the source's group reads on and trims the topic. */
+        p->is_copy =
+            offset.is_copy || (is_mirrored && offset.is_provisional && offset.source_offset > 0);
         t->has_commits = true;
-        t->is_standby |=
-            is_mirrored && (offset.is_copy || (offset.is_provisional && offset.source_offset > 0));
+        t->is_standby |= is_mirrored && p->is_copy;
         if (offset.is_provisional) continue;
         p->commit_term = offset.leader_epoch > (int64_t)offset.partition_term
                              ? (uint32_t)offset.leader_epoch

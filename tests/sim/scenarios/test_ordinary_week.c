@@ -264,12 +264,17 @@ static void switch_and_return(void)
 {
     require(PRIMARY, "topic delete campaign --yes");
     sqs_do(PRIMARY, "DeleteQueue", "imports");
+    sqs_do(PRIMARY, "DeleteQueue", "ci");
+    sqs_send(PRIMARY, "exports", "withdrawn");
     order_pipeline_stop(week.pipeline);
     require(STANDBY, PROMOTE);
     move_applications(STANDBY);
     release_a_schema();
     grow_a_topic();
     fill(STANDBY, "created-away", 1);
+    sqs_do(STANDBY, "CreateQueue", "ci");
+    require(STANDBY, "topic delete survey --yes");
+    sqs_do(STANDBY, "DeleteQueue", "exports");
     rebuild_the_test_queue();
     run_a_long_transaction();
     start_the_indexer();
@@ -277,13 +282,16 @@ static void switch_and_return(void)
     move_applications(PRIMARY);
     assert_true(has_topic(PRIMARY, "created-away"));
     assert_false(has_topic(PRIMARY, "campaign") || has_topic(PRIMARY, "imports"));
+    assert_false(has_topic(PRIMARY, "survey") || has_topic(PRIMARY, "exports"));
 }
 
 /* ---- the week ---- */
 
 static void start_primary(uint64_t seed)
 {
-    static const char *const plain[] = { "events", "ledger", "typed", "logs", "campaign" };
+    static const char *const plain[] = {
+        "events", "ledger", "typed", "logs", "campaign", "survey"
+    };
     struct flotilla_opts standby = {
         .controllers = 1,
         .brokers = 3,
@@ -308,6 +316,7 @@ static void start_primary(uint64_t seed)
     mirror_offsets_commit(PRIMARY, "auditor", "events", 0, 5);
     sqs_do(PRIMARY, "CreateQueue", "ci");
     sqs_do(PRIMARY, "CreateQueue", "imports");
+    sqs_do(PRIMARY, "CreateQueue", "exports");
     sqs_do(PRIMARY, "CreateQueue", "reports");
     sqs_send(PRIMARY, "reports", "endless");
     assert_string_equal(sqs_work(PRIMARY, "reports", SQS_STILL_RUNNING), "endless");
