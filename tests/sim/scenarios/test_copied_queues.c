@@ -309,13 +309,15 @@ TEST(copy_of_a_deleted_sqs_queue_keeps_its_records_but_is_no_queue)
 
 #define RETURN "mirror return m --to " SOURCE_PREFIX "controller1:9190 --tails /tails"
 
-TEST(queues_that_were_deleted_on_the_standby_stop_the_return)
+TEST(queue_that_only_the_primary_has_stops_the_return_unless_the_standby_deleted_it)
 {
     mirror_an_sqs_queue();
     require("mirror failover m --yes --timeout 40s");
     require("topic delete mail later --yes --wait");
-    expect_failure(RETURN " --dry-run", "2 blockers");
-    require_at_source("topic delete mail later --yes --wait");
+    fill(SOURCE, "extra", 1);
+    require_at_source("topic config extra --set flotilla.queue.group=extra");
+    expect_failure(RETURN " --dry-run", "1 blocker");
+    require_at_source("topic delete extra --yes --wait");
     require(RETURN " --dry-run");
 }
 
