@@ -92,8 +92,8 @@ static void stage_all(const struct scene *s, uint32_t per_batch)
         struct produce_response a;
         question_begin(&x, s->k, 0, API_PRODUCE, 9);
         produce_request_encode(&x.w, 9,
-                               &(struct produce_request){
-                                   SLICE_NULL, -1, 10000, { .at = &t, .n = 1 } });
+                               &(struct produce_request){ SLICE_NULL, -1, 10000,
+                                                          .topics = { .at = &t, .n = 1 } });
         buf_unref(batch);
         question_ask(&x);
         produce_response_decode(&x.body, 9, &x.arena, &a);
