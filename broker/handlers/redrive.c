@@ -419,12 +419,17 @@ static enum kafka_error choose_owner(struct redrive_rounds *x)
     needs.required_n = needs.n + (target.n > 0);
     needs.at[needs.n++] = (struct authorizer_action){ ACL_OP_WRITE, ACL_RESOURCE_TOPIC, target,
                                                       .is_any_resource = target.n == 0 };
+    needs.used_n = needs.n;
+    needs.advice = "Name a destination, so that the redrive can write to no other topic.";
+    struct copy_refusal why;
     struct authorizer_client caller = request_client(x->request);
     struct copy_owner owner;
     char text[COPY_OWNER_TEXT_SIZE];
-    if (!copy_owner_choose(service_authorizer(x->request->service), &caller, &needs, &owner) &&
+    if (!copy_owner_choose(service_authorizer(x->request->service), &caller, &needs, &owner,
+                           &why) &&
         is_start_or_check(x))
-        return refuse(x, KAFKA_TOPIC_AUTHORIZATION_FAILED, COPY_OWNER_REFUSAL);
+        return refuse(x, KAFKA_TOPIC_AUTHORIZATION_FAILED,
+                      arena_printf(&x->request->arena, "%s", why.text));
     x->task.owner = keep_text(x, copy_owner_text(&owner, text));
     return KAFKA_NONE;
 }

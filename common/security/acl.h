@@ -168,6 +168,11 @@ struct acl_decision acl_set_decide(const struct acl_set *set, const struct acl_q
 struct acl_decision acl_set_decide_any(const struct acl_set *set, const struct acl_query *query);
 /* Likewise for every resource of the type. */
 struct acl_decision acl_set_decide_every(const struct acl_set *set, const struct acl_query *query);
+/* Looks for a resource of the type on which `query` is allowed and `other` is not, and returns the
+ * decision for `other` there. If there is none, the result is_allowed. Ignores the resource names. */
+struct acl_decision acl_set_decide_wherever(const struct acl_set *set,
+                                            const struct acl_query *query,
+                                            const struct acl_query *other);
 
 /* Parses an IPv4 or IPv6 address without brackets or port. */
 bool acl_host_parse(struct slice text, struct env_ip *out);

@@ -667,3 +667,34 @@ struct acl_decision acl_set_decide_every(const struct acl_set *set, const struct
     candidates_close(&found);
     return decision;
 }
+
+/* Among the Allows of `query` and the Denies of `other` that apply to such a resource, the narrowest
+ * has a pattern that stands for such a resource too. So it suffices to try those patterns. */
+struct acl_decision acl_set_decide_wherever(const struct acl_set *set,
+                                            const struct acl_query *query,
+                                            const struct acl_query *other)
+{
+    struct candidates found[2];
+    struct acl_decision decision = { .is_allowed = true };
+    find_candidates(set, query, &found[0]);
+    find_candidates(set, other, &found[1]);
+    for (const struct candidates *of = found; of < found + 2; of++) {
+        for (size_t i = 0; i < of->n; i++) {
+            for (size_t k = 0; decision.is_allowed && k < of->lists[i]->n; k++) {
+                const struct pattern *p = &of->lists[i]->at[k];
+                struct acl_decision own = { .is_allowed = false };
+                weigh(p, query->operation, &own);
+                if (own.rule == NULL || own.is_allowed != (of == found)) continue;
+                bool is_wildcard = p == of->lists[i]->wildcard;
+                struct slice name = is_wildcard ? slice_of_text("") : p->name;
+                enum acl_pattern_type meaning =
+                    is_wildcard ? ACL_PATTERN_PREFIXED : p->rules->binding->pattern_type;
+                if (decide(&found[0], query->operation, name, meaning).is_allowed)
+                    decision = decide(&found[1], query->operation, name, meaning);
+            }
+        }
+    }
+    candidates_close(&found[0]);
+    candidates_close(&found[1]);
+    return decision;
+}

@@ -160,6 +160,36 @@ struct authorizer_decision authorizer_decide(const struct authorizer *a,
     };
 }
 
+/* Returns false if the client is allowed nothing. */
+static bool query_of(const struct authorizer *a, const struct authorizer_client *client,
+                     const struct authorizer_action *action, struct acl_query *out)
+{
+    uint64_t groups = client->principal->groups;
+    *out = (struct acl_query){ slice_of_text(principal_text(client->principal)), *client->ip,
+                               action->operation, action->resource_type,
+                               .resource_name = action->resource_name };
+    return groups == 0 || group_table_complete(a->groups, a->acls, groups, out);
+}
+
+bool authorizer_exceeds(const struct authorizer *a, const struct authorizer_client *client,
+                        const struct authorizer_client *other,
+                        const struct authorizer_action *action, const struct acl_binding **deny)
+{
+    struct acl_query query, other_query;
+    struct acl_decision decision = { .is_allowed = true };
+    *deny = NULL;
+    if (other->origin.is_super_user || authorizer_is_super_user(a, other->principal)) return false;
+    if (client->origin.is_super_user || authorizer_is_super_user(a, client->principal)) return true;
+    if (!query_of(a, client, action, &query)) return false;
+    if (!query_of(a, other, action, &other_query)) return true;
+    if (action->is_any_resource)
+        decision = acl_set_decide_wherever(a->acls, &query, &other_query);
+    else if (acl_set_decide(a->acls, &query).is_allowed)
+        decision = acl_set_decide(a->acls, &other_query);
+    if (!decision.is_allowed) *deny = decision.rule;
+    return !decision.is_allowed;
+}
+
 static void trace_denial(struct authorizer *a, const struct audit_event *denial, const char *reason)
 {
     char left_out[TRACE_LEFT_OUT_SIZE], address[IP_TEXT_SIZE];

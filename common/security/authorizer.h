@@ -81,6 +81,11 @@ bool authorizer_is_super_user(const struct authorizer *a, const struct principal
 struct authorizer_decision authorizer_decide(const struct authorizer *a,
                                              const struct authorizer_client *client,
                                              const struct authorizer_action *action);
+/* Whether `client` is granted the action on a resource on which `other` is not, if the ACLs were enforced.
+ * With is_any_resource, all resources count. *deny is the Deny that stops `other` there, or NULL. */
+bool authorizer_exceeds(const struct authorizer *a, const struct authorizer_client *client,
+                        const struct authorizer_client *other,
+                        const struct authorizer_action *action, const struct acl_binding **deny);
 /* Decides, reports a denial, and returns whether the action may go ahead. */
 bool authorizer_check(struct authorizer *a, const struct authorizer_client *client,
                       const struct authorizer_action *action);

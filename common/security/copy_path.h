@@ -41,18 +41,31 @@ const char *copy_owner_text(const struct copy_owner *owner, char out[COPY_OWNER_
 /* Returns false, and leaves an anonymous owner, for any other text. */
 bool copy_owner_parse(struct slice text, struct copy_owner *out);
 
-/* What the owner of a path must be allowed, and then what it may turn out to need. */
+/* What a path does on its owner's behalf. Topics that are not known in advance are is_any_resource. */
 struct copy_needs {
-    struct authorizer_action at[4];
-    size_t n, required_n;
+    struct authorizer_action at[6];
+    size_t required_n; /* the owner must be allowed the first ones */
+    size_t used_n; /* brokers may check these too, so they must include all that brokers check */
+    size_t n;      /* the rest only makes one candidate better than another */
+    const char *advice; /* for a caller whose Deny no owner would obey; may be NULL */
 };
-/* For a caller that has passed the checks with all its groups. Among its user and then each of its groups,
- * the first that meets all required needs and the most others becomes the owner. Returns false if none
- * does, unless ACLs are not enforced. A caller without groups is always the owner. */
+struct copy_dead_letters {
+    struct slice group_id, destination;
+    bool is_destination_missing; /* a broker may then create it */
+};
+struct copy_needs copy_needs_of_dead_letters(const struct authorizer *a,
+                                             const struct authorizer_client *caller,
+                                             const struct copy_dead_letters *path);
+
+struct copy_refusal {
+    char text[ACL_BINDING_TEXT_SIZE + 256];
+};
+/* For a caller that has passed the checks with all its groups. The candidates are its user and then each
+ * of its groups. One is fit if it meets the required needs, and is allowed nothing that the path may use
+ * and that the caller is denied. The first fit one that meets the most needs becomes the owner. Returns
+ * false if none is fit, unless ACLs are not enforced. A caller without groups is always the owner. */
 bool copy_owner_choose(const struct authorizer *a, const struct authorizer_client *caller,
-                       const struct copy_needs *needs, struct copy_owner *out);
-#define COPY_OWNER_REFUSAL                                                                         \
-    "Brokers copy on behalf of one owner, but neither the user nor any single one of its groups "  \
-    "may both read the source and write to the destination."
+                       const struct copy_needs *needs, struct copy_owner *out,
+                       struct copy_refusal *why);
 
 #endif

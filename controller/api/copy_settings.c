@@ -2,6 +2,7 @@
 
 #include "common/base/feature_level.h"
 #include "common/base/queue_names.h"
+#include "common/config/sqs_queue.h"
 #include "common/config/topic.h"
 #include "common/rpc/service.h"
 #include "common/security/copy_path.h"
@@ -102,26 +103,45 @@ static bool can_own(const struct request *r)
            (r->forwarded != NULL && r->forwarded->origin.mode == AUTHORIZER_ENFORCE);
 }
 
-/* A group's sources are known only if it is a queue's. Otherwise the owner should at least be one of its
- * consumers. The broker creates a missing dead-letter topic on the owner's behalf. */
-static bool choose_owner(const struct review *x, struct slice destination, struct copy_owner *out)
+static bool choose_owner(const struct review *x, struct slice destination, struct copy_owner *out,
+                         struct copy_refusal *why)
 {
+    const struct authorizer *authorizer = service_authorizer(x->call->request->service);
+    struct authorizer_client caller = request_client(x->call->request);
     struct acl_resource source = x->of->resource;
-    bool is_of_group = source.type == ACL_RESOURCE_GROUP;
-    struct slice topic =
-        is_of_group ? queue_name_before(source.name, SQS_GROUP_SUFFIX) : source.name;
-    bool must_read = topic.n > 0 &&
-                     request_may_quietly(x->call->request, ACL_OP_READ, ACL_RESOURCE_TOPIC, topic);
     struct copy_needs needs = {
         .at = { { ACL_OP_WRITE, ACL_RESOURCE_TOPIC, .resource_name = destination },
-                { ACL_OP_READ, ACL_RESOURCE_TOPIC, topic, .is_any_resource = topic.n == 0 },
-                { ACL_OP_READ, ACL_RESOURCE_GROUP, .resource_name = source.name },
-                { ACL_OP_CREATE, ACL_RESOURCE_TOPIC, .resource_name = destination } },
-        .n = is_of_group ? 4 : 2,
-        .required_n = must_read ? 2 : 1,
+                { ACL_OP_READ, ACL_RESOURCE_TOPIC, .resource_name = source.name } },
+        .required_n = 2,
+        .used_n = 2,
+        .n = 2,
     };
-    struct authorizer_client caller = request_client(x->call->request);
-    return copy_owner_choose(service_authorizer(x->call->request->service), &caller, &needs, out);
+    if (source.type == ACL_RESOURCE_GROUP) {
+        struct topic_row row;
+        struct copy_dead_letters path = { source.name, destination,
+                                          query_topic_by_name(store_of(x), x->call->arena,
+                                                              destination, &row) != STATUS_OK };
+        needs = copy_needs_of_dead_letters(authorizer, &caller, &path);
+    }
+    return copy_owner_choose(authorizer, &caller, &needs, out, why);
+}
+
+/* A queue's staging topic delivers on the permissions of its senders. Its owner, which is the user if no
+ * candidate is fit, matters only to producers that may not write to the queue. */
+static bool is_staging_of_queue(const struct review *x, struct slice destination)
+{
+    struct topic_row row;
+    struct config_rows settings;
+    if (x->of->resource.type != ACL_RESOURCE_TOPIC ||
+        !slice_equal(queue_name_before(x->of->resource.name, SQS_STAGING_SUFFIX), destination) ||
+        query_topic_by_name(store_of(x), x->call->arena, destination, &row) != STATUS_OK ||
+        query_topic_configs(store_of(x), x->call->arena, row.topic_id, &settings) != STATUS_OK)
+        return false;
+    for (size_t i = 0; i < settings.n; i++)
+        if (strcmp(settings.at[i].name, TOPIC_QUEUE_GROUP) == 0 ||
+            strcmp(settings.at[i].name, SQS_SETTING_CREATING) == 0)
+            return true;
+    return false;
 }
 
 /* `owner` is NULL if the path has no destination. */
@@ -165,13 +185,14 @@ static struct admin_outcome review_path(struct review *x, const struct copy_path
                        slice_equal_text(value_of(&x->changes, type->contents_setting), "true");
     if (destination.n == 0) return is_named ? set_owner(x, type, NULL) : admin_fine();
     struct copy_owner owner;
-    bool has_owner = choose_owner(x, destination, &owner);
+    struct copy_refusal why;
+    bool has_owner = choose_owner(x, destination, &owner, &why);
     if (is_redirected || copies_more) {
         struct admin_outcome o =
             authorize(x, is_redirected ? type->setting : type->contents_setting, destination);
         if (o.code != 0) return o;
-        if (!has_owner)
-            return admin_fail(x->call, KAFKA_TOPIC_AUTHORIZATION_FAILED, COPY_OWNER_REFUSAL);
+        if (!has_owner && !is_staging_of_queue(x, destination))
+            return admin_fail(x->call, KAFKA_TOPIC_AUTHORIZATION_FAILED, "%s", why.text);
     } else if (!is_named || !has_owner || !may_take_over(x, destination)) {
         return admin_fine();
     }

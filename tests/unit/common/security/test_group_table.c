@@ -138,11 +138,12 @@ static const char *owner_for(struct principal caller)
                 { ACL_OP_WRITE, ACL_RESOURCE_TOPIC, .resource_name = slice_of_text("out") },
                 { ACL_OP_READ, ACL_RESOURCE_TOPIC, .resource_name = slice_of_text("extra") } },
         .n = 3,
+        .used_n = 2,
         .required_n = 2
     };
     char text[COPY_OWNER_TEXT_SIZE];
     if (!copy_owner_choose(authorizer, &(struct authorizer_client){ &caller, .ip = &ip }, &needs,
-                           &owner))
+                           &owner, &(struct copy_refusal){ { 0 } }))
         return "none";
     assert_true(copy_owner_parse(slice_of_text(copy_owner_text(&owner, text)), &owner));
     return principal_text(&owner.principal);
@@ -161,6 +162,57 @@ TEST(the_owner_is_the_user_or_else_the_first_group_whose_rules_suffice)
     authorizer_set_mode(authorizer, AUTHORIZER_AUDIT);
     assert_string_equal(owner_for(member("ann", LIST("Group:a\0Group:c"))), "Group:c");
     assert_string_equal(owner_for(member("ann", LIST("Group:a\0Group:b"))), "User:ann");
+}
+
+/* The owner of the dead letters of "workers", or else the refusal. */
+static const char *dead_letter_owner(struct principal principal, bool is_destination_missing)
+{
+    static struct copy_owner owner;
+    static struct copy_refusal why;
+    struct authorizer_client caller = { &principal, .ip = &ip };
+    struct copy_dead_letters path = { slice_of_text("workers"), slice_of_text("pay-dead"),
+                                      is_destination_missing };
+    struct copy_needs needs = copy_needs_of_dead_letters(authorizer, &caller, &path);
+    return copy_owner_choose(authorizer, &caller, &needs, &owner, &why)
+               ? principal_text(&owner.principal)
+               : why.text;
+}
+
+TEST(an_owner_is_unfit_exactly_if_it_is_allowed_what_the_caller_is_denied)
+{
+    static const struct {
+        const char *denied;
+        bool is_refused;
+    } rows[] = { { "pay-cards", true }, { "pay-c+", true }, { "p+", true },     { "*", true },
+                 { "pay", false },      { "hr+", false },   { "pay-x1", false } };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        use_acls(ACL_SET(ALLOW("Group:a", ALL, "pay-+"), ALLOW("User:bob", ALL, "pay-+"),
+                         DENY(ACL_ANY_USER, READ, "pay-x+"),
+                         DENY("Group:b", READ, rows[i].denied)));
+        const char *of_ann = dead_letter_owner(member("ann", LIST("Group:a\0Group:b")), false);
+        assert_non_null(strstr(of_ann, rows[i].is_refused ? "Deny Group:b Read" : "Group:a"));
+        const char *of_bob = dead_letter_owner(member("bob", LIST("Group:b")), false);
+        assert_non_null(strstr(of_bob, rows[i].is_refused ? "Deny Group:b Read" : "User:bob"));
+    }
+}
+
+TEST(a_deny_of_create_counts_while_the_dead_letter_topic_is_missing)
+{
+    use_acls(ACL_SET(ALLOW("Group:a", ALL, "pay-+"), DENY("User:ann", CREATE, "*")));
+    struct principal ann = member("ann", LIST("Group:a"));
+    assert_string_equal(dead_letter_owner(ann, false), "Group:a");
+    assert_non_null(strstr(dead_letter_owner(ann, true), "Deny User:ann Create"));
+}
+
+TEST(the_owner_of_dead_letters_reads_some_topic_and_if_possible_all_of_the_caller)
+{
+    use_acls(ACL_SET(ALLOW("Group:a", ALL, "pay-+"), ALLOW("Group:b", ALL, "pay-+"),
+                     ALLOW("Group:b", READ, "orders"), ALLOW("Group:r", READ, "orders"),
+                     ALLOW("Group:w", WRITE, "pay-dead")));
+    assert_string_equal(dead_letter_owner(member("ann", LIST("Group:a\0Group:b")), false),
+                        "Group:b");
+    assert_non_null(strstr(dead_letter_owner(member("ann", LIST("Group:r\0Group:w")), false),
+                           "any single one"));
 }
 
 TEST_FIXTURE(setup, teardown)
