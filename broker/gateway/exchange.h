@@ -127,6 +127,10 @@ bool exchange_may(struct exchange *x, enum acl_operation operation, enum acl_res
                   struct slice name);
 bool exchange_may_quietly(struct exchange *x, enum acl_operation operation,
                           enum acl_resource_type type, struct slice name);
+/* Why no owner could be found for the dead letters of a group (common/security/copy_path.h), in the
+ * arena. NULL if one could. The destination exists. */
+const char *exchange_refuse_dead_letters(struct exchange *x, struct slice group_id,
+                                         struct slice destination, struct arena *arena);
 /* Needs Describe on the topic, which Read and Write imply. Fails with TOPIC_AUTHORIZATION_FAILED,
  * UNKNOWN_TOPIC_OR_PARTITION, or LEADER_NOT_AVAILABLE while the metadata is incomplete. */
 enum kafka_error exchange_find_topic(struct exchange *x, struct slice name,

@@ -12,6 +12,7 @@
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
 #include "common/rpc/gate.h"
+#include "common/security/copy_path.h"
 
 static const char STOPPING[] = "The broker is stopping. Try another one.";
 
@@ -214,6 +215,19 @@ bool exchange_may_quietly(struct exchange *x, enum acl_operation operation,
     struct authorizer_action action = { operation, type, name, .is_any_resource = false };
     const struct authorizer *authorizer = service_authorizer(opts_in_step(x)->node->service);
     return authorizer_decide(authorizer, &client, &action).verdict != AUTHORIZER_DENIED;
+}
+
+const char *exchange_refuse_dead_letters(struct exchange *x, struct slice group_id,
+                                         struct slice destination, struct arena *arena)
+{
+    const struct authorizer *authorizer = service_authorizer(opts_in_step(x)->node->service);
+    struct authorizer_client caller = client_of(x);
+    struct copy_dead_letters path = { group_id, destination, .is_destination_missing = false };
+    struct copy_needs needs = copy_needs_of_dead_letters(authorizer, &caller, &path);
+    struct copy_owner owner;
+    struct copy_refusal why;
+    if (copy_owner_choose(authorizer, &caller, &needs, &owner, &why)) return NULL;
+    return arena_printf(arena, "%s", why.text);
 }
 
 enum kafka_error exchange_find_topic(struct exchange *x, struct slice name,

@@ -101,6 +101,14 @@ static bool check_staging(struct sqs_request *r)
                r->staging_name);
 }
 
+static bool check_dead_letter_owner(struct sqs_request *r, const struct sqs_redrive *redrive)
+{
+    if (redrive->max_receives == 0) return true;
+    const char *why = exchange_refuse_dead_letters(r->exchange, slice_of_text(r->queue.group),
+                                                   slice_of_text(redrive->target), &r->arena);
+    return why == NULL || sqs_fail(&r->error, SQS_ACCESS_DENIED, "%s", why);
+}
+
 /* Checks what would stop a later step, so that a rejected request leaves nothing behind. */
 static bool check_creation(struct sqs_request *r, const struct creation *x)
 {
@@ -118,6 +126,7 @@ static bool check_creation(struct sqs_request *r, const struct creation *x)
            sqs_request_authorize(r, ACL_OP_READ, ACL_RESOURCE_GROUP, r->queue.group) &&
            check_staging(r) && sqs_admin_check_group_unshared(r) &&
            sqs_admin_check_redrive(r, &x->wanted.redrive) &&
+           check_dead_letter_owner(r, &x->wanted.redrive) &&
            (sqs_admin_reset_group(r, &x->wanted.redrive).n == 0 ||
             sqs_request_authorize(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group));
 }
