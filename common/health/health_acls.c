@@ -22,6 +22,6 @@ void health_of_acls(struct problems *ps, const struct cluster_status_response *s
                               : rules->role == NODE_ROLE_BROKER ? REMEDY_BROKER(rules->node_id)
                                                                 : REMEDY_CONTROLLER(rules->node_id);
     remedy_act(ps, REMEDY_RECONFIGURE, node,
-               "set oauth.groups_claim on every node that accepts tokens; or deny each member, and "
-               "delete the ACLs that flotilla acl list marks");
+               "set the same oauth.groups_claim on every node that accepts tokens; or deny each "
+               "member, and delete the ACLs that flotilla acl list marks");
 }

@@ -200,8 +200,8 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [PROBLEM_GROUP_DENY_DISARMED] = {
         "group_deny_disarmed", PROBLEM_SEVERITY_ERROR, "cluster",
         .feature_level = FEATURE_LEVEL_7,
-        .meaning = "A Deny ACL names a group of users, but no node reads groups from tokens, or some node accepts tokens without reading them.",
-        .remedy = "Set `oauth.groups_claim` on every node that accepts tokens. Or deny each member, and delete the ACL.",
+        .meaning = "A Deny ACL names a group of users, but no node reads groups from tokens, or some node accepts tokens without reading them, or nodes read different claims.",
+        .remedy = "Set the same `oauth.groups_claim` on every node that accepts tokens. Or deny each member, and delete the ACL.",
         .page = "operations/single-sign-on.md",
     },
 

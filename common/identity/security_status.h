@@ -18,7 +18,8 @@ struct security_status {
     int64_t certificate_expires_ms;       /* the earliest, in wall-clock time; 0 = it has none */
     /* A listener that was recently at a limit of its connections, also without is_configured. */
     char full_listener[32];
-    uint8_t token_use; /* enum token_use; also without is_configured */
+    uint8_t token_use;         /* enum token_use; also without is_configured */
+    uint32_t groups_claim_crc; /* the CRC-32C of oauth.groups_claim, with TOKEN_USE_WITH_GROUPS */
 };
 
 #endif

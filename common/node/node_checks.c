@@ -104,7 +104,8 @@ void node_checks_refresh(struct node *n)
 {
     const struct secure *secure = n->env->secure;
     struct security_status status = { .authorization = n->identity.security.authorization,
-                                      .token_use = n->identity.security.token_use };
+                                      .token_use = n->identity.security.token_use,
+                                      .groups_claim_crc = n->identity.security.groups_claim_crc };
     if (secure != NULL) {
         status.tls_mode = (uint8_t)secure->mode;
         status.has_reload_failed = secure->has_reload_failed;

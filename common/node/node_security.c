@@ -1,5 +1,6 @@
 #include "common/node/node_security.h"
 
+#include "common/base/crc32c.h"
 #include "common/oauth/oauth.h"
 #include "common/rpc/gate.h"
 #include "common/security/authorizer.h"
@@ -74,6 +75,9 @@ enum status node_security_open(struct node *n, const struct config_security *con
         n->identity.security.token_use = settings.authenticator.groups != NULL
                                              ? TOKEN_USE_WITH_GROUPS
                                              : TOKEN_USE_WITHOUT_GROUPS;
+    if (n->identity.security.token_use == TOKEN_USE_WITH_GROUPS)
+        n->identity.security.groups_claim_crc =
+            crc32c(0, config->oauth.groups_claim, strlen(config->oauth.groups_claim));
     set_authorization(n, config);
     for (size_t i = 0; i < config->super_users.count; i++)
         authorizer_add_super_user(service_authorizer(n->service), config->super_users.item[i]);

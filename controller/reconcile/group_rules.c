@@ -1,5 +1,6 @@
 #include "controller/reconcile/group_rules.h"
 
+#include "common/base/crc32c.h"
 #include "common/base/feature_level.h"
 
 struct census {
@@ -7,11 +8,20 @@ struct census {
     bool has_reader, has_unknown;
     struct process_id
         ignoring; /* a node that accepts tokens without groups; the id -1 if none does */
+    struct process_id reader;    /* the first node that reads groups */
+    uint32_t claim_crc;          /* of that node */
+    struct process_id deviating; /* a node that reads another claim; the id -1 if none does */
 };
 
 static void count(struct census *c, struct process_id process, const struct security_status *status)
 {
-    c->has_reader |= status->token_use == TOKEN_USE_WITH_GROUPS;
+    if (status->token_use == TOKEN_USE_WITH_GROUPS && !c->has_reader) {
+        c->has_reader = true;
+        c->reader = process;
+        c->claim_crc = status->groups_claim_crc;
+    }
+    if (status->token_use == TOKEN_USE_WITH_GROUPS && status->groups_claim_crc != c->claim_crc)
+        c->deviating = process;
     if (status->token_use == TOKEN_USE_WITHOUT_GROUPS && c->ignoring.node_id < 0)
         c->ignoring = process;
 }
@@ -25,12 +35,23 @@ static void count_peer(void *arg, struct process_id process, struct link *k)
     if (g != NULL) count(c, process, &g->security);
 }
 
+static struct census take_census(struct node *node)
+{
+    struct census c = { .node = node, .ignoring.node_id = -1, .deviating.node_id = -1 };
+    count(&c, node->identity.process, &node->identity.security);
+    mesh_each(node->mesh, count_peer, &c);
+    return c;
+}
+
+static const char *role_of(struct process_id process)
+{
+    return process.role == PROCESS_BROKER ? "broker" : "controller";
+}
+
 struct cluster_status_group_rules group_rules_judge(struct node *node, int32_t feature_level,
                                                     struct err *why)
 {
-    struct census c = { .node = node, .ignoring.node_id = -1 };
-    count(&c, node->identity.process, &node->identity.security);
-    mesh_each(node->mesh, count_peer, &c);
+    struct census c = take_census(node);
     struct cluster_status_group_rules rules = { .state = CLUSTER_STATUS_GROUP_RULES_STATE_INERT,
                                                 .role = NODE_ROLE_BROKER,
                                                 .node_id = -1 };
@@ -40,8 +61,12 @@ struct cluster_status_group_rules group_rules_judge(struct node *node, int32_t f
         if (c.has_reader) rules.state = CLUSTER_STATUS_GROUP_RULES_STATE_PARTIAL;
         rules.role = (enum node_role)c.ignoring.role;
         rules.node_id = c.ignoring.node_id;
-        err_set(why, "%s %d accepts OAuth tokens without oauth.groups_claim",
-                c.ignoring.role == PROCESS_BROKER ? "broker" : "controller", c.ignoring.node_id);
+        err_set(why, "%s %d accepts OAuth tokens without oauth.groups_claim", role_of(c.ignoring),
+                c.ignoring.node_id);
+    } else if (c.deviating.node_id >= 0) {
+        rules.state = CLUSTER_STATUS_GROUP_RULES_STATE_PARTIAL;
+        err_set(why, "%s %d and %s %d have different values of oauth.groups_claim",
+                role_of(c.reader), c.reader.node_id, role_of(c.deviating), c.deviating.node_id);
     } else if (c.has_reader) {
         rules.state = CLUSTER_STATUS_GROUP_RULES_STATE_ARMED;
         *why = (struct err){ "" };
@@ -52,4 +77,13 @@ struct cluster_status_group_rules group_rules_judge(struct node *node, int32_t f
     }
     rules.reason = slice_of_text(why->text);
     return rules;
+}
+
+bool group_rules_read_claim(struct node *node, int32_t feature_level, const char *claim,
+                            struct err *why)
+{
+    if (group_rules_judge(node, feature_level, why).state != CLUSTER_STATUS_GROUP_RULES_STATE_ARMED)
+        return false;
+    err_set(why, "oauth.groups_claim has another value here");
+    return take_census(node).claim_crc == crc32c(0, claim, strlen(claim));
 }
