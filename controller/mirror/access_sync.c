@@ -1,6 +1,7 @@
 /* Copies a source's ACLs, group settings and quotas, every 30 s:
  *
  * 1. List the source's ACLs, and commit the difference to the rows that the mirror has marked.
+ *    If one is for a group of users, ask which claim the source takes groups from.
  * 2. Do the same for its group settings (group_settings_sync.h), and then for its quotas.
  * 3. If anything was changed, start again, because one command holds only so many changes.
  *
@@ -15,12 +16,15 @@
 
 #include "common/base/assert.h"
 #include "common/security/access_rows.h"
+#include "common/security/group_list.h"
 #include "common/security/mirror_access.h"
 #include "controller/mirror/access_plan.h"
 #include "controller/mirror/group_settings_sync.h"
 #include "controller/mirror/topic_plan.h"
 #include "controller/state/query.h"
+#include "proto/config_resource.h"
 #include "proto/gen/api.h"
+#include "proto/gen/describe_configs.h"
 #include "proto/kafka_error.h"
 #include "proto/mirror_selection.h"
 
@@ -29,7 +33,7 @@ struct access_sync {
     bool is_running, is_proposing;
     uint64_t started_ms, due_ms;
     /* Of the running round. */
-    bool has_changed, is_incomplete, has_kept_rules;
+    bool has_changed, is_incomplete, has_kept_rules, needs_claim;
     struct stored_acl_array acls; /* of the source */
     struct kafka_refresh refresh;
     struct text_list notes;
@@ -37,6 +41,9 @@ struct access_sync {
     struct arena topics_arena; /* the limits on topics and ACLs bound it */
     struct describe_acls_request acls_request;
     struct describe_client_quotas_request quotas_request;
+    struct describe_configs_request claim_request;
+    struct describe_configs_resource claim_resource;
+    struct slice claim_key;
     struct kafka_call call;
     struct metadata_command command;
     struct command_op op;
@@ -377,8 +384,43 @@ static void on_groups_compared(struct group_settings_sync *groups)
         commit_groups(groups);
 }
 
+static void list_groups(struct access_sync *s);
+
+/* Only Flotilla has the key. A source that denies the request leaves the claim as it was last seen. */
+static void on_claim(struct kafka_call *call, enum status result, void *response)
+{
+    struct access_sync *s = CONTAINER_OF(call, struct access_sync, call);
+    const struct describe_configs_response *a = response;
+    char *claim = s->watch->source_groups_claim;
+    s->is_incomplete |= result != STATUS_OK && result != STATUS_UNSUPPORTED_VERSION;
+    if (result == STATUS_OK && a->results.n == 1 && a->results.at->error_code == 0) {
+        const struct describe_configs_config_array *all = &a->results.at->configs;
+        claim[0] = '\0';
+        for (uint32_t i = 0; i < all->n; i++)
+            if (slice_equal(all->at[i].name, s->claim_key))
+                slice_to_text(all->at[i].value, claim, sizeof s->watch->source_groups_claim);
+    }
+    list_groups(s);
+}
+
+static void ask_for_claim(struct access_sync *s)
+{
+    s->needs_claim = false;
+    s->claim_key = slice_of_text("oauth.groups_claim");
+    s->claim_resource =
+        (struct describe_configs_resource){ CONFIG_RESOURCE_BROKER, slice_of_text(""),
+                                            .keys = { .at = &s->claim_key, .n = 1 } };
+    s->claim_request =
+        (struct describe_configs_request){ .resources = { .at = &s->claim_resource, .n = 1 } };
+    start_listing(s, API_DESCRIBE_CONFIGS, &s->claim_request, on_claim);
+}
+
 static void list_groups(struct access_sync *s)
 {
+    if (s->needs_claim && should_copy(s->watch)) {
+        ask_for_claim(s);
+        return;
+    }
     const struct mirror_selection *selection = &s->watch->row.stored.selection;
     s->groups = (struct group_settings_sync){ .watch = s->watch,
                                               .notes = &s->notes,
@@ -452,6 +494,9 @@ static bool select_acls(struct access_sync *s, const struct describe_acls_respon
     note_local_grants(s);
     s->watch->refused_denials = refusals.denials;
     s->watch->group_denials = stored_acls_count_group_denials(&s->acls);
+    for (uint32_t i = 0; i < s->acls.n; i++)
+        s->needs_claim |= group_is_principal(s->acls.at[i].principal);
+    if (!s->needs_claim) s->watch->source_groups_claim[0] = '\0';
     return true;
 }
 
@@ -516,7 +561,7 @@ void access_sync_step(struct access_sync *s)
         (now_ms < s->due_ms && s->started_ms >= w->confirmed_ms))
         return;
     s->is_running = true;
-    s->has_changed = s->is_incomplete = s->has_kept_rules = false;
+    s->has_changed = s->is_incomplete = s->has_kept_rules = s->needs_claim = false;
     s->started_ms = now_ms;
     if (m->skips_acls) {
         list_groups(s);

@@ -8,6 +8,7 @@
 
 #include "common/base/array.h"
 #include "common/base/hash_table.h"
+#include "common/config/security.h"
 #include "common/kafka_client/client.h"
 #include "common/security/acl.h"
 #include "controller/inventory/mirror_inventory.h"
@@ -81,6 +82,8 @@ struct mirror_watch {
     struct err group_settings_failure; /* empty if the last comparison has copied them all */
     size_t refused_denials;
     size_t group_denials; /* copied ones, which match only if the nodes read groups */
+    /* The source's oauth.groups_claim. Empty if that is unknown, or no copied ACL is for a group. */
+    char source_groups_claim[CONFIG_TEXT_SIZE];
     /* The last listing was denied, or could not be stored. */
     bool are_acls_outdated, are_quotas_outdated;
     bool has_present_topic; /* the last listing had one of the topics that were copied */

@@ -68,6 +68,12 @@ static void list_acls(const struct mirror_watch *w, struct mirror_inventory *inv
         mirror_inventory_not_copied(
             inv, kind, SLICE_NULL, "acl_refused",
             "a Deny ACL for a group cannot match here, so this cluster allows more: %s", why.text);
+    else if (w->source_groups_claim[0] != '\0' &&
+             !group_rules_read_claim(w->all->opts.node, store_feature_level(mirror_watch_store(w)),
+                                     w->source_groups_claim, &why))
+        mirror_inventory_not_copied(
+            inv, kind, SLICE_NULL, "acl_refused",
+            "the ACLs for groups match other users here than at the source: %s", why.text);
     else
         mirror_inventory_copied(inv, kind, SLICE_NULL,
                                 mirror_watch_age_ms(w, w->access_settled_ms));

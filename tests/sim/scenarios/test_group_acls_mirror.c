@@ -1,7 +1,7 @@
 /* A Deny for a group, while the nodes' options change:
  *
  * A6  A mirror's check passes only if every copied Deny can match. `acl list` and the table
- *     of problems agree with it. */
+ *     of problems agree with it. With any ACL for a group, the nodes must read the source's claim. */
 #include "common/security/access.h"
 #include "common/security/mirror_access.h"
 #include "tests/lib/c/test.h"
@@ -64,6 +64,9 @@ TEST(a_copied_deny_passes_the_check_only_while_every_node_reads_groups)
     expect_armed(false);
     assert_non_null(strstr(here.error, "broker 3 accepts OAuth tokens without"));
     assert_false(is_marked("acl list Group:staff -o json"));
+    restart_broker(3, "oauth.groups_claim=roles");
+    expect_armed(false);
+    assert_non_null(strstr(here.error, "different values of oauth.groups_claim"));
     restart_broker(3, READS_GROUPS);
     expect_armed(true);
 
@@ -77,6 +80,38 @@ TEST(a_copied_deny_passes_the_check_only_while_every_node_reads_groups)
     flotilla_settle(t.target.f, 60000);
     restart_broker(2, NULL);
     expect_armed(false);
+}
+
+static void expect_checks(bool should_pass)
+{
+    if ((operator_runs(&here, "mirror status m --check") == 0) != should_pass)
+        fail_msg("A6: the check %s: %s", should_pass ? "fails" : "passes", here.error);
+    assert_true(should_pass || strstr(here.error, "oauth.groups_claim") != NULL);
+}
+
+TEST(a_copied_allow_passes_the_check_only_with_the_claim_of_the_source)
+{
+    mirror_story_begin(1,
+                       &(struct flotilla_opts){ .controllers = 1,
+                                                .brokers = 3,
+                                                .broker_sets = { ACCEPTS_TOKENS, READS_GROUPS },
+                                                WITH_KEY_SET },
+                       &(struct flotilla_opts){ .controllers = 1,
+                                                .brokers = 3,
+                                                .broker_sets = { ACCEPTS_TOKENS },
+                                                WITH_KEY_SET });
+    struct sim_operator there = { .f = t.source.f, .admin = t.source.admin };
+    here = (struct sim_operator){ .f = t.target.f, .admin = t.target.admin };
+    start_mirror("", "");
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    expect_checks(true);
+    assert_int_equal(operator_runs(&there, "acl add Group:staff --operation read --topic t"), 0);
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    expect_checks(false);
+    for (int n = 1; n <= 3; n++) restart_broker(n, "oauth.groups_claim=roles");
+    expect_checks(false);
+    for (int n = 1; n <= 3; n++) restart_broker(n, READS_GROUPS);
+    expect_checks(true);
 }
 
 TEST_FIXTURE(NULL, mirror_story_end)

@@ -87,19 +87,37 @@ static int32_t drop_kept_acls(const struct verification *v, struct stored_acl_ar
     return (int32_t)(all.n - acls[SIDE_LOCAL].n);
 }
 
-static void check_group_denials(struct verification *v, const struct stored_acl_array *source)
+/* Returns whether all can match. */
+static bool check_group_denials(struct verification *v, const struct stored_acl_array *source)
 {
+    uint32_t shown = 0;
     access_client_forget_group_rules(v->cli); /* a migration may have asked hours ago */
-    for (uint32_t i = 0, shown = 0; i < source->n && shown < MIRROR_REFUSALS_SHOWN; i++) {
+    for (uint32_t i = 0; i < source->n && shown < MIRROR_REFUSALS_SHOWN; i++) {
         struct acl_binding acl = access_acl_from_row(&source->at[i]);
         if (acl.permission != ACL_PERMISSION_DENY || !group_is_principal(acl.principal)) continue;
         const char *why = access_client_why_group_is_dead(v->cli, acl.permission);
-        if (why == NULL) return;
+        if (why == NULL) break;
         char text[ACL_BINDING_TEXT_SIZE];
         acl_binding_text(&acl, text);
         findings_add(v->findings, FINDING_DIFFERENCE, "acls", text, "cannot match here: %s", why);
         shown++;
     }
+    return shown == 0;
+}
+
+/* The controllers compare the claim that the nodes take groups from with the source's. */
+static void report_refused_acls(struct verification *v)
+{
+    struct mirror_inventory inv;
+    mirror_inventory_take(&inv, &v->mirror);
+    for (size_t i = 0; i < inv.items.n; i++) {
+        const struct mirror_item *item = &inv.items.at[i];
+        if (!slice_equal_text(item->reason, "acl_refused")) continue;
+        findings_add(v->findings, FINDING_DIFFERENCE, "acls", NULL, "%s",
+                     arena_text(&v->arena, item->detail));
+        v->may_yet_agree = true;
+    }
+    mirror_inventory_close(&inv);
 }
 
 void verify_acls(struct verification *v)
@@ -120,7 +138,8 @@ void verify_acls(struct verification *v)
     v->compared[VERIFY_ACLS] = acls[SIDE_SOURCE].n;
     report_refusals(v, "acls", &refusals[SIDE_SOURCE]);
     report_missing_acls(v, acls);
-    check_group_denials(v, &acls[SIDE_SOURCE]);
+    if (check_group_denials(v, &acls[SIDE_SOURCE]) && refusals[SIDE_SOURCE].denials == 0)
+        report_refused_acls(v);
     int32_t kept = drop_kept_acls(v, acls);
     struct extra_acls_opts extra = {
         .source = v->remotes[SIDE_SOURCE],
