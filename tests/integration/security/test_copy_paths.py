@@ -202,7 +202,9 @@ def test_dead_letters_wait_until_the_owner_may_create_their_topic_and_read_their
     g.add(Acl("Allow", "Create", "Topic", "dlq.g"))
     await_waiting(cluster, "worker.in")
     eventually("the dead-letter topic is empty", lambda: values(cluster, "dlq.g") == [])
+    assert "User:g has no Read permission on worker.in" in path_of(cluster, "worker.g", "dead_letters")["problem"]
     g.add(Acl("Allow", "Read", "Topic", "worker.in"))
+    assert not path_of(cluster, "worker.g", "dead_letters").get("problem")
     await_values(cluster, "dlq.g", "secret")
 
 
