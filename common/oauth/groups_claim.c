@@ -9,7 +9,8 @@
 #include "common/security/group_list.h"
 
 static const char MALFORMED[] =
-    "the token's groups claim is neither a string nor an array of strings; see oauth.groups_claim";
+    "the token's groups claim is neither a string nor an array of strings, or is an array inside "
+    "a string; see oauth.groups_claim";
 
 struct names {
     ARRAY_OF(struct slice) all;
@@ -22,25 +23,29 @@ static bool is_absent(const json_t *claim)
 
 /* A provider leaves a reference in place of a claim that is too large. Microsoft Entra does so above 200
  * groups, or sets `hasgroups`, which concerns only its claim `groups`. */
-static bool is_omitted(const json_t *claims, const char *path, const char *outermost)
+static bool is_omitted(const json_t *claims, const char *path, const char *const *outer)
 {
     const json_t *references = json_object_get(claims, "_claim_names");
     const json_t *has_groups = json_object_get(claims, "hasgroups");
+    for (; *outer != NULL; outer++)
+        if (json_object_get(references, *outer) != NULL) return true;
     return (!is_absent(references) && !json_is_object(references)) ||
-           json_object_get(references, path) != NULL ||
-           json_object_get(references, outermost) != NULL ||
            (strcmp(path, "groups") == 0 && !is_absent(has_groups) && !json_is_false(has_groups));
 }
 
-/* Returns false if the path leads through a value that is not an object. */
+/* A member's name may contain dots, as a client id may. The longest name that the path begins with is
+ * taken. Returns false if the path leads through a value that is not an object. */
 static bool find_claim(const json_t *claims, const char *path, const json_t **out)
 {
-    *out = json_object_get(claims, path);
-    if (*out != NULL) return true;
     for (*out = claims; !is_absent(*out); path++) {
-        size_t n = strcspn(path, ".");
         if (!json_is_object(*out)) return false;
-        *out = json_object_getn(*out, path, n);
+        size_t n = strlen(path);
+        const json_t *member;
+        while ((member = json_object_getn(*out, path, n)) == NULL && n > 0) {
+            do n--;
+            while (n > 0 && path[n] != '.');
+        }
+        *out = n > 0 ? member : NULL;
         path += n;
         if (*path == '\0') break;
     }
@@ -58,9 +63,23 @@ static void split_at_commas(const char *text, struct names *names)
     }
 }
 
+/* Some providers send an array as JSON text. Split at commas, its names would keep their quotes. */
+static bool looks_like_array(const char *text)
+{
+    static const char SPACE[] = " \t\r\n";
+    text += strspn(text, SPACE);
+    if (*text != '[') return false;
+    text++;
+    return text[strspn(text, SPACE)] == '"';
+}
+
+/* A provider may send a single group as a string, and that group's name may contain commas. */
 static bool collect(const json_t *claim, struct names *names)
 {
-    if (json_is_string(claim)) split_at_commas(json_string_value(claim), names);
+    const char *text = json_string_value(claim);
+    if (text != NULL && looks_like_array(text)) return false;
+    if (text != NULL) split_at_commas(text, names);
+    if (text != NULL && strchr(text, ',') != NULL) ARRAY_APPEND(&names->all, slice_of_text(text));
     for (size_t i = 0; i < json_array_size(claim); i++) {
         const char *name = json_string_value(json_array_get(claim, i));
         if (name == NULL) return false;
@@ -71,17 +90,24 @@ static bool collect(const json_t *claim, struct names *names)
 
 const char *groups_claim_read(struct slice payload, const char *path, struct buf **groups)
 {
-    char *outermost = strndup(path, strcspn(path, "."));
-    ASSERT(outermost != NULL);
-    json_t *claims = claims_pick(payload, (const char *const[]){ path, outermost, "_claim_names",
-                                                                 "hasgroups", NULL });
+    /* The outermost name is the path up to any of its dots, or the whole path. */
+    ARRAY_OF(char *) picked = { 0 };
+    ARRAY_APPEND(&picked, strdup("_claim_names"));
+    ARRAY_APPEND(&picked, strdup("hasgroups"));
+    size_t first_outer = picked.n;
+    for (size_t n = 0; n <= strlen(path); n++)
+        if (path[n] == '.' || path[n] == '\0') ARRAY_APPEND(&picked, strndup(path, n));
+    for (size_t i = 0; i < picked.n; i++) ASSERT(picked.at[i] != NULL);
+    ARRAY_APPEND(&picked, NULL);
+    const char *const *outer = (const char *const *)picked.at + first_outer;
+    json_t *claims = claims_pick(payload, (const char *const *)picked.at);
     const json_t *claim;
     struct names names = { 0 };
     const char *why = NULL;
     *groups = NULL;
     if (claims == NULL)
         why = "the token's groups claim is not valid JSON, or is repeated";
-    else if (is_omitted(claims, path, outermost))
+    else if (is_omitted(claims, path, outer))
         why =
             "the provider has left the groups out of the token; have it send only the groups that "
             "are assigned to this application";
@@ -91,6 +117,7 @@ const char *groups_claim_read(struct slice payload, const char *path, struct buf
         why = "the token has more than 2048 groups";
     ARRAY_FREE(&names.all);
     json_decref(claims);
-    free(outermost);
+    for (size_t i = 0; i < picked.n; i++) free(picked.at[i]);
+    ARRAY_FREE(&picked);
     return why;
 }
