@@ -207,6 +207,8 @@ void sign_in_begin(struct sign_in *s, const struct http_request *request, const 
                           : verify(s, request, parameters, &proof)) {
     case USER_ACCEPTED: break;
     case USER_REJECTED:
+        /* The proxy now vouches for no user, or for another one. */
+        if (token != NULL) forget_login(s, request);
         console_respond_error(
             response, HTTP_UNAUTHORIZED,
             token != NULL

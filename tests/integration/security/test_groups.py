@@ -104,6 +104,59 @@ def test_a_team_owns_its_dead_letters_and_redrives_as_long_as_its_acls_last(clus
     assert "Group:shop has no" in cluster.run("acl", "delete", *rules, "--yes").stderr
 
 
+ARN = "arn:aws:sqs:us-east-1:000000000000:"
+
+
+def redrive_policy(target: str) -> dict[str, str]:
+    return {"RedrivePolicy": json.dumps({"deadLetterTargetArn": ARN + target, "maxReceiveCount": 1})}
+
+
+@pytest.fixture(scope="module")
+def payments(cluster):
+    cluster.flotilla("acl", "add", "Group:pay", "--operation", "all", "--topic", "pay", "--group", "pay", "--prefixed")
+    cluster.flotilla("acl", "add", "Group:temps", "--deny", "--operation", "read", "--operation", "write",
+                     "--topic", "pay-cards")
+    member = client_of(cluster, Sqs, groups=["pay"])
+    eventually("the queue is created", lambda: member.create("pay-dead") == Outcome.SERVED, PATIENCE_S)
+    assert member.call("CreateQueue", QueueName="pay-cards", Attributes=redrive_policy("pay-dead")) == Outcome.SERVED
+    return client_of(cluster, Sqs, groups=["pay", "temps"])
+
+
+def test_a_member_with_a_deny_must_name_the_destination_of_a_redrive(payments):
+    assert payments.create("pay-mine") == Outcome.SERVED
+    assert payments.call("StartMessageMoveTask", SourceArn=ARN + "pay-dead") == Outcome.DENIED
+    assert "Deny Group:temps Write" in payments.last_response and "Name a destination" in payments.last_response
+    assert payments.call("StartMessageMoveTask", SourceArn=ARN + "pay-dead",
+                         DestinationArn=ARN + "pay-mine") == Outcome.SERVED
+
+
+def test_a_queue_whose_dead_letters_can_have_no_owner_leaves_no_topic(cluster, payments):
+    assert payments.call("CreateQueue", QueueName="pay-new", Attributes=redrive_policy("pay-dead")) == Outcome.DENIED
+    assert "Deny Group:temps Read" in payments.last_response
+    assert "pay-new" not in cluster.flotilla("topic", "list")
+
+
+def test_a_member_of_separate_groups_of_readers_and_writers_creates_a_queue(cluster):
+    for group, operation in (("a", "create"), ("a", "alter-configs"), ("r", "read"), ("w", "write")):
+        cluster.flotilla("acl", "add", f"Group:{group}", "--operation", operation, "--topic", "split", "--prefixed")
+    cluster.flotilla("acl", "add", "Group:r", "--operation", "all", "--group", "split", "--prefixed")
+    member = client_of(cluster, Sqs, queue="split", groups=["a", "r", "w"])
+    eventually("the queue is created", lambda: member.create("split") == Outcome.SERVED, 20)
+    eventually("a delayed message is accepted", lambda: member.call(
+        "SendMessage", QueueUrl="split", MessageBody="later", DelaySeconds=1) == Outcome.SERVED, PATIENCE_S)
+    eventually("it is delivered", lambda: member.call("ReceiveMessage", QueueUrl="split", WaitTimeSeconds=1)
+               and "later" in member.last_response, PATIENCE_S)
+
+
+def test_a_rejected_token_ends_the_session_of_the_console_that_it_would_replace(cluster):
+    client = console(cluster, {"X-Token": cluster.provider.token("ann", groups=["staff"])})
+    client.login()
+    assert client.post("topic/list").status == 200
+    client.headers["X-Token"] = cluster.provider.token("bob", groups=[1])
+    assert client.post("login").status == 401
+    assert client.post("topic/list").status == 401
+
+
 def test_explain_names_the_group_that_decides(cluster):
     def reason(*principals):
         return cluster.ask("acl", "explain", *principals, "--operation", "read", "--topic", "t")[0]["reason"]
