@@ -319,10 +319,13 @@ static enum status jump_to_source_start(struct copier *c)
     return s != STATUS_OK ? s : copier_skip_to(c, to);
 }
 
-/* A queue's jobs do not run again after a failover, so it gives them up only if the copying then resumes. */
+/* A queue's jobs do not run again after a failover, so it gives them up only if the copying then resumes.
+ * A staging topic never does: its messages may not even have reached their queue here. */
 static bool needs_room_at_once(struct copier *c)
 {
-    if (!replica_has_low_voter(partition_replica(c->partition))) return false;
+    if (!replica_has_low_voter(partition_replica(c->partition)) ||
+        is_staging_topic(partition_spec(c->partition)->id.topic_id))
+        return false;
     return !partition_spec(c->partition)->config.has_queue_retention ||
            partition_queue_may_skip_barrier(c->partition, (uint64_t)c->source_start.latest.offset);
 }

@@ -276,8 +276,8 @@ static int64_t widened(int64_t limit, int64_t margin)
 struct topic_config mirror_tolerated_retention(struct topic_config config,
                                                uint64_t log_start_offset)
 {
-    if (!config.is_deleted || config.has_queue_retention)
-        config.retention_ms = config.retention_bytes = -1;
+    if (!config.is_deleted || config.has_queue_retention) config.retention_bytes = -1;
+    config.retention_ms = topic_config_expiry_ms(&config);
     if (log_start_offset > 0) {
         config.retention_ms = widened(config.retention_ms, config.retention_ms / 4);
         config.retention_bytes =

@@ -10,24 +10,31 @@
 
 /* What one request does to a topic's own settings. All false at first. */
 struct queue_period_change {
-    bool names_period, sets_retention_ms, sets_queue_retention;
+    bool names_period, names_retention_ms, sets_queue_retention;
 };
 
 static inline void queue_period_note(struct queue_period_change *change, struct slice name,
                                      bool is_set)
 {
     change->names_period |= slice_equal_text(name, TOPIC_QUEUE_PERIOD);
-    change->sets_retention_ms |= is_set && slice_equal_text(name, "retention.ms");
+    change->names_retention_ms |= slice_equal_text(name, "retention.ms");
     change->sets_queue_retention |= is_set && slice_equal_text(name, TOPIC_QUEUE_RETENTION);
 }
 
-/* `after` has the stored settings with the change, and no role yet. Returns false if the rule does not
- * apply. Otherwise it removes the period there, and corrects has_queue_retention. */
+/* Both configs have the stored settings and no role yet. AlterConfigs resends the settings that it leaves
+ * alone, so only a period with a new value outranks the others. A retention.ms that may merely have been
+ * resent never shortens the period. Returns false if the rule does not apply. Otherwise it removes the
+ * period from `after`, and corrects has_queue_retention. */
 static inline bool queue_period_carry_over(struct queue_period_change change,
+                                           const struct topic_config *before,
                                            struct topic_config *after)
 {
-    if (after->sqs_created_ms == 0 || after->queue_period_ms == 0 || change.names_period ||
-        !(change.sets_retention_ms || change.sets_queue_retention))
+    bool is_meant = !change.names_period || after->retention_ms != before->retention_ms ||
+                    (uint64_t)after->retention_ms > (uint64_t)after->queue_period_ms;
+    bool changes_older_settings = (change.names_retention_ms && is_meant) ||
+                                  (change.sets_queue_retention && !change.names_period);
+    if (after->sqs_created_ms == 0 || after->queue_period_ms == 0 ||
+        after->queue_period_ms != before->queue_period_ms || !changes_older_settings)
         return false;
     after->queue_period_ms = 0;
     if (!change.sets_queue_retention) after->has_queue_retention = false;

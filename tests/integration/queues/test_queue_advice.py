@@ -35,6 +35,7 @@ def advice_in(text: str) -> list[str]:
     ("longer", ["retention.ms=7d"], 7 * DAY_MS),
     ("unlimited", ["retention.ms=-1"], None),
     ("kept", ["flotilla.queue.retention=true"], None),
+    ("resent", ["retention.ms=7d", "flotilla.queue.period.ms=1d"], 7 * DAY_MS),
     ("explicit", ["retention.ms=7d", "flotilla.queue.period.ms=2d"], 2 * DAY_MS)])
 def test_the_settings_that_held_the_period_in_0_6_0_still_change_it(
         cluster: SqsCluster, queue: str, settings: list[str], period_ms: int | None) -> None:
@@ -43,6 +44,12 @@ def test_the_settings_that_held_the_period_in_0_6_0_still_change_it(
     await_period(cluster, queue, period_ms)
     cluster.flotilla("queue", "config", queue, "--retention", "3d")
     await_period(cluster, queue, 3 * DAY_MS)
+
+
+def test_unsetting_retention_ms_returns_the_period_to_the_default_retention(cluster: SqsCluster) -> None:
+    cluster.flotilla("queue", "create", "unset", "--retention", "1d")
+    cluster.flotilla("topic", "config", "unset", "--unset", "retention.ms")
+    await_period(cluster, "unset", 7 * DAY_MS)
 
 
 @pytest.mark.parametrize("setting", ["flotilla.queue.period.ms", "retention.ms"])

@@ -156,6 +156,36 @@ TEST(failover_delivers_a_message_whose_delivery_was_not_copied)
     expect_jobs_after(TARGET, 2000, "a");
 }
 
+static void fill_target_disks(bool is_filling)
+{
+    for (int n = 1; n <= 3; n++) {
+        struct sim_disk *d = flotilla_disk(TARGET->f, BROKER(n));
+        sim_disk_set_others(d, 0);
+        if (is_filling)
+            sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d) - KIB(900));
+    }
+}
+
+TEST(standby_on_low_disks_keeps_a_message_whose_delivery_it_has_not_copied)
+{
+    begin_queue();
+    start_mirror("", "");
+    stage(SOURCE, "a", HEADER_DELAY_MS, "120000");
+    stage(SOURCE, "b", HEADER_DELAY_MS, "86400000");
+    await_copy();
+    fill_target_disks(true);
+    flotilla_run(TARGET->f, 30000);
+    for (int i = 0; blocking_log_start(SOURCE->client, "later", 0) == 0; i++) {
+        assert_true(i < 30);
+        flotilla_run(SOURCE->f, 60000);
+    }
+    expect_jobs_after(TARGET, 30000, "");
+    kill_all(SOURCE);
+    fill_target_disks(false);
+    switch_to(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
+    expect_jobs_after(TARGET, 20000, "a");
+}
+
 /* A staging topic that stayed a copy would count the source's delivery as its own. */
 static void expect_message_to_follow_its_target(const char *command)
 {

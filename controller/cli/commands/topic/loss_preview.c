@@ -188,7 +188,7 @@ static bool read_configs(struct cli *cli, struct brokers *b, const char *topic,
     for (uint32_t i = 0; change->type == CONFIG_RESOURCE_TOPIC && i < change->configs.n; i++)
         queue_period_note(&period, change->configs.at[i].name,
                           change->configs.at[i].operation == OPERATION_SET);
-    (void)queue_period_carry_over(period, after);
+    (void)queue_period_carry_over(period, before, after);
     topic_role_resolve(before, (struct uuid){ 0 }, SLICE_NULL, false);
     topic_role_resolve(after, (struct uuid){ 0 }, SLICE_NULL, false);
     return true;

@@ -300,6 +300,10 @@ TEST(retention_is_tolerated_for_longer_once_the_source_trims_the_log)
     assert_int_equal(mirror_tolerated_retention(c, 1).retention_ms, -1);
     c.is_deleted = false;
     assert_int_equal(mirror_tolerated_retention(c, 0).retention_bytes, -1);
+    c.is_deleted = c.has_queue_retention = true;
+    assert_int_equal(mirror_tolerated_retention(c, 0).retention_ms, -1);
+    c.role = (struct topic_role){ TOPIC_QUEUE, .has_period = true, .period_ms = 60000 };
+    assert_int_equal(mirror_tolerated_retention(c, 0).retention_ms, 660000);
 }
 
 /* ---- ACLs ---- */
