@@ -17,6 +17,7 @@ static struct topic_config resolve(struct uuid topic_id, const char *const *sett
     return c;
 }
 
+/* NOLINTBEGIN(bugprone-suspicious-missing-comma): the names of settings have a shared prefix */
 TEST(a_topic_is_a_queue_by_its_group_or_its_retention_unless_it_is_a_staging_topic)
 {
     assert_int_equal(RESOLVE(plain, TOPIC_QUEUE_PERIOD, "5").role.kind, TOPIC_ORDINARY);
@@ -49,3 +50,4 @@ TEST(retention_ms_is_the_period_only_of_an_older_sqs_queue_without_the_setting)
         assert_int_equal(rows[i].config.role.keeps_finished, rows[i].keeps_finished);
     }
 }
+/* NOLINTEND(bugprone-suspicious-missing-comma) */
