@@ -63,14 +63,17 @@ static void split_at_commas(const char *text, struct names *names)
     }
 }
 
-/* Some providers send an array as JSON text. Split at commas, its names would keep their quotes. */
+/* Some providers send an array as text, with or without quotes. Split at commas, its names would keep
+ * the brackets and quotes, and match no Deny. */
 static bool looks_like_array(const char *text)
 {
     static const char SPACE[] = " \t\r\n";
     text += strspn(text, SPACE);
     if (*text != '[') return false;
     text++;
-    return text[strspn(text, SPACE)] == '"';
+    size_t n = strlen(text);
+    while (n > 0 && strchr(SPACE, text[n - 1]) != NULL) n--;
+    return text[strspn(text, SPACE)] == '"' || (n > 0 && text[n - 1] == ']');
 }
 
 /* A provider may send a single group as a string, and that group's name may contain commas. */

@@ -57,6 +57,8 @@ TEST(a_claim_that_may_hide_a_group_is_rejected)
         { "groups", "{'groups':['a',null]}", "neither a string" },
         { "groups", "{'groups':{'a':true}}", "neither a string" },
         { "groups", "{'groups':' [ \\'a\\',\\'b\\']'}", "inside a string" },
+        { "groups", "{'groups':'[a, b]'}", "inside a string" },
+        { "groups", "{'groups':' [a] '}", "inside a string" },
         { "groups", "{'groups':7}", "neither a string" },
         { "realm.roles", "{'realm':['a']}", "neither a string" },
         { "groups", "{'groups':['a'],'groups':['b']}", "repeated" },
