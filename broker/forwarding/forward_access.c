@@ -53,12 +53,22 @@ static void path_init(struct path *x, const struct forwarder *f, enum copy_path_
     };
 }
 
+/* A Deny for one of the owner's restrictions is reported under that principal. */
+static bool path_may(const struct path *x, const struct authorizer_action *action)
+{
+    struct authorizer_client client = x->client;
+    struct principal denied;
+    if (copy_owner_is_restricted(x->authorizer, &x->owner, action, &denied))
+        client.principal = &denied;
+    return authorizer_check(x->authorizer, &client, action);
+}
+
 static bool owner_may(const struct path *x, enum acl_operation operation, struct slice topic)
 {
     struct authorizer_action action = { .operation = operation,
                                         .resource_type = ACL_RESOURCE_TOPIC,
                                         .resource_name = topic };
-    return authorizer_check(x->authorizer, &x->client, &action);
+    return path_may(x, &action);
 }
 
 static bool may_copy(const struct forwarder *f, enum copy_path_kind kind, struct slice owner,
@@ -119,7 +129,7 @@ bool forward_access_owner_may(const struct forwarder *f, struct slice owner,
     struct authorizer_action action = { .operation = operation,
                                         .resource_type = type,
                                         .resource_name = name };
-    return authorizer_check(x.authorizer, &x.client, &action);
+    return path_may(&x, &action);
 }
 
 bool forward_access_may_create(const struct forwarder *f, struct slice group_id, struct slice topic)
@@ -131,7 +141,9 @@ bool forward_access_may_create(const struct forwarder *f, struct slice group_id,
     struct authorizer_action on_cluster = { .operation = ACL_OP_CREATE,
                                             .resource_type = ACL_RESOURCE_CLUSTER,
                                             .resource_name = slice_of_text(ACL_CLUSTER_NAME) };
-    return authorizer_decide(x.authorizer, &x.client, &on_cluster).verdict == AUTHORIZER_GRANTED ||
+    struct principal denied;
+    return (authorizer_decide(x.authorizer, &x.client, &on_cluster).verdict == AUTHORIZER_GRANTED &&
+            !copy_owner_is_restricted(x.authorizer, &x.owner, &on_cluster, &denied)) ||
            owner_may(&x, ACL_OP_CREATE, topic);
 }
 

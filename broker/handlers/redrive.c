@@ -425,8 +425,6 @@ static enum kafka_error choose_owner(struct redrive_rounds *x)
     needs.required_n = needs.n + (target.n > 0);
     needs.at[needs.n++] = (struct authorizer_action){ ACL_OP_WRITE, ACL_RESOURCE_TOPIC, target,
                                                       .is_any_resource = target.n == 0 };
-    needs.used_n = needs.n;
-    needs.advice = "Name a destination, so that the redrive can write to no other topic.";
     struct copy_refusal why;
     struct authorizer_client caller = request_client(x->request);
     struct copy_owner owner;

@@ -6,6 +6,8 @@
 #include "common/base/metrics.h"
 #include "common/base/trace.h"
 #include "common/security/audit.h"
+#include "common/security/authorizer_denies.h"
+#include "common/security/distinguished_name.h"
 
 struct authorizer {
     struct env *env;
@@ -188,6 +190,25 @@ bool authorizer_exceeds(const struct authorizer *a, const struct authorizer_clie
         decision = acl_set_decide(a->acls, &other_query);
     if (!decision.is_allowed) *deny = decision.rule;
     return !decision.is_allowed;
+}
+
+static bool has_deny(const struct acl_set *acls, struct slice principal)
+{
+    struct acl_filter filter = { .resource_type = ACL_RESOURCE_ANY,
+                                 .pattern_type = ACL_PATTERN_ANY,
+                                 .principal = principal,
+                                 .operation = ACL_OP_ANY,
+                                 .permission = ACL_PERMISSION_DENY };
+    struct acl_cursor cursor = acl_set_select(acls, &filter);
+    return acl_set_may_name(acls, principal) && acl_cursor_next(&cursor) != NULL;
+}
+
+bool authorizer_denies_name(const struct authorizer *a, struct slice principal)
+{
+    char storage[PRINCIPAL_TEXT_SIZE];
+    struct slice former =
+        principal.n < sizeof storage ? distinguished_name_former(principal, storage) : SLICE_NULL;
+    return has_deny(a->acls, principal) || (former.n > 0 && has_deny(a->acls, former));
 }
 
 static void trace_denial(struct authorizer *a, const struct audit_event *denial, const char *reason)

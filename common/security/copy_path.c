@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/queue_names.h"
+#include "common/security/authorizer_denies.h"
 #include "common/security/group_list.h"
 
 #define PATH_OF(type, text) .resource_type = (type), .setting = (text), .owner_entry = text ".owner"
@@ -25,9 +26,15 @@ const struct copy_path_type *copy_path_type(enum copy_path_kind kind)
 
 const char *copy_owner_text(const struct copy_owner *owner, char out[COPY_OWNER_TEXT_SIZE])
 {
+    static_assert(IP_TEXT_SIZE + PRINCIPAL_TEXT_SIZE + COPY_OWNER_RESTRICTIONS_BYTES_MAX <=
+                      COPY_OWNER_TEXT_SIZE,
+                  "no restriction is cut off");
     char address[IP_TEXT_SIZE];
-    snprintf(out, COPY_OWNER_TEXT_SIZE, "%s %s", ip_text(&owner->ip, address),
-             principal_text(&owner->principal));
+    if (owner->is_incomplete)
+        snprintf(out, COPY_OWNER_TEXT_SIZE, "unknown");
+    else
+        snprintf(out, COPY_OWNER_TEXT_SIZE, "%s %s%s", ip_text(&owner->ip, address),
+                 principal_text(&owner->principal), owner->restrictions);
     return out;
 }
 
@@ -38,15 +45,50 @@ static bool parse_group(struct principal *p, struct slice text)
            principal_init(p, PRINCIPAL_GROUP, slice_of(text.at + n, text.n - n));
 }
 
+/* Parses the text up to the next tab, and leaves the tab in *rest. */
+static bool take_principal(struct slice *rest, struct principal *out)
+{
+    const uint8_t *tab = memchr(rest->at, '\t', rest->n);
+    struct slice text = slice_of(rest->at, tab != NULL ? (size_t)(tab - rest->at) : rest->n);
+    *rest = slice_of(rest->at + text.n, rest->n - text.n);
+    return principal_parse(out, text) || parse_group(out, text);
+}
+
+bool copy_owner_next_restriction(struct slice *rest, struct principal *out)
+{
+    if (rest->n == 0) return false;
+    *rest = slice_of(rest->at + 1, rest->n - 1);
+    return take_principal(rest, out);
+}
+
 bool copy_owner_parse(struct slice text, struct copy_owner *out)
 {
     const uint8_t *space = text.n > 0 ? memchr(text.at, ' ', text.n) : NULL;
     *out = (struct copy_owner){ .principal.kind = PRINCIPAL_ANONYMOUS };
     if (space == NULL) return false;
     size_t n = (size_t)(space - text.at);
-    struct slice owner = slice_of(space + 1, text.n - n - 1);
-    return ip_parse(slice_of(text.at, n), &out->ip) &&
-           (principal_parse(&out->principal, owner) || parse_group(&out->principal, owner));
+    struct slice rest = slice_of(space + 1, text.n - n - 1);
+    struct principal owner, restriction;
+    if (!ip_parse(slice_of(text.at, n), &out->ip) || !take_principal(&rest, &owner) ||
+        rest.n > COPY_OWNER_RESTRICTIONS_BYTES_MAX)
+        return false;
+    for (struct slice unread = rest; unread.n > 0;)
+        if (!copy_owner_next_restriction(&unread, &restriction)) return false;
+    out->principal = owner;
+    memcpy(out->restrictions, rest.at, rest.n);
+    return true;
+}
+
+bool copy_owner_is_restricted(const struct authorizer *a, const struct copy_owner *owner,
+                              const struct authorizer_action *action, struct principal *denied)
+{
+    struct authorizer_client client = { denied, .ip = &owner->ip };
+    struct slice rest = slice_of_text(owner->restrictions);
+    while (copy_owner_next_restriction(&rest, denied)) {
+        const struct acl_binding *rule = authorizer_decide(a, &client, action).rule;
+        if (rule != NULL && rule->permission == ACL_PERMISSION_DENY) return true;
+    }
+    return false;
 }
 
 static bool is_granted(const struct authorizer *a, const struct authorizer_client *client,
@@ -69,7 +111,6 @@ struct copy_needs copy_needs_of_dead_letters(const struct authorizer *a,
                 { ACL_OP_READ, ACL_RESOURCE_TOPIC, .is_any_resource = true } },
         .required_n = is_granted(a, caller, &read) ? 2 : 1,
         .n = 3,
-        .advice = "A group's dead letters can come from any topic.",
     };
     if (path->is_destination_missing) {
         needs.at[needs.n++] = (struct authorizer_action){ ACL_OP_CREATE, ACL_RESOURCE_TOPIC,
@@ -78,7 +119,6 @@ struct copy_needs copy_needs_of_dead_letters(const struct authorizer *a,
             (struct authorizer_action){ ACL_OP_CREATE, ACL_RESOURCE_CLUSTER,
                                         .resource_name = slice_of_text(ACL_CLUSTER_NAME) };
     }
-    needs.used_n = needs.n;
     needs.at[needs.n++] = (struct authorizer_action){ ACL_OP_READ, ACL_RESOURCE_GROUP,
                                                       .resource_name = path->group_id };
     return needs;
@@ -90,7 +130,6 @@ struct choice {
     const struct copy_needs *needs;
     size_t best_score;
     struct principal best;
-    const struct acl_binding *deny; /* of the caller, that has made a candidate unfit */
 };
 
 /* 0 if a required need is not met. A need for unknown topics counts fully only if the candidate is
@@ -112,14 +151,6 @@ static size_t score_of(const struct choice *c, const struct authorizer_client *c
     return score;
 }
 
-static bool evades_deny(struct choice *c, const struct authorizer_client *candidate)
-{
-    for (size_t i = 0; i < c->needs->used_n; i++)
-        if (authorizer_exceeds(c->authorizer, candidate, c->caller, &c->needs->at[i], &c->deny))
-            return true;
-    return false;
-}
-
 static void consider(struct choice *c, const struct principal *principal)
 {
     /* The choice must still be right when the ACLs are enforced later. */
@@ -127,36 +158,48 @@ static void consider(struct choice *c, const struct principal *principal)
         principal, c->caller->ip, .origin = { AUTHORIZER_ENFORCE, c->caller->origin.is_super_user }
     };
     size_t score = score_of(c, &candidate);
-    if (score <= c->best_score || evades_deny(c, &candidate)) return;
+    if (score <= c->best_score) return;
     c->best_score = score;
     c->best = *principal;
 }
 
-static void explain(const struct choice *c, struct copy_refusal *why)
+/* A principal that is not the owner becomes a restriction if a Deny names it. */
+static void restrict_by(const struct authorizer *a, struct slice principal,
+                        struct copy_owner *owner, size_t *count)
 {
-    char rule[ACL_BINDING_TEXT_SIZE];
-    if (c->deny == NULL) {
-        snprintf(why->text, sizeof why->text,
-                 "Brokers copy on behalf of one owner, but neither the user nor any single one of "
-                 "its groups may both read the source and write to the destination.");
+    if (owner->is_incomplete || slice_equal_text(principal, principal_text(&owner->principal)) ||
+        !authorizer_denies_name(a, principal))
         return;
-    }
-    acl_binding_text(c->deny, rule);
-    const char *advice =
-        c->deny->operation == ACL_OP_CREATE ? "Create the destination first." : c->needs->advice;
-    snprintf(why->text, sizeof why->text,
-             "Brokers would copy for an owner that '%s' does not bind. %s%sA colleague without "
-             "that Deny can make this request.",
-             rule, advice != NULL ? advice : "", advice != NULL ? " " : "");
+    struct principal parsed;
+    size_t n = strlen(owner->restrictions);
+    owner->is_incomplete =
+        ++*count > COPY_OWNER_RESTRICTIONS_MAX ||
+        n + 1 + principal.n > COPY_OWNER_RESTRICTIONS_BYTES_MAX ||
+        !(principal_parse(&parsed, principal) || parse_group(&parsed, principal));
+    if (owner->is_incomplete) return;
+    owner->restrictions[n] = '\t';
+    memcpy(owner->restrictions + n + 1, principal.at, principal.n);
+}
+
+/* The mode does not matter, because the ACLs may be enforced later. */
+static void add_restrictions(const struct authorizer *a, const struct authorizer_client *caller,
+                             struct copy_owner *owner)
+{
+    if (caller->origin.is_super_user || authorizer_is_super_user(a, caller->principal)) return;
+    size_t count = 0;
+    restrict_by(a, slice_of_text(principal_text(caller->principal)), owner, &count);
+    struct slice rest = group_table_export(authorizer_groups(a), caller->principal).list;
+    owner->is_incomplete |= group_list_count(rest) == 0; /* the handle has expired */
+    for (struct slice group; !owner->is_incomplete && (group = group_list_next(&rest)).n > 0;)
+        restrict_by(a, group, owner, &count);
 }
 
 bool copy_owner_choose(const struct authorizer *a, const struct authorizer_client *caller,
                        const struct copy_needs *needs, struct copy_owner *out,
                        struct copy_refusal *why)
 {
-    ASSERT(needs->required_n > 0 && needs->required_n <= needs->used_n &&
-           needs->used_n <= needs->n);
-    *out = (struct copy_owner){ *caller->principal, *caller->ip };
+    ASSERT(needs->required_n > 0 && needs->required_n <= needs->n);
+    *out = (struct copy_owner){ .principal = *caller->principal, .ip = *caller->ip };
     out->principal.groups = 0;
     if (caller->principal->groups == 0) return true;
     struct choice c = { a, caller, needs, .best = out->principal };
@@ -167,9 +210,21 @@ bool copy_owner_choose(const struct authorizer *a, const struct authorizer_clien
         if (parse_group(&principal, group)) consider(&c, &principal);
     out->principal = c.best;
     ASSERT(out->principal.groups == 0);
+    add_restrictions(a, caller, out);
+    if (out->is_incomplete) {
+        snprintf(
+            why->text, sizeof why->text,
+            "Brokers must obey the caller's Deny ACLs when they copy, but can store at most %d "
+            "of its principals that a Deny names, in %d bytes, each with a printable name of at "
+            "most %d bytes. A user with fewer such groups can make this request.",
+            COPY_OWNER_RESTRICTIONS_MAX, COPY_OWNER_RESTRICTIONS_BYTES_MAX, PRINCIPAL_NAME_MAX);
+        return false;
+    }
     if (c.best_score > 0 ||
         (authorizer_mode(a) != AUTHORIZER_ENFORCE && caller->origin.mode != AUTHORIZER_ENFORCE))
         return true;
-    explain(&c, why);
+    snprintf(why->text, sizeof why->text,
+             "Brokers copy on behalf of one owner, but neither the user nor any single one of "
+             "its groups may both read the source and write to the destination.");
     return false;
 }

@@ -113,7 +113,6 @@ static bool choose_owner(const struct review *x, struct slice destination, struc
         .at = { { ACL_OP_WRITE, ACL_RESOURCE_TOPIC, .resource_name = destination },
                 { ACL_OP_READ, ACL_RESOURCE_TOPIC, .resource_name = source.name } },
         .required_n = 2,
-        .used_n = 2,
         .n = 2,
     };
     if (source.type == ACL_RESOURCE_GROUP) {

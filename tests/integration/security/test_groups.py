@@ -122,18 +122,55 @@ def payments(cluster):
     return client_of(cluster, Sqs, groups=["pay", "temps"])
 
 
-def test_a_member_with_a_deny_must_name_the_destination_of_a_redrive(payments):
-    assert payments.create("pay-mine") == Outcome.SERVED
-    assert payments.call("StartMessageMoveTask", SourceArn=ARN + "pay-dead") == Outcome.DENIED
-    assert "Deny Group:temps Write" in payments.last_response and "Name a destination" in payments.last_response
-    assert payments.call("StartMessageMoveTask", SourceArn=ARN + "pay-dead",
-                         DestinationArn=ARN + "pay-mine") == Outcome.SERVED
+def test_a_member_with_an_unrelated_deny_sets_a_dead_letter_topic_and_redrives(payments):
+    assert payments.call("CreateQueue", QueueName="pay-new", Attributes=redrive_policy("pay-dead")) == Outcome.SERVED
+    assert payments.call("StartMessageMoveTask", SourceArn=ARN + "pay-dead") == Outcome.SERVED
+
+
+def test_a_deny_of_the_caller_stops_dead_letters_that_the_owner_is_allowed_later(cluster, payments):
+    cluster.flotilla("acl", "add", "Group:late", "--operation", "all", "--topic", "late", "--group", "late", "--prefixed")
+    deny = ["Group:guests", "--deny", "--operation", "read", "--topic", "hr"]
+    cluster.flotilla("acl", "add", *deny)
+    cluster.flotilla("acl", "add", "Group:late", "--operation", "all", "--group", "hr.sqs")
+    worker = client_of(cluster, Sqs, queue="hr", groups=["staff"])
+    guest = client_of(cluster, Sqs, queue="late-dead", groups=["late", "guests"])
+    assert worker.create("hr") == Outcome.SERVED
+    eventually("the queue is created", lambda: guest.create("late-dead") == Outcome.SERVED, PATIENCE_S)
+    configs = [{"name": name, "operation": 0, "value": value} for name, value in (
+        ("errors.deadletterqueue.topic.name", "late-dead"), ("errors.deadletterqueue.copy.record.enable", "true"),
+        ("share.delivery.count.limit", "2"))]
+    with cluster.wire("broker1") as connection:
+        assert client_of(cluster, Kafka, groups=["late", "guests"]).log_in(connection)
+        eventually("the path is set", lambda: not codes(connection.ask(
+            "IncrementalAlterConfigs", 1, resources=[{"type": 32, "name": "hr.sqs", "configs": configs}])), 20)
+    cluster.flotilla("acl", "add", "Group:late", "--operation", "read", "--topic", "hr")
+    assert "Deny Group:guests Read" in cluster.flotilla("acl", "paths")
+    eventually("the message is sent", lambda: worker.write("a salary") == Outcome.SERVED, PATIENCE_S)
+
+    def receives(client: Sqs) -> bool:
+        client.call("ReceiveMessage", QueueUrl=client.queue, VisibilityTimeout=1, WaitTimeSeconds=1)
+        return "a salary" in client.last_response
+
+    def is_copy_denied() -> bool:
+        receives(worker)
+        return any('principal="Group:guests"' in line and "api=dead_letters" in line
+                   for _, _, line in cluster.log_lines(worker.node))
+
+    eventually("the broker refuses the copy", is_copy_denied, PATIENCE_S)
+    assert not receives(guest)
+    cluster.flotilla("acl", "delete", *deny, "--yes")
+    eventually("the dead letter arrives", lambda: receives(guest), PATIENCE_S)
 
 
 def test_a_queue_whose_dead_letters_can_have_no_owner_leaves_no_topic(cluster, payments):
-    assert payments.call("CreateQueue", QueueName="pay-new", Attributes=redrive_policy("pay-dead")) == Outcome.DENIED
-    assert "Deny Group:temps Read" in payments.last_response
-    assert "pay-new" not in cluster.flotilla("topic", "list")
+    long_name = "g" * 300
+    cluster.flotilla("acl", "add", f"Group:{long_name}", "--deny", "--operation", "read", "--topic", "other")
+    member = client_of(cluster, Sqs, groups=["pay", long_name])
+    cluster.flotilla("acl", "add", "Group:pay", "--operation", "all", "--topic", "mark")
+    eventually("the broker has the ACLs", lambda: member.call("GetQueueUrl", QueueName="mark") != Outcome.DENIED)
+    assert member.call("CreateQueue", QueueName="pay-long", Attributes=redrive_policy("pay-dead")) == Outcome.DENIED
+    assert "at most 255 bytes" in member.last_response
+    assert "pay-long" not in cluster.flotilla("topic", "list")
 
 
 def test_a_member_of_separate_groups_of_readers_and_writers_creates_a_queue(cluster):

@@ -5,13 +5,15 @@
  * A3  A user named Group:x gains nothing from that group's rules, also as an owner.
  * A4  Without oauth.groups_claim, the groups of a token change no decision.
  * A5  No node grants anything through a token's groups once the token and the grace period are over.
- * A7  The owner of a copy path may use no topic that the caller who chose the path is denied.
+ * A7  A copy path uses no topic that is denied to a principal of its caller that a Deny named
+ *     when the path was set.
  *
  * Logins use the nodes' own verifiers. The requests then enter where the listeners would hand them over.
  * test_group_acls_mirror.c has A6. */
 #include <stdlib.h>
 
 #include "broker/broker.h"
+#include "broker/forwarding/forward_access.h"
 #include "common/base/rng.h"
 #include "common/rpc/http_login.h"
 #include "common/security/copy_path.h"
@@ -419,23 +421,35 @@ TEST(a_user_with_the_name_of_a_group_gains_nothing)
     story_end();
 }
 
+static bool owner_may_read(const char *topic)
+{
+    flotilla_run(cluster.f, 2000);
+    return forward_access_owner_may(flotilla_broker(cluster.f, 1)->forwarder,
+                                    slice_of_text(owner()), ACL_OP_READ, ACL_RESOURCE_TOPIC,
+                                    slice_of_text(topic));
+}
+
 TEST(an_owner_may_read_no_topic_that_its_caller_is_denied)
 {
     static const char *const denied[] = { "Group:interns", "ann" };
     story_begin(1, READS_GROUPS);
     RUN("acl add * --operation all --group workers");
     RUN("acl add Group:staff --operation all --topic t --topic dlq. --prefixed");
-    RUN("acl add Group:interns --deny --operation read --topic other");
     for (int i = 0; i < 2; i++) {
         const char *groups = ",\"groups\":[\"interns\",\"staff\"]";
         const char *topic = arena_printf(&arena, "dlq.%d", i);
-        RUN("acl add %s --deny --operation read --topic t", denied[i]);
-        flotilla_run(cluster.f, 2000);
-        INVARIANT("A7", set_dead_letter_topic("ann", groups, topic) == DENIED);
-        RUN("acl delete --yes %s --deny --operation read --topic t", denied[i]);
+        const char *cards = arena_printf(&arena, "cards.%d", i);
+        RUN("acl add %s --deny --operation read --topic %s", denied[i], cards);
         flotilla_run(cluster.f, 2000);
         assert_int_equal(set_dead_letter_topic("ann", groups, topic), ALLOWED);
-        assert_string_equal(owner(), "10.0.0.9 Group:staff");
+        RUN("acl add Group:staff --operation read --topic %s", cards);
+        INVARIANT("A7", !owner_may_read(cards));
+        assert_true(owner_may_read("t"));
+        RUN("acl delete --yes %s --deny --operation read --topic %s", denied[i], cards);
+        assert_true(owner_may_read(cards));
+        RUN("acl add %s --operation read --topic own", denied[i]);
+        assert_false(owner_may_read("own"));
+        RUN("acl delete --yes %s --operation read --topic own", denied[i]);
     }
     story_end();
 }

@@ -138,7 +138,6 @@ static const char *owner_for(struct principal caller)
                 { ACL_OP_WRITE, ACL_RESOURCE_TOPIC, .resource_name = slice_of_text("out") },
                 { ACL_OP_READ, ACL_RESOURCE_TOPIC, .resource_name = slice_of_text("extra") } },
         .n = 3,
-        .used_n = 2,
         .required_n = 2
     };
     char text[COPY_OWNER_TEXT_SIZE];
@@ -169,39 +168,69 @@ static const char *dead_letter_owner(struct principal principal, bool is_destina
 {
     static struct copy_owner owner;
     static struct copy_refusal why;
+    static char text[COPY_OWNER_TEXT_SIZE];
     struct authorizer_client caller = { &principal, .ip = &ip };
     struct copy_dead_letters path = { slice_of_text("workers"), slice_of_text("pay-dead"),
                                       is_destination_missing };
     struct copy_needs needs = copy_needs_of_dead_letters(authorizer, &caller, &path);
     return copy_owner_choose(authorizer, &caller, &needs, &owner, &why)
-               ? principal_text(&owner.principal)
+               ? strchr(copy_owner_text(&owner, text), ' ') + 1
                : why.text;
 }
 
-TEST(an_owner_is_unfit_exactly_if_it_is_allowed_what_the_caller_is_denied)
+TEST(the_principals_of_the_caller_that_a_deny_names_are_stored_in_every_mode)
+{
+    use_acls(ACL_SET(ALLOW("Group:a", ALL, "pay-+"), ALLOW("User:bob", ALL, "pay-+"),
+                     ALLOW("Group:c", READ, "x"), DENY(ACL_ANY_USER, READ, "pay-x+"),
+                     DENY("Group:a", READ, "hr"), DENY("Group:b", READ, "hr"),
+                     DENY("User:ann", CREATE, "*")));
+    struct principal ann = member("ann", LIST("Group:a\0Group:b\0Group:c"));
+    assert_string_equal(dead_letter_owner(ann, true), "Group:a\tUser:ann\tGroup:b");
+    assert_string_equal(dead_letter_owner(member("bob", LIST("Group:b")), false),
+                        "User:bob\tGroup:b");
+    authorizer_set_mode(authorizer, AUTHORIZER_AUDIT);
+    assert_string_equal(dead_letter_owner(ann, false), "Group:a\tUser:ann\tGroup:b");
+    authorizer_add_super_user(authorizer, "User:ann");
+    assert_string_equal(dead_letter_owner(ann, false), "User:ann");
+}
+
+TEST(restrictions_beyond_their_limits_are_refused)
 {
     static const struct {
-        const char *denied;
+        int count, name_bytes;
         bool is_refused;
-    } rows[] = { { "pay-cards", true }, { "pay-c+", true }, { "p+", true },     { "*", true },
-                 { "pay", false },      { "hr+", false },   { "pay-x1", false } };
+    } rows[] = { { 16, 36, false }, { 17, 2, true }, { 3, 250, true }, { 1, 256, true } };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        use_acls(ACL_SET(ALLOW("Group:a", ALL, "pay-+"), ALLOW("User:bob", ALL, "pay-+"),
-                         DENY(ACL_ANY_USER, READ, "pay-x+"),
-                         DENY("Group:b", READ, rows[i].denied)));
-        const char *of_ann = dead_letter_owner(member("ann", LIST("Group:a\0Group:b")), false);
-        assert_non_null(strstr(of_ann, rows[i].is_refused ? "Deny Group:b Read" : "Group:a"));
-        const char *of_bob = dead_letter_owner(member("bob", LIST("Group:b")), false);
-        assert_non_null(strstr(of_bob, rows[i].is_refused ? "Deny Group:b Read" : "User:bob"));
+        char list[2048];
+        size_t n = 0;
+        use_acls(ACL_SET(ALLOW("User:ann", ALL, "pay-+")));
+        for (int g = 0; g < rows[i].count; g++) {
+            char *group = list + n;
+            n += (size_t)snprintf(group, sizeof list - n, "Group:%0*d", rows[i].name_bytes, g) + 1;
+            struct acl_binding deny = { ACL_RESOURCE_TOPIC,
+                                        slice_of_text("hr"),
+                                        .pattern_type = ACL_PATTERN_LITERAL,
+                                        .principal = slice_of_text(group),
+                                        .host = slice_of_text("*"),
+                                        .operation = ACL_OP_READ,
+                                        .permission = ACL_PERMISSION_DENY };
+            acl_set_add(acls, &deny, 1);
+        }
+        const char *result = dead_letter_owner(member("ann", slice_of(list, n)), false);
+        assert_non_null(strstr(result, rows[i].is_refused ? "at most 16" : "User:ann\tGroup:"));
     }
 }
 
-TEST(a_deny_of_create_counts_while_the_dead_letter_topic_is_missing)
+TEST(an_owner_with_an_unreadable_or_missing_restriction_cannot_be_parsed)
 {
-    use_acls(ACL_SET(ALLOW("Group:a", ALL, "pay-+"), DENY("User:ann", CREATE, "*")));
-    struct principal ann = member("ann", LIST("Group:a"));
-    assert_string_equal(dead_letter_owner(ann, false), "Group:a");
-    assert_non_null(strstr(dead_letter_owner(ann, true), "Deny User:ann Create"));
+    struct copy_owner owner;
+    char text[COPY_OWNER_TEXT_SIZE];
+    assert_false(copy_owner_parse(slice_of_text("::1 Group:a\t"), &owner));
+    assert_false(copy_owner_parse(slice_of_text("::1 Group:a\tGroup:b\tRole:c"), &owner));
+    assert_true(copy_owner_parse(slice_of_text("::1 Group:a\tGroup:b c"), &owner));
+    assert_string_equal(copy_owner_text(&owner, text), "::1 Group:a\tGroup:b c");
+    owner.is_incomplete = true;
+    assert_false(copy_owner_parse(slice_of_text(copy_owner_text(&owner, text)), &owner));
 }
 
 TEST(the_owner_of_dead_letters_reads_some_topic_and_if_possible_all_of_the_caller)
