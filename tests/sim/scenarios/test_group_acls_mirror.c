@@ -2,6 +2,8 @@
  *
  * A6  A mirror's check passes only if every copied Deny can match. `acl list` and the table
  *     of problems agree with it. With any ACL for a group, the nodes must read the source's claim. */
+#include <stdlib.h>
+
 #include "common/security/access.h"
 #include "common/security/mirror_access.h"
 #include "tests/lib/c/test.h"
@@ -89,6 +91,18 @@ static void expect_checks(bool should_pass)
     assert_true(should_pass || strstr(here.error, "oauth.groups_claim") != NULL);
 }
 
+static bool dry_run_warns_of_claim(void)
+{
+    json_t *plan =
+        operator_reads(&here, "migrate " SOURCE_PREFIX "broker1:9092 --name m --dry-run -o json");
+    char *text = json_dumps(plan, 0);
+    bool warns = strstr(text, "'groups' at the source, but 'roles' here") != NULL;
+    assert_true(warns || strstr(text, "oauth.groups_claim") == NULL);
+    free(text);
+    json_decref(plan);
+    return warns;
+}
+
 TEST(a_copied_allow_passes_the_check_only_with_the_claim_of_the_source)
 {
     mirror_story_begin(1,
@@ -102,6 +116,7 @@ TEST(a_copied_allow_passes_the_check_only_with_the_claim_of_the_source)
                                                 WITH_KEY_SET });
     struct sim_operator there = { .f = t.source.f, .admin = t.source.admin };
     here = (struct sim_operator){ .f = t.target.f, .admin = t.target.admin };
+    assert_int_equal(operator_runs(&there, "topic create t --partitions 1 --wait"), 0);
     start_mirror("", "");
     flotilla_run(t.target.f, TWO_ROUNDS_MS);
     expect_checks(true);
@@ -110,8 +125,10 @@ TEST(a_copied_allow_passes_the_check_only_with_the_claim_of_the_source)
     expect_checks(false);
     for (int n = 1; n <= 3; n++) restart_broker(n, "oauth.groups_claim=roles");
     expect_checks(false);
+    assert_true(dry_run_warns_of_claim());
     for (int n = 1; n <= 3; n++) restart_broker(n, READS_GROUPS);
     expect_checks(true);
+    assert_false(dry_run_warns_of_claim());
 }
 
 TEST_FIXTURE(NULL, mirror_story_end)

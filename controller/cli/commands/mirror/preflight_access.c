@@ -9,6 +9,9 @@
 #include "controller/cli/commands/mirror/passwords.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
 #include "controller/cli/views/dead_rule.h"
+#include "proto/config_resource.h"
+#include "proto/gen/api.h"
+#include "proto/gen/describe_configs.h"
 
 static bool is_enforcing(const struct inspection *x)
 {
@@ -38,6 +41,41 @@ static void check_group(struct inspection *x, const struct stored_acl *row)
                      ? "its Deny cannot match here, which fails the check before the promotion: %s"
                      : "its members lose what it allows, unless you allow each of them: %s",
                  why);
+}
+
+/* Empty if the cluster does not tell. Only Flotilla has the key, and shows it only by name. */
+static struct slice groups_claim_of(struct remote *r, struct arena *a)
+{
+    if (r->metadata.brokers.n == 0) return SLICE_NULL;
+    struct slice key = slice_of_text("oauth.groups_claim");
+    struct describe_configs_resource brokers = { CONFIG_RESOURCE_BROKER, slice_of_text(""),
+                                                 .keys = { .at = &key, .n = 1 } };
+    struct describe_configs_request request = { .resources = { .at = &brokers, .n = 1 } };
+    struct broker_request q = { API_DESCRIBE_CONFIGS, 4, r->metadata.brokers.at[0].node_id,
+                                .request = &request };
+    remote_start(r, &q, a);
+    brokers_wait(r->brokers);
+    const struct describe_configs_response *response = q.response;
+    if (response == NULL || response->results.n != 1) return SLICE_NULL;
+    const struct describe_configs_config_array *all = &response->results.at->configs;
+    for (uint32_t i = 0; i < all->n; i++)
+        if (slice_equal(all->at[i].name, key)) return all->at[i].value;
+    return SLICE_NULL;
+}
+
+/* check_group reports a cluster that reads no claim. */
+static void check_claim(struct inspection *x, const struct stored_acl_array *acls)
+{
+    bool names_group = false;
+    for (uint32_t i = 0; i < acls->n; i++) names_group |= group_is_principal(acls->at[i].principal);
+    if (!names_group) return;
+    struct slice there = groups_claim_of(x->source, &x->arena);
+    struct slice here = groups_claim_of(x->local, &x->arena);
+    if (there.n > 0 && here.n > 0 && !slice_equal(there, here))
+        findings_add(x->findings, FINDING_WARNING, "acls", "oauth.groups_claim",
+                     "'%s' at the source, but '%s' here, so the ACLs for groups match other users, "
+                     "which fails the check before the promotion; set the same claim here",
+                     text_of(x, there), text_of(x, here));
 }
 
 static void check_principals(struct inspection *x, const struct stored_acl_array *acls)
@@ -104,6 +142,7 @@ static void check_acls(struct inspection *x)
     x->out->acls = acls.n;
     add_refusals(x, "acls", &refusals);
     check_principals(x, &acls);
+    check_claim(x, &acls);
     if (!x->verify->skips[VERIFY_ACLS]) check_local_acls(x, &acls);
     if (acls.n > 0 && !is_enforcing(x))
         findings_add(
