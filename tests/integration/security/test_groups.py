@@ -128,7 +128,8 @@ def test_a_member_with_an_unrelated_deny_sets_a_dead_letter_topic_and_redrives(p
 
 
 def test_a_deny_of_the_caller_stops_dead_letters_that_the_owner_is_allowed_later(cluster, payments):
-    cluster.flotilla("acl", "add", "Group:late", "--operation", "all", "--topic", "late", "--group", "late", "--prefixed")
+    cluster.flotilla("acl", "add", "Group:late", "--operation", "all", "--topic", "late", "--group", "late",
+                     "--prefixed")
     deny = ["Group:guests", "--deny", "--operation", "read", "--topic", "hr"]
     cluster.flotilla("acl", "add", *deny)
     cluster.flotilla("acl", "add", "Group:late", "--operation", "all", "--group", "hr.sqs")
