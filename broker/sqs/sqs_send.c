@@ -49,6 +49,29 @@ static bool parse(struct sqs_request *r, struct send *s)
 
 #define NOT_FOR_TYPE "The request include parameter that is not valid for this queue type"
 
+static bool check_fifo_ids(const struct sqs_request *r, const struct sqs_message *m,
+                           struct sqs_error *e)
+{
+    if (slice_is_null(m->group_id))
+        return sqs_fail(e, r->is_batch ? SQS_INVALID_PARAMETER : SQS_MISSING_PARAMETER,
+                        "The request must contain the parameter MessageGroupId.");
+    if (slice_is_null(m->deduplication_id) && !r->queue.attributes.flags[SQS_HAS_CONTENT_IDS])
+        return sqs_fail(e, SQS_INVALID_PARAMETER,
+                        "The queue should either have ContentBasedDeduplication enabled or "
+                        "MessageDeduplicationId provided explicitly");
+    return true;
+}
+
+/* As at Amazon, an entry without its group or its deduplication id fails the whole request. */
+static bool check_fifo_batch(struct sqs_request *r, const struct send *s)
+{
+    for (size_t i = 0; i < s->batch.n; i++)
+        if (s->batch.entries[i].error.code == SQS_OK &&
+            !check_fifo_ids(r, &s->messages[i], &r->error))
+            return false;
+    return true;
+}
+
 /* The leader applies the queue's delay, so the message itself has none. */
 static bool apply_fifo_attributes(struct sqs_request *r, struct sqs_message *m, struct sqs_error *e)
 {
@@ -58,11 +81,7 @@ static bool apply_fifo_attributes(struct sqs_request *r, struct sqs_message *m, 
                               slice_of_text(
                                   arena_printf(&r->arena, "%" PRId64, m->delay_ms / 1000)),
                               NOT_FOR_TYPE);
-    if (slice_is_null(m->group_id)) return sqs_json_fail_missing(e, "MessageGroupId");
-    if (slice_is_null(m->deduplication_id) && !flags[SQS_HAS_CONTENT_IDS])
-        return sqs_fail(e, SQS_INVALID_PARAMETER,
-                        "The queue should either have ContentBasedDeduplication enabled or "
-                        "MessageDeduplicationId provided explicitly");
+    if (!check_fifo_ids(r, m, e)) return false;
     if (slice_is_null(m->deduplication_id))
         m->deduplication_id = sqs_text_sha256_hex(&r->arena, m->body);
     m->is_fifo = true;
@@ -137,6 +156,7 @@ static void produce_together(struct send *s, struct uuid topic_id)
 static bool plan_together(struct sqs_request *r, void *arg)
 {
     struct send *s = arg;
+    if (r->is_batch && sqs_request_is_fifo(r) && !check_fifo_batch(r, s)) return false;
     struct uuid random[SQS_BATCH_MAX];
     env_random(exchange_env(r->exchange), random, s->batch.n * sizeof *random);
     for (size_t i = 0; i < s->batch.n; i++) {
