@@ -9,7 +9,8 @@
  * If a target keeps refusing, the scan passes over its dead letters, and is then repeated.
  *
  * A dead letter that cannot move stays, and the task then ends as failed. It blocks no other, except
- * for the later ones of its key in a FIFO queue. A new leader begins again at step 1, and skips what is finished or moving. */
+ * for the later ones of its key in or for a FIFO queue. A new leader begins again at step 1, and
+ * skips what is finished or moving. */
 #include <stdlib.h>
 
 #include "broker/forwarding/forward_access.h"
@@ -196,7 +197,7 @@ static enum redrive_failure check_target(const struct redrive_run *run,
     return REDRIVE_FAILURE_NONE;
 }
 
-/* For letters that have passed check_target. */
+/* Never NULL for letters that have passed check_target. */
 static const struct cluster_topic *topic_of(const struct redrive_run *run,
                                             const struct redrive_task *task,
                                             const struct dead_letter_origin *o)
@@ -220,15 +221,20 @@ static int32_t partition_of(const struct redrive_run *run, const struct redrive_
     return (o->topic.n > 0 ? o->partition : own) % (int32_t)topic_of(run, task, o)->partitions_n;
 }
 
-static bool is_fifo(const struct redrive_run *run)
+/* A group's settings can give a FIFO queue a standard dead-letter queue, so the target counts too. */
+static bool is_ordered(const struct redrive_run *run, const struct redrive_task *task,
+                       const struct redrive_letter *l)
 {
-    return partition_spec(run->owner->owner->partition)->config.role.is_fifo;
+    const struct cluster_topic *target = topic_of(run, task, &l->origin);
+    return partition_spec(run->owner->owner->partition)->config.role.is_fifo ||
+           (target != NULL && target->config.role.is_fifo);
 }
 
-static void leave(struct redrive_run *run, const struct redrive_letter *l)
+static void leave(struct redrive_run *run, const struct redrive_task *task,
+                  const struct redrive_letter *l)
 {
     run->left++;
-    if (is_fifo(run)) redrive_left_add(&run->left_keys, l);
+    if (is_ordered(run, task, l)) redrive_left_add(&run->left_keys, l);
 }
 
 /* The waiting letters of the scan that have the origin of the first. */
@@ -258,16 +264,17 @@ static void select_letters(struct redrive_run *run, const struct redrive_task *t
                          redrive_letter_state(sp, l->offset) != REDRIVE_LETTER_FINISHED;
         }
         if (l->is_decided) continue;
-        /* In a FIFO queue, no letter overtakes an undecided one. */
+        /* A letter in or for a FIFO queue overtakes no undecided one. */
         bool is_foreign = out->n > 0 && !have_one_origin(out->origin, &l->origin);
-        if (is_fifo(run) && (is_foreign || out->is_in_doubt)) break;
+        if ((is_foreign || out->is_in_doubt) && is_ordered(run, task, l)) break;
         if (is_foreign) continue;
         enum redrive_letter_state state = redrive_letter_state(sp, l->offset);
-        if (state == REDRIVE_LETTER_WAITING && redrive_left_precedes(&run->left_keys, l))
+        if (state == REDRIVE_LETTER_WAITING && redrive_left_precedes(&run->left_keys, l) &&
+            is_ordered(run, task, l))
             state = REDRIVE_LETTER_HELD;
         out->is_in_doubt |= state == REDRIVE_LETTER_IN_DOUBT;
         l->is_decided = state == REDRIVE_LETTER_FINISHED || state == REDRIVE_LETTER_HELD;
-        if (state == REDRIVE_LETTER_HELD) leave(run, l);
+        if (state == REDRIVE_LETTER_HELD) leave(run, task, l);
         if (state != REDRIVE_LETTER_WAITING) continue;
         if (out->n == 0) {
             out->origin = &l->origin;
@@ -406,7 +413,7 @@ static void move_letters(struct redrive_run *run, const struct redrive_task *tas
     }
     run->offered_offset = -1;
     if (s.failure != REDRIVE_FAILURE_NONE) {
-        for (uint32_t i = 0; i < s.n; i++) leave(run, s.letters[i]);
+        for (uint32_t i = 0; i < s.n; i++) leave(run, task, s.letters[i]);
         if (run->failure == REDRIVE_FAILURE_NONE) run->failure = s.failure;
     } else if (is_offered && run->offer_error != KAFKA_NONE &&
                ++run->refusals > run->refusals_max) {

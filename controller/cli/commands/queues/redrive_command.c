@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/config/staging_topic.h"
+#include "common/config/topic.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/commands/queues/redrive_client.h"
@@ -74,6 +75,25 @@ static int await_end(struct redriving *r, struct redrive_task *task)
     return failed;
 }
 
+/* The task counts the dead letters that have stayed, but not their reasons. */
+static const char *why_left(struct redriving *r, int64_t left)
+{
+    if (topic_name_has_fifo_suffix(slice_of_text(r->topic)) ||
+        topic_name_has_fifo_suffix(slice_of_text(r->name)))
+        return arena_printf(&r->cli->arena,
+                            "%" PRId64
+                            " stayed. Dead letters that workers of %s hold stay, and so do "
+                            "the later ones of their message group, to keep its order. Repeat the "
+                            "redrive when the workers have released them. Those without a known "
+                            "source move only with --from %s --to QUEUE",
+                            left, r->topic, r->topic);
+    return arena_printf(
+        &r->cli->arena,
+        "%" PRId64 " stayed, because workers of %s held them or they have no known "
+        "source. To move those without one, run flotilla queue redrive --from %s --to QUEUE",
+        left, r->topic, r->topic);
+}
+
 static int report(struct redriving *r, const struct redrive_task *task)
 {
     struct cli *cli = r->cli;
@@ -89,11 +109,7 @@ static int report(struct redriving *r, const struct redrive_task *task)
                         "held by a worker, or not from this queue; see flotilla queue peek",
                         task->moved, r->q.chosen.n, r->topic);
     if (task->status == REDRIVE_STATUS_COMPLETED && task->left > 0) {
-        const char *why = arena_printf(
-            &cli->arena,
-            "%" PRId64 " stayed, because workers of %s held them or they have no known "
-            "source. To move those without one, run flotilla queue redrive --from %s --to QUEUE",
-            task->left, r->topic, r->topic);
+        const char *why = why_left(r, task->left);
         if (task->moved == 0) return cli_fail(cli, CLI_FAILED, "no dead letter has moved: %s", why);
         cli_warn(cli, "%s", why);
     }
