@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "common/base/assert.h"
+#include "common/config/topic.h"
 #include "controller/inventory/mirror_inventory.h"
 #include "proto/mirror_selection.h"
 
@@ -126,12 +127,15 @@ static void take_failing_topic(const struct taking *x, const struct describe_mir
         advise_exclusion(x, "--exclude-topic", t->name);
 }
 
-/* Without such a setting, the copy would be another kind of queue. NULL if none was skipped. */
+/* Without such a setting, the copy would be another kind of queue. NULL if none was skipped.
+ * A copy without the retention period only keeps its jobs for longer. */
 static const struct slice *skipped_queue_setting(const struct describe_mirrors_topic *t)
 {
     const struct slice prefix = slice_of_text("flotilla.queue.");
+    const struct slice period = slice_of_text(TOPIC_QUEUE_PERIOD "=");
     for (uint32_t i = 0; i < t->skipped_settings.n; i++) {
         const struct slice *s = &t->skipped_settings.at[i];
+        if (s->n >= period.n && slice_equal(slice_of(s->at, period.n), period)) continue;
         if (s->n >= prefix.n && slice_equal(slice_of(s->at, prefix.n), prefix)) return s;
     }
     return NULL;
@@ -159,7 +163,7 @@ static void take_mirrored_topic(const struct taking *x, const struct describe_mi
     } else if (skipped_queue_setting(t) != NULL) {
         mirror_inventory_not_copied(
             x->inv, kind, t->name, "setting_not_copied",
-            "its copy lacks %s. Upgrade this cluster to the source's release",
+            "its copy lacks %s. Upgrade this cluster to the source's release, and finalize the upgrade",
             text_of(x, *skipped_queue_setting(t)));
     } else if (t->obstacle != DESCRIBE_MIRRORS_OBSTACLE_NONE) {
         mirror_inventory_pending(x->inv, kind, t->name, text_of(x, t->detail));
