@@ -239,6 +239,11 @@ def test_a_fifo_queue_is_created_by_clicking_and_names_the_group_that_holds_it_u
     browser.go("queues", "sqs", "orders.fifo")
     for words in ("The message group <b>ann holds up the others", "Deduplication scope"):
         browser.wait(words, lambda words=words: words in browser.text("main"))
+    browser.click("More actions")
+    browser.click("Purge")
+    browser.wait("the dialog warns", lambda: "other groups have not read" in browser.text("dialog"))
+    browser.type("confirmation", "orders.fifo")
+    browser.submit("Purge")
     cluster.flotilla("queue", "delete", "orders.fifo", "--yes")
 
 

@@ -114,6 +114,16 @@ def test_refused_requests_have_amazons_errors_and_store_nothing(cluster, sqs, na
     assert in_order(receive(sqs, url)) == "stored"
 
 
+@pytest.mark.parametrize("missing", ["MessageGroupId", "MessageDeduplicationId"])
+def test_a_batch_with_an_entry_that_lacks_an_id_is_refused_as_a_whole(sqs, name, missing):
+    url = create(sqs, name, ContentBasedDeduplication="false")
+    entries = [{"Id": x, "MessageBody": x, "MessageGroupId": "a", "MessageDeduplicationId": x} for x in "123"]
+    del entries[1][missing]
+    error = error_of(sqs.send_message_batch, QueueUrl=url, Entries=entries) or ""
+    assert error.startswith("InvalidParameterValue:") and missing in error
+    assert counts(sqs, url) == (0, 0, 0)
+
+
 def test_a_receive_takes_one_group_after_the_other_with_its_system_attributes(sqs, name):
     url = create(sqs, name)
     sent = send(sqs, url, "a1", "b1", "a2", "a3")
@@ -195,6 +205,32 @@ def test_dead_letters_keep_their_order_and_wait_behind_one_that_is_held(sqs, nam
     release(sqs, dead, held)
     move()
     assert in_order(receive(sqs, url, 4)) == "a4 a1 a2 a3"
+
+
+def test_a_redrive_from_a_standard_queue_keeps_the_order_and_says_why_letters_stay(cluster, name):
+    sqs = cluster.sqs()
+    url, dead = create(sqs, name), name.removesuffix(".fifo")
+    sqs.create_queue(QueueName=dead)
+    cluster.flotilla("queue", "config", name, "--set", f"errors.deadletterqueue.topic.name={dead}",
+                     "--set", "share.delivery.count.limit=1")
+    send(sqs, url, "a1", "a2", "a3", "b1")
+    eventually("all are dead letters", lambda: not poll(sqs, url, VisibilityTimeout=0)
+               and counts(sqs, dead) == (4, 0, 0), 90)
+    (held,) = receive(sqs, dead, VisibilityTimeout=3600)
+    assert held["Body"] == "a1"
+    done = cluster.run("queue", "redrive", name, "--yes")
+    assert in_order(poll(sqs, url)) == "b1"
+    assert "3 stayed" in done.stderr and "to keep its order" in done.stderr
+    release(sqs, dead, held)
+    cluster.flotilla("queue", "redrive", name, "--yes")
+    assert in_order(receive(sqs, url, 3)) == "a1 a2 a3"
+
+
+def test_the_cli_warns_that_a_purge_deletes_the_records_of_other_groups(cluster, name):
+    create(cluster.sqs(), name)
+    for option in ("--dry-run", "--yes"):
+        assert "other consumer groups" in cluster.run("queue", "purge", name, option).stderr
+    assert not cluster.run("queue", "purge", "standard", "--dry-run").stderr
 
 
 def test_records_of_kafka_producers_are_grouped_by_their_key(cluster, name):

@@ -305,6 +305,10 @@ static int purge(struct cli *cli, struct brokers *b, const char *name, const jso
                         "hidden from you, so nothing was purged",
                         cli_name(cli, name));
     if (check_not_mirrored(cli, name, row) != CLI_DONE) return CLI_FAILED;
+    if (queue_is_fifo(row))
+        cli_warn(cli,
+                 "purging a FIFO queue deletes all records of its topic, also those that other "
+                 "consumer groups and share groups have not read");
     if (args_is_dry_run(cli->args)) return dry_run_done(cli, json_deep_copy(row), "purge %s", what);
     if (!confirm(cli, "Purge %s?", what)) return CLI_FAILED;
     int failed = queue_is_sqs(row) ? run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_PURGE_QUEUE, name)

@@ -59,7 +59,8 @@ export function purgeQueue(queue, onPurged) {
     title: "Purge queue",
     action: "Purge",
     kind: "danger",
-    content: h("p", `This finishes ${messages(queue)} without running them. The dead letters stay.`),
+    content: h("p", `This finishes ${messages(queue)} without running them. The dead letters stay.`,
+      queue.is_fifo ? " Purging a FIFO queue also deletes the records that other groups have not read." : ""),
     confirmation: nameConfirmation(queue.queue),
     async submit() {
       await call("queue/purge", parametersOf(queue));
