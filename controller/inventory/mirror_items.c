@@ -3,7 +3,6 @@
 #include <inttypes.h>
 
 #include "common/base/assert.h"
-#include "common/config/topic.h"
 #include "controller/inventory/mirror_inventory.h"
 #include "proto/mirror_selection.h"
 
@@ -132,7 +131,7 @@ static void take_failing_topic(const struct taking *x, const struct describe_mir
 static const struct slice *skipped_queue_setting(const struct describe_mirrors_topic *t)
 {
     const struct slice prefix = slice_of_text("flotilla.queue.");
-    const struct slice period = slice_of_text(TOPIC_QUEUE_PERIOD "=");
+    const struct slice period = slice_of_text("flotilla.queue.period.ms=");
     for (uint32_t i = 0; i < t->skipped_settings.n; i++) {
         const struct slice *s = &t->skipped_settings.at[i];
         if (s->n >= period.n && slice_equal(slice_of(s->at, period.n), period)) continue;
