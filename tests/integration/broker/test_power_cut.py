@@ -40,8 +40,12 @@ def cut_power(disk, broker):
     fcntl.ioctl(descriptor, FS_IOC_SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))
     os.close(descriptor)
     broker.kill()
-    eventually("the disk is free", lambda: subprocess.call(["umount", disk]) == 0, TIMEOUT_S)
-    run("mount", "-o", "loop", disk.with_suffix(".image"), disk)
+    # Another test's mount namespace can keep the dead file system alive, so a copy of the image is mounted.
+    image, copy = disk.with_suffix(".image"), disk.with_suffix(".copy")
+    run("umount", "--lazy", disk)
+    run("cp", "--sparse=always", image, copy)
+    copy.rename(image)
+    run("mount", "-o", "loop", image, disk)
 
 
 def produce_until_the_end(address, acknowledged):
