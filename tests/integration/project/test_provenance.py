@@ -52,7 +52,7 @@ def test_every_saved_benchmark_is_published_and_the_summary_by_one_command():
     commands = re.findall(r'^    measure ("[^"]*"|\S+)', (ROOT / "tests/bench/publish").read_text(), re.M)
     measured = [{f"bench-{name}" for name in re.findall(r"[\w-]+", command)} for command in commands]
     assert set().union(*measured) == {path.stem for path in results.FOLDER.glob("bench-*.json")}
-    assert {row.result for row in result_summary.ROWS} <= measured[0]
+    assert {row.result for row in result_summary.ROWS} <= measured[0] | {"bench-limited-java"}  # it needs its own disks
 
 
 @pytest.mark.parametrize(("check", "failing"), [

@@ -489,6 +489,8 @@ static const char *unusual_value(const struct topic_option *o)
         { "cleanup.policy", "compact,delete" },
         { "compression.gzip.level", "9" },
         { "compression.type", "zstd" },
+        { "flotilla.queue.sqs.deduplication.scope", "messageGroup" },
+        { "flotilla.queue.sqs.throughput.limit", "perMessageGroupId" },
         { "flotilla.queue.sqs.tags", "\"team\":\"billing\",\"empty\":\"\"" },
         { "follower.replication.throttled.replicas", "0:1,1:2" },
         { "leader.replication.throttled.replicas", "*" },
@@ -543,6 +545,8 @@ TEST(every_topic_setting_is_restored)
         if (topic_option_has_confluent_name(o) && o->type == TOPIC_OPTION_BOOLEAN) continue;
         /* A compacted topic cannot be a queue. test_restore_recovery_point.c restores one. */
         if (strcmp(o->name, TOPIC_QUEUE_RETENTION) == 0) continue;
+        /* Only a new topic can get it, and not a compacted one. */
+        if (strcmp(o->name, "flotilla.queue.deduplicate") == 0) continue;
         if (sysadmin_set(here.admin, SYSADMIN_TOPIC, "all", o->name, unusual_value(o)) != 0)
             fail_msg("%s cannot be set to %s", o->name, unusual_value(o));
     }

@@ -341,6 +341,7 @@ TEST_WITH(queue_keeps_the_jobs_of_a_drill_while_the_coordinator_is_down, NULL, m
     fail_over();
     assert_in_range(settled_log_start(leader, topic_id), 0, 6);
     flotilla_start(t.target.f, BROKER(coordinator));
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
     share_consumer_join(&copy);
     assert_int_equal(share_consumer_accept(&copy, 10), 4);
     assert_int_equal(settled_log_start(leader, topic_id), 10);

@@ -147,7 +147,7 @@ TEST(a_changed_period_keeps_no_deleted_message_and_alone_decides_the_expiry)
     for (size_t i = 0; i < QUEUES; i++) {
         set_period(queues[i], "300");
         SET(queues[i], TOPIC_QUEUE_RETENTION, i < 2 ? "true" : "false", "retention.ms",
-            i % 2 == 0 ? "-1" : "1000", "retention.bytes", "-1");
+            i % 2 == 0 ? "-1" : "1000", "retention.bytes", "-1", TOPIC_QUEUE_PERIOD, "301000");
         delete_one(queues[i]);
         if (records_in_log(queues[i]) != 0) fail_msg("Q21: %s keeps a deleted message", queues[i]);
     }

@@ -190,7 +190,7 @@ static inline struct world *world_new(uint64_t seed, int64_t session_ms_max)
     w->verifier =
         (struct token_verifier){ verify_token, ignore_verifier, close_verifier, ignore_verifier };
     gate_configure(service_gate(w->service),
-                   &(struct gate_settings){ .authenticator = { is_denied, w, &w->verifier },
+                   &(struct gate_settings){ .authenticator = { is_denied, w, &w->verifier, NULL },
                                             .session_ms_max = session_ms_max });
     listen_on(w, LISTENER_KAFKA, SASL_PORT, AUTH_SASL_BITS);
     listen_on(w, LISTENER_KAFKA, OPEN_PORT, 0);
