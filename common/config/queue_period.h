@@ -22,15 +22,15 @@ static inline void queue_period_note(struct queue_period_change *change, struct 
 }
 
 /* Both configs have the stored settings and no role yet. AlterConfigs resends the settings that it leaves
- * alone, so only a period with a new value outranks the others. A retention.ms that may merely have been
- * resent never shortens the period. Returns false if the rule does not apply. Otherwise it removes the
+ * alone, so only a period with a new value outranks the others. A request that names the period never
+ * shortens it this way. Returns false if the rule does not apply. Otherwise it removes the
  * period from `after`, and corrects has_queue_retention. */
 static inline bool queue_period_carry_over(struct queue_period_change change,
                                            const struct topic_config *before,
                                            struct topic_config *after)
 {
-    bool is_meant = !change.names_period || after->retention_ms != before->retention_ms ||
-                    (uint64_t)after->retention_ms > (uint64_t)after->queue_period_ms;
+    bool is_meant =
+        !change.names_period || (uint64_t)after->retention_ms > (uint64_t)after->queue_period_ms;
     bool changes_older_settings = (change.names_retention_ms && is_meant) ||
                                   (change.sets_queue_retention && !change.names_period);
     if (after->sqs_created_ms == 0 || after->queue_period_ms == 0 ||

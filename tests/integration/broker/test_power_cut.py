@@ -84,6 +84,7 @@ def test_acknowledged_medium_batches_survive_power_cuts(disk, tmp_path, settings
                 for producer in producers:
                     producer.result()
             broker.start()
+            broker.wait_ready(TIMEOUT_S)
             cluster.wait_settled(TIMEOUT_S)
             with Connection(address, TIMEOUT_S) as connection:
                 for place in sorted(acknowledged, reverse=True):

@@ -36,6 +36,7 @@ def advice_in(text: str) -> list[str]:
     ("unlimited", ["retention.ms=-1"], None),
     ("kept", ["flotilla.queue.retention=true"], None),
     ("resent", ["retention.ms=7d", "flotilla.queue.period.ms=1d"], 7 * DAY_MS),
+    ("named", ["retention.ms=1m", "flotilla.queue.period.ms=1d"], DAY_MS),
     ("explicit", ["retention.ms=7d", "flotilla.queue.period.ms=2d"], 2 * DAY_MS)])
 def test_the_settings_that_held_the_period_in_0_6_0_still_change_it(
         cluster: SqsCluster, queue: str, settings: list[str], period_ms: int | None) -> None:
