@@ -129,7 +129,7 @@ static const char *proxy_token(const struct sign_in *s, const struct http_reques
     return header[0] != '\0' ? http_request_header(request, header) : NULL;
 }
 
-/* Who has signed in, and with what. */
+/* The authenticated user, and the credential of its session. */
 struct proof {
     struct principal user;
     uint32_t password_stamp;

@@ -1,7 +1,5 @@
 """A FIFO queue beside a standard queue."""
 
-from cluster import ClusterError
-
 from suite.generators import Figures
 from suite.jobs import QueueLoad
 from suite.workload import Metric, prefixed
@@ -20,18 +18,8 @@ class Fifo(QueueLoad):
     )
     GROUPS, BATCH = 100, 10
 
-    def fifo_queue(self) -> dict[str, str]:
-        """Asks every broker, so that each knows the queue."""
-        request = {"QueueName": f"{self.new_name()}.fifo", "Attributes": {"FifoQueue": "true"}}
-        for api in self.apis:
-            response = api.with_header("X-Amz-Target", "AmazonSQS.CreateQueue").request("POST", "/", request)
-            if response.status != 200:
-                raise ClusterError(f"CreateQueue: {response.text}")
-        return {"protocol": "sqs", "ports": ",".join(str(api.port) for api in self.apis),
-                "queue": response.body["QueueUrl"], **self.key}
-
     def sample(self) -> Figures:
-        fifo = self.load(self.fifo_queue(), batch=self.BATCH, groups=self.GROUPS)
+        fifo = self.load(self.sqs_queue(is_fifo=True), batch=self.BATCH, groups=self.GROUPS)
         standard = self.load(self.sqs_queue(), batch=self.BATCH)
         ratio = fifo["records_per_s"] / standard["records_per_s"]
         return prefixed("fifo", fifo) | prefixed("standard", standard) | {"ratio": ratio}

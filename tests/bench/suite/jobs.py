@@ -46,9 +46,10 @@ class QueueLoad(Workload):
         self.queues += 1
         return f"{self.name}-{self.queues}"
 
-    def sqs_queue(self) -> dict[str, str]:
+    def sqs_queue(self, *, is_fifo: bool = False) -> dict[str, str]:
         """Asks every broker, so that each knows the queue."""
-        request = {"QueueName": self.new_name()}
+        name = self.new_name()
+        request = {"QueueName": f"{name}.fifo", "Attributes": {"FifoQueue": "true"}} if is_fifo else {"QueueName": name}
         for api in self.apis:
             response = api.with_header("X-Amz-Target", "AmazonSQS.CreateQueue").request("POST", "/", request)
             if response.status != 200:
