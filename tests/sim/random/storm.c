@@ -336,15 +336,14 @@ void storm_judge_log(struct storm *s, const char *topic, int32_t partition,
                      struct kafka_writer *const *writers, size_t n,
                      const struct kafka_reader *reader)
 {
-    /* Each small object takes a Fetch, which queues behind the long polls of other readers. */
-    uint64_t read_ms = s->tiering != NULL ? STORM_CALM_MS : ORDER_MS;
-    struct kafka_log *log = kafka_read(s->k, topic, partition, read_ms);
+    /* Each small segment or object takes a Fetch, which queues behind other readers' long polls. */
+    struct kafka_log *log = kafka_read(s->k, topic, partition, STORM_CALM_MS);
     if (log == NULL) storm_fail(s, "a log is not readable: %s-%d", topic, partition);
     if (storm_keeps_all(s) && kafka_log_start(log) > 0)
         storm_fail(s, "%s-%d begins at %" PRIu64 ", and was to keep everything", topic, partition,
                    kafka_log_start(log));
     struct follower f = { reader, kafka_log_end(log) };
-    if (reader != NULL && !flotilla_run_until(s->f, has_read_all, &f, read_ms))
+    if (reader != NULL && !flotilla_run_until(s->f, has_read_all, &f, STORM_CALM_MS))
         storm_fail(s, "who follows %s-%d stands still at %" PRIu64 ", it goes on to %" PRIu64,
                    topic, partition, kafka_reader_offset(reader), f.end);
     if (n > 0)
