@@ -6,7 +6,6 @@
 #include "common/base/metrics.h"
 #include "common/base/trace.h"
 #include "common/security/audit.h"
-#include "common/security/authorizer_denies.h"
 #include "common/security/distinguished_name.h"
 
 struct authorizer {
@@ -175,21 +174,17 @@ static bool query_of(const struct authorizer *a, const struct authorizer_client 
 
 bool authorizer_exceeds(const struct authorizer *a, const struct authorizer_client *client,
                         const struct authorizer_client *other,
-                        const struct authorizer_action *action, const struct acl_binding **deny)
+                        const struct authorizer_action *action)
 {
     struct acl_query query, other_query;
-    struct acl_decision decision = { .is_allowed = true };
-    *deny = NULL;
     if (other->origin.is_super_user || authorizer_is_super_user(a, other->principal)) return false;
     if (client->origin.is_super_user || authorizer_is_super_user(a, client->principal)) return true;
     if (!query_of(a, client, action, &query)) return false;
     if (!query_of(a, other, action, &other_query)) return true;
     if (action->is_any_resource)
-        decision = acl_set_decide_wherever(a->acls, &query, &other_query);
-    else if (acl_set_decide(a->acls, &query).is_allowed)
-        decision = acl_set_decide(a->acls, &other_query);
-    if (!decision.is_allowed) *deny = decision.rule;
-    return !decision.is_allowed;
+        return !acl_set_decide_wherever(a->acls, &query, &other_query).is_allowed;
+    return acl_set_decide(a->acls, &query).is_allowed &&
+           !acl_set_decide(a->acls, &other_query).is_allowed;
 }
 
 static bool has_deny(const struct acl_set *acls, struct slice principal)

@@ -82,10 +82,13 @@ struct authorizer_decision authorizer_decide(const struct authorizer *a,
                                              const struct authorizer_client *client,
                                              const struct authorizer_action *action);
 /* Whether `client` is granted the action on a resource on which `other` is not, if the ACLs were enforced.
- * With is_any_resource, all resources count. *deny is the Deny that stops `other` there, or NULL. */
+ * With is_any_resource, all resources count. */
 bool authorizer_exceeds(const struct authorizer *a, const struct authorizer_client *client,
                         const struct authorizer_client *other,
-                        const struct authorizer_action *action, const struct acl_binding **deny);
+                        const struct authorizer_action *action);
+/* Whether a Deny names the principal, in any mode and for any resource and host. User:* does not count.
+ * It may visit every ACL. */
+bool authorizer_denies_name(const struct authorizer *a, struct slice principal);
 /* Decides, reports a denial, and returns whether the action may go ahead. */
 bool authorizer_check(struct authorizer *a, const struct authorizer_client *client,
                       const struct authorizer_action *action);

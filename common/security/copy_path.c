@@ -4,7 +4,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/queue_names.h"
-#include "common/security/authorizer_denies.h"
 #include "common/security/group_list.h"
 
 #define PATH_OF(type, text) .resource_type = (type), .setting = (text), .owner_entry = text ".owner"
@@ -136,13 +135,12 @@ struct choice {
  * allowed all that the caller is. */
 static size_t score_of(const struct choice *c, const struct authorizer_client *candidate)
 {
-    const struct acl_binding *deny;
     size_t score = 0;
     for (size_t i = 0; i < c->needs->n; i++) {
         const struct authorizer_action *need = &c->needs->at[i];
         if (is_granted(c->authorizer, candidate, need))
             score += need->is_any_resource &&
-                             authorizer_exceeds(c->authorizer, c->caller, candidate, need, &deny)
+                             authorizer_exceeds(c->authorizer, c->caller, candidate, need)
                          ? 1
                          : 2;
         else if (i < c->needs->required_n)
