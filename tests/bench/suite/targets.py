@@ -37,6 +37,10 @@ TARGETS = (
                                   ("share_1", "single messages with a share consumer", 4),
                                   ("share_10", "batches of ten with a share consumer", 5))),
     Target("A waiting poll gets a new message: median, ms", "jobs", "wake_p50_ms", 10),
+    Target("A FIFO queue with 100 groups, in batches of ten: messages/s", "fifo", "fifo_records_per_s", 3000),
+    Target("A FIFO queue's rate, as a multiple of a standard queue's", "fifo", "ratio", 0.8),
+    Target("A FIFO queue's leader is killed at 300 messages/s: longest time until a send, ms", "fifo-failover",
+           "worst_300_ms", 2000),
     Target("1,000 waiting polls: more CPU than an idle cluster, %", "polls", "waiting_cpu_percent", 2),
     *(Target(f"Schema validation of {size:,} B records: 1.1 times the CPU without it, µs", "validation",
              f"validated_{size}_{CPU_US}", 1.1, ("validation", FLOTILLA, f"plain_{size}_{CPU_US}"))
