@@ -84,5 +84,15 @@
         <dependency><groupId>org.apache.avro</groupId><artifactId>avro</artifactId><version>1.12.1</version></dependency>
       </dependencies>
     </profile>
+    <profile>
+      <id>spring-sqs</id> <!-- Spring Cloud AWS, which pins Amazon's SDK -->
+      <dependencies>
+        <dependency><groupId>io.awspring.cloud</groupId><artifactId>spring-cloud-aws-starter-sqs</artifactId><version>4.1.0</version></dependency>
+        <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-jackson</artifactId><version>4.0.7</version></dependency>
+        <!-- Spring Boot brings Logback, which needs SLF4J 2 and no second logger. -->
+        <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId><version>2.0.18</version></dependency>
+        <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version><scope>test</scope></dependency>
+      </dependencies>
+    </profile>
   </profiles>
 </project>

@@ -15,11 +15,12 @@ from urllib.parse import urlencode
 import pinned
 import pytest
 from cluster import HOST, eventually, free_ports
-from programs import built
+from programs import built, run
+from servers.apache_kafka import JVM, jars
 from servers.http_api import HttpApi
 from servers.https_cluster import HttpsApiCluster
 from servers.proxies import PROXIES, proxy_command
-from servers.sqs_clients import attributes, bodies, counts, receive, sdk_environment, sqs_client, tags
+from servers.sqs_clients import REGION, attributes, bodies, counts, receive, sdk_environment, sqs_client, tags
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(1200)]
 
@@ -70,19 +71,17 @@ def service(request, tmp_path, spawn):
         yield SimpleNamespace(cluster=cluster, sqs=sqs, api=api, endpoint=api.url, environment=environment)
 
 
-class Celery:
+class Application:
+    """Two workers, which write each task's number to the file "finished". With groups it uses a FIFO queue."""
+
     def __init__(self, service, spawn, folder, visibility_s, groups=0):
-        """With groups it uses a FIFO queue. Celery runs prefetched tasks in any order, so a worker then takes one."""
-        self.queue, self.concurrency = ("celery.fifo", 1) if groups else ("celery", 4)
         self.service, self.spawn, self.folder = service, spawn, folder
-        self.python = pinned.python(HERE)
-        self.environment = service.environment | {"VISIBILITY_S": str(visibility_s), "C_FORCE_ROOT": "1",
-                                                  "FIFO_GROUPS": str(groups)}
+        self.environment = service.environment | {"VISIBILITY_S": str(visibility_s), "FIFO_GROUPS": str(groups)}
+        self.queue, self.worker, self.submitter = self.prepare(groups)
         self.workers = [self.start_worker() for _ in range(2)]
 
     def start_worker(self):
-        return self.spawn("worker", self.python, "-m", "celery", "-A", "celery_tasks", "worker", "--concurrency",
-                          self.concurrency, env=self.environment)
+        return self.spawn("worker", *self.worker, env=self.environment)
 
     def runs(self, name):
         (self.folder / name).touch()
@@ -92,8 +91,7 @@ class Celery:
         """Disturbs each broker while a third of the tasks is submitted, and waits until the queue is empty."""
         for number, broker in enumerate(self.service.cluster.brokers()):
             first, end = number * tasks // 3, (number + 1) * tasks // 3
-            submitter = self.spawn("submitter", self.python, HERE / "celery_tasks.py", first, end - first, 8,
-                                   env=self.environment)
+            submitter = self.spawn("submitter", *self.submitter, first, end - first, 8, env=self.environment)
             eventually("new tasks run", lambda first=first: max([0, *self.runs("finished")]) > first + 20, PATIENCE_S)
             disturb(broker)
             broker.start()
@@ -103,6 +101,33 @@ class Celery:
         (self.folder / "release").touch()
         url = self.service.sqs.get_queue_url(QueueName=self.queue)["QueueUrl"]
         eventually("the queue is empty", lambda: counts(self.service.sqs, url) == (0, 0, 0), PATIENCE_S, 1)
+
+
+class Celery(Application):
+    def prepare(self, groups):
+        """Celery runs prefetched tasks in any order, so a worker of a FIFO queue takes one at a time."""
+        queue, concurrency = ("celery.fifo", 1) if groups else ("celery", 4)
+        python = pinned.python(HERE)
+        self.environment["C_FORCE_ROOT"] = "1"
+        worker = (python, "-m", "celery", "-A", "celery_tasks", "worker", "--concurrency", concurrency)
+        return queue, worker, (python, HERE / "celery_tasks.py")
+
+
+class Spring(Application):
+    def prepare(self, groups):
+        """The application gets its endpoint, region and keys, so it looks nothing up."""
+        libraries, classes, trusted = jars("spring-sqs"), built("sqs/java"), self.folder / "trusted.p12"
+        run("javac", "-proc:none", "-d", classes, "-cp", libraries, HERE / "SpringTasks.java")
+        run("keytool", "-importcert", "-noprompt", "-file", self.service.cluster.ca, "-keystore", trusted,
+            "-storepass", PASSWORD)
+        properties = {"spring.cloud.aws.endpoint": self.service.endpoint, "spring.cloud.aws.region.static": REGION,
+                      "spring.cloud.aws.credentials.access-key": self.environment["AWS_ACCESS_KEY_ID"],
+                      "spring.cloud.aws.credentials.secret-key": self.environment["AWS_SECRET_ACCESS_KEY"],
+                      "aws.disableEc2Metadata": "true",
+                      "javax.net.ssl.trustStore": trusted, "javax.net.ssl.trustStorePassword": PASSWORD}
+        program = ("java", *JVM, *(f"-D{name}={value}" for name, value in properties.items()),
+                   "-cp", f"{classes}:{libraries}", "SpringTasks")
+        return "spring.fifo", program, program
 
 
 def test_celery_runs_no_task_twice_through_a_rolling_restart(service, spawn, tmp_path):
@@ -126,17 +151,19 @@ def test_celery_loses_no_task_through_kills_of_brokers_and_workers(service, spaw
     print(f"repeated runs: {len(celery.runs('started')) - TASKS}")
 
 
+# Without prefetching, a worker of Celery runs about one task a second.
+@pytest.mark.parametrize(("framework", "tasks"), [(Celery, 120), (Spring, TASKS)])
 @pytest.mark.parametrize("service", ["haproxy"], indirect=True)
-def test_celery_keeps_the_order_of_each_group_through_kills_of_brokers_and_workers(service, spawn, tmp_path):
+def test_each_group_keeps_its_order_through_kills_of_brokers_and_workers(service, spawn, tmp_path, framework, tasks):
     def kill_broker_and_worker(broker):
         broker.kill()
-        kill(celery.workers.pop(0))
-        celery.workers.append(celery.start_worker())
+        kill(application.workers.pop(0))
+        application.workers.append(application.start_worker())
 
-    groups, tasks = 8, 120  # Without prefetching, a worker runs about one task a second.
+    groups = 8
     (tmp_path / "release").touch()
-    celery = Celery(service, spawn, tmp_path, visibility_s=15, groups=groups)
-    celery.work_through(kill_broker_and_worker, tasks)
+    application = framework(service, spawn, tmp_path, visibility_s=15, groups=groups)
+    application.work_through(kill_broker_and_worker, tasks)
     finished = list(map(int, (tmp_path / "finished").read_text().split()))
     for group in range(groups):
         without_repeats = [task for task, _ in itertools.groupby(task for task in finished if task % groups == group)]
