@@ -73,6 +73,17 @@ def test_a_denied_operation_changes_nothing(cluster, owner, name):
     getattr(cluster.user(*grants), method)(QueueUrl=name, **parameters)
 
 
+def test_purging_a_fifo_queue_needs_delete_on_its_topic(cluster, owner):
+    queue = {"QueueUrl": "purge.fifo"}
+    grants = ["read:purge.fifo", "read:purge.fifo.sqs", "delete:purge.fifo"]
+    owner.create_queue(QueueName="purge.fifo", Attributes={"FifoQueue": "true"})
+    owner.send_message(MessageBody="job", MessageGroupId="a", MessageDeduplicationId="1", **queue)
+    assert_each_is_needed(cluster, grants, "purge_queue", **queue)
+    assert counts(owner, "purge.fifo") == (1, 0, 0)
+    cluster.user(*grants).purge_queue(**queue)
+    assert counts(owner, "purge.fifo") == (0, 0, 0)
+
+
 def test_a_move_task_takes_and_writes_only_what_its_user_may(cluster, owner):
     owner.create_queue(QueueName="moves")
     owner.create_queue(QueueName="moved", Attributes=redrive_policy("moves", 1))
