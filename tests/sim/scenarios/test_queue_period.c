@@ -161,6 +161,38 @@ TEST(a_changed_period_keeps_no_deleted_message_and_alone_decides_the_expiry)
     end();
 }
 
+TEST(verify_accepts_a_copy_whose_period_waits_for_level_7)
+{
+    begin_at_level_6();
+    const struct flotilla_opts one = { .controllers = 1, .brokers = 1 };
+    const struct served_cluster standby = cluster;
+    struct served_cluster primary =
+        served_cluster_start(flotilla_new_beside(standby.f, SOURCE_PREFIX, &one));
+    cluster = primary;
+    call("CreateQueue", "plain", json_object());
+    call("CreateQueue", "both", json_object());
+    set_period("plain", "86400");
+    SET("both", TOPIC_QUEUE_RETENTION, "false", "retention.ms", "60000", "retention.bytes", "-1",
+        TOPIC_QUEUE_PERIOD, "3600000");
+    cluster = standby;
+    struct sim_operator op = { .f = cluster.f, .admin = cluster.admin };
+    assert_int_equal(operator_runs(&op, "mirror create m " SOURCE_PREFIX
+                                        "broker1:9092 --standby --wait --timeout 60s"),
+                     0);
+    if (operator_runs(&op, "mirror verify m") != 0) fail_msg("%s", op.error);
+
+    upgrade();
+    flotilla_run(cluster.f, MINUTE_MS);
+    assert_int_equal(operator_runs(&op, "mirror verify m"), 0);
+    assert_int_equal(operator_runs(&op, "mirror pause m"), 0);
+    share_admin_configure_topic(primary.client, "plain",
+                                (const char *const[]){ TOPIC_QUEUE_PERIOD, "172800000", NULL });
+    assert_int_equal(operator_runs(&op, "mirror verify m"), 1);
+    assert_non_null(strstr(op.error, "differences 1,"));
+    served_cluster_free(&primary);
+    end();
+}
+
 TEST(the_period_setting_and_a_redrive_of_chosen_dead_letters_need_level_7)
 {
     begin_at_level_6();

@@ -113,6 +113,25 @@ void verify_topics(struct verification *v)
     left_behind_staging_topics(source, selection, FINDING_DIFFERENCE, v->findings);
 }
 
+/* The mirror's reason for leaving out the queue's retention period, or NULL if it copies that. */
+static const struct slice *skipped_period(const struct describe_mirrors_topic *t)
+{
+    const struct slice prefix = slice_of_text(TOPIC_QUEUE_PERIOD "=");
+    for (uint32_t i = 0; i < t->skipped_settings.n; i++) {
+        const struct slice *s = &t->skipped_settings.at[i];
+        if (s->n >= prefix.n && slice_equal(slice_of(s->at, prefix.n), prefix)) return s;
+    }
+    return NULL;
+}
+
+/* The mirror gives a copy without the period queue retention, so that it keeps its jobs. */
+static bool follows_from_skipped_period(const struct topic_option *option, struct slice local_value)
+{
+    return strcmp(option->name, TOPIC_QUEUE_PERIOD) == 0 ||
+           (strcmp(option->name, TOPIC_QUEUE_RETENTION) == 0 &&
+            slice_equal_text(local_value, "true"));
+}
+
 static void compare_settings(struct verification *v, const struct topic_settings *source,
                              const struct topic_settings *local)
 {
@@ -129,9 +148,14 @@ static void compare_settings(struct verification *v, const struct topic_settings
                                      &v->arena, &plan);
     ASSERT(fits);
     v->compared[VERIFY_SETTINGS] += (int64_t)source->n;
+    const struct slice *period = skipped_period(verification_topic(v, source->topic));
+    if (period != NULL)
+        findings_add(v->findings, FINDING_NOTE, "settings", topic, "%s",
+                     arena_text(&v->arena, *period));
     for (const struct mirror_setting *s = plan.copied; s < plan.copied + plan.copied_n; s++) {
         struct slice value = inventory_setting(local, s->option->name);
         if (slice_equal_text(value, s->value)) continue;
+        if (period != NULL && follows_from_skipped_period(s->option, value)) continue;
         findings_add(v->findings, FINDING_DIFFERENCE, "settings", topic,
                      "%s is %s at the source, but %s here", s->option->name, s->value,
                      slice_is_null(value) ? "not set" : arena_text(&v->arena, value));
