@@ -69,6 +69,28 @@ TEST(records_that_the_standby_has_trimmed_do_not_stop_the_return)
     assert_int_equal(blocking_log_end(PRIMARY->client, "t", 0), 20);
 }
 
+TEST(return_waits_for_an_election_on_the_standby_but_not_for_a_lost_partition)
+{
+    mirror_story_begin(1, NULL, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 });
+    fill(PRIMARY, "t", 1);
+    require(STANDBY, "mirror create m " SOURCE_PREFIX
+                     "broker1:9092 --standby --replication-factor 3 --wait --timeout 60s");
+    fail_over();
+    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
+    for (int n = 1; n <= 2; n++) flotilla_kill(STANDBY->f, BROKER(n), SIM_KILL);
+    flotilla_run(STANDBY->f, 20000);
+    assert_int_equal(operator_runs(&op, RETURN), 1);
+    expect_words(slice_of_text(op.error), "Nothing was changed");
+    for (int n = 1; n <= 2; n++) flotilla_start(STANDBY->f, BROKER(n));
+    flotilla_settle(STANDBY->f, PATIENCE_MS);
+    flotilla_run(STANDBY->f, 20000);
+    int leader = flotilla_partition_leader(STANDBY->f, "t", 0);
+    flotilla_kill(STANDBY->f, BROKER(leader), SIM_POWER_LOSS);
+    flotilla_start(STANDBY->f, BROKER(leader));
+    require(STANDBY, RETURN);
+    assert_int_equal(produce_one(PRIMARY, "t"), 0);
+}
+
 static int check_standby(void)
 {
     struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };

@@ -207,10 +207,34 @@ static int check_restart(struct mirror_return *r, struct cli *cli)
     return mirror_alter(cli, &q, NULL);
 }
 
+static bool lacks_a_leaders_report(const struct describe_mirrors_mirror *m)
+{
+    for (uint32_t i = 0; i < m->topics.n; i++) {
+        const struct describe_mirrors_partition_array *partitions = &m->topics.at[i].partitions;
+        for (uint32_t k = 0; k < partitions->n; k++)
+            if (partitions->at[k].end_offset > 0 && partitions->at[k].report == NULL) return true;
+    }
+    return false;
+}
+
+/* Only a partition's leader reports its last copied epoch. No broker does during an election, or while
+ * the leadership moves back to a restarted broker, and return_find_tail_starts would then fail. */
+static int describe_forward_mirror(struct mirror_return *r, struct cli *cli)
+{
+    enum { ELECTION_MS = 10000, PAUSE_MS = 1000 };
+    uint64_t until_ms = loop_now_ms(&cli->loop) + ELECTION_MS;
+    for (;; loop_sleep(&cli->loop, PAUSE_MS)) {
+        int result = mirror_describe(cli, r->name, MIRROR_PARTITIONS, &r->arena, &r->forward);
+        if (result != CLI_DONE || r->forward.phase != MIRROR_PHASE_ENDED ||
+            !lacks_a_leaders_report(&r->forward) || loop_now_ms(&cli->loop) >= until_ms)
+            return result;
+    }
+}
+
 int return_inspect_standby(struct mirror_return *r, struct cli *cli)
 {
     struct remote standby = { 0 };
-    int result = mirror_describe(cli, r->name, MIRROR_PARTITIONS, &r->arena, &r->forward);
+    int result = describe_forward_mirror(r, cli);
     if (result == CLI_NOT_FOUND)
         cli_fail(cli, CLI_NOT_FOUND,
                  "run this command against the standby, and name the primary with --to");
