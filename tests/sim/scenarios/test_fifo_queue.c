@@ -5,6 +5,10 @@
 #include <stdlib.h>
 
 #include "tests/lib/c/test.h"
+#include "tests/sim/cluster/mirror_admin.h"
+#include "tests/sim/cluster/restore_admin.h"
+#include "tests/sim/cluster/share_admin.h"
+#include "tests/sim/cluster/sim_bucket.h"
 #include "tests/sim/cluster/sim_http.h"
 #include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/cluster/two_clusters.h"
@@ -24,6 +28,7 @@ enum {
     SETTLE_MS = 20000,
     FIRST_LEASE_S = 15, /* which ends the leases of a response that a crash has lost */
     HIDDEN_S = 40000,
+    REPEAT_WITHIN_MS = 200000, /* which leaves time for retries before the ids expire */
 };
 
 enum fate { WAITING, IN_FLIGHT, FINISHED };
@@ -31,6 +36,7 @@ enum fate { WAITING, IN_FLIGHT, FINISHED };
 /* A message's body is its group and its index. */
 struct job {
     enum fate fate;
+    bool will_return; /* it was deleted, but the standby or the backup does not know that */
     char handle[160]; /* of its latest receive; may be empty */
     char old_handle[160];
 };
@@ -43,6 +49,7 @@ static struct model {
     json_t *last_send, *last_result;
     uint64_t last_send_ms;
     int crash_one_in; /* of the requests; 0: none */
+    bool has_moved;   /* to a copy, which refuses the original's handles as another queue's */
 } model;
 
 static struct served_cluster cluster, standby;
@@ -161,7 +168,7 @@ static void send_batch(int group, int n)
 
 static void repeat_last_send(void)
 {
-    if (model.last_send == NULL || now_ms() > model.last_send_ms + 200000) return;
+    if (model.last_send == NULL || now_ms() > model.last_send_ms + REPEAT_WITHIN_MS) return;
     succeed("SendMessageBatch", json_incref(model.last_send));
     if (!json_equal(response, model.last_result))
         fail_msg("a repeated send has other ids or sequence numbers: %s", json_dumps(response, 0));
@@ -213,6 +220,7 @@ static int receive_once(int max, int wait_s)
         struct job *m = got[i] = check_delivery(text_of(message, "Body"), next, &previous_group);
         memcpy(m->old_handle, m->handle, sizeof m->handle);
         snprintf(m->handle, sizeof m->handle, "%s", text_of(message, "ReceiptHandle"));
+        assert_string_not_equal(m->handle, m->old_handle);
     }
     for (int i = 0; i < n; i++)
         got[i]->fate = hide_for(got[i]->handle, HIDDEN_S) == 200 ? IN_FLIGHT : WAITING;
@@ -252,7 +260,8 @@ static void use_expired_handle(const struct job *m)
     if (handle[0] == '\0') return;
     int status = draw(2) == 0 ? call("DeleteMessage", json_pack("{s:s}", "ReceiptHandle", handle))
                               : hide_for(handle, draw(2) * HIDDEN_S);
-    if (status != 400) fail_msg("F3: an expired handle gets the status %d", status);
+    bool is_foreign = status == 404 && model.has_moved;
+    if (status != 400 && !is_foreign) fail_msg("F3: an expired handle gets the status %d", status);
 }
 
 static void work_on_group(struct group *g)
@@ -374,37 +383,80 @@ TEST(groups_keep_their_order_through_crashes_retries_purges_and_low_disks)
     sim_for_seeds(1, 3, run_with_faults, NULL);
 }
 
-/* No copy has the leases. */
+/* ---- switches, failovers and restores ---- */
+
+#define CREATE_STANDBY                                                                             \
+    "mirror create m " SOURCE_PREFIX "broker1:9092 --standby --wait --timeout 60s"
+#define RETURN                                                                                     \
+    "mirror return m --to " SOURCE_PREFIX "controller1:9190 --tails /tails --yes --timeout 120s"
+
+/* No copy has the leases, so the handles count as expired from now on. */
+static void forget_leases(void)
+{
+    model.has_moved = true;
+    for (struct group *g = model.groups; g < model.groups + GROUPS; g++) {
+        for (struct job *m = g->at; m < g->at + g->n; m++) {
+            if (m->fate == IN_FLIGHT || m->will_return) m->fate = WAITING;
+            m->will_return = false;
+        }
+    }
+    flotilla_run(cluster.f, SETTLE_MS);
+}
+
 static void swap_clusters(void)
 {
     struct served_cluster former = cluster;
     cluster = standby;
     standby = former;
-    for (struct group *g = model.groups; g < model.groups + GROUPS; g++)
-        for (struct job *m = g->at; m < g->at + g->n; m++)
-            *m = (struct job){ .fate = m->fate == FINISHED ? FINISHED : WAITING };
-    flotilla_run(cluster.f, SETTLE_MS);
+    forget_leases();
+}
+
+static void expect_last_send_dropped(void)
+{
+    assert_in_range(now_ms() - model.last_send_ms, 0, REPEAT_WITHIN_MS);
     repeat_last_send();
 }
 
-static void run_with_switches(void *arg, uint64_t seed)
+static void work_and_leave_messages_in_flight(void)
+{
+    work_at_random(80);
+    send_batch(-1, BATCH_MAX);
+    receive(BATCH_MAX);
+}
+
+/* Receives all that can be received. Former handles must be refused before and after that. */
+static void use_former_handles(void)
+{
+    do {
+        for (struct group *g = model.groups; g < model.groups + GROUPS; g++)
+            for (struct job *m = g->at; m < g->at + g->n; m++)
+                if (m->fate != FINISHED) use_expired_handle(m);
+    } while (receive(BATCH_MAX) > 0);
+}
+
+static struct two_clusters begin_with_two_clusters(uint64_t seed)
 {
     struct two_clusters both = two_clusters_start(seed, &options, &options);
     standby = both.target;
     begin_in(both.source, NULL, NULL);
-    require(&standby,
-            "mirror create m " SOURCE_PREFIX "broker1:9092 --standby --wait --timeout 60s");
-    work_at_random(80);
-    send_batch(-1, BATCH_MAX);
-    receive(BATCH_MAX);
-    require(&standby, "mirror promote m --wait --yes --timeout 120s");
+    return both;
+}
+
+static void switch_by(const char *command)
+{
+    work_and_leave_messages_in_flight();
+    require(strcmp(command, RETURN) == 0 ? &cluster : &standby, command);
     swap_clusters();
-    work_at_random(80);
-    send_batch(-1, BATCH_MAX);
-    flotilla_run(cluster.f, SETTLE_MS); /* the last crash can still block a return */
-    require(&cluster, "mirror return m --to " SOURCE_PREFIX
-                      "controller1:9190 --tails /tails --yes --timeout 120s");
-    swap_clusters();
+    expect_last_send_dropped();
+    use_former_handles();
+}
+
+static void run_with_switches(void *arg, uint64_t seed)
+{
+    struct two_clusters both = begin_with_two_clusters(seed);
+    require(&standby, CREATE_STANDBY);
+    switch_by("mirror promote m --wait --yes --timeout 120s");
+    switch_by(RETURN);
     drain();
     two_clusters_free(&both);
 }
@@ -414,6 +466,151 @@ TEST(groups_keep_their_order_through_a_planned_switch_and_the_return)
     sim_for_seeds(1, 2, run_with_switches, NULL);
 }
 
+TEST(groups_keep_their_order_through_a_migration)
+{
+    struct two_clusters both = begin_with_two_clusters(1);
+    switch_by("migrate " SOURCE_PREFIX "broker1:9092 --yes --timeout 120s");
+    drain();
+    two_clusters_free(&both);
+}
+
+/* The caller has stopped the copying of the topic "results". While the copy lacks a record of that
+ * topic, it gets the messages that are sent, but does not learn of those that are deleted. */
+static void work_ahead_of_the_copy(void)
+{
+    assert_int_equal(blocking_produce_values(cluster.client, "results", 0, 0, 1), 0);
+    flotilla_run(cluster.f, SETTLE_MS);
+    send_batch(-1, BATCH_MAX);
+    receive(BATCH_MAX);
+    for (struct group *g = model.groups; g < model.groups + GROUPS; g++) {
+        for (struct job *m = g->at; m < g->at + g->n; m++) {
+            if (m->fate != IN_FLIGHT) continue;
+            finish(m);
+            m->will_return = true;
+        }
+    }
+    send_batch(-1, BATCH_MAX);
+    assert_true(receive(BATCH_MAX) > 0);
+    flotilla_run(cluster.f, SETTLE_MS);
+}
+
+/* The caller has stopped all copying. Sends a batch that `recover` loses, and then repeats both that
+ * batch and the one before it. */
+static void lose_a_send(void (*recover)(void))
+{
+    json_t *copied = json_incref(model.last_send), *copied_result = json_incref(model.last_result);
+    send_batch(-1, BATCH_MAX);
+    recover();
+    succeed("SendMessageBatch", copied);
+    assert_true(json_equal(response, copied_result));
+    json_decref(copied_result);
+    succeed("SendMessageBatch", json_incref(model.last_send));
+    for (size_t i = 0; i < BATCH_MAX; i++) {
+        const json_t *lost = json_array_get(json_object_get(model.last_result, "Successful"), i);
+        const json_t *stored = json_array_get(json_object_get(response, "Successful"), i);
+        assert_string_equal(text_of(stored, "SequenceNumber"), text_of(lost, "SequenceNumber"));
+        assert_string_not_equal(text_of(stored, "MessageId"), text_of(lost, "MessageId"));
+    }
+    json_decref(model.last_result);
+    model.last_result = json_incref(response);
+    expect_last_send_dropped();
+    use_former_handles();
+}
+
+/* Waits until the mirror reports that it has the deletions up to now. */
+static void await_copied_deletions(void)
+{
+    for (uint64_t begun_ms = now_ms();; flotilla_run(cluster.f, 500)) {
+        struct arena arena;
+        arena_init(&arena, SIZE_MAX);
+        int64_t waited_ms = (int64_t)(now_ms() - begun_ms);
+        int64_t age_ms = mirror_admin_describe(&standby, &arena)->offsets_age_ms;
+        arena_close(&arena);
+        if (age_ms >= 0 && age_ms < waited_ms) return;
+        if (waited_ms > PATIENCE_MS) fail_msg("the mirror does not copy the group");
+    }
+}
+
+static void fail_over(void)
+{
+    require(&standby, "mirror failover m --yes --timeout 60s");
+    swap_clusters();
+}
+
+static void run_with_a_failover(void *arg, uint64_t seed)
+{
+    struct two_clusters both = begin_with_two_clusters(seed);
+    require(&cluster, "topic create results --partitions 1 --wait");
+    require(&standby, CREATE_STANDBY);
+    work_and_leave_messages_in_flight();
+    await_copied_deletions();
+    require(&standby, "mirror pause m results");
+    work_ahead_of_the_copy();
+    clusters_cut(cluster.f, standby.f);
+    lose_a_send(fail_over);
+    clusters_heal(cluster.f, standby.f);
+    switch_by(RETURN);
+    drain();
+    two_clusters_free(&both);
+}
+
+TEST(a_failover_repeats_in_order_only_what_the_standby_lacks)
+{
+    sim_for_seeds(1, 2, run_with_a_failover, NULL);
+}
+
+static struct sim_bucket *bucket;
+static char failing_keys[UUID_TEXT_SIZE]; /* a topic's id, or empty for all keys */
+
+static enum sim_bucket_fault fail_uploads(void *arg, const struct sim_bucket_request *r)
+{
+    bool fails = r->verb == BUCKET_PUT && strstr(r->key, failing_keys) != NULL;
+    return fails ? SIM_BUCKET_FAIL : SIM_BUCKET_NO_FAULT;
+}
+
+static void lose_all_disks_and_restore(void)
+{
+    flotilla_kill(cluster.f, CONTROLLER(1), SIM_POWER_LOSS);
+    for (int n = 1; n <= BROKERS; n++) flotilla_kill(cluster.f, BROKER(n), SIM_POWER_LOSS);
+    flotilla_wipe(cluster.f, CONTROLLER(1));
+    for (int n = 1; n <= BROKERS; n++) flotilla_wipe(cluster.f, BROKER(n));
+    sim_bucket_options(bucket)->on_request = NULL;
+    flotilla_start_all(cluster.f);
+    flotilla_settle(cluster.f, PATIENCE_MS);
+    restore_admin_start(&cluster);
+    restore_admin_await(&cluster);
+    forget_leases();
+}
+
+static void run_with_a_restore(void *arg, uint64_t seed)
+{
+    struct flotilla_opts backed_up = options;
+    backed_up.bucket = bucket = sim_bucket_new(seed);
+    backed_up.controller_sets[0] = backed_up.broker_sets[3] = "remote.upload_every=1s";
+    begin_in(served_cluster_start(flotilla_new(seed, &backed_up)), NULL, NULL);
+    require(&cluster, "topic config " JOBS " --set remote.storage.enable=true");
+    require(&cluster,
+            "topic create results --partitions 1 --config remote.storage.enable=true --wait");
+    work_and_leave_messages_in_flight();
+    flotilla_run(cluster.f, SETTLE_MS);
+    uuid_to_text(share_admin_topic_id(cluster.client, "results"), failing_keys);
+    sim_bucket_options(bucket)->on_request = fail_uploads;
+    work_ahead_of_the_copy();
+    failing_keys[0] = '\0';
+    lose_a_send(lose_all_disks_and_restore);
+    work_at_random(40);
+    drain();
+    served_cluster_free(&cluster);
+    sim_bucket_free(bucket);
+}
+
+TEST(a_restore_repeats_in_order_only_what_the_backup_lacks)
+{
+    sim_for_seeds(1, 2, run_with_a_restore, NULL);
+}
+
+/* ---- turns ---- */
+
 TEST(a_deep_group_in_flight_blocks_no_other)
 {
     begin(1, NULL, NULL);
@@ -421,6 +618,20 @@ TEST(a_deep_group_in_flight_blocks_no_other)
     send_batch(1, 2);
     assert_int_equal(receive(BATCH_MAX), BATCH_MAX);
     assert_int_equal(receive(BATCH_MAX), 2);
+    served_cluster_free(&cluster);
+}
+
+TEST(a_receive_looks_a_hundred_messages_beyond_its_first_new_group)
+{
+    begin(1, NULL, NULL);
+    send_batch(0, 1);
+    for (int i = 0; i < 99; i += 9) send_batch(1, 9);
+    send_batch(0, 1);
+    send_batch(0, 1);
+    assert_int_equal(receive(BATCH_MAX), BATCH_MAX);
+    assert_int_equal(model.groups[0].at[1].fate, IN_FLIGHT);
+    assert_int_equal(model.groups[0].at[2].fate, WAITING);
+    drain();
     served_cluster_free(&cluster);
 }
 
