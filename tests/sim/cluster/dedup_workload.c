@@ -1,3 +1,11 @@
+/* The invariants of deduplication:
+ *
+ * D1  A record is dropped only if the log has committed its id within the window, and no purge
+ *     has removed it.
+ * D2  Without a purge or a clock step, no two records share an id within the window, also on a
+ *     low disk and after a switch.
+ * D3  A new leader responds as one that never changed.
+ * D4  The log holds only the senders' records, at the offsets that were acknowledged. */
 #include "tests/sim/cluster/dedup_workload.h"
 
 #include <inttypes.h>

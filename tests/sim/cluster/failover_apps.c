@@ -1,3 +1,8 @@
+/* The invariants of a failover:
+ *
+ * M6  No record that the standby has acknowledged is missing there.
+ * M7  At no moment would a failover make a job skip a record whose result is missing.
+ * M8  The standby has all records and offsets that are older than the ages in the status. */
 #include "tests/sim/cluster/failover_apps.h"
 
 #include <inttypes.h>

@@ -1,5 +1,14 @@
 /* Checks H1 to H5 against what the clients have seen. A request takes effect somewhere between its
- * start and its response, so each check uses the end of that interval that favors the product. */
+ * start and its response, so each check uses the end of that interval that favors the product.
+ *
+ * H1  An acknowledged send is eventually deleted or dead-lettered.
+ * H2  No record is delivered during its lease, to an HTTP client or a share consumer. The
+ *     clocks' differences shorten a lease.
+ * H3  No record is delivered after an acknowledged deletion, or before its delay ends.
+ * H4  A receipt handle affects only its own record.
+ * H5  HTTP permits nothing that the user's ACLs deny.
+ *
+ * No leader may execute a send twice, and no fault may turn a valid request into a client error. */
 #include "tests/sim/cluster/http_workload_private.h"
 #include "tests/sim/env/env_sim_private.h"
 

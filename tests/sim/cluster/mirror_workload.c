@@ -1,3 +1,15 @@
+/* The invariants of a migration:
+ *
+ * M1  Every mirrored record equals the source's at that offset, or the topic is reported as
+ *     diverged. An intact source is never reported so.
+ * M2  No aborted or undecided record is served, and no response ends with a filler.
+ * M3  No client's batch precedes the end entry, and no mirrored batch follows it.
+ * M4  A copied group offset never exceeds the local end, and none is copied after a takeover.
+ * M5  After a promotion with stopped producers, each group has consumed every record exactly
+ *     once.
+ *
+ * After a failover, M1 lets the copy differ from its source where a forced recovery may have
+ * lost records. The copy never shrinks. */
 #include <inttypes.h>
 #include <stdlib.h>
 

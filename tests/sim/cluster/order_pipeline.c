@@ -1,3 +1,10 @@
+/* The invariants of an application on a primary and its standby:
+ *
+ * S1  Every order has a result, unless a failover lost it while it was younger than the stated
+ *     age and had never been seen on the standby.
+ * S2  After a planned switch both clusters have the same results. Only a failover or a drill
+ *     repeats one.
+ * S3  A canceled order has no result. */
 #include "tests/sim/cluster/order_pipeline.h"
 
 #include <inttypes.h>

@@ -1,3 +1,11 @@
+/* The invariants of dead letters and redrives:
+ *
+ * R1  No dead letter and no redrive loses a message or its body.
+ * R2  None duplicates a message.
+ * R3  A redrive returns every waiting dead letter, and none that is held or deleted.
+ * R4  A redrive ends, also after a kill, and returns no message a second time.
+ * R5  Failed messages leave their queue on a low disk.
+ * R6  After both queues get new groups, a redrive returns exactly the unfinished dead letters. */
 #include "tests/sim/cluster/redrive_workload.h"
 
 #include <stdio.h>

@@ -1,3 +1,7 @@
+/* Checks this invariant of a standby:
+ *
+ * S4  After a passed check or a planned switch, each older topic, offset and group setting
+ *     equals the source's. */
 #include "tests/sim/cluster/scratch_topics.h"
 
 #include <inttypes.h>

@@ -1,3 +1,26 @@
+/* The invariants of share groups and queues. share_history.c judges what the workers are told,
+ * and share_inspector.c looks into the brokers.
+ *
+ * Q1   Within one leader term, a record has at most one holder per group.
+ * Q2   An accept or reject is answered after it has committed, and no leader, not even a deposed
+ *      one, delivers the record again, except after a replay or a reset.
+ * Q3   Every record is eventually accepted, dead-lettered, skipped by a reset, or removed by
+ *      retention or compaction. A reset to an earlier offset delivers accepted records again.
+ * Q4   Committed delivery counts never fall or exceed the limit. While the clocks agree, no
+ *      retry precedes its back-off.
+ * Q5   Under ordering by key, no record is acquired before its predecessors have finished.
+ * Q6   Every rejected or exhausted record has exactly one dead letter.
+ * Q9   Replicas at one index have the same share state, and it stays within its limits.
+ * Q11  With queue retention, no replica deletes or discards a record that a group has not
+ *      finished, only an acceptance, a dead letter or a reset finishes one, and every finished
+ *      record is eventually deleted.
+ * Q12  While the clocks agree, no record is delivered during another member's durable lock,
+ *      whatever happens to leaders and connections.
+ * Q13  A queue takes no job far beyond its size limit, is never full without unfinished jobs,
+ *      and takes jobs again once it has drained.
+ *
+ * Q6 lets a dead letter lack its value if the record is below the log start, or if its key has a
+ * later record in a compacted topic. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

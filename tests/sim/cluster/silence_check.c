@@ -1,3 +1,8 @@
+/* The checkers of two invariants, which sim_silence and sim_lasting use:
+ *
+ * I21  A dead broker leaves the Metadata of every running broker within 25 s, whichever
+ *      controllers die with it.
+ * I22  A partition that takes writes is not reported as unavailable for more than 4 s. */
 #include "tests/sim/cluster/silence_check.h"
 
 #include <stdio.h>

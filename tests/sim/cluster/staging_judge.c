@@ -1,5 +1,15 @@
 /* The invariants of the staging workload. Q9 and Q10 look into the brokers; Q7 and Q8 compare what the
- * producers were told with what the target and the check topic hold in the end. */
+ * producers were told with what the target and the check topic hold in the end.
+ *
+ * Q7   An acknowledged delayed message is delivered exactly once and never early, unless it was
+ *      canceled first or its transaction aborted.
+ * Q8   A half message is delivered exactly once if its first decision was a commit, and never
+ *      otherwise. An undecided one gets each check once, and then expires.
+ * Q9   Replicas at one index have the same staging and forwarding state, and it stays small.
+ * Q10  After the faults end, everything that is due is delivered, even without controllers.
+ *
+ * Q9 is the invariant of share_workload.c, applied to the state of a staging topic. Q8 lets a
+ * decided half message expire, unless a replica was seen to have it pending after the decision. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,3 +1,26 @@
+/* The invariants of transactions. This file checks T9, txn_inspector.c looks into the brokers,
+ * and txn_history.c and txn_reader.c judge what the clients have seen.
+ *
+ * T1   All records and offsets of a transaction have one outcome, which equals any acknowledged
+ *      EndTxn.
+ * T2   A read_committed reader of any replica gets every retained committed record once, and no
+ *      other.
+ * T3   The last stable offset never exceeds the high watermark, and never falls while a process
+ *      runs.
+ * T4   A transaction that is open in a partition is active at its coordinator, and includes that
+ *      partition.
+ * T5   No marker precedes its decision, and a transaction has at most one marker per partition.
+ * T6   After InitProducerId is answered, no older epoch adds committed data.
+ * T7   Replicas at one index have the same transaction state.
+ * T8   Each input of a consume-transform-produce loop is committed exactly once.
+ * T9   After the faults end, a transaction ends within its timeout plus ten election timeouts,
+ *      even without controllers and on low disks. That time starts again at a new coordinator by
+ *      whose clock it has not passed.
+ * T10  Nothing transactional is written below feature level 2, or before the partition's level
+ *      entry.
+ *
+ * A worker also fails the run if it gets a fatal error without having been fenced. T2 excuses a
+ * missing record of a compacted topic if its key has a later committed record. */
 #include <stdlib.h>
 
 #include "broker/transactions/transaction.h"

@@ -1,3 +1,8 @@
+/* Checks this invariant of a standby:
+ *
+ * S6  A share group does every job once, and again after a reset or deletion of its offsets.
+ *     Only a failover repeats more, or loses a reset or an uncopied job that no check has
+ *     covered. */
 #include "tests/sim/cluster/work_queue.h"
 
 #include <stdio.h>

@@ -3,7 +3,9 @@
  *
  * The weather can hide all witnesses from a starting copy, which guarantees.md excludes. Such a copy
  * is removed before it opens a replica, so no loss needs an excuse. test_storm_copies.c controls all
- * faults itself, and so can also require that a copy is noticed. */
+ * faults itself, and so can also require that a copy is noticed.
+ *
+ * I19  A node that was proved outdated takes no part, whichever nodes restart. */
 #include <stdlib.h>
 
 #include "common/base/assert.h"

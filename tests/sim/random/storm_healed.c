@@ -1,4 +1,7 @@
-/* I17, P15: when the storm is over, all goes on. */
+/* I17, P15: when the storm is over, all goes on.
+ *
+ * The ten election timeouts of I17 begin after the faults end, and after any job that a slow
+ * disk still delays. */
 #include <inttypes.h>
 
 #include "tests/sim/random/storm_promises.h"

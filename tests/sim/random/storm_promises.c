@@ -1,6 +1,18 @@
 /* Every LOOK_MS          all replicas of all living processes are seen at one moment, then judged
  * each acknowledgement   (some of them) disks are asked for the record
- * every LOOK_LONG_MS     what whole processes know and hold */
+ * every LOOK_LONG_MS     what whole processes know and hold
+ *
+ * storm_promises.h lists the invariants I1 to I18. The check of the final logs excuses no
+ * acknowledged record that retention has kept. The checks of single replicas have these
+ * exceptions, each of which follows from a condition in docs/guarantees.md:
+ *
+ * - I5 needs only one disk for a record that was sent before a broker lost its disk, because
+ *   durability (P1) needs a majority of the disks. It needs no disk for a record in the bucket.
+ * - I4 and I9 let a replica lack the entries that the fault lose-tail took, which is a loss that
+ *   no node can notice.
+ * - I9 does not compare a log with its disk if the run has corrupted that log (P7).
+ * - I11 lets a vote be missing on a disk that was just lost, because that node does not vote
+ *   again (P6). */
 #include "tests/sim/random/storm_promises.h"
 
 #include <inttypes.h>

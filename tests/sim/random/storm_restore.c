@@ -1,3 +1,9 @@
+/* Checks this invariant of tiered storage:
+ *
+ * R4  A restore at any moment yields a prefix of each partition, or a compacted topic's earlier
+ *     state.
+ *
+ * A topic is not checked if the backup precedes its tiering. */
 #include "tests/sim/random/storm_restore.h"
 
 #include <inttypes.h>

@@ -1,7 +1,10 @@
 /* Randomized runs in which the old cluster keeps running after a switch. Its workers go on, and its
  * operator clears it out. None of that may cost the new cluster a job (S8). For more seeds:
  *
- *     SIM_SEEDS=500 build/release/tests/sim_storm_old_cluster */
+ *     SIM_SEEDS=500 build/release/tests/sim_storm_old_cluster
+ *
+ * S8  After a switch, no purge, trim, deletion, setting or worker on the old cluster costs the
+ *     new one a job. */
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_story.h"
 #include "tests/sim/cluster/share_consumer.h"

@@ -1,10 +1,14 @@
 /* Randomized switches and returns of a topic with several partitions. Producers stay behind on the
  * primary, some of them in open transactions, and the standby trims while it is in use. Either cluster
  * may lose records that the other has, and use their offsets again. The checker of invariant S7
- * (docs/development/simulation.md) reads only the primary's log and the saved files. An application also
+ * reads only the primary's log and the saved files. An application also
  * keeps a table in a compacted topic, and must find it unchanged on both clusters after each return.
  *
- *     SIM_SEEDS=200 build/release/tests/sim_storm_returns */
+ *     SIM_SEEDS=200 build/release/tests/sim_storm_returns
+ *
+ * S7  After a return, each acknowledged record that was not trimmed is once in the primary's log
+ *     or in the saved files. A return whose dry run passes succeeds. Both clusters then have the
+ *     application's last value for each key of a compacted topic. */
 #include "common/storage/durable.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/init_producer_id.h"

@@ -2,7 +2,10 @@
  * primary busy. The operator uses the real CLI: it makes drills, follows every remedy of `cluster status`, and
  * switches and returns at random moments. For more seeds:
  *
- *     SIM_SEEDS=500 build/release/tests/sim_storm_standby */
+ *     SIM_SEEDS=500 build/release/tests/sim_storm_standby
+ *
+ * S5  The remedies end every problem without giving up the application's topics, and every
+ *     promotion and return then succeeds. */
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_story.h"
 #include "tests/sim/cluster/order_pipeline.h"

@@ -1,5 +1,5 @@
 /* Deduplication through what the randomized runs are too short or too mild for: the end of the window,
- * low disks, switches and limits. The invariants are D1 to D4 of docs/development/simulation.md. */
+ * low disks, switches and limits. The invariants are D1 to D4 of cluster/dedup_workload.c. */
 #include "tests/lib/c/test.h"
 
 #include "common/config/sqs_queue.h"

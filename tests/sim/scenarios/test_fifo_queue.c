@@ -1,6 +1,16 @@
-/* Compares a FIFO queue with a plain list of messages for each group. One client takes random steps, and
- * repeats each request until it has a result. Brokers crash during these requests.
- * docs/development/simulation.md states the invariants F1 to F7. */
+/* Compares a FIFO queue with a plain list of messages for each group. One client takes random
+ * steps, and repeats each request until it has a result. Brokers crash during these requests.
+ * The invariants:
+ *
+ * F1  A response holds, for each group, a prefix of its unfinished messages, together and in
+ *     order.
+ * F2  No message is leased while an earlier one of its group is held by another receive, or
+ *     awaits its dead letter.
+ * F3  An expired handle changes nothing.
+ * F4  A deleted message returns only after a reset, a replay, a failover or a restore.
+ * F5  Below the limit on unfinished records, no group blocks another.
+ * F6  A move task never reorders the dead letters of a group.
+ * F7  No message gets its first delivery during the queue's present delay. */
 #include <stdio.h>
 #include <stdlib.h>
 

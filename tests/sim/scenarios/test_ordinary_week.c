@@ -2,7 +2,8 @@
  * mirror or a bucket has to pass this test. The invariants are:
  *
  * W1  No command is refused, and the operator follows no remedy.
- * W2  No problem lasts or keeps returning on either cluster, except the finding of the one old job.
+ * W2  No problem is listed on either cluster for more than 20 s, or more than twice, except the
+ *     finding of the one old job.
  * W3  The standby passes its check at the end of each day.
  *
  * The applications also check S1 to S4 and S6 (docs/development/simulation.md). A day has a few minutes. */

@@ -1,6 +1,20 @@
-/* Compares an SQS queue with a plain set of messages: its disk use (Q14), its size limit (Q15) and the
- * expiry of its messages (Q16), and what its standby (Q17, Q18) and its backup (Q19) keep.
- * docs/development/simulation.md states the invariants. */
+/* Compares an SQS queue, its standby and its backup with a plain set of messages. The
+ * invariants:
+ *
+ * Q14  Once a queue has settled, each replica holds at most twice the unfinished messages and
+ *      1.5 MiB.
+ * Q15  A queue rejects a send only when its unfinished messages are near the size limit, and
+ *      takes none far beyond it.
+ * Q16  A message expires between one and two retention periods after its send, and is counted
+ *      once.
+ * Q17  Once a queue has settled, each replica of its standby holds at most a megabyte more than
+ *      Q14 allows, also after its disk was low. The standby's check and mirror verify pass.
+ * Q18  A standby discards no message that is unfinished or still kept at the primary. Unless
+ *      removing them ends a low disk, it also keeps those ahead of the barrier, and those that
+ *      its own groups need. After a switch or a return, the queue delivers exactly the
+ *      unfinished messages.
+ * Q19  A restore delivers every unfinished message in the bucket, and those whose results the
+ *      bucket lacks. It repeats no other that was finished before the last uploads. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,6 +1,9 @@
 /* Checks H6: a record is hidden only by a lease that a client has got. Workers receive through a broker
  * that never crashes, while random faults delay and lose its calls and their replies. No worker deletes
- * anything, and no lease expires. Each record must therefore arrive once, as its first delivery. */
+ * anything, and no lease expires. Each record must therefore arrive once, as its first delivery.
+ *
+ * H6  A receive hides and counts only the records that its client gets, unless its broker
+ *     crashes or its leases expire first. */
 #include <stdio.h>
 
 #include "broker/context/context.h"
