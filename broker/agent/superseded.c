@@ -1,3 +1,7 @@
+/* The decision to accept a copy lists the broker's replicas, each with the voters that run
+ * elsewhere. Before the broker stores the decision, it renames every replica that is not listed,
+ * or whose running voters its cached metadata lacks. The controllers then rebuild such a replica
+ * like any missing one. */
 #include "broker/agent/superseded.h"
 
 #include <stdlib.h>

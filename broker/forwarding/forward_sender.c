@@ -6,7 +6,14 @@
  *
  * If the next original is only in the bucket, it is downloaded, and step 1 is repeated.
  *
- * After any failure it pauses and starts again at step 1. The target discards what it already has. */
+ * After any failure it pauses and starts again at step 1. The target discards what it already has.
+ *
+ * A queue's dead letter is the job's only copy, and only this sender reads the original. It
+ * therefore passes no such item without a full copy while the original is in the log, not even
+ * one that has completed a cycle. Following the cycle would multiply the record in a topic with
+ * several groups. Before each part, the sender also checks that the target has queue retention
+ * or has declined it. That covers every way to create or name the topic, and settings that
+ * change while an intent is open. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,3 +1,13 @@
+/* The size limit of a queue, and what the partition's retention needs to know about its groups.
+ *
+ * The limit counts the backlog, and for a staging topic the pending messages. Every replica
+ * measures the batches that it applies, so a change of leader does not change the result. The
+ * leader counts the unfinished records only while the whole range exceeds the limit, and then
+ * trusts a count below the limit for a second.
+ *
+ * The error of a full queue is retriable. After a final error, the later batches of an
+ * idempotent producer would have a sequence gap, which is fatal in librdkafka before 2.3. For
+ * the same reason, a full queue rejects a batch before the partition looks for such a gap. */
 #include "broker/partition/partition_queue.h"
 
 #include <stdlib.h>

@@ -1,3 +1,17 @@
+/* Decides which groups a coordinator copies, from the mirror's goal and each group's mark
+ * (proto/schema/coordinator/mirror_mark.schema).
+ *
+ * - A mark outlives the deletion or expiry of its group, which must not restart the copying. It
+ *   is erased with the mirror, or when neither cluster has the group.
+ * - The offsets of a group with the mark `copying` expire only after the promotion, once
+ *   ABSENT_LISTINGS complete listings in a row have lacked the group.
+ * - The mark `local` means that local clients used the id first, or that the source has no such
+ *   group. A reverse mirror treats an existing group as local only while it has members, and
+ *   leaves it to a client's request to write that mark. Members from before a crash expire with
+ *   their sessions, and the copying then begins.
+ * - `mirror resume --group` stores a pattern with its metadata version, and each mark stores the
+ *   last such version that it has seen. The coordinator turns an older mark into `copying`,
+ *   unless the group has local members or the source lacks it. */
 #include "broker/recovery_point/group_mirror_impl.h"
 
 #include <stdlib.h>

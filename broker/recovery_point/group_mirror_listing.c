@@ -63,8 +63,12 @@ bool mirror_round_has_covered(const struct group_mirror *m, const struct desk *d
     return d->opened_ms < m->covered_start_ms;
 }
 
-/* A source that has lost its offsets responds as if the groups had been deleted. Operators rarely delete
- * most groups at once, and a copy that is kept by mistake does no harm. */
+/* A source that has lost its offsets responds as if the groups had been deleted. Operators
+ * rarely delete most groups at once, and a copy that is kept by mistake does no harm.
+ *
+ * Such groups keep their copies until the source lists them again, or until they are deleted or
+ * taken over here. That fails no check. A new coordinator decides again, by the groups that are
+ * missing then. */
 static bool have_most_groups_vanished(const struct group_mirror *m)
 {
     size_t vanished = 0, remaining = 0;

@@ -1,5 +1,9 @@
 /* What OffsetFetch returns for a copied offset. A refresh gives a consumer that moves here the source's
- * latest offsets from memory. The client may be a lag monitor, so the stored ones go on waiting. */
+ * latest offsets from memory. The client may be a lag monitor, so the stored ones go on waiting.
+ *
+ * An OffsetFetch that names partitions first refreshes its group, and waits at most two seconds
+ * for that. One that asks for all topics does not, because two clusters that mirror each other
+ * would then ask each other endlessly. */
 #include "broker/recovery_point/group_mirror_impl.h"
 
 static bool is_reachable(const struct group_mirror *m)

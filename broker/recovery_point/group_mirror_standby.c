@@ -6,7 +6,25 @@
  * A share group stores the source's offsets too, and is reset to them (share_topics.h).
  *
  * Clients hold positions in memory. Each switch therefore evicts the members, and rejects the commits
- * of other consumers until they have fetched their offsets again. */
+ * of other consumers until they have fetched their offsets again.
+ *
+ * The special cases are these:
+ *
+ * - The source's offset counts as 0 where the source has none, or has deleted it. That includes
+ *   groups that the source is not known to have, because it may have gained them just before it
+ *   was lost.
+ * - The stored offset is the only durable copy of the source's, so a client can delete it only
+ *   if the source's last listing lacked the group.
+ * - When the source's offset moves to or past a provisional one, and the group has no members
+ *   here, the copy replaces it.
+ * - While a share group has members here, the mirror changes only the source's offsets in its
+ *   record, and a backup of the standby takes those. The group is reset to them when its last
+ *   member leaves, and at each switch. A switched topic is then neither provisional nor copied.
+ * - A group's mark has the metadata version of the last switch that was applied to it. If that
+ *   is behind the mirror's, or the mirror is deleted, the coordinator evicts the members before
+ *   it admits a join or a commit.
+ * - A consumer that assigns its own partitions is identified only by its connection. On a new
+ *   one, its commit looks like an operator's reset. */
 #include <stdlib.h>
 
 #include "broker/group/consumer_group.h"

@@ -8,7 +8,18 @@
  *
  * Each step checks again that this broker may copy the group. While a failed write may still commit,
  * nothing is written, because that write could be the mark of step 5. After a failure the group is
- * dirty again, and a takeover needs another request. */
+ * dirty again, and a takeover needs another request.
+ *
+ * Step 3 clamps to the local high watermark, and after a promotion to the end entry. The
+ * partition's leader names that entry, because this broker's metadata may not show a failover
+ * yet. Copies are written with the leader epoch -1, and a new coordinator takes the stored
+ * offsets as safe.
+ *
+ * From feature level 6, a Flotilla source also returns the offsets that a share group has
+ * finished above each start offset. They have a barrier of their own, whose position is their
+ * number, so a rewind is safe at once. The group's record stores them beside the start offset,
+ * and step 4 applies both in one entry. Each run of unfinished jobs takes about two bytes of
+ * GROUP_FINISHED_BYTES_MAX. */
 #include <stdlib.h>
 
 #include "broker/recovery_point/group_mirror_impl.h"

@@ -6,7 +6,14 @@
  *    an older topic than they refer to.
  * 3. Shows each offset to its barrier.
  *
- * If that request fails, the job changes nothing. */
+ * If that request fails, the job changes nothing.
+ *
+ * A copied offset is deleted if the source lacks the offset but still has the topic, and the
+ * topic is not promoted. A share group is deleted with its last topic.
+ *
+ * A new group is stored with the offset 0 in its first round, and readers get the log start for
+ * that. A copied share group likewise starts at 0 in a partition for which the source has no
+ * start offset, such as one that was added while the group was idle. */
 #include <stdlib.h>
 
 #include "broker/recovery_point/group_mirror_impl.h"

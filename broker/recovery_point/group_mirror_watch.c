@@ -1,6 +1,15 @@
 /* Notices groups that go on at the source although they should not: one that a local client has taken
  * over, as in a drill, and one whose topics are promoted. Rounds therefore fetch the offsets of all
- * selected groups, also of those that they do not copy. */
+ * selected groups, also of those that they do not copy.
+ *
+ * Differing offsets are group_diverged if the source's group has members, has moved, or is ahead
+ * of a group without local members. ListGroups shows the members only from Kafka 2.6 on. A group
+ * that is ahead here and idle at the source looks like one that was moved on purpose, so `mirror
+ * verify`, `promote` and `failover` only warn of it. consumer_left_behind needs offsets on a
+ * promoted topic, unless all topics are promoted.
+ *
+ * The group's mark keeps group_diverged and a digest of the source's offsets. The finding
+ * therefore outlasts a change of the coordinator and the loss of the source. */
 #include "broker/recovery_point/group_mirror_impl.h"
 #include "proto/mirror_selection.h"
 

@@ -139,7 +139,11 @@ bool share_delivery_keeps_exhausted(const struct share_delivery *d)
     return is_queue(d) && !share_has_dead_letter_topic(d) && share_window_failed(&d->window) > 0;
 }
 
-/* A queue has the only copy of its job. A worker can give that up, but no setting can. */
+/* A queue has the only copy of its job. A worker can give that up, but no setting can. That
+ * includes the delivery limit, because it stays set when the group's dead-letter topic is unset.
+ *
+ * A rejection is judged by the settings at that moment. A new leader does not know those, so it
+ * keeps a rejected record that is still archiving. */
 static bool may_discard(const struct share_delivery *d, const struct share_record *r)
 {
     /* A leader with outdated metadata may not know yet that the group has a dead-letter topic. */

@@ -1,3 +1,22 @@
+/* Discards the finished records behind an unfinished one:
+ *
+ * 1. At each retention check, the leader notes the offsets that are needed: unfinished ones,
+ *    those of open intents, and all from the last stable offset on.
+ * 2. Offsets that were needed at neither this check nor the one before pass the same questions
+ *    as a log start offset (share_retention.c).
+ * 3. If they take enough space, one share entry adds them to the replicated set of discarded
+ *    offsets. A queue that finishes its records in order writes none.
+ * 4. Each replica gives that set to the compactor, which then ignores keys, and does not read
+ *    segments that lose every record.
+ *
+ * Applying a reset finishes the discarded offsets again, and a replay reports them as expired.
+ * The set goes when the log start offset passes its end.
+ *
+ * Compaction also drops the entries with delivery state, which the state file has. It therefore
+ * runs without discarded offsets when the log start offset does not advance and such entries
+ * pile up. Objects in the bucket are never merged from a range with discarded offsets, because a
+ * restore starts at older positions. A staging topic is not compacted at all: its timers are
+ * addressed by Raft index, and a copy needs its receipts. */
 #include "broker/share/share_discard.h"
 
 #include "broker/partition/catalog.h"

@@ -13,7 +13,15 @@
  *    discards the finished records between that and the higher offset (share_discard.h).
  *
  * If a call fails or leadership ends, nothing is deleted, and a later check starts again. A failure
- * in step 4 still deletes the finished records that ordinary retention would delete. */
+ * in step 4 still deletes the finished records that ordinary retention would delete.
+ *
+ * In step 2, partition 0 confirms its leadership before it names the groups. A partition keeps
+ * all its records while it has no state for one of them, or for the topic's
+ * flotilla.queue.group.
+ *
+ * Deletions and rewinds exclude each other at the leader. A deletion stays below every share
+ * change that is not applied yet, and a reset or a replay treats a proposed log start as final.
+ * A new leader has applied all earlier entries before it does either. */
 #include "broker/share/share_retention.h"
 
 #include <stdio.h>
@@ -317,7 +325,11 @@ static void ask_for_groups(struct share_partition *sp, uint64_t deletable_offset
 
 /* A broker that was down when the setting was turned on can lead without reaching a controller. It
  * has applied the log by then, so the log tells it. A mirror can bring the setting into a cluster
- * whose feature level has no format for that mark. */
+ * whose feature level has no format for that mark.
+ *
+ * The mark is a share entry without changes, which a leader writes when the setting is turned
+ * on, and at its first retention check. Replicas keep its metadata version as queue_version. A
+ * leader with older metadata deletes nothing, and treats dead letters as moves. */
 static void mark_queue(void *state)
 {
     struct share_partition *sp = state;

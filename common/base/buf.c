@@ -101,6 +101,14 @@ static bool memory_is_plentiful(const struct account *own, const struct account 
            of_buf->used_bytes <= of_buf->limit_bytes / 8 * 3;
 }
 
+/* A piece that fills less than half of its buf shares that buf only if all of this holds:
+ *
+ * - The pieces together fill seven eighths of the buf. They usually leave the logs' tails at
+ *   about the same time, so little is wasted.
+ * - The piece is too large to be copied cheaply.
+ * - At most three eighths of the budget are in use, counting the bufs of peers on a follower.
+ *   That bounds the shared bufs, whatever holds them, well below the three quarters at which
+ *   backpressure begins. */
 struct piece piece_keep_among(struct account *account, struct piece p, size_t all_bytes)
 {
     enum { SHARED_BYTES_MIN = 2048 }; /* A smaller piece is cheap to copy, and would pin much. */

@@ -11,7 +11,21 @@
  * 4. An outdated node keeps asking the controllers, which list it as a problem for that long.
  * 5. The leader's response brings the operator's decision. The node writes it and restarts.
  *
- * If the verdict cannot be written, the node stays out all the same, and tries again. */
+ * If the verdict cannot be written, the node stays out all the same, and tries again.
+ *
+ * These rules keep a false verdict from doing harm:
+ *
+ * - A node believes only responses on connections that it has opened to known addresses, with
+ *   the usual check of certificates.
+ * - In step 3, the single witness must have accused no second member of either role for two
+ *   seconds. A machine that was off while the others were restored therefore isolates only
+ *   itself, and the status lists the others as node_disputed.
+ * - `--recover` is refused while its original responds, and brokers keep no trace of a recovery
+ *   on a directory that they know.
+ *
+ * A member that is proved outdated executes its program again, because its memory cannot be
+ * trusted either. A node whose configuration came from a pipe cannot restart itself, and exits
+ * instead. */
 #include "common/node/directory_check.h"
 
 #include <inttypes.h>

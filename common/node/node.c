@@ -298,7 +298,10 @@ static uint64_t peer_grace_ms(void *owner, struct process_id p)
 
 /* A copy of this cluster can say all that the original says, but cannot respond at its addresses.
  * A new run is therefore admitted, and remembered, only after this node has called it.
- * An outdated caller is rejected as such, because that makes it check its data directory. */
+ * An outdated caller is rejected as such, because that makes it check its data directory.
+ *
+ * Until then, this node rejects the Hello, shows its own run, and calls back. Every controller
+ * calls every broker for that purpose. */
 static const char *may_greet(void *hello, const struct greeting *theirs,
                              const struct caller *caller)
 {

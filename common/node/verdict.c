@@ -1,3 +1,10 @@
+/* Carries out the operator's decision at the next start:
+ *
+ * - To be replaced, the node erases its own files and draws a new directory id. It then joins
+ *   like a node with a new disk.
+ * - To be accepted, the node moves its start counter and its age to the wall clock in
+ *   milliseconds, beyond those of every other copy. A broker also skips 10,000 terms, which
+ *   voids its forgotten votes, and drops its block of producer ids. */
 #include "common/node/verdict.h"
 
 #include <string.h>

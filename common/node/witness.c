@@ -1,3 +1,15 @@
+/* A node remembers the latest run of every peer's directory, and of eight earlier directories.
+ * It writes them to the file `peers` every five seconds and at shutdown, and a starting node
+ * also learns all that the controllers remember. A witness remembers nothing of a Hello that
+ * only checks a directory.
+ *
+ * Besides the runs that greeting_is_outdated compares, there are two proofs:
+ *
+ * - A starting node also calls its own registered address. If a member with the same directory
+ *   id responds there, the caller is a clone, however recent.
+ * - A broker's directory is outdated once another has replaced it. The controller leader
+ *   testifies to that from the metadata. A directory that has never registered is new, not
+ *   replaced. */
 #include "common/node/witness.h"
 
 #include <stdlib.h>

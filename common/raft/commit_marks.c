@@ -2,7 +2,11 @@
  *    every copy of the files, and in a snapshot of the frozen file system.
  * 2. A sync follows within SYNC_MS, for snapshots of the block device.
  *
- * On a full disk, the marks wait for the next change. Until the file is open, they stay in memory. */
+ * On a full disk, the marks wait for the next change. Until the file is open, they stay in memory.
+ *
+ * A mark names the last committed entry other than a barrier. One marked entry that the leader
+ * contradicts keeps the whole log. The mark also names the process that led its term, so the
+ * replica stops if older snapshots lead that term again. */
 #include "common/raft/commit_marks.h"
 
 #include <stdlib.h>

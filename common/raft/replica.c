@@ -408,7 +408,8 @@ static void on_divergence_recorded(struct hard_state_put *put)
 }
 
 /* A restart forgets the commit index, and the leader could then truncate the last copy of
- * acknowledged records. The metadata log has no topic, and no records. */
+ * acknowledged records. With HARD_STATE_END_DIVERGED as its durable end, the replica only
+ * reports its log's length after a restart. The metadata log has no topic, and no records. */
 static void record_divergence(struct replica *r)
 {
     struct hard_state *hs = r->host->shard.hard_state;

@@ -93,6 +93,10 @@ static void explain_loss(int32_t broker, struct err *why)
             (int)broker);
 }
 
+/* A broker sends the newest term and index that it knows with its registration and its metadata
+ * requests. If the leader's log lacks that entry, the leader rejects both, so that the broker
+ * keeps its evidence, and reports metadata_outdated. `--recover` then skips the Raft group ids
+ * that may have been used, and merges the broker's metadata. */
 bool missed_changes_admit_broker(struct reconciler *r, int32_t broker, uint32_t term,
                                  uint64_t index, struct err *why)
 {
