@@ -6,7 +6,9 @@
  * 3. The other leaders wait for their followers, who know of an election or a deletion.
  *
  * Another stall repeats step 2, because the response may be older than that stall. Data does not depend
- * on the controllers (P10), so step 2 ends after WAIT_MS without them. */
+ * on the controllers (P10), so step 2 ends after WAIT_MS without them.
+ *
+ * Step 3 takes at most half an election timeout, and a broker whose lag exceeds that skips it. */
 #include "broker/agent/stall_hold.h"
 
 #include <stdlib.h>

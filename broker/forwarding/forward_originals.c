@@ -1,3 +1,10 @@
+/* Delivery order is not log order, so neighbouring items of an intent usually lie in different
+ * batches. The leader therefore keeps a map of each uncompressed batch of 8 KiB or more that it
+ * has read, with which it reads and checks one record without its batch (batch_map.h). Caching
+ * the records instead would need as much memory as the backlog.
+ *
+ * After a checksum mismatch it reads the whole batch again, which either finds the corruption or
+ * shows that compaction has moved the batch. */
 #include "broker/forwarding/forward_originals.h"
 
 #include "broker/partition/partition_remote.h"

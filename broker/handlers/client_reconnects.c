@@ -8,7 +8,25 @@
  *    connections that got a response with a hidden broker are finished.
  *
  * A response that hides the broker ends steps 1 to 3 for its connection. No decision relates one
- * connection to another, because different clients can share an address, a user and a client id. */
+ * connection to another, because different clients can share an address, a user and a client id.
+ *
+ * A survivor cannot know which other brokers a client uses, so a round includes clients that had
+ * no partition on the silent one. What it does depends on the connection:
+ *
+ * - A consumer gets NOT_LEADER_OR_FOLLOWER for one partition of a Fetch, at most twice. A close
+ *   would leave a consumer of two brokers with only the silent one to ask.
+ * - A producer's connection is finished between two requests, up to five times and a second
+ *   apart.
+ * - An idle producer's connection is finished once, after 2.5 s, and on only half of the
+ *   survivors, because the producer does not connect again.
+ * - A connection to the coordinator of an open transaction is finished once, and again if it
+ *   adds partitions during the repeats. The producer then looks for its coordinator, which makes
+ *   a survivor the broker that it has used most recently.
+ * - A connection that has used acks=0, a share consumer's, and one to a group's coordinator are
+ *   left alone. They would lose records, locks or heartbeats.
+ *
+ * Step 4 lasts from 3 to 30 s after the return. librdkafka then asks for Metadata if it has
+ * another connection. Otherwise it keeps port 0 until its next refresh. */
 #include "broker/handlers/client_reconnects.h"
 
 #include <stdlib.h>
@@ -57,6 +75,14 @@ static const char *librdkafka_version(const char *software)
     return version != NULL ? version + strspn(version, " -v") : "";
 }
 
+/* An omission and port 0 both make librdkafka close its connection to the broker and repeat its
+ * requests. Versions 2.0 to 2.9 keep an omitted broker, so they always get port 0. Later
+ * versions get the omission on a connection that a round has seen produce, fetch or serve a
+ * group member. On any other they get port 0, until the broker is omitted for all clients.
+ *
+ * With port 0, an admin client's calls to all brokers report an error instead of a partial
+ * result. An admin client that is derived from a producer's or consumer's handle shares its
+ * connections, and can therefore get the omission. */
 enum broker_hiding client_hiding(const struct caller *caller)
 {
     if (caller->software[0] == '\0') /* as from the CLI and from mirrors */

@@ -56,6 +56,9 @@ static bool awaits_partition(struct failover_hold *h, const struct cluster_topic
     return mesh_probe_waits(h->broker->node.mesh, leader, &h->probe);
 }
 
+/* A leader is awaited for at most 100 ms from the ping, which concurrent requests share. A
+ * partition without a leader is awaited only if a majority of its voters is connected, and for
+ * at most 300 ms from the end of a voter's link. */
 static bool must_wait(struct failover_hold *h)
 {
     uint64_t held_ms = (env_now_us(h->broker->env) - h->probe.since_us) / 1000;

@@ -1,3 +1,15 @@
+/* A response may take a sixteenth of what is free below three quarters of the budget. It always
+ * gets 128 KiB, or 1 MiB on a fast connection, and its first batch. A connection is fast if its
+ * socket accepted its last response of 64 KiB or more within a second, slow if not, and new
+ * before the first. It may read from disk while this much of the budget is in use:
+ *
+ * - a slow connection: three quarters;
+ * - a new connection: seven eighths for batches up to 1 MiB, and otherwise three quarters;
+ * - a fast connection: fifteen sixteenths;
+ * - any connection, for a batch of any size: one half.
+ *
+ * The broker reads no more records for a connection whose unsent responses have reached its
+ * share. A Fetch that gets no memory tries again after 5 to 160 ms, until fetch.max.wait.ms. */
 #include "broker/handlers/fetch_budget.h"
 
 #include "common/base/limits.h"

@@ -49,6 +49,16 @@ static struct buf *with_marker_at_last_offset(struct buf *take_gap)
     return moved;
 }
 
+/* A gap batch lets a consumer reach the high watermark behind empty batches. It is never stored.
+ *
+ * - It spans from one offset below the fetch offset to the end of the empty batches, or 2^31 - 1
+ *   offsets if that is less. Clients continue after a batch's last offset.
+ * - Its only record is a commit marker with producer id -1, which clients skip. From Fetch
+ *   version 11 on, the marker is at the last offset. Older clients, such as kafka-go and
+ *   kafka-python 2.0.2, deliver control records to the application, so they get it below the
+ *   fetch offset.
+ * - It has the leader epoch of the last empty batch, so the consumer's position passes the check
+ *   for truncation. */
 struct buf *fetch_records_gap_batch(int16_t version, uint64_t fetch_offset, uint64_t end_offset,
                                     uint32_t leader_epoch)
 {

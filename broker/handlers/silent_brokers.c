@@ -285,6 +285,16 @@ static bool was_stalled(const struct broker *b)
     return ended_ms != 0 && now_ms - ended_ms < AFTER_STALL_MS;
 }
 
+/* 1. The broker notes that it has stopped leading a partition in its own term, or just after a
+ *    stall. A leadership transfer does neither.
+ * 2. It has returned when it hears of another leader of that partition.
+ * 3. Before it leads again, it ends the connections that have had no traffic since then. These
+ *    are the links of other brokers, and the connections of clients that can be told, unless
+ *    they have used acks=0. With reconnect_clients=false, it ends only the links.
+ *
+ * A paused process reads its socket buffers as soon as it resumes, and cannot commit those
+ * requests in its old term. A virtual machine that is frozen together with its clock notices no
+ * stall, and may miss step 1. */
 void silent_brokers_on_leadership(struct silent_brokers *s, const struct partition *p)
 {
     const struct broker *b = s->broker;

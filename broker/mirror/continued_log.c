@@ -5,7 +5,12 @@
  * 1. Read a window of offsets that ends at the begin entry, and note its last committed batch.
  * 2. If it has none, repeat that with a window of twice the size before it.
  *
- * If a read fails, the copier backs off and repeats it. A new leader starts again. */
+ * If a read fails, the copier backs off and repeats it. A new leader starts again.
+ *
+ * The source's batch must have the same offsets and CRC, unless it was trimmed or the topic is
+ * compacted. The leader reports no copied offset until that has passed, so no promotion can
+ * overtake the check. It needs no stored state, and so also works after the first mirror was
+ * deleted. */
 #include <stdlib.h>
 
 #include "broker/mirror/mirror_impl.h"

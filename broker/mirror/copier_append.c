@@ -177,7 +177,9 @@ enum status copier_record_sync(struct copier *c, int64_t interval_min_ms)
                                                     .synced = { wall_ms } });
 }
 
-/* The source may have written and removed a tombstone for a key that the copy still has. */
+/* The source may have written and removed a tombstone for a key that the copy still has.
+ *
+ * That is reported only if the fetched batches show compaction at the source. */
 static bool may_have_missed_tombstones(const struct copier *c)
 {
     const struct topic_config *config = &partition_spec(c->partition)->config;

@@ -5,7 +5,22 @@
  * OFFSET_OUT_OF_RANGE, and tells whether the source's log starts above the local end or ends below it.
  * Both name the leader epoch that the Fetch will name, so a leader that changes in between rejects one
  * of them. ListOffsets also looks for a later record when the source's log seems to end with a hole, and
- * for records that a continued log has purged but the source still needs. */
+ * for records that a continued log has purged but the source still needs.
+ *
+ * Together with source_link.c and source_fetch.c, the leader checks these after any failure or
+ * change of either leader:
+ *
+ * 1. The source's cluster id and topic id are those of the mirror.
+ * 2. The epoch of the last copied offset ends at or above the local log end. For a compacted
+ *    topic the source may name an earlier epoch.
+ * 3. The source's batch at the offset of the last copied batch does not contradict it. Complete
+ *    batches are compared by CRC, and others by producer, sequence and time. If the source has
+ *    compacted or trimmed that batch away, the check passes.
+ * 4. For a log that a reverse mirror continues, the source has no unexpired record below the
+ *    local log start. That includes what retention.bytes or a queue has removed here.
+ *
+ * The partition is diverged if check 2, 3 or 4 fails twice in a row, or if the source's log ends
+ * below the copy. */
 #include <inttypes.h>
 
 #include "broker/mirror/mirror_impl.h"

@@ -10,7 +10,11 @@
  *
  * Idle members cost nothing here. When a member leaves for good, the next request is a full one. If a
  * request fails, all members back off. If its response is too large, they are fetched one by one to
- * find the cause. */
+ * find the cause.
+ *
+ * A Fetch fails after 30 s without a byte, or after an hour in all, so a slow link can carry a
+ * large batch. A partition that gets nothing for 30 s, although the source claims records,
+ * reports source_unreachable. */
 #include <inttypes.h>
 
 #include "broker/mirror/mirror_impl.h"
@@ -107,7 +111,10 @@ void source_fetch_remove(struct source_session *s, struct copier *c)
 }
 
 /* Silence can have other causes, so the source is asked for a later record. Even if it names none, the
- * hole only counts for the lag, and is not filled before a promotion. */
+ * hole only counts for the lag, and is not filled before a promotion.
+ *
+ * The question is asked after ten seconds without a batch. If ListOffsets finds no record with a
+ * later time, the partition counts as copied up to the last stable offset. */
 void source_fetch_check_hole(struct copier *c)
 {
     struct source_session *s = c->session;

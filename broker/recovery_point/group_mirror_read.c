@@ -81,6 +81,8 @@ void group_mirror_prepare_read(const struct group_mirrors *all, const struct off
         log_ranges_ask(ranges, (struct offset_key){ r->topic->topic_id, r->partition });
 }
 
+/* If the partition's leader does not name its range in five seconds, or two in a request for all
+ * topics, the copy is returned as it is. */
 struct ledger_offset group_mirror_read(const struct group_mirrors *all,
                                        const struct offset_reading *r,
                                        const struct log_ranges *ranges)

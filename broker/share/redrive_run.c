@@ -10,7 +10,17 @@
  *
  * A dead letter that cannot move stays, and the task then ends as failed. It blocks no other, except
  * for the later ones of its key in or for a FIFO queue. A new leader begins again at step 1, and
- * skips what is finished or moving. */
+ * skips what is finished or moving.
+ *
+ * The batches of an intent pass the target's size limit, because the offer has checked its room
+ * and the group. Only a failure or a change of settings between the offer and the append makes
+ * an open intent wait. Each attempt leaves out the records that were purged meanwhile.
+ *
+ * The copies have the batch attribute 0x4000, and name their group in a header, or
+ * flotilla.queue.group for the topic's queue group. Other share groups treat such a batch as a
+ * hole while that group reads the partition. Fetch always does, except for the client id
+ * `flotilla`, because mirrors must copy it. The attribute counts only with a forwarder's
+ * producer id, so no client can set it. */
 #include <stdlib.h>
 
 #include "broker/forwarding/forward_access.h"

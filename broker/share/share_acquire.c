@@ -6,7 +6,13 @@
  *
  * Under ordering by key, the keys of the window are first read again if they are not known.
  *
- * A FIFO queue is ordered by key, and its leases take several records of one key: see lease_groups. */
+ * A FIFO queue is ordered by key, and its leases take several records of one key: see lease_groups.
+ *
+ * An excess of one kind carries over, so requests for one record alternate between retries and
+ * first deliveries. In the batch-optimized mode, a response exceeds MaxRecords to end at a
+ * batch, but it never exceeds the lock limit. A response has whole batches. If the member has
+ * acquired less than half of one, a job encodes those records alone and uncompressed, unless the
+ * result would be larger. */
 #include <stdlib.h>
 
 #include "broker/share/share_impl.h"

@@ -4,7 +4,11 @@
  * 2. Index them, in a job if their records must be read.
  *
  * A reader runs one load at a time. A failure is reported to the next caller, and the one after that
- * tries again. */
+ * tries again.
+ *
+ * The leader caches a group's last three chunks of the log, of 1 MiB each, for about a second.
+ * It reads the records inside a batch only for their keys, or to find the holes that compaction
+ * has left. A batch that it cannot decode is delivered whole. */
 #include "broker/share/share_reader.h"
 
 #include "broker/partition/partition_remote.h"

@@ -4,7 +4,12 @@
  * 2. Append the receipt once the copy has reached that offset.
  * 3. Omit it if the copy has ended below that offset. The messages are then delivered here.
  *
- * A failed call is repeated when the importer asks again. */
+ * A failed call is repeated when the importer asks again.
+ *
+ * The receipt is appended all the same if the target has no copy here, or if that copy has
+ * caught up with its source without reaching the deliveries. The barrier that holds back offsets
+ * and log starts cannot replace this gate, because it opens only when every partition is copied,
+ * including the one that waits. */
 #include "broker/staging/receipt_gate.h"
 
 #include <stdlib.h>

@@ -390,7 +390,10 @@ static enum status replicate_settings(struct staging_leader *l)
     return s;
 }
 
-/* Replicas learn the feature level at different times, so the log says where a new rule begins. */
+/* Replicas learn the feature level at different times, so the log says where a new rule begins.
+ *
+ * Replicas of 0.2.0 ignore a commit that precedes the marker of its half message. The leader
+ * therefore appends the `rules` entry before its first batch at feature level 3. */
 static enum status replicate_rules(struct staging_leader *l)
 {
     if (l->rules.keeps_early_commits ||

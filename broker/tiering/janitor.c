@@ -9,7 +9,18 @@
  *    manifest is the newest, because this leader may run from a snapshot.
  *
  * Each step backs off by itself. The queue of step 2 is lost with the leadership, and the next
- * leader's listing finds its objects again. */
+ * leader's listing finds its objects again.
+ *
+ * In step 3, the leader deletes orphans only if all of this holds:
+ *
+ * - Every voter has accepted an entry of its term, which a newer snapshot refuses to do.
+ * - The listing has no upload of records that its log lacks.
+ * - The manifest's own objects for those offsets are intact.
+ *
+ * Until it has listed the partition, the leader keeps the local records of inherited objects,
+ * unless a disk is low, because a later merge or purge may have deleted those objects. It
+ * removes the marker of an abandoned generation that would hide objects of the manifest from a
+ * restore, and replaces a missing one. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -7,7 +7,13 @@
  * 4. Read the footer back. Records leave the disks on the word of this upload, so a store that
  *    acknowledges a PUT and then lacks the object must not pass.
  *
- * Any failure ends the upload and frees its memory. The next one gets a new key. */
+ * Any failure ends the upload and frees its memory. The next one gets a new key.
+ *
+ * A broker builds at most six objects at a time, in the order of their requests and in half of
+ * remote.memory. Partitions whose last upload failed share two places, and after a partition's
+ * first rejected upload the queue rests for five seconds. During an outage a partition can wait
+ * for hours. Its leader counts the other partitions' failures as its own meanwhile, and leaves
+ * the queue to free a low disk, to close its chain, or because copying was disabled. */
 #include <string.h>
 
 #include "broker/tiering/tiering_impl.h"

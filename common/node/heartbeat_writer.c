@@ -1,3 +1,21 @@
+/* Decides whether the heartbeat in the bucket is that of this cluster, or of a copy with the
+ * same cluster id.
+ *
+ * An unchanged clone has the same runs and addresses, so a starting node first needs a call to
+ * have reached it: its own check of its registered address, or the call back of a peer that has
+ * admitted it. It then writes at once if it has met the writer's run. Otherwise the first of
+ * these cases applies:
+ *
+ * 1. It shares no controller's address with the writer, and the brokers' addresses differ too.
+ *    It writes after `flotilla remote claim`, once the heartbeat has not changed for two
+ *    intervals.
+ * 2. The heartbeat is missing, or names no writer, as in release 0.5.0. The node writes at once,
+ *    unless its own address has ever changed, which the empty file `moved` records. Then a
+ *    missing heartbeat counts as case 1, and one without a name as case 4 or 5.
+ * 3. It remembers the writer up to that age, and writes at once.
+ * 4. It has seen the heartbeat change, which counts as case 1.
+ * 5. None of these holds, as after a restore from snapshots. It writes once the heartbeat has
+ *    not changed for two intervals. */
 #include "common/node/heartbeat_writer.h"
 
 #include <ctype.h>

@@ -12,7 +12,17 @@
  *    between two brokers therefore blames neither. Only a minority of the brokers can become slow.
  *    Delays that its load would cause on any broker do not count (saturation.h).
  * 5. A slow broker transfers its leaderships, campaigns late, and tells the controllers, which return
- *    none to it. It still replicates and votes, and leads where no other replica can. */
+ *    none to it. It still replicates and votes, and leads where no other replica can.
+ *
+ * A round trip counts up to double if the peer lags, and a broker watches for 15 s after a long
+ * delay. The verdicts have these effects:
+ *
+ * - The lag of a suspect peer earns no grace, except for pings. Transfers prefer other targets,
+ *   and requested ones are refused for the first 15 s.
+ * - A slow broker transfers up to 256 leaderships a second, and campaigns two election timeouts
+ *   late. Its followers serve no reads.
+ * - A broker is well again after 15 s without a late sample. After a slow link, a peer must say
+ *   so. Its leaderships then return, with the usual back-off if that does not last. */
 #include "common/raft/health.h"
 
 #include <stdlib.h>

@@ -1,3 +1,13 @@
+/* The grace is eight times the sum of the two lags. It has two bounds:
+ *
+ * - Any sign of life from a process is awaited for up to 8 more election timeouts. That extends
+ *   elections, pulses, pings, and the time after which the process's own disk counts as hung.
+ * - One group's message is awaited for up to 80 more election timeouts while the process is
+ *   heard. That extends elections, the leader's quorum check, the ISR, falling asleep, a
+ *   leadership transfer, and heartbeats to the controller.
+ *
+ * A peer that lags gets no further heartbeat for a group until it has responded, or four times
+ * its lag has passed. */
 #include "common/raft/lag.h"
 
 #include "common/raft/replica_private.h"

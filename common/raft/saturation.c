@@ -1,3 +1,18 @@
+/* A broker's rate is the bytes per second that it sends to peers and clients. With the default
+ * election timeout, it draws these conclusions:
+ *
+ * - If it is well within 24 s of its hand-over, and a peer is suspect before the load has
+ *   returned, the load has moved the delays. It remembers its former rate.
+ * - If its peers find it slow within 15 s of another broker's hand-over, and its rate has grown
+ *   by a quarter, it concludes the same. It remembers its current rate.
+ * - If it is late at two thirds of the remembered rate or more, it keeps its leaderships and its
+ *   grace, and the status names nothing.
+ * - It is slow all the same if it is late at a lower rate, if its event loop is four times as
+ *   late as it was under that load, or if its disk is slow.
+ * - Once it has carried a rate for a minute without delays, only a rate that is a quarter higher
+ *   explains delays.
+ *
+ * A broker forgets the rate when it restarts, or after two days without such a load. */
 #include "common/raft/saturation.h"
 
 enum {

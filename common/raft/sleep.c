@@ -16,7 +16,25 @@
  *
  * If a pulse is lost or late, or a link closes, all groups shared with that process wake. Their timers
  * continue from the last pulse, so they notice a failure when a group that never slept would.
- * Sleep changes no term, vote or log entry. */
+ * Sleep changes no term, vote or log entry.
+ *
+ * A group falls asleep from the first heartbeat interval after a write, unless it was written in
+ * each of the last four. A follower that has been offline for twelve election timeouts is left
+ * out, if the others are a majority. The controllers' group never sleeps, and neither does a
+ * group with a stand-by, or with a replica on which corruption was found.
+ *
+ * - A write, a leadership transfer, a membership change, any Raft message, or a replica that
+ *   stops or fails wakes its group. Fetch, ListOffsets and Metadata wake nothing.
+ * - A pulse is late after the election timeout minus two heartbeat intervals. A link that opens
+ *   wakes the shared groups too.
+ * - A broker that is stopping, or whose disk is low or slow, keeps all its groups awake.
+ * - The timers of retention, compaction and transactions belong to the broker, so they run while
+ *   the group sleeps, and wake it when they need the log to advance.
+ *
+ * A record of a slowly written partition costs five messages per follower: WAKE, the append, its
+ * result, SLEEP and ASLEEP. Letting pulses cover a group through its appends would save one. But
+ * every change of term, vote or role would have to end that cover, and lost appends would need a
+ * timer of their own. */
 #include "common/raft/sleep.h"
 
 #include "common/base/assert.h"

@@ -1,3 +1,9 @@
+/* A mirror marks each ACL and quota that it copies, and changes only the marked rules. While it
+ * copies, deleting such a rule here gets POLICY_VIOLATION, because the rule would return.
+ *
+ * A rule loses its mark when an operator writes it, when its group or promoted topic is
+ * excluded, and when the mirror is deleted. `mirror delete --delete-topics` deletes the marked
+ * rules instead. If some topics are promoted, it deletes only the ACLs on the others. */
 #include "controller/mirror/access_plan.h"
 
 #include <stdlib.h>

@@ -180,7 +180,12 @@ static void refresh_topics(struct access_sync *s,
     kafka_refresh_start(s->watch->client, &s->refresh);
 }
 
-/* Returns false if the round cannot go on. The result is valid in this loop iteration. */
+/* Returns false if the round cannot go on. The result is valid in this loop iteration.
+ *
+ * An ACL that applies only to lost topics stays, and if all topics are lost, every rule does.
+ * Only the second case is a finding, acls_kept. Once a listing has lacked all copied topics,
+ * newer topics do not count until a comparison finds that no rule was lost too. A new controller
+ * leader does not know of that listing. */
 static bool find_losses(struct access_sync *s, enum status refreshed, struct source_losses *out)
 {
     struct mirror_watch *w = s->watch;

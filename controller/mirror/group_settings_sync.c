@@ -3,7 +3,10 @@
  * 2. Describe them in batches, and plan each group (queue_plan.h).
  * 3. Commit the changes, one group at a time.
  *
- * A group that cannot be described or stored becomes the failure, and the others are still copied. */
+ * A group that cannot be described or stored becomes the failure, and the others are still copied.
+ *
+ * A hidden entry of the group holds the checksum of the last copy, so a local change lasts until
+ * the source's settings change. */
 #include "controller/mirror/group_settings_sync.h"
 
 #include "common/base/assert.h"

@@ -1,3 +1,18 @@
+/* One command renames a copy, takes it out of the mirror, turns its retention off, and raises
+ * the floor of leader epochs for its successor. The new name begins with a prefix, so that a
+ * subscription to `orders.*` does not match it.
+ *
+ * After a switch, these rules apply:
+ *
+ * - A promoted copy counts as unwritten while each leader reports the log end of its end entry.
+ *   A return excludes such copies from the reverse mirror, and checks them again before the
+ *   switch (return_kept.c in the CLI). They stay in the standby's restarted mirror, as promoted
+ *   topics, so that the next return and a later renaming still know them.
+ * - A mirror remembers the promoted topics that were deleted in its cluster. The reverse mirror
+ *   attaches the primary's original of such a topic as the copy of a deleted one, and renames it
+ *   in the same command.
+ * - On a promoted standby, CreateTopics asks the brokers for new reports before it renames a
+ *   copy. A record that arrives between a report and the renaming stays in the renamed copy. */
 #include "controller/mirror/kept_copies.h"
 
 #include <time.h>

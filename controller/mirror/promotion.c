@@ -8,7 +8,19 @@
  *    committed first makes this command fail.
  * 4. Wait until the leaders of a topic report their end entries, and commit `ended` with the offsets.
  *
- * A failover starts at step 4. A new controller leader starts again at step 1 or 4. */
+ * A failover starts at step 4. A new controller leader starts again at step 1 or 4.
+ *
+ * In step 1, the wait for the groups takes at most ten seconds. In step 2, the time for which
+ * the source's ends have stood still includes the phase `holding`. Only time between two
+ * responses counts, so a silent source does not count as idle.
+ *
+ * The command of step 3 names the version of the mirror that was checked, so a new topic or
+ * partition that commits first makes it fail too. The leader lists the source's topics every
+ * second, and reports one that is created after the last listing as source_written.
+ *
+ * A staging topic that stayed a copy after its target's switch would follow the source's
+ * deliveries, and drop those messages. No staging topic is therefore ever in an earlier phase
+ * than a target that is still copied. */
 #include "controller/mirror/mirror_watch.h"
 
 #include "common/base/assert.h"

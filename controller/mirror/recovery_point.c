@@ -1,3 +1,11 @@
+/* Each age is that of the oldest part, and is unknown if any part is. The ages count from these
+ * moments:
+ *
+ * - Records: the last Fetch request whose reported end a partition has reached, and the last
+ *   listing of the source's topics.
+ * - Offsets: the last OffsetFetch request whose result is stored, for each group that the source
+ *   uses.
+ * - Metadata: the last successful comparison of topics, settings, rules and schemas. */
 #include "controller/mirror/recovery_point.h"
 
 #include "common/config/staging_topic.h"

@@ -4,7 +4,11 @@
  *
  * A round sends ListOffsets to each leader of the source. Before a promotion it sends a second request
  * for the last stable offsets. A partition that fails keeps its last observation, which then ages, and
- * makes the next comparison of topics start early, as that refreshes the leaders. */
+ * makes the next comparison of topics start early, as that refreshes the leaders.
+ *
+ * After a promotion, and until the mirror is deleted, an end that differs from the end entry is
+ * reported as source_written, unless a mirror of the source copies the topic back. For a
+ * standby, that mirror must still be copying. */
 #include "controller/mirror/mirror_watch.h"
 
 #include <stdio.h>

@@ -191,6 +191,10 @@ static bool is_promoted_later(const struct stored_mirror_topic *promoted,
     return continues && has_records;
 }
 
+/* A reverse mirror asks its source, with DescribeMirrors, where that cluster's copy of the local
+ * topic has ended. It continues the local topic only if the topic ids match in both directions,
+ * and if this cluster has not promoted it later. From feature level 4, a promoted topic keeps
+ * its row when its mirror is deleted. Below that level, the first mirror must still exist. */
 enum status topic_plan_reverse(const struct describe_mirrors_response *theirs,
                                const struct stored_mirror_topic *promoted,
                                const struct topic_row *local, const struct kafka_topic *source,

@@ -10,7 +10,10 @@
  * 5. Create, grow and configure topics in batches (topic_batch.h).
  *
  * If the source does not respond, that becomes the mirror's reason, and nothing changes. A comparison
- * that has changed something is repeated at once. */
+ * that has changed something is repeated at once.
+ *
+ * A topic counts as deleted once three listings in a row lack it. A new topic is not created
+ * here while the source withholds its settings. */
 #include "controller/mirror/mirror_watch.h"
 
 #include "common/base/assert.h"

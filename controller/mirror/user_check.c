@@ -97,7 +97,10 @@ static void on_stored(struct command_op *op, enum status result)
 }
 
 /* Only the stored names tell a user that the source has deleted from one of the standby's own. After a
- * failure, the next listing tries again. */
+ * failure, the next listing tries again.
+ *
+ * Names are stored from feature level 7, and a name is dropped once neither cluster has the
+ * user. */
 static void store_names(struct user_check *c)
 {
     struct mirror_watch *w = c->watch;

@@ -15,7 +15,16 @@
  * groups, so that even a change that the worklist missed is acted upon in the end.
  *
  * A follower only keeps its cache up to date. Reading all of it after an election would take longer
- * than the election timeout in a large cluster. */
+ * than the election timeout in a large cluster.
+ *
+ * A batch has 512 partitions, and the next one waits 1 ms per 100. The audit compares 128 steady
+ * partitions a second. Rounds slow down while more than 5,000 partitions are not steady: their
+ * interval grows to 2 s at 10,000 such partitions, and above 40,000 by another second per
+ * 20,000.
+ *
+ * Of the changes in step 2, a broker that connects, goes offline, runs low on disk or enters
+ * maintenance also adds the partitions that wait for more brokers. A new leader compares all
+ * partitions. */
 #include "controller/reconcile/reconciler.h"
 
 #include <inttypes.h>
