@@ -39,7 +39,10 @@ static struct census take_census(const struct agent *a, int32_t *reached_silent)
 }
 
 /* Without controllers, a broker that reaches no other may itself be cut off, and several unreachable
- * brokers may be a quorum on the other side of a network partition. Clients must still find those. */
+ * brokers may be a quorum on the other side of a network partition. Clients must still find those.
+ *
+ * The broker therefore omits only a peer that has closed its connection and refuses a new one,
+ * or that is the only unreachable one. */
 bool offline_brokers_include(const struct agent *a, const struct cluster_broker *cb)
 {
     const struct mesh *mesh = a->opts.node->mesh;

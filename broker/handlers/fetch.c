@@ -14,7 +14,17 @@
  * any that it would have to read again.
  *
  * A partition that moves during a suspended pass causes another pass. If the memory budget refuses
- * a read from disk, a timer repeats the pass. If the client leaves, nothing is kept. */
+ * a read from disk, a timer repeats the pass. If the client leaves, nothing is kept.
+ *
+ * The counting ends when any of these holds:
+ *
+ * - The tallies reach min_bytes, or the response's share of the memory. A partition whose next
+ *   batch exceeds its limit counts as that limit.
+ * - The consumer is behind: its offset is in the bucket, or one read from disk cannot bring it
+ *   to the end of the partition. Eviction from memory alone does not end a wait.
+ * - The client has to act on an error, or max_wait_ms has passed.
+ *
+ * For read_committed, counts and reads both stop at the last stable offset. */
 #include <stdlib.h>
 
 #include "broker/context/context.h"

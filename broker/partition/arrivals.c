@@ -1,5 +1,8 @@
 /* The file has, for each replica, its Raft group, its id and a count, and then for each sample the
- * differences of offset and time from the previous one as varlongs, and the flag as a byte. */
+ * differences of offset and time from the previous one as varlongs, and the flag as a byte.
+ *
+ * A replica keeps 256 samples of 16 bytes. The file is written every 30 seconds, one second
+ * later for each 32 kB, and at a clean stop. A low disk skips that. */
 #include "broker/partition/arrivals.h"
 
 #include <stdlib.h>

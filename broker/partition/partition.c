@@ -58,6 +58,8 @@ void partition_free(struct partition *p)
     if (p->holds == 0) partition_end_of_life(p);
 }
 
+/* An operation in flight keeps a closed partition alive with this reference. Otherwise closing
+ * would have to find and cancel each such operation. */
 void partition_hold(struct partition *p)
 {
     p->holds++;

@@ -7,7 +7,10 @@
  * 4. Mark the partition as restored.
  *
  * After a failure or a change of leader, the steps are repeated. Step 3 leaves alone what is stored
- * already, so even a leader with outdated metadata cannot undo a client's commit. */
+ * already, so even a leader with outdated metadata cannot undo a client's commit.
+ *
+ * Step 1 also reads every backup if __consumer_offsets is newer than the backup of the metadata,
+ * and known only from the listing. */
 #include <stdlib.h>
 
 #include "broker/group/coordinator_impl.h"

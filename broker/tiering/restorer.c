@@ -9,7 +9,16 @@
  *
  * A new leader starts again at step 1 until step 2 is complete, and later continues at the log's
  * end. Failed requests are repeated. An object that stays unreadable ends the log there, or becomes
- * a hole. */
+ * a hole.
+ *
+ * A gap before the first listed object is always bridged. An object that must be downloaded is
+ * given up after 30 s if it is missing, corrupt or refused, and after five minutes of other
+ * errors (unreadable_object.c). A listing is never given up, because the partition would return
+ * empty and hide its objects.
+ *
+ * A restore's marker hides the objects behind a gap only from the first write on, so until then
+ * another attempt can use them. In a restored cluster even an empty partition writes a marker,
+ * which hides the objects of its earlier life. */
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -11,7 +11,16 @@
  *
  * If the kernel does not take a whole write, the rest waits until the socket is writable. After a
  * failed write, all later ones fail. Closing recalls the transfer, so no thread uses the owner's
- * memory afterwards, and unfinished writes are called back with CLOSED. */
+ * memory afterwards, and unfinished writes are called back with CLOSED.
+ *
+ * A write is large from 16 KiB on, and a read if it follows a read of that size. The first 8
+ * small writes of an iteration stay on the event loop, which reads at most 16 KiB at a time.
+ * While 16 transfers per thread are in flight, the event loop does all further work itself. The
+ * thread that reads a frame of more than 64 KiB also computes its checksums
+ * (common/base/crc_prefixes.h).
+ *
+ * The event loop wakes one idle thread after it has polled, and one at the end of the iteration,
+ * if it has queued transfers. A thread that leaves transfers in the queue wakes the next. */
 #include <linux/sockios.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>

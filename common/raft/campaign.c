@@ -9,7 +9,12 @@
  * 4. It is admitted when fewer than RUNNING_MAX elections run here, and asks for pre-votes.
  * 5. Its place is free again when it serves, follows or is rejected, or after a time limit.
  *
- * A candidate without a result waits for a grace that doubles with each attempt, and returns to 3. */
+ * A candidate without a result waits for a grace that doubles with each attempt, and returns to 3.
+ *
+ * An election gives up its place after 10 ms plus half of the grace. The first elections of new
+ * groups, leadership transfers, and replicas without links to a majority bypass the queue. While
+ * a partition's brokers lag, its leader instead rejects the controller's transfer if it already
+ * runs 32. */
 #include "common/raft/campaign.h"
 
 #include <inttypes.h>

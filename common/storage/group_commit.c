@@ -210,7 +210,11 @@ static bool expects_more(const struct group_commit *gc)
 }
 
 /* Each file of a round costs the disk about 12 KiB besides its entries: its last block again, and
- * the file system's metadata. The round therefore waits for more, for half of its usual time. */
+ * the file system's metadata. The round therefore waits for more, for half of its usual time.
+ *
+ * It waits at most 50 ms, until its files have 72 KiB each on average, so that Java's five
+ * requests in flight share one sync. With Java's defaults, a round then writes 77 KB of payload
+ * to each file. */
 static bool round_lingers(struct group_commit *gc)
 {
     uint64_t now_us = env_now_us(gc->env), half_us = gc->stats.duration_usual_us / 2;

@@ -11,7 +11,10 @@
  *
  * A directory whose step 1 or 3 fails is removed. A failed syncfs does not say which file was hit,
  * and it may be another program's. If step 2 fails, all directories are therefore removed. If step 4
- * fails, each directory is synced by itself, and an error there stops the process. */
+ * fails, each directory is synced by itself, and an error there stops the process.
+ *
+ * A directory gets a job and five syncs of its own if fewer than three wait, if it exists
+ * already or has failed in the batch, or if the group commit may not use syncfs. */
 #include "common/storage/rlog_create.h"
 
 #include <stdlib.h>

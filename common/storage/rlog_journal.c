@@ -11,7 +11,20 @@
  * without a flush leaves its entries to the journal as a backlog, and its next recovery appends them.
  *
  * Nothing is journaled during a cut, so a journaled entry never competes with an older one in the
- * segment. */
+ * segment.
+ *
+ * An append goes straight to its segment in these cases:
+ *
+ * - More than 128 KiB of the log's entries are waiting, because bulk data is written only once.
+ *   With a journal_size below 1 MiB, an append is large above an eighth of that size, but never
+ *   up to 8 KiB.
+ * - More than 8 KiB are waiting, and the disk is short of bandwidth (journal_policy.c).
+ * - It is the first entry of a segment, so that replay always extends a segment that exists.
+ * - The data directory is below feature level 2, so that an older program can still open it.
+ * - The journal is starting, is full, or would leave less than 32 MiB free on the disk.
+ * - journal_size is 0, or the process is a controller.
+ *
+ * A log also flushes after 1 MiB, and when memory is short. */
 #include "common/storage/journal_format.h"
 #include "common/storage/rlog_inside.h"
 #include "proto/record_batch.h"

@@ -8,7 +8,12 @@
  *                     each checked
  * 4 read_done         what a cut took away      nothing that this reader can use so far: 2 again,
  *                     meanwhile is left out     with the next segment or with memory
- * A short answer is fine: the reader asks again from where it ended. */
+ * A short answer is fine: the reader asks again from where it ended.
+ *
+ * While at least 250 kB/s of appends of up to 128 KiB wait for more than 40 ms, consumers and
+ * uploads take turns, with one request of 64 KiB at a time and no readahead. Reads from the page
+ * cache, followers' reads, and reads that have queued for 4 s need no turn, but still need one
+ * of the eight threads that read. */
 #include <stdlib.h>
 
 #include "common/storage/rlog_inside.h"

@@ -1,3 +1,7 @@
+/* Each age counts from the latest moment before which everything is in the bucket. A partition
+ * without exactly one reporting leader keeps aging from the last complete report. A partition's
+ * new leader starts its age at zero, unless the records' timestamps or the offsets' backup show
+ * a higher one. */
 #include "controller/api/backup_monitor.h"
 
 #include <stdlib.h>

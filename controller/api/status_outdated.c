@@ -1,6 +1,6 @@
-/* The first copies that are accepted form the majority, so the status offers only the newest
- * copy of a partition. `broker accept` refuses one that is over two seconds older without
- * --force. A snapshot without a date, such as one of release 0.5.0, counts as the oldest.
+/* Of the outdated copies of a partition, the status offers only the newest. `broker accept`
+ * refuses one that is over two seconds older without --force. A snapshot without a date, such as
+ * one of release 0.5.0, counts as the oldest.
  *
  * If another node was accepted or recovered after an outdated copy was made, the status offers
  * `broker accept` instead of `broker replace`, because only that compares the logs. Otherwise

@@ -1,3 +1,5 @@
+/* A mirror copies a Deny for a group even while it is disarmed. Otherwise one restart without
+ * the option would delete it, and leave the Allows. */
 #include "controller/reconcile/group_rules.h"
 
 #include "common/base/crc32c.h"

@@ -9,7 +9,12 @@
  *
  * From feature level 2 on, the starts that are ready for one broker share a message, and so do the
  * stops. A broker works on only 128 messages of a connection at once, and it shares syncs only among
- * the commands that it has. Each command still has its own result, attempt and log lines. */
+ * the commands that it has. Each command still has its own result, attempt and log lines.
+ *
+ * A queued start request is sent as it was planned. That includes join=false for a group that
+ * the other voters have bootstrapped in the meantime. It is safe because a broker never starts
+ * an empty replica for which it has a stored vote. Never sending it after the bootstrap would
+ * replace the replicas of a broker that was a second late. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,7 +5,12 @@
  * 3. Compute the epoch's target if there is none, and take the member a step towards it.
  * 4. Respond once all of this is committed.
  *
- * A heartbeat that changes nothing visits no task of the group and no other member. */
+ * A heartbeat that changes nothing visits no task of the group and no other member.
+ *
+ * The coordinator repeats a member's assignment while its reported tasks differ. It accepts the
+ * last epoch that the member sent, however many responses were lost. To keep an idle heartbeat
+ * cheap, counts are derived once per metadata version, the endpoint table's hash is a sum over
+ * the members, and repeated task lists are recognized by their hash. */
 #include "broker/group/streams/streams_group_impl.h"
 
 static void reject(struct streams_group *g, struct streams_heartbeat *h, enum kafka_error error,

@@ -1,3 +1,9 @@
+/* These rules complete the goals in task_assignor.h:
+ *
+ * - Tasks beyond an equal share per member go to the process with the fewest per member. A tie
+ *   goes to the present owner.
+ * - A standby takes over from a lost owner even above its quota. The balance returns through a
+ *   warm-up, without a pause. */
 #include "broker/group/streams/task_assignor.h"
 
 #include <stdlib.h>

@@ -9,7 +9,10 @@
  * 4. A subtopology has as many tasks, and its changelogs as many partitions, as its widest input.
  * 5. Existing internal topics must have exactly these counts.
  *
- * The first fault decides the status. The later steps still run, so every count is defined. */
+ * The first fault decides the status. The later steps still run, so every count is defined.
+ *
+ * Repartition topics may form a cycle, as they do in foreign-key joins, if one of its inputs has
+ * a known partition count. */
 #include <inttypes.h>
 #include <stdio.h>
 
