@@ -1,3 +1,4 @@
+/* A corrupt log counts as a corrupt image. */
 #include "broker/metadata/image_log.h"
 
 #include "common/base/assert.h"

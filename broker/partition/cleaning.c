@@ -1,3 +1,8 @@
+/* The index header of a compacted segment holds its earliest delete horizon, so an expired
+ * tombstone triggers a run even after a restart. Segments that version 0.1.0 compacted lack that
+ * field, and are rewritten once. An expired tombstone stays while it is the log's last record,
+ * or is followed in its segment only by its commit marker. The segment's horizon is then
+ * DELETE_HORIZON_AT_NEXT_RECORD, and the next record triggers the run that removes it. */
 #include "broker/partition/cleaning.h"
 
 /* Bytes of the first n segments, and of those among them that hold something new. */

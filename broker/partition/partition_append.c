@@ -15,7 +15,10 @@
  * 4 replica_propose         stamped, appended     DISK_FULL, NOT_LEADER: nothing was appended
  * 5 on_committed            all waiters: offset   LEADERSHIP_LOST: unknown outcome
  *                           (partition_insync)
- * 6 on_deadline             waits no more         in line: nothing was appended; in flight: unknown */
+ * 6 on_deadline             waits no more         in line: nothing was appended; in flight: unknown
+ *
+ * A partition validates one batch at a time. Validating its batches in parallel would need more
+ * memory, and would let one partition take all threads. */
 #include "broker/partition/forwarded_batch.h"
 #include "broker/partition/partition_dedup.h"
 #include "broker/partition/partition_impl.h"

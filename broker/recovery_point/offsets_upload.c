@@ -10,7 +10,10 @@
  * A second barrier, which leaves the compacted topics out, tells those how far they may upload.
  *
  * A new coordinator takes the safe offsets from the bucket. Below feature level 4 the leaders cannot be
- * asked, and every offset counts as safe. */
+ * asked, and every offset counts as safe.
+ *
+ * A first commit does not wait for the next round, because a coordinator checks every ten
+ * seconds whether its number of groups and offsets has grown. */
 #include <stdlib.h>
 
 #include "broker/group/coordinator_impl.h"

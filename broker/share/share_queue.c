@@ -160,6 +160,7 @@ static bool is_listed(const struct queue_item_array *items, const struct share_r
     return false;
 }
 
+/* A take_back names the id of its receive, so that a repeated one ends no other lease. */
 enum share_queue_progress share_queue_take_back_attempt(struct share_delivery *d,
                                                         const struct queue_request *q)
 {

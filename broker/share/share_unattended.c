@@ -1,3 +1,5 @@
+/* A broker looks for queues without workers at each heartbeat, and at an attended queue at most
+ * once a second. */
 #include "broker/share/share_unattended.h"
 
 #include "broker/group/core/name_counts.h"

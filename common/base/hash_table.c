@@ -1,3 +1,5 @@
+/* There is one secret for the whole process. With a seed per table, one forgotten table would
+ * reopen the hole that hash_table.h describes. */
 #include "common/base/hash_table.h"
 
 static struct siphash_secret hash_table_secret;

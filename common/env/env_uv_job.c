@@ -5,7 +5,10 @@
  *    thread, whose stack is still in the cache. libuv's pool would wake all its threads in turn.
  * 2. Thousands of replicas may queue a short job each. Their workers take the next job without
  *    waiting for the event loop, which would otherwise finish only one job per worker and iteration.
- * 3. The worker returns to the event loop, which makes the callbacks and may give it another job. */
+ * 3. The worker returns to the event loop, which makes the callbacks and may give it another job.
+ *
+ * libuv's pool would also cost each sync two more system calls, because its threads share one
+ * condition variable. */
 #include <errno.h>
 #include <linux/ioprio.h>
 #include <sys/syscall.h>

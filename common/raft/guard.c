@@ -643,7 +643,11 @@ static bool doubt_match(struct guard *g, struct raft_append_entries_result *a,
 /* libraft probes one index further back for each rejection, so a deposed leader with a thousand
  * uncommitted entries would need a thousand round trips. The guard doubles the distance instead,
  * and so may go about as far below the last common entry as there are conflicting ones. It stays
- * within the leader's log, but not within the follower's: see doubt_match. */
+ * within the leader's log, but not within the follower's: see doubt_match.
+ *
+ * The search takes at most thirteen rejections. If retention deletes the entries to resend
+ * meanwhile, the follower gets a snapshot. A follower stops as diverged if the leader's entry
+ * below its log has a later term than the first one that it still has. */
 static bool conflict_search(struct guard *g, struct raft_message *m)
 {
     struct raft_append_entries_result *a = &m->append_entries_result;

@@ -445,7 +445,10 @@ void host_on_room(struct env_timer *t)
 
 /* Who was away while members changed does not know who leads now, nor does a newcomer: a configuration
  * of ours says nothing of later members (Ongaro, 2014, 4.1). Of a replica that we never heard of the word
- * of its process counts, which has said hello. */
+ * of its process counts, which has said hello.
+ *
+ * Accepting only known members would isolate that replica until one of them leads again, or a
+ * controller updates it. */
 static bool belongs_to(struct replica *r, uint64_t replica_id, int32_t node_id)
 {
     int32_t known = replica_node_of(r, replica_id);

@@ -9,7 +9,10 @@
  *    when its connection closes. A restarted follower therefore always has to catch up first.
  * 4. It also leaves when it turns out to lack entries that it has acknowledged.
  *
- * The ISR does not affect commits or elections, which need a majority of the voters. */
+ * The ISR does not affect commits or elections, which need a majority of the voters.
+ *
+ * A silent follower leaves after four election timeouts. A new leader counts connected followers
+ * as in sync for one election timeout, unless they reject an append. */
 #include <inttypes.h>
 
 #include "common/base/assert.h"

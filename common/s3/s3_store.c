@@ -4,7 +4,11 @@
  *    the body of a ranged GET.
  * 2. A job reads the credentials unless the attempt has them, signs the request, transfers it
  *    and interprets the response.
- * 3. The event loop takes the handle back and calls `done`. */
+ * 3. The event loop takes the handle back and calls `done`.
+ *
+ * A conditional PUT is repeated without its condition only if the store says that it does not
+ * implement the header. Other responses with the status 400 include throttling, during which
+ * another cluster may have written the key. */
 #include "common/s3/s3_store.h"
 
 #include <openssl/crypto.h>

@@ -18,7 +18,10 @@
  * and only a roll or a cut changes the active segment, so the path always names the same file.
  *
  * If descriptors run out anyway, the shard uses fewer slots for a while and the log tries again. If
- * the files still cannot be opened, the log stops; its owner closes it and runs recovery. */
+ * the files still cannot be opened, the log stops; its owner closes it and runs recovery.
+ *
+ * A cache of descriptors below env_file would need locks, would sync during an eviction, and
+ * would turn a failed reopen into a fatal write error. */
 #include "common/storage/rlog_inside.h"
 
 enum {

@@ -10,7 +10,10 @@
  * the later steps of a handshake therefore do not wait behind all newcomers.
  *
  * After a failure, OpenSSL's alert is sent and the transport is closed. A handshake that is canceled
- * while its job is queued or running is freed when the job ends. */
+ * while its job is queued or running is freed when the job ends.
+ *
+ * At most 8 new handshakes are queued for the worker. Once the oldest has waited 5 seconds, the
+ * newest is served, because it can still meet its deadline. */
 #include <openssl/err.h>
 #include <stdatomic.h>
 #include <stdio.h>

@@ -8,7 +8,10 @@
  *
  * After a failure the purger goes on with the next topic, so that one object that cannot be deleted
  * blocks no other topic. It returns to the failed ones after a pause. A new leader starts each purge
- * from the beginning, so a change of leader or of the clock never shortens a grace period. */
+ * from the beginning, so a change of leader or of the clock never shortens a grace period.
+ *
+ * A row whose topic id exists again is skipped. A return to snapshots can undo a deletion, so a
+ * controller process lists each topic when it first leads, and removes stale deletion markers. */
 #include "controller/remote/purger.h"
 
 #include <stdio.h>

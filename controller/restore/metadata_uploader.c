@@ -1,3 +1,5 @@
+/* A change of the schema registry starts a backup within about a second. Such backups are one
+ * second apart for each megabyte of the database. */
 #include "controller/restore/metadata_uploader.h"
 
 #include <stdlib.h>

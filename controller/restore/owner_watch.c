@@ -1,3 +1,6 @@
+/* A restore watches the owner's heartbeat for two intervals, and so compares no clocks. A
+ * stopping broker writes no heartbeat. A store can apply a stopped cluster's last heartbeats
+ * some seconds late, so a change in the first five seconds of the watch only restarts the wait. */
 #include "controller/restore/owner_watch.h"
 
 enum {
