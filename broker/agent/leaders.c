@@ -7,7 +7,11 @@
  *                                                     (it does not know us yet): again in a moment
  *
  * Every broker tells every other, so a wave of elections costs requests in proportion to the square of
- * the number of brokers. A broker that has just sent many therefore pauses and gathers changes. */
+ * the number of brokers. A broker that has just sent many therefore pauses and gathers changes.
+ *
+ * From feature level 4 on, AnnounceLeaders also carries each topic's partition count, for a
+ * broker that restarts without controllers. A broker's last announcement says that it is
+ * shutting down, so that the others stop listing it as soon as its link closes. */
 #include "broker/agent/leaders.h"
 
 #include <stdlib.h>

@@ -1,4 +1,6 @@
-/* Starts, stops, roles and changes of the ISR are reported at once. A replica that was created
+/* Decides which replicas a heartbeat examines and reports.
+ *
+ * Starts, stops, roles and changes of the ISR are reported at once. A replica that was created
  * or removed is examined by the next regular heartbeat, without the others unless 2,048 such
  * changes came at once. Awake replicas are examined at each heartbeat, or at every second one
  * above 2,000. All replicas are examined at an interval of 1 s per 100, up to a minute. */

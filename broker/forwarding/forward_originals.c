@@ -1,4 +1,6 @@
-/* Delivery order is not log order, so neighbouring items of an intent usually lie in different
+/* Reads the original records of an intent.
+ *
+ * Delivery order is not log order, so neighbouring items of an intent usually lie in different
  * batches. The leader therefore keeps a map of each uncompressed batch of 8 KiB or more that it
  * has read, with which it reads and checks one record without its batch (batch_map.h). Caching
  * the records instead would need as much memory as the backlog.

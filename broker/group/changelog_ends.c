@@ -1,4 +1,6 @@
-/* The 4.4 client reports an unknown end offset for a task with an empty changelog, so its
+/* Measures the changelogs of a streams group when a member cannot.
+ *
+ * The 4.4 client reports an unknown end offset for a task with an empty changelog, so its
  * warm-up would never end. The coordinator then asks the leaders of the changelogs itself. */
 #include "broker/group/changelog_ends.h"
 

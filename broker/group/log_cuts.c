@@ -1,4 +1,6 @@
-/* From feature level 6, a commit or a copied offset stores its partition's term. If the term has
+/* Limits a committed offset to the place where its log lost its end.
+ *
+ * From feature level 6, a commit or a copied offset stores its partition's term. If the term has
  * skipped since, OffsetFetch asks the partition's leader for the cuts, and limits what it
  * returns. The stored offset stays until the next commit. A running consumer relies on its own
  * check of leader epochs (KIP-320). Share groups need none of this, because their state is in

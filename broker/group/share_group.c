@@ -8,7 +8,16 @@
  * 4. It is answered when all writes started by then are committed.
  *
  * If a write fails, all waiting requests fail. The group is then loaded again, as soon as it is
- * certain what the ledger holds. Loading resumes at step 2, as it does at a new coordinator. */
+ * certain what the ledger holds. Loading resumes at step 2, as it does at a new coordinator.
+ *
+ * In step 3, the time and its outcome depend on the request:
+ *
+ * - A heartbeat with new topics waits 500 ms. The member then gets the other partitions, and a
+ *   heartbeat interval of 500 ms.
+ * - AlterShareGroupOffsets and DeleteShareGroupOffsets wait 10 s, and then give
+ *   REQUEST_TIMED_OUT for those partitions or topics. The change still takes effect later.
+ * - DeleteGroups waits 10 s, and then gives COORDINATOR_NOT_AVAILABLE. The state is still
+ *   deleted later, but the group stays. */
 #include <stdlib.h>
 
 #include "broker/group/consumer_group.h"

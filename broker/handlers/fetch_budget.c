@@ -1,4 +1,6 @@
-/* A response may take a sixteenth of what is free below three quarters of the budget. It always
+/* The thresholds of the two rules in fetch_budget.h.
+ *
+ * A response may take a sixteenth of what is free below three quarters of the budget. It always
  * gets 128 KiB, or 1 MiB on a fast connection, and its first batch. A connection is fast if its
  * socket accepted its last response of 64 KiB or more within a second, slow if not, and new
  * before the first. It may read from disk while this much of the budget is in use:

@@ -1,4 +1,6 @@
-/* A new coordinator observes rebalances afresh. Unless it sees the fault again, it ends
+/* Judges the rebalances of a group.
+ *
+ * A new coordinator observes rebalances afresh. Unless it sees the fault again, it ends
  * group_rebalance_stalled after two minutes, and group_rebalance_repeating after six times the
  * interval between those rebalances, but no sooner. A broker remembers the rebalances of 1,000
  * groups that have become empty. */

@@ -1,5 +1,8 @@
 /* The settings of groups. From feature level 6 on, an incremental image has only the groups that have
- * changed. Below it, they arrive as a whole whenever any of them changes. */
+ * changed. Below it, they arrive as a whole whenever any of them changes.
+ *
+ * Each controller remembers the last 10,000 changed groups in memory, and sends a full image to
+ * a broker that needs older ones. */
 #include <stdlib.h>
 
 #include "broker/metadata/cluster_impl.h"

@@ -7,7 +7,9 @@
  * 4 on_written           changed meanwhile: 1 again   -
  *
  * A change of the access tables must be durable at once. If it came as a delta, steps 2 and 3 only
- * append the incremental images since the last write to the log, until that outgrows the file. */
+ * append the incremental images since the last write to the log, until that outgrows the file.
+ *
+ * Otherwise the timer waits 1 ms per 200 bytes of the file, from 100 ms to 60 s. */
 #include "broker/metadata/image_file.h"
 
 #include <stdlib.h>

@@ -1,4 +1,6 @@
-/* A corrupt log counts as a corrupt image. */
+/* Reads and appends to image.log.
+ *
+ * A corrupt log counts as a corrupt image. */
 #include "broker/metadata/image_log.h"
 
 #include "common/base/assert.h"

@@ -1,4 +1,6 @@
-/* The index header of a compacted segment holds its earliest delete horizon, so an expired
+/* Decides what a partition's log needs compacted or purged.
+ *
+ * The index header of a compacted segment holds its earliest delete horizon, so an expired
  * tombstone triggers a run even after a restart. Segments that version 0.1.0 compacted lack that
  * field, and are rewritten once. An expired tombstone stays while it is the log's last record,
  * or is followed in its segment only by its commit marker. The segment's horizon is then

@@ -2,10 +2,7 @@
  *                that they can be compacted; who needs
  *                it most is chosen
  * 2 begin        its replica does it                     -
- * 3 on_compacted one line says what became of it         it failed: this partition rests, others do not
- *
- * A run reads the aborted-transaction index 16 entries at a time, so its memory does not depend
- * on the number of aborts. */
+ * 3 on_compacted one line says what became of it         it failed: this partition rests, others do not */
 #include "broker/partition/compactor.h"
 
 #include <inttypes.h>

@@ -7,7 +7,10 @@
  *    if step 2 runs meanwhile.
  *
  * An entry follows all markers that it describes. Retention and compaction therefore remove it only
- * after the batches that it is needed for. A failed proposal is repeated after the next commit. */
+ * after the batches that it is needed for. A failed proposal is repeated after the next commit.
+ *
+ * A compaction run reads the index WINDOW_PARTS entries at a time, so its memory does not depend
+ * on the number of aborts. */
 #include <stdlib.h>
 
 #include "broker/partition/partition_impl.h"

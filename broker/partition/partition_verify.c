@@ -11,7 +11,19 @@
  * The verdict applies only to the batch that asked. A batch that arrived later may belong to the
  * next transaction, so it asks again. If the coordinator is unavailable or a batch times out, the
  * whole queue fails with a retriable error, so that no batch overtakes another. Any change of
- * leadership fails all queues. */
+ * leadership fails all queues.
+ *
+ * Produce gets these errors for a transactional producer:
+ *
+ * - INVALID_TXN_STATE if the partition is not in an ongoing transaction, or
+ *   TRANSACTION_ABORTABLE from version 11 on.
+ * - INVALID_TXN_STATE for a plain batch inside its producer's open transaction.
+ * - INVALID_PRODUCER_EPOCH if the epoch is old.
+ * - INVALID_PRODUCER_ID_MAPPING if the producer id does not belong to the transactional id.
+ * - TRANSACTIONAL_ID_AUTHORIZATION_FAILED if the request has no transactional id.
+ * - OUT_OF_ORDER_SEQUENCE_NUMBER if a new epoch does not start at sequence 0.
+ * - NOT_ENOUGH_REPLICAS, which clients retry, if the coordinator is unavailable, the broker is
+ *   still at feature level 1, or the partition has 50,000 open transactions. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,4 +1,6 @@
-/* The finished offsets of a share group wait behind a barrier of their own. An offset that is
+/* Keeps the offsets that wait for their backup, and encodes the safe ones.
+ *
+ * The finished offsets of a share group wait behind a barrier of their own. An offset that is
  * unfinished again, as after a replay, leaves the backup at once. A restore ignores those beyond
  * the restored end, because new jobs get these offsets. */
 #include "broker/recovery_point/backup_table.h"

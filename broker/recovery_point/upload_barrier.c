@@ -5,7 +5,12 @@
  * 4. Wait for a backup of the metadata in which all those topics are tiered.
  *
  * A leader that does not respond is asked again. A partition drops out when its topic is deleted or
- * stops uploading. */
+ * stops uploading.
+ *
+ * When a compacted partition's interval ends, its barrier makes the other partitions upload at
+ * once, so it takes seconds. A compacted partition's object that is only full waits for the
+ * others' own intervals. The partition stops waiting an hour after its upload was due, or when a
+ * disk is low. */
 #include "broker/recovery_point/upload_barrier.h"
 
 #include <stdlib.h>

@@ -1,5 +1,6 @@
-/* Keeps the dead letters of a FIFO queue in order: once a task leaves one behind, the later ones of its
- * key stay too. */
+/* Keeps the dead letters of a FIFO queue in order: once a task leaves one behind, the later ones
+ * of its key stay too. A new leader finds those keys again, because it begins at the first
+ * unfinished dead letter. */
 #include <stdlib.h>
 
 #include "broker/share/redrive.h"

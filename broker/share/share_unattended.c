@@ -1,4 +1,6 @@
-/* A broker looks for queues without workers at each heartbeat, and at an attended queue at most
+/* Finds the queues whose jobs wait for too long.
+ *
+ * A broker looks for queues without workers at each heartbeat, and at an attended queue at most
  * once a second. */
 #include "broker/share/share_unattended.h"
 

@@ -1,4 +1,6 @@
-/* A node remembers the latest run of every peer's directory, and of eight earlier directories.
+/* Keeps the evidence about the peers' data directories, and testifies to it.
+ *
+ * A node remembers the latest run of every peer's directory, and of eight earlier directories.
  * It writes them to the file `peers` every five seconds and at shutdown, and a starting node
  * also learns all that the controllers remember. A witness remembers nothing of a Hello that
  * only checks a directory.

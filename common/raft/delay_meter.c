@@ -1,4 +1,6 @@
-/* With the default election timeout, a sample is late from 250 ms on. It adds at most 1.5 s to
+/* The thresholds of the debt that delay_meter.h describes.
+ *
+ * With the default election timeout, a sample is late from 250 ms on. It adds at most 1.5 s to
  * the debt, and a ninth of the time between samples repays it. A debt of 2.25 s makes a peer
  * suspect, one of 4.25 s makes it slow, and 15 s without a late sample clear the debt. All of
  * these times grow with the election timeout. */

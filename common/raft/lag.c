@@ -1,4 +1,6 @@
-/* The grace is eight times the sum of the two lags. It has two bounds:
+/* Measures the lag, and derives the graces from it.
+ *
+ * The grace is eight times the sum of the two lags. It has two bounds:
  *
  * - Any sign of life from a process is awaited for up to 8 more election timeouts. That extends
  *   elections, pulses, pings, and the time after which the process's own disk counts as hung.

@@ -1,5 +1,7 @@
-/* A broker's rate is the bytes per second that it sends to peers and clients. With the default
- * election timeout, it draws these conclusions:
+/* Draws the conclusions from the experiment that saturation.h describes.
+ *
+ * A broker's rate is the bytes per second that it sends to peers and clients. The times are those
+ * for the default election timeout.
  *
  * - If it is well within 24 s of its hand-over, and a peer is suspect before the load has
  *   returned, the load has moved the delays. It remembers its former rate.

@@ -1,4 +1,6 @@
-/* The request service fills in throttle_time_ms, and no handler does. The cost of a Fetch is
+/* Applies the client quotas to requests.
+ *
+ * The request service fills in throttle_time_ms, and no handler does. The cost of a Fetch is
  * known only after its response is encoded, and the handler of a new API could forget the field. */
 #include "common/rpc/throttle.h"
 

@@ -1,4 +1,6 @@
-/* The handle is 0 without oauth.groups_claim, and a decision then takes the path that has no
+/* Keeps the sets of groups, and the recent decisions for them.
+ *
+ * The handle is 0 without oauth.groups_claim, and a decision then takes the path that has no
  * groups. A decision visits only the groups that some ACL names. A table of 4,096 recent
  * decisions covers users for whom those are many. Any change of the ACLs empties it, and a
  * client that floods it only makes others decide again. */

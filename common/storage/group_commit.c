@@ -256,6 +256,7 @@ static bool is_medium_round(const struct group_commit *gc)
     return gc->medium_n > gc->n / 2;
 }
 
+/* Rounds of medium appends use syncfs only if the option `sync` is `filesystem`. */
 static bool may_syncfs(const struct group_commit *gc)
 {
     if (gc->anchor == NULL || gc->n < 2) return false;

@@ -12,7 +12,11 @@
  *
  * The file: block b has its twins at 2b and 2b + 1 times BLOCK_BYTES. At every start it is written
  * anew: what is read may stand in the page cache alone, after a sync that failed. Its first value is
- * no replica's: under raft group 0 stands the folder's age, as a durable end. */
+ * no replica's: under raft group 0 stands the folder's age, as a durable end.
+ *
+ * On a copy-on-write file system, even an overwrite needs space. This file is therefore created
+ * without copy-on-write where possible. If its overwrite still finds the disk full, votes wait
+ * and the write is repeated every second. */
 #include "common/storage/hard_state.h"
 
 #include <stdio.h>

@@ -21,7 +21,10 @@
  * the files still cannot be opened, the log stops; its owner closes it and runs recovery.
  *
  * A cache of descriptors below env_file would need locks, would sync during an eviction, and
- * would turn a failed reopen into a fatal write error. */
+ * would turn a failed reopen into a fatal write error.
+ *
+ * There are (limit / 2 - 64) / 2 slots for a given limit on descriptors, and at least four.
+ * There are fewer while connections take more than half of that limit. */
 #include "common/storage/rlog_inside.h"
 
 enum {

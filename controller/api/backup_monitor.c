@@ -1,4 +1,6 @@
-/* Each age counts from the latest moment before which everything is in the bucket. A partition
+/* Derives the ages of the backups from the nodes' reports.
+ *
+ * Each age counts from the latest moment before which everything is in the bucket. A partition
  * without exactly one reporting leader keeps aging from the last complete report. A partition's
  * new leader starts its age at zero, unless the records' timestamps or the offsets' backup show
  * a higher one. */

@@ -1,4 +1,6 @@
-/* Of the outdated copies of a partition, the status offers only the newest. `broker accept`
+/* Adds the outdated nodes and their remedies to the status.
+ *
+ * Of the outdated copies of a partition, the status offers only the newest. `broker accept`
  * refuses one that is over two seconds older without --force. A snapshot without a date, such as
  * one of release 0.5.0, counts as the oldest.
  *

@@ -1,4 +1,6 @@
-/* A mirror marks each ACL and quota that it copies, and changes only the marked rules. While it
+/* Plans the changes to the copied ACLs and quotas.
+ *
+ * A mirror marks each ACL and quota that it copies, and changes only the marked rules. While it
  * copies, deleting such a rule here gets POLICY_VIOLATION, because the rule would return.
  *
  * A rule loses its mark when an operator writes it, when its group or promoted topic is

@@ -1,3 +1,6 @@
+/* Polls the brokers for their reports on the mirrors, every second. The brokers also report
+ * their topic defaults, which a return compares, because the controllers do not know their
+ * files. */
 #include "controller/mirror/broker_reports.h"
 
 #include <stdlib.h>

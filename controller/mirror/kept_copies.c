@@ -1,4 +1,6 @@
-/* One command renames a copy, takes it out of the mirror, turns its retention off, and raises
+/* Renames and expires a standby's copies of deleted topics.
+ *
+ * One command renames a copy, takes it out of the mirror, turns its retention off, and raises
  * the floor of leader epochs for its successor. The new name begins with a prefix, so that a
  * subscription to `orders.*` does not match it.
  *

@@ -1,4 +1,6 @@
-/* Each age is that of the oldest part, and is unknown if any part is. The ages count from these
+/* Derives the ages of what a failover would bring back.
+ *
+ * Each age is that of the oldest part, and is unknown if any part is. The ages count from these
  * moments:
  *
  * - Records: the last Fetch request whose reported end a partition has reached, and the last

@@ -1,4 +1,6 @@
-/* `broker replace` and `broker accept` are refused while another voter of one of the broker's
+/* Decides whether a partition needs the data of an outdated broker.
+ *
+ * `broker replace` and `broker accept` are refused while another voter of one of the broker's
  * partitions is offline or behind, unless a majority has every committed entry. Otherwise the
  * copy and a lagging replica could outvote the replica that has the records. A copy that is
  * being accepted counts as an offline voter, so concurrent commands take turns.

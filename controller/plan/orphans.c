@@ -1,4 +1,6 @@
-/* The index is kept only in a cluster that was ever recovered or restored. Its findings have
+/* The index of the orphans that brokers report.
+ *
+ * It is kept only in a cluster that was ever recovered or restored. Its findings have
  * these consequences:
  *
  * - If a partition's newest configuration has an unknown voter, adopt_replicas makes its members

@@ -1,4 +1,6 @@
-/* A mirror copies a Deny for a group even while it is disarmed. Otherwise one restart without
+/* Decides whether a Deny for a group of users is armed, which means that it can match.
+ *
+ * A mirror copies a Deny for a group even while it is disarmed. Otherwise one restart without
  * the option would delete it, and leave the Allows. */
 #include "controller/reconcile/group_rules.h"
 

@@ -1,4 +1,6 @@
-/* A change of the schema registry starts a backup within about a second. Such backups are one
+/* Uploads the backups of the metadata to the bucket.
+ *
+ * A change of the schema registry starts a backup within about a second. Such backups are one
  * second apart for each megabyte of the database. */
 #include "controller/restore/metadata_uploader.h"
 

@@ -10,7 +10,9 @@
  * 3. When a pattern has seen the whole snapshot, replace its topics with the new matches.
  *
  * A stored pattern may not compile, because version 0.1.0 accepted Perl's syntax. Such a pattern is
- * frozen: it keeps matching the topics that its members were assigned when the group was loaded. */
+ * frozen: it keeps matching the topics that its members were assigned when the group was loaded.
+ *
+ * The assignment is computed again when the ACLs or the authorization mode change. */
 #include <stdlib.h>
 
 #include "broker/group/consumer/modern_group_impl.h"
