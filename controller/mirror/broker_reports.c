@@ -1,6 +1,3 @@
-/* Polls the brokers for their reports on the mirrors, every second. The brokers also report
- * their topic defaults, which a return compares, because the controllers do not know their
- * files. */
 #include "controller/mirror/broker_reports.h"
 
 #include <stdlib.h>
