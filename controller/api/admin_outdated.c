@@ -6,7 +6,18 @@
  * 4. A replaced node now has an empty directory, and goes on like one that has lost its disk.
  *
  * If the command fails after step 2, the offer is withdrawn. The node may have taken it already,
- * and the status then shows how far it has come. */
+ * and the status then shows how far it has come.
+ *
+ * `broker replace` and `broker accept` are refused while another voter of one of the broker's
+ * partitions is offline or behind, unless a majority has every committed entry
+ * (controller/plan/dependence.h). Otherwise the copy and a lagging replica could outvote the
+ * replica that has the records. A copy that is being accepted counts as an offline voter, so
+ * concurrent commands take turns.
+ *
+ * A former sole voter that is accepted before newer copies outvotes them too. They cannot just
+ * ignore it: it needs no vote, so the partition would have two leaders. While a leader's
+ * configuration lacks an assigned voter, that voter's copy therefore counts as needed, and
+ * `broker replace` refuses to erase it. */
 #include "controller/api/admin_command.h"
 #include "controller/api/status_outdated.h"
 #include "controller/api/waits.h"

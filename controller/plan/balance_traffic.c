@@ -70,8 +70,6 @@ static bool exceeds(const struct model *m, enum balance_measure measure, double 
     return load > ratio * mean && load > mean + (double)m->plan->traffic_tolerance;
 }
 
-/* Evening out the disks leaves a replica alone if moving it would unbalance lasting traffic,
- * unless its disk is out of room. */
 bool balance_traffic_objects(const struct model *m, int partition, int from, int to)
 {
     static const enum balance_measure lasting[] = { BALANCE_SERVED_LASTINGLY,

@@ -1,14 +1,3 @@
-/* Decides whether a partition needs the data of an outdated broker.
- *
- * `broker replace` and `broker accept` are refused while another voter of one of the broker's
- * partitions is offline or behind, unless a majority has every committed entry. Otherwise the
- * copy and a lagging replica could outvote the replica that has the records. A copy that is
- * being accepted counts as an offline voter, so concurrent commands take turns.
- *
- * A former sole voter that is accepted before newer copies outvotes them too. They cannot just
- * ignore it: it needs no vote, so the partition would have two leaders. While a leader's
- * configuration lacks an assigned voter, that voter's copy therefore counts as needed, and
- * `broker replace` refuses to erase it. */
 #include "controller/plan/dependence.h"
 
 #include "controller/plan/seen.h"

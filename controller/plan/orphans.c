@@ -1,17 +1,3 @@
-/* The index of the orphans that brokers report.
- *
- * It is kept only in a cluster that was ever recovered or restored. Its findings have
- * these consequences:
- *
- * - If a partition's newest configuration has an unknown voter, adopt_replicas makes its members
- *   the assignment, and the old replicas leave as in a move (plan_orphans.c). Below feature
- *   level 4, the partition is blocked instead.
- * - An orphan outside the leader's configuration is stopped, and keeps its directory.
- * - Creating an unknown partition again is rejected, and the status advises `topic adopt` with
- *   the name that its broker remembers.
- * - While a broker has not registered since the recovery, partitions without a replica on it
- *   cannot be recovered by force. A topic cannot grow while such brokers could hold a whole
- *   partition. */
 #include "controller/plan/orphans.h"
 
 #include <stdlib.h>

@@ -1,16 +1,6 @@
 /* The last steps before a partition counts as settled: every replica has caught up, and leadership
  * is back at the preferred replica. `cluster status --check` relies on the first: in a settled
- * partition of three replicas, any one broker can stop without stalling writes.
- *
- * A replica has caught up if it is in the ISR and at most four election timeouts behind, by a
- * report that is newer than its last reconnection. The partition is blocked if a replica ignores
- * its leader for twelve election timeouts.
- *
- * Leadership returns one to three seconds after the preferred replica has caught up, unless that
- * is low on disk or corrupt, for at most 250 partitions a second. If a return fails or lasts
- * less than five minutes, the next ones wait 5, 25, 125 and 300 s, and from the third the
- * partition counts as settled. A clean shutdown or a controller failover resets that back-off,
- * and ElectLeaders ignores it. */
+ * partition of three replicas, any one broker can stop without stalling writes. */
 #include <inttypes.h>
 
 #include "controller/plan/planning.h"

@@ -1,3 +1,15 @@
+/* In a cluster that was ever recovered or restored, the leader indexes the orphans
+ * (controller/plan/orphans.h). Its findings have these consequences:
+ *
+ * - If a partition's newest configuration has an unknown voter, adopt_replicas makes its members
+ *   the assignment, and the old replicas leave as in a move. Below feature level 4, the
+ *   partition is blocked instead.
+ * - An orphan outside the leader's configuration is stopped, and keeps its directory.
+ * - Creating an unknown partition again is rejected, and the status advises `topic adopt` with
+ *   the name that its broker remembers.
+ * - While a broker has not registered since the recovery, partitions without a replica on it
+ *   cannot be recovered by force. A topic cannot grow while such brokers could hold a whole
+ *   partition. */
 #include "controller/reconcile/missed_changes.h"
 
 #include "common/config/staging_topic.h"
