@@ -1,3 +1,12 @@
+/* Adds the outdated nodes and their remedies to the status.
+ *
+ * Of the outdated copies of a partition, the status offers only the newest. `broker accept`
+ * refuses one that is over two seconds older without --force. A snapshot without a date, such as
+ * one of release 0.5.0, counts as the oldest.
+ *
+ * If another node was accepted or recovered after an outdated copy was made, the status offers
+ * `broker accept` instead of `broker replace`, because only that compares the logs. Otherwise
+ * only the operator knows that the running majority was restored too. */
 #include "controller/api/status_outdated.h"
 
 #include <stdio.h>
