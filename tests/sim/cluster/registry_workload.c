@@ -66,7 +66,7 @@ static void acknowledge(struct registry_workload *w, struct registration r,
     for (size_t i = 0; i < w->acknowledged.n; i++) {
         const struct registration *old = &w->acknowledged.at[i];
         if ((old->id == r.id || is_same_version(old, &r)) && strcmp(old->text, r.text) != 0)
-            violate(w, "S1: an id or a version was given to two schemas", &r);
+            violate(w, "SR1: an id or a version was given to two schemas", &r);
     }
     ARRAY_APPEND(&w->acknowledged, r);
 }
@@ -75,9 +75,9 @@ static void check_lookup(struct registry_workload *w, const struct registration 
                          const struct registry_exchange *x)
 {
     if (x->status == 200 && strcmp(registry_exchange_text(x, "schema"), r->text) != 0)
-        violate(w, "S1: an id resolves to another schema", r);
+        violate(w, "SR1: an id resolves to another schema", r);
     if (x->status == 404 && !may_be_erased(w, r))
-        violate(w, "S2: an acknowledged id is missing", r);
+        violate(w, "SR2: an acknowledged id is missing", r);
 }
 
 static void collect(struct registry_workload *w, struct operation *o)
@@ -183,12 +183,12 @@ static const char *violation_of_version(struct store *store, struct arena *a,
 {
     struct stored_schema schema;
     struct stored_version target;
-    if (!schemas_get(store, a, v->id, &schema)) return "S3: a version lacks its schema";
-    if (v->id >= schemas_state(store).next_id) return "S1: an id is not below the next one";
+    if (!schemas_get(store, a, v->id, &schema)) return "SR3: a version lacks its schema";
+    if (v->id >= schemas_state(store).next_id) return "SR1: an id is not below the next one";
     for (uint32_t i = 0; i < schema.references.n; i++)
         if (!schemas_version(store, schema.references.at[i].subject,
                              schema.references.at[i].version, &target))
-            return "S3: a reference dangles";
+            return "SR3: a reference dangles";
     return NULL;
 }
 
@@ -217,7 +217,7 @@ static void check_compatibility(struct registry_workload *w, struct store *store
         if (v.is_deleted || !schemas_get(store, &w->arena, v.id, &schema)) continue;
         uint8_t family = sim_schema_family(schemas_text(&w->arena, &schema));
         if (slice_equal(v.subject, previous.subject) && family != previous_family)
-            w->violation = "S4: a subject has incompatible versions";
+            w->violation = "SR4: a subject has incompatible versions";
         previous = v;
         previous_family = family;
     }
@@ -235,7 +235,7 @@ static void check_controller(struct registry_workload *w, int controller)
                                 arena_printf(&w->arena, "/schemas/ids/%d", r->id), NULL);
         check_lookup(w, r, x);
         if (x->status != 200 && !may_be_erased(w, r))
-            violate(w, "S2: a healthy controller does not resolve an id", r);
+            violate(w, "SR2: a healthy controller does not resolve an id", r);
     }
 }
 

@@ -1,9 +1,9 @@
 /* Clients that register, look up and delete schemas through all controllers at once. It checks:
  *
- * S1  An acknowledged id, and an acknowledged version, has one schema for ever.
- * S2  Unless it was deleted, no controller reports it as missing, and in the end all resolve it.
- * S3  No reference dangles, and every version has its schema.
- * S4  The live versions of a subject are compatible, also after concurrent registrations. */
+ * SR1  An acknowledged id, and an acknowledged version, has one schema for ever.
+ * SR2  Unless it was deleted, no controller reports it as missing, and in the end all resolve it.
+ * SR3  No reference dangles, and every version has its schema.
+ * SR4  The live versions of a subject are compatible, also after concurrent registrations. */
 #ifndef FLOTILLA_TESTS_SIM_CLUSTER_REGISTRY_WORKLOAD_H
 #define FLOTILLA_TESTS_SIM_CLUSTER_REGISTRY_WORKLOAD_H
 
@@ -21,7 +21,7 @@ const char *registry_workload_check(struct registry_workload *w);
 size_t registry_workload_registrations(const struct registry_workload *w);
 void registry_workload_free(struct registry_workload *w);
 
-/* S3, and that the counters match the rows. Returns the violation, or NULL. */
+/* SR3, and that the counters match the rows. Returns the violation, or NULL. */
 const char *registry_tables_violation(struct store *store);
 
 #endif

@@ -107,9 +107,9 @@ static void check_exclusion(const struct thread *t)
     for (const struct thread *other = t->w->threads; other < t->w->threads + MEMBERS; other++) {
         if (other == t || !has_lease(other) || !has_lease(t)) continue;
         if (t->runs[ACTIVE] & other->runs[ACTIVE])
-            kafka_fail(t->w->k, "S1: %s and %s run the same task", t->id, other->id);
+            kafka_fail(t->w->k, "SG1: %s and %s run the same task", t->id, other->id);
         if (t->process == other->process && (copies_of(t) & copies_of(other)))
-            kafka_fail(t->w->k, "S2: %s has two copies of a task", t->process_id);
+            kafka_fail(t->w->k, "SG2: %s has two copies of a task", t->process_id);
     }
 }
 
@@ -149,7 +149,7 @@ static void take_response(struct thread *t, const struct streams_group_heartbeat
 {
     for (uint32_t i = 0; i < a->status.n; i++)
         if (a->status.at[i].status_code <= 2 && !t->w->excuses_statuses)
-            kafka_fail(t->w->k, "S4: %s gets status %d", t->id, a->status.at[i].status_code);
+            kafka_fail(t->w->k, "SG4: %s gets status %d", t->id, a->status.at[i].status_code);
     t->w->tally.statuses += a->status.n;
     t->w->tally.joins += t->epoch == 0;
     t->epoch = a->member_epoch;
@@ -170,7 +170,7 @@ static void take_error(struct thread *t, int16_t error)
     }
     if (has_lease(t) || (error != KAFKA_UNKNOWN_MEMBER_ID && error != KAFKA_FENCED_MEMBER_EPOCH &&
                          error != KAFKA_FENCED_INSTANCE_ID))
-        kafka_fail(t->w->k, "S5: %s gets error %d in epoch %d", t->id, error, t->epoch);
+        kafka_fail(t->w->k, "SG5: %s gets error %d in epoch %d", t->id, error, t->epoch);
     drop_tasks(t, 0);
 }
 
@@ -286,7 +286,7 @@ static void on_stale_commit(struct kafka_request *r, enum status result, struct 
     int16_t error = a.topics.at[0].partitions.at[0].error_code;
     arena_close(&arena);
     if (error == KAFKA_NONE)
-        kafka_fail(t->w->k, "S3: %s commits a moved task in epoch %d", t->id, t->former_epoch);
+        kafka_fail(t->w->k, "SG3: %s commits a moved task in epoch %d", t->id, t->former_epoch);
     t->w->tally.stale_commits += error == KAFKA_STALE_MEMBER_EPOCH;
 }
 
@@ -386,7 +386,7 @@ void streams_workload_start(struct streams_workload *w, uint64_t faulty_ms)
     char why[256] = "";
     if (kafka_create_topic(w->k, STREAMS_SOURCE, PARTITIONS, 3, SETTLE_MS, why) != 0)
         kafka_fail(w->k, "the source is not created: %s", why);
-    flotilla_run(w->k->f, 500); /* S4 does not cover the usual delay of the metadata */
+    flotilla_run(w->k->f, 500); /* SG4 does not cover the usual delay of the metadata */
     w->faulty_until_ms = now_ms(w) + faulty_ms;
     for (int i = 0; i < MEMBERS; i++) {
         struct thread *t = &w->threads[i];
@@ -408,21 +408,21 @@ static const char *violation(const struct streams_workload *w)
     unsigned all[ROLES] = { 0 }, endpoints[PROCESSES] = { 0 };
     for (const struct thread *t = w->threads; t < w->threads + MEMBERS; t++) {
         int surplus = __builtin_popcount(t->runs[ACTIVE]) - TASKS / MEMBERS;
-        if (!has_lease(t) || t->must_report) return "S6: a member does not come to rest";
-        if (surplus < 0 || surplus > 1) return "S6: the tasks are not in balance";
+        if (!has_lease(t) || t->must_report) return "SG6: a member does not come to rest";
+        if (surplus < 0 || surplus > 1) return "SG6: the tasks are not in balance";
         for (int role = 0; role < ROLES; role++) all[role] |= t->runs[role];
         endpoints[t->process] |= t->runs[ACTIVE];
     }
     for (int i = 0; i < PROCESSES; i++) {
         int surplus = __builtin_popcount(endpoints[i]) - TASKS / PROCESSES;
-        if (surplus < 0 || surplus > 1) return "S6: the processes are not in balance";
+        if (surplus < 0 || surplus > 1) return "SG6: the processes are not in balance";
     }
-    if (all[ACTIVE] != ALL) return "S6: a task does not run";
+    if (all[ACTIVE] != ALL) return "SG6: a task does not run";
     if (all[STANDBY] != STATEFUL || all[WARMUP] != 0)
-        return "S6: a standby is missing, or a warm-up does not end";
+        return "SG6: a standby is missing, or a warm-up does not end";
     for (int i = 0; i < MEMBERS; i++)
         if (memcmp(w->threads[i].endpoints, endpoints, sizeof endpoints) != 0)
-            return "S7: an endpoint table is wrong";
+            return "SG7: an endpoint table is wrong";
     return NULL;
 }
 

@@ -1,13 +1,13 @@
 /* A simulated Kafka Streams application of three processes with two threads each. Its members lose
  * responses, revoke slowly, warm up, restart and crash. They check these invariants:
  *
- * S1  No task has two active owners.
- * S2  No process has two copies of a task.
- * S3  A previous owner's commit with an older epoch fails once the task has moved.
- * S4  No member gets the status of a missing source or of wrong partition counts.
- * S5  A member that keeps its session is not fenced or forgotten.
- * S6  Once the faults end, every task runs according to its member, with a standby and in balance.
- * S7  Every member's endpoint table then names the owners. */
+ * SG1  No task has two active owners.
+ * SG2  No process has two copies of a task.
+ * SG3  A previous owner's commit with an older epoch fails once the task has moved.
+ * SG4  No member gets the status of a missing source or of wrong partition counts.
+ * SG5  A member that keeps its session is not fenced or forgotten.
+ * SG6  Once the faults end, every task runs according to its member, with a standby and in balance.
+ * SG7  Every member's endpoint table then names the owners. */
 #ifndef FLOTILLA_TESTS_SIM_CLUSTER_STREAMS_WORKLOAD_H
 #define FLOTILLA_TESTS_SIM_CLUSTER_STREAMS_WORKLOAD_H
 
@@ -28,9 +28,9 @@ struct streams_tally {
 struct streams_workload *streams_workload_new(struct flotilla *f);
 /* Creates the source and starts the members, which have faults of their own for so long. */
 void streams_workload_start(struct streams_workload *w, uint64_t faulty_ms);
-/* Turns S4 off, for a test that changes the topics. */
+/* Turns SG4 off, for a test that changes the topics. */
 void streams_workload_excuse_statuses(struct streams_workload *w);
-/* Ends the members' faults, and runs the world until S6 and S7 hold. */
+/* Ends the members' faults, and runs the world until SG6 and SG7 hold. */
 void streams_workload_judge(struct streams_workload *w);
 struct streams_tally streams_workload_tally(const struct streams_workload *w);
 /* The members fall silent, so that their topics can be deleted. */

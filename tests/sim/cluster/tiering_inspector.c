@@ -67,7 +67,7 @@ static struct remote_partition id_of(const struct partition *p)
     kafka_fail((in)->k, "%s-%d: " format, partition_spec(p)->topic,                                \
                partition_spec(p)->id.partition, __VA_ARGS__)
 
-/* ---- R3 ---- */
+/* ---- TS3 ---- */
 
 static void check_state(void *arg, struct partition *p)
 {
@@ -79,13 +79,13 @@ static void check_state(void *arg, struct partition *p)
     buf_unref(bytes);
     uint64_t *seen = memo_at(in, MEMO_STATE, f.id.raft_group, f.applied_index);
     if (*seen != 0 && *seen != hash)
-        FAIL(in, p, "R3: replicas have different manifests at index %" PRIu64, f.applied_index);
+        FAIL(in, p, "TS3: replicas have different manifests at index %" PRIu64, f.applied_index);
     *seen = hash;
     uint64_t *applied_index = memo_at(in, MEMO_APPLIED_INDEX, f.id.raft_group, 0);
     if (f.applied_index > *applied_index) *applied_index = f.applied_index;
 }
 
-/* ---- R1 ---- */
+/* ---- TS1 ---- */
 
 static void check_chain(struct tiering_inspector *in, const struct partition *p,
                         const struct object_chain *chain, uint64_t from_offset,
@@ -97,11 +97,11 @@ static void check_chain(struct tiering_inspector *in, const struct partition *p,
         struct remote_key_text key = remote_object_key(id_of(p), o);
         const struct buf *stored = sim_bucket_find(in->bucket, key.text);
         if (!in->allows_missing_objects && (stored == NULL || stored->size_bytes != o->size_bytes))
-            FAIL(in, p, "R1: the bucket lacks an object of the manifest: %s", key.text);
+            FAIL(in, p, "TS1: the bucket lacks an object of the manifest: %s", key.text);
         if (o->first_offset <= offset && o->end_offset > offset) offset = o->end_offset;
     }
     if (offset < needed_end_offset)
-        FAIL(in, p, "R1: offset %" PRIu64 " has left the disks, and is in no object", offset);
+        FAIL(in, p, "TS1: offset %" PRIu64 " has left the disks, and is in no object", offset);
 }
 
 static void check_records(void *arg, struct partition *p)
@@ -119,7 +119,7 @@ static void check_records(void *arg, struct partition *p)
         return;
     uint64_t local_start = partition_local_start_offset(p);
     if (log.offset_base > local_start)
-        FAIL(in, p, "R1: the log begins at %" PRIu64 ", above the local start offset %" PRIu64,
+        FAIL(in, p, "TS1: the log begins at %" PRIu64 ", above the local start offset %" PRIu64,
              log.offset_base, local_start);
     check_chain(in, p, &tiering_manifest(p)->chain, facts.log_start_offset, local_start);
     check_chain(in, p, &tiering_manifest(p)->rebuild, facts.log_start_offset, 0);
@@ -135,7 +135,7 @@ static void on_look(struct env_timer *t)
     env_timer_start(in->k->env, t, LOOK_MS, on_look);
 }
 
-/* ---- R5 ---- */
+/* ---- TS5 ---- */
 
 static bool is_in_chain(const struct object_chain *chain, const struct remote_object *key)
 {
@@ -200,7 +200,7 @@ size_t tiering_inspector_await_cleanup(struct tiering_inspector *in, uint64_t ma
     for (size_t i = 0; i < n; i++) {
         while (is_orphan(in, first[i].text)) {
             if (sim_now_ms(in->k->sim) > end_ms)
-                kafka_fail(in->k, "R5: an orphan stays in the bucket: %s", first[i].text);
+                kafka_fail(in->k, "TS5: an orphan stays in the bucket: %s", first[i].text);
             flotilla_run(in->k->f, 200);
             in->orphans.n = 0;
             each_replica(in, collect_orphans);

@@ -1,6 +1,6 @@
 /* Checks this invariant of tiered storage:
  *
- * R4  A restore at any moment yields a prefix of each partition, or a compacted topic's earlier
+ * TS4  A restore at any moment yields a prefix of each partition, or a compacted topic's earlier
  *     state.
  *
  * A topic is not checked if the backup precedes its tiering. */
@@ -155,19 +155,19 @@ static int64_t check_log(struct kafka *k, const char *topic, int32_t partition,
     struct consumed_log log = consumed_log_read(k, topic, partition, ISOLATION_COMMITTED);
     int64_t end = blocking_log_end(k, topic, partition), start = log.start_offset;
     if (expected->is_complete && start > 0)
-        kafka_fail(k, "R4: a restore lacks an uploaded record: %s-%d starts at %" PRId64, topic,
+        kafka_fail(k, "TS4: a restore lacks an uploaded record: %s-%d starts at %" PRId64, topic,
                    partition, start);
     int64_t next = keys > 0 && end - keys > start ? end - keys : start;
     for (size_t i = 0; i < log.records.n; i++) {
         const struct consumed_record *r = &log.records.at[i];
         if (!is_acked_value(expected, r))
-            kafka_fail(k, "R4: a restored record was not acknowledged: %s-%d has %s at %" PRId64,
+            kafka_fail(k, "TS4: a restored record was not acknowledged: %s-%d has %s at %" PRId64,
                        topic, partition, r->value, r->offset);
         next += r->offset == next;
     }
     if (next != end || (uint64_t)end < expected->uploaded_end_offset)
-        kafka_fail(k, "R4: a restore lacks an uploaded record: %s-%d at %" PRId64, topic, partition,
-                   next);
+        kafka_fail(k, "TS4: a restore lacks an uploaded record: %s-%d at %" PRId64, topic,
+                   partition, next);
     consumed_log_close(&log);
     return end - start;
 }
@@ -200,7 +200,7 @@ static void check_restore(struct restore_checker *c, struct served_cluster *clus
     struct restore_cluster_response a =
         restore_admin_ask(cluster, RESTORE_CLUSTER_ACTION_PREVIEW, &arena);
     if (a.preview == NULL)
-        kafka_fail(cluster->client, "R4: the bucket cannot be restored: %s",
+        kafka_fail(cluster->client, "TS4: the bucket cannot be restored: %s",
                    arena_text(&arena, a.error_message));
     restore_admin_start_with(cluster, (struct restore_cluster_request){
                                           .action = is_rehearsal ? RESTORE_CLUSTER_ACTION_REHEARSE
@@ -211,18 +211,18 @@ static void check_restore(struct restore_checker *c, struct served_cluster *clus
     if (a.preview->backup_ms > c->tiered_ms &&
         (topic == NULL || (c->keys > 0 && previewed(a.preview, STORM_KEYS_TOPIC) == NULL)))
         kafka_fail(cluster->client,
-                   "R4: a topic that was tiered before the backup is not restored");
+                   "TS4: a topic that was tiered before the backup is not restored");
     int64_t offsets = 0;
     for (int32_t p = 0; topic != NULL && p < STORM_PARTITIONS; p++)
         offsets += check_log(cluster->client, STORM_TOPIC, p, &c->logs[p], 0);
     if (topic != NULL && storm_keeps_all(c->storm) && (uint64_t)offsets != topic->offsets)
-        kafka_fail(cluster->client, "R4: the preview counted %" PRIu64 " offsets, not %" PRId64,
+        kafka_fail(cluster->client, "TS4: the preview counted %" PRIu64 " offsets, not %" PRId64,
                    topic->offsets, offsets);
     if (previewed(a.preview, STORM_KEYS_TOPIC) != NULL)
         (void)check_log(cluster->client, STORM_KEYS_TOPIC, 0, &c->logs[KEYS_LOG], c->keys);
     const struct sim_bucket_counts counts = sim_bucket_counts(c->copy);
     if (is_rehearsal && counts.requests[BUCKET_PUT] + counts.requests[BUCKET_DELETE] > 0)
-        kafka_fail(cluster->client, "R4: a rehearsal has written to the bucket");
+        kafka_fail(cluster->client, "TS4: a rehearsal has written to the bucket");
     if (!is_rehearsal && offsets > 0 && storm_keeps_all(c->storm)) {
         delete_and_restore_topic(cluster);
         for (int32_t p = 0; p < STORM_PARTITIONS; p++)

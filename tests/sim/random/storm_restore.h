@@ -1,4 +1,4 @@
-/* Invariant R4 of tiered storage in a randomized run. It copies the bucket at one of the run's writes,
+/* Invariant TS4 of tiered storage in a randomized run. It copies the bucket at one of the run's writes,
  * chosen at random, and after the run restores a new cluster from that copy. Then:
  *
  * - each partition is a prefix of what was acknowledged, and reaches as far as its leader had uploaded;

@@ -1,8 +1,8 @@
 /* Tiered storage in a randomized run. A cluster default makes every topic of the run tiered, so the
- * checkers of all other workloads read across the local start offset, which shows R2. This part adds
+ * checkers of all other workloads read across the local start offset, which shows TS2. This part adds
  * a faulty bucket, readers that start again from the beginning, and tiering_inspector.h.
  *
- * R2  Consumers get the same records as from an untiered topic, in both isolation levels. */
+ * TS2  Consumers get the same records as from an untiered topic, in both isolation levels. */
 #include "tests/sim/random/storm_tiering.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* What the backups in the bucket are worth, shown by restoring a copy of the bucket.
  *
- * K1  No group skips a record whose result is missing.
- * K2  Whenever a check passes, a restore at that moment brings back what the check claimed.
+ * BK1  No group skips a record whose result is missing.
+ * BK2  Whenever a check passes, a restore at that moment brings back what the check claimed.
  *
  * A job reads partition INPUT of the tiered topic, writes one result for each record to partition
  * OUTPUT, and then commits. */
@@ -223,7 +223,7 @@ static bool status_says(const char *words)
     return false;
 }
 
-/* ---- K1 ---- */
+/* ---- BK1 ---- */
 
 /* Of the first group; all zeros if there is none. */
 static struct offsets_backup_offset backed_up_offset(void)
@@ -246,7 +246,7 @@ static void check_no_skip(void *output, enum bucket_verb verb, const char *key)
                                       objects[i].key, .size_bytes = objects[i].body->size_bytes });
     struct restore_chain chain = restore_chain_choose(&listing);
     if ((uint64_t)backed_up_offset().offset > chain.end_offset)
-        kafka_fail(here.client, "K1: the job would resume at %" PRId64 " with %" PRIu64 " results",
+        kafka_fail(here.client, "BK1: the job would resume at %" PRId64 " with %" PRIu64 " results",
                    backed_up_offset().offset, chain.end_offset);
     restore_chain_close(&chain);
     restore_listing_close(&listing);
@@ -346,7 +346,7 @@ TEST(a_first_commit_reaches_the_backup_before_the_next_interval)
     end_world();
 }
 
-/* ---- K2 ---- */
+/* ---- BK2 ---- */
 
 enum damage { DAMAGE_REMOVE, DAMAGE_FLIP, DAMAGE_TRUNCATE, DAMAGES };
 

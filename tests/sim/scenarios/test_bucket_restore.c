@@ -1,11 +1,11 @@
-/* Restores of a whole cluster from a copy of its bucket, taken at any moment. B1 and B2 are
- * invariant R4 of tiered storage.
+/* Restores of a whole cluster from a copy of its bucket, taken at any moment. BR1 and BR2 are
+ * invariant TS4 of tiered storage.
  *
- * B1  Each tiered partition is a prefix of what was written, at the same offsets. It is complete if the
+ * BR1  Each tiered partition is a prefix of what was written, at the same offsets. It is complete if the
  *     lost cluster had been quiet.
- * B2  A compacted partition has the keys and values of some earlier moment.
- * B3  A group resumes at an offset that it had committed, or at the restored end if that is lower.
- * B4  No client writes before the restore has ended, and the backup stays as it is until then. */
+ * BR2  A compacted partition has the keys and values of some earlier moment.
+ * BR3  A group resumes at an offset that it had committed, or at the restored end if that is lower.
+ * BR4  No client writes before the restore has ended, and the backup stays as it is until then. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -187,7 +187,7 @@ static struct restore_cluster_response ask(enum restore_cluster_action action)
     return restore_admin_ask(&here, action, &arena);
 }
 
-/* B4 */
+/* BR4 */
 static void await_restore(int crashes)
 {
     struct buf *backup = buf_ref(sim_bucket_find(bucket, BACKUP_METADATA_KEY));
@@ -205,7 +205,7 @@ static void await_restore(int crashes)
 
 /* ---- at any moment ---- */
 
-/* B1 and B2. A writer's value n is at offset n, and has the key n % KEYS. Returns the end. */
+/* BR1 and BR2. A writer's value n is at offset n, and has the key n % KEYS. Returns the end. */
 static int64_t check_records(const char *topic, const char *writer, bool is_compacted)
 {
     struct consumed_log log = consumed_log_read(here.client, topic, 0, ISOLATION_COMMITTED);
@@ -271,7 +271,7 @@ static void lose_and_restore(void *arg, uint64_t seed)
     int64_t keys_end = check_records("table", "t", true);
     WANT(here.f, is_quiet ? end == events_end && keys_end == table_end : end >= 10 && keys_end > 0);
     WANT(here.f,
-         committed("behind", "events") == 5 && committed("ahead", "events") == end); /* B3 */
+         committed("behind", "events") == 5 && committed("ahead", "events") == end); /* BR3 */
     assert_int_equal(committed("behind", "plain"), 0);
     assert_int_equal(share_start("workers"), 7);
 
@@ -319,7 +319,7 @@ TEST(clients_wait_until_the_offsets_are_loaded)
     flotilla_run(here.f, 20000);
     assert_true(contains(ask(RESTORE_CLUSTER_ACTION_STATUS).detail, "the groups' offsets: 0 of 3"));
     assert_int_equal(blocking_produce_values(here.client, "events", 0, 30, 1),
-                     KAFKA_NOT_ENOUGH_REPLICAS); /* B4 */
+                     KAFKA_NOT_ENOUGH_REPLICAS); /* BR4 */
     assert_int_equal(coordinator_desk(flotilla_broker(here.f, 1)->coordinator, slice_of_text("g"),
                                       &d),
                      KAFKA_COORDINATOR_LOAD_IN_PROGRESS);

@@ -1,9 +1,9 @@
 /* Several brokers on one machine, and evening out traffic, on whole clusters. The invariants:
  *
- * M1  No assignment that the controllers choose has two replicas on one machine while a machine with an
+ * MA1  No assignment that the controllers choose has two replicas on one machine while a machine with an
  *     open broker has none.
- * M2  After a rebalance, no broker serves more than 1.2 times the mean traffic.
- * M3  A steady load then causes no further move. */
+ * MA2  After a rebalance, no broker serves more than 1.2 times the mean traffic.
+ * MA3  A steady load then causes no further move. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,7 +21,7 @@ struct world {
     struct flotilla *f;
     struct kafka *k;
     struct sysadmin *admin;
-    const char *machines; /* NULL while M1 is not checked */
+    const char *machines; /* NULL while MA1 is not checked */
     struct arena arena;
     struct cluster_status_response status; /* as of the last look */
     int32_t hot[HOT];                      /* partitions of "orders" */
@@ -44,7 +44,8 @@ static void check_machines(const struct world *w)
         const struct placement p = wanted_assignment(&wanted->partitions[i]);
         for (size_t a = 0; a < p.n; a++)
             for (size_t b = 0; b < a; b++)
-                WANT(w->f, w->machines[p.brokers[a] - 1] != w->machines[p.brokers[b] - 1]); /* M1 */
+                WANT(w->f,
+                     w->machines[p.brokers[a] - 1] != w->machines[p.brokers[b] - 1]); /* MA1 */
     }
 }
 
@@ -283,10 +284,10 @@ TEST(a_rebalance_moves_leaders_at_once_and_replicas_when_the_traffic_lasts)
     w.only_reads = true;
     run(&w, 295000);
     assert_true(rebalance(&w) > 0);
-    WANT(w.f, 10 * most_hot_leaders(&w) * 6 <= 12 * HOT); /* M2 */
+    WANT(w.f, 10 * most_hot_leaders(&w) * 6 <= 12 * HOT); /* MA2 */
     for (int round = 0; round < 3; round++) {
         run(&w, 20000);
-        WANT(w.f, rebalance(&w) == 0); /* M3 */
+        WANT(w.f, rebalance(&w) == 0); /* MA3 */
     }
     world_end(&w);
 }

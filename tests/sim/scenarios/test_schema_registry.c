@@ -1,5 +1,5 @@
 /* The schema registry while controllers crash, are cut off, and are recovered or restored. The
- * invariants S1 to S4 are in registry_workload.h. */
+ * invariants SR1 to SR4 are in registry_workload.h. */
 #include "controller/state/backup_task.h"
 #include "controller/state/schemas.h"
 #include "tests/lib/c/test.h"

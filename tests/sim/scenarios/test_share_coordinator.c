@@ -2,11 +2,11 @@
  * pause and are cut off in the middle of those requests. No record is consumed, so only these requests
  * move a start offset. After each round the faults end, and these invariants are checked:
  *
- * G1  A member is assigned only partitions in which the group has delivery state.
- * G2  A member that was told its epoch is not fenced or forgotten within its session.
- * G3  An acknowledged reset stays in effect until the next reset or deletion.
- * G4  After an acknowledged deletion, no partition has state of the group.
- * G5  Without faults, every member has every partition, so no job waits beside an idle member. */
+ * SC1  A member is assigned only partitions in which the group has delivery state.
+ * SC2  A member that was told its epoch is not fenced or forgotten within its session.
+ * SC3  An acknowledged reset stays in effect until the next reset or deletion.
+ * SC4  After an acknowledged deletion, no partition has state of the group.
+ * SC5  Without faults, every member has every partition, so no job waits beside an idle member. */
 #include <stdio.h>
 
 #include "tests/lib/c/test.h"
@@ -70,14 +70,14 @@ static void beat(struct scene *s, struct consumer *m)
     int attempts = 0;
     do code = heartbeat(s, m, m->epoch == 0 ? "t" : NULL);
     while (should_retry(s, code, &attempts));
-    if (code != 0) kafka_fail(s->k, "G2: member %s gets error %d", m->id, code);
+    if (code != 0) kafka_fail(s->k, "SC2: member %s gets error %d", m->id, code);
 }
 
 static void check_assigned_state(struct scene *s, const struct consumer *m)
 {
     for (int32_t i = 0; i < PARTITIONS; i++)
         if ((m->partitions >> i & 1) != 0 && start_offset(s, "t", i) < 0)
-            kafka_fail(s->k, "G1: %s is assigned partition %d, which has no state", m->id, i);
+            kafka_fail(s->k, "SC1: %s is assigned partition %d, which has no state", m->id, i);
 }
 
 static void join_and_leave(struct scene *s)
@@ -95,7 +95,7 @@ static void join_and_leave(struct scene *s)
     for (size_t i = 0; i < n; i++) {
         beat(s, &members[i]);
         if (members[i].partitions != ALL)
-            kafka_fail(s->k, "G5: %s has only the partitions %#x", members[i].id,
+            kafka_fail(s->k, "SC5: %s has only the partitions %#x", members[i].id,
                        (unsigned)members[i].partitions);
     }
     for (size_t i = 0; i < n; i++) {
@@ -130,7 +130,7 @@ static void delete_all(struct scene *s, int64_t expected[PARTITIONS])
         kafka_fail(s->k, "a deletion gets error %d", code);
     heal(s);
     for (int32_t i = 0; i < PARTITIONS; i++) {
-        if (start_offset(s, "t", i) >= 0) kafka_fail(s->k, "G4: partition %d still has state", i);
+        if (start_offset(s, "t", i) >= 0) kafka_fail(s->k, "SC4: partition %d still has state", i);
         expected[i] = -1;
     }
 }
@@ -153,7 +153,7 @@ static void run_seed(void *arg, uint64_t seed)
         }
         for (int32_t i = 0; i < PARTITIONS; i++)
             if (expected[i] >= 0 && start_offset(&s, "t", i) != expected[i])
-                kafka_fail(s.k, "G3: partition %d has lost its reset", i);
+                kafka_fail(s.k, "SC3: partition %d has lost its reset", i);
     }
     scene_end(&s);
 }

@@ -1,9 +1,9 @@
 /* One broker of three is sick: it stalls, or has little CPU time, a slow disk or a slow link.
  *
- * S1  From ten seconds on, nine in ten records reach a consumer within a second.
- * S2  The status names that broker and the reason, and the broker leads nothing until it is well.
- * S3  No broker is named if all are equally sick, after one long pause, or for one slow link.
- * S4  A load that saturates any of three equal brokers causes at most one hand-over. */
+ * SB1  From ten seconds on, nine in ten records reach a consumer within a second.
+ * SB2  The status names that broker and the reason, and the broker leads nothing until it is well.
+ * SB3  No broker is named if all are equally sick, after one long pause, or for one slow link.
+ * SB4  A load that saturates any of three equal brokers causes at most one hand-over. */
 #include "tests/lib/c/test.h"
 
 #include "common/node/node.h"
