@@ -267,7 +267,7 @@ def test_the_page_on_moving_from_kafka_works_as_written(start_cluster, tmp_path)
     properties = write_properties(tmp_path / "client.properties", bootstrap_servers=source.bootstrap)
     with Page("../moving-from-kafka", target) as page:
         page.replacements = {"client.properties": properties, "__cluster_metadata-0": FIXTURES / "4.4"}
-        assert "warning (users)" in page.run("--dry-run")
+        assert "warning (users)" in page.run("--dry-run", repeats=True)
         page.run("user import")
         words = page.take("flotilla migrate").replace("client.properties", str(properties)).split()[2:]
         with Migration(target, tmp_path / "log", *words) as migration:
@@ -283,21 +283,22 @@ def test_disaster_recovery_page_switches_over_and_returns(start_cluster, tmp_pat
     east, west = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
     fill(east, "orders")
     east.flotilla("group", "reset", "billing", "orders", "--to", 4)
-    with Page("disaster-recovery", west) as page:
+    with Page("disaster-recovery", west, sections=[
+        "Set up the standby", "Check the standby",
+        "The primary still runs: switch over" if is_planned else "The primary is lost: fail over",
+        "Return to the primary",
+    ]) as page:
         for name, cluster in (("east.properties", east), ("west.properties", west)):
             page.replacements[name] = write_properties(tmp_path / name, bootstrap_servers=cluster.bootstrap)
         page.replacements["east1:9190"] = f"{east.controller_addresses} --yes --tails {tmp_path}"
-        page.blocks = page.blocks[-2:] + page.blocks[:-2]  # The page puts the emergency before the setup.
         page.run("mirror create east")
         assert "no differences" in page.run("mirror verify")
         west.flotilla("consume", "orders", "--group", "billing", "--count", 1)
         if is_planned:
-            page.take("failover")
             page.run("promote")
         else:
             east["broker1"].kill()
             assert re.search(r"orders +0 +10 ", page.run("failover"))
-            page.take("promote")
         west.flotilla("produce", "orders", stdin="written in the west\n")
         assert len(west.flotilla("consume", "orders", "--group", "billing").splitlines()) == 7
         if not is_planned:

@@ -4,51 +4,60 @@ A test plays the steps that a page gives in prose, such as stopping a node, and 
 blocks in between. test_first_steps.py runs the README and the getting-started page.
 """
 
+import ast
+import contextlib
+import fnmatch
 import os
 import re
 import subprocess
 import sys
+import threading
+import time
 
 import pytest
 from cluster import HOST, ROOT, build_bin, eventually, free_ports
-from manual.doc_pages import code_blocks, run_snippet, write_snippet
+from confluent_kafka import Consumer
+from manual.doc_pages import run_snippet, write_snippet
+from manual.steps import Step, Steps, parse_steps
 
 RECORDS = "".join(f"order {number}\n" for number in range(100))
 SETTINGS = ["brokers:offsets.topic.num.partitions=1"]
 
 
-class Page:
-    """The `sh` blocks of one operations page. Leaving the context fails if one of them has not run."""
+class Page(Steps):
+    """Runs the `sh` blocks of one operations page, and compares their output with what the page shows."""
 
-    def __init__(self, name, cluster):
-        self.path = os.path.normpath(f"docs/operations/{name}.md")
-        self.blocks = code_blocks(self.path, "sh")
+    def __init__(self, name, cluster, sections=()):
+        super().__init__(os.path.normpath(f"docs/operations/{name}.md"), sections)
         self.cluster = cluster
         self.replacements = {f"node{c.number}.example:9190": c.address("control") for c in cluster.controllers()}
 
-    def __enter__(self):
-        return self
-
-    def __exit__(self, error_type, *_):
-        assert error_type or not self.blocks, f"{self.path} has commands that no test runs: {self.blocks}"
-
-    def take(self, phrase):
-        block = self.blocks.pop(0)
-        assert phrase in block, f"the next block of {self.path} does not contain {phrase!r}:\n{block}"
-        return block
-
-    def run(self, phrase, status=0, prelude=""):
-        """Runs the next block, which must contain the phrase, and returns its output."""
-        script = self.take(phrase)
+    def for_this_cluster(self, step):
         for example, actual in self.replacements.items():
-            script = script.replace(example, str(actual))
+            step = Step(step.commands.replace(example, str(actual)), step.shown.replace(example, str(actual)))
+        return step
+
+    def execute(self, script):
         environment = {name: value for name, value in os.environ.items() if not name.startswith("FLOTILLA_")}
         environment["PATH"] = f"{build_bin()}:{environment['PATH']}"
         environment["FLOTILLA_CONTROLLERS"] = self.cluster.controller_addresses
-        done = subprocess.run(["bash", "-euo", "pipefail", "-c", f"{prelude}\n{script}"], cwd=ROOT, env=environment,
-                              text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300, check=False)
-        print(script, done.stdout, sep="\n")
+        return subprocess.run(["bash", "-euo", "pipefail", "-c", script], cwd=ROOT, env=environment, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300, check=False)
+
+    def run(self, phrase, status=0, prelude="", repeats=False):
+        """Runs the next block, which must contain the phrase, and returns its output.
+
+        A block that only reads should repeat: it then runs until the cluster has reached the state that is shown."""
+        step = self.for_this_cluster(self.next_step(phrase))
+        deadline = time.monotonic() + (120 if repeats else 0)
+        while True:
+            done = self.execute(f"{prelude}\n{step.commands}")
+            if (done.returncode == status and step.matches(done.stdout)) or time.monotonic() >= deadline:
+                break
+            time.sleep(0.5)
+        print(step.commands, done.stdout, sep="\n")
         assert done.returncode == status
+        step.compare(done.stdout)
         return done.stdout
 
 
@@ -94,6 +103,75 @@ def test_every_operations_page_is_followed_by_a_test():
     assert pages - followed == {"install", "upgrades"}
 
 
+def opened_by_tests():
+    """Yields a pattern of the path, and the sections, of each Page or Steps that a test opens."""
+    for path in (ROOT / "tests").rglob("test_*.py"):
+        source = path.read_text()
+        for call in ast.walk(ast.parse(source if re.search(r"\b(Page|Steps)\(", source) else "")):
+            if isinstance(call, ast.Call) and ast.unparse(call.func) in ("Page", "Steps"):
+                name = re.sub(r"\{.*?\}", "*", ast.unparse(call.args[0]).removeprefix("f").strip("'"))
+                sections = {part.value for keyword in call.keywords for part in ast.walk(keyword)
+                            if isinstance(part, ast.Constant)}
+                yield name if call.func.id == "Steps" else os.path.normpath(f"docs/operations/{name}.md"), sections
+
+
+def uncompared_outputs(name, text, opened):
+    """A block without a language, or with `text` or `console`, is an output. Commands that no test runs are `bash`."""
+    blocks = re.findall(r"^ *```(\w*)\n.*?^ *```$", text, re.M | re.S)
+    compared = [step for step in parse_steps(text) if step.shown and any(
+        fnmatch.fnmatch(name, pattern) and (not sections or step.section in sections) for pattern, sections in opened)]
+    return sum(language in ("", "text", "console") for language in blocks) - len(compared)
+
+
+def test_every_output_of_a_user_page_is_compared_by_a_test():
+    opened = list(opened_by_tests())
+    pages = {str(path.relative_to(ROOT)): path.read_text() for path in (ROOT / "docs").rglob("*.md")
+             if path.relative_to(ROOT / "docs").parts[0] not in ("reference", "internals", "development")}
+    assert [name for name, text in pages.items() if uncompared_outputs(name, text, opened)] == []
+
+
+def test_an_output_without_commands_or_without_a_test_is_noticed():
+    step = "## One\n\n```sh\ndate\n```\n\n```text\nnoon\n```\n"
+    assert uncompared_outputs("a.md", step, [("a.md", set())]) == 0
+    assert uncompared_outputs("a.md", step, [("b.md", set()), ("a.md", {"Two"})]) == 1
+    assert uncompared_outputs("a.md", step.replace("```text", "It prints:\n\n```text"), [("a.md", set())]) == 1
+
+
+SHOWN = """\
+cluster htKB-X0ZRmKZCWL0lNAezw: leader is controller 1, with 2 backups of 584 B
+...
+ADDRESS            REPLICAS BEHIND STATE
+node1.example:9092 1,2,3      18 s healthy
+finding group_stuck: ... by member app-rlypGrpHRAWw5EYZ638txg
+"""
+PRINTED = """\
+cluster -_aaaaaaaaaaaaaaaaaaaa: leader is controller 3, with 1 backup of 1.2 KiB
+
+any lines
+ADDRESS         REPLICAS         BEHIND STATE
+127.0.0.1:14101 12,1,3   at least 2 min healthy
+finding group_stuck: no new commit by member app-K78B3gaER1608q-rZyO7FA
+"""
+
+
+def test_an_output_may_differ_in_numbers_ids_addresses_units_and_widths():
+    Step("", SHOWN).compare(PRINTED)
+    assert not Step("", SHOWN).matches(PRINTED, is_exact=True)
+    assert Step("", "lag  2\n").matches("lag 2\n", is_exact=True)
+    assert not Step("", "lag 2\n").matches("lag 3\n", is_exact=True)
+
+
+@pytest.mark.parametrize(("old", "new"), [
+    ("healthy", "degraded"), ("group_stuck", "group_stuck_now"), ("backup", "copy"), ("controller 3", "controller -"),
+    ("1.2 KiB", "2 min"), ("-_aaaa", ""), (" STATE", ""), (" STATE", " STATE ROLE"), ("BEHIND STATE", "STATE BEHIND"),
+    ("healthy\n", "healthy\nanother line\n"), ("cluster -", "a warning\ncluster -"), ("O7FA\n", "O7FA\nthe end\n"),
+    ("127.0.0.1:14101 12,1,3   at least 2 min healthy\n", ""), ("new commit", "new\ncommit"),
+])
+def test_an_output_with_other_words_columns_or_lines_fails(old, new):
+    with pytest.raises(AssertionError, match="but the page shows"):
+        Step("", SHOWN).compare(PRINTED.replace(old, new))
+
+
 def test_python_snippet_reads_its_own_record(start_cluster, tmp_path):
     cluster = start_cluster(settings=SETTINGS)
     cluster.flotilla("topic", "create", "orders")
@@ -102,10 +180,11 @@ def test_python_snippet_reads_its_own_record(start_cluster, tmp_path):
 
 
 def test_monitoring_page_names_existing_metrics_and_log_lines(start_cluster):
-    cluster = start_cluster()
+    cluster = start_cluster(1, 2)
     wait_healthy(cluster)
+    cluster["broker1"].kill()
     with Page("monitoring", cluster) as page:
-        page.run("--check")
+        page.run("--check", status=1, repeats=True)
     alerts, logs = (ROOT / page.path).read_text().split("## Alerts")[1].split("## Logs")
     reference = (ROOT / "docs/reference/metrics.md").read_text()
     for metric in re.findall(r"\b[a-z]+(?:_[a-z]+)+\b", alerts):
@@ -117,20 +196,46 @@ def test_monitoring_page_names_existing_metrics_and_log_lines(start_cluster):
             assert f'"{phrase}' in sources, f"no log line begins with {phrase!r}"
 
 
-def test_lagging_group_is_found_and_reset(start_cluster):
+@contextlib.contextmanager
+def consuming(cluster, group, records):
+    """A member of the group commits five records a second, and hangs after the given number."""
+    consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group, "client.id": f"{group}-1",
+                         "auto.offset.reset": "earliest", "enable.auto.commit": False, "max.poll.interval.ms": 900_000})
+    consumer.subscribe(["orders"])
+    is_done = threading.Event()
+
+    def read(left):
+        while left and not is_done.wait(0.2):
+            if (record := consumer.poll(0)) is not None and not record.error():
+                consumer.commit(record, asynchronous=False)
+                left -= 1
+
+    thread = threading.Thread(target=read, args=[records])
+    thread.start()
+    try:
+        yield
+    finally:
+        is_done.set()
+        thread.join()
+        consumer.close()
+
+
+def test_a_slow_and_a_stuck_group_are_found_and_reset(start_cluster):
     cluster = start_cluster(settings=SETTINGS)
     create_orders(cluster)
-    cluster.flotilla("group", "reset", "audit", "orders", "--to", "-5")
-    cluster.flotilla("group", "reset", "billing", "orders", "--to", "beginning")
-    with Page("troubleshooting", cluster) as page:
-        assert "The cluster is" in page.run("cluster status")
-        assert "lag 100" in page.run("group describe")
+    cluster.flotilla("produce", "orders", stdin=30 * RECORDS)
+    for group in ("billing", "mailer"):
+        cluster.flotilla("group", "config", group, "--lag-limit", "4s")
+    with Page("troubleshooting", cluster) as page, consuming(cluster, "mailer", 1):
+        with consuming(cluster, "billing", 3000):
+            page.run("cluster status", repeats=True)
+            page.run("describe billing", repeats=True)
         assert "1 setting changed" in page.run("--lag-limit")
+        page.run("describe mailer", repeats=True)
         page.run("group reset")
-        assert "orders" in page.run("cluster connections")
+        page.run("cluster connections", repeats=True)
         assert "writer" in page.run("topic describe")
-        eventually("the reset's event", lambda: "group billing" in cluster.flotilla("cluster", "events"))
-        assert "group billing" in page.run("cluster events")
+        page.run("cluster events", repeats=True)
     assert cluster.ask("group", "describe", "billing")["lag"] == 0
 
 
@@ -157,14 +262,16 @@ def test_topics_shrink_and_move_off_a_full_broker(start_cluster):
     cluster["broker3"].start()
     wait_for_broker_state(cluster, 3, "disk full")
     with Page("disk-full", cluster) as page:
-        page.replacements["/var/lib/flotilla/broker"] = cluster["broker3"].data
-        page.run("broker list")
-        topic_id = cluster.topic("orders")["topic_id"]
-        output = page.run("du -sh")
-        assert f"partitions/{topic_id}-0-" in output and f"{topic_id} orders" in output
+        page.run("cluster status", repeats=True)
+        page.run("cluster disk", repeats=True)
+        page.left.append(page.left.pop(0))  # The reader frees space before the last step.
+        page.run("partition reassign")
         page.run("retention.ms")
         page.run("topic delete")
-        page.run("partition reassign")
+        cluster["broker3"].stop()
+        cluster.change(settings=["broker3:low_disk=1MiB"])
+        cluster["broker3"].start()
+        page.run("--wait --check")
     assert brokers_of_orders(cluster) == {1, 2, 4}
     assert cluster.flotilla("consume", "orders") == RECORDS
 
@@ -176,7 +283,7 @@ def test_broker_with_a_new_disk_is_rebuilt(start_cluster):
     cluster["broker3"].start()
     wait_for_broker_state(cluster, 3, "held")
     with Page("replace-broker", cluster) as page:
-        page.run("broker list")
+        page.run("cluster status", repeats=True)
         page.run("broker replace")
         wait_healthy(cluster)
         page.run("partition replace")
@@ -200,8 +307,8 @@ def test_partition_is_recovered_from_its_only_survivor(start_cluster):
         for name in ("orders", "__consumer_offsets")
     ), seconds=120)
     with Page("recover-partition", cluster) as page:
-        page.run("cluster status")
-        assert "--force" in page.run("partition recover", status=1)
+        page.run("cluster status", repeats=True)
+        assert "--force" in cluster.run("partition", "recover", "orders-0", "--from", 2).stderr
         page.run("--force")
         eventually("a new leader", lambda: cluster.topic("orders")["partitions"][0]["leader"] == 2, seconds=120)
         assert "__consumer_offsets-0" in page.run("xargs")
@@ -240,12 +347,13 @@ def test_controllers_are_recovered_after_losing_one_and_then_two_disks(start_clu
     with Page("recover-controllers", cluster) as page:
         page.replacements["/etc/flotilla/controller.yaml"] = survivor.config
         lose_disks(second)
-        page.run("controller discover")
         second.start()
+        eventually("the status names it", lambda: "controller_data_lost" in cluster.flotilla("cluster", "status"), 120)
         page.run("--replaces 2")
         wait_healthy(cluster)
 
         lose_disks(second, third)
+        page.run("controller discover", repeats=True)
         survivor.stop()
         page.run("--recover")
         survivor.start()

@@ -87,10 +87,10 @@ def test_growing_from_three_to_five_brokers_under_load_ends_even(start_cluster):
     with SteadyLoad(cluster, "orders", 8), Page("add-brokers", cluster) as page:
         add_brokers(cluster, 5)
         before = assignments(cluster, "orders")
-        assert "8 -> 5" in page.run("--dry-run")
+        assert "8 -> 5" in page.run("--dry-run", repeats=True)
         assert assignments(cluster, "orders") == before
         page.run("rebalance --wait")
-        assert "done" in page.run("cluster operations")
+        assert "done" in page.run("cluster operations", repeats=True)
         assert spread(cluster, "replicas") <= 1
         eventually("leaders are even", lambda: spread(cluster, "leaders") <= 1, seconds=120)
         after = assignments(cluster, "orders")
@@ -106,7 +106,7 @@ def test_decommission_under_load_survives_the_controller_leader_and_can_be_undon
     fill(cluster, "big")
     cluster.flotilla("cluster", "throttle", "1KiB/s")
     with SteadyLoad(cluster, "orders", 5), Page("remove-broker", cluster) as page:
-        assert "big" in page.run("--dry-run")
+        assert "big" in page.run("--dry-run", repeats=True)
         assert "flotilla broker recommission 4" in cluster.flotilla("broker", "decommission", 4)
         eventually("replicas are moving", lambda: last_operation(cluster)["bytes_left"] > 100_000, seconds=120)
         cluster.flotilla("topic", "create", "fresh", "--partitions", 5, "--replication", 3, *WAIT)

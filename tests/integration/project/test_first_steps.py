@@ -10,13 +10,13 @@ from pathlib import Path
 import pytest
 from cluster import ROOT, WITH_PROXY, build_bin, free_ports, local_cluster
 from manual.doc_pages import code_blocks
+from manual.steps import Step, Steps, transcript_steps
 from servers.buckets import NO_SEAWEEDFS, find_weed
 from servers.sqs_clients import NO_LOOKUPS, sdk_environment
 from web.console_client import sign_in_link
 
 pytestmark = pytest.mark.timeout(1800)  # examples/quickstart builds the release preset if no other test has.
 
-STEP = re.compile(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```)?", re.M | re.S)  # commands and their output
 UNSHARE = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
 LOOPBACK_UP = """import fcntl, socket, struct
 fcntl.ioctl(socket.socket(), 0x8914, struct.pack("16sh14x", b"lo", 1))"""
@@ -66,27 +66,40 @@ def test_quickstart_leaves_a_cluster_running_and_can_be_repeated(tmp_path):
     assert {node["state"] for node in status()["nodes"]} == {"stopped"}
 
 
-def readme_session() -> list[tuple[str, str]]:
-    """The commands of the README's transcripts, each with a pattern of its output. "..." stands for any text."""
-    steps = re.findall(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", "".join(code_blocks("README.md", "console")), re.M)
-    return [(command.replace("$PWD/build/release/bin", str(build_bin())),
-             ".*".join(map(re.escape, shown.split("...")))) for command, shown in steps]
+def on_this_build(commands):
+    commands = re.sub(r"(\$PWD/)?build/release/bin", str(build_bin()), commands)
+    commands = commands.replace("examples/quickstart\n", f"examples/quickstart --binaries {build_bin()}\n")
+    # A reader leaves `flotilla dev` running in a terminal of its own.
+    return re.sub(r"^\S*flotilla dev$", r"exec 3< <(\g<0>); grep -m 1 'is ready' <&3", commands, flags=re.M)
+
+
+def recording(steps, directory, is_exact=False):
+    """Returns lines of shell that run the steps, and save the output of each under its number.
+
+    A step that only reads is repeated until the cluster has reached the state that is shown."""
+    directory.mkdir()
+    lines = []
+    for number, step in enumerate(steps):
+        printed, expected = directory / str(number), directory / f"{number}.pattern"
+        line = f"{{ {on_this_build(step.commands)}}} > {printed}"
+        if re.fullmatch(r"flotilla (cluster status|\w+ describe \w+)\n", step.commands) and step.shown:
+            expected.write_text(step.pattern(is_exact))
+            line = f"for _ in {{1..240}}; do {line}; grep -qxzPf {expected} {printed} && break; sleep 0.5; done"
+        lines.append(f"{line}; cat {printed}")
+    return lines
+
+
+def compare_recorded(steps, directory, **options):
+    for number, step in enumerate(steps):
+        step.compare((directory / str(number)).read_text(), **options)
 
 
 def test_the_commands_of_the_readme_print_what_it_shows(run_isolated, tmp_path):
-    steps = readme_session()
-    lines = [f"examples/quickstart --binaries {build_bin()}"]
-    for number, (command, pattern) in enumerate(steps):
-        printed, expected = tmp_path / f"printed-{number}", tmp_path / f"expected-{number}"
-        line = f"{{ {command}; }} > {printed} 2> {printed}.errors"
-        if command.startswith(("flotilla cluster status", "flotilla group describe")):
-            expected.write_text("(?s)" + pattern.replace("\\\n", r"\n"))
-            line = f"for _ in {{1..240}}; do {line}; grep -qzPf {expected} {printed} && break; sleep 0.5; done"
-        lines.append(line)
-    run_isolated(*lines)
+    steps = transcript_steps("README.md")
+    run_isolated(on_this_build("examples/quickstart\n"), *recording(steps, tmp_path / "printed", is_exact=True))
     assert len(steps) > 5
-    for number, (command, pattern) in enumerate(steps):
-        assert re.fullmatch(pattern, (tmp_path / f"printed-{number}").read_text(), re.S), command
+    compare_recorded(steps, tmp_path / "printed", is_exact=True)
+    assert not any((tmp_path / f"printed/{number}").read_text() for number, step in enumerate(steps) if not step.shown)
 
 
 @pytest.fixture
@@ -104,14 +117,10 @@ def python_bin():
 
 
 def readme_and_getting_started():
-    """Their commands, on the programs under test. tests/compose runs those for Docker."""
-    quickstart, *next_steps = (block for block in code_blocks("README.md", "sh")
+    """tests/compose runs their commands for Docker."""
+    quickstart, *next_steps = (Step(block, "") for block in code_blocks("README.md", "sh")
                                if not block.startswith(("tests/run", "docker")))
-    script = "".join([quickstart, *code_blocks("docs/getting-started.md", "sh"), *next_steps])
-    script = re.sub(r"(\$PWD/)?build/release/bin", str(build_bin()), script)
-    script = script.replace("examples/quickstart\n", f"examples/quickstart --binaries {build_bin()}\n")
-    # A reader leaves `flotilla dev` running in a terminal of its own.
-    return re.sub(r"^\S*flotilla dev$", r"exec 3< <(\g<0>); grep -m 1 'is ready' <&3", script, flags=re.M)
+    return [quickstart, *Steps("docs/getting-started.md").left, *next_steps]
 
 
 def queue_steps():
@@ -120,10 +129,10 @@ def queue_steps():
     index = (folder / "README.md").read_text()
     pages = dict.fromkeys(re.findall(r"\]\(([\w-]+\.md)\)", index))
     assert {"README.md", *pages} == {page.name for page in folder.glob("*.md")}
-    steps = [(line + "\n", "") for line in index.splitlines() if line.startswith(("flotilla ", "export "))]
+    steps = [Step(line + "\n", "") for line in index.splitlines() if line.startswith(("flotilla ", "export "))]
     for page in pages:
-        its_steps = STEP.findall((folder / page).read_text())
-        assert any(shown for _, shown in its_steps), page
+        its_steps = Steps(f"docs/queues/{page}").left
+        assert any(step.shown for step in its_steps), page
         steps += its_steps
     return steps
 
@@ -133,22 +142,21 @@ def test_the_readme_and_the_introductory_pages_work_in_their_order(run_isolated,
     (tmp_path / "examples").symlink_to(ROOT / "examples")
     (tmp_path / "worker.py").write_text(*code_blocks("docs/queues/sqs.md", "python"))
     variables = NO_LOOKUPS | {"PYTHONPATH": sdk_environment()["PYTHONPATH"], "PYTHONDONTWRITEBYTECODE": "1"}
-    steps = queue_steps()
+    first_steps, steps = readme_and_getting_started(), queue_steps()
     output = run_isolated(
-        readme_and_getting_started(),
+        *recording(first_steps, tmp_path / "first"),
         f"cd '{tmp_path}'; PATH='{python_bin}':$PATH",
         *(f"export {name}={shlex.quote(value)}" for name, value in variables.items()),
-        *(f"{{ {commands}}} > step-{number}" for number, (commands, _) in enumerate(steps)),
+        *recording(steps, tmp_path / "queues"),
         """sqs GetQueueAttributes '{"QueueUrl": "photos", "AttributeNames": ["All"]}' > photos.json""")
 
     for text in ("/console/#token=", "consumer group billing: Empty, 0 members, lag 1,",
                  "\nhttp://127.0.0.1:19411/console/#", "Flotilla is ready"):
         assert text in output
     assert output.count("topic orders created: 12 partitions") == output.count("\nfirst order\n") == 2
-    for number, (commands, shown) in enumerate(steps):
-        printed = (tmp_path / f"step-{number}").read_text()
-        # The order of lines from different keys and retries depends on timing.
-        assert not shown or sorted(printed.splitlines()) == sorted(shown.splitlines()), commands
+    compare_recorded(first_steps, tmp_path / "first")
+    # The order of lines from different keys and retries depends on timing.
+    compare_recorded(steps, tmp_path / "queues", is_exact=True, in_any_order=True)
     photos = json.loads((tmp_path / "photos.json").read_text())["Attributes"]
     assert [photos[f"ApproximateNumberOfMessages{state}"] for state in ("", "NotVisible", "Delayed")] == ["0"] * 3
     assert ":failed" in photos["RedrivePolicy"]

@@ -7,7 +7,6 @@ import pytest
 from cluster import ROOT, TestCluster, eventually
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from loads import txn_pipeline
-from manual.doc_pages import code_blocks
 from test_manual import Page
 from txn_wire import PATIENCE_S, RawProducer, find_coordinator
 
@@ -100,8 +99,15 @@ def test_librdkafka_commits_offsets_only_with_their_transaction(cluster):
     consumer.close()
 
 
+def test_the_manual_tries_the_example(start_cluster):
+    cluster = start_cluster(settings=SETTINGS)
+    with Page("../transactions", cluster, sections=["Try it"]) as page:
+        page.replacements["examples/exactly_once.py"] = (
+            f"{sys.executable} -B examples/exactly_once.py --bootstrap {cluster.bootstrap}")
+        page.run("exactly_once.py", prelude="trap 'kill $! 2> /dev/null || true' EXIT")
+
+
 def test_the_example_copies_each_committed_record_once(cluster):
-    assert "examples/exactly_once.py words shouts" in code_blocks("docs/transactions.md", "console")[0]
     create(cluster, "words")
     create(cluster, "shouts")
     writer = raw_producer(cluster, "words")
@@ -158,7 +164,7 @@ def test_the_manual_finds_and_aborts_open_and_orphaned_transactions(start_cluste
     assert cluster.ask("transaction", "list") == []
     writer = raw_producer(cluster, "billing-1")
     assert writer.produce("orders", b"fenced") == 0
-    with Page("../transactions", cluster) as page:
+    with Page("../transactions", cluster, sections=["When read_committed consumers stop advancing"]) as page:
         assert "orders-0" in page.run("transaction describe")
         page.run("transaction abort billing-1")
         assert writer.end(True) == 90

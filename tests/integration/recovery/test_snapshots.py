@@ -7,9 +7,9 @@ import pytest
 import wire
 from cluster import build_bin, eventually, free_ports, local_cluster
 from manual.doc_pages import code_blocks
+from test_manual import Page
 
-RECOVER, ADD, ACCEPT, CHECK = code_blocks("docs/operations/restore-snapshots.md", "sh")
-(ADVICE,) = code_blocks("docs/operations/restore-snapshots.md", "text")
+(RECOVER,) = (block for block in code_blocks("docs/operations/restore-snapshots.md", "sh") if "--recover" in block)
 
 
 def snapshot(node):
@@ -111,7 +111,8 @@ def test_restored_broker_forms_no_majority_with_a_lagging_one(start_cluster):
     assert len(cluster.replica_folders("broker3")) == 1
 
     first.start()
-    wait_advice(cluster, ADVICE.replace("127.0.0.1:13003", restored.address("control")))
+    with Page("restore-snapshots", cluster, sections=["One node"]) as page:
+        page.run("cluster status", repeats=True)
     cluster.flotilla("broker", "replace", 3, "--wait")
     wait_healthy(cluster)
     assert read(cluster, "orders") == ["old", "new"]
@@ -329,13 +330,20 @@ def test_all_nodes_return_from_snapshots_of_different_times(start_cluster, contr
     cluster["broker3"].wait_ready()
     start_outdated(cluster["broker2"])
     start_outdated(cluster["broker1"])
-    recover(first, *(["--force"] if controllers == 1 else []))
-    for node in emptied:
-        node.start()
-        cluster.flotilla(*ADD.replace("2@node2.example:9190", f"{node.number}@{node.address('control')}").split()[1:])
-    for number in (2, 1):
-        cluster.flotilla(*ACCEPT.replace("3", str(number)).split()[1:])
-    cluster.flotilla(*CHECK.split()[1:])
+    with Page("restore-snapshots", cluster, sections=["All nodes"]) as page:
+        page.replacements["/etc/flotilla/controller.yaml"] = f"{first.config} {'--force' if controllers == 1 else ''}"
+        page.replacements["accept 3"] = "accept 2"
+        page.run("--recover")
+        first.start()
+        first.wait_ready()
+        add = page.take("controller add")
+        for node in emptied:
+            node.start()
+            member = f"{node.number}@{node.address('control')}"
+            cluster.flotilla(*add.replace("2@node2.example:9190", member).split()[1:])
+        page.run("broker accept")
+        cluster.flotilla("broker", "accept", 1)
+        page.run("--check")
     write(cluster, "later", "new")
     assert read(cluster, "orders") == ["old", "broker1", "broker2", "broker3"]
     assert read(cluster, "later") == ["old", "new"]

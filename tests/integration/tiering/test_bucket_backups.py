@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 from cluster import eventually
-from manual.doc_pages import code_blocks
 from servers.buckets import BucketCluster, FakeStore, error
 from test_cluster_restore import RECORDS, TIERED, SecureBucketCluster, key_file
 from test_manual import Page
@@ -44,12 +43,12 @@ def test_the_page_can_be_followed(cluster: BucketCluster, key: Path) -> None:
     waiting = eventually("all leaders report", lambda: cluster.ask("remote", "upload", "--dry-run"))["records"]
     assert waiting["waiting_offsets"] >= 50
     assert "would lose the records" in failure(cluster, "status", "--check", "--max-age", "1ms")
-    with Page("bucket-backups", cluster) as page:
+    with Page("bucket-backups", cluster,
+              sections=["Upload now", "Check the backup's age", "Verify the backup"]) as page:
         key_file(key)  # A new key leads to a new backup, although the metadata is unchanged.
-        ages, verified, uploaded = code_blocks(page.path, "text")
-        assert " ".join(ages.splitlines()[0].split()) in " ".join(page.run("remote status --check").split())
-        assert verified in page.run("remote verify", prelude=f"cd {key.parent}")
-        assert uploaded in page.run("remote upload")
+        page.run("remote upload")
+        page.run("remote status --check", repeats=True)
+        page.run("remote verify", prelude=f"cd {key.parent}")
     proof = cluster.ask("remote", "verify", "--key-file", key)
     assert proof["topics"][0]["offsets"] == waiting["offsets"] + waiting["waiting_offsets"]
     assert (proof["records"]["age_ms"], proof["offsets"]["groups"]) == (0, 1)

@@ -81,12 +81,12 @@ def test_a_lost_cluster_returns_with_its_records_settings_users_and_offsets(tmp_
     remote = {"upload_every": "200ms", "backup_key_file": str(key)}
     with FakeStore(tmp_path / "store") as store:
         lost = SecureBucketCluster(tmp_path / "lost", store, remote=remote)
-        page = Page("restore-cluster", lost)
+        page = Page("restore-cluster", lost, sections=["Prepare", "Restore"])
         page.run("openssl rand", prelude=f"cd {tmp_path}")
         key_text = key.read_text().strip()
         with lost:
             fill_secure_cluster(lost)
-            assert "this cluster" in page.run("--dry-run", prelude=f"export FLOTILLA_CERTS={lost.admin}")
+            assert "this cluster" in lost.flotilla("cluster", "restore", "--dry-run")
             access, settings = access_of(lost), lost.ask("topic", "config", "orders")
             topic_id = lost.topic("orders")["topic_id"]
         assert b"billing-service" not in store.objects["backup/metadata"]

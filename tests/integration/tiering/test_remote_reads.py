@@ -168,12 +168,20 @@ def test_the_page_about_problems_can_be_followed(cluster):
     objects = cluster.store.objects
     keys = cluster.store.keys(f"a/b/{cluster.topic('orders')['topic_id']}/0/")
     first_key = min(key for key in keys if "start-" not in key)
-    saved = objects.pop(first_key)
 
     with Page("bucket-problems", cluster) as page:
-        eventually("the loss is found", lambda: partition_status(cluster, "orders")["damaged_objects"], PATIENCE_S)
-        assert "is missing" in page.run("cluster status")
-        last, key = re.search(r"offsets 0 to (\d+) is missing: (\S+)", page.run("remote status orders")).groups()
+        cluster.store.intercept = lambda method, key: error(503, "SlowDown", "Please reduce your request rate.")
+        try:
+            cluster.flotilla("produce", "orders", stdin="later\n")
+            page.run("remote status", repeats=True)
+        finally:
+            cluster.store.intercept = lambda method, key: None
+        page.run("remote check", repeats=True)
+
+        saved = objects.pop(first_key)
+        shown = page.run("remote status orders", repeats=True)
+        eventually("a warning", lambda: "backup_unusable" in cluster.flotilla("cluster", "status"), PATIENCE_S)
+        last, key = re.search(r"offsets 0 to (\d+) is missing: (\S+)", shown).groups()
         assert first_key.endswith(key)
         objects[first_key] = saved
         eventually("the object is back", lambda: not partition_status(cluster, "orders")["error"], PATIENCE_S)
@@ -184,7 +192,7 @@ def test_the_page_about_problems_can_be_followed(cluster):
         eventually("the corruption is found", lambda: "is corrupt" in cluster.flotilla("remote", "status"), PATIENCE_S)
         page.replacements["2000"] = int(last) + 1
         page.run("topic trim")
-        assert cluster.flotilla("consume", "orders").split() == RECORDS.split()[int(last) + 1:]
+        assert cluster.flotilla("consume", "orders").split() == [*RECORDS.split()[int(last) + 1:], "later"]
         eventually("no object is damaged", lambda: partition_status(cluster, "orders")["damaged_objects"] == 0,
                    PATIENCE_S)
 

@@ -8,7 +8,7 @@ import pytest
 from cluster import eventually
 from servers.buckets import BucketCluster, FakeStore
 from test_cluster_restore import PATIENCE_S, RECORDS, TIERED, await_backup, start, upload_records
-from test_manual import Page
+from test_manual import Page, wait_healthy
 
 
 def fill(cluster: BucketCluster, objects: int) -> None:
@@ -56,10 +56,22 @@ def test_the_page_can_be_followed_and_a_gap_in_a_lost_partition_needs_a_choice(t
         page.run("--as")
         assert cluster.flotilla("consume", "orders-copy") == 3 * RECORDS
 
-        cluster[f"broker{cluster.topic('orders')['partitions'][0]['leader']}"].kill()
+        def lose_the_partition():
+            broker = cluster[f"broker{cluster.topic('orders')['partitions'][0]['leader']}"]
+            broker.kill()
+            eventually("the broker is offline", lambda: "--force" in cluster.run("topic", "restore", "orders").stderr)
+            return broker
+
+        lost = lose_the_partition()
+        page.run("--partition")
+        assert cluster.flotilla("consume", "orders") == 3 * RECORDS
+        lost.start()
+        wait_healthy(cluster)
+
+        lose_the_partition()
         remove_second_object(cluster)
-        eventually("the broker is offline", lambda: "--force" in cluster.run("topic", "restore", "orders").stderr)
-        assert "orders-0 lacks the offsets 50 to 99" in page.run("--partition", status=1)
+        done = cluster.run("topic", "restore", "orders", "--partition", 0, "--force")
+        assert done.returncode == 1 and "orders-0 lacks the offsets 50 to 99" in done.stdout + done.stderr
         assert cluster.run("topic", "restore", "orders", "--force", "--on-missing", "skip").returncode == 6
         assert cluster.flotilla("consume", "orders") == 2 * RECORDS
         kcat = ["kcat", "-C", "-b", cluster.bootstrap, "-t", "orders", "-e", "-q", "-X", "check.crcs=true"]
