@@ -20,6 +20,9 @@ static void add_remedy(struct problems *ps, enum problem_code code, struct remed
         remedy_act(
             ps, REMEDY_REPAIR, REMEDY_NO_NODE,
             "repair the store or the access to it; `flotilla remote check` tries each request");
+    else if (code == PROBLEM_TIERING_FAILING)
+        remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+                   "remove that cause; `flotilla remote status` has the details");
     else
         remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
                    "remove that cause; `flotilla remote %s` shows what a restore would bring back",
