@@ -6,7 +6,7 @@ use_directory_urls: false # The pages keep the relative links that they have in 
 theme:
   name: material
   font: false # The theme's fonts come from another host.
-  features: [navigation.top, search.highlight]
+  features: [content.code.copy, navigation.top, search.highlight]
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default
@@ -19,10 +19,11 @@ extra:
 extra_css: [site.css]
 extra_javascript: [mermaid.js, site.js]
 
+hooks: [site.hooks.py] # These derive the navigation from README.md.
 plugins:
   - search:
       # Splitting at underscores and dots lets a part of a setting's name find it.
-      separator: '[\s\-_.,:()]+'
+      separator: '[\s\-_.,:()\[\]="/?!]+'
   - literate-nav # expands the patterns in nav, so that a new page needs no entry
 
 markdown_extensions:
@@ -37,34 +38,6 @@ markdown_extensions:
         - name: mermaid
           class: diagram
           format: !!python/name:pymdownx.superfences.fence_div_format
-
-nav:
-  - Contents: README.md
-  - getting-started.md
-  - Concepts:
-      - concepts/records.md
-      - concepts/choosing.md
-      - concepts/jobs.md
-      - concepts/standbys.md
-      - concepts/*.md
-  - test-your-application.md
-  - moving-from-kafka.md
-  - transactions.md
-  - Queues:
-      - queues/README.md
-      - queues/*.md
-  - Operations:
-      - operations/*.md
-  - guarantees.md
-  - limits.md
-  - benchmarks.md
-  - Reference:
-      - reference/*.md
-  - Internals:
-      - ARCHITECTURE.md
-      - internals/*.md
-  - Development:
-      - CONTRIBUTING.md
-      - SECURITY.md
-      - development/*.md
-  - CHANGELOG.md
+        - name: text
+          class: output
+          format: !!python/name:pymdownx.superfences.fence_code_format
