@@ -267,6 +267,8 @@ void share_serve_call(void *service, struct partition *p, struct slice body,
 void share_metrics_open(struct share_service *s);
 /* Creates the series that operators alert on, at 0. */
 void share_metrics_begin(const struct share_delivery *d);
+/* Ends a deleted group's counters for the topic, unless a partition led here still has the group. */
+void share_metrics_end(const struct share_partition *sp, struct slice group_id);
 /* The group id as text, for labels and log lines. */
 const char *share_group_text(const struct share_delivery *d, char out[GROUP_ID_LABEL_SIZE]);
 void share_count(struct share_delivery *d, enum share_counter counter, uint64_t n);

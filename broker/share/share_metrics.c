@@ -72,15 +72,14 @@ static bool is_of_deleted_topic(void *service, const char *const *labels)
     return cluster_topic_by_name(s->opts.cluster, slice_of_text(labels[1])) == NULL;
 }
 
-/* Temporary queues would otherwise use up the series of each family. */
-static void end_counters_of_deleted_topics(struct share_service *s)
+/* Temporary queues and groups would otherwise use up the series of each family. */
+static void end_counters(struct share_service *s,
+                         bool (*has_ended)(void *arg, const char *const *labels), void *arg)
 {
     size_t dropped = 0;
-    if (cluster_is_incomplete(s->opts.cluster)) return;
-    s->counters_version = cluster_version(s->opts.cluster);
     for (size_t i = 0; i < SHARE_COUNTERS; i++)
         if (i == 0 || s->counter_families[i] != s->counter_families[i - 1])
-            dropped += metrics_drop(s->counter_families[i], is_of_deleted_topic, s);
+            dropped += metrics_drop(s->counter_families[i], has_ended, arg);
     if (dropped == 0) return;
     /* A deleted topic's partition may still lead, and a group counted as "other" may now have room. */
     LIST_FOR_EACH(node, &s->led)
@@ -89,6 +88,35 @@ static void end_counters_of_deleted_topics(struct share_service *s)
         for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
             memset((void *)d->counters, 0, sizeof d->counters);
     }
+}
+
+static void end_counters_of_deleted_topics(struct share_service *s)
+{
+    if (cluster_is_incomplete(s->opts.cluster)) return;
+    s->counters_version = cluster_version(s->opts.cluster);
+    end_counters(s, is_of_deleted_topic, s);
+}
+
+static bool has_group_and_topic(void *arg, const char *const *labels)
+{
+    const char *const *wanted = (const char *const *)arg;
+    return strcmp(labels[0], wanted[0]) == 0 && strcmp(labels[1], wanted[1]) == 0;
+}
+
+void share_metrics_end(const struct share_partition *sp, struct slice group_id)
+{
+    const char *topic = partition_spec(sp->partition)->topic;
+    /* A follower may apply an old deletion after the group has been created again. */
+    LIST_FOR_EACH(node, &sp->service->led)
+    {
+        const struct share_partition *led = LIST_ENTRY(node, struct share_partition, led_node);
+        if (share_state_find(&led->state, group_id) != NULL &&
+            strcmp(partition_spec(led->partition)->topic, topic) == 0)
+            return;
+    }
+    char group[GROUP_ID_LABEL_SIZE];
+    group_id_label(group_id, group);
+    end_counters(sp->service, has_group_and_topic, (void *)(const char *[]){ group, topic });
 }
 
 /* A rate misses the first increase of a series that did not exist before. */

@@ -108,6 +108,8 @@ void share_partition_apply(struct share_partition *sp, const struct share_change
                            int64_t time_ms)
 {
     enum share_effect effect = share_state_apply(&sp->state, change, time_ms);
+    bool is_deletion = effect == SHARE_REPLACED && change->kind == SHARE_CHANGE_KIND_DELETE;
+    if (is_deletion) share_metrics_end(sp, change->group_id); /* also of an earlier leadership */
     if (effect == SHARE_IGNORED || !share_partition_leads(sp)) return;
     struct share_delivery *d = share_partition_delivery(sp, change->group_id);
     if (effect == SHARE_UPDATED) {

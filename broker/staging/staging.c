@@ -5,6 +5,7 @@
 #include "broker/staging/receipt_gate.h"
 #include "broker/staging/staging_impl.h"
 #include "common/base/assert.h"
+#include "common/base/metrics_drop.h"
 
 /* ---- metrics, which only leaders report ---- */
 
@@ -83,8 +84,24 @@ static void count_topic(void *arg, const struct cluster_topic *t)
     metrics_emit(reading.into, (const char *[]){ t->name, "half" }, (double)reading.half);
 }
 
+static bool is_of_deleted_topic(void *staging, const char *const *labels)
+{
+    const struct staging *s = staging;
+    return cluster_topic_by_name(s->opts.cluster, slice_of_text(labels[0])) == NULL;
+}
+
+/* Temporary queues would otherwise use up the series of each family. */
+static void end_series_of_deleted_topics(struct staging *s)
+{
+    if (cluster_is_incomplete(s->opts.cluster)) return;
+    metrics_drop(s->finished, is_of_deleted_topic, s);
+    metrics_drop(s->checks, is_of_deleted_topic, s);
+    metrics_drop(s->lateness, is_of_deleted_topic, s);
+}
+
 static void read_pending(void *arg, struct metrics_reading *into)
 {
+    end_series_of_deleted_topics(arg);
     struct pending_reading reading = { .staging = arg, .into = into };
     cluster_each_topic(reading.staging->opts.cluster, count_topic, &reading);
 }
@@ -92,9 +109,6 @@ static void read_pending(void *arg, struct metrics_reading *into)
 static void open_metrics(struct staging *s)
 {
     struct metrics *m = s->opts.metrics;
-    metrics_read(m, METRIC_GAUGE, "staged_pending",
-                 "Delayed and half messages that wait in the partitions that this broker leads.",
-                 (const char *[]){ "topic", "kind" }, 2, read_pending, s);
     s->finished = metrics_counters(
         m, "staged_finished_total",
         "Staged messages that were delivered, canceled, expired, aborted or purged.",
@@ -105,6 +119,10 @@ static void open_metrics(struct staging *s)
         m, "staged_lateness_seconds",
         "Time from a message's due time until the staging partition has recorded its delivery.",
         (const char *[]){ "topic" }, 1, &histogram_latency_us);
+    /* It comes last, so that a scrape has the final values of the series that it ends. */
+    metrics_read(m, METRIC_GAUGE, "staged_pending",
+                 "Delayed and half messages that wait in the partitions that this broker leads.",
+                 (const char *[]){ "topic", "kind" }, 2, read_pending, s);
 }
 
 /* ---- the extension ---- */

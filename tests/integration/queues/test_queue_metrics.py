@@ -41,3 +41,33 @@ def test_the_counters_of_a_deleted_queue_end(cluster):
     sqs.delete_queue(QueueUrl="temporary")
     eventually("the series end", lambda: not series_of(cluster, "temporary"), 30)
     assert series_of(cluster, "kept")[accepted("kept")] == 1
+
+
+def names_with(cluster, text):
+    return {name for name in cluster.metrics("broker1") if text in name}
+
+
+def test_the_counters_of_a_deleted_share_group_end(cluster):
+    accepted = 'share_acknowledgements_total{{group="{}",topic="lasting",type="accept"}}'.format
+    cluster.flotilla("topic", "create", "lasting", "--partitions", 2, "--wait")
+    cluster.flotilla("produce", "lasting", stdin="job\n")
+    for group in ("stays", "leaves"):
+        cluster.flotilla("group", "config", group, "--set=share.auto.offset.reset=earliest")
+        eventually("the job arrives", lambda group=group: cluster.flotilla("consume", "lasting", "--share", group))
+        eventually("the job counts", lambda group=group: cluster.metrics("broker1")[accepted(group)] == 1)
+    cluster.flotilla("group", "delete", "leaves")
+    eventually("the series end", lambda: not names_with(cluster, 'group="leaves"'))
+    assert cluster.metrics("broker1")[accepted("stays")] == 1
+
+
+def test_the_staging_metrics_of_a_deleted_queue_end(cluster):
+    sqs = cluster.sqs()
+    for name in ("staying", "leaving"):
+        sqs.create_queue(QueueName=name)
+        sqs.send_message(QueueUrl=name, MessageBody="job", DelaySeconds=1)
+        eventually("the delivery counts",
+                   lambda name=name: names_with(cluster, f'staged_lateness_seconds_count{{topic="{name}'))
+    kept = names_with(cluster, 'staged_finished_total{topic="staying')
+    sqs.delete_queue(QueueUrl="leaving")
+    eventually("the series end", lambda: not names_with(cluster, 'topic="leaving'))
+    assert kept and names_with(cluster, 'staged_finished_total{topic="staying') >= kept
