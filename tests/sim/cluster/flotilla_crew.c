@@ -94,6 +94,9 @@ void hand_turn_off(struct hand *m)
     if (m->is_on && m->id[0] != '\0') {
         memcpy(m->gone_id, m->id, sizeof m->id);
         m->gone_ms = now_ms > m->hung_until_ms ? now_ms : m->hung_until_ms;
+        /* Its JoinGroup still counts for a session, and the next generation begins another one. */
+        if (m->crew->protocol == CREW_CLASSIC && m->step == JOIN && m->request.is_running)
+            m->gone_ms += m->speaks->session_ms;
     }
     m->sure_ms = 0;
     m->is_on = false;
