@@ -14,7 +14,10 @@ if(NOT "${GIVEN}" STREQUAL "")
 elseif(EXISTS ${SOURCE}/.git) # an archive may have been unpacked inside another repository
     set(git git --no-optional-locks -C ${SOURCE})
     execute_process(COMMAND ${git} log -1 --no-show-signature "--format=%H %ct" OUTPUT_VARIABLE found ERROR_QUIET)
-    execute_process(COMMAND ${git} status --porcelain --untracked-files=no OUTPUT_VARIABLE changes ERROR_QUIET)
+    # A long test saves its result while others run. The next build must not link their programs again.
+    execute_process(COMMAND ${git} status --porcelain --untracked-files=no --
+                            . :!*.md :!docs/charts :!tests/results :!tests/fuzz/corpus
+                    OUTPUT_VARIABLE changes ERROR_QUIET)
 else()
     file(READ ${SOURCE}/configs/package/archived-commit found)
 endif()

@@ -51,6 +51,14 @@ def test_the_commit_comes_from_git_and_is_rewritten_only_when_it_changes(reposit
     assert find_commit(repository, tmp_path) == f"{commit}.dirty"
 
 
+def test_a_saved_result_and_its_page_leave_the_commit_unchanged(repository, tmp_path):
+    (repository / "tests/results").mkdir(parents=True)
+    for name in ("tests/results/soak.json", "tests/README.md"):
+        (repository / name).write_text("")
+    git(repository, "add", ".")
+    assert find_commit(repository, tmp_path) == git(repository, "rev-parse", "HEAD")[:8]
+
+
 def test_sources_without_git_name_the_archived_or_given_commit_or_none(repository, tmp_path):
     commit, unpacked = git(repository, "rev-parse", "HEAD")[:8], repository / "unpacked"
     git(repository, "archive", "--prefix", "unpacked/", "--output", tmp_path / "source.tar", "HEAD")
