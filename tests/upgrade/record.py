@@ -6,9 +6,11 @@
 Run it for a new release, or after extending release_data.py or release_interface.py, and commit the result.
 Recording data needs the target `ailing` of the release build.
 The version of this checkout is recorded from that build, which must be up to date.
+Recording both parts of a release deletes the recording of its -dev version.
 """
 
 import argparse
+import shutil
 import sys
 import tempfile
 from pathlib import Path
@@ -42,6 +44,8 @@ def main() -> None:
     for part in options.parts:
         with tempfile.TemporaryDirectory() as directory:
             RECORDERS[part](Path(directory), release)
+    if set(options.parts) == set(RECORDERS):
+        shutil.rmtree(release.fixtures.with_name(f"{release}-dev"), ignore_errors=True)
 
 
 if __name__ == "__main__":

@@ -2,12 +2,14 @@
 
 fixtures/VERSION/data.tar.xz holds the data directories of one controller and three brokers. data.json
 holds the producers and the group members, and what `observe` returned on the release. record.py
-writes both. From feature level 3 on, the archive also has the objects of the cluster's bucket.
+writes both. From feature level 3 on, the archive also has the objects of the cluster's bucket, and from
+level 7 on the data directories of the mirrors' source.
 
 Nothing in the data expires, and it can be started on any ports and in any directory.
 """
 
 import json
+import os
 import re
 import struct
 import subprocess
@@ -21,6 +23,7 @@ import level_3_data
 import level_4_data
 import level_5_data
 import level_6_data
+import level_7_data
 import workload
 from cluster import TestCluster, build_bin
 from release import V0_1, Release, binaries
@@ -101,6 +104,7 @@ def observe(cluster: TestCluster, release: Release) -> dict[str, Any]:
         **(level_4_data.observe(cluster) if release.feature_level >= 4 else {}),
         **(level_5_data.observe(cluster) if release.feature_level >= 5 else {}),
         **(level_6_data.observe(cluster) if release.feature_level >= 6 else {}),
+        **(level_7_data.observe(cluster) if release.feature_level >= 7 else {}),
     }
 
 
@@ -122,8 +126,26 @@ def restore(directory: Path, release: Release = V0_1) -> TestCluster:
     cluster = cluster_for(release, directory, settings=workload.GROUP_SETTINGS)
     if release.feature_level >= 2:
         level_2_data.configure(cluster)
+    if release.feature_level >= 7:
+        level_7_data.configure(cluster)
     subprocess.run(["tar", "-xJf", release.fixtures / "data.tar.xz", "-C", cluster.folder], check=True)
     return cluster
+
+
+def restore_source(cluster: TestCluster) -> TestCluster:
+    """The source of a restored cluster's mirrors, with that cluster's clock. It is not started yet."""
+    source = level_3_data.new_source(cluster.folder / level_7_data.SOURCE_DIRECTORY, None)
+    source.environment = cluster.environment
+    return source
+
+
+def set_clock_ahead(cluster: TestCluster, ahead_ms: int) -> None:
+    """Takes a cluster that has not been started."""
+    ills = cluster.folder / "ills"  # struct ills of tests/lib/preload/ailing.c
+    ills.write_bytes(struct.pack("=4q", 0, 0, 0, ahead_ms).ljust(4096, b"\0"))
+    library = (build_bin().parent / "lib/ailing.so").resolve(strict=True)
+    cluster.environment = {"LD_PRELOAD": str(library), "AILING": str(ills),
+                           "ASAN_OPTIONS": f"{os.environ.get('ASAN_OPTIONS', '')}:verify_asan_link_order=0"}
 
 
 # ---- recording ----
@@ -192,13 +214,6 @@ def _anonymous(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:
     return None if Path(entry.name).name in ("reserve", "console-url") else entry
 
 
-def _set_clock_ahead(cluster: TestCluster) -> None:
-    ills = cluster.folder / "ills"  # struct ills of tests/lib/preload/ailing.c
-    ills.write_bytes(struct.pack("=4q", 0, 0, 0, CLOCK_AHEAD_MS).ljust(4096, b"\0"))
-    library = (build_bin().parent / "lib/ailing.so").resolve(strict=True)
-    cluster.environment = {"LD_PRELOAD": str(library), "AILING": str(ills)}
-
-
 def record(directory: Path, release: Release) -> None:
     settings = (*workload.GROUP_SETTINGS, "brokers:log.cleaner.backoff.ms=100", "brokers:erase_grace=0ms",
                 "brokers:log.retention.check.interval.ms=500")
@@ -207,15 +222,26 @@ def record(directory: Path, release: Release) -> None:
     has_level_2 = release.feature_level >= 2
     if has_level_2:
         level_2_data.configure(cluster)
-        _set_clock_ahead(cluster)
+        set_clock_ahead(cluster, CLOCK_AHEAD_MS)
+    if release.feature_level >= 7:
+        level_7_data.configure(cluster)
     with cluster:
         manifest = _write(cluster) | (level_2_data.write(cluster) if has_level_2 else {})
         if release.feature_level >= 3:
-            with level_3_data.new_source(directory / "source", binaries(release), MIRROR_SOURCE_PORT) as source:
+            source = level_3_data.new_source(cluster.folder / level_7_data.SOURCE_DIRECTORY, binaries(release),
+                                             MIRROR_SOURCE_PORT)
+            if release.feature_level >= 7:
+                source.environment = cluster.environment
+            with source:
                 level_3_data.write(cluster, source)
                 manifest |= level_4_data.write(cluster, source) if release.feature_level >= 4 else {}
                 manifest |= level_5_data.write(cluster, source) if release.feature_level >= 5 else {}
                 manifest |= level_6_data.write(cluster, source) if release.feature_level >= 6 else {}
+                if release.feature_level >= 7:
+                    level_7_data.write_groups(cluster)
+                    manifest |= level_7_data.write(cluster, source)
+                    level_7_data.switch_and_return(cluster, source)
+                    manifest |= level_7_data.write_times(cluster)
             if release.feature_level >= 6:
                 level_6_data.discard_messages(cluster)
                 level_6_data.checkpoint_one_broker(cluster)
@@ -226,7 +252,7 @@ def record(directory: Path, release: Release) -> None:
         else:
             cluster["broker3"].kill()  # one data directory has no checkpoint from a clean shutdown
     with tarfile.open(release.fixtures / "data.tar.xz", "w:xz") as archive:
-        for node in cluster.nodes.values():
+        for node in (*cluster.nodes.values(), *(source.nodes.values() if release.feature_level >= 7 else ())):
             archive.add(node.data, node.data.relative_to(cluster.folder), filter=_anonymous)
         if release.feature_level >= 3:
             archive.add(cluster.folder / level_3_data.OBJECTS_FILE, level_3_data.OBJECTS_FILE, filter=_anonymous)

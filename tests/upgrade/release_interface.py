@@ -2,7 +2,7 @@
 
 fixtures/VERSION/interface.json has two parts, which record.py takes from the release's programs:
 
-    accepted   command lines and configurations that the programs accept
+    accepted   command lines and configurations that the programs accept, and from 0.7.0 on the chart's values
     facts      for each probe of a running cluster, the exit codes, JSON keys, metrics, HTTP routes and
                API versions that it showed
 
@@ -26,8 +26,9 @@ import level_3_data
 import level_4_data
 import level_5_data
 import level_6_data
+import level_7_data
 import workload
-from cluster import HOST, TestCluster, eventually
+from cluster import HOST, ROOT, TestCluster, eventually
 from release import Release
 from release import binaries as binaries_of
 from release_data import cluster_for
@@ -36,6 +37,7 @@ from servers.http_api import http_api_of
 from wire import Connection
 
 SERVERS = ("flotilla-broker", "flotilla-controller")
+CHART_SCHEMA = "configs/helm/flotilla/values.schema.json"
 ROUTES = ("/healthz", "/readyz", "/metrics")
 # JSON keys whose values are enumerations.
 ENUMERATED = {"role", "state", "verdict", "type", "protocol", "source"}
@@ -63,6 +65,26 @@ def recorded(release: Release) -> dict[str, Any]:
 
 def environment_variable(key: str) -> str:
     return "FLOTILLA_" + key.upper().replace(".", "__")
+
+
+def _value_names(schema: dict[str, Any], definitions: dict[str, Any], path: str) -> Iterator[str]:
+    for part in (schema, *schema.get("allOf", [])):
+        if "$ref" in part:
+            yield from _value_names(definitions[part["$ref"].rpartition("/")[2]], definitions, path)
+        if "items" in part:
+            yield from _value_names(part["items"], definitions, f"{path}[]")
+        yield from (f"{path} = {value}" for value in part.get("enum", []))
+        for name, inner in part.get("properties", {}).items():
+            yield f"{path}.{name}"
+            yield from _value_names(inner, definitions, f"{path}.{name}")
+
+
+def chart_values(commit: str = "") -> Facts:
+    """The names and enumerated values that the chart's schema accepts, at that commit or in this checkout."""
+    text = (subprocess.check_output(["git", "-C", ROOT, "show", f"{commit}:{CHART_SCHEMA}"], text=True) if commit
+            else (ROOT / CHART_SCHEMA).read_text())
+    schema = json.loads(text)
+    return set(_value_names(schema, schema["definitions"], ""))
 
 
 # ---- probes of a running cluster ----
@@ -144,6 +166,10 @@ def topic_config_facts(cluster: TestCluster) -> Facts:
     resource = {"type": 2, "name": "orders", "keys": None}
     response = workload.ask_ok(cluster, "DescribeConfigs", 4, resources=[resource])
     return {config["name"] for config in response["results"][0]["configs"]}
+
+
+def setting_names(cluster: TestCluster, kind: str, name: str) -> Facts:
+    return {row["name"] for row in cluster.ask(kind, "config", name)}
 
 
 def environment_facts(cluster: TestCluster) -> Facts:
@@ -366,6 +392,47 @@ LEVEL_6_SQS_REQUESTS: tuple[tuple[str, dict[str, Any]], ...] = (
     ("StartMessageMoveTask", {"SourceArn": "arn:aws:sqs:us-east-1:000000000000:tasks-dead"}),
     ("CancelMessageMoveTask", {"TaskHandle": "missing"}),
 )
+# Those of feature level 7 run on the data of level_7_data.py.
+LEVEL_7_READING_COMMANDS = (
+    "acl explain alice Group:staff --operation read --topic readings",
+    "cluster status",
+    "group config nightly",
+    "group describe nightly",
+    "group describe tasks-ordered.fifo.sqs",
+    "mirror status north",
+    "queue config tasks-1st",
+    "queue config tasks-ordered.fifo",
+    "queue config tasks-timed",
+    "queue config scanners",
+    "queue config tasks-timed --retention 5d --dry-run",
+    "queue delete tasks-2nd --dry-run",
+    "queue describe tasks-ordered.fifo",
+    "queue peek tasks-ordered.fifo",
+    "queue peek tasks-ordered.fifo --state in-flight",
+    "queue peek tasks-2nd --state dead",
+    "topic describe tasks-ordered.fifo --clients",
+    # Failures, for their exit codes.
+    "queue config missing",
+    "queue peek missing",
+    "queue redrive tasks-2nd --id invalid",
+)
+LEVEL_7_FINAL_COMMANDS = (
+    "queue create reports.fifo --deduplicate-by content --deduplication-scope group --retention never",
+    "queue config reports.fifo --lag-limit 2h --delay 1s",
+    "topic config tasks-2nd --unset retention.bytes",
+    "queue redrive --from tasks-3rd --id 0-0 --yes",
+    "mirror failover north --yes",
+    "mirror delete north --yes",
+)
+LEVEL_7_SQS_REQUESTS: tuple[tuple[str, dict[str, Any]], ...] = (
+    ("GetQueueAttributes", {"QueueUrl": "tasks-ordered.fifo", "AttributeNames": ["All"]}),
+    ("SendMessage", {"QueueUrl": "tasks-ordered.fifo", "MessageBody": "c1", "MessageGroupId": "c"}),
+    ("SendMessage", {"QueueUrl": "tasks-ordered.fifo", "MessageBody": "no group"}),
+    ("SendMessageBatch", {"QueueUrl": "tasks-ordered.fifo",
+                          "Entries": [{"Id": "a", "MessageBody": "c2", "MessageGroupId": "c"}]}),
+    ("ReceiveMessage", {"QueueUrl": "tasks-ordered.fifo", "VisibilityTimeout": 0, "AttributeNames": ["All"]}),
+    ("CreateQueue", {"QueueName": "plain", "Attributes": {"FifoQueue": "true"}}),
+)
 REST_ROUTES = (
     ("GET", "/topics"),
     ("POST", "/topics/renders"),
@@ -458,6 +525,23 @@ def probes(cluster: TestCluster, release: Release) -> Iterator[tuple[str, Callab
         yield from map(once, LEVEL_6_FINAL_COMMANDS)
         for action, request in LEVEL_6_SQS_REQUESTS:
             yield f"SQS {action} {json.dumps(request)}", functools.partial(sqs_facts, cluster, action, request)
+    if release.feature_level >= 7:
+        with level_3_data.new_source(cluster.folder / "fifth-source", cluster.binaries) as source:
+            level_7_data.write(cluster, source)
+            level_2_data.run(cluster, "acl add Group:staff --operation read --topic readings --force")
+            # The last limit stays, so that the metrics of the finding do not depend on timing.
+            yield from (once(f"group config nightly --lag-limit {limit}") for limit in ("off", "default", "1s"))
+            eventually("the status lists the group", lambda: any(
+                finding["group"] == "nightly" for finding in cluster.cluster_status()["findings"] or []), 120, 1)
+            yield from map(repeatable, LEVEL_7_READING_COMMANDS)
+        yield "group settings", lambda: setting_names(cluster, "group", "nightly")
+        for queue in (level_7_data.ORDERED, level_7_data.TIMED):
+            yield f"settings of {queue}", functools.partial(setting_names, cluster, "topic", queue)
+        yield from map(once, LEVEL_7_FINAL_COMMANDS)
+        level_7_data.post_receipt(cluster)
+        yield "REST POST of a duplicate", lambda: set(json_facts(level_7_data.post_receipt(cluster)))
+        for action, request in LEVEL_7_SQS_REQUESTS:
+            yield f"SQS {action} {json.dumps(request)}", functools.partial(sqs_facts, cluster, action, request)
     yield "environment of flotilla", lambda: environment_facts(cluster)
     yield "topic settings", lambda: topic_config_facts(cluster)
     yield "APIs of a broker", lambda: api_facts(cluster, "broker1", "kafka")
@@ -481,9 +565,12 @@ SAMPLES_BY_OPTION = {
     "--by": "topic",
     "--compatibility": "FULL",
     "--compression": "gzip",
+    "--deduplicate-by": "content",
+    "--deduplication-scope": "group",
     "--isolation": "committed",
     "--iterations": "4096",
     "--kind": "setting",
+    "--lag-limit": "1h",
     "--mode": "READONLY",
     "--normalize": "true",
     "--on-missing": "skip",
@@ -493,6 +580,7 @@ SAMPLES_BY_OPTION = {
     "--retention": "1h",
     "--sasl-mechanism": "SCRAM-SHA-256",
     "--source-mechanism": "PLAIN",
+    "--state": "waiting",
     "--type": "avro",
 }
 HELP_OPTION = re.compile(r"^  (?:(-\w), |    )(--[a-z-]+)(?: ([A-Z=]+)\b)?", re.M)
@@ -557,6 +645,7 @@ def record(directory: Path, release: Release, runs: int = 5) -> None:
     accepted = {
         "command_lines": list(_command_lines(binaries)),
         "configurations": {server: _configuration(binaries, server) for server in SERVERS},
+        **({"chart_values": sorted(chart_values(release.commit))} if release.feature_level >= 7 else {}),
     }
     content = {"accepted": accepted, "facts": {name: sorted(seen) for name, seen in facts.items()}}
     (release.fixtures / "interface.json").write_text(json.dumps(content, indent=1) + "\n")

@@ -1,18 +1,22 @@
 """This build opens the data that each release wrote (release_data.py), before and after finalizing."""
 
 import subprocess
+import time
 
 import level_2_data
 import level_3_data
 import level_4_data
 import level_5_data
 import level_6_data
+import level_7_data
 import pytest
 import release_data
 import workload
 from cluster import eventually
 from release import NEWEST_LEVEL, RECORDED
 from release_data import PAYMENTS
+
+from_level_7 = pytest.mark.parametrize("release", [each for each in RECORDED if each.feature_level >= 7], ids=str)
 
 
 def pay(cluster, manifest, sequence):
@@ -68,6 +72,40 @@ def test_data_of_the_release_is_read_back_before_and_after_finalizing(tmp_path, 
             level_5_data.resume(cluster, manifest)
         if level >= 6:
             level_6_data.resume(cluster, manifest)
+        if level >= 7:
+            level_7_data.resume(cluster, manifest)
+
+
+def restore_at(directory, release, days_later):
+    """Whenever the test runs, the servers' clocks start that long after the recording."""
+    cluster, manifest = release_data.restore(directory, release), release_data.manifest_of(release)
+    start_ms = manifest["sent_ms"] + days_later * level_7_data.DAY_MS
+    release_data.set_clock_ahead(cluster, start_ms - int(time.time() * 1000))
+    cluster.change(settings=[*cluster.settings, "brokers:log.retention.check.interval.ms=1000"])
+    return cluster, manifest
+
+
+@from_level_7
+def test_ids_arrival_times_history_and_standby_of_the_release_continue_after_a_short_stop(tmp_path, release):
+    cluster, manifest = restore_at(tmp_path / "cluster", release, days_later=0)
+    with cluster, release_data.restore_source(cluster) as source:
+        level_7_data.assert_recent(cluster, source, manifest)
+
+
+@from_level_7
+def test_ids_messages_and_renamed_copies_of_the_release_expire_after_a_long_stop(tmp_path, release):
+    cluster, manifest = restore_at(tmp_path / "cluster", release, days_later=8)
+    with cluster, release_data.restore_source(cluster) as source:
+        level_7_data.assert_aged(cluster, source, manifest)
+
+
+@from_level_7
+def test_the_lag_checkpoint_of_the_release_dates_a_record_whose_arrival_time_is_lost(tmp_path, release):
+    cluster, manifest = restore_at(tmp_path / "cluster", release, days_later=0)
+    for broker in cluster.brokers():
+        (broker.data / "arrivals").unlink()
+    with cluster:
+        level_7_data.assert_checkpoint_is_read(cluster, manifest)
 
 
 @pytest.mark.parametrize("release", [release for release in RECORDED if release.feature_level >= 3], ids=str)
@@ -86,3 +124,6 @@ def test_a_new_cluster_is_restored_from_the_bucket_of_the_release(tmp_path, rele
             assert level_5_data.observe_bucket(cluster).items() <= observed.items()
         if release.feature_level >= 6:
             assert level_6_data.observe_bucket(cluster).items() <= observed.items()
+        if release.feature_level >= 7:
+            assert level_7_data.observe_bucket(cluster).items() <= observed.items()
+            level_7_data.assert_finished_job_is_restored(cluster)

@@ -42,6 +42,11 @@ def test_config_keys_of_the_release_are_accepted_from_a_file_the_environment_and
     )
 
 
+@pytest.mark.parametrize("release", [release for release in RECORDED if release.feature_level >= 7], ids=str)
+def test_chart_values_of_the_release_are_accepted(release):
+    assert set(recorded(release)["accepted"]["chart_values"]) - release_interface.chart_values() == set()
+
+
 @pytest.mark.parametrize("server", SERVERS)
 def test_unknown_flags_and_config_keys_are_reported(server):
     """Otherwise the tests above would pass for any name."""
