@@ -6,10 +6,13 @@ import subprocess
 import threading
 
 import level_2_data
+import level_3_data
+import level_7_data
 import pytest
 import workload
 from cluster import TestCluster, build_bin, eventually
 from release import NEWEST_LEVEL, RELEASES, binaries
+from servers import mirrors
 from servers.http_api import http_api_of, with_http_api
 from servers.sqs_clients import sqs_client
 from wire import Connection
@@ -230,6 +233,28 @@ def assert_level_6_takes_over(cluster, name):
     assert receive(sqs_of(cluster), queue, 3600)["Body"] == "failed"
 
 
+def write_level_7_data(cluster, name):
+    """The standby stores its source's users, and renames a copy."""
+    run(cluster, f"queue create {name}.fifo --deduplicate-by content --deduplication-scope group --retention 4d")
+    run(cluster, f"group config {name} --lag-limit 25h")
+    run(cluster, f"acl add Group:{name} --operation read --topic {name} --force")
+    with level_3_data.new_source(cluster.folder / f"{name}-source", None) as source:
+        level_7_data.write_standby(cluster, source)
+        run(cluster, "mirror pause north")
+        mirrors.wait_topic(cluster, "north", "north.orders", state="paused")
+
+
+def assert_level_7_data_kept(cluster, name):
+    assert cluster.ask("queue", "describe", f"{name}.fifo")["is_fifo"]
+    settings = {row["name"]: row["value"] for row in cluster.ask("topic", "config", f"{name}.fifo")}
+    assert settings["flotilla.queue.period.ms"] == str(4 * level_7_data.DAY_MS)
+    assert settings["flotilla.queue.sqs.deduplication.scope"] == "messageGroup"
+    settings = {row["name"]: row["value"] for row in cluster.ask("group", "config", name)}
+    assert settings["flotilla.lag.limit.ms"] == str(25 * 3600 * 1000)
+    assert f"Group:{name}" in run(cluster, "acl list")
+    assert level_7_data.renamed_copies(cluster) == {"north.again": ["old again"]}
+
+
 def change_metadata(cluster, release, topic):
     """Makes the programs that run now write each kind of data that the next ones must read."""
     cluster.flotilla("topic", "create", topic, "--config", "cleanup.policy=compact", "--wait", "--timeout", "100s")
@@ -245,6 +270,8 @@ def change_metadata(cluster, release, topic):
         write_queue(cluster, topic)
     if level >= 6:
         write_level_6_data(cluster, topic)
+    if level >= 7:
+        write_level_7_data(cluster, topic)
 
 
 def assert_metadata_kept(cluster, release, topics):
@@ -314,6 +341,7 @@ def test_rolling_upgrade_rollback_second_upgrade_and_finalization_lose_nothing(
 
     assert_metadata_kept(cluster, release, ["before", "mixed", "upgraded", "rolled-back", "finalized"])
     assert_level_6_data_kept(cluster, "finalized")
+    assert_level_7_data_kept(cluster, "finalized")
     if release.feature_level >= 5:
         for name in ("before", "upgraded"):
             assert_level_6_takes_over(cluster, name)
