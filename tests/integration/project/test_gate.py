@@ -115,6 +115,13 @@ def test_the_gate_has_every_part_and_every_watched_path_exists(monkeypatch):
     assert [path for check in checks for path in check.watched.split() if not any(ROOT.glob(path))] == []
 
 
+@pytest.mark.skipif(not (ROOT / ".git").exists(), reason="These sources are not a checkout of git.")
+def test_checks_that_watch_different_files_of_one_directory_have_different_stamps(monkeypatch):
+    monkeypatch.setattr(sys, "path", sys.path.copy())
+    check = runpy.run_path(str(ROOT / "tests/release"))["Check"]
+    assert check("a", "cpu", "tests/lint/07-docs", "").stamp != check("a", "cpu", "tests/lint/07-manual", "").stamp
+
+
 @pytest.mark.parametrize(("name", "change", "reason"), [
     ("sim", {}, ""), ("sim", {"open_failures": {"7": []}}, "Seed 7"), ("sim", {"not_reached": ["crash"]}, "too mild"),
     ("sim", {"version": "0.0.1"}, "0 of 10,000"), ("fuzz", {"figures": {}}, "lack 1,000 new inputs"),
