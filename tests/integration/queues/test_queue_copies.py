@@ -1,8 +1,10 @@
 """A standby and a backup of a queue with one job that never finishes, on real processes."""
 
 import contextlib
+import math
 import os
 import subprocess
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -105,6 +107,10 @@ def test_a_standby_on_a_small_disk_outlasts_backlogs_that_fill_it(tmp_path: Path
             finish_jobs(sqs, 500)
             eventually("the standby has room again", lambda: log_bytes(west) < 3 * MIB and not is_low(), 180)
         sqs.send_message(QueueUrl="jobs", MessageBody="last")
+        sent = time.monotonic()
+        # The check allows offsets that are some seconds old, and a failover repeats the jobs finished since.
+        eventually("the standby knows which jobs are finished", lambda: (time.monotonic() - sent) * 1000
+                   > (west.ask("mirror", "failover", "east", "--dry-run")["offsets_age_ms"] or math.inf), 120)
         west.flotilla("mirror", "verify", "east", *PATIENCE)
         await_check(west)
         east["broker1"].kill()
