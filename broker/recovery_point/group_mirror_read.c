@@ -1,5 +1,9 @@
 /* What OffsetFetch returns for a copied offset. A refresh gives a consumer that moves here the source's
- * latest offsets from memory. The client may be a lag monitor, so the stored ones go on waiting. */
+ * latest offsets from memory. The client may be a lag monitor, so the stored ones go on waiting.
+ *
+ * An OffsetFetch that names partitions first refreshes its group, and waits at most two seconds
+ * for that. One that asks for all topics does not, because two clusters that mirror each other
+ * would then ask each other endlessly. */
 #include "broker/recovery_point/group_mirror_impl.h"
 
 static bool is_reachable(const struct group_mirror *m)
@@ -77,6 +81,8 @@ void group_mirror_prepare_read(const struct group_mirrors *all, const struct off
         log_ranges_ask(ranges, (struct offset_key){ r->topic->topic_id, r->partition });
 }
 
+/* If the partition's leader does not name its range in five seconds, or two in a request for all
+ * topics, the copy is returned as it is. */
 struct ledger_offset group_mirror_read(const struct group_mirrors *all,
                                        const struct offset_reading *r,
                                        const struct log_ranges *ranges)

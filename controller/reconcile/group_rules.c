@@ -1,3 +1,7 @@
+/* Decides whether a Deny for a group of users is armed, which means that it can match.
+ *
+ * A mirror copies a Deny for a group even while it is disarmed. Otherwise one restart without
+ * the option would delete it, and leave the Allows. */
 #include "controller/reconcile/group_rules.h"
 
 #include "common/base/crc32c.h"
