@@ -364,3 +364,29 @@ def test_controllers_are_recovered_after_losing_one_and_then_two_disks(start_clu
     assert [controller["role"] for controller in cluster.ask("controller", "list")] == ["voter"] * 3
     assert_healthy_with_all_records(cluster)
     cluster.flotilla("topic", "create", "after-recovery")
+
+
+@pytest.mark.full
+def test_controllers_and_then_partitions_are_recovered_after_losing_two_of_three_machines(start_cluster):
+    cluster = start_cluster(3, 3, settings=SETTINGS)
+    cluster.flotilla("topic", "create", "orders", "--config", "min.insync.replicas=3", "--wait")
+    wait_healthy(cluster)
+    cluster.flotilla("produce", "orders", stdin=RECORDS)
+    survivor, *lost_controllers = cluster.controllers()
+    lost_brokers = [cluster["broker2"], cluster["broker3"]]
+    lose_disks(*lost_controllers, *lost_brokers)
+    survivor.stop()
+    subprocess.run([build_bin() / "flotilla-controller", "--config", survivor.config, "--recover", "--force"],
+                   check=True)
+    for node in (survivor, *lost_controllers, *lost_brokers):
+        node.start()
+    survivor.wait_ready()
+    for node in lost_controllers:
+        cluster.flotilla("controller", "add", f"{node.number}@{node.address('control')}", "--wait")
+    eventually("the status suggests a recovery",
+               lambda: "partition recover orders-0 --from 1" in cluster.flotilla("cluster", "status"), seconds=120)
+    cluster.flotilla("partition", "recover", "orders-0", "--from", 1, "--force")
+    eventually("a new leader", lambda: cluster.topic("orders")["partitions"][0]["leader"] == 1, seconds=120)
+    for node in lost_brokers:
+        cluster.flotilla("broker", "replace", node.number)
+    assert_healthy_with_all_records(cluster)
