@@ -11,7 +11,7 @@
  * A failover starts at step 4. A new controller leader starts again at step 1 or 4.
  *
  * In step 1, the wait for the groups takes at most ten seconds. In step 2, the time for which
- * the source's ends have stood still includes the phase `holding`. Only time between two
+ * the source's end offsets have not changed includes the phase `holding`. Only time between two
  * responses counts, so a silent source does not count as idle.
  *
  * The command of step 3 names the version of the mirror that was checked, so a new topic or
