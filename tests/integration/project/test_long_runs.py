@@ -122,6 +122,11 @@ def test_new_inputs_add_up_within_a_version(fuzz, tmp_path):
     assert 1000 <= total_after_a_run("2.0.0") < 2000
 
 
+def test_fuzzing_ends_once_every_target_has_its_inputs_and_its_time(fuzz, tmp_path):
+    assert fuzz("--minutes", "600", "--inputs", "1000", "--cpu-seconds", "0.1") == 0
+    assert json.loads((tmp_path / "fuzz.json").read_text())["figures"]["config"]["new_inputs"] >= 1000
+
+
 @pytest.mark.parametrize(("call", "words"), [("fuzz", ["--quick"]), ("fuzz", []), ("merge", ["--minutes", "0"])])
 def test_fuzzing_fails_until_the_input_that_it_found_passes_and_joins_the_corpus(fuzz, tmp_path, call, words):
     (tmp_path / "bug").write_text(call)
