@@ -2,9 +2,9 @@
 #ifndef FLOTILLA_BASE_VERSION_H
 #define FLOTILLA_BASE_VERSION_H
 
-#define FLOTILLA_VERSION "0.7.0-dev"
+#define FLOTILLA_VERSION "0.7.0"
 
-/* Eight hexadecimal digits, followed by ".dirty" if tracked files had changes; or "unknown". */
+/* Eight hexadecimal digits, followed by ".dirty" if tracked sources had changes; or "unknown". */
 const char *version_commit(void);
 
 #endif
