@@ -34,6 +34,7 @@ class Round:
         self.topic_id = self.stage.topic(trial.topic)["topic_id"]
         self.copy = self.victim.folder / "old"
         self.said = 0  # lines in the victim's log before the harm
+        self.log_bytes = {}  # of each node before its last start
         self.flipped = None  # path, position, the byte that was there
 
     def one(self, nodes, *states):
@@ -49,6 +50,11 @@ class Round:
     def is_troubled(self):
         return self.stage.network.cuts or any(node.state() == "paused" for node in self.nodes)
 
+    def start(self, node):
+        if node.state() not in ("running", "paused"):
+            self.log_bytes[node.name] = node.log.stat().st_size
+        node.start()
+
     def strike(self, act):
         if act(self):
             self.trial.strikes[act.__name__] += 1
@@ -62,7 +68,8 @@ class Round:
 
     def bear_refused_start(self, node):
         """P9: on a disk without a byte a start needs the reserve, or says what to do. Any other end is wrong."""
-        had_reserve = (node.data / "reserve").exists() or "`reserve`" in node.log_tail(3)
+        last_start = node.log.read_bytes()[self.log_bytes.get(node.name, 0):]
+        had_reserve = (node.data / "reserve").exists() or b"`reserve`" in last_start
         if had_reserve or not re.search("cannot start: .*[Nn]o space left.*; free a few MiB", node.log_tail(1)):
             raise Wrong(f"{node.name} ended by itself:{node.log_tail()}")
         node.wait_gone(1)
@@ -93,7 +100,7 @@ def pause(now):
 
 def come_back(now):
     if node := now.one(now.nodes, "stopped", "paused"):
-        node.start()
+        now.start(node)
     return node
 
 
@@ -158,7 +165,7 @@ def _lose_power(now, nodes):
     for path in full:
         fill(path, left=0)
     for node in nodes:
-        node.start()
+        now.start(node)
     return any(disk["taken_back"] + disk["names_taken_back"] for disk in lost)
 
 
@@ -196,7 +203,7 @@ def wipe(now):
     if now.copy.exists():
         shutil.move(now.copy, now.victim.data)
     now.said = len(list(now.stage.log_lines(now.victim.name)))
-    now.victim.start()
+    now.start(now.victim)
 
 
 def rot(now):
