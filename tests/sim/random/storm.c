@@ -389,7 +389,9 @@ static void one_broker_is_spare(struct storm *s)
     if (!operator_resolves(&o, STORM_CALM_MS))
         storm_fail(s, "Advice: a problem outlasts its remedies: %s; %s", o.problem, o.error);
     if (flotilla_brokers(s->f) < 3) return;
-    int node = BROKER(1 + (int)storm_dice(s, (uint64_t)flotilla_brokers(s->f)));
+    int n = 1 + (int)storm_dice(s, (uint64_t)flotilla_brokers(s->f));
+    /* Corruption that no read has met yet cannot be reported, and another stop would be a second failure. */
+    int node = storm_may_have_lost_another(s, n) ? storm_bad_broker(s) : BROKER(n);
     flotilla_kill(s->f, node, SIM_KILL);
     for (int i = 0; i < STORM_PARTITIONS; i++) {
         kafka_writer_go_on(s->writers[i]);
