@@ -267,6 +267,8 @@ static void retention_takes_only_what_is_due(struct promises *p, const struct se
     /* The checkers of transactions, queues and tiering excuse whatever lies below the log start. */
     if (x->facts.id.raft_group != METADATA_RAFT_GROUP && storm_keeps_all(p->s))
         BROKEN(p, "retention takes too much: %s has no limit", x->folder);
+    /* An earlier leader chose this start. The size has changed since, because uploads omit share groups' entries. */
+    if (k->serving_term != x->facts.term) return;
     size_t n;
     uint64_t left_bytes = 0;
     struct rlog_segment_facts *all = rlog_all_segments(x->log, &n);
