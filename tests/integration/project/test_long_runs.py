@@ -45,7 +45,9 @@ esac
 [ $call = merge ] || { touch found/config/new; printf '#292 INITED\\nstat::number_of_executed_units: %s\\n' $runs; }
 grep -qs $call bug || exit 0
 rm bug
-touch fuzz-failures/config/crash-1
+found=$PWD/fuzz-failures/config/$(cat kind 2> /dev/null || echo crash)-1
+touch "$found"
+echo "Test unit written to $found"
 [ $call = merge ]
 """
 
@@ -125,6 +127,16 @@ def test_new_inputs_add_up_within_a_version(fuzz, tmp_path):
 def test_fuzzing_ends_once_every_target_has_its_inputs_and_its_time(fuzz, tmp_path):
     assert fuzz("--minutes", "600", "--inputs", "1000", "--cpu-seconds", "0.1") == 0
     assert json.loads((tmp_path / "fuzz.json").read_text())["figures"]["config"]["new_inputs"] >= 1000
+
+
+@pytest.mark.parametrize(("passes_again", "exit_code"), [(True, 0), (False, 1)])
+def test_a_timeout_counts_only_if_its_input_fails_again(fuzz, tmp_path, passes_again, exit_code):
+    (tmp_path / "bug").write_text("fuzz")
+    (tmp_path / "kind").write_text("timeout")
+    if passes_again:
+        (tmp_path / "fixed").touch()
+    assert fuzz("--quick") == exit_code
+    assert any(tmp_path.rglob("timeout-1")) != passes_again
 
 
 @pytest.mark.parametrize(("call", "words"), [("fuzz", ["--quick"]), ("fuzz", []), ("merge", ["--minutes", "0"])])
