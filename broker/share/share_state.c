@@ -336,6 +336,16 @@ static bool load_group(struct share_state *s, const struct share_snapshot_group 
     return true;
 }
 
+/* offset_set_decode skips what is malformed, so the set must encode to the same bytes again. */
+static bool load_discarded(struct share_state *s, struct slice saved)
+{
+    share_state_discard(s, saved);
+    struct buf *again = offset_set_encode(&s->discarded, UINT64_MAX, SIZE_MAX);
+    bool is_intact = again == NULL ? saved.n == 0 : slice_equal(buf_slice(again), saved);
+    buf_unref(again);
+    return is_intact;
+}
+
 enum status share_state_load(struct share_state *s, struct slice bytes)
 {
     share_state_close(s);
@@ -349,7 +359,7 @@ enum status share_state_load(struct share_state *s, struct slice bytes)
     bool is_valid = reader_done(&r) == STATUS_OK;
     s->metadata_version = snapshot.metadata_version;
     s->queue_version = snapshot.queue_version;
-    if (is_valid) share_state_discard(s, snapshot.discarded);
+    is_valid = is_valid && load_discarded(s, snapshot.discarded);
     for (uint32_t i = 0; is_valid && i < snapshot.groups.n; i++)
         is_valid = load_group(s, &snapshot.groups.at[i]);
     is_valid = is_valid && snapshot.version == format_of(s);
