@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "broker/broker.h"
+#include "broker/metadata/cluster.h"
 #include "common/base/assert.h"
 #include "common/node/node.h"
 #include "common/rpc/hello.h"
@@ -188,6 +189,15 @@ static void prepare_handshake(struct world *w, struct hello_request *q)
     if (!w->lies) memset(&q->me.folder_id, 0x5a, sizeof q->me.folder_id);
 }
 
+/* A broker that may lack a new ACL, user or quota closes the connection, so that the client retries. */
+static bool lacks_metadata_for(struct world *w, int n, const struct api *api)
+{
+    bool describes_access = api->key == API_DESCRIBE_ACLS ||
+                            api->key == API_DESCRIBE_USER_SCRAM_CREDENTIALS ||
+                            api->key == API_DESCRIBE_CLIENT_QUOTAS;
+    return n > 0 && describes_access && cluster_is_incomplete(flotilla_broker(w->f, n)->cluster);
+}
+
 static void ask_anything(struct world *w, const struct api *api)
 {
     const struct message_type *type = codec_of_api(api->key, false);
@@ -203,7 +213,7 @@ static void ask_anything(struct world *w, const struct api *api)
     size_t bytes = is_cut_short ? inventor_dice(w->v, body->size_bytes + 1) : body->size_bytes;
     bool has_no_answer = api->key == API_PRODUCE && ((struct produce_request *)x)->acks == 0;
     bool may_end = is_cut_short || has_no_answer || !is_for_clients(api) ||
-                   (n == 0 && api->key < API_CONTROLLER_DISCOVER);
+                   (n == 0 && api->key < API_CONTROLLER_DISCOVER) || lacks_metadata_for(w, n, api);
     inventor_print(type, version, x);
     if (api->key == API_ADMIN_COMMAND) w->may_lose |= is_ready_to_lose(x);
     if (may_end) wire->doomed = generation_of(wire);
