@@ -23,6 +23,7 @@ struct siege {
     struct flotilla *f;
     struct rng rng;
     int brokers, outcast;
+    uint32_t cut_from_controllers; /* Bit n stands for broker n. */
     char story[1024];
 };
 
@@ -72,8 +73,9 @@ static void end(struct siege *s, int node)
 
 static void a_broker_loses_the_controllers(struct siege *s)
 {
-    int broker = BROKER(one_of(s, s->brokers));
-    for (int i = 1; i <= CONTROLLERS; i++) cut(s, broker, CONTROLLER(i));
+    int broker = one_of(s, s->brokers);
+    s->cut_from_controllers |= 1u << broker;
+    for (int i = 1; i <= CONTROLLERS; i++) cut(s, BROKER(broker), CONTROLLER(i));
 }
 
 static void controllers_end(struct siege *s)
@@ -167,12 +169,21 @@ static void serve_through(struct siege *s, int broker)
     kafka_free(k);
 }
 
+/* Without a broker that reports the leaders, the controllers cannot tell a network partition from
+ * the death of all brokers. The outcast may not hear the leaders itself. */
+static bool has_witness(const struct siege *s)
+{
+    for (int i = 1; i <= s->brokers; i++)
+        if (i != s->outcast && (s->cut_from_controllers & 1u << i) == 0) return true;
+    return false;
+}
+
 /* I21 and I22. A running outcast may be listed or not. */
 static void check_silence(struct siege *s, struct kafka *k)
 {
     struct kafka_writer *writers[CREW_PARTITIONS];
     if (!flotilla_is_alive(s->f, BROKER(s->outcast))) silence_check_listed_brokers(s->f);
-    if (flotilla_leader(s->f) == 0) return;
+    if (flotilla_leader(s->f) == 0 || !has_witness(s)) return;
     struct sysadmin *admin = sysadmin_new(s->f, "operator");
     for (int32_t p = 0; p < CREW_PARTITIONS; p++)
         writers[p] = kafka_writer_new(k, "late", TOPIC, p, (struct sim_range){ 100, 200 });
