@@ -14,6 +14,7 @@
 
 #define TOPIC "haunted"
 enum { HEARS = 1 /* the broker through which people go */ };
+enum { REPLICAS = 3 };
 enum { ORDER_MS = 1000, BETWEEN_MS = 40, AFTER_MS = 200 };
 
 struct ghost {
@@ -84,6 +85,14 @@ static struct uuid id_of_the_name(struct storm *s)
     return t != NULL ? t->topic_id : (struct uuid){ { 0 } };
 }
 
+/* The default would give the topic one replica while only one broker runs, and the faults may then
+ * destroy that replica. */
+static int16_t create_topic(struct storm *s, uint64_t timeout_ms)
+{
+    int16_t replication = flotilla_brokers(s->f) >= REPLICAS ? REPLICAS : 1;
+    return kafka_create_topic(s->ghost->people, TOPIC, 1, replication, timeout_ms, NULL);
+}
+
 /* False: the weather is against it. */
 static bool topic_comes(struct storm *s)
 {
@@ -92,7 +101,7 @@ static bool topic_comes(struct storm *s)
     for (int i = 0; i < flotilla_brokers(s->f); i++) all[i] = i + 1;
     g->k = kafka_new(s->f, "ghost", all);
     g->people = kafka_new(s->f, "people", (int[]){ HEARS, 0 });
-    if (kafka_create_topic(g->people, TOPIC, 1, -1, ORDER_MS, NULL) != 0) return false;
+    if (create_topic(s, ORDER_MS) != 0) return false;
     g->topic_id = id_of_the_name(s);
     return !uuid_is_zero(g->topic_id);
 }
@@ -111,7 +120,7 @@ static void replace_within(struct storm *s, uint64_t ms)
     struct ghost *g = s->ghost;
     for (uint64_t end_ms = sim_now_ms(s->sim) + ms;
          !g->is_replaced && sim_now_ms(s->sim) < end_ms;) {
-        kafka_create_topic(g->people, TOPIC, 1, -1, AFTER_MS, NULL);
+        create_topic(s, AFTER_MS);
         struct uuid now = id_of_the_name(s);
         g->is_replaced = !uuid_is_zero(now) && !uuid_equal(now, g->topic_id);
         flotilla_run(s->f, AFTER_MS);
