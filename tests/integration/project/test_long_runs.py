@@ -2,6 +2,7 @@
 
 import json
 import os
+import runpy
 import subprocess
 import sys
 
@@ -149,3 +150,11 @@ def test_fuzzing_fails_until_the_input_that_it_found_passes_and_joins_the_corpus
     (tmp_path / "fixed").touch()
     assert fuzz("--quick") == 0
     assert [path.parent for path in tmp_path.rglob("crash-1")] == [tmp_path / "corpus/config"]
+
+
+def test_the_quick_run_leaves_out_the_targets_that_start_a_cluster():
+    is_small = runpy.run_path(str(ROOT / "tests/fuzz/run"))["is_small"]
+    whole = [path.stem.removeprefix("fuzz_") for path in ROOT.glob("tests/fuzz/fuzz_*.c")
+             if "tests/sim/cluster/" in path.read_text()]
+    assert "cluster" in whole and not list(filter(is_small, whole))
+    assert is_small("avro")
