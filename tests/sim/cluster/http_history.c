@@ -103,11 +103,14 @@ void http_history_changing(struct http_workload *w, const struct http_delivery *
     if (until_ms < record_of(w, d)->hidden_until_ms) http_history_changed(w, d, until_ms);
 }
 
-/* An older handle changes nothing, so a later lease keeps its protection. */
+/* An older handle changes nothing, so a later lease keeps its protection. Once a lease has ended, a
+ * later one may exist whose response is still on its way, so a late extension promises nothing. */
 void http_history_changed(struct http_workload *w, const struct http_delivery *d, int64_t until_ms)
 {
     struct http_record *r = record_of(w, d);
-    if (r->lease_count == d->count) r->hidden_until_ms = until_ms;
+    if (r->lease_count != d->count) return;
+    if (until_ms < r->hidden_until_ms || is_before(w, r->hidden_until_ms))
+        r->hidden_until_ms = until_ms;
 }
 
 void http_history_deleting(struct http_workload *w, const struct http_delivery *d)
