@@ -2,10 +2,12 @@
  * clients choose their own faults. */
 #include "common/config/internal_topic.h"
 #include "tests/sim/cluster/txn_workload.h"
+#include "tests/sim/env/env_sim_private.h"
 #include "tests/sim/random/storm.h"
 #include "tests/sim/random/storm_tally.h"
 
 enum { LOW_DISK_FREE_BYTES = 900 << 10 }; /* a little less than low_disk */
+enum { REFILL_MS = 100 };
 
 static void begin(struct storm *s)
 {
@@ -17,6 +19,24 @@ static void calm(struct storm *s)
     txn_workload_expect_progress(s->transactions);
 }
 
+static uint64_t others_for_low_disk(struct sim_disk *d)
+{
+    return sim_disk_options(d)->size_bytes - sim_disk_used(d) - LOW_DISK_FREE_BYTES;
+}
+
+/* The many partitions of other workloads could use up the rest, and a full disk takes no marker. */
+static void keep_disks_from_filling(void *arg)
+{
+    struct storm *s = arg;
+    if (flotilla_is_alive(s->f, CONTROLLER(1))) return;
+    for (int i = 1; i <= flotilla_brokers(s->f); i++) {
+        struct sim_disk *d = flotilla_disk(s->f, BROKER(i));
+        if (others_for_low_disk(d) < d->others_bytes)
+            sim_disk_set_others(d, others_for_low_disk(d));
+    }
+    sim_at(s->sim, REFILL_MS, keep_disks_from_filling, s);
+}
+
 /* T9 holds without controllers and on low disks. */
 static void end_transactions_in_hardship(struct storm *s)
 {
@@ -24,9 +44,9 @@ static void end_transactions_in_hardship(struct storm *s)
         if (flotilla_is_alive(s->f, CONTROLLER(i))) flotilla_kill(s->f, CONTROLLER(i), SIM_KILL);
     for (int i = 1; i <= flotilla_brokers(s->f); i++) {
         struct sim_disk *d = flotilla_disk(s->f, BROKER(i));
-        sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d) -
-                                   LOW_DISK_FREE_BYTES);
+        sim_disk_set_others(d, others_for_low_disk(d));
     }
+    keep_disks_from_filling(s);
     txn_workload_expect_all_ended(s->transactions);
     for (int i = 1; i <= flotilla_brokers(s->f); i++)
         sim_disk_set_others(flotilla_disk(s->f, BROKER(i)), 0);
