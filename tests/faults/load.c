@@ -20,11 +20,12 @@
 #include "tests/lib/c/history.h"
 #include "tests/lib/c/kafka_client.h"
 
-enum { PRODUCERS_MAX = 64, PARTITIONS_MAX = 1000, GAP_MS = 20, PROGRESS_MS = 100 };
+enum { PRODUCERS_MAX = 64, PARTITIONS_MAX = 1000, PROGRESS_MS = 100 };
 
 struct load {
     const char *bootstrap, *topic, *out_path, *codec;
-    int64_t partitions, producers, rate, seconds, bytes, drain_s, limit, linger_ms, timeout_ms;
+    int64_t partitions, producers, rate, seconds, bytes, drain_s, limit, linger_ms, timeout_ms,
+        gap_ms;
     bool is_plain, is_impatient;
 
     FILE *out;
@@ -55,7 +56,7 @@ static void note_gap_of(struct load *l, int32_t partition, uint64_t now)
 {
     uint64_t last = l->partition_acked_us[partition], gap = last == 0 ? 0 : now - last;
     if (gap > l->partition_gap_longest_us) l->partition_gap_longest_us = gap;
-    if (gap >= GAP_MS * 1000) printf("gap %" PRIu64 "\n", gap / 1000);
+    if (gap >= (uint64_t)l->gap_ms * 1000) printf("gap %" PRIu64 "\n", gap / 1000);
     l->partition_acked_us[partition] = now;
 }
 
@@ -237,6 +238,7 @@ int main(int argc, char **argv)
                       .bytes = 100,
                       .drain_s = 60,
                       .linger_ms = 5,
+                      .gap_ms = 20,
                       .timeout_ms = 500 };
     const struct option_spec specs[] = {
         { "bootstrap", .text = &l.bootstrap, .meaning = "host:port,..." },
@@ -251,6 +253,7 @@ int main(int argc, char **argv)
         { "bytes", .number = &l.bytes, .meaning = "of a value" },
         { "linger-ms", .number = &l.linger_ms, .meaning = "how long a batch waits for more" },
         { "timeout-ms", .number = &l.timeout_ms, .meaning = "until a silent broker is given up" },
+        { "gap-ms", .number = &l.gap_ms, .meaning = "the shortest silence that is reported" },
         { "drain", .number = &l.drain_s, .meaning = "seconds to wait for outcomes at the end" },
         { "plain", .flag = &l.is_plain, .meaning = "not idempotent" },
         { "impatient", .flag = &l.is_impatient, .meaning = "of a plain one: one try a record" },

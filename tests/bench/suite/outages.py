@@ -14,6 +14,7 @@ from suite.workload import Metric, Workload
 
 ACTIVE_RATE = 2000
 IDLE_PARTITIONS = 12
+SHORTEST_GAP_MS = 5  # Batches are this far apart without any fault, so every failover is reported.
 PROGRESS_AGE_MS = 200  # how old a progress report of faults_load can be
 
 
@@ -47,7 +48,8 @@ class Gap(Workload):
         if self.victim:
             self.restart(self.victim)
         with tempfile.TemporaryDirectory() as directory:
-            load = harness.Load(self.system.bootstrap, self.busy, Path(directory, "history"), rate=ACTIVE_RATE)
+            load = harness.Load(self.system.bootstrap, self.busy, Path(directory, "history"), rate=ACTIVE_RATE,
+                                gap_ms=SHORTEST_GAP_MS)
             try:
                 load.wait_more(ACTIVE_RATE // 5)
                 self.wait_until_asleep()
