@@ -25,10 +25,11 @@ enum {
     FEATURE_LEVEL_5 = 5, /* 0.5.0 */
     FEATURE_LEVEL_6 = 6, /* 0.6.0 */
     FEATURE_LEVEL_7 = 7, /* 0.7.0 */
+    FEATURE_LEVEL_8 = 8, /* 0.8.0 */
 
     /* The range that this build supports. */
     FEATURE_LEVEL_OLDEST = FEATURE_LEVEL_1,
-    FEATURE_LEVEL_NEWEST = FEATURE_LEVEL_7,
+    FEATURE_LEVEL_NEWEST = FEATURE_LEVEL_8,
 };
 
 /* Returns OK if a cluster at level `current` may use a feature of level `needed`. Otherwise returns

@@ -3,7 +3,6 @@
 import contextlib
 import fcntl
 import os
-import re
 import shutil
 import signal
 import subprocess
@@ -37,11 +36,10 @@ V0_3 = Release("0.3.0", "bc0d0c27", feature_level=3)
 V0_4 = Release("0.4.0", "864ecd32", feature_level=4)
 V0_5 = Release("0.5.0", "e50d7fa8", feature_level=5)
 V0_6 = Release("0.6.0", "0e1c2e98", feature_level=6)
-RELEASES = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6)  # those before this build
-# While this version ends in -dev, so does its directory in fixtures/. The release then needs a recording of its own.
-SOURCE_VERSION = re.findall(r'FLOTILLA_VERSION "(.*)"', (ROOT / "common/base/version.h").read_text())[0]
-RECORDED = (*RELEASES, Release(SOURCE_VERSION, "", feature_level=7))
-NEWEST_LEVEL = 7  # of this build
+V0_7 = Release("0.7.0", "fcaa5580", feature_level=7)
+RELEASES = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7)  # those before this build
+RECORDED = RELEASES
+NEWEST_LEVEL = 8  # of this build
 
 
 class ReleaseError(Exception):
