@@ -175,18 +175,21 @@ static enum status file_syncfs(struct env_file *file)
     return syncfs(fd_of(file)) == 0 ? STATUS_OK : fail(file, "sync the file system of");
 }
 
-/* Some sandboxes refuse the call, and the sync that follows then does it all. Only the start may be
- * excused: a wait consumes the file's write error, which FUSE and NFS can give any number. */
+/* A sandbox may refuse the call, or only some of its flags, as gVisor does. The sync that follows then
+ * does it all. But a wait consumes the file's write error, which FUSE and NFS can give any number.
+ * Such an error is reported only once, whereas a refusal repeats. */
 static enum status file_writeback(struct env_file *file, enum env_writeback step)
 {
     struct uv_file *f = (struct uv_file *)file;
-    bool starts = step == ENV_WRITEBACK_START;
-    if (f->refuses_writeback ||
-        sync_file_range(f->fd, 0, 0,
-                        starts ? SYNC_FILE_RANGE_WRITE : SYNC_FILE_RANGE_WAIT_BEFORE) == 0)
-        return STATUS_OK;
-    f->refuses_writeback = starts && (errno == ENOSYS || errno == EPERM || errno == EOPNOTSUPP);
-    return f->refuses_writeback ? STATUS_OK : fail(file, "write back");
+    unsigned flags =
+        step == ENV_WRITEBACK_START ? SYNC_FILE_RANGE_WRITE : SYNC_FILE_RANGE_WAIT_BEFORE;
+    if (f->refuses_writeback || sync_file_range(f->fd, 0, 0, flags) == 0) return STATUS_OK;
+    int error = errno;
+    bool may_be_refusal =
+        error == ENOSYS || error == EPERM || error == EOPNOTSUPP || error == EINVAL;
+    f->refuses_writeback =
+        may_be_refusal && sync_file_range(f->fd, 0, 0, flags) != 0 && errno == error;
+    return f->refuses_writeback ? STATUS_OK : env_uv_fail(error, "write back", f->path);
 }
 
 static void file_prefetch(struct env_file *file, uint64_t position, size_t size_bytes)

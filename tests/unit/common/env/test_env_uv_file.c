@@ -199,26 +199,48 @@ TEST(yielding_file_returns_the_same_bytes_from_the_disk_and_from_the_cache)
     env_file_close(file);
 }
 
-static int writeback_error;
+static struct {
+    int error;
+    unsigned flags; /* of the calls that fail */
+    int calls;      /* that are still to fail */
+} writeback_fault;
 
 int sync_file_range(int fd, off_t position, off_t size_bytes, unsigned flags)
 {
-    errno = writeback_error;
-    return errno != 0 ? -1 : (int)syscall(SYS_sync_file_range, fd, position, size_bytes, flags);
+    if ((flags & writeback_fault.flags) == 0 || writeback_fault.calls == 0)
+        return (int)syscall(SYS_sync_file_range, fd, position, size_bytes, flags);
+    writeback_fault.calls--;
+    errno = writeback_fault.error;
+    return -1;
 }
 
-TEST(only_the_start_of_a_writeback_can_be_refused_without_an_error)
+static enum status write_back_with_fault(struct fixture *f, int error, unsigned flags, int calls)
 {
-    struct fixture *f = *state;
-    struct env_file *failing = create(f, "a"), *sandboxed = create(f, "b");
-    assert_int_equal(env_file_writeback(failing, ENV_WRITEBACK_START), STATUS_OK);
-    writeback_error = EPERM;
-    assert_int_not_equal(env_file_writeback(failing, ENV_WRITEBACK_WAIT), STATUS_OK);
-    assert_int_equal(env_file_writeback(sandboxed, ENV_WRITEBACK_START), STATUS_OK);
-    assert_int_equal(env_file_writeback(sandboxed, ENV_WRITEBACK_WAIT), STATUS_OK);
-    writeback_error = 0;
-    env_file_close(failing);
-    env_file_close(sandboxed);
+    struct env_file *file = create(f, "a");
+    writeback_fault.error = error;
+    writeback_fault.flags = flags;
+    writeback_fault.calls = calls;
+    enum status s = env_file_writeback(file, ENV_WRITEBACK_START);
+    if (s == STATUS_OK) s = env_file_writeback(file, ENV_WRITEBACK_WAIT);
+    writeback_fault.calls = 0;
+    env_file_close(file);
+    assert_int_equal(unlink(fixture_path(f, "a")), 0);
+    return s;
+}
+
+TEST(writeback_that_a_sandbox_refuses_in_whole_or_in_part_is_no_error)
+{
+    assert_int_equal(write_back_with_fault(*state, EPERM, ~0U, INT_MAX), STATUS_OK);
+    assert_int_equal(write_back_with_fault(*state, ENOSYS, SYNC_FILE_RANGE_WAIT_BEFORE, INT_MAX),
+                     STATUS_OK);
+}
+
+TEST(write_error_during_writeback_is_reported_whatever_its_number)
+{
+    assert_int_not_equal(write_back_with_fault(*state, EPERM, SYNC_FILE_RANGE_WAIT_BEFORE, 1),
+                         STATUS_OK);
+    assert_int_not_equal(write_back_with_fault(*state, EIO, SYNC_FILE_RANGE_WAIT_BEFORE, INT_MAX),
+                         STATUS_OK);
 }
 
 TEST(a_full_disk_is_told_from_a_broken_one)
