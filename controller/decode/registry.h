@@ -67,7 +67,7 @@ enum status registry_get_schema(struct registry *r, const char *id, const char *
 /* The same. A `version` of -1 is the latest, and any other may have been soft-deleted. */
 enum status registry_get_version(struct registry *r, struct slice subject, int32_t version,
                                  json_t **out, struct err *err);
-/* An array of the subjects and versions that have this schema. */
+/* An array of the subjects and versions that have this schema, also soft-deleted ones. */
 enum status registry_get_uses(struct registry *r, const char *id, const char *subject, json_t **out,
                               struct err *err);
 /* Arrays. */

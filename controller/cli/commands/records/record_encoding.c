@@ -1,5 +1,7 @@
 #include "controller/cli/commands/records/record_encoding.h"
 
+#include <stdlib.h>
+
 #include "common/base/assert.h"
 #include "controller/cli/commands/records/staged_options.h"
 #include "controller/decode/schema_framing.h"
@@ -66,6 +68,8 @@ int record_encoding_use_target(struct record_encoding *e, struct brokers *broker
 void record_encoding_close(struct record_encoding *e)
 {
     cli_decoder_free(e->cli, e->decoder);
+    copied_ids_close(&e->parts[RECORD_KEY].copied_ids);
+    copied_ids_close(&e->parts[RECORD_VALUE].copied_ids);
 }
 
 bool record_encoding_needs_json(const struct record_encoding *e)
@@ -199,20 +203,38 @@ static enum status find_subject(const struct job *j)
     return s;
 }
 
+/* The schema id that the line brings from its source, or 0. A GUID means the same everywhere. */
+static int32_t copied_id(const struct job *j)
+{
+    struct schema_frame frame;
+    if (j->options->format != FORMAT_AUTO) return 0;
+    if (j->given->schema != NULL)
+        return strchr(j->given->schema, '-') == NULL ? (int32_t)strtol(j->given->schema, NULL, 10)
+                                                     : 0;
+    if (j->given->decoded != NULL) return 0;
+    return schema_frame_parse(j->record, j->part, &frame) == SCHEMA_FRAME_FOUND ? frame.number : 0;
+}
+
 static bool encode_part(const struct job *j)
 {
     struct record_encoding *e = j->encoding;
     struct part_encoding *o = j->options;
     const struct input_part *given = j->given;
     if (slice_is_null(text_for(j, FORMAT_JSON))) return true;
-    if (o->format == FORMAT_AUTO && given->decoded == NULL &&
-        (!e->has_encode_option || given->is_undecodable))
-        return true;
+    int32_t id = copied_id(j);
+    bool keeps_bytes = o->format == FORMAT_AUTO && given->decoded == NULL &&
+                       (!e->has_encode_option || given->is_undecodable);
+    if (keeps_bytes && id <= 0) return true;
     if (e->decoder == NULL) e->decoder = cli_decoder(e->cli);
     if (e->decoder == NULL) {
         err_set(j->err, "the schema registry's options are invalid");
         return false;
     }
+    struct copied_id copied = { .id = id, .topic = e->topic, .part = j->part };
+    if (id > 0 &&
+        !copied_ids_admit(&o->copied_ids, e->cli, decoder_registry(e->decoder), copied, j->err))
+        return false;
+    if (keeps_bytes) return true;
     if (o->has_file && given->has_bytes && data_format_has_schema(given->format) && is_unedited(j))
         return true;
     if (o->format != FORMAT_AUTO) return encode_as(j, o->format, &o->schema);

@@ -4,6 +4,7 @@
 #define FLOTILLA_CLI_RECORD_ENCODING_H
 
 #include "controller/cli/client/decoding.h"
+#include "controller/cli/commands/records/copied_ids.h"
 #include "controller/cli/commands/records/record_input.h"
 #include "controller/decode/schema_choice.h"
 
@@ -13,6 +14,7 @@ struct part_encoding {
     struct schema_choice schema;
     const char *type;
     bool lacks_subject; /* the registry has said so */
+    struct copied_ids copied_ids;
 };
 
 /* All zeros can be closed. */
