@@ -123,6 +123,21 @@ int membership_tick(struct membership *m, bool *has_changed)
     return result;
 }
 
+int membership_keep_alive(struct membership *m, bool *is_reassigned)
+{
+    struct consumer_group_heartbeat_response r;
+    struct arena outer = scratch_begin(m->cli);
+    int result = send_heartbeat(m, &r);
+    if (result == CLI_DONE) {
+        if (r.error_code == 0) m->epoch = r.member_epoch;
+        *is_reassigned |= r.error_code != 0 ||
+                          (r.assignment != NULL && !is_assigned(m, r.assignment->topic_partitions));
+        m->heartbeat_due_ms = 0;
+    }
+    scratch_end(m->cli, outer);
+    return result;
+}
+
 struct int32_array membership_partitions(const struct membership *m, struct uuid topic_id)
 {
     for (uint32_t i = 0; i < m->assignment.n; i++)

@@ -27,6 +27,9 @@ struct membership {
 void membership_init(struct membership *m);
 /* Sends a heartbeat if one is due. After a change, the owner reads from the committed offsets. */
 int membership_tick(struct membership *m, bool *has_changed);
+/* Sends a heartbeat for an owner that cannot give up a partition yet. The assignment stays as it is,
+ * and `is_reassigned` says whether the next tick will change it. */
+int membership_keep_alive(struct membership *m, bool *is_reassigned);
 struct int32_array membership_partitions(const struct membership *m, struct uuid topic_id);
 /* `out` has an entry for each partition, which is -1 where nothing is committed. */
 int membership_committed(struct membership *m, const char *topic, struct int32_array partitions,

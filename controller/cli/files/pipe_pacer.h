@@ -1,23 +1,35 @@
-/* Hands records to the reader of a pipe one at a time. A pipe buffers 64 KiB, so a write that succeeds
- * does not show that `head` or `grep -m 1` has taken the record, and a group must not finish it yet.
+/* Hands records to the reader of a pipe or a Unix socket one at a time. The kernel buffers what is
+ * written, so a write that succeeds does not show that `head` or a script has taken the record, and a
+ * group must not finish it yet.
  *
- * Pacing ends after 10,000 records, because it is slow. It also ends if the reader takes nothing for two
- * seconds, because some callers read only after the command has exited. */
+ * Owned by the command. It blocks, for as long as the reader takes. */
 #ifndef FLOTILLA_CLI_PIPE_PACER_H
 #define FLOTILLA_CLI_PIPE_PACER_H
 
 #include <stdbool.h>
 #include <stdio.h>
 
+enum pipe_pacer_kind { PIPE_PACER_OFF, PIPE_PACER_PIPE, PIPE_PACER_SOCKET };
+
+/* All zeros is a pacer that is off. */
 struct pipe_pacer {
-    FILE *out;
-    int records_left; /* 0: it does not pace */
+    enum pipe_pacer_kind kind;
+    FILE *record; /* the owner prints each record here; NULL if the pacer is off */
+    /* private */
+    int fd;
+    int capacity_bytes; /* that the pipe had */
+    char *bytes;        /* of `record` */
+    size_t size_bytes;
 };
 
-/* It does not pace unless `out` is a pipe. */
-struct pipe_pacer pipe_pacer_of(FILE *out);
-/* Call it after each record. Returns false if the reader has closed the pipe without taking it. */
-bool pipe_pacer_deliver(struct pipe_pacer *p);
+/* Runs before each record, and ten times a second while the reader is busy. False ends the wait. */
+typedef bool (*pipe_pacer_tick)(void *arg);
+
+/* The pacer stays off unless `out` is a pipe or a Unix socket. */
+void pipe_pacer_open(struct pipe_pacer *p, FILE *out);
+void pipe_pacer_close(struct pipe_pacer *p);
+/* Call it after printing each record. Returns false unless the reader has taken all of it. */
+bool pipe_pacer_deliver(struct pipe_pacer *p, pipe_pacer_tick tick, void *arg);
 bool pipe_pacer_is_closed(const struct pipe_pacer *p);
 
 #endif

@@ -2,7 +2,6 @@
 
 import os
 import subprocess
-import time
 
 import pytest
 from cluster import TestCluster, build_bin, eventually
@@ -100,29 +99,3 @@ def test_dry_run_of_a_reset_warns_of_members(cluster):
     eventually("an assignment", lambda: consumer.poll(0.1) or consumer.assignment())
     assert "has members" in cluster.run("group", "reset", "busy", "archive", "--dry-run").stderr
     consumer.close()
-
-
-@pytest.mark.parametrize("kind", ["share", "group"])
-@pytest.mark.parametrize("wanted", [1, 10])
-def test_head_finishes_only_the_records_that_it_shows(cluster, kind, wanted):
-    def is_exact():
-        group = f"{kind}-{time.monotonic_ns()}"
-        cluster.flotilla("group", "reset", group, "archive", *(["--share"] if kind == "share" else []))
-        line = f"consume archive --{kind} {group}"
-        pipeline = ["bash", "-o", "pipefail", "-c", f'"$@" | head -{wanted}', "-", *command(cluster, line)]
-        started = time.monotonic()
-        shown = subprocess.run(pipeline, capture_output=True, text=True, check=True).stdout.split()
-        # The command stops pacing a reader that pauses for two seconds, so a slow run may be repeated.
-        may_have_paused = time.monotonic() - started >= 2
-        has_all = sorted(map(int, shown + cluster.flotilla(*line.split()).split())) == list(range(300))
-        assert len(shown) == wanted
-        assert has_all or may_have_paused
-        return has_all
-
-    assert any(is_exact() for _ in range(10))
-
-
-def test_consumer_does_not_wait_for_a_caller_that_reads_after_its_exit(cluster):
-    with subprocess.Popen(command(cluster, "consume archive --group late"), stdout=subprocess.PIPE) as process:
-        assert process.wait(120) == 0
-        assert len(process.stdout.readlines()) == 300

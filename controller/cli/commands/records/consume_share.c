@@ -1,6 +1,6 @@
 /* 1. A heartbeat gives the assignment, and Metadata the leaders of its partitions.
  * 2. A round sends one ShareFetch to each of those leaders, prints the acquired records, and sends
- *    a ShareAcknowledge for them.
+ *    a ShareAcknowledge for them. While a slow reader takes them, their locks are renewed.
  * 3. Without --follow, a round without records is the last one if the coordinator and the leaders
  *    confirm that nothing is available.
  * 4. At the end the sessions are closed, which releases what was not printed, and the member leaves.
@@ -31,11 +31,12 @@ enum {
     PAUSE_MS = 100,
     HEARTBEAT_MS_MAX = 1000,
     FETCH_RECORDS = 500,
+    DELIVERY_MS = 1000, /* for which a slow reader's records are acquired in advance */
     FETCH_BYTES = 8 << 20,
     ACQUIRE_RECORD_LIMIT = 1,
     EPOCH_END = -1, /* of a member, and of a session */
 };
-enum { ACK_GAP, ACK_ACCEPT, ACK_RELEASE, ACK_REJECT };
+enum { ACK_GAP, ACK_ACCEPT, ACK_RELEASE, ACK_REJECT, ACK_RENEW };
 
 static const struct exchange heartbeat = EXCHANGE(API_SHARE_GROUP_HEARTBEAT, 1);
 static const struct exchange share_fetch = EXCHANGE(API_SHARE_FETCH, 2);
@@ -65,7 +66,15 @@ struct member {
     bool is_outdated; /* the sessions do not fit the assignment or the leaders */
     int8_t ack;
     int64_t left;
+    int64_t acquire_max;
+    /* While the records of a response are printed: */
+    struct session *session;
+    const struct share_fetch_response *response;
+    uint64_t renewal_due_ms;
+    int failed;
 };
+
+static bool keep_locks(void *arg);
 
 static struct source *source_of(struct member *m, struct uuid topic_id)
 {
@@ -230,7 +239,7 @@ static void print_if_acquired(struct member *m, struct delivery *d, const struct
     while (d->next < d->acks.n && d->acks.at[d->next].last_offset < r->offset) d->next++;
     if (d->next == d->acks.n || r->offset < d->acks.at[d->next].first_offset) return;
     m->opts->print(m->opts->arg, d->topic, d->partition, r);
-    if (!pipe_pacer_deliver(m->opts->pacer)) {
+    if (!pipe_pacer_deliver(m->opts->pacer, keep_locks, m)) {
         m->left = 0;
         return;
     }
@@ -327,25 +336,81 @@ static int print_response(struct member *m, const struct share_fetch_response *r
 
 /* ---- one leader ---- */
 
-static void acknowledge(struct member *m, struct session *s, struct arena *a,
-                        struct share_acknowledge_topic_array acks)
+static bool send_acks(struct member *m, struct session *s, struct arena *a,
+                      struct share_acknowledge_request q)
 {
-    struct share_acknowledge_request q = { .group_id = slice_of_text(m->opts->group),
-                                           .member_id = slice_of_text(m->id),
-                                           .session_epoch = next_epoch(s),
-                                           .topics = acks };
     struct share_acknowledge_response r;
     struct err err;
+    q.group_id = slice_of_text(m->opts->group);
+    q.member_id = slice_of_text(m->id);
+    q.session_epoch = next_epoch(s);
     bool is_done = brokers_ask(m->opts->brokers, s->broker, &share_acknowledge, &q, REQUEST_MS, a,
                                &r, &err) == STATUS_OK &&
                    r.error_code == 0;
     for (uint32_t i = 0; is_done && i < r.topics.n; i++)
         for (uint32_t j = 0; j < r.topics.at[i].partitions.n; j++)
             is_done &= r.topics.at[i].partitions.at[j].error_code == 0;
-    if (is_done) return;
+    return is_done;
+}
+
+static void acknowledge(struct member *m, struct session *s, struct arena *a,
+                        struct share_acknowledge_topic_array acks)
+{
+    if (send_acks(m, s, a, (struct share_acknowledge_request){ .topics = acks })) return;
     m->is_outdated = true;
     cli_warn(m->cli, "broker %d did not confirm an acknowledgement, so records may be repeated",
              s->broker);
+}
+
+static struct share_acknowledge_topic renewals_of(const struct share_fetch_topic_result *t,
+                                                  struct arena *a)
+{
+    struct share_acknowledge_topic renewals = { .topic_id = t->topic_id };
+    ASSERT(share_acknowledge_partition_array_init(&renewals.partitions, a, t->partitions.n));
+    for (uint32_t i = 0; i < t->partitions.n; i++) {
+        struct share_acknowledge_partition *to = &renewals.partitions.at[i];
+        to->index = t->partitions.at[i].index;
+        if (!lay_out_acks(a, &t->partitions.at[i].acquired, &to->acknowledgements))
+            to->acknowledgements.n = 0;
+        for (uint32_t j = 0; j < to->acknowledgements.n; j++)
+            memset(to->acknowledgements.at[j].types.at, ACK_RENEW,
+                   to->acknowledgements.at[j].types.n);
+    }
+    return renewals;
+}
+
+/* If a renewal fails, so does the acknowledgement that follows, which reports it. */
+static void renew_locks(struct member *m)
+{
+    struct share_acknowledge_request q = { .is_renew_ack = true };
+    struct arena a;
+    arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
+    ASSERT(share_acknowledge_topic_array_init(&q.topics, &a, m->response->topics.n));
+    for (uint32_t i = 0; i < q.topics.n; i++)
+        q.topics.at[i] = renewals_of(&m->response->topics.at[i], &a);
+    (void)send_acks(m, m->session, &a, q);
+    arena_close(&a);
+}
+
+static void schedule_renewal(struct member *m)
+{
+    m->renewal_due_ms =
+        loop_now_ms(&m->cli->loop) + (uint64_t)m->response->acquisition_lock_timeout_ms / 3;
+}
+
+static bool keep_locks(void *arg)
+{
+    struct member *m = arg;
+    uint64_t now_ms = loop_now_ms(&m->cli->loop);
+    if (now_ms >= m->renewal_due_ms) {
+        schedule_renewal(m);
+        renew_locks(m);
+    }
+    if (now_ms < m->heartbeat_due_ms) return true;
+    struct arena outer = scratch_begin(m->cli);
+    m->failed = send_heartbeat_if_due(m);
+    scratch_end(m->cli, outer);
+    return m->failed == CLI_DONE && !m->opts->is_interrupted();
 }
 
 static void list_partitions(const struct member *m, int32_t broker, struct arena *a,
@@ -365,13 +430,31 @@ static void list_partitions(const struct member *m, int32_t broker, struct arena
     }
 }
 
-/* A record that is acquired and not printed loses one of its delivery attempts. The reader of a pipe
- * may want only a few, so the requests begin small. */
-static int32_t records_to_acquire(const struct member *m)
+/* A record that is acquired and not printed loses one of its delivery attempts, and other members
+ * cannot take it. The reader of a pipe may want only a few, or be slow, so the requests begin small and
+ * follow its pace. */
+static void adapt_to_reader(struct member *m, int64_t printed_n, uint64_t took_ms)
 {
-    bool may_stop_early = m->opts->pacer->records_left > 0 && m->opts->count == INT64_MAX;
-    int64_t wanted = may_stop_early ? 1 + 3 * (m->opts->count - m->left) : m->left;
-    return wanted < FETCH_RECORDS ? (int32_t)wanted : FETCH_RECORDS;
+    if (m->opts->pacer->kind == PIPE_PACER_OFF || printed_n == 0) return;
+    int64_t n = took_ms > DELIVERY_MS ? 1 + printed_n * DELIVERY_MS / (int64_t)took_ms
+                                      : m->acquire_max + 3 * printed_n;
+    m->acquire_max = n < FETCH_RECORDS ? n : FETCH_RECORDS;
+}
+
+static int deliver_response(struct member *m, struct session *s,
+                            const struct share_fetch_response *r, struct arena *a,
+                            struct share_acknowledge_topic_array *acks)
+{
+    int64_t left_before = m->left;
+    uint64_t began_ms = loop_now_ms(&m->cli->loop);
+    m->session = s;
+    m->response = r;
+    schedule_renewal(m);
+    int failed = print_response(m, r, a, acks);
+    m->response = NULL;
+    if (m->left > 0)
+        adapt_to_reader(m, left_before - m->left, loop_now_ms(&m->cli->loop) - began_ms);
+    return failed;
 }
 
 static int fetch_from(struct member *m, struct session *s)
@@ -383,7 +466,7 @@ static int fetch_from(struct member *m, struct session *s)
         .max_wait_ms = WAIT_MS,
         .min_bytes = 1,
         .max_bytes = FETCH_BYTES,
-        .max_records = records_to_acquire(m),
+        .max_records = (int32_t)(m->left < m->acquire_max ? m->left : m->acquire_max),
         .batch_size = FETCH_RECORDS,
         .acquire_mode = ACQUIRE_RECORD_LIMIT,
     };
@@ -396,14 +479,14 @@ static int fetch_from(struct member *m, struct session *s)
     if (q.session_epoch == 0) list_partitions(m, s->broker, &a, &q.topics);
     if (brokers_ask(m->opts->brokers, s->broker, &share_fetch, &q, REQUEST_MS, &a, &r, &err) ==
         STATUS_OK)
-        failed = print_response(m, &r, &a, &acks);
+        failed = deliver_response(m, s, &r, &a, &acks);
     else
         m->is_outdated = true;
     if (failed == CLI_DONE) failed = cli_flush(m->cli);
     if (failed == CLI_DONE && acks.n > 0) acknowledge(m, s, &a, acks);
     if (pipe_pacer_is_closed(m->opts->pacer)) m->left = 0;
     arena_close(&a);
-    return failed;
+    return failed != CLI_DONE ? failed : m->failed;
 }
 
 /* ---- the end ---- */
@@ -544,7 +627,8 @@ int consume_share(const struct consume_share_opts *opts)
                         .cli = opts->cli,
                         .sources = calloc(opts->topics.n, sizeof *m.sources),
                         .ack = ack_option(opts->cli->args),
-                        .left = opts->count };
+                        .left = opts->count,
+                        .acquire_max = opts->pacer->kind == PIPE_PACER_OFF ? FETCH_RECORDS : 1 };
     struct uuid id;
     int failed = CLI_DONE;
     ASSERT(m.sources != NULL);

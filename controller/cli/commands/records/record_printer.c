@@ -188,19 +188,18 @@ static void print_plain(const struct record_printer *p, const struct record *r, 
 }
 
 void record_printer_print(struct record_printer *p, const char *topic, int32_t partition,
-                          const struct record *record)
+                          const struct record *record, FILE *out)
 {
     if (p->cli->is_json) {
-        record_printer_print_tree(p, record_tree(topic, partition, record), topic, record,
-                                  p->cli->opts->out);
-        fputc('\n', p->cli->opts->out);
+        record_printer_print_tree(p, record_tree(topic, partition, record), topic, record, out);
+        fputc('\n', out);
         return;
     }
     struct record shown = *record;
     for (enum record_part part = RECORD_KEY; p->is_decoding && part <= RECORD_VALUE; part++)
         if (prints_part(p, part)) decode_part(p, topic, partition, record, part, &shown);
     if (p->format.parts != NULL)
-        record_format_print(&p->format, topic, partition, &shown, p->cli->opts->out);
+        record_format_print(&p->format, topic, partition, &shown, out);
     else
-        print_plain(p, &shown, p->cli->opts->out);
+        print_plain(p, &shown, out);
 }

@@ -24,7 +24,7 @@ int record_printer_open(struct record_printer *p, struct cli *cli);
 void record_printer_close(struct record_printer *p);
 
 void record_printer_print(struct record_printer *p, const char *topic, int32_t partition,
-                          const struct record *record);
+                          const struct record *record, FILE *out);
 
 /* ---- for commands that print more than the record ---- */
 
