@@ -34,6 +34,9 @@ void health_of_mirrors(struct problems *ps, const struct cluster_status_response
 void health_of_bucket(struct problems *ps, const struct cluster_status_response *s);
 void health_of_partitions(struct problems *ps, const struct cluster_status_response *s);
 
+/* Whether every partition stays available when any one node stops. A single replica is no problem,
+ * because its owner expects no redundancy, but it makes this false if there are several brokers. */
+bool health_may_stop_node(const struct cluster_status_response *s);
 /* Such a node has that problem instead of being offline. */
 bool health_is_outdated(const struct cluster_status_response *s, enum node_role role, int32_t id);
 /* Whether clients are directed to this broker, and to this listener. */

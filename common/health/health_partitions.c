@@ -269,8 +269,54 @@ static void check_deletion(struct examined *x)
         remedy_wait(x->ps);
 }
 
+static uint32_t replication_of(const struct cluster_status_partition *p)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < p->replicas.n; i++) n += p->replicas.at[i].is_wanted;
+    return n;
+}
+
+static uint32_t registered_brokers(const struct cluster_status_response *s)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < s->brokers.n; i++)
+        n += !slice_equal_text(s->brokers.at[i].state, "removed");
+    return n;
+}
+
+/* With Kafka, two replicas tolerate a failure, so their owner expects that here too. `listed` is the
+ * topic that was listed last. */
+static void check_replication(struct examined *x, struct slice *listed)
+{
+    if (x->p->verdict != CLUSTER_STATUS_VERDICT_SETTLED || replication_of(x->p) != 2 ||
+        slice_equal(x->p->topic, *listed))
+        return;
+    *listed = x->p->topic;
+    const char *topic = problems_copy(x->ps, x->p->topic);
+    if (!problems_add(x->ps, PROBLEM_TOPIC_TWO_REPLICAS, topic,
+                      "topic %s has two replicas, so it is unavailable while either broker is down",
+                      topic))
+        return;
+    if (registered_brokers(x->status) == 2)
+        remedy_act(x->ps, REMEDY_RECONFIGURE, REMEDY_NO_NODE,
+                   "add a third broker, and then a third replica");
+    else
+        remedy_run(x->ps, &(struct remedy_command){ "add a third replica", "topic replication",
+                                                    .operands = { topic, "3" } });
+}
+
+bool health_may_stop_node(const struct cluster_status_response *s)
+{
+    bool has_peers = registered_brokers(s) > 1;
+    for (uint32_t i = 0; has_peers && i < s->partitions.n; i++)
+        if (!s->partitions.at[i].is_deleting && replication_of(&s->partitions.at[i]) == 1)
+            return false;
+    return !problems_forbid_stop(&s->problems);
+}
+
 void health_of_partitions(struct problems *ps, const struct cluster_status_response *s)
 {
+    struct slice listed_topic = SLICE_NULL;
     for (uint32_t i = 0; i < s->partitions.n; i++) {
         struct examined x = { .ps = ps, .status = s, .p = &s->partitions.at[i] };
         if (x.p->is_deleting) {
@@ -279,6 +325,7 @@ void health_of_partitions(struct problems *ps, const struct cluster_status_respo
         }
         for (uint32_t j = 0; j < x.p->replicas.n; j++) check_replica(&x, &x.p->replicas.at[j]);
         check_verdict(&x);
+        check_replication(&x, &listed_topic);
         check_placement(&x);
         check_forwarding(&x);
         check_transactions(&x);

@@ -274,6 +274,13 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .meaning = "The topic is being deleted, and its name is not free yet.",
         .remedy = "Wait with `flotilla cluster status --wait --check`.",
     },
+    [PROBLEM_TOPIC_TWO_REPLICAS] = {
+        "topic_two_replicas", PROBLEM_SEVERITY_WARNING, "topic",
+        .forbids_stop = true,
+        .meaning = "A partition has two replicas, so it is unavailable while either broker is down.",
+        .remedy = "Run `flotilla topic replication TOPIC 3`.",
+        .page = "operations/change-replication.md",
+    },
     [PROBLEM_TOPIC_NOT_ADOPTED] = {
         "topic_not_adopted", PROBLEM_SEVERITY_ERROR, "topic",
         .feature_level = FEATURE_LEVEL_4,

@@ -55,7 +55,7 @@ static json_t *problem_tree(const struct problem *p)
                      "omitted", (json_int_t)p->omitted);
 }
 
-void problem_view_put(const struct problem_array *problems, json_t *object)
+void problem_view_put(const struct problem_array *problems, bool may_stop_node, json_t *object)
 {
     json_t *all = json_array();
     for (unsigned severity = PROBLEM_SEVERITY_CRITICAL; severity >= PROBLEM_SEVERITY_WARNING;
@@ -64,7 +64,7 @@ void problem_view_put(const struct problem_array *problems, json_t *object)
             if (problems->at[i].severity == severity)
                 json_array_append_new(all, problem_tree(&problems->at[i]));
     json_object_set_new(object, "is_healthy", json_boolean(problems_worst(problems) == NULL));
-    json_object_set_new(object, "may_stop_node", json_boolean(!problems_forbid_stop(problems)));
+    json_object_set_new(object, "may_stop_node", json_boolean(may_stop_node));
     json_object_set_new(object, "problems", all);
 }
 

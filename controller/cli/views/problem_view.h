@@ -9,7 +9,7 @@
 #include "proto/gen/cluster_status.h"
 
 /* Sets is_healthy, may_stop_node and problems in a JSON object. */
-void problem_view_put(const struct problem_array *problems, json_t *object);
+void problem_view_put(const struct problem_array *problems, bool may_stop_node, json_t *object);
 /* Adds a paragraph with the remedies for each of the first few problems of a code. */
 void problem_view_add(const struct problem_array *problems, struct config_text *text);
 /* The same two for the findings about applications. */

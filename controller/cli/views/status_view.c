@@ -9,6 +9,7 @@
 #include "common/base/limits.h"
 #include "common/base/slow_reason.h"
 #include "common/config/staging_topic.h"
+#include "common/health/health.h"
 #include "controller/cli/views/mirror_findings.h"
 #include "controller/cli/views/operation_view.h"
 #include "controller/cli/views/outsider_view.h"
@@ -536,7 +537,7 @@ json_t *status_tree(const struct cluster_status_response *s)
 {
     struct status_counts c = status_count(s, NULL);
     json_t *o = json_object();
-    if (s->is_evaluated) problem_view_put(&s->problems, o);
+    if (s->is_evaluated) problem_view_put(&s->problems, health_may_stop_node(s), o);
     if (s->is_evaluated) problem_view_put_findings(s, o);
     if (s->is_evaluated) put(o, "impaired_nodes", problem_view_impaired_nodes(s));
     put(o, "cluster_id", show_uuid(s->cluster_id));

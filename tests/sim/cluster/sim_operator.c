@@ -197,7 +197,8 @@ static bool follow(struct sim_operator *o, const json_t *remedy)
 
 static bool is_concerned(const struct sim_operator *o, const json_t *problem)
 {
-    return !o->only_restores_redundancy || flag_of(problem, "forbids_stop");
+    return !o->only_restores_redundancy || (flag_of(problem, "forbids_stop") &&
+                                            strcmp(text_of(problem, "severity"), "warning") != 0);
 }
 
 enum risk { RISK_NONE, RISK_OF_LOSS, RISK_UNWEIGHED };

@@ -512,6 +512,35 @@ STORY(replicas_on_one_machine_are_spread)
     repair_and_end();
 }
 
+static bool status_says(const char *key)
+{
+    json_t *status = operator_status(&op);
+    bool is_true = json_is_true(json_object_get(status, key));
+    json_decref(status);
+    return is_true;
+}
+
+STORY(topic_with_two_replicas_is_healthy_but_forbids_a_stop_until_it_has_three)
+{
+    begin_with(seed, usual_options());
+    RUN("topic create pair --partitions 2 --replication 2 --wait");
+    AWAIT(PROBLEM_TOPIC_TWO_REPLICAS);
+    EVENTUALLY(status_says("is_healthy"));
+    assert_false(status_says("may_stop_node"));
+    follow_advice();
+    assert_true(status_says("may_stop_node"));
+    end_scene();
+}
+
+STORY(topic_with_one_replica_forbids_a_stop_without_a_problem)
+{
+    begin_with(seed, usual_options());
+    RUN("topic create scratch --replication 1 --wait");
+    follow_advice();
+    assert_false(status_says("may_stop_node"));
+    end_scene();
+}
+
 static void lose_controllers(void)
 {
     for (int n = 1; n <= NODES; n++) kill_node(CONTROLLER(n));
