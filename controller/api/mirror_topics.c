@@ -4,6 +4,7 @@
 
 #include "common/config/mirror_settings.h"
 #include "common/security/copy_path.h"
+#include "controller/api/new_partitions.h"
 #include "controller/api/topic_checks.h"
 #include "controller/api/waits.h"
 #include "controller/plan/seen.h"
@@ -126,9 +127,9 @@ static void place(struct controller *c, struct placement_brokers *b, struct aren
     if (t->replication_wish == 0)
         t->replication_wish =
             is_new ? c->config->default_replication : replication_of(c, t->topic_id);
-    placement_brokers_choose(b, t->replication_wish);
     size_t usable = placement_usable(b->at, b->n);
-    if (placement_check(t->partitions, t->replication_wish, usable, &t->err) != PLACEMENT_OK)
+    if (placement_check(t->partitions, t->replication_wish, usable, &t->err) != PLACEMENT_OK ||
+        !placement_has_majority(b->at, b->n, t->replication_wish, &t->err))
         return;
     if (is_new)
         placement_begin_topic(b->at, b->n);
@@ -139,11 +140,14 @@ static void place(struct controller *c, struct placement_brokers *b, struct aren
 
 void mirror_place_topics(void *owner, struct arena *a, struct topic_placement *topics, size_t n)
 {
+    struct controller *c = owner;
     struct placement_brokers brokers;
-    bool has_brokers = placement_brokers_now(owner, a, &brokers);
+    bool has_brokers = reconciler_placement(c->reconciler, a, &brokers.at, &brokers.n);
+    bool is_early = has_brokers && new_partitions_reports_due_ms(c, &brokers) > 0;
     for (size_t i = 0; i < n; i++) {
+        topics[i].is_early = is_early;
         err_set(&topics[i].err, "The controller has too little memory to place the partitions.");
-        if (has_brokers) place(owner, &brokers, a, &topics[i]);
+        if (has_brokers) place(c, &brokers, a, &topics[i]);
     }
 }
 

@@ -1,52 +1,5 @@
 #include "controller/api/topic_checks.h"
 
-static bool is_alive(struct controller *k, int32_t node_id)
-{
-    struct session_facts f;
-    uint64_t leading_ms = env_now_ms(k->env) - k->leading_since_ms;
-    if (sessions_find(k->sessions, node_id, &f))
-        return (f.is_alive || f.is_expected) && !f.is_shutting_down;
-    return leading_ms < (uint64_t)k->config->broker_session_timeout_ms;
-}
-
-bool placement_brokers_now(struct controller *k, struct arena *a, struct placement_brokers *out)
-{
-    *out = (struct placement_brokers){ 0 };
-    if (!reconciler_placement(k->reconciler, a, &out->at, &out->n)) return false;
-    out->is_alive = arena_array(a, out->n, sizeof *out->is_alive);
-    out->is_active = arena_array(a, out->n, sizeof *out->is_active);
-    if (out->is_alive == NULL || out->is_active == NULL) return false;
-    for (size_t i = 0; i < out->n; i++) {
-        struct session_facts f;
-        out->at[i].is_disk_low =
-            sessions_find(k->sessions, out->at[i].node_id, &f) && f.is_disk_low;
-        out->is_active[i] = out->at[i].usable;
-        out->is_alive[i] = out->is_active[i] && is_alive(k, out->at[i].node_id);
-    }
-    return true;
-}
-
-static size_t count(const bool *which, size_t n)
-{
-    size_t set = 0;
-    for (size_t i = 0; i < n; i++) set += which[i];
-    return set;
-}
-
-void placement_brokers_choose(struct placement_brokers *b, int wish)
-{
-    size_t alive = count(b->is_alive, b->n), active = count(b->is_active, b->n);
-    size_t replication = (size_t)placement_replication(wish, active);
-    bool is_enough = alive >= replication || 2 * alive <= replication || active < replication;
-    for (size_t i = 0; i < b->n; i++)
-        b->at[i].usable = is_enough ? b->is_alive[i] : b->is_active[i];
-}
-
-void placement_brokers_any(struct placement_brokers *b)
-{
-    for (size_t i = 0; i < b->n; i++) b->at[i].usable = b->is_active[i];
-}
-
 static struct admin_outcome check_collision(struct admin_call *c, struct slice name)
 {
     struct topic_row row;

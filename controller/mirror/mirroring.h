@@ -24,6 +24,8 @@ struct topic_placement {
     int32_t replication_wish; /* 0 is replaced by the default, or by what the topic has */
     /* Results. */
     bool is_placed;
+    bool
+        is_early; /* brokers have yet to report to a new leader, so a later round places it better */
     struct command_placement_array places;
     struct err err;
 };

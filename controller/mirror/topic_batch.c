@@ -115,7 +115,9 @@ static void propose_all(struct topic_batch *b, const struct topic_placement *pla
         } else {
             c->command.create_partitions.partitions = p->places;
         }
-        if (p->is_placed)
+        if (p->is_early)
+            b->is_incomplete = true;
+        else if (p->is_placed)
             propose(c);
         else
             refuse(b, c->name, p->err.text);

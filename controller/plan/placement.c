@@ -48,6 +48,20 @@ enum placement_error placement_check(int partitions, int wish, size_t brokers_us
     return PLACEMENT_OK;
 }
 
+bool placement_has_majority(const struct placement_broker *brokers, size_t n, int wish,
+                            struct err *why)
+{
+    size_t usable = placement_usable(brokers, n), online = 0;
+    int replication = placement_replication(wish, usable);
+    for (size_t i = 0; i < n; i++) online += brokers[i].usable && !brokers[i].is_offline;
+    if (2 * online > (size_t)replication) return true;
+    err_set(why,
+            "Only %zu of %zu brokers are online, but a partition with replication factor %d needs "
+            "%d. Start the others, or decommission those that are permanently lost.",
+            online, usable, replication, replication / 2 + 1);
+    return false;
+}
+
 static const struct placement_broker *find(const struct placement_broker *brokers, size_t n,
                                            int32_t node_id)
 {
@@ -67,7 +81,7 @@ enum placement_error placement_check_assignment(const int32_t *assigned, size_t 
     }
     for (size_t i = 0; i < assigned_n; i++) {
         const struct placement_broker *b = find(brokers, n, assigned[i]);
-        if (b == NULL || !b->usable) {
+        if (b == NULL || !b->usable || b->is_held) {
             err_set(why, "Broker %d is %s.", (int)assigned[i],
                     b == NULL      ? "not known"
                     : b->is_closed ? "being decommissioned"
@@ -125,6 +139,7 @@ static uint32_t crowd_of(const struct placement_broker *candidate, const struct 
 static bool is_better(const struct placement_broker *a, uint32_t crowd_a,
                       const struct placement_broker *b, uint32_t crowd_b, bool is_first)
 {
+    if (a->is_offline != b->is_offline) return b->is_offline;
     if (crowd_a != crowd_b) return crowd_a < crowd_b;
     if (a->is_disk_low != b->is_disk_low) return b->is_disk_low;
     /* One replica goes to a broker that leads the least of this topic, so that it can lead. */

@@ -1,4 +1,4 @@
-/* placement -- on which brokers a partition's replicas go: different machines first, then different racks,
+/* placement -- on which brokers a partition's replicas go: online brokers first, then different machines, then different racks,
  * then room, then the fewest replicas of the same topic, then the fewest in all. The first one is the preferred leader; leaders are
  * spread in the same way, so that a new or emptied broker does not take a whole topic's traffic.
  * Pure: values in, values out; ties go to the lower node id, so the same input gives the same
@@ -23,12 +23,14 @@ struct placement_broker {
     int32_t node_id;
     const char *rack;  /* "" = it said none: then each such broker counts as a rack of its own */
     int32_t machine;   /* equal for the brokers of one machine, which are in one rack; 0: its own */
-    bool usable;       /* takes new replicas now: active, its session alive */
+    bool usable;       /* may be given new replicas */
     uint32_t replicas; /* that it hosts or will; counted on by every placement */
     uint32_t leaders;  /* partitions that prefer it; likewise */
     bool is_disk_low;
     uint32_t topic_replicas, topic_leaders; /* the same two counts, of the topic being placed */
-    bool is_closed; /* it is being decommissioned, and therefore not usable */
+    bool is_closed;  /* it is being decommissioned, and therefore not usable */
+    bool is_held;    /* it awaits replacement */
+    bool is_offline; /* it gets a replica only if the other usable brokers are too few */
 };
 
 struct placement {
@@ -56,6 +58,9 @@ size_t placement_usable(const struct placement_broker *brokers, size_t n);
 /* Can a topic be created so? */
 enum placement_error placement_check(int partitions, int wish, size_t brokers_usable,
                                      struct err *why);
+/* Whether enough usable brokers are online for a majority of a new partition's replicas. */
+bool placement_has_majority(const struct placement_broker *brokers, size_t n, int wish,
+                            struct err *why);
 /* An assignment made by a person: known brokers, no duplicates, 1..5. */
 enum placement_error placement_check_assignment(const int32_t *assigned, size_t assigned_n,
                                                 const struct placement_broker *brokers, size_t n,

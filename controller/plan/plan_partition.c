@@ -169,19 +169,28 @@ static bool has_just_run(const struct planning *g, struct attempt_key key)
                          (t->state == ATTEMPT_DONE && g->now_ms < t->ended_ms + ELECTION_MS));
 }
 
+static bool is_online(const struct planning *g, const struct wanted_replica *r)
+{
+    const struct wanted_broker *w = wanted_broker_find(g->w, r->broker);
+    const struct seen_broker *b = seen_broker_find(g->s, r->broker);
+    return w != NULL && !w->held && b != NULL && b->connected;
+}
+
 /* A new partition is no outage, unless its first election takes too long. */
 static bool is_starting(const struct planning *g, const struct wanted_partition *p)
 {
     bool is_new = false;
+    size_t founders = 0, connected = 0;
     for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++) {
-        const struct seen_broker *b = seen_broker_find(g->s, r->broker);
         if (!r->founder) continue;
-        if (r->refound_from != 0 || r->fate != FATE_STAYS || b == NULL || !b->connected)
-            return false;
+        if (r->refound_from != 0) return false;
+        founders++;
+        if (r->fate != FATE_STAYS || !is_online(g, r)) continue;
+        connected++;
         is_new |= !r->created || has_just_run(g, (struct attempt_key){ p->raft_group, r->replica_id,
                                                                        ACTION_START });
     }
-    return is_new && !p->founded && !p->deleting;
+    return is_new && connected > founders / 2 && !p->founded && !p->deleting;
 }
 
 static void tell_leaderless(struct planning *g, const struct wanted_partition *p)
@@ -358,7 +367,9 @@ void plan_partition(struct planning *g, const struct wanted_partition *p)
     if (plan_orphans(g, p)) return;
     const struct seen_leader *leader = leader_of(g, p);
     record_founded(g, p, leader);
-    for (size_t i = 0; i < p->n; i++) plan_replica(g, p, &p->replicas[i], leader);
+    bool awaits_only_election = !p->founded && is_starting(g, p);
+    for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++)
+        if (!awaits_only_election || is_online(g, r)) plan_replica(g, p, r, leader);
     if (leader == NULL) {
         tell_leaderless(g, p);
         return;

@@ -66,10 +66,14 @@ size_t reconciler_leaderless(const struct reconciler *r);
 /* As reconcile_strangers, for the whole cluster. */
 size_t reconciler_strangers(struct reconciler *r, struct stranger out[], size_t out_max);
 const struct balancer *reconciler_balancer(const struct reconciler *r);
-/* The brokers and their load, as query_placement returns them, without reading every replica.
- * False if the arena is full. */
+/* The registered brokers, their load and their sessions' state, without reading every replica. All
+ * are usable unless they are being decommissioned. False if the arena is full. */
 bool reconciler_placement(struct reconciler *r, struct arena *a, struct placement_broker **out,
                           size_t *n);
+/* Sets `is_offline` and `is_disk_low` again from the sessions. Returns how many usable brokers have
+ * not yet reported to this leader. */
+size_t reconciler_refresh_placement(struct reconciler *r, struct placement_broker *brokers,
+                                    size_t n);
 /* `p` is a partition that reconciler_wanted returned, and `seen` has the reports about it. */
 void reconciler_explain(struct reconciler *r, const struct wanted_partition *p,
                         const struct seen *seen, struct verdict *out);

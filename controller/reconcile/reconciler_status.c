@@ -92,6 +92,19 @@ const struct balancer *reconciler_balancer(const struct reconciler *r)
     return r->balancer;
 }
 
+size_t reconciler_refresh_placement(struct reconciler *r, struct placement_broker *brokers,
+                                    size_t n)
+{
+    size_t unreported = 0;
+    for (struct placement_broker *b = brokers; b < brokers + n; b++) {
+        struct session_facts f = { 0 };
+        unreported += !sessions_find(r->opts.sessions, b->node_id, &f) && b->usable && !b->is_held;
+        b->is_offline = b->is_held || f.is_shutting_down || !(f.is_alive || f.is_expected);
+        b->is_disk_low = f.is_disk_low;
+    }
+    return unreported;
+}
+
 bool reconciler_placement(struct reconciler *r, struct arena *a, struct placement_broker **out,
                           size_t *n)
 {
@@ -101,9 +114,12 @@ bool reconciler_placement(struct reconciler *r, struct arena *a, struct placemen
     if (to == NULL) return false;
     for (size_t i = 0; i < w.brokers_n; i++) {
         to[i] = w.brokers[i].place;
+        to[i].usable = !to[i].is_closed;
+        to[i].is_held = w.brokers[i].held;
         to[i].rack = arena_text(a, slice_of_text(to[i].rack));
         if (to[i].rack == NULL) return false;
     }
+    reconciler_refresh_placement(r, to, w.brokers_n);
     *out = to;
     *n = w.brokers_n;
     return true;

@@ -93,8 +93,7 @@ static const char *obstacle_in_cluster(const struct cluster_preview *p, struct r
             "them with their records",
             topics, topics == 1 ? "" : "s");
     for (size_t i = 0; i < p->source->topics_n; i++)
-        if (!restore_can_place(&p->source->topics[i],
-                               placement_usable(target.brokers, target.brokers_n), &why))
+        if (!restore_can_place(&p->source->topics[i], &target, &why))
             return arena_printf(&call->arena, "%s", why.text);
     if (is_rehearsal(call->request) &&
         bucket_owner(p->owner.bucket).ownership != BUCKET_OWNER_OTHER)

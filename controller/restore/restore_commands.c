@@ -132,13 +132,16 @@ static enum restore_next next_schemas(const struct making *m)
     return has_more ? RESTORE_COMMAND : RESTORE_COMPLETE;
 }
 
-bool restore_can_place(const struct source_topic *t, size_t usable_brokers, struct err *why)
+bool restore_can_place(const struct source_topic *t, const struct restore_target *target,
+                       struct err *why)
 {
-    int needed = t->row.replication_wish == REPLICATION_WISH ? 1 : t->row.replication_wish;
-    if (t->summary.kind == RESTORE_CLUSTER_TOPIC_KIND_DELETED || usable_brokers >= (size_t)needed)
+    int wish = t->row.replication_wish;
+    if (t->summary.kind == RESTORE_CLUSTER_TOPIC_KIND_DELETED) return true;
+    if (placement_check(1, wish, placement_usable(target->brokers, target->brokers_n), why) ==
+            PLACEMENT_OK &&
+        placement_has_majority(target->brokers, target->brokers_n, wish, why))
         return true;
-    err_set(why, "topic %s needs %d broker%s, and %zu %s online", t->row.name, needed,
-            needed == 1 ? "" : "s", usable_brokers, usable_brokers == 1 ? "is" : "are");
+    err_wrap(why, "topic %s", t->row.name);
     return false;
 }
 
@@ -193,8 +196,7 @@ static enum restore_next next_topic(const struct making *m)
     while (*m->row < s->topics_n && !is_still_to_create(m, &s->topics[*m->row])) ++*m->row;
     if (*m->row == s->topics_n) return RESTORE_COMPLETE;
     const struct source_topic *t = &s->topics[*m->row];
-    if (!restore_can_place(t, placement_usable(m->target->brokers, m->target->brokers_n), m->why))
-        return RESTORE_BLOCKED;
+    if (!restore_can_place(t, m->target, m->why)) return RESTORE_BLOCKED;
     ++*m->row;
     *m->out = (struct metadata_command){ .kind = METADATA_COMMAND_CREATE_TOPIC };
     struct metadata_command_create_topic *x = &m->out->create_topic;

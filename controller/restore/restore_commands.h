@@ -33,7 +33,8 @@ enum restore_next restore_next_command(const struct restore_source *source,
 /* There must be enough usable brokers. The arena must have no limit. */
 struct command_placement_array restore_place(const struct restore_target *target,
                                              struct arena *arena, const struct topic_row *row);
-/* False, with the reason, if the usable brokers are too few for the topic's replicas. */
-bool restore_can_place(const struct source_topic *t, size_t usable_brokers, struct err *why);
+/* False, with the reason, if the registered or the online brokers are too few for the topic's replicas. */
+bool restore_can_place(const struct source_topic *t, const struct restore_target *target,
+                       struct err *why);
 
 #endif

@@ -30,8 +30,6 @@ struct restore_target restore_target_of(const struct cluster_restore_opts *o, st
 {
     struct restore_target t = { .store = restore_store(o) };
     if (!reconciler_placement(o->reconciler, arena, &t.brokers, &t.brokers_n)) t.brokers_n = 0;
-    for (size_t i = 0; i < t.brokers_n; i++)
-        t.brokers[i].usable &= sessions_is_alive(o->sessions, t.brokers[i].node_id);
     return t;
 }
 

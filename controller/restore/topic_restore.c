@@ -177,20 +177,11 @@ static const struct restore_source *list_source(struct topic_restore *r,
     return slot->source;
 }
 
-/* A deleted topic's grace period does not wait for a broker. So a minority of a copy's replicas may
- * be on brokers that are offline, as when a topic is created. */
-static void add_offline_brokers(const struct cluster_restore_opts *o,
-                                const struct restore_target *target, int32_t replication,
-                                struct arena *arena)
+/* The brokers of a lost partition are probably lost too, although they are still registered. */
+static void omit_offline_brokers(const struct restore_target *target)
 {
-    struct placement_broker *all;
-    size_t n;
-    int32_t usable = (int32_t)placement_usable(target->brokers, target->brokers_n);
-    if (usable <= replication / 2 || !reconciler_placement(o->reconciler, arena, &all, &n)) return;
-    for (size_t i = 0; i < n && i < target->brokers_n && usable < replication; i++) {
-        usable += all[i].usable && !target->brokers[i].usable;
-        target->brokers[i].usable = all[i].usable;
-    }
+    for (size_t i = 0; i < target->brokers_n; i++)
+        target->brokers[i].usable &= !target->brokers[i].is_offline;
 }
 
 static void describe_preview(const struct topic_restore *r, struct topic_choice *choice,
@@ -206,8 +197,8 @@ static void describe_preview(const struct topic_restore *r, struct topic_choice 
     call->response.state = RESTORE_CLUSTER_STATE_READY;
     if (is_copy) {
         choice->topic.row.partitions = summary->partitions;
-        add_offline_brokers(r->opts, &target, choice->topic.row.replication_wish, &call->arena);
     } else {
+        omit_offline_brokers(&target);
         p->lost_partitions = choice->partitions;
         p->restored_end_offsets = source->preview.restored_end_offsets;
     }
@@ -222,8 +213,7 @@ static void describe_preview(const struct topic_restore *r, struct topic_choice 
              !are_equal(p->lost_partitions, call->request->topic->confirmed_partitions))
         p->obstacle =
             slice_of_text("other partitions are lost than in the preview; run the command again");
-    else if (!restore_can_place(&choice->topic, placement_usable(target.brokers, target.brokers_n),
-                                &why))
+    else if (!restore_can_place(&choice->topic, &target, &why))
         p->obstacle = arena_slice(&call->arena, slice_of_text(why.text));
     else
         set_command(r, choice, &target, call);

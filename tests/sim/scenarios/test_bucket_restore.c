@@ -708,7 +708,8 @@ TEST(a_restore_that_cannot_succeed_says_why_and_changes_nothing)
 
     lose_cluster(1);
     start_cluster(2, 1, 1, NULL);
-    assert_true(is_blocked_by("topic wide needs 3 brokers, and 1 is online"));
+    assert_true(
+        is_blocked_by("topic wide: Replication factor: 3 larger than available brokers: 1"));
     create(here.client, "mine", 1, 1);
     flotilla_run(here.f, 5000);
     assert_true(is_blocked_by("this cluster has 1 topic"));

@@ -285,7 +285,7 @@ TEST(a_broker_that_is_away_is_taken_where_a_majority_runs_without_it)
     struct order o = an_order(&s, "t");
     o.q.validate_only = true;
     o.topic->replication_factor = 3;
-    assert_int_equal(order(&s, &o), KAFKA_INVALID_REPLICATION_FACTOR);
+    assert_int_equal(order(&s, &o), KAFKA_NOT_ENOUGH_REPLICAS);
     for (int32_t id = 1; id <= 2; id++) {
         greet(&s, 1, id);
         beat(&s, id);

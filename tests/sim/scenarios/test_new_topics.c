@@ -1,0 +1,125 @@
+/* Topics are created while brokers are down. The invariants:
+ *
+ * Copies  A topic with the default replication has three replicas if three brokers are registered.
+ * Alive   A replica goes to an offline broker only if the online ones are too few.
+ * Quiet   A new partition whose majority runs is never called unavailable. */
+#include "tests/lib/c/test.h"
+
+#include "proto/kafka_error.h"
+#include "tests/sim/cluster/sim_operator.h"
+#include "tests/sim/cluster/two_clusters.h"
+
+enum { DEFAULT = -1, PARTITIONS = 10, SESSION_ENDED_MS = 15000, TIMEOUT_MS = 30000, SEEDS = 3 };
+
+static struct served_cluster cluster;
+static struct sim_operator op;
+static char text[256];
+
+static void begin(uint64_t seed, int brokers)
+{
+    cluster = served_cluster_start(
+        flotilla_new(seed, &(struct flotilla_opts){ .controllers = 3, .brokers = brokers }));
+    op = (struct sim_operator){ .f = cluster.f, .admin = cluster.admin };
+}
+
+static void lose_brokers(int first, int last)
+{
+    for (int n = first; n <= last; n++) flotilla_kill(cluster.f, BROKER(n), SIM_POWER_LOSS);
+    flotilla_run(cluster.f, SESSION_ENDED_MS);
+}
+
+static int16_t create(const char *topic, uint64_t timeout_ms)
+{
+    return kafka_create_topic(cluster.client, topic, PARTITIONS, DEFAULT, timeout_ms, text);
+}
+
+/* Of all partitions, on the brokers from `first` on. */
+static int replicas_from(int first)
+{
+    json_t *status = operator_status(&op);
+    const json_t *partitions =
+        json_object_get(json_array_get(json_object_get(status, "topics"), 0), "partitions");
+    int n = 0;
+    for (size_t i = 0; i < json_array_size(partitions); i++) {
+        const json_t *replicas = json_object_get(json_array_get(partitions, i), "replicas");
+        for (size_t j = 0; j < json_array_size(replicas); j++)
+            n +=
+                json_integer_value(json_object_get(json_array_get(replicas, j), "broker")) >= first;
+    }
+    json_decref(status);
+    return n;
+}
+
+static void start_broker_2(void *arg)
+{
+    flotilla_start(cluster.f, BROKER(2));
+}
+
+static void create_without_a_majority(void *arg, uint64_t seed)
+{
+    begin(seed, 3);
+    lose_brokers(2, 3);
+    assert_int_equal(create("orders", 5000), KAFKA_NOT_ENOUGH_REPLICAS);
+    assert_non_null(strstr(text, "Only 1 of 3 brokers are online"));
+    assert_int_equal(replicas_from(1), 0);
+    sim_at(flotilla_sim(cluster.f), 5000, start_broker_2, NULL);
+    assert_int_equal(create("orders", TIMEOUT_MS), KAFKA_NONE);
+    assert_int_equal(replicas_from(1), 3 * PARTITIONS);
+    served_cluster_free(&cluster);
+}
+
+TEST(default_topic_waits_for_a_majority_instead_of_getting_one_replica)
+{
+    sim_for_seeds(1, SEEDS, create_without_a_majority, NULL);
+}
+
+static void create_with_two_of_five(void *arg, uint64_t seed)
+{
+    begin(seed, 5);
+    lose_brokers(3, 5);
+    assert_int_equal(create("orders", TIMEOUT_MS), KAFKA_NONE);
+    assert_int_equal(replicas_from(3), PARTITIONS);
+    assert_int_equal(kafka_grow_topic(cluster.client, "orders", 2 * PARTITIONS, TIMEOUT_MS, text),
+                     KAFKA_NONE);
+    assert_int_equal(replicas_from(3), 2 * PARTITIONS);
+    served_cluster_free(&cluster);
+}
+
+TEST(every_new_partition_has_its_majority_on_online_brokers)
+{
+    sim_for_seeds(1, SEEDS, create_with_two_of_five, NULL);
+}
+
+static void create_after_an_election(void *arg, uint64_t seed)
+{
+    begin(seed, 5);
+    lose_brokers(4, 5);
+    flotilla_kill(cluster.f, CONTROLLER(flotilla_leader(cluster.f)), SIM_KILL);
+    assert_int_equal(create("orders", TIMEOUT_MS), KAFKA_NONE);
+    assert_int_equal(replicas_from(1), 3 * PARTITIONS);
+    assert_int_equal(replicas_from(4), 0);
+    served_cluster_free(&cluster);
+}
+
+TEST(new_controller_leader_places_no_replica_on_a_dead_broker)
+{
+    sim_for_seeds(1, SEEDS, create_after_an_election, NULL);
+}
+
+static void create_with_a_broker_down(void *arg, uint64_t seed)
+{
+    begin(seed, 3);
+    lose_brokers(3, 3);
+    assert_int_equal(create("orders", 1), KAFKA_REQUEST_TIMED_OUT);
+    for (int look = 0; look < 100; look++) {
+        if (operator_sees(&op, PROBLEM_PARTITION_UNAVAILABLE)) fail_msg("Quiet: %s", op.problem);
+        flotilla_run(cluster.f, 20);
+    }
+    assert_int_equal(replicas_from(1), 3 * PARTITIONS);
+    served_cluster_free(&cluster);
+}
+
+TEST(new_topic_is_not_called_unavailable_while_one_broker_is_down)
+{
+    sim_for_seeds(1, SEEDS, create_with_a_broker_down, NULL);
+}
