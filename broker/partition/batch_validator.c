@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/partition/batch_scan.h"
 #include "broker/partition/dedup_headers.h"
 #include "broker/partition/schema_validator.h"
 #include "common/base/assert.h"
@@ -9,7 +10,7 @@
 #include "proto/allowed_schemas.h"
 #include "proto/record.h"
 
-/* Walking this many bytes of the smallest records takes a few milliseconds. */
+/* Scanning this many bytes of the smallest records takes about a millisecond. */
 #define INLINE_BYTES_MAX LIMIT_BATCH_BYTES_DEFAULT
 
 enum { NO_TIMESTAMP = -1 };
@@ -42,43 +43,15 @@ static bool is_later(int64_t time_ms, int64_t than_ms, int64_t by_ms)
     return difference_ms > by_ms;
 }
 
-/* ---- whether to open a batch ---- */
-
-static bool timestamps_need_records(const struct record_batch *batch,
-                                    const struct topic_config *config, int64_t now_ms)
+bool batch_needs_conversion(const struct record_batch *batch, const struct topic_config *config)
 {
-    if (config->is_log_append_time) return false;
-    /* Sarama before 1.45.1 leaves out the largest timestamp, which retention and ListOffsets need.
-     * A mirroring tool may pass on the LogAppendTime flag of its source. */
-    bool is_header_wrong = batch->max_timestamp_ms < batch->base_timestamp_ms ||
-                           (batch->attributes & BATCH_LOG_APPEND_TIME) != 0;
-    /* Only the default limit is checked against the header alone. */
-    bool has_own_limits =
-        config->timestamp_before_max_ms != INT64_MAX ||
-        config->timestamp_after_max_ms < topic_config_default().timestamp_after_max_ms;
-    return is_header_wrong || has_own_limits ||
-           is_later(batch->max_timestamp_ms, now_ms, config->timestamp_after_max_ms);
+    return codec_to_store(batch, config) != record_batch_codec(batch);
 }
 
-enum batch_validation_plan batch_validation_plan_with(const struct record_batch *batch,
-                                                      const struct topic_config *config,
-                                                      struct schema_rule rule, int64_t now_ms)
+bool batch_needs_job(const struct record_batch *batch, const struct topic_config *config)
 {
-    bool is_compressed = record_batch_codec(batch) != CODEC_NONE;
-    if (codec_to_store(batch, config) != record_batch_codec(batch)) return BATCH_VALIDATION_JOB;
-    bool limits_record_size = is_compressed && config->max_decompressed_bytes <
-                                                   topic_config_default().max_decompressed_bytes;
-    if (rule.allowed == NULL && !config->is_compacted && !config->role.deduplicates &&
-        !limits_record_size && !timestamps_need_records(batch, config, now_ms))
-        return BATCH_VALIDATION_NONE;
-    return is_compressed || batch->bytes.n > INLINE_BYTES_MAX ? BATCH_VALIDATION_JOB
-                                                              : BATCH_VALIDATION_INLINE;
-}
-
-enum batch_validation_plan batch_validation_plan(const struct record_batch *batch,
-                                                 const struct topic_config *config, int64_t now_ms)
-{
-    return batch_validation_plan_with(batch, config, (struct schema_rule){ 0 }, now_ms);
+    return record_batch_codec(batch) != CODEC_NONE || batch->bytes.n > INLINE_BYTES_MAX ||
+           batch_needs_conversion(batch, config);
 }
 
 /* ---- the records ---- */
@@ -130,31 +103,25 @@ static void check_record(const struct record *r, int32_t index, const struct top
                       "message.timestamp.before.max.ms allows.");
 }
 
-static void check_records(const struct record_batch *batch, struct slice plain,
-                          const struct topic_config *config, int64_t now_ms,
-                          struct batch_verdict *v)
+/* False means that check_record would accept every record. */
+static bool may_reject_a_record(const struct record_summary *s, const struct batch_validation *how)
 {
-    bool is_compressed = record_batch_codec(batch) != CODEC_NONE;
+    const struct topic_config *config = how->config;
+    if (config->role.deduplicates || (config->is_compacted && s->has_null_key)) return true;
+    return !config->is_log_append_time &&
+           (is_later(s->max_timestamp_ms, how->now_ms, config->timestamp_after_max_ms) ||
+            is_later(how->now_ms, s->min_timestamp_ms, config->timestamp_before_max_ms));
+}
+
+static void check_records(const struct record_batch *batch, struct slice plain,
+                          const struct batch_validation *how, struct batch_verdict *v)
+{
     struct record_iterator it;
     struct record r;
     record_iterator_init(&it, batch, plain);
-    for (int32_t index = 0; record_next(&it, &r); index++) {
-        if (r.offset - batch->base_offset != index) {
-            reject(v, STATUS_INVALID, "The records of the batch do not have consecutive offsets.");
-            return;
-        }
-        if (is_compressed && it.record_bytes > config->max_decompressed_bytes) {
-            reject(v, STATUS_INVALID,
-                   "A decompressed record is larger than max.decompressed.message.bytes.");
-            return;
-        }
-        check_record(&r, index, config, now_ms, v);
-        if (index == 0 || r.timestamp_ms > v->max_timestamp_ms)
-            v->max_timestamp_ms = r.timestamp_ms;
-    }
-    if (it.status != STATUS_OK)
-        reject(v, STATUS_INVALID,
-               "The records of the batch are malformed, or their number differs from its header.");
+    for (int32_t index = 0; record_next(&it, &r); index++)
+        check_record(&r, index, how->config, how->now_ms, v);
+    ASSERT(it.status == STATUS_OK); /* record_scan has accepted them */
 }
 
 /* ---- the codec ---- */
@@ -187,48 +154,82 @@ static void convert(const struct record_batch *batch, struct slice plain,
     recompressed_close(&c);
 }
 
-static void open_records(const struct record_batch *batch, struct decompressed *plain,
-                         struct batch_verdict *v)
+/* ---- the batch ---- */
+
+/* These topics need all records of a batch in memory, now or when they are compacted. */
+static bool needs_all_records(const struct record_batch *batch, const struct batch_validation *how)
 {
-    enum status s =
-        decompress(record_batch_codec(batch), batch->records, DECOMPRESS_BYTES_MAX, plain);
-    if (s == STATUS_TOO_BIG)
-        reject(v, s,
-               "The batch decompresses to more than 64 MiB, and this topic's settings require the "
-               "broker to read its records. Send smaller batches.");
-    else if (s == STATUS_NO_MEMORY)
-        reject(v, s, out_of_memory);
-    else if (s != STATUS_OK)
-        reject(v, STATUS_INVALID, "The batch cannot be decompressed with the codec that it names.");
+    return how->rule.allowed != NULL || how->config->is_compacted ||
+           how->config->role.deduplicates || batch_needs_conversion(batch, how->config);
 }
 
-struct batch_verdict batch_validate_with(const struct record_batch *batch,
-                                         const struct topic_config *config, struct schema_rule rule,
-                                         int64_t now_ms)
+static void reject_too_big(const struct batch_validation *how, struct batch_verdict *v)
 {
-    struct batch_verdict v = { .result = STATUS_OK };
-    struct decompressed plain;
-    /* The flag would hide the records' own timestamps, and only the leader may set it. */
-    struct record_batch unflagged = *batch;
-    unflagged.attributes &= (uint16_t)~BATCH_LOG_APPEND_TIME;
-    open_records(&unflagged, &plain, &v);
-    if (v.result != STATUS_OK) return v;
-    bool are_schemas_fine =
-        rule.allowed != NULL && allowed_schemas_accept_all(rule.allowed, batch, plain.bytes);
-    if (are_schemas_fine && batch_validation_plan(batch, config, now_ms) == BATCH_VALIDATION_NONE)
-        v.max_timestamp_ms = batch->max_timestamp_ms;
+    if (how->budget_bytes != 0)
+        v->result = STATUS_BUSY;
     else
-        check_records(&unflagged, plain.bytes, config, now_ms, &v);
-    if (v.result == STATUS_OK && rule.allowed != NULL && !are_schemas_fine)
-        schema_validate(&unflagged, plain.bytes, rule, &v);
-    if (v.result == STATUS_OK && codec_to_store(batch, config) != record_batch_codec(batch))
-        convert(&unflagged, plain.bytes, config, &v);
-    decompressed_close(&plain);
-    return v;
+        reject(
+            v, STATUS_TOO_BIG,
+            "The batch decompresses to more than 2 GiB, or to more than 64 MiB where the topic's "
+            "settings or its codec require the broker to hold all records. Send smaller "
+            "batches.");
+}
+
+static void check_structure(const struct record_batch *batch, const struct batch_scan *scan,
+                            const struct batch_validation *how, struct batch_verdict *v)
+{
+    /* kafka-python reads a record's attributes as a varint. No bit of them has a meaning. */
+    enum { VARINT_CONTINUES = 0x80 };
+    const struct record_summary *s = &scan->summary;
+    if (scan->result == STATUS_TOO_BIG)
+        reject_too_big(how, v);
+    else if (scan->result == STATUS_NO_MEMORY)
+        reject(v, STATUS_NO_MEMORY, out_of_memory);
+    else if (scan->incompatibility != NULL)
+        reject(v, STATUS_INVALID, scan->incompatibility);
+    else if (scan->result == STATUS_CORRUPT)
+        reject(v, STATUS_INVALID, "The batch cannot be decompressed with the codec that it names.");
+    else if (scan->result != STATUS_OK || (s->attribute_bits & VARINT_CONTINUES) != 0)
+        reject(v, STATUS_INVALID,
+               "The records of the batch are malformed, or their number differs from its header.");
+    else if (!s->has_consecutive_offsets)
+        reject(v, STATUS_INVALID, "The records of the batch do not have consecutive offsets.");
+    else if (record_batch_codec(batch) != CODEC_NONE &&
+             s->record_bytes_max > how->config->max_decompressed_bytes)
+        reject(v, STATUS_INVALID,
+               "A decompressed record is larger than max.decompressed.message.bytes.");
+}
+
+static struct batch_scan scan_batch(const struct record_batch *batch,
+                                    const struct batch_validation *how, enum batch_scan_mode mode,
+                                    struct batch_verdict *v)
+{
+    size_t limit_bytes = how->budget_bytes != 0 ? how->budget_bytes : BATCH_SCAN_BYTES_MAX;
+    struct batch_scan scan = batch_scan(batch, how->decompressor, mode, limit_bytes);
+    check_structure(batch, &scan, how, v);
+    return scan;
 }
 
 struct batch_verdict batch_validate(const struct record_batch *batch,
-                                    const struct topic_config *config, int64_t now_ms)
+                                    const struct batch_validation *how)
 {
-    return batch_validate_with(batch, config, (struct schema_rule){ 0 }, now_ms);
+    struct batch_verdict v = { .result = STATUS_OK };
+    /* The flag would hide the records' own timestamps, and only the leader may set it. The base
+     * offset is the leader's to assign. */
+    struct record_batch b = *batch;
+    b.attributes &= (uint16_t)~BATCH_LOG_APPEND_TIME;
+    b.base_offset = 0;
+    enum batch_scan_mode mode = needs_all_records(&b, how) ? BATCH_SCAN_KEEP : BATCH_SCAN_DISCARD;
+    struct batch_scan scan = scan_batch(&b, how, mode, &v);
+    if (v.result == STATUS_OK && may_reject_a_record(&scan.summary, how)) {
+        if (slice_is_null(scan.plain)) scan = scan_batch(&b, how, BATCH_SCAN_KEEP, &v);
+        if (v.result == STATUS_OK) check_records(&b, scan.plain, how, &v);
+    }
+    if (v.result == STATUS_OK && how->rule.allowed != NULL &&
+        !allowed_schemas_accept_all(how->rule.allowed, &b, scan.plain))
+        schema_validate(&b, scan.plain, how->rule, &v);
+    if (v.result != STATUS_OK) return v;
+    v.max_timestamp_ms = scan.summary.max_timestamp_ms;
+    if (batch_needs_conversion(&b, how->config)) convert(&b, scan.plain, how->config, &v);
+    return v;
 }

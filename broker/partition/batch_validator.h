@@ -1,19 +1,14 @@
-/* Checks the records of a producer's batch against the topic's settings, and converts the batch to
- * the topic's compression.type.
+/* Checks that consumers can read the records of a producer's batch and that the topic's settings
+ * allow them, and converts the batch to the topic's compression.type.
  *
- * Most batches are never opened: batch_validation_plan says whether the settings depend on the
- * records. Nothing here has effects, and any thread may call it. */
+ * Nothing here has effects, and any thread may call it. */
 #ifndef FLOTILLA_BROKER_PARTITION_BATCH_VALIDATOR_H
 #define FLOTILLA_BROKER_PARTITION_BATCH_VALIDATOR_H
 
 #include "common/config/topic.h"
 #include "proto/record_batch.h"
 
-enum batch_validation_plan {
-    BATCH_VALIDATION_NONE,   /* the header is enough, and it is acceptable */
-    BATCH_VALIDATION_INLINE, /* a short walk over uncompressed records */
-    BATCH_VALIDATION_JOB,    /* too slow for the event loop */
-};
+struct decompressor;
 
 /* One rejected record (KIP-467). */
 struct record_fault {
@@ -25,7 +20,8 @@ struct record_fault {
 enum { RECORD_FAULTS_MAX = 1000 };
 
 struct batch_verdict {
-    /* OK; INVALID (malformed, keyless or oversized records); BAD_TIMESTAMP; TOO_BIG; NO_MEMORY. */
+    /* OK; INVALID (malformed, keyless or oversized records); BAD_TIMESTAMP; TOO_BIG; NO_MEMORY;
+     * BUSY (there is no verdict, because the records exceed budget_bytes). */
     enum status result;
     const char *reason;          /* valid as long as the faults; NULL with OK */
     struct record_fault *faults; /* the caller frees them */
@@ -37,23 +33,25 @@ struct batch_verdict {
     struct buf *recompressed;
 };
 
-/* For both functions the batch must have passed record_batch_check. */
-enum batch_validation_plan batch_validation_plan(const struct record_batch *batch,
-                                                 const struct topic_config *config, int64_t now_ms);
-struct batch_verdict batch_validate(const struct record_batch *batch,
-                                    const struct topic_config *config, int64_t now_ms);
-
 struct schema_rule {
     struct allowed_schemas *allowed; /* NULL: there is no rule */
     bool is_staging;                 /* commands are exempt, because they are not delivered */
 };
 
-/* The same two for a topic that may validate schemas. */
-enum batch_validation_plan batch_validation_plan_with(const struct record_batch *batch,
-                                                      const struct topic_config *config,
-                                                      struct schema_rule rule, int64_t now_ms);
-struct batch_verdict batch_validate_with(const struct record_batch *batch,
-                                         const struct topic_config *config, struct schema_rule rule,
-                                         int64_t now_ms);
+struct batch_validation {
+    const struct topic_config *config;
+    struct schema_rule rule;
+    int64_t now_ms;
+    size_t budget_bytes;               /* of decompressed records; 0: only the limits apply */
+    struct decompressor *decompressor; /* may be NULL if the batch is not compressed */
+};
+
+/* For these functions the batch must have passed record_batch_check. */
+struct batch_verdict batch_validate(const struct record_batch *batch,
+                                    const struct batch_validation *how);
+/* Whether batch_validate is too slow for the event loop. */
+bool batch_needs_job(const struct record_batch *batch, const struct topic_config *config);
+/* Whether batch_validate makes a new batch in another codec. */
+bool batch_needs_conversion(const struct record_batch *batch, const struct topic_config *config);
 
 #endif

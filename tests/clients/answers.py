@@ -25,7 +25,7 @@ import record_questions  # noqa: E402, F401
 import setting_questions  # noqa: E402, F401
 import share_questions  # noqa: E402, F401
 import transaction_questions  # noqa: E402, F401
-from questions import T0, ask_all  # noqa: E402
+from questions import ask_all  # noqa: E402
 
 GOLDEN = ROOT / "tests/golden/kafka/answers.txt"
 ANYTHING = object()  # of a decided difference: that it differs is all
@@ -33,10 +33,14 @@ ANYTHING = object()  # of a decided difference: that it differs is all
 # Where Flotilla answers otherwise on purpose: path (* is anything) and its answer. The reasons stand in
 # docs/reference/kafka-compatibility.md.
 DECIDED = [
-    # batches stay closed
-    ("produce_bad_batches/not gzip", 0),
+    # Kafka answers UNKNOWN_SERVER_ERROR for whatever its codecs throw
+    ("produce_bad_batches/not gzip", 87),
+    ("record_odd_batches_in_a_default_topic/codec [1-4]*", 87),
+    *((f"record_odd_batches_in_a_default_topic/codec {what}", 87) for what in ("gzip is cut short", "lz4 *", "zstd *")),
+    # Kafka stores them, although some consumers then stop or skip records
+    *((f"record_odd_batches_in_a_default_topic/{what}", 87) for what in (
+        "same offset", "key of length -2", "highest attribute bit", "codec gzip has two members", "two zstd frames")),
     ("produce_bad_batches/codec ?", 76),
-    ("produce_wrong_largest_time/0/records/0/max_timestamp", T0 + 100),
     # batches that no client sends
     ("record_keys_in_a_compacted_topic/not gzip/0", 87),
     ("record_malformed/*, same offset/0", 87),

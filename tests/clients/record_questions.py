@@ -2,21 +2,16 @@
 
 import gzip
 import random
-import struct
 import time
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from odd_batches import MALFORMED, UNUSUAL, zstd_raw
 from questions import T0, Kafka, case, pick
 from wire import record, record_batch
 
 GZIP, ZSTD = 1, 4
 HOUR_MS = 3600000
-
-
-def zstd_raw(plain: bytes, window_log: int = 27) -> bytes:
-    """One zstd frame without a content size that stores `plain` as it is and declares this window."""
-    return b"\x28\xb5\x2f\xfd\x00" + bytes([window_log - 10 << 3]) + struct.pack("<I", len(plain) << 3 | 1)[:3] + plain
 
 
 CODECS: dict[str, tuple[int, Callable[[bytes], bytes]]] = {
@@ -106,6 +101,11 @@ def record_malformed(k: Kafka) -> dict[str, Any]:
         for codec in ("plain", "gzip")
         for what, records in wanted.items()
     }
+
+
+@case
+def record_odd_batches_in_a_default_topic(k: Kafka) -> dict[str, Any]:
+    return {what: pick(k.produce("odd", odd), "error_code") for what, odd in (MALFORMED | UNUSUAL).items()}
 
 
 @case

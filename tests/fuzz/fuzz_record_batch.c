@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "proto/internal_batch.h"
 #include "proto/record.h"
+#include "proto/record_scan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -26,6 +27,11 @@ static void check_records(const struct record_batch *b)
         n++;
     }
     ASSERT(it.status != STATUS_OK || n == b->count);
+    struct record_summary summary;
+    if (record_scan(b, (struct record_chunks){ .first = b->records }, &summary))
+        ASSERT(it.status == STATUS_OK);
+    else /* With that flag the iterator ignores timestamps that overflow. */
+        ASSERT(it.status != STATUS_OK || (b->attributes & BATCH_LOG_APPEND_TIME) != 0);
     record_find_time(b, b->records, b->max_timestamp_ms, &record);
 }
 

@@ -4,7 +4,6 @@ import base64
 import gzip
 import itertools
 import json
-import os
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -181,8 +180,8 @@ def test_an_oversized_record_hides_none_of_its_neighbours(cluster, sqs, codec, s
     assert f"topic={name} partition=0 offset=1" in huge["Body"]
 
 
-def test_an_undecodable_batch_does_not_block_the_queue(cluster, sqs, queue):
-    batch = recent_batch([os.urandom(99), b"b"], attributes=1, squeeze=lambda plain: gzip.compress(plain)[:-20])
+def test_a_batch_too_large_to_open_does_not_block_the_queue(cluster, sqs, queue):
+    batch = recent_batch([bytes(64 * MIB), b"b"], attributes=1, squeeze=lambda plain: gzip.compress(plain, 1))
 
     def append():
         with Connection(cluster[f"broker{cluster.topic(queue)['partitions'][0]['leader']}"].address("kafka")) as wire:

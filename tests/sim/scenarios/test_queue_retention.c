@@ -1,5 +1,6 @@
 /* Queue retention as clients and an operator see it. Retention is checked every 500 ms. */
 #include <stdio.h>
+#include <zstd.h>
 
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/sim_operator.h"
@@ -257,17 +258,30 @@ TEST(an_exhausted_record_that_is_trimmed_holds_no_later_record_back)
     assert_int_equal(settled_start(s, 0), 2);
 }
 
-TEST(a_record_of_a_malformed_batch_stays_because_its_dead_letter_would_be_empty)
+static struct buf *compressed_record_too_large_to_open(void)
+{
+    uint8_t *zeros = calloc(1, DECOMPRESS_BYTES_MAX);
+    struct record r = { .value = slice_of(zeros, DECOMPRESS_BYTES_MAX) };
+    struct buf *plain = records_encode(NULL, &r, 1);
+    size_t n = ZSTD_compress(zeros, DECOMPRESS_BYTES_MAX, plain->bytes, plain->size_bytes, 1);
+    assert_false(ZSTD_isError(n));
+    struct buf *frame = buf_copy(NULL, slice_of(zeros, n));
+    buf_unref(plain);
+    free(zeros);
+    return frame;
+}
+
+TEST(a_record_of_a_batch_too_large_to_open_stays_because_its_dead_letter_would_be_empty)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
     struct record_batch_options options = RECORD_BATCH_PLAIN;
-    options.attributes = CODEC_GZIP;
+    options.attributes = CODEC_ZSTD;
     int64_t now_ms = env_wall_ms(s->k->env);
     RUN("group config g --dead-letters dlq.t");
-    append_batch(s, 0,
-                 record_batch_around(NULL, slice_of_text("this is not gzip"), 1, now_ms, now_ms,
-                                     options));
+    struct buf *frame = compressed_record_too_large_to_open();
+    append_batch(s, 0, record_batch_around(NULL, buf_slice(frame), 1, now_ms, now_ms, options));
+    buf_unref(frame);
     take(&a);
     ack(&a, 0, "R");
     assert_int_equal(settled_start(s, 0), 0);

@@ -1,6 +1,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/batch_validator.h"
+#include "common/compress/decompressor.h"
 #include "common/compress/recompress.h"
 #include "proto/record.h"
 #include "tests/lib/c/test.h"
@@ -39,24 +40,154 @@ static struct record_batch view_of(const struct buf *batch)
     return view;
 }
 
-static struct batch_verdict validate(struct buf *take_batch, const struct topic_config *config)
+static struct batch_verdict validate_within(struct buf *take_batch,
+                                            const struct topic_config *config, size_t budget_bytes)
 {
     struct record_batch view = view_of(take_batch);
-    assert_int_not_equal(batch_validation_plan(&view, config, now_ms), BATCH_VALIDATION_NONE);
-    struct batch_verdict verdict = batch_validate(&view, config, now_ms);
+    struct batch_validation how = { .config = config,
+                                    .now_ms = now_ms,
+                                    .budget_bytes = budget_bytes,
+                                    .decompressor = decompressor_new() };
+    struct batch_verdict verdict = batch_validate(&view, &how);
+    decompressor_free(how.decompressor);
     buf_unref(take_batch);
     return verdict;
 }
 
-TEST(default_settings_leave_every_codec_closed)
+static struct batch_verdict validate(struct buf *take_batch, const struct topic_config *config)
+{
+    return validate_within(take_batch, config, 0);
+}
+
+/* Its header claims `n` records at the current time. */
+static struct buf *batch_around(unsigned codec, struct slice packed, uint32_t n)
+{
+    struct record_batch_options options = RECORD_BATCH_PLAIN;
+    options.attributes = (uint16_t)codec;
+    return record_batch_around(NULL, packed, n, now_ms, now_ms, options);
+}
+
+static struct batch_verdict validate_by_default(unsigned codec, struct slice plain, uint32_t n)
 {
     struct topic_config config = topic_config_default();
-    struct record r = keyed(now_ms);
+    struct recompressed c;
+    assert_int_equal(recompress(codec, plain, SLICE_NULL, &c), STATUS_OK);
+    struct batch_verdict v = validate(batch_around(codec, c.bytes, n), &config);
+    recompressed_close(&c);
+    return v;
+}
+
+#define BYTES(literal) slice_of(literal, sizeof(literal) - 1)
+/* Length, attributes, timestamp delta, offset delta, null key, the value "vvv", and no headers. */
+#define FIRST "\x12\0\0\0\1\6vvv\0"
+#define SECOND "\x12\0\0\2\1\6vvv\0"
+
+TEST(malformed_records_are_rejected_by_default_in_every_codec)
+{
+    const struct slice malformed[] = {
+        BYTES(FIRST "\x12\0\0\2\1\6v"),         /* cut short */
+        BYTES("\x1c\0\0\0\1\x10vvvvvvvv\0"),    /* one record too few */
+        BYTES(FIRST SECOND SECOND),             /* one too many */
+        BYTES(FIRST SECOND "\0"),               /* a trailing byte */
+        BYTES(FIRST FIRST),                     /* the same offset */
+        BYTES(SECOND FIRST),                    /* descending offsets */
+        BYTES(FIRST "\x14\0\0\2\1\6vvv\0\0"),   /* a byte after the headers */
+        BYTES(FIRST "\x12\0\0\2\3\6vvv\0"),     /* a key of length -2 */
+        BYTES(FIRST "\x12\0\0\2\1\6vvv\2"),     /* a missing header */
+        BYTES(FIRST "\x16\0\0\2\1\6vvv\2\1\1"), /* a header without a name */
+        BYTES(FIRST "\x12\x80\0\2\1\6vvv\0"),   /* attributes that kafka-python misreads */
+    };
     for (unsigned codec = CODEC_NONE; codec < CODEC_COUNT; codec++) {
-        struct buf *batch = batch_of(codec, &r, 1);
-        struct record_batch view = view_of(batch);
-        assert_int_equal(batch_validation_plan(&view, &config, now_ms), BATCH_VALIDATION_NONE);
-        buf_unref(batch);
+        assert_int_equal(validate_by_default(codec, BYTES(FIRST SECOND), 2).result, STATUS_OK);
+        for (size_t i = 0; i < sizeof malformed / sizeof *malformed; i++)
+            assert_int_equal(validate_by_default(codec, malformed[i], 2).result, STATUS_INVALID);
+    }
+}
+
+TEST(a_false_or_truncated_codec_is_rejected_by_default)
+{
+    struct topic_config config = topic_config_default();
+    for (unsigned codec = CODEC_GZIP; codec < CODEC_COUNT; codec++) {
+        struct recompressed c;
+        assert_int_equal(validate(batch_around(codec, BYTES(FIRST), 1), &config).result,
+                         STATUS_INVALID);
+        assert_int_equal(recompress(codec, BYTES(FIRST), SLICE_NULL, &c), STATUS_OK);
+        for (size_t n = 0; n < c.bytes.n; n++) {
+            struct buf *batch = batch_around(codec, slice_of(c.bytes.at, n), 1);
+            assert_int_equal(validate(batch, &config).result, STATUS_INVALID);
+        }
+        recompressed_close(&c);
+    }
+}
+
+TEST(the_largest_timestamp_is_that_of_the_records_whatever_the_header_says)
+{
+    struct topic_config config = topic_config_default();
+    struct record records[] = { keyed(now_ms), keyed(now_ms + 9), keyed(now_ms - 5) };
+    const int64_t claims_ms[] = { -1, now_ms, now_ms + 1000, INT64_MAX };
+    for (unsigned codec = CODEC_NONE; codec < CODEC_COUNT; codec++)
+        for (size_t i = 0; i < sizeof claims_ms / sizeof *claims_ms; i++) {
+            struct buf *batch = batch_of(codec, records, 3);
+            record_batch_stamp_max_time(batch, buf_slice(batch), claims_ms[i]);
+            struct batch_verdict v = validate(batch, &config);
+            assert_int_equal(v.result, STATUS_OK);
+            assert_int_equal(v.max_timestamp_ms, now_ms + 9);
+        }
+}
+
+TEST(a_header_does_not_hide_a_record_of_the_future)
+{
+    struct topic_config config = topic_config_default();
+    struct record records[] = { keyed(now_ms), keyed(now_ms + 2 * hour_ms) };
+    for (unsigned codec = CODEC_NONE; codec < CODEC_COUNT; codec++) {
+        struct buf *batch = batch_of(codec, records, 2);
+        record_batch_stamp_max_time(batch, buf_slice(batch), now_ms);
+        struct batch_verdict v = validate(batch, &config);
+        assert_int_equal(v.result, STATUS_BAD_TIMESTAMP);
+        assert_int_equal(v.faults_n, 1);
+        assert_int_equal(v.faults[0].index, 1);
+        free(v.faults);
+    }
+}
+
+/* One record in a zstd frame, with a value of `blocks` times 128 KiB. Each takes four bytes. */
+static struct buf *batch_of_zeros(uint32_t blocks)
+{
+    enum { BLOCK_BYTES = 128 << 10, LAST = 1, REPEATED = 2, SIZE_SHIFT = 3 };
+    uint8_t head[32];
+    struct writer h = writer_over(head, sizeof head), w;
+    write_varint(&h, (int32_t)(blocks * BLOCK_BYTES + 5 + (blocks < 1024 ? 4 : 5)));
+    write_raw(&h, BYTES("\0\0\0\0"));
+    write_varint(&h, (int32_t)(blocks * BLOCK_BYTES));
+    writer_init(&w, NULL);
+    write_raw(&w, BYTES("\x28\xb5\x2f\xfd\x00\x58"));
+    write_raw(&w, slice_of((uint8_t[]){ (uint8_t)(h.size_bytes << SIZE_SHIFT), 0, 0 }, 3));
+    write_raw(&w, slice_of(head, h.size_bytes));
+    for (uint32_t i = 0; i < blocks; i++)
+        write_raw(&w, slice_of((uint8_t[]){ REPEATED, 0, BLOCK_BYTES >> (16 - SIZE_SHIFT), 0 }, 4));
+    write_raw(&w, slice_of((uint8_t[]){ LAST | 1 << SIZE_SHIFT, 0, 0, 0 }, 4)); /* no headers */
+    struct buf *frame = writer_finish_buf(&w);
+    struct buf *batch = batch_around(CODEC_ZSTD, buf_slice(frame), 1);
+    buf_unref(frame);
+    return batch;
+}
+
+TEST(a_batch_of_200_mib_is_accepted_unless_the_topic_needs_it_in_memory)
+{
+    struct topic_config config = topic_config_default();
+    assert_int_equal(validate(batch_of_zeros(1600), &config).result, STATUS_OK);
+    config.is_compacted = true;
+    assert_int_equal(validate(batch_of_zeros(100), &config).result, STATUS_OK);
+    assert_int_equal(validate(batch_of_zeros(1600), &config).result, STATUS_TOO_BIG);
+}
+
+TEST(a_batch_beyond_the_budget_gets_no_verdict)
+{
+    struct topic_config config = topic_config_default();
+    for (int is_compacted = 0; is_compacted < 2; is_compacted++) {
+        config.is_compacted = is_compacted;
+        assert_int_equal(validate_within(batch_of_zeros(15), &config, MIB(2)).result, STATUS_OK);
+        assert_int_equal(validate_within(batch_of_zeros(16), &config, MIB(2)).result, STATUS_BUSY);
     }
 }
 

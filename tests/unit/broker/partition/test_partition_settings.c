@@ -1,9 +1,10 @@
-/* Appends under compression.type and min.insync.replicas, and the bound on producer state. */
+/* Appends under validation, compression.type and min.insync.replicas, and the bound on producer state. */
 #include "tests/lib/c/test.h"
 #include "tests/unit/broker/partition/trio.h"
 
 #include "broker/partition/partition_impl.h"
 #include "common/base/feature_level.h"
+#include "common/compress/recompress.h"
 
 static struct trio *start(int nodes, const char *name, const char *value)
 {
@@ -19,6 +20,86 @@ static struct trio *start(int nodes, const char *name, const char *value)
 static int follower_of(int leader)
 {
     return leader % 3 + 1;
+}
+
+static bool is_validating(void *append)
+{
+    return partition_append_is_validating(append);
+}
+
+static void await_job(struct trio *t, struct trio_append *a)
+{
+    assert_true(sim_run_until(t->sim, is_validating, &a->append, 1000));
+}
+
+/* ---- validation ---- */
+
+static void append_zstd(struct trio *t, struct trio_append *a, size_t value_bytes, uint32_t claimed)
+{
+    struct piece plain = trio_batch(t, 1, 1, value_bytes, 0, RECORD_BATCH_PLAIN);
+    struct record_batch_options options = RECORD_BATCH_PLAIN;
+    struct record_batch view;
+    struct recompressed c;
+    options.attributes = CODEC_ZSTD;
+    assert_int_equal(record_batch_view(plain.slice, &view), STATUS_OK);
+    assert_int_equal(recompress_at_level(CODEC_ZSTD, 1, view.records, &c), STATUS_OK);
+    struct buf *b = record_batch_around(&t->node[1]->node.account, c.bytes, claimed,
+                                        view.base_timestamp_ms, view.max_timestamp_ms, options);
+    recompressed_close(&c);
+    buf_unref(plain.buf);
+    trio_append_piece(t, 1, a, (struct piece){ b, buf_slice(b) }, 5000);
+}
+
+TEST(batches_of_one_job_keep_their_order_around_large_and_malformed_ones)
+{
+    struct trio *t = start(1, "compression.type", "producer");
+    append_zstd(t, &t->append[0], 10, 1);
+    append_zstd(t, &t->append[1], MIB(9), 1);
+    append_zstd(t, &t->append[2], 10, 2);
+    trio_append(t, 1, &t->append[3], 1, 10);
+    append_zstd(t, &t->append[4], 10, 1);
+    await_job(t, &t->append[0]);
+    assert_true(partition_append_is_validating(&t->append[4].append));
+    assert_int_equal(t->node[1]->shard.validations_running, 1);
+    trio_run(t, 500);
+    for (int i = 0; i < 5; i++) {
+        assert_int_equal(t->append[i].calls, 1);
+        assert_int_equal(t->append[i].result, i == 2 ? STATUS_INVALID : STATUS_OK);
+        if (i != 2) assert_int_equal(t->append[i].append.base_offset, i < 2 ? i : i - 1);
+    }
+    trio_free(t);
+}
+
+TEST(only_a_large_batch_waits_for_the_job_of_another_large_one)
+{
+    struct trio *t = start(1, "compression.type", "producer");
+    struct partition_shard *shard = &t->node[1]->shard;
+    shard->is_large_validation_running = true; /* for another partition */
+    append_zstd(t, &t->append[0], MIB(1), 1);
+    append_zstd(t, &t->append[1], MIB(9), 1);
+    trio_run(t, 500);
+    assert_int_equal(t->append[0].calls, 1);
+    assert_int_equal(t->append[0].result, STATUS_OK);
+    assert_int_equal(t->append[1].calls, 0);
+    assert_int_equal(shard->validations_running, 0);
+    trio_run(t, 5000);
+    assert_int_equal(t->append[1].result, STATUS_TIMED_OUT);
+    assert_true(list_is_empty(&shard->large_validations_waiting));
+    trio_free(t);
+}
+
+TEST(appends_that_share_a_job_and_fail_during_it_are_each_answered_once)
+{
+    struct trio *t = start(1, "compression.type", "producer");
+    for (int i = 0; i < 3; i++) append_zstd(t, &t->append[i], 10, 1);
+    await_job(t, &t->append[2]);
+    partition_end(t->node[1]->partition);
+    trio_run(t, 500);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(t->append[i].calls, 1);
+        assert_int_equal(t->append[i].result, STATUS_CLOSED);
+    }
+    trio_free(t);
 }
 
 /* ---- recompression ---- */
@@ -66,7 +147,7 @@ TEST(an_append_that_fails_during_its_job_is_answered_once_after_it)
     struct trio *t = start(1, "compression.type", "gzip");
     trio_append(t, 1, &t->append[0], 1, 10);
     trio_append(t, 1, &t->append[1], 1, 10);
-    assert_true(partition_append_is_validating(&t->append[0].append));
+    await_job(t, &t->append[0]);
     partition_end(t->node[1]->partition);
     trio_run(t, 500);
     for (int i = 0; i < 2; i++) {

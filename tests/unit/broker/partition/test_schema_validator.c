@@ -1,10 +1,12 @@
 #include <stdlib.h>
 
 #include "broker/partition/schema_validator.h"
+#include "common/compress/decompressor.h"
 #include "common/compress/recompress.h"
 #include "common/config/staging_topic.h"
 #include "proto/allowed_schemas.h"
 #include "proto/gen/cluster_image.h"
+#include "proto/record_scan.h"
 #include "tests/lib/c/test.h"
 
 #define BYTES(literal) slice_of(literal, sizeof(literal) - 1)
@@ -83,7 +85,9 @@ static struct record_batch batch_of(unsigned codec, const struct record *records
 static enum status validate(struct record_batch batch)
 {
     free(verdict.faults);
-    verdict = batch_validate_with(&batch, &config, rule, now_ms);
+    struct batch_validation how = { &config, rule, now_ms, .decompressor = decompressor_new() };
+    verdict = batch_validate(&batch, &how);
+    decompressor_free(how.decompressor);
     return verdict.result;
 }
 
@@ -135,8 +139,6 @@ TEST(rejected_record_is_named_in_every_codec)
     struct record records[] = { record_of(KEY, VALUE), record_of(KEY, VALUE), record_of(KEY, KEY) };
     for (unsigned codec = CODEC_NONE; codec <= CODEC_ZSTD; codec++) {
         struct record_batch batch = batch_of(codec, records, 3);
-        assert_int_equal(batch_validation_plan_with(&batch, &config, rule, now_ms),
-                         codec == CODEC_NONE ? BATCH_VALIDATION_INLINE : BATCH_VALIDATION_JOB);
         assert_int_equal(validate(batch), STATUS_INVALID);
         assert_int_equal(verdict.faults_n, 1);
         assert_int_equal(verdict.faults[0].index, 2);
@@ -174,10 +176,12 @@ TEST(batch_with_many_different_ids_gets_a_bounded_verdict)
 
 static bool passes_the_full_check(const struct record_batch *batch)
 {
-    struct topic_config any_time = config;
-    any_time.timestamp_after_max_ms = INT64_MAX;
-    struct batch_verdict v = batch_validate(batch, &any_time, now_ms);
-    if (v.result == STATUS_OK) schema_validate(batch, batch->records, rule, &v);
+    struct record_summary summary;
+    if (!record_scan(batch, (struct record_chunks){ .first = batch->records }, &summary) ||
+        !summary.has_consecutive_offsets)
+        return false;
+    struct batch_verdict v = { .result = STATUS_OK };
+    schema_validate(batch, batch->records, rule, &v);
     free(v.faults);
     return v.result == STATUS_OK;
 }

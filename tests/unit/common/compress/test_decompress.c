@@ -8,7 +8,7 @@
 #include <zstd.h>
 
 #include "common/base/rng.h"
-#include "common/compress/decompress.h"
+#include "common/compress/decompressor.h"
 #include "tests/lib/c/test.h"
 
 /* ---- what producers make -------------------------------------------------------------------- */
@@ -382,4 +382,90 @@ TEST(damage_and_noise_end_in_a_status)
         free(plain.at);
         free(packed.at);
     }
+}
+
+/* ---- in chunks ------------------------------------------------------------------------------ */
+
+static void assert_chunks_give(struct decompressor *d, unsigned codec, struct slice in,
+                               struct slice expected)
+{
+    size_t n = 0;
+    decompressor_start(d, codec, in, expected.n);
+    for (struct slice chunk; (chunk = decompressor_next(d)).n > 0; n += chunk.n) {
+        assert_true(chunk.n <= expected.n - n);
+        assert_true(slice_equal(chunk, slice_of(expected.at + n, chunk.n)));
+    }
+    assert_int_equal(decompressor_status(d), STATUS_OK);
+    assert_int_equal(n, expected.n);
+}
+
+static enum status drain(struct decompressor *d, unsigned codec, struct slice in,
+                         size_t limit_bytes)
+{
+    decompressor_start(d, codec, in, limit_bytes);
+    while (decompressor_next(d).n > 0) continue;
+    return decompressor_status(d);
+}
+
+TEST(a_decompressor_gives_the_content_whatever_became_of_its_previous_input)
+{
+    static const size_t sizes[] = { 2, 700000, 262144, 100, 262145 };
+    struct decompressor *d = decompressor_new();
+    for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++)
+        for (enum form form = 0; form < FORMS; form++) {
+            struct bytes plain = sample(sizes[i], i), packed = make(form, slice(plain));
+            unsigned codec = codec_of[form];
+            assert_chunks_give(d, codec, slice(packed), slice(plain));
+            assert_int_equal(drain(d, codec, slice(packed), plain.n - 1), STATUS_TOO_BIG);
+            assert_int_equal(drain(d, codec, slice_of(packed.at, packed.n - 1), SIZE_MAX),
+                             STATUS_CORRUPT);
+            decompressor_start(d, codec, slice(packed), SIZE_MAX);
+            assert_true(decompressor_next(d).n > 0); /* The rest is abandoned. */
+            decompressor_start(d, codec, slice(packed), SIZE_MAX);
+            assert_true(slice_equal(decompressor_all(d), slice(plain)));
+            assert_chunks_give(d, codec, slice(packed), slice(plain));
+            free(plain.at);
+            free(packed.at);
+        }
+    decompressor_free(d);
+}
+
+static bool is_incompatible(unsigned codec, struct bytes take_in)
+{
+    struct decompressor *d = decompressor_new();
+    decompressor_start(d, codec, slice(take_in), SIZE_MAX);
+    decompressor_all(d);
+    assert_int_equal(decompressor_status(d), STATUS_OK);
+    bool result = decompressor_incompatibility(d) != NULL;
+    decompressor_free(d);
+    free(take_in.at);
+    return result;
+}
+
+static struct bytes twice(struct bytes take_frame)
+{
+    struct bytes both = bytes_new(2 * take_frame.n);
+    memcpy(both.at, take_frame.at, take_frame.n);
+    memcpy(both.at + take_frame.n, take_frame.at, take_frame.n);
+    free(take_frame.at);
+    return both;
+}
+
+TEST(valid_forms_that_some_client_cannot_read_are_reported)
+{
+    struct bytes plain = sample(100000, 1);
+    struct slice small = slice_of(plain.at, 100);
+    for (enum form form = 0; form < FORMS; form++)
+        assert_false(is_incompatible(codec_of[form], make(form, small)));
+    assert_false(is_incompatible(DECOMPRESS_ZSTD, twice(make_zstd(slice_of("", 0)))));
+    assert_true(is_incompatible(DECOMPRESS_ZSTD, twice(make_zstd(small))));
+    assert_true(is_incompatible(DECOMPRESS_GZIP, twice(make_gzip(small))));
+    assert_true(is_incompatible(DECOMPRESS_LZ4, twice(make_lz4(small))));
+    assert_true(is_incompatible(DECOMPRESS_LZ4, make_lz4(slice(plain)))); /* linked blocks */
+    struct bytes wide = zstd_bomb(1), too_wide = zstd_bomb(1);
+    wide.at[5] = 17 << 3;
+    too_wide.at[5] = 17 << 3 | 1;
+    assert_false(is_incompatible(DECOMPRESS_ZSTD, wide));
+    assert_true(is_incompatible(DECOMPRESS_ZSTD, too_wide));
+    free(plain.at);
 }
