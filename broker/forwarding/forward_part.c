@@ -95,7 +95,8 @@ static void compress_for_target(struct forward_part *part)
     struct record_batch batch;
     enum status s = record_batch_view(buf_slice(part->batch), &batch);
     ASSERT(s == STATUS_OK);
-    struct batch_verdict verdict = batch_validate(&batch, &config, part->time_ms);
+    struct batch_validation how = { .config = &config, .now_ms = part->time_ms };
+    struct batch_verdict verdict = batch_validate(&batch, &how);
     free(verdict.faults);
     if (verdict.recompressed == NULL) return;
     buf_unref(part->batch);

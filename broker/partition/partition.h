@@ -69,7 +69,8 @@ struct partition_shard {
     struct free_list spare_inflight; /* of partition_append.c */
     /* private to partition_validate.c */
     uint32_t validations_running;
-    struct list validations_waiting;
+    struct list validations_waiting, large_validations_waiting;
+    bool is_large_validation_running;
     size_t recompressed_bytes; /* of appends that have no result yet */
     /* private to partition_producers.c */
     struct producer_pool producers;
@@ -205,7 +206,7 @@ struct partition_append {
     const struct append_duplicate *duplicates; /* by index; valid only during cb */
     uint32_t duplicates_n;
     /* private */
-    struct append_validation *validation; /* while it is queued or running */
+    struct append_validation *validation; /* from the queue until its verdict is applied */
     struct verification_queue *queue;     /* while it waits for the transaction coordinator */
     size_t recompressed_bytes;
     struct partition *partition;
