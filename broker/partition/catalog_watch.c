@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/catalog_impl.h"
+#include "broker/partition/low_disk.h"
 #include "broker/partition/partition_impl.h"
 #include "common/base/assert.h"
 #include "common/raft/health.h"
@@ -41,12 +42,11 @@ void watch_first_look(struct catalog *c)
     c->disk_result = env_path_disk(c->env, c->data_folder, &c->disk_seen);
 }
 
-/* A quarter more must be free before writes are taken again, so that it does not flicker. */
 static void judge_disk(struct catalog *c)
 {
-    uint64_t low = c->opts.low_disk_bytes, enough = low + low / 4;
     if (c->disk_result != STATUS_OK) return; /* what was known last */
     c->disk = c->disk_seen;
+    uint64_t low = c->opts.low_disk_bytes, enough = low_disk_resume_bytes(low, c->disk.total_bytes);
     bool was_low = c->shard.is_disk_low;
     c->shard.is_disk_low = c->disk.free_bytes < (was_low ? enough : low);
     host_set_disk_low(c->opts.host, c->shard.is_disk_low);
@@ -120,13 +120,14 @@ void catalog_disk(const struct catalog *c, uint64_t *free_bytes, uint64_t *total
     *total_bytes = c->disk.total_bytes;
 }
 
-/* So that it does not make the disk low; on one that is, it may be what frees room again, and leaves what a
- * log needs to go on (common/raft/life.c). */
+/* Compaction may be the only way to free space, so its reserve is never above low_disk. Otherwise a disk
+ * could be too full to compact without being low. On a low disk it leaves what a log needs to go on
+ * (common/raft/life.c). On another it leaves half of low_disk to the writes before the next check. */
 uint64_t catalog_disk_to_leave(const struct catalog *c)
 {
     uint64_t low = c->opts.low_disk_bytes, least = LIMIT_DISK_HEADROOM_BYTES;
-    if (!c->shard.is_disk_low) return low + least;
-    return low < least ? low : least;
+    if (low < least) least = low;
+    return !c->shard.is_disk_low && low / 2 > least ? low / 2 : least;
 }
 
 /* ---- ages ---- */

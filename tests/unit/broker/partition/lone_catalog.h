@@ -38,7 +38,8 @@ struct fixture {
     int opened, gone;
     uint64_t tombstones[32]; /* of raft group 1001 */
     size_t tombstones_n;
-    int64_t records_age_ms; /* of those that are written */
+    int64_t records_age_ms;  /* of those that are written */
+    uint64_t low_disk_bytes; /* from the next start; 0: LOW_DISK */
 };
 
 static inline enum status send_frame(void *owner, struct process_id to, struct piece *take_pieces,
@@ -130,7 +131,7 @@ static inline void begin(struct fixture *x)
         .data_folder = "data",
         .erase_grace_ms = GRACE_MS,
         .retention_check_ms = RETENTION_CHECK_MS,
-        .low_disk_bytes = LOW_DISK,
+        .low_disk_bytes = x->low_disk_bytes != 0 ? x->low_disk_bytes : LOW_DISK,
         .defaults = topic_config_default(),
         .on_leadership = on_leadership,
         .on_state = on_state,

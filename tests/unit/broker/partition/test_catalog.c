@@ -559,6 +559,33 @@ TEST(a_disk_is_low_until_a_quarter_more_is_free)
     assert_false(catalog_disk_is_low(x->c));
 }
 
+TEST(a_low_disk_recovers_although_the_limit_is_most_of_the_disk)
+{
+    struct fixture *x = *state;
+    x->low_disk_bytes = sim_disk_options(x->s.disk)->size_bytes / 10 * 9;
+    reboot(x, SIM_KILL);
+    open_all(x);
+    leave_free(x, x->low_disk_bytes - 1000);
+    assert_true(catalog_disk_is_low(x->c));
+    leave_free(x, x->low_disk_bytes + MIB(1));
+    assert_true(catalog_disk_is_low(x->c));
+    leave_free(x, sim_disk_options(x->s.disk)->size_bytes / 20 * 19);
+    assert_false(catalog_disk_is_low(x->c));
+}
+
+TEST(compaction_has_its_reserve_on_every_disk_that_is_not_low)
+{
+    struct fixture *x = *state;
+    for (x->low_disk_bytes = MIB(1); x->low_disk_bytes <= MIB(256); x->low_disk_bytes *= 4) {
+        sim_disk_set_others(x->s.disk, 0);
+        reboot(x, SIM_KILL);
+        open_all(x);
+        leave_free(x, x->low_disk_bytes + KIB(100));
+        assert_false(catalog_disk_is_low(x->c));
+        assert_in_range(catalog_disk_to_leave(x->c), x->low_disk_bytes / 2, x->low_disk_bytes);
+    }
+}
+
 /* ---- ages ---- */
 
 /* The last file never goes: it must end before its records can. Both come with one look, which is minutes from
