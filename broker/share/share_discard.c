@@ -20,6 +20,7 @@
 #include "broker/share/share_discard.h"
 
 #include "broker/partition/catalog.h"
+#include "broker/partition/low_disk.h"
 #include "broker/partition/partition_dedup.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
@@ -107,14 +108,14 @@ static uint64_t bytes_gone_at_source(const struct share_partition *sp)
     return bytes;
 }
 
-/* A disk accepts writes again at a quarter above low_disk. Another voter reports only that its disk is
- * low, so that quarter is all that is known of its need. */
+/* A disk accepts writes again at a margin above low_disk. Another voter reports only that its disk is
+ * low, so that margin is all that is known of its need. */
 static uint64_t missing_disk_bytes(const struct share_service *s)
 {
     uint64_t low_bytes = (uint64_t)s->opts.config->low_disk_bytes, free_bytes, total_bytes;
     catalog_disk(s->opts.catalog, &free_bytes, &total_bytes);
     if (!catalog_disk_is_low(s->opts.catalog)) free_bytes = low_bytes;
-    uint64_t enough_bytes = low_bytes + low_bytes / 4;
+    uint64_t enough_bytes = low_disk_resume_bytes(low_bytes, total_bytes);
     return enough_bytes - lower(free_bytes, enough_bytes);
 }
 
