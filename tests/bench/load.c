@@ -14,12 +14,13 @@
 #include "tests/bench/client.h"
 
 struct bench {
-    const char *bootstrap, *topic_name, *what, *certs;
+    const char *bootstrap, *topic_name, *what, *certs, *codec;
     int64_t partitions, replication, bytes, seconds, warm_up_s, records, schema_id, linger_ms;
 
     rd_kafka_t *client;
     rd_kafka_topic_t *topic;
-    char *value;
+    char *value; /* `values_n` values, one after another */
+    size_t values_n;
     uint64_t done;               /* acknowledged or read */
     uint64_t begun_us, first_us; /* the program; its first record */
     uint64_t counted_from_us, counted_from;
@@ -127,18 +128,42 @@ static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *m, void *a
     if (b->done++ == 0) b->first_us = now_us();
 }
 
+/* JSON fields with random numbers. A compressor never sees a value twice in one batch. */
+static void make_compressible_values(struct bench *b)
+{
+    enum { ALL_BYTES = 16 << 20, FIELD_BYTES_MAX = 32 };
+    static const char *const names[] = { "customer", "order_id", "amount", "warehouse", "status" };
+    b->values_n = ALL_BYTES / (size_t)b->bytes + 1;
+    size_t size_bytes = b->values_n * (size_t)b->bytes;
+    b->value = allocate_zeroed(size_bytes + FIELD_BYTES_MAX, 1);
+    unsigned seed = 1;
+    for (size_t at = 0, i = 0; at < size_bytes; i++)
+        at += (size_t)snprintf(b->value + at, FIELD_BYTES_MAX, "\"%s\": %d, ",
+                               names[i % (sizeof names / sizeof *names)], rand_r(&seed) % 10000);
+}
+
+static void make_one_value(struct bench *b)
+{
+    b->values_n = 1;
+    b->value = allocate_zeroed((size_t)b->bytes, 1);
+    for (int64_t i = 0; i < b->bytes; i++) b->value[i] = (char)('a' + i % 26);
+    /* Confluent's wire format: a zero byte and the id. */
+    for (int64_t i = 0; b->schema_id > 0 && i < 5 && i < b->bytes; i++)
+        b->value[i] = (char)(b->schema_id >> (32 - 8 * i));
+}
+
 static void producer_open(struct bench *b, int64_t linger_ms, int64_t requests)
 {
     rd_kafka_conf_t *conf = bench_conf(b);
     conf_set_producer(conf, linger_ms, requests);
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
     rd_kafka_conf_set_opaque(conf, b);
+    if (b->codec != NULL) conf_set(conf, "compression.type", b->codec);
     client_open(b, RD_KAFKA_PRODUCER, conf);
-    b->value = allocate_zeroed((size_t)b->bytes, 1);
-    for (int64_t i = 0; i < b->bytes; i++) b->value[i] = (char)('a' + i % 26);
-    /* Confluent's wire format: a zero byte and the id. */
-    for (int64_t i = 0; b->schema_id > 0 && i < 5 && i < b->bytes; i++)
-        b->value[i] = (char)(b->schema_id >> (32 - 8 * i));
+    if (b->codec != NULL)
+        make_compressible_values(b);
+    else
+        make_one_value(b);
 }
 
 static void producer_close(struct bench *b)
@@ -149,11 +174,12 @@ static void producer_close(struct bench *b)
     free(b->value);
 }
 
-/* False: the queue is full. The value is not copied: all records have the same. */
+/* False: the queue is full. The value is not copied. */
 static bool send_one(struct bench *b, uint64_t n)
 {
     int32_t partition = (int32_t)(n % (uint64_t)b->partitions);
-    if (rd_kafka_produce(b->topic, partition, 0, b->value, (size_t)b->bytes, NULL, 0, NULL) == 0)
+    char *value = b->value + n % b->values_n * (size_t)b->bytes;
+    if (rd_kafka_produce(b->topic, partition, 0, value, (size_t)b->bytes, NULL, 0, NULL) == 0)
         return true;
     rd_kafka_resp_err_t why = rd_kafka_last_error();
     if (why != RD_KAFKA_RESP_ERR__QUEUE_FULL) die("produce: %s", rd_kafka_err2str(why));
@@ -270,6 +296,7 @@ int main(int argc, char **argv)
         { "partitions", .number = &b.partitions, .meaning = "of the topic" },
         { "replication", .number = &b.replication, .meaning = "create" },
         { "bytes", .number = &b.bytes, .meaning = "of a value" },
+        { "codec", .text = &b.codec, .meaning = "compress values that resemble JSON" },
         { "schema-id", .number = &b.schema_id, .meaning = "that each value begins with; 0: none" },
         { "seconds", .number = &b.seconds, .meaning = "at most so long" },
         { "warm-up", .number = &b.warm_up_s, .meaning = "write: seconds before it counts" },

@@ -2,6 +2,7 @@
 
 from suite import (
     cold_reads,
+    compression,
     console,
     dimensions,
     disks,
@@ -42,7 +43,7 @@ from suite.workload import Workload
 COMPARED: tuple[type[Workload], ...] = (
     traffic.Small, traffic.Keyed, traffic.Latency, traffic.Write, traffic.Backlog, traffic.Retention,
     java_defaults.Java, java_defaults.JavaKeyed, disks.Bulk, disks.BulkDelayed, java_defaults.JavaWide,
-    idle_fetches.IdleFetch, idle_fetches.MirroredWrite, event_loop.EventLoop,
+    *compression.ALL, idle_fetches.IdleFetch, idle_fetches.MirroredWrite, event_loop.EventLoop,
     partitions.Wide, partitions.Rest, partitions.Large, reads.Fanout, reads.Read, cold_reads.ColdRead,
     mirroring.Copy, mirroring.Lag, mirroring.Standby, groups.FirstRecord,
     transactions.Transactions, transactions.TransactionRates, queues.Share, queues.ShareRates,

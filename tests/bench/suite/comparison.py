@@ -15,7 +15,7 @@ from suite.systems import FLOTILLA, RELEASE, TITLES, System
 from suite.workload import Metric, Workload
 
 NAME = "comparison"
-WORKLOADS = ("small", "latency", "write", "read", "java", "java-keyed", "jobs")
+WORKLOADS = ("small", "latency", "write", "tiny", "read", "java", "java-keyed", "jobs")
 DEFAULTS = {"seconds": 5, "rounds": 12}
 HEAD = ["", TITLES[FLOTILLA], TITLES[RELEASE], "Ratio", "99 % interval", "Verdict"]
 LEVEL = 1.1

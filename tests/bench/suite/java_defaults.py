@@ -44,6 +44,7 @@ class JavaLoad(Workload):
     needs_java = True
     mode = "plain"
     partitions, record_bytes, rate = traffic.PARTITIONS, 1024, 0
+    producer_settings: ClassVar[Sequence[str]] = ()
     warm_up_s = 1
     CLIENT_WARM_UP_S = 25  # On two cores, the JIT compiler still takes a third of the machine after 15 s.
 
@@ -69,7 +70,7 @@ class JavaLoad(Workload):
         client = shared_client()
         try:
             client.start(self.system.bootstrap, self.topic, self.mode, self.record_bytes, self.rate, warm_up_s,
-                         seconds, *self.connection_settings())
+                         seconds, *self.connection_settings(), *self.producer_settings)
             before, began = self.counters(), time.monotonic()
             figures = json.loads(client.read_line())
             after, records = self.counters(), figures["records_per_s"] * (time.monotonic() - began)

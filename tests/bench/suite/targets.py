@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from publishing.charts import number
 
-from suite import catalog, overload, report
+from suite import catalog, compression, overload, report
 from suite.cold_reads import ColdRead
 from suite.systems import FLOTILLA, KAFKA, RABBITMQ
 
@@ -50,6 +50,8 @@ TARGETS = (
            "many_register_ms", 1.1, ("schema-registry", FLOTILLA, "few_register_ms")),
     _relative("Java's defaults: 1.5 times Kafka's rate, MB/s", "java", "mb_per_s", 1.5, KAFKA),
     _relative("Java's defaults: a third of Kafka's CPU, µs", "java", CPU_US, 1 / 3, KAFKA),
+    *(_relative(f"Compressed batches, `{kind.name}`: less CPU than Kafka, µs", kind.name, CPU_US, 1, KAFKA)
+      for kind in compression.ALL),
     *(Target(f"Limited disks, {title}: payload as a share of the bandwidth, %", workload, "payload_percent", share)
       for workload, title, share in (("limited-java", "Java's defaults", 85), ("limited-keyed", "Java with keys", 85),
                                      ("limited-narrow", "Java with 3 partitions", 80),

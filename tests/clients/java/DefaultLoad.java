@@ -20,7 +20,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * The load of Kafka's Java clients with their default settings, for tests/bench.
  *
  * <p>One JVM takes all samples, so that its code stays compiled. Each line of its input is one sample:
- * BOOTSTRAP TOPIC MODE VALUE_BYTES RATE WARM_UP_S SECONDS [KEY=VALUE...], where the last words say how to connect.
+ * BOOTSTRAP TOPIC MODE VALUE_BYTES RATE WARM_UP_S SECONDS [KEY=VALUE...], where the last words say how to connect or compress.
  * The modes "plain" and "keyed" write at full speed. The mode
  * "followed" writes RATE records a second to the partitions in turn, and one consumer reads them. The program prints
  * "counting", then the figures as JSON, and then "closed".
@@ -47,6 +47,7 @@ public final class DefaultLoad {
     private final String topic;
     private final String mode;
     private final byte[] value;
+    private final byte[] text; // From it the values are cut if they are compressed; otherwise null.
     private final int rate;
     private final Latencies acknowledged = new Latencies();
     private final Latencies received = new Latencies();
@@ -64,6 +65,7 @@ public final class DefaultLoad {
         topic = words[1];
         mode = words[2];
         value = new byte[Integer.parseInt(words[3])];
+        text = config.containsKey("compression.type") ? jsonFields() : null;
         rate = Integer.parseInt(words[4]);
     }
 
@@ -90,9 +92,21 @@ public final class DefaultLoad {
         return thread;
     }
 
+    /** The same kind of text as in tests/bench/load.c. */
+    private static byte[] jsonFields() {
+        String[] names = {"customer", "order_id", "amount", "warehouse", "status"};
+        var random = new java.util.Random(1);
+        var fields = new StringBuilder();
+        for (int i = 0; fields.length() < 16 << 20; i++)
+            fields.append('"').append(names[i % names.length]).append("\": ").append(random.nextInt(10000)).append(", ");
+        return fields.toString().getBytes();
+    }
+
     private void send(KafkaProducer<byte[], byte[]> producer, long now) {
         byte[] key = mode.equals("keyed") ? ByteBuffer.allocate(Long.BYTES).putLong(sent).array() : null;
         Integer partition = mode.equals("followed") ? Integer.valueOf((int) (sent % partitions)) : null;
+        if (text != null)
+            System.arraycopy(text, (int) (sent % (text.length / value.length)) * value.length, value, 0, value.length);
         ByteBuffer.wrap(value).putLong(now);
         producer.send(new ProducerRecord<>(topic, partition, key, value), (metadata, error) -> {
             if (error != null && !isOver) fail(error);
