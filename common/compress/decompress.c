@@ -236,18 +236,26 @@ static enum status zstd_frame(ZSTD_DCtx *d, struct slice frame, struct output *o
     return s;
 }
 
-/* Streaming decoders, such as Java's, reject a window above 128 MiB by default. */
-static bool declares_large_window(struct slice in)
+/* Streaming decoders, such as Java's, reject a larger window by default. */
+enum { ZSTD_STREAM_WINDOW_BYTES_MAX = 128 << 20 };
+
+/* What the frame at the start of `in` declares (RFC 8878, 3.1.1.1), or 0 if there is none. */
+static uint64_t zstd_window_bytes(struct slice in)
 {
-    enum { FLAGS_AT = 4, WINDOW_AT = 5, SINGLE_SEGMENT = 0x20, WINDOW_128_MIB = (27 - 10) << 3 };
-    return in.n > WINDOW_AT && memcmp(in.at, "\x28\xb5\x2f\xfd", FLAGS_AT) == 0 &&
-           (in.at[FLAGS_AT] & SINGLE_SEGMENT) == 0 && in.at[WINDOW_AT] > WINDOW_128_MIB;
+    enum { FLAGS_AT = 4, WINDOW_AT = 5, SINGLE_SEGMENT = 0x20 };
+    if (in.n <= WINDOW_AT || memcmp(in.at, "\x28\xb5\x2f\xfd", FLAGS_AT) != 0) return 0;
+    if (in.at[FLAGS_AT] & SINGLE_SEGMENT) {
+        unsigned long long n = ZSTD_getFrameContentSize(in.at, in.n);
+        return n != ZSTD_CONTENTSIZE_ERROR ? n : 0;
+    }
+    uint64_t base = UINT64_C(1024) << (in.at[WINDOW_AT] >> 3);
+    return base + base / 8 * (in.at[WINDOW_AT] & 7);
 }
 
 static enum status zstd_begin_frame(struct decompressor *d)
 {
     if (is_legacy_frame(d->in.at, d->in.n)) return STATUS_CORRUPT;
-    if (declares_large_window(d->in))
+    if (zstd_window_bytes(d->in) > ZSTD_STREAM_WINDOW_BYTES_MAX)
         d->incompatibility = "The batch's zstd window is larger than 128 MiB, which Java rejects.";
     d->is_inside_frame = true;
     if (d->zstd == NULL) d->zstd = ZSTD_createDCtx();
@@ -265,8 +273,12 @@ static enum status zstd_whole_frame_step(struct decompressor *d)
     return zstd_frame(d->zstd, frame, &d->out);
 }
 
+/* A frame is one chunk if its window would take more memory than its output may. */
 static enum status zstd_chunk_step(struct decompressor *d)
 {
+    uint64_t window_bytes = d->is_inside_frame ? 0 : zstd_window_bytes(d->in);
+    if (window_bytes > d->allowed_bytes || window_bytes > ZSTD_STREAM_WINDOW_BYTES_MAX)
+        return zstd_whole_frame_step(d);
     enum status s = d->is_inside_frame ? STATUS_OK : zstd_begin_frame(d);
     if (s != STATUS_OK) return s;
     ZSTD_inBuffer in = { d->in.at, d->in.n, 0 };

@@ -1,5 +1,5 @@
 /* decompress -- a batch's records as their producer had them, for the few who must look inside:
- * ListOffsets by timestamp, compaction, `flotilla consume`, and Produce for some topic settings.
+ * ListOffsets by timestamp, compaction, and `flotilla consume`. Produce uses decompressor.h.
  * bound   output, min(limit_bytes, 64 MiB): counted as it comes, no header's word for its length is
  *         taken. Working memory, about 9 MiB (two lz4 blocks), whatever window a zstd frame declares
  * thread  any; no state is left behind */

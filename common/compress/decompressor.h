@@ -1,8 +1,8 @@
 /* Decompresses one input after another, and keeps its codecs' contexts and its buffer between them.
  *
  * It can return the output in chunks, and then needs little memory however large the output is: the
- * buffer, an lz4 frame's two blocks, and as much of a zstd frame's window of up to 128 MiB as the
- * output fills. A snappy block is always one chunk. One thread at a time may use it. */
+ * buffer, an lz4 frame's two blocks, and a zstd frame's window of at most 128 MiB or the limit. A
+ * snappy block is always one chunk. One thread at a time may use it. */
 #ifndef FLOTILLA_COMPRESS_DECOMPRESSOR_H
 #define FLOTILLA_COMPRESS_DECOMPRESSOR_H
 
