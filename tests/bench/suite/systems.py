@@ -23,7 +23,7 @@ from suite import topics
 
 FLOTILLA, RELEASE, KAFKA, KAFKA_SYNC = ALL = ("flotilla", "release", "kafka", "kafka-sync")
 RABBITMQ = "rabbitmq"  # not in ALL, because it does not speak Kafka's protocol
-RELEASE_VERSION = "0.6.0"
+RELEASE_VERSION = "0.7.0"
 FLOTILLAS = (FLOTILLA, RELEASE)
 UNSYNCED_KAFKA = (*FLOTILLAS, KAFKA)  # all but the Kafka that syncs
 TITLES = {FLOTILLA: "Flotilla", KAFKA: "Kafka", KAFKA_SYNC: "Kafka, syncing", RABBITMQ: "RabbitMQ",
