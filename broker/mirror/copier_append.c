@@ -1,7 +1,6 @@
 /* Turns what the source returned into entries of the local log.
  *
  * 1. Take the next batch (source_batches.h). If it begins below the log end, a job trims it.
- *    Otherwise its records are scanned, by a job if they are compressed (source_records.h).
  * 2. Append an epoch entry if the source's epoch has changed, then fillers, then the batch.
  * 3. After the last batch, fill the hole that skipped batches have left.
  * 4. Move the log start to the source's, once the other partitions have what the source had by then.
@@ -13,7 +12,6 @@
 #include <stdlib.h>
 
 #include "broker/mirror/mirror_impl.h"
-#include "broker/mirror/source_records.h"
 #include "broker/partition/partition_extension.h"
 #include "broker/partition/partition_import.h"
 #include "broker/partition/partition_queue.h"
@@ -67,7 +65,7 @@ bool copier_can_fetch(const struct copier *c)
 
 /* ---- step 1 ---- */
 
-struct batch_job {
+struct trim_job {
     struct env_job job;
     struct mirror_service *service;
     struct copier *copier; /* NULL once it has dropped the batch */
@@ -75,44 +73,29 @@ struct batch_job {
     struct source_batch batch;
     struct buf *trimmed;
     enum status result;
-    struct slice unscanned; /* at first, the batch and all that follow it */
 };
 
 void copier_drop_fetched(struct copier *c)
 {
     struct fetched *f = &c->fetched;
     hold_fetched(c, 0);
-    if (f->job != NULL) f->job->copier = NULL;
+    if (f->trim != NULL) f->trim->copier = NULL;
     buf_unref(f->buf);
     buf_unref(f->trimmed);
     free(f->aborted);
     *f = (struct fetched){ .buf = NULL };
 }
 
-static void batch_work(struct env_job *job)
+static void trim_work(struct env_job *job)
 {
-    struct batch_job *t = CONTAINER_OF(job, struct batch_job, job);
-    if (t->batch.action == SOURCE_BATCH_TRIM)
-        t->result = source_batch_trim(&t->batch.view, t->batch.from_offset, &t->trimmed);
-    else
-        t->unscanned = source_records_skip_readable(t->unscanned);
+    struct trim_job *t = CONTAINER_OF(job, struct trim_job, job);
+    t->result = source_batch_trim(&t->batch.view, t->batch.from_offset, &t->trimmed);
 }
 
-static void mark_malformed(struct source_batch *b)
-{
-    b->action = SOURCE_BATCH_UNREADABLE;
-    b->fault = "its records are malformed, or cannot be decompressed";
-}
-
-static void take_scanned(struct fetched *f, const struct batch_job *t)
-{
-    f->unscanned_bytes = t->unscanned.n;
-    if (t->unscanned.at == t->batch.view.bytes.at) mark_malformed(&f->current);
-}
-
-static void take_trimmed(struct copier *c, const struct batch_job *t)
+static void take_trimmed(struct copier *c, const struct trim_job *t)
 {
     struct fetched *f = &c->fetched;
+    f->trim = NULL;
     if (t->result != STATUS_OK) {
         f->current.action = SOURCE_BATCH_UNREADABLE;
         f->current.fault = "it begins below the log end, and its records cannot be separated";
@@ -124,52 +107,30 @@ static void take_trimmed(struct copier *c, const struct batch_job *t)
         enum status s = record_batch_view(buf_slice(f->trimmed), &f->current.view);
         ASSERT(s == STATUS_OK);
     }
+    copier_wake(c);
 }
 
-static void on_batch_job_done(struct env_job *job)
+static void on_trimmed(struct env_job *job)
 {
-    struct batch_job *t = CONTAINER_OF(job, struct batch_job, job);
-    if (t->copier != NULL) {
-        t->copier->fetched.job = NULL;
-        if (t->batch.action == SOURCE_BATCH_TRIM)
-            take_trimmed(t->copier, t);
-        else
-            take_scanned(&t->copier->fetched, t);
-        copier_wake(t->copier);
-    }
+    struct trim_job *t = CONTAINER_OF(job, struct trim_job, job);
+    if (t->copier != NULL) take_trimmed(t->copier, t);
     buf_unref(t->trimmed);
     buf_unref(t->buf);
     mirror_service_end_operation(t->service);
     free(t);
 }
 
-static void batch_job_start(struct copier *c)
+static void trim_start(struct copier *c)
 {
-    struct batch_job *t = malloc(sizeof *t);
+    struct trim_job *t = malloc(sizeof *t);
     ASSERT(t != NULL);
-    *t = (struct batch_job){ .service = c->service,
-                             .copier = c,
-                             .buf = buf_ref(c->fetched.buf),
-                             .batch = c->fetched.current };
-    t->unscanned =
-        slice_of(t->batch.view.bytes.at, t->batch.view.bytes.n + c->fetched.batches.rest.n);
-    c->fetched.job = t;
+    *t = (struct trim_job){ .service = c->service,
+                            .copier = c,
+                            .buf = buf_ref(c->fetched.buf),
+                            .batch = c->fetched.current };
+    c->fetched.trim = t;
     c->service->operations_n++;
-    env_spawn(copier_env(c), &t->job, ENV_JOB_READ, batch_work, on_batch_job_done);
-}
-
-/* Returns false if a job has started. Otherwise the current batch's action may have changed. */
-static bool scan_current(struct copier *c)
-{
-    struct fetched *f = &c->fetched;
-    if (f->trimmed != NULL || f->batches.rest.n >= f->unscanned_bytes) return true;
-    if (record_batch_codec(&f->current.view) != CODEC_NONE) {
-        batch_job_start(c);
-        return false;
-    }
-    f->unscanned_bytes = f->batches.rest.n;
-    if (!source_records_are_readable(&f->current.view, NULL)) mark_malformed(&f->current);
-    return true;
+    env_spawn(copier_env(c), &t->job, ENV_JOB_READ, trim_work, on_trimmed);
 }
 
 static void fail_unreadable(struct copier *c, struct source_batch b)
@@ -313,14 +274,13 @@ static enum status append_batches(struct copier *c, size_t *appended_bytes)
     struct fetched *f = &c->fetched;
     struct source_batch *b = &f->current;
     enum status s = copier_record_sync(c, SYNC_INTERVAL_MIN_MS);
-    while (s == STATUS_OK && f->job == NULL) {
+    while (s == STATUS_OK && f->trim == NULL) {
         if (b->action == SOURCE_BATCH_NONE) *b = source_batches_next(&f->batches);
         if (b->shows_compaction && may_have_missed_tombstones(c))
             return copier_block(c, MIRROR_REASON_TOMBSTONES_MISSED, b->from_offset);
         /* As with a higher log start, only their results can stand in for the jobs of a hole. */
         if (b->shows_compaction && partition_spec(c->partition)->config.has_queue_retention)
             c->gap_ms = mirror_now_ms(c->service);
-        if (b->action == SOURCE_BATCH_COPY && !scan_current(c)) return STATUS_OK;
         if (b->action == SOURCE_BATCH_COPY && !check_current(c)) return STATUS_BUSY;
         switch (b->action) {
         case SOURCE_BATCH_NONE:
@@ -328,7 +288,7 @@ static enum status append_batches(struct copier *c, size_t *appended_bytes)
             if (s == STATUS_OK) copier_drop_fetched(c);
             return s;
         case SOURCE_BATCH_UNREADABLE: fail_unreadable(c, *b); return STATUS_OK;
-        case SOURCE_BATCH_TRIM: batch_job_start(c); return STATUS_OK;
+        case SOURCE_BATCH_TRIM: trim_start(c); return STATUS_OK;
         case SOURCE_BATCH_SKIP: break;
         case SOURCE_BATCH_COPY:
             s = append_current(c);
@@ -421,7 +381,6 @@ static void keep_batches(struct copier *c, const struct fetch_partition_result *
         .buf = buf_ref(records.buf),
         .aborted = aborted.at,
         .received_ms = env_now_ms(copier_env(c)),
-        .unscanned_bytes = records.slice.n,
         .batches = { .rest = records.slice,
                      .next_offset = (int64_t)c->fetch_offset,
                      .stable_offset = result->last_stable_offset,

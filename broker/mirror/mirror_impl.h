@@ -56,9 +56,8 @@ struct fetched {
     struct source_batches batches;
     struct source_batch current; /* NONE: take the next one */
     struct buf *trimmed;         /* replaces `buf` as the owner of `current` */
-    struct batch_job *job;       /* that trims or scans `current` */
-    size_t unscanned_bytes;      /* at the end of `batches`; a job has scanned those before */
-    int32_t last_epoch;          /* of the last batch that was taken */
+    struct trim_job *trim;
+    int32_t last_epoch; /* of the last batch that was taken */
     uint64_t received_ms;
 };
 

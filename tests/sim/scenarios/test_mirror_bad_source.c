@@ -1,7 +1,6 @@
 /* Mirrors of sources that have unusual logs or misbehave. The source is scripted_source.h. */
 #include <stdlib.h>
 
-#include "common/compress/recompress.h"
 #include "proto/bytes.h"
 #include "proto/kafka_error.h"
 #include "tests/lib/c/test.h"
@@ -226,40 +225,6 @@ TEST(batch_above_the_topic_limit_is_copied)
     append("a");
     start_mirror();
     expect_records("0 1a");
-}
-
-static void append_lacking(const char *letters, unsigned codec, size_t missing_bytes)
-{
-    struct buf *plain = batch_as(letters, RECORD_BATCH_PLAIN);
-    struct record_batch b;
-    struct recompressed c;
-    assert_int_equal(record_batch_view(buf_slice(plain), &b), STATUS_OK);
-    b.records.n -= missing_bytes;
-    assert_int_equal(recompress(codec, b.records, SLICE_NULL, &c), STATUS_OK);
-    struct record_batch_rest rest = { c.bytes, (uint32_t)b.count, (uint16_t)codec,
-                                      b.base_timestamp_ms, b.max_timestamp_ms };
-    scripted_source_append(source, source->end_offset, record_batch_with_records(&b, &rest));
-    recompressed_close(&c);
-    buf_unref(plain);
-}
-
-TEST(batch_with_a_truncated_record_blocks_the_copy_until_it_is_skipped)
-{
-    append("a");
-    append_lacking("b", CODEC_NONE, 1);
-    append_lacking("c", CODEC_LZ4, 0);
-    append("d");
-    append_lacking("e", CODEC_ZSTD, 1);
-    append_lacking("f", CODEC_GZIP, 0);
-    mirror_admin_create(&target, SCRIPTED_BOOTSTRAP);
-    await_blocked(MIRROR_REASON_UNREADABLE, "offset 1 cannot be copied: its records are malformed");
-    resume(ALTER_MIRROR_REPAIR_SKIP, 2);
-    await_end(4);
-    flotilla_run(target.f, 2000); /* for the leader's next report */
-    await_blocked(MIRROR_REASON_UNREADABLE, "offset 4 cannot be copied: its records are malformed");
-    resume(ALTER_MIRROR_REPAIR_SKIP, 5);
-    await_end(6);
-    assert_int_equal(await_healthy()->lost_offsets, 2);
 }
 
 TEST(batch_that_begins_below_the_log_end_adds_its_remaining_records)
