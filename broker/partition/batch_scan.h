@@ -1,4 +1,4 @@
-/* Decompresses a batch and checks the structure of its records, for Produce and for mirrors.
+/* Decompresses a batch and checks the structure of its records.
  *
  * It has no effects, and any thread may call it. */
 #ifndef FLOTILLA_BROKER_PARTITION_BATCH_SCAN_H
