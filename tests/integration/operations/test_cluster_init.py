@@ -204,7 +204,9 @@ def test_each_node_gets_the_common_options_that_it_has(root, text, value, roles)
     [
         ("log_levle: info\n", "common.yaml:1:1: log_levle: unknown key; did you mean log_level?"),
         ("log_level: loud\n", "would reject it: log_level: 'loud'"),
-        ("\nallow: [10.0.0.0/8]\n", "common.yaml:2: cluster init sets allow itself"),
+        ("\nnode_id: 7\n", "common.yaml:2: node_id follows from the machine's position"),
+        ("data: /mnt/flotilla\n", "write <node> for the node's name"),
+        ("listeners.kafka.advertised: a.example:9092\n", "write <host> for the machine's host"),
         ("remote:\n\tbucket: records\n", "indented with a tab"),
     ],
 )
@@ -251,3 +253,137 @@ def test_the_http_api_is_offered_and_each_broker_of_a_machine_gets_its_own_port(
         assert f"0.0.0.0:{port}" in (root / THREE[1] / f"{name}.yaml").read_text()
     (root / "common.yaml").write_text("http_api.listen: 0.0.0.0:65500\n")
     assert "a broker would reject it" in init(root, *words, "--update").stderr
+
+
+FOUR = (*THREE, "d.example")
+ALLOW = ("--allow", "10.0.0.0/24")
+
+
+def effective(root, host, node):
+    """The options as the node reads them."""
+    command = [build_bin() / f"flotilla-{node.split('-')[0]}", "--config", root / host / f"{node}.yaml",
+               "--print-config"]
+    return yaml.safe_load(subprocess.check_output(command, text=True))
+
+
+def edit(path, old="", new="", appended=""):
+    assert old in path.read_text()
+    path.write_text(path.read_text().replace(old, new) + appended)
+
+
+def forget_generated(root):
+    """Leaves the directory as 0.7.0 wrote it."""
+    for path in root.glob("*/.*.generated"):
+        path.unlink()
+
+
+def test_common_options_override_the_generated_ones(root):
+    root.mkdir()
+    (root / "common.yaml").write_text("""
+listeners:
+  kafka: {authentication: [SCRAM-SHA-512]}
+  outside: {bind: "0.0.0.0:9094", advertised: "<host>:9094", authentication: [mtls]}
+data: /mnt/<node>
+http: 127.0.0.1:7000
+allow: [10.1.0.0/16]
+broker.rack: <host>
+""")
+    words = (*THREE, "fd00::4", "--brokers-per-machine", "2")
+    for more in ((), ("--update",)):
+        done = init(root, *words, *more)
+        assert (done.returncode, done.stderr) == (0, "")
+    broker, controller = effective(root, "fd00::4", "broker-104"), effective(root, "a.example", "controller")
+    assert broker["listeners"]["kafka"]["authentication"] == ["SCRAM-SHA-512"]
+    assert broker["listeners"]["outside"]["advertised"] == "[fd00::4]:9194"
+    assert (broker["data"], broker["http"], broker["rack"]) == ("/mnt/broker-104", "127.0.0.1:7100", "fd00::4")
+    assert (controller["data"], controller["http"]) == ("/mnt/controller", "127.0.0.1:7001")
+    assert broker["allow"] == controller["allow"] == ["10.1.0.0/16"]
+    assert "also given on the command line" in init(root, *words, "--update", *ALLOW).stderr
+
+
+@pytest.mark.parametrize("is_of_0_7", [False, True])
+def test_update_keeps_edits_and_gives_a_new_machine_those_that_all_others_have(root, is_of_0_7):
+    assert init(root, *THREE, *ALLOW).returncode == 0
+    for host in THREE:
+        edit(root / host / "broker.yaml", "[mtls, ", "[PLAIN, mtls, ", "log.retention.ms: -1 # the ledger\n"
+             f"deny_principals: [User:mallory]\nlisteners.kafka.tls.cert: /a.pem\nlisteners.kafka.tls.key: /a.key\n"
+             f"listeners.b: {{bind: '{host}:9094', authentication: [mtls]}}\n")
+        edit(root / host / "broker.yaml", "audit_file: /var/log/flotilla/broker-audit.log\n")
+    edit(root / "b.example/broker.yaml", "/var/lib/flotilla/broker", "/mnt/big")
+    edited = {path: path.read_text() for path in root.glob("*/*.yaml")}
+    if is_of_0_7:
+        forget_generated(root)
+
+    done = init(root, *FOUR, "--update")
+    assert done.returncode == 0, done.stderr
+    assert {path: path.read_text() for path in edited} == edited
+    (warning,) = done.stderr.splitlines()
+    assert f"d.example/broker.yaml does not get the edit of data in {root}/b.example/broker.yaml" in warning
+    added = effective(root, "d.example", "broker")
+    assert "PLAIN" in added["listeners"]["kafka"]["authentication"]
+    assert added["listeners"]["b"]["bind"] == "d.example:9094"
+    assert (added["log.retention.ms"], added["deny_principals"], added["audit_file"]) == (-1, ["User:mallory"], "")
+
+    before = {host: effective(root, host, "broker") for host in FOUR}
+    (root / "common.yaml").write_text("num.partitions: 9\n")
+    assert init(root, *FOUR, "--update").stderr == ""
+    assert all(effective(root, host, "broker") == before[host] | {"num.partitions": 9} for host in FOUR)
+
+
+def test_a_cluster_that_was_edited_to_run_without_tls_stays_so_when_it_grows(root):
+    assert init(root, THREE[0]).returncode == 0
+    for path in root.glob("*/*.yaml"):
+        options = yaml.safe_load(path.read_text())
+        options.get("listeners", {}).get("kafka", {}).pop("authentication", None)
+        kept = {key: value for key, value in options.items() if key not in ("tls", "http_tls", "http_token_file")}
+        path.write_text(yaml.safe_dump(kept | {"insecure": True}))
+    assert init(root, *THREE, "--update").stderr == ""
+    for host in THREE:
+        for role in ("broker", "controller"):
+            options = effective(root, host, role)
+            assert (options["insecure"], options["tls.cert"], len(options["controllers"])) == (True, "", 3)
+
+
+def test_a_replacement_gets_the_edits_of_the_machine_that_it_replaces(root):
+    assert init(root, "a.example").returncode == 0
+    edit(root / "a.example/broker.yaml", appended="log.retention.ms: -1\n")
+    assert init(root, "b.example", "--update").returncode == 0
+    options = effective(root, "b.example", "broker")
+    assert (options["log.retention.ms"], options["controllers"]) == (-1, ["1@b.example:9190"])
+
+
+@pytest.mark.parametrize("is_of_0_7", [False, True])
+def test_an_edit_overrides_common_yaml_until_that_changes(root, is_of_0_7):
+    root.mkdir()
+    (root / "common.yaml").write_text("num.partitions: 2\n")
+    assert init(root, *THREE).returncode == 0
+    edit(root / "a.example/broker.yaml", "num.partitions: 2", "num.partitions: 3")
+    if is_of_0_7:
+        forget_generated(root)
+    assert init(root, *THREE, "--update").stderr == ""
+    assert [effective(root, host, "broker")["num.partitions"] for host in THREE] == [3, 2, 2]
+
+    (root / "common.yaml").write_text("num.partitions: 4\n")
+    assert "a.example/broker.yaml: num.partitions was 3, and becomes 4" in init(root, *THREE, "--update").stderr
+    assert [effective(root, host, "broker")["num.partitions"] for host in THREE] == [4, 4, 4]
+
+
+@pytest.mark.parametrize(("file", "text", "reason"), [
+    ("b.example/broker.yaml", "log.retenton.ms: -1\n", "so that its edits can be kept"),
+    ("b.example/broker.yaml", "console: false\n", "console is not an option of this node"),
+    ("common.yml", "log.retention.ms: -1\n", "common.yml would not be read"),
+])
+def test_update_writes_nothing_if_it_would_lose_an_option(root, file, text, reason):
+    assert init(root, *THREE, *ALLOW).returncode == 0
+    with (root / file).open("a") as edited:
+        edited.write(text)
+    before = contents(root)
+    done = init(root, *FOUR, "--update")
+    assert (done.returncode, reason in done.stderr, contents(root)) == (1, True, before), done.stderr
+
+
+def test_update_writes_an_emptied_file_again(root):
+    assert init(root, THREE[0]).returncode == 0
+    (root / THREE[0] / "broker.yaml").write_text("")
+    assert init(root, *THREE, "--update").stderr == ""
+    assert [effective(root, host, "broker")["node_id"] for host in THREE] == [1, 2, 3]

@@ -1,24 +1,19 @@
 #include "controller/cli/commands/cluster/deployment_files.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/assert.h"
 #include "common/env/small_file.h"
+#include "controller/cli/commands/cluster/deployment_options.h"
 
-#define COMMON_HEADING "# From " DEPLOYMENT_COMMON_FILE ":\n"
-
-/* Reads up to the line `end`, or the whole file if that is NULL or missing. */
-static bool read_options(struct cli *cli, const char *path, const char *end,
-                         struct option_file *out, struct err *err)
+bool deployment_read_options(struct cli *cli, const char *path, struct option_file *out,
+                             struct err *err)
 {
     struct small_file file;
     if (small_file_read(cli->opts->env, path, SMALL_FILE_PUBLIC, &file, err) != STATUS_OK)
         return false;
-    const char *at = end != NULL ? strstr(file.text, end) : NULL;
-    struct slice text =
-        slice_of(file.text, at != NULL ? (size_t)(at - file.text) : file.size_bytes);
-    bool is_valid = option_file_parse(path, text, &cli->arena, out, err);
+    bool is_valid =
+        option_file_parse(path, slice_of(file.text, file.size_bytes), &cli->arena, out, err);
     small_file_close(&file);
     return is_valid;
 }
@@ -75,7 +70,7 @@ static int check_racks(struct cli *cli, const struct deployment *d)
 }
 
 int deployment_keep_earlier(struct cli *cli, const char *root, size_t earlier_machines_n,
-                            struct deployment *d)
+                            const struct option_file *common, struct deployment *d)
 {
     ASSERT(earlier_machines_n <= d->machines_n);
     struct err err;
@@ -83,12 +78,13 @@ int deployment_keep_earlier(struct cli *cli, const char *root, size_t earlier_ma
     for (struct deployment_machine *m = d->machines; m < d->machines + earlier_machines_n; m++) {
         struct option_file earlier;
         const char *path = arena_printf(&cli->arena, "%s/%s/broker.yaml", root, m->hosts[0]);
-        if (!read_options(cli, path, COMMON_HEADING, &earlier, &err)) continue;
-        const struct option_file_value *rack = values_of(&earlier, "rack");
+        if (!deployment_read_options(cli, path, &earlier, &err)) continue;
+        const struct option_file_value *rack =
+            option_file_find(common, "rack") == NULL ? values_of(&earlier, "rack") : NULL;
         if (m->rack == NULL && rack != NULL && deployment_rack_is_valid(rack->text))
             m->rack = rack->text;
         if (files_n++ > 0) continue;
-        keep_allow(cli, &earlier, d);
+        if (option_file_find(common, "allow") == NULL) keep_allow(cli, &earlier, d);
         keep_quorum(cli, &earlier, earlier_machines_n, d);
     }
     if (files_n == 0 && earlier_machines_n > 0)
@@ -99,107 +95,71 @@ int deployment_keep_earlier(struct cli *cli, const char *root, size_t earlier_ma
 
 /* ---- common.yaml ---- */
 
-static enum config_program program_of(const struct deployment_node *node)
+/* Returns why the entry cannot apply to all nodes, or NULL. */
+static const char *objection_to(const struct cli *cli, const struct deployment *d,
+                                const struct config_option *o, const struct option_file_entry *e)
 {
-    return node->is_broker ? CONFIG_BROKER : CONFIG_CONTROLLER;
+    const char *value = e->values != NULL ? e->values->text : "";
+    if (strcmp(o->key, "node_id") == 0) return "follows from the machine's position; remove it";
+    if ((strcmp(o->key, "allow") == 0 || strcmp(o->key, "rack") == 0) &&
+        args_has(cli->args, o->key))
+        return "is also given on the command line; remove one of them";
+    if ((strcmp(o->key, "data") == 0 || strcmp(o->key, "audit_file") == 0) &&
+        strstr(value, DEPLOYMENT_NODE_WORD) == NULL)
+        return "must differ between the nodes of a machine; write " DEPLOYMENT_NODE_WORD
+               " for the node's name";
+    if (o->type == CONFIG_ADDRESS && strstr(o->key, "advertised") != NULL && d->machines_n > 1 &&
+        strstr(value, DEPLOYMENT_HOST_WORD) == NULL)
+        return "must differ between the machines; write " DEPLOYMENT_HOST_WORD
+               " for the machine's host";
+    return NULL;
 }
 
-/* The options that cluster init itself gives the node. */
-static struct option_file own_options(const struct deployment *d,
-                                      const struct deployment_node *node, struct arena *arena)
+static int check_node(struct cli *cli, const struct deployment *d, struct deployment_node node,
+                      struct deployment_common *common)
 {
-    struct option_file own;
-    struct err err;
-    char *text = deployment_node_yaml(d, node);
-    bool is_valid = option_file_parse(node->name, slice_of_text(text), arena, &own, &err);
-    ASSERT(is_valid);
-    free(text);
-    return own;
-}
-
-/* The node's own check reports a value that is no address, or a port that has become too high. */
-static struct option_file_value *with_port_of_slot(const struct option_file_value *value,
-                                                   size_t slot, struct arena *arena)
-{
-    struct option_file_value *copy = arena_alloc(arena, sizeof *copy);
-    struct config_address address;
-    const char *why;
-    ASSERT(copy != NULL);
-    *copy = *value;
-    if (config_address_parse(slice_of_text(value->text), &address, &why))
-        copy->text = arena_printf(arena, "%.*s:%zu", (int)(strrchr(value->text, ':') - value->text),
-                                  value->text, address.port + (slot * DEPLOYMENT_SLOT_STEP));
-    return copy;
-}
-
-/* The brokers of one machine cannot share the port of the HTTP API. */
-static struct option_file options_of_slot(struct option_file options, size_t slot,
-                                          struct arena *arena)
-{
-    for (struct option_file_entry **at = &options.entries; *at != NULL; at = &(*at)->next) {
-        struct option_file_entry *copy = arena_alloc(arena, sizeof *copy);
-        ASSERT(copy != NULL);
-        *copy = **at;
-        if (strcmp(copy->key, "http_api.listen") == 0 && copy->values != NULL)
-            copy->values = with_port_of_slot(copy->values, slot, arena);
-        *at = copy;
+    for (const struct option_file_entry *e = common->options.entries; e != NULL; e = e->next) {
+        const struct config_option *o = deployment_option(&node, e->key);
+        const char *objection = o != NULL ? objection_to(cli, d, o, e) : NULL;
+        if (objection != NULL)
+            return cli_fail(cli, CLI_FAILED, "%s:%d: %s %s", common->path, e->line, e->key,
+                            objection);
     }
-    return options;
-}
-
-char *deployment_file_text(const struct deployment *d, const struct deployment_node *node,
-                           const struct deployment_common *common, struct arena *arena)
-{
-    char *own_text = deployment_node_yaml(d, node);
-    if (common->options.entries == NULL) return own_text;
-    struct config_text text = { 0 };
-    struct option_file own = own_options(d, node, arena);
-    config_text_add(&text, "%s" COMMON_HEADING, own_text);
-    struct option_file options = options_of_slot(common->options, node->slot, arena);
-    option_file_append(&options, program_of(node), &own, &text);
-    free(own_text);
-    return config_text_take(&text);
-}
-
-static int check_node(struct cli *cli, const char *path, const struct deployment *d,
-                      struct deployment_node node, struct deployment_common *common)
-{
-    struct option_file own = own_options(d, &node, &cli->arena);
-    for (const struct option_file_entry *e = common->options.entries; e != NULL; e = e->next)
-        if (option_file_find(&own, e->key) != NULL)
-            return cli_fail(cli, CLI_FAILED, "%s:%d: cluster init sets %s itself; remove it", path,
-                            e->line, e->key);
-    struct config *config;
     struct err err;
-    char *text = deployment_file_text(d, &node, common, &cli->arena);
-    struct config_sources sources = { .program = program_of(&node),
-                                      .file_name = node.name,
-                                      .file_text = slice_of_text(text) };
-    enum status s = config_load(&sources, &config, &err);
-    free(text);
-    if (s != STATUS_OK) { /* The message begins with a place in a file that is never written. */
-        const char *cause = strstr(err.text, ": ");
-        return cli_fail(cli, CLI_FAILED, "%s: a %s would reject it: %s", path,
-                        node.is_broker ? "broker" : "controller",
-                        cause != NULL ? cause + 2 : err.text);
-    }
+    struct option_file options = deployment_options(d, &node, &common->options, &cli->arena);
+    struct config *config =
+        deployment_options_load(&node, deployment_options_text(d, &node, &options, &cli->arena),
+                                &err);
+    if (config == NULL)
+        return cli_fail(cli, CLI_FAILED, "%s: a %s would reject it: %s", common->path,
+                        node.is_broker ? "broker" : "controller", err.text);
     if (!node.is_broker) common->has_console = config_controller(config)->console;
     config_free(config);
     return CLI_DONE;
 }
 
-int deployment_read_common(struct cli *cli, const char *root, const struct deployment *d,
-                           struct deployment_common *out)
+int deployment_read_common(struct cli *cli, const char *root, struct deployment_common *out)
 {
     struct err err;
     const char *path = arena_printf(&cli->arena, "%s/" DEPLOYMENT_COMMON_FILE, root);
-    *out = (struct deployment_common){ .has_console = true };
-    if (env_path_exists(cli->opts->env, path) != STATUS_OK) return CLI_DONE;
-    if (!read_options(cli, path, NULL, &out->options, &err))
-        return cli_fail(cli, CLI_FAILED, "%s", err.text);
+    *out = (struct deployment_common){ .path = path, .has_console = true };
+    if (env_path_exists(cli->opts->env, arena_printf(&cli->arena, "%s/common.yml", root)) ==
+        STATUS_OK)
+        return cli_fail(cli, CLI_FAILED, "%s/common.yml would not be read; move its options to %s",
+                        root, path);
+    if (env_path_exists(cli->opts->env, path) == STATUS_NOT_FOUND ||
+        deployment_read_options(cli, path, &out->options, &err))
+        return CLI_DONE;
+    return cli_fail(cli, CLI_FAILED, "%s", err.text);
+}
+
+int deployment_check_common(struct cli *cli, const struct deployment *d,
+                            struct deployment_common *common)
+{
+    if (common->options.entries == NULL) return CLI_DONE;
     /* The other machines differ only in their ids and hosts. */
-    int failed = check_node(cli, path, d, deployment_controller(0), out);
+    int failed = check_node(cli, d, deployment_controller(0), common);
     for (size_t slot = 0; slot < d->slots_n && failed == CLI_DONE; slot++)
-        failed = check_node(cli, path, d, deployment_broker(0, slot), out);
+        failed = check_node(cli, d, deployment_broker(0, slot), common);
     return failed;
 }

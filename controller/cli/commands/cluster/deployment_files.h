@@ -12,18 +12,21 @@
 #define DEPLOYMENT_COMMON_FILE "common.yaml"
 
 struct deployment_common {
+    const char *path;
     struct option_file options; /* none if there is no such file */
-    bool has_console;
+    bool has_console;           /* set by deployment_check_common */
 };
 
-/* Takes --allow, --rack and --quorum from the earlier run, unless the command line has them. */
+/* If it returns false, `err` names the file. */
+bool deployment_read_options(struct cli *cli, const char *path, struct option_file *out,
+                             struct err *err);
+int deployment_read_common(struct cli *cli, const char *root, struct deployment_common *out);
+/* Takes --allow, --rack and --quorum from the earlier run, unless the command line has them. The
+ * first two also give way to common.yaml. */
 int deployment_keep_earlier(struct cli *cli, const char *root, size_t earlier_machines_n,
-                            struct deployment *d);
-/* Reads common.yaml, and checks that every node would accept its configuration with it. */
-int deployment_read_common(struct cli *cli, const char *root, const struct deployment *d,
-                           struct deployment_common *out);
-/* A node's whole configuration, from malloc. */
-char *deployment_file_text(const struct deployment *d, const struct deployment_node *node,
-                           const struct deployment_common *common, struct arena *arena);
+                            const struct option_file *common, struct deployment *d);
+/* Checks that every node would accept its configuration with common.yaml. */
+int deployment_check_common(struct cli *cli, const struct deployment *d,
+                            struct deployment_common *common);
 
 #endif
