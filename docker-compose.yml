@@ -23,6 +23,7 @@ x-ready: &ready
   retries: 120
 
 x-common: &common
+  FLOTILLA_INSECURE: "true" # no TLS and no logins
   FLOTILLA_CONTROLLERS: 1@controller1:9190,2@controller2:9190,3@controller3:9190
   FLOTILLA_BOOTSTRAP: broker1:9092,broker2:9092,broker3:9092 # for the flotilla command in here
 

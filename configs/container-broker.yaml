@@ -1,6 +1,7 @@
 # Shared by the brokers in docker-compose.yml. The environment supplies the rest: FLOTILLA_NODE_ID,
 # FLOTILLA_CONTROLLERS, and the advertised address of each listener, such as
-# FLOTILLA_LISTENERS__INTERNAL__ADVERTISED.
+# FLOTILLA_LISTENERS__INTERNAL__ADVERTISED. A broker starts only with TLS and logins, or with
+# FLOTILLA_INSECURE=true.
 data: /var/lib/flotilla
 
 listeners:
@@ -15,10 +16,6 @@ listeners:
     bind: 0.0.0.0:9093
 
 http: 127.0.0.1:9644
-
-# Connections are neither encrypted nor authenticated. docker-compose.yml therefore publishes the
-# external listener only on the host's loopback address.
-insecure: true
 
 # Nodes may connect from the private address ranges that Docker uses by default.
 allow: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]

@@ -357,7 +357,8 @@ journal_size: 32MiB
 log.roll.ms: 7d
 
 # Age after which records may be deleted. Whole segments are deleted at a time. -1 keeps records
-# forever. The topic setting retention.ms overrides it.
+# forever. A change applies once the brokers' files agree. The topic setting retention.ms
+# overrides it.
 # Allowed: -1, or 1ms to 36500d, in ms, s, m, h or d (a plain number is ms).
 log.retention.ms: 7d
 

@@ -480,8 +480,14 @@ static bool load_set(struct config *c, const char *set, struct err *err)
                 is_about_listeners(key) ? ", such as listeners.<name>.bind" : "");
         return false;
     }
-    return config_slot_find(c, key, origin, &slot, err) &&
-           config_slot_assign(c, &slot, slice_of_text(value), err);
+    if (!config_slot_find(c, key, origin, &slot, err)) return false;
+    /* Scripts append a --set to override a value, but a repeated list was meant to be added to. */
+    bool is_open_list =
+        slot.option->type == CONFIG_PRINCIPALS || slot.option->type == CONFIG_NETWORKS;
+    if (is_open_list && slot.origin->source == CONFIG_FROM_SET)
+        config_warn(c, "ignoring an earlier --set of a list; separate its items with commas key=%s",
+                    slot.option->key);
+    return config_slot_assign(c, &slot, slice_of_text(value), err);
 }
 
 /* ---- all of it ------------------------------------------------------------------------------ */
@@ -493,7 +499,8 @@ static bool load(struct config *c, const struct config_sources *from, struct err
     if (!config_load_environment(c, from, err)) return false;
     for (size_t i = 0; i < from->sets_count; i++)
         if (!load_set(c, from->sets[i], err)) return false;
-    return config_resolve_data_path(c, from, err) && config_complete(c, err);
+    return config_check_kafka_variables(c, from, err) && config_resolve_data_path(c, from, err) &&
+           config_complete(c, err);
 }
 
 enum status config_load(const struct config_sources *from, struct config **out, struct err *err)

@@ -1,12 +1,13 @@
 /* Options from the environment: FLOTILLA_LOG__SEGMENT__BYTES is log.segment.bytes.
  *
- * A process inherits variables that were not meant for it, so a variable that is not an option
- * causes a warning and never an error. Warnings name a variable but not its value, which may be a
- * secret. */
+ * A variable that misspells an option stops the start (misspelled_variable.h). A process also inherits
+ * variables that were not meant for it, so any other causes only a warning. Neither message has the
+ * value, which may be a secret. */
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "common/config/misspelled_variable.h"
 #include "common/config/state.h"
 #include "common/config/value.h"
 
@@ -90,17 +91,36 @@ static void warn_ignored(struct config *c, const char *phrase, struct slice vari
     config_warn(c, "%s name=%s use_instead=%s", phrase, escaped, replacement);
 }
 
+static bool refuse_variable(const struct config *c, struct slice variable, const char *words,
+                            const char *meant, struct err *err)
+{
+    char escaped[TRACE_ESCAPED_SIZE], replacement[VARIABLE_SIZE];
+    struct config_kafka_advice advice = { .text = "--help lists all options" };
+    config_option_variable(meant, replacement, sizeof replacement);
+    if (meant[0] != '\0') {
+        err_set(err, "did you mean %s?", replacement);
+    } else {
+        config_kafka_advice(c->program, words, &advice);
+        err_set(err, "%s", advice.text);
+    }
+    err_wrap(err, "environment %s: is not an option of %s, and would have no effect",
+             trace_escape(variable, escaped), config_program_name(c->program));
+    return false;
+}
+
 /* Kafka's container images spell log.dirs as KAFKA_LOG_DIRS or KAFKA_CFG_LOG_DIRS. */
+static void key_of_kafka_variable(struct slice variable, char key[VARIABLE_KEY_SIZE])
+{
+    size_t skip =
+        strlen(strncmp((const char *)variable.at, "KAFKA_CFG_", 10) == 0 ? "KAFKA_CFG_" : "KAFKA_");
+    variable_words(slice_of(variable.at + skip, variable.n - skip), key);
+}
+
 static void warn_kafka_variable(struct config *c, struct slice variable)
 {
-    const char *prefix =
-        strncmp((const char *)variable.at, "KAFKA_CFG_", 10) == 0 ? "KAFKA_CFG_" : "KAFKA_";
-    char key[CONFIG_KEY_SIZE];
+    char key[VARIABLE_KEY_SIZE];
     struct config_kafka_advice advice = { 0 };
-    slice_to_text(slice_of(variable.at + strlen(prefix), variable.n - strlen(prefix)), key,
-                  sizeof key);
-    for (char *at = key; *at != '\0'; at++)
-        *at = (char)(*at == '_' ? '.' : tolower((unsigned char)*at));
+    key_of_kafka_variable(variable, key);
     const struct config_alias *alias = config_alias_find(c->program, key);
     if (alias != NULL && alias->unit == NULL)
         advice.replacement = alias->option_key;
@@ -111,16 +131,46 @@ static void warn_kafka_variable(struct config *c, struct slice variable)
     warn_ignored(c, "ignoring Kafka environment variable", variable, advice.replacement);
 }
 
-static void warn_unknown_variable(struct config *c, struct slice variable, const char *key)
+/* A KAFKA_ variable may belong to a Kafka on the same machine, so it stops the start only if a default
+ * would otherwise delete what it asks to keep. */
+bool config_check_kafka_variables(struct config *c, const struct config_sources *from,
+                                  struct err *err)
 {
-    char nearest[CONFIG_KEY_SIZE], dotted[CONFIG_KEY_SIZE];
-    struct config_kafka_advice advice = { 0 };
-    snprintf(dotted, sizeof dotted, "%s", key);
-    for (char *at = strchr(dotted, '_'); at != NULL; at = strchr(at, '_')) *at = '.';
-    if (!config_kafka_advice(c->program, dotted, &advice) &&
-        config_option_suggest(c->program, key, nearest, sizeof nearest))
-        advice.replacement = nearest;
-    warn_ignored(c, "ignoring unknown environment variable", variable, advice.replacement);
+    for (char *const *entry = from->environment; entry != NULL && *entry != NULL; entry++) {
+        char key[VARIABLE_KEY_SIZE];
+        if (strncmp(*entry, "KAFKA_", 6) != 0) continue;
+        struct slice variable = slice_of(*entry, strcspn(*entry, "="));
+        key_of_kafka_variable(variable, key);
+        const struct config_option *o = config_option_resolve(c->program, key);
+        if (o != NULL && strcmp(o->key, "log.retention.ms") == 0 &&
+            config_slot_of(c, o, -1).origin->source == CONFIG_FROM_DEFAULT)
+            return refuse_variable(c, variable, key, key, err);
+    }
+    return true;
+}
+
+/* These name a file, which the programs take only from the command line. */
+static bool names_config_file(const char *words)
+{
+    return strcmp(words, "config") == 0 || strcmp(words, "config.file") == 0 ||
+           strcmp(words, "config.path") == 0;
+}
+
+static bool check_unknown_variable(struct config *c, struct slice variable, struct err *err)
+{
+    char words[VARIABLE_KEY_SIZE], meant[VARIABLE_KEY_SIZE], escaped[TRACE_ESCAPED_SIZE];
+    struct slice name = variable_without_prefix(variable);
+    variable_words(name, words);
+    if (names_config_file(words) && c->file_name == NULL) {
+        err_set(err, "environment %s: the file would not be read; give it with --config FILE",
+                trace_escape(variable, escaped));
+        return false;
+    }
+    if (variable_means_option(c->program, name, meant))
+        return refuse_variable(c, variable, words, meant, err);
+    warn_ignored(c, "ignoring unknown environment variable", variable,
+                 meant[0] != '\0' ? meant : NULL);
+    return true;
 }
 
 static bool is_overridden(const struct config *c, const struct config_sources *from,
@@ -181,16 +231,21 @@ static bool load_option(struct config *c, const struct config_sources *from, str
     return true;
 }
 
-/* Options of the other program are skipped silently: both may be started from one environment. */
+/* Options of the other program cause only a warning: both may be started from one environment. */
 static bool load_variable(struct config *c, const struct config_sources *from,
                           struct slice variable, struct slice value, struct err *err)
 {
     char key[CONFIG_KEY_SIZE];
-    bool is_spelled_right = key_of_variable(variable, key, sizeof key);
-    if (is_spelled_right && config_option_resolve(c->program, key) != NULL)
+    if (!key_of_variable(variable, key, sizeof key))
+        return check_unknown_variable(c, variable, err);
+    if (config_option_resolve(c->program, key) != NULL)
         return load_option(c, from, variable, key, value, err);
-    if (!is_spelled_right || config_option_resolve(config_other_program(c->program), key) == NULL)
-        warn_unknown_variable(c, variable, key);
+    if (config_option_resolve(config_other_program(c->program), key) == NULL)
+        return check_unknown_variable(c, variable, err);
+    warn_ignored(c,
+                 c->program == CONFIG_BROKER ? "ignoring environment variable for controllers"
+                                             : "ignoring environment variable for brokers",
+                 variable, NULL);
     return true;
 }
 
@@ -202,7 +257,7 @@ bool config_load_environment(struct config *c, const struct config_sources *from
         struct slice variable = slice_of(*entry, (size_t)(equals - *entry));
         if (is_of_command(variable) || is_of_kubernetes(*entry, equals)) continue;
         if (strncmp(*entry, "KAFKA_", 6) == 0) warn_kafka_variable(c, variable);
-        if (strncmp(*entry, "FLOTILLA_", 9) == 0 &&
+        if (!slice_is_null(variable_without_prefix(variable)) &&
             !load_variable(c, from, variable, slice_of_text(equals + 1), err))
             return false;
     }

@@ -47,7 +47,8 @@ static const char per_listener[] = "give each listener its tls and authenticatio
 static const char no_threads[] = "Flotilla sizes its threads and socket buffers itself";
 static const char always_majority[] =
     "a write is always acknowledged once a majority of replicas has synced it";
-static const char per_topic[] = "set it on each topic with flotilla topic config";
+static const char per_topic[] =
+    "set it on each topic with flotilla topic config, or for all with flotilla cluster config";
 static const char listener_kinds[] = "give each listener a kind, kafka or control";
 
 /* The first row that matches applies. */
@@ -104,6 +105,19 @@ static const struct advice_row advice_rows[] = {
     { "delete.topic.enable", { 0 }, "topics can always be deleted" },
 };
 
+static bool is_essential(const struct advice_row *row)
+{
+    static const char *const keys[] = { "log.dirs",
+                                        "metadata.log.dir",
+                                        "listeners",
+                                        "advertised.listeners",
+                                        "authorizer.class.name",
+                                        "controller.quorum.bootstrap.servers" };
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+        if (strcmp(row->key, keys[i]) == 0) return true;
+    return row->text == per_topic && strncmp(row->key, "log.", strlen("log.")) == 0;
+}
+
 static bool row_matches(const struct advice_row *row, const char *key)
 {
     size_t n = strlen(row->key);
@@ -116,7 +130,8 @@ bool config_kafka_advice(enum config_program program, const char *key,
     for (size_t i = 0; i < sizeof advice_rows / sizeof advice_rows[0]; i++) {
         const struct advice_row *row = &advice_rows[i];
         if (!row_matches(row, key)) continue;
-        *out = (struct config_kafka_advice){ row->replacement[program], row->text };
+        *out =
+            (struct config_kafka_advice){ row->replacement[program], row->text, is_essential(row) };
         return true;
     }
     return false;

@@ -30,6 +30,7 @@ bool config_is_kafka_name(const char *option_key);
 struct config_kafka_advice {
     const char *replacement; /* the key to use instead, or NULL */
     const char *text;        /* why there is no such key, or a remark on it; may be NULL */
+    bool is_essential;       /* it decides where or how long records stay, or who reaches them */
 };
 
 /* False if `key` is not a known Kafka setting. */

@@ -384,7 +384,8 @@ const struct config_option config_options[] = {
     { "log.retention.ms", CONFIG_DURATION, 1, DAYS(36500), .or_minus_one = true, .plain_ms = true,
       .preset = "7d", OF_BROKER(retention_ms),
       .help = "Age after which records may be deleted. Whole segments are deleted at a time. -1 "
-              "keeps records forever. The topic setting retention.ms overrides it." },
+              "keeps records forever. A change applies once the brokers' files agree. The topic "
+              "setting retention.ms overrides it." },
     { "log.retention.bytes", CONFIG_BYTES, 1, INT64_MAX, .or_minus_one = true, .preset = "-1",
       OF_BROKER(retention_bytes),
       .help = "Size of a partition above which its oldest segments are deleted. -1 means no "
@@ -707,6 +708,15 @@ static size_t distance_to_option(const char *key, size_t n, const char *option_k
         if (d < best) best = d;
     }
     return best;
+}
+
+bool config_option_is_misspelled(const char *key, const char *option_key)
+{
+    enum { LETTERS_PER_SLIP = 8, SLIPS_MAX = 2 };
+    char typed[SUGGEST_KEY_MAX], right[SUGGEST_KEY_MAX];
+    size_t n = plain_form(key, typed);
+    size_t slips = distance(typed, n, right, plain_form(option_key, right));
+    return slips <= SLIPS_MAX && slips <= n / LETTERS_PER_SLIP;
 }
 
 /* The option's key with the listener's name that `key` has, if it has one. */

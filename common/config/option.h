@@ -58,6 +58,8 @@ const struct config_option *config_option_resolve(enum config_program program, c
 bool config_option_is_section(enum config_program program, const char *key);
 /* The key that was probably meant; false when none comes near. */
 bool config_option_suggest(enum config_program program, const char *key, char *out, size_t size);
+/* Whether `key` differs from `option_key` only in case, punctuation and a slip of the keyboard. */
+bool config_option_is_misspelled(const char *key, const char *option_key);
 
 /* "log.segment.bytes" -> "FLOTILLA_LOG__SEGMENT__BYTES" */
 void config_option_variable(const char *key, char *out, size_t size);

@@ -143,7 +143,8 @@ def test_the_last_stage_works_with_the_modes_of_any_checkout(tmp_path):
 def test_a_brokers_volume_without_its_configuration_does_not_become_an_open_cluster(network):
     settings = [f"--env=FLOTILLA_LISTENERS__{name}__ADVERTISED={NAME}:{port}"
                 for name, port in (("INTERNAL", 9092), ("CONTROL", 9093), ("EXTERNAL", 19092))]
-    run("docker", "run", "-d", "--name", NAME, "--network", network, *settings, "flotilla")
+    run("docker", "run", "-d", "--name", NAME, "--network", network, "--env=FLOTILLA_INSECURE=true", *settings,
+        "flotilla")
     eventually("the broker writes to its volume", lambda: run("docker", "exec", NAME, "ls"), 120, 0.5)
     assert run("docker", "exec", NAME, "cat", "/proc/1/comm") == "flotilla-broker"
     run("docker", "stop", NAME)

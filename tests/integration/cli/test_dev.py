@@ -26,6 +26,14 @@ def is_running(pid):
         return False
 
 
+def test_a_variable_for_an_option_causes_a_warning(tmp_path):
+    variables = {**os.environ, "FLOTILLA_LOG__RETENTION__MS": "-1", "FLOTILLA_CONTROLLERS": "127.0.0.1:1"}
+    done = subprocess.run([*FLOTILLA, "dev", "--port", "0", "--dir", tmp_path, "--init", "false"], env=variables,
+                          capture_output=True, text=True, check=False, timeout=120)
+    assert [line for line in done.stderr.splitlines() if "dev ignores" in line] == [
+        "flotilla: warning: flotilla dev ignores FLOTILLA_LOG__RETENTION__MS; use --set log.retention.ms=VALUE"]
+
+
 def test_records_survive_ctrl_c_and_a_restart_on_other_ports(tmp_path):
     hostile = {**os.environ, "FLOTILLA_NODE_ID": "nonsense"}
     with dev_process(FLOTILLA, "--port", 0, "--dir", tmp_path / "with space", env=hostile) as dev:

@@ -196,7 +196,9 @@ def test_a_missing_volume_is_no_evidence_of_an_empty_one(image):
 
 def test_a_container_that_is_configured_as_a_broker_runs_it(image):
     broker = (0, f"flotilla-broker --config {image.root}/etc/flotilla/broker.yaml\n", "")
-    assert image.run(NODE) == broker
+    status, _, err = image.run(NODE)
+    assert (status, "insecure: true" in err) == (2, True)
+    assert image.run(NODE | {"FLOTILLA_INSECURE": "true"}) == broker
     (image.root / "etc/flotilla/broker.yaml").write_text("node_id: 2\n")
     assert image.run({}) == broker
 

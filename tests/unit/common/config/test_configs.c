@@ -72,6 +72,7 @@ TEST(a_reference_loads_as_the_defaults)
 /* What docker-compose.yml says in the environment. */
 static const char *const compose[] = {
     "FLOTILLA_NODE_ID=1",
+    "FLOTILLA_INSECURE=true",
     "FLOTILLA_CONTROLLERS=1@controller1:9190,2@controller2:9190,3@controller3:9190",
     "FLOTILLA_LISTENERS__CONTROL__ADVERTISED=broker1:9093",
     "FLOTILLA_LISTENERS__INTERNAL__ADVERTISED=broker1:9092",

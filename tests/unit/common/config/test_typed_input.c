@@ -1,5 +1,8 @@
 /* Configuration as people and their tools write it: each spelling gives the result of the plain
  * one, or an error that names the cause. */
+#include <ctype.h>
+
+#include "common/config/option.h"
 #include "tests/lib/c/test.h"
 #include "tests/unit/common/config/load.h"
 
@@ -184,13 +187,20 @@ TEST(a_variable_that_is_no_option_causes_a_warning_only)
     static const char *const rows[][2] = {
         { "FLOTILLA_WEATHER=1", "unknown environment variable name=FLOTILLA_WEATHER" },
         { "FLOTILLA_=1", "name=FLOTILLA_" },
-        { "FLOTILLA_NUM_PARTITIONS=2", "use_instead=FLOTILLA_NUM__PARTITIONS" },
-        { "FLOTILLA_rack=1", "use_instead=FLOTILLA_RACK" },
-        { "FLOTILLA_LOG_DIRS=/a", "use_instead=FLOTILLA_DATA" },
+        { "FLOTILLA_VERSION=0.8.0", "name=FLOTILLA_VERSION" },
+        { "FLOTILLA_HOME=/opt/flotilla", "name=FLOTILLA_HOME" },
+        { "FLOTILLA_HOST=a", "name=FLOTILLA_HOST" },
+        { "FLOTILLA_PORT=9092", "name=FLOTILLA_PORT" },
+        { "FLOTILLA_TOKEN_FILE=/a", "name=FLOTILLA_TOKEN_FILE" },
+        { "FLOTILLA_NUM_IO_THREADS=8", "name=FLOTILLA_NUM_IO_THREADS" },
+        { "FLOTILLA_LOG__FLUSH__INTERVAL__MS=1", "name=FLOTILLA_LOG__FLUSH__INTERVAL__MS" },
+        { "FLOTILLA_LOG__INDEX__INTERVAL__BYTES=1", "name=FLOTILLA_LOG__INDEX__INTERVAL__BYTES" },
+        { "FLOTILLA_MIN__INSYNC__REPLICAS=2", "name=FLOTILLA_MIN__INSYNC__REPLICAS" },
+        { "FLOTILLA_AUTHENTICATION=mtls", "for controllers name=FLOTILLA_AUTHENTICATION" },
         { "FLOTILLA_CONTROLLERS=a:1,b:1", "format of the flotilla command" },
         { "KAFKA_LOG_DIRS=/a", "name=KAFKA_LOG_DIRS use_instead=FLOTILLA_DATA" },
         { "KAFKA_CFG_NODE_ID=2", "use_instead=FLOTILLA_NODE_ID" },
-        { "KAFKA_LOG_RETENTION_HOURS=2", "use_instead=FLOTILLA_LOG__RETENTION__HOURS" },
+        { "KAFKA_LOG_ROLL_HOURS=2", "use_instead=FLOTILLA_LOG__ROLL__HOURS" },
         { "KAFKA_HEAP_OPTS=-Xmx1g", "ignoring Kafka environment variable name=KAFKA_HEAP_OPTS" },
     };
     for (size_t i = 0; i < COUNT(rows); i++) {
@@ -199,6 +209,62 @@ TEST(a_variable_that_is_no_option_causes_a_warning_only)
         assert_only_warning_has(c, rows[i][1]);
         assert_same_broker(c, "");
     }
+}
+
+TEST(a_variable_that_spells_an_option_in_another_way_stops_the_start)
+{
+    static const char *const rows[][2] = {
+        { "FLOTILLA_LOG_RETENTION_MS=-1", "did you mean FLOTILLA_LOG__RETENTION__MS?" },
+        { "FLOTILLA_LOG__RETENTON__MS=-1", "FLOTILLA_LOG__RETENTION__MS?" },
+        { "FLOTILLA_log.retention.hours=9", "FLOTILLA_LOG__RETENTION__HOURS?" },
+        { "flotilla_log__retention__ms=-1", "FLOTILLA_LOG__RETENTION__MS?" },
+        { "FLOTILLA_RETENTION_MS=-1", "FLOTILLA_LOG__RETENTION__MS?" },
+        { "FLOTILLA_LOG_RETENTION_DAYS=90", "environment FLOTILLA_LOG_RETENTION_DAYS: " },
+        { "FLOTILLA_LISTENERS_KAFKA_AUTHENTICATION=PLAIN",
+          "FLOTILLA_LISTENERS__KAFKA__AUTHENTICATION?" },
+        { "FLOTILLA_LISTENERS__KAFKA__AUTH=PLAIN",
+          "environment FLOTILLA_LISTENERS__KAFKA__AUTH: " },
+        { "FLOTILLA_DENY__PRINCIPALS=User:a", "FLOTILLA_DENY_PRINCIPALS?" },
+        { "FLOTILLA_TLS__CERTIFICATE=/a", "environment FLOTILLA_TLS__CERTIFICATE: " },
+        { "FLOTILLA_rack=1", "FLOTILLA_RACK?" },
+        { "FLOTILLA_LOG_DIRS=/a", "FLOTILLA_DATA?" },
+        { "FLOTILLA_LOG__CLEANUP__POLICY=compact", "flotilla cluster config" },
+        { "FLOTILLA_CONFIG=/a.yaml", "--config FILE" },
+        { "KAFKA_LOG_RETENTION_HOURS=-1", "FLOTILLA_LOG__RETENTION__HOURS?" },
+        { "KAFKA_CFG_LOG_RETENTION_MS=-1", "FLOTILLA_LOG__RETENTION__MS?" },
+    };
+    for (size_t i = 0; i < COUNT(rows); i++)
+        assert_error_has(CONFIG_BROKER, NULL, LIST(rows[i][0]), rows[i][1]);
+}
+
+TEST(every_option_with_single_underscores_takes_effect_or_stops_the_start)
+{
+    for (size_t i = 0; i < config_options_count; i++) {
+        char variable[160];
+        int n = snprintf(variable, sizeof variable, "FLOTILLA_%s=1", config_options[i].key);
+        if (strchr(variable, '.') == NULL) continue;
+        for (char *at = variable; at < variable + n; at++)
+            *at = (char)(*at == '.' ? '_' : *at == '*' ? 'A' : toupper((unsigned char)*at));
+        for (enum config_program program = 0; program < CONFIG_PROGRAMS; program++)
+            if (config_option_is_of(&config_options[i], program))
+                assert_error_has(program, NULL, LIST(variable), "did you mean FLOTILLA_");
+    }
+}
+
+TEST(kafkas_variable_for_the_retention_only_warns_if_the_option_is_set)
+{
+    struct config *c = loaded(CONFIG_BROKER, "log.retention.ms: 30d",
+                              LIST("KAFKA_LOG_RETENTION_HOURS=2"), NO_SETS);
+    assert_only_warning_has(c, "name=KAFKA_LOG_RETENTION_HOURS");
+    config_free(c);
+}
+
+TEST(a_list_that_is_set_twice_causes_a_warning)
+{
+    struct config *c = loaded(CONFIG_BROKER, NULL, NO_ENVIRONMENT,
+                              LIST("deny_principals=User:a", "deny_principals=User:b"));
+    assert_only_warning_has(c, "key=deny_principals");
+    config_free(c);
 }
 
 TEST(a_set_wins_over_an_invalid_variable)
