@@ -126,7 +126,8 @@ static void add_to_heartbeat(void *owner, struct arena *a, struct broker_heartbe
 {
     const struct broker *b = owner;
     tiering_heartbeat_fill(b->tiering_heartbeat, a, q);
-    if (q->bucket != NULL) q->default_retention_ms = b->topic_defaults.retention_ms;
+    if (q->bucket != NULL)
+        q->default_retention_ms = cluster_topic_defaults(b->cluster)->retention_ms;
     failing_groups_report(b->coordinator, a, &q->failing_groups);
     share_findings_report(b->shares, a, &q->queue_findings);
     findings_report(b, a, q);
@@ -346,7 +347,7 @@ static enum status open_agent(struct broker *b, struct err *err)
         .erase_grace_ms = (uint64_t)c->erase_grace_ms,
         .retention_check_ms = (uint64_t)c->retention_check_ms,
         .low_disk_bytes = (uint64_t)c->low_disk_bytes,
-        .defaults = b->topic_defaults,
+        .defaults = *cluster_topic_defaults(b->cluster),
         .on_leadership = on_leadership,
         .on_state = on_state,
         .is_tombstoned = is_tombstoned,

@@ -281,13 +281,31 @@ static struct listener_address listener_of(const struct config_listener *l)
     };
 }
 
+static struct broker_register_file file_of(const struct config_broker *config,
+                                           struct broker_register_login logins[])
+{
+    struct broker_register_file file = { .retention_ms = config->retention_ms,
+                                         .retention_bytes = config->retention_bytes,
+                                         .logins.at = logins };
+    for (size_t i = 0; i < config->listeners.count; i++) {
+        const struct config_listener *l = &config->listeners.item[i];
+        if (l->kind == CONFIG_LISTENER_KAFKA)
+            logins[file.logins.n++] =
+                (struct broker_register_login){ slice_of_text(l->name), l->authentication };
+    }
+    return file;
+}
+
 static void register_encode(struct ask *a, struct writer *w)
 {
     const struct session *s = CONTAINER_OF(a, struct session, registering);
     const struct config_broker *config = s->opts.config;
     struct listener_address listeners[CONFIG_LISTENERS_MAX];
+    struct broker_register_login logins[CONFIG_LISTENERS_MAX];
+    struct broker_register_file file = file_of(config, logins);
     struct broker_register_request q;
     broker_register_request_init(&q);
+    q.file = &file;
     q.me = hello_facts(s->opts.identity);
     q.rack = config->rack[0] != '\0' ? slice_of_text(config->rack) : SLICE_NULL;
     q.machine = slice_of_text(config->machine);

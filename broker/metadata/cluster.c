@@ -1,5 +1,6 @@
 #include <stdlib.h>
 
+#include "broker/metadata/cluster_defaults.h"
 #include "broker/metadata/cluster_impl.h"
 #include "common/base/assert.h"
 
@@ -7,7 +8,8 @@ struct cluster *cluster_new(const struct topic_config *defaults)
 {
     struct cluster *c = calloc(1, sizeof *c);
     ASSERT(c != NULL);
-    c->defaults = c->defaults_local = *defaults;
+    c->defaults_local = *defaults;
+    cluster_defaults_update(c);
     c->group_defaults = group_config_default();
     return c;
 }

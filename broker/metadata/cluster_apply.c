@@ -7,6 +7,7 @@
  * 4 take_*          from here on nothing can fail: leaders are carried over, the draft moves in */
 #include <stdlib.h>
 
+#include "broker/metadata/cluster_defaults.h"
 #include "broker/metadata/cluster_impl.h"
 #include "common/base/assert.h"
 #include "common/config/staging_topic.h"
@@ -71,28 +72,6 @@ static void topic_configure(const struct cluster *c, struct cluster_topic *t)
     for (size_t i = 0; t->config.role.kind == TOPIC_STAGING && i < t->configs_n; i++)
         if (strcmp(t->configs[i].name, STAGING_DELIVER_TO) == 0)
             t->staging_target = t->configs[i].value;
-}
-
-/* For the whole cluster a default is set by the topic's name of it or by the broker's. */
-const char *cluster_topic_default_text(const struct cluster *c, const struct topic_option *o)
-{
-    const char *value = NULL;
-    for (size_t i = 0; i < c->configs.n; i++) {
-        const char *name = c->configs.at[i].name;
-        if (strcmp(name, o->name) == 0 ||
-            (o->broker_option != NULL && strcmp(name, o->broker_option) == 0))
-            value = c->configs.at[i].value;
-    }
-    return value;
-}
-
-static void cluster_configure(struct cluster *c)
-{
-    c->defaults = c->defaults_local;
-    for (size_t i = 0; i < topic_options_count(); i++) {
-        const char *value = cluster_topic_default_text(c, topic_option(i));
-        if (value != NULL) set_if_known(&c->defaults, topic_option(i)->name, value);
-    }
 }
 
 /* ---- 1 ---- */
@@ -499,7 +478,11 @@ static void take_brokers(struct cluster *c, struct draft *d)
     d->controllers = NULL;
     d->controllers_n = 0;
     HASH_SRT(hh, c->brokers, by_id_order);
-    cluster_configure(c);
+}
+
+static void configure_all(struct cluster *c)
+{
+    cluster_defaults_update(c);
     for (struct cluster_topic *t = c->topics_by_id; t != NULL; t = t->by_id.next)
         topic_configure(c, t);
 }
@@ -548,6 +531,7 @@ enum status cluster_apply(struct cluster *c, const struct cluster_image *image, 
     take_topics(c, &d);
     cluster_groups_take(c, image);
     if (image->is_full || image->are_brokers_full) take_brokers(c, &d);
+    if (c->changes.is_global) configure_all(c);
     cluster_changes_end(c);
     draft_close(&d);
     return STATUS_OK;

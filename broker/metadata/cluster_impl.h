@@ -36,8 +36,10 @@ struct config_texts {
 };
 
 struct cluster {
-    struct topic_config defaults_local; /* this broker's */
-    struct topic_config defaults;       /* with what is set for the cluster over them */
+    struct topic_config defaults_local;    /* this broker's */
+    struct topic_config defaults_of_files; /* the same, with the cluster's retention in force */
+    struct topic_config defaults;          /* with what is set for the cluster over them */
+    bool is_loading_cache; /* the images that are applied come from an earlier run */
     struct uuid id;
     uint64_t version;
     uint32_t term;

@@ -14,6 +14,7 @@
 
 #include <stdlib.h>
 
+#include "broker/metadata/cluster_impl.h"
 #include "broker/metadata/image_log.h"
 #include "common/base/array.h"
 #include "common/base/assert.h"
@@ -168,7 +169,9 @@ enum status image_file_load(struct image_file *f, struct err *err)
     if (s == STATUS_NOT_FOUND) return s;
     if (s == STATUS_IO || s == STATUS_TOO_BIG) s = STATUS_CORRUPT; /* it is written anew soon */
     if (s == STATUS_OK) {
+        f->cluster->is_loading_cache = true;
         s = decode_with_log(f, buf_slice(file), err);
+        f->cluster->is_loading_cache = false;
         buf_unref(file);
     } else {
         err_set(err, "%s", status_text(s));

@@ -23,6 +23,7 @@ bool health_evaluate(struct cluster_status_response *s, enum health_page page, s
         health_of_membership(&ps, s);
         health_of_brokers(&ps, s);
         health_of_listeners(&ps, s);
+        health_of_files(&ps, s);
         health_of_certificates(&ps, s);
         health_of_acls(&ps, s);
         health_of_topics(&ps, s);

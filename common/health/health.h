@@ -25,6 +25,7 @@ void health_of_membership(struct problems *ps, const struct cluster_status_respo
 void health_of_brokers(struct problems *ps, const struct cluster_status_response *s);
 void health_of_outdated(struct problems *ps, const struct cluster_status_response *s);
 void health_of_listeners(struct problems *ps, const struct cluster_status_response *s);
+void health_of_files(struct problems *ps, const struct cluster_status_response *s);
 void health_of_certificates(struct problems *ps, const struct cluster_status_response *s);
 void health_of_acls(struct problems *ps, const struct cluster_status_response *s);
 void health_of_topics(struct problems *ps, const struct cluster_status_response *s);

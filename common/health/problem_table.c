@@ -99,6 +99,12 @@ static const struct problem_row rows[PROBLEM_CODES] = {
                    "id.",
         .remedy = "Stop that process, or correct its configuration.",
     },
+    [PROBLEM_BROKER_RETENTION_DIFFERS] = {
+        "broker_retention_differs", PROBLEM_SEVERITY_WARNING, "broker",
+        .meaning = "The default retention in the broker's file is not the one in force.",
+        .remedy = "Make the brokers' files agree, or use `flotilla cluster config set`.",
+        .page = "reference/topic-settings.md",
+    },
 
     /* Copies of data directories */
     [PROBLEM_BROKER_OUTDATED] = {
@@ -174,6 +180,18 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .meaning = "In the last minute, a limit has made the listener close a connection or refuse "
                    "a long poll.",
         .remedy = "Raise the limit that the node's log names, or spread the clients over more nodes.",
+    },
+    [PROBLEM_LISTENER_MECHANISM_MISSING] = {
+        "listener_mechanism_missing", PROBLEM_SEVERITY_ERROR, "broker",
+        .feature_level = FEATURE_LEVEL_8,
+        .meaning = "The broker's listener lacks a login mechanism that others offer. The broker is "
+                   "new, or none has restarted for an hour.",
+        .remedy = "Give all brokers the same `authentication`.",
+    },
+    [PROBLEM_LISTENER_MECHANISMS_DIFFER] = {
+        "listener_mechanisms_differ", PROBLEM_SEVERITY_WARNING, "broker",
+        .meaning = "A listener's login mechanisms differ while the brokers restart.",
+        .remedy = "Finish the rolling change.",
     },
 
     /* Certificates */

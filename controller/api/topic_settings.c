@@ -1,6 +1,7 @@
 #include "controller/api/topic_settings.h"
 
 #include "common/base/feature_level.h"
+#include "common/config/file_retention.h"
 #include "common/config/queue_tags.h"
 #include "common/config/staging_topic.h"
 #include "controller/api/topic_staging.h"
@@ -27,10 +28,11 @@ struct admin_outcome topic_settings_load(struct topic_settings *s, struct admin_
         .call = c,
         .topic = arena_array(c->arena, topic_options_count_with_staging(), sizeof *s->topic),
         .cluster = arena_array(c->arena, topic_options_count_with_staging(), sizeof *s->cluster),
+        .files = arena_array(c->arena, topic_options_count_with_staging(), sizeof *s->files),
     };
     s->is_stored = topic_rows != NULL;
     if (s->is_stored) s->stored = *topic_rows;
-    if (s->topic == NULL || s->cluster == NULL ||
+    if (s->topic == NULL || s->cluster == NULL || s->files == NULL ||
         query_cluster_configs(metadata_group_store(c->controller->metadata), c->arena,
                               &cluster_rows) != STATUS_OK)
         return admin_out_of_memory();
@@ -38,6 +40,9 @@ struct admin_outcome topic_settings_load(struct topic_settings *s, struct admin_
         const struct config_row *row = &cluster_rows.at[i];
         const struct topic_option *option = topic_option_of_broker(slice_of_text(row->name));
         if (option != NULL) *slot_of(s, SETTING_SOURCE_CLUSTER, option) = row->value;
+        option = file_retention_option_of_row(row->name);
+        if (option != NULL && strcmp(row->value, option->preset) != 0)
+            s->files[index_of(option)] = row->value;
     }
     for (size_t i = 0; topic_rows != NULL && i < topic_rows->n; i++) {
         const struct config_row *row = &topic_rows->at[i];
@@ -67,6 +72,10 @@ const char *topic_settings_effective(const struct topic_settings *s,
 {
     struct topic_value effective;
     const char *value = topic_settings_value(s, option, source);
+    if (*source == SETTING_SOURCE_DEFAULT && s->files[index_of(option)] != NULL) {
+        *source = SETTING_SOURCE_FILES;
+        return s->files[index_of(option)];
+    }
     if (*source == SETTING_SOURCE_TOPIC || !topic_effective_value(option, value, topic, &effective))
         return value;
     *source = SETTING_SOURCE_DEFAULT;

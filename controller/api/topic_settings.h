@@ -1,6 +1,6 @@
 /* The settings of one topic, or the defaults of all topics, as a controller knows them: what is
- * stored for the topic, over what is stored for the cluster, over Kafka's defaults. Defaults from
- * the brokers' own configuration files are not known here.
+ * stored for the topic, over what is stored for the cluster, over Kafka's defaults. Of the defaults in
+ * the brokers' own configuration files, only the retention is known here.
  *
  * A struct topic_settings lives in the arena of one admin request. Changing it changes nothing in
  * the store; the caller proposes the entries that it gets back. */
@@ -15,6 +15,7 @@
 enum setting_source {
     SETTING_SOURCE_TOPIC = 1,
     SETTING_SOURCE_CLUSTER = 3,
+    SETTING_SOURCE_FILES = 4,
     SETTING_SOURCE_DEFAULT = 5
 };
 
@@ -23,7 +24,8 @@ struct topic_settings {
     /* Both have one element per topic_option, which is NULL where nothing is set. The
      * defaults that a copied topic has inherited replace those of the cluster. */
     const char **topic, **cluster;
-    bool is_stored;            /* the topic exists */
+    const char **files; /* likewise: the retention in force by the brokers' files; only reported */
+    bool is_stored;     /* the topic exists */
     struct config_rows stored; /* its settings before this request */
 };
 

@@ -132,6 +132,7 @@ void reconciler_follow(struct reconciler *r)
 {
     r->leads = false;
     balancer_stop(r->balancer);
+    file_agreement_stop(&r->files);
     errands_forget(r);
     records_forget(r);
     forget_wishes(r);
@@ -548,6 +549,7 @@ static void on_next(struct env_timer *t)
     r->next_at_ms = 0;
     if (!r->leads || !metadata_group_leads(r->opts.metadata)) return;
     compare(r);
+    file_agreement_advance(r);
     balancer_poke(r->balancer);
     r->opts.on_compared(r->opts.owner);
 }

@@ -5,6 +5,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/hash_table.h"
+#include "controller/reconcile/file_agreement.h"
 #include "controller/reconcile/reconciler.h"
 #include "controller/reconcile/wanted_cache.h"
 #include "controller/reconcile/worklist.h"
@@ -29,6 +30,7 @@ struct reconciler {
     bool leads;
     uint64_t leading_since_ms;
     struct balancer *balancer;
+    struct file_agreement files;
     struct attempts attempts;
     struct ailments ailments;
     struct rebalance rebalance;

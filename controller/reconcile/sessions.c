@@ -15,6 +15,7 @@
 #include "common/config/topic.h"
 #include "common/rpc/visibility.h"
 #include "controller/plan/orphans.h"
+#include "controller/reconcile/broker_file.h"
 #include "proto/queue_finding.h"
 
 struct report_key {
@@ -47,6 +48,7 @@ struct session {
     uint64_t reported_ms; /* when `reports` were brought up to date last */
     struct report *reports;
     struct session_facts facts;
+    struct broker_file file; /* holds facts.file */
     int32_t *reached_silent; /* as in BrokerHeartbeat */
     size_t reached_silent_n, reached_silent_capacity;
     struct seen_broker planned; /* as sessions_take_changes last found it */
@@ -294,10 +296,20 @@ void sessions_register(struct sessions *s, const struct greeting *g, int32_t fea
     x->greeting = *g;
     x->facts.folder_id = g->folder_id;
     x->facts.feature_level_max = feature_level_max;
+    x->facts.file = NULL;
     x->is_registered = true;
     x->registered_ms = env_now_ms(s->opts.env);
     x->has_reported = false;
     x->sequence = 0;
+}
+
+void sessions_note_file(struct sessions *s, int32_t node_id, const struct broker_file *file)
+{
+    struct session *x = find(s, node_id);
+    ASSERT(x != NULL);
+    x->file = *file;
+    x->facts.file = &x->file;
+    s->opts.on_changed(s->opts.owner);
 }
 
 /* ---- who leads ---- */

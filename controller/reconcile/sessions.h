@@ -15,6 +15,7 @@
 #include "controller/reconcile/traffic.h"
 #include "proto/gen/broker_heartbeat.h"
 
+struct broker_file;
 struct sessions;
 
 struct sessions_opts {
@@ -36,6 +37,8 @@ void sessions_clear(struct sessions *s);
 
 /* A broker has registered; reports of an earlier run of it are forgotten. */
 void sessions_register(struct sessions *s, const struct greeting *g, int32_t feature_level_max);
+/* Follows sessions_register if the broker has stated its options. They are copied. */
+void sessions_note_file(struct sessions *s, int32_t node_id, const struct broker_file *file);
 /* NOT_FOUND: no such session, register anew. FENCED: a newer run has registered. OK: *wants_full is
  * whether a delta could not be used. */
 enum status sessions_heartbeat(struct sessions *s, const struct broker_heartbeat_request *q,
@@ -61,6 +64,7 @@ struct session_facts {
     uint64_t access_version;   /* of the access tables that it enforces and has on disk */
     bool is_shutting_down;
     int32_t feature_level_max;
+    const struct broker_file *file; /* NULL for a broker before 0.8.0 */
     struct failing_group_array failing_groups;
     struct queue_finding_array queue_findings;
     struct problem_array findings;

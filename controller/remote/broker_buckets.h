@@ -13,7 +13,7 @@ enum { BROKER_BUCKET_PROBLEMS_MAX = 3 };
 struct broker_bucket {
     int32_t node_id;
     struct remote_bucket_report report;
-    int64_t default_retention_ms; /* from the broker's own options; negative: no limit */
+    int64_t default_retention_ms; /* in force on that broker; negative: no limit */
     uint32_t problem_count;       /* of replicas with an error; `problems` has the first few */
     struct remote_problem problems[BROKER_BUCKET_PROBLEMS_MAX];
     uint32_t problems_n;

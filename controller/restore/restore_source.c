@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/config/file_retention.h"
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
 #include "common/config/topic.h"
@@ -352,9 +353,12 @@ static struct config_entry_array entries_of(struct restore_source *s,
     struct config_entry_array entries;
     bool fits = config_entry_array_init(&entries, &s->arena, (uint32_t)rows->n);
     ASSERT(fits);
+    entries.n = 0;
     for (size_t i = 0; i < rows->n; i++) {
-        entries.at[i].name = slice_of_text(rows->at[i].name);
-        entries.at[i].value = slice_of_text(rows->at[i].value);
+        /* A restored cluster has its own brokers, whose files decide. */
+        if (file_retention_option_of_row(rows->at[i].name) != NULL) continue;
+        entries.at[entries.n].name = slice_of_text(rows->at[i].name);
+        entries.at[entries.n++].value = slice_of_text(rows->at[i].value);
     }
     return entries;
 }

@@ -208,7 +208,7 @@ def test_a_client_of_an_ipv6_listener_is_directed_to_that_listener_on_all_broker
 
 
 def test_topic_config_warns_only_of_defaults_in_which_the_brokers_files_differ(start_cluster):
-    cluster = start_cluster(1, 3, settings=["broker2:log.retention.ms=1d"])
+    cluster = start_cluster(1, 3, settings=["broker2:log.roll.ms=1d"])
     cluster.flotilla("topic", "create", "inheriting", "--replication", 3, "--wait", "--timeout", "100s")
     (warning,) = cluster.run("topic", "config", "inheriting").stderr.splitlines()
-    assert "files differ: retention.ms is 604800000 on broker 1, but 86400000 on broker 2" in warning
+    assert "files differ: segment.ms is 604800000 on broker 1, but 86400000 on broker 2" in warning

@@ -81,3 +81,19 @@ def test_a_broker_reports_what_a_new_topic_would_get(cluster, broker):
     assert values[MIN_ISR] == values["transaction.state.log.min.isr"] == "2"
     for prefix in "default", "offsets.topic", "transaction.state.log":
         assert values[f"{prefix}.replication.factor"] == "3"
+
+
+def test_the_retention_in_force_is_reported_although_one_brokers_file_differs(start_cluster):
+    differing = start_cluster(1, 3, settings=["broker:log.retention.ms=30d", "broker3:log.retention.ms=1h"])
+    differing.flotilla("topic", "create", "ledger", "--wait", "--timeout", "100s")
+    with Connection(differing["broker3"].address("kafka")) as odd:
+        eventually("broker 3 reports it", lambda: described(odd, BROKER, "3")["log.retention.ms"][0] == "2592000000")
+        # AlterConfigs deletes every setting that it does not name.
+        whole = {"type": BROKER, "name": "", "configs": [{"name": "log.roll.ms", "value": "5000"}]}
+        assert odd.ask("AlterConfigs", 2, resources=[whole])["responses"][0]["error_code"] == 0
+        eventually("the change arrives", lambda: described(odd, BROKER, "3")["log.roll.ms"][0] == "5000")
+        assert described(odd, TOPIC, "ledger")["retention.ms"][0] == "2592000000"
+    assert "2592000000" in differing.flotilla("topic", "config", "ledger")
+    assert "2592000000" in differing.flotilla("cluster", "config", "get", "log.retention.ms", "--broker", 3)
+    status = differing.flotilla("cluster", "status", "--wait", "--check", "--timeout", "100s")
+    assert "the file of broker 3 has log.retention.ms=3600000" in " ".join(status.split())

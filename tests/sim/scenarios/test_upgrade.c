@@ -121,11 +121,17 @@ static bool is_at_newest_level(void *arg)
     return cluster_feature_level(flotilla_broker(s->f, 1)->cluster) == FEATURE_LEVEL_NEWEST;
 }
 
+static bool is_even(void *f)
+{
+    return flotilla_metadata_is_even(f);
+}
+
 static void assert_migrated_once_everywhere(struct scenario *s)
 {
     WANT(s->f, flotilla_run_until(s->f, is_at_newest_level, s, SETTLE_MS));
     flotilla_run(s->f, 500);
-    WANT(s->f, flotilla_metadata_is_even(s->f));
+    /* The leader may be storing the brokers' default retention just now. */
+    WANT(s->f, flotilla_run_until(s->f, is_even, s->f, SETTLE_MS));
     for (int n = 1; n <= CONTROLLERS; n++) {
         struct feature_level_history history;
         query_feature_level_history(store_of(s, n), &history);

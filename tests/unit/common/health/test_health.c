@@ -236,3 +236,30 @@ TEST(remedy_for_a_bucket_that_needs_a_claim_does_not_blame_the_store)
     finding.detail = slice_of_text("HTTP status 403");
     assert_non_null(strstr(evaluate(s, PROBLEM_BUCKET_FAILING).text, "repair the store"));
 }
+
+TEST(a_missing_mechanism_becomes_an_error_when_no_broker_has_restarted_for_an_hour)
+{
+    struct slice token = slice_of_text("OAUTHBEARER"), kafka = slice_of_text("kafka");
+    struct cluster_status_listener_login with = { kafka, { .at = &token, .n = 1 } };
+    struct cluster_status_listener_login without = { .listener = kafka };
+    struct cluster_status_broker brokers[2];
+    for (int i = 0; i < 2; i++)
+        brokers[i] = (struct cluster_status_broker){
+            .node_id = i + 1,
+            .state = slice_of_text("active"),
+            .is_connected = true,
+            .registered_ms = 1000 * (int64_t)i,
+            .is_first_start = i == 0,
+            .logins = { .at = i == 0 ? &without : &with, .n = 1 },
+        };
+    struct cluster_status_response s = { .brokers = { .at = brokers, .n = 2 },
+                                         .feature_level = FEATURE_LEVEL_8,
+                                         .wall_ms = 3600000 };
+    struct found f = evaluate(s, PROBLEM_LISTENER_MECHANISMS_DIFFER);
+    assert_true(f.count == 1 && f.is_healthy);
+    s.wall_ms += 1000;
+    f = evaluate(s, PROBLEM_LISTENER_MECHANISM_MISSING);
+    assert_true(f.count == 1 && !f.is_healthy);
+    s.feature_level = FEATURE_LEVEL_7;
+    assert_true(evaluate(s, PROBLEM_LISTENER_MECHANISM_MISSING).is_healthy);
+}

@@ -1,0 +1,67 @@
+#include "controller/api/status_files.h"
+
+#include "common/config/option.h"
+#include "controller/reconcile/broker_file.h"
+#include "controller/reconcile/file_agreement.h"
+
+static bool is_set_for_cluster(const struct config_rows *settings, const char *name)
+{
+    for (size_t i = 0; i < settings->n; i++)
+        if (strcmp(settings->at[i].name, name) == 0) return true;
+    return false;
+}
+
+static bool add_overruled(const struct broker_file *file, const struct config_rows *settings,
+                          struct arena *arena, struct cluster_status_overruled_option_array *out)
+{
+    if (!cluster_status_overruled_option_array_init(out, arena, FILE_RETENTIONS)) return false;
+    out->n = 0;
+    for (enum file_retention i = 0; i < FILE_RETENTIONS; i++) {
+        const char *name = file_retention_option(i)->broker_option;
+        int64_t in_force;
+        if (file_agreement_stored(settings, i, &in_force) && in_force != file->retention[i] &&
+            !is_set_for_cluster(settings, name))
+            out->at[out->n++] = (struct cluster_status_overruled_option){
+                .name = slice_of_text(name), .stated = file->retention[i], .in_force = in_force
+            };
+    }
+    return true;
+}
+
+static bool add_logins(const struct broker_file *file, struct arena *arena,
+                       struct cluster_status_listener_login_array *out)
+{
+    const char *const *names =
+        config_option_find(CONFIG_BROKER, "listeners.*.authentication")->names;
+    if (!cluster_status_listener_login_array_init(out, arena, (uint32_t)file->listeners_n))
+        return false;
+    for (size_t i = 0; i < file->listeners_n; i++) {
+        const struct broker_file_listener *l = &file->listeners[i];
+        struct string_array *mechanisms = &out->at[i].mechanisms;
+        out->at[i].listener = arena_slice(arena, slice_of_text(l->name));
+        mechanisms->at = arena_array(arena, (size_t)__builtin_popcount(l->authentication) + 1,
+                                     sizeof *mechanisms->at);
+        if (mechanisms->at == NULL || slice_is_null(out->at[i].listener)) return false;
+        for (unsigned bit = 0; names[bit] != NULL; bit++)
+            if ((l->authentication >> bit & 1U) != 0)
+                mechanisms->at[mechanisms->n++] = slice_of_text(names[bit]);
+    }
+    return true;
+}
+
+bool status_add_files(struct controller *c, struct arena *arena,
+                      struct cluster_status_response *out)
+{
+    struct store *store = metadata_group_store(c->metadata);
+    struct config_rows settings;
+    if (query_cluster_configs(store, arena, &settings) != STATUS_OK) return false;
+    for (uint32_t i = 0; i < out->brokers.n; i++) {
+        struct cluster_status_broker *b = &out->brokers.at[i];
+        struct session_facts f;
+        if (!sessions_find(c->sessions, b->node_id, &f) || !f.is_alive || f.file == NULL) continue;
+        if (!add_overruled(f.file, &settings, arena, &b->overruled) ||
+            !add_logins(f.file, arena, &b->logins))
+            return false;
+    }
+    return true;
+}
