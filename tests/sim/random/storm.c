@@ -225,6 +225,9 @@ static void begin(struct storm *s, const struct scenario *sc)
         if (part_of(s, i)->configure != NULL) parts[i]->configure(s, &o);
     }
     s->f = flotilla_new(sc->world, &o);
+    /* In every fifth world one broker's file has a retention that must never apply. */
+    if (sc->world % 5 == 2 && o.brokers >= 3)
+        flotilla_reconfigure(s->f, BROKER(1), (const char *[]){ "log.retention.ms=200", NULL });
     s->sim = flotilla_sim(s->f);
     /* In every third world only four logs of a broker can have their files open at once. */
     for (int i = 1; i <= o.brokers && sc->world % 3 == 0; i++)
