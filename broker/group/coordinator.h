@@ -28,6 +28,9 @@ struct consumer_group;
 struct leader_channel;
 struct share_group;
 
+/* Kafka's default offsets.retention.minutes. */
+enum { COORDINATOR_DORMANT_AFTER_MS = 7 * 24 * 3600 * 1000 };
+
 struct coordinator_opts {
     struct env *env;
     struct account *account;
@@ -39,6 +42,7 @@ struct coordinator_opts {
     struct bucket *bucket;               /* for backups of the offsets; may be NULL */
     const struct config_remote *remote;
     int64_t offsets_retention_ms;
+    bool keeps_dormant_offsets; /* beyond that time, while their records exist */
     /* Of members of the classic protocol. */
     int32_t session_timeout_min_ms, session_timeout_max_ms;
     uint32_t initial_delay_ms;         /* see classic_groups */
@@ -93,6 +97,9 @@ struct coordinator_facts {
 void coordinator_facts(const struct coordinator *c, struct coordinator_facts *out);
 
 /* ---- writing ---- */
+
+/* A key has two names of at most 32 KiB each, so this many always fit into one batch. */
+enum { COORDINATOR_KEYS_PER_WRITE = 250 };
 
 /* All of them or none, in this order; n > 0. They are encoded at once. Of one consumer group, unless they only
  * erase. A full ledger takes only records that do not enlarge it. */

@@ -9,6 +9,11 @@
 #include "broker/group/failing_groups.h"
 #include "broker/group/past_runs.h"
 
+/* A replica keeps a ledger in one file, and one that is far behind gets it in one piece: of at most
+ * 64 MiB (partition_state.c). Beyond this only what makes it no larger is taken: who has committed
+ * before goes on. */
+enum { LEDGER_BYTES_MAX = 48 << 20 };
+
 struct coordinator {
     struct coordinator_opts opts;
     struct coordinator_topic topic;
@@ -21,7 +26,8 @@ struct coordinator {
     struct list waits;      /* struct coordinator_wait */
     struct env_timer wait_timer;
     struct env_timer sweep_timer;
-    int32_t swept; /* the desk that was looked at last */
+    struct sweep *asking; /* the sweep that waits for log start offsets, or NULL */
+    int32_t swept;        /* the desk that was looked at last */
     uint64_t offsets_expired;
 };
 

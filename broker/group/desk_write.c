@@ -4,14 +4,8 @@
 #include "broker/partition/catalog.h"
 #include "common/base/assert.h"
 
-enum {
-    /* A replica keeps a ledger in one file, and one that is far behind gets it in one piece: of at most
-     * 64 MiB (partition_state.c). Beyond this only what makes it no larger is taken: who has committed
-     * before goes on. */
-    LEDGER_BYTES_MAX = 48 << 20,
-    /* A pending offset takes room even if it will only replace a committed one. */
-    PENDING_HEADROOM_BYTES = 8 << 20,
-};
+/* A pending offset takes room even if it will only replace a committed one. */
+enum { PENDING_HEADROOM_BYTES = 8 << 20 };
 
 /* An upper bound. */
 static size_t encoded_bytes(const struct stored *records, uint32_t n)
@@ -53,6 +47,10 @@ static bool is_larger(const struct ledger *l, const struct stored *s)
             ledger_offset(g, s->key.offset_commit.topic, s->key.offset_commit.partition);
         return before == NULL || value->metadata.n > before->metadata.n;
     }
+    /* This one is part of a deletion, which must succeed when the ledger is full. */
+    if (s->key.kind == COORDINATOR_KEY_PARTITION_START &&
+        ((const struct partition_start_value *)s->value)->offset < 0)
+        return false;
     /* These grow by a few bytes when the last member leaves, or when state is deleted. */
     if (s->key.kind == COORDINATOR_KEY_CONSUMER_GROUP ||
         s->key.kind == COORDINATOR_KEY_SHARE_GROUP ||

@@ -4,9 +4,6 @@
 
 #include "common/base/assert.h"
 
-/* A key has two names, of 32 KiB at most each: a batch holds so many, whatever clients call themselves. */
-enum { PART_RECORDS = 250 };
-
 struct erasure_part {
     struct erasure *erasure;
     struct coordinator_write write;
@@ -24,7 +21,7 @@ static void on_written(struct coordinator_write *w, enum kafka_error result)
 static void part_start(struct erasure_part *part, struct desk *d,
                        const struct coordinator_key *keys, uint32_t n)
 {
-    struct stored records[PART_RECORDS];
+    struct stored records[COORDINATOR_KEYS_PER_WRITE];
     for (uint32_t i = 0; i < n; i++) records[i] = (struct stored){ .key = keys[i] };
     part->write.cb = on_written;
     coordinator_write_start(d, &part->write, records, n);
@@ -34,23 +31,23 @@ void erasure_start(struct erasure *e, struct desk *d, const struct coordinator_k
                    uint32_t n)
 {
     ASSERT(n > 0);
-    uint32_t parts = (n + PART_RECORDS - 1) / PART_RECORDS;
+    uint32_t parts = (n + COORDINATOR_KEYS_PER_WRITE - 1) / COORDINATOR_KEYS_PER_WRITE;
     e->parts = calloc(parts, sizeof *e->parts);
     ASSERT(e->parts != NULL);
     e->waiting = parts;
     e->result = KAFKA_NONE;
     for (uint32_t i = 0; i < parts; i++) {
-        uint32_t first = i * PART_RECORDS, left = n - first;
+        uint32_t first = i * COORDINATOR_KEYS_PER_WRITE, left = n - first;
         e->parts[i].erasure = e;
-        part_start(&e->parts[i], d, &keys[first], left < PART_RECORDS ? left : PART_RECORDS);
+        part_start(&e->parts[i], d, &keys[first],
+                   left < COORDINATOR_KEYS_PER_WRITE ? left : COORDINATOR_KEYS_PER_WRITE);
     }
 }
 
 uint32_t ledger_keys(const struct ledger_group *g)
 {
-    uint32_t n = g->offsets_n + HASH_COUNT(g->pending);
-    for (const struct ledger_record *r = NULL; (r = ledger_next_record(g, r)) != NULL;) n++;
-    return n;
+    return g->offsets_n + HASH_COUNT(g->pending) + HASH_COUNT(ledger_next_start(g, NULL)) +
+           HASH_COUNT(ledger_next_record(g, NULL));
 }
 
 static void decode_key(struct slice bytes, struct coordinator_key *key)
@@ -71,6 +68,8 @@ void ledger_keys_fill(const struct ledger_group *g, struct coordinator_key *keys
             };
     for (const struct pending_key *k = g->pending; k != NULL; k = k->hh.next)
         decode_key(k->key, &keys[n++]);
+    for (const struct ledger_record *r = NULL; (r = ledger_next_start(g, r)) != NULL;)
+        keys[n++] = ledger_record_key(r);
     for (const struct ledger_record *r = NULL; (r = ledger_next_record(g, r)) != NULL;)
-        decode_key(r->key, &keys[n++]);
+        keys[n++] = ledger_record_key(r);
 }

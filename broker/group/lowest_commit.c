@@ -1,6 +1,7 @@
 #include "broker/group/lowest_commit.h"
 
 #include "broker/group/coordinator_impl.h"
+#include "broker/group/group_expiry.h"
 #include "proto/gen/share_calls.h"
 
 static bool is_of_topic(const struct ledger_offset *o, struct uuid topic_id)
@@ -8,20 +9,29 @@ static bool is_of_topic(const struct ledger_offset *o, struct uuid topic_id)
     return uuid_is_zero(o->topic_id) || uuid_equal(o->topic_id, topic_id);
 }
 
-static bool reads_topic(const struct ledger_group *g, const struct lowest_commit_call *q)
+static bool reads_topic(const struct desk *d, const struct ledger_group *g,
+                        const struct lowest_commit_call *q)
 {
     const struct ledger_topic *t = ledger_topic(g, q->topic);
-    for (uint32_t i = 0; t != NULL && i < t->offsets_n; i++)
-        if (is_of_topic(&t->offsets[i], q->topic_id)) return true;
-    return false;
+    struct group_expiry x;
+    bool is_read = false;
+    if (t == NULL) return false;
+    group_expiry_open(&x, d, g);
+    for (uint32_t i = 0; !is_read && i < t->offsets_n; i++)
+        is_read = is_of_topic(&t->offsets[i], q->topic_id) &&
+                  !group_expiry_is_dormant(&x, t->name, &t->offsets[i]);
+    group_expiry_close(&x);
+    return is_read;
 }
 
-/* -1 if the group has committed nothing in the topic. One commit stands for all partitions, because
+/* -1 if the group has no commit in the topic, or only dormant ones. One commit stands for all partitions, because
  * librdkafka commits nothing in a partition that was empty, and partitions can be added. */
-static int64_t offset_of(const struct ledger_group *g, const struct lowest_commit_call *q)
+static int64_t offset_of(const struct desk *d, const struct ledger_group *g,
+                         const struct lowest_commit_call *q)
 {
     const struct ledger_offset *o = ledger_offset(g, q->topic, q->partition);
-    if (o == NULL || !is_of_topic(o, q->topic_id)) return reads_topic(g, q) ? 0 : -1;
+    if (!reads_topic(d, g, q)) return -1;
+    if (o == NULL || !is_of_topic(o, q->topic_id)) return 0;
     /* The end of a drill returns the group to the source's offset. */
     return o->is_provisional && o->source_offset >= 0 && o->source_offset < o->offset
                ? o->source_offset
@@ -43,7 +53,7 @@ void lowest_commit_serve(void *coordinator, struct partition *p, struct slice bo
     }
     struct lowest_commit_reply reply = { .offset = -1 };
     for (const struct ledger_group *g = NULL; (g = ledger_next_group(d->ledger, g)) != NULL;) {
-        int64_t offset = offset_of(g, &q);
+        int64_t offset = offset_of(d, g, &q);
         if (offset >= 0 && (reply.offset < 0 || offset < reply.offset)) reply.offset = offset;
     }
     struct writer w;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/group/consumer_group.h"
+#include "broker/group/group_starts.h"
 #include "broker/lag/lag_checkpoint.h"
 #include "broker/lag/lag_findings.h"
 #include "broker/lag/lag_leader.h"
@@ -129,6 +130,30 @@ static struct lag_survey *load_checkpoint(struct watch *w)
     return s;
 }
 
+static bool is_assigned_and_empty(const struct lag_partition *p)
+{
+    return p->owner != NULL && p->committed_offset < 0 && p->log->end_offset >= 0 &&
+           p->log->start_offset == p->log->end_offset;
+}
+
+/* OffsetFetch has noted most of them. It misses a partition that had no leader then, or that
+ * retention has emptied since. */
+static void note_empty_partitions(const struct lag *l, const struct lag_group *g)
+{
+    struct group_starts starts;
+    struct desk *d;
+    if (!g->has_members || coordinator_desk(l->opts.coordinator, g->id, &d) != KAFKA_NONE) return;
+    group_starts_open(&starts, d, g->id);
+    for (const struct lag_topic *t = g->topics; t != NULL && t < g->topics + g->topics_n; t++) {
+        const struct cluster_topic *known = cluster_topic_by_id(l->opts.cluster, t->id);
+        for (uint32_t i = 0; known != NULL && i < t->partitions_n; i++)
+            if (is_assigned_and_empty(&t->partitions[i]))
+                group_starts_note_empty(&starts, known, t->partitions[i].index,
+                                        t->partitions[i].log->start_offset);
+    }
+    group_starts_close(&starts, NULL);
+}
+
 static void on_surveyed(void *arg)
 {
     struct watch *w = arg;
@@ -136,6 +161,8 @@ static void on_surveyed(void *arg)
     w->last = w->running;
     w->running = NULL;
     record_checkpoint(w);
+    for (const struct lag_group *g = NULL; (g = lag_survey_next(w->last, g)) != NULL;)
+        note_empty_partitions(w->lag, g);
 }
 
 static void survey(struct lag *l, const struct desk *d)

@@ -51,6 +51,7 @@ static void load_partition(const struct lag_group *g, const struct lag_saved_par
     p->history.is_set = true;
 #define LOAD(field) p->history.field = s->field;
     SAVED_FIELDS(LOAD)
+    p->history.first_position = s->position;
     if (s->moved_wall_ms == 0) p->history.moved_wall_ms = s->waiting_since_wall_ms; /* by 0.6.0 */
     if (p->history.moved_wall_ms == 0) p->history.moved_wall_ms = g->wall_ms;
 }

@@ -5,7 +5,7 @@
 #include "broker/group/consumer_group.h"
 #include "broker/group/coordinator_impl.h"
 #include "broker/group/core/subscription.h"
-#include "broker/group/group_topics.h"
+#include "broker/group/group_expiry.h"
 #include "broker/group/standby_offset.h"
 #include "broker/group/streams/task_set.h"
 #include "broker/lag/reader_notes.h"
@@ -29,6 +29,9 @@ struct observation {
     struct claim *claims;
     size_t claims_n, capacity;
     bool is_full;
+    struct name_counts committed; /* the topics with an offset that is not dormant */
+    bool has_commits;
+    bool is_unlimited;              /* the group may belong to a tool that has exited */
     struct group_topics subscribed; /* its group is NULL unless the subscriptions are known */
 };
 
@@ -61,22 +64,31 @@ static void add_claim(struct observation *o, struct claim claim)
     o->claims[o->claims_n++] = claim;
 }
 
-static void observe_offsets(struct observation *o, const struct ledger_group *stored)
+static void observe_offsets(struct observation *o, const struct desk *d,
+                            const struct ledger_group *stored)
 {
+    struct group_expiry expiry;
+    group_expiry_open(&expiry, d, stored);
     for (const struct ledger_topic *t = NULL; (t = ledger_next_topic(stored, t)) != NULL;) {
         const struct cluster_topic *topic = cluster_topic_by_name(o->cluster, t->name);
+        size_t claims_before = o->claims_n;
         for (uint32_t i = 0; topic != NULL && i < t->offsets_n; i++) {
             const struct ledger_offset *offset = &t->offsets[i];
             if (offset->offset >= 0 &&
-                (uuid_is_zero(offset->topic_id) || uuid_equal(offset->topic_id, topic->topic_id)))
+                (uuid_is_zero(offset->topic_id) || uuid_equal(offset->topic_id, topic->topic_id)) &&
+                !group_expiry_is_dormant(&expiry, t->name, offset))
                 add_claim(o, (struct claim){ topic, offset->partition, .offset = offset });
         }
+        if (o->claims_n > claims_before) name_counts_add(&o->committed, t->name);
     }
+    o->has_commits = o->claims_n > 0;
+    group_expiry_close(&expiry);
 }
 
 /* ---- members ---- */
 
-static struct lag_member *add_member(struct observation *o, struct member_name name)
+static struct lag_member *add_member(struct observation *o, struct member_name name,
+                                     int32_t poll_timeout_ms)
 {
     struct lag_member *m = allocate(o, 1, sizeof *m);
     if (m == NULL) return NULL;
@@ -84,6 +96,8 @@ static struct lag_member *add_member(struct observation *o, struct member_name n
     m->name = (struct member_name){ copy_text(o, name.id), copy_text(o, name.client_id),
                                     copy_text(o, name.host) };
     m->client = reader_notes_client(name.client_id, member_name_address(name));
+    m->id_hash = siphash13(&(struct siphash_secret){ 0 }, m->name.id);
+    m->poll_timeout_ms = poll_timeout_ms;
     return m;
 }
 
@@ -120,7 +134,7 @@ static const struct rebalance_causes *observe_classic(struct observation *o,
     classic_group_facts(g, &facts);
     o->group->is_paused = facts.state == CLASSIC_PREPARING || facts.state == CLASSIC_COMPLETING;
     for (const struct classic_member *m = NULL; (m = classic_group_next_member(g, m)) != NULL;) {
-        struct lag_member *member = add_member(o, classic_member_name(m));
+        struct lag_member *member = add_member(o, classic_member_name(m), m->rebalance_timeout_ms);
         if (slice_equal_text(facts.protocol_type, SUBSCRIPTION_PROTOCOL_TYPE))
             claim_assignment(o, member, m->assignment);
         if (facts.state == CLASSIC_PREPARING && !m->has_joined)
@@ -160,7 +174,7 @@ static const struct rebalance_causes *observe_modern(struct observation *o,
     struct modern_facts facts;
     modern_group_facts(g, &facts);
     for (const struct modern_member *m = NULL; (m = modern_group_next_member(g, m)) != NULL;) {
-        struct lag_member *member = add_member(o, modern_member_name(m));
+        struct lag_member *member = add_member(o, modern_member_name(m), m->rebalance_timeout_ms);
         claim_set(o, member, &m->assigned, topology);
         claim_set(o, member, &m->revoking, topology);
         if (m->state == MODERN_UNREVOKED)
@@ -210,7 +224,8 @@ bool lag_observe_has_own_limit(const struct cluster *c, struct slice group_id)
 
 /* The coordinator itself assigns every partition that a pattern or a topology of the newer protocols
  * covers. Without members, the partitions of the last subscription stay until the offsets are deleted.
- * A group without members or offsets may be that of a tool that has exited, so it needs its own limit. */
+ * A group without members or offsets may be that of a tool that has exited, so it needs its own limit
+ * for a finding. It may also have died before its first commit, so its lag shows until it expires. */
 static void observe_subscriptions(struct observation *o, const struct ledger_group *stored,
                                   const struct lag_group *previous)
 {
@@ -220,14 +235,16 @@ static void observe_subscriptions(struct observation *o, const struct ledger_gro
         name_counts_each(named, claim_named, o);
     else
         o->subscribed.group = NULL;
-    if (!o->group->has_members && (stored == NULL || stored->offsets_n == 0) &&
-        !lag_observe_has_own_limit(o->cluster, o->group->id))
+    o->is_unlimited = !o->group->has_members && !o->has_commits &&
+                      !lag_observe_has_own_limit(o->cluster, o->group->id);
+    if (o->is_unlimited && (stored == NULL || stored->offsets_n > 0 || previous == NULL ||
+                            previous->history.never_commits))
         return;
     for (uint32_t i = 0; previous != NULL && i < previous->topics_n; i++) {
         const struct lag_topic *t = &previous->topics[i];
         struct slice name = slice_of_text(t->name);
         if (named != NULL ? !group_topics_may_include(&o->subscribed, name)
-                          : t->has_commits && (stored == NULL || !ledger_topic(stored, name)))
+                          : t->has_commits && name_counts_get(&o->committed, name) == 0)
             continue;
         for (uint32_t j = 0; j < t->partitions_n; j++)
             if (t->partitions[j].committed_offset < 0)
@@ -258,11 +275,13 @@ static void add_topic(struct observation *o, const struct claim *claims, size_t 
     t->retention_ms = expires ? known->config.retention_ms : -1;
     t->limit_ms = group_lag_limit_ms(cluster_group_config(o->cluster, o->group->id),
                                      o->default_limit_ms, &known->config);
+    if (o->is_unlimited) t->limit_ms = -1;
     t->limit_max_ms = group_lag_limit_ms(&(struct group_config){ 0 }, INT64_MAX, &known->config);
     t->partitions = allocate(o, distinct, sizeof *t->partitions);
     for (size_t i = 0; t->partitions != NULL && i < n; i++) {
         if (i == 0 || claims[i].partition != claims[i - 1].partition)
-            t->partitions[t->partitions_n++].committed_offset = -1;
+            t->partitions[t->partitions_n++] =
+                (struct lag_partition){ .committed_offset = -1, .awaits_commit = o->has_commits };
         struct lag_partition *p = &t->partitions[t->partitions_n - 1];
         p->index = claims[i].partition;
         p->leader_term = cluster_partition(known, p->index)->leader_term;
@@ -272,6 +291,7 @@ static void add_topic(struct observation *o, const struct claim *claims, size_t 
         }
         struct ledger_offset offset = standby_resolve(o->cluster, o->group->id, *claims[i].offset);
         p->committed_offset = offset.offset;
+        p->awaits_commit = offset.offset < 0;
         p->commit_wall_ms = offset.commit_ms;
         /* A drill's offset stays behind while the source's group reads on and trims the topic. */
         p->is_copy =
@@ -343,15 +363,19 @@ bool lag_observe(const struct lag_observer *observer, const struct desk *d,
     struct observation o = { observer->cluster, observer->arena, observer->default_limit_ms,
                              .group = g };
     const struct ledger_group *stored = ledger_group(d->ledger, g->id);
-    if (stored != NULL) observe_offsets(&o, stored);
+    if (stored != NULL) observe_offsets(&o, d, stored);
     observe_members(&o, d);
     observe_subscriptions(&o, stored, previous);
     g->id = copy_text(&o, g->id);
     if (o.claims_n > 0) add_topics(&o, observer->viewer);
     free(o.claims);
     if (!o.is_full && previous != NULL) inherit(g, previous);
+    /* Members that joined under an earlier coordinator have had their time to commit. */
+    if (!o.is_full && g->has_members && !o.has_commits && g->rebalances.causes->rebalances == 0)
+        g->history.never_commits = true;
     for (uint32_t i = 0; !o.is_full && o.subscribed.group != NULL && i < g->topics_n; i++)
         follow_subscription(&o, &g->topics[i]);
     group_topics_close(&o.subscribed);
+    name_counts_close(&o.committed);
     return !o.is_full;
 }

@@ -7,6 +7,7 @@ enum {
     STEP_MAX_MS = 20000,
     RECENT_COMMIT_MS = 60000, /* which shows that a group without members has a reader */
     OVERTAKEN_MS = 40000,     /* a member may have read the records, and not committed yet */
+    POLL_MARGIN_MS = 30000,   /* for a library to notice that its application hangs, and leave */
     SKIP_LISTED_MS = 3600000,
     RATES_MIN_MS = 15000,
     RATES_MS = 90000,       /* the rates cover between one and two such periods */
@@ -75,15 +76,32 @@ struct lag_reader lag_verdict_reader(const struct lag_partition *p)
     return (struct lag_reader){ .client = p->owner != NULL ? p->owner->client : 0,
                                 .offset = is_unmoved ? h->next_offset : known_position(p),
                                 .wants_record = !is_unmoved || !h->has_record,
-                                .follows_fetches = p->committed_offset < 0 };
+                                .follows_fetches = p->committed_offset < 0 && !p->awaits_commit };
+}
+
+/* The leader also notes a first fetch when a client reconnects, which is after its prefetching. */
+static void note_first_fetch(struct lag_partition *p)
+{
+    struct lag_partition_history *h = &p->history;
+    int64_t first =
+        p->reading.first_offset >= 0 ? p->reading.first_offset : p->reading.fetch_offset;
+    if (h->is_fetched && !(h->has_new_owner && first > h->first_position)) return;
+    h->first_position = first;
+    h->is_fetched = true;
+    h->has_new_owner = false;
 }
 
 static int64_t locate(struct lag_partition *p)
 {
-    const struct lag_reading *r = &p->reading;
+    struct lag_reading *r = &p->reading;
     if (p->committed_offset < 0 && r->fetches > 0 && !r->is_fetch_old) {
-        p->history.is_fetched = true;
-        return smaller(r->fetch_offset, p->log->end_offset);
+        note_first_fetch(p);
+        if (!p->awaits_commit) return smaller(r->fetch_offset, p->log->end_offset);
+    }
+    if (p->awaits_commit && p->history.is_fetched) {
+        int64_t position = smaller(p->history.first_position, p->log->end_offset);
+        if (position != known_position(p)) r->next_offset = -1; /* the search began elsewhere */
+        return position;
     }
     return known_position(p) >= 0 ? known_position(p) : p->log->end_offset;
 }
@@ -109,6 +127,20 @@ static void note_skipped(struct lag_partition *p, int64_t position)
     if (skipped == 0) return;
     h->skipped_records = saturated_sum(h->skipped_records, skipped);
     h->skipped_ago_ms = 0;
+}
+
+static void follow_owner(struct lag_group *g, struct lag_partition *p)
+{
+    struct lag_partition_history *h = &p->history;
+    if (p->owner == NULL) return;
+    if (p->owner->id_hash != h->owner_hash || h->owned_wall_ms == 0) {
+        h->has_new_owner |= h->owned_wall_ms != 0;
+        h->owner_hash = p->owner->id_hash;
+        h->owned_wall_ms = g->wall_ms;
+    }
+    if (!p->awaits_commit && p->committed_offset < 0 &&
+        g->wall_ms - h->owned_wall_ms > (int64_t)p->owner->poll_timeout_ms + POLL_MARGIN_MS)
+        g->history.never_commits = true;
 }
 
 static void follow_position(const struct lag_group *g, struct lag_partition *p)
@@ -155,9 +187,14 @@ static void measure(const struct lag_group *g, struct lag_partition *p)
     bool is_overtaken = h->next_offset < log->start_offset;
     int64_t offset =
         larger(is_overtaken ? p->reading.next_offset : h->next_offset, log->start_offset);
-    w->position = h->is_fetched ? WAIT_POSITION_FETCH : WAIT_POSITION_SUBSCRIPTION;
+    w->position =
+        h->is_fetched && !p->awaits_commit ? WAIT_POSITION_FETCH : WAIT_POSITION_SUBSCRIPTION;
     if (p->committed_offset >= 0) w->position = WAIT_POSITION_COMMIT;
-    w->records = larger(log->end_offset - larger(h->position, log->start_offset), 0);
+    /* A group without any commit may be stuck behind its prefetching, or may never commit. Until that
+     * is known, the fetched records count as unread, but raise no finding. */
+    bool is_unproven = w->position == WAIT_POSITION_FETCH && !g->history.never_commits;
+    int64_t unread = is_unproven ? smaller(h->first_position, h->position) : h->position;
+    w->records = larger(log->end_offset - larger(unread, log->start_offset), 0);
     if (offset >= log->end_offset) {
         w->waited_ms = 0;
         return;
@@ -352,6 +389,7 @@ static void judge_topic(struct lag_group *g, struct lag_topic *t, int64_t step_m
             (p->history.leader_term != p->leader_term || p->log->end_offset < 0))
             g->history.rebalances.leader_moved_ms = g->now_ms;
         p->history.leader_term = p->leader_term;
+        follow_owner(g, p);
         if (p->log->end_offset >= 0) {
             follow_position(g, p);
             measure(g, p);

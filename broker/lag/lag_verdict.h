@@ -25,13 +25,19 @@ enum lag_finding {
 struct lag_member {
     struct member_name name;
     uint64_t client; /* see reader_notes_client */
+    uint64_t id_hash;
+    int32_t poll_timeout_ms; /* after which its library leaves, if the application hangs */
 };
 
 struct lag_partition_history {
     bool is_set;
-    bool has_record; /* at next_offset */
-    bool is_cut;     /* the position is where a recovery has cut the log */
-    bool is_fetched; /* without a commit, the position is that of a fetch */
+    bool has_record;    /* at next_offset */
+    bool is_cut;        /* the position is where a recovery has cut the log */
+    bool is_fetched;    /* without a commit, the position is that of a fetch */
+    bool has_new_owner; /* which may begin after first_position */
+    uint64_t owner_hash;
+    int64_t owned_wall_ms;  /* since when that member has the partition */
+    int64_t first_position; /* with is_fetched: where the group began to read */
     uint32_t leader_term;
     int64_t position;
     int64_t next_offset;   /* only markers and aborted records lie between the position and it */
@@ -48,6 +54,7 @@ struct lag_partition {
     int32_t index;
     bool is_copy;             /* a mirror or a restore wrote the offset */
     int64_t committed_offset; /* -1: none */
+    bool awaits_commit;       /* it has none, but its group has others, so a fetch is no progress */
     int64_t commit_wall_ms;
     int64_t stored_offset; /* these two are for log_cuts_limit */
     uint32_t commit_term;
@@ -92,6 +99,7 @@ struct lag_topic {
 struct lag_group_history {
     int64_t at_ms;
     bool had_members;
+    bool never_commits;      /* a member has read without any commit for longer than it can hang */
     int64_t emptied_wall_ms; /* when the last member was seen to have left, or 0 */
     int64_t reset_wall_ms;   /* when a tool last moved the offsets, or 0 */
     struct lag_rebalance_history rebalances;

@@ -15,6 +15,8 @@ struct reader_note {
     /* Serial numbers of connections. */
     uint64_t fetcher, skipper; /* of the noted fetch, and of the last one below the log's start */
     uint64_t newest;
+    int64_t earlier_first_offset; /* of the connection before that one, or -1 */
+    bool is_shared;               /* an older connection has fetched since the newest began */
     uint64_t fetched_ms;
     UT_hash_handle hh;
 };
@@ -105,7 +107,15 @@ void reader_notes_fetch(struct reader_notes *all, const struct request *r,
     struct lag_reading *reading = &note->reading;
     uint64_t connection = r->caller->serial;
     bool is_new = connection > note->newest, resumes = reading->first_offset < 0;
-    if (is_new) note->newest = connection;
+    if (is_new) {
+        note->newest = connection;
+        note->earlier_first_offset = reading->first_offset;
+        note->is_shared = false;
+    } else if (connection != note->newest && !note->is_shared && !resumes) {
+        int64_t first = note->earlier_first_offset >= 0 ? note->earlier_first_offset : offset;
+        if (first > reading->first_offset) reading->first_offset = first;
+        note->is_shared = true;
+    }
     if (offset < start_offset) {
         reading->skipped_from = offset;
         reading->skipped_to = start_offset;

@@ -6,7 +6,7 @@
 #define FLOTILLA_BROKER_RECOVERY_POINT_GROUP_MIRROR_H
 
 #include "broker/group/coordinator.h"
-#include "broker/recovery_point/log_ranges.h"
+#include "broker/group/log_ranges.h"
 #include "proto/gen/mirror_report.h"
 
 struct caller;

@@ -206,6 +206,7 @@ static const void *build_offset_fetch(struct kafka_call *call, int16_t version, 
     offset_fetch_request_init(q);
     /* A busy transactional group is hardly ever stable, so a round takes its last committed offsets. */
     q->require_stable = version >= STABLE_FROM_VERSION && j->kind != JOB_PERIODIC;
+    q->wants_starts = true;
     if (version < BATCHES_FROM_VERSION) {
         q->group_id = j->items.at[0].group->id;
         q->topics.is_null = true;

@@ -22,8 +22,8 @@
  * GROUP_FINISHED_BYTES_MAX. */
 #include <stdlib.h>
 
+#include "broker/group/log_ranges.h"
 #include "broker/recovery_point/group_mirror_impl.h"
-#include "broker/recovery_point/log_ranges.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/offset_set.h"

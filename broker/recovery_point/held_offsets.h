@@ -3,17 +3,12 @@
 #ifndef FLOTILLA_BROKER_RECOVERY_POINT_HELD_OFFSETS_H
 #define FLOTILLA_BROKER_RECOVERY_POINT_HELD_OFFSETS_H
 
+#include "broker/group/core/offset_key.h"
 #include "common/base/barrier.h"
 #include "common/base/hash_table.h"
-#include "common/base/uuid.h"
 
 /* The finished offsets of all partitions of a share group. Its record can hold them twice. */
 enum { GROUP_FINISHED_BYTES_MAX = 256 << 10 };
-
-struct offset_key {
-    struct uuid topic_id;
-    int32_t partition;
-};
 
 struct held_offset {
     struct offset_key key;

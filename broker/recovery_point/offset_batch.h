@@ -3,7 +3,8 @@
 #define FLOTILLA_BROKER_RECOVERY_POINT_OFFSET_BATCH_H
 
 #include "broker/group/coordinator.h"
-#include "broker/recovery_point/log_ranges.h"
+#include "broker/group/log_ranges.h"
+#include "broker/recovery_point/held_offsets.h"
 #include "common/base/barrier.h"
 #include "common/base/feature_level.h"
 

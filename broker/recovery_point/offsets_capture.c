@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/group/coordinator_impl.h"
+#include "broker/group/group_starts.h"
 #include "broker/group/share_calls.h"
 #include "broker/group/share_group.h"
 #include "common/base/assert.h"
@@ -127,8 +128,25 @@ static void add_start_offsets(struct offsets_capture *c, struct desk *d, struct 
     }
 }
 
-static void add_committed(struct offsets_capture *c, const struct ledger_group *g)
+struct captured_group {
+    struct offsets_capture *capture;
+    struct slice id;
+};
+
+/* A restore makes it a copied offset, which OffsetFetch raises to the log start offset. */
+static void add_start(void *arg, const struct cluster_topic *t, int32_t partition, int64_t offset)
 {
+    const struct captured_group *g = arg;
+    observe(g->capture, (struct backup_key){ g->id, .partition = { t->topic_id, partition } },
+            offset, slice_of_text(""));
+}
+
+static void add_committed(struct offsets_capture *c, struct desk *d, const struct ledger_group *g)
+{
+    struct group_starts starts;
+    group_starts_open(&starts, d, g->id);
+    group_starts_each(&starts, add_start, &(struct captured_group){ c, g->id });
+    group_starts_close(&starts, NULL);
     c->table->groups_n += g->offsets_n > 0;
     for (const struct ledger_topic *t = NULL; (t = ledger_next_topic(g, t)) != NULL;) {
         const struct cluster_topic *known = cluster_topic_by_name(c->opts->cluster, t->name);
@@ -157,7 +175,7 @@ struct offsets_capture *offsets_capture_start(struct desk *d, struct backup_tabl
         if (share_group_has_id(d, g->id))
             add_start_offsets(c, d, arena_slice(&c->arena, g->id));
         else
-            add_committed(c, g);
+            add_committed(c, d, g);
     }
     if (list_is_empty(&c->lookups)) env_defer(c->opts->env, &c->done, on_done);
     return c;

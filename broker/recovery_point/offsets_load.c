@@ -14,11 +14,11 @@
 #include <stdlib.h>
 
 #include "broker/group/coordinator_impl.h"
+#include "broker/group/log_ranges.h"
 #include "broker/group/share_group.h"
 #include "broker/metadata/cluster_restore.h"
 #include "broker/partition/partition_restored.h"
 #include "broker/recovery_point/held_offsets.h"
-#include "broker/recovery_point/log_ranges.h"
 #include "broker/recovery_point/offset_batch.h"
 #include "broker/recovery_point/offsets_bucket.h"
 #include "common/base/assert.h"

@@ -53,8 +53,10 @@ struct wait_text wait_cause_text(const struct wait_facts *w)
 {
     struct wait_text t;
     const char *text = wait_cause_name(w) != NULL ? causes[w->cause].text : "";
-    if (w->cause == WAIT_NO_PROGRESS && w->position != WAIT_POSITION_COMMIT)
+    if (w->cause == WAIT_NO_PROGRESS && w->position == WAIT_POSITION_FETCH)
         text = "no commit, and no further fetch";
+    else if (w->cause == WAIT_NO_PROGRESS && w->position != WAIT_POSITION_COMMIT)
+        text = "no first commit";
     else if (w->cause == WAIT_NO_PROGRESS)
         text = "no new commit";
     else if (w->cause == WAIT_NO_WORKER && w->cause_since_ms >= 0)

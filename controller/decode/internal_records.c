@@ -9,6 +9,7 @@
 #include "proto/gen/coordinator_value.h"
 #include "proto/gen/mirror_mark.h"
 #include "proto/gen/share_group_value.h"
+#include "proto/gen/start_value.h"
 #include "proto/gen/streams_value.h"
 #include "proto/gen/transaction_key.h"
 #include "proto/gen/transaction_value.h"
@@ -44,6 +45,9 @@ DEFINE_DUMP(streams_tasks)
 DEFINE_DUMP(streams_assignment_value)
 DEFINE_DUMP(streams_topology)
 DEFINE_DUMP(mirror_mark_value)
+DEFINE_DUMP(group_start_value)
+DEFINE_DUMP(topic_start_value)
+DEFINE_DUMP(partition_start_value)
 DEFINE_DUMP(transaction_key)
 DEFINE_DUMP(transaction_value)
 
@@ -83,6 +87,10 @@ static struct layout value_layout_of(struct slice key)
         return (struct layout){ dump_streams_assignment_value, 0, 0 };
     case COORDINATOR_KEY_STREAMS_TOPOLOGY: return (struct layout){ dump_streams_topology, 0, 0 };
     case COORDINATOR_KEY_MIRROR_MARK: return (struct layout){ dump_mirror_mark_value, 0, 0 };
+    case COORDINATOR_KEY_GROUP_START: return (struct layout){ dump_group_start_value, 0, 0 };
+    case COORDINATOR_KEY_TOPIC_START: return (struct layout){ dump_topic_start_value, 0, 0 };
+    case COORDINATOR_KEY_PARTITION_START:
+        return (struct layout){ dump_partition_start_value, 0, 0 };
     }
     return (struct layout){ 0 };
 }

@@ -45,7 +45,7 @@ static void text_free(struct slice text)
     if (text.n > 0) free((void *)text.at);
 }
 
-static size_t offset_bytes(const struct ledger_group *g, const struct ledger_topic *t,
+size_t ledger_offset_bytes(const struct ledger_group *g, const struct ledger_topic *t,
                            const struct ledger_offset *o)
 {
     enum { FIXED = 64 }; /* lengths, numbers, the topic's id */
@@ -64,17 +64,17 @@ struct ledger *ledger_new(void)
     return l;
 }
 
-static void record_free(struct ledger *l, struct ledger_group *g, struct ledger_record *r)
+static void record_free(struct ledger *l, struct ledger_record **table, struct ledger_record *r)
 {
     l->bytes -= record_bytes(r);
-    HASH_DEL(g->records, r);
+    HASH_DEL(*table, r);
     free(r);
 }
 
 static void topic_free(struct ledger *l, struct ledger_group *g, struct ledger_topic *t)
 {
     for (uint32_t i = 0; i < t->offsets_n; i++) {
-        l->bytes -= offset_bytes(g, t, &t->offsets[i]);
+        l->bytes -= ledger_offset_bytes(g, t, &t->offsets[i]);
         text_free(t->offsets[i].metadata);
     }
     g->offsets_n -= t->offsets_n;
@@ -87,7 +87,8 @@ static void topic_free(struct ledger *l, struct ledger_group *g, struct ledger_t
 static void group_free(struct ledger *l, struct ledger_group *g)
 {
     while (g->topics != NULL) topic_free(l, g, g->topics);
-    while (g->records != NULL) record_free(l, g, g->records);
+    while (g->records != NULL) record_free(l, &g->records, g->records);
+    while (g->starts != NULL) record_free(l, &g->starts, g->starts);
     while (g->pending != NULL) pending_offsets_remove_key(&l->pending, g->pending);
     HASH_DEL(l->groups, g);
     free(g);
@@ -95,7 +96,8 @@ static void group_free(struct ledger *l, struct ledger_group *g)
 
 static void group_free_if_empty(struct ledger *l, struct ledger_group *g)
 {
-    if (g->topics == NULL && g->records == NULL && g->pending == NULL) group_free(l, g);
+    if (g->topics == NULL && g->records == NULL && g->starts == NULL && g->pending == NULL)
+        group_free(l, g);
 }
 
 void ledger_free(struct ledger *l)
@@ -184,10 +186,21 @@ const struct ledger_offset *ledger_offset(const struct ledger_group *g, struct s
     return t != NULL ? offset_at(t, partition) : NULL;
 }
 
-static struct ledger_record *record_at(const struct ledger_group *g, struct slice key)
+static bool is_start(enum coordinator_key_kind kind)
+{
+    return kind == COORDINATOR_KEY_GROUP_START || kind == COORDINATOR_KEY_TOPIC_START ||
+           kind == COORDINATOR_KEY_PARTITION_START;
+}
+
+static struct ledger_record **table_of(struct ledger_group *g, enum coordinator_key_kind kind)
+{
+    return is_start(kind) ? &g->starts : &g->records;
+}
+
+static struct ledger_record *record_at(const struct ledger_record *table, struct slice key)
 {
     struct ledger_record *r;
-    HASH_FIND(hh, g->records, key.at, key.n, r);
+    HASH_FIND(hh, table, key.at, key.n, r);
     return r;
 }
 
@@ -215,7 +228,8 @@ struct slice ledger_value(const struct ledger_group *g, const struct coordinator
 {
     if (g == NULL) return SLICE_NULL;
     struct buf *bytes = encode_key(key);
-    const struct ledger_record *r = record_at(g, buf_slice(bytes));
+    const struct ledger_record *r =
+        record_at(is_start(key->kind) ? g->starts : g->records, buf_slice(bytes));
     buf_unref(bytes);
     return r != NULL ? r->value : SLICE_NULL;
 }
@@ -236,6 +250,21 @@ const struct ledger_record *ledger_next_record(const struct ledger_group *g,
                                                const struct ledger_record *after)
 {
     return after == NULL ? g->records : after->hh.next;
+}
+
+const struct ledger_record *ledger_next_start(const struct ledger_group *g,
+                                              const struct ledger_record *after)
+{
+    return after == NULL ? g->starts : after->hh.next;
+}
+
+struct coordinator_key ledger_record_key(const struct ledger_record *r)
+{
+    struct coordinator_key key;
+    struct reader bytes = reader_of(r->key);
+    coordinator_key_decode(&bytes, 0, NULL, &key);
+    ASSERT(reader_ok(&bytes)); /* it was read when it was applied */
+    return key;
 }
 
 /* ---- one record ---- */
@@ -287,7 +316,7 @@ static void put_offset(struct ledger *l, const struct coordinator_key_offset_com
         g->offsets_n++;
         l->offsets_n++;
     } else {
-        l->bytes -= offset_bytes(g, t, o);
+        l->bytes -= ledger_offset_bytes(g, t, o);
         text_free(o->metadata);
     }
     *o = (struct ledger_offset){
@@ -303,15 +332,14 @@ static void put_offset(struct ledger *l, const struct coordinator_key_offset_com
         .partition_term = value->partition_term,
         .metadata = text_copy(value->metadata),
     };
-    l->bytes += offset_bytes(g, t, o);
+    l->bytes += ledger_offset_bytes(g, t, o);
 }
 
-static void put_record(struct ledger *l, struct slice group_id, struct slice key,
+static void put_record(struct ledger *l, struct ledger_record **table, struct slice key,
                        struct slice value)
 {
-    struct ledger_group *g = group_of(l, group_id);
-    struct ledger_record *r = record_at(g, key);
-    if (r != NULL) record_free(l, g, r);
+    struct ledger_record *r = record_at(*table, key);
+    if (r != NULL) record_free(l, table, r);
     r = calloc(1, sizeof *r + key.n + value.n);
     ASSERT(r != NULL);
     uint8_t *bytes = (uint8_t *)(r + 1);
@@ -319,7 +347,7 @@ static void put_record(struct ledger *l, struct slice group_id, struct slice key
     memcpy(bytes + key.n, value.at, value.n);
     r->key = slice_of(bytes, key.n);
     r->value = slice_of(bytes + key.n, value.n);
-    HASH_ADD_KEYPTR(hh, g->records, r->key.at, r->key.n, r);
+    HASH_ADD_KEYPTR(hh, *table, r->key.at, r->key.n, r);
     l->bytes += record_bytes(r);
 }
 
@@ -329,7 +357,7 @@ static void erase_offset(struct ledger *l, struct ledger_group *g,
     struct ledger_topic *t = topic_at(g, key->topic);
     struct ledger_offset *o = t != NULL ? offset_at(t, key->partition) : NULL;
     if (o == NULL) return;
-    l->bytes -= offset_bytes(g, t, o);
+    l->bytes -= ledger_offset_bytes(g, t, o);
     text_free(o->metadata);
     size_t i = (size_t)(o - t->offsets);
     memmove(o, o + 1, (t->offsets_n - i - 1) * sizeof *o);
@@ -343,10 +371,10 @@ static void erase(struct ledger *l, struct slice group_id, const struct coordina
                   struct slice key_bytes)
 {
     struct ledger_group *g = group_at(l, group_id);
-    struct ledger_record *r = g != NULL ? record_at(g, key_bytes) : NULL;
     if (g == NULL) return;
+    struct ledger_record *r = record_at(*table_of(g, key->kind), key_bytes);
     if (key->kind == COORDINATOR_KEY_OFFSET_COMMIT) erase_offset(l, g, &key->offset_commit);
-    if (r != NULL) record_free(l, g, r);
+    if (r != NULL) record_free(l, table_of(g, key->kind), r);
     group_free_if_empty(l, g);
 }
 
@@ -354,7 +382,8 @@ static enum status put(struct ledger *l, const struct coordinator_key *key, stru
                        struct slice value_bytes)
 {
     if (key->kind != COORDINATOR_KEY_OFFSET_COMMIT) {
-        put_record(l, stored_group_id(key), key_bytes, value_bytes);
+        put_record(l, table_of(group_of(l, stored_group_id(key)), key->kind), key_bytes,
+                   value_bytes);
         return STATUS_OK;
     }
     union stored_value v;
@@ -496,6 +525,16 @@ static void freeze_topic(struct frozen *f, struct slice group_id, const struct l
             x->offsets[i].metadata = arena_slice(&f->memory, t->offsets[i].metadata);
 }
 
+static void freeze_records(struct frozen *f, struct slice group_id,
+                           const struct ledger_record *table)
+{
+    for (const struct ledger_record *r = table; r != NULL; r = r->hh.next) {
+        struct frozen_part *x = freeze_part(f, group_id);
+        x->key = arena_slice(&f->memory, r->key);
+        x->value = arena_slice(&f->memory, r->value);
+    }
+}
+
 static void freeze_pending(struct frozen *f, struct slice group_id, const struct pending_key *k)
 {
     LIST_FOR_EACH(node, &k->values)
@@ -538,11 +577,8 @@ static void *freeze(const void *content)
         struct slice id = arena_slice(&f->memory, g->id);
         for (const struct ledger_topic *t = g->topics; t != NULL; t = t->hh.next)
             freeze_topic(f, id, t);
-        for (const struct ledger_record *r = g->records; r != NULL; r = r->hh.next) {
-            struct frozen_part *x = freeze_part(f, id);
-            x->key = arena_slice(&f->memory, r->key);
-            x->value = arena_slice(&f->memory, r->value);
-        }
+        freeze_records(f, id, g->records);
+        freeze_records(f, id, g->starts);
         /* They come last, because loading a committed offset would discard them. */
         for (const struct pending_key *k = g->pending; k != NULL; k = k->hh.next)
             freeze_pending(f, id, k);

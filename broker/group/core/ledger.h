@@ -54,6 +54,7 @@ struct ledger_group {
     /* private */
     struct ledger_topic *topics;
     struct ledger_record *records;
+    struct ledger_record *starts; /* apart, because they outlive a change of the protocol */
     UT_hash_handle hh;
 };
 
@@ -68,6 +69,9 @@ extern const struct extension_type ledger_content;
 size_t ledger_groups(const struct ledger *l);
 size_t ledger_offsets(const struct ledger *l);
 size_t ledger_bytes(const struct ledger *l); /* about what a checkpoint takes */
+
+size_t ledger_offset_bytes(const struct ledger_group *g, const struct ledger_topic *t,
+                           const struct ledger_offset *o);
 
 const struct mirror_marks *ledger_marks(const struct ledger *l);
 
@@ -90,5 +94,10 @@ const struct ledger_topic *ledger_next_topic(const struct ledger_group *g,
                                              const struct ledger_topic *after);
 const struct ledger_record *ledger_next_record(const struct ledger_group *g,
                                                const struct ledger_record *after);
+/* The records of start_rule.h, which ledger_next_record leaves out. */
+const struct ledger_record *ledger_next_start(const struct ledger_group *g,
+                                              const struct ledger_record *after);
+/* Its texts point into the record. */
+struct coordinator_key ledger_record_key(const struct ledger_record *r);
 
 #endif

@@ -24,6 +24,9 @@ struct slice stored_group_id(const struct coordinator_key *key)
     case COORDINATOR_KEY_STREAMS_TOPOLOGY: return key->streams_topology.group_id;
     case COORDINATOR_KEY_STREAMS_TARGET_EPOCH: return key->streams_target_epoch.group_id;
     case COORDINATOR_KEY_MIRROR_MARK: return key->mirror_mark.group_id;
+    case COORDINATOR_KEY_GROUP_START: return key->group_start.group_id;
+    case COORDINATOR_KEY_TOPIC_START: return key->topic_start.group_id;
+    case COORDINATOR_KEY_PARTITION_START: return key->partition_start.group_id;
     }
     UNREACHABLE();
 }
@@ -75,6 +78,11 @@ void stored_value_encode(struct writer *w, const struct stored *s)
         return;
     case COORDINATOR_KEY_STREAMS_TOPOLOGY: streams_topology_encode(w, version, s->value); return;
     case COORDINATOR_KEY_MIRROR_MARK: mirror_mark_value_encode(w, version, s->value); return;
+    case COORDINATOR_KEY_GROUP_START: group_start_value_encode(w, version, s->value); return;
+    case COORDINATOR_KEY_TOPIC_START: topic_start_value_encode(w, version, s->value); return;
+    case COORDINATOR_KEY_PARTITION_START:
+        partition_start_value_encode(w, version, s->value);
+        return;
     }
     UNREACHABLE();
 }
@@ -141,6 +149,15 @@ enum status stored_value_decode(enum coordinator_key_kind kind, struct slice byt
         streams_topology_decode(&r, version, a, &out->streams_topology);
         break;
     case COORDINATOR_KEY_MIRROR_MARK: mirror_mark_value_decode(&r, version, a, &out->mark); break;
+    case COORDINATOR_KEY_GROUP_START:
+        group_start_value_decode(&r, version, a, &out->group_start);
+        break;
+    case COORDINATOR_KEY_TOPIC_START:
+        topic_start_value_decode(&r, version, a, &out->topic_start);
+        break;
+    case COORDINATOR_KEY_PARTITION_START:
+        partition_start_value_decode(&r, version, a, &out->partition_start);
+        break;
     }
     return reader_done(&r);
 }

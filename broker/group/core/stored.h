@@ -9,6 +9,7 @@
 #include "proto/gen/coordinator_value.h"
 #include "proto/gen/mirror_mark.h"
 #include "proto/gen/share_group_value.h"
+#include "proto/gen/start_value.h"
 #include "proto/gen/streams_value.h"
 
 struct stored {
@@ -42,6 +43,9 @@ union stored_value {
     struct streams_assignment_value streams_assignment;
     struct streams_topology streams_topology;
     struct mirror_mark_value mark;
+    struct group_start_value group_start;
+    struct topic_start_value topic_start;
+    struct partition_start_value partition_start;
 };
 /* Back, as the kind of its key says; arrays lie in the arena. UNSUPPORTED_VERSION: of a newer Flotilla.
  * MALFORMED, also for null. */

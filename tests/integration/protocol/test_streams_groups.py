@@ -194,6 +194,17 @@ def test_a_deleted_changelog_returns_with_a_warning(shared_cluster, c):
     shared_cluster.wait_line("broker1", "recreating a deleted changelog.*erased-log")
 
 
+def test_a_partition_that_was_empty_at_its_assignment_starts_at_zero_once_the_group_has_a_commit(c):
+    def offset_of_partition_1():
+        response = c.ask("OffsetFetch", 7, group_id="quiet", topics=[{"name": "quiet-in", "partition_indexes": [1]}])
+        return response["topics"][0]["partitions"][0]["committed_offset"]
+
+    a = start(c, "quiet")
+    assert offset_of_partition_1() == -1
+    a.commit("quiet-in", 0)
+    assert offset_of_partition_1() == 0
+
+
 def test_a_converted_group_survives_compaction_and_a_restart(start_cluster):
     cluster = start_cluster(settings=[*SMALL, "broker:log.cleaner.backoff.ms=200", "broker:log.roll.ms=200"])
     with Connection(cluster.bootstrap, TIMEOUT_S) as c:
@@ -207,7 +218,7 @@ def test_a_converted_group_survives_compaction_and_a_restart(start_cluster):
         def is_compacted():
             a.commit("old-in", 0)
             kept = cluster.flotilla("consume", "__consumer_offsets", "--format", r"%o\n").split()
-            return "2" not in kept  # the record of the classic group, after two offsets
+            return "4" not in kept  # the record of the classic group, after two offsets and two starts
 
         eventually("the classic group's record is gone", is_compacted, TIMEOUT_S)
         before = a.describe()["members"]

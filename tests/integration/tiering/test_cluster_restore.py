@@ -120,6 +120,22 @@ def test_a_lost_cluster_returns_with_its_records_settings_users_and_offsets(tmp_
             assert not [secret for secret in (key_text, KEY_ID, SECRET, PASSWORD) if secret in shown]
 
 
+def test_a_restored_group_starts_at_the_beginning_of_a_partition_that_was_added_after_its_commit(tmp_path):
+    with FakeStore(tmp_path / "store") as store:
+        with start(tmp_path / "lost", store) as lost:
+            lost.flotilla("topic", "create", "orders", "-p", 1, *TIERED, "--wait")
+            lost.flotilla("group", "reset", "billing", "orders", "--yes")
+            lost.flotilla("topic", "grow", "orders", 2, "--wait")
+            await_backup(lost, store)
+            upload_records(lost, "orders", 50)
+            lost.flotilla("remote", "upload")
+            eventually("the offsets are backed up",
+                       lambda: not lost.ask("cluster", "restore", "--dry-run")["lacks_offsets"], PATIENCE_S)
+        with start(tmp_path / "new", store) as new:
+            new.flotilla("cluster", "restore")
+            assert [row["committed"] for row in new.ask("group", "describe", "billing")["partitions"]] == [0, 0]
+
+
 def upload_records(cluster, topic, end_offset):
     cluster.flotilla("produce", topic, stdin=RECORDS)
 

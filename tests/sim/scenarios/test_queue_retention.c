@@ -472,6 +472,18 @@ TEST(a_consumer_group_keeps_its_unread_records_as_long_as_ordinary_retention_wou
     assert_int_equal(settled_start(s, 0), 3);
 }
 
+TEST(a_dormant_consumer_group_holds_back_no_records)
+{
+    struct scene *s = *state;
+    set(s, "retention.ms", "-1");
+    append(s, "abcd");
+    RUN("group reset audit t --partition 0 --to 1 --yes");
+    change(s, SHARE_ACTION_RESET, "g", 0, 3);
+    assert_int_equal(settled_start(s, 0), 1);
+    sim_wall_jump(flotilla_sim(s->f), 8 * INT64_C(86400000));
+    assert_int_equal(settled_start(s, 0), 3);
+}
+
 TEST(a_consumer_group_does_not_fill_a_queue)
 {
     struct scene *s = *state;

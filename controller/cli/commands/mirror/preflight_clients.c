@@ -235,7 +235,7 @@ void preflight_check_broker_settings(struct inspection *x)
     } noticed[] = {
         { .name = "auto.create.topics.enable" },
         { .name = "num.partitions" },
-        { .name = "offsets.retention.minutes" },
+        { .name = "offsets.retention.minutes", .has_other_default = true },
         { .name = "group.min.session.timeout.ms" },
         { .name = "group.max.session.timeout.ms" },
         { .name = "transactional.id.expiration.ms" },

@@ -160,7 +160,7 @@ static bool has_source_offsets(struct groups_check *c, struct group_check *g, co
     return true;
 }
 
-/* A copied share group starts there in a partition that it has not used at the source. */
+/* A copied group may start there in a partition that it has not used at the source. */
 static bool is_log_start(const struct verification *v, const char *key, json_int_t offset)
 {
     struct partition_offset start = { .topic = group_offsets_topic(key) };
@@ -183,8 +183,7 @@ static bool lacks_other_offsets(const struct verification *v, struct group_check
     json_object_foreach(local, key, offset)
     {
         if (json_object_get(source, key) != NULL || !is_on_mirror_topic(v, key)) continue;
-        if (is_copy && report->is_share && is_log_start(v, key, json_integer_value(offset)))
-            continue;
+        if (is_copy && is_log_start(v, key, json_integer_value(offset))) continue;
         g->kind = is_copy ? FINDING_DIFFERENCE : FINDING_WARNING;
         err_set(&g->problem, "%s is at offset %lld here, but has no offset at the source", key,
                 json_integer_value(offset));

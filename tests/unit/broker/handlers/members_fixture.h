@@ -75,7 +75,8 @@ static inline int setup(void **state)
                                .brokers = BROKERS,
                                /* These tests do not follow a coordinator that moves by itself. */
                                .controller_sets = { "auto.leader.rebalance.enable=false" },
-                               .broker_sets = { "offsets.topic.num.partitions=2" } });
+                               .broker_sets = { "offsets.topic.num.partitions=2",
+                                                "offsets.retention.minutes=10080" } });
     flotilla_start_all(s->f);
     flotilla_settle(s->f, 20000);
     find_coordinator(s);

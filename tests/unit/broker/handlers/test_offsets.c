@@ -8,19 +8,22 @@
 #include "broker/lag/lag_metrics.h"
 #include "common/config/internal_topic.h"
 #include "proto/gen/api.h"
+#include "proto/gen/consumer_group_heartbeat.h"
 #include "proto/gen/consumer_value.h"
 #include "proto/gen/coordinator_value.h"
 #include "proto/gen/delete_groups.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/list_groups.h"
 #include "proto/gen/offset_commit.h"
+#include "proto/gen/offset_delete.h"
 #include "proto/gen/offset_fetch.h"
 #include "proto/kafka_error.h"
 #include "tests/lib/c/test.h"
+#include "tests/sim/cluster/blocking_client.h"
 #include "tests/unit/broker/group/core/records.h"
 #include "tests/unit/broker/handlers/question.h"
 
-enum { BROKERS = 3, NEWEST = 10 };
+enum { BROKERS = 3, NEWEST = 10, DAY_MS = 86400000, SWEEPS_MS = 45000 };
 
 struct scene {
     struct flotilla *f;
@@ -36,13 +39,13 @@ static struct uuid id_of(struct scene *s, const char *topic)
     return t != NULL ? t->topic_id : (struct uuid){ { 0 } };
 }
 
-static int setup_with(void **state, const char *memory)
+static int setup_with(void **state, const char *option)
 {
     struct scene *s = *state = calloc(1, sizeof *s);
     s->f = flotilla_new(1, &(struct flotilla_opts){
                                .controllers = 1,
                                .brokers = BROKERS,
-                               .broker_sets = { "offsets.topic.num.partitions=4", memory } });
+                               .broker_sets = { "offsets.topic.num.partitions=4", option } });
     flotilla_start_all(s->f);
     flotilla_settle(s->f, 20000);
     s->k = kafka_new(s->f, "client", (int[]){ 1, 2, 3, 0 });
@@ -61,6 +64,11 @@ static int setup(void **state)
 static int setup_small(void **state)
 {
     return setup_with(state, "memory=16MiB");
+}
+
+static int setup_expiring(void **state)
+{
+    return setup_with(state, "offsets.retention.minutes=10080");
 }
 
 static int teardown(void **state)
@@ -706,7 +714,7 @@ TEST(what_is_on_its_way_into_a_ledger_counts)
     assert_in_range(ledger_bytes(desk->ledger), MIB(44), MIB(48));
 }
 
-TEST(expiry_log_line_escapes_the_group_id)
+TEST_WITH(expiry_log_line_escapes_the_group_id, setup_expiring, teardown)
 {
     static const char id[] = "g\n\x1b[2J";
     struct scene *s = *state;
@@ -719,9 +727,9 @@ TEST(expiry_log_line_escapes_the_group_id)
                      1);
 }
 
-TEST(offsets_expire_and_take_the_consumer_group_along)
+TEST_WITH(with_an_explicit_retention_offsets_expire_and_take_the_consumer_group_along,
+          setup_expiring, teardown)
 {
-    enum { DAY_MS = 86400000 };
     struct scene *s = *state;
     int at = find(s, "g", 4, 0);
     assert_int_equal(commit(s, at, 8, a_commit(s, "g", 0, 5)), 0);
@@ -824,6 +832,288 @@ TEST(a_topic_that_is_newer_than_the_coordinators_image_has_its_offsets)
         ledger_offset(ledger_group(desk->ledger, slice_of_text("g")), slice_of_text("t"), 0);
     assert_int_equal(o->offset, 8);
     assert_true(uuid_equal(o->topic_id, value.topic_id));
+}
+
+/* ---- dormant groups ---- */
+
+static void count_topics(void *arg, const struct lag_group *g)
+{
+    *(uint32_t *)arg += g->topics_n;
+}
+
+static uint32_t measured_topics(struct scene *s, int at)
+{
+    uint32_t n = 0;
+    lag_each(flotilla_broker(s->f, at)->lag, count_topics, &n);
+    return n;
+}
+
+TEST(a_paused_group_keeps_its_place_unmeasured_until_its_records_are_gone)
+{
+    struct scene *s = *state;
+    int at = find(s, "g", 4, 0);
+    assert_int_equal(blocking_produce_values(s->k, "t", 0, 0, 9), 0);
+    assert_int_equal(commit(s, at, 8, a_commit(s, "g", 0, 5)), 0);
+    flotilla_run(s->f, SWEEPS_MS);
+    assert_int_equal(measured_topics(s, at), 1);
+    assert_int_equal(blocking_delete_records(s->k, "t", 0, 5), 0);
+    sim_wall_jump(flotilla_sim(s->f), 30 * (int64_t)DAY_MS);
+    flotilla_run(s->f, SWEEPS_MS);
+    assert_int_equal(fetch_t(s, at, "g", 0).offset, 5);
+    assert_int_equal(measured_topics(s, at), 0);
+    assert_int_equal(blocking_delete_records(s->k, "t", 0, 6), 0);
+    flotilla_run(s->f, SWEEPS_MS);
+    assert_int_equal(fetch_t(s, at, "g", 0).offset, -1);
+    assert_int_equal(count_groups(s), 0);
+}
+
+/* Groups with the names "old-N" take 45 MiB. A lower N was used earlier. */
+static void add_dormant_groups(void *arg)
+{
+    static char note[NOTE_BYTES];
+    struct many *m = arg;
+    struct desk *desk = NULL;
+    assert_int_equal(coordinator_desk(flotilla_broker(m->scene->f, m->at)->coordinator,
+                                      slice_of_text("g"), &desk),
+                     KAFKA_NONE);
+    for (int i = 0; ledger_bytes(desk->ledger) < MIB(45); i++) {
+        char name[16];
+        struct record_batch b;
+        struct offset_commit_value value = { .commit_timestamp_ms = i,
+                                             .expire_timestamp_ms = -1,
+                                             .metadata = slice_of(note, sizeof note) };
+        snprintf(name, sizeof name, "old-%d", i);
+        struct buf *bytes =
+            batch_of(NULL, &(struct stored){ key_of_offset(name, "t", 0), &value }, 1);
+        assert_int_equal(record_batch_view(buf_slice(bytes), &b), STATUS_OK);
+        assert_int_equal(ledger_apply((struct ledger *)desk->ledger, &b), STATUS_OK);
+        buf_unref(bytes);
+    }
+}
+
+TEST(a_nearly_full_ledger_drops_only_the_groups_that_are_dormant_longest)
+{
+    struct scene *s = *state;
+    struct many m = { .scene = s, .at = find(s, "g", 4, 0) };
+    struct desk *desk = NULL;
+    assert_int_equal(commit(s, m.at, 8, a_commit(s, "g", 0, 5)), 0);
+    assert_true(sim_process_call(flotilla_process(s->f, BROKER(m.at)), add_dormant_groups, &m));
+    flotilla_run(s->f, SWEEPS_MS);
+    assert_int_equal(fetch_t(s, m.at, "g", 0).offset, 5);
+    assert_int_equal(coordinator_desk(flotilla_broker(s->f, m.at)->coordinator, slice_of_text("g"),
+                                      &desk),
+                     KAFKA_NONE);
+    assert_in_range(ledger_bytes(desk->ledger), MIB(41), MIB(42));
+    assert_null(ledger_group(desk->ledger, slice_of_text("old-0")));
+    assert_non_null(ledger_group(desk->ledger, slice_of_text("old-2000")));
+}
+
+/* ---- partitions without a commit ---- */
+
+enum { JOIN = 0, LEAVE = -1 };
+
+/* The only member of "g" subscribes to "t", and to `other` unless that is NULL. */
+static void member_beats(struct scene *s, int32_t epoch, const char *other)
+{
+    struct slice topics[] = { slice_of_text("t"), slice_of_text(other) };
+    struct consumer_group_heartbeat_request q;
+    struct consumer_group_heartbeat_response a;
+    struct question x;
+    question_begin(&x, s->k, (size_t)find(s, "g", 4, 0) - 1, API_CONSUMER_GROUP_HEARTBEAT, 1);
+    consumer_group_heartbeat_request_init(&q);
+    q.group_id = q.member_id = slice_of_text("g");
+    q.member_epoch = epoch;
+    q.rebalance_timeout_ms = 60000;
+    q.subscribed_topic_names = (struct string_array){ .at = topics, .n = other != NULL ? 2 : 1 };
+    q.topic_partitions.is_null = false;
+    consumer_group_heartbeat_request_encode(&x.w, 1, &q);
+    question_ask(&x);
+    consumer_group_heartbeat_response_decode(&x.body, 1, &x.arena, &a);
+    assert_int_equal(a.error_code, 0);
+    question_end(&x);
+}
+
+static void run_with_member(struct scene *s)
+{
+    for (int i = 0; i < 3; i++) {
+        member_beats(s, JOIN, NULL);
+        flotilla_run(s->f, SWEEPS_MS / 3);
+    }
+}
+
+static int64_t start_in(struct scene *s, const char *topic, int32_t partition)
+{
+    struct found found = fetch(s, find(s, "g", 4, 0), 9, "g", topic, id_of(s, topic), partition);
+    assert_int_equal(found.error, 0);
+    return found.offset;
+}
+
+static void create_with_records(struct scene *s, const char *topic)
+{
+    assert_int_equal(kafka_create_topic(s->k, topic, 1, 3, 20000, NULL), 0);
+    flotilla_run(s->f, 1000);
+    assert_int_equal(blocking_produce_values(s->k, topic, 0, 0, 3), 0);
+}
+
+static void grow_with_records(struct scene *s)
+{
+    assert_int_equal(kafka_grow_topic(s->k, "t", 4, 20000, NULL), 0);
+    flotilla_run(s->f, 1000);
+    assert_int_equal(blocking_produce_values(s->k, "t", 3, 0, 3), 0);
+}
+
+static void commit_from_outside(struct scene *s, int32_t partition)
+{
+    assert_int_equal(commit(s, find(s, "g", 4, 0), 8, a_commit(s, "g", partition, 1)), 0);
+}
+
+static void delete_offset(struct scene *s, int32_t partition)
+{
+    struct offset_delete_topic t = {
+        slice_of_text("t"), { .at = &(struct offset_delete_partition){ partition }, .n = 1 }
+    };
+    struct offset_delete_response a;
+    struct question x;
+    question_begin(&x, s->k, (size_t)find(s, "g", 4, 0) - 1, API_OFFSET_DELETE, 0);
+    offset_delete_request_encode(&x.w, 0,
+                                 &(struct offset_delete_request){ slice_of_text("g"),
+                                                                  { .at = &t, .n = 1 } });
+    question_ask(&x);
+    offset_delete_response_decode(&x.body, 0, &x.arena, &a);
+    assert_int_equal(a.error_code, 0);
+    assert_int_equal(a.topics.at->partitions.at->error_code, 0);
+    question_end(&x);
+}
+
+TEST(an_added_partition_starts_at_its_log_start_which_is_not_listed_as_a_commit)
+{
+    struct scene *s = *state;
+    commit_from_outside(s, 0);
+    grow_with_records(s);
+    assert_int_equal(start_in(s, "t", 3), 0);
+    assert_int_equal(blocking_delete_records(s->k, "t", 3, 2), 0);
+    assert_int_equal(start_in(s, "t", 3), 2);
+    assert_int_equal(start_in(s, "t", 1), -1);
+    assert_int_equal(start_in(s, "t", 4), -1);
+    assert_int_equal(fetch(s, find(s, "g", 4, 0), 9, "g", NULL, s->topic_id, 0).partitions, 1);
+}
+
+TEST(a_partition_that_was_empty_at_its_assignment_keeps_its_start_across_restarts_of_all_brokers)
+{
+    struct scene *s = *state;
+    assert_int_equal(blocking_produce_values(s->k, "t", 2, 0, 3), 0);
+    member_beats(s, JOIN, NULL);
+    for (int32_t p = 0; p < 3; p++) assert_int_equal(start_in(s, "t", p), -1);
+    member_beats(s, LEAVE, NULL);
+    commit_from_outside(s, 0);
+    assert_int_equal(blocking_produce_values(s->k, "t", 1, 0, 3), 0);
+    for (int n = 1; n <= BROKERS; n++) flotilla_stop(s->f, BROKER(n));
+    for (int n = 1; n <= BROKERS; n++) flotilla_start(s->f, BROKER(n));
+    flotilla_settle(s->f, 30000);
+    flotilla_run(s->f, SWEEPS_MS);
+    assert_int_equal(start_in(s, "t", 1), 0);
+    assert_int_equal(start_in(s, "t", 2), -1);
+}
+
+TEST(a_partition_that_is_emptied_while_it_is_assigned_gets_a_start)
+{
+    struct scene *s = *state;
+    commit_from_outside(s, 0);
+    assert_int_equal(blocking_produce_values(s->k, "t", 1, 0, 3), 0);
+    run_with_member(s);
+    assert_int_equal(start_in(s, "t", 1), -1);
+    assert_int_equal(blocking_delete_records(s->k, "t", 1, 3), 0);
+    run_with_member(s);
+    assert_int_equal(blocking_produce_values(s->k, "t", 1, 0, 3), 0);
+    assert_int_equal(start_in(s, "t", 1), 3);
+}
+
+TEST(starts_alone_keep_no_group_alive)
+{
+    struct scene *s = *state;
+    member_beats(s, JOIN, NULL);
+    assert_int_equal(start_in(s, "t", 0), -1);
+    member_beats(s, LEAVE, NULL);
+    flotilla_run(s->f, 600000 + SWEEPS_MS);
+    assert_int_equal(count_groups(s), 0);
+}
+
+TEST(after_its_offset_or_its_group_is_deleted_a_new_partition_follows_the_policy)
+{
+    struct scene *s = *state;
+    commit_from_outside(s, 0);
+    grow_with_records(s);
+    commit_from_outside(s, 3);
+    delete_offset(s, 3);
+    assert_int_equal(start_in(s, "t", 3), -1);
+    assert_int_equal(delete_group(s, find(s, "g", 4, 0), "g"), 0);
+    assert_int_equal(count_groups(s), 0);
+    commit_from_outside(s, 0);
+    assert_int_equal(start_in(s, "t", 3), -1);
+}
+
+TEST(the_deletion_of_its_last_offset_in_a_topic_also_ends_the_starts_of_a_group_there)
+{
+    struct scene *s = *state;
+    commit_from_outside(s, 0);
+    grow_with_records(s);
+    delete_offset(s, 0);
+    commit_from_outside(s, 0);
+    assert_int_equal(start_in(s, "t", 3), -1);
+}
+
+TEST(a_topic_is_new_only_until_the_members_have_had_time_to_subscribe_to_it)
+{
+    struct scene *s = *state;
+    create_with_records(s, "older");
+    commit_from_outside(s, 0);
+    create_with_records(s, "passed-over");
+    run_with_member(s);
+    sim_wall_jump(flotilla_sim(s->f), DAY_MS);
+    run_with_member(s);
+    member_beats(s, LEAVE, NULL);
+    create_with_records(s, "newer");
+    sim_wall_jump(flotilla_sim(s->f), DAY_MS);
+    flotilla_run(s->f, SWEEPS_MS);
+    assert_int_equal(start_in(s, "newer", 0), -1);
+    const char *const topics[] = { "older", "passed-over", "newer" };
+    for (int i = 0; i < 3; i++) {
+        member_beats(s, JOIN, topics[i]);
+        assert_int_equal(start_in(s, topics[i], 0), i == 2 ? 0 : -1);
+    }
+}
+
+TEST(a_recreated_topic_starts_at_its_log_start_under_a_running_group)
+{
+    struct scene *s = *state;
+    commit_from_outside(s, 0);
+    member_beats(s, JOIN, NULL);
+    assert_int_equal(kafka_delete_topic(s->k, "t", 20000, NULL), 0);
+    run_with_member(s);
+    create_with_records(s, "t");
+    assert_int_equal(start_in(s, "t", 0), 0);
+}
+
+TEST(a_recreated_topic_starts_at_its_log_start_for_a_group_that_was_down)
+{
+    struct scene *s = *state;
+    commit_from_outside(s, 0);
+    assert_int_equal(kafka_delete_topic(s->k, "t", 20000, NULL), 0);
+    create_with_records(s, "t");
+    sim_wall_jump(flotilla_sim(s->f), DAY_MS);
+    flotilla_run(s->f, SWEEPS_MS);
+    member_beats(s, JOIN, NULL);
+    assert_int_equal(start_in(s, "t", 0), 0);
+}
+
+TEST(a_subscribed_partition_that_the_coordinator_does_not_know_yet_starts_at_zero)
+{
+    struct scene *s = *state;
+    commit_from_outside(s, 0);
+    member_beats(s, JOIN, "soon");
+    assert_int_equal(start_in(s, "t", 3), 0);
+    assert_int_equal(start_in(s, "soon", 0), 0);
+    assert_int_equal(start_in(s, "other", 0), -1);
 }
 
 /* ---- lag ---- */
@@ -969,6 +1259,7 @@ TEST(commits_that_come_together_share_a_batch)
     assert_int_equal(coordinator_desk(flotilla_broker(s->f, at)->coordinator, slice_of_text("g"),
                                       &desk),
                      KAFKA_NONE);
+    assert_int_equal(commit(s, at, 8, a_commit(s, "g", 0, 0)), 0); /* it also stores the starts */
     replica_facts(partition_replica(desk->shard.partition), &before);
     for (int i = 0; i < COMMITS; i++) {
         struct commit c = a_commit(s, "g", 0, i);

@@ -19,7 +19,7 @@ struct scene {
     int64_t ends[STEPS_MAX]; /* of partition 0, at each observation */
     int steps;
     uint32_t leader_term;
-    bool is_stopped, is_awaited, is_unassigned, is_standby, has_old_leader;
+    bool is_stopped, is_awaited, is_unassigned, is_standby, has_old_leader, has_commits;
 };
 
 static int setup(void **state)
@@ -28,6 +28,7 @@ static int setup(void **state)
     lag_reading_init(&s->note);
     s->g.now_ms = HOUR_MS;
     s->leader_term = 1;
+    s->member.poll_timeout_ms = 300000;
     for (int i = 0; i < 2; i++) s->log[i].producer_id = s->log[i].capacity_records = -1;
     return 0;
 }
@@ -82,6 +83,7 @@ static unsigned observe(struct scene *s)
         s->p[i] =
             (struct lag_partition){ .index = i,
                                     .committed_offset = s->p[i].committed_offset,
+                                    .awaits_commit = s->has_commits && s->p[i].committed_offset < 0,
                                     .leader_term = s->leader_term,
                                     .owner = s->is_stopped || s->is_unassigned ? NULL : &s->member,
                                     .log = &s->log[i],
@@ -154,6 +156,74 @@ TEST(a_reader_without_commits_is_measured_at_its_latest_fetch)
     }
     assert_int_equal(run(s, 2 * LIMIT_S, 1, 0), ONLY(LAG_STUCK));
     assert_int_equal(s->p[0].wait.position, WAIT_POSITION_FETCH);
+}
+
+/* The member's library has fetched the whole backlog of partition 0, which has no commit. */
+static void prefetch_backlog(struct scene *s)
+{
+    s->p[0].committed_offset = -1;
+    s->note.fetches = 1;
+    s->note.first_offset = 0;
+    s->note.fetch_offset = s->log[0].end_offset = 5000;
+}
+
+TEST(prefetching_is_no_progress_in_a_group_that_commits_even_after_a_reconnection)
+{
+    struct scene *s = *state;
+    s->has_commits = true;
+    prefetch_backlog(s);
+    assert_int_equal(observe(s), NOTHING);
+    assert_int_equal(s->g.summary.records, 5000);
+    s->note.first_offset = 5000;
+    assert_int_equal(run(s, 2 * LIMIT_S, 0, 0), ONLY(LAG_STUCK));
+    assert_int_equal(s->g.summary.records, 5000);
+    assert_string_equal(wait_cause_text(&s->p[0].wait).text, "no first commit for 3 min");
+    s->p[0].committed_offset = 5000;
+    assert_int_equal(observe(s), NOTHING);
+}
+
+TEST(the_first_commit_in_another_partition_reveals_what_was_only_prefetched)
+{
+    struct scene *s = *state;
+    prefetch_backlog(s);
+    assert_int_equal(run(s, 600, 0, 0), NOTHING);
+    s->has_commits = true;
+    assert_int_equal(run(s, LIMIT_S, 0, 0) & ONLY(LAG_STUCK), ONLY(LAG_STUCK));
+    assert_int_equal(s->g.summary.records, 5000);
+}
+
+TEST(a_successor_without_a_commit_is_measured_from_where_it_begins)
+{
+    struct scene *s = *state;
+    s->has_commits = true;
+    prefetch_backlog(s);
+    observe(s);
+    s->member.id_hash++;
+    observe(s);
+    s->note.first_offset = 5000;
+    assert_int_equal(run(s, 600, 0, 0), NOTHING);
+    assert_int_equal(s->g.summary.records, 0);
+}
+
+TEST(a_consumer_that_dies_before_any_commit_keeps_its_backlog)
+{
+    struct scene *s = *state;
+    prefetch_backlog(s);
+    run(s, 300, 0, 0);
+    s->is_stopped = true;
+    s->note.fetches = 0;
+    assert_int_equal(run(s, 600, 0, 0), NOTHING);
+    assert_int_equal(s->g.summary.records, 5000);
+}
+
+TEST(a_member_that_outlasts_its_poll_timeout_without_any_commit_has_read_what_it_fetched)
+{
+    struct scene *s = *state;
+    prefetch_backlog(s);
+    assert_int_equal(run(s, 300, 0, 0), NOTHING);
+    assert_int_equal(s->g.summary.records, 5000);
+    assert_int_equal(run(s, 60, 0, 0), NOTHING);
+    assert_int_equal(s->g.summary.records, 0);
 }
 
 TEST(a_slow_reader_falls_behind_with_its_rates_and_then_catches_up)

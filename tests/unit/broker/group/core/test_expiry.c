@@ -3,11 +3,12 @@
 
 enum { DAY = 86400000, KEPT = 7 * DAY };
 
-static const struct uuid deleted = { { 1 } }, living = { { 2 } };
+static const struct uuid deleted = { { 1 } }, living = { { 2 } }, trimmed = { { 3 } };
 
-static bool is_deleted(void *arg, struct uuid topic_id)
+static enum offset_log log_of(struct uuid topic_id)
 {
-    return uuid_equal(topic_id, deleted);
+    if (uuid_equal(topic_id, deleted)) return OFFSET_LOG_DELETED;
+    return uuid_equal(topic_id, trimmed) ? OFFSET_LOG_PASSED : OFFSET_LOG_PRESENT;
 }
 
 static uint32_t times_asked;
@@ -23,9 +24,8 @@ static bool expires(int64_t day, struct expiry e, struct ledger_offset o, const 
 {
     e.now_ms = day * DAY;
     e.retention_ms = KEPT;
-    e.is_deleted = is_deleted;
     e.is_read = is_read;
-    return offset_is_expired(&e, slice_of_text(topic), &o);
+    return offset_is_expired(&e, slice_of_text(topic), &o, log_of(o.topic_id));
 }
 
 static const struct ledger_offset on_day_10 = { .commit_ms = 10 * (int64_t)DAY,
@@ -65,6 +65,23 @@ TEST(a_client_that_gave_a_date_is_taken_at_its_word)
     assert_true(expires(12, e, o, "t"));
     o.expire_ms = 100 * (int64_t)DAY;
     assert_false(expires(99, e, o, "t"));
+}
+
+TEST(by_default_a_dormant_offset_expires_only_with_its_records_by_eviction_or_at_its_own_date)
+{
+    struct expiry e = { .keeps_dormant = true, .empty_since_ms = -1 };
+    struct ledger_offset passed = on_day_10, dated = on_day_10;
+    passed.topic_id = trimmed;
+    dated.expire_ms = 12 * (int64_t)DAY;
+    assert_false(expires(400, e, on_day_10, "t"));
+    assert_false(expires(16, e, passed, "t"));
+    assert_true(expires(17, e, passed, "t"));
+    assert_true(expires(12, e, dated, "t"));
+    e.evicted_before_ms = on_day_10.commit_ms;
+    assert_false(expires(17, e, on_day_10, "t"));
+    e.evicted_before_ms++;
+    assert_true(expires(17, e, on_day_10, "t"));
+    assert_false(expires(16, e, on_day_10, "t"));
 }
 
 TEST(a_deleted_topic_takes_its_offsets_along)

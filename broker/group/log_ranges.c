@@ -1,4 +1,4 @@
-#include "broker/recovery_point/log_ranges.h"
+#include "broker/group/log_ranges.h"
 
 #include "broker/mirror/mirror_partition.h"
 #include "common/base/feature_level.h"

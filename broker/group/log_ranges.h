@@ -2,12 +2,12 @@
  *
  * Owned by one operation and used only on the event loop. The owner sets the public fields of a zeroed
  * struct, and calls log_ranges_ask for each partition. */
-#ifndef FLOTILLA_BROKER_RECOVERY_POINT_LOG_RANGES_H
-#define FLOTILLA_BROKER_RECOVERY_POINT_LOG_RANGES_H
+#ifndef FLOTILLA_BROKER_GROUP_LOG_RANGES_H
+#define FLOTILLA_BROKER_GROUP_LOG_RANGES_H
 
 #include "broker/coordinator/leader_channel.h"
+#include "broker/group/core/offset_key.h"
 #include "broker/group/log_cuts.h"
-#include "broker/recovery_point/held_offsets.h"
 
 struct log_ranges {
     struct leader_channel *channel;
