@@ -376,7 +376,10 @@ static enum status open_agent(struct broker *b, struct err *err)
         .auto_create = b->auto_create,
         .bucket = b->node.bucket,
         .remote = &c->remote,
-        .offsets_retention_ms = c->offsets_retention_minutes * INT64_C(60000),
+        .offsets_retention_ms = c->offsets_retention_minutes < 0
+                                    ? COORDINATOR_DORMANT_AFTER_MS
+                                    : c->offsets_retention_minutes * INT64_C(60000),
+        .keeps_dormant_offsets = c->offsets_retention_minutes < 0,
         .session_timeout_min_ms = (int32_t)c->group_session_min_ms,
         .session_timeout_max_ms = (int32_t)c->group_session_max_ms,
         .initial_delay_ms = (uint32_t)c->group_initial_delay_ms,

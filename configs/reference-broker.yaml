@@ -536,10 +536,11 @@ offsets.topic.num.partitions: 50
 # Allowed: -1, or 1 to 5.
 offsets.topic.replication.factor: -1
 
-# Minutes for which committed offsets are kept after the last member has left their consumer
-# group. For a group that has no members, the time counts from the commit.
-# Allowed: 1 to 2147483647.
-offsets.retention.minutes: 10080
+# Minutes for which committed offsets are kept after their commit, and after the last member has
+# left their consumer group. -1 keeps them as long as their records exist; after a week, such a
+# group holds back no records and is not measured.
+# Allowed: -1, or 1 to 2147483647.
+offsets.retention.minutes: -1
 
 # Smallest session.timeout.ms that a consumer may request. A member that sends no heartbeat for
 # its session timeout is removed from its group, and its partitions are reassigned.

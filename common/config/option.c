@@ -513,11 +513,11 @@ const struct config_option config_options[] = {
       .preset = "-1", OF_BROKER(offsets_replication),
       .help = "Number of replicas of __consumer_offsets. -1 has the same meaning as in "
               "default.replication.factor." },
-    { "offsets.retention.minutes", CONFIG_INT, 1, INT32_MAX, .preset = "10080",
+    { "offsets.retention.minutes", CONFIG_INT, 1, INT32_MAX, .or_minus_one = true, .preset = "-1",
       OF_BROKER(offsets_retention_minutes),
-      .help = "Minutes for which committed offsets are kept after the last member has left "
-              "their consumer group. For a group that has no members, the time counts from the "
-              "commit." },
+      .help = "Minutes for which committed offsets are kept after their commit, and after the "
+              "last member has left their consumer group. -1 keeps them as long as their records "
+              "exist; after a week, such a group holds back no records and is not measured." },
     { "group.min.session.timeout.ms", CONFIG_DURATION, 1, DAYS(1), .plain_ms = true, .preset = "6s",
       OF_BROKER(group_session_min_ms),
       .help = "Smallest session.timeout.ms that a consumer may request. A member that sends no "
