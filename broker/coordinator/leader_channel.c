@@ -247,18 +247,28 @@ static void schedule_check(struct leader_call *call)
     env_timer_start(env, &call->timer, call->channel->is_ended ? 0 : pause_ms, on_check);
 }
 
+static bool is_same_route(struct leader_route a, struct leader_route b)
+{
+    return a.broker == b.broker && a.term == b.term && a.link_generation == b.link_generation;
+}
+
+static bool is_due(const struct leader_call *call, struct leader_route route)
+{
+    uint64_t now_ms = env_now_ms(call->channel->opts.env);
+    bool is_same = is_same_route(route, call->route);
+    uint64_t resend_ms = call->pace == LEADER_CALL_LONG_POLL ? LONG_POLL_RESEND_MS : RESEND_MS;
+    if (route.broker < 0 || (is_same && now_ms - call->sent_ms < resend_ms)) return false;
+    return route.broker == call->route.broker || !awaits_old_leader(call, now_ms);
+}
+
 static void send_if_due(struct leader_call *call)
 {
     struct leader_channel *ch = call->channel;
     struct leader_route route = find_route(call);
-    uint64_t now_ms = env_now_ms(ch->opts.env);
-    bool is_same = route.broker == call->route.broker && route.term == call->route.term &&
-                   route.link_generation == call->route.link_generation;
-    uint64_t resend_ms = call->pace == LEADER_CALL_LONG_POLL ? LONG_POLL_RESEND_MS : RESEND_MS;
-    if (route.broker < 0 || (is_same && now_ms - call->sent_ms < resend_ms)) return;
-    if (route.broker != call->route.broker && awaits_old_leader(call, now_ms)) return;
+    if (!is_due(call, route)) return;
+    call->has_unanswered_attempt |= call->route.broker >= 0 && !is_same_route(route, call->route);
     call->route = route;
-    call->sent_ms = now_ms;
+    call->sent_ms = env_now_ms(ch->opts.env);
     call->sent_n++;
     row_queue(ch, route.broker, buf_ref(call->body))->call = (struct leader_calls_call){
         .id = call->id,
@@ -275,6 +285,7 @@ void leader_call_start(struct leader_channel *ch, struct leader_call *call, stru
     call->id = ch->next_id++;
     call->body = take_body;
     call->sent_n = 0;
+    call->has_unanswered_attempt = false;
     call->started_ms = call->sent_ms = env_now_ms(ch->opts.env);
     call->route = no_route;
     call->timer = (struct env_timer){ 0 };
@@ -324,12 +335,19 @@ static bool is_topic_deleted(const struct cluster *c, const struct leader_call *
     return cluster_is_deleted(c, call->topic_id);
 }
 
+static bool is_abandoned(struct leader_call *call, uint64_t age_ms)
+{
+    return call->is_abandoned != NULL && (age_ms >= RESEND_MS || is_due(call, find_route(call))) &&
+           call->is_abandoned(call);
+}
+
 static void on_check(struct env_timer *t)
 {
     struct leader_call *call = CONTAINER_OF(t, struct leader_call, timer);
     struct leader_channel *ch = call->channel;
     uint64_t age_ms = env_now_ms(ch->opts.env) - call->started_ms;
-    if (ch->is_ended || (call->timeout_ms > 0 && age_ms >= call->timeout_ms)) {
+    if (ch->is_ended || (call->timeout_ms > 0 && age_ms >= call->timeout_ms) ||
+        is_abandoned(call, age_ms)) {
         call_finish(call, KAFKA_REQUEST_TIMED_OUT, SLICE_NULL);
         return;
     }

@@ -78,6 +78,12 @@ struct leader_call {
      * gets the handler's reply, which is valid during the callback, or else REQUEST_TIMED_OUT, or
      * UNKNOWN_TOPIC_ID if the topic was deleted. */
     void (*cb)(struct leader_call *call, enum kafka_error error, struct slice reply);
+    /* May be NULL. It is asked before each later attempt, and regularly once the call is a second
+     * old. True ends the call with REQUEST_TIMED_OUT. */
+    bool (*is_abandoned)(struct leader_call *call);
+    /* An attempt had no reply when the call took another route. The final reply then does not tell
+     * whether an earlier leader has executed the call. */
+    bool has_unanswered_attempt;
     uint64_t id;     /* set by leader_call_start; the handler sees it in struct leader_caller */
     unsigned sent_n; /* how often it has been sent, and so may have been executed */
     /* private */

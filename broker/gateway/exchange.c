@@ -123,28 +123,7 @@ static void do_nothing(struct exchange *x, void *arg)
 {
 }
 
-struct peer_count {
-    const struct mesh *mesh;
-    size_t up_n, silent_n;
-};
-
-static void count_peer(void *arg, const struct cluster_broker *b)
-{
-    struct peer_count *count = arg;
-    struct process_id peer = { b->node_id, PROCESS_BROKER };
-    if (!b->is_active || b->is_silent || b->is_stopping) return;
-    count->up_n += mesh_is_up(count->mesh, peer);
-    count->silent_n += mesh_is_silent(count->mesh, peer);
-}
-
 /* If the other brokers are known to be down, a load balancer has no better choice than this one. */
-static bool is_cut_off(const struct gateway *g)
-{
-    struct peer_count count = { .mesh = g->opts.node->mesh };
-    cluster_each_broker(g->opts.cluster, count_peer, &count);
-    return count.up_n == 0 && count.silent_n > 0;
-}
-
 static void check_readiness(struct exchange *x, void *arg)
 {
     struct exchange_state *s = exchange_state_of(x);
@@ -152,7 +131,7 @@ static void check_readiness(struct exchange *x, void *arg)
     /* The reason can name hosts, and this route needs no login. */
     if (s->is_draining || !agent_is_ready(s->gateway->opts.agent, reason))
         exchange_reject(s, EXCHANGE_UNAVAILABLE, "The broker is starting or stopping.");
-    else if (is_cut_off(s->gateway))
+    else if (gateway_is_cut_off(s->gateway))
         exchange_reject(s, EXCHANGE_UNAVAILABLE, "The broker cannot reach any other broker.");
 }
 

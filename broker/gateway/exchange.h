@@ -147,6 +147,9 @@ enum exchange_target {
 /* A leader executes a call once, however often it travels. Produce, Fetch and Queue are repeated at
  * the next leader after NOT_LEADER_OR_FOLLOWER. Other APIs return such errors in their response.
  *
+ * A Produce has one batch without a producer id. It is stored at most once, and an error other than
+ * REQUEST_TIMED_OUT or NOT_ENOUGH_REPLICAS_AFTER_APPEND means that it is not stored.
+ *
  * The gateway gives each receive of the Queue API its attempt id, and takes its leases back unless
  * they reach the client in a response with status 200. A request may lease messages only once. */
 struct exchange_call {

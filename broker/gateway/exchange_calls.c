@@ -8,6 +8,13 @@
  * A wait that ends without a reply is also canceled at its leader. If that message is lost, the wait
  * ends there when its time is up.
  *
+ * A Produce is idempotent (gateway_producers.h). It therefore goes to a new leader at once, and is
+ * repeated while a leader cannot tell its outcome. A leader can reject a batch that its predecessor
+ * has stored, so a rejection after an attempt with an unknown outcome counts as a timeout.
+ *
+ * A call that changes a log is neither started nor repeated once its client has gone, because it
+ * could take effect behind what that client has done since.
+ *
  * A receive's reply lists all its leases only if the call was sent once. After a timeout or a
  * repetition, the leases that no reply has listed are taken back. */
 #include "broker/gateway/gateway_impl.h"
@@ -18,14 +25,17 @@
 #include "broker/coordinator/coordinator_shard.h"
 #include "broker/gateway/gateway_apis.h"
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 #include "common/config/internal_topic.h"
 #include "proto/gen/api.h"
+#include "proto/gen/produce.h"
 #include "proto/message_type.h"
 
 enum {
-    CALL_TIMEOUT_MS = 15000, /* enough for a few elections, and below the timeouts of proxies */
-    WAIT_SLACK_MS = 2000,    /* for the way there and back, and a quota's delay */
-    RESPONSE_COPIES = 3,     /* the reply, and the JSON that is made from it */
+    CALL_TIMEOUT_MS = 15000,   /* enough for a few elections, and below the timeouts of proxies */
+    CUT_OFF_TIMEOUT_MS = 5000, /* longer than a short stall, which must fail no write */
+    WAIT_SLACK_MS = 2000,      /* for the way there and back, and a quota's delay */
+    RESPONSE_COPIES = 3,       /* the reply, and the JSON that is made from it */
 };
 
 struct started_call {
@@ -38,6 +48,14 @@ struct started_call {
         struct leader_call remote;
     };
     struct slice reply;
+    uint64_t started_ms;
+    bool changes_log;
+    struct started_produce {
+        struct gateway_producer *producer; /* NULL unless the call is an idempotent Produce */
+        struct buf *envelope;              /* for a repetition; set together with `producer` */
+        enum gateway_write_outcome outcome;
+        bool may_be_stored; /* by an earlier attempt */
+    } produce;
     bool is_receive;
     struct receive_attempt attempt; /* of a receive */
 };
@@ -57,9 +75,23 @@ static struct relay_request envelope_of(const struct exchange_state *s)
     return q;
 }
 
+static uint64_t age_ms(const struct started_call *c)
+{
+    return env_now_ms(c->exchange->gateway->opts.env) - c->started_ms;
+}
+
+static void release_producer(struct started_call *c)
+{
+    struct gateway *g = c->exchange->gateway;
+    if (c->produce.producer == NULL) return;
+    gateway_producer_release(&g->producers, g->opts.env, c->produce.producer, c->produce.outcome);
+    buf_unref(c->produce.envelope);
+}
+
 static void end_call(struct started_call *c, enum kafka_error error)
 {
     ASSERT(c->state != CALL_ENDED && c->exchange->pending_n > 0);
+    release_producer(c);
     c->state = CALL_ENDED;
     c->call->error = error;
     c->exchange->pending_n--;
@@ -137,11 +169,61 @@ static void on_remote_reply(struct leader_call *remote, enum kafka_error error, 
     on_reply(c, error, reply);
 }
 
+static void on_produce_reply(struct leader_call *remote, enum kafka_error error, struct slice reply)
+{
+    struct started_call *c = CONTAINER_OF(remote, struct started_call, remote);
+    struct started_produce *p = &c->produce;
+    enum gateway_produce_result result = error == KAFKA_NONE
+                                             ? gateway_produce_result(c->call->api_version, reply)
+                                             : GATEWAY_PRODUCE_REJECTED;
+    p->may_be_stored |= remote->has_unanswered_attempt || result == GATEWAY_PRODUCE_UNKNOWN;
+    if (result == GATEWAY_PRODUCE_UNKNOWN && p->producer != NULL && age_ms(c) < CALL_TIMEOUT_MS &&
+        !remote->is_abandoned(remote)) {
+        /* It needs a new call id, because the leader remembers its reply to the old one. */
+        remote->timeout_ms = CALL_TIMEOUT_MS - age_ms(c);
+        leader_call_start(c->exchange->gateway->opts.channel, remote, buf_ref(p->envelope));
+        return;
+    }
+    bool is_rejected = result == GATEWAY_PRODUCE_REJECTED && error != KAFKA_UNKNOWN_TOPIC_ID;
+    if ((is_rejected && p->may_be_stored) || result == GATEWAY_PRODUCE_SEQUENCE_LOST)
+        error = KAFKA_REQUEST_TIMED_OUT;
+    if (result == GATEWAY_PRODUCE_STORED) p->outcome = GATEWAY_WRITE_STORED;
+    on_reply(c, error, reply);
+}
+
 static void on_local_reply(struct relayed *local, enum status result, struct piece body,
                            const char *text)
 {
     on_reply(CONTAINER_OF(local, struct started_call, local), gateway_delivery_error(result),
              body.slice);
+}
+
+/* ---- clients that have gone ---- */
+
+/* Rejects the request if so. */
+static bool has_lost_client(struct exchange_state *s)
+{
+    if (s->is_abandoned || s->transport->has_client(s->transport)) return s->is_abandoned;
+    s->is_abandoned = true;
+    exchange_reject(s, EXCHANGE_UNAVAILABLE,
+                    "The client closed its connection before the response.");
+    return true;
+}
+
+/* A broker that is cut off cannot see its client leave either, and must not write after its return. */
+static bool is_call_abandoned(struct leader_call *remote)
+{
+    struct started_call *c = CONTAINER_OF(remote, struct started_call, remote);
+    return has_lost_client(c->exchange) ||
+           (age_ms(c) >= CUT_OFF_TIMEOUT_MS && gateway_is_cut_off(c->exchange->gateway));
+}
+
+/* A change of a queue that has begun is completed. The deletion of a message does no harm when it is
+ * late, and a receive's leases are taken back. */
+static bool needs_client(const struct exchange_state *s, const struct exchange_call *call)
+{
+    return gateway_call_changes_log(call->api_key, call->request) ||
+           (call->target != EXCHANGE_LEADER && !s->has_started_call);
 }
 
 /* ---- starting ---- */
@@ -220,6 +302,12 @@ static void start_local(struct started_call *c, const struct relay_request *enve
     relayed_start(&c->local, envelope);
 }
 
+static enum leader_call_pace pace_of(const struct started_call *c)
+{
+    if (c->call->wait_ms > 0) return LEADER_CALL_LONG_POLL;
+    return c->produce.producer != NULL ? LEADER_CALL_EAGER : LEADER_CALL_CAUTIOUS;
+}
+
 static void start_remote(struct started_call *c, const struct relay_request *envelope)
 {
     const struct exchange_call *call = c->call;
@@ -229,13 +317,16 @@ static void start_remote(struct started_call *c, const struct relay_request *env
     c->state = CALL_REMOTE;
     c->remote = (struct leader_call){
         .kind = LEADER_CALL_GATEWAY,
-        .pace = call->wait_ms > 0 ? LEADER_CALL_LONG_POLL : LEADER_CALL_CAUTIOUS,
+        .pace = pace_of(c),
         .topic_id = call->topic_id,
         .partition = call->partition,
         .timeout_ms = call->wait_ms > 0 ? call->wait_ms + WAIT_SLACK_MS : CALL_TIMEOUT_MS,
-        .cb = on_remote_reply,
+        .cb = call->api_key == API_PRODUCE ? on_produce_reply : on_remote_reply,
+        .is_abandoned = c->changes_log ? is_call_abandoned : NULL,
     };
-    leader_call_start(c->exchange->gateway->opts.channel, &c->remote, writer_finish_buf(&w));
+    struct buf *body = writer_finish_buf(&w);
+    if (c->produce.producer != NULL) c->produce.envelope = buf_ref(body);
+    leader_call_start(c->exchange->gateway->opts.channel, &c->remote, body);
     c->attempt.call_id = c->remote.id;
 }
 
@@ -253,9 +344,42 @@ static struct queue_request new_attempt(struct started_call *c)
     return q;
 }
 
+/* Below feature level 8, a leader ignores the deduplication ids of a batch with a producer id. */
+static bool is_idempotent(const struct gateway *g, const struct produce_request *q)
+{
+    return !q->deduplicates || cluster_feature_level(g->opts.cluster) >= FEATURE_LEVEL_8;
+}
+
+static struct buf *encode_idempotent(struct started_call *c)
+{
+    struct gateway *g = c->exchange->gateway;
+    const struct exchange_call *call = c->call;
+    struct produce_request q = *(const struct produce_request *)call->request;
+    ASSERT(call->target == EXCHANGE_LEADER && q.topics.n == 1 && q.topics.at->partitions.n == 1);
+    struct produce_topic topic = *q.topics.at;
+    struct produce_partition partition = *topic.partitions.at;
+    struct gateway_producer *producer =
+        gateway_producer_acquire(&g->producers, g->opts.env, call->topic_id, call->partition);
+    c->produce = (struct started_produce){ producer, .outcome = GATEWAY_WRITE_UNCONFIRMED };
+    struct buf *batch = gateway_producer_stamp(producer, records_piece(&partition.records).slice);
+    struct piece piece = { batch, buf_slice(batch) };
+    partition.records = records_of(&piece);
+    topic.partitions.at = &partition;
+    q.topics.at = &topic;
+    struct writer w;
+    writer_init(&w, NULL);
+    produce_request_encode(&w, call->api_version, &q);
+    struct buf *body = writer_finish_buf(&w);
+    ASSERT(body != NULL);
+    buf_unref(batch);
+    return body;
+}
+
 static struct buf *encode_request(struct started_call *c)
 {
     const struct exchange_call *call = c->call;
+    if (call->api_key == API_PRODUCE && is_idempotent(c->exchange->gateway, call->request))
+        return encode_idempotent(c);
     struct queue_request receive;
     if (gateway_call_is_receive(call->api_key, call->request)) receive = new_attempt(c);
     struct writer w;
@@ -270,6 +394,7 @@ static enum kafka_error admit_call(struct exchange_state *s, struct exchange_cal
     bool reads =
         call->api_key == API_FETCH || gateway_call_is_receive(call->api_key, call->request);
     s->is_reading |= reads;
+    if (needs_client(s, call) && has_lost_client(s)) return KAFKA_REQUEST_TIMED_OUT;
     if (!exchange_quota_admit(s, call->api_key, reads || call->wait_ms > 0))
         return KAFKA_THROTTLING_QUOTA_EXCEEDED;
     if (call->target == EXCHANGE_COORDINATOR && !find_coordinator(s->gateway->opts.cluster, call))
@@ -293,6 +418,8 @@ void exchange_start(struct exchange *x, struct exchange_call *call)
     ASSERT(c != NULL);
     c->exchange = s;
     c->call = call;
+    c->started_ms = env_now_ms(s->gateway->opts.env);
+    c->changes_log = gateway_call_changes_log(call->api_key, call->request);
     struct buf *body = encode_request(c);
     if (body == NULL) { /* a text of the client is too long for its field */
         call->error = KAFKA_MESSAGE_TOO_LARGE;
@@ -302,6 +429,7 @@ void exchange_start(struct exchange *x, struct exchange_call *call)
     list_init(&c->node);
     list_push_back(&s->calls, &c->node);
     s->pending_n++;
+    s->has_started_call = true;
     struct piece piece = { body, buf_slice(body) };
     struct relay_request envelope = envelope_of(s);
     envelope.timeout_ms = (int32_t)call->wait_ms;

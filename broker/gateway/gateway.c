@@ -58,6 +58,27 @@ struct relayed gateway_relayed(const struct gateway *g)
                              .is_from_gateway = true };
 }
 
+struct peer_count {
+    const struct mesh *mesh;
+    size_t up_n, silent_n;
+};
+
+static void count_peer(void *arg, const struct cluster_broker *b)
+{
+    struct peer_count *count = arg;
+    struct process_id peer = { b->node_id, PROCESS_BROKER };
+    if (!b->is_active || b->is_silent || b->is_stopping) return;
+    count->up_n += mesh_is_up(count->mesh, peer);
+    count->silent_n += mesh_is_silent(count->mesh, peer);
+}
+
+bool gateway_is_cut_off(const struct gateway *g)
+{
+    struct peer_count count = { .mesh = g->opts.node->mesh };
+    cluster_each_broker(g->opts.cluster, count_peer, &count);
+    return count.up_n == 0 && count.silent_n > 0;
+}
+
 static void interrupt_all(struct gateway *g)
 {
     LIST_FOR_EACH_SAFE(it, &g->running)
@@ -105,6 +126,7 @@ void gateway_free(struct gateway *g)
     if (g == NULL) return;
     ASSERT(list_is_empty(&g->running) && g->delayed_n == 0 && g->served_n == 0);
     gateway_leader_free(g->leader);
+    gateway_producers_close(&g->producers);
     sigv4_keys_free(g->signing_keys);
     gateway_metrics_free(g->metrics);
     free(g);

@@ -21,6 +21,13 @@ bool gateway_call_is_receive(int16_t api_key, const void *request)
            ((const struct queue_request *)request)->action == QUEUE_ACTION_RECEIVE;
 }
 
+bool gateway_call_changes_log(int16_t api_key, const void *request)
+{
+    if (api_key == API_QUEUE)
+        return ((const struct queue_request *)request)->action == QUEUE_ACTION_PURGE;
+    return api_key == API_PRODUCE || api_key == API_DELETE_RECORDS;
+}
+
 void *gateway_decode_response(int16_t api_key, int16_t version, struct slice body, struct arena *a)
 {
     const struct message_type *type = api_messages_of(api_key).response;
@@ -53,6 +60,32 @@ bool gateway_response_redirects(int16_t api_key, int16_t version, struct slice b
     int error = response != NULL ? partition_error(api_key, response) : KAFKA_NONE;
     arena_close(&arena);
     return error == KAFKA_NOT_LEADER_OR_FOLLOWER;
+}
+
+static enum gateway_produce_result result_of(const struct produce_response *a)
+{
+    if (a == NULL || a->topics.n != 1 || a->topics.at->partitions.n != 1)
+        return GATEWAY_PRODUCE_UNKNOWN;
+    const struct produce_partition_result *result = a->topics.at->partitions.at;
+    switch (result->error_code) {
+    case KAFKA_NONE:
+        return result->duplicates.n > 0 ? GATEWAY_PRODUCE_DUPLICATES : GATEWAY_PRODUCE_STORED;
+    case KAFKA_REQUEST_TIMED_OUT:
+    case KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND: return GATEWAY_PRODUCE_UNKNOWN;
+    case KAFKA_OUT_OF_ORDER_SEQUENCE:
+    case KAFKA_INVALID_PRODUCER_EPOCH: return GATEWAY_PRODUCE_SEQUENCE_LOST;
+    default: return GATEWAY_PRODUCE_REJECTED;
+    }
+}
+
+enum gateway_produce_result gateway_produce_result(int16_t version, struct slice body)
+{
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX); /* a response names at most the records of one request */
+    enum gateway_produce_result result =
+        result_of(gateway_decode_response(API_PRODUCE, version, body, &arena));
+    arena_close(&arena);
+    return result;
 }
 
 int32_t gateway_response_throttle_ms(int16_t api_key, int16_t version, struct slice body)

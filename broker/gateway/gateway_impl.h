@@ -6,6 +6,7 @@
 
 #include "broker/coordinator/leader_channel.h"
 #include "broker/gateway/gateway.h"
+#include "broker/gateway/gateway_producers.h"
 #include "broker/gateway/take_back.h"
 #include "common/activity/activity.h"
 #include "common/config/config.h"
@@ -25,6 +26,7 @@ struct gateway {
     struct gateway_leader *leader;
     struct gateway_metrics *metrics;
     struct sigv4_keys *signing_keys;
+    struct gateway_producers producers;
     unsigned connections_max;
     atomic_size_t memory_bytes; /* that exchanges have reserved */
     atomic_uint_fast64_t requests_n;
@@ -60,6 +62,7 @@ struct exchange_state {
     struct exchange_transport *transport;
     size_t used_bytes, reserved_bytes;
     bool is_rejected, is_abandoned;
+    bool has_started_call;
     enum exchange_rejection rejection;
     char rejection_text[512];
     struct noted_error {
@@ -106,6 +109,8 @@ static inline struct exchange_state *exchange_state_of(const struct exchange *x)
 
 /* A struct relayed for a request of the HTTP API, without its callback. */
 struct relayed gateway_relayed(const struct gateway *g);
+/* Whether this broker hears none of the other brokers, although some may be running. */
+bool gateway_is_cut_off(const struct gateway *g);
 /* Completes gateway_close once nothing runs. */
 void gateway_check_closed(struct gateway *g);
 

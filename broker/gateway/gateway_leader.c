@@ -8,7 +8,8 @@
  * receive's call, which must lease nothing from then on.
  *
  * After NOT_LEADER_OR_FOLLOWER, the call is forgotten and the channel sends it again. The replies are
- * not replicated, so a call whose leader dies may be executed again by the next one. */
+ * not replicated, so a call whose leader dies may be executed again by the next one. Its
+ * partition recognizes a repeated Produce (gateway_producers.h). */
 #include "broker/gateway/gateway_impl.h"
 
 #include <stdlib.h>

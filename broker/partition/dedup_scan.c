@@ -5,13 +5,14 @@
 #include "broker/partition/dedup_headers.h"
 #include "broker/partition/partition_impl.h"
 #include "common/base/assert.h"
+#include "proto/gateway_producer_id.h"
 
 #define READ_BYTES MIB(1)
 
 bool dedup_batch_may_count(const struct record_batch *b)
 {
-    return b->producer_id < 0 && record_batch_codec(b) == CODEC_NONE &&
-           (b->attributes & BATCH_CONTROL) == 0;
+    return (b->producer_id < 0 || producer_id_is_gateway(b->producer_id)) &&
+           record_batch_codec(b) == CODEC_NONE && (b->attributes & BATCH_CONTROL) == 0;
 }
 
 static void finish(struct dedup_scan *s, enum status result)

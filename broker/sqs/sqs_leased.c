@@ -37,7 +37,7 @@ static bool has_lease_below(const struct printing *p, int64_t offset)
     return p->request->error.code == SQS_OK && p->next < p->end && p->next->lease.offset < offset;
 }
 
-/* A send that was executed twice leaves two records with one id. Workers name the entries of a batch
+/* A send that release 0.7.0 executed twice has left two records with one id. Workers name the entries of a batch
  * by these ids, so their deletion would fail each time that they got both. */
 static bool has_printed(const struct printing *p, struct slice id)
 {

@@ -143,6 +143,13 @@ bool http_request_reserve(const struct http_request *request, size_t size_bytes)
     return http_upload_reserve(request->upload, size_bytes);
 }
 
+/* SQS's Query protocol also writes with GET. */
+static bool may_change_state(const struct http_request *request)
+{
+    return strcmp(request->method, MHD_HTTP_METHOD_GET) != 0 ||
+           strchr(request->target, '?') != NULL;
+}
+
 static void serve_site(struct http_site *site, struct http_request *request,
                        struct http_upload *upload, struct http_response *response)
 {
@@ -223,6 +230,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
     } else if (!http_connection_set_idle(c, HTTP_CONNECTION_BUSY)) {
         return MHD_NO;
     } else if (site != NULL) {
+        if (may_change_state(&request)) http_connection_await_late_close(c);
         serve_site(site, &request, upload, &response);
         if (c->is_waiting) h->connections.waiting_n--;
         c->is_waiting = false;
@@ -247,7 +255,8 @@ static void on_request_end(void *arg, struct MHD_Connection *connection, void **
 {
     struct http *h = arg;
     struct http_connection *c = connection_of(connection);
-    (void)http_connection_set_idle(c, c->is_shed ? 0 : env_clock_us(h->opts.env));
+    c->responded_us = env_clock_us(h->opts.env);
+    (void)http_connection_set_idle(c, c->is_shed ? 0 : c->responded_us);
     c->is_shed = false;
     if (*state != NULL) atomic_fetch_sub(&h->requests_n, 1);
     http_upload_free(*state);

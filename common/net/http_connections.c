@@ -1,5 +1,8 @@
 #include "common/net/http_connections.h"
 
+#include <linux/tcp.h>
+#include <netinet/in.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -11,9 +14,25 @@ bool http_connection_set_idle(struct http_connection *c, uint64_t since_us)
     return old != EVICTED && atomic_compare_exchange_strong(&c->idle_since_us, &old, since_us);
 }
 
+void http_connection_await_late_close(const struct http_connection *c)
+{
+    enum { SILENT_US = 1000000, MARGIN_MS = 2, WAIT_MS_MAX = 250 };
+    if (env_clock_us(c->all->opts->env) - c->responded_us < SILENT_US) return;
+    /* The client sends its FIN only when the request is acknowledged. A failure of either call only
+     * makes the wait less exact. */
+    struct tcp_info info = { 0 };
+    (void)setsockopt(c->socket, IPPROTO_TCP, TCP_QUICKACK, &(int){ 1 }, sizeof(int));
+    (void)getsockopt(c->socket, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){ sizeof info });
+    uint32_t round_trip_us = info.tcpi_min_rtt != UINT32_MAX ? info.tcpi_min_rtt : 0;
+    uint32_t wait_ms = MARGIN_MS + round_trip_us / 1000 * 3 / 2;
+    (void)poll(&(struct pollfd){ .fd = c->socket, .events = POLLRDHUP }, 1,
+               wait_ms < WAIT_MS_MAX ? (int)wait_ms : WAIT_MS_MAX);
+}
+
 void http_connections_add(struct http_connections *all, struct http_connection *c)
 {
-    atomic_init(&c->idle_since_us, env_clock_us(all->opts->env));
+    c->responded_us = env_clock_us(all->opts->env);
+    atomic_init(&c->idle_since_us, c->responded_us);
     c->all = all;
     list_init(&c->node);
     list_push_back(&all->open, &c->node);

@@ -17,6 +17,7 @@ struct http_connection {
     bool is_waiting; /* its request is being delayed on purpose */
     bool is_shed;    /* it was told to come back later, so it makes room first */
     struct http_certificate *certificate; /* NULL without TLS */
+    uint64_t responded_us;                /* its latest response, or else its start */
     atomic_uint_fast64_t idle_since_us;   /* UINT64_MAX once it is evicted */
 };
 
@@ -44,6 +45,10 @@ void http_connections_remove(struct http_connections *all, struct http_connectio
 #define HTTP_CONNECTION_BUSY (UINT64_MAX - 1) /* later than any time */
 /* On the connection's thread. Protects it until that time. False: it was evicted, and must not serve. */
 bool http_connection_set_idle(struct http_connection *c, uint64_t since_us);
+/* On the connection's thread, before a request is served. After a network partition, a client's kernel
+ * retransmits a request that the client has given up, and its FIN can follow one round trip later.
+ * If the connection has been silent for long enough, this waits for that round trip. */
+void http_connection_await_late_close(const struct http_connection *c);
 /* On any thread, while the site serves the request. Counts it as waiting until its response, unless
  * three quarters of the connections that one address may have are waiting already. */
 bool http_request_may_wait(const struct http_request *request);

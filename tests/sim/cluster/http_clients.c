@@ -27,6 +27,7 @@ static void start(struct http_client *c, struct sim_http_request q, json_t *take
     char *text = take_body != NULL ? json_dumps(take_body, JSON_COMPACT) : NULL;
     q.broker = 1 + dice(c, flotilla_brokers(c->workload->f));
     q.body = slice_of_text(text);
+    q.has_left = c->has_left;
     c->operation = q.sqs_operation != NULL ? q.sqs_operation : "REST";
     c->broker = q.broker;
     c->on_response = on_response;
@@ -81,7 +82,7 @@ static int64_t number_of(const json_t *object, const char *name)
 static int64_t new_message(struct http_client *c, int delay_s)
 {
     struct http_workload *w = c->workload;
-    struct http_message m = { .queue = c->queue };
+    struct http_message m = { .queue = c->queue, .offset = -1 };
     if (delay_s > 0) m.due_ms = http_now_ms(w) + INT64_C(1000) * delay_s;
     ARRAY_APPEND(&w->messages, m);
     return (int64_t)w->messages.n - 1;
@@ -124,6 +125,7 @@ static void send_messages(struct http_client *c)
     if (c->workload->phase != HTTP_RUNNING) return;
     const char *user = c->queue == HTTP_JOBS ? HTTP_WRITER : NULL;
     c->position = (int64_t)c->workload->messages.n;
+    c->has_left = misbehaves(c, 5);
     if (dice(c, 3) == 0) {
         call_rest(c, user, new_rest_body(c), on_sent);
     } else if (dice(c, 2) == 0) {
@@ -134,6 +136,18 @@ static void send_messages(struct http_client *c)
             json_array_append_new(entries, new_sqs_entry(c));
         call_sqs(c, user, "SendMessageBatch", json_pack("{s:o}", "Entries", entries), on_sent);
     }
+    for (size_t i = (size_t)c->position; i < c->workload->messages.n; i++)
+        c->workload->messages.at[i].is_abandoned = c->has_left;
+}
+
+bool http_clients_send_now(struct http_workload *w, enum http_queue queue)
+{
+    for (struct http_client *c = w->clients; c < w->clients + HTTP_CLIENTS; c++) {
+        if (c->begin != send_messages || c->queue != queue || c->request != NULL) continue;
+        send_messages(c);
+        return c->request != NULL;
+    }
+    return false;
 }
 
 /* ---- workers ---- */
@@ -211,7 +225,7 @@ static void hold(struct http_client *c, const json_t *message)
     slice_to_text(handle, held->handle, sizeof held->handle);
     if (c->queue == HTTP_JOBS)
         memcpy(c->workload->latest_handle, held->handle, sizeof held->handle);
-    http_history_leased(c->workload, &held->delivery, receipt.lease.leader_epoch, c->visibility_s);
+    http_history_leased(c->workload, &held->delivery, c->visibility_s);
 }
 
 static void on_received(struct http_client *c, int status, json_t *body)

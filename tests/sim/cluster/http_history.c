@@ -1,4 +1,4 @@
-/* Checks H1 to H5 against what the clients have seen. A request takes effect somewhere between its
+/* Checks H1 to H5, H8 and H9 against what the clients have seen. A request takes effect somewhere between its
  * start and its response, so each check uses the end of that interval that favors the product.
  *
  * H1  An acknowledged send is eventually deleted or dead-lettered.
@@ -7,8 +7,10 @@
  * H3  No record is delivered after an acknowledged deletion, or before its delay ends.
  * H4  A receipt handle affects only its own record.
  * H5  HTTP permits nothing that the user's ACLs deny.
+ * H8  One send is stored at most once, whatever its response was.
+ * H9  A send is not stored if its client had gone before a broker read it.
  *
- * No leader may execute a send twice, and no fault may turn a valid request into a client error. */
+ * No fault may turn a valid request into a client error. */
 #include "tests/sim/cluster/http_workload_private.h"
 #include "tests/sim/env/env_sim_private.h"
 
@@ -31,6 +33,16 @@ static bool is_before(struct http_workload *w, int64_t deadline_ms)
     return http_now_ms(w) + w->clock_max_ms - w->clock_min_ms + ROUNDING_MS < deadline_ms;
 }
 
+static void check_stored_once(struct http_workload *w, int64_t message, int64_t offset)
+{
+    struct http_message *m = &w->messages.at[message];
+    if (m->offset >= 0 && m->offset != offset)
+        HTTP_FAIL(w,
+                  "H8: message %" PRId64 " is stored at offsets %" PRId64 " and %" PRId64 " of %s",
+                  message, m->offset, offset, http_queue_name(m->queue));
+    m->offset = offset;
+}
+
 struct http_record *http_history_stored(struct http_workload *w, enum http_queue queue,
                                         int64_t offset, int64_t message)
 {
@@ -42,6 +54,9 @@ struct http_record *http_history_stored(struct http_workload *w, enum http_queue
         HTTP_FAIL(w, "H5: a user without Write has written to %s", name);
     if (is_before(w, w->messages.at[message].due_ms))
         HTTP_FAIL(w, "H3: message %" PRId64 " is delivered before its delay ends", message);
+    if (w->messages.at[message].is_abandoned)
+        HTTP_FAIL(w, "H9: %s has message %" PRId64 ", whose sender had gone", name, message);
+    if (queue != HTTP_DEAD) check_stored_once(w, message, offset);
     while ((int64_t)w->records[queue].n <= offset)
         ARRAY_APPEND(&w->records[queue], (struct http_record){ .message = -1 });
     struct http_record *r = &w->records[queue].at[offset];
@@ -70,24 +85,9 @@ void http_history_delivered(struct http_workload *w, const struct http_delivery 
     w->tally.dead_letters += d->queue == HTTP_DEAD && d->count == 1;
 }
 
-/* The epoch of a delayed message or a dead letter is not that of the leader that executed its send. */
-static void check_executed_once(struct http_workload *w, const struct http_delivery *d,
-                                int32_t leader_epoch)
-{
-    struct http_message *m = &w->messages.at[d->message];
-    if (m->due_ms != 0 || d->queue == HTTP_DEAD || leader_epoch == 0) return;
-    if (m->leader_epoch == leader_epoch && m->offset != d->offset)
-        HTTP_FAIL(w, "one leader has executed the send of message %" PRId64 " twice", d->message);
-    w->tally.duplicated += m->leader_epoch != 0 && m->offset != d->offset;
-    m->leader_epoch = leader_epoch;
-    m->offset = d->offset;
-}
-
-void http_history_leased(struct http_workload *w, const struct http_delivery *d,
-                         int32_t leader_epoch, int visibility_s)
+void http_history_leased(struct http_workload *w, const struct http_delivery *d, int visibility_s)
 {
     http_history_delivered(w, d);
-    check_executed_once(w, d, leader_epoch);
     struct http_record *r = record_of(w, d);
     if (d->count == r->lease_count)
         HTTP_FAIL(w, "H2: two workers have the same lease on offset %" PRId64 " of %s", d->offset,

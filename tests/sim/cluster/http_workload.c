@@ -1,6 +1,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/context/context.h"
 #include "common/config/sqs_queue.h"
 #include "proto/gen/create_acls.h"
 #include "tests/sim/cluster/blocking_client.h"
@@ -9,7 +10,7 @@
 
 #define JOBS_GROUP "http-jobs" SQS_GROUP_SUFFIX
 
-enum { STEP_MS = 5, FINISH_MS = 120000, STORE_METADATA_MS = 2000 };
+enum { STEP_MS = 5, FINISH_MS = 120000, STORE_METADATA_MS = 2000, AWAIT_APPEND_MS = 500 };
 
 static struct kafka *client_on(struct flotilla *f, const char *host)
 {
@@ -89,6 +90,37 @@ struct http_workload *http_workload_new(struct flotilla *f)
     http_clients_init(w);
     step(w);
     return w;
+}
+
+static bool has_uncommitted_records(const struct broker *b, const char *topic)
+{
+    const struct cluster_topic *t = cluster_topic_by_name(b->cluster, slice_of_text(topic));
+    const struct partition *p =
+        t != NULL ? catalog_leader(b->catalog, t->partitions[0].raft_group) : NULL;
+    struct partition_facts facts = { 0 };
+    if (p != NULL) partition_facts(p, &facts);
+    return facts.offset_end > facts.high_watermark;
+}
+
+static void stall_leader(void *arg)
+{
+    struct http_workload *w = arg;
+    const char *topic = http_queue_name(w->stall.queue);
+    int leader = flotilla_partition_leader(w->f, topic, 0);
+    if (leader != 0 && has_uncommitted_records(flotilla_broker(w->f, leader), topic))
+        sim_process_stall(flotilla_process(w->f, BROKER(leader)), w->stall.duration_ms);
+    else if (http_now_ms(w) < w->stall.until_ms)
+        sim_at(w->sim, 1, stall_leader, w);
+}
+
+bool http_workload_stall_in_send(struct http_workload *w, enum http_queue queue, uint64_t stall_ms)
+{
+    if (!http_clients_send_now(w, queue)) return false;
+    w->stall.queue = queue;
+    w->stall.duration_ms = stall_ms;
+    w->stall.until_ms = http_now_ms(w) + AWAIT_APPEND_MS;
+    sim_at(w->sim, 1, stall_leader, w);
+    return true;
 }
 
 /* Otherwise the checkers could pass without having seen anything. */

@@ -1,5 +1,5 @@
-/* A workload of the HTTP API for a simulated cluster, with the checkers of the invariants H1 to H5
- * (docs/development/simulation.md).
+/* A workload of the HTTP API for a simulated cluster, with the checkers of the invariants in
+ * http_history.c.
  *
  * Senders feed two queues through SQS and REST. Workers receive, extend, release, delete and abandon
  * the messages, beside a share consumer. Two users try what their ACLs forbid. Each request goes to a
@@ -25,11 +25,13 @@ struct http_workload;
 
 struct http_tally {
     uint64_t sent, deleted, redelivered, dead_letters, shared, read, denied;
-    uint64_t duplicated; /* sends that two leaders executed */
 };
 
 /* Creates the queues and ACLs, and starts the clients. */
 struct http_workload *http_workload_new(struct flotilla *f);
+/* Starts a send, and stalls the queue's leader when it has appended a batch but not
+ * committed it. False if no sender of the queue is idle. */
+bool http_workload_stall_in_send(struct http_workload *w, enum http_queue queue, uint64_t stall_ms);
 /* After the faults have ended: stops the senders, and waits until every acknowledged message is
  * finished. It needs no controller. The clients have stopped when it returns. */
 struct http_tally http_workload_judge(struct http_workload *w);

@@ -24,8 +24,8 @@ struct http_message {
     int64_t due_ms; /* 0 without a delay */
     bool is_acknowledged, is_forbidden;
     bool may_be_finished; /* a client has tried to delete it, or its dead letter */
-    int64_t offset; /* of the latest copy that was leased, with its epoch; 0 if there is none */
-    int32_t leader_epoch;
+    bool is_abandoned;    /* its sender had gone before a broker read the request */
+    int64_t offset;       /* in its queue; -1: not seen yet */
 };
 
 struct http_record {
@@ -55,6 +55,7 @@ struct http_client {
     int broker;
     int64_t requested_ms, resume_ms, disconnect_ms;
     int64_t position; /* a sender's first message in flight, or a reader's offset */
+    bool has_left;    /* see struct sim_http_request */
     int visibility_s;
     struct http_held {
         struct http_delivery delivery;
@@ -75,6 +76,11 @@ struct http_workload {
     char latest_handle[QUEUE_RECEIPT_TEXT_SIZE];       /* of HTTP_JOBS */
     struct http_client clients[HTTP_CLIENTS];
     struct http_share_consumer *consumer;
+    struct {
+        enum http_queue queue;
+        uint64_t duration_ms;
+        int64_t until_ms; /* when it stops waiting for an append */
+    } stall;              /* of http_workload_stall_in_send */
     struct http_tally tally;
 };
 
@@ -97,8 +103,7 @@ struct http_record *http_history_stored(struct http_workload *w, enum http_queue
                                         int64_t offset, int64_t message);
 void http_history_delivered(struct http_workload *w, const struct http_delivery *d);
 /* Includes http_history_delivered. */
-void http_history_leased(struct http_workload *w, const struct http_delivery *d,
-                         int32_t leader_epoch, int visibility_s);
+void http_history_leased(struct http_workload *w, const struct http_delivery *d, int visibility_s);
 /* Before a change of the visibility is sent, and after it was acknowledged. */
 void http_history_changing(struct http_workload *w, const struct http_delivery *d,
                            int64_t until_ms);
@@ -111,6 +116,8 @@ int64_t http_history_unfinished(const struct http_workload *w);
 /* ---- http_clients.c ---- */
 
 void http_clients_init(struct http_workload *w);
+/* Has an idle sender of the queue send at once. False if there is none. */
+bool http_clients_send_now(struct http_workload *w, enum http_queue queue);
 /* Returns whether a request is in flight afterwards. */
 bool http_client_step(struct http_client *c);
 

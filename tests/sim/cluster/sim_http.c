@@ -165,6 +165,7 @@ struct sim_http *sim_http_start(struct flotilla *f, const struct sim_http_reques
         (struct exchange_transport){ header, run, on_wait, on_run_end, has_client, NULL };
     h->f = f;
     h->broker = q->broker;
+    h->is_disconnected = q->has_left;
     h->process = flotilla_process(f, BROKER(q->broker));
     h->incarnation = sim_process_incarnation(h->process);
     h->protocol = q->sqs_operation != NULL ? &sqs_protocol : &rest_protocol;

@@ -27,6 +27,7 @@ struct sim_http_request {
      * TLS between the nodes. */
     const char *user;
     struct slice body;
+    bool has_left; /* the client has closed its socket when the broker reads the request */
 };
 
 struct sim_http *sim_http_start(struct flotilla *f, const struct sim_http_request *request);

@@ -30,6 +30,11 @@ static bool stall_queue_leader(struct storm *s, const int32_t *a)
     return leader != 0;
 }
 
+static bool stall_in_send(struct storm *s, const int32_t *a)
+{
+    return http_workload_stall_in_send(s->http, (enum http_queue)a[0], (uint64_t)a[1]);
+}
+
 static void judge(struct storm *s)
 {
     bool has_lost_link = storm_lose_link(s, http_queue_name(HTTP_JOBS), http_queue_name(HTTP_DEAD));
@@ -68,6 +73,11 @@ static const struct verb verbs[] = {
       3,
       { { ARGUMENT_NUMBER, HTTP_JOBS, HTTP_MAILS }, { ARGUMENT_MS, 500, 3000 } },
       stall_queue_leader,
+      false },
+    { "stall-in-send",
+      8,
+      { { ARGUMENT_NUMBER, HTTP_JOBS, HTTP_MAILS }, { ARGUMENT_MS, 1500, 4000 } },
+      stall_in_send,
       false },
 };
 
