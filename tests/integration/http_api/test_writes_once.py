@@ -93,7 +93,8 @@ def test_a_write_that_the_kernel_delivers_after_a_cut_is_dropped(tmp_path):
             connection.close()
             link.is_cut = False
             eventually("the request arrives", lambda: any(
-                'operation="WriteRecords"' in series and count for series, count in single.metrics("broker1").items()), 120)
+                'operation="WriteRecords"' in series and count
+                for series, count in single.metrics("broker1").items()), 120)
             assert http_api_of(single).values("late") == []
 
     lossy_link.run_with_link(story)
