@@ -32,6 +32,7 @@ void watch_feature_level(struct catalog *c)
 {
     host_allow_sleep(c->opts.host, sleep_policy_of(c));
     host_allow_probes(c->opts.host, shard_feature_level(&c->shard) >= FEATURE_LEVEL_4);
+    host_allow_clocks(c->opts.host, shard_feature_level(&c->shard) >= FEATURE_LEVEL_8);
 }
 
 /* ---- disk ---- */

@@ -557,7 +557,8 @@ static enum status receive_messages(struct host *h, struct process_id from, uint
                               .spares = &h->spare_messages };
     for (uint32_t i = 0; i < frame->messages.n; i++) {
         const struct peer_message *pm = &frame->messages.at[i];
-        if (pulse_owns(pm) || pm->rpc.kind == PEER_RPC_PROBE) continue;
+        if (pulse_owns(pm) || pm->rpc.kind == PEER_RPC_PROBE || pm->rpc.kind == PEER_RPC_CLOCK)
+            continue;
         struct replica *r = addressee(h, from, pm);
         struct mailbox_message *m;
         if (is_about_confirming(r, from, pm)) continue;
@@ -602,6 +603,7 @@ enum status host_receive_from(struct host *h, struct process_id from, uint64_t i
         if (from.role == h->options.self.role) {
             lag_receive(h, p, &decoded);
             health_receive(h, p, &decoded);
+            peer_clock_receive(h, p, &decoded);
             p->health.traffic += frame.slice.n;
             pulse_receive(h, p, &decoded);
         }

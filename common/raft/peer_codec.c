@@ -344,6 +344,7 @@ static enum status take_rpc(const struct peer_message *m, struct frame_input *in
     case PEER_RPC_SLEEP:
     case PEER_RPC_ASLEEP:
     case PEER_RPC_PROBE:
+    case PEER_RPC_CLOCK:
     case PEER_RPC_WAKE:
     case PEER_RPC_CONFIRM:
     case PEER_RPC_CONFIRM_RESULT: break; /* the host's, not libraft's */

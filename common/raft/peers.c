@@ -70,6 +70,7 @@ void peer_up(struct host *h, struct peer *p)
     p->is_up = true;
     p->is_blocked = false;
     p->generation++;
+    p->clock.due_ms = 0;
     sleep_end_with(h, p);
 }
 
@@ -128,6 +129,7 @@ static void flush(struct host *h, struct peer *p, struct frame *f)
     }
     while (p->is_up && !p->is_blocked && has_something(p) && has_room(h, p)) {
         fill(p, f);
+        peer_clock_fill(h, p, f);
         health_fill(h, p, f);
         lag_report(h, p, f);
         if (frame_is_empty(f)) return; /* all of it was outdated, or waits for the disk */

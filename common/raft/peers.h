@@ -12,6 +12,7 @@
 #include "common/base/process.h"
 #include "common/raft/health.h"
 #include "common/raft/lag.h"
+#include "common/raft/peer_clock.h"
 #include "common/raft/pulse.h"
 
 struct host;
@@ -34,6 +35,7 @@ struct peer {
     struct pulse pulse;
     struct peer_lag lag;
     struct peer_health health;
+    struct peer_clock clock;
 };
 
 /* Made when first met; stays until the host ends. */
