@@ -79,6 +79,7 @@ bool partition_queue_may_skip_barrier(struct partition *p, uint64_t source_start
 const struct offset_set *partition_discarded(const struct partition *p);
 /* On every replica: no compacted segment has these offsets any more. */
 void partition_note_erased(struct partition *p, struct offset_set *take_offsets);
+const struct offset_set *partition_erased(const struct partition *p);
 /* The number of those offsets from this one on. */
 uint64_t partition_erased_from(const struct partition *p, uint64_t offset);
 

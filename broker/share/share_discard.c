@@ -97,7 +97,8 @@ static uint64_t bytes_gone_at_source(const struct share_partition *sp)
 {
     const struct share_discard *x = &sp->retention.discard;
     struct offset_set kept = offset_set_complement(&x->source_latest, x->source_start, UINT64_MAX);
-    offset_set_add_all(&kept, &sp->state.discarded);
+    /* Discarded records count until they are erased, because compaction may wait for the others. */
+    offset_set_add_all(&kept, partition_erased(sp->partition));
     partition_queue_add_pinned(sp->partition, &kept);
     struct offset_set gone =
         offset_set_complement(&kept, partition_next_log_start(sp->partition), UINT64_MAX);
