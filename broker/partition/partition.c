@@ -33,6 +33,7 @@ static void partition_end_of_life(struct partition *p)
     env_timer_stop(p->shard->env, &p->insync_timer);
     extensions_free(p);
     aborted_index_free(p->aborted);
+    arrival_log_close(p);
     free(p->backlog);
     free(p->dedup);
     free(p->stopped_why);
@@ -274,6 +275,7 @@ static enum status apply_log_start(struct partition *p, const struct entry *e,
     struct internal_log_start start;
     enum status s = internal_batch_parse_log_start(b, &start);
     if (s != STATUS_OK) return s;
+    if (start.arrivals.n > 0) return arrival_log_apply(p, start.arrivals);
     if ((uint64_t)start.offset > p->log_start_offset) p->log_start_offset = (uint64_t)start.offset;
     producers_forget_below(p->producers, (uint64_t)start.producers_offset);
     aborted_index_forget_below(p->aborted, p->log_start_offset);

@@ -22,6 +22,7 @@
 #include "proto/record_batch.h"
 
 struct partition;
+struct arrivals;
 struct append_validation;
 struct verification_queue;
 struct aborted_search;
@@ -62,7 +63,8 @@ struct partition_shard {
     void *feature_level_arg;
     bool is_disk_low; /* kept by the broker: Produce is refused before the disk is full */
     bool is_ended;    /* clean stop: nothing is appended any more */
-    struct compactor *compactor; /* may be NULL */
+    struct compactor *compactor;     /* may be NULL */
+    const struct arrivals *arrivals; /* likewise */
     /* private to partition_find: how many run, and who waits for them; zero = nobody yet */
     uint32_t finds_running;
     struct list finds_waiting;

@@ -36,7 +36,8 @@ struct starvation;
 
 enum { STORM_PARTITIONS = 3, STORM_WRITERS = 4, STORM_CALM_MS = 120000 };
 #define STORM_TOPIC "orders"
-#define STORM_KEYS_TOPIC "accounts" /* compacted; not in every storm */
+#define STORM_KEYS_TOPIC "accounts"     /* compacted; not in every storm */
+#define STORM_BACKFILL_TOPIC "backfill" /* it has a retention by time; likewise */
 
 struct sim_range storm_pace(const struct storm *s); /* ms between two batches of a writer */
 
