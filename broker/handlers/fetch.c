@@ -40,6 +40,7 @@
 #include "broker/handlers/transfers.h"
 #include "broker/lag/lag.h"
 #include "broker/partition/forwarded_batch.h"
+#include "broker/partition/partition_arrivals.h"
 #include "broker/partition/partition_remote.h"
 #include "common/rpc/gate.h"
 #include "common/rpc/long_poll.h"
@@ -79,6 +80,7 @@ struct fetch_part {
     struct fetch_aborted_transaction *aborted; /* from malloc, because every pass has its own */
     struct piece one;                          /* whatever there is of memory: a batch comes */
     struct buf *gap_batch;                     /* see take_gap */
+    struct buf *arrivals;                      /* holds result->arrivals */
 };
 
 struct fetch {
@@ -143,6 +145,7 @@ static void close_parts(struct fetch *f)
     for (uint32_t i = 0; i < f->parts_n; i++) {
         partition_unwatch(&f->parts[i].watch);
         part_let_go(&f->parts[i]);
+        buf_unref(f->parts[i].arrivals);
     }
     f->parts_n = 0;
     if (f->layout == &f->later_layout) arena_close(f->layout);
@@ -257,6 +260,17 @@ static void tell_ends(struct fetch_part *part, uint64_t log_start_offset,
     part->result->high_watermark = (int64_t)high_watermark;
     part->result->last_stable_offset = (int64_t)last_stable_offset;
     part->result->log_start_offset = (int64_t)log_start_offset;
+}
+
+/* For a mirror. Its last record is included, because its new leader may lack the time of that. */
+static void tell_arrivals(struct fetch_part *part, int64_t end_offset)
+{
+    if (!part->fetch->q.wants_arrivals || part->partition == NULL) return;
+    uint64_t from_offset = part->q->fetch_offset > 0 ? (uint64_t)part->q->fetch_offset - 1 : 0;
+    buf_unref(part->arrivals);
+    part->arrivals = partition_export_arrivals(part->partition, from_offset, (uint64_t)end_offset,
+                                               env_wall_ms(part->fetch->broker->env));
+    part->result->arrivals = buf_slice(part->arrivals);
 }
 
 /* The response may end before the read does. */
@@ -458,6 +472,7 @@ static void part_take(struct fetch_part *part, enum status result)
     else if (e->n > 0 && !taken.is_cut_short)
         taken = take_gap(part);
     part->result->records = (struct records){ .at = part->pieces, .n = (uint32_t)taken.pieces_n };
+    if (taken.pieces_n > 0) tell_arrivals(part, (int64_t)taken.end_offset);
     f->bytes += taken.bytes;
     if (taken.pieces_n > 0 || e->n == 0) return;
     f->misfits += f->bytes > 0;
@@ -637,6 +652,7 @@ static bool part_read(struct fetch_part *part)
         return true;
     }
     tell_ends(part, t.facts.log_start_offset, t.facts.last_stable_offset, t.facts.high_watermark);
+    tell_arrivals(part, part->q->fetch_offset);
     reader_notes_fetch(lag_reader_notes(f->broker->lag), f->request, part->partition,
                        part->q->fetch_offset, (int64_t)t.facts.log_start_offset);
     if (is_sent_on(part, &t) || has_diverged(part, &t)) return true;

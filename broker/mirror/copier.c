@@ -51,6 +51,7 @@ void copier_free(struct copier *c)
     copier_stop(c);
     continued_log_forget(c);
     source_discards_close(c);
+    arrival_series_close(&c->arrivals);
     copier_release_below(c, UINT64_MAX);
     copier_clear_failures(c);
     env_timer_stop(copier_env(c), &c->repeat_timer);
@@ -155,6 +156,7 @@ static enum status end(struct copier *c, int64_t end_offset)
         barrier_open(&c->source_start, INT64_MAX);
         s = copier_follow_log_start(c);
     }
+    if (s == STATUS_OK) s = partition_propose_arrivals(c->partition, 0);
     if (s == STATUS_OK)
         s = copier_propose(c, (struct mirror_entry){ .kind = MIRROR_ENTRY_END,
                                                      .end = { c->state.since_version } });

@@ -4,6 +4,7 @@
  * 2. Append an epoch entry if the source's epoch has changed, then fillers, then the batch.
  * 3. After the last batch, fill the hole that skipped batches have left.
  * 4. Move the log start to the source's, once the other partitions have what the source had by then.
+ * 5. Pass on when the appended records arrived at the source. Only a Flotilla tells that.
  *
  * When Raft has too many uncommitted entries, the rest waits for the next commit, and the partition
  * is not fetched meanwhile. Any step may be the last before a change of leader. */
@@ -26,6 +27,8 @@ enum {
     TOMBSTONE_LAG_MIN_MS = 5000,
     /* Batches that wait for another partition hold memory which that partition may need. */
     TARGET_WAIT_MAX_MS = 5000,
+    /* After a change of leader, the last records may count as having arrived this much later. */
+    ARRIVALS_SLACK_MS = 60000,
 };
 
 /* ---- memory ---- */
@@ -352,6 +355,27 @@ enum status copier_follow_log_start(struct copier *c)
     return s;
 }
 
+/* ---- step 5 ---- */
+
+/* If a source tells nothing, its records age by their timestamps. Bytes that do not decode date no
+ * record, which keeps them longer. */
+static void keep_arrivals(struct copier *c, struct slice encoded)
+{
+    arrival_series_close(&c->arrivals);
+    if (encoded.n > 0)
+        (void)arrival_series_decode(encoded, &c->arrivals);
+    else
+        (void)arrival_series_add(&c->arrivals, (struct arrival_sample){ .end_offset = INT64_MAX });
+}
+
+static void import_arrivals(struct copier *c)
+{
+    for (size_t i = 0; i < c->arrivals.samples.n; i++)
+        partition_import_arrival(c->partition, c->arrivals.samples.at[i]);
+    (void)partition_propose_arrivals(c->partition,
+                                     ARRIVALS_SLACK_MS); /* or a retention check will */
+}
+
 enum status copier_append(struct copier *c)
 {
     if (c->step != COPIER_FETCHING) return STATUS_OK;
@@ -361,6 +385,7 @@ enum status copier_append(struct copier *c)
     if (s == STATUS_OK) s = jump_to_source_start(c);
     if (s == STATUS_OK && c->fetched.buf != NULL) s = append_batches(c, &appended_bytes);
     hold_uncommitted(c, appended_bytes);
+    import_arrivals(c);
     *copied_bytes += appended_bytes;
     if (s == STATUS_OK && c->step == COPIER_FETCHING) s = copier_follow_log_start(c);
     if (s == STATUS_OK && c->step == COPIER_FETCHING && c->has_response && c->state.synced_ms == 0)
@@ -423,6 +448,7 @@ bool copier_take(struct copier *c, const struct fetch_partition_result *result)
     }
     copier_update_lag(c);
     if (records.n > 0) keep_batches(c, result);
+    keep_arrivals(c, result->arrivals);
     copier_advance(c);
     if (c->fetched.buf != NULL) detach_from_response(c, records);
     return c->fetched.buf != NULL || partition_import_end(c->partition) > c->fetch_offset;

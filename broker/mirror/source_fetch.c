@@ -481,6 +481,7 @@ static void send_fetch(struct source_session *s, size_t max_bytes)
     choose_wait(s, is_any_new, q);
     q->max_bytes = (int32_t)max_bytes;
     q->isolation_level = READ_COMMITTED;
+    q->wants_arrivals = true;
     q->session_id = s->id;
     q->session_epoch = s->epoch;
     s->fetch =

@@ -1,5 +1,4 @@
-/* The file has, for each replica, its Raft group, its id and a count, and then for each sample the
- * differences of offset and time from the previous one as varlongs, and the flag as a byte.
+/* The file has, for each replica, its Raft group, its id and its series (arrival_series_write).
  *
  * A replica keeps 256 samples of 16 bytes. The file is written every 30 seconds, one second
  * later for each 32 kB, and at a clean stop. A low disk skips that. */
@@ -7,7 +6,6 @@
 
 #include <stdlib.h>
 
-#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
 #include "common/base/hash_table.h"
@@ -20,23 +18,16 @@ enum {
     FILE_BYTES_MAX = 1 << 30,
     SAVE_EVERY_MS = 30000,
     SAVE_BYTES_PER_MS = 32, /* a large file is written less often */
-    FINE_MS = 3600000,      /* older samples may be further apart, relative to their age */
     GAP_MS = 3 * ARRIVALS_EVERY_MS,
     UNHOSTED_MS = 3600000,
-};
-
-struct sample {
-    int64_t end_offset;
-    int64_t wall_ms : 63;
-    uint64_t follows_gap : 1;
 };
 
 struct series {
     struct series_key {
         uint64_t raft_group, replica_id;
     } key;
-    ARRAY_OF(struct sample) samples; /* both offsets and times ascend */
-    uint64_t current_ms;             /* when the replica was last seen to be up to date; 0: never */
+    struct arrival_series series;
+    uint64_t current_ms; /* when the replica was last seen to be up to date; 0: never */
     uint64_t hosted_ms;
     UT_hash_handle hh;
 };
@@ -80,35 +71,11 @@ static struct series *add_series(struct arrivals *all, struct series_key key)
 static void drop_series(struct arrivals *all, struct series *s)
 {
     HASH_DEL(all->series, s);
-    ARRAY_FREE(&s->samples);
+    arrival_series_close(&s->series);
     free(s);
 }
 
 /* ---- sampling ---- */
-
-static void remove_sample(struct series *s, size_t i)
-{
-    struct sample *at = s->samples.at;
-    memmove(at + i, at + i + 1, (--s->samples.n - i) * sizeof *at);
-}
-
-/* Removes the sample whose neighbours are closest together, relative to its age. */
-static void thin(struct series *s, int64_t wall_ms)
-{
-    struct sample *at = s->samples.at;
-    size_t best = 0;
-    double least = 0;
-    for (size_t i = 1; i + 1 < s->samples.n; i++) {
-        int64_t age_ms = wall_ms - at[i].wall_ms + 1;
-        double error = (double)(at[i + 1].wall_ms - at[i - 1].wall_ms) /
-                       (double)(age_ms > FINE_MS ? 3 * age_ms : age_ms);
-        if (best > 0 && error >= least) continue;
-        best = i;
-        least = error;
-    }
-    at[best + 1].follows_gap |= at[best].follows_gap;
-    remove_sample(s, best);
-}
 
 static void sample(void *arg, struct partition *p)
 {
@@ -120,39 +87,37 @@ static void sample(void *arg, struct partition *p)
     if (s == NULL) s = add_series(all, key);
     s->hosted_ms = now_ms;
     partition_facts(p, &facts);
-    struct sample new = { (int64_t)facts.high_watermark, env_wall_ms(all->env),
-                          s->current_ms == 0 || now_ms - s->current_ms > GAP_MS };
+    struct arrival_sample new = { (int64_t)facts.high_watermark, env_wall_ms(all->env),
+                                  .follows_gap =
+                                      s->current_ms == 0 || now_ms - s->current_ms > GAP_MS,
+                                  .is_lag_only = *all->feature_level >= FEATURE_LEVEL_8 };
     bool is_current = facts.is_serving || facts.is_following;
     if (is_current) s->current_ms = now_ms;
     /* A recovery may have cut the log, and retention its start. */
-    while (is_current && s->samples.n > 0 &&
-           s->samples.at[s->samples.n - 1].end_offset > (int64_t)facts.offset_end)
-        s->samples.n--;
-    while (s->samples.n > 1 && s->samples.at[1].end_offset <= (int64_t)facts.log_start_offset)
-        remove_sample(s, 0);
-    /* The clock may have been set back. */
-    for (size_t i = s->samples.n; i > 0 && s->samples.at[i - 1].wall_ms > new.wall_ms; i--)
-        s->samples.at[i - 1].wall_ms = new.wall_ms;
-    if (new.end_offset <= (s->samples.n > 0 ? s->samples.at[s->samples.n - 1].end_offset : 0))
-        return;
-    if (s->samples.n == ARRIVALS_SAMPLES_MAX) thin(s, new.wall_ms);
-    ARRAY_APPEND(&s->samples, new);
-    ASSERT(s->samples.n <= ARRIVALS_SAMPLES_MAX);
-    all->is_changed = true;
+    while (is_current && arrival_series_last(&s->series).end_offset > (int64_t)facts.offset_end)
+        s->series.samples.n--;
+    arrival_series_forget_below(&s->series, facts.log_start_offset);
+    all->is_changed |= arrival_series_add(&s->series, new);
+}
+
+const struct arrival_series *arrivals_of(const struct arrivals *all, const struct partition *p)
+{
+    struct series_key key;
+    const struct series *s = find(all, p, &key);
+    return s != NULL ? &s->series : NULL;
 }
 
 struct arrival arrivals_find(const struct arrivals *all, const struct partition *p, int64_t offset)
 {
     struct series_key key;
     const struct series *s = find(all, p, &key);
-    size_t n = s != NULL ? s->samples.n : 0, i = n;
-    while (i > 0 && s->samples.at[i - 1].end_offset > offset) i--;
-    if (i == n)
+    const struct arrival_sample *x =
+        s != NULL ? arrival_series_find(&s->series, (uint64_t)offset) : NULL;
+    if (x == NULL)
         return (struct arrival){ 0, (int64_t)partition_high_watermark(p),
                                  s == NULL || s->current_ms == 0 };
-    struct sample x = s->samples.at[i];
-    int64_t waited_ms = env_wall_ms(all->env) - x.wall_ms;
-    return (struct arrival){ waited_ms > 0 ? waited_ms : 0, x.end_offset, x.follows_gap };
+    int64_t waited_ms = env_wall_ms(all->env) - x->wall_ms;
+    return (struct arrival){ waited_ms > 0 ? waited_ms : 0, x->end_offset, x->follows_gap };
 }
 
 /* ---- the file ---- */
@@ -162,16 +127,10 @@ static struct buf *encode(const struct arrivals *all)
     struct writer w;
     writer_init(&w, NULL);
     for (const struct series *s = all->series; s != NULL; s = s->hh.next) {
-        struct sample last = { 0 };
-        if (s->samples.n == 0) continue;
+        if (s->series.samples.n == 0) continue;
         write_uint64(&w, s->key.raft_group);
         write_uint64(&w, s->key.replica_id);
-        write_uvarint(&w, (uint32_t)s->samples.n);
-        for (size_t i = 0; i < s->samples.n; last = s->samples.at[i++]) {
-            write_varlong(&w, s->samples.at[i].end_offset - last.end_offset);
-            write_varlong(&w, s->samples.at[i].wall_ms - last.wall_ms);
-            write_uint8(&w, s->samples.at[i].follows_gap);
-        }
+        arrival_series_write(&w, &s->series);
     }
     return writer_finish_buf(&w);
 }
@@ -180,16 +139,8 @@ static void decode(struct arrivals *all, struct reader r)
 {
     while (reader_ok(&r) && reader_left(&r) > 0) {
         struct series_key key = { .raft_group = read_uint64(&r) };
-        struct sample x = { 0 };
         key.replica_id = read_uint64(&r);
-        struct series *s = add_series(all, key);
-        for (uint32_t n = read_uvarint(&r); n > 0 && s->samples.n < ARRIVALS_SAMPLES_MAX; n--) {
-            x.end_offset += read_varlong(&r);
-            x.wall_ms += read_varlong(&r);
-            x.follows_gap = read_uint8(&r) != 0;
-            if (!reader_ok(&r)) return;
-            ARRAY_APPEND(&s->samples, x);
-        }
+        arrival_series_read(&r, &add_series(all, key)->series);
     }
 }
 
@@ -245,8 +196,8 @@ static void on_timer(struct env_timer *t)
     env_timer_start(all->env, &all->timer, ARRIVALS_EVERY_MS, on_timer);
 }
 
-struct arrivals *arrivals_open(struct env *env, const char *directory,
-                               const struct catalog *catalog, const int32_t *feature_level)
+struct arrivals *arrivals_open(struct env *env, const char *directory, struct catalog *catalog,
+                               const int32_t *feature_level)
 {
     struct arrivals *all = calloc(1, sizeof *all);
     struct buf *file = NULL;
@@ -254,6 +205,7 @@ struct arrivals *arrivals_open(struct env *env, const char *directory,
     ASSERT(all != NULL);
     *all = (struct arrivals){ .env = env, .catalog = catalog, .feature_level = feature_level };
     all->save_at_ms = env_now_ms(env) + SAVE_EVERY_MS;
+    catalog_shard(catalog)->arrivals = all;
     path_join(all->path, directory, "arrivals");
     enum status s = durable_read(env, all->path, FILE_BYTES_MAX, &file);
     if (s == STATUS_OK) s = durable_unseal(FILE_MAGIC, FILE_FORMAT, buf_slice(file), &body);

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/partition/partition_arrivals.h"
 #include "broker/partition/partition_queue.h"
 #include "common/base/assert.h"
 
@@ -141,11 +142,23 @@ static void find_aborted(struct rlog_compaction *log, uint64_t from_offset)
         on_aborted_found(&c->aborted, result);
 }
 
+/* A run has one time. Tombstones expire by the earliest that the clocks allow, so the difference is
+ * added to the retention of those that get their delete horizon now. */
+static int64_t tombstone_retention_ms(const struct topic_config *config, struct agreed_time time)
+{
+    int64_t ms;
+    return __builtin_add_overflow(config->delete_retention_ms, time.latest_ms - time.earliest_ms,
+                                  &ms)
+               ? INT64_MAX
+               : ms;
+}
+
 static void begin(struct compactor *c, const struct choice *chosen)
 {
     const struct partition_spec *spec = partition_spec(chosen->partition);
     struct partition_facts facts;
     partition_facts(chosen->partition, &facts);
+    struct agreed_time time = partition_time(chosen->partition, chosen->wall_ms);
     snprintf(c->name, sizeof c->name, "%s-%" PRId32, spec->topic, spec->id.partition);
     c->raft_group = spec->id.raft_group;
     c->replica_id = spec->id.replica_id;
@@ -153,8 +166,8 @@ static void begin(struct compactor *c, const struct choice *chosen)
     c->is_running = true;
     c->run = (struct replica_compaction){
         .log = { .below_index = chosen->plan.below_index,
-                 .now_ms = chosen->wall_ms,
-                 .delete_retention_ms = spec->config.delete_retention_ms,
+                 .now_ms = time.earliest_ms,
+                 .delete_retention_ms = tombstone_retention_ms(&spec->config, time),
                  .purge_offset = chosen->plan.purge_offset,
                  .last_stable_offset = facts.last_stable_offset,
                  .keys_max = KEYS_MAX,

@@ -100,7 +100,9 @@ static void schedule_purge(struct partition *p, struct rlog *log, int64_t wall_m
         c->partial_offset_base = partial.offset_base;
         c->partial_since_ms = now_ms;
     }
-    if (!retention_purge_is_due(&partial, &p->spec.config, now_ms - c->partial_since_ms, wall_ms))
+    partition_date_segments(p, &partial, 1, wall_ms);
+    if (!retention_purge_is_due(&partial, &p->spec.config, now_ms - c->partial_since_ms,
+                                partition_time(p, wall_ms).earliest_ms))
         return;
     c->purge_offset = p->log_start_offset;
     if (partial.first_index == rlog_active_segment(log).first_index) rlog_roll(log);
@@ -187,8 +189,8 @@ uint64_t partition_offsets_beyond_retention(const struct partition *p,
     struct rlog_segment_facts *rolled = realloc(present, (n + 1) * sizeof *rolled);
     ASSERT(rolled != NULL);
     rolled[n] = (struct rlog_segment_facts){ .size_bytes = 0 };
-    uint64_t start =
-        retention_log_start(rolled, n + 1, limits, p->log_start_offset, UINT64_MAX, wall_ms);
+    uint64_t start = retention_log_start(rolled, n + 1, limits, p->log_start_offset, UINT64_MAX,
+                                         partition_retention_age(p, limits->retention_ms, wall_ms));
     free(rolled);
     return start - p->log_start_offset;
 }
@@ -233,7 +235,8 @@ static uint64_t wanted_log_start(struct partition *p, int64_t wall_ms)
     size_t n;
     struct rlog_segment_facts *segments = partition_retained_segments(p, &n);
     uint64_t start =
-        retention_log_start(segments, n, &p->spec.config, p->log_start_offset, limit, wall_ms);
+        retention_log_start(segments, n, &p->spec.config, p->log_start_offset, limit,
+                            partition_retention_age(p, p->spec.config.retention_ms, wall_ms));
     free(segments);
     return start_after_upload(p, start);
 }
@@ -253,7 +256,9 @@ void partition_retain(struct partition *p, int64_t wall_ms)
     void *state;
     const struct remote_log *remote = remote_log_of(p, &state);
     if (remote != NULL) remote->on_retention_check(state);
-    if (!p->is_serving || p->is_retaining || partition_is_restoring(p)) return;
+    if (!p->is_serving || partition_is_restoring(p)) return;
+    arrival_log_sample(p, wall_ms);
+    if (p->is_retaining) return;
     if (p->spec.config.role.has_period && p->spec.config.is_deleted) expire_unfinished(p, wall_ms);
     uint64_t start = wanted_log_start(p, wall_ms);
     if (p->spec.config.has_queue_retention || partition_extension(p, EXTENSION_SHARE) != NULL)
@@ -313,10 +318,12 @@ void partition_roll_if_due(struct partition *p, int64_t wall_ms)
     if (!has_records(&active)) return;
     const struct topic_config *config = &p->spec.config;
     bool is_old = age_ms(p, &active, wall_ms) >= retention_roll_age_ms(config);
+    int64_t now_ms = partition_time(p, wall_ms).earliest_ms;
+    partition_date_segments(p, &active, 1, wall_ms);
     bool is_expired = config->is_deleted && config->retention_ms >= 0 &&
                       active.timestamp_max_ms >= 0 &&
-                      wall_ms - active.timestamp_max_ms > config->retention_ms;
-    if (is_old || is_expired || retention_exceeds_local(&active, config, wall_ms)) rlog_roll(log);
+                      now_ms - active.timestamp_max_ms > config->retention_ms;
+    if (is_old || is_expired || retention_exceeds_local(&active, config, now_ms)) rlog_roll(log);
 }
 
 /* ---- compaction ---- */
@@ -362,7 +369,8 @@ struct cleaning partition_cleaning(const struct partition *p, int64_t wall_ms)
     if (is_queue) describe_queue(p, &of);
     struct rlog_segment_facts *segments = rlog_all_segments(log, &of.n);
     of.segments = segments;
-    struct cleaning plan = cleaning_plan(&of, &config, wall_ms);
+    if (config.min_compaction_lag_ms > 0) partition_date_segments(p, segments, of.n, wall_ms);
+    struct cleaning plan = cleaning_plan(&of, &config, partition_time(p, wall_ms).earliest_ms);
     free(segments);
     if (plan.below_index != 0) plan.failure = p->cleaning.failure;
     return plan;

@@ -3,6 +3,7 @@
 #define FLOTILLA_BROKER_PARTITION_PARTITION_IMPL_H
 
 #include "broker/partition/aborted.h"
+#include "broker/partition/partition_arrivals.h"
 #include "broker/partition/partition_extension.h"
 #include "broker/partition/retention.h"
 #include "common/base/feature_level.h"
@@ -24,6 +25,15 @@ struct inflight {
     int64_t log_append_time_ms;
     struct list appends; /* struct partition_append */
     struct list node;    /* partition.inflight, by index */
+};
+
+/* When the records arrived; see partition_arrivals.c. */
+struct arrival_log {
+    struct arrival_series committed;
+    /* The leader's series: the committed samples and its own. It is valid only in that term. */
+    struct arrival_series draft;
+    uint32_t draft_term;
+    struct arrival_sample proposed; /* the draft's last sample that is in the log */
 };
 
 struct partition {
@@ -61,6 +71,7 @@ struct partition {
     struct partition_trim retention; /* its own */
     bool is_retaining;
     struct cleaning_state cleaning;
+    struct arrival_log arrivals;
     uint64_t staged_limit_bytes;   /* see partition_limit_staged; 0: none */
     struct backlog_meter *backlog; /* NULL unless the topic is a queue with a size limit */
     struct partition_dedup *dedup; /* NULL unless the topic deduplicates */
@@ -142,6 +153,14 @@ bool insync_hold(struct partition_append *a);
 void insync_fail_all(struct partition *p, enum status why);
 /* partition_producers.c: call it after a table has grown */
 void producers_enforce_budget(struct partition_shard *shard);
+/* partition_arrivals.c */
+/* At a retention check: a leader proposes the arrival of its new records. */
+void arrival_log_sample(struct partition *p, int64_t wall_ms);
+enum status arrival_log_apply(struct partition *p, struct slice samples);
+/* The section of the state file; NULL if it is empty. */
+struct buf *arrival_log_save(const struct partition *p);
+enum status arrival_log_load(struct partition *p, struct slice section);
+void arrival_log_close(struct partition *p);
 /* partition_clean.c: any replica has applied a new log start offset */
 void partition_after_trim(struct partition *p);
 /* The segments, after the objects that retention counts. The caller frees them. */

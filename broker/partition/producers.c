@@ -59,6 +59,7 @@ struct producers {
     bool has_transactions; /* now or earlier */
     int64_t expiration_ms;
     int64_t newest_ms;          /* the log's time: largest batch time applied */
+    uint64_t kept_offset;       /* see producers_keep_from */
     struct producer_pool *pool; /* may be NULL */
     void *owner;
     /* Used only inside producer_pool_select. */
@@ -72,6 +73,7 @@ struct producers *producers_new(int64_t expiration_ms)
     struct producers *p = calloc(1, sizeof *p);
     ASSERT(p != NULL);
     p->expiration_ms = expiration_ms;
+    p->kept_offset = UINT64_MAX;
     list_init(&p->by_use);
     list_init(&p->open);
     list_init(&p->forwarders);
@@ -403,6 +405,7 @@ static void forget_old(struct producers *p)
         struct producer *r = LIST_ENTRY(p->by_use.next, struct producer, used);
         bool expired =
             p->committed_n > PRODUCERS_KEPT && p->newest_ms - r->used_ms > p->expiration_ms;
+        if (r->last_offset >= p->kept_offset) expired = false;
         if (!expired && p->committed_n <= PRODUCERS_MAX) break;
         committed_forget(p, r);
     }
@@ -507,6 +510,11 @@ void producers_each(const struct producers *p,
 }
 
 /* ---- the bound on all tables of a broker ---- */
+
+void producers_keep_from(struct producers *p, uint64_t offset)
+{
+    p->kept_offset = offset;
+}
 
 void producers_forget_below(struct producers *p, uint64_t offset)
 {

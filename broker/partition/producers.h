@@ -9,7 +9,8 @@
  * there are more than PRODUCERS_MAX, and when it wrote nothing for the expiration. That is measured by
  * the log's time, the largest batch time so far: not by a clock, as replicas must agree, and not by the
  * producer's own times, as who copies old records writes now. One batch can move the log's time by
- * years, so the last PRODUCERS_KEPT that wrote are never too old.
+ * years, so the last PRODUCERS_KEPT that wrote are never too old, nor are those whose last batch arrived
+ * within the expiration (producers_keep_from).
  *
  * The table also tracks transactions. A producer with an open transaction is never forgotten, and a
  * marker with a higher epoch restarts the producer's sequence at 0.
@@ -137,6 +138,9 @@ size_t producers_open_count(const struct producers *p);
 void producers_each(const struct producers *p,
                     void (*each)(void *arg, const struct producer_state *state), void *arg);
 
+/* Producers whose last batch starts at or above this offset do not expire. It is not saved, and is
+ * UINT64_MAX at first. */
+void producers_keep_from(struct producers *p, uint64_t offset);
 /* Forgets the producers whose last committed batch starts below this offset. */
 void producers_forget_below(struct producers *p, uint64_t offset);
 /* Selects up to n of the longest unused entries, and forgets none. Calls `expire` once for each

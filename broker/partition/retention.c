@@ -18,7 +18,7 @@ uint64_t retention_segment_bytes(const struct rlog_segment_facts *s)
 
 uint64_t retention_log_start(const struct rlog_segment_facts *segments, size_t n,
                              const struct topic_config *config, uint64_t log_start_offset,
-                             uint64_t last_stable_offset, int64_t now_ms)
+                             uint64_t last_stable_offset, struct retention_age age)
 {
     uint64_t size_bytes = 0, start = log_start_offset;
     for (size_t i = 0; i < n; i++) size_bytes += retention_segment_bytes(&segments[i]);
@@ -30,7 +30,9 @@ uint64_t retention_log_start(const struct rlog_segment_facts *segments, size_t n
         bool gone_already = s->offset_end <= log_start_offset;
         if (s->offset_end > last_stable_offset) break;
         if (!gone_already && !too_big && s->timestamp_max_ms < 0) continue; /* with the next */
-        if (!gone_already && !too_big && !is_too_old(s, config, now_ms)) break;
+        if (!gone_already && !too_big && !is_too_old(s, config, age.now_ms)) break;
+        if (!gone_already && !too_big && s->offset_end > age.arrived_offset)
+            return age.arrived_offset > start ? age.arrived_offset : start;
         if (s->offset_end > start) start = s->offset_end;
     }
     return start;
@@ -48,15 +50,15 @@ static struct topic_config local_limits(const struct topic_config *config)
 
 uint64_t retention_local_start(const struct rlog_segment_facts *segments, size_t n,
                                const struct topic_config *config, uint64_t local_start_offset,
-                               uint64_t end_offset, int64_t now_ms)
+                               uint64_t end_offset, struct retention_age age)
 {
     struct topic_config local = local_limits(config);
     /* A new leader reads the recent ids, and sends wait for that. */
     for (size_t i = 0; config->role.deduplicates && i < n; i++)
-        if (segments[i].timestamp_max_ms >= now_ms - DEDUP_RETAINED_MS &&
+        if (segments[i].timestamp_max_ms >= age.now_ms - DEDUP_RETAINED_MS &&
             segments[i].offset_base < end_offset)
             end_offset = segments[i].offset_base;
-    return retention_log_start(segments, n, &local, local_start_offset, end_offset, now_ms);
+    return retention_log_start(segments, n, &local, local_start_offset, end_offset, age);
 }
 
 bool retention_exceeds_local(const struct rlog_segment_facts *active,

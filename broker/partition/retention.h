@@ -8,20 +8,27 @@
 /* What a segment counts towards retention.bytes. */
 uint64_t retention_segment_bytes(const struct rlog_segment_facts *s);
 
+struct retention_age {
+    int64_t now_ms;
+    /* The records below it arrived longer ago than the time limit. No later one goes by time. */
+    uint64_t arrived_offset;
+};
+
 /* Whole segments go, oldest first, never the last one and nothing at or above the last stable offset: by
  * time, when a segment's newest record is older than retention_ms; by size, while what is left is
  * still above retention_bytes. Returns the offset at which the log should start: log_start_offset if
  * nothing is due. A segment without a timestamp (-1) goes with the next that has
- * one: else it would keep for ever what comes after it. */
+ * one: else it would keep for ever what comes after it. Of a segment that is too old by its
+ * timestamps, only the part below age.arrived_offset goes. */
 uint64_t retention_log_start(const struct rlog_segment_facts *segments, size_t n,
                              const struct topic_config *config, uint64_t log_start_offset,
-                             uint64_t last_stable_offset, int64_t now_ms);
+                             uint64_t last_stable_offset, struct retention_age age);
 
 /* The same for the local start offset of a tiered topic, by local.retention.ms and
  * local.retention.bytes. It passes no segment that ends above `end_offset`. */
 uint64_t retention_local_start(const struct rlog_segment_facts *segments, size_t n,
                                const struct topic_config *config, uint64_t local_start_offset,
-                               uint64_t end_offset, int64_t now_ms);
+                               uint64_t end_offset, struct retention_age age);
 /* Whether the active segment alone is too large or too old for those limits. */
 bool retention_exceeds_local(const struct rlog_segment_facts *active,
                              const struct topic_config *config, int64_t now_ms);

@@ -5,7 +5,8 @@
  * 2. Put its objects into the manifest, with as many entries as that takes.
  * 3. Advance the log to the chain's end: with fillers if the records may stay in the bucket, and for
  *    a compacted or staging topic by downloading and importing them.
- * 4. Commit the log start offset and the entry that ends the restore, and tell the controllers.
+ * 4. Commit the log start offset, the objects' arrival times and the entry that ends the restore, and
+ *    tell the controllers.
  *
  * A new leader starts again at step 1 until step 2 is complete, and later continues at the log's
  * end. Failed requests are repeated. An object that stays unreadable ends the log there, or becomes
@@ -23,6 +24,7 @@
 #include <stdio.h>
 
 #include "broker/metadata/cluster_restore.h"
+#include "broker/partition/partition_arrivals.h"
 #include "broker/partition/partition_import.h"
 #include "broker/partition/partition_restored.h"
 #include "broker/tiering/object_copy.h"
@@ -243,12 +245,23 @@ static void adopt_next(struct restorer *r)
 
 /* ---- steps 3 and 4 ---- */
 
+static enum status import_arrivals(struct tiered_partition *tp)
+{
+    const struct object_chain *chain = &tp->manifest.chain;
+    for (size_t i = 0; i < chain->objects.n; i++)
+        partition_import_arrival(tp->partition, (struct arrival_sample){
+                                                    (int64_t)chain_object_end(chain, i),
+                                                    .wall_ms = chain->objects.at[i].arrived_ms });
+    return partition_propose_arrivals(tp->partition, 0);
+}
+
 static void finish(struct restorer *r, uint64_t end_offset, bool is_remote)
 {
     struct partition *p = r->tp->partition;
     uint64_t first_offset = r->tp->manifest.restore.first_offset;
     enum status s = partition_import_fill(p, end_offset);
     if (s == STATUS_OK && first_offset > 0) s = partition_import_log_start(p, first_offset);
+    if (s == STATUS_OK) s = import_arrivals(r->tp);
     if (s != STATUS_OK) {
         wait_a_moment(r);
         return;

@@ -14,10 +14,10 @@
 #include <string.h>
 
 #include "broker/metadata/cluster_restore.h"
+#include "broker/partition/partition_arrivals.h"
 #include "broker/partition/partition_import.h"
 #include "broker/partition/partition_queue.h"
 #include "broker/partition/retention.h"
-#include "broker/tiering/future_records.h"
 #include "broker/tiering/lost_uploads.h"
 #include "broker/tiering/tiering_backup.h"
 #include "broker/tiering/tiering_impl.h"
@@ -68,7 +68,6 @@ struct tiering_leader {
     uint64_t hurried_end_offset, job_serial, job_end_offset;
     struct lag_mark marks[LAG_MARKS_MAX];
     size_t marks_n;
-    struct future_records future;
     /* Of a compacted topic. The bucket has the other topics' records from before `safe_end_offset`. */
     enum compacted_wait wait;
     uint64_t noted_end_offset, safe_end_offset;
@@ -393,7 +392,7 @@ static const struct remote_object *first_local_damage(const struct tiered_partit
     return NULL;
 }
 
-static uint64_t expired_offset(struct tiering_leader *l, const struct rlog *log,
+static uint64_t expired_offset(const struct tiering_leader *l, const struct rlog *log,
                                const struct topic_config *config)
 {
     const struct tiered_partition *tp = l->tp;
@@ -401,9 +400,14 @@ static uint64_t expired_offset(struct tiering_leader *l, const struct rlog *log,
     if (config->local_retention_ms < 0 && config->local_retention_bytes < 0) return offset;
     size_t n;
     struct rlog_segment_facts *segments = rlog_all_segments(log, &n);
-    future_records_backdate(&l->future, segments, n, offset, env_wall_ms(tiered_env(tp)));
-    offset = retention_local_start(segments, n, config, offset, tp->manifest.chain.end_offset,
-                                   env_wall_ms(tiered_env(tp)));
+    int64_t wall_ms = env_wall_ms(tiered_env(tp));
+    struct retention_age age =
+        partition_retention_age(tp->partition, config->local_retention_ms, wall_ms);
+    /* A timestamp in the future must not keep a segment on the disks that the bucket has anyway. */
+    for (struct rlog_segment_facts *s = segments; s < segments + n; s++)
+        if (s->timestamp_max_ms > age.now_ms)
+            s->timestamp_max_ms = partition_arrived_ms(tp->partition, s->offset_end, wall_ms);
+    offset = retention_local_start(segments, n, config, offset, tp->manifest.chain.end_offset, age);
     free(segments);
     return offset;
 }

@@ -16,7 +16,9 @@
  * the queue to free a low disk, to close its chain, or because copying was disabled. */
 #include <string.h>
 
+#include "broker/partition/partition_arrivals.h"
 #include "broker/tiering/tiering_impl.h"
+#include "common/base/feature_level.h"
 
 enum {
     PUTS_AT_ONCE = 4, /* that the bucket sends */
@@ -187,6 +189,8 @@ static void send_object(struct upload *u)
     o->size_bytes = (uint32_t)u->writer.size_bytes;
     o->is_untimed = u->writer.max_timestamp_ms < 0;
     o->max_timestamp_ms = !o->is_untimed ? u->writer.max_timestamp_ms : wall_ms > 0 ? wall_ms : 0;
+    if (cluster_feature_level(u->service->opts.cluster) >= FEATURE_LEVEL_8)
+        o->arrived_ms = partition_arrived_ms(u->partition, o->end_offset, wall_ms);
     o->is_final |= o->size_bytes >= u->service->object_bytes / 2;
     struct remote_key_text key = remote_object_key(u->id, o);
     u->state = UPLOAD_SENDING;

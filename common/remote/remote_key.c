@@ -30,6 +30,8 @@ struct remote_key_text remote_key_text(struct remote_partition p, const struct r
                  "%016" PRIu64 "/%020" PRIu64 "-%020" PRIu64 "-%" PRIu32 "-%" PRId64 "-%016" PRIx64,
                  o->generation, o->first_offset, o->end_offset, o->term, o->max_timestamp_ms,
                  o->nonce);
+        if (o->arrived_ms != 0)
+            snprintf(at + strlen(at), room - strlen(at), "-%" PRId64, o->arrived_ms);
         break;
     case REMOTE_KEY_MARKER:
         snprintf(at, room, "%016" PRIu64 "/" MARKER_NAME "%020" PRIu64 "-%020" PRIu64,
@@ -75,6 +77,7 @@ static struct remote_key read_name(const char *at)
     key.object.term = (uint32_t)take_number(&at, 10);
     key.object.max_timestamp_ms = (int64_t)take_number(&at, 10);
     key.object.nonce = take_number(&at, 16);
+    key.object.arrived_ms = (int64_t)take_number(&at, 10);
     return key;
 }
 
@@ -87,7 +90,7 @@ static bool has_valid_numbers(const struct remote_key *key)
                m->first_offset <= INT64_MAX;
     return key->kind == REMOTE_KEY_PROBE ||
            (o->generation != 0 && o->first_offset < o->end_offset && o->end_offset <= INT64_MAX &&
-            o->max_timestamp_ms >= 0);
+            o->max_timestamp_ms >= 0 && o->arrived_ms >= 0);
 }
 
 bool remote_key_parse(struct remote_partition p, const char *text, struct remote_key *out)
@@ -99,7 +102,7 @@ bool remote_key_parse(struct remote_partition p, const char *text, struct remote
     return has_valid_numbers(out) && strcmp(text, again.text) == 0;
 }
 
-enum { KEY_NUMBERS = 7 };
+enum { KEY_NUMBERS = 8 };
 
 struct key_numbers {
     uint64_t at[KEY_NUMBERS];
@@ -111,7 +114,8 @@ static struct key_numbers numbers_of(const struct remote_key *key)
     const struct remote_marker *m = &key->marker;
     if (key->kind == REMOTE_KEY_OBJECT)
         return (struct key_numbers){ { key->kind, o->generation, o->first_offset, o->end_offset,
-                                       o->term, (uint64_t)o->max_timestamp_ms, o->nonce } };
+                                       o->term, (uint64_t)o->max_timestamp_ms, o->nonce,
+                                       (uint64_t)o->arrived_ms } };
     if (key->kind == REMOTE_KEY_MARKER)
         return (struct key_numbers){ { key->kind, m->generation, m->log_start_offset,
                                        m->first_offset } };

@@ -1,6 +1,6 @@
 /* The keys of a partition's objects in the bucket, without the configured prefix:
  *
- *     <topic id>/<partition>/<generation>/<first>-<end>-<term>-<max timestamp>-<nonce>
+ *     <topic id>/<partition>/<generation>/<first>-<end>-<term>-<max timestamp>-<nonce>[-<arrival>]
  *     <topic id>/<partition>/<generation>/start-<log start offset>-<first offset of the generation>
  *     <topic id>/<partition>/probe
  *
@@ -44,6 +44,12 @@ struct remote_key {
 struct remote_key_text {
     char text[BUCKET_KEY_SIZE];
 };
+
+/* The time from which the object's last record ages. */
+static inline int64_t remote_object_newest_ms(const struct remote_object *o)
+{
+    return o->arrived_ms > o->max_timestamp_ms ? o->arrived_ms : o->max_timestamp_ms;
+}
 
 /* What all keys of the partition begin with, including the last slash. */
 struct remote_key_text remote_key_prefix(struct remote_partition p);

@@ -161,7 +161,8 @@ static void add_chain(struct restore_cluster_topic *t, int32_t partition,
 static uint64_t expired_offsets(const struct restore_chain *chain, int64_t older_than_ms)
 {
     size_t n = 0;
-    while (n < chain->objects.n && chain->objects.at[n].max_timestamp_ms < older_than_ms) n++;
+    while (n < chain->objects.n && remote_object_newest_ms(&chain->objects.at[n]) < older_than_ms)
+        n++;
     uint64_t offset = n < chain->objects.n ? chain->objects.at[n].first_offset : chain->end_offset;
     return offset > chain->first_offset ? offset - chain->first_offset : 0;
 }

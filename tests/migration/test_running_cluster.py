@@ -224,9 +224,9 @@ def check_word_counts(team, streams, login):
 
 
 def wait_for_retention(target, users):
-    """Waits until Flotilla's default retention has emptied a topic that is as old as the archive."""
-    target.flotilla("topic", "create", "expiring", "--wait")
-    produce(users["shop"], "expiring", [(b"k", b"v")], timestamp=days_ago(ARCHIVE_AGE_DAYS))
+    """Waits until a retention check has emptied a topic."""
+    target.flotilla("topic", "create", "expiring", "--config", "retention.ms=1", "--wait")
+    produce(users["shop"], "expiring", [(b"k", b"v")], timestamp=days_ago(0))
     eventually("retention has run", lambda: not target.flotilla("consume", "expiring"), TIMEOUT_S, pause=0.5)
 
 

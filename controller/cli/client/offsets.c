@@ -72,6 +72,7 @@ static void fill_request(const struct offsets *o, int32_t partition, int64_t tim
     list_offsets_partition_array_init(asked, a, end - (uint32_t)partition);
     q->replica_id = -1;
     q->isolation_level = o->is_read_committed ? 1 : 0;
+    q->counts_arrivals = o->counts_arrivals;
     q->topics.at[0].name = slice_of_text(o->topic);
     asked->n = 0;
     for (int32_t i = partition; i < (int32_t)end; i++) {

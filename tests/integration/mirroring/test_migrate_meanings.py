@@ -4,7 +4,7 @@ import time
 
 import pytest
 from cluster import eventually
-from servers.hosted_sources import HostedSource
+from servers.hosted_sources import HostedSource, offering
 from servers.mirrors import PATIENCE, SMALL, fill, records, topic_status
 from wire import Connection
 
@@ -45,9 +45,22 @@ def test_a_default_of_the_groups_at_the_source_is_named(start_cluster):
     assert "consumer.session.timeout.ms=50000" in report
 
 
+def backfill(source):
+    source.flotilla("topic", "create", "backfill", "--wait")
+    source.flotilla("produce", "backfill", "--format", "%d %v", stdin=f"{int(time.time() * 1000) - 30 * DAY_MS} old\n")
+
+
+def test_a_recent_backfill_of_a_flotilla_is_migrated_without_consent(start_cluster):
+    source, target = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    backfill(source)
+    assert target.ask("migrate", source.bootstrap, "--yes", *PATIENCE)["is_promoted"]
+    assert len(records(target, "backfill")) == 1
+
+
 @pytest.fixture
 def keeping_source(start_cluster):
-    """It reports a retention of a week, and keeps a record that is a month old."""
+    """It reports a retention of a week, and keeps a record that is a month old. Like Kafka, it tells no arrival
+    times, because those need tagged fields."""
     def report_a_week(_request, response):
         for row in (row for result in response["results"] for row in result["configs"]):
             if row["name"] == "retention.ms":
@@ -55,9 +68,9 @@ def keeping_source(start_cluster):
 
     source = start_cluster(settings=[*SMALL, "brokers:log.retention.ms=-1"])
     fill(source, "fresh")
-    source.flotilla("topic", "create", "backfill", "--wait")
-    source.flotilla("produce", "backfill", "--format", "%d %v", stdin=f"{int(time.time() * 1000) - 30 * DAY_MS} old\n")
-    with HostedSource(source.bootstrap, DescribeConfigs=report_a_week) as proxy:
+    backfill(source)
+    without_tags = offering({"Fetch": 11, "ListOffsets": 5})
+    with HostedSource(source.bootstrap, ApiVersions=without_tags, DescribeConfigs=report_a_week) as proxy:
         yield proxy
 
 

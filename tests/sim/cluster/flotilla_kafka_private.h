@@ -106,6 +106,8 @@ struct kafka *kafka_writer_client(const struct kafka_writer *w);
 uint64_t kafka_writer_key(const struct kafka_writer *w, uint64_t value);
 /* The first key of each batch gets up to this many more bytes. Not for compacted topics. */
 void kafka_writer_pad(struct kafka_writer *w, size_t bytes_max);
+/* Its records' timestamps are this much earlier than its clock. */
+void kafka_writer_backdate(struct kafka_writer *w, int64_t by_ms);
 
 /* Nobody starts anything new; then, when the links are gone, the memory. */
 void kafka_writers_end(struct kafka *k);

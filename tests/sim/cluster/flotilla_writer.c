@@ -48,6 +48,7 @@ struct kafka_writer {
     uint64_t value_next;
     uint64_t keys; /* 0: one, its name */
     size_t padding_bytes_max;
+    int64_t backdated_ms;
     struct list batches;
     size_t in_flight;
     struct kafka_request ask;
@@ -100,6 +101,11 @@ struct kafka_writer *kafka_writer_new(struct kafka *k, const char *name, const c
 void kafka_writer_keys(struct kafka_writer *w, uint64_t keys)
 {
     w->keys = keys;
+}
+
+void kafka_writer_backdate(struct kafka_writer *w, int64_t by_ms)
+{
+    w->backdated_ms = by_ms;
 }
 
 void kafka_writer_pad(struct kafka_writer *w, size_t bytes_max)
@@ -215,7 +221,7 @@ static struct buf *batch_bytes(const struct kafka_batch *b)
         snprintf(keys[i], sizeof keys[i], "%s-%llu", w->name,
                  (unsigned long long)kafka_writer_key(w, b->first + i));
         records[i] = (struct record){ .offset = i,
-                                      .timestamp_ms = env_wall_ms(w->kafka->env),
+                                      .timestamp_ms = env_wall_ms(w->kafka->env) - w->backdated_ms,
                                       .key = slice_of_text(keys[i]),
                                       .value = slice_of_text(values[i]) };
     }

@@ -455,6 +455,7 @@ TEST(retention_of_a_copy_begins_with_the_first_write_after_a_switch)
     flotilla_run(STANDBY->f, 10000);
     assert_int_equal(records_in(STANDBY, "t"), 10);
     assert_int_equal(produce_one(STANDBY, "t"), 0);
+    flotilla_run(STANDBY->f, 10000); /* until a retention check has noted its arrival */
     sim_wall_jump(flotilla_sim(STANDBY->f), 2 * (int64_t)DAY_MS);
     flotilla_run(STANDBY->f, 10000);
     assert_int_equal(records_in(STANDBY, "t"), 0);

@@ -94,7 +94,7 @@ static bool is_pending(const struct partition_offset *item)
 struct offset_query {
     int64_t timestamp;
     int16_t version;
-    bool is_read_committed, wants_discarded;
+    bool is_read_committed, wants_discarded, counts_arrivals;
 };
 
 static void fill_list_offsets(const struct remote *r, int32_t leader, struct offset_query query,
@@ -105,7 +105,8 @@ static void fill_list_offsets(const struct remote *r, int32_t leader, struct off
     struct list_offsets_topic *topic = NULL;
     *q = (struct list_offsets_request){ .replica_id = -1,
                                         .isolation_level = query.is_read_committed,
-                                        .wants_discarded = query.wants_discarded };
+                                        .wants_discarded = query.wants_discarded,
+                                        .counts_arrivals = query.counts_arrivals };
     q->topics.at = allocate(a, n, sizeof *q->topics.at);
     for (const struct partition_offset *item = items; item < items + n; item++) {
         if (!is_pending(item) || remote_leader(r, item->topic, item->partition) != leader) continue;
@@ -211,6 +212,15 @@ void inventory_offsets_since(struct remote *r, int64_t time_ms, struct partition
                              size_t n)
 {
     list_offsets(r, (struct offset_query){ time_ms, .version = LIST_OFFSETS_VERSION }, items, n);
+}
+
+void inventory_offsets_retained(struct remote *r, struct partition_offset *items, size_t n)
+{
+    bool has_tags = brokers_version(r->brokers, API_LIST_OFFSETS) >= NEWEST_VERSION;
+    list_offsets(r,
+                 (struct offset_query){ .version = has_tags ? NEWEST_VERSION : LIST_OFFSETS_VERSION,
+                                        .counts_arrivals = true },
+                 items, n);
 }
 
 bool inventory_log_dirs(struct remote *r,

@@ -51,6 +51,9 @@ void inventory_offsets(struct remote *r, enum offset_kind kind, struct partition
 /* The same for the first record at or after a time. Without one, the offset is -1 and the error 0. */
 void inventory_offsets_since(struct remote *r, int64_t time_ms, struct partition_offset *items,
                              size_t n);
+/* The same for the first record that is no older than its item's `since_ms`, as retention sees it. A
+ * Flotilla broker counts the arrival of a record too. */
+void inventory_offsets_retained(struct remote *r, struct partition_offset *items, size_t n);
 /* Calls back for each topic of each broker's disks. Returns whether every broker has listed its own. */
 bool inventory_log_dirs(struct remote *r,
                         void (*each)(void *arg, const struct describe_log_dirs_topic_result *t),

@@ -1,4 +1,4 @@
-/* Predicts from the source's timestamps which topics would lose records to retention.ms at the
+/* Predicts from the source's timestamps, and a Flotilla's arrival times, which topics would lose records to retention.ms at the
  * promotion. The controllers make the binding check, on the copy. */
 #include <inttypes.h>
 
@@ -77,7 +77,7 @@ void preflight_check_expiry(struct inspection *x)
     /* The first records are read before and after. Otherwise a new record in an empty log, or a
      * purge, would look like an expiry. */
     inventory_offsets_since(x->source, 0, first, n);
-    inventory_offsets_since(x->source, 0, kept, n);
+    inventory_offsets_retained(x->source, kept, n);
     for (size_t p = 0; p < n; p++)
         if (first[p].offset < 0) kept[p].offset = 0;
     inventory_offsets_since(x->source, 0, first, n);

@@ -83,6 +83,7 @@ static bool warn_of_records(struct cli *cli, struct brokers *b, const char *topi
 {
     struct offsets o;
     offsets_see(&o, cli, b, topic, loop_now_ms(&cli->loop) + REQUEST_MS);
+    o.counts_arrivals = true;
     uint32_t n = o.place.partitions_n;
     struct trim *trims = arena_array(&cli->arena, n + 1, sizeof *trims);
     ASSERT(trims != NULL);

@@ -3,6 +3,11 @@
 #include "common/base/limits.h"
 #include "tests/lib/c/test.h"
 
+static struct retention_age by_timestamps(int64_t now_ms)
+{
+    return (struct retention_age){ now_ms, .arrived_offset = UINT64_MAX };
+}
+
 static struct dedup_digest digest(uint64_t id)
 {
     struct dedup_digest d = { 0 };
@@ -68,7 +73,7 @@ TEST(local_retention_keeps_the_segments_of_the_last_six_minutes)
     struct topic_config c = topic_config_default();
     c.is_tiered = true;
     c.local_retention_ms = 1;
-    assert_int_equal(retention_local_start(segments, 3, &c, 0, 30, 362000), 20);
+    assert_int_equal(retention_local_start(segments, 3, &c, 0, 30, by_timestamps(362000)), 20);
     c.role.deduplicates = true;
-    assert_int_equal(retention_local_start(segments, 3, &c, 0, 30, 362000), 10);
+    assert_int_equal(retention_local_start(segments, 3, &c, 0, 30, by_timestamps(362000)), 10);
 }

@@ -165,6 +165,15 @@ TEST(a_producer_is_forgotten_by_the_logs_time_alone)
     assert_int_equal(check(f, batch(3, 0, 0, 1), &offset), PRODUCERS_REPEAT);
 }
 
+TEST(a_backfill_whose_timestamps_leap_expires_no_producer_that_wrote_recently)
+{
+    struct fixture *f = *state;
+    producers_keep_from(f->p, f->offset + 1); /* only the first producer has written long ago */
+    for (int64_t id = 1; id <= PRODUCERS_KEPT + 5; id++) commit(f, batch_at(id, 0, 1000));
+    commit(f, batch_at(3, 1, 1001 + DAY_MS));
+    assert_int_equal(producers_count(f->p), PRODUCERS_KEPT + 4);
+}
+
 /* P4. Old records are copied into a log that others write to now. */
 TEST(who_writes_old_records_is_remembered_like_the_others)
 {

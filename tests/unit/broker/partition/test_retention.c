@@ -1,6 +1,11 @@
 #include "broker/partition/retention.h"
 #include "tests/lib/c/test.h"
 
+static struct retention_age by_timestamps(int64_t now_ms)
+{
+    return (struct retention_age){ now_ms, .arrived_offset = UINT64_MAX };
+}
+
 enum { N = 4 };
 
 /* Four segments of 100 offsets and 1000 bytes, their newest records at 1000, 2000, 3000, 4000 ms. */
@@ -21,7 +26,7 @@ static uint64_t start(int64_t retention_ms, int64_t retention_bytes, uint64_t lo
     c.retention_ms = retention_ms;
     c.retention_bytes = retention_bytes;
     segments(s);
-    return retention_log_start(s, N, &c, log_start, high_watermark, now_ms);
+    return retention_log_start(s, N, &c, log_start, high_watermark, by_timestamps(now_ms));
 }
 
 TEST(nothing_goes_without_limits)
@@ -35,6 +40,23 @@ TEST(segments_older_than_the_limit_go_but_never_the_last)
     assert_int_equal(start(500, -1, 0, 400, 1501), 100);
     assert_int_equal(start(500, -1, 0, 400, 2600), 200);
     assert_int_equal(start(0, -1, 0, 400, 1000000), 300);
+}
+
+TEST(old_timestamps_delete_only_what_has_arrived_long_ago)
+{
+    struct rlog_segment_facts s[N];
+    struct topic_config c = topic_config_default();
+    c.retention_ms = 500;
+    segments(s);
+    assert_int_equal(retention_log_start(s, N, &c, 0, 400, (struct retention_age){ 9000, 0 }), 0);
+    assert_int_equal(retention_log_start(s, N, &c, 0, 400, (struct retention_age){ 9000, 150 }),
+                     150);
+    assert_int_equal(retention_log_start(s, N, &c, 170, 400, (struct retention_age){ 9000, 150 }),
+                     170);
+    assert_int_equal(retention_log_start(s, N, &c, 0, 400, (struct retention_age){ 1501, 150 }),
+                     100);
+    c.retention_bytes = 2000;
+    assert_int_equal(retention_log_start(s, N, &c, 0, 400, (struct retention_age){ 9000, 0 }), 200);
 }
 
 TEST(a_segment_goes_when_the_rest_still_has_the_bytes)
@@ -63,9 +85,9 @@ TEST(records_without_a_time_go_with_those_behind_them)
     segments(s);
     s[0].timestamp_max_ms = s[2].timestamp_max_ms = -1;
     c.retention_ms = 500;
-    assert_int_equal(retention_log_start(s, N, &c, 0, 400, 2500), 0);
-    assert_int_equal(retention_log_start(s, N, &c, 0, 400, 2501), 200);
-    assert_int_equal(retention_log_start(s, N, &c, 0, 400, 1000000), 200);
+    assert_int_equal(retention_log_start(s, N, &c, 0, 400, by_timestamps(2500)), 0);
+    assert_int_equal(retention_log_start(s, N, &c, 0, 400, by_timestamps(2501)), 200);
+    assert_int_equal(retention_log_start(s, N, &c, 0, 400, by_timestamps(1000000)), 200);
 }
 
 TEST(a_large_segment_is_purged_later_and_not_just_before_it_expires)
@@ -89,5 +111,5 @@ TEST(padding_does_not_count_towards_retention_bytes)
     segments(s);
     s[N - 1].barrier_bytes = 1000;
     c.retention_bytes = 2000;
-    assert_int_equal(retention_log_start(s, N, &c, 0, 400, 0), 100);
+    assert_int_equal(retention_log_start(s, N, &c, 0, 400, by_timestamps(0)), 100);
 }

@@ -152,6 +152,21 @@ TEST(keys_compare_as_equal_only_if_their_texts_are_equal)
     }
 }
 
+TEST(a_key_carries_the_arrival_only_if_that_is_known)
+{
+    struct remote_key key;
+    struct remote_object dated = object;
+    dated.arrived_ms = 5000;
+    const struct remote_key_text old = remote_object_key(partition, &object);
+    const struct remote_key_text text = remote_object_key(partition, &dated);
+    assert_string_equal(text.text, arena_printf(&arena, "%s-5000", old.text));
+    assert_true(remote_key_parse(partition, text.text, &key));
+    assert_int_equal(remote_object_newest_ms(&key.object), 5000);
+    assert_true(remote_key_parse(partition, old.text, &key));
+    assert_int_equal(remote_object_newest_ms(&key.object), object.max_timestamp_ms);
+    assert_false(remote_key_parse(partition, arena_printf(&arena, "%s-0", old.text), &key));
+}
+
 TEST(only_the_exact_text_of_a_key_is_parsed)
 {
     static const char *const foreign[] = {
