@@ -15,6 +15,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
+#include "common/rpc/hello_race.h"
 #include "common/rpc/login.h"
 #include "proto/gen/api.h"
 
@@ -34,9 +35,9 @@ struct controller_link {
     bool is_pinging;
     struct process_id process; /* node_id -1 until its hello said it */
     struct greeting theirs;
-    struct err refusal; /* the last one that was said */
-    bool is_refused;    /* by the controller there, with these words */
-    bool is_former;     /* it was learned, and is no member's address any more */
+    struct hello_refusal refusal;
+    bool is_refused; /* by the controller there, with these words */
+    bool is_former;  /* it was learned, and is no member's address any more */
 };
 
 struct client {
@@ -199,11 +200,9 @@ static void log_in(void *owner, struct link *k)
     login_start(((struct controller_link *)owner)->login, k);
 }
 
-/* Once, not at every try: until it succeeds or another reason is given. */
 static void trace_refusal(struct controller_link *cl, const char *why)
 {
-    if (strcmp(cl->refusal.text, why) == 0) return;
-    err_set(&cl->refusal, "%s", why);
+    if (!hello_refusal_note(&cl->refusal, why, env_now_ms(cl->client->opts.env))) return;
     TRACE_WARN(cl->client->opts.env->trace,
                "handshake with controller failed address=%s reason=\"%s\"", link_name(cl->link),
                why);
@@ -232,7 +231,7 @@ static void on_greeted(struct hello *h, enum status result, const struct greetin
     }
     cl->process = theirs->process;
     cl->theirs = *theirs;
-    cl->refusal.text[0] = '\0';
+    cl->refusal.reason.text[0] = '\0';
     link_accept(cl->link);
 }
 
@@ -561,7 +560,7 @@ const char *client_refusal(const struct client *c)
     for (size_t i = 0; i < c->links_n; i++) {
         if (c->links[i].is_former) continue;
         if (link_is_up(c->links[i].link)) return NULL;
-        if (c->links[i].is_refused) why = c->links[i].refusal.text;
+        if (c->links[i].is_refused) why = c->links[i].refusal.reason.text;
         if (why == NULL) why = link_tls_problem(c->links[i].link);
     }
     return why;

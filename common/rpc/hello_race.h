@@ -4,7 +4,10 @@
 #define FLOTILLA_RPC_HELLO_RACE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <string.h>
+
+#include "common/base/err.h"
 
 #define HELLO_NOT_REGISTERED "the broker is not registered yet, or is awaiting replacement"
 /* The first Hello of a restarted node usually precedes the call back to it. */
@@ -21,6 +24,26 @@ static inline bool hello_is_race(const char *rejection)
     return strstr(rejection, HELLO_NOT_REGISTERED) != NULL ||
            strstr(rejection, HELLO_UNCONFIRMED) != NULL ||
            strstr(rejection, HELLO_AGE_FELL) != NULL;
+}
+
+/* The latest rejection of a link's Hello. Its owner empties the text when a Hello succeeds. */
+struct hello_refusal {
+    struct err reason;
+    uint64_t warn_at_ms; /* if that reason lasts; 0: the warning was logged */
+};
+
+/* Returns whether to warn now: once for each reason, and for a race only if it has lasted. */
+static inline bool hello_refusal_note(struct hello_refusal *r, const char *why, uint64_t now_ms)
+{
+    if (strcmp(r->reason.text, why) != 0) {
+        err_set(&r->reason, "%s", why);
+        r->warn_at_ms = now_ms + (hello_is_race(why) ? HELLO_RACE_MS : 0);
+    } else if (r->warn_at_ms == 0) {
+        return false;
+    }
+    if (now_ms < r->warn_at_ms) return false;
+    r->warn_at_ms = 0;
+    return true;
 }
 
 #endif

@@ -39,8 +39,7 @@ struct peer {
     bool has_missed_ping; /* the latest one that ended on this connection */
     struct list probes;   /* of struct mesh_probe, which wait for the ping */
     struct greeting theirs;
-    struct err refusal;  /* the last one */
-    uint64_t warn_at_ms; /* if that refusal lasts; 0: the warning was logged */
+    struct hello_refusal refusal;
     struct env_timer watch;
     struct env_timer room;
     UT_hash_handle hh;
@@ -258,18 +257,9 @@ static bool is_expected(const struct peer *p, const struct greeting *theirs)
            theirs->process.node_id == p->key.node_id;
 }
 
-/* Once, not at every try: until it succeeds or another reason is given. */
 static void trace_refusal(struct peer *p, const char *why)
 {
-    uint64_t now_ms = env_now_ms(p->mesh->opts.env);
-    if (strcmp(p->refusal.text, why) != 0) {
-        err_set(&p->refusal, "%s", why);
-        p->warn_at_ms = now_ms + (hello_is_race(why) ? HELLO_RACE_MS : 0);
-    } else if (p->warn_at_ms == 0) {
-        return;
-    }
-    if (now_ms < p->warn_at_ms) return;
-    p->warn_at_ms = 0;
+    if (!hello_refusal_note(&p->refusal, why, env_now_ms(p->mesh->opts.env))) return;
     TRACE_WARN(p->mesh->opts.env->trace, "handshake with peer failed peer=%s reason=\"%s\"",
                link_name(p->link), why);
 }
@@ -296,7 +286,7 @@ static void on_greeted(struct hello *h, enum status result, const struct greetin
         return;
     }
     p->theirs = *theirs;
-    p->refusal.text[0] = '\0';
+    p->refusal.reason.text[0] = '\0';
     link_accept(p->link);
 }
 
@@ -415,7 +405,7 @@ static void on_down(void *owner, struct link *k, enum status why)
 static void on_failed(void *owner, struct link *k, enum status why)
 {
     struct peer *p = owner;
-    if (link_tls_problem(k) != NULL) err_set(&p->refusal, "%s", link_tls_problem(k));
+    if (link_tls_problem(k) != NULL) err_set(&p->refusal.reason, "%s", link_tls_problem(k));
     if (p->was_up)
         TRACE_DEBUG(p->mesh->opts.env->trace, "cannot connect to peer peer=%s reason=\"%s\"",
                     link_name(k), status_text(why));
@@ -462,7 +452,7 @@ bool mesh_is_up(const struct mesh *m, struct process_id process)
 const char *mesh_refusal(const struct mesh *m, struct process_id process)
 {
     struct peer *p = find(m, process);
-    return p != NULL && p->refusal.text[0] != '\0' ? p->refusal.text : NULL;
+    return p != NULL && p->refusal.reason.text[0] != '\0' ? p->refusal.reason.text : NULL;
 }
 
 bool mesh_was_up_within(const struct mesh *m, struct process_id process, uint64_t ms)

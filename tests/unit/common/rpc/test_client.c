@@ -1,4 +1,5 @@
 #include "common/rpc/client.h"
+#include "common/rpc/hello_race.h"
 #include "tests/lib/c/test.h"
 #include "tests/unit/common/rpc/party.h"
 
@@ -232,6 +233,21 @@ TEST(one_that_is_refused_is_not_asked_any_more)
     world_run(s->w, 20000);
     assert_int_equal(again.answered_by, 2);
     assert_int_equal(s->executed[1], 1);
+}
+
+TEST(a_rejection_that_may_be_a_race_is_logged_only_if_it_lasts)
+{
+    static const char line[] = "handshake with controller failed";
+    struct asker *s = *state;
+    struct question q;
+    for (int i = 1; i <= 3; i++) s->w->party[i]->refuses = HELLO_AGE_FELL;
+    asker_open(s, true);
+    question_ask(&q, s, true, false, 3 * HELLO_RACE_MS);
+    world_run(s->w, HELLO_RACE_MS - 1000);
+    assert_non_null(strstr(client_refusal(s->client), HELLO_AGE_FELL));
+    assert_int_equal(sim_process_trace_count(s->w->outside, line), 0);
+    world_run(s->w, 3 * HELLO_RACE_MS);
+    assert_int_equal(sim_process_trace_count(s->w->outside, line), 3);
 }
 
 TEST(one_that_says_no_hello_asks_around)
