@@ -14,7 +14,7 @@
  *                           out of order           said only by who leads for certain (on_proven)
  * 4 replica_propose         stamped, appended     DISK_FULL, NOT_LEADER: nothing was appended
  * 5 on_committed            all waiters: offset   LEADERSHIP_LOST: unknown outcome
- *                           (partition_insync)
+ *                           (partition_insync)     NOT_LEADER: the successor has replaced the entry
  * 6 on_deadline             waits no more         in line: nothing was appended; in flight: unknown
  *
  * A partition validates one batch at a time. Validating its batches in parallel would need more
@@ -261,6 +261,8 @@ enum status append_propose(struct partition *p, struct partition_append *a)
         .type = ENTRY_BATCH,
         .piece = a->batch,
         .count = (uint32_t)a->view.count,
+        /* A client without a producer id repeats a batch of unknown outcome, and may double it. */
+        .awaits_outcome = a->needs_validation && a->view.producer_id < 0,
         .cb = on_committed,
     };
     enum status s = replica_propose(p->replica, &f->proposal);
@@ -382,6 +384,7 @@ static void on_committed(struct proposal *proposal, enum status result)
         struct partition_append *a = LIST_ENTRY(f->appends.next, struct partition_append, node);
         a->base_offset = f->proposal.offset;
         a->log_append_time_ms = f->log_append_time_ms;
+        if (result == STATUS_NOT_LEADER) a->was_appended = false;
         if (result == STATUS_OK && insync_hold(a)) continue;
         answer_now(a, result); /* P1 */
     }

@@ -117,7 +117,7 @@ void apply_run(struct replica *r)
     rlog_release_to(r->log, r->applied_index);
     r->spec.machine->applied(r->spec.machine_arg, r->applied_index);
     changes_applied(r);
-    proposals_applied(r);
+    proposals_settle(r);
 }
 
 void apply_dispose(struct replica *r)

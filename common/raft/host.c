@@ -571,6 +571,7 @@ static enum status receive_messages(struct host *h, struct process_id from, uint
         if (m->n > 0) r->damage_met_term = 0;
         m->said_ms = said_ms;
         m->incarnation = incarnation;
+        if (m->rpc.type == RAFT_APPEND_ENTRIES) proposals_on_append(r, &m->rpc.append_entries);
         if (!mailbox_push(&r->mailbox, m)) continue;
         if (is_routine(r, pm))
             replica_wake_for_heartbeat(r);

@@ -125,6 +125,7 @@ static void raft_stop(struct replica *r)
 void replica_dispose(struct replica *r)
 {
     raft_stop(r);
+    env_timer_stop(r->host->env, &r->outcome_timer);
     lanes_dispose(r);
     apply_dispose(r);
     checkpoint_dispose(r);

@@ -10,7 +10,8 @@
  *   7 changes, transfers         5 role, timer                 a new role or timeout sets no flag
  *
  * A promise takes a sync: effects stop behind it (EFFECTS_HELD, REPLICA_HOLDING) and go on when it is
- * durable. libraft's update stays valid until the next step, and none comes before.
+ * durable. libraft's update stays valid until the next step, and none comes before. Only a deposed
+ * leader's new role does not wait for a slow sync (resign_while_held).
  * When libraft refuses a message its state may have moved in memory only: close, start from disk. */
 #include "common/raft/replica.h"
 
@@ -59,6 +60,7 @@ static void promise_start(struct replica *r)
     rlog_facts(r->log, &log);
     r->effects = EFFECTS_HELD;
     r->state = REPLICA_HOLDING;
+    r->promise_began_ms = env_now_ms(r->host->env);
     replica_child_begin(r);
     hard_state_put(r->host->shard.hard_state, r->key.raft_group, r->key.replica_id,
                    (struct hard_state_value){ .term = (uint32_t)raft_current_term(&r->raft),
@@ -589,13 +591,22 @@ static bool step_next(struct replica *r)
 
 /* ---- between steps: the machine ---- */
 
+/* Stepping down promises nothing, so a slow disk must not keep the clients here. A prompt sync is
+ * awaited, because the successor needs as long for its votes, and the clients can then be sent to it. */
+static void resign_while_held(struct replica *r)
+{
+    if (r->effects == EFFECTS_HELD && r->role == REPLICA_LEADER && !replica_is_leader(r) &&
+        now_ms(r) - r->promise_began_ms >= r->host->options.tick_ms)
+        take_role(r);
+}
+
 static void tell_role(struct replica *r)
 {
     if (!r->role_is_untold) return;
     r->role_is_untold = false;
     if (r->leadership_was_lost) {
         r->leadership_was_lost = false;
-        proposals_end(r, STATUS_LEADERSHIP_LOST);
+        proposals_deposed(r);
         changes_end(r, STATUS_LEADERSHIP_LOST);
         transfer_end(r, STATUS_OK);
     }
@@ -699,8 +710,10 @@ void replica_run(struct replica *r)
 {
     while (r->reopen == REOPEN_NOT && replica_can_step(r) && step_next(r));
     if (r->reopen == REOPEN_NOT && r->raft_is_up) {
+        resign_while_held(r);
         tell_role(r); /* its losses come before what was committed since */
         apply_run(r);
+        if (r->reopen == REOPEN_NOT) proposals_settle(r);
         check_read_floor(r);
     }
     if (r->reopen == REOPEN_NOT && r->raft_is_up) tell_serving(r);
@@ -709,7 +722,8 @@ void replica_run(struct replica *r)
     if (r->reopen == REOPEN_NOT && r->raft_is_up) checkpoint_poll(r);
     if (r->reopen == REOPEN_NOT && r->raft_is_up) compaction_run(r);
     if (r->reopen == REOPEN_NOT && r->raft_is_up) mend_run(r);
-    if (r->reopen == REOPEN_NOT && r->closing != NULL && !checkpoint_last(r))
+    if (r->reopen == REOPEN_NOT && r->closing != NULL && !proposals_delay_close(r) &&
+        !checkpoint_last(r))
         replica_reopen(r, REOPEN_NEVER);
     if (r->reopen == REOPEN_WITH_ROOM && r->closing != NULL)
         replica_reopen(r, REOPEN_NEVER); /* P9: an end needs no room */

@@ -59,6 +59,8 @@ struct replica_spec {
 
 /* ---- proposals ---- */
 
+enum { PROPOSAL_OUTCOME_WAIT_MS = 4000 };
+
 /* One entry on its way to commit. Embedded in the request that waits. */
 struct proposal {
     enum entry_type type;
@@ -66,8 +68,12 @@ struct proposal {
      * stamped in place by the replica; the buf's holder must be the only user of those bytes. */
     struct piece piece;
     uint32_t count; /* offsets it takes */
+    /* Its sender cannot safely repeat it. If the leader is deposed or closed first, the callback waits
+     * up to PROPOSAL_OUTCOME_WAIT_MS for the outcome, and OK may then come before the entry is applied. */
+    bool awaits_outcome;
     /* Exactly once. OK: committed, and it is this entry (same term) that stands at `index`; called
-     * after apply. LEADERSHIP_LOST: unknown outcome. CANCELED by proposal_forget is not called. */
+     * after apply. NOT_LEADER, only with awaits_outcome: it will never commit. LEADERSHIP_LOST: unknown
+     * outcome. CANCELED by proposal_forget is not called. */
     void (*cb)(struct proposal *p, enum status result);
     /* filled by replica_propose */
     uint64_t index;

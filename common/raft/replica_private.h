@@ -171,6 +171,7 @@ struct replica {
     struct entry submitting;
     struct mailbox_message *receiving; /* the append whose part is being performed */
     struct hard_state_put promise;
+    uint64_t promise_began_ms;
 
     /* the log */
     struct rlog *log; /* NULL while it is closed */
@@ -243,7 +244,11 @@ struct replica {
     bool vote_is_split;    /* another one has asked in the same term */
     uint64_t late_read_ms; /* when it last stepped aside for a read that hangs */
 
-    struct list proposals; /* rising index */
+    struct list proposals;          /* of one term, by rising index */
+    struct env_timer outcome_timer; /* ends the wait of those that await their outcome */
+    struct {
+        uint64_t term, index;
+    } proven; /* a successor has shown that the entries of that term are committed up to that index */
     struct confirms confirms;
     struct list lanes;
     struct list changes; /* waiting; the first may be running */
@@ -373,7 +378,14 @@ void replica_free_memory(struct replica *r); /* the last step of both ends */
 
 /* ---- proposals.c, apply.c, changes.c, transfer.c, confirm.c, checkpoint.c ---- */
 
-void proposals_applied(struct replica *r);
+/* Calls back those whose outcome is known. */
+void proposals_settle(struct replica *r);
+/* Leadership has ended: only the proposals that await their outcome stay. */
+void proposals_deposed(struct replica *r);
+/* An AppendEntries request has arrived, which may have to wait for its step. */
+void proposals_on_append(struct replica *r, const struct raft_append_entries *append);
+/* Whether a close must wait for an outcome. The replica is woken when that may have changed. */
+bool proposals_delay_close(struct replica *r);
 void proposals_end(struct replica *r, enum status why);
 
 void apply_run(struct replica *r);
