@@ -7,6 +7,9 @@
  * 4. When the broker returns, an admin client gets no error that would make it ask again. Its idle
  *    connections that got a response with a hidden broker are finished.
  *
+ * A connection that has produced without a producer id takes part only in the rounds for such
+ * producers, and any other only in the rest.
+ *
  * A response that hides the broker ends steps 1 to 3 for its connection. No decision relates one
  * connection to another, because different clients can share an address, a user and a client id.
  *
@@ -52,11 +55,17 @@ enum {
  * for it and miss its heartbeats, and a share consumer would lose its acquired records. */
 enum connection_use { USE_OTHER, USE_CONSUME, USE_PRODUCE, USE_TRANSACTIONS };
 
+struct latest_round {
+    struct reconnect_round turns;
+    uint64_t number; /* 0: there has been none */
+    uint64_t began_us;
+};
+
 struct client_reconnects {
     struct env *env;
     struct service *service;
-    uint64_t round_number, began_us;
-    struct reconnect_round round;
+    uint64_t rounds_n;
+    struct latest_round rounds[AUDIENCES];
     uint64_t *closed_total;
     /* Of the current step. */
     enum reconnect_scope scope;
@@ -112,16 +121,33 @@ static enum connection_use use_of(const struct caller *caller)
     }
 }
 
-static void join_round(struct client_reconnects *r, struct caller *caller)
+/* The CLI and mirrors name no software, and write only with a producer id. Any other connection has
+ * joined a round if it has been seen to consume or to run a transaction. */
+bool client_repeats_safely(const struct caller *caller)
 {
+    if (caller->producer_use != PRODUCER_USE_NONE)
+        return caller->producer_use == PRODUCER_USE_IDEMPOTENT;
+    return caller->software[0] == '\0' || caller->reconnect_round != 0;
+}
+
+static const struct latest_round *round_of(const struct client_reconnects *r,
+                                           const struct caller *caller)
+{
+    bool is_plain = caller->producer_use == PRODUCER_USE_PLAIN;
+    return &r->rounds[is_plain ? AUDIENCE_PLAIN_PRODUCERS : AUDIENCE_SAFE_REPEATS];
+}
+
+static void join_round(const struct latest_round *round, struct caller *caller)
+{
+    if (round->number == 0 || caller->reconnect_round == round->number) return;
     uint64_t due_ms = caller->opened_us / 1000 + RECONNECT_PAUSE_MS;
-    if (caller->opened_us <= r->began_us)
-        due_ms = r->began_us / 1000 + FIRST_DELAY_MS +
-                 RECONNECT_PAUSE_MS * r->round.rank / r->round.survivors_n;
+    if (caller->opened_us <= round->began_us)
+        due_ms = round->began_us / 1000 + FIRST_DELAY_MS +
+                 RECONNECT_PAUSE_MS * round->turns.rank / round->turns.survivors_n;
     else if (caller->reconnect_due_ms == DUE_ON_RETURN)
         due_ms = 0;
     caller->reconnects = 0;
-    caller->reconnect_round = r->round_number;
+    caller->reconnect_round = round->number;
     caller->reconnect_due_ms = due_ms;
 }
 
@@ -130,16 +156,18 @@ static bool is_due(const struct client_reconnects *r, const struct connection *c
     const struct caller *caller = connection_user(c);
     uint64_t now_ms = env_now_ms(r->env), due_ms = caller->reconnect_due_ms;
     uint64_t active_ms = connection_active_us(c) / 1000;
-    if (caller->reconnect_round != r->round_number || due_ms == 0 || now_ms < due_ms) return false;
-    bool is_repeat = caller->opened_us > r->began_us;
-    if (is_repeat && !r->takes_repeats) return false;
+    const struct latest_round *round = round_of(r, caller);
+    if (caller->reconnect_round != round->number || due_ms == 0 || now_ms < due_ms) return false;
+    bool is_repeat = caller->opened_us > round->began_us;
+    bool takes_repeat = r->takes_repeats && now_ms < round->began_us / 1000 + RECONNECT_REPEATS_MS;
+    if (is_repeat && !takes_repeat) return false;
     if (use_of(caller) == USE_TRANSACTIONS) return now_ms < active_ms + RECENT_MS;
     if (connection_requests(c) > 0) return now_ms >= due_ms + BUSY_DELAY_MS;
     if (now_ms < active_ms + RECONNECT_PAUSE_MS) return true;
     /* A producer that waits for the silent broker's response does not connect again. Half of the
      * survivors therefore keep its connections, so that it has one to ask. */
     return now_ms >= due_ms + IDLE_DELAY_MS && now_ms < active_ms + RECENT_MS &&
-           r->round.rank < r->round.survivors_n / 2;
+           round->turns.rank < round->turns.survivors_n / 2;
 }
 
 /* The CLI and mirrors, which name no software, ask by themselves. */
@@ -162,6 +190,12 @@ static void finish(struct client_reconnects *r, struct connection *c)
     ++*r->closed_total;
 }
 
+static bool covers_producer(enum reconnect_scope scope, const struct caller *caller)
+{
+    return scope == RECONNECT_ALL ||
+           (scope == RECONNECT_SAFE_REPEATS && client_repeats_safely(caller));
+}
+
 static void visit_connection(void *arg, struct connection *c)
 {
     struct client_reconnects *r = arg;
@@ -169,14 +203,14 @@ static void visit_connection(void *arg, struct connection *c)
     enum connection_use use = use_of(caller);
     if (caller->has_used_acks_0) return; /* its client would not repeat a discarded request */
     if (!can_be_told(caller)) return;
-    if (use != USE_OTHER && caller->reconnect_round != r->round_number) join_round(r, caller);
+    if (use != USE_OTHER) join_round(round_of(r, caller), caller);
     if (r->budget == 0) return;
     if (r->scope == RECONNECT_ADMINS) {
         if (caller->reconnect_due_ms == DUE_ON_RETURN && connection_requests(c) == 0 &&
             env_now_ms(r->env) >= connection_active_us(c) / 1000 + BUSY_DELAY_MS)
             finish(r, c);
-    } else if (r->scope == RECONNECT_ALL && (use == USE_PRODUCE || use == USE_TRANSACTIONS)) {
-        if (is_due(r, c)) finish(r, c);
+    } else if (use == USE_PRODUCE || use == USE_TRANSACTIONS) {
+        if (covers_producer(r->scope, caller) && is_due(r, c)) finish(r, c);
     }
 }
 
@@ -187,20 +221,21 @@ static void visit_listener(void *arg, struct listener *l)
 
 void client_reconnects_step(struct client_reconnects *r, enum reconnect_scope scope)
 {
-    ASSERT(r->round_number > 0);
+    ASSERT(r->rounds_n > 0);
     r->scope = scope;
     r->budget = RECONNECTS_PER_STEP;
     r->takes_repeats = false; /* most repeats are needless, so first attempts go before them */
     service_each_listener(r->service, visit_listener, r);
-    r->takes_repeats = env_now_ms(r->env) < r->began_us / 1000 + RECONNECT_REPEATS_MS;
-    if (r->takes_repeats) service_each_listener(r->service, visit_listener, r);
+    r->takes_repeats = true;
+    service_each_listener(r->service, visit_listener, r);
 }
 
 bool client_reconnects_claim_fetch(struct client_reconnects *r, struct caller *caller)
 {
     uint64_t now_ms = env_now_ms(r->env);
-    if (caller->opened_us > r->began_us || !can_be_told(caller)) return false;
-    if (caller->reconnect_round != r->round_number) join_round(r, caller);
+    const struct latest_round *round = round_of(r, caller);
+    if (caller->opened_us > round->began_us || !can_be_told(caller)) return false;
+    join_round(round, caller);
     if (caller->reconnect_due_ms == 0 || now_ms < caller->reconnect_due_ms) return false;
     caller->reconnect_due_ms =
         ++caller->reconnects < FETCH_ERRORS_MAX ? now_ms + 2 * RECONNECT_PAUSE_MS : 0;
@@ -209,15 +244,15 @@ bool client_reconnects_claim_fetch(struct client_reconnects *r, struct caller *c
 
 void client_reconnects_begin(struct client_reconnects *r, const struct reconnect_round *round)
 {
-    r->round = *round;
-    r->round_number++;
-    r->began_us = env_now_us(r->env);
+    r->rounds[round->audience] = (struct latest_round){ .turns = *round,
+                                                        .number = ++r->rounds_n,
+                                                        .began_us = env_now_us(r->env) };
 }
 
 void client_reconnects_note_told(struct client_reconnects *r, struct caller *caller)
 {
     bool may_be_admin = caller->reconnect_round == 0;
-    if (!may_be_admin) caller->reconnect_round = r->round_number;
+    if (!may_be_admin) caller->reconnect_round = round_of(r, caller)->number;
     caller->reconnect_due_ms = may_be_admin ? DUE_ON_RETURN : 0;
 }
 

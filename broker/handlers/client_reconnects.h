@@ -28,7 +28,11 @@ enum broker_hiding {
     HIDING_CLEARS_LISTED_PORT,
 };
 
+/* Producers without a producer id have rounds of their own, which begin later. */
+enum reconnect_audience { AUDIENCE_SAFE_REPEATS, AUDIENCE_PLAIN_PRODUCERS, AUDIENCES };
+
 struct reconnect_round {
+    enum reconnect_audience audience;
     int32_t silent_id, self_id;
     size_t survivors_n, rank; /* of this broker among the survivors, from 0 */
 };
@@ -36,14 +40,20 @@ struct reconnect_round {
 struct client_reconnects *client_reconnects_new(struct env *env, struct service *service,
                                                 struct metrics *metrics);
 void client_reconnects_free(struct client_reconnects *r);
-/* Every client that is connected now may be waiting for the silent broker. */
+/* Every client of its audience that is connected now may be waiting for the silent broker. */
 void client_reconnects_begin(struct client_reconnects *r, const struct reconnect_round *round);
-/* RECONNECT_ADMINS is for the time after the silent broker's return. */
-enum reconnect_scope { RECONNECT_ALL, RECONNECT_CONSUMERS, RECONNECT_ADMINS };
+enum reconnect_scope {
+    RECONNECT_ALL,
+    RECONNECT_SAFE_REPEATS, /* consumers and idempotent producers */
+    RECONNECT_CONSUMERS,
+    RECONNECT_ADMINS, /* after the silent broker's return */
+};
 /* Closes connections that are due. */
 void client_reconnects_step(struct client_reconnects *r, enum reconnect_scope scope);
 /* Whether it is HIDING_NONE depends only on the client's software. */
 enum broker_hiding client_hiding(const struct caller *caller);
+/* Whether the connection has shown that its client doubles no record when it leaves a broker. */
+bool client_repeats_safely(const struct caller *caller);
 /* Whether other brokers can have made this client repeat its requests elsewhere. */
 bool client_may_have_left(const struct caller *caller);
 /* Whether the caller's current Fetch is to fail. */

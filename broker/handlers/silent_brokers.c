@@ -2,8 +2,11 @@
  *    The former leader becomes a suspect, and is pinged.
  * 2. The suspect is hidden once it has been silent for CONFIRM_MS, no connected broker follows it, and
  *    it leads no partition that could replace it. A round of reconnections begins, unless the broker
- *    has caused too many.
- * 3. The suspect is forgotten when it responds, or after HIDDEN_MS.
+ *    has caused too many. So far that concerns only clients that can repeat their requests safely.
+ * 3. When its session has ended, it is hidden from all others too, and a second round reaches the
+ *    producers without a producer id. They repeat whatever the broker has not answered, so telling them
+ *    of a short stall would double the records that it had already replicated.
+ * 4. The suspect is forgotten when it responds, or after HIDDEN_MS.
  *
  * After an ordinary leadership transfer the ping is answered. A broker that has crashed refuses
  * connections, so its clients have noticed by themselves, and it is never hidden.
@@ -13,6 +16,7 @@
 
 #include <stdlib.h>
 
+#include "broker/agent/offline_brokers.h"
 #include "broker/handlers/topic_view.h"
 #include "broker/metadata/cluster_announcements.h"
 #include "common/base/assert.h"
@@ -23,6 +27,8 @@
 enum {
     TICK_MS = 100,
     CONFIRM_MS = 500,
+    /* Step 3 waits at least this long. A session can also end because the controllers are unreachable. */
+    SHORT_STALL_MS = 6000,
     HIDDEN_MS = 300000,      /* by then, librdkafka has refreshed its metadata by itself */
     AFTER_STALL_MS = 3000,   /* until a broker has heard what happened during its stall */
     RETURN_DELAY_MS = 3000,  /* until the other survivors have heard of a return too */
@@ -35,7 +41,8 @@ enum peer_state { PEER_RESPONSIVE, PEER_SUSPECTED, PEER_HIDDEN };
 struct peer {
     int32_t node_id;
     enum peer_state state;
-    bool has_round; /* since it was hidden */
+    bool is_expired;           /* it is hidden, and its session has ended */
+    bool has_round[AUDIENCES]; /* since it was hidden */
     uint64_t suspected_us;
     uint64_t paid_until_ms; /* each round adds SILENT_BROKER_INTERVAL_MS */
     UT_hash_handle hh;
@@ -78,10 +85,17 @@ bool silent_brokers_include(const struct silent_brokers *s, int32_t node_id)
            !broker_is_followed(s->broker, node_id);
 }
 
+bool silent_brokers_hide_from(const struct silent_brokers *s, const struct caller *caller,
+                              int32_t node_id)
+{
+    return silent_brokers_include(s, node_id) &&
+           (find(s, node_id)->is_expired || client_repeats_safely(caller));
+}
+
 void silent_brokers_note_told(struct silent_brokers *s, struct caller *caller)
 {
     for (const struct peer *p = s->peers; p != NULL; p = p->hh.next)
-        if (silent_brokers_include(s, p->node_id))
+        if (silent_brokers_hide_from(s, caller, p->node_id))
             client_reconnects_note_told(s->reconnects, caller);
 }
 
@@ -171,6 +185,18 @@ static void count_survivor(void *arg, struct process_id peer, struct link *link)
     round->rank += peer.node_id < round->self_id;
 }
 
+static void begin_round(struct silent_brokers *s, struct peer *p, enum reconnect_audience audience)
+{
+    const struct broker *b = s->broker;
+    struct reconnect_round round = { .audience = audience,
+                                     .silent_id = p->node_id,
+                                     .self_id = b->config->node_id,
+                                     .survivors_n = 1 };
+    p->has_round[audience] = true;
+    mesh_each(b->node.mesh, count_survivor, &round);
+    client_reconnects_begin(s->reconnects, &round);
+}
+
 /* Only rounds are limited. A survivor that has none left still hides the broker, because another
  * survivor's round can send clients to it. */
 static void begin_round_if_allowed(struct silent_brokers *s, struct peer *p)
@@ -178,17 +204,30 @@ static void begin_round_if_allowed(struct silent_brokers *s, struct peer *p)
     const struct broker *b = s->broker;
     uint64_t now_ms = env_now_ms(b->env);
     ASSERT(p->state == PEER_HIDDEN && b->config->reconnects_clients);
-    if (p->has_round || p->paid_until_ms > now_ms + SILENT_BROKER_INTERVAL_MS) return;
-    p->has_round = true;
+    if (p->has_round[AUDIENCE_SAFE_REPEATS] ||
+        p->paid_until_ms > now_ms + SILENT_BROKER_INTERVAL_MS)
+        return;
     if (p->paid_until_ms < now_ms) p->paid_until_ms = now_ms;
     p->paid_until_ms += SILENT_BROKER_INTERVAL_MS;
     TRACE_INFO(b->env->trace, "telling clients to leave a silent broker broker=%d clients=%s",
                p->node_id, is_irreplaceable(b, p->node_id) ? "consumers" : "all");
-    struct reconnect_round round = { .silent_id = p->node_id,
-                                     .self_id = b->config->node_id,
-                                     .survivors_n = 1 };
-    mesh_each(b->node.mesh, count_survivor, &round);
-    client_reconnects_begin(s->reconnects, &round);
+    begin_round(s, p, AUDIENCE_SAFE_REPEATS);
+}
+
+static bool has_lost_its_session(const struct silent_brokers *s, const struct peer *p)
+{
+    const struct broker *b = s->broker;
+    return env_now_us(b->env) - p->suspected_us >= SHORT_STALL_MS * UINT64_C(1000) &&
+           offline_brokers_include(b->agent, cluster_broker(b->cluster, p->node_id));
+}
+
+static void advance_hidden(struct silent_brokers *s, struct peer *p)
+{
+    begin_round_if_allowed(s, p);
+    p->is_expired |= has_lost_its_session(s, p);
+    if (p->is_expired && p->has_round[AUDIENCE_SAFE_REPEATS] &&
+        !p->has_round[AUDIENCE_PLAIN_PRODUCERS])
+        begin_round(s, p, AUDIENCE_PLAIN_PRODUCERS);
 }
 
 static void on_tick(struct env_timer *t)
@@ -196,7 +235,7 @@ static void on_tick(struct env_timer *t)
     struct silent_brokers *s = CONTAINER_OF(t, struct silent_brokers, tick);
     const struct broker *b = s->broker;
     bool has_suspects = false, is_hiding = false;
-    enum reconnect_scope scope = RECONNECT_ALL;
+    enum reconnect_scope scope = RECONNECT_SAFE_REPEATS;
     s->has_hidden = false;
     for (struct peer *p = s->peers; p != NULL; p = p->hh.next) {
         if (p->state == PEER_RESPONSIVE) continue;
@@ -206,15 +245,18 @@ static void on_tick(struct env_timer *t)
             if (p->state == PEER_HIDDEN && has_responded(s, p))
                 s->admins_until_ms = env_now_ms(b->env) + AFTER_RETURN_MS;
             p->state = PEER_RESPONSIVE;
-            p->has_round = false;
+            p->is_expired = false;
+            memset(p->has_round, 0, sizeof p->has_round);
             continue;
         }
         has_suspects = true;
         if (p->state == PEER_SUSPECTED && is_due(s, p)) p->state = PEER_HIDDEN;
-        if (p->state == PEER_HIDDEN) begin_round_if_allowed(s, p);
+        if (p->state == PEER_HIDDEN) advance_hidden(s, p);
         if (!silent_brokers_include(s, p->node_id)) continue;
-        s->has_hidden |= p->has_round;
+        s->has_hidden |= p->has_round[AUDIENCE_SAFE_REPEATS];
         is_hiding = true;
+        if (p->has_round[AUDIENCE_PLAIN_PRODUCERS] && scope == RECONNECT_SAFE_REPEATS)
+            scope = RECONNECT_ALL;
         if (is_irreplaceable(b, p->node_id)) scope = RECONNECT_CONSUMERS;
     }
     if (s->has_hidden) client_reconnects_step(s->reconnects, scope);
@@ -304,9 +346,10 @@ void silent_brokers_on_leadership(struct silent_brokers *s, const struct partiti
     if (known == NULL || known->replicas_n < 3) return;
     struct partition_facts f;
     partition_facts(p, &f);
-    bool led = known->leader_broker == b->config->node_id, leads = f.role == REPLICA_LEADER;
+    /* The metadata cannot say whether it led, because the successor's announcement may arrive first. */
+    bool led = f.deposed_term != 0, leads = f.role == REPLICA_LEADER;
     /* A transfer ends with a newer term. A leader that hears no majority steps down in its own. */
-    if (led && !leads && (f.term == known->leader_term || was_stalled(b)))
+    if (led && !leads && (f.term == f.deposed_term || was_stalled(b)))
         s->lost_group = known->raft_group;
     if (s->lost_group == known->raft_group && f.leader_node >= 0) {
         s->lost_group = 0;

@@ -18,6 +18,9 @@ void silent_brokers_stop(struct silent_brokers *s);
 void silent_brokers_free(struct silent_brokers *s);
 
 bool silent_brokers_include(const struct silent_brokers *s, int32_t node_id);
+/* The same for one client, which is told later unless it is known to repeat its requests safely. */
+bool silent_brokers_hide_from(const struct silent_brokers *s, const struct caller *caller,
+                              int32_t node_id);
 /* The caller gets a Metadata response that hides them. */
 void silent_brokers_note_told(struct silent_brokers *s, struct caller *caller);
 /* True: the Fetch request is taken. It got an error that makes its consumer ask for Metadata. */

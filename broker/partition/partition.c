@@ -174,6 +174,7 @@ void partition_facts(const struct partition *p, struct partition_facts *out)
     *out = (struct partition_facts){
         .role = p->role,
         .term = p->term,
+        .deposed_term = p->deposed_term,
         .leader_node = -1,
         .is_serving = partition_answers(p),
         .is_following = keeps_up(p),
@@ -364,6 +365,7 @@ static void on_role_changed(void *machine, enum replica_role role, uint32_t term
     bool was_leader = p->role == REPLICA_LEADER;
     free(p->stopped_why); /* it runs again: there was no room, and now there is */
     p->stopped_why = NULL;
+    p->deposed_term = p->is_serving ? p->term : 0;
     p->role = role;
     p->term = term;
     p->is_serving = false;

@@ -115,10 +115,11 @@ struct replica *partition_replica(const struct partition *p);
 void *partition_content(const struct partition *p);
 struct partition_facts {
     enum replica_role role;
-    uint32_t term;       /* leader epoch */
-    int32_t leader_node; /* -1 = unknown */
-    bool is_serving;     /* leader with an own-term commit, a majority was heard lately */
-    bool is_following;   /* follower that hears its leader and is close behind it */
+    uint32_t term;         /* leader epoch */
+    uint32_t deposed_term; /* in which it served until its latest change of role; else 0 */
+    int32_t leader_node;   /* -1 = unknown */
+    bool is_serving;       /* leader with an own-term commit, a majority was heard lately */
+    bool is_following;     /* follower that hears its leader and is close behind it */
     uint64_t log_start_offset;
     uint64_t last_stable_offset; /* in [log_start_offset, high_watermark] */
     uint64_t high_watermark;

@@ -49,6 +49,7 @@ struct partition {
     bool is_ended;
     enum replica_role role;
     uint32_t term;
+    uint32_t deposed_term;   /* see struct partition_facts */
     struct list waiting;     /* appends until it serves, or has room; in order */
     struct list inflight;    /* struct inflight */
     struct list replicating; /* committed appends that wait for min.insync.replicas */

@@ -6,6 +6,7 @@ import itertools
 import resource
 import subprocess
 import threading
+import time
 from collections import deque
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -95,15 +96,17 @@ def read_until(consumer: Consumer, number: int) -> None:
     eventually(f"record {number} of each partition is read", has_reached, WAIT_S, pause=0)
 
 
-def test_librdkafka_with_tls_and_scram_resumes_without_duplicates_or_a_rebalance(tmp_path):
-    with SecureCluster(tmp_path / "cluster", brokers=3, settings=STAYS_LISTED) as cluster:
+@pytest.mark.parametrize("is_idempotent", [True, pytest.param(False, marks=pytest.mark.ci)])
+def test_librdkafka_with_tls_and_scram_resumes_without_duplicates_or_a_rebalance(tmp_path, is_idempotent):
+    """Only a producer without a producer id has to wait for the end of the broker's session."""
+    with SecureCluster(tmp_path / "cluster", brokers=3, settings=STAYS_LISTED if is_idempotent else []) as cluster:
         cluster.create_client()
         settings = dict(line.split("=", 1) for line in cluster.client_properties.read_text().splitlines())
         led = create_topic(cluster, "t")
         consumer = Consumer({**settings, **PATIENT, "group.id": "g", "session.timeout.ms": 240000})
         assignments = []
         consumer.subscribe(["t"], on_assign=lambda _, partitions: assignments.append(partitions))
-        with Writer(settings, "t") as writer:
+        with Writer({**settings, "enable.idempotence": is_idempotent}, "t") as writer:
             read_until(consumer, writer.wait_for_new_records())
             with third_broker_paused(cluster):
                 eventually("a connection is closed", lambda: reconnects(cluster), WAIT_S)
@@ -112,6 +115,31 @@ def test_librdkafka_with_tls_and_scram_resumes_without_duplicates_or_a_rebalance
         consumer.close()
         for broker in (1, 2):
             assert all(number == offset for number, offset in writer.offsets[led[broker]].items())
+
+
+def test_a_stall_within_the_session_makes_a_default_producer_double_no_record(start_cluster):
+    """The stall lasts until an idempotent producer has left the broker, however slow the machine is."""
+    cluster = start_cluster(brokers=3, settings=STAYS_LISTED)
+    partition = create_topic(cluster, "t")[3]
+    cluster.flotilla("topic", "create", "witness", "--place", "3,1,2", "--place", "1,2,3", "--place", "2,3,1", "--wait")
+    settings = {"bootstrap.servers": cluster.bootstrap}
+    followers = [cluster["broker1"], cluster["broker2"]]
+    with Writer(settings, "t") as writer, Writer({**settings, "enable.idempotence": True}, "witness") as witness:
+        writer.wait_for_new_records()
+        witness.wait_for_new_records()
+        for follower in followers:
+            follower.pause()
+        time.sleep(0.1)  # The leader sends them records that it cannot acknowledge yet.
+        cluster["broker3"].pause()
+        for follower in followers:
+            follower.resume()
+        witness.wait_for_new_records()
+        cluster["broker3"].resume()
+        last = writer.wait_for_new_records()
+        eventually("all records are acknowledged", lambda: writer.offsets[partition].keys() >= set(range(last)), WAIT_S)
+    stored = map(int, cluster.flotilla("consume", "t", "--partition", partition).split())
+    assert sorted(number for number in stored if number < last) == list(range(last))
+    assert not writer.failures
 
 
 def test_the_cli_leaves_a_silent_leader_before_its_request_times_out(start_cluster):

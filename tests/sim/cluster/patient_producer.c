@@ -29,7 +29,7 @@ struct lane {
     struct patient_partition facts;
     struct patient_producer *producer;
     int leader; /* 0: unknown */
-    int64_t sent, in_flight;
+    int64_t sent;
     struct link *link; /* of the requests in flight */
     bool has_failed;   /* nothing is sent until all requests in flight have ended */
     struct request requests[IN_FLIGHT];
@@ -38,7 +38,9 @@ struct lane {
 struct patient_producer {
     struct kafka *k;
     struct patient_producer_opts opts;
-    struct peer peers[PATIENT_BROKERS];
+    struct peer peers[FLOTILLA_BROKERS];
+    int peers_n;
+    int64_t producer_id;
     struct lane lanes[PATIENT_PARTITIONS];
     struct env_timer tick;
     struct patient_listings listings;
@@ -56,11 +58,11 @@ static void on_metadata(struct call *c, enum status result, struct reader *body)
     struct arena arena;
     arena_init(&arena, MIB(1));
     metadata_response_decode(body, METADATA_V, &arena, &a);
-    bool is_usable[PATIENT_BROKERS + 1] = { false };
+    bool is_usable[FLOTILLA_BROKERS + 1] = { false };
     for (uint32_t i = 0; i < a.brokers.n; i++)
         is_usable[a.brokers.at[i].node_id] = a.brokers.at[i].port == KAFKA_PORT;
     bool is_incomplete = false;
-    for (int n = 1; n <= PATIENT_BROKERS; n++) {
+    for (int n = 1; n <= p->peers_n; n++) {
         if (!is_usable[n]) link_cut(p->peers[n - 1].link);
         is_incomplete |= !is_usable[n];
     }
@@ -76,9 +78,9 @@ static void on_metadata(struct call *c, enum status result, struct reader *body)
 
 static void ask_for_metadata(struct patient_producer *p)
 {
-    struct peer *connected[PATIENT_BROKERS];
+    struct peer *connected[FLOTILLA_BROKERS];
     size_t n = 0;
-    for (size_t i = 0; i < PATIENT_BROKERS; i++)
+    for (int i = 0; i < p->peers_n; i++)
         if (link_is_up(p->peers[i].link)) connected[n++] = &p->peers[i];
     struct peer *asked = n > 0 ? connected[sim_random(p->k->sim, n)] : NULL;
     if (asked == NULL || asked->is_asked) return;
@@ -106,18 +108,19 @@ static void note_acked(struct lane *lane)
 static void on_produced(struct call *c, enum status result, struct reader *body)
 {
     struct lane *lane = CONTAINER_OF(c, struct request, call)->lane;
-    lane->in_flight--;
+    lane->facts.in_flight--;
     lane->has_failed |= result != STATUS_OK;
-    if (lane->has_failed) return;
+    if (result != STATUS_OK) return;
     struct produce_response a;
     struct arena arena;
     arena_init(&arena, MIB(1));
     produce_response_decode(body, PRODUCE_V, &arena, &a);
     const struct produce_partition_result *row = a.topics.at[0].partitions.at;
-    if (row->error_code != 0) {
+    lane->facts.successes += row->error_code == 0;
+    if (!lane->has_failed && row->error_code != 0) {
         lane->has_failed = true;
         lane->leader = 0;
-    } else {
+    } else if (!lane->has_failed) {
         lane->facts.misplaced += row->base_offset != lane->facts.acked;
         note_acked(lane);
     }
@@ -129,7 +132,13 @@ static void send_record(struct patient_producer *p, struct lane *lane, struct li
     struct record record = { .timestamp_ms = env_wall_ms(p->k->env),
                              .key = SLICE_NULL,
                              .value = slice_of_text("v") };
-    struct buf *batch = record_batch_new(NULL, &record, 1, RECORD_BATCH_PLAIN);
+    struct record_batch_options options = RECORD_BATCH_PLAIN;
+    if (p->opts.is_idempotent) {
+        options.producer_id = p->producer_id;
+        options.producer_epoch = 0;
+        options.base_sequence = (int32_t)lane->sent;
+    }
+    struct buf *batch = record_batch_new(NULL, &record, 1, options);
     struct piece piece = { batch, buf_slice(batch) };
     struct produce_partition row = { (int32_t)(lane - p->lanes), .records = records_of(&piece) };
     struct produce_topic topic = { .name = slice_of_text(p->opts.topic),
@@ -145,7 +154,7 @@ static void send_record(struct patient_producer *p, struct lane *lane, struct li
     call_begin(&r->call, link, API_PRODUCE, PRODUCE_V, &w);
     produce_request_encode(&w, PRODUCE_V, &q);
     if (!p->opts.uses_acks_0) {
-        lane->in_flight++;
+        lane->facts.in_flight++;
         call_send(&r->call, &w, TIMEOUT_MS, on_produced);
     } else if (call_one_way_send(link, &w) == STATUS_OK) {
         note_acked(lane);
@@ -162,16 +171,16 @@ static void on_tick(struct env_timer *t)
         return;
     }
     for (struct lane *lane = p->lanes; lane < p->lanes + PATIENT_PARTITIONS; lane++) {
-        if (lane->has_failed && lane->in_flight == 0) {
+        if (lane->has_failed && lane->facts.in_flight == 0) {
             lane->has_failed = false;
             lane->sent = lane->facts.acked;
         }
         if (lane->leader == 0) ask_for_metadata(p);
         if (lane->leader == 0 || lane->has_failed || p->is_stopped) continue;
         struct link *link = p->peers[lane->leader - 1].link;
-        if (lane->in_flight > 0 && link != lane->link)
+        if (lane->facts.in_flight > 0 && link != lane->link)
             lane->facts.overtaking += link_is_up(lane->link);
-        else if (link_is_up(link) && lane->in_flight < IN_FLIGHT)
+        else if (link_is_up(link) && lane->facts.in_flight < IN_FLIGHT)
             send_record(p, lane, link);
     }
 }
@@ -205,7 +214,8 @@ static void on_down(void *owner, struct link *link, enum status why)
     struct peer *peer = owner;
     struct patient_producer *p = peer->producer;
     if (why == STATUS_CANCELED || p->is_closing) return;
-    if (why == STATUS_CLOSED) p->opts.on_closed(p->opts.arg, (int)(peer - p->peers) + 1);
+    if (why == STATUS_CLOSED && p->opts.on_closed != NULL)
+        p->opts.on_closed(p->opts.arg, (int)(peer - p->peers) + 1);
     ask_for_metadata(p);
 }
 
@@ -217,7 +227,9 @@ struct patient_producer *patient_producer_new(struct kafka *k,
     ASSERT(p != NULL);
     p->k = k;
     p->opts = *opts;
-    for (int i = 0; i < PATIENT_BROKERS; i++) {
+    p->peers_n = flotilla_brokers(k->f);
+    if (opts->is_idempotent) p->producer_id = (int64_t)sim_random(k->sim, UINT64_C(1) << 40);
+    for (int i = 0; i < p->peers_n; i++) {
         const char *host = flotilla_host(k->f, BROKER(i + 1));
         struct link_opts link = { .env = k->env,
                                   .name = host,
@@ -254,7 +266,7 @@ void patient_producer_free(struct patient_producer *p)
 {
     p->is_closing = true;
     env_timer_stop(p->k->env, &p->tick);
-    for (size_t i = 0; i < PATIENT_BROKERS; i++) link_close(p->peers[i].link, on_link_closed, p);
+    for (int i = 0; i < p->peers_n; i++) link_close(p->peers[i].link, on_link_closed, p);
     while (p->open_links > 0) flotilla_run(p->k->f, 1);
     free(p);
 }

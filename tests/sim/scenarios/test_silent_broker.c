@@ -11,7 +11,9 @@
  * B7  A broker that leads again executes no request that was sent to it during its silence,
  *     whatever the replication of its other partitions.
  * B8  Metadata hides no broker from an admin client that names no topic. One that was given a
- *     hidden broker is disconnected when that broker returns. */
+ *     hidden broker is disconnected when that broker returns.
+ * B9  Until the silent broker's session has ended, only a connection that is known to consume or to
+ *     write with a producer id is closed or told. B6 and B8 begin then for the others. */
 #include "broker/handlers/client_reconnects.h"
 #include "broker/handlers/silent_brokers.h"
 #include "proto/gen/api_versions.h"
@@ -27,8 +29,8 @@
 
 #define TOPIC "t"
 #define ROUND_LINE "telling clients to leave a silent broker"
-enum { BROKERS = PATIENT_BROKERS, PARTITIONS = PATIENT_PARTITIONS, SEEDS = 8, CLIENTS_MAX = 200 };
-enum { PATIENCE_MS = 20000, STEP_MS = 100 };
+enum { BROKERS = 3, PARTITIONS = PATIENT_PARTITIONS, SEEDS = 8, CLIENTS_MAX = 200 };
+enum { PATIENCE_MS = 20000, STEP_MS = 100, SESSION_MS = 9000, SHORT_STALL_MS = 6000 };
 
 struct client {
     struct world *world;
@@ -150,19 +152,22 @@ static void expect_exact_logs_on_survivors(struct world *w, const struct client 
 }
 
 /* With a long way to the client, requests and responses are always under way at a close. */
-static void resume_without_duplicates(void *version, uint64_t seed)
+static void resume_without_duplicates(void *arg, uint64_t seed)
 {
     static struct world w;
     world_begin(&w, seed, NULL);
     for (int n = 1; n <= BROKERS; n++)
         sim_link_delay(process_of(&w, n), kafka_process(w.k), SIM_BOTH_WAYS,
                        (struct sim_range){ 1000, 20000 });
-    struct client *c = add_client(&w, (struct patient_producer_opts){ .software_version = version,
-                                                                      .pause_ms = 4 });
+    const struct patient_producer_opts *opts = arg;
+    uint64_t untold_ms = opts->is_idempotent ? 0 : SESSION_MS;
+    struct client *c = add_client(&w, *opts);
     go_silent(&w);
-    flotilla_run(w.f, 12000);
+    flotilla_run(w.f, SHORT_STALL_MS);
+    if (!opts->is_idempotent) assert_int_equal(closes_of(c), 0); /* B9 */
+    flotilla_run(w.f, untold_ms + 6000);
     assert_true(has_resumed(&w, c));
-    assert_in_range(partition_of(c, w.lost)->longest_gap_ms, 0, 10000);
+    assert_in_range(partition_of(c, w.lost)->longest_gap_ms, 0, untold_ms + 7000);
     assert_true(closes_of(c) > 0);
     for (int n = 1; n <= BROKERS; n++) assert_in_range(c->closes[n], 0, RECONNECTS_MAX); /* B4 */
     expect_exact_logs_on_survivors(&w, c);
@@ -171,9 +176,16 @@ static void resume_without_duplicates(void *version, uint64_t seed)
 
 TEST(librdkafka_resumes_and_the_healthy_partitions_get_each_record_once)
 {
-    char omitted[] = "2.16.0", moved[] = "2.0.2";
-    sim_for_seeds(1, SEEDS, resume_without_duplicates, omitted);
-    sim_for_seeds(1, 2, resume_without_duplicates, moved);
+    struct patient_producer_opts omitted = { .software_version = "2.16.0", .pause_ms = 4 };
+    struct patient_producer_opts moved = { .software_version = "2.0.2", .pause_ms = 4 };
+    sim_for_seeds(1, SEEDS / 2, resume_without_duplicates, &omitted);
+    sim_for_seeds(1, 2, resume_without_duplicates, &moved);
+}
+
+TEST(an_idempotent_producer_resumes_before_the_session_ends)
+{
+    struct patient_producer_opts opts = { .is_idempotent = true, .pause_ms = 4 };
+    sim_for_seeds(1, SEEDS / 2, resume_without_duplicates, &opts);
 }
 
 TEST(only_known_clients_are_disconnected)
@@ -194,7 +206,8 @@ TEST(only_known_clients_are_disconnected)
     world_begin(&w, 1, NULL);
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
         add_client(&w, (struct patient_producer_opts){ .software_name = rows[i].name,
-                                                       .software_version = rows[i].version });
+                                                       .software_version = rows[i].version,
+                                                       .is_idempotent = true });
     go_silent(&w);
     flotilla_run(w.f, 8000);
     for (size_t i = 0; i < w.clients_n; i++)
@@ -208,7 +221,7 @@ TEST(a_connection_that_has_used_acks_0_stays_open_and_loses_nothing)
     world_begin(&w, 1, NULL);
     struct client *c = add_client(&w, (struct patient_producer_opts){ .uses_acks_0 = true });
     go_silent(&w);
-    flotilla_run(w.f, 8000);
+    flotilla_run(w.f, SESSION_MS + 8000);
     assert_int_equal(sim_process_trace_count(process_of(&w, w.survivor), ROUND_LINE), 1);
     assert_int_equal(closes_of(c), 0); /* B2 */
     expect_exact_logs_on_survivors(&w, c);
@@ -274,7 +287,7 @@ TEST(a_client_that_connects_after_the_repeats_stays_connected)
     static struct world w;
     world_begin(&w, 1, NULL);
     go_silent(&w);
-    flotilla_run(w.f, 3000 + RECONNECT_REPEATS_MS);
+    flotilla_run(w.f, SESSION_MS + 3000 + RECONNECT_REPEATS_MS);
     struct client *c = add_client(&w, (struct patient_producer_opts){ 0 });
     flotilla_run(w.f, 8000);
     assert_true(has_resumed(&w, c));
@@ -307,7 +320,7 @@ static void expect_no_round(struct world *w)
 static void begin_with_a_client(struct world *w)
 {
     world_begin(w, 1, NULL);
-    add_client(w, (struct patient_producer_opts){ 0 });
+    add_client(w, (struct patient_producer_opts){ .is_idempotent = true });
     flotilla_run(w->f, 2000);
 }
 
@@ -402,9 +415,10 @@ static void write_beside_a_small_topic(void *replicas, uint64_t seed)
     create(w.k, "small", PARTITIONS, *(int16_t *)replicas);
     flotilla_run(w.f, 3000);
     while (w.clients_n < 4)
-        add_client(&w, (struct patient_producer_opts){ .other_topic = "small" });
+        add_client(&w, (struct patient_producer_opts){ .other_topic = "small",
+                                                       .is_idempotent = w.clients_n % 2 == 0 });
     go_silent(&w);
-    flotilla_run(w.f, 12000);
+    flotilla_run(w.f, SESSION_MS + 6000);
     for (size_t i = 0; i < w.clients_n; i++) {
         assert_int_equal(partition_of(&w.clients[i], w.lost)->overtaking, 0); /* B6 */
         assert_int_equal(closes_of(&w.clients[i]), 0);
@@ -460,6 +474,8 @@ TEST(metadata_hides_the_broker_with_a_topic_and_lists_it_without_one)
     go_silent(&w);
     flotilla_run(w.f, 4000);
     name_software(&w, "librdkafka");
+    assert_true(victim_port(&w, TOPIC) > 0); /* B9 */
+    flotilla_run(w.f, SESSION_MS - 3000);
     assert_true(victim_port(&w, NULL) > 0);      /* B8 */
     assert_int_equal(victim_port(&w, TOPIC), 0); /* B6 */
     assert_true(victim_port(&w, "") > 0);        /* B8 */
@@ -471,7 +487,7 @@ TEST(a_producer_that_connects_during_a_round_never_gets_the_silent_broker)
     static struct world w;
     begin_with_a_client(&w);
     go_silent(&w);
-    flotilla_run(w.f, 3000);
+    flotilla_run(w.f, SESSION_MS + 1000);
     struct client *c = add_client(&w, (struct patient_producer_opts){ 0 });
     flotilla_run(w.f, 8000);
     struct patient_listings listings = patient_producer_listings(c->producer);
@@ -487,7 +503,7 @@ TEST(an_admin_client_that_got_a_hidden_broker_is_disconnected_once_when_it_retur
     struct client *c =
         add_client(&w, (struct patient_producer_opts){ .is_admin = true, .pause_ms = 600000 });
     go_silent(&w);
-    flotilla_run(w.f, 4000);
+    flotilla_run(w.f, SESSION_MS + 1000);
     for (int i = 0; i < 20; i++, flotilla_run(w.f, 100)) patient_producer_refresh(c->producer);
     assert_true(patient_producer_listings(c->producer).incomplete > 0);
     assert_int_equal(closes_of(c), 0);
@@ -503,7 +519,7 @@ TEST(many_clients_are_disconnected_at_a_bounded_pace)
     static struct world w;
     world_begin(&w, 1, NULL);
     while (w.clients_n < CLIENTS_MAX)
-        add_client(&w, (struct patient_producer_opts){ .pause_ms = 500 });
+        add_client(&w, (struct patient_producer_opts){ .pause_ms = 500, .is_idempotent = true });
     go_silent(&w);
     flotilla_run(w.f, 15000);
     size_t resumed = 0;
@@ -569,7 +585,7 @@ static void return_before_the_retransmissions(void *small_topic, uint64_t seed)
     w.survivor = 1 + 2 + 3 - w.victim - w.survivor; /* either may become the successor */
     expect_ok(start_http(&w, NULL, "/topics/" TOPIC, body));
     expect_ok(call);
-    flotilla_run(w.f, 3000);
+    flotilla_run(w.f, SESSION_MS);
     for (int i = 0; small_topic != NULL && i < 20; i++, flotilla_run(w.f, 50))
         patient_producer_refresh(c->producer); /* no round covers it */
     flotilla_run(w.f, small_topic != NULL ? 6000 : 7000);
