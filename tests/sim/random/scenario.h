@@ -92,7 +92,8 @@ struct verb {
     X(streams, streams_workload, 41)                                                               \
     X(http, http_workload, 43)                                                                     \
     X(redrives, redrive_workload, 53)                                                              \
-    X(dedup, dedup_workload, 61)
+    X(dedup, dedup_workload, 61)                                                                   \
+    X(stalls, stall_workload, 47)
 
 enum { SCENARIO_COMBINED_EVERY = 17 };
 
