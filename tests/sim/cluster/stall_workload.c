@@ -125,6 +125,24 @@ static void stall_disk(const struct stall_workload *w, int broker)
     sim_disk_heal(disk);
 }
 
+static void heal(void *sim)
+{
+    sim_heal_all(sim);
+}
+
+/* Slow syncs keep writes in flight until the logs close. */
+static void restart(const struct stall_workload *w, int broker)
+{
+    struct sim_disk *disk = flotilla_disk(w->f, BROKER(broker));
+    sim_disk_fail_always(disk, SIM_OP_SYNC | SIM_OP_SYNCFS, NULL, SIM_FAULT_HANG,
+                         between(w, 1, 60));
+    flotilla_run(w->f, 100);
+    flotilla_stop(w->f, BROKER(broker));
+    sim_disk_heal(disk);
+    flotilla_start(w->f, BROKER(broker));
+    flotilla_settle(w->f, PATIENCE_MS);
+}
+
 static void move_away(const struct stall_workload *w, int leader)
 {
     int32_t brokers[FLOTILLA_BROKERS];
@@ -143,7 +161,8 @@ static void move_away(const struct stall_workload *w, int leader)
 void stall_workload_stall(struct stall_workload *w, enum stall_kind kind)
 {
     int leader = flotilla_partition_leader(w->f, STALL_TOPIC, 0);
-    uint64_t stall_ms = between(w, STALL_MIN_MS, kind == STALL_PROCESS ? STALL_MAX_MS : NETWORK_STALL_MAX_MS);
+    uint64_t stall_ms =
+        between(w, STALL_MIN_MS, kind == STALL_PROCESS ? STALL_MAX_MS : NETWORK_STALL_MAX_MS);
     aim_at_a_write(w);
     switch (kind) {
     case STALL_PROCESS:
@@ -157,10 +176,12 @@ void stall_workload_stall(struct stall_workload *w, enum stall_kind kind)
         change_links(w, leader, kind, sim_heal);
         break;
     case STALL_DISK: stall_disk(w, leader); break;
-    case STALL_RESTART:
-        flotilla_stop(w->f, BROKER(leader));
-        flotilla_start(w->f, BROKER(leader));
-        flotilla_settle(w->f, PATIENCE_MS);
+    case STALL_RESTART: restart(w, leader); break;
+    case STALL_RESPONSES_AND_RESTART:
+        change_links(w, leader, kind, sim_cut);
+        sim_at(flotilla_sim(w->f), stall_ms, heal, flotilla_sim(w->f));
+        restart(w, leader);
+        flotilla_run(w->f, stall_ms);
         break;
     case STALL_MOVE: move_away(w, leader); break;
     case STALL_KINDS: UNREACHABLE();

@@ -21,6 +21,7 @@ enum stall_kind {
     STALL_RESPONSES, /* it reaches the other brokers, but does not hear them */
     STALL_DISK,      /* its syncs hang, often for so long that it hands over */
     STALL_RESTART,   /* it stops cleanly, and starts again */
+    STALL_RESPONSES_AND_RESTART,
     STALL_MOVE, /* the partition gets another leader, and other replicas if there are spare brokers */
     STALL_KINDS
 };

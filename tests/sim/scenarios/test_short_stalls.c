@@ -63,6 +63,12 @@ TEST(a_clean_restart_of_a_sole_replica_doubles_no_record)
     sim_for_seeds(1, SEEDS, write_through_stalls, &(struct trial){ STALL_RESTART, 1, 1 });
 }
 
+TEST(a_clean_restart_of_a_leader_that_hears_no_response_doubles_no_record)
+{
+    sim_for_seeds(1, SEEDS, write_through_stalls,
+                  &(struct trial){ STALL_RESPONSES_AND_RESTART, 3, 3 });
+}
+
 TEST(a_move_doubles_no_record)
 {
     sim_for_seeds(1, SEEDS, write_through_stalls, &(struct trial){ STALL_MOVE, 4, 3 });
@@ -78,7 +84,8 @@ static void write_beside_a_hung_disk(void *is_idempotent, uint64_t seed)
     create(k, "t", PATIENT_PARTITIONS, 3);
     flotilla_run(f, 3000);
     int leader = flotilla_partition_leader(f, "t", 0);
-    sim_link_delay(flotilla_process(f, BROKER(leader % 3 + 1)), flotilla_process(f, BROKER(leader)),
+    int late = (leader + (int)(seed % 2)) % 3 + 1; /* in one of two seeds, the successor itself */
+    sim_link_delay(flotilla_process(f, BROKER(late)), flotilla_process(f, BROKER(leader)),
                    SIM_ONE_WAY, (struct sim_range){ 100000, 100000 });
     struct patient_producer *p =
         patient_producer_new(k, &(struct patient_producer_opts){ .topic = "t",
