@@ -93,7 +93,7 @@ struct verb {
     X(http, http_workload, 43)                                                                     \
     X(redrives, redrive_workload, 53)                                                              \
     X(dedup, dedup_workload, 61)                                                                   \
-    X(stalls, stall_workload, 47)
+    X(stalls, stall_workload, 79)
 
 enum { SCENARIO_COMBINED_EVERY = 17 };
 
