@@ -93,8 +93,9 @@ struct verb {
     X(http, http_workload, 43)                                                                     \
     X(redrives, redrive_workload, 53)                                                              \
     X(dedup, dedup_workload, 61)                                                                   \
-    X(growth, growth_workload, 67) \
-    X(backfill, backfill, 83)
+    X(growth, growth_workload, 67)                                                                 \
+    X(backfill, backfill, 83)                                                                      \
+    X(stalls, stall_workload, 79)
 
 enum { SCENARIO_COMBINED_EVERY = 17 };
 
