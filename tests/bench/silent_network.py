@@ -17,6 +17,7 @@ from servers import apache_kafka
 from suite import failover, systems, topics
 
 MACHINES = (1, 2, 3)
+SETTINGS = {"idempotent": ["enable.idempotence=true"]}
 
 
 class KafkaBroker(apache_kafka.Broker):
@@ -64,9 +65,9 @@ def measure(network: world.Network, bootstrap: str, victim: int,
     for client in clients.values():
         topics.wait_until_in_sync(bootstrap, client.topic)
     topics.elect_preferred_leaders(bootstrap)
-    for client in clients.values():
+    for library, client in clients.items():
         topics.wait_until_preferred_replicas_lead(bootstrap, client.topic)
-        client.tell(client.topic, f"bootstrap.servers={bootstrap}")
+        client.tell(client.topic, f"bootstrap.servers={bootstrap}", *SETTINGS.get(library, []))
     report(clients)
     time.sleep(random.uniform(0, failover.CLIENT_TIMER_S))
     report(clients)

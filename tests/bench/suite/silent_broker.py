@@ -16,7 +16,8 @@ from suite.generators import Figures
 from suite.workload import Metric, Workload
 
 FAILURES = 30
-JAVA_EVERY = 6  # Java waits half a minute each time.
+# A client that waits long takes part only in every so many failures on Flotilla.
+EVERY = {"idempotent": 1, "librdkafka": 2, "Java": 6}
 
 
 class Silent(Workload):
@@ -29,6 +30,8 @@ class Silent(Workload):
     metrics = (
         Metric("librdkafka_ms", "librdkafka, median ms"),
         Metric("librdkafka_worst_ms", "librdkafka, longest ms", summarize=max),
+        Metric("idempotent_ms", "librdkafka with idempotence, median ms"),
+        Metric("idempotent_worst_ms", "librdkafka with idempotence, longest ms", summarize=max),
         Metric("Java_ms", "Java, median ms"),
         Metric("load", "Load average of the machine"),
     )
@@ -50,11 +53,12 @@ class Silent(Workload):
         """Everything is downloaded first, because the namespaces reach nothing."""
         java, *arguments = generators.java_command("Failover")
         libs = self.options.kafka_libs
+        librdkafka = programs.python("confluent-kafka", "failover.py")().command
         plan = {
             "directory": self.resources.enter_context(tempfile.TemporaryDirectory(prefix="flotilla-bench-")),
             "kafka_libs": str(libs or Path(jars("server")).parent) if self.system.name == systems.KAFKA else None,
             "settings": self.options.set,
-            "clients": {"librdkafka": programs.python("confluent-kafka", "failover.py")().command,
+            "clients": {"idempotent": librdkafka, "librdkafka": librdkafka,
                         "Java": [java, failover.LIGHT_JIT, *arguments]},
         }
         command = [sys.executable, "-B", str(Path(__file__).parents[1] / "silent_network.py"),
@@ -67,8 +71,8 @@ class Silent(Workload):
 
     def sample(self) -> Figures:
         self.network = self.network or self.start_network()
-        has_java = self.system.name == systems.KAFKA or self.failures % JAVA_EVERY == 0
-        print(1 + self.failures % 3, *failover.LIBRARIES[:1 + has_java], file=self.network.stdin, flush=True)
+        clients = [name for name, n in EVERY.items() if self.system.name == systems.KAFKA or self.failures % n == 0]
+        print(1 + self.failures % 3, *clients, file=self.network.stdin, flush=True)
         self.failures += 1
         assert self.network.stdout
         if not (line := self.network.stdout.readline()):
@@ -77,4 +81,4 @@ class Silent(Workload):
         print(" ", self.system.name, *(f"{key}={value:.0f}" for key, value in figures.items()), flush=True)
         if self.failures == self.rounds():
             self.resources.close()
-        return figures | {"librdkafka_worst_ms": figures["librdkafka_ms"]}
+        return figures | {f"{name}_worst_ms": figures[f"{name}_ms"] for name in clients if name != "Java"}

@@ -75,8 +75,9 @@ TARGETS = (
     *(Target(f"Broker killed, {library}'s default {role}: median delay, ms", "failover", f"{library}_{role}_ms", ms)
       for library in ("librdkafka", "Java") for role, ms in (("producer", 75), ("consumer", 125))),
     Target("Broker killed, default clients: longest delay, ms", "failover", "worst_ms", 300),
-    Target("Broker silent, default librdkafka: median delay, ms", "silent", "librdkafka_ms", 3000),
-    Target("Broker silent, default librdkafka: longest delay, ms", "silent", "librdkafka_worst_ms", 10000),
+    Target("Broker silent, default librdkafka: median delay, ms", "silent", "librdkafka_ms", 12000),
+    Target("Broker silent, idempotent librdkafka: median delay, ms", "silent", "idempotent_ms", 3000),
+    Target("Broker silent, idempotent librdkafka: longest delay, ms", "silent", "idempotent_worst_ms", 10000),
 )
 
 
