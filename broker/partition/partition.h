@@ -210,7 +210,8 @@ struct partition_append {
     uint32_t duplicates_n;
     /* private */
     struct append_validation *validation; /* from the queue until its verdict is applied */
-    struct verification_queue *queue;     /* while it waits for the transaction coordinator */
+    bool is_validated;
+    struct verification_queue *queue; /* while it waits for the transaction coordinator */
     size_t recompressed_bytes;
     struct partition *partition;
     struct record_batch view;

@@ -94,7 +94,7 @@ static enum status apply_verdict(struct partition_append *a, const struct batch_
         free(v->faults);
         return STATUS_BUSY;
     }
-    a->needs_validation = false;
+    a->is_validated = true;
     a->reason = v->reason;
     a->faults = v->faults;
     a->faults_n = v->faults_n;
@@ -186,8 +186,8 @@ static void job_add_followers(struct validation_job *j, const struct partition_a
     for (struct list *node = head->node.next; node != &p->waiting && !job_is_full(j);
          node = node->next) {
         struct partition_append *a = LIST_ENTRY(node, struct partition_append, node);
-        if (!a->needs_validation || a->validation != NULL || a->view.bytes.n > JOB_BYTES_MAX ||
-            batch_needs_conversion(&a->view, &p->spec.config))
+        if (!a->needs_validation || a->is_validated || a->validation != NULL ||
+            a->view.bytes.n > JOB_BYTES_MAX || batch_needs_conversion(&a->view, &p->spec.config))
             return;
         job_add(j, validation_new(a));
     }
@@ -285,7 +285,7 @@ static enum status validate(struct partition_append *a)
 
 enum status append_validate(struct partition_append *a)
 {
-    if (!a->needs_validation) return STATUS_OK;
+    if (!a->needs_validation || a->is_validated) return STATUS_OK;
     if (a->validation != NULL && a->validation->state != VALIDATION_FINISHED) return STATUS_BUSY;
     if (a->schemas.state == SCHEMAS_UNCONFIRMED) {
         enum status first = validate(a);
