@@ -119,6 +119,16 @@ int64_t group_starts_offset(struct group_starts *s, struct slice name,
     return has_commits(s) && is_wanted ? 0 : START_BY_POLICY;
 }
 
+int64_t group_starts_resume(const struct group_starts *s, const struct cluster_topic *t,
+                            int32_t partition, int64_t committed_offset)
+{
+    union stored_value v;
+    return committed_offset >= 0 && load(s->stored, partition_key(s->id, t, partition), &v) &&
+                   v.partition_start.offset > committed_offset
+               ? v.partition_start.offset
+               : committed_offset;
+}
+
 void group_starts_each(struct group_starts *s,
                        void (*each)(void *arg, const struct cluster_topic *t, int32_t partition,
                                     int64_t offset),
@@ -179,10 +189,10 @@ static void note_group(struct group_starts *s)
     s->state = GROUP_START_CHANGED;
 }
 
-void group_starts_note_topic(struct group_starts *s, const struct cluster_topic *t)
+bool group_starts_note_topic(struct group_starts *s, const struct cluster_topic *t)
 {
     struct start_record r = { .key = topic_key(s->id, t) };
-    if (!may_write(s) || !slice_is_null(ledger_value(s->stored, &r.key))) return;
+    if (!may_write(s) || !slice_is_null(ledger_value(s->stored, &r.key))) return false;
     note_group(s);
     r.value.topic =
         start_rule_topic(&s->value,
@@ -192,14 +202,22 @@ void group_starts_note_topic(struct group_starts *s, const struct cluster_topic 
                              .first_raft_group = first_raft_group(t),
                              .partitions_n = (int32_t)t->partitions_n });
     ARRAY_APPEND(&s->records, r);
+    return true;
 }
 
 void group_starts_note_empty(struct group_starts *s, const struct cluster_topic *t,
                              int32_t partition, int64_t offset)
 {
     ASSERT(offset >= 0);
-    if (s->stored == NULL || !group_starts_is_subscribed(s, slice_of_text(t->name)) ||
-        has_start(s->stored, t, partition))
+    if (s->stored == NULL || !may_write(s) || has_start(s->stored, t, partition)) return;
+    ARRAY_APPEND(&s->records, (struct start_record){ partition_key(s->id, t, partition),
+                                                     .value.partition = { offset } });
+}
+
+void group_starts_note_passed(struct group_starts *s, const struct cluster_topic *t,
+                              int32_t partition, int64_t offset)
+{
+    if (s->stored == NULL || !may_write(s) || group_starts_resume(s, t, partition, 0) >= offset)
         return;
     ARRAY_APPEND(&s->records, (struct start_record){ partition_key(s->id, t, partition),
                                                      .value.partition = { offset } });

@@ -5,8 +5,9 @@
  * | Record          | Written at                                                              |
  * | group_start     | the group's first OffsetFetch with members, or its first commit         |
  * | topic_start     | the same, in each topic                                                 |
- * | partition_start | an OffsetFetch or a lag survey that finds a subscribed partition empty  |
+ * | partition_start | an OffsetFetch, first commit or lag survey that finds a partition empty |
  *
+ * The survey also writes partition_start when the log start has passed a commit, but no unread record.
  * The sweep adds the first two for a group whose commits are older than the feature level.
  *
  * A struct group_starts is valid within one event-loop iteration. */
@@ -40,6 +41,10 @@ bool group_starts_close(struct group_starts *s, struct coordinator_write *w);
  * topic of that name. The result says nothing about a partition with a commit. */
 int64_t group_starts_offset(struct group_starts *s, struct slice name,
                             const struct cluster_topic *t, int32_t partition);
+/* Where a consumer with this commit resumes. That is later only if the offsets in between have been
+ * deleted, and had no record for it. */
+int64_t group_starts_resume(const struct group_starts *s, const struct cluster_topic *t,
+                            int32_t partition, int64_t committed_offset);
 /* Visits the partitions that have a start and no commit, except in topics that the members
  * have given up. */
 void group_starts_each(struct group_starts *s,
@@ -51,12 +56,15 @@ bool group_starts_is_subscribed(struct group_starts *s, struct slice topic);
 
 /* ---- noting ---- */
 
-/* The group subscribes to the topic, or commits in it. */
-void group_starts_note_topic(struct group_starts *s, const struct cluster_topic *t);
-/* The log of a partition without a commit starts and ends at `offset`. This counts only if the group
- * subscribes to the topic. */
+/* The group subscribes to the topic, or commits in it. Returns whether that is news. */
+bool group_starts_note_topic(struct group_starts *s, const struct cluster_topic *t);
+/* The log of a partition without a commit starts and ends at `offset`. The caller has seen that the
+ * group subscribes to the topic, or commits in it. */
 void group_starts_note_empty(struct group_starts *s, const struct cluster_topic *t,
                              int32_t partition, int64_t offset);
+/* The log now starts at `offset`, above the group's commit, and only markers lay in between. */
+void group_starts_note_passed(struct group_starts *s, const struct cluster_topic *t,
+                              int32_t partition, int64_t offset);
 /* The group is losing offsets because their topic was deleted. */
 void group_starts_note_deleted_topic(struct group_starts *s);
 /* Adds missing records, and lets the topics that the members have passed over become old. */

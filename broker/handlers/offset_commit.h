@@ -28,6 +28,7 @@ struct commit {
     struct offset_commit_partition_result **results;
     uint32_t n;
     const struct offset_move *reset; /* NULL for an ordinary commit */
+    struct first_commit *first;      /* NULL unless it is the group's first in some topic */
 };
 
 /* Checks the member and queues the write in the same loop iteration. */

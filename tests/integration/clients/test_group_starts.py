@@ -2,7 +2,7 @@
 
 import pytest
 from cluster import eventually
-from confluent_kafka import Consumer, TopicPartition
+from confluent_kafka import Consumer, Producer, TopicPartition
 from kafka import KafkaAdminClient
 
 PATIENCE_S = 120
@@ -16,7 +16,10 @@ class Job:
         self.values = []
         self.consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "billing", "log_level": 0,
                                   **settings})
-        self.consumer.subscribe([subscription])
+        if isinstance(subscription, str):
+            self.consumer.subscribe([subscription])
+        else:
+            self.consumer.assign(subscription)
 
     def __enter__(self):
         return self
@@ -77,6 +80,35 @@ def test_a_consumer_that_was_down_reads_new_and_empty_partitions_but_no_history(
         job.await_values("empty", "added", "matching")
         assert job.consumer.committed([TopicPartition("orders", 2)], PATIENCE_S)[0].offset < 0
         assert "history" not in job.values
+
+
+def test_a_consumer_that_assigns_its_partitions_reads_one_that_was_empty(start_cluster):
+    cluster = start_with_orders(start_cluster, 2)
+    partitions = [TopicPartition("orders", n) for n in range(2)]
+    with Job(cluster, partitions) as job:
+        job.commit_in_partition_0(cluster)
+    write(cluster, "orders", 1, "empty")
+    with Job(cluster, partitions) as job:
+        job.await_values("empty")
+
+
+def test_a_commit_at_a_deleted_marker_resumes_at_the_log_start(start_cluster):
+    cluster = start_with_orders(start_cluster, 1)
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "shop", "log_level": 0})
+    producer.init_transactions(PATIENCE_S)
+    producer.begin_transaction()
+    producer.produce("orders", "old")
+    producer.commit_transaction(PATIENCE_S)
+    with Job(cluster, "orders", **{"enable.auto.commit": False}) as job:
+        eventually("the assignment", lambda: job.poll() or job.consumer.assignment(), PATIENCE_S)
+        job.consumer.commit(offsets=[TopicPartition("orders", 0, 1)], asynchronous=False)
+        eventually("two surveys", lambda: cluster.ask("group", "describe", "billing")["trend"], PATIENCE_S, 1)
+        cluster.flotilla("topic", "trim", "orders", "--to", "end", "--yes")
+        eventually("the next survey", lambda: job.consumer.committed([TopicPartition("orders", 0)])[0].offset == 2,
+                   PATIENCE_S, 1)
+    write(cluster, "orders", 0, "new")
+    with Job(cluster, "orders") as job:
+        job.await_values("new")
 
 
 def test_a_standby_copies_a_start_which_admin_tools_do_not_list(start_cluster):

@@ -988,6 +988,7 @@ static void delete_offset(struct scene *s, int32_t partition)
 TEST(an_added_partition_starts_at_its_log_start_which_is_not_listed_as_a_commit)
 {
     struct scene *s = *state;
+    assert_int_equal(blocking_produce_values(s->k, "t", 1, 0, 3), 0);
     commit_from_outside(s, 0);
     grow_with_records(s);
     assert_int_equal(start_in(s, "t", 3), 0);
@@ -1018,8 +1019,8 @@ TEST(a_partition_that_was_empty_at_its_assignment_keeps_its_start_across_restart
 TEST(a_partition_that_is_emptied_while_it_is_assigned_gets_a_start)
 {
     struct scene *s = *state;
-    commit_from_outside(s, 0);
     assert_int_equal(blocking_produce_values(s->k, "t", 1, 0, 3), 0);
+    commit_from_outside(s, 0);
     run_with_member(s);
     assert_int_equal(start_in(s, "t", 1), -1);
     assert_int_equal(blocking_delete_records(s->k, "t", 1, 3), 0);
