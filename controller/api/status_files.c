@@ -33,16 +33,17 @@ static bool add_logins(const struct broker_file *file, struct arena *arena,
 {
     const char *const *names =
         config_option_find(CONFIG_BROKER, "listeners.*.authentication")->names;
+    size_t names_n = 0;
+    while (names[names_n] != NULL) names_n++;
     if (!cluster_status_listener_login_array_init(out, arena, (uint32_t)file->listeners_n))
         return false;
     for (size_t i = 0; i < file->listeners_n; i++) {
         const struct broker_file_listener *l = &file->listeners[i];
         struct string_array *mechanisms = &out->at[i].mechanisms;
         out->at[i].listener = arena_slice(arena, slice_of_text(l->name));
-        mechanisms->at = arena_array(arena, (size_t)__builtin_popcount(l->authentication) + 1,
-                                     sizeof *mechanisms->at);
+        mechanisms->at = arena_array(arena, names_n, sizeof *mechanisms->at);
         if (mechanisms->at == NULL || slice_is_null(out->at[i].listener)) return false;
-        for (unsigned bit = 0; names[bit] != NULL; bit++)
+        for (size_t bit = 0; bit < names_n; bit++)
             if ((l->authentication >> bit & 1U) != 0)
                 mechanisms->at[mechanisms->n++] = slice_of_text(names[bit]);
     }

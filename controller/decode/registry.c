@@ -356,7 +356,7 @@ enum status registry_get_uses(struct registry *r, const char *id, const char *su
                               struct err *err)
 {
     char path[PATH_SIZE];
-    snprintf(path, sizeof path, "/schemas/ids/%s/versions?subject=%s&deleted=true", id, subject);
+    snprintf(path, sizeof path, "/schemas/ids/%s/versions?deleted=true&subject=%s", id, subject);
     return get(r, path, JSON_ARRAY, out, err);
 }
 

@@ -99,9 +99,9 @@ bool pipe_pacer_deliver(struct pipe_pacer *p, pipe_pacer_tick tick, void *arg)
 {
     if (p->kind == PIPE_PACER_OFF) return true;
     int flushed = fflush(p->record);
-    ASSERT(flushed == 0);
     size_t n = p->size_bytes, at = 0;
-    rewind(p->record);
+    int rewound = fseek(p->record, 0, SEEK_SET);
+    ASSERT(flushed == 0 && rewound == 0);
     bool is_taken = tick(arg);
     /* A piece fits the empty pipe, so the write does not block, and the ticks go on. */
     while (is_taken && at < n) {

@@ -227,7 +227,8 @@ def test_schema_and_its_references_come_from_the_context_of_the_topic(registry, 
     referring = {"schema": '"E"', "references": [{"name": "E", "subject": "shared", "version": 1}]}
     for query, status, body in [(f"?subject={east}", 200, {**referring, "subject": f":.east:{east}-value"}),
                                 (f"?subject={older}", 200, referring),
-                                (f"/versions?subject={older}", 200, [{"subject": f":.east:{older}-value"}]),
+                                (f"/versions?deleted=true&subject={older}", 200,
+                                 [{"subject": f":.east:{older}-value"}]),
                                 (f"?subject={other_strategy}", 404, {})]:
         registry.overrides[f"/schemas/ids/{schema_id}{query}-value"] = (status, json.dumps(body).encode())
     rows = consume(east, older, other_strategy, dead_letters, "--registry", registry.url)

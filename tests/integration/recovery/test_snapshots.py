@@ -206,7 +206,9 @@ def test_verdict_and_decision_travel_over_tls(tmp_path):
     try:
         cluster.up()
         snapshot(broker)
-        restart(broker, broker)
+        for _ in range(2):
+            broker.stop()
+            start_and_register(broker)
         restore(broker)
         start_outdated(broker)
         subprocess.run(

@@ -41,8 +41,8 @@ static void end(struct storm *s)
 }
 
 static const struct verb verbs[] = {
-    { "add-read-partition", 3, { { ARGUMENT_NONE } }, add_partition, true },
-    { "add-matching-topic", 3, { { ARGUMENT_NONE } }, add_topic, true },
+    { "add-read-partition", 3, { { .kind = ARGUMENT_NONE } }, add_partition, true },
+    { "add-matching-topic", 3, { { .kind = ARGUMENT_NONE } }, add_topic, true },
     { "restart-latest-consumer",
       3,
       { { ARGUMENT_NUMBER, 0, GROWTH_CONSUMERS - 1 }, { ARGUMENT_MS, 500, 9000 } },
