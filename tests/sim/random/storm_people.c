@@ -20,6 +20,7 @@ enum {
     EXISTS = 36,
     BAD_PARTITIONS = 37,
     TOO_FEW = 38,
+    TOO_FEW_ONLINE = 19,
     NOT_CONTROLLER = 41, /* it lost its leadership before it began */
 };
 
@@ -60,7 +61,7 @@ static const char *side_name(const struct side *t, int name, char out[32])
 static bool is_expected(int16_t error, int16_t also)
 {
     return error == OK || error == TIMED_OUT || error == KAFKA_NO_ANSWER || error == also ||
-           error == TOO_FEW || error == NOT_CONTROLLER;
+           error == TOO_FEW || error == TOO_FEW_ONLINE || error == NOT_CONTROLLER;
 }
 
 static bool side_create(struct storm *s, const int32_t *a)
@@ -74,7 +75,9 @@ static bool side_create(struct storm *s, const int32_t *a)
                                        a[2] == 0 ? -1 : REPLICAS, ORDER_MS, why);
     if (!is_expected(error, EXISTS)) storm_fail(s, "a topic is not created: %s", why);
     bool is_sure = kafka_unanswered(s->k) == unanswered;
-    if (is_sure && (error == TOO_FEW || error == EXISTS || error == NOT_CONTROLLER)) return false;
+    if (is_sure &&
+        (error == TOO_FEW || error == TOO_FEW_ONLINE || error == EXISTS || error == NOT_CONTROLLER))
+        return false;
     if (error != OK || !is_sure) {
         t->names++;
         return true;

@@ -267,6 +267,11 @@ TEST(copy_that_is_written_to_after_the_switch_returns)
     await_end(STANDBY, "t", 12);
 }
 
+static void start_writing(void *writer)
+{
+    kafka_writer_go_on(writer);
+}
+
 TEST(write_to_a_copy_during_the_return_stops_the_switch_and_is_not_left_behind)
 {
     start_standby();
@@ -275,6 +280,8 @@ TEST(write_to_a_copy_during_the_return_stops_the_switch_and_is_not_left_behind)
     require(STANDBY, PROMOTE);
     struct kafka_writer *w =
         kafka_writer_new(STANDBY->client, "w", "t", 0, (struct sim_range){ 1000, 1000 });
+    kafka_writer_stop(w);
+    sim_at(flotilla_sim(STANDBY->f), 3000, start_writing, w);
     assert_int_equal(operator_runs(&op, RETURN), 1);
     expect_words(slice_of_text(op.error), "after the plan had left it out");
     kafka_writer_stop(w);
