@@ -8,10 +8,6 @@
 
 struct decompressor;
 
-/* Clients hold sizes in 32 bits, so none builds a larger batch. The bound keeps a few megabytes of
- * zstd from occupying a thread for minutes. */
-#define BATCH_SCAN_BYTES_MAX ((size_t)INT32_MAX)
-
 enum batch_scan_mode {
     BATCH_SCAN_DISCARD, /* The records pass through a small buffer. */
     BATCH_SCAN_KEEP,    /* They stay in memory, so DECOMPRESS_BYTES_MAX also applies. */

@@ -168,11 +168,9 @@ static void reject_too_big(const struct batch_validation *how, struct batch_verd
     if (how->budget_bytes != 0)
         v->result = STATUS_BUSY;
     else
-        reject(
-            v, STATUS_TOO_BIG,
-            "The batch decompresses to more than 2 GiB, or to more than 64 MiB where the topic's "
-            "settings or its codec require the broker to hold all records. Send smaller "
-            "batches.");
+        reject(v, STATUS_TOO_BIG,
+               "The batch decompresses to more than 30 MiB and 30 times max.message.bytes, or to "
+               "more than 64 MiB where the broker must hold all records. Send smaller batches.");
 }
 
 static void check_structure(const struct record_batch *batch, const struct batch_scan *scan,
@@ -200,11 +198,22 @@ static void check_structure(const struct record_batch *batch, const struct batch
                "A decompressed record is larger than max.decompressed.message.bytes.");
 }
 
+/* A default librdkafka consumer triples its buffer for zstd up to 100 MB, so it is certain to read only
+ * a third of that. A topic with larger batches has consumers with higher limits. */
+static size_t decompressed_bytes_max(const struct topic_config *config)
+{
+    enum { FACTOR = 30 };
+    size_t batch_bytes = (size_t)config->max_message_bytes;
+    return FACTOR *
+           (batch_bytes > LIMIT_BATCH_BYTES_DEFAULT ? batch_bytes : LIMIT_BATCH_BYTES_DEFAULT);
+}
+
 static struct batch_scan scan_batch(const struct record_batch *batch,
                                     const struct batch_validation *how, enum batch_scan_mode mode,
                                     struct batch_verdict *v)
 {
-    size_t limit_bytes = how->budget_bytes != 0 ? how->budget_bytes : BATCH_SCAN_BYTES_MAX;
+    size_t limit_bytes =
+        how->budget_bytes != 0 ? how->budget_bytes : decompressed_bytes_max(how->config);
     struct batch_scan scan = batch_scan(batch, how->decompressor, mode, limit_bytes);
     check_structure(batch, &scan, how, v);
     return scan;

@@ -51,10 +51,16 @@ def test_many_small_compressed_batches_of_one_connection_keep_their_order(shared
 
 
 @pytest.mark.parametrize("codec", ["gzip", "lz4", "zstd"])
-def test_a_record_that_decompresses_to_70_mib_is_stored_and_read(shared_cluster, tmp_path, codec):
+def test_a_record_that_decompresses_to_70_mib_needs_a_topic_for_large_batches(shared_cluster, tmp_path, codec):
     topic, value = f"zeros-{codec}", tmp_path / "value"
     create(shared_cluster, topic)
     value.write_bytes(bytes(70 * MIB))
-    kcat(shared_cluster, "-P", "-t", topic, "-z", codec, "-X", f"message.max.bytes={80 * MIB}", value)
+    produce = ["-P", "-z", codec, "-X", f"message.max.bytes={80 * MIB}", value]
+    with pytest.raises(subprocess.CalledProcessError) as refusal:
+        kcat(shared_cluster, "-t", topic, *produce)
+    assert b"too large" in refusal.value.stderr
+    topic += "-large"
+    shared_cluster.flotilla("topic", "create", topic, "-p", 1, "--config", f"max.message.bytes={3 * MIB}", "--wait")
+    kcat(shared_cluster, "-t", topic, *produce)
     read = kcat(shared_cluster, "-C", "-t", topic, "-e", "-f", "%S", "-X", f"receive.message.max.bytes={200 * MIB}")
     assert int(read) == 70 * MIB

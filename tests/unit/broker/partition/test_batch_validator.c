@@ -172,9 +172,12 @@ static struct buf *batch_of_zeros(uint32_t blocks)
     return batch;
 }
 
-TEST(a_batch_of_200_mib_is_accepted_unless_the_topic_needs_it_in_memory)
+TEST(a_batch_of_200_mib_needs_a_topic_for_large_batches_that_does_not_hold_it_in_memory)
 {
     struct topic_config config = topic_config_default();
+    assert_int_equal(validate(batch_of_zeros(239), &config).result, STATUS_OK);
+    assert_int_equal(validate(batch_of_zeros(241), &config).result, STATUS_TOO_BIG);
+    config.max_message_bytes = MIB(7);
     assert_int_equal(validate(batch_of_zeros(1600), &config).result, STATUS_OK);
     config.is_compacted = true;
     assert_int_equal(validate(batch_of_zeros(100), &config).result, STATUS_OK);
