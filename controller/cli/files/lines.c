@@ -1,6 +1,7 @@
 #include "controller/cli/files/lines.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -9,16 +10,27 @@
 #include "common/base/limits.h"
 
 #define FIRST_BYTES KIB(256)
+/* The writer goes on filling the rest while the lines of one step stay. */
+enum { PIPE_BYTES = 1 << 20 };
 enum { MARK_BYTES = 4 }; /* of the longest byte order mark */
 
 void lines_init(struct lines *l, int fd)
 {
-    *l = (struct lines){ .fd = fd, .capacity = FIRST_BYTES, .bytes = malloc(FIRST_BYTES) };
+    *l = (struct lines){
+        .fd = fd, .peek_fds = { -1, -1 }, .capacity = FIRST_BYTES, .bytes = malloc(FIRST_BYTES)
+    };
     ASSERT(l->bytes != NULL);
+}
+
+void lines_leave_in_pipe(struct lines *l)
+{
+    if (fcntl(l->fd, F_GETPIPE_SZ) > 0 && pipe2(l->peek_fds, O_CLOEXEC) == 0)
+        (void)fcntl(l->peek_fds[1], F_SETPIPE_SZ, FIRST_BYTES);
 }
 
 void lines_close(struct lines *l)
 {
+    for (size_t i = 0; i < 2 && l->peek_fds[i] >= 0; i++) close(l->peek_fds[i]);
     free(l->bytes);
 }
 
@@ -30,10 +42,30 @@ static void make_room(struct lines *l)
     l->bytes = array_reserve(l->bytes, &l->capacity, l->end + 2 * sizeof l->undecoded, 1);
 }
 
+/* Like read, but it first removes the bytes of the previous call, and leaves the new ones. */
+static ssize_t peek(struct lines *l, uint8_t *to, size_t room)
+{
+    while (l->peeked_bytes > 0) {
+        ssize_t removed = read(l->fd, to, l->peeked_bytes < room ? l->peeked_bytes : room);
+        if (removed <= 0) return removed;
+        l->peeked_bytes -= (size_t)removed;
+    }
+    /* A pacer that has shrunk the pipe takes this as the permission to fill it. */
+    if (fcntl(l->fd, F_GETPIPE_SZ) < PIPE_BYTES) (void)fcntl(l->fd, F_SETPIPE_SZ, PIPE_BYTES);
+    ssize_t n = tee(l->fd, l->peek_fds[1], room, 0);
+    if (n <= 0) return n;
+    l->peeked_bytes = (size_t)n;
+    for (ssize_t got = 0, more; got < n; got += more)
+        if ((more = read(l->peek_fds[0], to + got, (size_t)(n - got))) <= 0) return -1;
+    return n;
+}
+
 static enum status read_some(struct lines *l, uint8_t *to, size_t room, size_t *filled)
 {
     ssize_t n;
-    do n = read(l->fd, to + *filled, room - *filled);
+    do
+        n = l->peek_fds[0] >= 0 ? peek(l, to + *filled, room - *filled)
+                                : read(l->fd, to + *filled, room - *filled);
     while (n < 0 && errno == EINTR);
     if (n < 0) return STATUS_IO;
     *filled += (size_t)n;

@@ -14,6 +14,8 @@ struct lines {
     bool
         converts_utf16; /* if the input begins with its byte order mark; set it before the first fill */
     /* private */
+    int peek_fds[2];     /* a pipe of its own, or -1 */
+    size_t peeked_bytes; /* that are still in the input's pipe */
     uint8_t *bytes;
     size_t capacity, begin, end;
     bool is_over, is_encoding_known;
@@ -23,6 +25,9 @@ struct lines {
 };
 
 void lines_init(struct lines *l, int fd);
+/* If the input is a pipe, lines then stay in it until the next lines_fill. A writer that waits for an
+ * empty pipe thus learns that they were processed (pipe_pacer.h). Call it before the first fill. */
+void lines_leave_in_pipe(struct lines *l);
 void lines_close(struct lines *l);
 /* Waits for at least one more line and reads what is there. NOT_FOUND at the end. TOO_BIG: a line
  * above LIMIT_BATCH_BYTES. MALFORMED: UTF-32, or invalid UTF-16. IO. Lines handed out before are gone. */

@@ -15,7 +15,7 @@
 
 #include "common/base/assert.h"
 
-enum { FIRST_PAUSE_US = 10, TICK_US = 100000 };
+enum { FIRST_PAUSE_US = 10, TICK_US = 100000, AHEAD_WRITE_BYTES = 64 << 10 };
 
 static enum pipe_pacer_kind kind_of(int fd)
 {
@@ -35,7 +35,7 @@ void pipe_pacer_open(struct pipe_pacer *p, FILE *out)
     p->record = open_memstream(&p->bytes, &p->size_bytes);
     ASSERT(p->record != NULL);
     p->capacity_bytes = fcntl(p->fd, F_GETPIPE_SZ);
-    (void)fcntl(p->fd, F_SETPIPE_SZ, PIPE_BUF);
+    p->shrunk_bytes = fcntl(p->fd, F_SETPIPE_SZ, PIPE_BUF);
 }
 
 static void restore_capacity(const struct pipe_pacer *p)
@@ -95,13 +95,37 @@ static size_t write_all(const struct pipe_pacer *p, const char *at, size_t n)
     return written;
 }
 
+/* Returns the size of what was printed, which stays in `bytes` until more is printed. */
+static size_t take_printed(struct pipe_pacer *p)
+{
+    int flushed = fflush(p->record);
+    size_t n = p->size_bytes;
+    int rewound = fseek(p->record, 0, SEEK_SET);
+    ASSERT(flushed == 0 && rewound == 0);
+    return n;
+}
+
+/* After a failure the pacer stays ahead, because the records' fate is unknown. */
+static bool write_ahead(struct pipe_pacer *p)
+{
+    size_t n = take_printed(p);
+    return write_all(p, p->bytes, n) == n;
+}
+
+bool pipe_pacer_drain(struct pipe_pacer *p, pipe_pacer_tick tick, void *arg)
+{
+    if (p->is_ahead && !pipe_pacer_is_closed(p) && write_ahead(p) && await_empty(p, tick, arg))
+        p->is_ahead = false;
+    return !p->is_ahead;
+}
+
 bool pipe_pacer_deliver(struct pipe_pacer *p, pipe_pacer_tick tick, void *arg)
 {
     if (p->kind == PIPE_PACER_OFF) return true;
-    int flushed = fflush(p->record);
-    size_t n = p->size_bytes, at = 0;
-    int rewound = fseek(p->record, 0, SEEK_SET);
-    ASSERT(flushed == 0 && rewound == 0);
+    p->is_ahead =
+        p->is_ahead || (p->shrunk_bytes > 0 && fcntl(p->fd, F_GETPIPE_SZ) > p->shrunk_bytes);
+    if (p->is_ahead) return ftell(p->record) < AHEAD_WRITE_BYTES || (write_ahead(p) && tick(arg));
+    size_t n = take_printed(p), at = 0;
     bool is_taken = tick(arg);
     /* A piece fits the empty pipe, so the write does not block, and the ticks go on. */
     while (is_taken && at < n) {

@@ -74,6 +74,29 @@ def test_reader_of_a_unix_socket_is_followed_too(cluster, kind):
     assert sorted(group.rest(), key=int) == JOBS[1:]
 
 
+@each_kind
+def test_copy_into_produce_finishes_only_what_the_target_has_acknowledged(cluster, kind):
+    group = Group(cluster, kind)
+    cluster.flotilla("topic", "create", group.name, "--partitions", 1, "--config", "cleanup.policy=compact", "--wait")
+    produce = [group.command[0], "produce", group.name, "--bootstrap", cluster.bootstrap]
+
+    def copy():
+        with subprocess.Popen(group.command, stdout=subprocess.PIPE) as consume:
+            return subprocess.run(produce, stdin=consume.stdout, capture_output=True, check=False).returncode
+
+    assert copy() != 0  # the records lack keys
+    cluster.flotilla("topic", "config", group.name, "--set", "cleanup.policy=delete", "--yes")
+    assert copy() == 0
+    assert sorted(cluster.flotilla("consume", group.name).split(), key=int) == JOBS
+    assert group.rest() == []
+
+
+def test_reader_that_leaves_after_the_timeout_is_no_stall_of_the_cluster(cluster):
+    group = Group(cluster, "group")
+    group.command += ["--timeout", "5s"]
+    assert group.pipe_to("sleep 8") == []
+
+
 def test_share_member_keeps_its_locks_while_the_reader_is_busy(cluster):
     group = Group(cluster, "share")
     cluster.flotilla("group", "config", group.name, "--set", "share.record.lock.duration.ms=3000")

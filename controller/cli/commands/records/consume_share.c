@@ -451,6 +451,7 @@ static int deliver_response(struct member *m, struct session *s,
     m->response = r;
     schedule_renewal(m);
     int failed = print_response(m, r, a, acks);
+    if (failed == CLI_DONE && !pipe_pacer_drain(m->opts->pacer, keep_locks, m)) failed = CLI_FAILED;
     m->response = NULL;
     if (m->left > 0)
         adapt_to_reader(m, left_before - m->left, loop_now_ms(&m->cli->loop) - began_ms);
