@@ -256,8 +256,7 @@ static bool take_value(const struct config *c, struct config_slot *slot, struct 
     char with_unit[48];
     if (slot->option->type != CONFIG_TEXT) value = config_text_unwrap(value);
     struct slice parsed = value;
-    if (alias != NULL && alias->unit != NULL && value.n > 0 && value.n < 32 &&
-        isdigit(value.at[0]) && isdigit(value.at[value.n - 1])) {
+    if (alias != NULL && config_alias_adds_unit(alias, value)) {
         snprintf(with_unit, sizeof with_unit, "%.*s%s", (int)value.n, (const char *)value.at,
                  alias->unit);
         parsed = slice_of_text(with_unit);
@@ -499,8 +498,7 @@ static bool load(struct config *c, const struct config_sources *from, struct err
     if (!config_load_environment(c, from, err)) return false;
     for (size_t i = 0; i < from->sets_count; i++)
         if (!load_set(c, from->sets[i], err)) return false;
-    return config_check_kafka_variables(c, from, err) && config_resolve_data_path(c, from, err) &&
-           config_complete(c, err);
+    return config_resolve_data_path(c, from, err) && config_complete(c, err);
 }
 
 enum status config_load(const struct config_sources *from, struct config **out, struct err *err)

@@ -1,13 +1,17 @@
 /* Options from the environment: FLOTILLA_LOG__SEGMENT__BYTES is log.segment.bytes.
  *
  * A variable that misspells an option stops the start (misspelled_variable.h). A process also inherits
- * variables that were not meant for it, so any other causes only a warning. Neither message has the
- * value, which may be a secret. */
+ * variables that were not meant for it, so any other causes only a warning. The exception is a KAFKA_
+ * variable that asks to keep records that the broker would delete. No message has the value, which may
+ * be a secret. */
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "common/config/file_retention.h"
 #include "common/config/misspelled_variable.h"
+#include "common/config/quantity.h"
 #include "common/config/state.h"
 #include "common/config/value.h"
 
@@ -131,21 +135,78 @@ static void warn_kafka_variable(struct config *c, struct slice variable)
     warn_ignored(c, "ignoring Kafka environment variable", variable, advice.replacement);
 }
 
-/* A KAFKA_ variable may belong to a Kafka on the same machine, so it stops the start only if a default
- * would otherwise delete what it asks to keep. */
-bool config_check_kafka_variables(struct config *c, const struct config_sources *from,
-                                  struct err *err)
+/* The first variable that gives Kafka's setting `key` a value. */
+static bool find_kafka_variable(char *const *environment, const char *key, struct slice *variable,
+                                struct slice *value)
 {
-    for (char *const *entry = from->environment; entry != NULL && *entry != NULL; entry++) {
-        char key[VARIABLE_KEY_SIZE];
-        if (strncmp(*entry, "KAFKA_", 6) != 0) continue;
-        struct slice variable = slice_of(*entry, strcspn(*entry, "="));
-        key_of_kafka_variable(variable, key);
-        const struct config_option *o = config_option_resolve(c->program, key);
-        if (o != NULL && strcmp(o->key, "log.retention.ms") == 0 &&
-            config_slot_of(c, o, -1).origin->source == CONFIG_FROM_DEFAULT)
-            return refuse_variable(c, variable, key, key, err);
+    for (char *const *entry = environment; entry != NULL && *entry != NULL; entry++) {
+        char words[VARIABLE_KEY_SIZE];
+        const char *equals = strchr(*entry, '=');
+        if (equals == NULL || strncmp(*entry, "KAFKA_", 6) != 0) continue;
+        *variable = slice_of(*entry, (size_t)(equals - *entry));
+        *value = config_text_unwrap(slice_of_text(equals + 1));
+        key_of_kafka_variable(*variable, words);
+        if (value->n > 0 && strcmp(words, key) == 0) return true;
     }
+    return false;
+}
+
+/* Kafka allows any 64-bit number, which the option's own range would reject. -1 is unlimited. */
+static bool asks_for_more(struct slice value, int64_t unit, enum quantity_kind kind, int64_t limit)
+{
+    char text[32], *end;
+    const char *why;
+    slice_to_text(value, text, sizeof text);
+    int64_t asked = strtoll(text, &end, 10);
+    if (*end == '\0')
+        asked = asked < 0 || asked > INT64_MAX / unit ? -1 : asked * unit;
+    else if (!quantity_parse(kind, value, &asked, &why))
+        return false;
+    return file_retention_is_longer(asked, limit);
+}
+
+static bool refuse_deletion(struct slice variable, const char *key, struct err *err)
+{
+    char escaped[TRACE_ESCAPED_SIZE], replacement[VARIABLE_SIZE];
+    struct config_kafka_advice advice;
+    config_option_variable(key, replacement, sizeof replacement);
+    if (config_kafka_advice(CONFIG_BROKER, key, &advice))
+        err_set(err, "remove it, and %s", advice.text);
+    else
+        err_set(err, "remove it, or did you mean %s?", replacement);
+    err_wrap(
+        err,
+        "environment %s: has no effect, so the broker would delete records that it asks to keep",
+        trace_escape(variable, escaped));
+    return false;
+}
+
+/* A KAFKA_ variable may belong to a Kafka on the same machine, so it stops the start only if the value
+ * in effect would delete what it asks to keep. */
+bool config_check_kafka_variables(const struct config *c, char *const *environment, struct err *err)
+{
+    static const struct {
+        const char *key;
+        int64_t unit_ms;
+    } times[] = { { "log.retention.ms", 1 }, /* in Kafka's order of precedence */
+                  { "log.retention.minutes", 60000 },
+                  { "log.retention.hours", 3600000 } };
+    struct slice variable, value;
+    if (c->program != CONFIG_BROKER) return true;
+    const struct config_broker *b = config_broker(c);
+    for (size_t i = 0; i < sizeof times / sizeof *times; i++) {
+        if (!find_kafka_variable(environment, times[i].key, &variable, &value)) continue;
+        if (asks_for_more(value, times[i].unit_ms, QUANTITY_DURATION, b->retention_ms))
+            return refuse_deletion(variable, times[i].key, err);
+        break;
+    }
+    if (find_kafka_variable(environment, "log.retention.bytes", &variable, &value) &&
+        asks_for_more(value, 1, QUANTITY_BYTES, b->retention_bytes))
+        return refuse_deletion(variable, "log.retention.bytes", err);
+    if (find_kafka_variable(environment, "log.cleanup.policy", &variable, &value) &&
+        memmem(value.at, value.n, "delete", strlen("delete")) == NULL &&
+        (b->retention_ms >= 0 || b->retention_bytes >= 0))
+        return refuse_deletion(variable, "log.cleanup.policy", err);
     return true;
 }
 
@@ -160,7 +221,7 @@ static bool check_unknown_variable(struct config *c, struct slice variable, stru
 {
     char words[VARIABLE_KEY_SIZE], meant[VARIABLE_KEY_SIZE], escaped[TRACE_ESCAPED_SIZE];
     struct slice name = variable_without_prefix(variable);
-    variable_words(name, words);
+    variable_words(variable_without_extra_words(name), words);
     if (names_config_file(words) && c->file_name == NULL) {
         err_set(err, "environment %s: the file would not be read; give it with --config FILE",
                 trace_escape(variable, escaped));

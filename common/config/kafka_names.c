@@ -1,5 +1,6 @@
 #include "common/config/kafka_names.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "common/config/option.h"
@@ -25,6 +26,12 @@ const struct config_alias *config_alias_find(enum config_program program, const 
             return alias;
     }
     return NULL;
+}
+
+bool config_alias_adds_unit(const struct config_alias *alias, struct slice value)
+{
+    return alias->unit != NULL && value.n > 0 && value.n < 32 && isdigit(value.at[0]) &&
+           isdigit(value.at[value.n - 1]);
 }
 
 bool config_is_kafka_name(const char *option_key)

@@ -23,6 +23,9 @@ extern const size_t config_aliases_count;
 /* NULL unless `key` is an alias of an option that `program` has. */
 const struct config_alias *config_alias_find(enum config_program program, const char *key);
 
+/* Whether `value` is a plain number, which is in the alias's unit. */
+bool config_alias_adds_unit(const struct config_alias *alias, struct slice value);
+
 /* Whether an option's key is also Kafka's name for it. Those are the keys with a dot, outside
  * Flotilla's own sections such as `tls`. DescribeConfigs reports their values to clients. */
 bool config_is_kafka_name(const char *option_key);

@@ -50,7 +50,27 @@ static bool is_in_own_section(enum config_program program, struct slice name)
            strcmp(key, "schema_registry.") == 0;
 }
 
-bool variable_means_option(enum config_program program, struct slice name,
+/* As in DATA_DIR, DATADIR and TLS_CERT_FILE. */
+static bool is_path_with_suffix(enum config_program program, const char *words,
+                                char meant[VARIABLE_KEY_SIZE])
+{
+    static const char *const suffixes[] = { "dir", "dirs", "directory", "folder", "path", "file" };
+    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
+        char stem[VARIABLE_KEY_SIZE], key[VARIABLE_KEY_SIZE];
+        size_t n = strlen(words), suffix_n = strlen(suffixes[i]);
+        if (n <= suffix_n || strcmp(words + n - suffix_n, suffixes[i]) != 0) continue;
+        slice_to_text(slice_of(words, n - suffix_n), stem, sizeof stem);
+        if (!config_option_suggest(program, stem, key, sizeof key)) continue;
+        const struct config_option *o = config_option_resolve(program, key);
+        if (o == NULL || o->type != CONFIG_TEXT || !config_option_is_misspelled(stem, key))
+            continue;
+        snprintf(meant, VARIABLE_KEY_SIZE, "%s", key);
+        return true;
+    }
+    return false;
+}
+
+static bool is_misspelling(enum config_program program, struct slice name,
                            char meant[VARIABLE_KEY_SIZE])
 {
     char words[VARIABLE_KEY_SIZE];
@@ -60,6 +80,7 @@ bool variable_means_option(enum config_program program, struct slice name,
         meant[0] = '\0';
     else if (config_option_is_misspelled(words, meant))
         return true;
+    if (is_path_with_suffix(program, words, meant)) return true;
     if (config_kafka_advice(program, words, &advice)) {
         snprintf(meant, VARIABLE_KEY_SIZE, "%s",
                  advice.replacement != NULL ? advice.replacement : "");
@@ -76,4 +97,40 @@ bool variable_means_option(enum config_program program, struct slice name,
            (program == CONFIG_BROKER &&
             (begins_with(words, "listeners") || begins_with(words, "log.retention") ||
              begins_with(words, "retention")));
+}
+
+/* Removes one leading word that other products put before an option's name. */
+static bool skip_extra_word(struct slice *name)
+{
+    static const char *const extra[] = { "CFG", "BROKER", "CONTROLLER", "KAFKA" };
+    for (size_t i = 0; i < sizeof extra / sizeof *extra; i++) {
+        size_t n = strlen(extra[i]);
+        if (name->n <= n || strncasecmp((const char *)name->at, extra[i], n) != 0 ||
+            isalnum(name->at[n]))
+            continue;
+        while (n < name->n && !isalnum(name->at[n])) n++;
+        *name = slice_of(name->at + n, name->n - n);
+        return true;
+    }
+    return false;
+}
+
+struct slice variable_without_extra_words(struct slice name)
+{
+    while (skip_extra_word(&name)) continue;
+    return name;
+}
+
+bool variable_means_option(enum config_program program, struct slice name,
+                           char meant[VARIABLE_KEY_SIZE])
+{
+    if (is_misspelling(program, name, meant)) return true;
+    /* One word at a time, because some keys begin with such a word, as broker.id does. */
+    while (skip_extra_word(&name)) {
+        char key[VARIABLE_KEY_SIZE];
+        if (!is_misspelling(program, name, key)) continue;
+        snprintf(meant, VARIABLE_KEY_SIZE, "%s", key);
+        return true;
+    }
+    return false;
 }

@@ -11,6 +11,8 @@ enum { VARIABLE_KEY_SIZE = 128 };
 
 /* Returns the part after "FLOTILLA_", which may be in any case; or a null slice. */
 struct slice variable_without_prefix(struct slice variable);
+/* "KAFKA_CFG_LOG_DIRS" -> "LOG_DIRS". The words are CFG, BROKER, CONTROLLER and KAFKA. */
+struct slice variable_without_extra_words(struct slice name);
 /* "LOG__RETENTION_MS" -> "log.retention.ms": the words in lower case, with one dot between two. */
 void variable_words(struct slice name, char out[VARIABLE_KEY_SIZE]);
 /* `name` lacks the prefix. `meant` gets the option's key, or "" if no single option fits. */

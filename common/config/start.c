@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include "common/base/version.h"
+#include "common/config/state.h"
 #include "common/config/text.h"
 
 static enum config_start refuse(enum config_program program, const struct err *err, char **text)
@@ -59,7 +60,13 @@ static enum status load(enum config_program program, const struct arguments *a,
     };
     enum status s = config_load(&from, config, err);
     free(file);
-    return s;
+    /* --print-config deletes nothing, and the image uses it to choose between a node and flotilla dev. */
+    if (s != STATUS_OK || a->action == ARGUMENTS_PRINT_CONFIG ||
+        config_check_kafka_variables(*config, environment, err))
+        return s;
+    config_free(*config);
+    *config = NULL;
+    return STATUS_INVALID;
 }
 
 enum config_start config_start(enum config_program program, int argc, char *const *argv,

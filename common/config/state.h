@@ -78,8 +78,8 @@ __attribute__((format(printf, 5, 6))) bool config_refuse(const struct config *c,
 
 /* environment.c */
 bool config_load_environment(struct config *c, const struct config_sources *from, struct err *err);
-/* environment.c: once all sources have been read. */
-bool config_check_kafka_variables(struct config *c, const struct config_sources *from,
+/* environment.c: for a loaded configuration. */
+bool config_check_kafka_variables(const struct config *c, char *const *environment,
                                   struct err *err);
 /* data_path.c: expands and checks `data` once all sources have been read. */
 bool config_resolve_data_path(struct config *c, const struct config_sources *from, struct err *err);

@@ -62,6 +62,7 @@ def image(tmp_path):
     ({"FLOTILLA_BOOTSTRAP": "flotilla:9092", "KAFKA_BOOTSTRAP_SERVERS": "flotilla:9092",
       "FLOTILLA_VERSION": "1"}, None),
     ({"FLOTILLA_DEV_INIT": "true", "FLOTILLA_DEV_OPTIONS": "--set rack=a"}, None),
+    ({"KAFKA_LOG_CLEANUP_POLICY": "compact"}, None),
 ])
 def test_a_container_without_signs_of_a_node_runs_dev(image, variables, file):
     if file:

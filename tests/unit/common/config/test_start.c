@@ -97,3 +97,42 @@ TEST(what_is_wrong_is_said_with_the_programs_name)
                   "flotilla-broker: --sett: unknown option; see --help\n");
     assert_null(config);
 }
+
+TEST(a_kafka_variable_stops_only_a_broker_that_would_delete_what_it_asks_to_keep)
+{
+    static const struct {
+        const char *environment[3], *set, *advice; /* without advice, the broker starts */
+    } rows[] = {
+        { { "KAFKA_LOG_RETENTION_HOURS=168" }, "rack=a", NULL },
+        { { "KAFKA_LOG_RETENTION_HOURS=1" }, "rack=a", NULL },
+        { { "KAFKA_LOG_RETENTION_HOURS=" }, "rack=a", NULL },
+        { { "KAFKA_CFG_LOG_RETENTION_MINUTES=10080" }, "rack=a", NULL },
+        { { "KAFKA_LOG_RETENTION_HOURS=-1", "KAFKA_LOG_RETENTION_MS=1000" }, "rack=a", NULL },
+        { { "KAFKA_LOG_RETENTION_BYTES=-1" }, "rack=a", NULL },
+        { { "KAFKA_LOG_CLEANUP_POLICY=compact, delete" }, "rack=a", NULL },
+        { { "KAFKA_LOG_RETENTION_HOURS=720" }, "log.retention.ms=30d", NULL },
+        { { "KAFKA_LOG_RETENTION_MS=-1" }, "log.retention.ms=-1", NULL },
+        { { "KAFKA_LOG_CLEANUP_POLICY=compact" }, "log.retention.ms=-1", NULL },
+        { { "KAFKA_LOG_RETENTION_HOURS=169" }, "rack=a", "FLOTILLA_LOG__RETENTION__HOURS?" },
+        { { "KAFKA_LOG_RETENTION_HOURS=-1" }, "rack=a", "__HOURS?" },
+        { { "KAFKA_CFG_LOG_RETENTION_MS=-1" }, "rack=a", "__MS?" },
+        { { "KAFKA_LOG_RETENTION_MINUTES=\"10081\"" }, "rack=a", "__MINUTES?" },
+        { { "KAFKA_LOG_RETENTION_HOURS=9223372036854775807" }, "rack=a", "__HOURS?" },
+        { { "KAFKA_LOG_RETENTION_MS=30d" }, "rack=a", "__MS?" },
+        { { "KAFKA_LOG_RETENTION_HOURS=168" }, "log.retention.ms=1d", "__HOURS?" },
+        { { "KAFKA_LOG_RETENTION_BYTES=-1" }, "log.retention.bytes=1GiB", "__BYTES?" },
+        { { "KAFKA_CFG_LOG_CLEANUP_POLICY=compact" }, "rack=a", "flotilla cluster config" },
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        char *const argv[] = { (char *)"x", (char *)"--set", (char *)rows[i].set, NULL };
+        struct config *config;
+        char *text;
+        enum config_start got =
+            config_start(CONFIG_BROKER, 3, argv, (char *const *)rows[i].environment, read_never,
+                         &config, &text);
+        assert_int_equal(got, rows[i].advice != NULL ? CONFIG_START_REFUSED : CONFIG_START_RUN);
+        if (rows[i].advice != NULL) assert_non_null(strstr(text, rows[i].advice));
+        free(text);
+        config_free(config);
+    }
+}

@@ -189,6 +189,10 @@ TEST(a_variable_that_is_no_option_causes_a_warning_only)
         { "FLOTILLA_=1", "name=FLOTILLA_" },
         { "FLOTILLA_VERSION=0.8.0", "name=FLOTILLA_VERSION" },
         { "FLOTILLA_HOME=/opt/flotilla", "name=FLOTILLA_HOME" },
+        { "FLOTILLA_BROKER_HOST=a", "name=FLOTILLA_BROKER_HOST" },
+        { "FLOTILLA_KAFKA_PORT=9092", "name=FLOTILLA_KAFKA_PORT" },
+        { "FLOTILLA_CFG_=1", "name=FLOTILLA_CFG_" },
+        { "FLOTILLA_INSTALL_DIR=/opt", "name=FLOTILLA_INSTALL_DIR" },
         { "FLOTILLA_HOST=a", "name=FLOTILLA_HOST" },
         { "FLOTILLA_PORT=9092", "name=FLOTILLA_PORT" },
         { "FLOTILLA_TOKEN_FILE=/a", "name=FLOTILLA_TOKEN_FILE" },
@@ -229,9 +233,18 @@ TEST(a_variable_that_spells_an_option_in_another_way_stops_the_start)
         { "FLOTILLA_rack=1", "FLOTILLA_RACK?" },
         { "FLOTILLA_LOG_DIRS=/a", "FLOTILLA_DATA?" },
         { "FLOTILLA_LOG__CLEANUP__POLICY=compact", "flotilla cluster config" },
+        { "FLOTILLA_CFG_LOG_RETENTION_MS=-1", "FLOTILLA_LOG__RETENTION__MS?" },
+        { "FLOTILLA_BROKER__LOG__RETENTION__MS=-1", "FLOTILLA_LOG__RETENTION__MS?" },
+        { "FLOTILLA_KAFKA_CFG_LOG_RETENTION_HOURS=-1", "FLOTILLA_LOG__RETENTION__HOURS?" },
+        { "FLOTILLA_CFG_BROKER_ID=2", "FLOTILLA_BROKER__ID?" },
+        { "FLOTILLA_CONTROLLER_DATA_DIR=/a", "FLOTILLA_DATA?" },
+        { "FLOTILLA_CFG_LOG_CLEANUP_POLICY=compact", "flotilla cluster config" },
+        { "FLOTILLA_DATA_DIR=/a", "FLOTILLA_DATA?" },
+        { "FLOTILLA_DATADIR=/a", "FLOTILLA_DATA?" },
+        { "FLOTILLA_DATA_PATH=/a", "FLOTILLA_DATA?" },
+        { "FLOTILLA_TLS_CERT_FILE=/a", "FLOTILLA_TLS__CERT?" },
+        { "FLOTILLA_BROKER_CONFIG=/a.yaml", "--config FILE" },
         { "FLOTILLA_CONFIG=/a.yaml", "--config FILE" },
-        { "KAFKA_LOG_RETENTION_HOURS=-1", "FLOTILLA_LOG__RETENTION__HOURS?" },
-        { "KAFKA_CFG_LOG_RETENTION_MS=-1", "FLOTILLA_LOG__RETENTION__MS?" },
     };
     for (size_t i = 0; i < COUNT(rows); i++)
         assert_error_has(CONFIG_BROKER, NULL, LIST(rows[i][0]), rows[i][1]);
@@ -249,14 +262,6 @@ TEST(every_option_with_single_underscores_takes_effect_or_stops_the_start)
             if (config_option_is_of(&config_options[i], program))
                 assert_error_has(program, NULL, LIST(variable), "did you mean FLOTILLA_");
     }
-}
-
-TEST(kafkas_variable_for_the_retention_only_warns_if_the_option_is_set)
-{
-    struct config *c = loaded(CONFIG_BROKER, "log.retention.ms: 30d",
-                              LIST("KAFKA_LOG_RETENTION_HOURS=2"), NO_SETS);
-    assert_only_warning_has(c, "name=KAFKA_LOG_RETENTION_HOURS");
-    config_free(c);
 }
 
 TEST(a_list_that_is_set_twice_causes_a_warning)
