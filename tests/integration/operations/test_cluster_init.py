@@ -181,7 +181,7 @@ def test_update_warns_if_the_earlier_options_are_gone(root):
     [
         ("schema_registry.listen: 0.0.0.0:8081\n", "0.0.0.0:8081", {"controller"}),
         ("schema_registry:\n  url: https://registry.example:8081\n", "registry.example", {"controller"}),
-        ("log.retention.hours: 31\n", "hours: 31", {"broker"}),
+        ("log.retention.hours: 31\n", "log.retention.ms: 31h", {"broker"}),
         ("\ufeff---\r\nlog_level: debug\r\n...\r\n", "debug", {"broker", "controller"}),
         ("  {super_users: ['User:zoë #1', 'User:b']}", "#1", {"broker", "controller"}),
         ("tls:\n  cluster: dial\ninsecure: true\n", "dial", {"broker", "controller"}),
@@ -387,3 +387,37 @@ def test_update_writes_an_emptied_file_again(root):
     (root / THREE[0] / "broker.yaml").write_text("")
     assert init(root, *THREE, "--update").stderr == ""
     assert [effective(root, host, "broker")["node_id"] for host in THREE] == [1, 2, 3]
+
+
+@pytest.mark.parametrize(("edited", "common", "key", "value", "warns"), [
+    ("log.retention.ms: 1d", "log.retention.hours: 2400", "log.retention.ms", "100d", True),
+    ("log.retention.minutes: 60", "log: {retention.hours: -1, segment.bytes: 1GiB}", "log.retention.ms", -1, True),
+    ("log.retention.hours: 24", "log.retention.ms: 86400000", "log.retention.ms", "1d", False),
+    ("log.retention.ms: 2d", "log.retention.hours: 1\nlog.retention.minutes: 2880", "log.retention.ms", "2d", False),
+    ("broker.rack: old", "rack: new", "rack", "new", True),
+])
+def test_update_compares_options_whatever_their_spelling(root, edited, common, key, value, warns):
+    assert init(root, THREE[0]).returncode == 0
+    edit(root / THREE[0] / "broker.yaml", appended=edited + "\n")
+    (root / "common.yaml").write_text(common + "\n")
+    done = init(root, THREE[0], "--update")
+    assert (done.returncode, f"{key} was" in done.stderr) == (0, warns), done.stderr
+    assert effective(root, THREE[0], "broker")[key] == value
+
+
+def test_a_new_machine_gets_an_edit_that_the_others_spell_differently(root):
+    assert init(root, *THREE, *ALLOW).returncode == 0
+    for host, line in zip(THREE, ("ms: 30d", "hours: 720", "ms: 2592000000"), strict=True):
+        edit(root / host / "broker.yaml", appended=f"log.retention.{line}\n")
+    assert init(root, *FOUR, "--update").stderr == ""
+    assert effective(root, "d.example", "broker")["log.retention.ms"] == "30d"
+
+
+def test_every_host_and_node_in_a_common_value_is_replaced(root):
+    root.mkdir()
+    (root / "common.yaml").write_text("data: /mnt/<host>/<node>/<host>-<node>\n"
+                                      "deny_principals: [User:<host>, User:<node>.<node>]\n")
+    assert init(root, *THREE).returncode == 0
+    options = effective(root, "b.example", "broker")
+    assert options["data"] == "/mnt/b.example/broker/b.example-broker"
+    assert options["deny_principals"] == ["User:b.example", "User:broker.broker"]

@@ -3,8 +3,35 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/config/kafka_names.h"
 #include "common/env/small_file.h"
 #include "controller/cli/commands/cluster/deployment_options.h"
+
+/* Renames Kafka's aliases, so that one option has one key. The names rank as they do in a node. */
+static void use_own_keys(struct cli *cli, const char *path, struct option_file *file)
+{
+    for (const struct config_alias *a = config_aliases; a < config_aliases + config_aliases_count;
+         a++) {
+        struct option_file_entry *e = file->entries;
+        while (e != NULL && strcmp(e->key, a->key) != 0) e = e->next;
+        if (e == NULL) continue;
+        if (option_file_find(file, a->option_key) != NULL) {
+            cli_warn(cli,
+                     "%s:%d: %s has no effect, because the option is also set under another name",
+                     path, e->line, a->key);
+            deployment_options_set(file, a->key, NULL, &cli->arena);
+            continue;
+        }
+        e->key = a->option_key;
+        struct slice value = config_text_unwrap(slice_of_text(e->is_list ? "" : e->values->text));
+        if (config_alias_adds_unit(a, value))
+            e->values->text =
+                arena_printf(&cli->arena, "%s%s", arena_text(&cli->arena, value), a->unit);
+        const char *section = e->section; /* the new key may lie outside it */
+        for (e = file->entries; e != NULL; e = e->next)
+            if (e->section == section) e->section = NULL;
+    }
+}
 
 bool deployment_read_options(struct cli *cli, const char *path, struct option_file *out,
                              struct err *err)
@@ -15,6 +42,7 @@ bool deployment_read_options(struct cli *cli, const char *path, struct option_fi
     bool is_valid =
         option_file_parse(path, slice_of(file.text, file.size_bytes), &cli->arena, out, err);
     small_file_close(&file);
+    if (is_valid) use_own_keys(cli, path, out);
     return is_valid;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/config/value.h"
 
 static enum config_program program_of(const struct deployment_node *node)
 {
@@ -36,13 +37,34 @@ struct option_file_entry *deployment_entry_with(const struct option_file_entry *
     return copy;
 }
 
+/* The value as --print-config shows it, or as it is written if it is invalid. The caller frees it. */
+static char *plain_value(const struct option_file_entry *e)
+{
+    const struct config_option *o = config_option_find(CONFIG_BROKER, e->key);
+    if (o == NULL) o = config_option_find(CONFIG_CONTROLLER, e->key);
+    ASSERT(o != NULL);
+    struct config_text text = { 0 };
+    const char *why;
+    void *field = calloc(1, o->size_bytes);
+    bool is_valid = true;
+    ASSERT(field != NULL);
+    for (const struct option_file_value *v = e->values; v != NULL && is_valid; v = v->next)
+        is_valid = config_value_parse(o, slice_of_text(v->text), field, &why);
+    if (is_valid) config_value_print(o, field, &text);
+    for (const struct option_file_value *v = e->values; v != NULL && !is_valid; v = v->next)
+        config_text_add(&text, "%s\n", v->text);
+    free(field);
+    return config_text_take(&text);
+}
+
 bool deployment_entries_equal(const struct option_file_entry *a, const struct option_file_entry *b)
 {
     if (a == NULL || b == NULL) return a == b;
-    const struct option_file_value *x = a->values, *y = b->values;
-    for (; x != NULL && y != NULL; x = x->next, y = y->next)
-        if (strcmp(x->text, y->text) != 0) return false;
-    return x == NULL && y == NULL;
+    char *x = plain_value(a), *y = plain_value(b);
+    bool is_equal = strcmp(x, y) == 0;
+    free(x);
+    free(y);
+    return is_equal;
 }
 
 void deployment_options_set(struct option_file *options, const char *key,
@@ -64,10 +86,10 @@ void deployment_options_set(struct option_file *options, const char *key,
 
 static const char *replaced(const char *text, const char *word, const char *by, struct arena *arena)
 {
-    const char *at = strstr(text, word);
-    return at == NULL
-               ? text
-               : arena_printf(arena, "%.*s%s%s", (int)(at - text), text, by, at + strlen(word));
+    const char *done = "";
+    for (const char *at; (at = strstr(text, word)) != NULL; text = at + strlen(word))
+        done = arena_printf(arena, "%s%.*s%s", done, (int)(at - text), text, by);
+    return arena_printf(arena, "%s%s", done, text);
 }
 
 /* The nodes of one machine cannot share a port. The node's own check reports a value that is no
@@ -88,14 +110,22 @@ static struct option_file_entry *entry_for_node(const struct deployment *d,
                                                 const struct option_file_entry *e,
                                                 struct arena *arena)
 {
-    if (e->is_list) return copy_of(e, arena);
-    bool is_address = deployment_option(node, e->key)->type == CONFIG_ADDRESS;
+    enum config_type type = deployment_option(node, e->key)->type;
     const char *host = d->machines[node->machine].hosts[0];
-    if (is_address && strchr(host, ':') != NULL) host = arena_printf(arena, "[%s]", host);
-    const char *text = replaced(e->values->text, DEPLOYMENT_HOST_WORD, host, arena);
-    text = replaced(text, DEPLOYMENT_NODE_WORD, node->name, arena);
-    return deployment_entry_with(e, is_address ? with_own_port(text, node, e->key, arena) : text,
-                                 arena);
+    if ((type == CONFIG_ADDRESS || type == CONFIG_CONTROLLERS) && strchr(host, ':') != NULL)
+        host = arena_printf(arena, "[%s]", host);
+    struct option_file_entry *own = copy_of(e, arena);
+    struct option_file_value **end = &own->values;
+    for (const struct option_file_value *v = e->values; v != NULL; v = v->next) {
+        const char *text = replaced(v->text, DEPLOYMENT_HOST_WORD, host, arena);
+        text = replaced(text, DEPLOYMENT_NODE_WORD, node->name, arena);
+        if (type == CONFIG_ADDRESS) text = with_own_port(text, node, e->key, arena);
+        *end = arena_alloc(arena, sizeof **end);
+        ASSERT(*end != NULL);
+        **end = (struct option_file_value){ .text = text };
+        end = &(*end)->next;
+    }
+    return own;
 }
 
 static struct option_file parse_own(const char *text, struct arena *arena)
@@ -116,12 +146,10 @@ struct option_file deployment_options(const struct deployment *d,
     struct option_file_entry **end = &added.entries;
     free(text);
     for (const struct option_file_entry *e = common->entries; e != NULL; e = e->next) {
-        const struct config_option *o = deployment_option(node, e->key);
-        if (o == NULL) continue;
-        const char *key = config_option_is_of_listener(o) ? e->key : o->key; /* not Kafka's name */
+        if (deployment_option(node, e->key) == NULL) continue;
         struct option_file_entry *own = entry_for_node(d, node, e, arena);
-        if (option_file_find(&options, key) != NULL) {
-            deployment_options_set(&options, key, own, arena);
+        if (option_file_find(&options, e->key) != NULL) {
+            deployment_options_set(&options, e->key, own, arena);
         } else {
             *end = own;
             end = &own->next;

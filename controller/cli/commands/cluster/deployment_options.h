@@ -1,5 +1,6 @@
 /* The options of one node of a deployment as a list that can be changed, and the file that states them.
  *
+ * Keys are the options' own, never Kafka's aliases; deployment_read_options renames those.
  * Plain data in its owner's arena. Nothing here does I/O. */
 #ifndef FLOTILLA_CLI_DEPLOYMENT_OPTIONS_H
 #define FLOTILLA_CLI_DEPLOYMENT_OPTIONS_H
@@ -21,7 +22,7 @@ struct option_file deployment_options(const struct deployment *d,
 /* Gives `key` the values of `entry`, or removes it if that is NULL. */
 void deployment_options_set(struct option_file *options, const char *key,
                             const struct option_file_entry *entry, struct arena *arena);
-/* Whether they have the same values. NULL equals only NULL. */
+/* Whether their values mean the same, as 1d and 24h do. NULL equals only NULL. */
 bool deployment_entries_equal(const struct option_file_entry *a, const struct option_file_entry *b);
 /* A copy of an entry with one value, which is replaced. */
 struct option_file_entry *deployment_entry_with(const struct option_file_entry *entry,
