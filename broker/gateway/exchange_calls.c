@@ -203,7 +203,7 @@ static void on_local_reply(struct relayed *local, enum status result, struct pie
 /* Rejects the request if so. */
 static bool has_lost_client(struct exchange_state *s)
 {
-    if (s->is_abandoned || s->transport->has_client(s->transport)) return s->is_abandoned;
+    if (s->is_abandoned || s->transport->is_wanted(s->transport)) return s->is_abandoned;
     s->is_abandoned = true;
     exchange_reject(s, EXCHANGE_UNAVAILABLE,
                     "The client closed its connection before the response.");

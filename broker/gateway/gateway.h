@@ -47,9 +47,11 @@ struct exchange_transport {
     bool (*on_wait)(struct exchange_transport *t);
     /* On the loop, possibly from inside exchange_begin_run. */
     void (*on_run_end)(struct exchange_transport *t);
-    /* On the loop during a run without a wait, and off the loop otherwise. False if the client has
-     * closed its side of the connection. */
+    /* Off the loop. False if the client has closed its side of the connection. */
     bool (*has_client)(struct exchange_transport *t);
+    /* On the loop during a run without a wait, and off the loop otherwise. False if the client has given
+     * the request up, which not every close means. */
+    bool (*is_wanted)(struct exchange_transport *t);
     /* Off the loop; see exchange_reserve_response. NULL if responses have no budget. */
     bool (*reserve_response)(struct exchange_transport *t, size_t size_bytes);
 };

@@ -155,7 +155,8 @@ static struct operation *operation_new(struct sqs_runner *s, struct request *r)
                                                 .run = run,
                                                 .on_wait = always,
                                                 .on_run_end = on_run_end,
-                                                .has_client = always };
+                                                .has_client = always,
+                                                .is_wanted = always };
     return o;
 }
 

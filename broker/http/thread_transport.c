@@ -86,6 +86,11 @@ static bool has_client(struct exchange_transport *transport)
     return http_request_has_client(owner_of(transport)->request);
 }
 
+static bool is_wanted(struct exchange_transport *transport)
+{
+    return !http_request_is_given_up(owner_of(transport)->request);
+}
+
 static bool reserve_response(struct exchange_transport *transport, size_t size_bytes)
 {
     return http_request_reserve(owner_of(transport)->request, size_bytes);
@@ -100,6 +105,7 @@ struct thread_transport thread_transport_of(struct bridge *bridge,
                        .on_wait = on_wait,
                        .on_run_end = on_run_end,
                        .has_client = has_client,
+                       .is_wanted = is_wanted,
                        .reserve_response = reserve_response },
         .bridge = bridge,
         .request = request,

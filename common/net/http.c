@@ -177,6 +177,12 @@ static struct http_connection *connection_of(struct MHD_Connection *connection)
     return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 }
 
+bool http_request_is_given_up(const struct http_request *request)
+{
+    return !http_request_has_client(request) &&
+           http_connection_has_waited(connection_of(request->connection));
+}
+
 bool http_request_may_wait(const struct http_request *request)
 {
     struct http_connection *c = connection_of(request->connection);

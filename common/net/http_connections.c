@@ -14,10 +14,11 @@ bool http_connection_set_idle(struct http_connection *c, uint64_t since_us)
     return old != EVICTED && atomic_compare_exchange_strong(&c->idle_since_us, &old, since_us);
 }
 
-void http_connection_await_late_close(const struct http_connection *c)
+void http_connection_await_late_close(struct http_connection *c)
 {
     enum { SILENT_US = 1000000, MARGIN_MS = 2, WAIT_MS_MAX = 250 };
-    if (env_clock_us(c->all->opts->env) - c->responded_us < SILENT_US) return;
+    c->may_be_late = env_clock_us(c->all->opts->env) - c->responded_us >= SILENT_US;
+    if (!c->may_be_late) return;
     /* The client sends its FIN only when the request is acknowledged. A failure of either call only
      * makes the wait less exact. */
     struct tcp_info info = { 0 };
@@ -27,6 +28,14 @@ void http_connection_await_late_close(const struct http_connection *c)
     uint32_t wait_ms = MARGIN_MS + round_trip_us / 1000 * 3 / 2;
     (void)poll(&(struct pollfd){ .fd = c->socket, .events = POLLRDHUP }, 1,
                wait_ms < WAIT_MS_MAX ? (int)wait_ms : WAIT_MS_MAX);
+}
+
+bool http_connection_has_waited(const struct http_connection *c)
+{
+    enum { PROMPT_MS = 250 };
+    struct tcp_info info = { 0 };
+    (void)getsockopt(c->socket, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){ sizeof info });
+    return c->may_be_late || info.tcpi_last_data_recv >= PROMPT_MS;
 }
 
 void http_connections_add(struct http_connections *all, struct http_connection *c)

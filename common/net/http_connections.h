@@ -14,8 +14,9 @@ struct http_connection {
     char address[ENV_PEER_TEXT_SIZE];
     int socket;
     struct http_connections *all;
-    bool is_waiting; /* its request is being delayed on purpose */
-    bool is_shed;    /* it was told to come back later, so it makes room first */
+    bool is_waiting;  /* its request is being delayed on purpose */
+    bool is_shed;     /* it was told to come back later, so it makes room first */
+    bool may_be_late; /* its request has come after a silence */
     struct http_certificate *certificate; /* NULL without TLS */
     uint64_t responded_us;                /* its latest response, or else its start */
     atomic_uint_fast64_t idle_since_us;   /* UINT64_MAX once it is evicted */
@@ -48,7 +49,9 @@ bool http_connection_set_idle(struct http_connection *c, uint64_t since_us);
 /* On the connection's thread, before a request is served. After a network partition, a client's kernel
  * retransmits a request that the client has given up, and its FIN can follow one round trip later.
  * If the connection has been silent for long enough, this waits for that round trip. */
-void http_connection_await_late_close(const struct http_connection *c);
+void http_connection_await_late_close(struct http_connection *c);
+/* While a request is served: whether it may have been retransmitted, or has arrived a while ago. */
+bool http_connection_has_waited(const struct http_connection *c);
 /* On any thread, while the site serves the request. Counts it as waiting until its response, unless
  * three quarters of the connections that one address may have are waiting already. */
 bool http_request_may_wait(const struct http_request *request);

@@ -50,6 +50,9 @@ const char *http_request_header(const struct http_request *request, const char *
 const char *http_request_cookie(const struct http_request *request, const char *name);
 /* False if the client has closed its side of the connection, with TCP or with TLS. */
 bool http_request_has_client(const struct http_request *request);
+/* Whether the client has closed its side, and may have done other things since. One that closes right
+ * behind a fresh request, as `nc -N` does, still wants it to take effect. */
+bool http_request_is_given_up(const struct http_request *request);
 /* Blocks until `fd` is readable. Returns false earlier if the client closes its side. */
 bool http_request_await(const struct http_request *request, int fd);
 

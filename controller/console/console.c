@@ -133,7 +133,7 @@ static void serve_api(struct console *c, const char *name, const struct http_req
         sign_in_describe(c->sign_in, request, response);
     else if (strcmp(name, "login") == 0)
         sign_in_begin(c->sign_in, request, parameters, response);
-    else if (!http_request_has_client(request)) /* it could undo what its user has done since */
+    else if (http_request_is_given_up(request)) /* it could undo what its user has done since */
         console_respond_error(response, HTTP_UNAVAILABLE,
                               "the browser closed its connection before the request began");
     else

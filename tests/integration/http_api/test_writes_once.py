@@ -3,16 +3,19 @@
 import http.client
 import json
 import socket
+import time
 from contextlib import closing
 
 import pytest
-from cluster import TestCluster, eventually
+from cluster import HOST, TestCluster, eventually
 from hosts import lossy_link
 from servers.http_api import Response, create_topic, http_api_of
 from servers.http_writers import assert_stored_once, kill_before_commit, replicas_of, write_through
 from servers.sqs_clients import counts
 from servers.sqs_cluster import SqsCluster
 from web.console_client import ConsoleClient
+
+STALL_S = 0.5
 
 
 @pytest.fixture(scope="module")
@@ -38,6 +41,7 @@ def abandon(node, send):
     try:
         connection = send()
         connection.sock.shutdown(socket.SHUT_WR)
+        time.sleep(STALL_S)
     finally:
         node.resume()
     with closing(connection):
@@ -56,6 +60,23 @@ def test_a_request_whose_client_has_gone_changes_nothing(cluster, operation):
         request = ("POST", "/", {"QueueUrl": queue, "MessageBody": "late"})
     assert abandon(cluster["broker1"], lambda: api.send(*request)).status == 503
     assert counts(sqs, queue) == (1, 0, 0)
+
+
+def test_a_client_that_half_closes_right_behind_its_request_is_served(cluster):
+    create_topic(cluster, "netcat")
+    body = json.dumps({"records": [{"value": "prompt"}]})
+    request = (f"POST /topics/netcat HTTP/1.0\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+               f"Content-Length: {len(body)}\r\n\r\n{body}")
+
+    def is_stored():
+        with socket.create_connection((HOST, http_api_of(cluster).port), timeout=120) as client:
+            client.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)  # the FIN then comes with the request
+            client.sendall(request.encode())
+            client.shutdown(socket.SHUT_WR)
+            return client.makefile("rb").readline().split()[1] == b"200"
+
+    eventually("a busy broker has read one in time", is_stored)
+    assert cluster.flotilla("consume", "netcat").count("prompt") == 1
 
 
 def test_the_console_produces_nothing_for_a_browser_that_has_gone(cluster):

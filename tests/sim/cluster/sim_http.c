@@ -161,8 +161,8 @@ struct sim_http *sim_http_start(struct flotilla *f, const struct sim_http_reques
 {
     struct sim_http *h = calloc(1, sizeof *h);
     ASSERT(h != NULL);
-    h->transport =
-        (struct exchange_transport){ header, run, on_wait, on_run_end, has_client, NULL };
+    h->transport = (struct exchange_transport){ header,     run,        on_wait, on_run_end,
+                                                has_client, has_client, NULL };
     h->f = f;
     h->broker = q->broker;
     h->is_disconnected = q->has_left;

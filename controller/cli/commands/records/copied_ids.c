@@ -48,8 +48,8 @@ bool copied_ids_admit(struct copied_ids *ids, struct cli *cli, struct registry *
     enum status s = find_id(registry, copied.id, subject, err);
     if (s == STATUS_NOT_FOUND)
         err_set(err,
-                "its schema id %d is not in subject %s, so consumers would read it with another "
-                "schema or none; to convert the records, run: flotilla consume SOURCE --decode -o "
+                "its schema id %d is not in subject %s, and can mean another schema in "
+                "another cluster; to convert the records, run: flotilla consume SOURCE --decode -o "
                 "json | flotilla produce %s --input json --%s-schema latest",
                 copied.id, subject, copied.topic, part);
     if (s != STATUS_OK) return false;
