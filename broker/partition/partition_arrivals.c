@@ -200,6 +200,15 @@ void partition_import_arrival(struct partition *p, struct arrival_sample sample)
     add_sample(draft, end_offset, sample.wall_ms > 0 ? sample.wall_ms : last.wall_ms);
 }
 
+/* Nothing shows whether a single clock was ahead then or is behind now, and only the latter loses
+ * records. */
+static bool may_lower(const struct partition *p, struct arrival_sample last)
+{
+    struct replica_facts facts;
+    replica_facts(p->replica, &facts);
+    return facts.members_n > 1 || (uint64_t)last.end_offset <= p->log_start_offset;
+}
+
 void arrival_log_sample(struct partition *p, int64_t wall_ms)
 {
     if (!may_propose(p) || p->high_watermark == 0) return;
@@ -207,6 +216,7 @@ void arrival_log_sample(struct partition *p, int64_t wall_ms)
     if (!time.is_known) return;
     struct arrival_series *draft = draft_of(p);
     struct arrival_sample last = arrival_series_last(draft);
+    if (time.latest_ms < last.wall_ms && !may_lower(p, last)) time.latest_ms = last.wall_ms;
     if (p->high_watermark > (uint64_t)last.end_offset && partition_check_writable(p) == STATUS_OK)
         add_sample(draft, p->high_watermark, time.latest_ms);
     else if (last.wall_ms - CLOCK_TOLERANCE_MS > time.latest_ms)

@@ -186,6 +186,18 @@ TEST(a_leader_whose_clock_is_far_behind_dates_no_record_early)
     expect_retained(0, sent_ms);
 }
 
+TEST(a_single_broker_whose_clock_falls_behind_keeps_the_arrivals)
+{
+    restore_story_begin(7, 1, 1);
+    CREATE(HERE, RETENTION);
+    uint64_t sent_ms = backfill(HERE, "a");
+    flotilla_run(HERE->f, 5000);
+    turn_clock(1, -MONTH_MS);
+    flotilla_run(HERE->f, 5000);
+    turn_clock(1, MONTH_MS);
+    expect_retained(0, sent_ms);
+}
+
 TEST(two_clocks_that_disagree_keep_a_record_only_until_the_third_is_back)
 {
     restore_story_begin(8, 1, 3);
