@@ -41,6 +41,8 @@ ROWS = (
     Row("Failover, shortened backoffs, median ms", "bench-gap", "Busy partitions: median gap, ms", "latency",
         is_in_readme=True),
     Row("Silent machine, default librdkafka, median ms", "bench-silent", "librdkafka, median ms", is_in_readme=True),
+    Row("Silent machine, idempotent librdkafka, median ms", "bench-silent", "librdkafka with idempotence, median ms",
+        is_in_readme=True),
     Row("Create 1,000 partitions: response, s", "bench-wide", "Creation until CreateTopics responds, s"),
     Row("Create 1,000 partitions: all serve, s", "bench-wide", "Creation until every partition serves, s"),
     Row("CPU per record written, µs", "bench-write", "Write, CPU-seconds per million records", "cost"),
