@@ -11,6 +11,7 @@ struct first_commit {
     struct uuid *topic_ids; /* to which no member subscribes */
     uint32_t topics_n;
     struct log_ranges ranges;
+    struct coordinator_write write;
     void (*done)(struct commit *c);
 };
 
@@ -60,20 +61,30 @@ static void note_empty(struct first_commit *f, struct group_starts *starts,
     }
 }
 
+/* The commit is durable already, so it succeeds even if this write has failed. */
+static void on_written(struct coordinator_write *w, enum kafka_error result)
+{
+    (void)result;
+    struct first_commit *f = CONTAINER_OF(w, struct first_commit, write);
+    f->done(f->commit);
+}
+
 static void on_log_ranges(struct log_ranges *ranges)
 {
     struct first_commit *f = CONTAINER_OF(ranges, struct first_commit, ranges);
     struct commit *c = f->commit;
     struct group_starts starts;
     struct desk *desk;
+    bool is_writing = false;
     if (coordinator_desk(c->broker->coordinator, c->q.group_id, &desk) == KAFKA_NONE) {
         group_starts_open(&starts, desk, c->q.group_id);
         for (uint32_t i = 0; i < f->topics_n; i++)
             note_empty(f, &starts, cluster_topic_by_id(c->broker->cluster, f->topic_ids[i]));
-        group_starts_close(&starts, NULL);
+        f->write.cb = on_written;
+        is_writing = group_starts_close(&starts, &f->write);
     }
     log_ranges_close(ranges);
-    f->done(c);
+    if (!is_writing) f->done(c);
 }
 
 static void ask_others(struct first_commit *f, const struct ledger_group *g,

@@ -3,7 +3,7 @@
  *
  * 1. With the commit, store which partitions exist already.
  * 2. When the commit is durable, ask the leaders of the topic's other partitions whether they are empty.
- * 3. Store those that are, and let the request respond.
+ * 3. Store those that are. The request responds only then, or a DeleteGroups behind it would miss them.
  *
  * A partition whose leader does not answer within a second gets no start. The operation lives in its
  * request's arena. */

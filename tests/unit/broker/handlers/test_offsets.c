@@ -999,6 +999,15 @@ TEST(an_added_partition_starts_at_its_log_start_which_is_not_listed_as_a_commit)
     assert_int_equal(fetch(s, find(s, "g", 4, 0), 9, "g", NULL, s->topic_id, 0).partitions, 1);
 }
 
+TEST(a_group_that_is_deleted_right_after_its_first_commit_leaves_no_start_behind)
+{
+    struct scene *s = *state;
+    int at = find(s, "g", 4, 0);
+    commit_from_outside(s, 0);
+    assert_int_equal(delete_group(s, at, "g"), 0);
+    assert_int_equal(delete_group(s, at, "g"), KAFKA_GROUP_ID_NOT_FOUND);
+}
+
 TEST(a_partition_that_was_empty_at_its_assignment_keeps_its_start_across_restarts_of_all_brokers)
 {
     struct scene *s = *state;
