@@ -181,6 +181,7 @@ def test_an_oversized_record_hides_none_of_its_neighbours(cluster, sqs, codec, s
 
 
 def test_a_batch_too_large_to_open_does_not_block_the_queue(cluster, sqs, queue):
+    cluster.flotilla("topic", "config", queue, "--set", f"max.message.bytes={4 * MIB}")  # admits 120 MiB, decompressed
     batch = recent_batch([bytes(64 * MIB), b"b"], attributes=1, squeeze=lambda plain: gzip.compress(plain, 1))
 
     def append():

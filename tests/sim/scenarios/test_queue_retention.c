@@ -278,6 +278,8 @@ TEST(a_record_of_a_batch_too_large_to_open_stays_because_its_dead_letter_would_b
     struct record_batch_options options = RECORD_BATCH_PLAIN;
     options.attributes = CODEC_ZSTD;
     int64_t now_ms = env_wall_ms(s->k->env);
+    /* This admits 120 MiB, decompressed. */
+    share_admin_configure_topic(s->k, "t", SETTINGS("max.message.bytes", "4194304"));
     RUN("group config g --dead-letters dlq.t");
     struct buf *frame = compressed_record_too_large_to_open();
     append_batch(s, 0, record_batch_around(NULL, buf_slice(frame), 1, now_ms, now_ms, options));
