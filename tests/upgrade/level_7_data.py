@@ -163,17 +163,17 @@ def _create_at_source(source: TestCluster, topic: str, record: str) -> None:
     run(source, f"produce {topic}", f"{record}\n")
 
 
-def write_standby(cluster: TestCluster, source: TestCluster) -> None:
-    """The source has created north.again for the second time, and has deleted north.former."""
+def write_standby(cluster: TestCluster, source: TestCluster, mirror: str = "north", user: str = "erin") -> None:
+    """The source has created the topic `again` for the second time, and has deleted the topic `former`."""
     for each in (source, cluster):
-        run(each, "user create erin", PASSWORD)
+        run(each, f"user create {user}", PASSWORD)
     for name in ("orders", "again", "former", "withdrawn"):
-        _create_at_source(source, f"north.{name}", f"old {name}")
-    run(cluster, f"mirror create north {source.bootstrap} --standby --topic north* --group north* --exclude-user carol "
-                 "--no-quotas --wait")  # --no-acls would also leave out the users
-    run(source, "topic delete north.again north.former --yes --wait")
-    _create_at_source(source, "north.again", "new")
-    mirrors.wait_copied(source, cluster, "north.again")
+        _create_at_source(source, f"{mirror}.{name}", f"old {name}")
+    run(cluster, f"mirror create {mirror} {source.bootstrap} --standby --topic {mirror}* --group {mirror}* "
+                 "--exclude-user carol --no-quotas --wait")  # --no-acls would also leave out the users
+    run(source, f"topic delete {mirror}.again {mirror}.former --yes --wait")
+    _create_at_source(source, f"{mirror}.again", "new")
+    mirrors.wait_copied(source, cluster, f"{mirror}.again")
 
 
 def write(cluster: TestCluster, source: TestCluster) -> dict[str, Any]:

@@ -239,9 +239,10 @@ def write_level_7_data(cluster, name):
     run(cluster, f"group config {name} --lag-limit 25h")
     run(cluster, f"acl add Group:{name} --operation read --topic {name} --force")
     with level_3_data.new_source(cluster.folder / f"{name}-source", None) as source:
-        level_7_data.write_standby(cluster, source)
-        run(cluster, "mirror pause north")
-        mirrors.wait_topic(cluster, "north", "north.orders", state="paused")
+        mirror = f"north-{name}"
+        level_7_data.write_standby(cluster, source, mirror, f"erin-{name}")
+        run(cluster, f"mirror pause {mirror}")
+        mirrors.wait_topic(cluster, mirror, f"{mirror}.orders", state="paused")
 
 
 def assert_level_7_data_kept(cluster, name):
