@@ -16,7 +16,7 @@
 
 /* What happens to the leader of the first partition. */
 enum stall_kind {
-    STALL_PROCESS,   /* its event loop stands still */
+    STALL_PROCESS,   /* its event loop is blocked */
     STALL_NETWORK,   /* all its packets are delayed */
     STALL_RESPONSES, /* it reaches the other brokers, but does not hear them */
     STALL_DISK,      /* its syncs hang, often for so long that it hands over */
