@@ -107,10 +107,10 @@ def test_a_write_that_the_kernel_delivers_after_a_cut_is_dropped(tmp_path):
             connection = http.client.HTTPConnection(lossy_link.REMOTE, port, timeout=120)
             connection.request("GET", "/readyz")
             assert Response.of(connection).status == 200
-            link.is_cut, link.delay_s = True, 0.02
+            link.is_cut, link.delay_s = True, 0.01
+            heal_at = time.monotonic() + 1.5  # the broker suspects only a request that follows a second of silence
             connection.request("POST", "/topics/late", json.dumps({"records": [{"value": 1}]}), {"Host": "localhost"})
-            lost_n = link.lost_n + 4
-            eventually("the client retransmits", lambda: link.lost_n >= lost_n, 120)
+            eventually("the cut has lasted", lambda: link.lost_n > 0 and time.monotonic() >= heal_at, 120)
             connection.close()
             link.is_cut = False
             eventually("the request arrives", lambda: any(

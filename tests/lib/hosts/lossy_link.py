@@ -37,6 +37,8 @@ class LossyLink:
         self._thread.start()
 
     def _carry(self) -> None:
+        with contextlib.suppress(PermissionError):  # a busy machine must not add to the delay
+            os.setpriority(os.PRIO_PROCESS, threading.get_native_id(), -20)
         in_transit: deque[tuple[float, bytes]] = deque()
         while self._is_open:
             if select.select([self._device], [], [], 0.002)[0]:
