@@ -360,7 +360,7 @@ static enum status open_agent(struct broker *b, struct err *err)
     b->compactor = compactor_new(b->env, b->catalog, (uint64_t)c->compaction_look_ms);
     b->topic_schemas = topic_schemas_new(b->env, b->cluster, b->forward_client);
     b->stall_hold = stall_hold_new(b->env, b->node.host, b->cluster, b->client);
-    b->auto_create = auto_create_new(b->env, b->config, b->forward_client);
+    b->auto_create = auto_create_new(b->env, b->config, b->cluster, b->forward_client);
     b->leader_channel = leader_channel_new(&(struct leader_channel_opts){
         .env = b->env,
         .mesh = b->node.mesh,
@@ -377,10 +377,7 @@ static enum status open_agent(struct broker *b, struct err *err)
         .auto_create = b->auto_create,
         .bucket = b->node.bucket,
         .remote = &c->remote,
-        .offsets_retention_ms = c->offsets_retention_minutes < 0
-                                    ? COORDINATOR_DORMANT_AFTER_MS
-                                    : c->offsets_retention_minutes * INT64_C(60000),
-        .keeps_dormant_offsets = c->offsets_retention_minutes < 0,
+        .offsets_retention_minutes = c->offsets_retention_minutes,
         .session_timeout_min_ms = (int32_t)c->group_session_min_ms,
         .session_timeout_max_ms = (int32_t)c->group_session_max_ms,
         .initial_delay_ms = (uint32_t)c->group_initial_delay_ms,

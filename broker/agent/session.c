@@ -18,6 +18,7 @@
 #include "broker/agent/session.h"
 #include "broker/metadata/cluster_mirrors.h"
 #include "common/base/version.h"
+#include "common/config/file_option.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -281,12 +282,12 @@ static struct listener_address listener_of(const struct config_listener *l)
     };
 }
 
-static struct broker_register_file file_of(const struct config_broker *config,
+static struct broker_register_file file_of(const struct config_broker *config, int64_t values[],
                                            struct broker_register_login logins[])
 {
-    struct broker_register_file file = { .retention_ms = config->retention_ms,
-                                         .retention_bytes = config->retention_bytes,
+    struct broker_register_file file = { .values = { .at = values, .n = FILE_OPTIONS },
                                          .logins.at = logins };
+    for (enum file_option i = 0; i < FILE_OPTIONS; i++) values[i] = file_option_stated(config, i);
     for (size_t i = 0; i < config->listeners.count; i++) {
         const struct config_listener *l = &config->listeners.item[i];
         if (l->kind == CONFIG_LISTENER_KAFKA)
@@ -302,7 +303,8 @@ static void register_encode(struct ask *a, struct writer *w)
     const struct config_broker *config = s->opts.config;
     struct listener_address listeners[CONFIG_LISTENERS_MAX];
     struct broker_register_login logins[CONFIG_LISTENERS_MAX];
-    struct broker_register_file file = file_of(config, logins);
+    int64_t values[FILE_OPTIONS];
+    struct broker_register_file file = file_of(config, values, logins);
     struct broker_register_request q;
     broker_register_request_init(&q);
     q.file = &file;

@@ -4,6 +4,7 @@
 
 #include "broker/group/consumer_group.h"
 #include "broker/group/share_group.h"
+#include "broker/metadata/cluster_defaults.h"
 #include "broker/metadata/cluster_restore.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
@@ -19,6 +20,16 @@ enum { COMMIT_TIMEOUT_MS = 5000 }; /* Kafka's offsets.commit.timeout.ms */
 static void desk_open(struct coordinator_topic *t, struct partition *p);
 static void desk_close(struct coordinator_shard *s);
 static void on_wait(struct env_timer *t);
+
+struct offsets_retention coordinator_offsets_retention(const struct coordinator_opts *opts)
+{
+    enum { KAFKA_DEFAULT_MINUTES = 7 * 24 * 60 };
+    int64_t minutes = cluster_option_in_force(opts->cluster, FILE_OFFSETS_RETENTION_MINUTES,
+                                              opts->offsets_retention_minutes);
+    return (struct offsets_retention){ .ms =
+                                           (minutes < 0 ? KAFKA_DEFAULT_MINUTES : minutes) * 60000,
+                                       .keeps_dormant = minutes < 0 };
+}
 
 struct coordinator *coordinator_new(const struct coordinator_opts *opts)
 {

@@ -28,9 +28,6 @@ struct consumer_group;
 struct leader_channel;
 struct share_group;
 
-/* Kafka's default offsets.retention.minutes. */
-enum { COORDINATOR_DORMANT_AFTER_MS = 7 * 24 * 3600 * 1000 };
-
 struct coordinator_opts {
     struct env *env;
     struct account *account;
@@ -41,8 +38,7 @@ struct coordinator_opts {
     struct auto_create *auto_create;     /* creates __consumer_offsets for a mirror */
     struct bucket *bucket;               /* for backups of the offsets; may be NULL */
     const struct config_remote *remote;
-    int64_t offsets_retention_ms;
-    bool keeps_dormant_offsets; /* beyond that time, while their records exist */
+    int32_t offsets_retention_minutes; /* in this broker's file */
     /* Of members of the classic protocol. */
     int32_t session_timeout_min_ms, session_timeout_max_ms;
     uint32_t initial_delay_ms;         /* see classic_groups */
@@ -53,6 +49,14 @@ struct coordinator_opts {
     bool (*retains_group)(void *owner, const struct desk *d, struct slice group_id);
     void (*on_desk_close)(void *owner, const struct desk *d);
 };
+
+/* What the cluster's offsets.retention.minutes means. */
+struct offsets_retention {
+    int64_t ms;
+    bool keeps_dormant; /* beyond that time, while their records exist */
+};
+
+struct offsets_retention coordinator_offsets_retention(const struct coordinator_opts *opts);
 
 struct coordinator *coordinator_new(const struct coordinator_opts *opts);
 /* Leadership or state of some partition changed. */

@@ -270,7 +270,8 @@ static void sweep_desk(struct coordinator *c, const struct desk *d)
     arena_init(&s->arena, SIZE_MAX); /* in proportion to the cluster's partitions */
     c->swept = s->number;
     for (const struct ledger_group *g = NULL; (g = ledger_next_group(d->ledger, g)) != NULL;)
-        if (c->opts.keeps_dormant_offsets && g->offsets_n > 0) find_dormant(s, d, g);
+        if (g->offsets_n > 0 && coordinator_offsets_retention(&c->opts).keeps_dormant)
+            find_dormant(s, d, g);
     if (s->ranges.waiting == 0) on_ranges(&s->ranges);
 }
 

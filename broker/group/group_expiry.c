@@ -55,11 +55,12 @@ static int64_t empty_since_ms(const struct ledger_group *g)
 void group_expiry_open(struct group_expiry *x, const struct desk *d, const struct ledger_group *g)
 {
     const struct coordinator_opts *opts = &d->coordinator->opts;
+    struct offsets_retention retention = coordinator_offsets_retention(opts);
     /* What has members lives: the ledger may have them in the other protocol, or not yet. */
     const struct consumer_group *live = consumer_group_look(d, g->id);
     *x = (struct group_expiry){ .rule = { .now_ms = env_wall_ms(opts->env),
-                                          .retention_ms = opts->offsets_retention_ms,
-                                          .keeps_dormant = opts->keeps_dormant_offsets,
+                                          .retention_ms = retention.ms,
+                                          .keeps_dormant = retention.keeps_dormant,
                                           .has_members =
                                               live != NULL && consumer_group_members(live) > 0,
                                           .is_read = is_read,

@@ -291,7 +291,7 @@ void share_group_sweep(struct desk *d, struct slice group_id)
     if (share_topics_check(&g->topics, opts->cluster) && cluster_restore_id(opts->cluster) == 0)
         initialize_added_partitions(g);
     if (has_no_state(g, NULL) && list_is_empty(&g->awaiting_topics) &&
-        g->empty_since_ms <= env_wall_ms(opts->env) - opts->offsets_retention_ms) {
+        g->empty_since_ms <= env_wall_ms(opts->env) - coordinator_offsets_retention(opts).ms) {
         TRACE_INFO(opts->env->trace, "unused share group expired share_group=%s",
                    trace_escape(group_id, name));
         share_group_erase(g);

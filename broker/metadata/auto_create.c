@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/metadata/cluster_defaults.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "common/rpc/authorize.h"
@@ -35,6 +36,7 @@ struct creation {
 struct auto_create {
     struct env *env;
     const struct config_broker *config;
+    const struct cluster *cluster;
     struct client *client;
     struct list creations;
     size_t n;
@@ -46,12 +48,13 @@ static bool is_not_leading(struct ask *a, struct reader body, int32_t *leader_id
 static void on_answer(struct ask *a, enum status result, struct reader *body);
 
 struct auto_create *auto_create_new(struct env *env, const struct config_broker *config,
-                                    struct client *client)
+                                    const struct cluster *cluster, struct client *client)
 {
     struct auto_create *a = calloc(1, sizeof *a);
     ASSERT(a != NULL);
     a->env = env;
     a->config = config;
+    a->cluster = cluster;
     a->client = client;
     list_init(&a->creations);
     return a;
@@ -62,6 +65,12 @@ void auto_create_free(struct auto_create *a)
     if (a == NULL) return;
     ASSERT(list_is_empty(&a->creations));
     free(a);
+}
+
+static int16_t replication(const struct auto_create *a, enum file_option which)
+{
+    return (int16_t)cluster_option_in_force(a->cluster, which,
+                                            file_option_stated(a->config, which));
 }
 
 static bool is_running(const struct auto_create *a, struct slice name)
@@ -149,7 +158,7 @@ void auto_create_topics(struct auto_create *a, struct create_topics_topic_array 
         struct create_topics_topic *topic = &topics->at[i];
         ASSERT(internal_topic_named(topic->name) == INTERNAL_TOPIC_NONE);
         if (topic->replication_factor == -1)
-            topic->replication_factor = (int16_t)a->config->default_replication;
+            topic->replication_factor = replication(a, FILE_REPLICATION);
     }
     struct creation *c = creation_new(a, topics->at[0].name, asked_by);
     c->body = encode_topics(*topics);
@@ -209,13 +218,13 @@ static struct buf *encode_create(const struct creation *c)
     topic.name = slice_of_text(c->name);
     enum internal_topic internal = internal_topic_named(topic.name);
     topic.num_partitions = config->default_partitions;
-    topic.replication_factor = (int16_t)config->default_replication;
+    topic.replication_factor = replication(c->all, FILE_REPLICATION);
     if (internal == INTERNAL_TOPIC_CONSUMER_OFFSETS) {
         topic.num_partitions = config->offsets_partitions;
-        topic.replication_factor = (int16_t)config->offsets_replication;
+        topic.replication_factor = replication(c->all, FILE_OFFSETS_REPLICATION);
     } else if (internal == INTERNAL_TOPIC_TRANSACTION_STATE) {
         topic.num_partitions = config->transaction_partitions;
-        topic.replication_factor = (int16_t)config->transaction_replication;
+        topic.replication_factor = replication(c->all, FILE_TRANSACTION_REPLICATION);
     }
     if (internal != INTERNAL_TOPIC_NONE) configure_internal(&topic, configs);
     if (c->is_for_dead_letters) configure_dead_letters(c, &topic, configs);

@@ -12,13 +12,14 @@
 enum { AUTO_CREATE_MAX = 64 }; /* at once; beyond it a name is left for the client's next try */
 
 struct auto_create;
+struct cluster;
 struct create_topics_topic_array;
 
 struct auto_create *auto_create_new(struct env *env, const struct config_broker *config,
-                                    struct client *client);
+                                    const struct cluster *cluster, struct client *client);
 /* After client_close's callback. */
 void auto_create_free(struct auto_create *a);
-/* With num.partitions and default.replication.factor of this broker, as in Kafka; an internal topic with
+/* With this broker's num.partitions and the cluster's default.replication.factor; an internal topic with
  * its own two. The controller authorizes the client of `asked_by`, except for an internal topic,
  * which the broker creates as itself. */
 void auto_create_topic(struct auto_create *a, struct slice name, const struct request *asked_by);
@@ -29,7 +30,7 @@ void auto_create_dead_letter_topic(struct auto_create *a, struct slice name,
 
 bool auto_create_is_busy(const struct auto_create *a);
 /* Creates the topics with their own counts and settings, as the client of `asked_by`. A replication
- * factor of -1 becomes this broker's default. The callback runs once, and gets the first error, or
+ * factor of -1 becomes the brokers' default. The callback runs once, and gets the first error, or
  * NULL if all topics exist. Must not be called while auto_create_is_busy. */
 void auto_create_topics(struct auto_create *a, struct create_topics_topic_array *topics,
                         const struct request *asked_by, void (*cb)(void *arg, const char *error),

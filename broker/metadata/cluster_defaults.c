@@ -1,8 +1,9 @@
 #include "broker/metadata/cluster_defaults.h"
 
+#include <stdlib.h>
+
 #include "broker/metadata/cluster_impl.h"
 #include "common/base/feature_level.h"
-#include "common/config/file_retention.h"
 
 const struct topic_config *cluster_file_defaults(const struct cluster *c)
 {
@@ -22,29 +23,29 @@ const char *cluster_topic_default_text(const struct cluster *c, const struct top
     return value;
 }
 
-static void apply_retention_in_force(struct cluster *c)
+int64_t cluster_option_in_force(const struct cluster *c, enum file_option which, int64_t stated)
 {
-    for (size_t i = 0; i < c->configs.n; i++) {
-        const struct topic_option *o = file_retention_option_of_row(c->configs.at[i].name);
-        if (o != NULL)
-            topic_config_apply(&c->defaults_of_files, slice_of_text(o->name),
-                               slice_of_text(c->configs.at[i].value));
-    }
     /* The stored value may be outdated: the files can change while the controllers are down, and
-     * controllers before level 8 do not maintain it. It may then only lengthen the retention. */
+     * controllers before level 8 do not maintain it. It then applies only if it is the safer one. */
     bool may_be_outdated = c->is_loading_cache || c->feature_level < FEATURE_LEVEL_8;
-    for (enum file_retention i = 0; i < FILE_RETENTIONS; i++) {
-        int64_t own = *file_retention_field(&c->defaults_local, i);
-        int64_t *in_force = file_retention_field(&c->defaults_of_files, i);
-        if (may_be_outdated && file_retention_is_longer(own, *in_force)) *in_force = own;
-        if (c->version == 0) *in_force = -1;
+    for (size_t i = 0; i < c->configs.n; i++) {
+        if (strcmp(c->configs.at[i].name, file_option_row(which)) != 0) continue;
+        int64_t stored = strtoll(c->configs.at[i].value, NULL, 10);
+        return may_be_outdated && file_option_is_safer(which, stated, stored) ? stated : stored;
     }
+    return stated;
+}
+
+static void apply_retention(const struct cluster *c, enum file_option which, int64_t *limit)
+{
+    *limit = c->version == 0 ? -1 : cluster_option_in_force(c, which, *limit);
 }
 
 void cluster_defaults_update(struct cluster *c)
 {
     c->defaults_of_files = c->defaults_local;
-    apply_retention_in_force(c);
+    apply_retention(c, FILE_RETENTION_MS, &c->defaults_of_files.retention_ms);
+    apply_retention(c, FILE_RETENTION_BYTES, &c->defaults_of_files.retention_bytes);
     c->defaults = c->defaults_of_files;
     for (size_t i = 0; i < topic_options_count(); i++) {
         const struct topic_option *o = topic_option(i);

@@ -1,14 +1,17 @@
 /* The defaults of topics, in three layers: this broker's file, the retention that the controllers have
- * derived from all brokers' files (common/config/file_retention.h), and what is set for the cluster.
+ * derived from all brokers' files (common/config/file_option.h), and what is set for the cluster.
  *
  * Part of struct cluster, and used only on the event loop. */
 #ifndef FLOTILLA_BROKER_METADATA_CLUSTER_DEFAULTS_H
 #define FLOTILLA_BROKER_METADATA_CLUSTER_DEFAULTS_H
 
 #include "broker/metadata/cluster.h"
+#include "common/config/file_option.h"
 
 /* The first two layers. cluster_topic_defaults has all three. */
 const struct topic_config *cluster_file_defaults(const struct cluster *c);
+/* The cluster's value of an option for which this broker's file has `stated`. */
+int64_t cluster_option_in_force(const struct cluster *c, enum file_option which, int64_t stated);
 
 /* ---- for broker/metadata ---- */
 

@@ -293,7 +293,7 @@ static bool is_current(const struct coordinator_opts *opts, const struct ledger_
            stored->is_provisional == v->is_provisional &&
            stored->source_offset == v->source_offset &&
            !log_cuts_may_follow(stored, v->partition_term) &&
-           v->commit_timestamp_ms - stored->commit_ms < opts->offsets_retention_ms / 2;
+           v->commit_timestamp_ms - stored->commit_ms < coordinator_offsets_retention(opts).ms / 2;
 }
 
 static void plan_offset(struct group_store *s, struct desk *d, struct destination to,

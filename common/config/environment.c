@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/config/file_retention.h"
+#include "common/config/file_option.h"
 #include "common/config/misspelled_variable.h"
 #include "common/config/quantity.h"
 #include "common/config/state.h"
@@ -162,7 +162,7 @@ static bool asks_for_more(struct slice value, int64_t unit, enum quantity_kind k
         asked = asked < 0 || asked > INT64_MAX / unit ? -1 : asked * unit;
     else if (!quantity_parse(kind, value, &asked, &why))
         return false;
-    return file_retention_is_longer(asked, limit);
+    return file_option_is_safer(FILE_RETENTION_MS, asked, limit);
 }
 
 static bool refuse_deletion(struct slice variable, const char *key, struct err *err)

@@ -99,10 +99,10 @@ static const struct problem_row rows[PROBLEM_CODES] = {
                    "id.",
         .remedy = "Stop that process, or correct its configuration.",
     },
-    [PROBLEM_BROKER_RETENTION_DIFFERS] = {
-        "broker_retention_differs", PROBLEM_SEVERITY_WARNING, "broker",
-        .meaning = "The default retention in the broker's file is not the one in force.",
-        .remedy = "Make the brokers' files agree, or use `flotilla cluster config set`.",
+    [PROBLEM_BROKER_DEFAULT_DIFFERS] = {
+        "broker_default_differs", PROBLEM_SEVERITY_WARNING, "broker",
+        .meaning = "A default retention or replication factor in the broker's file is not the one in force.",
+        .remedy = "Make the brokers' files agree.",
         .page = "reference/topic-settings.md",
     },
 

@@ -14,15 +14,15 @@ static bool is_set_for_cluster(const struct config_rows *settings, const char *n
 static bool add_overruled(const struct broker_file *file, const struct config_rows *settings,
                           struct arena *arena, struct cluster_status_overruled_option_array *out)
 {
-    if (!cluster_status_overruled_option_array_init(out, arena, FILE_RETENTIONS)) return false;
+    if (!cluster_status_overruled_option_array_init(out, arena, FILE_OPTIONS)) return false;
     out->n = 0;
-    for (enum file_retention i = 0; i < FILE_RETENTIONS; i++) {
-        const char *name = file_retention_option(i)->broker_option;
+    for (enum file_option i = 0; i < FILE_OPTIONS; i++) {
+        const char *name = file_option_name(i);
         int64_t in_force;
-        if (file_agreement_stored(settings, i, &in_force) && in_force != file->retention[i] &&
+        if (file_agreement_stored(settings, i, &in_force) && in_force != file->values[i] &&
             !is_set_for_cluster(settings, name))
             out->at[out->n++] = (struct cluster_status_overruled_option){
-                .name = slice_of_text(name), .stated = file->retention[i], .in_force = in_force
+                .name = slice_of_text(name), .stated = file->values[i], .in_force = in_force
             };
     }
     return true;

@@ -1,7 +1,7 @@
 #include "controller/api/topic_settings.h"
 
 #include "common/base/feature_level.h"
-#include "common/config/file_retention.h"
+#include "common/config/file_option.h"
 #include "common/config/queue_tags.h"
 #include "common/config/staging_topic.h"
 #include "controller/api/topic_staging.h"
@@ -40,7 +40,7 @@ struct admin_outcome topic_settings_load(struct topic_settings *s, struct admin_
         const struct config_row *row = &cluster_rows.at[i];
         const struct topic_option *option = topic_option_of_broker(slice_of_text(row->name));
         if (option != NULL) *slot_of(s, SETTING_SOURCE_CLUSTER, option) = row->value;
-        option = file_retention_option_of_row(row->name);
+        option = file_option_topic_option_of_row(row->name);
         if (option != NULL && strcmp(row->value, option->preset) != 0)
             s->files[index_of(option)] = row->value;
     }

@@ -4,10 +4,10 @@
 #define FLOTILLA_CONTROLLER_RECONCILE_BROKER_FILE_H
 
 #include "common/config/config.h"
-#include "common/config/file_retention.h"
+#include "common/config/file_option.h"
 
 struct broker_file {
-    int64_t retention[FILE_RETENTIONS]; /* -1: no limit */
+    int64_t values[FILE_OPTIONS];
     struct broker_file_listener {
         char name[CONFIG_NAME_SIZE];
         uint32_t authentication; /* as in struct config_listener */

@@ -11,36 +11,39 @@
 
 enum { RETRY_MS = 1000 };
 
-/* What the brokers state about one limit. */
+/* What the brokers state about one option. */
 struct stated {
-    int64_t *values; /* of the connected brokers, the longest first */
+    enum file_option which;
+    int64_t *values; /* of the connected brokers, the safest first */
     size_t n;
     size_t brokers_n; /* connected or not */
     /* A broker is connected but too old to state its value, or has yet to report to this leader. */
     bool is_incomplete;
 };
 
-bool file_agreement_stored(const struct config_rows *settings, enum file_retention which,
-                           int64_t *out)
+bool file_agreement_stored(const struct config_rows *settings, enum file_option which, int64_t *out)
 {
     for (size_t i = 0; i < settings->n; i++) {
-        if (strcmp(settings->at[i].name, file_retention_row(which)) != 0) continue;
+        if (strcmp(settings->at[i].name, file_option_row(which)) != 0) continue;
         *out = strtoll(settings->at[i].value, NULL, 10);
         return true;
     }
     return false;
 }
 
-static int longest_first(const void *a, const void *b)
+static void insert(struct stated *s, int64_t value)
 {
-    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-    return file_retention_is_longer(y, x) - file_retention_is_longer(x, y);
+    size_t i = s->n++;
+    for (; i > 0 && file_option_is_safer(s->which, value, s->values[i - 1]); i--)
+        s->values[i] = s->values[i - 1];
+    s->values[i] = value;
 }
 
-static struct stated collect(struct reconciler *r, enum file_retention which, struct arena *arena)
+static struct stated collect(struct reconciler *r, enum file_option which, struct arena *arena)
 {
     const struct wanted w = wanted_cache_brokers(r->cache);
-    struct stated s = { .values = arena_array(arena, w.brokers_n + 1, sizeof *s.values),
+    struct stated s = { .which = which,
+                        .values = arena_array(arena, w.brokers_n + 1, sizeof *s.values),
                         .brokers_n = w.brokers_n };
     ASSERT(s.values != NULL);
     for (size_t i = 0; i < w.brokers_n; i++) {
@@ -49,15 +52,14 @@ static struct stated collect(struct reconciler *r, enum file_retention which, st
         bool is_connected =
             sessions_find(r->opts.sessions, node_id, &f) && (f.is_alive || f.is_expected);
         if (is_connected && f.file != NULL)
-            s.values[s.n++] = f.file->retention[which];
+            insert(&s, f.file->values[which]);
         else
             s.is_incomplete |= is_connected || reconciler_awaits_broker(r, node_id);
     }
-    qsort(s.values, s.n, sizeof *s.values, longest_first);
     return s;
 }
 
-static bool takes_longest(struct store *store)
+static bool takes_safest(struct store *store)
 {
     return store_feature_level(store) < FEATURE_LEVEL_8 || restore_topics_in_the_way(store) == 0;
 }
@@ -66,16 +68,16 @@ static bool takes_longest(struct store *store)
 static const int64_t *choose(const struct stated *s, const int64_t *stored, struct store *store)
 {
     if (s->n == 0) return NULL;
-    const int64_t *longest = &s->values[0];
+    const int64_t *safest = &s->values[0];
     bool has_majority = !s->is_incomplete && s->n > s->brokers_n / 2;
-    if (stored == NULL) return has_majority || takes_longest(store) ? longest : NULL;
-    if (has_majority && *longest == s->values[s->n - 1])
-        return *longest != *stored ? longest : NULL;
-    if (!file_retention_is_longer(*longest, *stored)) return NULL;
-    if (takes_longest(store)) return longest;
+    if (stored == NULL) return has_majority || takes_safest(store) ? safest : NULL;
+    if (has_majority && *safest == s->values[s->n - 1]) return *safest != *stored ? safest : NULL;
+    if (!file_option_is_safer(s->which, *safest, *stored)) return NULL;
+    if (takes_safest(store)) return safest;
     size_t half = (s->brokers_n + 1) / 2;
     if (s->n < half) return NULL;
-    return file_retention_is_longer(s->values[half - 1], *stored) ? &s->values[half - 1] : NULL;
+    return file_option_is_safer(s->which, s->values[half - 1], *stored) ? &s->values[half - 1]
+                                                                        : NULL;
 }
 
 static void on_stored(struct command_op *op, enum status result)
@@ -90,25 +92,26 @@ static void on_stored(struct command_op *op, enum status result)
 static void propose_changes(struct reconciler *r, struct store *store, struct arena *arena)
 {
     struct config_rows settings;
-    struct config_entry changes[FILE_RETENTIONS];
+    struct config_entry changes[FILE_OPTIONS];
+    const char *names[FILE_OPTIONS];
     uint32_t n = 0;
     if (query_cluster_configs(store, arena, &settings) != STATUS_OK) return;
-    for (enum file_retention i = 0; i < FILE_RETENTIONS; i++) {
+    for (enum file_option i = 0; i < FILE_OPTIONS; i++) {
         int64_t stored;
         struct stated s = collect(r, i, arena);
         const int64_t *chosen =
             choose(&s, file_agreement_stored(&settings, i, &stored) ? &stored : NULL, store);
         if (chosen == NULL) continue;
+        names[n] = file_option_name(i);
         changes[n++] = (struct config_entry){
-            .name = slice_of_text(file_retention_row(i)),
+            .name = slice_of_text(file_option_row(i)),
             .value = slice_of_text(arena_printf(arena, "%" PRId64, *chosen)),
         };
     }
     if (n == 0 || restore_state_of(store).restore_id != 0) return;
     for (uint32_t i = 0; i < n; i++)
         TRACE_INFO(r->opts.env->trace, "adopting a default from the brokers' files key=%s value=%s",
-                   file_retention_option_of_row((const char *)changes[i].name.at)->broker_option,
-                   (const char *)changes[i].value.at);
+                   names[i], (const char *)changes[i].value.at);
     struct metadata_command m = { .kind = METADATA_COMMAND_SET_CLUSTER_CONFIGS };
     metadata_command_set_cluster_configs_init(&m.set_cluster_configs);
     m.set_cluster_configs.configs = (struct config_entry_array){ .at = changes, .n = n };

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/config/file_retention.h"
+#include "common/config/file_option.h"
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
 #include "common/config/topic.h"
@@ -357,7 +357,7 @@ static struct config_entry_array entries_of(struct restore_source *s,
     entries.n = 0;
     for (size_t i = 0; i < rows->n; i++) {
         /* A restored cluster has its own brokers, whose files decide. */
-        if (file_retention_option_of_row(rows->at[i].name) != NULL) continue;
+        if (file_option_is_row(rows->at[i].name)) continue;
         entries.at[entries.n].name = slice_of_text(rows->at[i].name);
         entries.at[entries.n++].value = slice_of_text(rows->at[i].value);
     }

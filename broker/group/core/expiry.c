@@ -1,7 +1,7 @@
 #include "broker/group/core/expiry.h"
 
-/* Kafka looks at the one time or the other, and takes an offset that somebody set for a consumer
- * group long empty with the next sweep. */
+/* Kafka uses only one of the two times. Its next sweep therefore deletes an offset that an
+ * administrator has just set for a group that has long been empty. */
 int64_t offset_last_used_ms(const struct expiry *e, const struct ledger_offset *o)
 {
     return !e->has_members && e->empty_since_ms > o->commit_ms ? e->empty_since_ms : o->commit_ms;

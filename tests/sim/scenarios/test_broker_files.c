@@ -1,4 +1,4 @@
-/* Clusters whose brokers' files differ in the default retention or in a listener. The invariant:
+/* Clusters whose brokers' files differ in a default or in a listener. The invariant:
  *
  * Files  While a majority of the brokers' files keeps a record, no replica deletes it, whichever broker
  *        leads and whichever nodes are down. */
@@ -7,7 +7,10 @@
 #include "broker/broker.h"
 #include "common/base/rng.h"
 #include "controller/controller.h"
+#include "proto/gen/metadata.h"
+#include "tests/sim/cluster/blocking_client.h"
 #include "tests/sim/cluster/flotilla_story.h"
+#include "tests/sim/cluster/mirror_offsets.h"
 #include "tests/sim/cluster/sim_operator.h"
 
 enum { BROKERS = 3, PATIENCE_MS = 60000, SHORT_MS = 2000, LONG_MS = 86400000, WATCH_MS = 12000 };
@@ -175,7 +178,7 @@ TEST(a_rolling_change_applies_with_its_last_broker_and_never_fails_the_check)
     for (int n = 1; n < BROKERS; n++) {
         restart_with(n, SHORT);
         assert_int_equal(operator_runs(&op, "cluster status --wait --check --timeout 2m"), 0);
-        assert_true(operator_awaits(&op, PROBLEM_BROKER_RETENTION_DIFFERS));
+        assert_true(operator_awaits(&op, PROBLEM_BROKER_DEFAULT_DIFFERS));
     }
     /* A new leader must hear all brokers before it finds that they agree. */
     for (int i = 0; i < 3; i++) {
@@ -195,10 +198,10 @@ TEST(a_cluster_setting_applies_at_once_and_ends_the_warning)
 {
     begin_with(1, (const char *[]){ LONG, SHORT, LONG }, BROKERS, FEATURE_LEVEL_NEWEST);
     fill_topic();
-    assert_true(operator_awaits(&op, PROBLEM_BROKER_RETENTION_DIFFERS));
+    assert_true(operator_awaits(&op, PROBLEM_BROKER_DEFAULT_DIFFERS));
     assert_int_equal(sysadmin_set(op.admin, SYSADMIN_BROKER, "", "log.retention.ms", "3000"), 0);
     await_in_force(3000);
-    assert_false(operator_sees(&op, PROBLEM_BROKER_RETENTION_DIFFERS));
+    assert_false(operator_sees(&op, PROBLEM_BROKER_DEFAULT_DIFFERS));
     assert_int_equal(sysadmin_set(op.admin, SYSADMIN_BROKER, "", "log.retention.ms", NULL), 0);
     await_in_force(LONG_MS);
     end_scene();
@@ -227,9 +230,75 @@ TEST(one_brokers_longer_retention_does_not_fill_the_other_disks)
     begin_with(1, (const char *[]){ SHORT, SHORT, SHORT }, BROKERS, FEATURE_LEVEL_NEWEST);
     create(client, "logs", 1, BROKERS);
     restart_with(2, LONG);
-    assert_true(operator_awaits(&op, PROBLEM_BROKER_RETENTION_DIFFERS));
+    assert_true(operator_awaits(&op, PROBLEM_BROKER_DEFAULT_DIFFERS));
     flotilla_run(f, WATCH_MS);
     assert_true(is_in_force(&(int64_t){ SHORT_MS }));
+    end_scene();
+}
+
+/* Returns the number of replicas that the topic gets if a client asks that broker for it. */
+static uint32_t auto_create_at(int broker, const char *name)
+{
+    enum { VERSION = 8 };
+    struct metadata_topic topic = { .name = slice_of_text(name) };
+    struct metadata_request q = { .topics = { .at = &topic, .n = 1 },
+                                  .allow_auto_topic_creation = true };
+    uint32_t replicas_n = 0;
+    for (int ms = 0; replicas_n == 0 && ms < PATIENCE_MS; ms += 1000) {
+        struct metadata_response a;
+        struct blocking_call call;
+        struct arena arena;
+        arena_init(&arena, SIZE_MAX);
+        flotilla_run(f, 1000);
+        metadata_request_encode(blocking_call_begin(&call, client, broker, API_METADATA, VERSION),
+                                VERSION, &q);
+        assert_true(blocking_call_run(&call, &arena));
+        metadata_response_decode(&call.body, VERSION, &arena, &a);
+        if (a.topics.at->partitions.n > 0) replicas_n = a.topics.at->partitions.at->replica_nodes.n;
+        arena_close(&arena);
+    }
+    return replicas_n;
+}
+
+TEST(one_brokers_lower_replication_factor_gives_no_topic_fewer_copies)
+{
+    begin_with(1,
+               (const char *[]){ "default.replication.factor=1",
+                                 "offsets.topic.replication.factor=1",
+                                 "transaction.state.log.replication.factor=1" },
+               BROKERS, FEATURE_LEVEL_NEWEST);
+    assert_int_equal(auto_create_at(1, "orders"), BROKERS);
+    assert_int_equal(auto_create_at(2, "__consumer_offsets"), BROKERS);
+    assert_int_equal(auto_create_at(3, "__transaction_state"), BROKERS);
+    assert_true(operator_awaits(&op, PROBLEM_BROKER_DEFAULT_DIFFERS));
+    end_scene();
+}
+
+TEST(a_replication_factor_that_all_files_state_applies)
+{
+    const char *const one = "default.replication.factor=1";
+    begin_with(1, (const char *[]){ one, one, one }, BROKERS, FEATURE_LEVEL_NEWEST);
+    assert_int_equal(auto_create_at(1, "orders"), 1);
+    end_scene();
+}
+
+TEST(a_shorter_retention_of_offsets_applies_only_once_all_files_state_it)
+{
+    const char *const minute = "offsets.retention.minutes=1";
+    const char *const groups[] = { "a", "b", "c", "d", "e", "f", "g", "h", "i" };
+    begin_with(1, (const char *[]){ minute, LONG, LONG }, BROKERS, FEATURE_LEVEL_NEWEST);
+    fill_topic();
+    struct served_cluster c = { .f = f, .client = client };
+    for (size_t i = 0; i < sizeof groups / sizeof *groups; i++)
+        mirror_offsets_commit(&c, groups[i], "ledger", 0, 1);
+    flotilla_run(f, 3 * 60000);
+    for (size_t i = 0; i < sizeof groups / sizeof *groups; i++)
+        assert_int_equal(mirror_offsets_read(&c, groups[i], "ledger", 0), 1);
+
+    for (int n = 2; n <= BROKERS; n++) restart_with(n, minute);
+    flotilla_run(f, 3 * 60000);
+    for (size_t i = 0; i < sizeof groups / sizeof *groups; i++)
+        assert_int_equal(mirror_offsets_read(&c, groups[i], "ledger", 0), -1);
     end_scene();
 }
 
