@@ -138,6 +138,8 @@ static void follow_owner(struct lag_group *g, struct lag_partition *p)
         h->owner_hash = p->owner->id_hash;
         h->owned_wall_ms = g->wall_ms;
     }
+    /* A member that has had no record has had nothing to commit, or to hang on. */
+    if (!h->is_fetched || h->position == h->first_position) h->owned_wall_ms = g->wall_ms;
     if (!p->awaits_commit && p->committed_offset < 0 &&
         g->wall_ms - h->owned_wall_ms > (int64_t)p->owner->poll_timeout_ms + POLL_MARGIN_MS)
         g->history.never_commits = true;
@@ -389,6 +391,9 @@ static void judge_topic(struct lag_group *g, struct lag_topic *t, int64_t step_m
             (p->history.leader_term != p->leader_term || p->log->end_offset < 0))
             g->history.rebalances.leader_moved_ms = g->now_ms;
         p->history.leader_term = p->leader_term;
+        /* Without a limit, a doubt raises no false alarm: what a departed member only fetched waits. */
+        p->awaits_commit |= p->committed_offset < 0 && !g->has_members && t->limit_ms < 0 &&
+                            !g->history.never_commits;
         follow_owner(g, p);
         if (p->log->end_offset >= 0) {
             follow_position(g, p);

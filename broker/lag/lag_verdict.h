@@ -36,7 +36,7 @@ struct lag_partition_history {
     bool is_fetched;    /* without a commit, the position is that of a fetch */
     bool has_new_owner; /* which may begin after first_position */
     uint64_t owner_hash;
-    int64_t owned_wall_ms;  /* since when that member has the partition */
+    int64_t owned_wall_ms;  /* since when that member has had records of the partition */
     int64_t first_position; /* with is_fetched: where the group began to read */
     uint32_t leader_term;
     int64_t position;

@@ -20,6 +20,7 @@ struct scene {
     int steps;
     uint32_t leader_term;
     bool is_stopped, is_awaited, is_unassigned, is_standby, has_old_leader, has_commits;
+    bool is_unlimited;
 };
 
 static int setup(void **state)
@@ -64,7 +65,7 @@ static unsigned observe(struct scene *s)
     assert_true(s->steps < STEPS_MAX);
     s->ends[s->steps++] = s->log[0].end_offset;
     s->t = (struct lag_topic){ .retention_ms = HOUR_MS,
-                               .limit_ms = LIMIT_S * 1000,
+                               .limit_ms = s->is_unlimited ? -1 : LIMIT_S * 1000,
                                .is_standby = s->is_standby,
                                .partitions = s->p,
                                .partitions_n = 2,
@@ -213,6 +214,30 @@ TEST(a_consumer_that_dies_before_any_commit_keeps_its_backlog)
     s->is_stopped = true;
     s->note.fetches = 0;
     assert_int_equal(run(s, 600, 0, 0), NOTHING);
+    assert_int_equal(s->g.summary.records, 5000);
+}
+
+TEST(the_backlog_of_a_consumer_that_died_before_any_commit_has_a_wait)
+{
+    struct scene *s = *state;
+    prefetch_backlog(s);
+    run(s, 100, 0, 0);
+    s->is_stopped = s->is_unlimited = true;
+    s->note.fetches = 0;
+    assert_int_equal(run(s, 300, 0, 0), NOTHING);
+    assert_int_equal(s->g.summary.records, 5000);
+    assert_in_range(s->g.summary.age_ms, 390000, 400000);
+}
+
+TEST(a_member_that_hangs_on_the_first_record_after_a_quiet_hour_keeps_its_backlog)
+{
+    struct scene *s = *state;
+    s->p[0].committed_offset = -1;
+    s->note.fetches = 1;
+    s->note.first_offset = 0;
+    run(s, 3600, 0, 0);
+    prefetch_backlog(s);
+    run(s, 300, 0, 0);
     assert_int_equal(s->g.summary.records, 5000);
 }
 
