@@ -253,7 +253,7 @@ def assert_level_7_data_kept(cluster, name):
     settings = {row["name"]: row["value"] for row in cluster.ask("group", "config", name)}
     assert settings["flotilla.lag.limit.ms"] == str(25 * 3600 * 1000)
     assert f"Group:{name}" in run(cluster, "acl list")
-    assert level_7_data.renamed_copies(cluster) == {"north.again": ["old again"]}
+    assert level_7_data.renamed_copies(cluster)[f"north-{name}.again"] == ["old again"]
 
 
 def change_metadata(cluster, release, topic):
@@ -342,7 +342,8 @@ def test_rolling_upgrade_rollback_second_upgrade_and_finalization_lose_nothing(
 
     assert_metadata_kept(cluster, release, ["before", "mixed", "upgraded", "rolled-back", "finalized"])
     assert_level_6_data_kept(cluster, "finalized")
-    assert_level_7_data_kept(cluster, "finalized")
+    for name in ("before", "upgraded", "finalized") if release.feature_level >= 7 else ("finalized",):
+        assert_level_7_data_kept(cluster, name)
     if release.feature_level >= 5:
         for name in ("before", "upgraded"):
             assert_level_6_takes_over(cluster, name)
