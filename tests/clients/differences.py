@@ -78,6 +78,7 @@ DECIDED = [
     ("ListOffsets", ".*/(offset|timestamp)", asked("timestamp", lambda time: time == -3),
      "the record with the largest timestamp was deleted, and Kafka still returns it"),
     ("DeleteGroups|DescribeGroups|OffsetDelete", ".*/error_code", pairs((0, 69)), GONE),
+    ("OffsetFetch", ".*/committed_offset", pairs((-1, 0)), "a group that has commits starts at the beginning of a partition that was empty"),
     ("OffsetCommit", ".*/error_code", pairs((25, 22), (25, 69)), GONE),
     ("ConsumerGroupDescribe", ".*/assignment_epoch", lambda kafka, ours, _: kafka > ours, "after a member leaves, the next heartbeat computes the assignment"),
     ("DescribeGroups|ListGroups", ".*/(group_state|protocol_type)", pairs(("Empty", "Dead"), ("consumer", "")), GONE),
