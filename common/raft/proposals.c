@@ -11,9 +11,12 @@
  * - This replica applies its index, or any entry of a later term. That decides it.
  * - A successor's AppendEntries shows that it is committed. That needs no step and no sync, so it
  *   also works while this replica's disk hangs.
- * - PROPOSAL_OUTCOME_WAIT_MS pass, or the log closes after a fault. The outcome is then unknown.
+ * - PROPOSAL_OUTCOME_WAIT_MS pass since a successor was heard, or the log closes after a fault. The
+ *   outcome is then unknown.
  *
- * A replica that is told to close waits for such proposals in the same way. */
+ * Until it hears a successor, the replica may be elected again and commit the entry, however long the
+ * quorum was lost. Only the sender's own timeout ends that wait. A replica that is told to close waits
+ * for at most PROPOSAL_OUTCOME_WAIT_MS. */
 #include "common/base/assert.h"
 #include "common/raft/replica_private.h"
 
@@ -91,17 +94,6 @@ void proposals_settle(struct replica *r)
     env_timer_stop(r->host->env, &r->outcome_timer);
 }
 
-/* Only this replica wrote entries of that term. A log that has one of them has all earlier ones too. */
-void proposals_on_append(struct replica *r, const struct raft_append_entries *append)
-{
-    const struct proposal *p = first_proposal(r);
-    if (p == NULL || append->term <= p->term || append->prev_log_term != p->term) return;
-    r->proven.term = p->term;
-    r->proven.index = append->leader_commit < append->prev_log_index ? append->leader_commit
-                                                                     : append->prev_log_index;
-    replica_wake(r);
-}
-
 static void on_outcome_timeout(struct env_timer *t)
 {
     struct replica *r = CONTAINER_OF(t, struct replica, outcome_timer);
@@ -114,6 +106,19 @@ static void await_outcomes(struct replica *r)
     if (!env_timer_is_running(&r->outcome_timer))
         env_timer_start(r->host->env, &r->outcome_timer, PROPOSAL_OUTCOME_WAIT_MS,
                         on_outcome_timeout);
+}
+
+/* Only this replica wrote entries of that term. A log that has one of them has all earlier ones too. */
+void proposals_on_append(struct replica *r, const struct raft_append_entries *append)
+{
+    const struct proposal *p = first_proposal(r);
+    if (p == NULL || append->term <= p->term) return;
+    await_outcomes(r);
+    if (append->prev_log_term != p->term) return;
+    r->proven.term = p->term;
+    r->proven.index = append->leader_commit < append->prev_log_index ? append->leader_commit
+                                                                     : append->prev_log_index;
+    replica_wake(r);
 }
 
 static void end_all(struct list *proposals, enum status why)
@@ -135,7 +140,6 @@ void proposals_deposed(struct replica *r)
         list_push_back(&repeatable, node);
     }
     end_all(&repeatable, STATUS_LEADERSHIP_LOST);
-    if (!list_is_empty(&r->proposals)) await_outcomes(r);
 }
 
 bool proposals_delay_close(struct replica *r)

@@ -69,7 +69,7 @@ struct proposal {
     struct piece piece;
     uint32_t count; /* offsets it takes */
     /* Its sender cannot safely repeat it. If the leader is deposed or closed first, the callback waits
-     * up to PROPOSAL_OUTCOME_WAIT_MS for the outcome, and OK may then come before the entry is applied. */
+     * for the outcome (see proposals.c), and OK may then come before the entry is applied. */
     bool awaits_outcome;
     /* Exactly once. OK: committed, and it is this entry (same term) that stands at `index`; called
      * after apply. NOT_LEADER, only with awaits_outcome: it will never commit. LEADERSHIP_LOST: unknown

@@ -14,8 +14,8 @@ enum {
     PATIENCE_MS = 30000,
     STALL_MIN_MS = 1200, /* the others elect a leader */
     STALL_MAX_MS = 6000,
-    /* A leader steps down after a second, and then has PROPOSAL_OUTCOME_WAIT_MS to connect again. */
-    NETWORK_STALL_MAX_MS = 3300,
+    /* A stopping leader has PROPOSAL_OUTCOME_WAIT_MS to connect again. */
+    STOPPING_STALL_MAX_MS = 3300,
     DISK_STALL_MIN_MS = 4000,
     DISK_STALL_MAX_MS = 14000, /* outlasts the handover and the wait for an outcome */
     AFTERMATH_MS = 1500,
@@ -162,11 +162,17 @@ void stall_workload_stall(struct stall_workload *w, enum stall_kind kind)
 {
     int leader = flotilla_partition_leader(w->f, STALL_TOPIC, 0);
     uint64_t stall_ms =
-        between(w, STALL_MIN_MS, kind == STALL_PROCESS ? STALL_MAX_MS : NETWORK_STALL_MAX_MS);
+        between(w, STALL_MIN_MS,
+                kind == STALL_RESPONSES_AND_RESTART ? STOPPING_STALL_MAX_MS : STALL_MAX_MS);
     aim_at_a_write(w);
     switch (kind) {
     case STALL_PROCESS:
         sim_process_stall(flotilla_process(w->f, BROKER(leader)), stall_ms);
+        flotilla_run(w->f, stall_ms);
+        break;
+    case STALL_FOLLOWERS:
+        for (int n = 1; n <= flotilla_brokers(w->f); n++)
+            if (n != leader) sim_process_stall(flotilla_process(w->f, BROKER(n)), stall_ms);
         flotilla_run(w->f, stall_ms);
         break;
     case STALL_NETWORK:

@@ -23,6 +23,7 @@ enum stall_kind {
     STALL_RESTART,   /* it stops cleanly, and starts again */
     STALL_RESPONSES_AND_RESTART,
     STALL_MOVE, /* the partition gets another leader, and other replicas if there are spare brokers */
+    STALL_FOLLOWERS, /* the event loops of all other brokers are blocked */
     STALL_KINDS
 };
 

@@ -38,6 +38,11 @@ TEST(a_stalled_process_doubles_no_record)
     sim_for_seeds(1, SEEDS, write_through_stalls, &(struct trial){ STALL_PROCESS, 3, 3 });
 }
 
+TEST(a_stalled_majority_doubles_no_record)
+{
+    sim_for_seeds(1, SEEDS, write_through_stalls, &(struct trial){ STALL_FOLLOWERS, 3, 3 });
+}
+
 TEST(a_stalled_network_doubles_no_record)
 {
     sim_for_seeds(1, SEEDS, write_through_stalls, &(struct trial){ STALL_NETWORK, 3, 3 });
