@@ -124,7 +124,7 @@ int64_t group_starts_resume(const struct group_starts *s, const struct cluster_t
 {
     union stored_value v;
     return committed_offset >= 0 && load(s->stored, partition_key(s->id, t, partition), &v) &&
-                   v.partition_start.offset > committed_offset
+                   !v.partition_start.is_fetched && v.partition_start.offset > committed_offset
                ? v.partition_start.offset
                : committed_offset;
 }
@@ -205,13 +205,35 @@ bool group_starts_note_topic(struct group_starts *s, const struct cluster_topic 
     return true;
 }
 
+static void note_first(struct group_starts *s, const struct cluster_topic *t, int32_t partition,
+                       struct partition_start_value value)
+{
+    ASSERT(value.offset >= 0);
+    if (s->stored == NULL || !may_write(s) || has_start(s->stored, t, partition)) return;
+    ARRAY_APPEND(&s->records, (struct start_record){ partition_key(s->id, t, partition),
+                                                     .value.partition = value });
+}
+
 void group_starts_note_empty(struct group_starts *s, const struct cluster_topic *t,
                              int32_t partition, int64_t offset)
 {
-    ASSERT(offset >= 0);
-    if (s->stored == NULL || !may_write(s) || has_start(s->stored, t, partition)) return;
-    ARRAY_APPEND(&s->records, (struct start_record){ partition_key(s->id, t, partition),
-                                                     .value.partition = { offset } });
+    note_first(s, t, partition, (struct partition_start_value){ .offset = offset });
+}
+
+void group_starts_note_waiting(struct group_starts *s, const struct cluster_topic *t,
+                               int32_t partition, int64_t offset)
+{
+    if (has_commits(s))
+        note_first(s, t, partition, (struct partition_start_value){ offset, .is_fetched = true });
+}
+
+void group_starts_note_fetch(struct group_starts *s, const struct cluster_topic *t,
+                             int32_t partition, int64_t offset)
+{
+    union stored_value v;
+    if (load(s->stored, partition_key(s->id, t, partition), &v) && v.partition_start.is_fetched &&
+        offset < v.partition_start.offset)
+        group_starts_withdraw(s, t, partition);
 }
 
 void group_starts_note_passed(struct group_starts *s, const struct cluster_topic *t,

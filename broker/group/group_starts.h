@@ -7,7 +7,8 @@
  * | topic_start     | the same, in each topic                                                 |
  * | partition_start | an OffsetFetch, first commit or lag survey that finds a partition empty |
  *
- * The survey also writes partition_start when the log start has passed a commit, but no unread record.
+ * The survey also writes partition_start when a member waits in a quiet partition, and when the log
+ * start has passed a commit, but no unread record.
  * The sweep adds the first two for a group whose commits are older than the feature level.
  *
  * A struct group_starts is valid within one event-loop iteration. */
@@ -37,7 +38,7 @@ bool group_starts_close(struct group_starts *s, struct coordinator_write *w);
 
 /* ---- reading; what was only noted does not count ---- */
 
-/* START_BY_POLICY, or an offset at or below the log start offset. `t` is NULL if this broker knows no
+/* START_BY_POLICY, or an offset, which may be below the log start offset. `t` is NULL if this broker knows no
  * topic of that name. The result says nothing about a partition with a commit. */
 int64_t group_starts_offset(struct group_starts *s, struct slice name,
                             const struct cluster_topic *t, int32_t partition);
@@ -61,6 +62,12 @@ bool group_starts_note_topic(struct group_starts *s, const struct cluster_topic 
 /* The log of a partition without a commit starts and ends at `offset`. The caller has seen that the
  * group subscribes to the topic, or commits in it. */
 void group_starts_note_empty(struct group_starts *s, const struct cluster_topic *t,
+                             int32_t partition, int64_t offset);
+/* The member of a partition without a commit has begun at `offset`, and has read nothing. */
+void group_starts_note_waiting(struct group_starts *s, const struct cluster_topic *t,
+                               int32_t partition, int64_t offset);
+/* That member may have fetched at `offset`, which withdraws a later start of the kind above. */
+void group_starts_note_fetch(struct group_starts *s, const struct cluster_topic *t,
                              int32_t partition, int64_t offset);
 /* The log now starts at `offset`, above the group's commit, and only markers lay in between. */
 void group_starts_note_passed(struct group_starts *s, const struct cluster_topic *t,

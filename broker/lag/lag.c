@@ -3,10 +3,10 @@
 #include <stdlib.h>
 
 #include "broker/group/consumer_group.h"
-#include "broker/group/group_starts.h"
 #include "broker/lag/lag_checkpoint.h"
 #include "broker/lag/lag_findings.h"
 #include "broker/lag/lag_leader.h"
+#include "broker/lag/lag_starts.h"
 #include "common/base/assert.h"
 #include "common/history/history.h"
 
@@ -130,42 +130,6 @@ static struct lag_survey *load_checkpoint(struct watch *w)
     return s;
 }
 
-static bool is_assigned_and_empty(const struct lag_partition *p)
-{
-    return p->owner != NULL && p->committed_offset < 0 && p->log->end_offset >= 0 &&
-           p->log->start_offset == p->log->end_offset;
-}
-
-/* A consumer that has read everything often commits the offset of a transaction's marker. Once that is
- * deleted, the commit is out of range, and the client's policy would skip the next records. */
-static bool has_lost_only_markers(const struct lag_partition *p)
-{
-    return p->committed_offset >= 0 && p->committed_offset < p->log->start_offset &&
-           p->history.is_set && p->history.position == p->committed_offset &&
-           p->history.next_offset >= p->log->start_offset;
-}
-
-/* OffsetFetch has noted most empty partitions. It misses one that had no leader then, or that
- * retention has emptied since. */
-static void note_starts(const struct lag *l, const struct lag_group *g)
-{
-    struct group_starts starts;
-    struct desk *d;
-    if (coordinator_desk(l->opts.coordinator, g->id, &d) != KAFKA_NONE) return;
-    group_starts_open(&starts, d, g->id);
-    for (const struct lag_topic *t = g->topics; t != NULL && t < g->topics + g->topics_n; t++) {
-        const struct cluster_topic *known = cluster_topic_by_id(l->opts.cluster, t->id);
-        for (uint32_t i = 0; known != NULL && i < t->partitions_n; i++) {
-            const struct lag_partition *p = &t->partitions[i];
-            if (is_assigned_and_empty(p))
-                group_starts_note_empty(&starts, known, p->index, p->log->start_offset);
-            else if (has_lost_only_markers(p))
-                group_starts_note_passed(&starts, known, p->index, p->log->start_offset);
-        }
-    }
-    group_starts_close(&starts, NULL);
-}
-
 static void on_surveyed(void *arg)
 {
     struct watch *w = arg;
@@ -174,7 +138,7 @@ static void on_surveyed(void *arg)
     w->running = NULL;
     record_checkpoint(w);
     for (const struct lag_group *g = NULL; (g = lag_survey_next(w->last, g)) != NULL;)
-        note_starts(w->lag, g);
+        lag_starts_note(w->lag->opts.coordinator, w->lag->opts.cluster, g);
 }
 
 static void survey(struct lag *l, const struct desk *d)

@@ -88,7 +88,7 @@ static void observe_offsets(struct observation *o, const struct desk *d,
 /* ---- members ---- */
 
 static struct lag_member *add_member(struct observation *o, struct member_name name,
-                                     int32_t poll_timeout_ms)
+                                     int32_t poll_timeout_ms, uint64_t joined_ms)
 {
     struct lag_member *m = allocate(o, 1, sizeof *m);
     if (m == NULL) return NULL;
@@ -98,6 +98,7 @@ static struct lag_member *add_member(struct observation *o, struct member_name n
     m->client = reader_notes_client(name.client_id, member_name_address(name));
     m->id_hash = siphash13(&(struct siphash_secret){ 0 }, m->name.id);
     m->poll_timeout_ms = poll_timeout_ms;
+    m->joined_ms = (int64_t)joined_ms;
     return m;
 }
 
@@ -134,7 +135,8 @@ static const struct rebalance_causes *observe_classic(struct observation *o,
     classic_group_facts(g, &facts);
     o->group->is_paused = facts.state == CLASSIC_PREPARING || facts.state == CLASSIC_COMPLETING;
     for (const struct classic_member *m = NULL; (m = classic_group_next_member(g, m)) != NULL;) {
-        struct lag_member *member = add_member(o, classic_member_name(m), m->rebalance_timeout_ms);
+        struct lag_member *member = add_member(o, classic_member_name(m), m->rebalance_timeout_ms,
+                                               m->is_loaded ? 0 : m->joined_ms);
         if (slice_equal_text(facts.protocol_type, SUBSCRIPTION_PROTOCOL_TYPE))
             claim_assignment(o, member, m->assignment);
         if (facts.state == CLASSIC_PREPARING && !m->has_joined)
@@ -174,7 +176,8 @@ static const struct rebalance_causes *observe_modern(struct observation *o,
     struct modern_facts facts;
     modern_group_facts(g, &facts);
     for (const struct modern_member *m = NULL; (m = modern_group_next_member(g, m)) != NULL;) {
-        struct lag_member *member = add_member(o, modern_member_name(m), m->rebalance_timeout_ms);
+        struct lag_member *member = add_member(o, modern_member_name(m), m->rebalance_timeout_ms,
+                                               m->is_loaded ? 0 : m->joined_ms);
         claim_set(o, member, &m->assigned, topology);
         claim_set(o, member, &m->revoking, topology);
         if (m->state == MODERN_UNREVOKED)

@@ -136,12 +136,12 @@ static void follow_owner(struct lag_group *g, struct lag_partition *p)
     if (p->owner->id_hash != h->owner_hash || h->owned_wall_ms == 0) {
         h->has_new_owner |= h->owned_wall_ms != 0;
         h->owner_hash = p->owner->id_hash;
-        h->owned_wall_ms = g->wall_ms;
+        h->owned_wall_ms = h->fed_wall_ms = g->wall_ms;
     }
     /* A member that has had no record has had nothing to commit, or to hang on. */
-    if (!h->is_fetched || h->position == h->first_position) h->owned_wall_ms = g->wall_ms;
+    if (!h->is_fetched || h->position == h->first_position) h->fed_wall_ms = g->wall_ms;
     if (!p->awaits_commit && p->committed_offset < 0 &&
-        g->wall_ms - h->owned_wall_ms > (int64_t)p->owner->poll_timeout_ms + POLL_MARGIN_MS)
+        g->wall_ms - h->fed_wall_ms > (int64_t)p->owner->poll_timeout_ms + POLL_MARGIN_MS)
         g->history.never_commits = true;
 }
 

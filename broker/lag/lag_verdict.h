@@ -27,6 +27,7 @@ struct lag_member {
     uint64_t client; /* see reader_notes_client */
     uint64_t id_hash;
     int32_t poll_timeout_ms; /* after which its library leaves, if the application hangs */
+    int64_t joined_ms;       /* on the clock of now_ms; 0: it is not known */
 };
 
 struct lag_partition_history {
@@ -36,7 +37,8 @@ struct lag_partition_history {
     bool is_fetched;    /* without a commit, the position is that of a fetch */
     bool has_new_owner; /* which may begin after first_position */
     uint64_t owner_hash;
-    int64_t owned_wall_ms;  /* since when that member has had records of the partition */
+    int64_t owned_wall_ms;  /* since when that member has the partition */
+    int64_t fed_wall_ms;    /* since when it has had records from it */
     int64_t first_position; /* with is_fetched: where the group began to read */
     uint32_t leader_term;
     int64_t position;

@@ -75,7 +75,10 @@ static struct reader_note *add(struct reader_notes *all, struct reader_key key,
     note->key = key;
     lag_reading_init(&note->reading);
     HASH_ADD_BYHASHVALUE(hh, all->by_key, key, sizeof key, hash, note);
-    if (HASH_COUNT(all->by_key) > READER_NOTES_MAX) remove_oldest(all);
+    if (HASH_COUNT(all->by_key) > READER_NOTES_MAX) {
+        remove_oldest(all);
+        all->evicted_ms = env_now_ms(all->env);
+    }
     return note;
 }
 
@@ -107,6 +110,8 @@ void reader_notes_fetch(struct reader_notes *all, const struct request *r,
     struct lag_reading *reading = &note->reading;
     uint64_t connection = r->caller->serial;
     bool is_new = connection > note->newest, resumes = reading->first_offset < 0;
+    if (reading->lowest_offset < 0 || offset < reading->lowest_offset)
+        reading->lowest_offset = offset;
     if (is_new) {
         note->newest = connection;
         note->earlier_first_offset = reading->first_offset;
@@ -146,6 +151,10 @@ struct lag_reading reader_notes_find(const struct reader_notes *all, const struc
     if (note == NULL) return reading;
     reading = note->reading;
     reading.is_fetch_old = !is_recent(all, note, p);
+    struct partition_facts facts;
+    partition_facts(p, &facts);
+    uint64_t since_ms = facts.elected_ms > all->evicted_ms ? facts.elected_ms : all->evicted_ms;
+    reading.noted_ms = (int64_t)(env_now_ms(all->env) - since_ms);
     return reading;
 }
 

@@ -17,6 +17,7 @@ enum { READER_NOTES_MAX = 32768 }; /* a further one replaces the oldest */
 struct reader_notes {
     struct env *env;
     struct reader_note *by_key;
+    uint64_t evicted_ms; /* when a note was last replaced */
 };
 
 /* The same on every broker, and never 0. The host has no leading slash. */

@@ -176,6 +176,7 @@ void partition_facts(const struct partition *p, struct partition_facts *out)
         .role = p->role,
         .term = p->term,
         .deposed_term = p->deposed_term,
+        .elected_ms = p->elected_ms,
         .leader_node = -1,
         .is_serving = partition_answers(p),
         .is_following = keeps_up(p),

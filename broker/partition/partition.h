@@ -123,6 +123,7 @@ struct partition_facts {
     int32_t leader_node;   /* -1 = unknown */
     bool is_serving;       /* leader with an own-term commit, a majority was heard lately */
     bool is_following;     /* follower that hears its leader and is close behind it */
+    uint64_t elected_ms;   /* when it last changed its role */
     uint64_t log_start_offset;
     uint64_t last_stable_offset; /* in [log_start_offset, high_watermark] */
     uint64_t high_watermark;

@@ -146,7 +146,7 @@ static void member_load(struct classic_group *g, const struct group_metadata_val
     classic_member_assign(m, from->assignment);
     m->session_timeout_ms = from->session_timeout_ms > 0 ? from->session_timeout_ms : 1;
     m->rebalance_timeout_ms = from->rebalance_timeout_ms;
-    m->knows_its_id = m->has_synced = true;
+    m->knows_its_id = m->has_synced = m->is_loaded = true;
     classic_insert(g, m);
 }
 

@@ -41,6 +41,7 @@ struct classic_member {
     bool knows_its_id;         /* else, when its connection ends, nobody will ever ask for it */
     bool has_joined;           /* this rebalance, even if `join` has lost its connection */
     bool has_synced;           /* in this generation */
+    bool is_loaded;            /* it has joined an earlier coordinator, or in the other protocol */
     uint64_t joined_ms;        /* when its first session began at this coordinator */
     uint32_t repeats_at_join;  /* see rebalance_causes.h */
     struct classic_alarm silence;

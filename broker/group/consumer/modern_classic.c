@@ -390,6 +390,7 @@ static bool adopt(struct modern_group *g, const struct group_metadata_value *sto
     translate(&j, &said, &classic, &value);
     struct modern_member *m = modern_member_new(g->all->account, from->member_id);
     modern_member_say(m, &value);
+    m->is_loaded = true;
     m->epoch = m->previous_epoch = stored->generation;
     assigned_to(g, from->assignment, a, &m->assigned);
     for (uint32_t i = 0; i < m->assigned.n; i++) {

@@ -53,7 +53,8 @@ struct modern_member {
     struct slice regex;       /* its subscription pattern; null: none */
     struct slice client_id, client_host;
     int32_t rebalance_timeout_ms;
-    bool is_classic;              /* speaks the classic protocol: JoinGroup, SyncGroup, Heartbeat */
+    bool is_classic; /* speaks the classic protocol: JoinGroup, SyncGroup, Heartbeat */
+    bool is_loaded;  /* it has joined an earlier coordinator, or in the other protocol */
     uint64_t joined_ms, heard_ms; /* its first and last heartbeat at this coordinator */
     int32_t session_timeout_ms;   /* that such a one asked for; 0: the consumer groups' own */
     /* The group's epoch that its assignment belongs to; its client says it with every heartbeat. */

@@ -193,6 +193,7 @@ struct modern_member *modern_load_member(struct modern_group *g, struct slice id
     struct modern_member *m = modern_find(g, id);
     if (m != NULL) return m;
     m = modern_member_new_extended(g->all->account, id, g->protocol->member_bytes);
+    m->is_loaded = true;
     modern_insert(g, m);
     return m;
 }

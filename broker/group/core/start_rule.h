@@ -3,6 +3,7 @@
  * Kafka leaves that to the client's auto.offset.reset, whose default skips to the log end. That is
  * meant for records from before the subscription. A partition that was empty at its assignment, or is
  * newer than the subscription, has none of those, so a group that has commits starts at its log start.
+ * In any other partition, it starts where its member was seen to begin (broker/lag/lag_starts.h).
  *
  * The age of a topic needs no clock, because the controllers draw Raft group ids in rising order.
  * A client may resolve its pattern itself, so the coordinator cannot tell a pattern's new topic from
@@ -41,7 +42,7 @@ struct start_facts {
     const struct partition_start_value *partition;
 };
 
-/* START_BY_POLICY, or an offset at or below the log start offset. */
+/* START_BY_POLICY, or an offset, which may be below the log start offset. */
 int64_t start_rule_offset(struct start_facts facts);
 
 /* The next value for a group that has members now. If known_raft_group changes, the caller must first

@@ -8,6 +8,7 @@
 #include "proto/gen/consumer_assignment.h"
 #include "proto/gen/consumer_group_heartbeat.h"
 #include "proto/gen/consumer_subscription.h"
+#include "proto/gen/fetch.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/heartbeat.h"
 #include "proto/gen/join_group.h"
@@ -36,6 +37,7 @@ enum {
     CALM_MS = 120000,
     SESSION_MS = 6000,
     REBALANCE_MS = 1500,
+    QUIET_MS = 25000, /* two surveys of the lag */
     LATEST = -1,
 };
 
@@ -48,6 +50,7 @@ enum step {
     STEP_MODERN_HEARTBEAT,
     STEP_RESUME,
     STEP_READ,
+    STEP_FETCH,
     STEP_COMMIT,
     STEPS
 };
@@ -59,10 +62,10 @@ struct consumer {
     bool is_classic;
     struct kafka_request request;
     enum step step;
-    int slot;                           /* of the last three steps */
+    int slot;                           /* of the last four steps */
     size_t coordinator, leaders[SLOTS]; /* the next broker is tried after each error */
     uint64_t down_until_ms;
-    bool must_restart;
+    bool must_restart, has_start_in_old;
     int64_t processed[SLOTS]; /* the model: the group has processed every record below it */
     /* A restart loses these. */
     struct run {
@@ -213,6 +216,21 @@ static void encode_read(struct consumer *c, struct writer *w, int16_t version)
     kafka_list_offsets_encode(w, version, name_of(c->slot), partition_of(c->slot), LATEST);
 }
 
+/* Only this request shows the leader where the consumer is. */
+static void encode_fetch(struct consumer *c, struct writer *w, int16_t version)
+{
+    struct fetch_request q;
+    struct fetch_partition p;
+    fetch_request_init(&q);
+    fetch_partition_init(&p);
+    p.index = partition_of(c->slot);
+    p.fetch_offset = c->run.positions[c->slot];
+    struct fetch_topic t = { .name = slice_of_text(name_of(c->slot)),
+                             .partitions = { .at = &p, .n = 1 } };
+    q.topics = (struct fetch_topic_array){ .at = &t, .n = 1 };
+    fetch_request_encode(w, version, &q);
+}
+
 static void encode_commit(struct consumer *c, struct writer *w, int16_t version)
 {
     struct offset_commit_request q;
@@ -351,7 +369,8 @@ static enum step take_resume(struct consumer *c, struct response *r)
     if (a.groups.at->error_code != KAFKA_NONE) return after_group_error(c, a.groups.at->error_code);
     const struct offset_fetch_partition_result *p = a.groups.at->topics.at->partitions.at;
     if (p->error_code != KAFKA_NONE) return next_slot(c);
-    if (c->slot == OLD && p->committed_offset >= 0)
+    c->has_start_in_old |= c->slot == OLD && p->committed_offset >= 0;
+    if (c->slot == OLD && p->committed_offset >= 0 && p->committed_offset < OLD_RECORDS)
         kafka_fail(c->k,
                    "N2: group %s starts at offset %" PRId64
                    " among records from before its subscription",
@@ -374,7 +393,13 @@ static enum step take_read(struct consumer *c, struct response *r)
         *position = end;
         c->run.uncommitted |= 1u << c->slot;
     }
-    return c->run.uncommitted & 1u << c->slot ? STEP_COMMIT : next_slot(c);
+    if (c->run.uncommitted & 1u << c->slot) return STEP_COMMIT;
+    return c->slot == OLD ? STEP_FETCH : next_slot(c);
+}
+
+static enum step take_fetch(struct consumer *c, struct response *r)
+{
+    return next_slot(c);
 }
 
 /* A consumer that was fenced may skip records, but cannot commit that. */
@@ -407,6 +432,7 @@ static const struct {
                                 take_modern_heartbeat },
     [STEP_RESUME] = { API_OFFSET_FETCH, 9, encode_resume, take_resume },
     [STEP_READ] = { API_LIST_OFFSETS, 6, encode_read, take_read },
+    [STEP_FETCH] = { API_FETCH, 11, encode_fetch, take_fetch },
     [STEP_COMMIT] = { API_OFFSET_COMMIT, 9, encode_commit, take_commit },
 };
 
@@ -422,6 +448,8 @@ static void on_response(struct kafka_request *request, enum status result, struc
         c->step = steps[c->step].take(c, &r);
     else if (c->step == STEP_READ)
         c->leaders[c->slot]++;
+    else if (c->step == STEP_FETCH)
+        c->step = STEP_READ;
     else if (c->step != STEP_METADATA)
         c->step = after_group_error(c, KAFKA_NO_ANSWER);
     arena_close(&r.arena);
@@ -442,7 +470,8 @@ static void send_step(void *consumer)
         c->step = STEP_METADATA;
         c->must_restart = false;
     }
-    size_t broker = c->step == STEP_READ ? c->leaders[c->slot] : c->coordinator;
+    size_t broker =
+        c->step == STEP_READ || c->step == STEP_FETCH ? c->leaders[c->slot] : c->coordinator;
     if (c->step == STEP_METADATA) broker = sim_random(c->k->sim, c->k->brokers_n);
     kafka_begin_as(c->k, &c->request, broker % c->k->brokers_n, steps[c->step].api_key,
                    steps[c->step].version, &w);
@@ -490,6 +519,7 @@ void growth_workload_restart(struct growth_workload *w, int consumer, uint64_t d
     w->consumers[consumer].must_restart = true;
     w->consumers[consumer].down_until_ms = sim_now_ms(w->k->sim) + down_ms;
     start_writer(w, EMPTY);
+    start_writer(w, OLD);
 }
 
 /* ---- beginning and end ---- */
@@ -512,6 +542,20 @@ static bool have_committed(void *arg)
     return true;
 }
 
+/* A change of the leader in a member's first seconds leaves the start to the next member. */
+static void await_starts_in_old(struct growth_workload *w)
+{
+    for (int tries = 0; !w->consumers[0].has_start_in_old || !w->consumers[1].has_start_in_old;
+         tries++) {
+        if (tries == 4) kafka_fail(w->k, "N1: a group gets no start in its quiet partition");
+        flotilla_run(w->f, QUIET_MS);
+        for (int i = 0; i < GROWTH_CONSUMERS; i++) w->consumers[i].must_restart = true;
+        flotilla_run(w->f, KAFKA_ANSWER_MS);
+        if (!flotilla_run_until(w->f, have_positions, w, CALM_MS))
+            kafka_fail(w->k, "the consumers do not restart");
+    }
+}
+
 struct growth_workload *growth_workload_new(struct flotilla *f)
 {
     static const char *const groups[GROWTH_CONSUMERS] = { "grow-classic", "grow-modern" };
@@ -530,7 +574,7 @@ struct growth_workload *growth_workload_new(struct flotilla *f)
     }
     for (int i = 0; i < GROWTH_CONSUMERS; i++) {
         w->consumers[i] = (struct consumer){ w, kafka_new(f, groups[i], brokers), groups[i],
-                                             .is_classic = i == 0 };
+                                             .is_classic = i == 0, .processed[OLD] = OLD_RECORDS };
         sim_at(w->k->sim, PAUSE_MS, send_step, &w->consumers[i]);
     }
     if (!flotilla_run_until(f, have_positions, w, CALM_MS))
@@ -538,6 +582,7 @@ struct growth_workload *growth_workload_new(struct flotilla *f)
     start_writer(w, BUSY);
     if (!flotilla_run_until(f, have_committed, w, CALM_MS))
         kafka_fail(w->k, "the consumers do not commit");
+    await_starts_in_old(w);
     return w;
 }
 
@@ -545,7 +590,7 @@ static bool are_writers_idle(void *arg)
 {
     const struct growth_workload *w = arg;
     for (int slot = 0; slot < SLOTS; slot++)
-        if (slot != OLD && !kafka_writer_is_idle(w->writers[slot])) return false;
+        if (!kafka_writer_is_idle(w->writers[slot])) return false;
     return true;
 }
 
@@ -554,7 +599,7 @@ static const struct consumer *find_behind(const struct growth_workload *w, int *
 {
     for (const struct consumer *c = w->consumers; c < w->consumers + GROWTH_CONSUMERS; c++)
         for (*slot = 0; *slot < SLOTS; ++*slot)
-            if (*slot != OLD && c->processed[*slot] < kafka_writer_end(w->writers[*slot])) return c;
+            if (c->processed[*slot] < kafka_writer_end(w->writers[*slot])) return c;
     return NULL;
 }
 
@@ -571,7 +616,7 @@ static void add_the_rest(struct growth_workload *w)
         growth_workload_restart(w, i, sim_random(w->k->sim, ORDER_MS) + ORDER_MS);
     for (int slot = FIRST_ADDED; slot < SLOTS; slot++) start_writer(w, slot);
     for (int slot = 0; slot < SLOTS; slot++) {
-        for (int tries = 0; slot != OLD && kafka_writer_acked(w->writers[slot]) == 0; tries++) {
+        for (int tries = 0; kafka_writer_acked(w->writers[slot]) == 0; tries++) {
             if (tries == CALM_MS / ORDER_MS)
                 kafka_fail(w->k, "%s-%d takes no records", name_of(slot), partition_of(slot));
             if (topic_of(slot) == 0)
@@ -588,8 +633,7 @@ void growth_workload_judge(struct growth_workload *w)
 {
     int slot;
     add_the_rest(w);
-    for (slot = 0; slot < SLOTS; slot++)
-        if (slot != OLD) kafka_writer_stop(w->writers[slot]);
+    for (slot = 0; slot < SLOTS; slot++) kafka_writer_stop(w->writers[slot]);
     if (!flotilla_run_until(w->f, are_writers_idle, w, CALM_MS))
         kafka_fail(w->k, "a producer of the growing topics waits for ever");
     (void)flotilla_run_until(w->f, is_all_processed, w, CALM_MS);

@@ -5,7 +5,8 @@
  * partition with commits, an empty one, and one with only records from before the subscription.
  *
  * N1. A group processes every record of a partition that was empty at its assignment, or is newer than
- *     its subscription. It never commits beyond a record that it has not processed.
+ *     its subscription. In the third partition, it processes every record since its member began there.
+ *     It never commits beyond a record that it has not processed.
  * N2. It processes no record from before its subscription.
  *
  * A broken invariant ends the test. */
@@ -25,7 +26,7 @@ struct growth_workload *growth_workload_new(struct flotilla *f);
  * return false if there are enough already. */
 bool growth_workload_add_partition(struct growth_workload *w);
 bool growth_workload_add_topic(struct growth_workload *w);
-/* The consumer exits, and starts again after that time. Meanwhile the empty partition gets records. */
+/* The consumer exits, and starts again after that time. Meanwhile the two idle partitions get records. */
 void growth_workload_restart(struct growth_workload *w, int consumer, uint64_t down_ms);
 /* After the faults have ended: adds what is still missing, and requires that all of it is processed. */
 void growth_workload_judge(struct growth_workload *w);
