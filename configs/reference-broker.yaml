@@ -193,6 +193,11 @@ oauth.issuer: ""
 # Allowed: text of 0 to 511 bytes.
 oauth.audience: ""
 
+# Comma-separated audiences that only the console accepts, usually the client id of its sign-on
+# proxy. Keep them out of oauth.audience, or the proxy's ID tokens may log in to Kafka too.
+# Allowed: text of 0 to 511 bytes.
+oauth.console_audience: ""
+
 # Accept tokens that have no aud claim, as Amazon Cognito issues them. Such a token logs in even
 # if oauth.issuer issued it for another service.
 # Allowed: true or false.
@@ -247,7 +252,8 @@ http_api.listen: ""
 
 # Comma-separated domain names under which clients may read from an HTTP API that has no
 # authentication. IP addresses, names without a dot and advertised hosts are always accepted.
-# Other names are rejected, to keep web pages out.
+# Other names are rejected, to keep web pages out. It also applies to /metrics on loopback
+# without a token.
 # Allowed: text of 0 to 511 bytes.
 http_api.hosts: ""
 

@@ -76,7 +76,7 @@ tls.principal: cn
 
 # Ways in which the flotilla command and Kafka admin tools may authenticate to this controller:
 # mtls for a certificate, and SASL mechanisms.
-# Allowed: a list of mtls, SCRAM-SHA-256, SCRAM-SHA-512, PLAIN or OAUTHBEARER. Default: all but OAUTHBEARER, or none if tls.cluster is off.
+# Allowed: a list of mtls, SCRAM-SHA-256, SCRAM-SHA-512, PLAIN or OAUTHBEARER. Default: all (OAUTHBEARER only with oauth.jwks), or none if tls.cluster is off.
 authentication: []
 
 # Whether ACLs are checked. enforce denies what no ACL allows. audit allows it but records it in
@@ -115,6 +115,11 @@ oauth.issuer: ""
 # Comma-separated values, of which the aud claim of a token must contain one.
 # Allowed: text of 0 to 511 bytes.
 oauth.audience: ""
+
+# Comma-separated audiences that only the console accepts, usually the client id of its sign-on
+# proxy. Keep them out of oauth.audience, or the proxy's ID tokens may log in to Kafka too.
+# Allowed: text of 0 to 511 bytes.
+oauth.console_audience: ""
 
 # Accept tokens that have no aud claim, as Amazon Cognito issues them. Such a token logs in even
 # if oauth.issuer issued it for another service.
@@ -167,7 +172,8 @@ http_insecure: false
 console: true
 
 # Comma-separated host names under which browsers may reach the console, besides localhost and
-# the hosts of http and advertised. With insecure, setting it also serves a console without
+# the hosts of http and advertised. It also applies to /metrics and the schema registry on
+# loopback without a login. With insecure, setting it also serves a console without
 # authentication beyond loopback, where its sign-in link can be overheard.
 # Allowed: text of 0 to 511 bytes.
 console_hosts: ""

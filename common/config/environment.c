@@ -35,22 +35,12 @@ static bool key_of_variable(struct slice variable, char *key, size_t size)
 
 /* What is meant for the flotilla command; FLOTILLA_CONTROLLERS means the same to all. */
 static const char *const command_variables[] = {
-    "FLOTILLA_BOOTSTRAP",
-    "FLOTILLA_CERTS",
-    "FLOTILLA_CA",
-    "FLOTILLA_USER",
-    "FLOTILLA_PASSWORD_FILE",
-    "FLOTILLA_PROFILE",
-    "FLOTILLA_SASL_MECHANISM",
-    "FLOTILLA_COMMAND_CONFIG",
-    "FLOTILLA_REGISTRY",
-    "FLOTILLA_OAUTH_URL",
-    "FLOTILLA_OAUTH_SCOPE",
-    "FLOTILLA_OAUTH_CA",
-    "FLOTILLA_AWS_CREDENTIALS",
-    "FLOTILLA_TOKEN_PROXY",
-    "FLOTILLA_DEV_INIT",
-    "FLOTILLA_DEV_OPTIONS",
+    "FLOTILLA_BOOTSTRAP",      "FLOTILLA_CERTS",          "FLOTILLA_CA",
+    "FLOTILLA_USER",           "FLOTILLA_PASSWORD_FILE",  "FLOTILLA_PROFILE",
+    "FLOTILLA_SASL_MECHANISM", "FLOTILLA_COMMAND_CONFIG", "FLOTILLA_REGISTRY",
+    "FLOTILLA_TOKEN_FILE",     "FLOTILLA_TOKEN_COMMAND",  "FLOTILLA_OAUTH_URL",
+    "FLOTILLA_OAUTH_SCOPE",    "FLOTILLA_OAUTH_CA",       "FLOTILLA_AWS_CREDENTIALS",
+    "FLOTILLA_TOKEN_PROXY",    "FLOTILLA_DEV_INIT",       "FLOTILLA_DEV_OPTIONS",
 };
 
 static bool is_of_command(struct slice variable)

@@ -164,7 +164,7 @@ const struct config_option config_options[] = {
           "User name of a client certificate: its common name (cn), or its whole subject in the "
           "form of Java's X500Principal.getName(), which Kafka uses by default (dn)." },
     { "authentication", CONFIG_FLAGS, .names = authentication_names,
-      .preset_help = "all but OAUTHBEARER, or none if tls.cluster is off",
+      .preset_help = "all (OAUTHBEARER only with oauth.jwks), or none if tls.cluster is off",
       OF_CONTROLLER(authentication),
       .help = "Ways in which the flotilla command and Kafka admin tools may authenticate to this "
               "controller: mtls for a certificate, and SASL mechanisms." },
@@ -197,6 +197,10 @@ const struct config_option config_options[] = {
       .help = "Value that the iss claim of a token must have." },
     { "oauth.audience", OPTIONAL_TEXT, OF_BOTH(security.oauth.audience),
       .help = "Comma-separated values, of which the aud claim of a token must contain one." },
+    { "oauth.console_audience", OPTIONAL_TEXT, OF_BOTH(security.oauth.console_audience),
+      .help = "Comma-separated audiences that only the console accepts, usually the client id of "
+              "its sign-on proxy. Keep them out of oauth.audience, or the proxy's ID tokens may "
+              "log in to Kafka too." },
     { "oauth.allow_missing_audience", CONFIG_BOOL, .preset = "false",
       OF_BOTH(security.oauth.allow_missing_audience),
       .help = "Accept tokens that have no aud claim, as Amazon Cognito issues them. Such a token "
@@ -240,7 +244,8 @@ const struct config_option config_options[] = {
     { "http_api.hosts", OPTIONAL_TEXT, OF_BROKER(http_api.hosts),
       .help = "Comma-separated domain names under which clients may read from an HTTP API that "
               "has no authentication. IP addresses, names without a dot and advertised hosts are "
-              "always accepted. Other names are rejected, to keep web pages out." },
+              "always accepted. Other names are rejected, to keep web pages out. It also applies "
+              "to /metrics on loopback without a token." },
     { "http_api.max_connections", CONFIG_INT, 4, 20000, .preset = "2000",
       OF_BROKER(http_api.max_connections),
       .help =
@@ -251,6 +256,7 @@ const struct config_option config_options[] = {
     { "console_hosts", OPTIONAL_TEXT, OF_CONTROLLER(console_hosts),
       .help =
           "Comma-separated host names under which browsers may reach the console, besides localhost and the hosts of http and advertised. "
+          "It also applies to /metrics and the schema registry on loopback without a login. "
           "With insecure, setting it also serves a console without authentication beyond loopback, where its sign-in link can be overheard." },
     { "console_token_header", OPTIONAL_TEXT, OF_CONTROLLER(console_token_header),
       .help =

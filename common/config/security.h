@@ -68,6 +68,7 @@ struct config_oauth {
     char jwks_ca[CONFIG_TEXT_SIZE];
     char issuer[CONFIG_TEXT_SIZE];
     char audience[CONFIG_TEXT_SIZE];
+    char console_audience[CONFIG_TEXT_SIZE];
     char principal_claim[CONFIG_TEXT_SIZE];
     char groups_claim[CONFIG_TEXT_SIZE];
     bool allow_missing_audience;

@@ -92,6 +92,7 @@ void http_login_start(struct http_login *login, const char *authorization)
     login->method = is_token ? AUTH_OAUTHBEARER : AUTH_PLAIN;
     login->server = sasl_server_new(authenticator, login->method, login->ip, on_step, login);
     sasl_server_limit_delays(login->server, may_delay);
+    if (login->allows_console_tokens) sasl_server_allow_console_tokens(login->server);
     env_timer_start(login->env, &login->deadline, TIMEOUT_MS, on_deadline);
     if (is_token) {
         int n = asprintf(&login->token_message, "n,,\001auth=Bearer %s\001\001", token);

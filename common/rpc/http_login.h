@@ -15,6 +15,7 @@ struct http_login {
     const struct env_ip *ip;
     const char *listener;  /* for the audit log */
     bool is_success_quiet; /* the caller audits successful logins itself */
+    bool allows_console_tokens;
     /* Runs exactly once, never from inside a function of this file, and never with SASL_CONTINUE. */
     void (*cb)(struct http_login *login, enum sasl_result result);
     bool (*may_delay)(struct http_login *login); /* see sasl_server_limit_delays */

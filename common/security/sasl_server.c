@@ -28,7 +28,7 @@ struct sasl_server {
     struct env_timer timer;
     struct slice message;
     const char *malformed; /* why the PLAIN message is unacceptable */
-    bool has_begun, is_checking;
+    bool has_begun, is_checking, allows_console_tokens;
     uint64_t postponed_penalty_ms;
     struct sasl_step step;
     struct password_check check;  /* SCRAM uses only its credential */
@@ -196,10 +196,15 @@ static void judge_token(struct sasl_server *s)
     struct token_claims claims = { .reason = oauthbearer_message_parse(s->message, &message) };
     enum token_verdict verdict =
         claims.reason == NULL ? verifier->verify(verifier, message.token, &claims) : TOKEN_INVALID;
+    if (verdict == TOKEN_VALID && claims.console_only != NULL && !s->allows_console_tokens) {
+        buf_unref(claims.groups);
+        claims.reason = claims.console_only;
+        verdict = TOKEN_INVALID;
+    }
     switch (verdict) {
     case TOKEN_VALID: accept_token(s, &message, &claims); break;
     case TOKEN_INVALID:
-        s->step.principal = claims.principal; /* known if only its groups are unreadable */
+        s->step.principal = claims.principal; /* known if only its groups or its kind are wrong */
         fail(s, claims.reason);
         break;
     case TOKEN_KEY_PENDING: env_timer_start(s->env, &s->timer, KEY_POLL_MS, judge); break;
@@ -267,6 +272,11 @@ static void schedule(struct sasl_server *s)
 void sasl_server_limit_delays(struct sasl_server *s, bool (*may_delay)(void *arg))
 {
     s->may_delay = may_delay;
+}
+
+void sasl_server_allow_console_tokens(struct sasl_server *s)
+{
+    s->allows_console_tokens = true;
 }
 
 static const char *copy_password(struct sasl_server *s, struct slice user, struct slice password)

@@ -33,6 +33,8 @@ struct sasl_server *sasl_server_new(struct authenticator *a, enum auth_method me
 /* For a login that occupies a scarce connection. `may_delay` gets `arg`, and is asked before each
  * delay. If it refuses, a penalized login is SASL_UNAVAILABLE, and a failure is reported at once. */
 void sasl_server_limit_delays(struct sasl_server *s, bool (*may_delay)(void *arg));
+/* The login is the console's, which also accepts ID tokens. */
+void sasl_server_allow_console_tokens(struct sasl_server *s);
 /* `message` must stay valid until the callback. */
 void sasl_server_receive(struct sasl_server *s, struct slice message);
 /* For AUTH_PLAIN, in place of a message. It copies both texts. */

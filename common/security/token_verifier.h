@@ -18,6 +18,7 @@ struct token_claims {
     int64_t lifetime_ms; /* from now on; positive */
     const char *reason;  /* why the token is not valid; static, and quotes nothing from it */
     struct buf *groups;  /* see group_list.h; the caller's. NULL unless a valid token has groups. */
+    const char *console_only; /* why a valid token logs in only to the console; static, or NULL */
 };
 
 struct token_verifier {
