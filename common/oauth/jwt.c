@@ -1,11 +1,16 @@
 /* A token is checked in this order, so that nothing unsigned is trusted:
  *
- * 1. It has three parts in base64url.
+ * 1. It has three parts in base64url. They may be padded, as those of Amazon's load balancer are.
  * 2. The header names an RSA or ECDSA algorithm, and no critical extension. cjose would also accept HMAC.
  * 3. The set has a key with the header's id, of the type that the algorithm needs.
  * 4. The signature is valid.
  * 5. The issuer, audience, period of validity and user are acceptable.
- * 6. With a groups claim in the policy, all groups can be read. */
+ * 6. With a groups claim in the policy, all groups can be read.
+ *
+ * An ID token proves a sign-in to the console's proxy, and must not log in to Kafka. No claim marks it
+ * at every provider: Keycloak before version 24 puts `nonce` into access tokens, Dex puts `at_hash`
+ * there, and the ID tokens of Entra and Auth0 need have neither. But its audience is always the
+ * proxy's client id, so the operator states that. */
 #include "common/oauth/jwt.h"
 
 #include <cjose/cjose.h>
@@ -69,16 +74,26 @@ static bool is_base64url(uint8_t c)
            c == '_';
 }
 
-/* ---- keys ---- */
+static struct slice without_padding(struct slice text)
+{
+    while (text.n > 0 && text.at[text.n - 1] == '=') text.n--;
+    return text;
+}
 
 /* cjose aborts the process on misplaced padding. Some providers pad the end, which is harmless. */
-static bool has_number(const json_t *key, const char *name)
+static bool is_encoded(struct slice text)
 {
-    struct slice text = text_of(key, name);
-    while (text.n > 0 && text.at[text.n - 1] == '=') text.n--;
+    text = without_padding(text);
     for (size_t i = 0; i < text.n; i++)
         if (!is_base64url(text.at[i])) return false;
     return text.n > 0 && text.n % 4 != 1;
+}
+
+/* ---- keys ---- */
+
+static bool has_number(const json_t *key, const char *name)
+{
+    return is_encoded(text_of(key, name));
 }
 
 static bool is_key_for(const json_t *key, const struct algorithm *a)
@@ -232,9 +247,12 @@ static bool split_token(struct slice token, struct slice parts[PARTS])
 {
     size_t count = 0, begin = 0;
     for (size_t i = 0; i <= token.n; i++) {
-        if (i < token.n && is_base64url(token.at[i])) continue;
-        if ((i < token.n && token.at[i] != '.') || i == begin || count == PARTS) return false;
-        parts[count++] = slice_of(token.at + begin, i - begin);
+        if (i < token.n && token.at[i] != '.') continue;
+        struct slice part = slice_of(token.at + begin, i - begin);
+        size_t n = without_padding(part).n;
+        if (count == PARTS || !is_encoded(part) || (part.n != n && part.n != (n + 3) / 4 * 4))
+            return false;
+        parts[count++] = part;
         begin = i + 1;
     }
     return count == PARTS && parts[HEADER].n <= HEADER_BYTES_MAX;
@@ -267,7 +285,7 @@ struct signer {
 static bool is_signed_by(struct slice token, struct slice signature, struct signer signer)
 {
     size_t characters = signer.algorithm->signature_characters;
-    if (characters != 0 && signature.n != characters) return false;
+    if (characters != 0 && without_padding(signature).n != characters) return false;
     cjose_jws_t *jws = cjose_jws_import((const char *)token.at, token.n, NULL);
     bool is_signed = jws != NULL && cjose_jws_verify(jws, signer.key->jwk, NULL);
     cjose_jws_release(jws);
@@ -295,15 +313,42 @@ static bool is_absent(const json_t *claim)
     return claim == NULL || json_is_null(claim);
 }
 
-static const char *check_audience(const json_t *audience, const struct jwt_policy *policy)
+static bool names_any(const json_t *audience, const char *list)
 {
+    if (list == NULL) return false;
+    for (size_t i = 0; i < json_array_size(audience); i++)
+        if (is_listed(json_array_get(audience, i), list)) return true;
+    return is_listed(audience, list);
+}
+
+/* Keycloak and Cognito state a token's kind. Some providers give both kinds the same audiences, and
+ * then only the ID token has a hash of its companions. */
+static bool is_id_token(const json_t *claims, bool names_console)
+{
+    return slice_equal_text(text_of(claims, "typ"), "ID") ||
+           slice_equal_text(text_of(claims, "token_use"), "id") ||
+           (names_console && (!is_absent(json_object_get(claims, "at_hash")) ||
+                              !is_absent(json_object_get(claims, "c_hash"))));
+}
+
+static const char *check_audience(const json_t *claims, const struct jwt_policy *policy,
+                                  struct token_claims *out)
+{
+    const json_t *audience = json_object_get(claims, "aud");
+    bool names_console = names_any(audience, policy->console_audience);
+    if (is_id_token(claims, names_console))
+        out->console_only =
+            "this is an ID token, which only the console accepts; use an access token";
     if (is_absent(audience) || (json_is_array(audience) && json_array_size(audience) == 0))
         return policy->allows_missing_audience
                    ? NULL
                    : "the token has no audience, and oauth.allow_missing_audience is false";
-    for (size_t i = 0; i < json_array_size(audience); i++)
-        if (is_listed(json_array_get(audience, i), policy->audience)) return NULL;
-    return is_listed(audience, policy->audience) ? NULL : "the token is for another audience";
+    if (names_any(audience, policy->audience)) return NULL;
+    if (!names_console) return "the token is for another audience";
+    if (out->console_only == NULL)
+        out->console_only =
+            "the token is for oauth.console_audience, which only the console accepts";
+    return NULL;
 }
 
 static struct slice without_last_slash(struct slice url)
@@ -333,7 +378,7 @@ static const char *check_claims(const json_t *claims, const struct jwt_policy *p
     const json_t *not_before = json_object_get(claims, "nbf");
     if (claims == NULL) return "the token's claims are malformed or repeated";
     const char *why = check_issuer(text_of(claims, "iss"), policy);
-    if (why == NULL) why = check_audience(json_object_get(claims, "aud"), policy);
+    if (why == NULL) why = check_audience(claims, policy, out);
     if (why != NULL) return why;
     if (is_absent(expires)) return "the token has no expiry time";
     if (!json_is_number(expires) || !(is_absent(not_before) || json_is_number(not_before)))
@@ -358,6 +403,21 @@ static const char *read_groups(struct slice part, const char *path, struct buf *
     const char *why = groups_claim_read(slice_of(bytes, n), path, groups);
     free(bytes);
     return why;
+}
+
+/* Amazon's load balancer has no audience in its token, and documents the issuer and the expiry only for
+ * the header. The balancer's ARN serves as the audience, and not the client id, because any customer
+ * of Amazon can have a balancer sign any client id. */
+static void add_balancer_claims(struct slice part, const struct jwt_policy *policy, json_t *claims)
+{
+    json_t *header = decode_part(part, (const char *const[]){ "signer", "iss", "exp", NULL });
+    json_t *signer = json_object_get(header, "signer");
+    if (json_is_string(signer) && strncmp(json_string_value(signer), "arn:", 4) == 0 &&
+        slice_of_text(policy->console_audience).n > 0) {
+        json_object_update_missing(claims, header);
+        json_object_set(claims, "aud", signer);
+    }
+    json_decref(header);
 }
 
 static enum token_verdict check_header(struct slice part, const struct jwks *keys,
@@ -399,8 +459,10 @@ enum token_verdict jwt_verify(struct slice token, const struct jwks *keys,
     out->reason = "the token's signature is wrong";
     if (!is_signed_by(token, parts[SIGNATURE], signer)) return TOKEN_INVALID;
     json_t *claims =
-        decode_part(parts[PAYLOAD], (const char *const[]){ "iss", "aud", "exp", "nbf",
-                                                           policy->principal_claim, NULL });
+        decode_part(parts[PAYLOAD],
+                    (const char *const[]){ "iss", "aud", "exp", "nbf", "typ", "token_use",
+                                           "at_hash", "c_hash", policy->principal_claim, NULL });
+    add_balancer_claims(parts[HEADER], policy, claims);
     out->reason = check_claims(claims, policy, wall_ms, out);
     json_decref(claims);
     if (out->reason == NULL && policy->groups_claim != NULL)

@@ -23,6 +23,8 @@ struct jwt_policy {
     const char *principal_claim;
     bool allows_missing_audience;
     const char *groups_claim; /* NULL: tokens carry no groups */
+    const char
+        *console_audience; /* like `audience`, for tokens that only the console accepts; or NULL */
 };
 
 /* Returns TOKEN_KEY_PENDING if the token names a key that is not in `keys`, which may be NULL. */

@@ -145,6 +145,7 @@ static void start_token(struct bridge_call *call)
                                     .ip = q->ip,
                                     .listener = "console",
                                     .is_success_quiet = true,
+                                    .allows_console_tokens = true,
                                     .cb = on_token_judged,
                                     .may_delay = may_delay_token };
     http_login_start(&q->login, q->authorization);

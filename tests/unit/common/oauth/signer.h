@@ -15,7 +15,9 @@
     "\"y\":\"x_FEzRu9m36HLN_tue659LNpXW6pCyStikYjKIWI5a0\""
 #define SIGNER_JWKS(id) "{\"keys\":[{\"kid\":\"" id "\"," SIGNER_POINT "}]}"
 
-static const struct jwt_policy SIGNER_POLICY = { "issuer", "kafka", "sub", false, NULL };
+static const struct jwt_policy SIGNER_POLICY = { .issuer = "issuer",
+                                                 .audience = "kafka",
+                                                 .principal_claim = "sub" };
 
 /* The caller frees the token. */
 static inline char *sign_with(const char *key, const char *header, struct slice claims)

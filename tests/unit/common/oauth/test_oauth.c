@@ -109,7 +109,8 @@ static struct token_claims judge_audience(const struct jwt_policy *policy, const
 
 TEST(token_needs_one_of_the_configured_audiences)
 {
-    struct jwt_policy policy = { "issuer", "kafka , api://kafka,", "sub", false, NULL };
+    struct jwt_policy policy = SIGNER_POLICY;
+    policy.audience = "kafka , api://kafka,";
     assert_null(judge_audience(&policy, "\"aud\":\"kafka\",").reason);
     assert_null(judge_audience(&policy, "\"aud\":[\"x\",\"api://kafka\"],").reason);
     assert_null(judge_audience(&policy, "\"aud\":\"kafka , api://kafka,\",").reason);
@@ -119,7 +120,9 @@ TEST(token_needs_one_of_the_configured_audiences)
 
 TEST(token_without_an_audience_is_accepted_only_by_choice)
 {
-    struct jwt_policy policy = { "issuer", "", "sub", true, NULL };
+    struct jwt_policy policy = SIGNER_POLICY;
+    policy.audience = "";
+    policy.allows_missing_audience = true;
     assert_reason(judge_audience(&SIGNER_POLICY, ""), "oauth.allow_missing_audience");
     assert_null(judge_audience(&policy, "").reason);
     assert_reason(judge_audience(&policy, "\"aud\":\"other\","), "another audience");
@@ -265,4 +268,73 @@ TEST(key_is_rejected_as_unknown_only_by_a_fresh_key_set)
     v->free(v);
     metrics_free(opts.metrics);
     sim_single_free(&s);
+}
+
+static struct token_claims judge_with_console(const char *members)
+{
+    struct jwt_policy policy = SIGNER_POLICY;
+    policy.console_audience = "console";
+    return judge_audience(&policy, members);
+}
+
+TEST(id_tokens_and_tokens_for_the_console_are_marked)
+{
+    static const char *const members[] = {
+        "\"aud\":\"console\",",                               /* Entra, Auth0 */
+        "\"aud\":\"kafka\",\"typ\":\"ID\",",                  /* Keycloak */
+        "\"aud\":\"kafka\",\"token_use\":\"id\",",            /* Cognito */
+        "\"aud\":[\"kafka\",\"console\"],\"at_hash\":\"h\",", /* Zitadel */
+        "\"aud\":[\"kafka\",\"console\"],\"c_hash\":\"h\",",
+    };
+    for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
+        struct token_claims claims = judge_with_console(members[i]);
+        if (claims.reason != NULL || claims.console_only == NULL) fail_msg("%s", members[i]);
+    }
+    assert_reason(judge_with_console("\"aud\":\"wiki\",\"typ\":\"ID\","), "another audience");
+}
+
+TEST(access_tokens_are_not_taken_for_id_tokens)
+{
+    static const char *const members[] = {
+        "\"aud\":\"kafka\",\"typ\":\"Bearer\",\"nonce\":\"n\",", /* Keycloak before 24 */
+        "\"aud\":\"kafka\",\"at_hash\":\"h\",\"nonce\":\"n\",",  /* Dex */
+        "\"aud\":\"kafka\",\"token_use\":\"access\",",
+        "\"aud\":\"kafka\",\"azp\":\"kafka\",\"typ\":7,",
+        "\"aud\":[\"console\",\"kafka\"],",
+    };
+    for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
+        struct token_claims claims = judge_with_console(members[i]);
+        if (claims.reason != NULL || claims.console_only != NULL) fail_msg("%s", members[i]);
+    }
+}
+
+TEST(padding_is_accepted_only_where_base64_has_it)
+{
+    static const char *const ends[] = { "==", "=", "===", "======", "==A", "=A=", "==." };
+    char *token = sign(HEADER, slice_of_text(LASTING)), *padded = NULL;
+    for (size_t i = 0; i < sizeof ends / sizeof *ends; i++) {
+        assert_true(asprintf(&padded, "%s%s", token, ends[i]) > 0);
+        assert_int_equal(judge(padded).reason == NULL, i == 0);
+    }
+    free(token);
+    assert_non_null(judge(strdup("A===.A===.A===")).reason);
+    assert_non_null(judge(strdup("====.====.====")).reason);
+}
+
+TEST(load_balancer_is_the_audience_of_its_token)
+{
+    static const char header[] = "{\"alg\":\"ES256\",\"kid\":\"one\",\"signer\":\"arn:ours\","
+                                 "\"client\":\"kafka\",\"iss\":\"issuer\",\"exp\":1060}";
+    struct jwt_policy policy = SIGNER_POLICY;
+    policy.console_audience = "arn:ours";
+    struct token_claims claims = judge_by(&policy, sign(header, slice_of_text("{\"sub\":\"a\"}")));
+    assert_null(claims.reason);
+    assert_non_null(claims.console_only);
+    assert_int_equal(claims.lifetime_ms, 60000);
+    assert_non_null(judge_by(&policy, sign(header, slice_of_text("[]"))).reason);
+    policy.console_audience = "arn:another";
+    struct slice payload = slice_of_text("{\"sub\":\"a\",\"iss\":\"issuer\",\"exp\":1060}");
+    policy.allows_missing_audience = true;
+    assert_reason(judge_by(&policy, sign(header, payload)), "another audience");
+    assert_reason(judge_by(&policy, sign(header, slice_of_text(LASTING))), "another audience");
 }
