@@ -77,12 +77,17 @@ static bool complete_server_tls(struct config *c, struct config_server_tls *tls,
     return true;
 }
 
+static bool is_complete(const struct config_oauth *oauth)
+{
+    return is_set(oauth->jwks) && is_set(oauth->issuer) &&
+           (is_set(oauth->audience) || oauth->allow_missing_audience);
+}
+
 static bool check_oauth(struct config *c, struct config_slot authentication, struct err *err)
 {
     const struct config_oauth *oauth = &security_of(c)->oauth;
     struct config_slot jwks = config_slot_named(c, "oauth.jwks");
-    if (!is_set(oauth->jwks) || !is_set(oauth->issuer) ||
-        (!is_set(oauth->audience) && !oauth->allow_missing_audience))
+    if (!is_complete(oauth))
         return refuse(c, authentication,
                       "OAUTHBEARER needs oauth.jwks, oauth.issuer and oauth.audience; for tokens "
                       "without an audience, set oauth.allow_missing_audience",
@@ -212,7 +217,8 @@ static bool complete_controller_port(struct config *c, bool *authenticates, stru
     bool has_tls = k->security.tls.cluster != CONFIG_CLUSTER_TLS_OFF;
     if (has_tls && !is_given(slot))
         k->authentication = CONFIG_AUTH_MTLS | CONFIG_AUTH_SCRAM_SHA_256 |
-                            CONFIG_AUTH_SCRAM_SHA_512 | CONFIG_AUTH_PLAIN;
+                            CONFIG_AUTH_SCRAM_SHA_512 | CONFIG_AUTH_PLAIN |
+                            (is_complete(&k->security.oauth) ? CONFIG_AUTH_OAUTHBEARER : 0);
     *authenticates = k->authentication != 0;
     if (has_tls && !(k->authentication & CONFIG_AUTH_MTLS))
         return refuse(c, slot, "must include mtls unless tls.cluster is off", err);
@@ -221,7 +227,9 @@ static bool complete_controller_port(struct config *c, bool *authenticates, stru
         ((k->authentication & CONFIG_AUTH_OAUTHBEARER) || is_set(k->console_token_header) ||
          config_address_is_set(&k->schema_registry.listen));
     return check_authentication(c, slot, has_tls, &k->listen, NULL, err) &&
-           check_token_header(c, err);
+           check_token_header(c, err) &&
+           (!k->security.oauth.is_offered ||
+            check_oauth(c, config_slot_named(c, "oauth.jwks"), err));
 }
 
 bool config_complete_security(struct config *c, struct err *err)

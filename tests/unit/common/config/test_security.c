@@ -160,3 +160,25 @@ TEST(first_certificate_of_a_controller_takes_effect_only_after_a_restart)
     config_free(running);
     config_free(fresh);
 }
+
+TEST(controller_with_oauth_accepts_tokens_unless_its_mechanisms_are_stated)
+{
+    static const struct {
+        const char *text;
+        bool accepts;
+    } cases[] = {
+        { NODE_TLS "oauth: {jwks: a, issuer: b, audience: c}\n", true },
+        { NODE_TLS "oauth: {jwks: a, issuer: b, audience: c}\nauthentication: [mtls]\n", false },
+        { NODE_TLS "oauth: {jwks: a}\n", false },
+        { NODE_TLS, false },
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct config *c = loaded(CONFIG_CONTROLLER, cases[i].text, NO_ENVIRONMENT, NO_SETS);
+        assert_int_equal((config_controller(c)->authentication & CONFIG_AUTH_OAUTHBEARER) != 0,
+                         cases[i].accepts);
+        assert_int_equal(config_security(c)->oauth.is_offered, cases[i].accepts);
+        config_free(c);
+    }
+    assert_error_has(CONFIG_CONTROLLER, "oauth: {jwks: a}\nschema_registry.listen: 127.0.0.1:1\n",
+                     NO_SETS, "oauth.issuer");
+}
