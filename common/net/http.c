@@ -196,17 +196,22 @@ bool http_request_may_wait(const struct http_request *request)
     return c->is_waiting;
 }
 
-static bool is_trusted(struct http *h, const struct http_request *request)
+static enum http_trust trust_of(struct http *h, const struct http_request *request)
 {
     static const char scheme[] = "Bearer ";
     const char *given = http_request_header(request, MHD_HTTP_HEADER_AUTHORIZATION);
+    const char *host = http_request_header(request, MHD_HTTP_HEADER_HOST);
+    enum http_trust trust = HTTP_TRUSTED;
     pthread_mutex_lock(&h->mutex);
-    const char *token = h->token;
-    bool trusted =
-        token == NULL || (given != NULL && strncasecmp(given, scheme, strlen(scheme)) == 0 &&
-                          http_secret_matches(token, given + strlen(scheme)));
+    if (h->token == NULL) {
+        if (h->opts.is_safe_host != NULL && !h->opts.is_safe_host(h->opts.owner, host))
+            trust = HTTP_FOREIGN_HOST;
+    } else if (given == NULL || strncasecmp(given, scheme, strlen(scheme)) != 0 ||
+               !http_secret_matches(h->token, given + strlen(scheme))) {
+        trust = HTTP_LACKS_TOKEN;
+    }
     pthread_mutex_unlock(&h->mutex);
-    return trusted;
+    return trust;
 }
 
 static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, const char *path,
@@ -247,7 +252,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
         http_respond_text(&response, HTTP_FOUND, "redirecting\n");
         http_response_add_header(&response, MHD_HTTP_HEADER_LOCATION, h->opts.site->prefix);
     } else {
-        http_probes_serve(h->probes, path, is_trusted(h, &request), &response);
+        http_probes_serve(h->probes, path, trust_of(h, &request), &response);
     }
     (void)http_connection_set_idle(c, env_clock_us(h->opts.env) + SENDING_US);
     if (h->drained_socket >= 0 && response.headers_n < HTTP_RESPONSE_HEADERS_MAX)

@@ -33,6 +33,9 @@ struct http_opts {
     bool (*is_ready)(void *owner, char reason[256]);
     /* The same for /readyz/caught-up. It is also called every second until it first returns true. */
     bool (*has_caught_up)(void *owner, char reason[256]);
+    /* Runs on a connection's thread. Without a token, a request with another Host header, which may
+     * be NULL, gets neither metrics nor reasons. NULL accepts every one. */
+    bool (*is_safe_host)(void *owner, const char *host);
     struct metrics *metrics; /* may be NULL */
     void *owner;
     uint64_t stall_ms; /* without a response from the loop, after which it counts as hung; 0: 2 s */

@@ -196,7 +196,7 @@ static const struct page *page_of(const char *path)
     return NULL;
 }
 
-void http_probes_serve(struct http_probes *p, const char *path, bool is_trusted,
+void http_probes_serve(struct http_probes *p, const char *path, enum http_trust trust,
                        struct http_response *response)
 {
     const struct page *page = page_of(path);
@@ -205,7 +205,14 @@ void http_probes_serve(struct http_probes *p, const char *path, bool is_trusted,
                           "not found; use /healthz, /readyz or /metrics\n");
         return;
     }
-    if (page->needs_trust && !is_trusted) {
+    if (page->needs_trust && trust == HTTP_FOREIGN_HOST) {
+        http_respond_text(
+            response, HTTP_FORBIDDEN,
+            "the Host header is unknown; use localhost, set http_token_file, or add "
+            "the name to a broker's http_api.hosts or a controller's console_hosts\n");
+        return;
+    }
+    if (page->needs_trust && trust == HTTP_LACKS_TOKEN) {
         http_respond_text(response, HTTP_UNAUTHORIZED,
                           "send the token of http_token_file as `Authorization: Bearer TOKEN`\n");
         http_response_add_header(response, "WWW-Authenticate", "Bearer");
@@ -213,7 +220,7 @@ void http_probes_serve(struct http_probes *p, const char *path, bool is_trusted,
     }
     pthread_mutex_lock(&p->mutex);
     if (wait_fresh(p, page->stalls))
-        page->serve(p, is_trusted, response);
+        page->serve(p, trust == HTTP_TRUSTED, response);
     else
         http_respond_text(response, HTTP_UNAVAILABLE, "the event loop is not responding\n");
     pthread_mutex_unlock(&p->mutex);

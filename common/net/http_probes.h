@@ -20,8 +20,10 @@ struct http_probes *http_probes_new(const struct http_opts *opts);
 void http_probes_stop(struct http_probes *p);
 void http_probes_free(struct http_probes *p);
 
+enum http_trust { HTTP_TRUSTED, HTTP_LACKS_TOKEN, HTTP_FOREIGN_HOST };
+
 /* A caller that is not trusted gets no metrics, and no reason why the node is not ready. */
-void http_probes_serve(struct http_probes *p, const char *path, bool is_trusted,
+void http_probes_serve(struct http_probes *p, const char *path, enum http_trust trust,
                        struct http_response *response);
 
 #endif

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
+#include "common/config/http_host.h"
 #include "common/config/start.h"
 #include "common/env/env_uv.h"
 #include "common/env/small_file.h"
@@ -107,6 +108,15 @@ static bool has_caught_up(void *owner, char reason[256])
     return r->is_stopping ? is_ready(r, reason) : r->program->has_caught_up(r->self, reason);
 }
 
+static bool is_safe_host(void *owner, const char *host)
+{
+    const struct running *r = owner;
+    const struct config *config = r->command_line.config;
+    return r->program->which == CONFIG_BROKER
+               ? http_host_is_safe_for_broker(config_broker(config), host)
+               : http_host_is_safe_for_controller(config_controller(config), host);
+}
+
 static void on_memory_timer(struct env_timer *t)
 {
     struct running *r = CONTAINER_OF(t, struct running, memory_timer);
@@ -132,6 +142,7 @@ static enum status http_begin(struct running *r, const struct config *config, st
     struct http_opts opts = { .env = r->env,
                               .is_ready = is_ready,
                               .has_caught_up = has_caught_up,
+                              .is_safe_host = config_address_is_loopback(at) ? is_safe_host : NULL,
                               .metrics = m,
                               .owner = r,
                               .at_limit = r->program->http_limit(r->self),

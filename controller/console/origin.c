@@ -2,48 +2,16 @@
 
 #include <strings.h>
 
+#include "common/config/http_host.h"
 #include "common/config/text.h"
-
-/* The name in "name", "name:port", "[::1]" or "[::1]:port"; null for anything else. */
-static struct slice name_of(const char *host)
-{
-    bool is_bracketed = host[0] == '[';
-    struct slice name =
-        slice_of(host + is_bracketed, strcspn(host + is_bracketed, is_bracketed ? "]" : ":"));
-    const char *rest = host + is_bracketed + name.n;
-    if (is_bracketed && *rest++ != ']') return SLICE_NULL;
-    if (*rest == ':') rest += 1 + strspn(rest + 1, "0123456789");
-    return *rest == '\0' && name.n > 0 ? name : SLICE_NULL;
-}
-
-static bool same_name(struct slice a, struct slice b)
-{
-    return a.n == b.n && strncasecmp((const char *)a.at, (const char *)b.at, a.n) == 0;
-}
-
-bool origin_host_is(const char *host, const char *name)
-{
-    struct slice given = name_of(host);
-    return !slice_is_null(given) && same_name(given, slice_of_text(name));
-}
 
 bool origin_host_is_known(const struct config_controller *config, const char *host)
 {
-    struct slice name = host != NULL ? name_of(host) : SLICE_NULL;
-    if (slice_is_null(name)) return false;
-    const char *built_in[] = {
-        "localhost",
-        "127.0.0.1",
-        "::1",
-        config->advertised.host,
-        config_address_is_wildcard(&config->http) ? "" : config->http.host,
-    };
-    for (size_t i = 0; i < sizeof built_in / sizeof *built_in; i++)
-        if (same_name(name, slice_of_text(built_in[i]))) return true;
-    struct slice list = slice_of_text(config->console_hosts), item;
-    while (config_list_next(&list, &item))
-        if (same_name(name, item)) return true;
-    return false;
+    return http_host_is_among(host, "localhost,127.0.0.1,::1") ||
+           http_host_is_among(host, config->advertised.host) ||
+           http_host_is_among(host, config->console_hosts) ||
+           (!config_address_is_wildcard(&config->http) &&
+            http_host_is_among(host, config->http.host));
 }
 
 struct slice origin_link_host(const struct config_controller *config)

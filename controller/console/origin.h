@@ -5,9 +5,6 @@
 
 #include "common/config/config.h"
 
-/* Whether the Host header has that name, with any port. */
-bool origin_host_is(const char *host, const char *name);
-
 /* Whether the Host header names localhost, the host of `http` or `advertised`, or one of
  * `console_hosts`. The port is ignored, so that tunnels work. `host` may be NULL. */
 bool origin_host_is_known(const struct config_controller *config, const char *host);

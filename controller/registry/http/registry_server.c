@@ -6,11 +6,11 @@
 #include <stdlib.h>
 
 #include "common/bridge/bridge.h"
+#include "common/config/http_host.h"
 #include "common/net/http_connections.h"
 #include "common/rpc/http_login.h"
 #include "common/security/access.h"
 #include "controller/api/registry_route.h"
-#include "controller/console/origin.h"
 
 enum { IDLE_TIMEOUT_S = 60, BUFFER_BYTES_MAX = 128 << 20 };
 
@@ -160,10 +160,9 @@ static void abandon(struct bridge_call *call)
 static bool has_foreign_host(const struct config_controller *config,
                              const struct http_request *request)
 {
-    const char *host = http_request_header(request, "Host");
-    const struct config_address *at = &config->schema_registry.listen;
-    return host != NULL && config->authentication == 0 && config_address_is_loopback(at) &&
-           !origin_host_is(host, at->host) && !origin_host_is_known(config, host);
+    return config->authentication == 0 &&
+           config_address_is_loopback(&config->schema_registry.listen) &&
+           !http_host_is_safe_for_controller(config, http_request_header(request, "Host"));
 }
 
 static void serve(struct http_site *site, const struct http_request *request,
