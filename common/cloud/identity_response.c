@@ -151,9 +151,7 @@ bool identity_parse_role(struct slice json, int64_t wall_ms, struct cloud_creden
 
 /* ---- OAuth ---- */
 
-/* The claim `exp` in seconds, or 0 if the token is opaque. It only times the renewal, so the signature
- * does not matter. */
-static double jwt_expiry_s(const char *token)
+double identity_token_expiry_s(const char *token)
 {
     const char *dot = strchr(token, '.');
     if (dot == NULL) return 0;
@@ -177,7 +175,7 @@ static int64_t lifetime_ms_of(const json_t *expires_in, const char *token, int64
 {
     double stated_s = json_is_string(expires_in) ? strtod(json_string_value(expires_in), NULL)
                                                  : json_number_value(expires_in);
-    double left_s = jwt_expiry_s(token) - (double)wall_ms / 1000;
+    double left_s = identity_token_expiry_s(token) - (double)wall_ms / 1000;
     bool is_stated = stated_s >= 1;
     double seconds = is_stated ? stated_s : UNSTATED_LIFETIME_S;
     if (left_s > 0 && (!is_stated || left_s < stated_s)) seconds = left_s > 1 ? left_s : 1;

@@ -11,6 +11,8 @@ bool identity_parse_sts(struct slice xml, int64_t wall_ms, struct cloud_credenti
 bool identity_parse_role(struct slice json, int64_t wall_ms, struct cloud_credential *out,
                          struct err *err);
 
+/* The claim `exp` in seconds, or 0 if the token is opaque. The signature is not checked. */
+double identity_token_expiry_s(const char *token);
 /* The lifetime is always positive. */
 bool identity_parse_oauth(struct slice json, int64_t wall_ms, struct cloud_credential *out,
                           struct err *err);

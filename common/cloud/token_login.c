@@ -6,6 +6,7 @@
 
 #include "common/cloud/cloud.h"
 #include "common/cloud/identity_exchange.h"
+#include "common/cloud/identity_response.h"
 #include "common/cloud/redact.h"
 #include "common/cloud/sigv4.h"
 #include "common/config/remote.h"
@@ -16,8 +17,10 @@
 
 struct token_login {
     struct env *env;
-    struct credential_cache *oauth; /* NULL for MSK, which uses the process's identity */
-    uint64_t refused_generation;    /* the first since the latest successful login; or 0 */
+    /* At most one of these is set. MSK has neither, and uses the process's identity. */
+    struct credential_cache *oauth;
+    struct token_source *source;
+    uint64_t refused_generation; /* the first since the latest successful login; or 0 */
     char region[CONFIG_REMOTE_NAME_MAX + 1];
     char extensions[LIMIT_TOKEN_SETTING_BYTES + 1];
 };
@@ -118,6 +121,19 @@ struct token_login *token_login_new(struct env *env, const struct token_login_op
     return t;
 }
 
+struct token_login *token_login_of_source(struct env *env, struct token_source *source)
+{
+    struct token_login *t = malloc(sizeof *t);
+    ASSERT(t != NULL);
+    *t = (struct token_login){ .env = env, .source = source };
+    return t;
+}
+
+static bool is_msk(const struct token_login *t)
+{
+    return t->oauth == NULL && t->source == NULL;
+}
+
 void token_login_free(struct token_login *t)
 {
     if (t != NULL) credential_cache_free(t->oauth);
@@ -126,12 +142,12 @@ void token_login_free(struct token_login *t)
 
 struct credential_cache *token_login_cache(const struct token_login *t)
 {
-    return t->oauth != NULL ? t->oauth : t->env->cloud->msk;
+    return is_msk(t) ? t->env->cloud->msk : t->oauth;
 }
 
 const char *token_login_mechanism(const struct token_login *t)
 {
-    return t->oauth != NULL ? MECHANISM_OAUTH : MECHANISM_MSK_IAM;
+    return is_msk(t) ? MECHANISM_MSK_IAM : MECHANISM_OAUTH;
 }
 
 /* ---- MSK ---- */
@@ -184,13 +200,15 @@ static const char *msk_token(const struct token_login *t, const struct aws_crede
 
 void token_login_wait(struct token_login *t, struct credential_waiter *w)
 {
-    if (t->refused_generation != 0)
+    if (t->source != NULL)
+        w->cb(w);
+    else if (t->refused_generation != 0)
         credential_cache_wait_renewed(token_login_cache(t), w);
     else
         credential_cache_wait(token_login_cache(t), w);
 }
 
-struct token_message token_login_message(const struct token_login *t, const char *host,
+static struct token_message cached_token(const struct token_login *t, const char *host,
                                          struct arena *arena, struct err *err)
 {
     const struct cloud_credential *credential = credential_cache_get(token_login_cache(t));
@@ -204,6 +222,17 @@ struct token_message token_login_message(const struct token_login *t, const char
     m.generation = credential->generation;
     m.token = t->oauth != NULL ? arena_text(arena, slice_of_text(credential->access_token))
                                : msk_token(t, &credential->aws, host, arena, err);
+    return m;
+}
+
+struct token_message token_login_message(const struct token_login *t, const char *host,
+                                         struct arena *arena, struct err *err)
+{
+    struct token_message m = { 0 };
+    if (t->source != NULL)
+        m.token = arena_text(arena, slice_of_text(t->source->get(t->source, host, err)));
+    else
+        m = cached_token(t, host, arena, err);
     if (m.token == NULL) return m;
     const char *extensions = "";
     for (struct slice list = slice_of_text(t->extensions), item;
@@ -215,21 +244,42 @@ struct token_message token_login_message(const struct token_login *t, const char
     return m;
 }
 
+/* A server gives no reason, so this adds what the user can see in the token. */
+static void explain_refusal(const struct token_login *t, const char *token, struct err *out)
+{
+    struct err said = *out;
+    double expiry_s = identity_token_expiry_s(token);
+    double late_s = (double)env_wall_ms(t->env) / 1000 - expiry_s;
+    if (expiry_s == 0)
+        err_set(out, "it is not a JSON Web Token with an expiry time, or is incomplete");
+    else if (late_s > 0)
+        err_set(out, "it expired %.0f s ago; get a new one", late_s);
+    else
+        err_set(
+            out,
+            "%s; it must be an access token for this cluster, and not an ID token. The server's log has the reason",
+            said.text);
+}
+
 bool token_login_note_refusal(struct token_login *t, struct token_message sent, struct slice said,
                               struct err *out)
 {
-    const struct cloud_credential *credential = credential_cache_get(token_login_cache(t));
+    const struct cloud_credential *credential =
+        is_msk(t) ? credential_cache_get(token_login_cache(t)) : NULL;
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
-    const char *session =
-        t->oauth == NULL && credential != NULL ? credential->aws.session_token : "";
+    const char *session = credential != NULL ? credential->aws.session_token : "";
     const char *secrets[] = { sent.token, session, sigv4_encode(&arena, session, SIGV4_QUERY_VALUE),
                               NULL };
     redact_line(secrets, said.n > 0 ? arena_text(&arena, said) : "it gives no reason", out->text,
                 sizeof out->text);
     arena_close(&arena);
+    if (t->source != NULL) {
+        explain_refusal(t, sent.token, out);
+        return false;
+    }
     /* MSK reports its limit on the rate of connections as a failed login. */
-    if (t->oauth == NULL && strstr(out->text, "Too many connects") != NULL) return true;
+    if (is_msk(t) && strstr(out->text, "Too many connects") != NULL) return true;
     if (t->refused_generation == 0) t->refused_generation = sent.generation;
     bool is_replaced = credential_cache_note_refusal(token_login_cache(t), sent.generation);
     /* If the replacement is refused too, the cause is not the credential's age. */

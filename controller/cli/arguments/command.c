@@ -51,6 +51,15 @@ const struct option common_options[] = {
       .choices = "SCRAM-SHA-256|SCRAM-SHA-512|OAUTHBEARER|AWS_MSK_IAM",
       .help = "SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM. Default: "
               "$FLOTILLA_SASL_MECHANISM, or else SCRAM-SHA-512 if the listener offers it" },
+    { .name = "token-file",
+      .kind = OPTION_TEXT,
+      .value = "FILE",
+      .help = "log in with the OAuth access token in FILE. Default: $FLOTILLA_TOKEN_FILE" },
+    { .name = "token-command",
+      .kind = OPTION_TEXT,
+      .value = "COMMAND",
+      .help = "log in with the access token that this shell command prints; it runs again before "
+              "the token expires. Default: $FLOTILLA_TOKEN_COMMAND" },
     { .name = "oauth-url",
       .kind = OPTION_TEXT,
       .value = "URL",

@@ -24,6 +24,8 @@ static const char surroundings[] =
     "  FLOTILLA_USER             default for --user\n"
     "  FLOTILLA_PASSWORD_FILE    default for --password-file\n"
     "  FLOTILLA_SASL_MECHANISM   default for --sasl-mechanism\n"
+    "  FLOTILLA_TOKEN_FILE       default for --token-file\n"
+    "  FLOTILLA_TOKEN_COMMAND    default for --token-command\n"
     "  FLOTILLA_OAUTH_URL        default for --oauth-url\n"
     "  FLOTILLA_OAUTH_SCOPE      default for --oauth-scope\n"
     "  FLOTILLA_OAUTH_CA         default for --oauth-ca\n"

@@ -77,7 +77,8 @@ int cli_fail_unanswered(struct cli *cli, enum status status, const struct err *e
     static const char discover[] = "flotilla controller discover";
     struct failure f = failure_of_status(status);
     if (strstr(err->text, "the peer requires TLS") != NULL)
-        return cli_fail(cli, f.exit, "%s; use --certs DIR, or --ca FILE with --user", err->text);
+        return cli_fail(cli, f.exit,
+                        "%s; use --certs DIR, or --ca FILE with --user or --token-file", err->text);
     if (status == STATUS_LEADERSHIP_LOST)
         return cli_fail(cli, f.exit,
                         "the connection closed before the response arrived (%s). The request "

@@ -30,7 +30,7 @@ static bool is_world_readable(const char *path)
     return stat(path, &about) == 0 && S_ISREG(about.st_mode) && (about.st_mode & S_IROTH) != 0;
 }
 
-static void warn_if_exposed(struct cli *cli, const char *path)
+void command_config_warn_if_exposed(struct cli *cli, const char *path)
 {
     if (is_world_readable(path))
         cli_warn(cli, "%s holds a secret, but every user can read it; run chmod o-rwx on it", path);
@@ -65,7 +65,7 @@ static enum status read_jaas_file(struct cli *cli, const char *user_option,
     if (s == STATUS_OK)
         s = client_properties_add_jaas(p, slice_of(file.text, file.size_bytes), err);
     if (s == STATUS_OK)
-        warn_if_exposed(cli, path);
+        command_config_warn_if_exposed(cli, path);
     else
         err_wrap(err, "the JAAS file %s", path);
     small_file_close(&file);
@@ -94,7 +94,7 @@ bool command_config_read(struct cli *cli, const char *option, const char *user_o
     }
     if (out->warning != NULL) cli_warn(cli, "%s: %s", path, out->warning);
     /* Unlike a password file, this one exists already, and Kafka's tools accept any mode. */
-    if (out->has_secret) warn_if_exposed(cli, path);
+    if (out->has_secret) command_config_warn_if_exposed(cli, path);
     return true;
 }
 

@@ -20,6 +20,8 @@ void command_config_close(struct cli *cli);
  * unless --`user_option` is given. Returns false after printing an error. */
 bool command_config_read(struct cli *cli, const char *option, const char *user_option,
                          const char *path, struct client_properties *out);
+/* For a file with a secret that other tools write, and accept with any mode. */
+void command_config_warn_if_exposed(struct cli *cli, const char *path);
 /* Reads one of its stores, and converts it to PEM. */
 bool command_config_read_store(struct cli *cli, const struct client_store *from,
                                enum keystore_part part, struct small_file *pem, struct err *err);

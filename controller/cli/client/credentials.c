@@ -7,6 +7,7 @@
 #include "common/security/sasl_message.h"
 #include "controller/cli/client/command_config.h"
 #include "controller/cli/client/token_options.h"
+#include "controller/cli/client/user_token.h"
 
 struct stored_credentials {
     struct credentials credentials;
@@ -132,11 +133,46 @@ static struct slice wanted_mechanism(const struct cli *cli, const struct client_
     return slice_of_text(named != NULL ? named : has_url ? MECHANISM_OAUTH : file->mechanism);
 }
 
+/* Each of these options selects a login. One on the command line replaces those of the profile and of
+ * the environment. */
+static const char *login_option(const struct cli *cli, const char *option, const char *variable)
+{
+    static const char *const logins[] = { "token-file", "token-command", "user", "oauth-url" };
+    for (size_t i = 0; i < sizeof logins / sizeof *logins; i++)
+        if (args_text(cli->args, logins[i], "")[0] != '\0' && !args_has(cli->args, option))
+            return NULL;
+    return text_option(cli, option, variable);
+}
+
+static bool open_user_token(struct cli *cli, const char *path, const char *command)
+{
+    if ((path != NULL && command != NULL) || login_option(cli, "user", "FLOTILLA_USER") != NULL ||
+        login_option(cli, "oauth-url", "FLOTILLA_OAUTH_URL") != NULL ||
+        args_has(cli->args, "password-file") ||
+        strcmp(args_text(cli->args, "sasl-mechanism", MECHANISM_OAUTH), MECHANISM_OAUTH) != 0) {
+        cli_fail(cli, CLI_USAGE,
+                 "the options or variables name several logins; use only --token-file, only "
+                 "--token-command, or --user with its options");
+        return false;
+    }
+    struct token_source *source = user_token_open(cli, path, command);
+    if (source == NULL) return false;
+    struct stored_credentials *stored = arena_alloc(&cli->arena, sizeof *stored);
+    ASSERT(stored != NULL);
+    stored->credentials =
+        (struct credentials){ .token = token_login_of_source(cli->opts->env, source) };
+    cli->credentials = &stored->credentials;
+    return true;
+}
+
 bool credentials_open(struct cli *cli)
 {
     const struct client_properties *file;
     if (cli->credentials != NULL) return true;
     if (!command_config_get(cli, &file)) return false;
+    const char *token_path = login_option(cli, "token-file", "FLOTILLA_TOKEN_FILE");
+    const char *command = login_option(cli, "token-command", "FLOTILLA_TOKEN_COMMAND");
+    if (token_path != NULL || command != NULL) return open_user_token(cli, token_path, command);
     const struct client_token none = { 0 }, *token = file != NULL ? &file->token : &none;
     struct slice wanted = wanted_mechanism(cli, token);
     if (mechanism_uses_token(wanted)) return open_token_login(cli, wanted, token);
@@ -183,7 +219,8 @@ static bool is_input(const struct cli *cli, const char *path)
 
 int credentials_leave_input(struct cli *cli)
 {
-    static const char *const options[] = { "password-file", "command-config", "ca", "oauth-ca" };
+    static const char *const options[] = { "password-file", "command-config", "ca", "oauth-ca",
+                                           "token-file" };
     for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
         const char *inherited = i == 0 ? cli_variable(cli, "FLOTILLA_PASSWORD_FILE") : NULL;
         if (is_input(cli, args_text(cli->args, options[i], inherited)))

@@ -66,11 +66,11 @@ bool diagnose_missing_login(struct cli *cli, struct brokers *b, struct err *err)
         config_text_add(&list, "%s%.*s", i > 0 ? ", " : "", (int)name.n, (const char *)name.at);
     }
     char *offered = config_text_take(&list);
-    err_set(err, "the listener at %s requires a login with %s; %s", brokers_last_address(b),
-            offered,
-            has_scram
-                ? "pass --user and --password-file, or --command-config"
-                : "use a listener that offers SCRAM, or --command-config for PLAIN or a token");
+    err_set(
+        err, "the listener at %s requires a login with %s; %s", brokers_last_address(b), offered,
+        has_scram
+            ? "pass --user and --password-file, or --command-config, or --token-file for OAUTHBEARER"
+            : "use a listener that offers SCRAM, or --command-config for PLAIN, or --token-file");
     free(offered);
     return true;
 }

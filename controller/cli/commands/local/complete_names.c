@@ -111,9 +111,11 @@ static void offer_groups(struct cli *cli, uint64_t until_ms, struct offering *o)
     }
 }
 
-/* Reading a pipe or a terminal would wait, or take the user's keystrokes. */
+/* Reading a pipe or a terminal would wait, or take the user's keystrokes. A command that is still
+ * being typed must not run. */
 static bool has_only_plain_files(const struct cli *cli)
 {
+    if (args_has(cli->args, "token-command")) return false;
     for (const struct profile_setting *s = profile_settings; s->option != NULL; s++) {
         const char *path = args_text(cli->args, s->option, cli_variable(cli, s->variable));
         struct stat file;
