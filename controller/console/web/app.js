@@ -11,7 +11,9 @@ import { h, icon } from "./lib/dom.js";
 import { View } from "./lib/view.js";
 import { emptyState, notice, toast } from "./lib/widgets.js";
 import { signIn, signInFromAddress } from "./sign-in.js";
-import { groupsLine, maySignInUnasked, noteSignOut, renewSession, signInByProxy } from "./single-sign-on.js";
+import {
+  groupsLine, leaveForNewToken, maySignInUnasked, noteSignOut, renewSession, signInByProxy,
+} from "./single-sign-on.js";
 
 let main = null;
 let view = null;
@@ -120,13 +122,14 @@ async function start() {
     session = await resumeSession();
   } catch (error) {
     // The proxy's own session has ended. It can send only a page, and not a call, to the provider.
-    if (previous?.groups && error.status === 401) location.reload();
+    if (previous && error.status === 401) location.reload();
     document.body.replaceChildren(h("main.sign-in", notice(error.message, "bad")));
     return;
   }
   // A newly loaded page takes the proxy's present token, which may have other groups or another user.
   if (session.groups ? !previous : session.has_proxy_token && maySignInUnasked()) {
-    session = await signInByProxy().catch((error) => {
+    session = await signInByProxy().catch(async (error) => {
+      if (error.status === 401) await leaveForNewToken({ isPageOld: Boolean(previous) });
       signInError = error.message;
       return { ...session, user: null, groups: undefined, has_proxy_token: true };
     });

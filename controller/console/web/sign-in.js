@@ -3,7 +3,7 @@ import { createSession } from "./lib/api.js";
 import { h } from "./lib/dom.js";
 import { field } from "./lib/forms.js";
 import { button, notice } from "./lib/widgets.js";
-import { signInByProxy } from "./single-sign-on.js";
+import { leaveForNewToken, signInByProxy } from "./single-sign-on.js";
 
 // The token is in the fragment, which browsers send to no server. Returns why it failed, if it did.
 export async function signInFromAddress() {
@@ -47,8 +47,10 @@ export function signIn(server, firstError) {
         submit.disabled = false;
       }
     }
-    const useProxy = () =>
-      signInByProxy().then(resolve, (error) => problem.replaceChildren(notice(error.message, "bad")));
+    const useProxy = () => signInByProxy().then(resolve, (error) => {
+      problem.replaceChildren(notice(error.message, "bad"));
+      if (error.status === 401) leaveForNewToken({ isAsked: true });
+    });
     const form = h("form.card", { onsubmit },
       h("img", { src: "logo.svg", alt: "" }),
       h("h1", "Sign in to Flotilla"),

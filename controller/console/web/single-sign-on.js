@@ -11,6 +11,8 @@ import { showDialog } from "./lib/forms.js";
 
 // Shared by all tabs, so that none of them undoes a sign-out.
 const SIGNED_OUT = "signed-out";
+// Set for one tab while a new token has not helped, so that the tab does not go in circles.
+const VISITED_PROVIDER = "visited-provider";
 
 export function noteSignOut() {
   localStorage.setItem(SIGNED_OUT, "1");
@@ -24,7 +26,29 @@ export function maySignInUnasked() {
 export async function signInByProxy() {
   const session = await createSession({});
   localStorage.removeItem(SIGNED_OUT);
+  sessionStorage.removeItem(VISITED_PROVIDER);
   return session;
+}
+
+/**
+ * Leaves the page for a new token, and resolves only if it stays. A proxy that cannot refresh a token
+ * may go on passing it. oauth2-proxy then needs a new sign-in, and other proxies need a page load.
+ * @param {{isAsked?: boolean, isPageOld?: boolean}} options
+ */
+export async function leaveForNewToken({ isAsked, isPageOld }) {
+  const mayVisit = isAsked || sessionStorage.getItem(VISITED_PROVIDER) === null;
+  const isOauth2Proxy = () =>
+    fetch("/oauth2/auth", { redirect: "manual" }).then(({ status }) => status === 202, () => false);
+  if (isAsked) localStorage.removeItem(SIGNED_OUT);
+  if (mayVisit && await isOauth2Proxy()) {
+    sessionStorage.setItem(VISITED_PROVIDER, "1");
+    location.assign(`/oauth2/start?rd=${encodeURIComponent(location.pathname + location.hash)}`);
+  } else if (isAsked || isPageOld) {
+    location.reload();
+  } else {
+    return;
+  }
+  await new Promise(() => {});
 }
 
 /**

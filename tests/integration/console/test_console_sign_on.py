@@ -1,12 +1,15 @@
 """The console's page with single sign-on. The browser adds the header that a proxy would add."""
 
+import http.server
+import threading
 import time
 
 import pytest
-from cluster import eventually
+from cluster import HOST, eventually
 from servers.identity_provider import GroupsCluster, IdentityProvider
 from web.accessibility import presentation_faults
 from web.browser import Browser
+from web.console_client import http_request
 
 HOSTILE = "<img src=x onerror=alert(1)>"
 
@@ -69,3 +72,59 @@ def test_a_user_who_signed_out_or_whose_token_is_rejected_gets_the_form(cluster,
     browser.click("Sign out", within="//aside")
     browser.wait("the form is shown", lambda: browser.text("h1") == "Sign in to Flotilla")
     assert not presentation_faults(browser)
+
+
+class ProxyHandler(http.server.BaseHTTPRequestHandler):
+    """As oauth2-proxy does, it passes `token` until a browser signs in again, and redirects if it has none."""
+
+    def do_GET(self):
+        proxy, body = self.server, self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if self.path == "/oauth2/auth":
+            self.respond(202, {})
+        elif self.path.startswith("/oauth2/start") or proxy.token is None:
+            if self.headers["Sec-Fetch-Mode"] == "navigate":
+                proxy.token, proxy.sign_ins = proxy.next_token, proxy.sign_ins + 1
+                self.respond(302, {"Location": "/console/"})
+            else:
+                self.respond(302, {"Location": f"http://localhost:{proxy.server_port}/provider"})
+        else:
+            reply = http_request(proxy.upstream, self.command, self.path, body or None,
+                                 {**self.headers, "X-Token": proxy.token})
+            self.respond(reply.status, reply.headers, reply.text.encode())
+
+    def do_POST(self):
+        self.do_GET()
+
+    def respond(self, status, headers, body=b""):
+        self.send_response_only(status)
+        for name, value in headers.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(body)
+
+
+@pytest.fixture
+def proxy(cluster):
+    with http.server.ThreadingHTTPServer((HOST, 0), ProxyHandler) as server:
+        server.upstream, server.sign_ins = cluster["controller1"].address("http"), 0
+        server.url = f"http://{HOST}:{server.server_port}/console/"
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+def test_the_page_asks_once_for_a_new_token_in_place_of_an_expired_one(cluster, browser, proxy):
+    proxy.token = proxy.next_token = cluster.provider.token("ann", exp=1000)
+    browser.open(proxy.url)
+    assert "was not accepted" in browser.text(".notice") and proxy.sign_ins == 1
+    proxy.next_token = cluster.provider.token("ann", groups=["payments"])
+    browser.click("Continue with single sign-on")
+    browser.wait("the user is shown", lambda: browser.text(".account strong") == "ann")
+
+
+def test_a_redirect_of_the_proxy_leads_to_a_new_sign_in(cluster, browser, proxy):
+    proxy.token, proxy.next_token = (cluster.provider.token(user, groups=["payments"]) for user in ("ann", "bob"))
+    browser.open(proxy.url)
+    browser.wait("the team's topic is listed", lambda: "payments.feed" in browser.text("main"))
+    proxy.token = None
+    browser.wait("the page has been to the provider", lambda: browser.text(".account strong") == "bob")

@@ -31,13 +31,23 @@ async function post(name, parameters, { signal, isRefresh } = {}) {
   const limits = [AbortSignal.timeout(RESPONSE_MS_MAX), signal].filter(Boolean);
   let response, text;
   try {
-    response = await fetch(`api/${name}`, { method: "POST", headers, body, signal: AbortSignal.any(limits) });
+    response = await fetch(`api/${name}`, {
+      method: "POST", headers, body, redirect: "manual", signal: AbortSignal.any(limits),
+    });
     text = await response.text();
   } catch (error) {
     throw signal?.aborted ? error : new ApiError("The controller does not respond.", 0);
   }
-  const isJson = response.headers.get("Content-Type") === "application/json";
-  const answer = isJson ? JSON.parse(text) : { error: text };
+  const type = response.headers.get("Content-Type") ?? "";
+  const answer = type === "application/json" && text ? JSON.parse(text) : { error: text };
+  // The controller redirects no call, sends no HTML, and gives each 401 a reason in JSON.
+  if (response.type === "opaqueredirect" || (response.status === 401 && (type !== "application/json" || !answer.error))) {
+    throw new ApiError("Your session at the sign-on proxy has ended. Reload the page.", 401);
+  }
+  if (type.startsWith("text/html")) {
+    throw new ApiError(`A proxy responded instead of the controller, with status ${response.status}. Reload the page.`,
+      response.status);
+  }
   if (!response.ok) throw new ApiError(answer.error, response.status);
   return answer;
 }
