@@ -71,6 +71,7 @@ oauth:
   jwks: "" # https:// URL of its key set
   issuer: ""
   audience: []
+  consoleAudience: "" # the client id of the console's sign-on proxy
   principalClaim: sub
   groupsClaim: "" # lets acls name Group:NAME
 

@@ -12,7 +12,7 @@ pytestmark = pytest.mark.skipif(not has_helm(), reason="Helm is not installed")
 
 RELEASE = ("--kubernetes", "my-log", "--namespace", "shop")
 OAUTH = {"jwks": "https://login.example/keys", "issuer": "https://login.example", "audience": ["kafka", "console"],
-         "groupsClaim": "realm_access.roles"}
+         "groupsClaim": "realm_access.roles", "consoleAudience": "proxy-client"}
 BALANCERS = {"type": "LoadBalancer", "host": "kafka-{id}.example.com", "annotations": {"dns": "kafka-{id}"}}
 ALERTS = (ROOT / "configs/prometheus/alerts.yaml").read_text()
 
@@ -70,7 +70,7 @@ def test_the_manifests_are_generated_from_the_chart(tmp_path):
     ({"httpApi": {"enabled": True}}, ["0.0.0.0:8082"]),
     ({"httpApi": {"enabled": True}, "dev": True, "ipv6": True}, ["[::]:8082", "my-log-http.shop.svc"]),
     ({"oauth": OAUTH, "console": {"tokenHeader": "Authorization"}},
-     ["realm_access.roles", "kafka,console", "OAUTHBEARER", "console_token_header: Authorization"]),
+     ["realm_access.roles", "kafka,console", "proxy-client", "OAUTHBEARER", "console_token_header: Authorization"]),
     ({"ipv6": True, "controller": {"replicas": 5}}, ["[::]:9092"]),
     ({"external": {"type": "NodePort", "host": "{nodeIP}"}}, ["192.0.2.7:31092"]),
     ({"external": BALANCERS}, ["kafka-2.example.com:9094"]),

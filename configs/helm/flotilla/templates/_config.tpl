@@ -27,7 +27,7 @@ http: "{{ $any }}:{{ (get $f $role).ports.http }}"
 {{ ternary "http_tls" "insecure" $f.secure }}: true
 {{- if ($.Values.oauth).jwks }}
 {{- with $.Values.oauth }}
-{{- range $key, $value := dict "jwks" .jwks "issuer" .issuer "audience" (join "," .audience) "principal_claim" .principalClaim "groups_claim" .groupsClaim }}
+{{- range $key, $value := dict "jwks" .jwks "issuer" .issuer "audience" (join "," .audience) "console_audience" .consoleAudience "principal_claim" .principalClaim "groups_claim" .groupsClaim }}
 {{- if $value }}
 oauth.{{ $key }}: {{ quote $value }}
 {{- end }}
