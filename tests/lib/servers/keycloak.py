@@ -83,6 +83,12 @@ class Keycloak:
         form = {"grant_type": "client_credentials", "client_id": client, "client_secret": secret}
         return dict(self.request(f"{self.realm_url}/protocol/openid-connect/token", form))
 
+    def tokens_of_person(self, client: str, user: str, password: str, secret: str = "") -> dict[str, Any]:
+        """The client must allow direct access grants. A public one has no secret."""
+        form = {"grant_type": "password", "client_id": client, "username": user, "password": password,
+                "scope": "openid"} | ({"client_secret": secret} if secret else {})
+        return dict(self.request(f"{self.realm_url}/protocol/openid-connect/token", form))
+
     def set_membership(self, user: str, group_path: str, is_member: bool) -> None:
         form = {"grant_type": "password", "client_id": "admin-cli", "username": "admin", "password": "admin"}
         token = self.request(f"{self.url}/realms/master/protocol/openid-connect/token", form)["access_token"]
