@@ -13,5 +13,6 @@ def test_metrics_without_a_token_need_a_known_host(tmp_path):
 
             rebound = get("/metrics", "page.example:9644")
             assert rebound.status == 403 and "Host header" in rebound.text
-            for path, host in (("/metrics", "localhost:1"), ("/metrics", "known.example"), ("/healthz", "page.example")):
+            for path, host in (("/metrics", "localhost:1"), ("/metrics", "known.example"),
+                               ("/healthz", "page.example")):
                 eventually(f"{host} gets {path}", lambda path=path, host=host, get=get: get(path, host).status == 200)
