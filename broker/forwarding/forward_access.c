@@ -48,19 +48,10 @@ static void path_init(struct path *x, const struct forwarder *f, enum copy_path_
     x->client = (struct authorizer_client){
         .principal = &x->owner.principal,
         .ip = &x->owner.ip,
-        .is_locked_out = !is_known || authenticator_denies(authenticator, &x->owner.principal),
+        .is_locked_out = !is_known || authenticator_denies(authenticator, &x->owner.user),
         .api = copy_path_type(kind)->name,
+        .restrictions = x->owner.restrictions,
     };
-}
-
-/* A Deny for one of the owner's restrictions is reported under that principal. */
-static bool path_may(const struct path *x, const struct authorizer_action *action)
-{
-    struct authorizer_client client = x->client;
-    struct principal denied;
-    if (copy_owner_is_restricted(x->authorizer, &x->owner, action, &denied))
-        client.principal = &denied;
-    return authorizer_check(x->authorizer, &client, action);
 }
 
 static bool owner_may(const struct path *x, enum acl_operation operation, struct slice topic)
@@ -68,7 +59,7 @@ static bool owner_may(const struct path *x, enum acl_operation operation, struct
     struct authorizer_action action = { .operation = operation,
                                         .resource_type = ACL_RESOURCE_TOPIC,
                                         .resource_name = topic };
-    return path_may(x, &action);
+    return authorizer_check(x->authorizer, &x->client, &action);
 }
 
 static bool may_copy(const struct forwarder *f, enum copy_path_kind kind, struct slice owner,
@@ -129,7 +120,7 @@ bool forward_access_owner_may(const struct forwarder *f, struct slice owner,
     struct authorizer_action action = { .operation = operation,
                                         .resource_type = type,
                                         .resource_name = name };
-    return path_may(&x, &action);
+    return authorizer_check(x.authorizer, &x.client, &action);
 }
 
 bool forward_access_may_create(const struct forwarder *f, struct slice group_id, struct slice topic)
@@ -141,21 +132,17 @@ bool forward_access_may_create(const struct forwarder *f, struct slice group_id,
     struct authorizer_action on_cluster = { .operation = ACL_OP_CREATE,
                                             .resource_type = ACL_RESOURCE_CLUSTER,
                                             .resource_name = slice_of_text(ACL_CLUSTER_NAME) };
-    struct principal denied;
-    return (authorizer_decide(x.authorizer, &x.client, &on_cluster).verdict == AUTHORIZER_GRANTED &&
-            !copy_owner_is_restricted(x.authorizer, &x.owner, &on_cluster, &denied)) ||
+    return authorizer_decide(x.authorizer, &x.client, &on_cluster).verdict == AUTHORIZER_GRANTED ||
            owner_may(&x, ACL_OP_CREATE, topic);
 }
 
 /* A producer needs no Allow on the target, which the owner's permission covers. A Deny still holds. */
-static bool is_denied_explicitly(const struct request *r, struct slice target)
+static bool is_denied_explicitly(const struct request *r, struct slice staging, struct slice target)
 {
     struct authorizer_client client = { .principal = &r->principal, .ip = &r->ip };
-    struct authorizer_action write = { .operation = ACL_OP_WRITE,
-                                       .resource_type = ACL_RESOURCE_TOPIC,
-                                       .resource_name = target };
     if (r->forwarded != NULL) client.origin = r->forwarded->origin;
-    return authorizer_decide(service_authorizer(r->service), &client, &write).rule != NULL &&
+    return authorizer_denies_onward(service_authorizer(r->service), &client, ACL_OP_WRITE, staging,
+                                    target) &&
            !request_may_topic(r, ACL_OP_WRITE, target);
 }
 
@@ -168,7 +155,7 @@ const char *forward_access_refuse_staging(const struct forwarder *f, const struc
     if (t == NULL || t->staging_target == NULL || cluster_feature_level(cluster) < FEATURE_LEVEL_3)
         return NULL;
     struct slice target = slice_of_text(t->staging_target);
-    if (is_denied_explicitly(r, target))
+    if (is_denied_explicitly(r, slice_of_text(t->name), target))
         return "An ACL denies the Write permission on the topic that this staging topic delivers to.";
     if (delivers_to_its_queue(f, t, target) &&
         request_may_quietly(r, ACL_OP_WRITE, ACL_RESOURCE_TOPIC, target))

@@ -14,7 +14,7 @@ struct request;
 /* Whether the owner may read the topic of `p` and write to the intent's target. */
 bool forward_access_allows(const struct forwarder *f, struct partition *p,
                            const struct forward_intent *intent);
-/* Whether the owner of a redrive, in the form of copy_owner_text, has the permission. */
+/* Whether the owner of a redrive, as copy_owner_choose writes it, has the permission. */
 bool forward_access_owner_may(const struct forwarder *f, struct slice owner,
                               enum acl_operation operation, enum acl_resource_type type,
                               struct slice name);

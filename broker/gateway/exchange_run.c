@@ -224,9 +224,11 @@ const char *exchange_refuse_dead_letters(struct exchange *x, struct slice group_
     struct authorizer_client caller = client_of(x);
     struct copy_dead_letters path = { group_id, destination, .is_destination_missing = false };
     struct copy_needs needs = copy_needs_of_dead_letters(authorizer, &caller, &path);
-    struct copy_owner owner;
+    char owner[COPY_OWNER_TEXT_SIZE];
     struct copy_refusal why;
-    if (copy_owner_choose(authorizer, &caller, &needs, &owner, &why)) return NULL;
+    if (copy_owner_choose(authorizer, &caller, &needs, cluster_feature_level(exchange_cluster(x)),
+                          owner, &why))
+        return NULL;
     return arena_printf(arena, "%s", why.text);
 }
 

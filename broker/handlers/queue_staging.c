@@ -20,10 +20,10 @@ static bool is_covered(const struct request *r, const struct cluster_topic *stag
     struct authorizer_client client = request_client(r);
     struct authorizer_action action = { .operation = operation,
                                         .resource_type = ACL_RESOURCE_TOPIC,
-                                        .resource_name = slice_of_text(staging->name) };
-    struct authorizer_decision own = authorizer_decide(authorizer, &client, &action);
-    if (own.rule != NULL && own.verdict != AUTHORIZER_GRANTED) return false;
-    action.resource_name = slice_of_text(queue->name);
+                                        .resource_name = slice_of_text(queue->name) };
+    if (authorizer_denies_onward(authorizer, &client, operation, action.resource_name,
+                                 slice_of_text(staging->name)))
+        return false;
     return authorizer_decide(authorizer, &client, &action).verdict == AUTHORIZER_GRANTED;
 }
 

@@ -427,14 +427,13 @@ static enum kafka_error choose_owner(struct redrive_rounds *x)
                                                       .is_any_resource = target.n == 0 };
     struct copy_refusal why;
     struct authorizer_client caller = request_client(x->request);
-    struct copy_owner owner;
     char text[COPY_OWNER_TEXT_SIZE];
-    if (!copy_owner_choose(service_authorizer(x->request->service), &caller, &needs, &owner,
-                           &why) &&
+    if (!copy_owner_choose(service_authorizer(x->request->service), &caller, &needs,
+                           cluster_feature_level(broker_of(x->request)->cluster), text, &why) &&
         is_start_or_check(x))
         return refuse(x, KAFKA_TOPIC_AUTHORIZATION_FAILED,
                       arena_printf(&x->request->arena, "%s", why.text));
-    x->task.owner = keep_text(x, copy_owner_text(&owner, text));
+    x->task.owner = keep_text(x, text);
     return KAFKA_NONE;
 }
 

@@ -95,6 +95,9 @@ static const char *denial_reason(struct problems *ps, const struct refusal *r,
     if (r->denial.is_locked_out) return "the principal is in deny_principals";
     if (now.rule == NULL) return "no ACL allows it";
     acl_binding_text(now.rule, rule);
+    if (now.is_presumed)
+        return problems_text(ps, "the groups of its token are unknown, so the ACL \"%s\" binds it",
+                             rule);
     return problems_text(ps, "the ACL \"%s\" forbids it", rule);
 }
 
@@ -115,7 +118,7 @@ static void explain_denial(const struct refusals *all, const struct refusal *r, 
         problems_set_topic(ps, copy(ps, r->name));
     if (type == ACL_RESOURCE_GROUP) problems_set_group(ps, copy(ps, r->name));
     if (now.verdict != AUTHORIZER_DENIED) return;
-    if (now.rule != NULL)
+    if (now.rule != NULL && !now.is_presumed)
         suggest_deletion(ps, now.rule);
     else if (r->is_exact && !r->denial.is_locked_out)
         suggest_acls(ps, r);

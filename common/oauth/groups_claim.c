@@ -52,19 +52,21 @@ static bool find_claim(const json_t *claims, const char *path, const json_t **ou
     return true;
 }
 
-static void split_at_commas(const char *text, struct names *names)
+static void split(const char *text, const char *separator, struct names *names)
 {
-    while (*text != '\0') {
-        struct slice name = slice_of(text, strcspn(text, ","));
-        text += name.n + (text[name.n] == ',');
+    while (text != NULL) {
+        const char *end = strstr(text, separator);
+        struct slice name =
+            end != NULL ? slice_of(text, (size_t)(end - text)) : slice_of_text(text);
+        text = end != NULL ? end + strlen(separator) : NULL;
         while (name.n > 0 && isspace(name.at[0])) name = slice_of(name.at + 1, name.n - 1);
         while (name.n > 0 && isspace(name.at[name.n - 1])) name.n--;
         ARRAY_APPEND(&names->all, name);
     }
 }
 
-/* Some providers send an array as text, with or without quotes. Split at commas, its names would keep
- * the brackets and quotes, and match no Deny. */
+/* Some providers send an array as text, with or without quotes. Its names may be escaped in
+ * it, and would then match no Deny. */
 static bool looks_like_array(const char *text)
 {
     static const char SPACE[] = " \t\r\n";
@@ -76,13 +78,17 @@ static bool looks_like_array(const char *text)
     return text[strspn(text, SPACE)] == '"' || (n > 0 && text[n - 1] == ']');
 }
 
-/* A provider may send a single group as a string, and that group's name may contain commas. */
-static bool collect(const json_t *claim, struct names *names)
+/* A provider may send a single group as a string, and that group's name may contain any separator. */
+static bool collect(const json_t *claim, const char *separator, struct names *names)
 {
     const char *text = json_string_value(claim);
     if (text != NULL && looks_like_array(text)) return false;
-    if (text != NULL) split_at_commas(text, names);
-    if (text != NULL && strchr(text, ',') != NULL) ARRAY_APPEND(&names->all, slice_of_text(text));
+    if (text != NULL && separator != NULL && separator[0] != '\0')
+        split(text, separator, names);
+    else if (text != NULL)
+        ARRAY_APPEND(&names->all, slice_of_text(text));
+    if (is_absent(claim))
+        ARRAY_APPEND(&names->all, slice_of_text(&GROUPS_UNKNOWN[strlen(GROUP_PREFIX)]));
     for (size_t i = 0; i < json_array_size(claim); i++) {
         const char *name = json_string_value(json_array_get(claim, i));
         if (name == NULL) return false;
@@ -91,7 +97,8 @@ static bool collect(const json_t *claim, struct names *names)
     return is_absent(claim) || json_is_string(claim) || json_is_array(claim);
 }
 
-const char *groups_claim_read(struct slice payload, const char *path, struct buf **groups)
+const char *groups_claim_read(struct slice payload, const char *path, const char *separator,
+                              struct buf **groups)
 {
     /* The outermost name is the path up to any of its dots, or the whole path. */
     ARRAY_OF(char *) picked = { 0 };
@@ -114,9 +121,10 @@ const char *groups_claim_read(struct slice payload, const char *path, struct buf
         why =
             "the provider has left the groups out of the token; have it send only the groups that "
             "are assigned to this application";
-    else if (!find_claim(claims, path, &claim) || !collect(claim, &names))
+    else if (!find_claim(claims, path, &claim) || !collect(claim, separator, &names))
         why = MALFORMED;
-    else if (!group_list_build(names.all.at, names.all.n, groups))
+    else if (!group_list_build(names.all.at, names.all.n, slice_of_text(json_string_value(claim)),
+                               groups))
         why = "the token has more than 2048 groups";
     ARRAY_FREE(&names.all);
     json_decref(claims);

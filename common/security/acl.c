@@ -243,3 +243,42 @@ bool acl_filter_matches(const struct acl_filter *filter, const struct acl_bindin
            text_matches(filter->principal, binding->principal) &&
            text_matches(filter->host, binding->host) && pattern_matches(filter, binding);
 }
+
+uint16_t acl_binding_operations(const struct acl_binding *binding)
+{
+    static_assert(ACL_OP_END <= 16, "every operation has a bit");
+    enum acl_operation named = binding->operation;
+    if (named == ACL_OP_ALL) return UINT16_MAX;
+    unsigned operations = 1U << named;
+    if (binding->permission == ACL_PERMISSION_DENY) return (uint16_t)operations;
+    if (named == ACL_OP_READ || named == ACL_OP_WRITE || named == ACL_OP_DELETE ||
+        named == ACL_OP_ALTER)
+        operations |= 1U << ACL_OP_DESCRIBE;
+    if (named == ACL_OP_ALTER_CONFIGS) operations |= 1U << ACL_OP_DESCRIBE_CONFIGS;
+    return (uint16_t)operations;
+}
+
+bool acl_binding_overlaps(const struct acl_binding *a, const struct acl_binding *b)
+{
+    struct env_ip of_a, of_b;
+    return a->resource_type == b->resource_type &&
+           (acl_binding_operations(a) & acl_binding_operations(b)) != 0 &&
+           (pattern_applies_to(a, b->resource_name) || pattern_applies_to(b, a->resource_name)) &&
+           (!acl_host_parse(a->host, &of_a) || !acl_host_parse(b->host, &of_b) ||
+            memcmp(&of_a, &of_b, sizeof of_a) == 0);
+}
+
+struct slice acl_restrictions_next(struct slice *rest)
+{
+    if (rest->n == 0) return SLICE_NULL;
+    const uint8_t *tab = memchr(rest->at + 1, '\t', rest->n - 1);
+    struct slice name =
+        slice_of(rest->at + 1, (tab != NULL ? (size_t)(tab - rest->at) : rest->n) - 1);
+    *rest = slice_of(name.at + name.n, rest->n - name.n - 1);
+    return name;
+}
+
+bool acl_denies_onward(struct acl_decision first, struct acl_decision second)
+{
+    return !second.is_allowed && second.rule != NULL && !(second.is_presumed && first.is_own);
+}

@@ -1,5 +1,5 @@
 /* Kafka's ACL model: bindings, filters, and an indexed set that decides requests the way Kafka's
- * StandardAuthorizer does. Super users and the audit mode are in authorizer.h.
+ * StandardAuthorizer does, except that a Deny binds more callers (deny_match.h). Super users and the audit mode are in authorizer.h.
  *
  * Everything here is pure. The numbers of the enums are those of Kafka's protocol. */
 #ifndef FLOTILLA_SECURITY_ACL_H
@@ -91,6 +91,10 @@ enum status acl_binding_check(const struct acl_binding *binding, struct err *err
 /* The part of that check that concerns the principal. */
 bool acl_principal_check(struct slice principal, struct err *err);
 bool acl_binding_equal(const struct acl_binding *a, const struct acl_binding *b);
+/* The operations that it allows or denies, with bit 1 << operation set for each. */
+uint16_t acl_binding_operations(const struct acl_binding *binding);
+/* Whether both apply to some request, whatever their principals. */
+bool acl_binding_overlaps(const struct acl_binding *a, const struct acl_binding *b);
 /* "Allow User:alice Read on Topic prefixed:orders- from *". A checked binding always fits. */
 enum { ACL_BINDING_TEXT_SIZE = ACL_NAME_BYTES_MAX + ACL_PRINCIPAL_BYTES_MAX + 128 };
 void acl_binding_text(const struct acl_binding *binding, char out[ACL_BINDING_TEXT_SIZE]);
@@ -110,6 +114,15 @@ struct acl_filter {
 enum status acl_filter_check(const struct acl_filter *filter, struct err *err);
 bool acl_filter_matches(const struct acl_filter *filter, const struct acl_binding *binding);
 
+/* What is known of the caller for which the owner of a copy path acts (copy_path.h). It binds Denies and
+ * allows nothing. */
+struct acl_restrictions {
+    struct slice names; /* its user and entries of group_list.h, each after a tab */
+    bool are_groups_unknown;
+};
+/* Takes the first name off `rest`. Returns a null slice at the end. */
+struct slice acl_restrictions_next(struct slice *rest);
+
 /* May this principal, connecting from this address, perform the operation on the resource? */
 struct acl_query {
     struct slice principal;
@@ -117,14 +130,17 @@ struct acl_query {
     enum acl_operation operation; /* neither ANY nor ALL */
     enum acl_resource_type resource_type;
     struct slice resource_name;
-    const struct slice *groups; /* further principals whose ACLs apply, such as "Group:eng" */
+    const struct slice *groups; /* entries of group_list.h, such as "Group:eng" */
     size_t groups_n;
+    struct acl_restrictions restrictions;
 };
 
 struct acl_decision {
     bool is_allowed;
     /* The binding that decided, valid until the set changes. NULL if none matched, which denies. */
     const struct acl_binding *rule;
+    bool is_presumed; /* the rule denies a group, and the caller's groups are unknown */
+    bool is_own;      /* it is allowed, and an Allow names this very user */
 };
 
 /* Wherever a set is read, NULL is the empty set. */
@@ -143,8 +159,9 @@ void acl_set_remove(struct acl_set *set, const struct acl_binding *binding);
 uint64_t acl_set_indexed_total(const struct acl_set *set);
 /* Rises with every addition and removal. */
 uint64_t acl_set_changes(const struct acl_set *set);
-/* False only if no binding has this principal. */
-bool acl_set_may_name(const struct acl_set *set, struct slice principal);
+/* For a user or an entry of group_list.h. False only if no binding applies because of it. With
+ * `is_deny_only`, Allows do not count. */
+bool acl_set_may_name(const struct acl_set *set, struct slice name, bool is_deny_only);
 
 enum { ACL_SET_LEVELS_MAX = 8 };
 
@@ -161,8 +178,14 @@ const struct acl_binding *acl_cursor_next(struct acl_cursor *cursor);
 size_t acl_set_count_matches(const struct acl_set *set, const struct acl_filter *filter);
 
 /* A matching Deny wins over any Allow. An Allow of Read, Write, Delete or Alter also allows
- * Describe, and an Allow of AlterConfigs also allows DescribeConfigs. A Deny implies nothing. */
+ * Describe, and an Allow of AlterConfigs also allows DescribeConfigs. A Deny implies nothing.
+ *
+ * If the caller's groups are unknown, every group's Deny binds it, unless an Allow for this request
+ * names that very user. */
 struct acl_decision acl_set_decide(const struct acl_set *set, const struct acl_query *query);
+/* For a request to a topic that leads to a second one, on which it needs no Allow: whether a Deny for the
+ * second stops it. The user's own Allow on the first lifts a presumed Deny. */
+bool acl_denies_onward(struct acl_decision first, struct acl_decision second);
 /* Whether the operation is allowed on at least one resource of the type, whether or not that
  * resource exists. Ignores query->resource_name. */
 struct acl_decision acl_set_decide_any(const struct acl_set *set, const struct acl_query *query);

@@ -1,8 +1,9 @@
 /* The index of a set of ACLs.
  *
  * Bindings are grouped into scopes, one for each principal and host that they name. A query visits
- * at most six scopes: its principal, that principal's former spelling or User:*, with its address
- * or *. Each of its groups adds two. Hash tables find them.
+ * those of its principal, that principal's former spelling, User:* and its groups, each with its address
+ * or *. It also visits the Denies that share a key with one of its names (deny_match.h). Hash tables
+ * find them. find_candidates is the only place that matches callers with principals.
  *
  * Within a scope, the patterns of each resource type are sorted by name, and each points to the
  * longest prefixed pattern that its own name begins with. Every name that sorts between a prefix
@@ -19,7 +20,9 @@
 #include "common/base/hash_table.h"
 #include "common/base/kept_name.h"
 #include "common/security/acl.h"
+#include "common/security/deny_match.h"
 #include "common/security/distinguished_name.h"
+#include "common/security/group_list.h"
 
 /* What a decision needs of a binding, so that it does not have to load the binding itself. */
 struct rule {
@@ -55,6 +58,17 @@ struct subject {
     struct scope *any_host; /* may be NULL */
     struct scope *by_host;
     UT_hash_handle hh; /* keyed by the principal */
+    bool has_deny;
+    const struct subject *next_denied_group;
+};
+
+/* A key of a subject that has a Deny. */
+struct deny_key {
+    uint64_t key;
+    const struct subject *subject;
+    struct deny_key *same;  /* of the next subject with this key; only the first is in the table */
+    struct deny_key *older; /* links all of a level */
+    UT_hash_handle hh;
 };
 
 struct level {
@@ -68,7 +82,9 @@ struct level {
     struct subject *subjects;
     size_t patterns_n, scopes_n, subjects_n;
     struct subject *by_principal;
-    const struct subject *any_user;
+    const struct subject *any_user, *denied_groups;
+    struct deny_key *by_key, *newest_key;
+    size_t longest_denied_bytes; /* of the principals that have keys */
 };
 
 struct acl_set {
@@ -78,7 +94,7 @@ struct acl_set {
 };
 
 enum {
-    SCOPES_PER_QUERY = 6,
+    FEW_CANDIDATES = 16,
     /* A level is left alone if it has more than LEVEL_BINDINGS_MIN, and more than LEVEL_RATIO times
      * the bindings of the new one. */
     LEVEL_BINDINGS_MIN = 32,
@@ -148,27 +164,13 @@ static void sort_bindings(struct level *level, const struct acl_binding *binding
     qsort(level->bindings, level->count, sizeof *level->bindings, compare_bindings);
 }
 
-static uint16_t operations_of(const struct acl_binding *binding)
-{
-    static_assert(ACL_OP_END <= 16, "every operation has a bit");
-    enum acl_operation named = binding->operation;
-    if (named == ACL_OP_ALL) return UINT16_MAX;
-    unsigned operations = 1U << named;
-    if (binding->permission == ACL_PERMISSION_DENY) return (uint16_t)operations;
-    if (named == ACL_OP_READ || named == ACL_OP_WRITE || named == ACL_OP_DELETE ||
-        named == ACL_OP_ALTER)
-        operations |= 1U << ACL_OP_DESCRIBE;
-    if (named == ACL_OP_ALTER_CONFIGS) operations |= 1U << ACL_OP_DESCRIBE_CONFIGS;
-    return (uint16_t)operations;
-}
-
 static void sort_rules(struct level *level)
 {
     for (size_t i = 0; i < level->count; i++) {
         struct rule *rule = &level->rules[i];
         struct env_ip host;
         rule->binding = &level->bindings[i];
-        rule->operations = operations_of(rule->binding);
+        rule->operations = acl_binding_operations(rule->binding);
         rule->allows = rule->binding->permission == ACL_PERMISSION_ALLOW;
         rule->is_any_host = !acl_host_parse(rule->binding->host, &host);
         if (!rule->is_any_host) rule->host = host;
@@ -273,6 +275,43 @@ static bool begins_scope(const struct level *level, size_t i)
     return i == 0 || compare_scopes(&level->rules[i - 1], &level->rules[i]) != 0;
 }
 
+/* A key is a hash already. */
+static struct deny_key *find_key(const struct level *level, uint64_t key)
+{
+    struct deny_key *found;
+    HASH_FIND_BYHASHVALUE(hh, level->by_key, &key, sizeof key, (unsigned)(key >> 32), found);
+    return found;
+}
+
+/* The rules are sorted by principal, so the key is one of the last subject. */
+static void add_key(void *arg, uint64_t key)
+{
+    struct level *level = arg;
+    struct deny_key *first = find_key(level, key), *added = malloc(sizeof *added);
+    ASSERT(added != NULL);
+    *added = (struct deny_key){ key, &level->subjects[level->subjects_n - 1],
+                                .older = level->newest_key };
+    level->newest_key = added;
+    if (first == NULL) {
+        HASH_ADD_BYHASHVALUE(hh, level->by_key, key, sizeof key, (unsigned)(key >> 32), added);
+    } else {
+        added->same = first->same;
+        first->same = added;
+    }
+}
+
+static void index_deny(struct level *level, struct slice principal)
+{
+    struct subject *subject = &level->subjects[level->subjects_n - 1];
+    if (subject->has_deny) return;
+    subject->has_deny = true;
+    deny_keys_of_rule(principal, add_key, level);
+    if (principal.n > level->longest_denied_bytes) level->longest_denied_bytes = principal.n;
+    if (!group_is_principal(principal)) return;
+    subject->next_denied_group = level->denied_groups;
+    level->denied_groups = subject;
+}
+
 static void build_index(struct level *level)
 {
     size_t scopes_n = 0;
@@ -291,6 +330,7 @@ static void build_index(struct level *level)
         if (pattern == NULL || compare_patterns(pattern->rules->binding, rule->binding) != 0)
             pattern = add_pattern(level, scope, rule);
         pattern->rules_n++;
+        if (!rule->allows) index_deny(level, rule->binding->principal);
     }
 }
 
@@ -298,6 +338,11 @@ static void level_free(struct level *level)
 {
     for (size_t i = 0; i < level->subjects_n; i++) HASH_CLEAR(hh, level->subjects[i].by_host);
     HASH_CLEAR(hh, level->by_principal);
+    HASH_CLEAR(hh, level->by_key);
+    for (struct deny_key *key = level->newest_key, *older; key != NULL; key = older) {
+        older = key->older;
+        free(key);
+    }
     free(level->subjects);
     free(level->scopes);
     free(level->patterns);
@@ -514,41 +559,106 @@ size_t acl_set_count_matches(const struct acl_set *set, const struct acl_filter 
 
 /* ---- deciding ---- */
 
+/* How the principal of some rules relates to the caller. */
+enum relation {
+    RELATION_OWN,      /* it is that very user */
+    RELATION_MEMBER,   /* it is User:* or one of the caller's groups */
+    RELATION_POSSIBLE, /* the caller may be meant, so only the Denies apply */
+    RELATION_PRESUMED, /* likewise, unless an Allow of RELATION_OWN applies */
+};
+
+struct candidate {
+    const struct pattern_list *list;
+    enum relation relation;
+};
+
 /* The patterns that a query has to consider. */
 struct candidates {
-    const struct pattern_list **lists; /* `few`, or allocated for a query with groups */
-    size_t n;
-    const struct pattern_list *few[SCOPES_PER_QUERY * ACL_SET_LEVELS_MAX];
+    const struct acl_set *set;
+    const struct acl_query *query; /* NULL if it only matters whether there are any */
+    bool is_any_named;
+    struct candidate *at; /* `few`, or allocated */
+    size_t n, capacity;
+    struct candidate few[FEW_CANDIDATES];
 };
 
 static void candidates_close(struct candidates *found)
 {
-    if (found->lists != found->few) free((void *)found->lists);
+    if (found->at != found->few) free(found->at);
 }
 
-static const struct subject *find_subject(const struct level *level, struct slice principal)
+static void add_scope_of(struct candidates *found, const struct scope *scope,
+                         enum relation relation)
 {
-    const struct subject *subject;
-    HASH_FIND(hh, level->by_principal, principal.at, principal.n, subject);
-    return subject;
+    if (scope == NULL) return;
+    if (found->n == found->capacity) {
+        struct candidate *more = zeroed(found->capacity *= 4, sizeof *more);
+        memcpy(more, found->at, found->n * sizeof *more);
+        candidates_close(found);
+        found->at = more;
+    }
+    size_t type = found->query->resource_type - ACL_RESOURCE_TOPIC;
+    found->at[found->n++] = (struct candidate){ &scope->by_type[type], relation };
 }
 
-bool acl_set_may_name(const struct acl_set *set, struct slice principal)
+static void add_subject(struct candidates *found, const struct subject *subject,
+                        enum relation relation)
 {
-    for (size_t l = 0; l < levels_of(set); l++)
-        if (find_subject(set->levels[l], principal) != NULL) return true;
-    return false;
-}
-
-static void add_candidates(struct candidates *found, const struct subject *subject,
-                           const struct acl_query *query)
-{
-    if (subject == NULL) return;
-    size_t type = query->resource_type - ACL_RESOURCE_TOPIC;
+    if (subject == NULL || (relation >= RELATION_POSSIBLE && !subject->has_deny)) return;
+    found->is_any_named = true;
+    if (found->query == NULL) return;
     const struct scope *of_host;
-    HASH_FIND(hh, subject->by_host, &query->host, sizeof query->host, of_host);
-    if (of_host != NULL) found->lists[found->n++] = &of_host->by_type[type];
-    if (subject->any_host != NULL) found->lists[found->n++] = &subject->any_host->by_type[type];
+    HASH_FIND(hh, subject->by_host, &found->query->host, sizeof found->query->host, of_host);
+    add_scope_of(found, of_host, relation);
+    add_scope_of(found, subject->any_host, relation);
+}
+
+static void add_denies_of_key(void *arg, uint64_t key)
+{
+    struct candidates *found = arg;
+    for (size_t l = 0; l < levels_of(found->set); l++)
+        for (const struct deny_key *k = find_key(found->set->levels[l], key); k != NULL;
+             k = k->same)
+            add_subject(found, k->subject, RELATION_POSSIBLE);
+}
+
+static void add_denies_of_all_groups(struct candidates *found)
+{
+    for (size_t l = 0; l < levels_of(found->set); l++)
+        for (const struct subject *s = found->set->levels[l]->denied_groups; s != NULL;
+             s = s->next_denied_group)
+            add_subject(found, s, RELATION_PRESUMED);
+}
+
+/* `relation` is that of the rules that have exactly this name. */
+static void add_name(struct candidates *found, struct slice name, enum relation relation)
+{
+    size_t longest_bytes = 0;
+    for (size_t l = 0; l < levels_of(found->set); l++) {
+        const struct level *level = found->set->levels[l];
+        const struct subject *subject;
+        HASH_FIND(hh, level->by_principal, name.at, name.n, subject);
+        add_subject(found, subject, relation);
+        if (level->longest_denied_bytes > longest_bytes)
+            longest_bytes = level->longest_denied_bytes;
+    }
+    if (longest_bytes > 0) deny_keys_of_caller(name, longest_bytes, add_denies_of_key, found);
+}
+
+static void add_entry(struct candidates *found, struct slice entry, bool may_allow)
+{
+    if (slice_equal_text(entry, GROUPS_UNKNOWN))
+        add_denies_of_all_groups(found);
+    else
+        add_name(found, entry,
+                 may_allow && group_is_membership(entry) ? RELATION_MEMBER : RELATION_POSSIBLE);
+}
+
+bool acl_set_may_name(const struct acl_set *set, struct slice name, bool is_deny_only)
+{
+    struct candidates found = { .set = set };
+    add_entry(&found, name, !is_deny_only);
+    return found.is_any_named;
 }
 
 static void find_candidates(const struct acl_set *set, const struct acl_query *query,
@@ -556,36 +666,39 @@ static void find_candidates(const struct acl_set *set, const struct acl_query *q
 {
     ASSERT(query->resource_type >= ACL_RESOURCE_TOPIC && query->resource_type < ACL_RESOURCE_END);
     ASSERT(query->operation > ACL_OP_ALL && query->operation < ACL_OP_END);
-    size_t lists_max = (SCOPES_PER_QUERY + 2 * query->groups_n) * levels_of(set);
-    found->lists = query->groups_n == 0 ? found->few : zeroed(lists_max, sizeof *found->lists);
+    found->set = set;
+    found->query = query;
+    found->at = found->few;
     found->n = 0;
+    found->capacity = FEW_CANDIDATES;
     if (query->principal.n == 0) return;
     char storage[PRINCIPAL_TEXT_SIZE];
     struct slice former = distinguished_name_former(query->principal, storage);
-    for (size_t l = 0; l < levels_of(set); l++) {
-        const struct level *level = set->levels[l];
-        const struct subject *subject;
-        HASH_FIND(hh, level->by_principal, query->principal.at, query->principal.n, subject);
-        add_candidates(found, subject, query);
-        if (former.n > 0) {
-            HASH_FIND(hh, level->by_principal, former.at, former.n, subject);
-            add_candidates(found, subject, query);
-        }
-        add_candidates(found, level->any_user, query);
-        for (size_t g = 0; g < query->groups_n; g++)
-            add_candidates(found, find_subject(level, query->groups[g]), query);
-    }
+    bool is_shared =
+        group_is_principal(query->principal) || slice_equal_text(query->principal, ACL_ANY_USER);
+    add_name(found, query->principal, is_shared ? RELATION_MEMBER : RELATION_OWN);
+    if (former.n > 0) add_name(found, former, RELATION_OWN);
+    for (size_t l = 0; l < levels_of(set); l++)
+        add_subject(found, set->levels[l]->any_user, RELATION_MEMBER);
+    for (size_t g = 0; g < query->groups_n; g++) add_entry(found, query->groups[g], true);
+    for (struct slice rest = query->restrictions.names; rest.n > 0;)
+        add_entry(found, acl_restrictions_next(&rest), false);
+    if (query->restrictions.are_groups_unknown) add_denies_of_all_groups(found);
 }
 
 /* The first Deny stays the deciding rule. Until then, the first Allow does. */
+static void overrule(struct acl_decision *decision, const struct acl_binding *rule, bool allows)
+{
+    if (decision->rule == NULL || (decision->is_allowed && !allows))
+        *decision = (struct acl_decision){ .is_allowed = allows, .rule = rule };
+}
+
 static void weigh(const struct pattern *pattern, enum acl_operation operation,
                   struct acl_decision *decision)
 {
     for (size_t i = 0; pattern != NULL && i < pattern->rules_n; i++) {
         const struct rule *rule = &pattern->rules[i];
-        if ((rule->operations & (1U << operation)) == 0) continue;
-        if (decision->rule == NULL || (decision->is_allowed && !rule->allows))
-            *decision = (struct acl_decision){ .is_allowed = rule->allows, .rule = rule->binding };
+        if (rule->operations & (1U << operation)) overrule(decision, rule->binding, rule->allows);
     }
 }
 
@@ -602,20 +715,39 @@ static const struct pattern *last_at_or_before(const struct pattern_list *list, 
     return low > 0 ? &list->at[low - 1] : NULL;
 }
 
+static struct acl_decision decide_in(const struct pattern_list *list, enum acl_operation operation,
+                                     struct slice name, enum acl_pattern_type meaning)
+{
+    struct acl_decision decision = { .is_allowed = false };
+    const struct pattern *last = last_at_or_before(list, name);
+    if (meaning == ACL_PATTERN_LITERAL && last != NULL && !last->is_prefixed &&
+        slice_equal(last->name, name))
+        weigh(last, operation, &decision);
+    for (const struct pattern *p = longest_prefix(last, name); p != NULL; p = p->prefix)
+        weigh(p, operation, &decision);
+    weigh(list->wildcard, operation, &decision);
+    return decision;
+}
+
 /* With ACL_PATTERN_PREFIXED, `name` stands for some unnamed resource that begins with it. */
 static struct acl_decision decide(const struct candidates *found, enum acl_operation operation,
                                   struct slice name, enum acl_pattern_type meaning)
 {
     struct acl_decision decision = { .is_allowed = false };
-    for (size_t i = 0; i < found->n; i++) {
-        const struct pattern *last = last_at_or_before(found->lists[i], name);
-        if (meaning == ACL_PATTERN_LITERAL && last != NULL && !last->is_prefixed &&
-            slice_equal(last->name, name))
-            weigh(last, operation, &decision);
-        for (const struct pattern *p = longest_prefix(last, name); p != NULL; p = p->prefix)
-            weigh(p, operation, &decision);
-        weigh(found->lists[i]->wildcard, operation, &decision);
+    const struct acl_binding *presumed = NULL;
+    bool has_own_allow = false;
+    for (const struct candidate *c = found->at; c < found->at + found->n; c++) {
+        struct acl_decision one = decide_in(c->list, operation, name, meaning);
+        if (one.rule == NULL || (one.is_allowed && c->relation >= RELATION_POSSIBLE)) continue;
+        has_own_allow |= one.is_allowed && c->relation == RELATION_OWN;
+        if (c->relation == RELATION_PRESUMED)
+            presumed = one.rule;
+        else
+            overrule(&decision, one.rule, one.is_allowed);
     }
+    if (presumed != NULL && !has_own_allow && (decision.is_allowed || decision.rule == NULL))
+        return (struct acl_decision){ .rule = presumed, .is_presumed = true };
+    decision.is_own = decision.is_allowed && has_own_allow;
     return decision;
 }
 
@@ -638,12 +770,14 @@ struct acl_decision acl_set_decide_any(const struct acl_set *set, const struct a
 {
     struct candidates found;
     find_candidates(set, query, &found);
-    /* Only the wildcard applies to the empty prefix, and it settles the question either way. */
+    /* Only the wildcard applies to the empty prefix, and it settles the question either way, unless
+     * the user's own Allow may lift its Deny. */
     struct acl_decision decision =
         decide(&found, query->operation, slice_of_text(""), ACL_PATTERN_PREFIXED);
     for (size_t i = 0; i < found.n; i++) {
-        for (size_t k = 0; decision.rule == NULL && k < found.lists[i]->n; k++) {
-            const struct pattern *p = &found.lists[i]->at[k];
+        for (size_t k = 0;
+             (decision.rule == NULL || decision.is_presumed) && k < found.at[i].list->n; k++) {
+            const struct pattern *p = &found.at[i].list->at[k];
             struct acl_decision own = { .is_allowed = false };
             weigh(p, query->operation, &own);
             if (!own.is_allowed) continue;
@@ -661,9 +795,16 @@ struct acl_decision acl_set_decide_every(const struct acl_set *set, const struct
     find_candidates(set, query, &found);
     struct acl_decision decision =
         decide(&found, query->operation, slice_of_text(""), ACL_PATTERN_PREFIXED);
-    for (size_t i = 0; i < found.n; i++)
-        for (size_t k = 0; decision.is_allowed && k < found.lists[i]->n; k++)
-            weigh(&found.lists[i]->at[k], query->operation, &decision);
+    for (size_t i = 0; i < found.n; i++) {
+        for (size_t k = 0; decision.is_allowed && k < found.at[i].list->n; k++) {
+            const struct pattern *p = &found.at[i].list->at[k];
+            struct acl_decision there = decision;
+            weigh(p, query->operation, &there);
+            if (!there.is_allowed && found.at[i].relation == RELATION_PRESUMED)
+                there = decide(&found, query->operation, p->name, p->rules->binding->pattern_type);
+            if (!there.is_allowed) decision = there;
+        }
+    }
     candidates_close(&found);
     return decision;
 }
@@ -680,12 +821,12 @@ struct acl_decision acl_set_decide_wherever(const struct acl_set *set,
     find_candidates(set, other, &found[1]);
     for (const struct candidates *of = found; of < found + 2; of++) {
         for (size_t i = 0; i < of->n; i++) {
-            for (size_t k = 0; decision.is_allowed && k < of->lists[i]->n; k++) {
-                const struct pattern *p = &of->lists[i]->at[k];
+            for (size_t k = 0; decision.is_allowed && k < of->at[i].list->n; k++) {
+                const struct pattern *p = &of->at[i].list->at[k];
                 struct acl_decision own = { .is_allowed = false };
                 weigh(p, query->operation, &own);
                 if (own.rule == NULL || own.is_allowed != (of == found)) continue;
-                bool is_wildcard = p == of->lists[i]->wildcard;
+                bool is_wildcard = p == of->at[i].list->wildcard;
                 struct slice name = is_wildcard ? slice_of_text("") : p->name;
                 enum acl_pattern_type meaning =
                     is_wildcard ? ACL_PATTERN_PREFIXED : p->rules->binding->pattern_type;

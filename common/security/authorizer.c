@@ -6,7 +6,6 @@
 #include "common/base/metrics.h"
 #include "common/base/trace.h"
 #include "common/security/audit.h"
-#include "common/security/distinguished_name.h"
 
 struct authorizer {
     struct env *env;
@@ -151,6 +150,7 @@ struct authorizer_decision authorizer_decide(const struct authorizer *a,
         .operation = action->operation,
         .resource_type = action->resource_type,
         .resource_name = action->resource_name,
+        .restrictions = client->restrictions,
     };
     struct acl_decision by_acls = decide_by_acls(a, client->principal->groups, action, &query);
     enum authorizer_verdict otherwise =
@@ -158,6 +158,8 @@ struct authorizer_decision authorizer_decide(const struct authorizer *a,
     return (struct authorizer_decision){
         .verdict = by_acls.is_allowed ? AUTHORIZER_GRANTED : otherwise,
         .rule = by_acls.rule,
+        .is_presumed = by_acls.is_presumed,
+        .is_own = by_acls.is_own,
     };
 }
 
@@ -187,23 +189,26 @@ bool authorizer_exceeds(const struct authorizer *a, const struct authorizer_clie
            !acl_set_decide(a->acls, &other_query).is_allowed;
 }
 
-static bool has_deny(const struct acl_set *acls, struct slice principal)
+bool authorizer_denies_name(const struct authorizer *a, struct slice name)
 {
-    struct acl_filter filter = { .resource_type = ACL_RESOURCE_ANY,
-                                 .pattern_type = ACL_PATTERN_ANY,
-                                 .principal = principal,
-                                 .operation = ACL_OP_ANY,
-                                 .permission = ACL_PERMISSION_DENY };
-    struct acl_cursor cursor = acl_set_select(acls, &filter);
-    return acl_set_may_name(acls, principal) && acl_cursor_next(&cursor) != NULL;
+    return acl_set_may_name(a->acls, name, true);
 }
 
-bool authorizer_denies_name(const struct authorizer *a, struct slice principal)
+static struct acl_decision on_topic(const struct authorizer *a,
+                                    const struct authorizer_client *client,
+                                    enum acl_operation operation, struct slice topic)
 {
-    char storage[PRINCIPAL_TEXT_SIZE];
-    struct slice former =
-        principal.n < sizeof storage ? distinguished_name_former(principal, storage) : SLICE_NULL;
-    return has_deny(a->acls, principal) || (former.n > 0 && has_deny(a->acls, former));
+    struct authorizer_action action = { operation, ACL_RESOURCE_TOPIC, .resource_name = topic };
+    struct authorizer_decision d = authorizer_decide(a, client, &action);
+    return (struct acl_decision){ d.verdict == AUTHORIZER_GRANTED, d.rule, d.is_presumed,
+                                  d.is_own };
+}
+
+bool authorizer_denies_onward(const struct authorizer *a, const struct authorizer_client *client,
+                              enum acl_operation operation, struct slice first, struct slice second)
+{
+    return acl_denies_onward(on_topic(a, client, operation, first),
+                             on_topic(a, client, operation, second));
 }
 
 static void trace_denial(struct authorizer *a, const struct audit_event *denial, const char *reason)
@@ -243,6 +248,13 @@ static void report_denial(struct authorizer *a, const struct authorizer_client *
         .detail = client->is_locked_out ? "the principal is in deny_principals" : client->detail,
     };
     const char *reason = decision.rule != NULL ? "deny_acl" : "no_matching_acl";
+    if (decision.is_presumed) reason = "deny_acl_and_unknown_groups";
+    /* A Deny that stops a copy path is reported under the principal that it names. */
+    struct principal named;
+    if (client->restrictions.names.n > 0 && decision.rule != NULL && !decision.is_presumed &&
+        !slice_equal_text(decision.rule->principal, ACL_ANY_USER) &&
+        principal_parse_owner(&named, decision.rule->principal))
+        denial.principal = &named;
     ++*denials_of(a, action->resource_type, is_enforced ? AUTHORIZER_ENFORCE : AUTHORIZER_AUDIT);
     audit_record(a->audit, &denial);
     if (is_enforced && a->on_denial != NULL) a->on_denial(a->on_denial_arg, client, action);

@@ -34,6 +34,7 @@ struct authorizer_client {
     /* Only for reports; all may be null. */
     struct slice client_id;
     const char *api, *detail;
+    struct acl_restrictions restrictions; /* zero unless it is the owner of a copy path */
 };
 
 struct authorizer_action {
@@ -53,6 +54,7 @@ enum authorizer_verdict {
 struct authorizer_decision {
     enum authorizer_verdict verdict;
     const struct acl_binding *rule; /* NULL if no ACL decided; valid until authorizer_set_acls */
+    bool is_presumed, is_own;       /* as in struct acl_decision */
 };
 
 /* Starts with mode OFF and no ACLs. `audit` may be NULL. */
@@ -86,9 +88,13 @@ struct authorizer_decision authorizer_decide(const struct authorizer *a,
 bool authorizer_exceeds(const struct authorizer *a, const struct authorizer_client *client,
                         const struct authorizer_client *other,
                         const struct authorizer_action *action);
-/* Whether a Deny names the principal, in any mode and for any resource and host. User:* does not count.
- * It may visit every ACL. */
-bool authorizer_denies_name(const struct authorizer *a, struct slice principal);
+/* Whether a Deny may bind a user or an entry of group_list.h, in any mode and for any resource and host.
+ * User:* does not count. */
+bool authorizer_denies_name(const struct authorizer *a, struct slice name);
+/* acl_denies_onward for one operation on two topics. */
+bool authorizer_denies_onward(const struct authorizer *a, const struct authorizer_client *client,
+                              enum acl_operation operation, struct slice first,
+                              struct slice second);
 /* Decides, reports a denial, and returns whether the action may go ahead. */
 bool authorizer_check(struct authorizer *a, const struct authorizer_client *client,
                       const struct authorizer_action *action);

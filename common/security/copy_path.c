@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 #include "common/base/queue_names.h"
 #include "common/security/group_list.h"
 
@@ -23,71 +24,27 @@ const struct copy_path_type *copy_path_type(enum copy_path_kind kind)
     return &types[kind];
 }
 
-const char *copy_owner_text(const struct copy_owner *owner, char out[COPY_OWNER_TEXT_SIZE])
-{
-    static_assert(IP_TEXT_SIZE + PRINCIPAL_TEXT_SIZE + COPY_OWNER_RESTRICTIONS_BYTES_MAX <=
-                      COPY_OWNER_TEXT_SIZE,
-                  "no restriction is cut off");
-    char address[IP_TEXT_SIZE];
-    if (owner->is_incomplete)
-        snprintf(out, COPY_OWNER_TEXT_SIZE, "unknown");
-    else
-        snprintf(out, COPY_OWNER_TEXT_SIZE, "%s %s%s", ip_text(&owner->ip, address),
-                 principal_text(&owner->principal), owner->restrictions);
-    return out;
-}
-
-static bool parse_group(struct principal *p, struct slice text)
-{
-    size_t n = strlen(GROUP_PREFIX);
-    return group_is_principal(text) &&
-           principal_init(p, PRINCIPAL_GROUP, slice_of(text.at + n, text.n - n));
-}
-
-/* Parses the text up to the next tab, and leaves the tab in *rest. */
-static bool take_principal(struct slice *rest, struct principal *out)
-{
-    const uint8_t *tab = memchr(rest->at, '\t', rest->n);
-    struct slice text = slice_of(rest->at, tab != NULL ? (size_t)(tab - rest->at) : rest->n);
-    *rest = slice_of(rest->at + text.n, rest->n - text.n);
-    return principal_parse(out, text) || parse_group(out, text);
-}
-
-bool copy_owner_next_restriction(struct slice *rest, struct principal *out)
-{
-    if (rest->n == 0) return false;
-    *rest = slice_of(rest->at + 1, rest->n - 1);
-    return take_principal(rest, out);
-}
-
 bool copy_owner_parse(struct slice text, struct copy_owner *out)
 {
     const uint8_t *space = text.n > 0 ? memchr(text.at, ' ', text.n) : NULL;
     *out = (struct copy_owner){ .principal.kind = PRINCIPAL_ANONYMOUS };
     if (space == NULL) return false;
     size_t n = (size_t)(space - text.at);
-    struct slice rest = slice_of(space + 1, text.n - n - 1);
-    struct principal owner, restriction;
-    if (!ip_parse(slice_of(text.at, n), &out->ip) || !take_principal(&rest, &owner) ||
-        rest.n > COPY_OWNER_RESTRICTIONS_BYTES_MAX)
+    struct slice rest = slice_of(space, text.n - n), own = acl_restrictions_next(&rest);
+    struct copy_owner owner = { .restrictions.names = rest };
+    if (!ip_parse(slice_of(text.at, n), &owner.ip) || !principal_parse_owner(&owner.principal, own))
         return false;
-    for (struct slice unread = rest; unread.n > 0;)
-        if (!copy_owner_next_restriction(&unread, &restriction)) return false;
-    out->principal = owner;
-    memcpy(out->restrictions, rest.at, rest.n);
-    return true;
-}
-
-bool copy_owner_is_restricted(const struct authorizer *a, const struct copy_owner *owner,
-                              const struct authorizer_action *action, struct principal *denied)
-{
-    struct authorizer_client client = { denied, .ip = &owner->ip };
-    struct slice rest = slice_of_text(owner->restrictions);
-    while (copy_owner_next_restriction(&rest, denied)) {
-        const struct acl_binding *rule = authorizer_decide(a, &client, action).rule;
-        if (rule != NULL && rule->permission == ACL_PERMISSION_DENY) return true;
+    owner.user = owner.principal;
+    owner.restrictions.are_groups_unknown = owner.principal.kind == PRINCIPAL_GROUP;
+    while (rest.n > 0) {
+        struct slice name = acl_restrictions_next(&rest);
+        if (slice_equal(name, own)) owner.restrictions.are_groups_unknown = false;
+        if (!group_is_principal(name) && group_parts_of(name).n == 0 &&
+            !principal_parse(&owner.user, name))
+            return false;
     }
-    return false;
+    *out = owner;
+    return true;
 }
 
 static bool is_granted(const struct authorizer *a, const struct authorizer_client *client,
@@ -161,61 +118,84 @@ static void consider(struct choice *c, const struct principal *principal)
     c->best = *principal;
 }
 
-/* A principal that is not the owner becomes a restriction if a Deny names it. */
-static void restrict_by(const struct authorizer *a, struct slice principal,
-                        struct copy_owner *owner, size_t *count)
+/* Below level 8, restrictions are printable principals, in this many bytes. */
+enum { LEVEL_7_RESTRICTIONS_BYTES_MAX = 700 };
+
+struct restrictions {
+    const struct authorizer *authorizer;
+    int32_t feature_level;
+    bool is_denied_only; /* it leaves out the groups that no Deny binds at present */
+    char *at;
+    size_t n;
+};
+
+/* Returns false if the name does not fit. A Deny takes a control character for a space. */
+static bool restrict_by(struct restrictions *r, struct slice name)
 {
-    if (owner->is_incomplete || slice_equal_text(principal, principal_text(&owner->principal)) ||
-        !authorizer_denies_name(a, principal))
-        return;
     struct principal parsed;
-    size_t n = strlen(owner->restrictions);
-    owner->is_incomplete =
-        ++*count > COPY_OWNER_RESTRICTIONS_MAX ||
-        n + 1 + principal.n > COPY_OWNER_RESTRICTIONS_BYTES_MAX ||
-        !(principal_parse(&parsed, principal) || parse_group(&parsed, principal));
-    if (owner->is_incomplete) return;
-    owner->restrictions[n] = '\t';
-    memcpy(owner->restrictions + n + 1, principal.at, principal.n);
+    bool is_new = r->feature_level >= FEATURE_LEVEL_8;
+    size_t bytes_max = is_new ? COPY_OWNER_RESTRICTIONS_BYTES_MAX : LEVEL_7_RESTRICTIONS_BYTES_MAX;
+    if (r->n + 1 + name.n > bytes_max || !(is_new || principal_parse_owner(&parsed, name)))
+        return false;
+    r->at[r->n++] = '\t';
+    for (size_t i = 0; i < name.n; i++) r->at[r->n++] = (char)(name.at[i] < ' ' ? ' ' : name.at[i]);
+    r->at[r->n] = '\0';
+    return true;
 }
 
 /* The mode does not matter, because the ACLs may be enforced later. */
-static void add_restrictions(const struct authorizer *a, const struct authorizer_client *caller,
-                             struct copy_owner *owner)
+static bool write_restrictions(struct restrictions r, const struct principal *caller,
+                               const struct principal *owner)
 {
-    if (caller->origin.is_super_user || authorizer_is_super_user(a, caller->principal)) return;
-    size_t count = 0;
-    restrict_by(a, slice_of_text(principal_text(caller->principal)), owner, &count);
-    struct slice rest = group_table_export(authorizer_groups(a), caller->principal).list;
-    owner->is_incomplete |= group_list_count(rest) == 0; /* the handle has expired */
-    for (struct slice group; !owner->is_incomplete && (group = group_list_next(&rest)).n > 0;)
-        restrict_by(a, group, owner, &count);
+    struct slice rest = group_table_export(authorizer_groups(r.authorizer), caller).list;
+    bool fits = group_list_count(rest) > 0; /* or else the handle has expired */
+    if (owner->kind == PRINCIPAL_GROUP)
+        fits = fits && restrict_by(&r, slice_of_text(principal_text(caller)));
+    if (r.is_denied_only) fits = fits && restrict_by(&r, slice_of_text(GROUPS_UNKNOWN));
+    for (struct slice group; fits && (group = group_list_next(&rest)).n > 0;)
+        if (!r.is_denied_only || authorizer_denies_name(r.authorizer, group))
+            fits = restrict_by(&r, group);
+    return fits;
+}
+
+static bool write_owner(const struct choice *c, int32_t feature_level,
+                        char out[COPY_OWNER_TEXT_SIZE])
+{
+    const struct authorizer_client *caller = c->caller;
+    char address[IP_TEXT_SIZE];
+    int n = snprintf(out, COPY_OWNER_TEXT_SIZE, "%s %s", ip_text(caller->ip, address),
+                     principal_text(&c->best));
+    if (caller->principal->groups == 0 || caller->origin.is_super_user ||
+        authorizer_is_super_user(c->authorizer, caller->principal))
+        return true;
+    struct restrictions r = { c->authorizer, feature_level, .at = out + n };
+    if (write_restrictions(r, caller->principal, &c->best)) return true;
+    r.is_denied_only = true;
+    return write_restrictions(r, caller->principal, &c->best);
 }
 
 bool copy_owner_choose(const struct authorizer *a, const struct authorizer_client *caller,
-                       const struct copy_needs *needs, struct copy_owner *out,
-                       struct copy_refusal *why)
+                       const struct copy_needs *needs, int32_t feature_level,
+                       char out[COPY_OWNER_TEXT_SIZE], struct copy_refusal *why)
 {
     ASSERT(needs->required_n > 0 && needs->required_n <= needs->n);
-    *out = (struct copy_owner){ .principal = *caller->principal, .ip = *caller->ip };
-    out->principal.groups = 0;
-    if (caller->principal->groups == 0) return true;
-    struct choice c = { a, caller, needs, .best = out->principal };
-    struct principal principal = out->principal;
+    struct principal principal = *caller->principal;
+    principal.groups = 0;
+    struct choice c = { a, caller, needs, .best = principal };
+    if (caller->principal->groups == 0) return write_owner(&c, feature_level, out);
     consider(&c, &principal);
     struct slice rest = group_table_export(authorizer_groups(a), caller->principal).list;
     for (struct slice group; c.best_score < 2 * needs->n && (group = group_list_next(&rest)).n > 0;)
-        if (parse_group(&principal, group)) consider(&c, &principal);
-    out->principal = c.best;
-    ASSERT(out->principal.groups == 0);
-    add_restrictions(a, caller, out);
-    if (out->is_incomplete) {
+        if (group_is_membership(group) && principal_parse_owner(&principal, group))
+            consider(&c, &principal);
+    if (!write_owner(&c, feature_level, out)) {
+        snprintf(out, COPY_OWNER_TEXT_SIZE, "unknown");
         snprintf(
             why->text, sizeof why->text,
-            "Brokers must obey the caller's Deny ACLs when they copy, but can store at most %d "
-            "of its principals that a Deny names, in %d bytes, each with a printable name of at "
-            "most %d bytes. A user with fewer such groups can make this request.",
-            COPY_OWNER_RESTRICTIONS_MAX, COPY_OWNER_RESTRICTIONS_BYTES_MAX, PRINCIPAL_NAME_MAX);
+            "Brokers must obey the caller's Deny ACLs when they copy, but its groups that a "
+            "Deny binds are too many or too long to be stored%s. A user with fewer such groups "
+            "can make this request.",
+            feature_level < FEATURE_LEVEL_8 ? " until the upgrade is finalized" : "");
         return false;
     }
     if (c.best_score > 0 ||

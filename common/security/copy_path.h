@@ -6,8 +6,12 @@
  * settings of the topic or group. A path without an owner is not checked.
  *
  * No stored membership allows anything. A caller whose permissions come from one of its groups makes
- * that group the owner. The caller's other principals that a Deny names are stored with the owner,
- * and only their Denies apply. A stale membership can thus stop a path, but never open one.
+ * that group the owner. The caller's user and all its groups are stored with the owner as restrictions,
+ * so that a later Deny binds too. A stale membership can thus stop a path, but never open one.
+ *
+ * If they do not fit, those that a Deny binds already are stored, and the other groups are unknown, as those
+ * of a token without the claim are. So are the groups behind a group that 0.7.0 made an owner. Such an owner is
+ * not among its own restrictions.
  *
  * Everything here is pure. */
 #ifndef FLOTILLA_SECURITY_COPY_PATH_H
@@ -32,29 +36,20 @@ struct copy_path_type {
 const struct copy_path_type *copy_path_type(enum copy_path_kind kind);
 
 enum {
-    COPY_OWNER_TEXT_SIZE = 1024,
-    COPY_OWNER_RESTRICTIONS_MAX = 16,
-    COPY_OWNER_RESTRICTIONS_BYTES_MAX = 700,
+    COPY_OWNER_RESTRICTIONS_BYTES_MAX = 16 << 10,
+    COPY_OWNER_TEXT_SIZE = IP_TEXT_SIZE + PRINCIPAL_TEXT_SIZE + COPY_OWNER_RESTRICTIONS_BYTES_MAX,
 };
 
 struct copy_owner {
     struct principal principal;
     struct env_ip ip; /* from which it chose the setting, for ACLs that name a host */
-    /* The principals whose Denies also apply, each after a tab. No principal contains one, so a
-     * release that knows no restrictions cannot parse such an owner. */
-    char restrictions[COPY_OWNER_RESTRICTIONS_BYTES_MAX + 1];
-    bool is_incomplete; /* a restriction did not fit; the text of such an owner cannot be parsed */
+    struct acl_restrictions restrictions; /* borrowed from the text */
+    struct principal user;                /* who chose the setting, if known; else `principal` */
 };
 
-/* The value of the owner entry: "10.0.0.7 User:alice", followed by the restrictions. */
-const char *copy_owner_text(const struct copy_owner *owner, char out[COPY_OWNER_TEXT_SIZE]);
-/* Returns false, and leaves an anonymous owner, for any other text. */
+/* The text is the value of the owner entry: "10.0.0.7 User:alice", followed by the restrictions. Returns
+ * false, and leaves an anonymous owner, for any other text. */
 bool copy_owner_parse(struct slice text, struct copy_owner *out);
-/* Takes the first principal off the rest of an owner's restrictions. Returns false at their end. */
-bool copy_owner_next_restriction(struct slice *rest, struct principal *out);
-/* Whether a Deny for one of the owner's restrictions matches the action. *denied is that principal. */
-bool copy_owner_is_restricted(const struct authorizer *a, const struct copy_owner *owner,
-                              const struct authorizer_action *action, struct principal *denied);
 
 /* What a path does on its owner's behalf. Topics that are not known in advance are is_any_resource. */
 struct copy_needs {
@@ -75,10 +70,11 @@ struct copy_refusal {
 };
 /* For a caller that has passed the checks with all its groups. The candidates are its user and then each
  * of its groups. The first one that meets the required needs, and the most others, becomes the owner.
- * Returns false if there is none while ACLs are enforced, or if the restrictions exceed their limits.
- * A caller without groups is always the owner, and has no restrictions. */
+ * Returns false if there is none while ACLs are enforced, or if the restrictions that a Deny binds do not fit.
+ * `out` is the owner's text, which cannot be parsed in that last case. A caller without groups is always
+ * the owner, and has no restrictions. */
 bool copy_owner_choose(const struct authorizer *a, const struct authorizer_client *caller,
-                       const struct copy_needs *needs, struct copy_owner *out,
-                       struct copy_refusal *why);
+                       const struct copy_needs *needs, int32_t feature_level,
+                       char out[COPY_OWNER_TEXT_SIZE], struct copy_refusal *why);
 
 #endif

@@ -4,6 +4,7 @@
 #include <openssl/err.h>
 #include <openssl/x509.h>
 #include <stdio.h>
+#include <strings.h>
 
 #include "common/base/assert.h"
 
@@ -172,8 +173,9 @@ static ASN1_OBJECT *parse_type(struct slice text)
 
 static ASN1_STRING *parse_value(struct slice text)
 {
-    uint8_t bytes[PRINCIPAL_TEXT_SIZE];
+    uint8_t bytes[2 * PRINCIPAL_TEXT_SIZE];
     size_t n = 0;
+    ASSERT(text.n <= sizeof bytes);
     if (text.n > 0 && text.at[0] == '#') {
         const uint8_t *der = bytes;
         for (size_t i = 1; i < text.n; i += 2) {
@@ -232,4 +234,83 @@ struct slice distinguished_name_former(struct slice name, char out[PRINCIPAL_TEX
     /* Otherwise a user could gain the rights of CN=a under another name, such as 2.5.4.3=#0c0161. */
     if (!slice_equal(result_of(&java), subject)) return SLICE_NULL;
     return slice_equal(result_of(&former), name) ? SLICE_NULL : result_of(&former);
+}
+
+/* ---- any spelling ---- */
+
+bool distinguished_name_open(struct distinguished_name_reader *r, struct slice name)
+{
+    if (name.n == 0 || name.n > sizeof r->bytes || memchr(name.at, '=', name.n) == NULL)
+        return false;
+    r->separators = principal_take_prefix(&name, "/") ? "/+" : ",;+";
+    r->rest = name;
+    return true;
+}
+
+/* OpenSSL's short name for an attribute. Java and Windows have some keywords of their own. */
+static struct slice usual_type(struct slice text)
+{
+    static const char *const others[][2] = {
+        { "E", "emailAddress" }, { "EMAIL", "emailAddress" }, { "S", "ST" },
+        { "T", "title" },        { "SURNAME", "SN" },         { "GIVENNAME", "GN" },
+        { "G", "GN" },           { "DNQ", "dnQualifier" },
+    };
+    char type[OID_TEXT_SIZE];
+    while (principal_take_prefix(&text, " ") || principal_take_prefix(&text, "OID.")) continue;
+    while (text.n > 0 && text.at[text.n - 1] == ' ') text.n--;
+    if (!slice_to_text(text, type, sizeof type)) return text;
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        if (strcasecmp(type, others[i][0]) == 0) return slice_of_text(others[i][1]);
+    if (text.n <= strlen("UID")) return text;
+    int nid = OBJ_txt2nid(type);
+    if (nid == NID_undef) ERR_clear_error();
+    return nid != NID_undef ? slice_of_text(OBJ_nid2sn(nid)) : text;
+}
+
+/* Takes a value and its separator, and returns the value without quotes and escapes. */
+static struct slice take_value(struct distinguished_name_reader *r)
+{
+    const uint8_t *at = r->rest.at, *end = at + r->rest.n;
+    size_t n = 0;
+    for (bool is_quoted = false; at < end && (is_quoted || strchr(r->separators, *at) == NULL);) {
+        uint8_t c = *at++;
+        bool is_escape = c == '\\' && at < end;
+        if (is_escape && end - at > 2 && *at == 'x') at++;
+        if (is_escape && end - at >= 2 && isxdigit(at[0]) && isxdigit(at[1])) {
+            r->bytes[n++] = (uint8_t)(OPENSSL_hexchar2int(at[0]) << 4 | OPENSSL_hexchar2int(at[1]));
+            at += 2;
+        } else if (c == '"') {
+            is_quoted = !is_quoted;
+        } else {
+            r->bytes[n++] = is_escape ? *at++ : c;
+        }
+    }
+    at += at < end;
+    r->rest = slice_of(at, (size_t)(end - at));
+    return slice_of(r->bytes, n);
+}
+
+/* A value that is not text stays in hexadecimal. */
+static void decode_value(struct distinguished_name_reader *r)
+{
+    ASN1_STRING *der = parse_value(r->value);
+    uint8_t *utf8 = NULL;
+    int n = der != NULL ? ASN1_STRING_to_UTF8(&utf8, der) : -1;
+    if (n < 0) ERR_clear_error();
+    if (n > 0 && (size_t)n <= sizeof r->bytes)
+        r->value = slice_of(memcpy(r->bytes, utf8, (size_t)n), (size_t)n);
+    OPENSSL_free(utf8);
+    ASN1_STRING_free(der);
+}
+
+bool distinguished_name_next(struct distinguished_name_reader *r)
+{
+    if (r->rest.n == 0) return false;
+    r->type = usual_type(take_until(&r->rest, '='));
+    r->is_common_name = r->type.n == 2 && strncasecmp((const char *)r->type.at, "CN", 2) == 0;
+    while (principal_take_prefix(&r->rest, " ")) continue;
+    bool is_der = r->rest.n > 0 && r->rest.at[0] == '#';
+    r->value = take_value(r);
+    if (is_der) decode_value(r);
+    return true;
 }

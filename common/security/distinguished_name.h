@@ -24,4 +24,20 @@ struct slice distinguished_name_of(const X509_NAME *subject, char out[PRINCIPAL_
  * former one differs. */
 struct slice distinguished_name_former(struct slice name, char out[PRINCIPAL_TEXT_SIZE]);
 
+/* Reads the attributes of a name as any program prints it: "CN=a\,b,O=c", "o = c; cn = \"a,b\"" or
+ * "/O=c/CN=a,b", with keywords or OIDs, and with hexadecimal values or escapes. */
+struct distinguished_name_reader {
+    struct slice type; /* the same for every spelling, except in case */
+    struct slice value;
+    bool is_common_name;
+    /* private */
+    struct slice rest;
+    const char *separators;
+    uint8_t bytes[2 * PRINCIPAL_TEXT_SIZE];
+};
+/* Returns false if the name has no attribute. */
+bool distinguished_name_open(struct distinguished_name_reader *r, struct slice name);
+/* Returns false at the end. The attribute is valid until the next call. */
+bool distinguished_name_next(struct distinguished_name_reader *r);
+
 #endif

@@ -2,8 +2,12 @@
 
 #include <stdlib.h>
 
+#include "common/base/arena.h"
 #include "common/base/assert.h"
 #include "common/security/acl.h"
+#include "common/security/principal.h"
+
+#define NEW_PARTS_PREFIX "Parts:"
 
 enum { PREFIX_BYTES = sizeof GROUP_PREFIX - 1 };
 
@@ -12,14 +16,26 @@ bool group_is_principal(struct slice principal)
     return principal.n > PREFIX_BYTES && memcmp(principal.at, GROUP_PREFIX, PREFIX_BYTES) == 0;
 }
 
-/* CreateAcls decides this, so no name is skipped that a Deny could have. */
-static bool fits_acl(struct slice name)
+struct slice group_parts_of(struct slice entry)
 {
-    char principal[ACL_PRINCIPAL_BYTES_MAX] = GROUP_PREFIX;
-    struct err ignored;
-    if (name.n == 0 || name.n > sizeof principal - PREFIX_BYTES) return false;
-    memcpy(principal + PREFIX_BYTES, name.at, name.n);
-    return acl_principal_check(slice_of(principal, PREFIX_BYTES + name.n), &ignored);
+    return principal_take_prefix(&entry, GROUP_PARTS_PREFIX) ||
+                   principal_take_prefix(&entry, NEW_PARTS_PREFIX)
+               ? entry
+               : SLICE_NULL;
+}
+
+bool group_is_membership(struct slice entry)
+{
+    return group_is_principal(entry) && !slice_equal_text(entry, GROUPS_UNKNOWN) &&
+           slice_is_null(group_parts_of(entry));
+}
+
+static struct slice entry_of(struct arena *arena, const char *prefix, struct slice name)
+{
+    if (strlen(prefix) + name.n > ACL_PRINCIPAL_BYTES_MAX) prefix = NEW_PARTS_PREFIX;
+    const char *entry = arena_printf(arena, "%s%.*s", prefix, (int)name.n, (const char *)name.at);
+    ASSERT(entry != NULL);
+    return slice_of_text(entry);
 }
 
 static int compare_names(const void *a, const void *b)
@@ -27,26 +43,31 @@ static int compare_names(const void *a, const void *b)
     return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
 }
 
-bool group_list_build(struct slice *names, size_t count, struct buf **out)
+bool group_list_build(const struct slice *names, size_t count, struct slice text, struct buf **out)
 {
-    size_t kept = 0, size_bytes = 0;
-    *out = NULL;
-    if (count > 0) qsort(names, count, sizeof *names, compare_names);
-    for (size_t i = 0; i < count; i++) {
-        if (!fits_acl(names[i]) || (kept > 0 && slice_equal(names[i], names[kept - 1]))) continue;
-        size_bytes += PREFIX_BYTES + names[i].n + 1;
-        names[kept++] = names[i];
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    struct slice *entries = arena_array(&arena, count + 1, sizeof *entries);
+    size_t n = 0, kept = 0, size_bytes = 0;
+    ASSERT(entries != NULL);
+    for (size_t i = 0; i < count; i++)
+        if (names[i].n > 0) entries[n++] = entry_of(&arena, GROUP_PREFIX, names[i]);
+    if (text.n > 0)
+        entries[n++] =
+            entry_of(&arena, memchr(text.at, ',', text.n) ? NEW_PARTS_PREFIX : GROUP_PARTS_PREFIX,
+                     text);
+    qsort(entries, n, sizeof *entries, compare_names);
+    for (size_t i = 0; i < n; i++) {
+        if (kept > 0 && slice_equal(entries[i], entries[kept - 1])) continue;
+        size_bytes += entries[i].n + 1;
+        entries[kept++] = entries[i];
     }
-    if (kept == 0 || kept > GROUP_LIST_MAX) return kept == 0;
-    *out = buf_new(NULL, size_bytes);
-    char *next = (char *)(*out)->bytes;
-    for (size_t i = 0; i < kept; i++) {
-        memcpy(next, GROUP_PREFIX, PREFIX_BYTES);
-        slice_to_text(names[i], next + PREFIX_BYTES, names[i].n + 1);
-        next += PREFIX_BYTES + names[i].n + 1;
-    }
-    ASSERT(group_list_count(buf_slice(*out)) == kept);
-    return true;
+    *out = kept > 0 && kept <= GROUP_LIST_MAX ? buf_new(NULL, size_bytes) : NULL;
+    for (size_t i = 0, at = 0; *out != NULL && i < kept; at += entries[i++].n + 1)
+        memcpy((*out)->bytes + at, entries[i].at, entries[i].n + 1);
+    ASSERT(*out == NULL || group_list_count(buf_slice(*out)) == kept);
+    arena_close(&arena);
+    return kept <= GROUP_LIST_MAX;
 }
 
 struct slice group_list_next(struct slice *rest)
@@ -63,9 +84,9 @@ size_t group_list_count(struct slice list)
     size_t count = 0;
     for (struct slice previous = SLICE_NULL; list.n > 0; count++) {
         struct slice group = group_list_next(&list);
-        if (count == GROUP_LIST_MAX || !group_is_principal(group) ||
-            group.n > ACL_PRINCIPAL_BYTES_MAX || slice_compare(previous, group) >= 0)
-            return 0;
+        bool is_entry = group_parts_of(group).n > 0 ||
+                        (group_is_principal(group) && group.n <= ACL_PRINCIPAL_BYTES_MAX);
+        if (count == GROUP_LIST_MAX || !is_entry || slice_compare(previous, group) >= 0) return 0;
         previous = group;
     }
     return count;

@@ -1,6 +1,15 @@
 /* The groups of one login, in the form in which they are kept and sent to other nodes: principals
  * such as "Group:eng", each followed by a NUL, in ascending order and without repeats.
  *
+ * Two kinds of entry name no group. They allow nothing, and only bind Denies (deny_match.h):
+ *
+ *   Group:*        The groups are unknown, because the token lacks the claim or the node reads none.
+ *   Group:*:TEXT   Any part of TEXT may be a group. It is a claim that is one string, or a name that is
+ *   Parts:TEXT     too long for an ACL but may have a parent.
+ *
+ * A node of 0.7.0 ignores the first two forms, and allows nothing to a list with the third. That form is
+ * for a text with a comma, whose parts such a node would have denied, and for one that it cannot hold.
+ *
  * These are groups of users at an identity provider, not consumer groups. Everything here is pure. */
 #ifndef FLOTILLA_SECURITY_GROUP_LIST_H
 #define FLOTILLA_SECURITY_GROUP_LIST_H
@@ -8,14 +17,20 @@
 #include "common/base/buf.h"
 
 #define GROUP_PREFIX "Group:"
+#define GROUPS_UNKNOWN "Group:*"
+#define GROUP_PARTS_PREFIX "Group:*:"
 
 enum { GROUP_LIST_MAX = 2048 };
 
 bool group_is_principal(struct slice principal);
+/* Whether an entry is a group of the user. */
+bool group_is_membership(struct slice entry);
+/* The TEXT of an entry, or else a null slice. */
+struct slice group_parts_of(struct slice entry);
 
-/* Sorts `names`, and skips those that no ACL could have. *out is NULL if no name is left. Returns false
- * if more than GROUP_LIST_MAX are left. */
-bool group_list_build(struct slice *names, size_t count, struct buf **out);
+/* `text` is the claim if that is one string, and otherwise empty. *out is NULL if there is no entry.
+ * Returns false if there are more than GROUP_LIST_MAX. */
+bool group_list_build(const struct slice *names, size_t count, struct slice text, struct buf **out);
 /* The number of groups, or 0 if the bytes are not a list. */
 size_t group_list_count(struct slice list);
 /* Takes the first principal off a list. Returns a null slice at its end. */

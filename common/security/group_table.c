@@ -1,7 +1,7 @@
 /* Keeps the sets of groups, and the recent decisions for them.
  *
- * The handle is 0 without oauth.groups_claim, and a decision then takes the path that has no
- * groups. A decision visits only the groups that some ACL names. A table of 4,096 recent
+ * The handle is 0 without a token or with an empty claim, and a decision then takes the path that has no
+ * groups. A decision visits only the groups to which some ACL applies. A table of 4,096 recent
  * decisions covers users for whom those are many. Any change of the ACLs empties it, and a
  * client that floods it only makes others decide again. */
 #include "common/security/group_table.h"
@@ -163,7 +163,7 @@ bool group_table_complete(struct group_table *t, const struct acl_set *acls, uin
         e->named_n = 0;
         for (struct slice rest = e->list; rest.n > 0;) {
             struct slice group = group_list_next(&rest);
-            if (acl_set_may_name(acls, group)) e->named[e->named_n++] = group;
+            if (acl_set_may_name(acls, group, false)) e->named[e->named_n++] = group;
         }
     }
     query->groups = e->named;

@@ -59,16 +59,28 @@ void principal_init_node(struct principal *p, struct process_id node)
              node.role == PROCESS_BROKER ? "broker" : "controller", node.node_id);
 }
 
+bool principal_take_prefix(struct slice *text, const char *prefix)
+{
+    size_t n = strlen(prefix);
+    if (text->n < n || memcmp(text->at, prefix, n) != 0) return false;
+    *text = slice_of(text->at + n, text->n - n);
+    return true;
+}
+
 bool principal_parse(struct principal *p, struct slice text)
 {
     *p = (struct principal){ .kind = PRINCIPAL_ANONYMOUS };
     if (slice_equal_text(text, ANONYMOUS)) return true;
-    for (enum principal_kind kind = PRINCIPAL_USER; kind <= PRINCIPAL_NODE; kind++) {
-        size_t n = strlen(PREFIXES[kind]);
-        if (text.n > n && memcmp(text.at, PREFIXES[kind], n) == 0)
-            return principal_init(p, kind, slice_of(text.at + n, text.n - n));
-    }
+    for (enum principal_kind kind = PRINCIPAL_USER; kind <= PRINCIPAL_NODE; kind++)
+        if (principal_take_prefix(&text, PREFIXES[kind])) return principal_init(p, kind, text);
     return false;
+}
+
+bool principal_parse_owner(struct principal *p, struct slice text)
+{
+    return principal_take_prefix(&text, PREFIXES[PRINCIPAL_GROUP])
+               ? principal_init(p, PRINCIPAL_GROUP, text)
+               : principal_parse(p, text);
 }
 
 const char *principal_text(const struct principal *p)

@@ -103,8 +103,8 @@ static bool can_own(const struct request *r)
            (r->forwarded != NULL && r->forwarded->origin.mode == AUTHORIZER_ENFORCE);
 }
 
-static bool choose_owner(const struct review *x, struct slice destination, struct copy_owner *out,
-                         struct copy_refusal *why)
+static bool choose_owner(const struct review *x, struct slice destination,
+                         char out[COPY_OWNER_TEXT_SIZE], struct copy_refusal *why)
 {
     const struct authorizer *authorizer = service_authorizer(x->call->request->service);
     struct authorizer_client caller = request_client(x->call->request);
@@ -122,7 +122,8 @@ static bool choose_owner(const struct review *x, struct slice destination, struc
                                                               destination, &row) != STATUS_OK };
         needs = copy_needs_of_dead_letters(authorizer, &caller, &path);
     }
-    return copy_owner_choose(authorizer, &caller, &needs, out, why);
+    return copy_owner_choose(authorizer, &caller, &needs, store_feature_level(store_of(x)), out,
+                             why);
 }
 
 /* A queue's staging topic delivers on the permissions of its senders. Its owner, which is the user if no
@@ -145,15 +146,13 @@ static bool is_staging_of_queue(const struct review *x, struct slice destination
 
 /* `owner` is NULL if the path has no destination. */
 static struct admin_outcome set_owner(struct review *x, const struct copy_path_type *type,
-                                      const struct copy_owner *owner)
+                                      const char *owner)
 {
     const struct request *r = x->call->request;
     struct config_entry entry = { slice_of_text(type->owner_entry), SLICE_NULL };
     if (store_feature_level(store_of(x)) < FEATURE_LEVEL_3) return admin_fine();
     if (owner != NULL && can_own(r)) {
-        char text[COPY_OWNER_TEXT_SIZE];
-        copy_owner_text(owner, text);
-        entry.value = slice_of_text(arena_text(x->call->arena, slice_of_text(text)));
+        entry.value = slice_of_text(arena_text(x->call->arena, slice_of_text(owner)));
         if (slice_is_null(entry.value)) return admin_out_of_memory();
     } else if (x->of->resource.type == ACL_RESOURCE_TOPIC && uuid_is_zero(x->of->topic_id)) {
         return admin_fine(); /* a new topic has no entry to delete */
@@ -183,9 +182,9 @@ static struct admin_outcome review_path(struct review *x, const struct copy_path
     bool copies_more = keep_if_changed(x, type->contents_setting) &&
                        slice_equal_text(value_of(&x->changes, type->contents_setting), "true");
     if (destination.n == 0) return is_named ? set_owner(x, type, NULL) : admin_fine();
-    struct copy_owner owner;
+    char owner[COPY_OWNER_TEXT_SIZE];
     struct copy_refusal why;
-    bool has_owner = choose_owner(x, destination, &owner, &why);
+    bool has_owner = choose_owner(x, destination, owner, &why);
     if (is_redirected || copies_more) {
         struct admin_outcome o =
             authorize(x, is_redirected ? type->setting : type->contents_setting, destination);
@@ -199,7 +198,7 @@ static struct admin_outcome review_path(struct review *x, const struct copy_path
     if (!is_redirected)
         x->changes.at[x->changes.n++] =
             (struct config_entry){ slice_of_text(type->setting), destination };
-    return set_owner(x, type, &owner);
+    return set_owner(x, type, owner);
 }
 
 /* Sharing the group of another queue blocks changes of that queue's RedrivePolicy. */

@@ -3,8 +3,9 @@
 
     tests/bench/group_instructions.py
 
-It compares a user's own rule with a token of 200 groups, of which ACLs name one or all. It needs the release build and
-valgrind, and fails if groups cost more than 2 %. Timers add a few percent to a round, so the lowest
+It compares a user's own rule with a token of 200 groups, of which ACLs name one or all, and with one
+that lacks the claim. 200 other groups have a Deny. It needs the release build and valgrind,
+and fails if groups cost more than 2 %. Timers add a few percent to a round, so the lowest
 round counts, and the comparison uses the instructions of the ACL checks, which are all that groups change.
 """
 
@@ -26,12 +27,15 @@ ACLS, GROUPS, REQUESTS, ROUNDS, EXTRA_MAX = 10_000, 200, 500, 3, 0.02
 TEAMS = [f"/team {n:03}" for n in range(GROUPS)]
 LOGINS = {"a user's rule": ("owner", []),
           "200 groups, 1 with ACLs": ("ann", [TEAMS[0], *(f"/other {n:03}" for n in range(GROUPS - 1))]),
-          "200 groups, all with ACLs": ("bob", TEAMS)}
+          "200 groups, all with ACLs": ("bob", TEAMS),
+          "no claim, 200 Denies": ("owner", None)}
 
 
 def add_acls(admin: Connection) -> None:
     acls = [("owner", Acl("Allow", "Write", "Topic", "orders")),
             (TEAMS[0], Acl("Allow", "Write", "Topic", "orders", principal_type="Group"))]
+    acls += [(f"/denied {n:03}", Acl("Deny", "Write", "Topic", "orders", principal_type="Group"))
+             for n in range(GROUPS)]
     acls += [(TEAMS[n % GROUPS], Acl("Allow", "Write", "Topic", f"topic-{n}", principal_type="Group"))
              for n in range(ACLS - len(acls))]
     create_acls(admin, acls)

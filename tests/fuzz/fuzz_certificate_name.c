@@ -53,6 +53,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct slice rest = slice_of(data + 1, size - 1);
     char former[PRINCIPAL_TEXT_SIZE];
     ASSERT(distinguished_name_former(rest, former).n < sizeof former);
+    struct distinguished_name_reader reader;
+    if (distinguished_name_open(&reader, rest))
+        while (distinguished_name_next(&reader)) ASSERT(reader.value.n <= sizeof reader.bytes);
     if (data[0] == 'u') {
         check_uri(rest);
         return 0;

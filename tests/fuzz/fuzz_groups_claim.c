@@ -10,6 +10,7 @@
 
 #include "common/base/assert.h"
 #include "common/oauth/groups_claim.h"
+#include "common/security/deny_match.h"
 #include "common/security/group_list.h"
 
 static bool is_plain(const char *name)
@@ -26,16 +27,22 @@ static bool lists(struct slice list, const char *name)
     return false;
 }
 
+static void ignore_key(void *arg, uint64_t key)
+{
+}
+
 static void check(struct slice payload, const char *path, const json_t *array)
 {
     struct buf *groups;
-    const char *why = groups_claim_read(payload, path, &groups);
+    const char *why = groups_claim_read(payload, path, payload.n % 2 ? "," : NULL, &groups);
     ASSERT(groups == NULL || (why == NULL && group_list_count(buf_slice(groups)) > 0));
     for (size_t i = 0; why == NULL && i < json_array_size(array); i++) {
         const char *name = json_string_value(json_array_get(array, i));
         ASSERT(name != NULL);
         ASSERT(!is_plain(name) || (groups != NULL && lists(buf_slice(groups), name)));
     }
+    for (struct slice rest = groups != NULL ? buf_slice(groups) : SLICE_NULL; rest.n > 0;)
+        deny_keys_of_caller(group_list_next(&rest), 64, ignore_key, NULL);
     buf_unref(groups);
 }
 

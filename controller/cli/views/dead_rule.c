@@ -23,18 +23,11 @@ static bool has(struct slice text, char c)
     return text.n > 0 && memchr(text.at, c, text.n) != NULL;
 }
 
-/* Takes `prefix` off *text if it is there. */
-static bool take(struct slice *text, const char *prefix)
-{
-    size_t n = strlen(prefix);
-    if (text->n < n || memcmp(text->at, prefix, n) != 0) return false;
-    *text = slice_of(text->at + n, text->n - n);
-    return true;
-}
-
 bool principal_has_known_type(struct slice principal)
 {
-    return take(&principal, "User:") || take(&principal, "Admin:") || take(&principal, "Node:");
+    return principal_take_prefix(&principal, "User:") ||
+           principal_take_prefix(&principal, "Admin:") ||
+           principal_take_prefix(&principal, "Node:");
 }
 
 static bool is_dead_user(struct slice name, struct err *why)
@@ -64,15 +57,15 @@ static bool is_dead_principal(struct slice principal, struct err *why)
 {
     struct slice name = principal;
     if (slice_equal_text(principal, ACL_ANY_USER)) return false;
-    if (take(&name, "User:")) return is_dead_user(name, why);
+    if (principal_take_prefix(&name, "User:")) return is_dead_user(name, why);
     if (principal_has_known_type(principal))
         return dead(why, "administrators and nodes are super users, to which no ACL applies; lock "
                          "one out with deny_principals or flotilla cert revoke");
     if (name_has_stray_characters(principal, why)) return true;
-    if (take(&name, GROUP_PREFIX))
+    if (principal_take_prefix(&name, GROUP_PREFIX))
         return slice_equal_text(name, ACL_WILDCARD) &&
                dead(why, "* is no wildcard for groups; for every user, write '*' on its own");
-    if (take(&name, "Role:"))
+    if (principal_take_prefix(&name, "Role:"))
         return dead(why, "principals have no roles; name a group or each user");
     if (name.n > 6 && strncasecmp((const char *)name.at, GROUP_PREFIX, 6) == 0) {
         err_set(why, "types are case-sensitive; write " GROUP_PREFIX "%.*s", (int)name.n - 6,
@@ -89,7 +82,7 @@ static bool is_dead_principal(struct slice principal, struct err *why)
  * first is the usual meaning, unless another separator precedes the dot. */
 static bool suggest_prefix(struct slice name, const char *option, struct err *why)
 {
-    (void)take(&name, "^");
+    (void)principal_take_prefix(&name, "^");
     if (name.n > 0 && name.at[name.n - 1] == '$') name.n--;
     bool ends_with_star = name.n > 0 && name.at[name.n - 1] == '*';
     while (name.n > 0 && name.at[name.n - 1] == '*') name.n--;
@@ -171,10 +164,19 @@ static bool is_dead_operation(const struct acl_binding *acl, struct err *why)
     return (unsigned)acl->operation >= ACL_OP_END || (checked & 1U << acl->operation) == 0;
 }
 
+/* A Deny binds a certificate's subject in any spelling. */
+static bool denies_subject(const struct acl_binding *acl, struct err *why)
+{
+    struct slice name = acl->principal;
+    return acl->permission == ACL_PERMISSION_DENY && principal_take_prefix(&name, "User:") &&
+           has(name, '=') && name_mistake_of_user(name, why) == NAME_DOUBTFUL;
+}
+
 bool dead_rule_acl(const struct acl_binding *acl, struct err *why)
 {
-    return is_dead_principal(acl->principal, why) || is_dead_resource(acl, why) ||
-           is_dead_operation(acl, why) || is_dead_address(acl->host, "omit --host", why);
+    return (!denies_subject(acl, why) && is_dead_principal(acl->principal, why)) ||
+           is_dead_resource(acl, why) || is_dead_operation(acl, why) ||
+           is_dead_address(acl->host, "omit --host", why);
 }
 
 /* ---- quotas ---- */
@@ -193,7 +195,10 @@ bool dead_rule_quota(struct slice type, struct slice name, struct err *why)
         return name_has_stray_characters(name, why) ||
                (has(name, '*') && dead(why, "* is no wildcard in a client id; name each one")) ||
                (has(name, ',') && dead(why, "this is one client id, not a list; name each one"));
-    if (take(&name, "Node:")) return dead(why, "the cluster's own nodes are exempt from quotas");
-    (void)take(&name, "Admin:");
+    if (principal_take_prefix(&name, "Node:"))
+        return dead(why, "the cluster's own nodes are exempt from quotas");
+    if (group_is_principal(name))
+        return dead(why, "a quota cannot apply to a group; name each user, or use --default-user");
+    (void)principal_take_prefix(&name, "Admin:");
     return is_dead_user(name, why);
 }

@@ -15,6 +15,7 @@ from servers.identity_provider import GroupsCluster, IdentityProvider
 from web.console_client import ConsoleClient
 
 PATIENCE_S = 60
+MANY = [f"/project {n}, engineering" for n in range(200)]
 
 
 class Cluster(HttpsApiCluster, GroupsCluster):
@@ -40,10 +41,9 @@ def client_of(cluster, entrance, user="ann", queue="jobs", **claims):
 
 @pytest.mark.parametrize("entrance", ENTRANCES.values())
 def test_one_token_gets_the_same_decision_at_every_entrance(cluster, entrance):
-    many = [f"/project {n}, engineering" for n in range(200)]
-    member = client_of(cluster, entrance, groups=[*many, "staff"])
+    member = client_of(cluster, entrance, groups=[*MANY, "staff"])
     eventually("a member is served", lambda: member.write() == Outcome.SERVED, PATIENCE_S)
-    for user, groups in (("ann", [*many, "staff", "interns"]), ("ann", many), ("ann", None), ("Group:staff", [])):
+    for user, groups in (("ann", [*MANY, "staff", "interns"]), ("ann", MANY), ("ann", None), ("Group:staff", [])):
         assert client_of(cluster, entrance, user, groups=groups).write() == Outcome.DENIED
     assert client_of(cluster, entrance, groups=["staff"], hasgroups=True).write() == Outcome.UNAUTHENTICATED
     listener = {"http": "console"}.get(entrance.listener, entrance.listener)
@@ -77,7 +77,7 @@ def test_a_team_owns_its_dead_letters_and_redrives_as_long_as_its_acls_last(clus
     rules = ["Group:shop", "--operation", "all", "--topic", "shop", "--group", "shop", "--prefixed"]
     cluster.flotilla("acl", "add", *rules)
     worker = client_of(cluster, Sqs, queue="shop", groups=["everyone", "shop"])
-    dead = client_of(cluster, Sqs, queue="shop-dead", groups=["everyone", "shop"])
+    dead = client_of(cluster, Sqs, queue="shop-dead", groups=[*MANY, "shop"])
     arn = "arn:aws:sqs:us-east-1:000000000000:shop-dead"
     assert worker.create("shop-dead") == Outcome.SERVED
     policy = json.dumps({"deadLetterTargetArn": arn, "maxReceiveCount": 1})
@@ -127,11 +127,10 @@ def test_a_member_with_an_unrelated_deny_sets_a_dead_letter_topic_and_redrives(p
     assert payments.call("StartMessageMoveTask", SourceArn=ARN + "pay-dead") == Outcome.SERVED
 
 
-def test_a_deny_of_the_caller_stops_dead_letters_that_the_owner_is_allowed_later(cluster, payments):
+def test_a_later_deny_of_the_caller_stops_dead_letters_that_the_owner_is_allowed_later(cluster, payments):
     cluster.flotilla("acl", "add", "Group:late", "--operation", "all", "--topic", "late", "--group", "late",
                      "--prefixed")
     deny = ["Group:guests", "--deny", "--operation", "read", "--topic", "hr"]
-    cluster.flotilla("acl", "add", *deny)
     cluster.flotilla("acl", "add", "Group:late", "--operation", "all", "--group", "hr.sqs")
     worker = client_of(cluster, Sqs, queue="hr", groups=["staff"])
     guest = client_of(cluster, Sqs, queue="late-dead", groups=["late", "guests"])
@@ -141,9 +140,10 @@ def test_a_deny_of_the_caller_stops_dead_letters_that_the_owner_is_allowed_later
         ("errors.deadletterqueue.topic.name", "late-dead"), ("errors.deadletterqueue.copy.record.enable", "true"),
         ("share.delivery.count.limit", "2"))]
     with cluster.wire("broker1") as connection:
-        assert client_of(cluster, Kafka, groups=["late", "guests"]).log_in(connection)
+        assert client_of(cluster, Kafka, groups=[*MANY, "late", "guests/eu"]).log_in(connection)
         eventually("the path is set", lambda: not codes(connection.ask(
             "IncrementalAlterConfigs", 1, resources=[{"type": 32, "name": "hr.sqs", "configs": configs}])), 20)
+    cluster.flotilla("acl", "add", *deny)
     cluster.flotilla("acl", "add", "Group:late", "--operation", "read", "--topic", "hr")
     assert "Deny Group:guests Read" in cluster.flotilla("acl", "paths")
     eventually("the message is sent", lambda: worker.write("a salary") == Outcome.SERVED, PATIENCE_S)
@@ -164,13 +164,12 @@ def test_a_deny_of_the_caller_stops_dead_letters_that_the_owner_is_allowed_later
 
 
 def test_a_queue_whose_dead_letters_can_have_no_owner_leaves_no_topic(cluster, payments):
-    long_name = "g" * 300
-    cluster.flotilla("acl", "add", f"Group:{long_name}", "--deny", "--operation", "read", "--topic", "other")
-    member = client_of(cluster, Sqs, groups=["pay", long_name])
+    cluster.flotilla("acl", "add", "Group:long", "--deny", "--operation", "read", "--topic", "other")
+    member = client_of(cluster, Sqs, groups=["pay", *(f"long/{n:0400}" for n in range(45))])
     cluster.flotilla("acl", "add", "Group:pay", "--operation", "all", "--topic", "mark")
     eventually("the broker has the ACLs", lambda: member.call("GetQueueUrl", QueueName="mark") != Outcome.DENIED)
     assert member.call("CreateQueue", QueueName="pay-long", Attributes=redrive_policy("pay-dead")) == Outcome.DENIED
-    assert "at most 255 bytes" in member.last_response
+    assert "too many or too long" in member.last_response
     assert "pay-long" not in cluster.flotilla("topic", "list")
 
 
@@ -201,11 +200,40 @@ def test_explain_names_the_group_that_decides(cluster):
 
     assert reason("ann", "Group:staff").startswith("Allow Group:staff")
     assert reason("ann", "Group:staff", "Group:interns").startswith("Deny Group:interns")
+    assert reason("ann", "Group:staff", "Group:interns/eu").startswith("Deny Group:interns")
+    assert reason("ann", "--groups-string", "staff interns").startswith("Deny Group:interns")
+    assert reason("ann", "--groups-string", "staff, eu") == "no ACL allows it"
+    assert reason("ann", "--no-groups-claim").endswith("because the groups are unknown")
     assert reason("Group:staff").startswith("Allow Group:staff")
     assert reason("ann") == reason("User:Group:staff") == "no ACL allows it"
     assert "write Group:staff" in cluster.run("acl", "explain", "ann", "staff", "--consumer", "--topic", "t",
                                               "--group", "g").stderr
     assert not any("problem" in row for row in cluster.ask("acl", "list", "Group:interns"))
+
+
+def test_a_deny_for_a_group_names_the_wildcard_allows_that_it_affects(cluster):
+    for topic, operation in (("wiki", "read"), ("wiki", "write"), ("news", "read")):
+        cluster.flotilla("acl", "add", "*", "--operation", operation, "--topic", topic)
+    warnings = cluster.run("acl", "add", "Group:bots", "--deny", "--operation", "read", "--topic", "wi",
+                           "--prefixed").stderr
+    assert warnings.count("Allow User:*") == 1 and "Allow User:* Read on Topic literal:wiki" in warnings
+
+
+def test_a_quota_for_a_group_is_refused(cluster):
+    for force in ([], ["--force"]):
+        done = cluster.run("quota", "set", "--for-user", "Group:staff", "producer_byte_rate=1000", *force)
+        assert done.returncode != 0 and "quota cannot apply to a group" in done.stderr
+
+
+def test_a_stated_separator_splits_a_string_of_groups(tmp_path):
+    with IdentityProvider(tmp_path) as provider:
+        spaced = GroupsCluster(tmp_path / "cluster", provider)
+        spaced.extra_lines += 'oauth.groups_separator: " "\n'
+        with spaced:
+            spaced.flotilla("topic", "create", "jobs", "--partitions", 1, "--wait")
+            spaced.flotilla("acl", "add", "Group:staff", "--operation", "write", "--topic", "jobs")
+            member = client_of(spaced, Kafka, groups="everyone staff")
+            eventually("a member is served", lambda: member.write() == Outcome.SERVED, PATIENCE_S)
 
 
 def console(cluster, headers):

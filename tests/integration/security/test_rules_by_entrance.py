@@ -176,6 +176,54 @@ def acls_decide(client):
     eventually("a denial", lambda: client.write() == Outcome.DENIED, PATIENCE_S)
 
 
+def deny(client, principal):
+    client.cluster.flotilla("acl", "add", principal, "--deny", "--operation", "all", "--topic", client.queue,
+                            "--prefixed")
+
+
+def until_denied(client):
+    eventually("a denial", lambda: client.write() == Outcome.DENIED, PATIENCE_S)
+
+
+@rule()
+def a_deny_binds_the_subject_of_a_certificate_in_any_spelling(client):
+    until_served(client.write)
+    deny(client, f"User:CN={client.user}, O=corp")
+    until_denied(client)
+
+
+@rule()
+def a_deny_binds_subgroups_and_parts_of_a_string(client):
+    def member(groups):
+        return replace(client, token=token_of(client, groups=groups))
+
+    temps = f"/temps of {client.user}"
+    create_acls(client.cluster.as_admin, [(client.user, replace(permission_of(client), principal_type="User"))])
+    deny(client, f"Group:{temps}")
+    for groups in ([f"{temps}/eu"], f"staff {temps}", f"staff,{temps}/eu"):
+        until_denied(member(groups))
+    until_served(member([f"{temps}2"]).write)
+
+
+@rule()
+def a_part_of_a_string_gains_no_allow(client):
+    until_served(replace(client, token=token_of(client, groups=client.user)).write)
+    assert replace(client, token=token_of(client, groups=f"{client.user}, Europe")).write() == Outcome.DENIED
+
+
+@rule()
+def a_deny_binds_a_token_without_the_claim_unless_an_allow_names_its_user(client):
+    lost = replace(client, token=client.cluster.provider.token(client.user))
+    permission = replace(permission_of(client), principal_type="User")
+    create_acls(client.cluster.as_admin, [("*", permission)])
+    until_served(lost.write)
+    deny(client, "Group:temps")
+    until_denied(lost)
+    until_served(client.write)
+    create_acls(client.cluster.as_admin, [(client.user, permission)])
+    until_served(lost.write)
+
+
 @rule()
 def logins_and_denials_are_audited_with_user_and_address(client):
     until_served(client.write)
@@ -227,14 +275,14 @@ def a_changed_password_gets_nothing_from_its_wait(client):
 
 @rule(**NEVER_WAITS)
 def a_denied_principal_gets_nothing_from_its_wait(client):
-    def deny():
+    def lock_out():
         config = client.cluster["broker1"].config
         lines = [line for line in config.read_text().splitlines() if not line.startswith("deny_principals")]
         config.write_text("\n".join([*lines, f"deny_principals: [User:{client.user}]\n"]))
         client.cluster.reload("broker1")
         eventually("it is denied", lambda: replace(client).write() == Outcome.UNAUTHENTICATED, PATIENCE_S)
 
-    assert_read_gets_nothing(client, deny)
+    assert_read_gets_nothing(client, lock_out)
 
 
 @rule(**NEVER_WAITS)
@@ -384,12 +432,15 @@ SLOW = {guesses_are_slowed_but_not_the_users_who_share_their_address, an_expired
         producer_byte_rate, consumer_byte_rate, request_percentage, controller_mutation_rate,
         a_renewed_certificate_is_served_unless_it_has_lost_its_host, a_denied_principal_gets_nothing_from_its_wait,
         a_listener_at_its_limit_is_reported_and_http_closes_the_longest_idle_connection}
+ONLY_WITH_GROUPS = {a_deny_binds_subgroups_and_parts_of_a_string, a_part_of_a_string_gains_no_allow,
+                    a_deny_binds_a_token_without_the_claim_unless_an_allow_names_its_user}
 
 
 @pytest.mark.parametrize(("check", "entrance"), [
     pytest.param(check, entrance, id=f"{check.__name__}-{name}",
                  marks=[pytest.mark.full] if check in SLOW and name != "sqs" else [])
-    for check, reasons_against in RULES.items() for name, entrance in ENTRANCES.items() if name not in reasons_against])
+    for check, reasons_against in RULES.items() for name, entrance in ENTRANCES.items()
+    if name not in reasons_against and check not in ONLY_WITH_GROUPS])
 def test_rule(cluster, check, entrance):
     check(new_client(cluster, entrance))
 

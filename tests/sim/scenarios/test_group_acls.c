@@ -3,10 +3,9 @@
  * A1  One token gets the same decision at every entrance, and it is that of a plain model.
  * A2  No login succeeds with only some of its groups.
  * A3  A user named Group:x gains nothing from that group's rules, also as an owner.
- * A4  Without oauth.groups_claim, the groups of a token change no decision.
+ * A4  Without oauth.groups_claim, the groups of a token change no decision, and count as unknown.
  * A5  No node grants anything through a token's groups once the token and the grace period are over.
- * A7  A copy path uses no topic that is denied to a principal of its caller that a Deny named
- *     when the path was set.
+ * A7  A copy path uses no topic that is denied to its caller, also if the Deny came later.
  *
  * Logins use the nodes' own verifiers. The requests then enter where the listeners would hand them over.
  * test_group_acls_mirror.c has A6. */
@@ -341,8 +340,9 @@ static void run_rounds(void *claim_option, uint64_t seed)
         for (unsigned i = 0; i < LOGINS_PER_ROUND; i++) {
             unsigned groups = round == 0 ? i : (unsigned)rng_below(&rng, 1U << GROUPS);
             unsigned applies = (claim_option != NULL ? groups : 0) | 3U << GROUPS;
+            bool is_presumed = claim_option == NULL && m.denied != 0 && !(m.allowed & 1U << GROUPS);
             enum outcome expected =
-                (m.allowed & applies) && !(m.denied & applies) ? ALLOWED : DENIED;
+                (m.allowed & applies) && !(m.denied & applies) && !is_presumed ? ALLOWED : DENIED;
             const char *token = token_of(groups);
             for (enum entrance e = 0; e < ENTRANCES; e++) {
                 enum outcome outcome = try_entrance(token, e, 1 + (int)rng_below(&rng, NODES));
@@ -387,6 +387,45 @@ TEST(a_token_whose_groups_cannot_all_be_read_does_not_log_in)
     story_end();
 }
 
+TEST(a_deny_binds_a_token_that_may_be_in_its_group_at_every_entrance)
+{
+    story_begin(1, READS_GROUPS);
+    RUN("acl add * --operation all --topic t");
+    RUN("acl add service --operation all --topic t");
+    RUN("acl add Group:/temps --deny --operation all --topic t");
+    RUN("acl add CN=eve,O=corp --deny --operation all --topic t");
+    expect_everywhere("A1", bearer("ann", HOUR_S, ",\"groups\":[\"/temps/eu\"]"), DENIED);
+    expect_everywhere("A1", bearer("ann", HOUR_S, ",\"groups\":\"/staff /temps\""), DENIED);
+    expect_everywhere("A1", bearer("ann", HOUR_S, ",\"groups\":\"/staff,/temps\""), DENIED);
+    expect_everywhere("A1", bearer("ann", HOUR_S, ""), DENIED);
+    expect_everywhere("A1", bearer("eve", HOUR_S, ",\"groups\":[]"), DENIED);
+    expect_everywhere("A1", bearer("ann", HOUR_S, ",\"groups\":\"/staff,/temps2\""), ALLOWED);
+    expect_everywhere("A1", bearer("ann", HOUR_S, ",\"groups\":[]"), ALLOWED);
+    expect_everywhere("A1", bearer("service", HOUR_S, ""), ALLOWED);
+    story_end();
+}
+
+TEST(a_node_without_the_option_lets_no_token_past_a_deny_for_a_group)
+{
+    const char *claims = ",\"groups\":[\"temps\"]";
+    story_begin(1, NULL);
+    RUN("acl add * --operation all --topic t");
+    RUN("acl add service --operation all --topic t");
+    expect_everywhere("A4", bearer("ann", HOUR_S, claims), ALLOWED);
+    RUN("acl add --force Group:temps --deny --operation all --topic t");
+    expect_everywhere("A4", bearer("ann", HOUR_S, claims), DENIED);
+    expect_everywhere("A4", bearer("service", HOUR_S, ""), ALLOWED);
+    story_end();
+}
+
+TEST(a_part_of_a_string_gains_no_allow)
+{
+    story_begin(1, READS_GROUPS);
+    RUN("acl add Group:Sales --operation all --topic t");
+    expect_everywhere("A1", bearer("ann", HOUR_S, ",\"groups\":\"Sales, Europe\""), DENIED);
+    story_end();
+}
+
 static enum outcome set_dead_letter_topic(const char *user, const char *claims, const char *topic)
 {
     struct visit a = { bearer(user, HOUR_S, claims), FORWARDED, 1, topic, .outcome = PENDING };
@@ -414,10 +453,10 @@ TEST(a_user_with_the_name_of_a_group_gains_nothing)
     expect_everywhere("A3", bearer("Group:staff", HOUR_S, ""), DENIED);
     INVARIANT("A3", set_dead_letter_topic("Group:staff", "", "dlq.a") == DENIED);
     assert_int_equal(set_dead_letter_topic("Group:staff", ",\"groups\":[\"x\"]", "dlq.b"), ALLOWED);
-    INVARIANT("A3", strcmp(owner(), "10.0.0.9 User:Group:staff") == 0);
+    INVARIANT("A3", strcmp(owner(), "10.0.0.9 User:Group:staff\tGroup:x") == 0);
     assert_int_equal(set_dead_letter_topic("ann", ",\"groups\":[\"all\",\"staff\"]", "dlq.a"),
                      ALLOWED);
-    assert_string_equal(owner(), "10.0.0.9 Group:staff");
+    assert_string_equal(owner(), "10.0.0.9 Group:staff\tUser:ann\tGroup:all\tGroup:staff");
     story_end();
 }
 
@@ -439,9 +478,9 @@ TEST(an_owner_may_read_no_topic_that_its_caller_is_denied)
         const char *groups = ",\"groups\":[\"interns\",\"staff\"]";
         const char *topic = arena_printf(&arena, "dlq.%d", i);
         const char *cards = arena_printf(&arena, "cards.%d", i);
-        RUN("acl add %s --deny --operation read --topic %s", denied[i], cards);
         flotilla_run(cluster.f, 2000);
         assert_int_equal(set_dead_letter_topic("ann", groups, topic), ALLOWED);
+        RUN("acl add %s --deny --operation read --topic %s", denied[i], cards);
         RUN("acl add Group:staff --operation read --topic %s", cards);
         INVARIANT("A7", !owner_may_read(cards));
         assert_true(owner_may_read("t"));

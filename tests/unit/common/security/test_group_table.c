@@ -1,6 +1,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/feature_level.h"
 #include "common/base/metrics.h"
 #include "common/security/copy_path.h"
 #include "common/security/group_list.h"
@@ -16,6 +17,7 @@ static struct metrics *metrics;
 static struct authorizer *authorizer;
 static struct acl_set *acls;
 static const struct env_ip ip;
+static int32_t level;
 
 static void use_acls(struct acl_set *take_acls)
 {
@@ -27,6 +29,7 @@ static void use_acls(struct acl_set *take_acls)
 static int setup(void **state)
 {
     world = sim_single_new(1, NULL, NULL);
+    level = FEATURE_LEVEL_8;
     metrics = metrics_new();
     authorizer = authorizer_new(world.env, metrics, NULL);
     authorizer_set_mode(authorizer, AUTHORIZER_ENFORCE);
@@ -142,9 +145,9 @@ static const char *owner_for(struct principal caller)
     };
     char text[COPY_OWNER_TEXT_SIZE];
     if (!copy_owner_choose(authorizer, &(struct authorizer_client){ &caller, .ip = &ip }, &needs,
-                           &owner, &(struct copy_refusal){ { 0 } }))
+                           level, text, &(struct copy_refusal){ { 0 } }))
         return "none";
-    assert_true(copy_owner_parse(slice_of_text(copy_owner_text(&owner, text)), &owner));
+    assert_true(copy_owner_parse(slice_of_text(text), &owner));
     return principal_text(&owner.principal);
 }
 
@@ -166,40 +169,53 @@ TEST(the_owner_is_the_user_or_else_the_first_group_whose_rules_suffice)
 /* The owner of the dead letters of "workers", or else the refusal. */
 static const char *dead_letter_owner(struct principal principal, bool is_destination_missing)
 {
-    static struct copy_owner owner;
     static struct copy_refusal why;
     static char text[COPY_OWNER_TEXT_SIZE];
     struct authorizer_client caller = { &principal, .ip = &ip };
     struct copy_dead_letters path = { slice_of_text("workers"), slice_of_text("pay-dead"),
                                       is_destination_missing };
     struct copy_needs needs = copy_needs_of_dead_letters(authorizer, &caller, &path);
-    return copy_owner_choose(authorizer, &caller, &needs, &owner, &why)
-               ? strchr(copy_owner_text(&owner, text), ' ') + 1
-               : why.text;
+    return copy_owner_choose(authorizer, &caller, &needs, level, text, &why) ? strchr(text, ' ') + 1
+                                                                             : why.text;
 }
 
-TEST(the_principals_of_the_caller_that_a_deny_names_are_stored_in_every_mode)
+TEST(all_principals_of_the_caller_are_stored_in_every_mode)
 {
     use_acls(ACL_SET(ALLOW("Group:a", ALL, "pay-+"), ALLOW("User:bob", ALL, "pay-+"),
                      ALLOW("Group:c", READ, "x"), DENY(ACL_ANY_USER, READ, "pay-x+"),
                      DENY("Group:a", READ, "hr"), DENY("Group:b", READ, "hr"),
                      DENY("User:ann", CREATE, "*")));
     struct principal ann = member("ann", LIST("Group:a\0Group:b\0Group:c"));
-    assert_string_equal(dead_letter_owner(ann, true), "Group:a\tUser:ann\tGroup:b");
+    assert_string_equal(dead_letter_owner(ann, true),
+                        "Group:a\tUser:ann\tGroup:a\tGroup:b\tGroup:c");
     assert_string_equal(dead_letter_owner(member("bob", LIST("Group:b")), false),
                         "User:bob\tGroup:b");
     authorizer_set_mode(authorizer, AUTHORIZER_AUDIT);
-    assert_string_equal(dead_letter_owner(ann, false), "Group:a\tUser:ann\tGroup:b");
+    assert_string_equal(dead_letter_owner(ann, false),
+                        "Group:a\tUser:ann\tGroup:a\tGroup:b\tGroup:c");
     authorizer_add_super_user(authorizer, "User:ann");
     assert_string_equal(dead_letter_owner(ann, false), "User:ann");
 }
 
-TEST(restrictions_beyond_their_limits_are_refused)
+TEST(restrictions_that_do_not_fit_leave_the_groups_unknown_unless_a_deny_binds_them)
+{
+    char list[200 * 16];
+    size_t n = 0;
+    for (int g = 0; g < 200; g++) n += (size_t)sprintf(list + n, "Group:/t%03d/eu", g) + 1;
+    use_acls(ACL_SET(ALLOW("User:ann", ALL, "pay-+"), DENY("Group:/t150", READ, "hr")));
+    struct principal ann = member("ann", slice_of(list, n));
+    assert_int_equal(strlen(dead_letter_owner(ann, false)), strlen("User:ann") + n);
+    level = FEATURE_LEVEL_7;
+    assert_string_equal(dead_letter_owner(ann, false), "User:ann\tGroup:*\tGroup:/t150/eu");
+}
+
+TEST(denied_groups_beyond_the_limits_of_level_7_are_refused)
 {
     static const struct {
         int count, name_bytes;
         bool is_refused;
-    } rows[] = { { 16, 36, false }, { 17, 2, true }, { 3, 250, true }, { 1, 256, true } };
+    } rows[] = { { 16, 36, false }, { 17, 36, true }, { 3, 250, true }, { 1, 256, true } };
+    level = FEATURE_LEVEL_7;
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         char list[2048];
         size_t n = 0;
@@ -217,20 +233,28 @@ TEST(restrictions_beyond_their_limits_are_refused)
             acl_set_add(acls, &deny, 1);
         }
         const char *result = dead_letter_owner(member("ann", slice_of(list, n)), false);
-        assert_non_null(strstr(result, rows[i].is_refused ? "at most 16" : "User:ann\tGroup:"));
+        assert_non_null(
+            strstr(result, rows[i].is_refused ? "too many or too long" : "User:ann\tGroup:"));
     }
 }
 
 TEST(an_owner_with_an_unreadable_or_missing_restriction_cannot_be_parsed)
 {
     struct copy_owner owner;
-    char text[COPY_OWNER_TEXT_SIZE];
     assert_false(copy_owner_parse(slice_of_text("::1 Group:a\t"), &owner));
     assert_false(copy_owner_parse(slice_of_text("::1 Group:a\tGroup:b\tRole:c"), &owner));
     assert_true(copy_owner_parse(slice_of_text("::1 Group:a\tGroup:b c"), &owner));
-    assert_string_equal(copy_owner_text(&owner, text), "::1 Group:a\tGroup:b c");
-    owner.is_incomplete = true;
-    assert_false(copy_owner_parse(slice_of_text(copy_owner_text(&owner, text)), &owner));
+    assert_false(copy_owner_parse(slice_of_text("unknown"), &owner));
+}
+
+TEST(the_groups_behind_a_group_that_release_7_made_an_owner_are_unknown)
+{
+    struct copy_owner owner;
+    assert_true(copy_owner_parse(slice_of_text("::1 Group:a\tGroup:b"), &owner));
+    assert_true(owner.restrictions.are_groups_unknown);
+    assert_true(copy_owner_parse(slice_of_text("::1 Group:a\tUser:ann\tGroup:a"), &owner));
+    assert_false(owner.restrictions.are_groups_unknown);
+    assert_string_equal(principal_text(&owner.user), "User:ann");
 }
 
 TEST(the_owner_of_dead_letters_reads_some_topic_and_if_possible_all_of_the_caller)
@@ -239,7 +263,7 @@ TEST(the_owner_of_dead_letters_reads_some_topic_and_if_possible_all_of_the_calle
                      ALLOW("Group:b", READ, "orders"), ALLOW("Group:r", READ, "orders"),
                      ALLOW("Group:w", WRITE, "pay-dead")));
     assert_string_equal(dead_letter_owner(member("ann", LIST("Group:a\0Group:b")), false),
-                        "Group:b");
+                        "Group:b\tUser:ann\tGroup:a\tGroup:b");
     assert_non_null(strstr(dead_letter_owner(member("ann", LIST("Group:r\0Group:w")), false),
                            "any single one"));
 }

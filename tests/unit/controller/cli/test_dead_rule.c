@@ -59,14 +59,21 @@ TEST(a_mistyped_principal_gets_the_right_spelling)
                     { "User:ana,bob", "not a list" },
                     { "User:ana;User:bob", "second principal" },
                     { "User:anonymous", "ANONYMOUS" },
-                    { "User:cn = ana, OU=Shop", "write CN=ana,OU=Shop" },
-                    { "User:/CN=ana/O=Shop", "RFC2253" },
+                    { "User:cn = ana, OU=Shop", NULL },
+                    { "User:/CN=ana/O=Shop", NULL },
                     { "User:a\tb", "control characters" },
                     { "Group:/eng/data platform, west", NULL },
                     { "Group:*", "no wildcard" },
                     { "group:staff", "write Group:staff" },
                     { "Role:staff", "no roles" },
                     { "Admin:root", "deny_principals" },
+                    { 0 },
+                });
+    acl.permission = ACL_PERMISSION_ALLOW;
+    assert_acls(&acl, &acl.principal,
+                (const struct example[]){
+                    { "User:cn = ana, OU=Shop", "write CN=ana,OU=Shop" },
+                    { "User:/CN=ana/O=Shop", "RFC2253" },
                     { 0 },
                 });
 }
@@ -128,6 +135,7 @@ TEST(a_quota_for_a_mistyped_client_is_dead)
         { "user", { "loader", NULL } },
         { "user", { "Admin:root", NULL } },
         { "user", { "User:loader", "write loader" } },
+        { "user", { "Group:staff", "to a group" } },
         { "user", { "*", "--default-user" } },
         { "user", { "Node:broker/1", "exempt" } },
         { "client-id", { "<default>", "--default-client-id" } },
