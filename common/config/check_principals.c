@@ -22,7 +22,9 @@ static bool check_list(struct config *c, const char *key, struct err *err)
         char where[CONFIG_WHERE_SIZE];
         struct err why;
         enum name_mistake mistake = mistake_of(c, list->item[i], &why);
-        if (mistake == NAME_DOUBTFUL)
+        /* A subject in any spelling binds a Deny. */
+        bool binds = strcmp(key, "deny_principals") == 0 && strchr(list->item[i], '=') != NULL;
+        if (mistake == NAME_DOUBTFUL && !binds)
             config_warn(c, "a principal may match no client key=%s principal=\"%s\" reason=\"%s\"",
                         key, list->item[i], why.text);
         if (mistake != NAME_MISTAKEN) continue;

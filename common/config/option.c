@@ -209,6 +209,10 @@ const struct config_option config_options[] = {
           "Claim of a token that lists the user's groups, which ACLs name as Group:NAME. Dots select "
           "a nested claim, as in realm_access.roles. Empty means that users have no groups. Set it "
           "on every node that accepts tokens, after any upgrade has been finalized." },
+    { "oauth.groups_separator", OPTIONAL_TEXT, OF_BOTH(security.oauth.groups_separator),
+      .help =
+          "Text between the groups of a claim that is one string, such as a comma or a space. "
+          "Empty means that an Allow must name the whole string. A Deny binds any part of it." },
     { "connections.max.reauth.ms", CONFIG_DURATION, 0, DAYS(365), .plain_ms = true, .preset = "0",
       OF_BOTH(security.max_reauth_ms),
       .help =

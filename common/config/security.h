@@ -70,6 +70,7 @@ struct config_oauth {
     char audience[CONFIG_TEXT_SIZE];
     char principal_claim[CONFIG_TEXT_SIZE];
     char groups_claim[CONFIG_TEXT_SIZE];
+    char groups_separator[CONFIG_TEXT_SIZE];
     bool allow_missing_audience;
     bool is_offered; /* derived: some port of this process accepts tokens */
 };

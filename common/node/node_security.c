@@ -4,6 +4,7 @@
 #include "common/oauth/oauth.h"
 #include "common/rpc/gate.h"
 #include "common/security/authorizer.h"
+#include "common/security/deny_match.h"
 
 static const char *const MODES[] = {
     [CONFIG_AUTHORIZATION_OFF] = "authorization=off",
@@ -31,7 +32,7 @@ static bool is_denied(const void *owner, const struct principal *principal)
 {
     const struct config_principals *denied = owner;
     for (size_t i = 0; i < denied->count; i++) {
-        if (principal_matches(principal, denied->item[i])) return true;
+        if (deny_binds(denied->item[i], principal)) return true;
     }
     return false;
 }
@@ -48,7 +49,8 @@ static enum status open_oauth(struct node *n, const struct config_oauth *config,
                     .audience = config->audience,
                     .principal_claim = config->principal_claim,
                     .allows_missing_audience = config->allow_missing_audience,
-                    .groups_claim = config->groups_claim[0] != '\0' ? config->groups_claim : NULL },
+                    .groups_claim = config->groups_claim[0] != '\0' ? config->groups_claim : NULL,
+                    .groups_separator = config->groups_separator },
         .data_directory = n->identity.folder,
     };
     return oauth_open(&opts, out, err);
@@ -69,10 +71,10 @@ enum status node_security_open(struct node *n, const struct config_security *con
     };
     struct principal self;
     enum status s = STATUS_OK;
-    if (config->oauth.groups_claim[0] != '\0')
-        settings.authenticator.groups = authorizer_groups(service_authorizer(n->service));
+    settings.authenticator.groups = authorizer_groups(service_authorizer(n->service));
+    settings.authenticator.ignores_groups = config->oauth.groups_claim[0] == '\0';
     if (config->oauth.is_offered)
-        n->identity.security.token_use = settings.authenticator.groups != NULL
+        n->identity.security.token_use = !settings.authenticator.ignores_groups
                                              ? TOKEN_USE_WITH_GROUPS
                                              : TOKEN_USE_WITHOUT_GROUPS;
     if (n->identity.security.token_use == TOKEN_USE_WITH_GROUPS)

@@ -349,13 +349,15 @@ static const char *check_claims(const json_t *claims, const struct jwt_policy *p
     return NULL;
 }
 
-static const char *read_groups(struct slice part, const char *path, struct buf **groups)
+static const char *read_groups(struct slice part, const struct jwt_policy *policy,
+                               struct buf **groups)
 {
     uint8_t *bytes = NULL;
     size_t n = 0;
     if (!cjose_base64url_decode((const char *)part.at, part.n, &bytes, &n, NULL))
         return "the token's claims are malformed";
-    const char *why = groups_claim_read(slice_of(bytes, n), path, groups);
+    const char *why = groups_claim_read(slice_of(bytes, n), policy->groups_claim,
+                                        policy->groups_separator, groups);
     free(bytes);
     return why;
 }
@@ -404,6 +406,6 @@ enum token_verdict jwt_verify(struct slice token, const struct jwks *keys,
     out->reason = check_claims(claims, policy, wall_ms, out);
     json_decref(claims);
     if (out->reason == NULL && policy->groups_claim != NULL)
-        out->reason = read_groups(parts[PAYLOAD], policy->groups_claim, &out->groups);
+        out->reason = read_groups(parts[PAYLOAD], policy, &out->groups);
     return out->reason == NULL ? TOKEN_VALID : TOKEN_INVALID;
 }

@@ -22,7 +22,8 @@ struct jwt_policy {
     const char *audience; /* separated by commas; a token must name one of them */
     const char *principal_claim;
     bool allows_missing_audience;
-    const char *groups_claim; /* NULL: tokens carry no groups */
+    const char *groups_claim;     /* NULL: tokens carry no groups */
+    const char *groups_separator; /* NULL or empty: a string is one group */
 };
 
 /* Returns TOKEN_KEY_PENDING if the token names a key that is not in `keys`, which may be NULL. */

@@ -7,6 +7,7 @@
 #include "common/base/feature_level.h"
 #include "common/base/hash_table.h"
 #include "common/security/access.h"
+#include "common/security/group_list.h"
 #include "common/security/group_table.h"
 #include "common/security/password_checker.h"
 
@@ -77,10 +78,14 @@ const char *authenticator_add_groups(struct authenticator *a, struct token_claim
     if (a->settings.groups == NULL) return NULL;
     /* An older node would ignore the groups of a forwarded request. */
     if (a->feature_level == NULL || *a->feature_level < FEATURE_LEVEL_7)
-        return "oauth.groups_claim needs feature level 7; run flotilla cluster upgrade --finalize, or "
-               "remove the option";
-    if (claims->groups == NULL) return NULL;
-    struct token_groups set = { buf_slice(claims->groups), (int32_t)claims->lifetime_ms };
+        return a->settings.ignores_groups
+                   ? NULL
+                   : "oauth.groups_claim needs feature level 7; run flotilla cluster upgrade --finalize, or "
+                     "remove the option";
+    struct token_groups set = { slice_of(GROUPS_UNKNOWN, sizeof GROUPS_UNKNOWN),
+                                (int32_t)claims->lifetime_ms };
+    if (!a->settings.ignores_groups)
+        set.list = claims->groups != NULL ? buf_slice(claims->groups) : SLICE_NULL;
     return group_table_import(a->settings.groups, set, &claims->principal)
                ? NULL
                : "the unexpired tokens have too many different sets of groups";

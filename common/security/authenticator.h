@@ -20,7 +20,8 @@ struct authenticator_settings {
     bool (*is_denied)(const void *owner, const struct principal *principal);
     const void *owner;
     struct token_verifier *token_verifier; /* NULL without OAUTHBEARER */
-    struct group_table *groups;            /* NULL unless the verifier reads groups */
+    struct group_table *groups;            /* may be NULL without a verifier */
+    bool ignores_groups; /* the verifier reads none, so those of every token are unknown */
 };
 
 struct authenticator *authenticator_new(struct env *env, struct metrics *metrics);

@@ -183,7 +183,8 @@ static void start_groups(struct bridge_call *call)
     struct slice rest = group_table_export(authorizer_groups(authorizer), &q->user).list;
     size_t n = strlen(GROUP_PREFIX);
     for (struct slice group; (group = group_list_next(&rest)).n > 0;)
-        json_array_append_new(q->groups, show_text(slice_of(group.at + n, group.n - n)));
+        if (group_is_membership(group))
+            json_array_append_new(q->groups, show_text(slice_of(group.at + n, group.n - n)));
     bridge_finish(call);
 }
 

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 #include "common/config/config.h"
+#include "common/security/deny_match.h"
 #include "common/security/principal.h"
 
 struct reported {
@@ -62,12 +63,14 @@ void broker_rules_note(struct broker_rules *rules, const struct broker_heartbeat
     copy_principals(&q->deny_principals, &b->deny_principals);
 }
 
-static bool lists(const struct config_principals *list, struct slice principal)
+static bool lists(const struct config_principals *list, struct slice principal, bool is_deny)
 {
     struct principal parsed;
     if (!principal_parse(&parsed, principal)) return false;
     for (size_t i = 0; i < list->count; i++)
-        if (principal_matches(&parsed, list->item[i])) return true;
+        if (is_deny ? deny_binds(list->item[i], &parsed)
+                    : principal_matches(&parsed, list->item[i]))
+            return true;
     return false;
 }
 
@@ -84,8 +87,8 @@ struct broker_verdict broker_rules_strictest(const struct broker_rules *rules,
     for (const struct reported *b = rules->brokers; b != NULL; b = b->hh.next) {
         if (is_any_alive && !sessions_is_alive(sessions, b->node_id)) continue;
         if (b->mode > verdict.origin.mode) verdict.origin.mode = b->mode;
-        verdict.origin.is_super_user &= lists(&b->super_users, principal);
-        if (lists(&b->deny_principals, principal)) verdict.denied_by = b->node_id;
+        verdict.origin.is_super_user &= lists(&b->super_users, principal, false);
+        if (lists(&b->deny_principals, principal, true)) verdict.denied_by = b->node_id;
     }
     return verdict;
 }

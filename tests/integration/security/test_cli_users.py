@@ -257,7 +257,8 @@ def test_the_configuration_names_a_principal_that_would_match_no_client(key, pri
     done = subprocess.run([build_bin() / "flotilla-broker", "--set", f"{key}={principal}", "--print-config"],
                           env={}, text=True, capture_output=True, check=False, timeout=60)
     assert done.returncode == status
-    assert advice in done.stderr
+    binds_anyway = (key, principal) == ("deny_principals", "User:CN=ana")
+    assert (advice in done.stderr) != binds_anyway
 
 
 # ---- files ----

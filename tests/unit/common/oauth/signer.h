@@ -15,7 +15,8 @@
     "\"y\":\"x_FEzRu9m36HLN_tue659LNpXW6pCyStikYjKIWI5a0\""
 #define SIGNER_JWKS(id) "{\"keys\":[{\"kid\":\"" id "\"," SIGNER_POINT "}]}"
 
-static const struct jwt_policy SIGNER_POLICY = { "issuer", "kafka", "sub", false, NULL };
+static const struct jwt_policy SIGNER_POLICY = { "issuer", "kafka", "sub",
+                                                 .allows_missing_audience = false };
 
 /* The caller frees the token. */
 static inline char *sign_with(const char *key, const char *header, struct slice claims)

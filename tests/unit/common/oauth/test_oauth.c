@@ -109,7 +109,8 @@ static struct token_claims judge_audience(const struct jwt_policy *policy, const
 
 TEST(token_needs_one_of_the_configured_audiences)
 {
-    struct jwt_policy policy = { "issuer", "kafka , api://kafka,", "sub", false, NULL };
+    struct jwt_policy policy = { "issuer", "kafka , api://kafka,", "sub",
+                                 .allows_missing_audience = false };
     assert_null(judge_audience(&policy, "\"aud\":\"kafka\",").reason);
     assert_null(judge_audience(&policy, "\"aud\":[\"x\",\"api://kafka\"],").reason);
     assert_null(judge_audience(&policy, "\"aud\":\"kafka , api://kafka,\",").reason);
@@ -119,7 +120,7 @@ TEST(token_needs_one_of_the_configured_audiences)
 
 TEST(token_without_an_audience_is_accepted_only_by_choice)
 {
-    struct jwt_policy policy = { "issuer", "", "sub", true, NULL };
+    struct jwt_policy policy = { "issuer", "", "sub", .allows_missing_audience = true };
     assert_reason(judge_audience(&SIGNER_POLICY, ""), "oauth.allow_missing_audience");
     assert_null(judge_audience(&policy, "").reason);
     assert_reason(judge_audience(&policy, "\"aud\":\"other\","), "another audience");
