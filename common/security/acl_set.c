@@ -84,7 +84,7 @@ struct level {
     struct subject *by_principal;
     const struct subject *any_user, *denied_groups;
     struct deny_key *by_key, *newest_key;
-    size_t longest_denied_bytes; /* of the principals that have keys */
+    size_t longest_denied_bytes[2]; /* among the users and among the groups that have keys */
 };
 
 struct acl_set {
@@ -306,8 +306,10 @@ static void index_deny(struct level *level, struct slice principal)
     if (subject->has_deny) return;
     subject->has_deny = true;
     deny_keys_of_rule(principal, add_key, level);
-    if (principal.n > level->longest_denied_bytes) level->longest_denied_bytes = principal.n;
-    if (!group_is_principal(principal)) return;
+    bool is_group = group_is_principal(principal);
+    if (principal.n > level->longest_denied_bytes[is_group])
+        level->longest_denied_bytes[is_group] = principal.n;
+    if (!is_group) return;
     subject->next_denied_group = level->denied_groups;
     level->denied_groups = subject;
 }
@@ -634,13 +636,14 @@ static void add_denies_of_all_groups(struct candidates *found)
 static void add_name(struct candidates *found, struct slice name, enum relation relation)
 {
     size_t longest_bytes = 0;
+    bool is_group = group_is_principal(name) || group_parts_of(name).n > 0;
     for (size_t l = 0; l < levels_of(found->set); l++) {
         const struct level *level = found->set->levels[l];
         const struct subject *subject;
         HASH_FIND(hh, level->by_principal, name.at, name.n, subject);
         add_subject(found, subject, relation);
-        if (level->longest_denied_bytes > longest_bytes)
-            longest_bytes = level->longest_denied_bytes;
+        if (level->longest_denied_bytes[is_group] > longest_bytes)
+            longest_bytes = level->longest_denied_bytes[is_group];
     }
     if (longest_bytes > 0) deny_keys_of_caller(name, longest_bytes, add_denies_of_key, found);
 }
