@@ -22,9 +22,9 @@ struct jwt_policy {
     const char *audience; /* separated by commas; a token must name one of them */
     const char *principal_claim;
     bool allows_missing_audience;
-    const char *groups_claim; /* NULL: tokens carry no groups */
-    const char
-        *console_audience; /* like `audience`, for tokens that only the console accepts; or NULL */
+    const char *groups_claim;     /* NULL: tokens carry no groups */
+    const char *groups_separator; /* NULL or empty: a string is one group */
+    const char *console_audience; /* of tokens that only the console accepts; may be NULL */
 };
 
 /* Returns TOKEN_KEY_PENDING if the token names a key that is not in `keys`, which may be NULL. */
