@@ -403,6 +403,11 @@ class Passwords:
     def delete(self, mechanism):
         self.alter(deletions=[{"name": self.user, "mechanism": mechanism}])
 
+    def mechanisms(self):
+        with self.cluster.wire("controller1", "control", certs=self.cluster.admin) as admin:
+            (result,) = admin.ask("DescribeUserScramCredentials", 0, users=[{"name": self.user}])["results"]
+        return [credential["mechanism"] for credential in result["credentials"]]
+
     def opens(self, password, source):
         """Failed logins slow down their address, so each test has its own."""
         with self.cluster.wire("broker1", source=source) as connection:
@@ -432,8 +437,19 @@ def test_a_password_that_is_changed_or_deleted_for_one_mechanism_opens_nothing(c
     assert user.opens("old", source) == NEITHER
 
 
+@pytest.mark.parametrize("mechanism", [1, 2], ids=["SHA-256", "SHA-512"])
+def test_credentials_that_were_set_together_end_together(cluster, mechanism):
+    changed, deleted = Passwords(cluster, f"rotated{mechanism}"), Passwords(cluster, f"removed{mechanism}")
+    changed.set(mechanism, "new")
+    deleted.delete(mechanism)
+    assert (changed.mechanisms(), deleted.mechanisms()) == ([mechanism], [])
+
+
 def test_deleting_the_older_credential_keeps_the_latest_password(cluster):
     user = Passwords(cluster, "migrating")
+    user.set(1, "old")
+    user.set(2, "newer")
     user.set(2, "new")
+    assert user.mechanisms() == [1, 2]  # they were set separately
     user.delete(1)
     eventually("the new password works", lambda: user.opens("new", "127.0.0.23") == BOTH, seconds=15)
