@@ -8,11 +8,13 @@
  *
  * A pending session ends at its deadline. It also ends when a newcomer needs its place, if it is
  * silent or its address has the most pending sessions. An open one ends when its principal is deleted or
- * denied, or at its first request after it expires. */
+ * denied, or at its first request after it expires. If its password is replaced, it ends after
+ * PASSWORD_GRACE_MS, unless it has re-authenticated. The operator deploys the new one meanwhile. */
 #include <stdlib.h>
 
 #include "common/activity/refusals.h"
 #include "common/base/assert.h"
+#include "common/base/crc32c.h"
 #include "common/rpc/gate_private.h"
 #include "common/rpc/service.h"
 #include "common/security/password_checker.h"
@@ -20,7 +22,8 @@
 
 enum {
     LOGIN_DEADLINE_MS = 10000,
-    PENDING_MAX = 1024, /* per listener */
+    PASSWORD_GRACE_MS = 55 * 60 * 1000, /* the manual promises the end within an hour */
+    PENDING_MAX = 1024,                 /* per listener */
     PENDING_ACCOUNT_BYTES = 32 << 20,
     EVICTABLE_AFTER_US = 1000 * 1000,
 };
@@ -33,7 +36,7 @@ static const char *const END_NAMES[SESSION_ENDS] = {
 };
 
 static const char ANONYMOUS_DENIED[] = "User:ANONYMOUS is in deny_principals";
-static const char NO_METADATA[] = "this broker has not received the users and ACLs yet";
+static const char NO_METADATA[] = "this broker has not received the users and ACLs in force yet";
 
 /* ---- the state of a session ---- */
 
@@ -88,6 +91,7 @@ void gate_session_set_state(struct gate_session *s, enum session_state state)
     } else if (!env_timer_is_running(&s->deadline)) {
         start_deadline(s);
     }
+    if (state == SESSION_ENDED) env_timer_stop(s->gate->env, &s->grace);
     if (state == SESSION_OPEN) connection_unrestrict(s->connection);
 }
 
@@ -151,6 +155,42 @@ void gate_session_end(struct gate_session *s, enum session_end end, const char *
     connection_drain(s->connection);
 }
 
+/* ---- replaced passwords ---- */
+
+/* 0 if the user has no credential for the method. */
+static uint32_t stamp_of(const struct gate_session *s, enum auth_method method)
+{
+    const struct scram_credential *c =
+        authenticator_credential(s->gate->authenticator, principal_name(&s->caller->principal),
+                                 method);
+    return c != NULL ? crc32c(0, c->stored_key, sizeof c->stored_key) | 1 : 0;
+}
+
+void gate_session_note_login(struct gate_session *s)
+{
+    s->password_stamp = s->method != AUTH_OAUTHBEARER ? stamp_of(s, s->method) : 0;
+    s->latest_password_stamp = stamp_of(s, AUTH_PLAIN);
+    env_timer_stop(s->gate->env, &s->grace);
+}
+
+/* A new password for one mechanism can delete the credential of the other. That is a replacement
+ * too, unlike a deletion that brings no new password. */
+static bool has_replaced_password(const struct gate_session *s)
+{
+    if (s->password_stamp == 0) return false;
+    uint32_t own = stamp_of(s, s->method);
+    if (own != 0) return own != s->password_stamp;
+    uint32_t latest = stamp_of(s, AUTH_PLAIN);
+    return latest != 0 && latest != s->latest_password_stamp;
+}
+
+static void on_grace_over(struct env_timer *t)
+{
+    struct gate_session *s = CONTAINER_OF(t, struct gate_session, grace);
+    gate_session_end(s, SESSION_END_REVOKED, "the session's password has been replaced");
+    connection_close(s->connection);
+}
+
 /* ---- opening ---- */
 
 /* On a control listener, nodes are anonymous until their Hello. An anonymous caller is therefore
@@ -162,6 +202,7 @@ static bool is_admitted(const struct gate_session *s)
     if (principal->kind == PRINCIPAL_ANONYMOUS &&
         ((s->listener->kind == LISTENER_CONTROL && !s->is_client) || gate_session_is_pending(s)))
         return true;
+    if (has_replaced_password(s)) return !authenticator_denies(s->gate->authenticator, principal);
     return authenticator_admits(s->gate->authenticator, principal, s->method);
 }
 
@@ -299,6 +340,7 @@ void gate_session_note_hello(struct gate_session *s)
     if (s->state != SESSION_OPEN && s->state != SESSION_AWAITS_HANDSHAKE) return;
     principal_init_node(&caller->principal, caller->greeting.process);
     s->expires_us = 0;
+    s->password_stamp = 0;
     gate_session_set_state(s, SESSION_OPEN);
 }
 
@@ -384,6 +426,8 @@ static void review_sessions(struct gate *g)
         else if (!is_admitted(s))
             gate_session_end(s, SESSION_END_REVOKED,
                              "the user was deleted or is in deny_principals");
+        else if (!env_timer_is_running(&s->grace) && has_replaced_password(s))
+            env_timer_start(g->env, &s->grace, PASSWORD_GRACE_MS, on_grace_over);
         if (s->state == SESSION_ENDED) connection_close(s->connection);
     }
     if (g->on_change != NULL) g->on_change(g->on_change_arg);

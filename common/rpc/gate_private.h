@@ -57,6 +57,9 @@ struct gate_session {
     bool is_client;              /* while anonymous, it sent a request that no node sends */
     struct list node, pending_node;
     struct env_timer deadline; /* runs in SESSION_AWAITS_HANDSHAKE and SESSION_IN_SASL */
+    /* Of the user's credentials at the login: for `method`, and the latest. 0 without a password. */
+    uint32_t password_stamp, latest_password_stamp;
+    struct env_timer grace; /* runs once the session's password has been replaced */
     /* In SESSION_IN_SASL */
     struct sasl_server *sasl;
     enum auth_method sasl_method;
@@ -65,6 +68,8 @@ struct gate_session {
 };
 
 void gate_session_set_state(struct gate_session *s, enum session_state state);
+/* Remembers the password, if any, with which the session has just logged in. */
+void gate_session_note_login(struct gate_session *s);
 /* Counts and logs the end, and closes the connection once its responses have left. */
 void gate_session_end(struct gate_session *s, enum session_end end, const char *reason);
 /* Writes an audit event with the session's address and listener. */

@@ -1,4 +1,5 @@
 #include "common/rpc/login.h"
+#include "common/security/access_rows.h"
 #include "tests/lib/c/test.h"
 #include "tests/unit/common/rpc/secured.h"
 
@@ -327,6 +328,76 @@ TEST(deleting_a_user_closes_only_its_connections)
     assert_true(is_disconnected(w));
     connect_to(w, SASL_PORT);
     assert_rejected(w, log_in(w, "alice", PASSWORD));
+}
+
+static void work_for_minutes(struct world *w, int minutes)
+{
+    for (int i = 0; i < minutes; i++) {
+        assert_string_equal(who_am_i(w), "User:alice");
+        sim_run_for(w->sim, 60000);
+    }
+}
+
+static void log_in_with_sha_256(struct world *w)
+{
+    struct scram_exchange x;
+    scram_challenge(w, &x, SCRAM_SHA_256, "alice", PASSWORD);
+    assert_int_equal(authenticate(w, x.reply).error_code, KAFKA_NONE);
+}
+
+static void keep_only_sha_512(struct world *w, const char *password, bool is_superseded)
+{
+    static const uint8_t secret[ACCESS_SECRET_BYTES] = { 1 };
+    struct stored_credential row =
+        access_credential_to_row(slice_of_text("alice"), credential_of(SCRAM_SHA_512, password));
+    row.is_superseded = is_superseded;
+    set_tables(w, &(struct access_tables){ .secret = slice_of(secret, sizeof secret),
+                                           .credentials = { .at = &row, .n = 1 } });
+}
+
+TEST(session_of_a_replaced_password_ends_within_an_hour_of_the_first_change)
+{
+    struct world *w = *state;
+    log_in(w, "alice", PASSWORD);
+    set_users(w, USERS, 3, "new");
+    work_for_minutes(w, 30);
+    set_users(w, USERS, 3, "newer");
+    work_for_minutes(w, 25);
+    assert_true(is_disconnected(w));
+    assert_true(metric(w, "sessions_closed_total{reason=\"revoked\"}") == 1);
+}
+
+TEST(session_that_reauthenticates_with_the_new_password_stays_open)
+{
+    struct world *w = *state;
+    log_in(w, "alice", PASSWORD);
+    set_users(w, USERS, 3, "new");
+    assert_int_equal(log_in(w, "alice", "new").error_code, KAFKA_NONE);
+    set_users(w, USERS, 2, "new");
+    work_for_minutes(w, 70);
+}
+
+TEST(new_password_for_the_other_mechanism_leaves_a_session_the_same_hour)
+{
+    struct world *w = *state;
+    log_in_with_sha_256(w);
+    keep_only_sha_512(w, "new", false);
+    work_for_minutes(w, 55);
+    assert_true(is_disconnected(w));
+}
+
+TEST(deletion_ends_a_session_at_once_also_after_a_new_password)
+{
+    struct world *w = *state;
+    log_in_with_sha_256(w);
+    keep_only_sha_512(w, PASSWORD, true);
+    assert_true(is_disconnected(w));
+    set_users(w, USERS, 3, PASSWORD);
+    connect_to(w, SASL_PORT);
+    log_in_with_sha_256(w);
+    set_users(w, USERS, 3, "new");
+    set_users(w, USERS, 1, "new");
+    assert_true(is_disconnected(w));
 }
 
 TEST(denied_principal_is_disconnected_and_cannot_log_in)
