@@ -258,7 +258,8 @@ data:
     FLOTILLA_MACHINE=$NODE_NAME
     FLOTILLA_LISTENERS__CONTROL__ADVERTISED=flotilla-broker-$id.flotilla.svc:9093
     FLOTILLA_LISTENERS__KAFKA__ADVERTISED=flotilla-broker-$id.flotilla.svc:9092
-    tls=/etc/flotilla/tls
+    tls=/etc/flotilla/tls # only the hook that checks the configuration mounts it
+    [ -d $tls ] || tls=/dev/shm/keys
     FLOTILLA_TLS__CA=$tls/$id/ca.pem
     FLOTILLA_TLS__CERT=$tls/$id/cert.pem
     FLOTILLA_TLS__KEY=$tls/$id/key.pem
@@ -318,7 +319,8 @@ spec:
         app.kubernetes.io/name: flotilla-broker
         app.kubernetes.io/instance: "flotilla"
       annotations:
-        checksum/config: "96f5586ccf83e74c6ca9f64c9bc611b4435f16f955cd76321014b46ee4e5a497"
+        checksum/config: "548dfc8bb54b5becedea53825e21c5fefad73ce782cae69134a148e83d755ddf"
+        kubectl.kubernetes.io/default-container: broker
     spec:
       serviceAccountName: flotilla-node
       enableServiceLinks: false # they would set FLOTILLA_* variables
@@ -342,6 +344,45 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway # a pod must be able to return to its volume
           labelSelector: {matchLabels: {app.kubernetes.io/name: flotilla-broker}}
+      initContainers:
+        - name: keys
+          image: "flotilla:latest"
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          restartPolicy: Always
+          command:
+            - sh
+            - -euc
+            - |
+              id=$$FLOTILLA_NODE_ID copied=
+              trap 'exit 0' TERM
+              while true; do
+                  from=$$(readlink -e /etc/flotilla/role/..data || echo /etc/flotilla/role)
+                  if [ "$$from" != "$$copied" ]; then
+                      old=$$(readlink /dev/shm/keys || true) new=$$(mktemp -d /dev/shm/keys.XXXXXX)
+                      for file in $$id token ca.pem $$id-cert.pem $$id-key.pem metrics-token; do
+                          [ ! -e "$$from/$$file" ] || cp -RL "$$from/$$file" "$$new"
+                      done
+                      [ -d "$$from" ] # the kubelet has not replaced it meanwhile
+                      ln -sfn "$$new" /dev/shm/keys
+                      rm -rf "$$old"
+                      copied=$$from
+                  fi
+                  sleep 2 & wait
+              done
+          env:
+            - name: FLOTILLA_NODE_ID
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
+          startupProbe:
+            exec: {command: [test, -d, /dev/shm/keys]}
+            periodSeconds: 1
+            failureThreshold: 60
+          resources: {requests: {cpu: 50m, memory: 32Mi}, limits: {cpu: 50m, memory: 32Mi}}
+          volumeMounts:
+            - {name: tls, mountPath: /etc/flotilla/role, readOnly: true}
       containers:
         - name: broker
           image: "flotilla:latest"
@@ -387,7 +428,6 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/flotilla}
             - {name: config, mountPath: /etc/flotilla/config, readOnly: true}
-            - {name: tls, mountPath: /etc/flotilla/tls, readOnly: true}
       volumes:
         - {name: config, configMap: {name: flotilla-broker-config}}
         - name: tls

@@ -123,7 +123,8 @@ data:
   start-controller: |
     set -eua
     id=$FLOTILLA_NODE_ID
-    tls=/etc/flotilla/tls
+    tls=/etc/flotilla/tls # only the hook that checks the configuration mounts it
+    [ -d $tls ] || tls=/dev/shm/keys
     FLOTILLA_TLS__CA=$tls/$id/ca.pem
     FLOTILLA_TLS__CERT=$tls/$id/cert.pem
     FLOTILLA_TLS__KEY=$tls/$id/key.pem
@@ -168,7 +169,8 @@ spec:
         app.kubernetes.io/name: flotilla-controller
         app.kubernetes.io/instance: "flotilla"
       annotations:
-        checksum/config: "9b056f092f24f516c09b8c67d671ab4b76c280988955202009263d1c7e08ed6a"
+        checksum/config: "4f6b237c26da8f3f0601557b04f3051c9d210f2536208588babc6afde3460f2a"
+        kubectl.kubernetes.io/default-container: controller
     spec:
       serviceAccountName: flotilla-node
       enableServiceLinks: false # they would set FLOTILLA_* variables
@@ -192,6 +194,45 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway # a pod must be able to return to its volume
           labelSelector: {matchLabels: {app.kubernetes.io/name: flotilla-controller}}
+      initContainers:
+        - name: keys
+          image: "flotilla:latest"
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          restartPolicy: Always
+          command:
+            - sh
+            - -euc
+            - |
+              id=$$FLOTILLA_NODE_ID copied=
+              trap 'exit 0' TERM
+              while true; do
+                  from=$$(readlink -e /etc/flotilla/role/..data || echo /etc/flotilla/role)
+                  if [ "$$from" != "$$copied" ]; then
+                      old=$$(readlink /dev/shm/keys || true) new=$$(mktemp -d /dev/shm/keys.XXXXXX)
+                      for file in $$id token ca.pem $$id-cert.pem $$id-key.pem metrics-token; do
+                          [ ! -e "$$from/$$file" ] || cp -RL "$$from/$$file" "$$new"
+                      done
+                      [ -d "$$from" ] # the kubelet has not replaced it meanwhile
+                      ln -sfn "$$new" /dev/shm/keys
+                      rm -rf "$$old"
+                      copied=$$from
+                  fi
+                  sleep 2 & wait
+              done
+          env:
+            - name: FLOTILLA_NODE_ID
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
+          startupProbe:
+            exec: {command: [test, -d, /dev/shm/keys]}
+            periodSeconds: 1
+            failureThreshold: 60
+          resources: {requests: {cpu: 50m, memory: 32Mi}, limits: {cpu: 50m, memory: 32Mi}}
+          volumeMounts:
+            - {name: tls, mountPath: /etc/flotilla/role, readOnly: true}
       containers:
         - name: controller
           image: "flotilla:latest"
@@ -227,7 +268,6 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/flotilla}
             - {name: config, mountPath: /etc/flotilla/config, readOnly: true}
-            - {name: tls, mountPath: /etc/flotilla/tls, readOnly: true}
       volumes:
         - {name: config, configMap: {name: flotilla-controller-config}}
         - name: tls

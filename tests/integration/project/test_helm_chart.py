@@ -1,10 +1,11 @@
 """The Helm chart without a cluster. tests/kubernetes installs it on a real one."""
 
 import re
+import shutil
 
 import pytest
 import yaml
-from cluster import ROOT
+from cluster import ROOT, eventually
 from cryptography import x509
 from hosts.chart import CHART, Pod, has_helm, parse, render, run, secrets_of, template, write_parent
 
@@ -91,6 +92,23 @@ def test_a_pod_names_its_missing_secret_and_needs_no_metrics_token(secrets, tmp_
     pod = Pod(render(), "my-log-broker", {"my-log-broker-1": secrets["my-log-broker-1"]}, tmp_path)
     assert pod.start(1, "--check-config").returncode == 0
     assert "The Secret my-log-broker-2 is missing" in pod.start(2, "--check-config").stderr
+
+
+@pytest.mark.parametrize("role", ["broker", "controller"])
+def test_a_node_sees_only_its_own_key_and_gets_its_renewal(role, secrets, tmp_path):
+    objects = render()
+    spec = pod_templates(objects)[f"StatefulSet/my-log-{role}"]["spec"]
+    assert [mount["name"] for mount in spec["containers"][-1]["volumeMounts"]] == ["data", "config"]
+    pod, keys = Pod(objects, f"my-log-{role}", secrets, tmp_path), tmp_path / "keys"
+    with pod.sidecar(2):
+        assert {str(path.relative_to(keys)) for path in keys.rglob("*") if path.is_file()} == {
+            "2/ca.pem", "2/cert.pem", "2/key.pem", "token"}
+        assert (keys / "2/key.pem").read_bytes() == secrets[f"my-log-{role}-2"]["tls.key"]
+        renewed = shutil.copytree(tmp_path / "role", tmp_path / "renewed")
+        (renewed / "2/key.pem").unlink()
+        (renewed / "2/key.pem").write_text("renewed")
+        (tmp_path / "role/..data").symlink_to(renewed)  # as the kubelet publishes a change
+        eventually("the node has the new key", lambda: run("cat", keys / "2/key.pem").stdout == "renewed", 60)
 
 
 def test_only_a_change_of_its_configuration_restarts_a_pod():

@@ -3,12 +3,15 @@
 import base64
 import os
 import shutil
+import signal
 import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 import yaml
-from cluster import ROOT, build_bin
+from cluster import ROOT, build_bin, eventually
 
 CHART = ROOT / "configs/helm/flotilla"
 PINNED_HELM = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "flotilla-helm/bin"
@@ -62,15 +65,17 @@ def secrets_of(text: str) -> dict[str, dict[str, bytes]]:
 
 
 class Pod:
-    """The mounts of the last container of a StatefulSet or Job, in a directory that stands for /etc/flotilla."""
+    """The mounts of the last container of a StatefulSet or Job, and of its sidecar, in a directory for /etc/flotilla."""
 
     def __init__(self, objects: Objects, name: str, secrets: dict[str, dict[str, bytes]], directory: Path) -> None:
         pod = (objects.get(f"StatefulSet/{name}") or objects[f"Job/{name}"])["spec"]["template"]
         container = pod["spec"]["containers"][-1]
         self.annotations = pod["metadata"]["annotations"]
         self.directory = directory
-        self.command = [self._local(word).replace("$$", "$") for word in container["command"]]
-        mounts = {mount["name"]: Path(self._local(mount["mountPath"])) for mount in container["volumeMounts"]}
+        self.command = self._command(container)
+        self.sidecars = [each for each in pod["spec"].get("initContainers", []) if each.get("restartPolicy")]
+        mounts = {mount["name"]: Path(self._local(mount["mountPath"]))
+                  for each in (container, *self.sidecars) for mount in each["volumeMounts"]}
         for volume in (each for each in pod["spec"]["volumes"] if each["name"] in mounts):
             mounts[volume["name"]].mkdir(parents=True)
             for file, content in self._files(volume, objects, secrets).items():
@@ -78,6 +83,25 @@ class Pod:
                 path.parent.mkdir(parents=True, exist_ok=True)
                 path.write_bytes(content)
                 path.chmod(0o440)
+
+    def _command(self, container: Any) -> list[str]:
+        return [self._local(word).replace("$$", "$") for word in container["command"]]
+
+    @contextmanager
+    def sidecar(self, node_id: int) -> Iterator[None]:
+        """Runs the sidecar, if there is one, from when its startup probe passes."""
+        if not self.sidecars:
+            yield
+            return
+        probe = [self._local(word) for word in self.sidecars[0]["startupProbe"]["exec"]["command"]]
+        Path(probe[-1]).unlink(missing_ok=True)
+        with subprocess.Popen(self._command(self.sidecars[0]), env=environment() | {"FLOTILLA_NODE_ID": str(node_id)},
+                              start_new_session=True) as process:
+            try:
+                eventually("the sidecar has started", lambda: run(*probe).returncode == 0, 60)
+                yield
+            finally:
+                os.killpg(process.pid, signal.SIGKILL)
 
     def _local(self, text: str) -> str:
         return text.replace("/dev/shm", "/etc/flotilla").replace("/etc/flotilla", str(self.directory))
@@ -100,5 +124,6 @@ class Pod:
 
     def start(self, node_id: int, option: str, node_ip: str = "192.0.2.7") -> subprocess.CompletedProcess[str]:
         """The option is --check-config or --print-config."""
-        return run(*self.command, option, FLOTILLA_NODE_ID=str(node_id), NODE_ZONE="zone-b", NODE_NAME="worker-7",
-                   NODE_IP=node_ip)
+        with self.sidecar(node_id):
+            return run(*self.command, option, FLOTILLA_NODE_ID=str(node_id), NODE_ZONE="zone-b", NODE_NAME="worker-7",
+                       NODE_IP=node_ip)

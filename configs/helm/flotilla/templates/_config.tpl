@@ -100,7 +100,8 @@ FLOTILLA_LISTENERS__OUTSIDE__ADVERTISED=
 {{- end }}
 {{- end }}
 {{- if $f.secure }}
-tls=/etc/flotilla/tls
+tls=/etc/flotilla/tls # only the hook that checks the configuration mounts it
+[ -d $tls ] || tls=/dev/shm/keys
 FLOTILLA_TLS__CA=$tls/$id/ca.pem
 FLOTILLA_TLS__CERT=$tls/$id/cert.pem
 FLOTILLA_TLS__KEY=$tls/$id/key.pem

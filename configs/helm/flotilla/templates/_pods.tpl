@@ -49,6 +49,30 @@ projected:
 {{- end }}
 
 {{/*
+The pods of a StatefulSet share one template, so their volume has the keys of the whole role. Only this
+sidecar mounts it, and passes the pod's own files to the node. A subPath would miss renewals, and an
+emptyDir would stop kubectl drain. The containers of a pod share /dev/shm.
+*/}}
+{{- define "flotilla.copyKeys" -}}
+id=$FLOTILLA_NODE_ID copied=
+trap 'exit 0' TERM
+while true; do
+    from=$(readlink -e /etc/flotilla/role/..data || echo /etc/flotilla/role)
+    if [ "$from" != "$copied" ]; then
+        old=$(readlink /dev/shm/keys || true) new=$(mktemp -d /dev/shm/keys.XXXXXX)
+        for file in $id token ca.pem $id-cert.pem $id-key.pem metrics-token; do
+            [ ! -e "$from/$file" ] || cp -RL "$from/$file" "$new"
+        done
+        [ -d "$from" ] # the kubelet has not replaced it meanwhile
+        ln -sfn "$new" /dev/shm/keys
+        rm -rf "$old"
+        copied=$from
+    fi
+    sleep 2 & wait
+done
+{{- end }}
+
+{{/*
 The rest of the spec of a pod that runs a script with the flotilla command, as the administrator.
 Takes a dict of root and script, and optionally users and runsBeforeRelease.
 */}}

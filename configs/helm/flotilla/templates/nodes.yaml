@@ -52,6 +52,7 @@ spec:
       annotations:
         {{- /* A pod gets the service account's cloud identity only when it is created. */}}
         checksum/config: {{ print $config $script (toJson $.Values.serviceAccount.annotations) | sha256sum | quote }}
+        kubectl.kubernetes.io/default-container: {{ $role }}
         {{- with $values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       serviceAccountName: {{ $f.name }}-node
@@ -77,6 +78,28 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway # a pod must be able to return to its volume
           labelSelector: {{ $selector }}
+      {{- if $f.secure }}
+      initContainers:
+        - name: keys
+          image: {{ quote $f.image }}
+          {{- include "flotilla.container" $ | nindent 10 }}
+          restartPolicy: Always
+          command:
+            - sh
+            - -euc
+            - |
+              {{- include "flotilla.copyKeys" $ | replace "$" "$$" | nindent 14 }}
+          env:
+            - name: FLOTILLA_NODE_ID
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
+          startupProbe:
+            exec: {command: [test, -d, /dev/shm/keys]}
+            periodSeconds: 1
+            failureThreshold: 60
+          resources: {requests: {cpu: 50m, memory: 32Mi}, limits: {cpu: 50m, memory: 32Mi}}
+          volumeMounts:
+            - {name: tls, mountPath: /etc/flotilla/role, readOnly: true}
+      {{- end }}
       containers:
         - name: {{ $role }}
           image: {{ quote $f.image }}
@@ -129,9 +152,6 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/flotilla}
             - {name: config, mountPath: /etc/flotilla/config, readOnly: true}
-            {{- if $f.secure }}
-            - {name: tls, mountPath: /etc/flotilla/tls, readOnly: true}
-            {{- end }}
             {{- if $.Values.serviceAccount.tokenAudience }}
             - {name: identity, mountPath: /etc/flotilla/identity, readOnly: true}
             {{- end }}
