@@ -52,6 +52,7 @@
 #include "common/raft/health.h"
 #include "common/remote/bucket_node.h"
 #include "common/rpc/request_activity.h"
+#include "common/security/access.h"
 #include "proto/gen/hello.h"
 
 enum { TRANSFER_MS = 3000, TICK_MS = 100 };
@@ -192,6 +193,12 @@ static void on_admitted(void *owner)
     agent_join(((struct broker *)owner)->agent);
 }
 
+static void on_check(void *owner, struct request *hello, struct hello_testimony *out)
+{
+    const struct access *access = cluster_access(((struct broker *)owner)->cluster);
+    out->access_version = access != NULL ? access_version(access) : 0;
+}
+
 static enum status prepare_accept(void *owner, const struct hello_testimony *decision)
 {
     struct broker *b = owner;
@@ -211,6 +218,7 @@ static const struct node_program node_program = {
     .may_greet = broker_check_hello,
     .list_witnesses = broker_list_witnesses,
     .on_admitted = on_admitted,
+    .on_check = on_check,
     .prepare_accept = prepare_accept,
     .on_older = on_older,
     .on_peer_up = on_peer_up,

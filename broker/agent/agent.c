@@ -53,15 +53,35 @@ static enum status load_image(struct agent *a, struct err *err)
     return s;
 }
 
+/* The stored tables may admit a user who was deleted while this broker was down. The witnesses of the
+ * directory check say whether they have newer ones. A silent witness does not count, so that a broker
+ * can start alone, and the controllers' leader has the last word. */
+static bool is_access_in_doubt(const struct agent *a)
+{
+    const struct access *access = cluster_access(a->opts.cluster);
+    if (access == NULL) return false;
+    if (!a->has_joined) return access_version(access) != 0;
+    return cluster_version(a->opts.cluster) < directory_check_access_version(a->opts.node->check) &&
+           !session_is_current(a->session);
+}
+
+/* Only the start and agent_join withhold the tables, so losing the controllers later does not. */
 static void use_access(struct agent *a)
 {
     const struct access *access = cluster_access(a->opts.cluster);
-    service_set_access(a->opts.node->service, access);
+    a->is_access_withheld = a->is_access_withheld && is_access_in_doubt(a);
+    service_set_access(a->opts.node->service, a->is_access_withheld ? NULL : access);
+    if (a->is_access_withheld) return;
     if (access != NULL && access_lacks_credentials(access))
         TRACE_WARN(a->env->trace,
                    "users cannot log in with a password: controllers send credentials only over "
                    "TLS or loopback; configure tls.cluster version=%llu",
                    (unsigned long long)access_version(access));
+}
+
+void agent_review_access(struct agent *a)
+{
+    if (a->is_access_withheld && !is_access_in_doubt(a)) use_access(a);
 }
 
 /* The controller holds back its response to a change until the brokers report it. */
@@ -79,6 +99,7 @@ static void add_to_heartbeat(void *owner, struct arena *arena, struct broker_hea
 
 static void open_parts(struct agent *a)
 {
+    a->is_access_withheld = true;
     use_access(a);
     image_file_watch_access(a->image, on_access_written, a);
     a->session = session_new(&(struct session_opts){ .env = a->env,
@@ -279,6 +300,10 @@ void agent_join(struct agent *a)
     env_timer_start(a->env, &a->doubt, DOUBT_MS, on_doubt);
     a->cached_term = cluster_term(a->opts.cluster);
     session_start(a->session);
+    a->has_joined = true;
+    a->is_access_withheld = true;
+    use_access(a);
+    peer_metadata_start(a);
 }
 
 /* ---- events ---- */
@@ -388,6 +413,8 @@ bool agent_is_ready(const struct agent *a, char reason[256])
         snprintf(reason, 256, "%s", session_waits_for(a->session));
     else if (refusal != NULL)
         snprintf(reason, 256, "%.255s", refusal);
+    else if (a->is_access_withheld)
+        snprintf(reason, 256, "another node has newer users or ACLs; waiting for the metadata");
     else if (loading > 0)
         snprintf(reason, 256, "loading replicas from disk: %zu remaining", loading);
     else
@@ -403,6 +430,11 @@ bool agent_has_tombstone(const struct agent *a, uint64_t raft_group, uint64_t re
 bool agent_hears_controllers(const struct agent *a)
 {
     return session_is_current(a->session);
+}
+
+bool agent_withholds_access(const struct agent *a)
+{
+    return a->is_access_withheld;
 }
 
 bool agent_is_registered(const struct agent *a)
@@ -513,6 +545,7 @@ void agent_close(struct agent *a, void (*on_closed)(void *arg), void *arg)
     a->on_closed = on_closed;
     a->on_closed_arg = arg;
     env_timer_stop(a->env, &a->doubt);
+    peer_metadata_stop(a);
     a->closing = 7;
     session_close(a->session, agent_child_closed, a);
     leaders_close(a->leaders, agent_child_closed, a);
@@ -527,6 +560,7 @@ void agent_close(struct agent *a, void (*on_closed)(void *arg), void *arg)
 void agent_free(struct agent *a)
 {
     if (a == NULL) return;
+    env_timer_stop(a->env, &a->peer_metadata.timer);
     session_free(a->session);
     leaders_free(a->leaders);
     caught_up_close(&a->caught_up);

@@ -54,9 +54,11 @@ void agent_on_peer_up(struct agent *a, struct process_id p);
 
 /* Whether clients can be served: metadata is known (from disk or a controller), the replicas that
  * were on disk at the start are loaded (catalog_loading), and this broker is neither removed, held
- * nor rejected by a controller. It never depends on another broker, so that a stopped cluster can
- * be started one broker at a time. Otherwise `reason` says why not. */
+ * nor rejected by a controller. It depends on another broker only if that one has newer users or
+ * ACLs, so a stopped cluster can be started one broker at a time. Otherwise `reason` says why not. */
 bool agent_is_ready(const struct agent *a, char reason[256]);
+/* The stored users and ACLs are not in use, because a peer has newer ones or has yet to be asked. */
+bool agent_withholds_access(const struct agent *a);
 bool agent_is_registered(const struct agent *a);
 /* The controllers have answered the last heartbeat, and this broker has their metadata. */
 bool agent_hears_controllers(const struct agent *a);

@@ -7,6 +7,7 @@
 #include "broker/agent/caught_up.h"
 #include "broker/agent/fence.h"
 #include "broker/agent/leaders.h"
+#include "broker/agent/peer_metadata.h"
 #include "broker/agent/session.h"
 #include "broker/metadata/image_file.h"
 
@@ -21,7 +22,10 @@ struct agent {
     struct session *session;
     struct leaders *leaders;
     struct caught_up caught_up;
-    int32_t *wanted; /* brokers that the mesh keeps links to for us */
+    struct peer_metadata peer_metadata;
+    bool has_joined;         /* the data directory has passed its check */
+    bool is_access_withheld; /* the service has no access tables, because they may be outdated */
+    int32_t *wanted;         /* brokers that the mesh keeps links to for us */
     size_t wanted_n;
     struct list commands; /* struct command: being obeyed */
     struct list changes;  /* struct change */
@@ -37,6 +41,9 @@ const char *agent_name_caller(const struct agent *a, const struct caller *caller
                               char out[LIMIT_ADDRESS]);
 /* May a command be obeyed at all: this broker's cluster, not older than what was obeyed. */
 enum status agent_check_fence(const struct agent *a, const struct fence *place, struct err *err);
+
+/* Gives the service the withheld access tables, if they are no longer in doubt. */
+void agent_review_access(struct agent *a);
 
 /* commands.c, changes.c */
 void commands_close(struct agent *a); /* those that wait are answered; agent_child_closed follows */

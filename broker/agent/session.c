@@ -90,6 +90,7 @@ struct session {
     /* metadata */
     struct ask poll;
     uint64_t polled_ms;
+    uint64_t polled_version; /* the response builds on it */
     struct env_timer poll_again;
     bool is_polling, wants_whole;
     /* other controllers */
@@ -635,10 +636,10 @@ static void poll_start(struct session *s)
 
 static void poll_encode(struct ask *a, struct writer *w)
 {
-    const struct session *s = CONTAINER_OF(a, struct session, poll);
+    struct session *s = CONTAINER_OF(a, struct session, poll);
     struct get_topic_metadata_request q;
     get_topic_metadata_request_init(&q);
-    uint64_t version = cluster_version(s->opts.cluster);
+    uint64_t version = s->polled_version = cluster_version(s->opts.cluster);
     q.since_version = version == 0 || s->wants_whole ? -1 : (int64_t)version;
     q.max_wait_ms = POLL_WAIT_MS;
     q.topics.is_null = true;
@@ -691,16 +692,23 @@ static void look_at_self(struct session *s)
     waited(s);
 }
 
+enum status session_apply(struct session *s, const struct cluster_image *image, struct err *err)
+{
+    enum status result = cluster_apply(s->opts.cluster, image, err);
+    if (result != STATUS_OK) return result;
+    record_feature_level(s, image->feature_level);
+    look_at_self(s);
+    update_freshness(s);
+    s->opts.on_image(s->opts.owner, image);
+    return STATUS_OK;
+}
+
 static void take_image(struct session *s, const struct cluster_image *image)
 {
     struct err err = { { 0 } };
-    enum status result = cluster_apply(s->opts.cluster, image, &err);
+    enum status result = session_apply(s, image, &err);
     if (result == STATUS_OK) {
         s->wants_whole = false;
-        record_feature_level(s, image->feature_level);
-        look_at_self(s);
-        update_freshness(s);
-        s->opts.on_image(s->opts.owner, image);
         poll_later(s, 0);
     } else if (result ==
                STATUS_FENCED) { /* of a controller that is behind, or thinks that it leads */
@@ -731,6 +739,8 @@ static void take_poll(struct session *s, struct reader *body)
     get_topic_metadata_response_decode(body, 0, &arena, &answer);
     if (reader_done(body) != STATUS_OK || answer.error_code != 0)
         poll_later(s, POLL_AGAIN_MS);
+    else if (s->polled_version != cluster_version(s->opts.cluster)) /* a peer's image came first */
+        poll_later(s, 0);
     else if (is_nothing_new(s, &answer.image)) /* not at once: it may not have waited */
         poll_later(s, env_now_ms(s->env) - s->polled_ms < 1000 ? POLL_AGAIN_MS : 0);
     else

@@ -50,6 +50,9 @@ void session_start(struct session *s);
 void session_close(struct session *s, void (*on_closed)(void *arg), void *arg);
 void session_free(struct session *s);
 
+/* Makes the image the broker's view. It fails as cluster_apply does. */
+enum status session_apply(struct session *s, const struct cluster_image *image, struct err *err);
+
 /* How many times its reports have examined a replica: a measure of work. */
 uint64_t session_examined(const struct session *s);
 /* This replica may have changed: the next heartbeat examines it. */

@@ -64,8 +64,9 @@ struct directory_check {
     char disputed_by[LIMIT_ADDRESS];      /* the latest accuser of a member */
     bool has_silent_witness, has_stalled; /* in the round */
     unsigned stalled_rounds;
-    uint64_t deadline_ms;   /* a starting node awaits silent witnesses until then */
-    struct env_timer pulse; /* finds the stalls of a starting node */
+    uint64_t access_version; /* the highest that a witness had while this node was starting */
+    uint64_t deadline_ms;    /* a starting node awaits silent witnesses until then */
+    struct env_timer pulse;  /* finds the stalls of a starting node */
     uint64_t pulse_ms;
     size_t closing;
     struct env_timer pause;
@@ -175,6 +176,11 @@ bool directory_check_has_passed(const struct directory_check *c, char reason[256
     return false;
 }
 
+uint64_t directory_check_access_version(const struct directory_check *c)
+{
+    return c->access_version;
+}
+
 static void log_outdated(const struct directory_check *c)
 {
     char reason[256];
@@ -253,6 +259,7 @@ static void weigh(struct witness_link *w, const struct hello_testimony *t)
     if (seen.age > c->verdict.age) c->verdict.age = seen.age;
     switch (standing_of(c)) {
     case STANDING_STARTING:
+        if (t->access_version > c->access_version) c->access_version = t->access_version;
         if (is_proof)
             convict(c, w);
         else
@@ -384,6 +391,13 @@ static void on_rejected_as_copy(void *arg)
 {
     struct directory_check *c = arg;
     if (c->is_running && c->awaited == 0 && !env_timer_is_running(&c->pause)) begin_round(c);
+}
+
+void directory_check_show_certificate(struct directory_check *c)
+{
+    if (c->is_running && c->awaited == 0 && standing_of(c) == STANDING_MEMBER &&
+        secure_mode_of(c->node->env) >= SECURE_DIAL)
+        begin_round(c);
 }
 
 /* ---- life ---- */

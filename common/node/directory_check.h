@@ -24,6 +24,12 @@ void directory_check_add_controllers(struct directory_check *c,
                                      const struct config_controllers *configured);
 /* False, with the reason, while the node is not a member. */
 bool directory_check_has_passed(const struct directory_check *c, char reason[256]);
+/* The newest version of the access tables that a witness had at this node's start. The node's own
+ * tables are outdated until its metadata has reached that index. */
+uint64_t directory_check_access_version(const struct directory_check *c);
+/* After a reload. Links keep the certificate that they began with, whereas a round opens new
+ * connections, so the controllers see a renewed one (peer_certificates.h). */
+void directory_check_show_certificate(struct directory_check *c);
 /* No callback of the program follows. */
 void directory_check_stop(struct directory_check *c);
 void directory_check_close(struct directory_check *c, void (*on_closed)(void *arg), void *arg);

@@ -3,7 +3,10 @@
  * Once a change is acknowledged and a broker has reported it, that broker allows nothing that the
  * change forbids, also after a power loss. It still allows what was granted and never revoked. The
  * checker asks each broker's own authorizer and authenticator after every millisecond of a request
- * and every tenth of a pause. */
+ * and every tenth of a pause.
+ *
+ * A change that a broker has missed binds it too, as soon as it can reach a peer that has the change:
+ * from the first moment of a restart, and without any controller. */
 #include <stdlib.h>
 
 #include "broker/broker.h"
@@ -48,6 +51,7 @@ struct story {
     struct grant grants[GRANTS_MAX];
     size_t grants_n;
     uint64_t reported[BROKERS + 1]; /* the highest version that a controller has heard from each */
+    uint64_t peers_know[BROKERS + 1]; /* a version that each could get from another broker */
     size_t revocations_checked;
     struct kafka_request request;
     struct buf *response;
@@ -135,8 +139,9 @@ static void note_reports(struct story *s, int broker)
 static void check_grant(struct story *s, int broker, const struct grant *g)
 {
     const struct broker *b = flotilla_broker(s->f, broker);
-    bool has_tables = cluster_access(b->cluster) != NULL;
-    bool is_revoked = g->revoked != 0 && s->reported[broker] >= g->revoked;
+    bool has_tables = cluster_access(b->cluster) != NULL && !agent_withholds_access(b->agent);
+    bool is_revoked = g->revoked != 0 &&
+                      (s->reported[broker] >= g->revoked || s->peers_know[broker] >= g->revoked);
     bool is_granted = g->granted != 0 && s->reported[broker] >= g->granted && !g->is_revoking;
     s->revocations_checked += is_revoked;
     if ((is_revoked || !has_tables) && allows(b, g))
@@ -369,6 +374,46 @@ static int pick(struct story *s, int n)
     return 1 + (int)sim_random(flotilla_sim(s->f), (uint64_t)n);
 }
 
+static struct grant *find_revocable(struct story *s)
+{
+    for (size_t i = s->grants_n; i-- > 0;)
+        if (s->grants[i].granted != 0 && !s->grants[i].is_revoking) return &s->grants[i];
+    return grant(s, 1, GRANT_PASSWORD);
+}
+
+static uint64_t version_at(struct story *s, int broker)
+{
+    const struct access *access = cluster_access(flotilla_broker(s->f, broker)->cluster);
+    return access != NULL ? access_version(access) : 0;
+}
+
+static void await_serving(struct story *s, int broker, uint64_t version)
+{
+    for (int i = 0;
+         !flotilla_node_is_ready(s->f, BROKER(broker)) || version_at(s, broker) < version; i++) {
+        WANT(s->f, i < 2000);
+        run_checked(s, 10);
+    }
+}
+
+/* The broker is down during a revocation, and returns when the controllers are gone. */
+static void miss_a_revocation(struct story *s, int broker)
+{
+    int peer = broker % BROKERS + 1;
+    sim_heal_all(flotilla_sim(s->f));
+    flotilla_settle(s->f, 60000);
+    struct grant *g = find_revocable(s);
+    WANT(s->f, flotilla_run_until(s->f, all_have_reported, s, 60000));
+    flotilla_kill(s->f, BROKER(broker), SIM_POWER_LOSS);
+    revoke_grant(s, peer, g);
+    stop_controllers(s);
+    s->peers_know[broker] = version_at(s, peer);
+    restart(s, BROKER(broker));
+    await_serving(s, broker, s->peers_know[broker]);
+    s->peers_know[broker] = 0; /* a power loss may undo what it has not reported */
+    flotilla_start_all(s->f);
+}
+
 static void inject_fault(struct story *s)
 {
     int broker = pick(s, BROKERS), leader = flotilla_leader(s->f);
@@ -389,6 +434,7 @@ static void inject_fault(struct story *s)
     case 6:
         if (s->reported[broker] != 0) corrupt_image(s, broker);
         break;
+    case 7: miss_a_revocation(s, broker); break;
     default: sim_heal_all(flotilla_sim(s->f)); break;
     }
 }
@@ -420,6 +466,86 @@ static void change_under_faults(void *arg, uint64_t seed)
 TEST(no_broker_allows_what_a_reported_change_forbids)
 {
     sim_for_seeds(1, 3, change_under_faults, NULL);
+}
+
+TEST(a_broker_that_restarts_without_controllers_serves_only_by_the_rules_of_its_peers)
+{
+    struct story s;
+    begin_secured(&s, 1);
+    for (enum grant_kind kind = 0; kind < GRANT_KINDS; kind++) {
+        struct grant *g = grant(&s, 1, kind);
+        miss_a_revocation(&s, 3);
+        assert_true(g->revoked != 0);
+        assert_int_equal(sim_process_trace_count(flotilla_process(s.f, BROKER(3)),
+                                                 "rejected invalid"),
+                         0);
+    }
+    end(s.f, s.k);
+}
+
+TEST(a_running_broker_that_lacks_the_controllers_takes_a_revocation_from_its_peers)
+{
+    struct story s;
+    begin_secured(&s, 1);
+    struct grant *g = grant(&s, 1, GRANT_PASSWORD);
+    isolate_from_controllers(&s, BROKER(3));
+    revoke_grant(&s, 1, g);
+    await_serving(&s, 3, g->revoked);
+    assert_false(allows(flotilla_broker(s.f, 3), g));
+    sim_heal_all(flotilla_sim(s.f));
+    grant(&s, 1, GRANT_ACL);
+    WANT(s.f, flotilla_run_until(s.f, all_have_reported, &s, 60000));
+    assert_int_equal(sim_process_trace_count(flotilla_process(s.f, BROKER(3)), "rejected invalid"),
+                     0);
+    end(s.f, s.k);
+}
+
+TEST(a_stopped_cluster_serves_again_without_controllers_when_the_outdated_broker_starts_first)
+{
+    struct story s;
+    begin_secured(&s, 1);
+    struct grant *kept = grant(&s, 1, GRANT_PASSWORD), *ended = grant(&s, 1, GRANT_PASSWORD);
+    flotilla_kill(s.f, BROKER(3), SIM_POWER_LOSS);
+    revoke_grant(&s, 1, ended);
+    stop_controllers(&s);
+    for (int broker = 1; broker <= 2; broker++) flotilla_kill(s.f, BROKER(broker), SIM_POWER_LOSS);
+    for (int broker = BROKERS; broker >= 1; broker--) {
+        restart(&s, BROKER(broker));
+        await_serving(&s, broker, 0);
+        assert_true(allows(flotilla_broker(s.f, broker), kept));
+    }
+    await_serving(&s, 3, ended->revoked);
+    assert_false(allows(flotilla_broker(s.f, 3), ended));
+    end(s.f, s.k);
+}
+
+static bool controller_allows(struct story *s, int n, const struct grant *g)
+{
+    const struct service *service = flotilla_controller(s->f, n)->node.service;
+    return authenticator_credential(gate_authenticator(service_gate(service)), user_of(g),
+                                    AUTH_PLAIN) != NULL;
+}
+
+TEST(a_controller_that_restarts_alone_accepts_no_password_while_the_brokers_have_newer_users)
+{
+    struct story s;
+    begin_secured(&s, 1);
+    struct grant *kept = grant(&s, 1, GRANT_PASSWORD), *ended = grant(&s, 1, GRANT_PASSWORD);
+    int n = flotilla_leader(s.f) % CONTROLLERS + 1;
+    run_checked(&s, 5000);
+    flotilla_kill(s.f, CONTROLLER(n), SIM_KILL);
+    revoke_grant(&s, 1, ended);
+    stop_controllers(&s);
+    flotilla_start(s.f, CONTROLLER(n));
+    for (int i = 0; i < 500; i++) {
+        assert_false(controller_allows(&s, n, ended));
+        flotilla_run(s.f, 10);
+    }
+    flotilla_start_all(s.f);
+    flotilla_settle(s.f, 20000);
+    run_checked(&s, 1000);
+    assert_true(controller_allows(&s, n, kept) && !controller_allows(&s, n, ended));
+    end(s.f, s.k);
 }
 
 TEST(a_change_is_acknowledged_when_all_live_brokers_have_reported_it)
