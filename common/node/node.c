@@ -17,6 +17,7 @@
 #include "common/node/node_checks.h"
 #include "common/node/node_copies.h"
 #include "common/node/node_metrics.h"
+#include "common/node/peer_certificates.h"
 #include "common/node/verdict.h"
 #include "common/node/witness.h"
 #include "common/raft/commit_marks.h"
@@ -333,12 +334,16 @@ void node_handle_hello(struct request *take_r)
     }
     bool is_first =
         q->standing == STANDING_MEMBER && take_r->caller != NULL && !take_r->caller->said_hello;
+    struct secure_peer certified =
+        take_r->caller != NULL ? take_r->caller->secure : (struct secure_peer){ 0 };
     bool is_admitted =
         hello_answer(take_r, &n->identity, n->known, may_greet, take_r, &theirs, &news);
     if (!is_admitted && news != GREETING_UNCONFIRMED) return;
     struct link *k = mesh_link(n->mesh, theirs.process);
     if (k != NULL) link_redial_now(k); /* it is there: no reason to wait out a back-off */
     if (!is_admitted) return;
+    if (n->identity.process.role == PROCESS_CONTROLLER)
+        peer_certificates_note(peer_certificates_of(n), &theirs, &certified);
     if (is_first) service_cut_callers(n->service, &theirs);
     if (news == GREETING_REBOOTED || news == GREETING_OTHER_FOLDER)
         host_peer_down(n->host, theirs.process, true);

@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include "common/node/directory_check.h"
+
 /* ---- the checks ---- */
 
 static const char *check_address(struct node *n, struct process_id process, const struct env_ip *ip)
@@ -83,6 +85,7 @@ void node_checks_configure(struct node *n, const struct node_checks_opts *opts)
     n->identity.security.authorization = opts->authorization;
     node_checks_refresh(n);
     mesh_greet(n->mesh);
+    directory_check_show_certificate(n->check);
 }
 
 static void count_plaintext(void *arg, struct listener *l)

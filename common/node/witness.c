@@ -3,7 +3,7 @@
  * A node remembers the latest run of every peer's directory, and of eight earlier directories.
  * It writes them to the file `peers` every five seconds and at shutdown, and a starting node
  * also learns all that the controllers remember. A witness remembers nothing of a Hello that
- * only checks a directory.
+ * only checks a directory, except that a controller notes a member's certificate.
  *
  * Besides the runs that greeting_is_outdated compares, there are two proofs:
  *
@@ -18,6 +18,7 @@
 
 #include "common/base/assert.h"
 #include "common/node/node_checks.h"
+#include "common/node/peer_certificates.h"
 #include "common/storage/durable.h"
 #include "proto/gen/hello.h"
 
@@ -39,6 +40,7 @@ struct accusation {
 struct witness {
     struct node *node;
     bool has_heard_itself;
+    struct peer_certificates certificates;
     char path[STORAGE_PATH_SIZE];
     struct buf *saved, *saving; /* contents of the file; NULL: none */
     enum status result;
@@ -71,6 +73,7 @@ static enum status load(struct witness *w)
         struct greeting run = hello_greeting_of_run(&file.runs.at[i]);
         acquaintances_learn(w->node->known, &run);
     }
+    if (s == STATUS_OK) peer_certificates_load(&w->certificates, &file.certificates);
     if (s == STATUS_OK && file.aged_ms > 0) {
         uint64_t unsaved_s = w->age > file.age ? w->age - file.age : 0;
         if (unsaved_s > UNSAVED_AGE_MAX_S) unsaved_s = UNSAVED_AGE_MAX_S;
@@ -120,10 +123,11 @@ static struct buf *encode(const struct witness *w)
     struct writer out;
     arena_init(&arena, FILE_BYTES_MAX);
     writer_init(&out, NULL);
-    hello_peers_file_encode(&out, 0,
-                            &(struct hello_peers_file){ .runs = all_runs(w, &arena),
-                                                        .age = w->age,
-                                                        .aged_ms = w->aged_ms });
+    struct hello_peers_file content = { .runs = all_runs(w, &arena),
+                                        .age = w->age,
+                                        .aged_ms = w->aged_ms };
+    peer_certificates_store(&w->certificates, &arena, &content.certificates);
+    hello_peers_file_encode(&out, 0, &content);
     struct buf *body = writer_finish_buf(&out),
                *file = durable_seal(MAGIC, FORMAT, buf_slice(body));
     buf_unref(body);
@@ -155,6 +159,11 @@ static void on_written(struct env_job *job)
     if (w->result == STATUS_OK) w->saved = w->saving;
     w->saving = NULL;
     if (w->on_closed != NULL) env_defer(w->node->env, &w->closed, continue_closing);
+}
+
+struct peer_certificates *peer_certificates_of(const struct node *n)
+{
+    return &n->witness->certificates;
 }
 
 int64_t witness_ran_until_ms(const struct witness *w)
@@ -189,6 +198,7 @@ void witness_free(struct witness *w)
     if (w == NULL) return;
     buf_unref(w->saved);
     buf_unref(w->saving);
+    ARRAY_FREE(&w->certificates.all);
     free(w);
 }
 
@@ -217,6 +227,8 @@ static void testify(struct witness *w, struct request *r, const struct greeting 
     struct node *n = w->node;
     const struct greeting *seen = acquaintances_latest_run(n->known, theirs);
     if (seen != NULL) out->seen = hello_run_of(seen);
+    if (q->standing == STANDING_MEMBER && n->identity.process.role == PROCESS_CONTROLLER)
+        peer_certificates_note(&w->certificates, theirs, &r->caller->secure);
     if (n->program->on_check != NULL) n->program->on_check(n->owner, r, out);
     if (q->standing == STANDING_STARTING && n->identity.process.role == PROCESS_CONTROLLER)
         out->others = all_runs(w, &r->arena);

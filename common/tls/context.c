@@ -139,7 +139,10 @@ static const struct tls_trust *trust_for(const struct tls_contexts *set,
 
 static const char *read_identity(struct tls_verification *v, const X509 *leaf)
 {
-    if (v->role == TLS_PEER_KAFKA_LISTENER) return NULL;
+    if (v->role == TLS_PEER_KAFKA_LISTENER) {
+        pem_fingerprint(leaf, v->peer.fingerprint);
+        return NULL;
+    }
     const char *why = tls_identity_of(leaf, v->set->user_name, &v->peer);
     if (why != NULL) return why;
     if (v->role == TLS_PEER_KAFKA_CLIENT && secure_peer_is_node(&v->peer))

@@ -95,7 +95,7 @@ static void complete(struct handshake *h)
     char name[SECURE_PEER_TEXT_SIZE], reason[SECURE_REASON_SIZE];
     if (tls_is_revoked(h->tls, &h->stream->verification)) {
         snprintf(reason, sizeof reason, "the certificate of %.100s is revoked",
-                 secure_peer_text(peer, name));
+                 peer->kind == SECURE_PEER_ANONYMOUS ? "the server" : secure_peer_text(peer, name));
         fail(h, SECURE_FAILED_CERTIFICATE, reason);
     } else if (secure_peer_is_node(peer) && SSL_version(h->stream->ssl) < TLS1_3_VERSION) {
         fail(h, SECURE_FAILED_PROTOCOL, "nodes must use TLS 1.3");

@@ -256,7 +256,8 @@ struct tls_http tls_http_of(const struct env *env)
 
 bool tls_is_revoked(const struct tls *t, const struct tls_verification *v)
 {
-    return v->peer.kind != SECURE_PEER_ANONYMOUS && t->secure.is_revoked != NULL &&
+    bool has_certificate = v->expires_ms != 0;
+    return has_certificate && t->secure.is_revoked != NULL &&
            (t->secure.is_revoked(t->secure.owner, v->peer.fingerprint) ||
             t->secure.is_revoked(t->secure.owner, v->alternate_fingerprint));
 }
