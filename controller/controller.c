@@ -15,6 +15,7 @@
 #include "common/net/allow.h"
 #include "common/node/directory_check.h"
 #include "common/node/node_security.h"
+#include "common/node/peer_certificates.h"
 #include "common/remote/bucket_node.h"
 #include "common/rpc/gate.h"
 #include "common/security/access.h"
@@ -26,6 +27,7 @@
 #include "controller/api/mirror_requests.h"
 #include "controller/api/problem_metrics.h"
 #include "controller/api/registry_route.h"
+#include "controller/api/replaced_certificates.h"
 #include "controller/context/peers.h"
 #include "controller/reconcile/broker_rules.h"
 #include "controller/registry/schema_registry.h"
@@ -40,6 +42,9 @@ enum {
     REQUESTS_MAX = 1024,
 };
 
+#define ACCESS_WITHHELD UINT64_MAX /* as controller.access_version */
+
+static void use_access(struct controller *c);
 static void on_founder_closed(void *arg);
 static void on_replicas_closed(void *owner);
 static void on_node_closed(void *arg);
@@ -63,6 +68,7 @@ static void on_greeted(void *owner, const struct greeting *theirs, enum greeting
             x->process.node_id == theirs->process.node_id)
             x->on_greeted(x, theirs);
     }
+    if (peer_certificates_of(&c->node)->has_news) replaced_certificates_review(c);
     quorum_poke(c->quorum);
 }
 
@@ -89,6 +95,7 @@ static void on_caller_gone(void *owner, struct caller *caller)
 
 static void on_admitted(void *owner)
 {
+    use_access(owner);
     founder_begin(((struct controller *)owner)->founder);
 }
 
@@ -165,6 +172,8 @@ static void on_leading(void *owner, uint32_t term)
     if (!c->is_stopping) backup_monitor_lead(c->backups);
     if (!c->is_stopping) history_collector_lead(c->history_collector);
     quorum_lead(c->quorum);
+    use_access(c);
+    replaced_certificates_review(c);
     controller_update_peers(c);
 }
 
@@ -188,12 +197,23 @@ static void on_following(void *owner)
     controller_update_peers(c);
 }
 
+/* A restarted controller may have missed the end of a credential. Until it has caught up with the
+ * witnesses of its directory check, it accepts no password and grants only super users anything. */
+static bool is_access_in_doubt(const struct controller *c, const struct access *access)
+{
+    if (c->node.identity.standing == STANDING_STARTING) return access_version(access) != 0;
+    return store_facts(metadata_group_store(c->metadata))->applied_index <
+               directory_check_access_version(c->node.check) &&
+           !metadata_group_is_current(c->metadata);
+}
+
 static void use_access(struct controller *c)
 {
     struct access *current = store_access(metadata_group_store(c->metadata));
-    if (current == c->access && access_version(current) == c->access_version) return;
-    c->access_version = access_version(current);
-    service_set_access(c->node.service, current);
+    uint64_t version = is_access_in_doubt(c, current) ? ACCESS_WITHHELD : access_version(current);
+    if (current == c->access && version == c->access_version) return;
+    c->access_version = version;
+    service_set_access(c->node.service, version != ACCESS_WITHHELD ? current : NULL);
     access_ref(current);
     access_unref(c->access);
     c->access = current;
@@ -203,6 +223,7 @@ static void on_changed(void *owner)
 {
     struct controller *c = owner;
     use_access(c);
+    replaced_certificates_review(c);
     if (metadata_group_leads(c->metadata)) propose_found(c);
     reconciler_poke(c->reconciler);
     mirroring_poke(c->mirroring);
@@ -512,6 +533,7 @@ enum status controller_open(struct env *env, const struct config_controller *con
     c->history = history_open(env, &c->node.identity, service_audit(c->node.service),
                               &store_facts(metadata_group_store(c->metadata))->feature_level);
     directory_check_start(c->node.check);
+    use_access(c);
     return STATUS_OK;
 }
 

@@ -139,6 +139,7 @@ static bool is_authorized(struct broker *b, const struct request *r)
     case API_METADATA_WRITE:
         return r->listener == LISTENER_KAFKA || said_hello_as(r, PROCESS_BROKER);
     case API_CONTROLLER:
+        if (r->row->key == API_GET_CACHED_METADATA && said_hello_as(r, PROCESS_BROKER)) return true;
         return said_hello_as(r, PROCESS_CONTROLLER) && is_controller_address(b, &r->caller->ip);
     case API_INTER_BROKER: /* broker_check_hello decides about a Hello */
         return r->row->handle == node_handle_hello || said_hello_as(r, PROCESS_BROKER);
@@ -150,7 +151,8 @@ static bool is_authorized(struct broker *b, const struct request *r)
  * retry after a disconnect. */
 static bool lacks_acls(const struct broker *b, const struct request *r)
 {
-    return r->listener == LISTENER_KAFKA && cluster_access(b->cluster) == NULL &&
+    return r->listener == LISTENER_KAFKA &&
+           (cluster_access(b->cluster) == NULL || agent_withholds_access(b->agent)) &&
            authorizer_mode(service_authorizer(r->service)) == AUTHORIZER_ENFORCE;
 }
 

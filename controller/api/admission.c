@@ -297,6 +297,7 @@ void admission_on_check(void *owner, struct request *hello, struct hello_testimo
     struct controller *c = owner;
     const struct hello_request *q = REQUEST_DECODED(hello, hello);
     struct greeting theirs = greeting_of(&q->me);
+    out->access_version = access_version(c->access);
     if (theirs.process.role == PROCESS_BROKER) show_registration(c, &theirs, out);
     if (q->disputed_by.n > 0 && !has_moved(c, q)) note_dispute(c, hello, &theirs);
     if (q->standing != STANDING_OUTDATED) return;

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/tls/tls.h"
 #include "controller/cli/client/command_config.h"
+#include "controller/cli/client/revocations.h"
 
 enum { PATH_BYTES_MAX = TLS_PATH_SIZE - sizeof "/cert.pem" };
 
@@ -57,7 +58,10 @@ bool certs_open(struct cli *cli)
     enum status s = tls_open(&(struct tls_opts){ .env = cli->opts->env, .settings = settings },
                              &cli->tls, &err);
     free(settings);
-    if (s == STATUS_OK) return true;
+    if (s == STATUS_OK) {
+        revocations_open(cli);
+        return true;
+    }
     command_config_name_stores(cli, &err);
     cli_fail(cli, CLI_USAGE, "cannot set up TLS: %s", err.text);
     return false;
@@ -84,6 +88,7 @@ static void on_closed(void *arg)
 void certs_close(struct cli *cli)
 {
     if (cli->tls == NULL) return;
+    revocations_close(cli->opts->env);
     loop_turn(&cli->loop);
     tls_close(cli->tls, on_closed, &cli->loop);
     loop_wait(&cli->loop);

@@ -30,14 +30,13 @@ const struct profile_setting profile_registry_settings[] = {
     { 0 },
 };
 
-/* NULL if the user has no home directory. */
-static char *file_path(struct cli *cli)
+char *profiles_file_path(struct cli *cli, const char *name)
 {
     const char *base = cli_variable(cli, "XDG_CONFIG_HOME"), *home = cli_variable(cli, "HOME");
     if (base != NULL && base[0] == '/')
-        return arena_printf(&cli->arena, "%s/flotilla/profiles.json", base);
+        return arena_printf(&cli->arena, "%s/flotilla/%s", base, name);
     if (home == NULL || home[0] == '\0') return NULL;
-    return arena_printf(&cli->arena, "%s/.config/flotilla/profiles.json", home);
+    return arena_printf(&cli->arena, "%s/.config/flotilla/%s", home, name);
 }
 
 static bool is_in(const struct profile_setting *settings, const char *key)
@@ -80,7 +79,7 @@ static bool check_file(json_t *file, struct err *err)
 
 json_t *profiles_load(struct cli *cli)
 {
-    const char *path = file_path(cli);
+    const char *path = profiles_file_path(cli, "profiles.json");
     struct stat about;
     struct small_file text;
     struct err err;
@@ -101,19 +100,26 @@ json_t *profiles_load(struct cli *cli)
     return NULL;
 }
 
+bool profiles_make_directories(char *path, struct err *err)
+{
+    bool ok = true;
+    for (char *slash = path; ok && (slash = strchr(slash + 1, '/')) != NULL; *slash = '/') {
+        *slash = '\0';
+        ok = mkdir(path, 0700) == 0 || errno == EEXIST;
+        if (!ok) err_set(err, "cannot create %s: %s", path, strerror(errno));
+    }
+    return ok;
+}
+
 int profiles_save(struct cli *cli, const json_t *file)
 {
-    char *path = file_path(cli);
+    char *path = profiles_file_path(cli, "profiles.json");
     if (path == NULL || strlen(path) + sizeof ".tmp" > STORAGE_PATH_SIZE)
         return cli_fail(cli, CLI_FAILED,
                         "cannot save the profiles: set HOME or XDG_CONFIG_HOME to a directory");
-    for (char *slash = path; (slash = strchr(slash + 1, '/')) != NULL; *slash = '/') {
-        *slash = '\0';
-        if (mkdir(path, 0700) != 0 && errno != EEXIST)
-            return cli_fail(cli, CLI_FAILED, "cannot create %s: %s", path, strerror(errno));
-    }
-    char *text = show_json(file);
     struct err err;
+    if (!profiles_make_directories(path, &err)) return cli_fail(cli, CLI_FAILED, "%s", err.text);
+    char *text = show_json(file);
     enum status s = output_file_replace(cli->opts->env, path, slice_of_text(text), &err);
     free(text);
     return s == STATUS_OK ? CLI_DONE : cli_fail(cli, CLI_FAILED, "%s", err.text);

@@ -16,6 +16,11 @@ extern const struct profile_setting profile_settings[];
 /* The schema registry's options, which only the commands that decode have. They have no variable. */
 extern const struct profile_setting profile_registry_settings[];
 
+/* A file in the directory of the profiles. NULL if the user has no home directory. */
+char *profiles_file_path(struct cli *cli, const char *name);
+/* Creates the directories above that file. */
+bool profiles_make_directories(char *path, struct err *err);
+
 /* The file as {"current": NAME or null, "profiles": {NAME: {OPTION: TEXT}}}. A missing file is
  * empty. NULL after an error was reported. */
 json_t *profiles_load(struct cli *cli);

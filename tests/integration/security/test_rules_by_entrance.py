@@ -219,7 +219,7 @@ def a_revoked_acl_applies_to_a_wait(client):
     assert_read_gets_nothing(client, lambda: delete_acl(client.cluster.as_admin, client.user, permission_of(client)))
 
 
-@rule(**NEVER_WAITS, kafka="A connection keeps its login until it has to re-authenticate, as in Kafka.")
+@rule(**NEVER_WAITS, kafka="A connection has up to an hour for a rotation; see the unit tests of the gate.")
 def a_changed_password_gets_nothing_from_its_wait(client):
     assert_read_gets_nothing(
         client, lambda: client.cluster.flotilla("user", "password", client.user, stdin="another long password\n"))

@@ -82,6 +82,25 @@ TEST(plain_checks_the_credential_that_was_set_last)
     fixture_close(&f);
 }
 
+TEST(the_deletion_of_a_partner_spares_a_credential_that_was_set_meanwhile)
+{
+    static const uint8_t earlier_key[SCRAM_KEY_BYTES_MAX] = { 2 };
+    struct fixture f;
+    struct stored_credential rows[2];
+    struct metadata_command c = command_of(METADATA_COMMAND_ALTER_CREDENTIALS);
+    begin_at(&f, FEATURE_LEVEL_8);
+    alter(&f, SHA_256, NONE);
+    c.alter_credentials.deletions = rows_of(SHA_256, rows);
+    rows[0].is_superseded = true;
+    rows[0].stored_key.at = earlier_key;
+    assert_int_equal(apply(&f, &c), STATUS_OK);
+    assert_int_equal(checked_by_plain(&f, AUTH_SASL_BITS), SHA_256);
+    rows[0].stored_key.at = key;
+    assert_int_equal(apply(&f, &c), STATUS_OK);
+    assert_false(access_has_user(store_access(f.store), slice_of_text("alice")));
+    fixture_close(&f);
+}
+
 TEST(below_level_3_plain_follows_the_only_scram_mechanism_on_offer)
 {
     struct fixture f;
