@@ -65,7 +65,7 @@ def secrets_of(text: str) -> dict[str, dict[str, bytes]]:
 
 
 class Pod:
-    """The mounts of the last container of a StatefulSet or Job, and of its sidecar, in a directory for /etc/flotilla."""
+    """The mounts of a pod's last container and of its sidecar, in a directory that stands for /etc/flotilla."""
 
     def __init__(self, objects: Objects, name: str, secrets: dict[str, dict[str, bytes]], directory: Path) -> None:
         pod = (objects.get(f"StatefulSet/{name}") or objects[f"Job/{name}"])["spec"]["template"]
