@@ -27,7 +27,7 @@ TEST(only_a_subscribed_topic_without_commits_can_be_new_as_a_whole)
 TEST(a_new_or_empty_partition_has_a_start_only_in_a_group_with_commits)
 {
     const struct topic_start_value topic = { .first_new_partition = 2 };
-    const struct partition_start_value empty = { .offset = 7 }, deleted = { START_BY_POLICY };
+    const struct partition_start_value empty = { .offset = 7 }, deleted = { .offset = START_BY_POLICY };
     assert_int_equal(start_rule_offset((struct start_facts){ true, 2, &topic, NULL }), 0);
     assert_int_equal(start_rule_offset((struct start_facts){ true, 1, &topic, NULL }),
                      START_BY_POLICY);
