@@ -166,6 +166,7 @@ struct config_controller {
     int64_t broker_session_timeout_ms;
     bool auto_leader_rebalance;
     bool auto_rebalance;
+    bool is_development;
     int64_t evacuate_after_ms; /* 0 = never */
     int64_t replace_after_ms;  /* 0 = never */
     int64_t scrub_every_ms;    /* 0 = never */

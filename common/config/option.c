@@ -172,7 +172,11 @@ const struct config_option config_options[] = {
       .preset_help = "enforce if any listener has authentication, otherwise off",
       OF_BOTH(security.authorization),
       .help = "Whether ACLs are checked. enforce denies what no ACL allows. audit allows it but "
-              "records it in the audit log. SIGHUP reloads this option." },
+              "records it in the audit log. The cluster's mode applies instead if it is stricter. "
+              "SIGHUP reloads this option." },
+    { "development", CONFIG_BOOL, .preset = "false", OF_CONTROLLER(is_development),
+      .help = "Accept ACLs while authorization is off, and do not report that they can be evaded. "
+              "flotilla dev sets it. Never set it in production." },
     { "super_users", CONFIG_PRINCIPALS, 0, CONFIG_PRINCIPAL_SIZE - 1, .preset = "",
       OF_BOTH(security.super_users),
       .help = "Principals that may do everything, in addition to the holders of administrator "

@@ -25,6 +25,22 @@ struct authorizer {
 
 static const char *const mode_names[] = { "off", "audit", "enforce" };
 
+const char *authorizer_mode_name(enum authorizer_mode mode)
+{
+    ASSERT(mode <= AUTHORIZER_ENFORCE);
+    return mode_names[mode];
+}
+
+bool authorizer_mode_parse(struct slice name, enum authorizer_mode *out)
+{
+    for (enum authorizer_mode mode = AUTHORIZER_OFF; mode <= AUTHORIZER_ENFORCE; mode++) {
+        if (!slice_equal_text(name, mode_names[mode])) continue;
+        *out = mode;
+        return true;
+    }
+    return false;
+}
+
 static void read_mode(void *arg, struct metrics_reading *into)
 {
     const struct authorizer *a = arg;

@@ -18,6 +18,11 @@ enum authorizer_mode {
     AUTHORIZER_ENFORCE,
 };
 
+/* "off", "audit" or "enforce". */
+const char *authorizer_mode_name(enum authorizer_mode mode);
+/* Returns false if no mode has that name. */
+bool authorizer_mode_parse(struct slice name, enum authorizer_mode *out);
+
 /* How the broker that forwarded a request would treat its client. A controller applies the stricter
  * of the two modes, so that a laxer configuration there does not open the admin APIs. */
 struct authorizer_origin {
