@@ -27,7 +27,7 @@
 #include "controller/api/problem_metrics.h"
 #include "controller/api/registry_route.h"
 #include "controller/context/peers.h"
-#include "controller/reconcile/broker_rules.h"
+#include "controller/reconcile/mode_agreement.h"
 #include "controller/registry/schema_registry.h"
 #include "controller/remote/purger.h"
 #include "controller/restore/cluster_restore.h"
@@ -123,6 +123,8 @@ static void propose_found(struct controller *c)
     x.found.cluster_id = s->cluster;
     x.found.created_ms = s->created_ms;
     x.found.feature_level = s->feature_level;
+    if (s->feature_level >= FEATURE_LEVEL_8)
+        x.found.authorization = (uint8_t)mode_agreement_census(c->modes).strictest.mode;
     for (size_t i = 0; i < s->members_n; i++) {
         controller_member_init(&members[i]);
         members[i].node_id = s->members[i].node_id;
@@ -173,6 +175,7 @@ static void on_following(void *owner)
     struct controller *c = owner;
     TRACE_INFO(c->env->trace, "no longer the metadata leader controller=%d", c->config->node_id);
     reconciler_follow(c->reconciler);
+    mode_agreement_stop(c->modes);
     mirroring_follow(c->mirroring);
     remote_purger_follow(c->remote_purger);
     bucket_set_leading(c->node.bucket, false);
@@ -256,6 +259,7 @@ static void on_first_reports_due(void *owner)
 static void on_compared(void *owner)
 {
     propose_found(owner);
+    mode_agreement_advance(((struct controller *)owner)->modes);
     waits_look(owner);
 }
 
@@ -319,6 +323,11 @@ static void open_parts(struct controller *c)
         .on_compared = on_compared,
         .owner = c,
     });
+    c->modes = mode_agreement_new(&(struct mode_agreement_opts){ .node = &c->node,
+                                                                 .metadata = c->metadata,
+                                                                 .sessions = c->sessions,
+                                                                 .reconciler = c->reconciler,
+                                                                 .broker_rules = c->broker_rules });
     c->registry = schema_registry_new(c->env, &c->node, c->metadata);
     c->registry_router = registry_router_new(c);
     c->mirroring = mirroring_new(&(struct mirroring_opts){
@@ -581,6 +590,7 @@ static void on_replicas_closed(void *owner)
 {
     struct controller *c = owner;
     reconciler_follow(c->reconciler);
+    mode_agreement_stop(c->modes);
     mirroring_follow(c->mirroring);
     remote_purger_follow(c->remote_purger);
     cluster_restore_follow(c->restore);
@@ -626,6 +636,7 @@ void controller_free(struct controller *c)
     backup_monitor_free(c->backups);
     problem_metrics_free(c->problem_metrics);
     cluster_restore_free(c->restore);
+    mode_agreement_free(c->modes);
     reconciler_free(c->reconciler);
     history_collector_free(c->history_collector);
     history_free(c->history);

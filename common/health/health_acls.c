@@ -1,5 +1,26 @@
 #include "common/health/health.h"
 
+/* A rolling change opens a gap, and its restart loop waits for a healthy cluster. */
+enum { GAP_TOLERATED_MS = 24 * 3600 * 1000 };
+
+static struct remedy_node node_of(enum node_role role, int32_t node_id)
+{
+    if (node_id < 0) return REMEDY_NO_NODE;
+    return role == NODE_ROLE_BROKER ? REMEDY_BROKER(node_id) : REMEDY_CONTROLLER(node_id);
+}
+
+static void add_gap(struct problems *ps, const struct cluster_status_response *s)
+{
+    const struct cluster_status_authorization_gap *gap = s->authorization_gap;
+    bool has_lasted = gap->since_ms != 0 && gap->since_ms <= s->wall_ms - GAP_TOLERATED_MS;
+    if (problems_add(ps,
+                     has_lasted ? PROBLEM_AUTHORIZATION_UNENFORCED
+                                : PROBLEM_AUTHORIZATION_INCOMPLETE,
+                     "", "the ACLs can be evaded: %s", problems_copy(ps, gap->reason)))
+        remedy_act(ps, REMEDY_RECONFIGURE, node_of(gap->role, gap->node_id), "%s",
+                   problems_copy(ps, gap->advice));
+}
+
 static bool checks_acls(const struct cluster_status_response *s)
 {
     for (uint32_t i = 0; i < s->security.n; i++)
@@ -10,6 +31,7 @@ static bool checks_acls(const struct cluster_status_response *s)
 void health_of_acls(struct problems *ps, const struct cluster_status_response *s)
 {
     const struct cluster_status_group_rules *rules = s->group_rules;
+    if (s->authorization_gap != NULL) add_gap(ps, s);
     if (rules == NULL || rules->denials == 0 ||
         rules->state == CLUSTER_STATUS_GROUP_RULES_STATE_ARMED ||
         rules->state == CLUSTER_STATUS_GROUP_RULES_STATE_UNKNOWN || !checks_acls(s))
@@ -18,10 +40,7 @@ void health_of_acls(struct problems *ps, const struct cluster_status_response *s
                       "%u Deny ACL%s for groups cannot match every member: %s", rules->denials,
                       rules->denials == 1 ? "" : "s", problems_copy(ps, rules->reason)))
         return;
-    struct remedy_node node = rules->node_id < 0                ? REMEDY_NO_NODE
-                              : rules->role == NODE_ROLE_BROKER ? REMEDY_BROKER(rules->node_id)
-                                                                : REMEDY_CONTROLLER(rules->node_id);
-    remedy_act(ps, REMEDY_RECONFIGURE, node,
+    remedy_act(ps, REMEDY_RECONFIGURE, node_of(rules->role, rules->node_id),
                "set the same oauth.groups_claim on every node that accepts tokens; or deny each "
                "member, and delete the ACLs that flotilla acl list marks");
 }

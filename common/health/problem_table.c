@@ -215,6 +215,20 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
 
     /* Access */
+    [PROBLEM_AUTHORIZATION_INCOMPLETE] = {
+        "authorization_incomplete", PROBLEM_SEVERITY_WARNING, "cluster",
+        .meaning = "Some node enforces ACLs, but a node is laxer or accepts nodes without TLS, or the "
+                   "brokers' `super_users` or `deny_principals` differ.",
+        .remedy = "Finish the rolling change within a day.",
+        .page = "operations/security.md",
+    },
+    [PROBLEM_AUTHORIZATION_UNENFORCED] = {
+        "authorization_unenforced", PROBLEM_SEVERITY_ERROR, "cluster",
+        .feature_level = FEATURE_LEVEL_8,
+        .meaning = "That has lasted for a day.",
+        .remedy = "Reconfigure the node that the message names.",
+        .page = "operations/security.md",
+    },
     [PROBLEM_GROUP_DENY_DISARMED] = {
         "group_deny_disarmed", PROBLEM_SEVERITY_ERROR, "cluster",
         .feature_level = FEATURE_LEVEL_7,

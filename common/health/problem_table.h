@@ -49,6 +49,8 @@ enum problem_code {
     PROBLEM_CERTIFICATE_UNUSABLE,
 
     /* Access */
+    PROBLEM_AUTHORIZATION_INCOMPLETE,
+    PROBLEM_AUTHORIZATION_UNENFORCED,
     PROBLEM_GROUP_DENY_DISARMED,
 
     /* Partitions and replicas */

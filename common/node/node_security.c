@@ -1,6 +1,7 @@
 #include "common/node/node_security.h"
 
 #include "common/base/crc32c.h"
+#include "common/base/trace.h"
 #include "common/oauth/oauth.h"
 #include "common/rpc/gate.h"
 #include "common/security/authorizer.h"
@@ -54,12 +55,6 @@ static enum status open_oauth(struct node *n, const struct config_oauth *config,
     return oauth_open(&opts, out, err);
 }
 
-static void set_authorization(struct node *n, const struct config_security *config)
-{
-    authorizer_set_mode(service_authorizer(n->service),
-                        (enum authorizer_mode)config->authorization);
-}
-
 enum status node_security_open(struct node *n, const struct config_security *config,
                                struct err *err)
 {
@@ -78,7 +73,7 @@ enum status node_security_open(struct node *n, const struct config_security *con
     if (n->identity.security.token_use == TOKEN_USE_WITH_GROUPS)
         n->identity.security.groups_claim_crc =
             crc32c(0, config->oauth.groups_claim, strlen(config->oauth.groups_claim));
-    set_authorization(n, config);
+    service_set_own_mode(n->service, (uint8_t)config->authorization);
     for (size_t i = 0; i < config->super_users.count; i++)
         authorizer_add_super_user(service_authorizer(n->service), config->super_users.item[i]);
     principal_init_node(&self, n->identity.process);
@@ -96,7 +91,14 @@ enum status node_security_open(struct node *n, const struct config_security *con
 
 void node_security_reload(struct node *n, const struct config_security *config)
 {
-    set_authorization(n, config);
+    service_set_own_mode(n->service, (uint8_t)config->authorization);
+    enum authorizer_mode mode = authorizer_mode(service_authorizer(n->service));
+    if (mode != (enum authorizer_mode)config->authorization)
+        TRACE_WARN(
+            n->env->trace,
+            "the cluster's stricter mode overrides the option; an administrator can lower it "
+            "with flotilla cluster config %s cluster=%s",
+            MODES[config->authorization], authorizer_mode_name(mode));
     audit_reopen(service_audit(n->service));
     audit_record(service_audit(n->service),
                  &(struct audit_event){ .kind = AUDIT_RELOAD,

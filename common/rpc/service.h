@@ -116,6 +116,9 @@ struct authorizer *service_authorizer(const struct service *s);
 /* The users, ACLs and quotas from now on. They are borrowed until the next call. NULL, as at first,
  * means that they are not loaded: then no password is accepted. */
 void service_set_access(struct service *s, const struct access *access);
+/* The option `authorization`, as in struct security_status. The stricter of that and the mode in the
+ * access tables applies. */
+void service_set_own_mode(struct service *s, uint8_t mode);
 /* The n-th row's API, for ApiVersions: those served on listeners of this kind. */
 size_t service_apis(const struct service *s, enum listener_kind kind, const struct api *out[],
                     size_t max);

@@ -20,6 +20,7 @@ struct listing {
 struct access {
     size_t refs;
     uint64_t version;
+    enum authorizer_mode mode;
     bool are_credentials_withheld, has_secret;
     uint8_t secret[ACCESS_SECRET_BYTES];
     struct row_set credential_rows, key_rows, acl_rows, quota_rows, revocation_rows;
@@ -127,6 +128,7 @@ static enum status check_rows(const struct access_tables *t, struct err *err)
 {
     if (t->secret.n != ACCESS_SECRET_BYTES && (t->secret.n > 0 || t->credentials.n > 0))
         return invalid(err, "cluster secret");
+    if (t->authorization > AUTHORIZER_ENFORCE) return invalid(err, "authorization mode");
     for (uint32_t i = 0; i < t->credentials.n; i++) {
         struct scram_credential parsed;
         bool is_valid = access_credential_from_row(&t->credentials.at[i], &parsed);
@@ -328,6 +330,7 @@ enum status access_new(const struct access_tables *tables, struct access **out, 
     }
     struct access *a = *out = access_new_empty();
     a->are_credentials_withheld = tables->are_credentials_withheld;
+    a->mode = (enum authorizer_mode)tables->authorization;
     put_rows(a, tables);
     index_quotas(a);
     return STATUS_OK;
@@ -379,6 +382,11 @@ uint64_t access_version(const struct access *a)
 bool access_lacks_credentials(const struct access *a)
 {
     return a->are_credentials_withheld;
+}
+
+enum authorizer_mode access_mode(const struct access *a)
+{
+    return a->mode;
 }
 
 struct access_totals access_totals(const struct access *a)
@@ -439,6 +447,7 @@ const struct access_tables *access_rows(const struct access *a)
     if (a->listing->has_rows) return t;
     a->listing->has_rows = true;
     t->version = a->version;
+    t->authorization = (uint8_t)a->mode;
     t->are_credentials_withheld = a->are_credentials_withheld;
     t->secret = slice_of(a->secret, a->has_secret ? sizeof a->secret : 0);
     LIST_ROWS(t->credentials, &a->credential_rows);

@@ -10,6 +10,7 @@
 
 #include "common/base/buf.h"
 #include "common/security/acl.h"
+#include "common/security/authorizer.h"
 #include "common/security/quota.h"
 #include "common/security/scram.h"
 
@@ -40,6 +41,9 @@ void access_unref(struct access *a);
 uint64_t access_version(const struct access *a);
 /* The controller did not trust the connection with the credentials, so no user can log in. */
 bool access_lacks_credentials(const struct access *a);
+
+/* The cluster's authorization mode. No node is laxer, whatever its file says. */
+enum authorizer_mode access_mode(const struct access *a);
 
 struct access_totals {
     uint64_t users, acls;

@@ -4,6 +4,7 @@
 #include "common/security/access.h"
 #include "common/security/mirror_access.h"
 #include "controller/reconcile/group_rules.h"
+#include "controller/reconcile/mode_agreement.h"
 
 static void add(struct controller *c, enum process_role role, int32_t node_id, struct arena *arena,
                 struct cluster_status_response *a)
@@ -13,6 +14,7 @@ static void add(struct controller *c, enum process_role role, int32_t node_id, s
         acquaintances_find(c->node.known, (struct process_id){ node_id, role });
     if (!is_self && g == NULL) return;
     const struct security_status *status = is_self ? &c->node.identity.security : &g->security;
+    uint8_t mode = (uint8_t)access_mode(c->access);
     if (status->full_listener[0] != '\0')
         a->full_listeners.at[a->full_listeners.n++] = (struct cluster_status_full_listener){
             .role = (enum node_role)role,
@@ -24,7 +26,7 @@ static void add(struct controller *c, enum process_role role, int32_t node_id, s
         .node_id = node_id,
         .is_configured = status->is_configured,
         .tls_mode = status->tls_mode,
-        .authorization = status->authorization,
+        .authorization = status->authorization > mode ? status->authorization : mode,
         .has_reload_failed = status->has_reload_failed,
         .plaintext_node_connections = status->plaintext_node_connections,
         .plaintext_client_connections = status->plaintext_client_connections,
@@ -46,10 +48,23 @@ bool security_report_add_group_rules(struct controller *c, struct arena *arena,
     return !slice_is_null(rules->reason);
 }
 
+/* The controller of `flotilla dev` is meant to be open, also while its broker enforces ACLs. */
+bool security_report_add_gap(struct controller *c, struct arena *arena,
+                             struct cluster_status_response *a)
+{
+    struct cluster_status_authorization_gap *gap = arena_alloc(arena, sizeof *gap);
+    struct err why;
+    if (gap == NULL) return false;
+    if (c->config->is_development || !mode_agreement_find_gap(c->modes, gap, &why)) return true;
+    gap->reason = arena_slice(arena, slice_of_text(why.text));
+    a->authorization_gap = gap;
+    return !slice_is_null(gap->reason);
+}
+
 void security_report_add(struct controller *c, struct arena *arena,
                          struct cluster_status_response *a)
 {
-    bool is_used = false;
+    bool is_used = access_mode(c->access) != AUTHORIZER_OFF;
     uint32_t n = a->controllers.n + a->brokers.n;
     bool has_room = cluster_status_process_security_array_init(&a->security, arena, n) &&
                     cluster_status_full_listener_array_init(&a->full_listeners, arena, n);

@@ -23,6 +23,7 @@ struct broker_rules;
 struct console;
 struct history;
 struct history_collector;
+struct mode_agreement;
 struct listener;
 struct cluster_restore;
 struct mirroring;
@@ -42,6 +43,7 @@ struct controller {
     struct sessions *sessions;
     struct broker_rules *broker_rules;
     struct reconciler *reconciler;
+    struct mode_agreement *modes;
     struct mirroring *mirroring;
     struct schema_registry *registry;
     struct registry_router *registry_router;

@@ -89,3 +89,33 @@ struct broker_verdict broker_rules_strictest(const struct broker_rules *rules,
     }
     return verdict;
 }
+
+static bool includes(const struct config_principals *a, const struct config_principals *b)
+{
+    for (size_t i = 0; i < b->count; i++) {
+        size_t j = 0;
+        while (j < a->count && strcmp(a->item[j], b->item[i]) != 0) j++;
+        if (j == a->count) return false;
+    }
+    return true;
+}
+
+static bool differ(const struct config_principals *a, const struct config_principals *b)
+{
+    return !includes(a, b) || !includes(b, a);
+}
+
+struct broker_difference broker_rules_difference(const struct broker_rules *rules,
+                                                 const struct sessions *sessions)
+{
+    const struct reported *first = NULL;
+    for (const struct reported *b = rules->brokers; b != NULL; b = b->hh.next) {
+        if (!sessions_is_alive(sessions, b->node_id)) continue;
+        if (first == NULL) first = b;
+        if (differ(&first->super_users, &b->super_users))
+            return (struct broker_difference){ "super_users", first->node_id, b->node_id };
+        if (differ(&first->deny_principals, &b->deny_principals))
+            return (struct broker_difference){ "deny_principals", first->node_id, b->node_id };
+    }
+    return (struct broker_difference){ .option = NULL };
+}

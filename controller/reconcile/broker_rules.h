@@ -28,4 +28,12 @@ struct broker_verdict broker_rules_strictest(const struct broker_rules *rules,
                                              const struct sessions *sessions,
                                              struct slice principal);
 
+struct broker_difference {
+    const char *option; /* super_users or deny_principals; NULL if the live brokers agree */
+    int32_t node_id, other_id;
+};
+
+struct broker_difference broker_rules_difference(const struct broker_rules *rules,
+                                                 const struct sessions *sessions);
+
 #endif

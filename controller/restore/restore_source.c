@@ -23,6 +23,7 @@
 #include "controller/state/remote_purges.h"
 #include "controller/state/restore_state.h"
 #include "controller/state/schemas.h"
+#include "controller/state/stored_mode.h"
 #include "proto/config_entries.h"
 #include "proto/gen/access_tables.h"
 
@@ -356,6 +357,8 @@ static struct config_entry_array entries_of(struct restore_source *s,
     ASSERT(fits);
     entries.n = 0;
     for (size_t i = 0; i < rows->n; i++) {
+        /* The backup's mode could open the new cluster, or lock out its administrator. */
+        if (stored_mode_owns_row(rows->at[i].name)) continue;
         /* A restored cluster has its own brokers, whose files decide. */
         if (file_retention_option_of_row(rows->at[i].name) != NULL) continue;
         entries.at[entries.n].name = slice_of_text(rows->at[i].name);

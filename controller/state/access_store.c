@@ -2,6 +2,7 @@
 #include "common/base/assert.h"
 #include "common/security/access.h"
 #include "controller/state/store_private.h"
+#include "controller/state/stored_mode.h"
 #include "proto/gen/access_tables.h"
 
 static struct slice next_slice(struct sql *q, struct arena *a)
@@ -131,6 +132,7 @@ static struct access *read_access(struct store *s)
     tables.version = sql_u64(&q);
     tables.secret = next_slice(&q, &arena);
     sql_end(&q);
+    tables.authorization = (uint8_t)stored_mode(s);
     read_credentials(s, &arena, &tables.credentials);
     if (s->facts.feature_level >= FEATURE_LEVEL_5) read_keys(s, &arena, &tables.keys);
     read_acls(s, &arena, &tables.acls);

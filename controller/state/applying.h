@@ -65,6 +65,7 @@ uint64_t replace_replica(struct applying *a, uint64_t raft_group, uint64_t repli
 
 /* ---- access control (access_apply.c) ---- */
 
+void touch_access(struct applying *a);
 void apply_alter_credentials(struct applying *a,
                              const struct metadata_command_alter_credentials *x);
 void apply_alter_acls(struct applying *a, const struct metadata_command_alter_acls *x);

@@ -438,6 +438,7 @@ static void begin(struct world *w, const struct script *s)
         .controllers = 1,
         .brokers = 1,
         .has_racks = true,
+        .controller_sets = { "development=true" }, /* so that CreateAcls is served */
         .broker_sets = { "offsets.topic.num.partitions=1", "group.min.session.timeout.ms=1s",
                          "group.consumer.session.timeout.ms=4s", "erase_grace=1s",
                          "log.retention.check.interval.ms=500ms", "log.cleaner.backoff.ms=300ms" }

@@ -42,6 +42,7 @@ def _load(path):
 local_cluster = _load(ROOT / "examples/local-cluster")
 ClusterError = local_cluster.ClusterError
 HOST = local_cluster.HOST
+ACCEPTS_ACLS = "controllers:development=true"  # a setting for a cluster that stores ACLs, but checks none
 
 
 WITH_PROXY = ROOT / "tests/lib/with-proxy"  # precedes a command that downloads

@@ -63,6 +63,7 @@ def fill_source(source: TestCluster) -> None:
     for topic in (*COPIED_TOPICS, "uncopied"):
         mirrors.fill(source, topic, 10, "--config", "retention.ms=-1")
     run(source, "group reset copied.readers copied.paused --to 4")
+    run(source, "cluster config set authorization audit")
     run(source, "acl add carol --operation read --topic copied.paused")
     run(source, "quota set --for-user carol consumer_byte_rate=1MiB")
 

@@ -32,6 +32,7 @@ def test_changes_are_refused_until_the_upgrade_is_finalized(tmp_path):
         assert image_format(broker) == 1
 
         eventually("the upgrade is finalized", lambda: cluster.ask("cluster", "upgrade", "--finalize"), 90)
+        cluster.flotilla("cluster", "config", "set", "authorization", "audit")
         for words in CHANGES:
             cluster.flotilla(*words, stdin="password\n")
             assert len(cluster.ask(words[0], "list")) == 1

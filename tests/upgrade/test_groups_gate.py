@@ -34,4 +34,5 @@ def test_a_broker_that_reads_groups_accepts_no_token_until_the_upgrade_is_finali
 
         eventually("the upgrade is finalized", lambda: cluster.ask("cluster", "upgrade", "--finalize"), 90)
         eventually("the token is accepted", log_in, 90)
+        cluster.flotilla("cluster", "config", "set", "authorization", "audit")
         cluster.flotilla(*DENY)

@@ -265,6 +265,8 @@ def change_metadata(cluster, release, topic):
     cluster.flotilla("partition", "replace", f"{TOPIC}-0", 2, "--wait", "--timeout", "100s")
     workload.commit(cluster, workload.join_consumer_protocol(cluster, topic, topic), topic, [1, 0])
     level = cluster.cluster_status()["feature_level"]
+    if level >= 8:
+        run(cluster, "cluster config set authorization audit")
     if level >= 2:
         write_level_2_data(cluster, topic)
     if release.feature_level >= 5:  # the clusters of earlier releases have no HTTP API

@@ -335,6 +335,7 @@ static void configure(struct dev_cluster *d)
     if (!o->has_outside_registry)
         server_set(c, "schema_registry.listen=%s", bound_address(d, PORT_REGISTRY, address));
     server_set(c, "log_level=%s", log_level);
+    server_set(c, "development=true");
     if (!config_address_is_loopback(&d->bind)) {
         server_set(c, "insecure=true");
         if (o->console_hosts != NULL)

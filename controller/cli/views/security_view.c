@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/security/authorizer.h"
 #include "common/tls/pem.h"
 #include "common/tls/tls.h"
 
@@ -19,8 +20,7 @@ static const struct column columns[] = {
 
 static const char *authorization_name(uint8_t mode)
 {
-    static const char *const names[] = { "off", "audit", "enforce" };
-    return mode < sizeof names / sizeof *names ? names[mode] : "unknown";
+    return mode <= AUTHORIZER_ENFORCE ? authorizer_mode_name(mode) : "unknown";
 }
 
 static const char *node_name(const struct cluster_status_process_security *p,

@@ -154,6 +154,7 @@ class Acls(Growth):
     """ACLs in requests of 1,000, and the last 100 one by one."""
 
     name = "acls"
+    settings = ("authorization=enforce", "super_users=User:ANONYMOUS")
     usual, smoke = 5000, 200
     metrics = metrics_of(usual, bulk="per ACL, 1,000 in a request", single="for one more ACL")
 

@@ -13,7 +13,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 import pytest
-from cluster import TestCluster, build_bin, eventually
+from cluster import ACCEPTS_ACLS, TestCluster, build_bin, eventually
 
 FIRST_MS = 1_767_225_600_000  # 2026-01-01T00:00:00Z; the records of orders are one second apart
 COMMITTED = {"orders-0": 2, "orders-1": 0, "payments-0": 1}
@@ -22,7 +22,7 @@ numbers = itertools.count()
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    settings = ["brokers:offsets.topic.num.partitions=1"]
+    settings = ["brokers:offsets.topic.num.partitions=1", ACCEPTS_ACLS]
     with TestCluster(tmp_path_factory.mktemp("habits") / "cluster", 1, 1, settings=settings) as c:
         c.flotilla("topic", "create", "orders", "--partitions", 2, "--config", "retention.ms=-1")
         c.flotilla("topic", "create", "payments")

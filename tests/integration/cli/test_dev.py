@@ -37,7 +37,9 @@ def test_a_variable_for_an_option_causes_a_warning(tmp_path):
 def test_records_survive_ctrl_c_and_a_restart_on_other_ports(tmp_path):
     hostile = {**os.environ, "FLOTILLA_NODE_ID": "nonsense"}
     with dev_process(FLOTILLA, "--port", 0, "--dir", tmp_path / "with space", env=hostile) as dev:
-        assert_round_trip(FLOTILLA, read_addresses(dev))
+        addresses = read_addresses(dev)
+        assert_round_trip(FLOTILLA, addresses)
+        run_against(FLOTILLA, addresses, "acl", "add", "ann", "--producer", "--topic", "greetings")
         servers = children_of(dev)
     assert dev.returncode == 0
     assert len(servers) == 2

@@ -5,14 +5,14 @@ import socket
 import subprocess
 
 import pytest
-from cluster import TestCluster, build_bin, eventually
+from cluster import ACCEPTS_ACLS, TestCluster, build_bin, eventually
 from confluent_kafka import Consumer, Producer
 
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     settings = ["brokers:offsets.topic.num.partitions=1", "brokers:transaction.state.log.num.partitions=1"]
-    with TestCluster(tmp_path_factory.mktemp("dry") / "cluster", 3, 3, settings=settings) as c:
+    with TestCluster(tmp_path_factory.mktemp("dry") / "cluster", 3, 3, settings=[*settings, ACCEPTS_ACLS]) as c:
         for topic in ("orders", "refunds"):
             c.flotilla("topic", "create", topic, "--wait")
         c.flotilla("group", "reset", "billing", "orders")

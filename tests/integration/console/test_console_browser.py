@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from cluster import TestCluster, eventually
+from cluster import ACCEPTS_ACLS, TestCluster, eventually
 from confluent_kafka import Consumer
 from streams_wire import Member, create_topic, settle, subtopology
 from web.browser import Browser
@@ -15,7 +15,7 @@ MARKUP = '<img src=x onerror="document.title=1"><b class=injected>'
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    settings = ["broker:offsets.topic.num.partitions=1", f"broker:rack={MARKUP}"]
+    settings = ["broker:offsets.topic.num.partitions=1", f"broker:rack={MARKUP}", ACCEPTS_ACLS]
     with TestCluster(tmp_path_factory.mktemp("console") / "cluster", 1, 1, settings) as started:
         started.wait_settled()
         yield started

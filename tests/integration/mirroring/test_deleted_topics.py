@@ -3,7 +3,7 @@
 from pathlib import Path
 
 import pytest
-from cluster import TestCluster, eventually
+from cluster import ACCEPTS_ACLS, TestCluster, eventually
 from servers.mirrors import PATIENCE, SMALL, fill, records, wait_copied
 from servers.secure_cluster import SecureCluster
 
@@ -15,7 +15,7 @@ def topics(cluster: TestCluster) -> list[str]:
 
 
 def test_a_recreated_topic_is_copied_and_its_old_records_keep_their_acls(tmp_path: Path) -> None:
-    with TestCluster(tmp_path / "east", 1, 1, SMALL) as east, \
+    with TestCluster(tmp_path / "east", 1, 1, [*SMALL, ACCEPTS_ACLS]) as east, \
             SecureCluster(tmp_path / "west", settings=[*SMALL, "authorization=enforce"]) as west:
         fill(east, "orders")
         fill(east, "salaries")

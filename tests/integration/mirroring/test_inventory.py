@@ -4,7 +4,7 @@ import re
 import shlex
 
 import pytest
-from cluster import eventually
+from cluster import ACCEPTS_ACLS, eventually
 from confluent_kafka import Producer
 from servers.mirrors import PATIENCE, SMALL, fill, records, topic_status, wait_copied, wait_topic
 
@@ -13,7 +13,7 @@ pytestmark = pytest.mark.full
 
 @pytest.fixture
 def source(start_cluster):
-    cluster = start_cluster(settings=SMALL)
+    cluster = start_cluster(settings=[*SMALL, ACCEPTS_ACLS])
     for topic in ("orders", "scratch"):
         fill(cluster, topic)
     cluster.flotilla("acl", "add", "ann", "--operation", "read", "--topic", "orders", "--topic", "scratch")

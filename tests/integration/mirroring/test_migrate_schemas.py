@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from cluster import TestCluster
+from cluster import ACCEPTS_ACLS, TestCluster
 from servers.builtin_registry import record, registry_of, with_registry
 from servers.identity_provider import write_certificate
 from servers.mirrors import PATIENCE, SMALL
@@ -126,7 +126,7 @@ def test_large_registry_is_copied_over_https_with_a_token(clusters: list[TestClu
 
 
 def test_dry_run_names_the_subjects_that_no_acl_covers(start_cluster, tmp_path: Path) -> None:
-    source = start_cluster(brokers=1)
+    source = start_cluster(brokers=1, settings=[ACCEPTS_ACLS])
     source.flotilla("topic", "create", "orders", "--wait")
     source.flotilla("acl", "add", "app", "--operation", "read", "--topic", "bank.", "--prefixed")
     enforcing = [*SMALL, "authorization=enforce", "super_users=User:ANONYMOUS"]

@@ -7,7 +7,7 @@ import socket
 import subprocess
 
 import pytest
-from cluster import HOST, TestCluster, eventually
+from cluster import ACCEPTS_ACLS, HOST, TestCluster, eventually
 from confluent_kafka import Producer
 from servers.mirrors import PATIENCE, SMALL, fill, records, topic_status, wait_copied, wait_topic, write_transactions
 from servers.secure_cluster import SteadyProducer
@@ -15,7 +15,7 @@ from servers.secure_cluster import SteadyProducer
 
 @pytest.fixture(scope="module")
 def source(tmp_path_factory):
-    settings = [*SMALL, "broker:group.max.size=77", "broker:log.cleaner.backoff.ms=200"]
+    settings = [*SMALL, ACCEPTS_ACLS, "broker:group.max.size=77", "broker:log.cleaner.backoff.ms=200"]
     with TestCluster(tmp_path_factory.mktemp("source") / "cluster", 1, 1, settings) as cluster:
         yield cluster
 

@@ -8,7 +8,7 @@ import json
 import secrets
 
 import pytest
-from cluster import ClusterError, eventually
+from cluster import ACCEPTS_ACLS, ClusterError, eventually
 from servers.buckets import BucketCluster, FakeStore
 from servers.builtin_registry import record, registry_of, with_registry
 from servers.mirrors import PATIENCE, fill, records
@@ -134,7 +134,7 @@ def failures(done, findings):
 
 
 def test_a_switch_and_its_return_change_nothing_that_no_check_has_named(tmp_path):
-    east, west = (with_registry(SqsCluster(tmp_path / name, 1, 1)) for name in ("east", "west"))
+    east, west = (with_registry(SqsCluster(tmp_path / name, 1, 1, [ACCEPTS_ACLS])) for name in ("east", "west"))
     with east, west:
         for name in ("kept", "first", "second"):
             add(east, name)
@@ -182,7 +182,8 @@ def test_a_restore_changes_nothing(tmp_path):
 
     def start(name):
         return with_registry(SqsBucketCluster(tmp_path / name, store, remote={"upload_every": "1s"},
-                                              settings=[f"controllers:remote.backup_key_file={tmp_path / 'key'}"]))
+                                              settings=[f"controllers:remote.backup_key_file={tmp_path / 'key'}",
+                                                        ACCEPTS_ACLS]))
 
     with FakeStore(tmp_path / "store") as store:
         with start("lost") as lost:

@@ -4,7 +4,7 @@ import json
 import re
 
 import pytest
-from cluster import eventually
+from cluster import ACCEPTS_ACLS, eventually
 from confluent_kafka import KafkaError
 from servers.builtin_registry import record
 from servers.mirrors import PATIENCE, SMALL, GroupMember, fill, records, wait_copied
@@ -18,12 +18,12 @@ RETURN_SECONDS = 300  # a return watches a primary that has grown for one minute
 
 @pytest.fixture
 def east(start_cluster):
-    return start_cluster(settings=SMALL)
+    return start_cluster(settings=[*SMALL, ACCEPTS_ACLS])
 
 
 @pytest.fixture
 def west(start_cluster):
-    return start_cluster(settings=SMALL)
+    return start_cluster(settings=[*SMALL, ACCEPTS_ACLS])
 
 
 def fail_over(east, west, *options):

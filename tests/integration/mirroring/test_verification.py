@@ -6,7 +6,7 @@ import struct
 import subprocess
 
 import pytest
-from cluster import TestCluster, eventually
+from cluster import ACCEPTS_ACLS, TestCluster, eventually
 from confluent_kafka import Producer
 from servers.kafka_proxy import KafkaProxy
 from servers.mirrors import PATIENCE, SMALL, fill, wait_topic
@@ -19,14 +19,14 @@ NEWEST_RECORD, LOCAL_START = -3, -4
 
 @pytest.fixture(scope="module")
 def source(tmp_path_factory):
-    settings = [*SMALL, "broker:log.retention.ms=-1"]
+    settings = [*SMALL, ACCEPTS_ACLS, "broker:log.retention.ms=-1"]
     with TestCluster(tmp_path_factory.mktemp("source") / "cluster", 1, 1, settings) as cluster:
         yield cluster
 
 
 @pytest.fixture(scope="module")
 def target(tmp_path_factory):
-    with TestCluster(tmp_path_factory.mktemp("target") / "cluster", 1, 1, SMALL) as cluster:
+    with TestCluster(tmp_path_factory.mktemp("target") / "cluster", 1, 1, [*SMALL, ACCEPTS_ACLS]) as cluster:
         yield cluster
 
 

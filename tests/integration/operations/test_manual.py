@@ -334,7 +334,7 @@ def test_a_controller_moves_to_another_address_without_costing_the_quorum(start_
         wait_healthy(cluster)
         node.stop()
         eventually("the metadata can change", lambda: cluster.flotilla(
-            "acl", "add", node.name, "--cluster", "--operation", "describe"), 120)  # noqa: B023
+            "quota", "set", "--for-user", node.name, "producer_byte_rate=1MiB"), 120)  # noqa: B023
         node.start()
     assert_healthy_with_all_records(cluster)
 

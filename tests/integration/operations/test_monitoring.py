@@ -132,4 +132,5 @@ def test_console_page_gives_a_working_link(shared_cluster):
     with Page("console", shared_cluster) as page:
         page.replacements["/var/lib/flotilla/controller"] = controller.data
         assert page.run("console-url").strip() == sign_in_link(controller)
+        shared_cluster.flotilla("cluster", "config", "set", "authorization", "audit")
         page.run("acl add", prelude="exec <<< 'a long password'")

@@ -6,7 +6,7 @@ import subprocess
 from contextlib import suppress
 
 import pytest
-from cluster import eventually
+from cluster import TestCluster, eventually
 from servers.secure_cluster import SecureCluster
 from terminal import Terminal
 from test_manual import Page
@@ -20,6 +20,13 @@ SHA_256, SHA_512 = 1, 2
 UNSUPPORTED_SASL_MECHANISM, UNSUPPORTED_VERSION, INVALID_REQUEST = 33, 35, 42
 RESOURCE_NOT_FOUND, DUPLICATE_RESOURCE, UNACCEPTABLE_CREDENTIAL = 91, 92, 93
 USAGE, NOT_FOUND, EXISTS = 2, 4, 5
+AUDITING = ["authorization=audit"]
+
+
+@pytest.fixture(scope="module")
+def shared_cluster(tmp_path_factory):
+    with TestCluster(tmp_path_factory.mktemp("shared") / "cluster", 1, 1, AUDITING) as cluster:
+        yield cluster
 
 
 @pytest.fixture(params=["broker", "controller"])
@@ -286,7 +293,7 @@ def test_acl_commands_expand_roles_and_name_the_deciding_rule(shared_cluster):
 
     def explain(*words):
         (row,) = shared_cluster.ask("acl", "explain", "erin", *words)
-        return row["is_allowed"], row["rule"] and row["rule"]["resource_name"]
+        return row["is_allowed_by_acls"], row["rule"] and row["rule"]["resource_name"]
 
     consumer = ["erin", "--consumer", "--topic", "logs.", "--group", "g", "--prefixed"]
     assert summary("add", *consumer) == [("Group", "Read"), ("Topic", "Describe"), ("Topic", "Read")]
@@ -344,7 +351,7 @@ def test_quota_commands_take_sizes_and_defaults(shared_cluster):
 
 
 def test_a_broker_restarts_with_the_tables_while_the_controllers_are_down(start_cluster):
-    cluster = start_cluster()
+    cluster = start_cluster(settings=AUDITING)
     broker, controller = cluster["broker1"], cluster["controller1"]
     cluster.flotilla("user", "create", "alice", stdin="planted-password\n")
     cluster.flotilla("quota", "set", "--for-user", "alice", "producer_byte_rate=1000")
@@ -439,7 +446,7 @@ def test_changes_are_audited_with_their_principal_and_without_secrets(tmp_path):
 
 
 def test_a_broker_that_misses_a_change_is_named_until_it_has_it(start_cluster):
-    cluster = start_cluster()
+    cluster = start_cluster(settings=AUDITING)
     cluster["broker1"].pause()
     done = cluster.run("acl", "add", "alice", "--operation", "read", "--topic", "orders")
     assert done.returncode == 0
@@ -452,7 +459,8 @@ def test_a_broker_that_misses_a_change_is_named_until_it_has_it(start_cluster):
 
 @pytest.mark.full
 def test_the_commands_of_the_manual_work(start_cluster):
-    with Page("users-and-acls", start_cluster()) as page:
+    cluster = start_cluster(settings=["authorization=enforce", "super_users=User:ANONYMOUS"])
+    with Page("users-and-acls", cluster) as page:
         assert "SCRAM-SHA-512" in page.run("user create", prelude="cd $(mktemp -d); trap 'rm -r $PWD' EXIT")
         page.run("acl add")
         assert "Deny User:orders-service Write" in page.run("acl explain")

@@ -206,7 +206,7 @@ def test_each_user_gets_the_same_decision_at_every_entrance(cluster):
         assert wrong_decisions(cluster, ENTRANCES) == {}
 
 
-def test_a_laxer_controller_opens_nothing_but_its_own_port(cluster):
+def test_a_laxer_controller_opens_nothing(cluster):
     with configured(cluster, broker1=LOCKOUT, controller1="authorization: audit"):
         eventually(
             "the controller has the broker's rules",
@@ -215,6 +215,8 @@ def test_a_laxer_controller_opens_nothing_but_its_own_port(cluster):
         )
         entrances = {name: ENTRANCES[name] for name in ("console", "broker, certificate")}
         assert wrong_decisions(cluster, entrances) == {}
+    with configured(cluster, broker1=LOCKOUT, controller1=f"{LOCKOUT}\nauthorization: off"):
+        assert wrong_decisions(cluster, ENTRANCES) == {}
     audit = cluster["broker1"].folder / "audit.log"
     wanted = {"principal": "User:locked", "client_id": "flotilla-console", "outcome": "denied"}
     eventually(

@@ -242,16 +242,16 @@ def test_reload_names_an_option_that_needs_a_restart(cluster):
         cluster.wait_line("broker1", "a changed option takes effect only after a restart key=rack", 60)
 
 
-def test_reload_applies_allow_authorization_and_deny_principals(cluster):
+def test_reload_applies_allow_and_deny_principals_but_no_laxer_mode(cluster):
     def refusal():
         return hello_as_broker(cluster, 2, certs=cluster["broker1"].certs, source="127.0.0.9")["error_message"]
 
     with cluster.wire("broker1", certs=cluster.issue_user("bob")) as bob:
         with configured(cluster, "broker1", "allow: [127.0.0.9]\nauthorization: audit"):
             assert "its certificate is that of broker 1" in refusal()
-            assert describe_topic(bob) == 0
+            cluster.wait_line("broker1", "the cluster's stricter mode overrides the option.*", 60)
+            assert describe_topic(bob) == TOPIC_AUTHORIZATION_FAILED
         assert "the address is neither" in refusal()
-        assert describe_topic(bob) == TOPIC_AUTHORIZATION_FAILED
         with configured(cluster, "broker1", "deny_principals: [User:bob]"):
             wait_disconnected(bob)
 

@@ -10,7 +10,7 @@ import subprocess
 import threading
 
 import pytest
-from cluster import build_bin, eventually
+from cluster import ACCEPTS_ACLS, build_bin, eventually
 from confluent_kafka import Consumer, Producer
 from servers.buckets import KEY_ID, NO_SEAWEEDFS, SECRET, BucketCluster, FakeStore, SeaweedFS, find_weed
 from servers.secure_cluster import SecureCluster
@@ -315,7 +315,7 @@ def restore_despite_kills(cluster):
 @pytest.mark.skipif(find_weed() is None, reason=NO_SEAWEEDFS)
 def test_after_kills_and_the_loss_of_every_disk_each_partition_is_a_prefix_and_groups_resume(tmp_path):
     options = {"remote": {"upload_every": "1s", "backup_key_file": key_file(tmp_path / "key")},
-               "settings": ["broker:log.retention.check.interval.ms=500"]}
+               "settings": ["broker:log.retention.check.interval.ms=500", ACCEPTS_ACLS]}
     tiered = (*TIERED, "--config", "segment.ms=1000", "--wait")
     with SeaweedFS(tmp_path / "store") as store:
         with BucketCluster(tmp_path / "lost", store, 3, 3, **options) as lost:

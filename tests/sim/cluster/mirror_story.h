@@ -41,14 +41,23 @@ enum { VIA_CONTROLLER = 0 };
         assert_int_equal(reader_done(&response), STATUS_OK);                                       \
     } while (0)
 
-/* NULL options mean one controller and one broker. */
+/* NULL options mean one controller and one broker. The cluster stores ACLs also if it checks none. */
+static inline struct flotilla_opts accepting_acls(const struct flotilla_opts *given)
+{
+    struct flotilla_opts opts = given != NULL ? *given : (struct flotilla_opts){ ONE_BROKER };
+    size_t n = 0;
+    while (opts.controller_sets[n] != NULL) n++;
+    opts.controller_sets[n] = "development=true";
+    return opts;
+}
+
 static inline void mirror_story_begin(uint64_t seed, const struct flotilla_opts *source,
                                       const struct flotilla_opts *target)
 {
-    static const struct flotilla_opts small = { ONE_BROKER };
+    const struct flotilla_opts of_source = accepting_acls(source),
+                               of_target = accepting_acls(target);
     arena_init(&arena, SIZE_MAX);
-    t = two_clusters_start(seed, source != NULL ? source : &small,
-                           target != NULL ? target : &small);
+    t = two_clusters_start(seed, &of_source, &of_target);
 }
 
 static inline int mirror_story_end(void **state)

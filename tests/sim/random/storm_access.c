@@ -6,6 +6,9 @@
  * 4. Afterwards the targets must have nothing new. When the Deny is lifted, every message must
  *    arrive exactly once.
  *
+ * Mode: the files of one broker and one controller have a laxer authorization mode. Every node that
+ * has metadata enforces the ACLs nevertheless, however often it restarts.
+ *
  * The other clients of a run are anonymous, and super users. The tenant's requests enter through a
  * controller, as those of the console do. */
 #include <stdlib.h>
@@ -287,6 +290,31 @@ static void open_path(struct storm *s, const struct path *p)
     flotilla_run(s->f, 1000);
 }
 
+static void prepare(struct storm *s)
+{
+    flotilla_reconfigure(s->f, BROKER(2), (const char *[]){ "authorization=off", NULL });
+    if (flotilla_controllers(s->f) > 1)
+        flotilla_reconfigure(s->f, CONTROLLER(2), (const char *[]){ "authorization=audit", NULL });
+}
+
+static void check_mode(struct storm *s, int node, uint64_t metadata_version)
+{
+    char name[32];
+    const struct service *service = flotilla_node(s->f, node)->service;
+    if (metadata_version != 0 && authorizer_mode(service_authorizer(service)) != AUTHORIZER_ENFORCE)
+        storm_fail(s, "Mode: %s does not enforce the ACLs", flotilla_name(node, name));
+}
+
+static void check_modes(struct storm *s)
+{
+    for (int n = 1; n <= flotilla_brokers(s->f); n++)
+        if (flotilla_broker(s->f, n) != NULL)
+            check_mode(s, BROKER(n), cluster_version(flotilla_broker(s->f, n)->cluster));
+    for (int n = 1; n <= flotilla_controllers(s->f); n++)
+        if (flotilla_controller(s->f, n) != NULL)
+            check_mode(s, CONTROLLER(n), flotilla_controller(s->f, n)->access_version);
+}
+
 static void begin(struct storm *s)
 {
     s->access = calloc(1, sizeof *s->access);
@@ -316,6 +344,7 @@ static bool trespass(struct storm *s, const int32_t *a)
         { true, "vault" },  { true, "tenant.secret" },
     };
     const char *topic = attempts[a[0]].topic;
+    check_modes(s);
     int16_t error = attempts[a[0]].is_read ? fetch(s, topic) : produce(s, topic, 0);
     if (error == 0)
         storm_fail(s, "the ACLs are bypassed: the tenant may %s %s",
@@ -366,6 +395,8 @@ static const struct verb verbs[] = {
 const struct storm_part access_part = {
     .verbs = { .part = "access", .at = verbs, .n = sizeof verbs / sizeof *verbs },
     .broker_sets = { "authorization=enforce", "super_users=User:ANONYMOUS" },
+    .controller_sets = { "authorization=enforce", "super_users=User:ANONYMOUS" },
+    .prepare = prepare,
     .begin = begin,
     .judge = judge,
     .clear_away = clear_away,

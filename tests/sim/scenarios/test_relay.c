@@ -83,6 +83,8 @@ static struct flotilla *begin_with_acls(uint64_t seed)
     };
     struct flotilla *f = flotilla_new(seed, &opts);
     flotilla_start_all(f);
+    /* At a later level the brokers would take the controllers' mode. */
+    flotilla_controller(f, NODES)->node.identity.feature_level_max = FEATURE_LEVEL_7;
     flotilla_settle(f, 20000);
     flotilla_run(f, 2000);
     return f;

@@ -44,7 +44,9 @@ static void create_acls(struct scene *s, uint32_t n)
 static int setup(void **state)
 {
     struct scene *s = *state = calloc(1, sizeof *s);
-    s->f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 1, .brokers = 1 });
+    s->f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 1,
+                                                    .brokers = 1,
+                                                    .controller_sets = { "development=true" } });
     flotilla_start_all(s->f);
     flotilla_settle(s->f, SETTLE_MS);
     s->k = kafka_new(s->f, "client", (int[]){ 1, 0 });

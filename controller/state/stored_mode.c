@@ -1,0 +1,26 @@
+#include "controller/state/stored_mode.h"
+
+#include "common/base/feature_level.h"
+#include "controller/state/store_private.h"
+
+enum authorizer_mode stored_mode(struct store *s)
+{
+    enum authorizer_mode mode = AUTHORIZER_OFF;
+    if (s->facts.feature_level < FEATURE_LEVEL_8) return mode;
+    struct sql q =
+        sql_begin(s, "SELECT value FROM cluster_configs WHERE name = '" STORED_MODE_ROW "'");
+    if (sql_row(&q) && !authorizer_mode_parse(sql_text(&q), &mode)) mode = AUTHORIZER_ENFORCE;
+    sql_end(&q);
+    return mode;
+}
+
+int64_t stored_mode_gap_since_ms(struct store *s)
+{
+    return SQL_NUMBER(s, "SELECT CAST(value AS INTEGER) FROM cluster_configs"
+                         " WHERE name = '" STORED_MODE_GAP_ROW "'");
+}
+
+bool stored_mode_owns_row(const char *name)
+{
+    return strcmp(name, STORED_MODE_ROW) == 0 || strcmp(name, STORED_MODE_GAP_ROW) == 0;
+}
