@@ -3,7 +3,7 @@
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from cluster import HOST, eventually, free_ports
+from cluster import ACCEPTS_ACLS, HOST, eventually, free_ports
 from hosts.chart import Pod, has_helm, render, run, secrets_of, write_parent
 
 pytestmark = pytest.mark.skipif(not has_helm(), reason="Helm is not installed")
@@ -33,7 +33,7 @@ def secrets(tmp_path_factory):
 
 
 def test_the_hooks_provision_and_guard_a_cluster(start_cluster):
-    cluster = start_cluster(brokers=2)
+    cluster = start_cluster(brokers=2, settings=[ACCEPTS_ACLS])
     principal = "o'neil $(id) `id`"
     objects = render(controller={"replicas": 1}, broker={"replicas": 2},
                      topics=[{"name": "orders", "replication": 2, "config": {"retention.ms": 259200000}}],
@@ -69,12 +69,13 @@ def test_the_acls_of_a_group_wait_until_the_brokers_read_groups(start_cluster):
     assert "Group:/interns" in cluster.flotilla("acl", "list")
 
 
-def test_a_denial_that_fails_leaves_no_permission(shared_cluster):
+def test_a_denial_that_fails_leaves_no_permission(start_cluster):
+    cluster = start_cluster(settings=[ACCEPTS_ACLS])
     rule = {"principal": "shop", "operations": ["read"]}
     acls = [rule | {"topics": ["*"]}, rule | {"topics": ["salaries-*"], "deny": True}]
-    done = run_hook(render(**SINGLE, acls=acls), "provision", shared_cluster)
+    done = run_hook(render(**SINGLE, acls=acls), "provision", cluster)
     assert done.returncode == 1 and "acls[1]" in done.stderr
-    assert "shop" not in shared_cluster.flotilla("acl", "list", "-o", "json")
+    assert "shop" not in cluster.flotilla("acl", "list", "-o", "json")
 
 
 @pytest.mark.full
