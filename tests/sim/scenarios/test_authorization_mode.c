@@ -243,6 +243,8 @@ TEST(acls_are_refused_while_authorization_is_off_and_explain_names_the_mode)
     expect_explanation(false, "no ACL allows it");
     assert_int_equal(operator_runs(&op, "cluster config --unset authorization"), 0);
     assert_int_equal(operator_runs(&op, "acl delete ann --all --yes"), 0);
+    for (int n = 1; n <= NODES; n++) restart_with(BROKER(n), ENFORCE);
+    expect_explanation(false, "except on the port of controller");
     end_scene();
 }
 

@@ -16,8 +16,13 @@ static const struct cluster_status_process_security *laxest(const struct cluster
     return found;
 }
 
-/* Returns why a denied request succeeds, or NULL if it fails or that is not known. */
-static const char *why_unenforced(struct cli *cli)
+/* What precedes the reason of a denial, or NULL. */
+struct caveat {
+    const char *text;
+    bool allows; /* the request succeeds on a broker */
+};
+
+static struct caveat find_caveat(struct cli *cli)
 {
     struct cluster_status_response s;
     struct err err = { { 0 } };
@@ -25,33 +30,37 @@ static const char *why_unenforced(struct cli *cli)
                              &cli->arena, &s, &err) != STATUS_OK ||
         s.error_code != 0) {
         cli_warn(cli, "cannot tell whether the ACLs are enforced; see flotilla cluster status");
-        return NULL;
+        return (struct caveat){ .text = NULL };
     }
     const struct cluster_status_process_security *broker = laxest(&s, NODE_ROLE_BROKER),
                                                  *controller = laxest(&s, NODE_ROLE_CONTROLLER),
                                                  *decider = broker != NULL ? broker : controller;
-    if (decider == NULL) return "authorization is off";
-    if (decider->authorization < AUTHORIZER_ENFORCE)
-        return arena_printf(&cli->arena, "%s %d has authorization: %s",
-                            process_role_name((enum process_role)decider->role), decider->node_id,
-                            authorizer_mode_name(decider->authorization));
-    if (controller != NULL && controller->authorization < AUTHORIZER_ENFORCE)
-        cli_warn(cli, "controller %d does not enforce the ACLs on its own port",
-                 controller->node_id);
-    return NULL;
+    struct caveat caveat = { .allows =
+                                 decider == NULL || decider->authorization < AUTHORIZER_ENFORCE };
+    if (decider == NULL)
+        caveat.text = "authorization is off; enforce would deny it";
+    else if (caveat.allows)
+        caveat.text =
+            arena_printf(&cli->arena, "%s %d has authorization: %s; enforce would deny it",
+                         process_role_name((enum process_role)decider->role), decider->node_id,
+                         authorizer_mode_name(decider->authorization));
+    else if (controller != NULL && controller->authorization < AUTHORIZER_ENFORCE)
+        caveat.text = arena_printf(&cli->arena, "denied, except on the port of controller %d",
+                                   controller->node_id);
+    return caveat;
 }
 
 void acl_mode_explain(struct cli *cli, json_t *rows)
 {
-    const char *why = why_unenforced(cli);
+    struct caveat caveat = find_caveat(cli);
     for (size_t i = 0; i < json_array_size(rows); i++) {
         json_t *row = json_array_get(rows, i);
         bool is_allowed = json_is_true(json_object_get(row, "is_allowed"));
         json_object_set_new(row, "is_allowed_by_acls", json_boolean(is_allowed));
-        if (is_allowed || why == NULL) continue;
-        json_object_set_new(row, "is_allowed", json_true());
+        if (is_allowed || caveat.text == NULL) continue;
+        json_object_set_new(row, "is_allowed", json_boolean(caveat.allows));
         json_object_set_new(row, "reason",
-                            json_sprintf("%s; enforce would deny it: %s", why,
+                            json_sprintf("%s: %s", caveat.text,
                                          json_string_value(json_object_get(row, "reason"))));
     }
 }
