@@ -169,3 +169,17 @@ def test_the_install_script_changes_nothing_that_would_lose_data_or_not_start(ne
 
     node.run("mv /var/lib/flotilla/broker /var/lib/big; sed -i 's|/flotilla/broker$|/big|' /etc/flotilla/broker.yaml")
     assert "keeps its data in /var/lib/big" in refusal("node1.example")
+
+
+def test_the_install_script_drops_no_option_that_was_edited_on_the_machine(network):
+    node, install = network.nodes[0], "sh cluster/node1.example/install.sh"
+    installed, offered = "/etc/flotilla/broker.yaml", "cluster/node1.example/broker.yaml"
+    node.run(f"flotilla cluster init cluster node1.example; {INSTALL_PACKAGE}")
+    node.run(f"echo 'log.retention.ms: 90d' >> {installed}")
+    assert "drop edits of /etc/flotilla/broker.yaml: log.retention.ms." in node.attempt(install).stderr
+    node.run(f"echo 'log.retention.ms: 90d' >> {offered}; {install}")
+
+    node.run(f"sed -i s/90d/30d/ {offered}; {install}")
+    node.run(f"sed -i s/30d/365d/ {installed}")
+    assert "log.retention.ms." in node.attempt(install).stderr
+    assert "365d" in node.run(f"cat {installed}")

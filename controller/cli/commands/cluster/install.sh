@@ -37,6 +37,23 @@ check_data() # NODE
             "If that data is not needed, stop $(unit_of "$1") and remove $data."
 }
 
+# A line was edited on this machine if the last installed file lacks it. Without a copy of that file,
+# only an option that this directory lacks altogether is known to be an edit.
+check_edits() # NODE
+{
+    [ -f "$etc/$1.yaml" ] || return 0
+    lost=$(sed 's/[[:space:]]*$//; s/ \+#.*//; /^#/d; /^$/d' "$etc/$1.yaml" | while IFS= read -r line; do
+        if [ -f "$etc/.$1.installed" ]; then
+            sed 's/[[:space:]]*$//; s/ \+#.*//' "$etc/.$1.installed" "$1.yaml" | grep -qxF -e "$line"
+        else
+            cut -d: -f1 "$1.yaml" | grep -qxF -e "${line%%:*}"
+        fi || echo "${line%%:*}"
+    done | tr -s ' \n' ' ')
+    [ -z "$lost" ] ||
+        fail "this would drop edits of $etc/$1.yaml: ${lost% }. Copy them to common.yaml or to this machine's $1.yaml" \
+            "where you ran flotilla cluster init, and run it again with --update. Or undo them here."
+}
+
 install_files() # NODE
 {
     install -d -m 0755 "$etc/tls" "$etc/tls/$1"
@@ -60,6 +77,7 @@ done
 id flotilla > /dev/null 2>&1 || fail "there is no user flotilla. Install the Debian package first."
 for node in $nodes; do
     check_data "$node"
+    check_edits "$node"
 done
 
 install -d -m 0755 "$etc"
@@ -71,6 +89,7 @@ for node in $nodes; do
 done
 for node in $nodes; do
     cmp -s "$etc/$node.yaml.new" "$etc/$node.yaml" || mv --backup=numbered "$etc/$node.yaml.new" "$etc/$node.yaml"
+    install -m 0644 "$node.yaml" "$etc/.$node.installed"
     systemctl enable "$(unit_of "$node")"
     systemctl restart "$(unit_of "$node")"
     echo "${node%-*} $(option node_id "$node.yaml") is running"
