@@ -101,7 +101,7 @@ static bool fail_batch(struct reading *r, const struct record_batch *batch)
     return route_fail(r->exchange, ROUTE_UNREADABLE_BATCH,
                       "The batch at offset %lld is malformed, or larger than %d MiB when "
                       "decompressed. Read it with a Kafka client, or skip it with offset=%lld.",
-                      (long long)batch->base_offset, (int)(LIMIT_HTTP_API_BATCH_BYTES >> 20),
+                      (long long)batch->base_offset, (int)(LIMIT_HTTP_API_DECOMPRESSED_BYTES >> 20),
                       (long long)record_batch_offset_end(batch));
 }
 
@@ -127,7 +127,7 @@ static bool print_records(struct reading *r, const struct record_batch *batch, s
 /* The size is unknown beforehand, and the budget has room for only a few of the largest batches. */
 static bool print_batch(struct reading *r, const struct record_batch *batch)
 {
-    static const size_t limits[] = { USUAL_BATCH_BYTES, LIMIT_HTTP_API_BATCH_BYTES };
+    static const size_t limits[] = { USUAL_BATCH_BYTES, LIMIT_HTTP_API_DECOMPRESSED_BYTES };
     if (record_batch_codec(batch) == CODEC_NONE) return print_records(r, batch, batch->records);
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) {
         struct decompressed plain;

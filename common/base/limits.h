@@ -132,8 +132,10 @@
 #define LIMIT_HTTP_API_BODY_BYTES MIB(4)
 /* Records in one request or response of the REST routes. More: 422, or a shorter response. */
 #define LIMIT_HTTP_API_RECORDS 10000
-/* A batch that the HTTP API reads, before and after decompression. More: 422. */
+/* A batch that the HTTP API reads, before and after decompression. The latter covers what Produce
+ * accepts by default. More: 422. */
 #define LIMIT_HTTP_API_BATCH_BYTES MIB(16)
+#define LIMIT_HTTP_API_DECOMPRESSED_BYTES MIB(32)
 /* What the HTTP API's requests on one broker take while they are served. More: 503. */
 #define LIMIT_HTTP_API_MEMORY_BYTES MIB(256)
 /* Replies that a leader keeps for repeated calls of the HTTP API. More: the oldest are dropped. */

@@ -94,11 +94,14 @@ def test_compressed_batches_are_read_from_any_offset_within_max_bytes(cluster, a
         1, "4", "40")
 
 
-def test_a_batch_that_decompresses_beyond_the_limit_can_be_skipped(cluster, api):
+def test_rest_reads_what_produce_accepts_by_default_and_can_skip_a_larger_batch(cluster, api):
     create_topic(cluster, "huge")
-    for size in (2 << 20, 17 << 20, 1):
-        produce(cluster, "huge", [{"value": "x" * size}], **{"compression.type": "zstd", "message.max.bytes": 20 << 20})
-    assert [len(value) for value in api.values("huge", max_bytes=4 << 20)] == [2 << 20]
+    options = {"compression.type": "zstd", "message.max.bytes": 40 << 20}
+    produce(cluster, "huge", [{"value": "x" * (29 << 20)}], **options)
+    cluster.flotilla("topic", "config", "huge", "--set", f"max.message.bytes={2 << 20}")
+    for size in (33 << 20, 1):
+        produce(cluster, "huge", [{"value": "x" * size}], **options)
+    assert [len(value) for value in api.values("huge", max_bytes=4 << 20)] == [29 << 20]
     refused = api.read("huge", offset=1)
     assert refused.code == 42202 and "offset=2" in refused.text
     assert api.values("huge", offset=2) == ["x"]
