@@ -70,8 +70,14 @@ static void use_access(struct agent *a)
 {
     const struct access *access = cluster_access(a->opts.cluster);
     a->is_access_withheld = a->is_access_withheld && is_access_in_doubt(a);
-    service_set_access(a->opts.node->service, a->is_access_withheld ? NULL : access);
-    if (a->is_access_withheld) return;
+    if (a->is_access_withheld) {
+        /* The change that a peer has may have raised the mode. */
+        service_withhold_access(a->opts.node->service,
+                                (uint8_t)(a->has_joined ? AUTHORIZER_ENFORCE
+                                                        : access_mode(access)));
+        return;
+    }
+    service_set_access(a->opts.node->service, access);
     if (access != NULL && access_lacks_credentials(access))
         TRACE_WARN(a->env->trace,
                    "users cannot log in with a password: controllers send credentials only over "

@@ -116,6 +116,8 @@ struct authorizer *service_authorizer(const struct service *s);
 /* The users, ACLs and quotas from now on. They are borrowed until the next call. NULL, as at first,
  * means that they are not loaded: then no password is accepted. */
 void service_set_access(struct service *s, const struct access *access);
+/* The same as NULL, for tables that may be outdated. The cluster's mode must not fall with them. */
+void service_withhold_access(struct service *s, uint8_t cluster_mode);
 /* The option `authorization`, as in struct security_status. The stricter of that and the mode in the
  * access tables applies. */
 void service_set_own_mode(struct service *s, uint8_t mode);

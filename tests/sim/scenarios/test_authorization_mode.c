@@ -220,6 +220,22 @@ TEST(only_an_administrator_raises_the_mode_to_enforce_or_lowers_it)
     end_scene();
 }
 
+TEST(a_broker_that_has_missed_the_rise_serves_nothing_once_a_peer_tells_it_so)
+{
+    begin_with(1, (struct flotilla_opts){ .controller_sets = { ADMIN } }, FEATURE_LEVEL_NEWEST);
+    kill_node(BROKER(1));
+    flotilla_run(f, 3 * (uint64_t)WATCH_MS);
+    assert_int_equal(operator_runs(&op, "cluster config set authorization enforce"), 0);
+    for (int n = 1; n <= NODES; n++) kill_node(CONTROLLER(n));
+    start_with(BROKER(1), OFF);
+    for (int ms = 0; ms < WATCH_MS; ms++, flotilla_run(f, 1))
+        if (flotilla_node(f, BROKER(1))->identity.standing == STANDING_MEMBER)
+            assert_false(serves_stranger(BROKER(1)));
+    assert_int_equal(access_mode(cluster_access(flotilla_broker(f, 1)->cluster)),
+                     AUTHORIZER_ENFORCE);
+    end_scene();
+}
+
 static void expect_explanation(bool is_allowed, const char *reason)
 {
     json_t *rows = operator_reads(&op, "acl explain bob --operation read --topic orders -o json");
