@@ -216,7 +216,10 @@ static void use_access(struct controller *c)
     uint64_t version = is_access_in_doubt(c, current) ? ACCESS_WITHHELD : access_version(current);
     if (current == c->access && version == c->access_version) return;
     c->access_version = version;
-    service_set_access(c->node.service, version != ACCESS_WITHHELD ? current : NULL);
+    if (version == ACCESS_WITHHELD)
+        service_withhold_access(c->node.service, (uint8_t)access_mode(current));
+    else
+        service_set_access(c->node.service, current);
     access_ref(current);
     access_unref(c->access);
     c->access = current;
@@ -301,6 +304,7 @@ static enum status open_node(struct controller *c, struct err *err)
     opts.remote = &c->config->remote;
     opts.controllers = &c->config->controllers;
     enum status s = node_open(&c->node, &opts, err);
+    c->node.identity.default_replication = c->config->default_replication;
     return s == STATUS_OK ? node_security_open(&c->node, &c->config->security, err) : s;
 }
 

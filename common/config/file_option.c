@@ -59,3 +59,10 @@ bool file_option_is_safer(enum file_option which, int64_t a, int64_t b)
     if (b < 0) return is_replication && a >= 3;
     return a > b;
 }
+
+void file_option_insert(enum file_option which, int64_t values[], size_t n, int64_t value)
+{
+    for (; n > 0 && file_option_is_safer(which, value, values[n - 1]); n--)
+        values[n] = values[n - 1];
+    values[n] = value;
+}

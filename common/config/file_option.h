@@ -29,5 +29,7 @@ const struct topic_option *file_option_topic_option_of_row(const char *name);
 int64_t file_option_stated(const struct config_broker *config, enum file_option which);
 /* Whether the value `a` keeps data for longer, or in more copies, than `b`. */
 bool file_option_is_safer(enum file_option which, int64_t a, int64_t b);
+/* Adds a value to the `n` that are sorted with the safest first. */
+void file_option_insert(enum file_option which, int64_t values[], size_t n, int64_t value);
 
 #endif

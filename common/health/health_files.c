@@ -1,4 +1,4 @@
-/* The problems of brokers whose files differ from the others'.
+/* The problems of nodes whose files differ from the others'.
  *
  * A rolling change makes the files differ for a while, and its restart loop waits for a healthy
  * cluster. A missing mechanism is therefore only a warning while brokers restart. It is an error once
@@ -90,8 +90,20 @@ static void compare_logins(struct problems *ps, const struct cluster_status_resp
     }
 }
 
+static void compare_replication(struct problems *ps, const struct cluster_status_controller *c)
+{
+    if (c->overruled_replication != 0 &&
+        problems_add(
+            ps, PROBLEM_CONTROLLER_DEFAULT_DIFFERS, problems_text(ps, "%d", c->node_id),
+            "the file of controller %d has default.replication.factor=%d, but %d is in force",
+            c->node_id, c->overruled_replication, c->replication_in_force))
+        remedy_act(ps, REMEDY_RECONFIGURE, REMEDY_CONTROLLER(c->node_id),
+                   "give all controllers the same default.replication.factor");
+}
+
 void health_of_files(struct problems *ps, const struct cluster_status_response *s)
 {
+    for (uint32_t i = 0; i < s->controllers.n; i++) compare_replication(ps, &s->controllers.at[i]);
     for (uint32_t i = 0; i < s->brokers.n; i++) {
         const struct cluster_status_broker *b = &s->brokers.at[i];
         if (!health_broker_serves(b)) continue;

@@ -105,6 +105,12 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Make the brokers' files agree.",
         .page = "reference/topic-settings.md",
     },
+    [PROBLEM_CONTROLLER_DEFAULT_DIFFERS] = {
+        "controller_default_differs", PROBLEM_SEVERITY_WARNING, "controller",
+        .meaning = "The controller's `default.replication.factor` is not that of the majority, which applies.",
+        .remedy = "Make the controllers' files agree.",
+        .page = "reference/topic-settings.md",
+    },
 
     /* Copies of data directories */
     [PROBLEM_BROKER_OUTDATED] = {

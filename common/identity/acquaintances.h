@@ -34,6 +34,7 @@ struct greeting {
     uint64_t age, age_at_start; /* of its folder; 0: not known */
     int32_t feature_level_max;  /* the highest that its program supports */
     struct security_status security;
+    int32_t default_replication; /* in a controller's file; 0: not known */
 };
 
 /* Whether `seen`, a run of the same data directory, proves that `run` lacks something that the

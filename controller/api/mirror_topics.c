@@ -1,5 +1,6 @@
 /* Where mirrors meet the requests about topics: what clients may not do to a mirror topic, and how a
  * mirror's own topics are checked and placed. */
+#include "controller/api/default_replication.h"
 #include "controller/api/mirror_requests.h"
 
 #include "common/config/mirror_settings.h"
@@ -126,7 +127,7 @@ static void place(struct controller *c, struct placement_brokers *b, struct aren
     bool is_new = t->partitions_before == 0;
     if (t->replication_wish == 0)
         t->replication_wish =
-            is_new ? c->config->default_replication : replication_of(c, t->topic_id);
+            is_new ? default_replication_in_force(c) : replication_of(c, t->topic_id);
     size_t usable = placement_usable(b->at, b->n);
     if (placement_check(t->partitions, t->replication_wish, usable, &t->err) != PLACEMENT_OK ||
         !placement_has_majority(b->at, b->n, t->replication_wish, &t->err))

@@ -1,6 +1,7 @@
 #include "controller/api/status_files.h"
 
 #include "common/config/option.h"
+#include "controller/api/default_replication.h"
 #include "controller/reconcile/broker_file.h"
 #include "controller/reconcile/file_agreement.h"
 
@@ -56,6 +57,14 @@ bool status_add_files(struct controller *c, struct arena *arena,
     struct store *store = metadata_group_store(c->metadata);
     struct config_rows settings;
     if (query_cluster_configs(store, arena, &settings) != STATUS_OK) return false;
+    int32_t in_force = default_replication_in_force(c);
+    for (uint32_t i = 0; i < out->controllers.n; i++) {
+        struct cluster_status_controller *row = &out->controllers.at[i];
+        int32_t stated = default_replication_stated(c, row->node_id);
+        if (stated == 0 || stated == in_force) continue;
+        row->overruled_replication = stated;
+        row->replication_in_force = in_force;
+    }
     for (uint32_t i = 0; i < out->brokers.n; i++) {
         struct cluster_status_broker *b = &out->brokers.at[i];
         struct session_facts f;

@@ -31,14 +31,6 @@ bool file_agreement_stored(const struct config_rows *settings, enum file_option 
     return false;
 }
 
-static void insert(struct stated *s, int64_t value)
-{
-    size_t i = s->n++;
-    for (; i > 0 && file_option_is_safer(s->which, value, s->values[i - 1]); i--)
-        s->values[i] = s->values[i - 1];
-    s->values[i] = value;
-}
-
 static struct stated collect(struct reconciler *r, enum file_option which, struct arena *arena)
 {
     const struct wanted w = wanted_cache_brokers(r->cache);
@@ -52,7 +44,7 @@ static struct stated collect(struct reconciler *r, enum file_option which, struc
         bool is_connected =
             sessions_find(r->opts.sessions, node_id, &f) && (f.is_alive || f.is_expected);
         if (is_connected && f.file != NULL)
-            insert(&s, f.file->values[which]);
+            file_option_insert(which, s.values, s.n++, f.file->values[which]);
         else
             s.is_incomplete |= is_connected || reconciler_awaits_broker(r, node_id);
     }

@@ -274,6 +274,39 @@ TEST(one_brokers_lower_replication_factor_gives_no_topic_fewer_copies)
     end_scene();
 }
 
+static void restart_controller_with(int n, const char *file)
+{
+    kill_node(CONTROLLER(n));
+    flotilla_reconfigure(f, CONTROLLER(n), (const char *[]){ file, NULL });
+    flotilla_start(f, CONTROLLER(n));
+    flotilla_settle(f, PATIENCE_MS);
+}
+
+static size_t default_replicas_under(int leader, const char *name)
+{
+    for (int tries = 0; flotilla_leader(f) != leader; tries++) {
+        assert_true(tries < 50);
+        int other = CONTROLLER(flotilla_leader(f));
+        kill_node(other);
+        flotilla_run(f, 3000);
+        flotilla_start(f, other);
+        flotilla_settle(f, PATIENCE_MS);
+    }
+    create(client, name, 1, -1);
+    return auto_create_at(1, name);
+}
+
+TEST(the_majority_of_the_controllers_files_decides_the_default_replication_factor)
+{
+    begin_with(1, (const char *[]){ LONG, LONG, LONG }, BROKERS, FEATURE_LEVEL_NEWEST);
+    restart_controller_with(1, "default.replication.factor=1");
+    assert_int_equal(default_replicas_under(1, "outvoted"), BROKERS);
+    assert_true(operator_awaits(&op, PROBLEM_CONTROLLER_DEFAULT_DIFFERS));
+    restart_controller_with(2, "default.replication.factor=1");
+    assert_int_equal(default_replicas_under(3, "agreed"), 1);
+    end_scene();
+}
+
 TEST(a_replication_factor_that_all_files_state_applies)
 {
     const char *const one = "default.replication.factor=1";
