@@ -195,7 +195,7 @@ TEST(a_variable_that_is_no_option_causes_a_warning_only)
         { "FLOTILLA_INSTALL_DIR=/opt", "name=FLOTILLA_INSTALL_DIR" },
         { "FLOTILLA_HOST=a", "name=FLOTILLA_HOST" },
         { "FLOTILLA_PORT=9092", "name=FLOTILLA_PORT" },
-        { "FLOTILLA_TOKEN_FILE=/a", "name=FLOTILLA_TOKEN_FILE" },
+        { "FLOTILLA_LICENSE_FILE=/a", "name=FLOTILLA_LICENSE_FILE" },
         { "FLOTILLA_NUM_IO_THREADS=8", "name=FLOTILLA_NUM_IO_THREADS" },
         { "FLOTILLA_LOG__FLUSH__INTERVAL__MS=1", "name=FLOTILLA_LOG__FLUSH__INTERVAL__MS" },
         { "FLOTILLA_LOG__INDEX__INTERVAL__BYTES=1", "name=FLOTILLA_LOG__INDEX__INTERVAL__BYTES" },
