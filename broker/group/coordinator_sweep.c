@@ -110,8 +110,8 @@ static void choose_evicted(struct sweep *s, const struct desk *d)
 
 /* The offset of a re-created topic is hidden from clients. It stays until it is dormant, because its
  * group would otherwise be forgotten, and skip the first records of the new topic. */
-static enum offset_log log_of(const struct sweep *s, const struct ledger_topic *known,
-                              const struct ledger_offset *o)
+static enum offset_log log_of(const struct sweep *s, struct group_starts *starts,
+                              const struct ledger_topic *known, const struct ledger_offset *o)
 {
     const struct cluster *c = s->coordinator->opts.cluster;
     const struct cluster_topic *t = cluster_topic_by_name(c, known->name);
@@ -122,19 +122,26 @@ static enum offset_log log_of(const struct sweep *s, const struct ledger_topic *
         return cluster_is_incomplete(c) ? OFFSET_LOG_PRESENT : OFFSET_LOG_PASSED;
     struct log_range range =
         log_ranges_get(&s->ranges, (struct offset_key){ t->topic_id, o->partition });
+    if (o->offset >= range.start_offset) return OFFSET_LOG_PRESENT;
     /* OffsetFetch raises a copy to the log start offset, so it stays useful while any record does. */
-    bool is_passed =
-        o->offset < range.start_offset && (!o->is_copy || range.start_offset == range.end_offset);
-    return is_passed ? OFFSET_LOG_PASSED : OFFSET_LOG_PRESENT;
+    if (o->is_copy && range.start_offset < range.end_offset) return OFFSET_LOG_PRESENT;
+    int64_t resumed = group_starts_resume(starts, t, o->partition, o->offset);
+    if (resumed >= range.start_offset) return OFFSET_LOG_PRESENT;
+    if (o->is_copy || resumed > o->offset ||
+        !start_rule_may_be_marker(o->offset, range.start_offset))
+        return OFFSET_LOG_PASSED;
+    group_starts_note_passed(starts, t, o->partition, range.start_offset);
+    return OFFSET_LOG_PRESENT;
 }
 
 /* Returns whether one of them was of a deleted topic. */
-static bool erase_offsets(struct sweep *s, const struct ledger_group *g, const struct expiry *e)
+static bool erase_offsets(struct sweep *s, struct group_starts *starts,
+                          const struct ledger_group *g, const struct expiry *e)
 {
     bool has_deleted_topic = false;
     for (const struct ledger_topic *t = NULL; (t = ledger_next_topic(g, t)) != NULL;) {
         for (uint32_t i = t->offsets_n; i-- > 0;) { /* as erasure_start wants them */
-            enum offset_log log = log_of(s, t, &t->offsets[i]);
+            enum offset_log log = log_of(s, starts, t, &t->offsets[i]);
             if (!offset_is_expired(e, t->name, &t->offsets[i], log)) continue;
             has_deleted_topic |= log == OFFSET_LOG_DELETED;
             ARRAY_APPEND(&s->keys,
@@ -182,28 +189,37 @@ static void sweep_group(struct sweep *s, struct desk *d, const struct ledger_gro
     struct coordinator *c = s->coordinator;
     struct group_expiry x;
     if (g->pending != NULL) return; /* a transaction is about to commit offsets */
-    if (!has_only_starts(g) && c->opts.retains_group(c->opts.owner, d, g->id)) return;
     /* The tombstones would erase a commit in flight. */
     if (coordinator_writes_concern(&d->shard, g->id)) return;
     const struct consumer_group *live = consumer_group_look(d, g->id);
     if (live != NULL && consumer_group_members(live) == 0) return; /* it is changing right now */
+    struct group_starts starts;
+    group_starts_open(&starts, d, g->id);
+    /* A mirror's copy of a group must know which topics and partitions are newer than it. */
+    if (!has_only_starts(g) && c->opts.retains_group(c->opts.owner, d, g->id)) {
+        group_starts_refresh(&starts, s->newest_raft_group);
+        group_starts_close(&starts, NULL);
+        return;
+    }
     size_t first_key = s->keys.n;
     group_expiry_open(&x, d, g);
     x.rule.evicted_before_ms = s->evicted_before_ms;
-    bool has_deleted_topic = erase_offsets(s, g, &x.rule);
+    bool has_deleted_topic = erase_offsets(s, &starts, g, &x.rule);
     uint32_t expired = (uint32_t)(s->keys.n - first_key);
+    /* A deleted topic may be created again before its group returns. */
+    int64_t stays_ms = has_deleted_topic || group_starts_has_lost_topic(&starts)
+                           ? x.rule.retention_ms
+                           : EMPTY_STAYS_MS;
     bool is_over = expired == g->offsets_n && live == NULL &&
-                   x.rule.now_ms - x.rule.empty_since_ms >= EMPTY_STAYS_MS;
+                   x.rule.now_ms - x.rule.empty_since_ms >= stays_ms;
     group_expiry_close(&x);
     if (is_over) {
         erase_rest(s, g);
     } else {
-        struct group_starts starts;
-        group_starts_open(&starts, d, g->id);
         if (has_deleted_topic) group_starts_note_deleted_topic(&starts);
         update_starts(s, &starts, g, first_key);
-        group_starts_close(&starts, NULL);
     }
+    group_starts_close(&starts, NULL);
     if (expired == 0 && !is_over) return;
     char name[TRACE_ESCAPED_SIZE];
     TRACE_INFO(c->opts.env->trace,

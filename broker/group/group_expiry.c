@@ -2,6 +2,7 @@
 
 #include "broker/group/coordinator_impl.h"
 #include "broker/group/core/subscription.h"
+#include "broker/partition/partition_arrivals.h"
 
 /* What members read is known while they are consumers, and while they do not change. */
 static bool may_read(struct group_expiry *s, struct slice topic)
@@ -56,9 +57,11 @@ void group_expiry_open(struct group_expiry *x, const struct desk *d, const struc
 {
     const struct coordinator_opts *opts = &d->coordinator->opts;
     struct offsets_retention retention = coordinator_offsets_retention(opts);
+    /* One fast clock must not make a group dormant, which would release its unread records. */
+    struct agreed_time time = partition_time(d->shard.partition, env_wall_ms(opts->env));
     /* What has members lives: the ledger may have them in the other protocol, or not yet. */
     const struct consumer_group *live = consumer_group_look(d, g->id);
-    *x = (struct group_expiry){ .rule = { .now_ms = env_wall_ms(opts->env),
+    *x = (struct group_expiry){ .rule = { .now_ms = time.earliest_ms,
                                           .retention_ms = retention.ms,
                                           .keeps_dormant = retention.keeps_dormant,
                                           .has_members =

@@ -101,6 +101,11 @@ static bool has_start(const struct ledger_group *g, const struct cluster_topic *
     return stored_offset(g, t, partition, true) >= 0;
 }
 
+bool group_starts_has_lost_topic(const struct group_starts *s)
+{
+    return s->value.had_commits;
+}
+
 bool group_starts_is_subscribed(struct group_starts *s, struct slice topic)
 {
     return s->subscribed.group != NULL && may_write(s) &&

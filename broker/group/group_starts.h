@@ -52,6 +52,8 @@ void group_starts_each(struct group_starts *s,
                        void (*each)(void *arg, const struct cluster_topic *t, int32_t partition,
                                     int64_t offset),
                        void *arg);
+/* Whether the group has lost offsets with a deleted topic. */
+bool group_starts_has_lost_topic(const struct group_starts *s);
 /* Whether a member may subscribe to the topic. Always false below the feature level. */
 bool group_starts_is_subscribed(struct group_starts *s, struct slice topic);
 

@@ -25,9 +25,11 @@ int64_t lag_starts_waiting_offset(const struct lag_group *g, const struct lag_pa
  * deleted, the commit is out of range, and the client's policy would skip the next records. */
 static bool has_lost_only_markers(const struct lag_partition *p)
 {
-    return p->committed_offset >= 0 && p->committed_offset < p->log->start_offset &&
-           p->history.is_set && p->history.position == p->committed_offset &&
-           p->history.next_offset >= p->log->start_offset;
+    const struct lag_partition_history *h = &p->history;
+    return p->committed_offset >= 0 && p->committed_offset < p->log->start_offset && h->is_set &&
+           h->position == p->committed_offset &&
+           (h->next_offset >= p->log->start_offset ||
+            (!h->has_record && start_rule_may_be_marker(h->position, p->log->start_offset)));
 }
 
 /* OffsetFetch has noted most empty partitions. It misses one that had no leader then, or that

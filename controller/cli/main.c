@@ -1,3 +1,4 @@
+#include <fcntl.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -24,6 +25,12 @@ static size_t width_of(int fd)
 
 int main(int argc, char **argv)
 {
+    /* The next descriptor that is opened would take its place, and the records. */
+    if (fcntl(STDOUT_FILENO, F_GETFD) < 0) {
+        fputs("flotilla: standard output is closed; to discard it, redirect it to /dev/null\n",
+              stderr);
+        return CLI_USAGE;
+    }
     struct env_uv *uv = env_uv_new(&(struct env_uv_opts){ .trace_level_min = TRACE_ERROR });
     struct cloud cloud = { .http = http_client_of_curl(env_uv_env(uv)) };
     env_uv_env(uv)->cloud = &cloud;

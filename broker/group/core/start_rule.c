@@ -18,6 +18,11 @@ int64_t start_rule_offset(struct start_facts facts)
     return is_new ? 0 : START_BY_POLICY;
 }
 
+bool start_rule_may_be_marker(int64_t committed_offset, int64_t log_start_offset)
+{
+    return committed_offset >= 0 && committed_offset == log_start_offset - 1;
+}
+
 struct group_start_value start_rule_advance(struct group_start_value group,
                                             uint64_t newest_raft_group, int64_t wall_ms)
 {

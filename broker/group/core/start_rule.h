@@ -18,9 +18,9 @@
 
 enum {
     START_BY_POLICY = -1, /* Kafka's "no offset" */
-    /* Clients refresh their metadata every five or ten minutes, and a dead member stays for up to
-     * thirty. */
-    START_LEARNING_MS = 3600000,
+    /* KafkaJS resolves a pattern only when it starts. Within the default retention, a topic still has
+     * its first records. */
+    START_LEARNING_MS = 7 * 24 * 3600 * 1000,
 };
 
 /* A topic, when the group is first seen to use it. */
@@ -44,6 +44,10 @@ struct start_facts {
 
 /* START_BY_POLICY, or an offset, which may be below the log start offset. */
 int64_t start_rule_offset(struct start_facts facts);
+
+/* Whether the log has lost only the committed offset itself. A consumer that has read a whole
+ * transaction commits the offset of its marker. */
+bool start_rule_may_be_marker(int64_t committed_offset, int64_t log_start_offset);
 
 /* The next value for a group that has members now. If known_raft_group changes, the caller must first
  * store the topics that they subscribe to. */

@@ -91,6 +91,13 @@ def test_copy_into_produce_finishes_only_what_the_target_has_acknowledged(cluste
     assert group.rest() == []
 
 
+def test_closed_output_finishes_nothing(cluster):
+    group = Group(cluster, "group")
+    done = subprocess.run(["sh", "-c", '"$@" >&-', "-", *group.command], capture_output=True, text=True, check=False)
+    assert done.returncode == 2 and "standard output is closed" in done.stderr
+    assert group.rest() == JOBS
+
+
 def test_reader_that_leaves_after_the_timeout_is_no_stall_of_the_cluster(cluster):
     group = Group(cluster, "group")
     group.command += ["--timeout", "5s"]

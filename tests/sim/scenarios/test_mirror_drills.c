@@ -45,6 +45,32 @@ TEST(promotion_undoes_a_drill_and_later_commits_are_final)
     assert_int_equal(copied("u"), 3);
 }
 
+TEST(a_promoted_group_starts_at_the_beginning_of_a_topic_that_is_newer_than_its_copy)
+{
+    struct offset_fetch_topic topic = { .name = slice_of_text("later"),
+                                        .partition_indexes = { .at = &(int32_t){ 0 }, .n = 1 } };
+    struct offset_fetch_request fetch = { .group_id = slice_of_text("g"),
+                                          .topics = { .at = &topic, .n = 1 } };
+    struct offset_fetch_response fetched;
+    struct consumer_group_heartbeat_request join;
+    struct consumer_group_heartbeat_response joined;
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    fill(SOURCE, "later", 1);
+    await_state("later", DESCRIBE_MIRRORS_STATE_MIRRORING);
+    promote();
+    await_state("later", DESCRIBE_MIRRORS_STATE_PROMOTED);
+    consumer_group_heartbeat_request_init(&join);
+    join.group_id = join.member_id = fetch.group_id;
+    join.rebalance_timeout_ms = PATIENCE_MS;
+    join.subscribed_topic_names = words_of("later");
+    join.topic_partitions.is_null = false;
+    EVENTUALLY(heartbeat(TARGET, JOIN) == 0);
+    CALL(TARGET, 1, API_CONSUMER_GROUP_HEARTBEAT, consumer_group_heartbeat, 1, &join, &joined);
+    assert_int_equal(joined.error_code, 0);
+    CALL(TARGET, 1, API_OFFSET_FETCH, offset_fetch, 7, &fetch, &fetched);
+    assert_int_equal(fetched.topics.at->partitions.at->committed_offset, 0);
+}
+
 TEST(deleting_the_mirror_undoes_a_drill)
 {
     drill();

@@ -861,10 +861,34 @@ TEST(a_paused_group_keeps_its_place_unmeasured_until_its_records_are_gone)
     flotilla_run(s->f, SWEEPS_MS);
     assert_int_equal(fetch_t(s, at, "g", 0).offset, 5);
     assert_int_equal(measured_topics(s, at), 0);
-    assert_int_equal(blocking_delete_records(s->k, "t", 0, 6), 0);
+    assert_int_equal(blocking_delete_records(s->k, "t", 0, 6), 0); /* perhaps only a marker */
+    flotilla_run(s->f, 2 * (uint64_t)SWEEPS_MS);
+    assert_int_equal(fetch_t(s, at, "g", 0).offset, 6);
+    assert_int_equal(blocking_delete_records(s->k, "t", 0, 7), 0);
     flotilla_run(s->f, SWEEPS_MS);
     assert_int_equal(fetch_t(s, at, "g", 0).offset, -1);
     assert_int_equal(count_groups(s), 0);
+}
+
+TEST(a_commit_at_an_offset_that_is_deleted_before_any_survey_resumes_behind_it)
+{
+    struct scene *s = *state;
+    int at = find(s, "g", 4, 0);
+    assert_int_equal(blocking_produce_values(s->k, "t", 0, 0, 9), 0);
+    assert_int_equal(blocking_delete_records(s->k, "t", 0, 6), 0);
+    assert_int_equal(commit(s, at, 8, a_commit(s, "g", 0, 5)), 0);
+    flotilla_run(s->f, SWEEPS_MS);
+    assert_int_equal(fetch_t(s, at, "g", 0).offset, 6);
+}
+
+TEST(the_coordinators_fast_clock_makes_no_group_dormant)
+{
+    struct scene *s = *state;
+    int at = find(s, "g", 4, 0);
+    assert_int_equal(commit(s, at, 8, a_commit(s, "g", 0, 0)), 0);
+    sim_process_wall_jump(flotilla_process(s->f, BROKER(at)), 8 * (int64_t)DAY_MS);
+    flotilla_run(s->f, SWEEPS_MS);
+    assert_int_equal(measured_topics(s, at), 1);
 }
 
 /* Groups with the names "old-N" take 45 MiB. A lower N was used earlier. */
@@ -1079,11 +1103,14 @@ TEST(a_topic_is_new_only_until_the_members_have_had_time_to_subscribe_to_it)
     commit_from_outside(s, 0);
     create_with_records(s, "passed-over");
     run_with_member(s);
-    sim_wall_jump(flotilla_sim(s->f), DAY_MS);
+    sim_wall_jump(flotilla_sim(s->f), 8 * (int64_t)DAY_MS);
+    run_with_member(s);
+    create_with_records(s, "newer"); /* the member resolves its pattern only when it starts */
+    run_with_member(s);
+    sim_wall_jump(flotilla_sim(s->f), 6 * (int64_t)DAY_MS);
     run_with_member(s);
     member_beats(s, LEAVE, NULL);
-    create_with_records(s, "newer");
-    sim_wall_jump(flotilla_sim(s->f), DAY_MS);
+    sim_wall_jump(flotilla_sim(s->f), 2 * (int64_t)DAY_MS);
     flotilla_run(s->f, SWEEPS_MS);
     assert_int_equal(start_in(s, "newer", 0), -1);
     const char *const topics[] = { "older", "passed-over", "newer" };
@@ -1114,6 +1141,24 @@ TEST(a_recreated_topic_starts_at_its_log_start_for_a_group_that_was_down)
     flotilla_run(s->f, SWEEPS_MS);
     member_beats(s, JOIN, NULL);
     assert_int_equal(start_in(s, "t", 0), 0);
+}
+
+TEST(a_stopped_group_waits_a_week_for_its_deleted_topic_to_be_created_again)
+{
+    struct scene *s = *state;
+    member_beats(s, JOIN, NULL);
+    member_beats(s, LEAVE, NULL);
+    commit_from_outside(s, 0);
+    assert_int_equal(kafka_delete_topic(s->k, "t", 20000, NULL), 0);
+    sim_wall_jump(flotilla_sim(s->f), DAY_MS);
+    flotilla_run(s->f, 2 * (uint64_t)SWEEPS_MS);
+    create_with_records(s, "t");
+    member_beats(s, JOIN, NULL);
+    assert_int_equal(start_in(s, "t", 0), 0);
+    member_beats(s, LEAVE, NULL);
+    sim_wall_jump(flotilla_sim(s->f), 8 * (int64_t)DAY_MS);
+    flotilla_run(s->f, SWEEPS_MS);
+    assert_int_equal(count_groups(s), 0);
 }
 
 TEST(a_subscribed_partition_that_the_coordinator_does_not_know_yet_starts_at_zero)
