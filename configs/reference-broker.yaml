@@ -157,7 +157,8 @@ tls.groups: ""
 tls.principal: cn
 
 # Whether ACLs are checked. enforce denies what no ACL allows. audit allows it but records it in
-# the audit log. SIGHUP reloads this option.
+# the audit log. The cluster's mode applies instead if it is stricter. SIGHUP reloads this
+# option.
 # Allowed: off, audit or enforce. Default: enforce if any listener has authentication, otherwise off.
 authorization: off
 
@@ -212,6 +213,11 @@ oauth.principal_claim: sub
 # node that accepts tokens, after any upgrade has been finalized.
 # Allowed: text of 0 to 511 bytes.
 oauth.groups_claim: ""
+
+# Text between the groups of a claim that is one string, such as a comma or a space. Empty means
+# that an Allow must name the whole string. A Deny binds any part of it.
+# Allowed: text of 0 to 511 bytes.
+oauth.groups_separator: ""
 
 # Time after which a SASL client must authenticate again or is disconnected (KIP-368). 0 means
 # no limit other than the expiry of an OAUTHBEARER token.
