@@ -305,10 +305,11 @@ static void end_if_abandoned(void *arg, struct connection *c)
         connection_close(c);
 }
 
+/* The response to a write that waited for its outcome does not show that its client is there. */
 static void finish_if_abandoned(void *arg, struct connection *c)
 {
     const struct silent_brokers *s = arg;
-    if (connection_active_us(c) < s->returned_us && client_may_have_left(connection_user(c)))
+    if (connection_received_us(c) < s->returned_us && client_may_have_left(connection_user(c)))
         connection_finish(c);
 }
 

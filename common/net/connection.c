@@ -63,6 +63,7 @@ struct connection {
     struct env_timer check;
     uint64_t check_at_us;  /* of the timer; UINT64_MAX = it does not run */
     uint64_t active_us;    /* bytes last went in or out */
+    uint64_t received_us;  /* bytes last came in, or it was accepted */
     uint64_t progress_us;  /* the frame that has begun last made progress */
     size_t progress_bytes; /* and got so much since */
     uint64_t backlog_us;   /* when the unsent bytes last rose from zero */
@@ -422,7 +423,7 @@ static void on_read(void *owner, size_t n)
     struct connection *c = owner;
     if (uses_budget(c)) charge_budget(c->opts.read_budget, n);
     c->opts.stats->bytes_in += n;
-    c->active_us = now_us(c);
+    c->active_us = c->received_us = now_us(c);
     if (inbox_bytes(framed_inbox(c->framed)) == n) { /* the first of a frame */
         c->progress_us = c->active_us;
         c->progress_bytes = 0;
@@ -701,6 +702,11 @@ uint64_t connection_accepted_us(const struct connection *c)
     return c->opts.accepted_us;
 }
 
+uint64_t connection_received_us(const struct connection *c)
+{
+    return c->received_us;
+}
+
 uint64_t connection_active_us(const struct connection *c)
 {
     return c->active_us;
@@ -737,7 +743,7 @@ struct connection *connection_open(const struct connection_opts *opts,
     list_init(&c->slots);
     list_init(&c->budget_node);
     c->check_at_us = UINT64_MAX;
-    c->active_us = now_us(c);
+    c->active_us = c->received_us = now_us(c);
     env_stream_peer(take_stream, c->peer, &c->ip);
     inbox_init(&in, opts->account, FRAME_BYTES_MIN, c->opts.limits.frame_bytes_max);
     in.sums_large_frames = true; /* Nearly all of them are Produce requests or Raft appends. */

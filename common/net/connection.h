@@ -146,6 +146,8 @@ void connection_mute(struct connection *c, uint64_t until_us);
 /* NULL once the connection is closing. */
 struct env_stream *connection_stream(const struct connection *c);
 uint64_t connection_accepted_us(const struct connection *c);
+/* When the last byte was read. */
+uint64_t connection_received_us(const struct connection *c);
 /* When the last byte was read or written. */
 uint64_t connection_active_us(const struct connection *c);
 
