@@ -216,8 +216,12 @@ static void use_access(struct controller *c)
     uint64_t version = is_access_in_doubt(c, current) ? ACCESS_WITHHELD : access_version(current);
     if (current == c->access && version == c->access_version) return;
     c->access_version = version;
+    /* The missed change may have raised the mode. A controller without logins knows no super user. */
+    bool may_have_risen =
+        c->node.identity.standing == STANDING_MEMBER && c->config->authentication != 0;
     if (version == ACCESS_WITHHELD)
-        service_withhold_access(c->node.service, (uint8_t)access_mode(current));
+        service_withhold_access(c->node.service, (uint8_t)(may_have_risen ? AUTHORIZER_ENFORCE
+                                                                          : access_mode(current)));
     else
         service_set_access(c->node.service, current);
     access_ref(current);

@@ -16,6 +16,7 @@
 #include "broker/broker.h"
 #include "common/base/array.h"
 #include "common/base/assert.h"
+#include "common/security/access.h"
 #include "common/security/access_responses.h"
 #include "controller/api/relay.h"
 #include "proto/gen/api.h"
@@ -312,7 +313,7 @@ static void check_modes(struct storm *s)
             check_mode(s, BROKER(n), cluster_version(flotilla_broker(s->f, n)->cluster));
     for (int n = 1; n <= flotilla_controllers(s->f); n++)
         if (flotilla_controller(s->f, n) != NULL)
-            check_mode(s, CONTROLLER(n), flotilla_controller(s->f, n)->access_version);
+            check_mode(s, CONTROLLER(n), access_version(flotilla_controller(s->f, n)->access));
 }
 
 static void begin(struct storm *s)

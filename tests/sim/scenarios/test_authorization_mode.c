@@ -223,6 +223,7 @@ TEST(only_an_administrator_raises_the_mode_to_enforce_or_lowers_it)
 TEST(a_broker_that_has_missed_the_rise_serves_nothing_once_a_peer_tells_it_so)
 {
     begin_with(1, (struct flotilla_opts){ .controller_sets = { ADMIN } }, FEATURE_LEVEL_NEWEST);
+    flotilla_run(f, WATCH_MS);
     kill_node(BROKER(1));
     flotilla_run(f, 3 * (uint64_t)WATCH_MS);
     assert_int_equal(operator_runs(&op, "cluster config set authorization enforce"), 0);
