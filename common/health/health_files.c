@@ -5,7 +5,6 @@
  * they have stopped doing so, and at once on a new broker. */
 #include <inttypes.h>
 
-#include "common/config/topic.h"
 #include "common/health/health.h"
 
 /* As long as a warning lasts before the shipped rules raise an alert. */
@@ -15,15 +14,13 @@ static void add_overruled(struct problems *ps, int32_t broker,
                           const struct cluster_status_overruled_option *o)
 {
     const char *name = problems_copy(ps, o->name);
+    bool is_topic_default = strncmp(name, "log.", strlen("log.")) == 0;
     if (problems_add(ps, PROBLEM_BROKER_DEFAULT_DIFFERS, problems_text(ps, "%d", broker),
                      "the file of broker %d has %s=%" PRId64 ", but %" PRId64
                      " is in force until the brokers' files agree",
                      broker, name, o->stated, o->in_force))
         remedy_act(ps, REMEDY_RECONFIGURE, REMEDY_BROKER(broker), "give all brokers the same %s%s",
-                   name,
-                   topic_option_of_broker(o->name) != NULL
-                       ? ", or set it with flotilla cluster config set"
-                       : "");
+                   name, is_topic_default ? ", or set it with flotilla cluster config set" : "");
 }
 
 /* Returns the first mechanism of `offered` that the same listener of `b` lacks, or a null slice. */
