@@ -96,6 +96,7 @@ static void on_caller_gone(void *owner, struct caller *caller)
 static void on_admitted(void *owner)
 {
     use_access(owner);
+    peer_access_start(owner, use_access);
     founder_begin(((struct controller *)owner)->founder);
 }
 
@@ -200,13 +201,14 @@ static void on_following(void *owner)
     controller_update_peers(c);
 }
 
-/* A restarted controller may have missed the end of a credential. Until it has caught up with the
- * witnesses of its directory check, it accepts no password and grants only super users anything. */
+/* A controller may have missed the end of a credential. Until it has caught up with the witnesses of
+ * its directory check and with its peers, it accepts no password and grants only super users anything. */
 static bool is_access_in_doubt(const struct controller *c, const struct access *access)
 {
     if (c->node.identity.standing == STANDING_STARTING) return access_version(access) != 0;
-    return store_facts(metadata_group_store(c->metadata))->applied_index <
-               directory_check_access_version(c->node.check) &&
+    uint64_t applied = store_facts(metadata_group_store(c->metadata))->applied_index;
+    return (applied < directory_check_access_version(c->node.check) ||
+            applied < c->peer_access.version) &&
            !metadata_group_is_current(c->metadata);
 }
 
@@ -604,6 +606,7 @@ void controller_stop(struct controller *c, void (*on_stopped_cb)(void *arg), voi
     c->on_stopped = on_stopped_cb;
     c->on_stopped_arg = arg;
     directory_check_stop(c->node.check);
+    peer_access_stop(c);
     page_scrub_stop(c->page_scrub);
     registry_router_stop(c->registry_router);
     schema_registry_stop(c->registry);
@@ -657,6 +660,7 @@ void controller_free(struct controller *c)
     ASSERT(list_is_empty(&c->watches));
     ASSERT(list_is_empty(&c->heartbeats));
     env_defer_cancel(&c->peers);
+    peer_access_stop(c);
     page_scrub_free(c->page_scrub);
     mirroring_free(c->mirroring);
     registry_router_free(c->registry_router);

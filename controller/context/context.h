@@ -11,6 +11,7 @@
 #include "controller/bootstrap/founder.h"
 #include "controller/context/outdated_nodes.h"
 #include "controller/context/outsiders.h"
+#include "controller/context/peer_access.h"
 #include "controller/reconcile/quorum.h"
 #include "controller/reconcile/reconciler.h"
 #include "controller/reconcile/sessions.h"
@@ -55,8 +56,9 @@ struct controller {
     struct history *history;
     struct history_collector *history_collector;
     struct problem_metrics *problem_metrics;
-    struct access *access;         /* the reference that the service borrows */
-    uint64_t access_version;       /* when the service was last told of it */
+    struct access *access;   /* the reference that the service borrows */
+    uint64_t access_version; /* when the service was last told of it */
+    struct peer_access peer_access;
     struct page_scrub *page_scrub; /* the log is scrubbed by the raft host */
     struct allow *allow;           /* the configured list */
     struct allow *controllers;     /* addresses of controllers, configured and members */

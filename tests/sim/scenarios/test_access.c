@@ -548,6 +548,26 @@ TEST(a_controller_that_restarts_alone_accepts_no_password_while_the_brokers_have
     end(s.f, s.k);
 }
 
+TEST(a_running_controller_accepts_no_password_only_while_its_peers_have_newer_users)
+{
+    struct story s;
+    begin_secured(&s, 1);
+    struct grant *kept = grant(&s, 1, GRANT_PASSWORD), *ended = grant(&s, 1, GRANT_PASSWORD);
+    int n = flotilla_leader(s.f) % CONTROLLERS + 1;
+    run_checked(&s, 5000);
+    isolate_from_controllers(&s, CONTROLLER(n));
+    run_checked(&s, 10000);
+    assert_true(controller_allows(&s, n, ended));
+    revoke_grant(&s, 1, ended);
+    run_checked(&s, 3000);
+    assert_false(controller_allows(&s, n, ended));
+    sim_heal_all(flotilla_sim(s.f));
+    flotilla_settle(s.f, 20000);
+    run_checked(&s, 5000);
+    assert_true(controller_allows(&s, n, kept) && !controller_allows(&s, n, ended));
+    end(s.f, s.k);
+}
+
 TEST(a_change_is_acknowledged_when_all_live_brokers_have_reported_it)
 {
     struct story s;
