@@ -72,7 +72,7 @@ static bool await_exit(const struct cli *cli, pid_t pid, int output, struct err 
     while (waitpid(pid, &status, WNOHANG) == 0) {
         bool is_late = env_clock_us(env) > until_us;
         if (is_late || lseek(output, 0, SEEK_CUR) > SMALL_FILE_BYTES_MAX) {
-            kill(pid, SIGKILL);
+            kill(getpgid(pid) == pid ? -pid : pid, SIGKILL);
             waitpid(pid, NULL, 0);
             err_set(err, "the command %s",
                     is_late ? "did not finish within --timeout" : "prints more than 1 MiB");
@@ -85,20 +85,32 @@ static bool await_exit(const struct cli *cli, pid_t pid, int output, struct err 
     return status == 0;
 }
 
+static bool has_terminal(void)
+{
+    int terminal = open("/dev/tty", O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (terminal >= 0) close(terminal);
+    return terminal >= 0;
+}
+
 /* The command keeps standard error and the terminal, to prompt the user. Standard input may hold
- * records. Its output is not a pipe, which a browser that it starts would keep open. */
+ * records. Its output is not a pipe, which a browser that it starts would keep open. Without a
+ * terminal it gets a process group of its own, so that a timeout also ends its children. */
 static enum status run_command(const struct user_token *t, struct small_file *out, struct err *err)
 {
     char *const argv[] = { (char[]){ "sh" }, (char[]){ "-c" }, (char *)t->command, NULL };
     char path[32];
     posix_spawn_file_actions_t files;
+    posix_spawnattr_t attributes;
     pid_t pid = 0;
     int output = memfd_create("token", MFD_CLOEXEC), error = output < 0 ? errno : 0;
     posix_spawn_file_actions_init(&files);
     posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
     posix_spawn_file_actions_adddup2(&files, fileno(t->cli->opts->err), STDERR_FILENO);
     posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    if (error == 0) error = posix_spawn(&pid, "/bin/sh", &files, NULL, argv, environ);
+    posix_spawnattr_init(&attributes);
+    if (!has_terminal()) posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP);
+    if (error == 0) error = posix_spawn(&pid, "/bin/sh", &files, &attributes, argv, environ);
+    posix_spawnattr_destroy(&attributes);
     posix_spawn_file_actions_destroy(&files);
     if (error != 0) err_set(err, "cannot run the command: %s", strerror(error));
     snprintf(path, sizeof path, "/proc/self/fd/%d", output);

@@ -149,3 +149,10 @@ def test_the_console_accepts_the_padded_token_of_its_own_load_balancer(cluster, 
 
     eventually("the token is served", lambda: write(BALANCER) == Outcome.SERVED, PATIENCE_S)
     assert write(BALANCER + "0") == Outcome.UNAUTHENTICATED
+
+
+def test_a_token_command_that_times_out_leaves_no_child_that_holds_standard_error(cluster):
+    done = subprocess.run([build_bin() / "flotilla", "topic", "list", "--bootstrap", cluster.bootstrap,
+                           "--token-command", "sleep 130; true", "--timeout", "1s"],
+                          capture_output=True, text=True, start_new_session=True, timeout=PATIENCE_S, check=False)
+    assert "did not finish within --timeout" in done.stderr
