@@ -350,3 +350,15 @@ bool access_alter_quotas_results(const struct alter_client_quotas_request *reque
     }
     return true;
 }
+
+bool access_list_revocations(const struct access *access, struct arena *arena, struct slice *out)
+{
+    const struct stored_revocation_array *rows = &access_rows(access)->revocations;
+    *out = slice_of("", 0);
+    if (rows->n == 0) return true;
+    uint8_t(*all)[ACCESS_FINGERPRINT_BYTES] = arena_array(arena, rows->n, sizeof *all);
+    if (all == NULL) return false;
+    for (uint32_t i = 0; i < rows->n; i++) memcpy(all[i], rows->at[i].fingerprint.at, sizeof *all);
+    *out = slice_of(all, rows->n * sizeof *all);
+    return true;
+}

@@ -48,5 +48,8 @@ bool access_alter_users_results(const struct alter_user_scram_credentials_reques
 bool access_alter_quotas_results(const struct alter_client_quotas_request *request,
                                  struct access_error error, struct arena *arena,
                                  struct alter_client_quotas_response *out);
+/* The fingerprints of the revoked certificates, concatenated. They are no secret, and every user of
+ * the flotilla command needs them. */
+bool access_list_revocations(const struct access *access, struct arena *arena, struct slice *out);
 
 #endif

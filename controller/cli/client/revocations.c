@@ -3,7 +3,6 @@
 #include "common/base/array.h"
 #include "controller/cli/client/profiles.h"
 #include "controller/cli/files/output_file.h"
-#include "proto/gen/controller_discover.h"
 
 enum { FILE_BYTES_MAX = 16 << 20 };
 
@@ -17,7 +16,7 @@ struct revocations {
     struct env *env;
     char *path; /* NULL without a home directory */
     ARRAY_OF(struct revocation) all;
-    struct uuid cluster_id; /* of the controllers that this command talks to */
+    struct uuid cluster_id; /* of the nodes that this command talks to */
     uint8_t lifted[SECURE_FINGERPRINT_BYTES];
     bool has_changed;
 };
@@ -100,13 +99,13 @@ static bool lists(struct slice fingerprints, const uint8_t *fingerprint)
     return false;
 }
 
-void revocations_learn(struct env *env, const struct controller_discover_response *from)
+void revocations_learn(struct env *env, struct revocation_list from)
 {
     struct revocations *r = revocations_of(env);
-    struct slice listed = from->revocations;
+    struct slice listed = from.fingerprints;
     if (r == NULL) return;
-    r->cluster_id = from->cluster_id;
-    for (size_t i = r->all.n; from->leader_id >= 0 && !slice_is_null(listed) && i-- > 0;)
+    r->cluster_id = from.cluster_id;
+    for (size_t i = r->all.n; from.is_current && !slice_is_null(listed) && i-- > 0;)
         if (uuid_equal(r->all.at[i].cluster_id, r->cluster_id) &&
             !lists(listed, r->all.at[i].fingerprint))
             drop(r, i);

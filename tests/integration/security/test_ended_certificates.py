@@ -58,6 +58,23 @@ def test_the_cli_rejects_a_revoked_server_until_the_revocation_is_undone(tmp_pat
         assert revoked(cluster) == {}
 
 
+def test_the_cli_learns_revocations_and_their_undoing_from_a_broker(tmp_path, monkeypatch):
+    def known_to_colleague():
+        with monkeypatch.context() as patch:
+            patch.setenv("XDG_CONFIG_HOME", str(tmp_path / "colleague"))
+            cluster.flotilla("group", "list", "--bootstrap", cluster.bootstrap)
+        stored = tmp_path / "colleague/flotilla/revoked-certificates"
+        return stored.exists() and bytes.fromhex(old) in stored.read_bytes()
+
+    with SecureCluster(tmp_path / "cluster") as cluster:
+        cluster.flotilla("cert", "issue", cluster.certs, "--for-user", "gone")
+        cluster.flotilla("cert", "revoke", cluster.certs / "user-gone/cert.pem")
+        (old,) = revoked(cluster)
+        eventually("the colleague learns of it", known_to_colleague, 60)
+        cluster.flotilla("cert", "revoke", "--undo", old)
+        eventually("the colleague forgets it", lambda: not known_to_colleague(), 60)
+
+
 def test_replacing_a_broker_revokes_its_certificate_only_if_the_new_machine_has_another(tmp_path):
     def replace(*, renews):
         start_empty(cluster, broker, renews=renews)
