@@ -112,8 +112,9 @@ static bool is_credential_current(const struct exchange_state *s)
     if (s->method == AUTH_PLAIN)
         return s->password_stamp == authenticator_password_stamp(authenticator_of(s), user);
     if (s->method == AUTH_OAUTHBEARER)
-        return s->login.lifetime_ms == 0 ||
-               env_now_ms(s->gateway->opts.env) < s->logged_in_ms + (uint64_t)s->login.lifetime_ms;
+        return authenticator_has_signing_key(authenticator_of(s), s->login.key_stamp) &&
+               (s->login.lifetime_ms == 0 || env_now_ms(s->gateway->opts.env) <
+                                                 s->logged_in_ms + (uint64_t)s->login.lifetime_ms);
     const struct stored_access_key *key =
         authenticator_access_key(authenticator_of(s), slice_of_text(s->claim.key_id));
     return key != NULL && slice_equal(key->user, user);

@@ -20,6 +20,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/crc32c.h"
 #include "common/oauth/claims.h"
 #include "common/oauth/groups_claim.h"
 
@@ -47,6 +48,7 @@ enum { ALGORITHMS = sizeof algorithms / sizeof *algorithms };
 struct key {
     unsigned algorithms; /* bit i is set if it may verify algorithms[i] */
     cjose_jwk_t *jwk;
+    uint32_t stamp; /* of the key itself, because a provider may reuse an id */
 };
 
 struct jwks {
@@ -129,8 +131,10 @@ static void add_key(struct jwks *keys, const json_t *json)
     if (key.algorithms != 0) key.jwk = import_key(json);
     if (key.jwk == NULL) return;
     size_t bits = cjose_jwk_get_keysize(key.jwk, NULL);
-    if (slice_equal_text(text_of(json, "kty"), "RSA") &&
-        (bits < RSA_BITS_MIN || bits > RSA_BITS_MAX))
+    bool is_rsa = slice_equal_text(text_of(json, "kty"), "RSA");
+    struct slice number = without_padding(text_of(json, is_rsa ? "n" : "x"));
+    key.stamp = crc32c(0, number.at, number.n);
+    if (is_rsa && (bits < RSA_BITS_MIN || bits > RSA_BITS_MAX))
         cjose_jwk_release(key.jwk);
     else
         keys->keys[keys->n++] = key;
@@ -213,6 +217,13 @@ enum status jwks_parse(struct slice json, struct jwks **out, struct err *err)
 size_t jwks_count(const struct jwks *keys)
 {
     return keys != NULL ? keys->n : 0;
+}
+
+bool jwks_has_key(const struct jwks *keys, uint32_t key_stamp)
+{
+    for (size_t i = 0; i < jwks_count(keys); i++)
+        if (keys->keys[i].stamp == key_stamp) return true;
+    return false;
 }
 
 void jwks_free(struct jwks *keys)
@@ -460,6 +471,7 @@ enum token_verdict jwt_verify(struct slice token, const struct jwks *keys,
     if (verdict != TOKEN_VALID) return verdict;
     out->reason = "the token's signature is wrong";
     if (!is_signed_by(token, parts[SIGNATURE], signer)) return TOKEN_INVALID;
+    out->key_stamp = signer.key->stamp;
     json_t *claims =
         decode_part(parts[PAYLOAD],
                     (const char *const[]){ "iss", "aud", "exp", "nbf", "typ", "token_use",

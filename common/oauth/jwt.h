@@ -14,6 +14,7 @@ struct jwks;
 /* Skips keys that are unsuitable for signatures that we accept. Fails if none is left. */
 enum status jwks_parse(struct slice json, struct jwks **out, struct err *err);
 size_t jwks_count(const struct jwks *keys);
+bool jwks_has_key(const struct jwks *keys, uint32_t key_stamp);
 /* Accepts NULL. */
 void jwks_free(struct jwks *keys);
 

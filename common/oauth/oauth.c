@@ -3,7 +3,8 @@
  * 1. At start-up it comes from the configured file, or from the stored copy of the last download.
  * 2. A job loads it again every hour, on SIGHUP, and at most every five seconds when a token names an
  *    unknown key. Logins with such a token wait for that job.
- * 3. The job stores a good download, and the event loop then switches to the new set.
+ * 3. The job stores a good download, and the event loop then switches to the new set. The sessions of
+ *    a key that is no longer in it end.
  *
  * After a failure the old set stays in use, and the job is repeated sooner. Clients take a rejection
  * as final, so only a set that has just been loaded can reject a key as unknown. Until there is one,
@@ -167,6 +168,8 @@ static void adopt_loaded(struct oauth *o)
     if (o->stored != STATUS_OK)
         TRACE_WARN(env->trace, "cannot store the OAuth key set file=%s reason=\"%s\"", o->copy_path,
                    env_failure_reason(env, o->stored));
+    if (o->verifier.on_keys_loaded != NULL)
+        o->verifier.on_keys_loaded(o->verifier.on_keys_loaded_arg);
 }
 
 static void on_loaded(struct env_job *job)
@@ -218,6 +221,11 @@ static enum token_verdict verify(struct token_verifier *v, struct slice token,
     return TOKEN_KEY_PENDING;
 }
 
+static bool has_key(const struct token_verifier *v, uint32_t key_stamp)
+{
+    return jwks_has_key(CONTAINER_OF(v, struct oauth, verifier)->keys, key_stamp);
+}
+
 static void oauth_close(struct token_verifier *v, void (*on_closed)(void *arg), void *arg)
 {
     struct oauth *o = CONTAINER_OF(v, struct oauth, verifier);
@@ -258,9 +266,11 @@ enum status oauth_open(const struct oauth_opts *opts, struct token_verifier **ou
 {
     struct oauth *o = calloc(1, sizeof *o);
     ASSERT(o != NULL);
-    o->verifier = (struct token_verifier){
-        .verify = verify, .refresh = refresh, .close = oauth_close, .free = oauth_free
-    };
+    o->verifier = (struct token_verifier){ .verify = verify,
+                                           .refresh = refresh,
+                                           .close = oauth_close,
+                                           .free = oauth_free,
+                                           .has_key = has_key };
     o->opts = *opts;
     atomic_init(&o->is_closing, false);
     snprintf(o->copy_path, sizeof o->copy_path, "%s/jwks", opts->data_directory);

@@ -7,9 +7,10 @@
  * 3. A SASL exchange (gate_sasl.c) or an accepted Hello opens the session.
  *
  * A pending session ends at its deadline. It also ends when a newcomer needs its place, if it is
- * silent or its address has the most pending sessions. An open one ends when its principal is deleted or
- * denied, or at its first request after it expires. If its password is replaced, it ends after
- * PASSWORD_GRACE_MS, unless it has re-authenticated. The operator deploys the new one meanwhile. */
+ * silent or its address has the most pending sessions. An open one ends when its
+ * principal is deleted or denied, when its token's signing key is withdrawn, or at its first request
+ * after it expires. If its password is replaced, it ends after PASSWORD_GRACE_MS, unless it has
+ * re-authenticated. The operator deploys the new one meanwhile. */
 #include <stdlib.h>
 
 #include "common/activity/refusals.h"
@@ -173,7 +174,7 @@ void gate_session_note_login(struct gate_session *s)
     env_timer_stop(s->gate->env, &s->grace);
 }
 
-/* A new password for one mechanism can delete the credential of the other. That is a replacement
+/* A new password for one mechanism can disable the credential of the other. That is a replacement
  * too, unlike a deletion that brings no new password. */
 static bool has_replaced_password(const struct gate_session *s)
 {
@@ -426,6 +427,9 @@ static void review_sessions(struct gate *g)
         else if (!is_admitted(s))
             gate_session_end(s, SESSION_END_REVOKED,
                              "the user was deleted or is in deny_principals");
+        else if (s->method == AUTH_OAUTHBEARER &&
+                 !authenticator_has_signing_key(g->authenticator, s->key_stamp))
+            gate_session_end(s, SESSION_END_REVOKED, "the token's signing key was withdrawn");
         else if (!env_timer_is_running(&s->grace) && has_replaced_password(s))
             env_timer_start(g->env, &s->grace, PASSWORD_GRACE_MS, on_grace_over);
         if (s->state == SESSION_ENDED) connection_close(s->connection);
@@ -461,8 +465,18 @@ void gate_reload(struct gate *g)
     review_sessions(g);
 }
 
+static void on_keys_loaded(void *arg)
+{
+    review_sessions(arg);
+}
+
 void gate_configure(struct gate *g, const struct gate_settings *settings)
 {
+    struct token_verifier *verifier = settings->authenticator.token_verifier;
+    if (verifier != NULL) {
+        verifier->on_keys_loaded = on_keys_loaded;
+        verifier->on_keys_loaded_arg = g;
+    }
     g->session_ms_max = settings->session_ms_max;
     authenticator_configure(g->authenticator, &settings->authenticator);
 }

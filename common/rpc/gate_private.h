@@ -59,6 +59,7 @@ struct gate_session {
     struct env_timer deadline; /* runs in SESSION_AWAITS_HANDSHAKE and SESSION_IN_SASL */
     /* Of the user's credentials at the login: for `method`, and the latest. 0 without a password. */
     uint32_t password_stamp, latest_password_stamp;
+    uint32_t key_stamp;     /* of its token's signing key */
     struct env_timer grace; /* runs once the session's password has been replaced */
     /* In SESSION_IN_SASL */
     struct sasl_server *sasl;

@@ -38,6 +38,7 @@ static void on_step(void *arg, const struct sasl_step *step)
     struct http_login *login = arg;
     login->principal = step->principal;
     login->lifetime_ms = step->lifetime_ms;
+    login->key_stamp = step->key_stamp;
     struct audit_event event = {
         .kind = AUDIT_AUTHENTICATION,
         .outcome = step->result == SASL_SUCCESS ? AUDIT_SUCCESS : AUDIT_FAILURE,

@@ -21,6 +21,7 @@ struct http_login {
     bool (*may_delay)(struct http_login *login); /* see sasl_server_limit_delays */
     struct principal principal;                  /* with SASL_SUCCESS */
     int64_t lifetime_ms;                         /* of a token; 0 = unlimited */
+    uint32_t key_stamp;                          /* of a token's signing key */
     enum auth_method method;
     /* private */
     struct sasl_server *server;

@@ -7,6 +7,7 @@
 #include "common/base/feature_level.h"
 #include "common/base/hash_table.h"
 #include "common/security/access.h"
+#include "common/security/access_rows.h"
 #include "common/security/group_list.h"
 #include "common/security/group_table.h"
 #include "common/security/password_checker.h"
@@ -162,8 +163,16 @@ const struct scram_credential *authenticator_credential(const struct authenticat
 {
     if (a->access == NULL) return NULL;
     enum scram_mechanism mechanism = mechanism_of(a, method);
-    return method == AUTH_PLAIN ? access_latest_credential(a->access, user, mechanism)
-                                : access_credential(a->access, user, mechanism);
+    if (method == AUTH_PLAIN) return access_latest_credential(a->access, user, mechanism);
+    const struct scram_credential *c = access_credential(a->access, user, mechanism);
+    return access_credential_is_disabled(c) ? NULL : c;
+}
+
+bool authenticator_has_disabled(const struct authenticator *a, struct slice user,
+                                enum auth_method method)
+{
+    return a->access != NULL && access_credential_is_disabled(
+                                    access_credential(a->access, user, mechanism_of(a, method)));
 }
 
 const struct stored_access_key *authenticator_access_key(const struct authenticator *a,
@@ -204,6 +213,12 @@ bool authenticator_admits(const struct authenticator *a, const struct principal 
         method == AUTH_PLAIN || method == AUTH_SCRAM_SHA_256 || method == AUTH_SCRAM_SHA_512;
     if (authenticator_denies(a, principal)) return false;
     return !uses_password || authenticator_credential(a, principal_name(principal), method) != NULL;
+}
+
+bool authenticator_has_signing_key(const struct authenticator *a, uint32_t key_stamp)
+{
+    const struct token_verifier *v = a->settings.token_verifier;
+    return v != NULL && v->has_key(v, key_stamp);
 }
 
 uint32_t authenticator_password_stamp(const struct authenticator *a, struct slice user)

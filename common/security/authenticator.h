@@ -42,6 +42,8 @@ bool authenticator_denies(const struct authenticator *a, const struct principal 
  * if it used a password, its user still exists. */
 bool authenticator_admits(const struct authenticator *a, const struct principal *principal,
                           enum auth_method method);
+/* Whether the key that has signed a token at its login is still in the key set. */
+bool authenticator_has_signing_key(const struct authenticator *a, uint32_t key_stamp);
 /* Counts the result of a login for the metrics. */
 void authenticator_count(struct authenticator *a, enum auth_method method, bool is_success);
 /* Changes when the user's password does, and is 0 if there is no such user. */
@@ -62,6 +64,9 @@ bool authenticator_knows_users(const struct authenticator *a);
 /* The credential that `method` checks the user's password against; NULL if there is none. */
 const struct scram_credential *authenticator_credential(const struct authenticator *a,
                                                         struct slice user, enum auth_method method);
+/* Whether the credential that `method` would check has ended with that of the other mechanism. */
+bool authenticator_has_disabled(const struct authenticator *a, struct slice user,
+                                enum auth_method method);
 /* A credential that no password matches. It looks like a real one, and is the same on every attempt
  * and every node, so that a client cannot find out which users exist. */
 void authenticator_fake_credential(struct authenticator *a, struct slice user,

@@ -106,7 +106,10 @@ static void choose_credential(struct sasl_server *s)
 static void conclude_password(struct sasl_server *s, const char *why_not)
 {
     const struct scram_credential *now = current_credential(s);
-    if (now == NULL)
+    struct slice user = principal_name(&s->step.principal);
+    if (now == NULL && authenticator_has_disabled(s->authenticator, user, s->method))
+        fail(s, "the password was changed or deleted for the other SCRAM mechanism; set both");
+    else if (now == NULL)
         fail(s, "the user does not exist or has no credential for this mechanism");
     else if (why_not != NULL)
         fail(s, why_not);
@@ -179,6 +182,7 @@ static void accept_token(struct sasl_server *s, const struct oauthbearer_message
     buf_unref(claims->groups);
     s->step.principal = claims->principal;
     s->step.lifetime_ms = claims->lifetime_ms;
+    s->step.key_stamp = claims->key_stamp;
     if (s->step.reason != NULL)
         report(s, SASL_UNAVAILABLE);
     else if (message->authorization_id.kind == PRINCIPAL_ANONYMOUS ||

@@ -21,6 +21,7 @@ struct sasl_step {
     /* Proved only with SASL_SUCCESS. Otherwise the name that was claimed, or anonymous. */
     struct principal principal;
     int64_t lifetime_ms; /* of the credential; 0 = unlimited */
+    uint32_t key_stamp;  /* of a token; see authenticator_has_signing_key */
     const char *reason;  /* of a failure: static, for the operator and never for the client */
 };
 

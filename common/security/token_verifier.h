@@ -19,6 +19,7 @@ struct token_claims {
     const char *reason;  /* why the token is not valid; static, and quotes nothing from it */
     struct buf *groups;  /* see group_list.h; the caller's. NULL unless a valid token has groups. */
     const char *console_only; /* why a valid token logs in only to the console; static, or NULL */
+    uint32_t key_stamp;       /* identifies the key that has signed a valid token */
 };
 
 struct token_verifier {
@@ -29,6 +30,11 @@ struct token_verifier {
     /* Calls back when no job runs, never from inside. */
     void (*close)(struct token_verifier *v, void (*on_closed)(void *arg), void *arg);
     void (*free)(struct token_verifier *v);
+    /* Whether the key of token_claims.key_stamp is still in the set. */
+    bool (*has_key)(const struct token_verifier *v, uint32_t key_stamp);
+    /* Set by the owner, and called after each load of the keys. May be NULL. */
+    void (*on_keys_loaded)(void *arg);
+    void *on_keys_loaded_arg;
 };
 
 #endif

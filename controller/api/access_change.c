@@ -45,6 +45,21 @@ struct admin_outcome access_check_count(struct admin_call *c, struct admin_outco
                       LIMIT_ACCESS_CHANGES);
 }
 
+struct admin_outcome access_check_new_credential(struct admin_call *c, struct slice user)
+{
+    const struct authorizer *authorizer = service_authorizer(c->request->service);
+    struct principal owner;
+    if (authorizer_mode(authorizer) != AUTHORIZER_ENFORCE ||
+        authorizer_is_super_user(authorizer, &c->request->principal) ||
+        !principal_init(&owner, PRINCIPAL_USER, user) ||
+        !authorizer_is_super_user(authorizer, &owner))
+        return admin_fine();
+    return admin_fail(
+        c, KAFKA_CLUSTER_AUTHORIZATION_FAILED,
+        "%s is a super user, so only a super user may set its credentials. Log in with an administrator's certificate.",
+        principal_text(&owner));
+}
+
 bool access_replicates_in_plaintext(const struct admin_call *call)
 {
     const struct controller *c = call->controller;
@@ -106,4 +121,17 @@ void access_change_start(struct access_change *change, const struct metadata_com
 {
     change->op.cb = on_applied;
     admin_propose(change->call->request, &change->op, command);
+}
+
+void access_change_credentials(struct access_change *change, const struct metadata_command *command)
+{
+    struct controller *c = change->call->controller;
+    struct metadata_command complete = *command;
+    uint8_t secret[ACCESS_SECRET_BYTES];
+    ASSERT(command->kind == METADATA_COMMAND_ALTER_CREDENTIALS);
+    env_random(c->env, secret, sizeof secret);
+    complete.alter_credentials.secret = slice_of(secret, sizeof secret);
+    if (store_feature_level(metadata_group_store(c->metadata)) >= FEATURE_LEVEL_8)
+        complete.alter_credentials.changed_ms = env_wall_ms(c->env);
+    access_change_start(change, &complete);
 }

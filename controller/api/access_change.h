@@ -24,6 +24,10 @@ struct admin_outcome access_check_change(struct admin_call *c, enum acl_operatio
 struct admin_outcome access_check_count(struct admin_call *c, struct admin_outcome refusal,
                                         uint64_t changes);
 
+/* Where ACLs are enforced, only a super user may give a super user a password or an access key. The
+ * caller could otherwise log in as that user, and lower the authorization mode. */
+struct admin_outcome access_check_new_credential(struct admin_call *c, struct slice user);
+
 /* Whether Raft would carry a secret in a command to another machine without TLS. */
 bool access_replicates_in_plaintext(const struct admin_call *call);
 
@@ -40,5 +44,8 @@ struct access_change {
 
 /* Encodes the command before it returns. */
 void access_change_start(struct access_change *change, const struct metadata_command *command);
+/* The same for a command that sets or deletes passwords. It adds the secret and the time. */
+void access_change_credentials(struct access_change *change,
+                               const struct metadata_command *command);
 
 #endif

@@ -19,7 +19,7 @@ struct login {
     char cookie[LOGIN_SECRET_SIZE]; /* empty: the slot is free */
     char csrf_token[LOGIN_SECRET_SIZE];
     struct principal user;
-    uint32_t password_stamp; /* from users_check_password */
+    uint32_t stamp; /* from users_check_password or users_check_token */
     uint64_t started_ms, active_ms;
     uint64_t token_expires_ms; /* of a proxy's token with which it began; 0 for other sessions */
 };

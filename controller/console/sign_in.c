@@ -132,7 +132,7 @@ static const char *proxy_token(const struct sign_in *s, const struct http_reques
 /* The authenticated user, and the credential of its session. */
 struct proof {
     struct principal user;
-    uint32_t password_stamp;
+    uint32_t stamp;
     uint64_t token_expires_ms; /* as in struct login */
 };
 
@@ -173,8 +173,9 @@ static enum user_verdict verify_proxy_token(struct sign_in *s, const struct http
 {
     int64_t lifetime_ms = 0;
     uint64_t began_ms = now_ms(s);
-    enum user_verdict verdict = users_check_token((struct users){ s->controller, s->bridge },
-                                                  request, token, &proof->user, &lifetime_ms);
+    enum user_verdict verdict =
+        users_check_token((struct users){ s->controller, s->bridge }, request, token, &proof->user,
+                          &lifetime_ms, &proof->stamp);
     proof->token_expires_ms = began_ms + (uint64_t)lifetime_ms;
     return verdict;
 }
@@ -186,8 +187,8 @@ static enum user_verdict verify(struct sign_in *s, const struct http_request *re
     if (s->uses_passwords) {
         struct slice name = show_string(json_object_get(parameters, "user"));
         struct slice password = show_string(json_object_get(parameters, "password"));
-        enum user_verdict verdict = users_check_password(users, request, name, password,
-                                                         &proof->user, &proof->password_stamp);
+        enum user_verdict verdict =
+            users_check_password(users, request, name, password, &proof->user, &proof->stamp);
         if (password.n > 0) explicit_bzero((void *)password.at, password.n);
         return verdict;
     }
@@ -200,7 +201,7 @@ static enum user_verdict verify(struct sign_in *s, const struct http_request *re
 void sign_in_begin(struct sign_in *s, const struct http_request *request, const json_t *parameters,
                    struct http_response *response)
 {
-    struct proof proof = { .password_stamp = 0 };
+    struct proof proof = { .stamp = 0 };
     const char *token =
         json_object_get(parameters, "password") == NULL ? proxy_token(s, request) : NULL;
     switch (token != NULL ? verify_proxy_token(s, request, token, &proof)
@@ -229,7 +230,7 @@ void sign_in_begin(struct sign_in *s, const struct http_request *request, const 
     forget_login(s, request);
     pthread_mutex_lock(&s->mutex);
     struct login *login = logins_add(&s->logins, s->controller->env, &proof.user, now_ms(s));
-    login->password_stamp = proof.password_stamp;
+    login->stamp = proof.stamp;
     login->token_expires_ms = proof.token_expires_ms;
     json_object_set_new(tree, "csrf_token", json_string(login->csrf_token));
     set_cookie(s, request, login->cookie, response);
@@ -249,15 +250,14 @@ static enum http_code find_user(struct sign_in *s, const struct http_request *re
                    ? HTTP_OK
                    : HTTP_FORBIDDEN;
     if (code == HTTP_OK) {
-        *proof = (struct proof){ login->user, login->password_stamp, login->token_expires_ms };
+        *proof = (struct proof){ login->user, login->stamp, login->token_expires_ms };
         if (http_request_header(request, "X-Background") == NULL) login->active_ms = now_ms(s);
     }
     pthread_mutex_unlock(&s->mutex);
     if (code != HTTP_OK || !s->uses_passwords) return code;
     enum user_verdict verdict =
         users_admit((struct users){ s->controller, s->bridge }, &proof->user,
-                    proof->token_expires_ms != 0 ? AUTH_OAUTHBEARER : AUTH_PLAIN,
-                    proof->password_stamp);
+                    proof->token_expires_ms != 0 ? AUTH_OAUTHBEARER : AUTH_PLAIN, proof->stamp);
     if (verdict == USER_REJECTED) forget_login(s, request);
     if (verdict == USER_UNKNOWN_NOW) return HTTP_UNAVAILABLE;
     return verdict == USER_ACCEPTED ? HTTP_OK : HTTP_UNAUTHORIZED;
@@ -274,7 +274,7 @@ void sign_in_describe(struct sign_in *s, const struct http_request *request,
 bool sign_in_check(struct sign_in *s, const struct http_request *request, struct principal *user,
                    struct http_response *rejection)
 {
-    struct proof proof = { .password_stamp = 0 };
+    struct proof proof = { .stamp = 0 };
     enum http_code code = find_user(s, request, &proof);
     *user = proof.user;
     if (code == HTTP_UNAUTHORIZED)
@@ -282,7 +282,8 @@ bool sign_in_check(struct sign_in *s, const struct http_request *request, struct
     else if (code == HTTP_FORBIDDEN)
         console_respond_error(rejection, code, "the CSRF token is wrong; reload the page");
     else if (code != HTTP_OK)
-        console_respond_error(rejection, code, "the controller is stopping");
+        console_respond_error(rejection, code,
+                              "the controller is stopping, or lacks the latest users");
     return code == HTTP_OK;
 }
 

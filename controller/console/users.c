@@ -21,7 +21,7 @@ struct question {
     struct slice name, password;
     struct principal user;
     enum auth_method method;
-    uint32_t password_stamp;
+    uint32_t stamp;
     char *authorization;
     struct http_login login;
     json_t *groups;
@@ -93,7 +93,7 @@ static bool may_delay(void *arg)
 static void start_check(struct bridge_call *call)
 {
     struct question *q = question_of(call);
-    q->password_stamp = authenticator_password_stamp(authenticator_of(q), q->name);
+    q->stamp = authenticator_password_stamp(authenticator_of(q), q->name);
     q->server = sasl_server_new(authenticator_of(q), AUTH_PLAIN, q->ip, on_step, q);
     sasl_server_limit_delays(q->server, may_delay);
     sasl_server_check_password(q->server, q->name, q->password);
@@ -106,7 +106,7 @@ static void abandon_check(struct bridge_call *call)
 
 enum user_verdict users_check_password(struct users users, const struct http_request *request,
                                        struct slice name, struct slice password,
-                                       struct principal *user, uint32_t *password_stamp)
+                                       struct principal *user, uint32_t *stamp)
 {
     struct question q = { .call = { .start = start_check, .abandon = abandon_check },
                           .request = request,
@@ -116,7 +116,7 @@ enum user_verdict users_check_password(struct users users, const struct http_req
                           .verdict = USER_UNKNOWN_NOW };
     enum user_verdict verdict = ask(users, &q);
     *user = q.user;
-    *password_stamp = q.password_stamp;
+    *stamp = q.stamp;
     return verdict;
 }
 
@@ -157,7 +157,8 @@ static void abandon_token(struct bridge_call *call)
 }
 
 enum user_verdict users_check_token(struct users users, const struct http_request *request,
-                                    const char *token, struct principal *user, int64_t *lifetime_ms)
+                                    const char *token, struct principal *user, int64_t *lifetime_ms,
+                                    uint32_t *stamp)
 {
     static const char scheme[] = "Bearer ";
     struct question q = { .call = { .start = start_token, .abandon = abandon_token },
@@ -174,6 +175,7 @@ enum user_verdict users_check_token(struct users users, const struct http_reques
            (q.login.method == AUTH_OAUTHBEARER && q.login.lifetime_ms > 0));
     *user = q.user;
     *lifetime_ms = q.login.lifetime_ms;
+    *stamp = q.login.key_stamp;
     return verdict;
 }
 
@@ -203,22 +205,24 @@ json_t *users_groups(struct users users, const struct principal *user)
 static void start_admit(struct bridge_call *call)
 {
     struct question *q = question_of(call);
-    bool is_admitted =
-        authenticator_admits(authenticator_of(q), &q->user, q->method) &&
-        (q->method != AUTH_PLAIN ||
-         authenticator_password_stamp(authenticator_of(q), principal_name(&q->user)) ==
-             q->password_stamp);
-    q->verdict = is_admitted ? USER_ACCEPTED : USER_REJECTED;
+    const struct authenticator *a = authenticator_of(q);
+    bool is_current = q->method == AUTH_PLAIN
+                          ? authenticator_password_stamp(a, principal_name(&q->user)) == q->stamp
+                          : authenticator_has_signing_key(a, q->stamp);
+    if (is_current && authenticator_admits(a, &q->user, q->method))
+        q->verdict = USER_ACCEPTED;
+    else
+        q->verdict = authenticator_knows_users(a) ? USER_REJECTED : USER_UNKNOWN_NOW;
     bridge_finish(call);
 }
 
 enum user_verdict users_admit(struct users users, const struct principal *user,
-                              enum auth_method method, uint32_t password_stamp)
+                              enum auth_method method, uint32_t stamp)
 {
     return ask(users, &(struct question){ .call = { .start = start_admit },
                                           .user = *user,
                                           .method = method,
-                                          .password_stamp = password_stamp });
+                                          .stamp = stamp });
 }
 
 static void start_super_user(struct bridge_call *call)

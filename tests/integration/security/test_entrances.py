@@ -6,13 +6,14 @@ import hashlib
 import json
 import re
 import signal
+import subprocess
 from collections.abc import Callable
 from dataclasses import dataclass
 
 import pytest
 from access.acl_cases import codes, succeed
 from access.acl_client import Acl, create_acls, create_users
-from cluster import HOST, TestCluster, eventually, free_ports
+from cluster import HOST, TestCluster, build_bin, eventually, free_ports
 from servers.secure_cluster import SecureCluster
 from web.console_client import ConsoleClient
 from wire import Closed, Connection, recent_batch
@@ -406,9 +407,8 @@ class Passwords:
         self.alter(deletions=[{"name": self.user, "mechanism": mechanism}])
 
     def mechanisms(self):
-        with self.cluster.wire("controller1", "control", certs=self.cluster.admin) as admin:
-            (result,) = admin.ask("DescribeUserScramCredentials", 0, users=[{"name": self.user}])["results"]
-        return [credential["mechanism"] for credential in result["credentials"]]
+        (row,) = [row for row in self.cluster.ask("user", "list") if row["user"] == self.user]
+        return [name.removeprefix("SCRAM-SHA-") for name in row["mechanisms"]]
 
     def opens(self, password, source):
         """Failed logins slow down their address, so each test has its own."""
@@ -439,12 +439,33 @@ def test_a_password_that_is_changed_or_deleted_for_one_mechanism_opens_nothing(c
     assert user.opens("old", source) == NEITHER
 
 
-@pytest.mark.parametrize("mechanism", [1, 2], ids=["SHA-256", "SHA-512"])
-def test_credentials_that_were_set_together_end_together(cluster, mechanism):
-    changed, deleted = Passwords(cluster, f"rotated{mechanism}"), Passwords(cluster, f"removed{mechanism}")
-    changed.set(mechanism, "new")
-    deleted.delete(mechanism)
-    assert (changed.mechanisms(), deleted.mechanisms()) == ([mechanism], [])
+def test_a_change_of_one_mechanism_disables_the_other_and_spares_the_access_keys(cluster):
+    user = Passwords(cluster, "rotating")
+    cluster.flotilla("user", "key", "create", user.user)
+    user.set(1, "second")
+    user.set(2, "second")
+    assert user.mechanisms() == ["256", "512"]
+    user.set(2, "third")
+    assert user.mechanisms() == ["512"]
+    user.set(1, "third")
+    user.delete(1)
+    assert (user.mechanisms(), len(cluster.ask("user", "key", "list", user.user))) == ([], 1)
+    cluster.flotilla("user", "password", user.user, stdin="fourth\n")
+    assert user.mechanisms() == ["256", "512"]
+
+
+def test_only_a_super_user_gives_a_super_user_a_credential(cluster):
+    def as_operator(*words):
+        return subprocess.run([build_bin() / "flotilla", *words, "--certs", cluster.certs / "user-operator",
+                               "--controllers", cluster.controller_addresses],
+                              input="taken\n", capture_output=True, text=True, check=False)
+
+    cluster.flotilla("cert", "issue", cluster.certs, "--for-user", "operator")
+    cluster.flotilla("acl", "add", "operator", "--operation", "alter", "--cluster")
+    assert as_operator("user", "create", "ordinary").returncode == 0
+    for words in (("user", "password", "admin"), ("user", "key", "create", "admin")):
+        done = as_operator(*words)
+        assert done.returncode != 0 and "only a super user" in done.stderr
 
 
 def test_deleting_the_older_credential_keeps_the_latest_password(cluster):
@@ -452,6 +473,5 @@ def test_deleting_the_older_credential_keeps_the_latest_password(cluster):
     user.set(1, "old")
     user.set(2, "newer")
     user.set(2, "new")
-    assert user.mechanisms() == [1, 2]  # they were set separately
     user.delete(1)
     eventually("the new password works", lambda: user.opens("new", "127.0.0.23") == BOTH, seconds=15)

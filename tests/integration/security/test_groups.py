@@ -2,6 +2,7 @@
 their tables with groups."""
 
 import json
+import signal
 import subprocess
 import time
 
@@ -9,10 +10,12 @@ import pytest
 from access.acl_cases import codes
 from access.entrances import ENTRANCES, Console, Kafka, Outcome, Sqs
 from cluster import HOST, build_bin, eventually
+from cryptography.hazmat.primitives.asymmetric import ec
 from servers.builtin_registry import with_registry
 from servers.https_cluster import HttpsApiCluster
 from servers.identity_provider import GroupsCluster, IdentityProvider
 from web.console_client import ConsoleClient
+from wire import Closed
 
 PATIENCE_S = 60
 MANY = [f"/project {n}, engineering" for n in range(200)]
@@ -253,6 +256,33 @@ def test_the_console_trusts_only_a_signed_token_in_its_own_header(cluster):
     for value in (token, f"bearer {token}"):
         session = console(cluster, {"X-Token": value}).login().json()
         assert (session["user"], session["groups"]) == ("ann", ["b", "staff"])
+
+
+def test_a_withdrawn_signing_key_ends_its_sessions_and_no_others(cluster):
+    def reload_until(what, condition):
+        def check():
+            for node in cluster.nodes.values():
+                node.signal(signal.SIGHUP)
+            return condition()
+        eventually(what, check, PATIENCE_S, pause=1)
+
+    def is_open(connection):
+        try:
+            return bool(connection.ask("Metadata", 9, topics=[]))
+        except (OSError, Closed):
+            return False
+
+    cluster.provider.keys["leaked"] = ec.generate_private_key(ec.SECP256R1())
+    leaked, kept = (cluster.provider.token("ann", key_id, groups=["staff"]) for key_id in ("leaked", "ec"))
+    sessions = [console(cluster, {"X-Token": token}) for token in (leaked, kept)]
+    reload_until("the console knows the key", lambda: all(session.login().status == 200 for session in sessions))
+    with cluster.wire("broker1") as ended, cluster.wire("broker1") as other:
+        assert Kafka(cluster, HOST, "jobs", "ann", token=leaked).log_in(ended)
+        assert Kafka(cluster, HOST, "jobs", "ann", token=kept).log_in(other)
+        cluster.provider.keys["leaked"] = ec.generate_private_key(ec.SECP256R1())  # the id stays
+        reload_until("the connection closes", lambda: not is_open(ended))
+        reload_until("the console's session ends", lambda: sessions[0].post("topic/list").status == 401)
+        assert is_open(other) and sessions[1].post("topic/list").status == 200
 
 
 def test_a_session_of_the_console_ends_with_its_token(cluster):

@@ -30,6 +30,7 @@ struct world {
     struct env_deferred verifier_closed;
     void (*on_verifier_closed)(void *arg);
     void *on_verifier_closed_arg;
+    uint32_t withdrawn_key;
     bool is_key_pending, is_closed;
     const char *denied;
     char principal[PRINCIPAL_TEXT_SIZE]; /* of the latest request that reached a handler */
@@ -71,7 +72,7 @@ static inline bool is_denied(const void *owner, const struct principal *principa
     return w->denied != NULL && strcmp(w->denied, principal_text(principal)) == 0;
 }
 
-/* The token "good-NAME" is valid for a minute. */
+/* The token "good-NAME" is valid for a minute. The first letter of the name stands for its key. */
 static inline enum token_verdict verify_token(struct token_verifier *v, struct slice token,
                                               struct token_claims *out)
 {
@@ -79,7 +80,13 @@ static inline enum token_verdict verify_token(struct token_verifier *v, struct s
     if (CONTAINER_OF(v, struct world, verifier)->is_key_pending) return TOKEN_KEY_PENDING;
     if (token.n <= 5 || memcmp(token.at, "good-", 5) != 0) return TOKEN_INVALID;
     principal_init(&out->principal, PRINCIPAL_USER, slice_of(token.at + 5, token.n - 5));
+    out->key_stamp = token.at[5];
     return TOKEN_VALID;
+}
+
+static inline bool has_key(const struct token_verifier *v, uint32_t key_stamp)
+{
+    return key_stamp != CONTAINER_OF(v, struct world, verifier)->withdrawn_key;
 }
 
 static inline void ignore_verifier(struct token_verifier *v)
@@ -187,8 +194,8 @@ static inline struct world *world_new(uint64_t seed, int64_t session_ms_max)
                                                      .rows_n = sizeof rows / sizeof *rows,
                                                      .owner = w,
                                                      .authorize = allow_all });
-    w->verifier =
-        (struct token_verifier){ verify_token, ignore_verifier, close_verifier, ignore_verifier };
+    w->verifier = (struct token_verifier){ verify_token, ignore_verifier, close_verifier,
+                                           ignore_verifier, .has_key = has_key };
     gate_configure(service_gate(w->service),
                    &(struct gate_settings){ .authenticator = { is_denied, w, &w->verifier, NULL },
                                             .session_ms_max = session_ms_max });

@@ -400,6 +400,18 @@ TEST(deletion_ends_a_session_at_once_also_after_a_new_password)
     assert_true(is_disconnected(w));
 }
 
+TEST(session_of_a_token_ends_when_its_own_signing_key_is_withdrawn)
+{
+    struct world *w = *state;
+    present_token(w, "", "good-alice");
+    w->withdrawn_key = 'b';
+    w->verifier.on_keys_loaded(w->verifier.on_keys_loaded_arg);
+    assert_string_equal(who_am_i(w), "User:alice");
+    w->withdrawn_key = 'a';
+    w->verifier.on_keys_loaded(w->verifier.on_keys_loaded_arg);
+    assert_true(is_disconnected(w));
+}
+
 TEST(denied_principal_is_disconnected_and_cannot_log_in)
 {
     struct world *w = *state;
