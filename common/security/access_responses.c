@@ -128,6 +128,7 @@ static bool describe_user(const struct access *access, struct arena *arena,
         const struct scram_credential *credential = access_credential(access, result->user, m);
         if (credential == NULL) continue;
         infos->at[infos->n].mechanism = (int8_t)m;
+        infos->at[infos->n].is_disabled = access_credential_is_disabled(credential);
         infos->at[infos->n++].iterations = (int32_t)credential->iterations;
     }
     if (infos->n == 0)
@@ -348,5 +349,17 @@ bool access_alter_quotas_results(const struct alter_client_quotas_request *reque
         out->entries.at[i].error_message = error.message;
         out->entries.at[i].entity = request->entries.at[i].entity;
     }
+    return true;
+}
+
+bool access_list_revocations(const struct access *access, struct arena *arena, struct slice *out)
+{
+    const struct stored_revocation_array *rows = &access_rows(access)->revocations;
+    *out = slice_of("", 0);
+    if (rows->n == 0) return true;
+    uint8_t(*all)[ACCESS_FINGERPRINT_BYTES] = arena_array(arena, rows->n, sizeof *all);
+    if (all == NULL) return false;
+    for (uint32_t i = 0; i < rows->n; i++) memcpy(all[i], rows->at[i].fingerprint.at, sizeof *all);
+    *out = slice_of(all, rows->n * sizeof *all);
     return true;
 }
