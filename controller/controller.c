@@ -29,6 +29,7 @@
 #include "controller/api/registry_route.h"
 #include "controller/api/replaced_certificates.h"
 #include "controller/context/peers.h"
+#include "controller/reconcile/broker_rules.h"
 #include "controller/reconcile/mode_agreement.h"
 #include "controller/registry/schema_registry.h"
 #include "controller/remote/purger.h"
@@ -72,10 +73,17 @@ static void on_greeted(void *owner, const struct greeting *theirs, enum greeting
     quorum_poke(c->quorum);
 }
 
+/* The brokers' lock-outs depend on their reports, and on which of them are connected. */
+static void review_lockouts(void *owner)
+{
+    gate_review(service_gate(((struct controller *)owner)->node.service));
+}
+
 static void on_peer_up(void *owner, struct process_id p)
 {
     struct controller *c = owner;
     reconciler_on_peer_up(c->reconciler, p);
+    review_lockouts(c);
     quorum_poke(c->quorum);
 }
 
@@ -83,6 +91,7 @@ static void on_peer_down(void *owner, struct process_id p, bool proven_dead)
 {
     struct controller *c = owner;
     if (p.role == PROCESS_BROKER && proven_dead) sessions_end(c->sessions, p.node_id);
+    review_lockouts(c);
     quorum_poke(c->quorum);
 }
 
@@ -329,6 +338,7 @@ static enum status open_allow(struct controller *c, struct err *err)
 static void open_parts(struct controller *c)
 {
     use_access(c);
+    acquaintances_watch_options(c->node.known, review_lockouts, c);
     c->broker_rules = broker_rules_new();
     c->sessions = sessions_new(&(struct sessions_opts){
         .env = c->env,
@@ -355,8 +365,7 @@ static void open_parts(struct controller *c)
     c->modes = mode_agreement_new(&(struct mode_agreement_opts){ .node = &c->node,
                                                                  .metadata = c->metadata,
                                                                  .sessions = c->sessions,
-                                                                 .reconciler = c->reconciler,
-                                                                 .broker_rules = c->broker_rules });
+                                                                 .reconciler = c->reconciler });
     c->registry = schema_registry_new(c->env, &c->node, c->metadata);
     c->registry_router = registry_router_new(c);
     c->mirroring = mirroring_new(&(struct mirroring_opts){

@@ -224,7 +224,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [PROBLEM_AUTHORIZATION_INCOMPLETE] = {
         "authorization_incomplete", PROBLEM_SEVERITY_WARNING, "cluster",
         .meaning = "Some node enforces ACLs, but a node is laxer or accepts nodes without TLS, or the "
-                   "brokers' `super_users` or `deny_principals` differ.",
+                   "nodes' options for identities and lock-outs differ.",
         .remedy = "Finish the rolling change within a day.",
         .page = "operations/security.md",
     },

@@ -22,6 +22,7 @@ struct acquaintance {
     unsigned connections;                 /* open, with this folder and boot */
     uint64_t heard_ms;
     bool has_greeted; /* this process, as opposed to acquaintances_learn */
+    char *options;    /* NULL until it has responded */
     UT_hash_handle hh;
 };
 
@@ -31,6 +32,8 @@ struct acquaintances {
     uint64_t taken_until_ms, fenced_until_ms;
     void (*on_fenced)(void *arg);
     void *on_fenced_arg;
+    void (*on_options)(void *arg);
+    void *on_options_arg;
 };
 
 struct acquaintances *acquaintances_new(struct env *env)
@@ -48,6 +51,7 @@ void acquaintances_free(struct acquaintances *a)
     HASH_ITER(hh, a->by_process, q, next)
     {
         HASH_DEL(a->by_process, q);
+        free(q->options);
         free(q);
     }
     free(a);
@@ -300,4 +304,29 @@ void acquaintances_each(const struct acquaintances *a,
             if (q->earlier[i].boot != 0) each(arg, &q->earlier[i]);
         each(arg, &q->now);
     }
+}
+
+void acquaintances_note_options(struct acquaintances *a, struct process_id process,
+                                struct slice report)
+{
+    struct acquaintance *q = find(a, process);
+    ASSERT(q != NULL);
+    if (q->options != NULL && slice_equal_text(report, q->options)) return;
+    free(q->options);
+    q->options = malloc(report.n + 1);
+    ASSERT(q->options != NULL);
+    slice_to_text(report, q->options, report.n + 1);
+    if (a->on_options != NULL) a->on_options(a->on_options_arg);
+}
+
+struct slice acquaintances_options(const struct acquaintances *a, struct process_id process)
+{
+    const struct acquaintance *q = find(a, process);
+    return slice_of_text(q != NULL ? q->options : NULL);
+}
+
+void acquaintances_watch_options(struct acquaintances *a, void (*on_options)(void *arg), void *arg)
+{
+    a->on_options = on_options;
+    a->on_options_arg = arg;
 }

@@ -19,6 +19,7 @@
 
 #include "common/base/err.h"
 #include "common/base/process.h"
+#include "common/base/slice.h"
 #include "common/base/status.h"
 #include "common/base/uuid.h"
 #include "common/identity/security_status.h"
@@ -76,6 +77,13 @@ void acquaintances_connected(struct acquaintances *a, const struct greeting *g);
 void acquaintances_disconnected(struct acquaintances *a, const struct greeting *g);
 /* NULL: never heard of. Borrowed until the next judge. */
 const struct greeting *acquaintances_find(const struct acquaintances *a, struct process_id process);
+/* Copies the report (common/config/shared_options.h) of a process whose greeting was just accepted. */
+void acquaintances_note_options(struct acquaintances *a, struct process_id process,
+                                struct slice report);
+/* The latest report, borrowed until the next one. It is null if the process has never responded. */
+struct slice acquaintances_options(const struct acquaintances *a, struct process_id process);
+/* Calls back when a report has changed. */
+void acquaintances_watch_options(struct acquaintances *a, void (*on_options)(void *arg), void *arg);
 
 /* Takes a run from the disk or from another node, unless a later one is known. It counts as
  * evidence, but acquaintances_find does not return it. */

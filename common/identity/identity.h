@@ -41,6 +41,7 @@ struct identity {
     int32_t feature_level_max;       /* the highest that this program supports */
     struct security_status security; /* kept up to date by the node */
     int32_t default_replication;     /* a controller sets it to that of its file */
+    char *shared_options; /* the node's report (common/config/shared_options.h); may be NULL */
     /* private */
     struct env *env;
     char folder[IDENTITY_FOLDER_MAX + 1];

@@ -436,5 +436,6 @@ void node_free(struct node *n)
     journal_free(n->journal);
     acquaintances_free(n->known);
     metrics_free(n->metrics);
+    free(n->identity.shared_options);
     identity_close(&n->identity);
 }

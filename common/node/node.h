@@ -21,6 +21,7 @@
 
 struct bucket;
 struct config_remote;
+struct config_security;
 struct directory_check;
 struct hello_testimony;
 struct node;
@@ -103,6 +104,7 @@ struct node {
     struct directory_check *check;
     /* private */
     struct witness *witness;
+    const struct config_security *security_config;
     const struct node_program *program;
     void *owner;
     uint64_t failed_checks[NODE_CHECKS]; /* of Hello requests */

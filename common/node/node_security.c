@@ -1,7 +1,11 @@
 #include "common/node/node_security.h"
 
+#include <stdlib.h>
+
 #include "common/base/crc32c.h"
 #include "common/base/trace.h"
+#include "common/config/shared_options.h"
+#include "common/node/broker_lockout.h"
 #include "common/oauth/oauth.h"
 #include "common/rpc/gate.h"
 #include "common/security/authorizer.h"
@@ -29,13 +33,28 @@ unsigned node_auth_methods(unsigned authentication)
     return methods;
 }
 
-static bool is_denied(const void *owner, const struct principal *principal)
+bool node_security_lists_as_denied(const struct node *n, const struct principal *principal)
 {
-    const struct config_principals *denied = owner;
+    const struct config_principals *denied = &n->security_config->deny_principals;
     for (size_t i = 0; i < denied->count; i++) {
         if (deny_binds(denied->item[i], principal)) return true;
     }
     return false;
+}
+
+static bool is_denied(const void *owner, const struct principal *principal)
+{
+    const struct node *n = owner;
+    return node_security_lists_as_denied(n, principal) ||
+           (n->identity.process.role == PROCESS_CONTROLLER && broker_lockout_binds(n, principal));
+}
+
+static void use_config(struct node *n, const struct config_security *config)
+{
+    n->security_config = config;
+    free(n->identity.shared_options);
+    n->identity.shared_options = shared_options_report(config);
+    service_set_own_mode(n->service, (uint8_t)config->authorization);
 }
 
 static enum status open_oauth(struct node *n, const struct config_oauth *config,
@@ -62,7 +81,7 @@ enum status node_security_open(struct node *n, const struct config_security *con
                                struct err *err)
 {
     struct gate_settings settings = {
-        .authenticator = { .is_denied = is_denied, .owner = &config->deny_principals },
+        .authenticator = { .is_denied = is_denied, .owner = n },
         .session_ms_max = config->max_reauth_ms,
     };
     struct principal self;
@@ -76,7 +95,7 @@ enum status node_security_open(struct node *n, const struct config_security *con
     if (n->identity.security.token_use == TOKEN_USE_WITH_GROUPS)
         n->identity.security.groups_claim_crc =
             crc32c(0, config->oauth.groups_claim, strlen(config->oauth.groups_claim));
-    service_set_own_mode(n->service, (uint8_t)config->authorization);
+    use_config(n, config);
     for (size_t i = 0; i < config->super_users.count; i++)
         authorizer_add_super_user(service_authorizer(n->service), config->super_users.item[i]);
     principal_init_node(&self, n->identity.process);
@@ -94,7 +113,7 @@ enum status node_security_open(struct node *n, const struct config_security *con
 
 void node_security_reload(struct node *n, const struct config_security *config)
 {
-    service_set_own_mode(n->service, (uint8_t)config->authorization);
+    use_config(n, config);
     enum authorizer_mode mode = authorizer_mode(service_authorizer(n->service));
     if (mode != (enum authorizer_mode)config->authorization)
         TRACE_WARN(

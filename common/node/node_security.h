@@ -11,6 +11,9 @@ enum status node_security_open(struct node *n, const struct config_security *con
 /* After SIGHUP: reopens the audit log, loads the OAuth key set, and applies `authorization` and
  * `deny_principals`. */
 void node_security_reload(struct node *n, const struct config_security *config);
+/* Whether this node's own `deny_principals` binds the principal. A controller also rejects a user that
+ * every broker locks out. */
+bool node_security_lists_as_denied(const struct node *n, const struct principal *principal);
 /* Converts CONFIG_AUTH bits to the AUTH_BIT set of service_listener_opts. */
 unsigned node_auth_methods(unsigned authentication);
 

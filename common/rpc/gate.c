@@ -461,6 +461,11 @@ void gate_reload(struct gate *g)
     review_sessions(g);
 }
 
+void gate_review(struct gate *g)
+{
+    review_sessions(g);
+}
+
 void gate_configure(struct gate *g, const struct gate_settings *settings)
 {
     g->session_ms_max = settings->session_ms_max;

@@ -36,6 +36,8 @@ struct authenticator *gate_authenticator(const struct gate *g);
 void gate_configure(struct gate *g, const struct gate_settings *settings);
 /* Refreshes the token verifier, and closes the connections of principals that are now denied. */
 void gate_reload(struct gate *g);
+/* Ends the sessions whose principal is no longer admitted. */
+void gate_review(struct gate *g);
 /* Has the gate call back whenever the users, keys or denied principals may have changed. */
 void gate_watch(struct gate *g, void (*on_change)(void *arg), void *arg);
 /* Writes a login to the audit log, and remembers a failed one among the refusals. */

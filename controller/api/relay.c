@@ -1,7 +1,7 @@
 #include "controller/api/relay.h"
 
 #include "common/base/feature_level.h"
-#include "common/rpc/gate.h"
+#include "common/node/node_security.h"
 #include "controller/api/handlers.h"
 #include "controller/reconcile/broker_rules.h"
 #include "controller/state/query.h"
@@ -197,8 +197,7 @@ static struct relay_request with_our_rules(struct controller *c, const struct re
 static bool is_denied_here(struct controller *c, const struct relay_request *q)
 {
     struct principal user;
-    return principal_parse(&user, q->principal) &&
-           authenticator_denies(gate_authenticator(service_gate(c->node.service)), &user);
+    return principal_parse(&user, q->principal) && node_security_lists_as_denied(&c->node, &user);
 }
 
 void relay_route_start(struct controller *c, struct relay_route *route,

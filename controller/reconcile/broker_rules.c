@@ -47,7 +47,7 @@ static void copy_principals(const struct string_array *from, struct config_princ
         if (slice_to_text(from->at[i], to->item[to->count], sizeof *to->item)) to->count++;
 }
 
-void broker_rules_note(struct broker_rules *rules, const struct broker_heartbeat_request *q)
+bool broker_rules_note(struct broker_rules *rules, const struct broker_heartbeat_request *q)
 {
     struct reported *b;
     HASH_FIND(hh, rules->brokers, &q->node_id, sizeof q->node_id, b);
@@ -60,7 +60,11 @@ void broker_rules_note(struct broker_rules *rules, const struct broker_heartbeat
     b->mode = q->authorization < AUTHORIZER_ENFORCE ? (enum authorizer_mode)q->authorization
                                                     : AUTHORIZER_ENFORCE;
     copy_principals(&q->super_users, &b->super_users);
+    bool has_changed = q->deny_principals.n != b->deny_principals.count;
+    for (uint32_t i = 0; !has_changed && i < q->deny_principals.n; i++)
+        has_changed = !slice_equal_text(q->deny_principals.at[i], b->deny_principals.item[i]);
     copy_principals(&q->deny_principals, &b->deny_principals);
+    return has_changed;
 }
 
 static bool lists(const struct config_principals *list, struct slice principal, bool is_deny)
@@ -91,34 +95,4 @@ struct broker_verdict broker_rules_strictest(const struct broker_rules *rules,
         if (lists(&b->deny_principals, principal, true)) verdict.denied_by = b->node_id;
     }
     return verdict;
-}
-
-static bool includes(const struct config_principals *a, const struct config_principals *b)
-{
-    for (size_t i = 0; i < b->count; i++) {
-        size_t j = 0;
-        while (j < a->count && strcmp(a->item[j], b->item[i]) != 0) j++;
-        if (j == a->count) return false;
-    }
-    return true;
-}
-
-static bool differ(const struct config_principals *a, const struct config_principals *b)
-{
-    return !includes(a, b) || !includes(b, a);
-}
-
-struct broker_difference broker_rules_difference(const struct broker_rules *rules,
-                                                 const struct sessions *sessions)
-{
-    const struct reported *first = NULL;
-    for (const struct reported *b = rules->brokers; b != NULL; b = b->hh.next) {
-        if (!sessions_is_alive(sessions, b->node_id)) continue;
-        if (first == NULL) first = b;
-        if (differ(&first->super_users, &b->super_users))
-            return (struct broker_difference){ "super_users", first->node_id, b->node_id };
-        if (differ(&first->deny_principals, &b->deny_principals))
-            return (struct broker_difference){ "deny_principals", first->node_id, b->node_id };
-    }
-    return (struct broker_difference){ .option = NULL };
 }

@@ -14,8 +14,9 @@ struct broker_rules;
 struct broker_rules *broker_rules_new(void);
 /* Accepts NULL. */
 void broker_rules_free(struct broker_rules *rules);
-/* The heartbeat is that of a registered broker, which bounds the table. */
-void broker_rules_note(struct broker_rules *rules, const struct broker_heartbeat_request *q);
+/* The heartbeat is that of a registered broker, which bounds the table. Returns whether its
+ * `deny_principals` has changed. */
+bool broker_rules_note(struct broker_rules *rules, const struct broker_heartbeat_request *q);
 
 struct broker_verdict {
     struct authorizer_origin origin; /* a super user only if it is one on all brokers */
@@ -27,13 +28,5 @@ struct broker_verdict {
 struct broker_verdict broker_rules_strictest(const struct broker_rules *rules,
                                              const struct sessions *sessions,
                                              struct slice principal);
-
-struct broker_difference {
-    const char *option; /* super_users or deny_principals; NULL if the live brokers agree */
-    int32_t node_id, other_id;
-};
-
-struct broker_difference broker_rules_difference(const struct broker_rules *rules,
-                                                 const struct sessions *sessions);
 
 #endif

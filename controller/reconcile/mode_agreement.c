@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
+#include "common/config/shared_options.h"
 #include "common/security/access.h"
 #include "controller/state/restore_state.h"
 #include "controller/state/stored_mode.h"
@@ -57,7 +58,7 @@ static void count_peer(void *arg, struct process_id process, struct link *k)
     bool is_broker = process.role == PROCESS_BROKER;
     bool has_reported =
         is_broker ? sessions_is_alive(c->opts->sessions, process.node_id) : link_is_up(k);
-    c->census.is_incomplete |= g == NULL || !has_reported;
+    c->census.is_incomplete |= g == NULL || !has_reported || !link_is_up(k);
     if (g != NULL && (has_reported || link_is_up(k))) {
         count(&c->census, process, &g->security);
     } else if (is_broker) {
@@ -89,6 +90,33 @@ static bool name_gap(struct cluster_status_authorization_gap *out, struct proces
     return true;
 }
 
+struct reports {
+    const struct acquaintances *known;
+    struct shared_report at[LIMIT_BROKERS + LIMIT_CONTROLLERS];
+    size_t n;
+};
+
+/* A program of an earlier release reports nothing. */
+static void add_report(void *arg, struct process_id process, struct link *k)
+{
+    struct reports *all = arg;
+    const struct greeting *g = acquaintances_find(all->known, process);
+    if (link_is_up(k) && g != NULL && g->feature_level_max >= FEATURE_LEVEL_8 &&
+        all->n < sizeof all->at / sizeof *all->at)
+        all->at[all->n++] =
+            (struct shared_report){ process, acquaintances_options(all->known, process) };
+}
+
+static struct shared_difference compare_options(struct node *node)
+{
+    const struct identity *self = &node->identity;
+    struct reports all = { node->known,
+                           { { self->process, slice_of_text(self->shared_options) } },
+                           .n = 1 };
+    mesh_each(node->mesh, add_report, &all);
+    return shared_options_compare(all.at, all.n);
+}
+
 bool mode_agreement_find_gap(const struct mode_agreement *a,
                              struct cluster_status_authorization_gap *out, struct err *why)
 {
@@ -111,11 +139,11 @@ bool mode_agreement_find_gap(const struct mode_agreement *a,
                 process_role_name(c.plaintext.role), c.plaintext.node_id);
         return name_gap(out, c.plaintext, "move all nodes to tls.cluster: require");
     }
-    struct broker_difference d = broker_rules_difference(a->opts.broker_rules, a->opts.sessions);
-    if (d.option == NULL) return false;
-    err_set(why, "brokers %d and %d have different %s", d.node_id, d.other_id, d.option);
-    return name_gap(out, (struct process_id){ d.other_id, PROCESS_BROKER },
-                    "give all brokers the same super_users and deny_principals");
+    struct shared_difference d = compare_options(a->opts.node);
+    if (d.key == NULL) return false;
+    err_set(why, "%s %d and %s %d have different %s", process_role_name(d.first.role),
+            d.first.node_id, process_role_name(d.second.role), d.second.node_id, d.key);
+    return name_gap(out, d.second, "give that option the same value on all nodes");
 }
 
 /* ---- proposals ---- */

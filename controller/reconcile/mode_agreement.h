@@ -6,14 +6,15 @@
  *    off, and gets its mode in this way.
  * 3. The mode never falls by itself; see controller/api/mode_change.h.
  *
- * While any node enforces ACLs, a *gap* is a node through which they can be evaded. The leader stores
- * when the first one appeared, so that no restart postpones the failure of the health check.
+ * While any node enforces ACLs, a *gap* is a node through which they can be evaded, or whose
+ * shared options (common/config/shared_options.h) differ. The leader stores when the first one appeared,
+ * so that no restart postpones the failure of the health check.
  *
  * Owned by struct controller and used only on the event loop. */
 #ifndef FLOTILLA_CONTROLLER_RECONCILE_MODE_AGREEMENT_H
 #define FLOTILLA_CONTROLLER_RECONCILE_MODE_AGREEMENT_H
 
-#include "controller/reconcile/broker_rules.h"
+#include "common/security/authorizer.h"
 #include "controller/reconcile/reconciler.h"
 #include "proto/gen/cluster_status.h"
 
@@ -25,7 +26,6 @@ struct mode_agreement_opts {
     struct metadata_group *metadata;
     const struct sessions *sessions;
     const struct reconciler *reconciler;
-    const struct broker_rules *broker_rules;
 };
 
 struct mode_agreement *mode_agreement_new(const struct mode_agreement_opts *opts);

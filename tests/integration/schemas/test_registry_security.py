@@ -205,7 +205,7 @@ def test_every_controller_applies_the_acls_that_only_the_brokers_enforce(tmp_pat
 
 
 def test_a_user_that_a_broker_locks_out_cannot_look_up_ids(tmp_path: Path) -> None:
-    with with_registry(TestCluster(tmp_path / "cluster", 1, 1, ["broker:deny_principals=User:ann"])) as open_cluster:
+    with with_registry(TestCluster(tmp_path / "cluster", 1, 2, ["broker1:deny_principals=User:ann"])) as open_cluster:
         anyone = registry_of(open_cluster)
         ann = anyone.as_user("ann", PASSWORD)
         open_cluster.flotilla("user", "create", "ann", stdin=PASSWORD)

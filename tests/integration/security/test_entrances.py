@@ -210,19 +210,38 @@ def test_a_laxer_controller_opens_nothing(cluster):
     with configured(cluster, broker1=LOCKOUT, controller1="authorization: audit"):
         eventually(
             "the controller has the broker's rules",
-            lambda: not allowed_in_console(cluster, "locked", {"configure"}),
-            seconds=15,
+            lambda: not ENTRANCES["controller, PLAIN"].allowed(cluster, "locked", {"configure"}),
         )
-        entrances = {name: ENTRANCES[name] for name in ("console", "broker, certificate")}
-        assert wrong_decisions(cluster, entrances) == {}
+        assert wrong_decisions(cluster, ENTRANCES) == {}
     with configured(cluster, broker1=LOCKOUT, controller1=f"{LOCKOUT}\nauthorization: off"):
         assert wrong_decisions(cluster, ENTRANCES) == {}
-    audit = cluster["broker1"].folder / "audit.log"
-    wanted = {"principal": "User:locked", "client_id": "flotilla-console", "outcome": "denied"}
-    eventually(
-        "the broker audits the lockout",
-        lambda: any(wanted.items() <= json.loads(line).items() for line in audit.read_text().split("\n")[:-1]),
-    )
+
+
+def test_the_brokers_lockout_ends_a_session_on_a_controller_until_it_is_lifted(cluster):
+    def may_configure():
+        return ENTRANCES["controller, certificate"].allowed(cluster, "owner", {"configure"})
+
+    with cluster.wire("controller1", "control") as session:
+        assert logs_in(session, "owner", PASSWORD)
+        with configured(cluster, broker1="deny_principals: [User:owner]"):
+            eventually("the controller rejects the user", lambda: not may_configure())
+            with pytest.raises((Closed, ConnectionError)):
+                session.receive()
+    eventually("the controller admits the user again", may_configure)
+
+
+def test_a_broker_audits_its_lockout_of_a_console_user(tmp_path):
+    audit = tmp_path / "audit.log"
+    settings = ["broker1:deny_principals=User:ANONYMOUS", f"broker1:audit_file={audit}"]
+    wanted = {"principal": "User:ANONYMOUS", "client_id": "flotilla-console", "outcome": "denied"}
+    with TestCluster(tmp_path / "cluster", 1, 1, settings) as cluster:
+        console = ConsoleClient.with_token(cluster["controller1"])
+
+        def is_audited():
+            assert console.post("record/read", {"topic": TOPIC}).status != 200
+            return any(wanted.items() <= json.loads(line).items() for line in audit.read_text().split("\n")[:-1])
+
+        eventually("the broker audits the lockout", is_audited)
 
 
 def test_a_laxer_controller_that_has_heard_no_broker_holds_console_users_to_their_acls(cluster):

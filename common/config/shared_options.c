@@ -1,0 +1,187 @@
+#include "common/config/shared_options.h"
+
+#include "common/config/value.h"
+
+enum sharing {
+    SHARED_BY_ALL,
+    SHARED_BY_ROLE,    /* brokers agree with brokers, and controllers with controllers */
+    SHARED_BY_BROKERS, /* a controller may omit items, but adds none */
+    NOT_SHARED,
+};
+
+static const struct {
+    const char *key;
+    enum sharing sharing;
+} exceptions[] = {
+    /* A controller takes these from the brokers, or is stricter without them. */
+    { "super_users", SHARED_BY_BROKERS },
+    { "deny_principals", SHARED_BY_BROKERS },
+    { "oauth.audience", SHARED_BY_BROKERS },
+    { "oauth.allow_missing_audience", SHARED_BY_BROKERS },
+    /* Only the console needs the audience and the key of its sign-on proxy. */
+    { "oauth.console_audience", SHARED_BY_ROLE },
+    { "oauth.jwks", SHARED_BY_ROLE },
+    /* controller/reconcile/mode_agreement.h judges these by their strictness. */
+    { "authorization", NOT_SHARED },
+    { "tls.cluster", NOT_SHARED },
+    /* Paths on the node's own disk. */
+    { "tls.ca", NOT_SHARED },
+    { "tls.cert", NOT_SHARED },
+    { "tls.key", NOT_SHARED },
+    { "oauth.jwks_ca", NOT_SHARED },
+    { "audit_file", NOT_SHARED },
+    { "http_cert", NOT_SHARED },
+    { "http_key", NOT_SHARED },
+    { "http_token_file", NOT_SHARED },
+    /* These give no caller a name or a right. */
+    { "tls.groups", NOT_SHARED },
+    { "http_tls", NOT_SHARED },
+    { "http_insecure", NOT_SHARED },
+    { "connections.max.reauth.ms", NOT_SHARED },
+    { "max.connections.per.ip", NOT_SHARED },
+};
+
+/* The option's offset in struct config_security, if it lies there. */
+static size_t offset_of(const struct config_option *o)
+{
+    enum config_program program =
+        config_option_is_of(o, CONFIG_BROKER) ? CONFIG_BROKER : CONFIG_CONTROLLER;
+    return (size_t)o->at[program] - (program == CONFIG_BROKER
+                                         ? offsetof(struct config_broker, security)
+                                         : offsetof(struct config_controller, security));
+}
+
+static enum sharing sharing_of(const struct config_option *o)
+{
+    if (config_option_is_of_listener(o) || offset_of(o) >= sizeof(struct config_security))
+        return NOT_SHARED;
+    for (size_t i = 0; i < sizeof exceptions / sizeof *exceptions; i++)
+        if (strcmp(exceptions[i].key, o->key) == 0) return exceptions[i].sharing;
+    return SHARED_BY_ALL;
+}
+
+static bool is_about_tokens(const struct config_option *o)
+{
+    return strncmp(o->key, "oauth.", strlen("oauth.")) == 0;
+}
+
+/* ---- reports ---- */
+
+static void report_text(struct config_text *out, const char *key, const char *text)
+{
+    struct slice list = slice_of_text(text), item;
+    if (strcmp(key, "oauth.audience") == 0 || strcmp(key, "oauth.console_audience") == 0) {
+        while (config_list_next(&list, &item))
+            config_text_add(out, "%s=%.*s\n", key, (int)item.n, (const char *)item.at);
+    } else if (text[0] != '\0') {
+        bool is_path = strcmp(key, "oauth.jwks") == 0 && strstr(text, "://") == NULL;
+        config_text_add(out, "%s=%s\n", key, is_path ? "file" : text);
+    }
+}
+
+static void report_option(struct config_text *out, const struct config_option *o, const void *field)
+{
+    static const int64_t zero;
+    if (o->type == CONFIG_PRINCIPALS) {
+        const struct config_principals *list = field;
+        for (size_t i = 0; i < list->count; i++) report_text(out, o->key, list->item[i]);
+    } else if (o->type == CONFIG_TEXT) {
+        report_text(out, o->key, field);
+    } else if (o->size_bytes > sizeof zero || memcmp(field, &zero, o->size_bytes) != 0) {
+        config_text_add(out, "%s=", o->key);
+        config_value_print(o, field, out);
+        config_text_add(out, "\n");
+    }
+}
+
+char *shared_options_report(const struct config_security *config)
+{
+    struct config_text out = { 0 };
+    for (const struct config_option *o = config_options; o < config_options + config_options_count;
+         o++)
+        if (sharing_of(o) != NOT_SHARED && (config->oauth.is_offered || !is_about_tokens(o)))
+            report_option(&out, o, (const char *)config + offset_of(o));
+    return config_text_take(&out);
+}
+
+bool shared_options_next(struct slice *report, const char *key, struct slice *value)
+{
+    size_t key_n = strlen(key);
+    while (report->n > 0) {
+        const uint8_t *line = report->at, *end = memchr(line, '\n', report->n);
+        if (end == NULL) break;
+        size_t line_n = (size_t)(end - line);
+        *report = slice_of(end + 1, report->n - line_n - 1);
+        if (line_n > key_n && line[key_n] == '=' && memcmp(line, key, key_n) == 0) {
+            *value = slice_of(line + key_n + 1, line_n - key_n - 1);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- the comparison ---- */
+
+static bool has_value(struct slice report, const char *key, struct slice wanted)
+{
+    struct slice value;
+    while (shared_options_next(&report, key, &value))
+        if (slice_equal(value, wanted)) return true;
+    return false;
+}
+
+static bool includes(struct slice whole, struct slice part, const char *key)
+{
+    struct slice value;
+    while (shared_options_next(&part, key, &value))
+        if (!has_value(whole, key, value)) return false;
+    return true;
+}
+
+/* A node that accepts no tokens reports no issuer, and has no say in the options for tokens. */
+static bool applies(const struct config_option *o, const struct shared_report *node)
+{
+    struct slice report = node->text, issuer;
+    return !is_about_tokens(o) || shared_options_next(&report, "oauth.issuer", &issuer);
+}
+
+static const struct shared_report *first_of(enum process_role role, const struct config_option *o,
+                                            const struct shared_report *nodes, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (nodes[i].process.role == role && applies(o, &nodes[i])) return &nodes[i];
+    return NULL;
+}
+
+static struct shared_difference compare_option(const struct config_option *o, enum sharing sharing,
+                                               const struct shared_report *nodes, size_t n)
+{
+    const struct shared_report *broker = first_of(PROCESS_BROKER, o, nodes, n);
+    const struct shared_report *controller = first_of(PROCESS_CONTROLLER, o, nodes, n);
+    struct shared_difference d = { .key = NULL };
+    size_t agreeing = 0, differing = 0;
+    for (const struct shared_report *node = nodes; node < nodes + n; node++) {
+        if (!applies(o, node)) continue;
+        bool stands_apart = node->process.role == PROCESS_CONTROLLER &&
+                            (broker == NULL || sharing == SHARED_BY_ROLE);
+        const struct shared_report *model = stands_apart ? controller : broker;
+        if (model == NULL) continue;
+        bool may_omit = sharing == SHARED_BY_BROKERS && node->process.role != model->process.role;
+        if (includes(model->text, node->text, o->key) &&
+            (may_omit || includes(node->text, model->text, o->key)))
+            agreeing++;
+        else if (differing++ == 0)
+            d = (struct shared_difference){ o->key, model->process, node->process };
+    }
+    return differing > agreeing ? (struct shared_difference){ d.key, d.second, d.first } : d;
+}
+
+struct shared_difference shared_options_compare(const struct shared_report *nodes, size_t n)
+{
+    struct shared_difference d = { .key = NULL };
+    for (size_t i = 0; i < config_options_count && d.key == NULL; i++) {
+        enum sharing sharing = sharing_of(&config_options[i]);
+        if (sharing != NOT_SHARED) d = compare_option(&config_options[i], sharing, nodes, n);
+    }
+    return d;
+}

@@ -1,0 +1,35 @@
+/* The options that decide who a caller is, who is a super user and who is locked out. One node's file
+ * would open the whole cluster through them, so each node reports them in its Hello, and the controller
+ * leader compares the reports.
+ *
+ * Every option in struct config_security is shared unless shared_options.c makes an exception, so a new
+ * one cannot be forgotten. A report has a line KEY=VALUE for each value that is not empty or zero, and
+ * for each item of a list. It holds values instead of digests, because a controller may list fewer
+ * items than the brokers, and applies their `deny_principals`.
+ *
+ * Everything here is pure. */
+#ifndef FLOTILLA_CONFIG_SHARED_OPTIONS_H
+#define FLOTILLA_CONFIG_SHARED_OPTIONS_H
+
+#include "common/base/process.h"
+#include "common/base/slice.h"
+#include "common/config/security.h"
+
+/* The caller frees the report. */
+char *shared_options_report(const struct config_security *config);
+/* Takes the next value of `key` off a report. Returns false if none is left. */
+bool shared_options_next(struct slice *report, const char *key, struct slice *value);
+
+struct shared_report {
+    struct process_id process;
+    struct slice text;
+};
+
+struct shared_difference {
+    const char *key;                 /* NULL if the nodes agree */
+    struct process_id first, second; /* the second is more likely the one to correct */
+};
+
+struct shared_difference shared_options_compare(const struct shared_report *nodes, size_t n);
+
+#endif
