@@ -465,6 +465,11 @@ void gate_reload(struct gate *g)
     review_sessions(g);
 }
 
+void gate_review(struct gate *g)
+{
+    review_sessions(g);
+}
+
 static void on_keys_loaded(void *arg)
 {
     review_sessions(arg);
