@@ -4,7 +4,7 @@
 #include "common/config/name_mistake.h"
 #include "common/config/topic.h"
 
-/* Covers the rules of controller/cli/views/dead_rule.c. */
+/* Covers the rules of common/security/dead_rule.c. */
 static bool looks_like_typo(const char *option, const char *name)
 {
     struct err ignored;

@@ -22,8 +22,10 @@ static bool check_list(struct config *c, const char *key, struct err *err)
         char where[CONFIG_WHERE_SIZE];
         struct err why;
         enum name_mistake mistake = mistake_of(c, list->item[i], &why);
-        /* A subject in any spelling binds a Deny. */
-        bool binds = strcmp(key, "deny_principals") == 0 && strchr(list->item[i], '=') != NULL;
+        /* A Deny binds a user in any spelling, and each one of a list. */
+        bool binds =
+            strcmp(key, "deny_principals") == 0 &&
+            (strchr(list->item[i], '=') != NULL || strncmp(list->item[i], "User:", 5) == 0);
         if (mistake == NAME_DOUBTFUL && !binds)
             config_warn(c, "a principal may match no client key=%s principal=\"%s\" reason=\"%s\"",
                         key, list->item[i], why.text);

@@ -40,8 +40,10 @@ static void unwrap(struct slice *name, const char *open, const char *close)
         *name = slice_of(name->at + open_n, end - open_n);
 }
 
-static struct slice without_strays(struct slice name)
+struct slice name_without_strays(struct slice name)
 {
+    /* Some requests ask for every entry of deny_principals. */
+    if (name.n == 0 || (isalnum(name.at[0]) && isalnum(name.at[name.n - 1]))) return name;
     for (size_t before = SIZE_MAX; name.n < before;) {
         before = name.n;
         for (size_t i = 0; i < sizeof spaces / sizeof *spaces; i++) {
@@ -56,7 +58,7 @@ static struct slice without_strays(struct slice name)
 
 bool name_has_stray_characters(struct slice name, struct err *why)
 {
-    struct slice bare = without_strays(name);
+    struct slice bare = name_without_strays(name);
     if (bare.n == name.n) return false;
     err_set(why, "the name has spaces, quotes or invisible characters around it; write %.*s",
             SHOWN(bare));
@@ -107,10 +109,10 @@ static void add_component(struct config_text *out, struct slice component)
 {
     const uint8_t *equals = component.n > 0 ? memchr(component.at, '=', component.n) : NULL;
     size_t type_n = equals != NULL ? (size_t)(equals - component.at) : 0;
-    struct slice type = without_strays(slice_of(component.at, type_n));
+    struct slice type = name_without_strays(slice_of(component.at, type_n));
     for (size_t i = 0; i < type.n; i++)
         config_text_add(out, "%c", type.n <= strlen("STREET") ? toupper(type.at[i]) : type.at[i]);
-    if (equals != NULL) component = without_strays(after(component, type_n + 1));
+    if (equals != NULL) component = name_without_strays(after(component, type_n + 1));
     config_text_add(out, "%s%.*s", equals != NULL ? "=" : "", SHOWN(component));
 }
 

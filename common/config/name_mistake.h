@@ -2,7 +2,7 @@
  * about them match no client: a pattern, a list, a repeated prefix, stray spaces.
  *
  * Names are compared byte by byte, and almost any text is a legal name, so these checks are for what
- * people type. Kafka's APIs store any name. The functions are pure. */
+ * people type. The functions are pure. */
 #ifndef FLOTILLA_CONFIG_NAME_MISTAKE_H
 #define FLOTILLA_CONFIG_NAME_MISTAKE_H
 
@@ -14,6 +14,9 @@ enum name_mistake {
     NAME_DOUBTFUL, /* some real clients have such a name, as in "Doe, Jane" */
     NAME_MISTAKEN,
 };
+
+/* The name without the spaces, quotes and invisible characters around it. */
+struct slice name_without_strays(struct slice name);
 
 /* Unless a function finds nothing, `why` gives the cause and what was probably meant. */
 

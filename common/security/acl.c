@@ -216,7 +216,7 @@ static bool text_matches(struct slice wanted, struct slice text)
     return slice_is_null(wanted) || slice_equal(wanted, text);
 }
 
-static bool pattern_applies_to(const struct acl_binding *b, struct slice name)
+bool acl_binding_applies_to(const struct acl_binding *b, struct slice name)
 {
     if (b->pattern_type == ACL_PATTERN_LITERAL)
         return slice_equal(b->resource_name, name) ||
@@ -228,7 +228,7 @@ static bool pattern_applies_to(const struct acl_binding *b, struct slice name)
 static bool pattern_matches(const struct acl_filter *f, const struct acl_binding *b)
 {
     if (f->pattern_type == ACL_PATTERN_MATCH)
-        return slice_is_null(f->resource_name) || pattern_applies_to(b, f->resource_name);
+        return slice_is_null(f->resource_name) || acl_binding_applies_to(b, f->resource_name);
     return (f->pattern_type == ACL_PATTERN_ANY || f->pattern_type == b->pattern_type) &&
            text_matches(f->resource_name, b->resource_name);
 }
@@ -263,7 +263,8 @@ bool acl_binding_overlaps(const struct acl_binding *a, const struct acl_binding 
     struct env_ip of_a, of_b;
     return a->resource_type == b->resource_type &&
            (acl_binding_operations(a) & acl_binding_operations(b)) != 0 &&
-           (pattern_applies_to(a, b->resource_name) || pattern_applies_to(b, a->resource_name)) &&
+           (acl_binding_applies_to(a, b->resource_name) ||
+            acl_binding_applies_to(b, a->resource_name)) &&
            (!acl_host_parse(a->host, &of_a) || !acl_host_parse(b->host, &of_b) ||
             memcmp(&of_a, &of_b, sizeof of_a) == 0);
 }

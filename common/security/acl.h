@@ -93,6 +93,8 @@ bool acl_principal_check(struct slice principal, struct err *err);
 bool acl_binding_equal(const struct acl_binding *a, const struct acl_binding *b);
 /* The operations that it allows or denies, with bit 1 << operation set for each. */
 uint16_t acl_binding_operations(const struct acl_binding *binding);
+/* Whether its pattern covers a resource's name. */
+bool acl_binding_applies_to(const struct acl_binding *b, struct slice name);
 /* Whether both apply to some request, whatever their principals. */
 bool acl_binding_overlaps(const struct acl_binding *a, const struct acl_binding *b);
 /* "Allow User:alice Read on Topic prefixed:orders- from *". A checked binding always fits. */
@@ -181,8 +183,20 @@ size_t acl_set_count_matches(const struct acl_set *set, const struct acl_filter 
  * Describe, and an Allow of AlterConfigs also allows DescribeConfigs. A Deny implies nothing.
  *
  * If the caller's groups are unknown, every group's Deny binds it, unless an Allow for this request
- * names that very user. */
+ * names that very user. So does the Deny for a path such as /x, if it has groups and none has a slash:
+ * their parents are unknown.
+ *
+ * A Deny for a topic also binds the staging topic and the groups that are named after it (queue_names.h). */
 struct acl_decision acl_set_decide(const struct acl_set *set, const struct acl_query *query);
+/* Speeds up a run of decisions for one caller to which many principals' rules apply, as in a listing. It is
+ * valid for one state of one set, and for queries that differ only in operation and resource. */
+struct acl_memo;
+struct acl_memo *acl_memo_new(void);
+void acl_memo_clear(struct acl_memo *memo);
+void acl_memo_free(struct acl_memo *memo);
+/* As acl_set_decide, except that another of the matching rules may be named. */
+struct acl_decision acl_memo_decide(struct acl_memo *memo, const struct acl_set *set,
+                                    const struct acl_query *query);
 /* For a request to a topic that leads to a second one, on which it needs no Allow: whether a Deny for the
  * second stops it. The user's own Allow on the first lifts a presumed Deny. */
 bool acl_denies_onward(struct acl_decision first, struct acl_decision second);

@@ -19,6 +19,7 @@
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 #include "common/base/kept_name.h"
+#include "common/base/queue_names.h"
 #include "common/security/acl.h"
 #include "common/security/deny_match.h"
 #include "common/security/distinguished_name.h"
@@ -48,9 +49,11 @@ struct pattern_list {
     const struct pattern *wildcard; /* the literal "*" among them, or NULL */
 };
 
+enum { RESOURCE_TYPES = ACL_RESOURCE_END - ACL_RESOURCE_TOPIC };
+
 struct scope {
     struct env_ip host;
-    struct pattern_list by_type[ACL_RESOURCE_END - ACL_RESOURCE_TOPIC];
+    struct pattern_list by_type[RESOURCE_TYPES];
     UT_hash_handle hh;
 };
 
@@ -58,16 +61,16 @@ struct subject {
     struct scope *any_host; /* may be NULL */
     struct scope *by_host;
     UT_hash_handle hh; /* keyed by the principal */
-    bool has_deny;
+    bool has_deny, denies_group, denies_path;
     const struct subject *next_denied_group;
 };
 
 /* A key of a subject that has a Deny. */
-struct deny_key {
-    uint64_t key;
+struct indexed_key {
+    struct deny_key key;
     const struct subject *subject;
-    struct deny_key *same;  /* of the next subject with this key; only the first is in the table */
-    struct deny_key *older; /* links all of a level */
+    struct indexed_key *same;  /* the next one with this hash; only the first is in the table */
+    struct indexed_key *older; /* links all of a level */
     UT_hash_handle hh;
 };
 
@@ -83,7 +86,7 @@ struct level {
     size_t patterns_n, scopes_n, subjects_n;
     struct subject *by_principal;
     const struct subject *any_user, *denied_groups;
-    struct deny_key *by_key, *newest_key;
+    struct indexed_key *by_key, *newest_key;
     size_t longest_denied_bytes[2]; /* among the users and among the groups that have keys */
 };
 
@@ -275,25 +278,29 @@ static bool begins_scope(const struct level *level, size_t i)
     return i == 0 || compare_scopes(&level->rules[i - 1], &level->rules[i]) != 0;
 }
 
-/* A key is a hash already. */
-static struct deny_key *find_key(const struct level *level, uint64_t key)
+static struct indexed_key *find_key(const struct level *level, uint64_t hash)
 {
-    struct deny_key *found;
-    HASH_FIND_BYHASHVALUE(hh, level->by_key, &key, sizeof key, (unsigned)(key >> 32), found);
+    struct indexed_key *found;
+    HASH_FIND_BYHASHVALUE(hh, level->by_key, &hash, sizeof hash, (unsigned)(hash >> 32), found);
     return found;
 }
 
 /* The rules are sorted by principal, so the key is one of the last subject. */
-static void add_key(void *arg, uint64_t key)
+static void add_key(void *arg, const struct deny_key *key)
 {
     struct level *level = arg;
-    struct deny_key *first = find_key(level, key), *added = malloc(sizeof *added);
+    struct subject *subject = &level->subjects[level->subjects_n - 1];
+    struct indexed_key *first = find_key(level, key->hash), *added = malloc(sizeof *added);
     ASSERT(added != NULL);
-    *added = (struct deny_key){ key, &level->subjects[level->subjects_n - 1],
-                                .older = level->newest_key };
+    *added = (struct indexed_key){ *key, subject, .older = level->newest_key };
+    subject->denies_group |= key->is_group;
+    subject->denies_path |= (key->qualifiers & DENY_FROM_ROOT) != 0;
+    if (subject->hh.keylen > level->longest_denied_bytes[key->is_group])
+        level->longest_denied_bytes[key->is_group] = subject->hh.keylen;
     level->newest_key = added;
     if (first == NULL) {
-        HASH_ADD_BYHASHVALUE(hh, level->by_key, key, sizeof key, (unsigned)(key >> 32), added);
+        HASH_ADD_BYHASHVALUE(hh, level->by_key, key.hash, sizeof key->hash,
+                             (unsigned)(key->hash >> 32), added);
     } else {
         added->same = first->same;
         first->same = added;
@@ -305,11 +312,9 @@ static void index_deny(struct level *level, struct slice principal)
     struct subject *subject = &level->subjects[level->subjects_n - 1];
     if (subject->has_deny) return;
     subject->has_deny = true;
+    subject->denies_group = group_is_principal(principal);
     deny_keys_of_rule(principal, add_key, level);
-    bool is_group = group_is_principal(principal);
-    if (principal.n > level->longest_denied_bytes[is_group])
-        level->longest_denied_bytes[is_group] = principal.n;
-    if (!is_group) return;
+    if (!subject->denies_group) return;
     subject->next_denied_group = level->denied_groups;
     level->denied_groups = subject;
 }
@@ -341,7 +346,7 @@ static void level_free(struct level *level)
     for (size_t i = 0; i < level->subjects_n; i++) HASH_CLEAR(hh, level->subjects[i].by_host);
     HASH_CLEAR(hh, level->by_principal);
     HASH_CLEAR(hh, level->by_key);
-    for (struct deny_key *key = level->newest_key, *older; key != NULL; key = older) {
+    for (struct indexed_key *key = level->newest_key, *older; key != NULL; key = older) {
         older = key->older;
         free(key);
     }
@@ -567,6 +572,7 @@ enum relation {
     RELATION_MEMBER,   /* it is User:* or one of the caller's groups */
     RELATION_POSSIBLE, /* the caller may be meant, so only the Denies apply */
     RELATION_PRESUMED, /* likewise, unless an Allow of RELATION_OWN applies */
+    RELATIONS
 };
 
 struct candidate {
@@ -579,7 +585,8 @@ struct candidates {
     const struct acl_set *set;
     const struct acl_query *query; /* NULL if it only matters whether there are any */
     bool is_any_named;
-    struct candidate *at; /* `few`, or allocated */
+    enum group_detail shown; /* the most that one of the caller's groups does */
+    struct candidate *at;    /* `few`, or allocated */
     size_t n, capacity;
     struct candidate few[FEW_CANDIDATES];
 };
@@ -615,21 +622,23 @@ static void add_subject(struct candidates *found, const struct subject *subject,
     add_scope_of(found, subject->any_host, relation);
 }
 
-static void add_denies_of_key(void *arg, uint64_t key)
+static void add_denies_of_key(void *arg, const struct deny_key *key)
 {
     struct candidates *found = arg;
     for (size_t l = 0; l < levels_of(found->set); l++)
-        for (const struct deny_key *k = find_key(found->set->levels[l], key); k != NULL;
+        for (const struct indexed_key *k = find_key(found->set->levels[l], key->hash); k != NULL;
              k = k->same)
-            add_subject(found, k->subject, RELATION_POSSIBLE);
+            if (deny_key_binds(&k->key, key)) add_subject(found, k->subject, RELATION_POSSIBLE);
 }
 
-static void add_denies_of_all_groups(struct candidates *found)
+/* Those of the groups that a claim with so little detail cannot rule out. */
+static void add_presumed_denies(struct candidates *found, enum group_detail shown)
 {
     for (size_t l = 0; l < levels_of(found->set); l++)
         for (const struct subject *s = found->set->levels[l]->denied_groups; s != NULL;
              s = s->next_denied_group)
-            add_subject(found, s, RELATION_PRESUMED);
+            if (shown == GROUP_DETAIL_NONE || s->denies_path)
+                add_subject(found, s, RELATION_PRESUMED);
 }
 
 /* `relation` is that of the rules that have exactly this name. */
@@ -650,8 +659,10 @@ static void add_name(struct candidates *found, struct slice name, enum relation 
 
 static void add_entry(struct candidates *found, struct slice entry, bool may_allow)
 {
+    enum group_detail detail = group_detail_of(entry);
+    if (detail > found->shown) found->shown = detail;
     if (slice_equal_text(entry, GROUPS_UNKNOWN))
-        add_denies_of_all_groups(found);
+        add_presumed_denies(found, GROUP_DETAIL_NONE);
     else
         add_name(found, entry,
                  may_allow && group_is_membership(entry) ? RELATION_MEMBER : RELATION_POSSIBLE);
@@ -664,8 +675,8 @@ bool acl_set_may_name(const struct acl_set *set, struct slice name, bool is_deny
     return found.is_any_named;
 }
 
-static void find_candidates(const struct acl_set *set, const struct acl_query *query,
-                            struct candidates *found)
+static void candidates_init(struct candidates *found, const struct acl_set *set,
+                            const struct acl_query *query)
 {
     ASSERT(query->resource_type >= ACL_RESOURCE_TOPIC && query->resource_type < ACL_RESOURCE_END);
     ASSERT(query->operation > ACL_OP_ALL && query->operation < ACL_OP_END);
@@ -673,7 +684,14 @@ static void find_candidates(const struct acl_set *set, const struct acl_query *q
     found->query = query;
     found->at = found->few;
     found->n = 0;
+    found->shown = GROUP_DETAIL_NONE;
     found->capacity = FEW_CANDIDATES;
+}
+
+static void find_candidates(const struct acl_set *set, const struct acl_query *query,
+                            struct candidates *found)
+{
+    candidates_init(found, set, query);
     if (query->principal.n == 0) return;
     char storage[PRINCIPAL_TEXT_SIZE];
     struct slice former = distinguished_name_former(query->principal, storage);
@@ -686,7 +704,10 @@ static void find_candidates(const struct acl_set *set, const struct acl_query *q
     for (size_t g = 0; g < query->groups_n; g++) add_entry(found, query->groups[g], true);
     for (struct slice rest = query->restrictions.names; rest.n > 0;)
         add_entry(found, acl_restrictions_next(&rest), false);
-    if (query->restrictions.are_groups_unknown) add_denies_of_all_groups(found);
+    if (query->restrictions.are_groups_unknown)
+        add_presumed_denies(found, GROUP_DETAIL_NONE);
+    else if (found->shown == GROUP_DETAIL_NAME)
+        add_presumed_denies(found, GROUP_DETAIL_NAME);
 }
 
 /* The first Deny stays the deciding rule. Until then, the first Allow does. */
@@ -754,19 +775,160 @@ static struct acl_decision decide(const struct candidates *found, enum acl_opera
     return decision;
 }
 
-struct acl_decision acl_set_decide(const struct acl_set *set, const struct acl_query *query)
+/* ---- a run of decisions ----
+ *
+ * A decision visits each candidate, and a token can have thousands. Once a run has visited as many as the
+ * set has bindings, its candidates are merged into one list for each relation, which costs about as much. */
+
+struct acl_memo {
+    size_t visited_n[RESOURCE_TYPES];
+    struct level *merged[RESOURCE_TYPES]; /* only its rules and patterns; NULL until then */
+    struct scope by_relation[RELATIONS];
+};
+
+struct acl_memo *acl_memo_new(void)
+{
+    return zeroed(0, sizeof(struct acl_memo));
+}
+
+void acl_memo_clear(struct acl_memo *memo)
+{
+    for (size_t type = 0; type < RESOURCE_TYPES; type++) {
+        if (memo->merged[type] != NULL) level_free(memo->merged[type]);
+        memo->merged[type] = NULL;
+        memo->visited_n[type] = 0;
+    }
+}
+
+void acl_memo_free(struct acl_memo *memo)
+{
+    acl_memo_clear(memo);
+    free(memo);
+}
+
+static int compare_candidates(const void *left, const void *right)
+{
+    const struct candidate *a = left, *b = right;
+    uintptr_t of_a = (uintptr_t)a->list, of_b = (uintptr_t)b->list;
+    return a->relation != b->relation ? (int)a->relation - (int)b->relation
+                                      : (of_a > of_b) - (of_a < of_b);
+}
+
+static int compare_rules_by_binding(const void *a, const void *b)
+{
+    return compare_bindings(((const struct rule *)a)->binding, ((const struct rule *)b)->binding);
+}
+
+/* Returns the number of rules of the sorted candidates with that relation. `out` may be NULL. */
+static size_t gather_rules(const struct candidates *found, enum relation relation, struct rule *out)
+{
+    size_t n = 0;
+    for (const struct candidate *c = found->at; c < found->at + found->n; c++) {
+        if (c->relation != relation || (c > found->at && compare_candidates(c - 1, c) == 0))
+            continue;
+        for (size_t k = 0; k < c->list->n; n += c->list->at[k++].rules_n)
+            if (out != NULL)
+                memcpy(out + n, c->list->at[k].rules, c->list->at[k].rules_n * sizeof *out);
+    }
+    return n;
+}
+
+/* Drops each rule that adds no operation to those of its pattern. */
+static void index_merged(struct level *level, struct scope *scope, struct rule *rules, size_t n)
+{
+    struct pattern *pattern = NULL;
+    uint16_t covered[2] = { 0 };
+    qsort(rules, n, sizeof *rules, compare_rules_by_binding);
+    for (struct rule *from = rules, *to = rules; from < rules + n; from++) {
+        *to = *from;
+        if (pattern == NULL || compare_patterns(pattern->rules->binding, to->binding) != 0) {
+            pattern = add_pattern(level, scope, to);
+            covered[false] = covered[true] = 0;
+        } else if ((to->operations & ~covered[to->allows]) == 0) {
+            continue;
+        }
+        covered[to->allows] |= to->operations;
+        pattern->rules_n++;
+        to++;
+    }
+}
+
+static void merge_candidates(struct acl_memo *memo, struct candidates *found, size_t type)
+{
+    size_t count = 0;
+    qsort(found->at, found->n, sizeof *found->at, compare_candidates);
+    for (enum relation r = 0; r < RELATIONS; r++) count += gather_rules(found, r, NULL);
+    struct level *level = memo->merged[type] = zeroed(0, sizeof *level);
+    struct rule *next = level->rules = zeroed(count, sizeof *level->rules);
+    level->patterns = zeroed(count, sizeof *level->patterns);
+    for (enum relation r = 0; r < RELATIONS; r++) {
+        size_t n = gather_rules(found, r, next);
+        memo->by_relation[r].by_type[type] = (struct pattern_list){ .n = 0 };
+        index_merged(level, &memo->by_relation[r], next, n);
+        next += n;
+    }
+}
+
+static void recall_candidates(struct acl_memo *memo, const struct acl_set *set,
+                              const struct acl_query *query, struct candidates *found)
+{
+    size_t type = query->resource_type - ACL_RESOURCE_TOPIC;
+    ASSERT(type < RESOURCE_TYPES);
+    if (memo->merged[type] != NULL) {
+        candidates_init(found, set, query);
+        for (enum relation r = 0; r < RELATIONS; r++) add_scope_of(found, &memo->by_relation[r], r);
+        return;
+    }
+    find_candidates(set, query, found);
+    memo->visited_n[type] += found->n + query->groups_n;
+    if (found->n + query->groups_n > FEW_CANDIDATES && memo->visited_n[type] > acl_set_count(set))
+        merge_candidates(memo, found, type);
+}
+
+/* ---- one resource, or all of a type ---- */
+
+static struct acl_decision decide_by_name(struct acl_memo *memo, const struct acl_set *set,
+                                          const struct acl_query *query)
 {
     struct candidates found;
+    if (memo != NULL)
+        recall_candidates(memo, set, query, &found);
+    else
+        find_candidates(set, query, &found);
+    struct acl_decision decision =
+        decide(&found, query->operation, query->resource_name, ACL_PATTERN_LITERAL);
+    candidates_close(&found);
+    return decision;
+}
+
+/* The topic whose messages or progress the resource holds; empty for most. */
+static struct slice topic_behind(enum acl_resource_type type, struct slice name)
+{
+    if (type == ACL_RESOURCE_TOPIC) return queue_name_before(name, SQS_STAGING_SUFFIX);
+    if (type != ACL_RESOURCE_GROUP) return SLICE_NULL;
+    struct slice queue = queue_name_before(name, SQS_GROUP_SUFFIX);
+    return queue.n > 0 ? queue : queue_name_before(name, REDRIVE_GROUP_SUFFIX);
+}
+
+struct acl_decision acl_memo_decide(struct acl_memo *memo, const struct acl_set *set,
+                                    const struct acl_query *query)
+{
     struct acl_query q = *query;
     /* The renamed copy of a deleted topic keeps that topic's ACLs. They let no client create one. */
     struct slice original = kept_name_original(q.resource_name);
     if (original.n > 0 && q.resource_type == ACL_RESOURCE_TOPIC && q.operation != ACL_OP_CREATE)
         q.resource_name = original;
-    find_candidates(set, &q, &found);
-    struct acl_decision decision =
-        decide(&found, q.operation, q.resource_name, ACL_PATTERN_LITERAL);
-    candidates_close(&found);
-    return decision;
+    struct acl_decision decision = decide_by_name(memo, set, &q);
+    q.resource_name = topic_behind(q.resource_type, q.resource_name);
+    if (!decision.is_allowed || q.resource_name.n == 0) return decision;
+    q.resource_type = ACL_RESOURCE_TOPIC;
+    struct acl_decision behind = decide_by_name(memo, set, &q);
+    return acl_denies_onward(decision, behind) ? behind : decision;
+}
+
+struct acl_decision acl_set_decide(const struct acl_set *set, const struct acl_query *query)
+{
+    return acl_memo_decide(NULL, set, query);
 }
 
 struct acl_decision acl_set_decide_any(const struct acl_set *set, const struct acl_query *query)

@@ -242,6 +242,11 @@ bool distinguished_name_open(struct distinguished_name_reader *r, struct slice n
 {
     if (name.n == 0 || name.n > sizeof r->bytes || memchr(name.at, '=', name.n) == NULL)
         return false;
+    /* OpenSSL, curl and keytool print a label first. */
+    static const char *const labels[] = { "subject=", "subject:", "Subject:", "Owner:" };
+    for (size_t i = 0; i < sizeof labels / sizeof *labels; i++)
+        (void)principal_take_prefix(&name, labels[i]);
+    while (principal_take_prefix(&name, " ")) continue;
     r->separators = principal_take_prefix(&name, "/") ? "/+" : ",;+";
     r->rest = name;
     return true;

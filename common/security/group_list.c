@@ -30,6 +30,12 @@ bool group_is_membership(struct slice entry)
            slice_is_null(group_parts_of(entry));
 }
 
+enum group_detail group_detail_of(struct slice entry)
+{
+    if (!group_is_membership(entry) && group_parts_of(entry).n == 0) return GROUP_DETAIL_NONE;
+    return memchr(entry.at, '/', entry.n) != NULL ? GROUP_DETAIL_PATH : GROUP_DETAIL_NAME;
+}
+
 static struct slice entry_of(struct arena *arena, const char *prefix, struct slice name)
 {
     if (strlen(prefix) + name.n > ACL_PRINCIPAL_BYTES_MAX) prefix = NEW_PARTS_PREFIX;

@@ -28,6 +28,10 @@ bool group_is_membership(struct slice entry);
 /* The TEXT of an entry, or else a null slice. */
 struct slice group_parts_of(struct slice entry);
 
+/* How much an entry shows of the hierarchy of groups. */
+enum group_detail { GROUP_DETAIL_NONE, GROUP_DETAIL_NAME, GROUP_DETAIL_PATH };
+enum group_detail group_detail_of(struct slice entry);
+
 /* `text` is the claim if that is one string, and otherwise empty. *out is NULL if there is no entry.
  * Returns false if there are more than GROUP_LIST_MAX. */
 bool group_list_build(const struct slice *names, size_t count, struct slice text, struct buf **out);

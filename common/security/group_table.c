@@ -3,7 +3,8 @@
  * The handle is 0 without a token or with an empty claim, and a decision then takes the path that has no
  * groups. A decision visits only the groups to which some ACL applies. A table of 4,096 recent
  * decisions covers users for whom those are many. Any change of the ACLs empties it, and a
- * client that floods it only makes others decide again. */
+ * client that floods it only makes others decide again. A listing asks each question once, so the latest
+ * caller also has an acl_memo. */
 #include "common/security/group_table.h"
 
 #include <stdlib.h>
@@ -42,6 +43,12 @@ struct remembered {
     struct question question;
 };
 
+struct caller {
+    uint64_t acl_epoch, handle;
+    struct env_ip host;
+    char principal[PRINCIPAL_TEXT_SIZE];
+};
+
 struct group_table {
     struct env *env;
     struct entry *by_list, *by_handle;
@@ -50,6 +57,8 @@ struct group_table {
     uint64_t acl_epoch;           /* from 1; rises whenever the ACLs are found changed */
     uint64_t acl_changes;         /* acl_set_changes in this epoch */
     struct remembered *decisions; /* DECISIONS of them, from the first entry on */
+    struct acl_memo *memo;
+    struct caller of_memo;
 };
 
 struct group_table *group_table_new(struct env *env)
@@ -58,6 +67,7 @@ struct group_table *group_table_new(struct env *env)
     ASSERT(t != NULL);
     t->env = env;
     t->acl_epoch = 1;
+    t->memo = acl_memo_new();
     return t;
 }
 
@@ -79,6 +89,7 @@ void group_table_free(struct group_table *t)
     sweep(t, UINT64_MAX);
     ASSERT(t->size_bytes == 0);
     free(t->decisions);
+    acl_memo_free(t->memo);
     free(t);
 }
 
@@ -161,14 +172,35 @@ bool group_table_complete(struct group_table *t, const struct acl_set *acls, uin
     if (e->acl_epoch != t->acl_epoch) {
         e->acl_epoch = t->acl_epoch;
         e->named_n = 0;
+        enum group_detail shown = GROUP_DETAIL_NONE;
         for (struct slice rest = e->list; rest.n > 0;) {
             struct slice group = group_list_next(&rest);
-            if (acl_set_may_name(acls, group, false)) e->named[e->named_n++] = group;
+            enum group_detail detail = group_detail_of(group);
+            /* A decision must still see whether the claim has paths. */
+            if (detail > shown || acl_set_may_name(acls, group, false))
+                e->named[e->named_n++] = group;
+            if (detail > shown) shown = detail;
         }
     }
     query->groups = e->named;
     query->groups_n = e->named_n;
     return true;
+}
+
+static struct acl_decision decide(struct group_table *t, const struct acl_set *acls,
+                                  uint64_t handle, const struct acl_query *query)
+{
+    struct caller *c = &t->of_memo;
+    if (query->groups_n == 0) return acl_set_decide(acls, query);
+    if (c->acl_epoch != t->acl_epoch || c->handle != handle ||
+        memcmp(&c->host, &query->host, sizeof c->host) != 0 ||
+        !slice_equal_text(query->principal, c->principal)) {
+        acl_memo_clear(t->memo);
+        *c = (struct caller){ t->acl_epoch, handle, .host = query->host };
+        bool fits = slice_to_text(query->principal, c->principal, sizeof c->principal);
+        ASSERT(fits);
+    }
+    return acl_memo_decide(t->memo, acls, query);
 }
 
 struct acl_decision group_table_decide(struct group_table *t, const struct acl_set *acls,
@@ -177,7 +209,7 @@ struct acl_decision group_table_decide(struct group_table *t, const struct acl_s
     struct slice principal = query->principal, name = query->resource_name;
     struct question q;
     if (query->groups_n == 0 || name.n == 0 || principal.n + name.n > sizeof q.text)
-        return acl_set_decide(acls, query);
+        return decide(t, acls, handle, query);
     q.handle = handle;
     q.host = query->host;
     q.operation = (uint16_t)query->operation;
@@ -190,7 +222,7 @@ struct acl_decision group_table_decide(struct group_table *t, const struct acl_s
     struct remembered *r = &t->decisions[crc32c(0, &q, used_bytes) % DECISIONS];
     if (r->acl_epoch != t->acl_epoch || memcmp(&r->question, &q, used_bytes) != 0) {
         r->acl_epoch = t->acl_epoch;
-        r->decision = acl_set_decide(acls, query);
+        r->decision = decide(t, acls, handle, query);
         memcpy(&r->question, &q, used_bytes);
     }
     return r->decision;

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "common/security/access_rows.h"
-#include "common/security/group_list.h"
+#include "common/security/deny_match.h"
 #include "proto/mirror_selection.h"
 
 static void refuse(struct mirror_refusals *refusals, char *text)
@@ -68,12 +68,12 @@ bool mirror_selects_acl(const struct mirror_selection *s, int8_t resource_type, 
  * stored here, but the members would get what it denies them. */
 static bool is_disarmed(const struct acl_binding *acl, struct err *why)
 {
-    const struct slice type = slice_of_text("User:");
+    struct slice name = acl->principal;
     err_set(why, "only a user or a named group can match here, so deny each member at the source");
-    bool is_named_group =
-        group_is_principal(acl->principal) && !slice_equal_text(acl->principal, GROUP_PREFIX "*");
-    return acl->permission == ACL_PERMISSION_DENY && !is_named_group &&
-           (acl->principal.n < type.n || !slice_equal(slice_of(acl->principal.at, type.n), type));
+    if (acl->permission != ACL_PERMISSION_DENY || principal_take_prefix(&name, "User:"))
+        return false;
+    struct deny_targets targets = deny_targets_of(acl->principal);
+    return !targets.has_user && !targets.has_group;
 }
 
 static void add_acl(const struct describe_acls_resource *r, const struct describe_acls_entry *e,
@@ -123,7 +123,7 @@ uint32_t stored_acls_count_group_denials(const struct stored_acl_array *rows)
     uint32_t count = 0;
     for (uint32_t i = 0; i < rows->n; i++)
         count += rows->at[i].permission == ACL_PERMISSION_DENY &&
-                 group_is_principal(rows->at[i].principal);
+                 deny_targets_of(rows->at[i].principal).has_group;
     return count;
 }
 

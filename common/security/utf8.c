@@ -17,3 +17,44 @@ size_t utf8_printable_bytes(struct slice text)
     bool is_surrogate = code >= 0xd800 && code <= 0xdfff;
     return code >= smallest[n] && code <= 0x10ffff && !is_surrogate ? n : 0;
 }
+
+/* towlower would depend on the locales that a machine has, and all nodes must agree. */
+static uint32_t fold(uint32_t code)
+{
+    /* With the shift 1, capitals alternate with their small letters. */
+    static const struct {
+        uint16_t first, last;
+        int16_t shift;
+    } capitals[] = {
+        { 0xc0, 0xd6, 32 },        { 0xd8, 0xde, 32 },     { 0x100, 0x12f, 1 },
+        { 0x130, 0x130, -199 },    { 0x131, 0x131, -200 }, { 0x132, 0x137, 1 },
+        { 0x139, 0x148, 1 },       { 0x14a, 0x177, 1 },    { 0x178, 0x178, -121 },
+        { 0x179, 0x17e, 1 },       { 0x18f, 0x18f, 202 },  { 0x1a0, 0x1a5, 1 },
+        { 0x1af, 0x1b0, 1 },       { 0x1cd, 0x1dc, 1 },    { 0x1de, 0x1ef, 1 },
+        { 0x1f8, 0x21f, 1 },       { 0x386, 0x386, 38 },   { 0x388, 0x38a, 37 },
+        { 0x38c, 0x38c, 64 },      { 0x38e, 0x38f, 63 },   { 0x391, 0x3ab, 32 },
+        { 0x3c2, 0x3c3, 1 },       { 0x400, 0x40f, 80 },   { 0x410, 0x42f, 32 },
+        { 0x460, 0x481, 1 },       { 0x48a, 0x4bf, 1 },    { 0x4c1, 0x4ce, 1 },
+        { 0x4d0, 0x52f, 1 },       { 0x531, 0x556, 48 },   { 0x1e00, 0x1e95, 1 },
+        { 0x1e9e, 0x1e9e, -7615 }, { 0x1ea0, 0x1eff, 1 },
+    };
+    for (size_t i = 0; i < sizeof capitals / sizeof *capitals && capitals[i].first <= code; i++)
+        if (code <= capitals[i].last &&
+            (capitals[i].shift != 1 || (code - capitals[i].first) % 2 == 0))
+            return (uint32_t)((int32_t)code + capitals[i].shift);
+    return code;
+}
+
+uint32_t utf8_take_folded(struct slice *text)
+{
+    const uint8_t *at = text->at;
+    size_t n = at[0] < 0x80 ? 0 : utf8_printable_bytes(*text);
+    if (n == 0) {
+        *text = slice_of(at + 1, text->n - 1);
+        return at[0] >= 'A' && at[0] <= 'Z' ? at[0] + 32U : at[0];
+    }
+    uint32_t code = at[0] & (0x7fU >> n);
+    for (size_t i = 1; i < n; i++) code = code << 6 | (at[i] & 0x3fU);
+    *text = slice_of(at + n, text->n - n);
+    return fold(code);
+}

@@ -3,8 +3,10 @@
 #include "common/node/node_checks.h"
 #include "common/security/access.h"
 #include "common/security/mirror_access.h"
+#include "controller/reconcile/broker_rules.h"
 #include "controller/reconcile/group_rules.h"
 #include "controller/reconcile/mode_agreement.h"
+#include "controller/state/stopped_paths.h"
 
 static void add(struct controller *c, enum process_role role, int32_t node_id, struct arena *arena,
                 struct cluster_status_response *a)
@@ -59,6 +61,25 @@ bool security_report_add_gap(struct controller *c, struct arena *arena,
     gap->reason = arena_slice(arena, slice_of_text(why.text));
     a->authorization_gap = gap;
     return !slice_is_null(gap->reason);
+}
+
+bool security_report_add_stopped_path(struct controller *c, struct arena *arena,
+                                      struct cluster_status_response *a)
+{
+    struct err why;
+    if (c->access == NULL ||
+        !stopped_paths_find(metadata_group_store(c->metadata), access_acls(c->access), &why))
+        return true;
+    a->stopped_path = arena_slice(arena, slice_of_text(why.text));
+    return !slice_is_null(a->stopped_path);
+}
+
+void security_report_explain(struct controller *c, struct slice principal,
+                             struct cluster_status_response *a)
+{
+    struct broker_verdict verdict = broker_rules_strictest(c->broker_rules, c->sessions, principal);
+    a->is_explained_super_user = verdict.origin.is_super_user;
+    a->is_explained_locked_out = verdict.denied_by >= 0;
 }
 
 void security_report_add(struct controller *c, struct arena *arena,

@@ -16,5 +16,11 @@ bool security_report_add_group_rules(struct controller *c, struct arena *arena,
 /* Adds a node through which enforced ACLs can be evaded, if there is one. False if the arena is full. */
 bool security_report_add_gap(struct controller *c, struct arena *arena,
                              struct cluster_status_response *a);
+/* Adds a staging topic that a Deny stops, if there is one. False if the arena is full. */
+bool security_report_add_stopped_path(struct controller *c, struct arena *arena,
+                                      struct cluster_status_response *a);
+/* Says what the brokers' options make of a principal, which may be empty. */
+void security_report_explain(struct controller *c, struct slice principal,
+                             struct cluster_status_response *a);
 
 #endif

@@ -477,6 +477,7 @@ static bool select_acls(struct access_sync *s, const struct describe_acls_respon
     note_local_grants(s);
     s->watch->refused_denials = refusals.denials;
     s->watch->group_denials = stored_acls_count_group_denials(&s->acls);
+    s->needs_claim |= s->watch->group_denials > 0;
     for (uint32_t i = 0; i < s->acls.n; i++)
         s->needs_claim |= group_is_principal(s->acls.at[i].principal);
     if (!s->needs_claim) s->watch->source_groups_claim[0] = '\0';

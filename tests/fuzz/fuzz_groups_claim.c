@@ -27,7 +27,7 @@ static bool lists(struct slice list, const char *name)
     return false;
 }
 
-static void ignore_key(void *arg, uint64_t key)
+static void ignore_key(void *arg, const struct deny_key *key)
 {
 }
 

@@ -141,6 +141,9 @@ def test_an_acl_can_name_any_existing_subject(cluster: TestCluster, user: User) 
     user("client").register("Sample Order", '"int"')
     assert user("sampler", Read="Sample Order").get("/subjects") == ["Sample Order"]
     assert [acl.get("problem") for acl in cluster.ask("acl", "list", "sampler")] == [None]
+    deny = ("acl", "add", "unsampled", "--deny", "--operation", "read", "--force", "--topic")
+    cluster.flotilla(*deny, "Sample Order")
+    assert "would never match" in cluster.run(*deny, "Sample Ord").stderr
 
 
 @pytest.mark.parametrize(("subject", "wrong", "right"), [

@@ -198,7 +198,7 @@ def test_a_disk_below_low_disk_shows_its_free_space_and_the_option(start_cluster
     (["system:serviceaccount:shop:api", "--topic", "payroll"], "write User:system:serviceaccount:shop:api"),
 ])
 def test_a_dead_acl_is_refused_and_a_stored_one_is_marked_and_deletable(cluster, rule, advice):
-    rule = [*rule, "--deny", "--operation", "all"]
+    rule = [*rule, "--operation", "all"]
     done = cluster.run("acl", "add", *rule)
     assert done.returncode == 2
     assert advice in done.stderr
@@ -206,6 +206,28 @@ def test_a_dead_acl_is_refused_and_a_stored_one_is_marked_and_deletable(cluster,
     assert advice in cluster.ask("acl", "list", rule[0])[0]["problem"]
     assert advice in cluster.flotilla("acl", "list")
     assert len(cluster.ask("acl", "delete", *rule)) == 1
+
+
+def test_kafkas_api_refuses_a_deny_that_cannot_bind_as_meant(cluster):
+    rules = {("user:api", "t", 3): 0, ("User:api,other", "t", 3): 0, ("User:api*", "t", 3): 42, ("Group:*", "t", 3): 42,
+             ("Role:api", "t", 3): 42, ("User:api", "t*", 3): 42, ("User:api", "t.*", 3): 42, ("User:api", "*", 4): 42}
+    with cluster.wire("broker1", certs=cluster.admin) as connection:
+        results = connection.ask("CreateAcls", 3, creations=[{
+            "resource_type": 2, "resource_name": name, "pattern_type": pattern, "principal": principal, "host": "*",
+            "operation": 3, "permission": 2} for principal, name, pattern in rules])["results"]
+    assert [result["error_code"] for result in results] == list(rules.values())
+    assert "write --topic t --prefixed" in results[5]["error_message"]
+
+
+def test_a_deny_for_a_super_user_is_refused_and_explain_follows_the_options(tmp_path):
+    settings = ["super_users=User:root", "deny_principals=User:eve"]
+    with SecureCluster(tmp_path / "cluster", 1, 1, settings=settings) as cluster:
+        rule = ["--operation", "read", "--topic", "t"]
+        eventually("the broker has reported", lambda: cluster.ask("acl", "explain", "root", *rule)[0]["is_allowed"])
+        done = cluster.run("acl", "add", "root", "--deny", *rule)
+        assert done.returncode == 1 and "super_users" in done.stderr
+        cluster.flotilla("acl", "add", "*", *rule)
+        assert [cluster.ask("acl", "explain", user, *rule)[0]["is_allowed"] for user in ("ann", "Eve")] == [True, False]
 
 
 def test_an_acl_for_an_operation_that_does_not_apply_is_marked_and_deletable(cluster):
@@ -228,7 +250,7 @@ def test_explain_reads_a_name_with_colons_as_the_broker_does(cluster):
 
 def test_an_acl_that_misses_an_existing_name_by_its_case_or_pattern_causes_a_warning(cluster):
     cluster.flotilla("user", "create", "intern", stdin="secret\n")
-    done = cluster.run("acl", "add", "Intern", "--deny", "--operation", "all", "--topic", "Payroll", "--topic", "team.")
+    done = cluster.run("acl", "add", "Intern", "--operation", "all", "--topic", "Payroll", "--topic", "team.")
     assert done.returncode == 0
     assert "Intern does not match the user intern" in done.stderr
     assert "Payroll does not match the topic payroll" in done.stderr
@@ -257,7 +279,7 @@ def test_the_configuration_names_a_principal_that_would_match_no_client(key, pri
     done = subprocess.run([build_bin() / "flotilla-broker", "--set", f"{key}={principal}", "--print-config"],
                           env={}, text=True, capture_output=True, check=False, timeout=60)
     assert done.returncode == status
-    binds_anyway = (key, principal) == ("deny_principals", "User:CN=ana")
+    binds_anyway = key == "deny_principals" and status == 0
     assert (advice in done.stderr) != binds_anyway
 
 

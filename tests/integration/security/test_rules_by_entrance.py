@@ -188,7 +188,7 @@ def until_denied(client):
 @rule()
 def a_deny_binds_the_subject_of_a_certificate_in_any_spelling(client):
     until_served(client.write)
-    deny(client, f"User:CN={client.user}, O=corp")
+    deny(client, f"user:CN={client.user.upper()}, O=corp")
     until_denied(client)
 
 
@@ -200,7 +200,7 @@ def a_deny_binds_subgroups_and_parts_of_a_string(client):
     temps = f"/temps of {client.user}"
     create_acls(client.cluster.as_admin, [(client.user, replace(permission_of(client), principal_type="User"))])
     deny(client, f"Group:{temps}")
-    for groups in ([f"{temps}/eu"], f"staff {temps}", f"staff,{temps}/eu"):
+    for groups in ([f"{temps}/eu"], f"staff {temps}", f"staff,{temps}/eu", [f"staff,{temps}"], [temps[1:]]):
         until_denied(member(groups))
     until_served(member([f"{temps}2"]).write)
 

@@ -252,6 +252,15 @@ def test_write_on_a_queue_permits_delays_but_no_cancellation(cluster, owner):
     assert counts(owner, "timers") == (0, 0, 1)
 
 
+def test_a_deny_for_a_queue_binds_its_delayed_messages(cluster, owner):
+    owner.create_queue(QueueName="cards")
+    owner.send_message(QueueUrl="cards", MessageBody="secret", DelaySeconds=900)
+    cluster.user("all:cards.sqs-delayed", "read:cards:--deny", name="contractor")
+    done = cluster.run("consume", "cards.sqs-delayed", "-b", cluster.bootstrap, "--certs",
+                       cluster.issue_user("contractor"))
+    assert done.returncode != 0 and "secret" not in done.stdout and "TOPIC_AUTHORIZATION_FAILED" in done.stderr
+
+
 def test_tags_need_the_permissions_of_settings(cluster, owner):
     owner.create_queue(QueueName="labeled")
     sender = cluster.user("write:labeled")
@@ -277,7 +286,8 @@ def test_dead_letters_wait_if_their_owner_never_had_read_or_has_a_deny(cluster, 
     owner.create_queue(QueueName=name, Attributes=redrive_policy("dead", 1))
     cluster.user(f"all:{name}.sqs", "all:dead", "read:denied", name=name)
     set_dead_letters(cluster, name, f"{name}.sqs", "dead")
-    cluster.flotilla("acl", "add", name, "--operation", "read", "--topic", "denied", "--deny")
+    done = cluster.run("acl", "add", name, "--operation", "read", "--topic", "denied", "--deny")
+    assert (done.returncode, "this stops the path" in done.stderr) == (0, name == "denied")
     cluster.user()  # The broker then has both changes.
     owner.send_message(QueueUrl=name, MessageBody="secret")
     waits = f"{name}-0: records wait to be forwarded, because the user"

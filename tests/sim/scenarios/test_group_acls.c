@@ -398,7 +398,9 @@ TEST(a_deny_binds_a_token_that_may_be_in_its_group_at_every_entrance)
     expect_everywhere("A1", bearer("ann", HOUR_S, ",\"groups\":\"/staff /temps\""), DENIED);
     expect_everywhere("A1", bearer("ann", HOUR_S, ",\"groups\":\"/staff,/temps\""), DENIED);
     expect_everywhere("A1", bearer("ann", HOUR_S, ""), DENIED);
-    expect_everywhere("A1", bearer("eve", HOUR_S, ",\"groups\":[]"), DENIED);
+    expect_everywhere("A1", bearer("ann", HOUR_S, ",\"groups\":[\"interns\"]"), DENIED);
+    expect_everywhere("A1", bearer("Eve", HOUR_S, ",\"groups\":[]"), DENIED);
+    expect_everywhere("A1", bearer("ann", HOUR_S, ",\"groups\":[\"/staff\",\"role\"]"), ALLOWED);
     expect_everywhere("A1", bearer("ann", HOUR_S, ",\"groups\":\"/staff,/temps2\""), ALLOWED);
     expect_everywhere("A1", bearer("ann", HOUR_S, ",\"groups\":[]"), ALLOWED);
     expect_everywhere("A1", bearer("service", HOUR_S, ""), ALLOWED);
@@ -490,6 +492,50 @@ TEST(an_owner_may_read_no_topic_that_its_caller_is_denied)
         assert_false(owner_may_read("own"));
         RUN("acl delete --yes %s --operation read --topic own", denied[i]);
     }
+    story_end();
+}
+
+static void on_stored(struct command_op *stored, enum status result)
+{
+    assert_int_equal(result, STATUS_OK);
+}
+
+/* Makes the text the owner of the staging topic "later". */
+static void store_owner(void *owner_text)
+{
+    static struct command_op stored;
+    struct config_entry entry = { slice_of_text(copy_path_type(COPY_PATH_DELIVERY)->owner_entry),
+                                  slice_of_text(owner_text) };
+    struct metadata_command c = { .kind = METADATA_COMMAND_SET_TOPIC_CONFIGS };
+    c.set_topic_configs.topic_id =
+        cluster_topic_by_name(flotilla_broker(cluster.f, 1)->cluster, slice_of_text("later"))
+            ->topic_id;
+    c.set_topic_configs.configs = (struct config_entry_array){ .at = &entry, .n = 1 };
+    stored = (struct command_op){ .cb = on_stored };
+    command_start(flotilla_controller(cluster.f, flotilla_leader(cluster.f))->metadata, &stored,
+                  &c);
+}
+
+static bool is_reported_with_owner(const char *owner_text)
+{
+    sim_process_call(flotilla_process(cluster.f, CONTROLLER(flotilla_leader(cluster.f))),
+                     store_owner, (void *)owner_text);
+    flotilla_run(cluster.f, 2000);
+    return operator_sees(&op, PROBLEM_DENY_STOPS_STAGING);
+}
+
+TEST(a_deny_that_stops_an_empty_staging_topic_fails_the_check)
+{
+    story_begin(1, READS_GROUPS);
+    RUN("topic create later --partitions 1 --config flotilla.deliver.to=t --wait");
+    RUN("acl add Group:/pay --operation all --topic t --topic later");
+    RUN("acl add Group:/ext --deny --operation read --topic later");
+    assert_true(is_reported_with_owner("10.0.0.9 Group:/pay")); /* as 0.7.0 stored it */
+    assert_int_equal(operator_runs(&op, "cluster status --check"), 1);
+    assert_false(is_reported_with_owner("10.0.0.9 Group:/pay\tUser:pat\tGroup:/pay"));
+    assert_true(is_reported_with_owner("10.0.0.9 Group:/pay\tUser:jo\tGroup:/ext/a\tGroup:/pay"));
+    RUN("acl delete --yes Group:/ext --all");
+    assert_false(operator_sees(&op, PROBLEM_DENY_STOPS_STAGING));
     story_end();
 }
 

@@ -5,7 +5,9 @@
 #include <stdlib.h>
 
 #include "common/security/access.h"
+#include "common/security/access_rows.h"
 #include "common/security/mirror_access.h"
+#include "controller/controller.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_story.h"
 #include "tests/sim/cluster/sim_operator.h"
@@ -82,6 +84,56 @@ TEST(a_copied_deny_passes_the_check_only_while_every_node_reads_groups)
     flotilla_settle(t.target.f, 60000);
     restart_broker(2, NULL);
     expect_armed(false);
+}
+
+struct stored_earlier {
+    struct command_op op;
+    struct stored_acl row;
+    struct metadata_command command;
+};
+
+static void on_stored(struct command_op *op, enum status result)
+{
+    assert_int_equal(result, STATUS_OK);
+}
+
+/* As a release did that stored any Deny. */
+static void store_at_source(void *arg)
+{
+    struct stored_earlier *x = arg;
+    x->op.cb = on_stored;
+    x->command.kind = METADATA_COMMAND_ALTER_ACLS;
+    metadata_command_alter_acls_init(&x->command.alter_acls);
+    x->command.alter_acls.creations = (struct stored_acl_array){ .at = &x->row, .n = 1 };
+    command_start(flotilla_controller(t.source.f, 1)->metadata, &x->op, &x->command);
+}
+
+TEST(a_deny_that_never_matches_is_refused_and_a_copied_one_fails_the_check)
+{
+    static const char rule[] = "User:ann* --deny --operation read --topic t";
+    const struct flotilla_opts opts = { .controllers = 1,
+                                        .brokers = 3,
+                                        .broker_sets = { "authorization=audit" } };
+    mirror_story_begin(1, &opts, &opts);
+    struct sim_operator there = { .f = t.source.f, .admin = t.source.admin };
+    here = (struct sim_operator){ .f = t.target.f, .admin = t.target.admin };
+    assert_int_equal(operator_runs(&there, "acl add %s --force", rule), 1);
+    assert_non_null(strstr(there.error, "would never match"));
+    assert_false(operator_sees(&here, PROBLEM_DENY_NEVER_MATCHES));
+
+    struct acl_binding acl = { ACL_RESOURCE_TOPIC,         slice_of_text("t"), ACL_PATTERN_LITERAL,
+                               slice_of_text("User:ann*"), slice_of_text("*"), ACL_OP_READ,
+                               ACL_PERMISSION_DENY };
+    struct stored_earlier x = { .row = access_acl_to_row(&acl) };
+    sim_process_call(flotilla_process(t.source.f, CONTROLLER(1)), store_at_source, &x);
+    start_mirror("", "");
+    assert_true(operator_awaits(&here, PROBLEM_DENY_NEVER_MATCHES));
+    assert_true(is_marked("acl list User:ann* -o json"));
+    assert_int_equal(operator_runs(&here, "cluster status --check"), 1);
+
+    assert_int_equal(operator_runs(&there, "acl delete %s --yes", rule), 0);
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    assert_false(operator_sees(&here, PROBLEM_DENY_NEVER_MATCHES));
 }
 
 static void expect_checks(bool should_pass)

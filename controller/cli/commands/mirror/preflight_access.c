@@ -1,6 +1,7 @@
 /* The preflight checks of ACLs, quotas and users. */
 #include "common/base/assert.h"
 #include "common/security/authorizer.h"
+#include "common/security/dead_rule.h"
 #include "common/security/group_list.h"
 #include "common/security/mirror_access.h"
 #include "common/security/subject_topic.h"
@@ -8,7 +9,6 @@
 #include "controller/cli/commands/mirror/extra_acls.h"
 #include "controller/cli/commands/mirror/passwords.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
-#include "controller/cli/views/dead_rule.h"
 #include "proto/config_resource.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_configs.h"

@@ -20,18 +20,26 @@ static const struct cluster_status_process_security *laxest(const struct cluster
 struct caveat {
     const char *text;
     bool allows; /* the request succeeds on a broker */
+    bool is_locked_out;
 };
 
-static struct caveat find_caveat(struct cli *cli)
+static struct caveat find_caveat(struct cli *cli, struct slice principal)
 {
+    struct cluster_status_request q;
     struct cluster_status_response s;
     struct err err = { { 0 } };
-    if (admin_cluster_status(cli_controllers(cli), &(struct string_array){ 0 }, cli->timeout_ms,
-                             &cli->arena, &s, &err) != STATUS_OK ||
+    cluster_status_request_init(&q);
+    q.topics = (struct string_array){ 0 };
+    q.explained = principal;
+    if (controllers_ask(cli_controllers(cli), &admin_status, &q, cli->timeout_ms, &cli->arena, &s,
+                        &err) != STATUS_OK ||
         s.error_code != 0) {
         cli_warn(cli, "cannot tell whether the ACLs are enforced; see flotilla cluster status");
         return (struct caveat){ .text = NULL };
     }
+    if (s.is_explained_locked_out) return (struct caveat){ .is_locked_out = true };
+    if (s.is_explained_super_user)
+        return (struct caveat){ "it is in super_users; the ACLs would deny it", .allows = true };
     const struct cluster_status_process_security *broker = laxest(&s, NODE_ROLE_BROKER),
                                                  *controller = laxest(&s, NODE_ROLE_CONTROLLER),
                                                  *decider = broker != NULL ? broker : controller;
@@ -50,13 +58,17 @@ static struct caveat find_caveat(struct cli *cli)
     return caveat;
 }
 
-void acl_mode_explain(struct cli *cli, json_t *rows)
+void acl_mode_explain(struct cli *cli, struct slice principal, json_t *rows)
 {
-    struct caveat caveat = find_caveat(cli);
+    struct caveat caveat = find_caveat(cli, principal);
     for (size_t i = 0; i < json_array_size(rows); i++) {
         json_t *row = json_array_get(rows, i);
         bool is_allowed = json_is_true(json_object_get(row, "is_allowed"));
         json_object_set_new(row, "is_allowed_by_acls", json_boolean(is_allowed));
+        if (caveat.is_locked_out) {
+            json_object_set_new(row, "is_allowed", json_false());
+            json_object_set_new(row, "reason", json_string("it is in deny_principals"));
+        }
         if (is_allowed || caveat.text == NULL) continue;
         json_object_set_new(row, "is_allowed", json_boolean(caveat.allows));
         json_object_set_new(row, "reason",

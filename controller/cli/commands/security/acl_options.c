@@ -1,7 +1,7 @@
 #include "controller/cli/commands/security/acl_options.h"
 
 #include "common/base/assert.h"
-#include "controller/cli/views/dead_rule.h"
+#include "common/security/dead_rule.h"
 
 #define OP(name) (1U << ACL_OP_##name)
 

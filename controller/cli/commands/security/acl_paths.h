@@ -10,9 +10,9 @@
 /* Lists every path with its owner, and the principals that the rules for paths affect. */
 int acl_paths_list(struct cli *cli, const struct acl_list *acls, const struct acl_set *set);
 
-/* Returns whether the owner of any path has used the deleted ACLs; false if the paths cannot be read.
+/* Returns whether the owner of any path is subject to the changed ACLs; false if the paths cannot be read.
  * Unless `kept` is NULL, it warns of each such path that those ACLs do not cover. */
-bool acl_paths_warn(struct cli *cli, const struct acl_set *deleted, const struct acl_set *kept);
+bool acl_paths_warn(struct cli *cli, const struct acl_set *changed, const struct acl_set *kept);
 
 /* The groups of the principal that `acl explain` is about, as in "Group:eng". */
 struct acl_groups {

@@ -1,11 +1,11 @@
 /* Compares the decisions for generated ACLs and logins with a plain model. The model knows who each name
  * stands for, and never parses one; the product sees only the names, in every spelling. */
-#include <ctype.h>
 #include <stdio.h>
 
 #include "common/base/arena.h"
 #include "common/base/feature_level.h"
 #include "common/base/metrics.h"
+#include "common/base/queue_names.h"
 #include "common/base/rng.h"
 #include "common/oauth/groups_claim.h"
 #include "common/security/copy_path.h"
@@ -29,87 +29,156 @@ static unsigned below(size_t n)
 
 /* ---- users ---- */
 
-enum subject { NO_SUBJECT, OF_CORP, WITH_MAIL, SUBJECTS };
+enum form { PLAIN, AT_CORP, AT_OTHER, IN_DOMAIN, ONLY_CN, OF_CORP, OF_UNIT, WITH_MAIL, FORMS };
 
 struct user {
     unsigned person;
-    enum subject subject;
+    enum form form;
 };
 
 static const struct {
-    const char *plain, *escaped, *hex_escaped, *der;
+    const char *plain, *capitals, *escaped, *hex_escaped, *der;
 } PEOPLE[] = {
-    { "ann", "ann", "\\61nn", "#0c03616e6e" },
-    { "anna", "anna", "ann\\61", "#1304616E6E61" },
-    { "Do\u00e9, J", "Do\u00e9\\, J", "Do\\C3\\A9\\2C J", "#0c07446fc3a92c204a" },
+    { "ann", "ANN", "ann", "\\61nn", "#0c03616e6e" },
+    { "anna", "Anna", "anna", "ann\\61", "#1304616E6E61" },
+    { "Do\u00e9, J", "DO\u00c9, j", "Do\u00e9\\, J", "Do\\C3\\A9\\2C J", "#0c07446fc3a92c204a" },
 };
 
 /* The first two spellings are Java's and OpenSSL's, which are the exact ones. */
-enum { EXACT_SPELLINGS = 2, SPELLINGS = 7 };
+enum { EXACT_SPELLINGS = 2, SPELLINGS = 8 };
+
+static const char *spell_subject(struct user u, unsigned spelling)
+{
+    static const char *const others[FORMS][SPELLINGS] = {
+        [OF_CORP] = { "O=corp", "O=corp", " O=corp", "o = CORP", "O=corp", "2.5.4.10=corp",
+                      "organizationName=corp", "O = corp" },
+        [OF_UNIT] = { "OU=eng,O=corp", "OU=eng,O=corp", " O=corp, OU=eng", "ou=ENG; o=corp",
+                      "O=corp/OU=eng", "2.5.4.11=eng,O=corp", "O=corp,OU=eng",
+                      "O = corp, OU = eng" },
+        [WITH_MAIL] = { "1.2.840.113549.1.9.1=#1603614062", "emailAddress=a@b", " EMAILADDRESS=a@b",
+                        "E = a@b", "emailAddress=a@b", "OID.1.2.840.113549.1.9.1=a@b", "email=A@b",
+                        "emailAddress = a@b" },
+    };
+    const char *other = others[u.form][spelling], *plain = PEOPLE[u.person].plain;
+    if (u.form == ONLY_CN)
+        return arena_printf(&arena, spelling < EXACT_SPELLINGS ? "CN=%s" : "cn = %s",
+                            PEOPLE[u.person].escaped);
+    switch (spelling) {
+    case 3: return arena_printf(&arena, "%s; cn = \"%s\"", other, PEOPLE[u.person].capitals);
+    case 4: return arena_printf(&arena, "/%s/CN=%s", other, plain);
+    case 5: return arena_printf(&arena, "2.5.4.3=%s,%s", PEOPLE[u.person].der, other);
+    case 6: return arena_printf(&arena, "%s+CN=%s", other, PEOPLE[u.person].hex_escaped);
+    case 7: return arena_printf(&arena, "subject=%s, CN = \"%s\"", other, plain);
+    default: return arena_printf(&arena, "CN=%s,%s", PEOPLE[u.person].escaped, other);
+    }
+}
 
 static const char *spell_user(struct user u, unsigned spelling)
 {
-    static const char *const others[SUBJECTS][SPELLINGS] = {
-        [OF_CORP] = { "O=corp", "O=corp", " O=corp", "o = CORP", "O=corp", "2.5.4.10=corp",
-                      "organizationName=corp" },
-        [WITH_MAIL] = { "1.2.840.113549.1.9.1=#1603614062", "emailAddress=a@b", " EMAILADDRESS=a@b",
-                        "E = a@b", "emailAddress=a@b", "OID.1.2.840.113549.1.9.1=a@b",
-                        "email=A@b" },
-    };
-    const char *other = others[u.subject][spelling], *plain = PEOPLE[u.person].plain;
-    if (u.subject == NO_SUBJECT) return arena_printf(&arena, "User:%s", plain);
-    switch (spelling) {
-    case 3: return arena_printf(&arena, "User:%s; cn = \"%s\"", other, plain);
-    case 4: return arena_printf(&arena, "User:/%s/CN=%s", other, plain);
-    case 5: return arena_printf(&arena, "User:2.5.4.3=%s,%s", PEOPLE[u.person].der, other);
-    case 6: return arena_printf(&arena, "User:%s+CN=%s", other, PEOPLE[u.person].hex_escaped);
-    default: return arena_printf(&arena, "User:CN=%s,%s", PEOPLE[u.person].escaped, other);
-    }
+    static const char *const around[][2] = { [PLAIN] = { "", "" },
+                                             [AT_CORP] = { "", "@corp.com" },
+                                             [AT_OTHER] = { "", "@other.com" },
+                                             [IN_DOMAIN] = { "CORP\\", "" } };
+    if (u.form >= ONLY_CN) return arena_printf(&arena, "User:%s", spell_subject(u, spelling));
+    return arena_printf(&arena, "User:%s%s%s", around[u.form][0],
+                        spelling < EXACT_SPELLINGS ? PEOPLE[u.person].plain
+                                                   : PEOPLE[u.person].capitals,
+                        around[u.form][1]);
 }
 
 static bool may_be_same(struct user a, struct user b)
 {
+    /* A bit for each thing that a name says. Only things of one kind can contradict each other. */
+    static const struct {
+        enum { NOTHING, MAIL_DOMAIN, WINDOWS_DOMAIN, SUBJECT } kind;
+        unsigned facts;
+    } says[FORMS] = {
+        [AT_CORP] = { MAIL_DOMAIN, 1 },      [AT_OTHER] = { MAIL_DOMAIN, 2 },
+        [IN_DOMAIN] = { WINDOWS_DOMAIN, 1 }, [ONLY_CN] = { SUBJECT, 0 },
+        [OF_CORP] = { SUBJECT, 1 },          [OF_UNIT] = { SUBJECT, 3 },
+        [WITH_MAIL] = { SUBJECT, 4 },
+    };
+    unsigned of_a = says[a.form].facts, of_b = says[b.form].facts;
     return a.person == b.person &&
-           (a.subject == b.subject || a.subject == NO_SUBJECT || b.subject == NO_SUBJECT);
+           (says[a.form].kind != says[b.form].kind || (of_a & ~of_b) == 0 || (of_b & ~of_a) == 0);
 }
 
 /* ---- groups ---- */
 
-enum { ENG, ENG_DATA, ENG_DATA_EU, ENGINE, OPS, OPS_ENG, OPS_TEAM, OPS_X, GROUPS };
-
-static const struct {
-    const char *path;
-    unsigned parents; /* a bit for each */
-    unsigned parts;   /* the groups that it can also be taken for inside a string */
-} TEAMS[GROUPS] = {
-    [ENG] = { .path = "eng" },
-    [ENG_DATA] = { "eng/data", .parents = 1 << ENG },
-    [ENG_DATA_EU] = { "eng/data/eu", .parents = 1 << ENG | 1 << ENG_DATA },
-    [ENGINE] = { .path = "engine" },
-    [OPS] = { .path = "ops" },
-    [OPS_ENG] = { "ops/eng", .parents = 1 << OPS },
-    [OPS_TEAM] = { "ops, team", .parts = 1 << OPS },
-    [OPS_X] = { .path = "ops-x" },
+enum team {
+    ENG,
+    ENG_DATA,
+    ENG_DATA_EU,
+    ENGINE,
+    DATA,
+    OPS,
+    OPS_ENG,
+    OPS_TEAM,
+    OPS_X,
+    EQUIPE,
+    TEAMS_N
 };
 
-static const char *spell_group(unsigned group)
+static const struct {
+    const char *path, *capitals, *last;
+    unsigned parents; /* a bit for each */
+} TEAMS[TEAMS_N] = {
+    [ENG] = { "eng", "Eng", .last = "eng" },
+    [ENG_DATA] = { "eng/data", "eng/DATA", "data", 1 << ENG },
+    [ENG_DATA_EU] = { "eng/data/eu", "ENG/data/EU", "eu", 1 << ENG | 1 << ENG_DATA },
+    [ENGINE] = { "engine", "Engine", .last = "engine" },
+    [DATA] = { "data", "Data", .last = "data" },
+    [OPS] = { "ops", "OPS", .last = "ops" },
+    [OPS_ENG] = { "ops/eng", "Ops/Eng", "eng", 1 << OPS },
+    [OPS_TEAM] = { "ops, team", "Ops, Team", .last = "ops, team" },
+    [OPS_X] = { "ops-x", "ops-X", .last = "ops-x" },
+    [EQUIPE] = { "\u00e9quipe", "\u00c9quipe", .last = "\u00e9quipe" },
+};
+
+struct group {
+    enum team team;
+    enum { AS_NAME, AS_PATH, AS_ADDRESS } form;
+    bool is_rooted;
+    const char *name;
+};
+
+static struct group random_group(void)
 {
-    static const char *const before[] = { "/", "/", "/", "" };
-    char *name = (char *)arena_printf(&arena, "%s%s", ANY_OF(before), TEAMS[group].path);
-    if (below(6) == 0) name[1] = (char)toupper((unsigned char)name[1]);
-    return name;
+    struct group g = { .team = below(TEAMS_N) };
+    g.is_rooted = below(3) > 0;
+    g.form = g.is_rooted || TEAMS[g.team].parents != 0 ? AS_PATH
+             : below(3) > 0                            ? AS_NAME
+                                                       : AS_ADDRESS;
+    g.name = arena_printf(&arena, "%s%s%s", g.is_rooted ? "/" : "",
+                          below(6) == 0 ? TEAMS[g.team].capitals : TEAMS[g.team].path,
+                          g.form == AS_ADDRESS ? "@corp.com" : "");
+    return g;
+}
+
+static bool may_be_in(struct group member, struct group denied)
+{
+    /* That name may also be a list. */
+    if (member.team == OPS_TEAM &&
+        may_be_in((struct group){ OPS, .form = member.is_rooted ? AS_PATH : AS_NAME }, denied))
+        return true;
+    for (enum team team = 0; team < TEAMS_N; team++)
+        if ((team == member.team || (TEAMS[member.team].parents >> team & 1) != 0) &&
+            (member.form == denied.form ? team == denied.team
+                                        : strcmp(TEAMS[team].last, TEAMS[denied.team].last) == 0))
+            return true;
+    return false;
 }
 
 /* ---- logins ---- */
 
-enum claim { NO_TOKEN, LOST, ARRAY, STRING, SEPARATED, CLAIMS };
+enum claim { NO_TOKEN, LOST, ARRAY, JOINED_IN_ARRAY, STRING, SEPARATED, CLAIMS };
 
 struct login {
     struct user user;
     enum claim claim;
-    unsigned possible;                  /* a bit for each group that it may be in */
-    const char *names[MEMBERSHIPS_MAX]; /* which an Allow must have */
-    size_t names_n;
+    struct group groups[MEMBERSHIPS_MAX];
+    size_t groups_n;
+    bool gains_allows; /* of its groups */
     const char *payload, *separator;
     struct env_ip ip;
     unsigned host;
@@ -122,26 +191,24 @@ static struct login random_login(void)
 {
     static const char *const stated[] = { ";", "|", "::" }, *const unstated[] = { " ", ",", "; ",
                                                                                   "\\t" };
-    struct login l = { { below(COUNT(PEOPLE)), below(SUBJECTS) }, below(CLAIMS), .host = below(2) };
+    struct login l = { { below(COUNT(PEOPLE)), below(FORMS) }, below(CLAIMS), .host = below(2) };
     assert_true(acl_host_parse(slice_of_text(HOSTS[l.host][0]), &l.ip));
     l.payload = below(2) ? "{}" : "{\"g\":null}";
     if (l.claim < ARRAY) return l;
-    const char *glue = l.claim == ARRAY    ? "\",\""
-                       : l.claim == STRING ? ANY_OF(unstated)
-                                           : ANY_OF(stated);
+    const char *glue = l.claim == ARRAY                         ? "\",\""
+                       : l.claim == STRING                      ? ANY_OF(unstated)
+                       : l.claim == JOINED_IN_ARRAY && below(2) ? ","
+                                                                : ANY_OF(stated);
     const char *text = "";
-    l.names_n = below(MEMBERSHIPS_MAX + 1);
-    for (size_t i = 0; i < l.names_n; i++) {
-        unsigned group = below(GROUPS);
-        l.names[i] = spell_group(group);
-        l.possible |=
-            1U << group | TEAMS[group].parents | (l.claim != ARRAY ? TEAMS[group].parts : 0);
-        text = arena_printf(&arena, "%s%s%s", text, i > 0 ? glue : "", l.names[i]);
+    l.groups_n = below(MEMBERSHIPS_MAX + 1);
+    for (size_t i = 0; i < l.groups_n; i++) {
+        l.groups[i] = random_group();
+        text = arena_printf(&arena, "%s%s%s", text, i > 0 ? glue : "", l.groups[i].name);
     }
     l.payload =
-        arena_printf(&arena, l.claim == ARRAY ? "{\"g\":[\"%s\"]}" : "{\"g\":\"%s\"}", text);
+        arena_printf(&arena, l.claim < STRING ? "{\"g\":[\"%s\"]}" : "{\"g\":\"%s\"}", text);
     if (l.claim == SEPARATED) l.separator = glue;
-    if (l.claim == STRING && l.names_n > 1) l.names_n = 0; /* no rule has the whole string */
+    l.gains_allows = l.claim == ARRAY || l.claim == SEPARATED || l.groups_n == 1;
     return l;
 }
 
@@ -167,8 +234,10 @@ struct model_rule {
     struct acl_binding acl;
     enum whom whom;
     struct user user;
-    unsigned spelling, group;
-    const char *group_name, *pattern;
+    struct group group;
+    unsigned spelling;
+    bool is_mistyped;
+    const char *pattern;
     int host; /* -1 for every one */
 };
 
@@ -179,24 +248,42 @@ struct model {
 
 /* Each class of names that the patterns tell apart has a topic. */
 static const char *const PATTERNS[] = { "*", "a+", "ab+", "a", "ab", "b" };
-static const char *const TOPICS[] = { "a", "ab", "abc", "ac", "b", "c" };
+static const char *const TOPICS[] = { "a", "ab", "abc", "ac", "b", "c", "ab" SQS_STAGING_SUFFIX };
+
+static const char *mistype(const char *type, const char *name)
+{
+    bool is_group = type[0] == 'G';
+    switch (below(6)) {
+    case 0: return arena_printf(&arena, "%s%s", is_group ? "group:" : "USER:", name);
+    case 1: return arena_printf(&arena, " %s %s\u00a0", type, name);
+    case 2: return arena_printf(&arena, "%s'%s'", type, name);
+    case 3: return arena_printf(&arena, "User:%s%s", type, name);
+    default:
+        if (strchr(name, '=') != NULL || strchr(name, ',') != NULL)
+            return arena_printf(&arena, "%s%s ", type, name);
+        if (name[0] == '/' && below(2) == 0) return arena_printf(&arena, "%s%s/*", type, name);
+        return arena_printf(&arena, "%szed,%s", type, name);
+    }
+}
 
 static struct model_rule random_rule(enum acl_permission permission)
 {
     static const enum whom allowed[] = { EVERY_USER, ONE_USER, ONE_USER, ONE_GROUP, ONE_GROUP };
     static const enum whom denied[] = { ONE_USER, ONE_GROUP, ONE_GROUP };
     static const enum acl_operation operations[] = { ACL_OP_READ, ACL_OP_ALL, ACL_OP_WRITE };
-    struct model_rule r = { .group = below(GROUPS) };
+    struct model_rule r = { .group = random_group() };
     r.whom = permission == ACL_PERMISSION_ALLOW ? ANY_OF(allowed) : ANY_OF(denied);
     r.user.person = below(COUNT(PEOPLE));
-    r.user.subject = below(SUBJECTS);
+    r.user.form = below(FORMS);
     r.spelling = below(SPELLINGS);
-    r.group_name = spell_group(r.group);
+    r.is_mistyped = r.whom != EVERY_USER && below(5) == 0;
     r.pattern = ANY_OF(PATTERNS);
     r.host = below(4) == 0 ? (int)below(2) : -1;
     const char *principal = r.whom == EVERY_USER ? ACL_ANY_USER
                             : r.whom == ONE_USER ? spell_user(r.user, r.spelling)
-                                                 : arena_printf(&arena, "Group:%s", r.group_name);
+                                                 : arena_printf(&arena, "Group:%s", r.group.name);
+    if (r.is_mistyped)
+        principal = mistype(r.whom == ONE_USER ? "User:" : "Group:", strchr(principal, ':') + 1);
     r.acl = topic_acl(permission, principal, ANY_OF(operations), r.pattern);
     if (r.host >= 0) r.acl.host = slice_of_text(ANY_OF(HOSTS[r.host]));
     return r;
@@ -211,8 +298,15 @@ static bool covers_read(const struct model_rule *r, const struct login *l, const
 }
 
 struct verdict {
-    bool has_allow, has_own_allow, is_denied, has_group_deny;
+    bool has_allow, has_own_allow, is_denied, is_presumed;
 };
+
+static bool hides_parents(const struct login *l)
+{
+    for (size_t i = 0; i < l->groups_n; i++)
+        if (l->groups[i].form == AS_PATH) return false;
+    return l->groups_n > 0;
+}
 
 static struct verdict judge(const struct model *m, const struct login *l, const char *topic)
 {
@@ -220,20 +314,30 @@ static struct verdict judge(const struct model *m, const struct login *l, const 
     for (const struct model_rule *r = m->at; r < m->at + m->n; r++) {
         if (!covers_read(r, l, topic)) continue;
         if (r->acl.permission == ACL_PERMISSION_DENY) {
-            v.is_denied |= r->whom == ONE_USER ? may_be_same(r->user, l->user)
-                                               : (l->possible >> r->group & 1) != 0;
-            v.has_group_deny |= r->whom == ONE_GROUP;
-            continue;
+            v.is_denied |= r->whom == ONE_USER && may_be_same(r->user, l->user);
+            for (size_t i = 0; r->whom == ONE_GROUP && i < l->groups_n; i++)
+                v.is_denied |= may_be_in(l->groups[i], r->group);
+            v.is_presumed |= r->whom == ONE_GROUP &&
+                             (l->claim == LOST || (r->group.is_rooted && hides_parents(l)));
+        } else if (!r->is_mistyped) {
+            v.has_own_allow |= r->whom == ONE_USER && r->user.person == l->user.person &&
+                               r->user.form == l->user.form && r->spelling < EXACT_SPELLINGS;
+            v.has_allow |= v.has_own_allow || r->whom == EVERY_USER;
+            for (size_t i = 0; r->whom == ONE_GROUP && l->gains_allows && i < l->groups_n; i++)
+                v.has_allow |= strcmp(l->groups[i].name, r->group.name) == 0;
         }
-        v.has_own_allow |= r->whom == ONE_USER && r->user.person == l->user.person &&
-                           r->user.subject == l->user.subject &&
-                           (r->user.subject == NO_SUBJECT || r->spelling < EXACT_SPELLINGS);
-        v.has_allow |= v.has_own_allow || r->whom == EVERY_USER;
-        for (size_t i = 0; r->whom == ONE_GROUP && i < l->names_n; i++)
-            v.has_allow |= strcmp(l->names[i], r->group_name) == 0;
     }
-    v.is_denied |= l->claim == LOST && v.has_group_deny && !v.has_own_allow;
     return v;
+}
+
+/* A path's owner that is a group has no Allow of its own. */
+static bool is_denied(const struct model *m, const struct login *l, const char *topic, bool is_user)
+{
+    struct verdict v = judge(m, l, topic);
+    struct verdict queue = strchr(topic, '.') != NULL ? judge(m, l, "ab") : v;
+    return v.is_denied || queue.is_denied ||
+           (!(is_user && v.has_own_allow) &&
+            (v.is_presumed || (queue.is_presumed && !(is_user && queue.has_own_allow))));
 }
 
 /* ---- the comparison ---- */
@@ -290,17 +394,22 @@ static void compare(const struct authorizer *a, const struct model *m, const str
                     uint64_t seed)
 {
     struct authorizer_client client = { &c->principal, .ip = &c->login.ip };
+    bool is_owned_by_user = strchr(c->owner, ' ')[1] == 'U';
     unsigned allowed = 0, denied = 0;
     for (size_t t = 0; t < COUNT(TOPICS); t++) {
         struct verdict v = judge(m, &c->login, TOPICS[t]);
-        bool is_allowed = v.has_allow && !v.is_denied;
+        bool is_allowed = v.has_allow && !is_denied(m, &c->login, TOPICS[t], true);
         allowed |= (unsigned)is_allowed << t;
-        denied |= (unsigned)v.is_denied << t;
+        denied |= (unsigned)is_denied(m, &c->login, TOPICS[t], is_owned_by_user) << t;
         seen[c->login.claim][is_allowed] += v.has_allow;
-        if (is_granted(a, client, reading(TOPICS[t])) != is_allowed)
-            fail_msg("seed %llu: %s with %s must%s read %s", (unsigned long long)seed,
-                     principal_text(&c->principal), c->login.payload, is_allowed ? "" : " not",
-                     TOPICS[t]);
+        struct authorizer_action action = reading(TOPICS[t]);
+        struct authorizer_decision d = authorizer_decide(a, &client, &action);
+        if ((d.verdict == AUTHORIZER_GRANTED) == is_allowed) continue;
+        char rule[ACL_BINDING_TEXT_SIZE] = "no rule";
+        if (d.rule != NULL) acl_binding_text(d.rule, rule);
+        fail_msg("seed %llu: %s with %s must%s read %s; decided by %s", (unsigned long long)seed,
+                 principal_text(&c->principal), c->login.payload, is_allowed ? "" : " not",
+                 TOPICS[t], rule);
     }
     struct authorizer_action any = reading(""), every = any;
     any.is_any_resource = every.is_every_resource = true;
@@ -355,13 +464,51 @@ TEST(decisions_for_logins_and_their_paths_equal_those_of_the_model)
     sim_free(world.sim);
 }
 
+/* Enough groups and questions that the memo merges their rules. */
+TEST(a_run_of_decisions_equals_single_decisions)
+{
+    enum { NAMES = 30 };
+    struct acl_memo *memo = acl_memo_new();
+    for (uint64_t seed = 1; seed <= 300; seed++) {
+        rng = (struct rng){ seed };
+        arena_init(&arena, SIZE_MAX);
+        struct model m = { .n = 0 };
+        struct acl_set *set = acl_set_of(NULL, 0);
+        add_rules(&m, set, ACL_PERMISSION_ALLOW, 45);
+        add_rules(&m, set, ACL_PERMISSION_DENY, 3);
+        acl_set_remove(set, &m.at[below(m.n)].acl);
+        struct slice groups[NAMES];
+        for (size_t i = 0; i < NAMES; i++)
+            groups[i] = slice_of_text(
+                arena_printf(&arena, "Group:%s", i < 3 ? random_group().name : "none"));
+        if (below(3) == 0) groups[0] = slice_of_text("Group:*");
+        struct login l = random_login();
+        struct acl_query query = { slice_of_text(spell_user(l.user, 0)), l.ip,
+                                   .resource_type = ACL_RESOURCE_TOPIC, .groups = groups,
+                                   .groups_n = NAMES };
+        acl_memo_clear(memo);
+        for (int i = 0; i < 40; i++) {
+            query.operation = below(2) ? ACL_OP_READ : below(2) ? ACL_OP_WRITE : ACL_OP_DESCRIBE;
+            query.resource_name = slice_of_text(ANY_OF(TOPICS));
+            struct acl_decision single = acl_set_decide(set, &query),
+                                run = acl_memo_decide(memo, set, &query);
+            assert_true(run.is_allowed == single.is_allowed &&
+                        run.is_presumed == single.is_presumed && run.is_own == single.is_own &&
+                        (run.rule == NULL) == (single.rule == NULL));
+        }
+        acl_set_free(set);
+        arena_close(&arena);
+    }
+    acl_memo_free(memo);
+}
+
 TEST(deny_principals_binds_a_user_in_every_spelling)
 {
     arena_init(&arena, SIZE_MAX);
-    for (unsigned i = 0; i < COUNT(PEOPLE) * SUBJECTS; i++) {
-        for (unsigned k = 0; k < COUNT(PEOPLE) * SUBJECTS * SPELLINGS; k++) {
-            struct user user = { i / SUBJECTS, i % SUBJECTS };
-            struct user denied = { k / SPELLINGS / SUBJECTS, k / SPELLINGS % SUBJECTS };
+    for (unsigned i = 0; i < COUNT(PEOPLE) * FORMS; i++) {
+        for (unsigned k = 0; k < COUNT(PEOPLE) * FORMS * SPELLINGS; k++) {
+            struct user user = { i / FORMS, i % FORMS };
+            struct user denied = { k / SPELLINGS / FORMS, k / SPELLINGS % FORMS };
             const char *entry = spell_user(denied, k % SPELLINGS);
             struct principal p;
             assert_true(principal_parse(&p, slice_of_text(spell_user(user, 0))));
@@ -410,5 +557,62 @@ TEST(an_own_allow_on_a_staging_topic_lifts_only_a_presumed_deny_on_its_target)
                                            decide(set, rows[i].user, rows[i].group, "out")),
                          rows[i].is_denied);
     assert_false(decide(set, "User:ann", "Group:*", "other").is_allowed);
+    acl_set_free(set);
+}
+
+TEST(a_deny_binds_the_names_that_may_be_meant_and_no_others)
+{
+    static const struct {
+        const char *denied, *user, *group;
+        bool binds;
+    } rows[] = {
+        { "User:OU=temps,O=corp", "User:CN=ann,OU=Temps,O=corp", "", true },
+        { "User:OU=temps,O=corp", "User:CN=ann,OU=temps,O=other", "", false },
+        { "User:CN=ann,O=corp", "User:O=corp", "", false },
+        { "User:Subject: CN=ann, O=corp", "User:CN=ann,O=corp", "", true },
+        { "User:ann", "User:CN=Ann@corp.com,O=corp", "", true },
+        { "User:[\"ann\", \"bob\"]", "User:bob", "", true },
+        { "User:\u0418\u0432\u0430\u043d", "User:\u0438\u0432\u0430\u043d", "", true },
+        { "User:\u0141ukasz", "User:\u0142ukasz", "", true },
+        { "User:\u0141ukasz", "User:\u0143ukasz", "", false },
+        { "User:api", "User:spiffe://corp/api", "", false },
+        { "Group:temps", "User:ann", "Group:CORP\\Temps", true },
+        { "Group:CORP\\temps", "User:ann", "Group:temps", true },
+        { "Group:CORP\\temps", "User:ann", "Group:OTHER\\temps", false },
+        { "Group:Users", "User:ann", "Group:Domain Users", false },
+        { "Group:Sales, Europe", "User:ann", "Group:Sales", false },
+        { "Group:/a, /b", "User:ann", "Group:/b/c", true },
+        { "Group:group:default", "User:ann", "Group:group:Default/ops", true },
+        { "Group:t", "User:ann", "Group:*:staff /a/path/that/is/longer/than/any/rule/t", true },
+    };
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        struct acl_set *set =
+            ACL_SET(ALLOW(ACL_ANY_USER, ALL, "*"), DENY(rows[i].denied, ALL, "t"));
+        if (decide(set, rows[i].user, rows[i].group, "t").is_allowed == rows[i].binds)
+            fail_msg("%s and %s %s", rows[i].denied, rows[i].user, rows[i].group);
+        acl_set_free(set);
+    }
+}
+
+TEST(a_deny_for_a_queue_binds_its_groups)
+{
+    struct acl_binding groups = ALLOW(ACL_ANY_USER, ALL, "*");
+    groups.resource_type = ACL_RESOURCE_GROUP;
+    struct acl_set *set = ACL_SET(groups, DENY("User:ann", DELETE, "jobs"));
+    static const struct {
+        const char *group;
+        enum acl_operation operation;
+        bool is_allowed;
+    } rows[] = { { "jobs.sqs", ACL_OP_DELETE, false },
+                 { "jobs.redriven", ACL_OP_DELETE, false },
+                 { "jobs.sqs", ACL_OP_READ, true },
+                 { "jobs", ACL_OP_DELETE, true },
+                 { "other.sqs", ACL_OP_DELETE, true } };
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        struct acl_query query = { slice_of_text("User:ann"), .operation = rows[i].operation,
+                                   .resource_type = ACL_RESOURCE_GROUP,
+                                   .resource_name = slice_of_text(rows[i].group) };
+        assert_int_equal(acl_set_decide(set, &query).is_allowed, rows[i].is_allowed);
+    }
     acl_set_free(set);
 }

@@ -66,6 +66,25 @@ static bool may_read(struct principal p, const char *topic)
     return may(p, (struct authorizer_action){ ACL_OP_READ, .resource_name = slice_of_text(topic) });
 }
 
+TEST(a_listing_leaves_nothing_for_another_user_or_later_acls)
+{
+    char list[512] = "", topic[16];
+    size_t n = 0;
+    use_acls(ACL_SET(ALLOW("User:ann", READ, "*")));
+    for (int g = 10; g < 40; g++) {
+        struct acl_binding acl = ALLOW(list + n, READ, "shared");
+        n += (size_t)snprintf(list + n, sizeof list - n, "Group:%d", g) + 1;
+        acl.principal = slice_of_text(list + n - sizeof "Group:10");
+        acl_set_add(acls, &acl, 1);
+    }
+    struct principal ann = member("ann", slice_of(list, n)), bob = member("bob", slice_of(list, n));
+    for (int i = 0; i < 30; i++) {
+        if (i == 20) acl_set_add(acls, (struct acl_binding[]){ DENY("Group:39", READ, "t+") }, 1);
+        snprintf(topic, sizeof topic, "t%d", i);
+        assert_int_equal(may_read(i == 10 ? bob : ann, topic), i != 10 && i < 20);
+    }
+}
+
 TEST(a_deny_for_the_user_or_any_group_wins)
 {
     use_acls(ACL_SET(ALLOW("Group:a", READ, "*"), DENY("Group:b", READ, "secret"),

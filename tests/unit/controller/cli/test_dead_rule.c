@@ -1,5 +1,5 @@
+#include "common/security/dead_rule.h"
 #include "controller/cli/arguments/quota_value.h"
-#include "controller/cli/views/dead_rule.h"
 #include "tests/lib/c/test.h"
 
 /* `advice` is a part of the explanation, or NULL if the rule is fine. */
@@ -40,6 +40,7 @@ static void assert_acls(struct acl_binding *acl, struct slice *field, const stru
 TEST(a_mistyped_principal_gets_the_right_spelling)
 {
     struct acl_binding acl = deny(ACL_RESOURCE_TOPIC);
+    acl.permission = ACL_PERMISSION_ALLOW;
     assert_acls(&acl, &acl.principal,
                 (const struct example[]){
                     { "User:*", NULL },
@@ -59,8 +60,8 @@ TEST(a_mistyped_principal_gets_the_right_spelling)
                     { "User:ana,bob", "not a list" },
                     { "User:ana;User:bob", "second principal" },
                     { "User:anonymous", "ANONYMOUS" },
-                    { "User:cn = ana, OU=Shop", NULL },
-                    { "User:/CN=ana/O=Shop", NULL },
+                    { "User:cn = ana, OU=Shop", "write CN=ana,OU=Shop" },
+                    { "User:/CN=ana/O=Shop", "RFC2253" },
                     { "User:a\tb", "control characters" },
                     { "Group:/eng/data platform, west", NULL },
                     { "Group:*", "no wildcard" },
@@ -69,11 +70,29 @@ TEST(a_mistyped_principal_gets_the_right_spelling)
                     { "Admin:root", "deny_principals" },
                     { 0 },
                 });
-    acl.permission = ACL_PERMISSION_ALLOW;
+}
+
+TEST(a_deny_is_dead_only_if_its_principal_cannot_bind_as_meant)
+{
+    struct acl_binding acl = deny(ACL_RESOURCE_TOPIC);
     assert_acls(&acl, &acl.principal,
                 (const struct example[]){
-                    { "User:cn = ana, OU=Shop", "write CN=ana,OU=Shop" },
-                    { "User:/CN=ana/O=Shop", "RFC2253" },
+                    { "User:*", NULL },
+                    { "user:ana", NULL },
+                    { "User:\"ana\" ", NULL },
+                    { "User:ana,bob", NULL },
+                    { "User:Group:/temps", NULL },
+                    { "User:cn = ana, OU=Shop", NULL },
+                    { "User:CN=*.example.com", NULL },
+                    { "group:/temps/*", NULL },
+                    { "user:*", "no name" },
+                    { "Group:*", "no name" },
+                    { "Group:/*", "no name" },
+                    { "User:ana*", "no wildcard" },
+                    { "Group:temps-*", "no wildcard" },
+                    { "Group:/*/interns", "no wildcard" },
+                    { "Role:staff", "no roles" },
+                    { "Admin:root", "deny_principals" },
                     { 0 },
                 });
 }
@@ -113,6 +132,7 @@ TEST(an_address_or_operation_that_no_request_has_is_dead)
     acl.operation = ACL_OP_WRITE;
     assert_true(dead_rule_acl(&acl, &why));
     assert_string_equal(why.text, "no request needs Write on a Group");
+    assert_false(dead_rule_deny(&acl, &why));
     acl = deny(ACL_RESOURCE_CLUSTER);
     acl.operation = ACL_OP_DELETE;
     assert_acls(&acl, &acl.host,

@@ -1,4 +1,4 @@
-#include "controller/cli/views/dead_rule.h"
+#include "common/security/dead_rule.h"
 
 #include <ctype.h>
 #include <strings.h>
@@ -6,6 +6,7 @@
 #include "common/config/name_mistake.h"
 #include "common/config/topic.h"
 #include "common/security/access_rows.h"
+#include "common/security/deny_match.h"
 #include "common/security/group_list.h"
 #include "common/security/principal.h"
 #include "common/security/subject_topic.h"
@@ -164,19 +165,50 @@ static bool is_dead_operation(const struct acl_binding *acl, struct err *why)
     return (unsigned)acl->operation >= ACL_OP_END || (checked & 1U << acl->operation) == 0;
 }
 
-/* A Deny binds a certificate's subject in any spelling. */
-static bool denies_subject(const struct acl_binding *acl, struct err *why)
+/* A Deny binds most mistyped names as they were meant (deny_match.h), but no pattern. */
+static bool is_dead_denied(struct slice principal, struct err *why)
 {
-    struct slice name = acl->principal;
-    return acl->permission == ACL_PERMISSION_DENY && principal_take_prefix(&name, "User:") &&
-           has(name, '=') && name_mistake_of_user(name, why) == NAME_DOUBTFUL;
+    struct slice name = principal;
+    bool is_group;
+    if (slice_equal_text(principal, ACL_ANY_USER)) return false;
+    if (!deny_take_type(&name, &is_group)) return is_dead_principal(principal, why);
+    while (deny_take_type(&name, &is_group)) continue;
+    struct deny_targets targets = deny_targets_of(principal);
+    if (!targets.has_user && !targets.has_group)
+        return dead(why, "it has no name, and * is no wildcard here; for every user, write '*' on "
+                         "its own, which is " ACL_ANY_USER);
+    if (!is_group) return name_mistake_of_user(name, why) == NAME_MISTAKEN;
+    struct slice parent = name;
+    while (parent.n > 0 && parent.at[parent.n - 1] == '*') parent.n--;
+    if (parent.n > 0 && parent.at[parent.n - 1] == '/') name = parent;
+    return has(name, '*') &&
+           dead(why, "* is no wildcard in the name of a group; name each group, or its parent");
+}
+
+static bool has_dead_names(const struct acl_binding *acl, struct err *why)
+{
+    return (acl->permission == ACL_PERMISSION_DENY ? is_dead_denied(acl->principal, why)
+                                                   : is_dead_principal(acl->principal, why)) ||
+           is_dead_resource(acl, why) || is_dead_address(acl->host, "omit --host", why);
 }
 
 bool dead_rule_acl(const struct acl_binding *acl, struct err *why)
 {
-    return (!denies_subject(acl, why) && is_dead_principal(acl->principal, why)) ||
-           is_dead_resource(acl, why) || is_dead_operation(acl, why) ||
-           is_dead_address(acl->host, "omit --host", why);
+    return has_dead_names(acl, why) || is_dead_operation(acl, why);
+}
+
+bool dead_rule_deny(const struct acl_binding *acl, struct err *why)
+{
+    return acl->permission == ACL_PERMISSION_DENY &&
+           acl->resource_type < ACL_RESOURCE_DELEGATION_TOKEN && has_dead_names(acl, why);
+}
+
+struct acl_binding dead_rule_unnamed(const struct acl_binding *acl)
+{
+    struct acl_binding unnamed = *acl;
+    unnamed.resource_name = slice_of_text(ACL_WILDCARD);
+    unnamed.pattern_type = ACL_PATTERN_LITERAL;
+    return unnamed;
 }
 
 /* ---- quotas ---- */

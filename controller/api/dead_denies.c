@@ -1,0 +1,75 @@
+#include "controller/api/dead_denies.h"
+
+#include "common/base/feature_level.h"
+#include "common/security/access.h"
+#include "common/security/dead_rule.h"
+#include "common/security/subject_topic.h"
+#include "controller/reconcile/broker_rules.h"
+#include "controller/state/schemas.h"
+
+/* Subjects and super users change without the ACLs. */
+enum { VERDICT_LIFETIME_MS = 60000 };
+
+static bool begins_with(struct slice text, struct slice prefix)
+{
+    return text.n >= prefix.n && slice_equal(slice_of(text.at, prefix.n), prefix);
+}
+
+static bool names_subject(struct store *store, const struct acl_binding *acl)
+{
+    struct stored_version cursor = { .subject = acl->resource_name };
+    struct arena arena;
+    bool is_found = false;
+    if (acl->resource_type != ACL_RESOURCE_TOPIC || store_feature_level(store) < FEATURE_LEVEL_4)
+        return false;
+    arena_init(&arena, SIZE_MAX);
+    while (!is_found && schemas_next_version(store, &arena, &cursor) &&
+           begins_with(cursor.subject, acl->resource_name)) {
+        is_found = acl_binding_applies_to(acl, subject_topic(cursor.subject));
+        cursor.version = INT32_MAX;
+    }
+    arena_close(&arena);
+    return is_found;
+}
+
+static bool is_dead(struct controller *c, const struct acl_binding *acl, struct err *why)
+{
+    struct acl_binding unnamed = dead_rule_unnamed(acl);
+    if (acl->permission != ACL_PERMISSION_DENY) return false;
+    if (broker_rules_strictest(c->broker_rules, c->sessions, acl->principal).origin.is_super_user) {
+        err_set(why, "no ACL applies to the brokers' super_users; remove the user there first");
+        return true;
+    }
+    return dead_rule_deny(acl, why) && (!names_subject(metadata_group_store(c->metadata), acl) ||
+                                        dead_rule_deny(&unnamed, why));
+}
+
+bool dead_denies_judge(struct controller *c, const struct acl_binding *acl, struct err *why)
+{
+    char text[ACL_BINDING_TEXT_SIZE];
+    if (!is_dead(c, acl, why)) return false;
+    acl_binding_text(acl, text);
+    err_wrap(why, "'%s' would never match", text);
+    return true;
+}
+
+bool dead_denies_report(struct controller *c, struct arena *arena,
+                        struct cluster_status_response *a)
+{
+    static const struct acl_filter denies = { ACL_RESOURCE_ANY, .pattern_type = ACL_PATTERN_ANY,
+                                              .operation = ACL_OP_ANY,
+                                              .permission = ACL_PERMISSION_DENY };
+    if (c->access == NULL || (c->live_denies_version == access_version(c->access) &&
+                              env_now_ms(c->env) < c->live_denies_until_ms))
+        return true;
+    struct acl_cursor cursor = acl_set_select(access_acls(c->access), &denies);
+    struct err why;
+    for (const struct acl_binding *acl; (acl = acl_cursor_next(&cursor)) != NULL;) {
+        if (!dead_denies_judge(c, acl, &why)) continue;
+        a->dead_deny = arena_slice(arena, slice_of_text(why.text));
+        return !slice_is_null(a->dead_deny);
+    }
+    c->live_denies_version = access_version(c->access);
+    c->live_denies_until_ms = env_now_ms(c->env) + VERDICT_LIFETIME_MS;
+    return true;
+}
