@@ -216,7 +216,7 @@ flotilla_library(net      DIR common/net     NOT ^http                 LIBS env 
 flotilla_library(storage  DIR common/storage                           LIBS env proto compress)
 flotilla_library(raft     DIR common/raft                              LIBS storage net PkgConfig::RAFT)
 flotilla_library(identity DIR common/identity                          LIBS env proto)
-flotilla_library(security DIR common/security                          LIBS env proto PkgConfig::CRYPTO)
+flotilla_library(security DIR common/security                          LIBS config env proto PkgConfig::CRYPTO)
 flotilla_library(activity DIR common/activity                          LIBS config health security)
 flotilla_library(history  DIR common/history                           LIBS identity security storage)
 flotilla_library(tls      DIR common/tls                               LIBS net security PkgConfig::SSL)

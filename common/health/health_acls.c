@@ -21,6 +21,14 @@ static void add_gap(struct problems *ps, const struct cluster_status_response *s
                    problems_copy(ps, gap->advice));
 }
 
+static bool enforces_acls(const struct cluster_status_response *s)
+{
+    enum { MODE_ENFORCE = 2 };
+    for (uint32_t i = 0; i < s->security.n; i++)
+        if (s->security.at[i].authorization == MODE_ENFORCE) return true;
+    return false;
+}
+
 static bool checks_acls(const struct cluster_status_response *s)
 {
     for (uint32_t i = 0; i < s->security.n; i++)
@@ -32,6 +40,20 @@ void health_of_acls(struct problems *ps, const struct cluster_status_response *s
 {
     const struct cluster_status_group_rules *rules = s->group_rules;
     if (s->authorization_gap != NULL) add_gap(ps, s);
+    if (s->dead_deny.n > 0 && checks_acls(s) &&
+        problems_add(ps, PROBLEM_DENY_NEVER_MATCHES, "", "%s", problems_copy(ps, s->dead_deny)))
+        remedy_run(ps, &(struct remedy_command){
+                           .description =
+                               "find the Denies to replace, at the source if a mirror copies them",
+                           .name = "acl list" });
+    if (s->stopped_path.n > 0 && enforces_acls(s) &&
+        problems_add(ps, PROBLEM_DENY_STOPS_STAGING, "", "%s", problems_copy(ps, s->stopped_path)))
+        remedy_run(
+            ps,
+            &(struct remedy_command){
+                .description =
+                    "list the stopped paths; a user without the Deny takes one over by repeating its setting",
+                .name = "acl paths" });
     if (rules == NULL || rules->denials == 0 ||
         rules->state == CLUSTER_STATUS_GROUP_RULES_STATE_ARMED ||
         rules->state == CLUSTER_STATUS_GROUP_RULES_STATE_UNKNOWN || !checks_acls(s))

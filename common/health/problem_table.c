@@ -242,6 +242,20 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Set the same `oauth.groups_claim` on every node that accepts tokens. Or deny each member, and delete the ACL.",
         .page = "operations/single-sign-on.md",
     },
+    [PROBLEM_DENY_NEVER_MATCHES] = {
+        "deny_never_matches", PROBLEM_SEVERITY_ERROR, "cluster",
+        .feature_level = FEATURE_LEVEL_8,
+        .meaning = "A stored Deny can match no request, or names a super user.",
+        .remedy = "Replace it, and the others that `flotilla acl list` marks.",
+        .page = "reference/cli-input.md",
+    },
+    /* It has no feature level, because a rolling upgrade must stop before it reaches the brokers. */
+    [PROBLEM_DENY_STOPS_STAGING] = {
+        "deny_stops_staging", PROBLEM_SEVERITY_ERROR, "cluster",
+        .meaning = "A Deny binds the token's user who set a staging topic's target, so the topic rejects its producers.",
+        .remedy = "Have a user without that Deny repeat the setting.",
+        .page = "operations/users-and-acls.md",
+    },
 
     /* Partitions and replicas */
     [PROBLEM_PARTITION_UNAVAILABLE] = {

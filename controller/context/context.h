@@ -57,6 +57,8 @@ struct controller {
     struct problem_metrics *problem_metrics;
     struct access *access;         /* the reference that the service borrows */
     uint64_t access_version;       /* when the service was last told of it */
+    uint64_t live_denies_version;  /* of `access`, when it last had no dead Deny */
+    uint64_t live_denies_until_ms; /* when they are judged again anyway */
     struct page_scrub *page_scrub; /* the log is scrubbed by the raft host */
     struct allow *allow;           /* the configured list */
     struct allow *controllers;     /* addresses of controllers, configured and members */
