@@ -56,8 +56,10 @@ struct controller {
     struct history *history;
     struct history_collector *history_collector;
     struct problem_metrics *problem_metrics;
-    struct access *access;   /* the reference that the service borrows */
-    uint64_t access_version; /* when the service was last told of it */
+    struct access *access;         /* the reference that the service borrows */
+    uint64_t access_version;       /* when the service was last told of it */
+    uint64_t live_denies_version;  /* of `access`, when it last had no dead Deny */
+    uint64_t live_denies_until_ms; /* when they are judged again anyway */
     struct peer_access peer_access;
     struct page_scrub *page_scrub; /* the log is scrubbed by the raft host */
     struct allow *allow;           /* the configured list */
