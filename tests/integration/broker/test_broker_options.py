@@ -35,6 +35,7 @@ def test_every_option_with_a_kafka_name_is_described_once(cluster):
     of_broker = {key for key, row in rows if "OF_BROKER" in row or "OF_BOTH" in row}
     expected = {key for key in of_broker if "." in key and not key.startswith(OWN_SECTIONS)}
     expected.remove("remote.proxy")  # Its URL may hold a password.
+    expected.add("authorization")  # The cluster stores it.
     assert "transaction.max.timeout.ms" in expected
 
     names = [config["name"] for config in described(cluster)]

@@ -27,7 +27,7 @@ def state(cluster):
     replicas = [replica["replica_id"] for replica in cluster.topic("orders")["partitions"][0]["replicas"]]
     return [replicas, cluster.run("topic", "describe", "refunds").returncode,
             [controller["node_id"] for controller in cluster.cluster_status()["controllers"]],
-            [row | {"lag_ms": None} for row in cluster.ask("group", "describe", "billing")["partitions"]],
+            [row | {"lag_ms": None, "wait": None} for row in cluster.ask("group", "describe", "billing")["partitions"]],
             *(cluster.ask(kind, "list") for kind in ("user", "acl", "quota"))]
 
 

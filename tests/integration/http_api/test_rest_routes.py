@@ -101,7 +101,8 @@ def test_rest_reads_what_produce_accepts_by_default_and_can_skip_a_larger_batch(
     cluster.flotilla("topic", "config", "huge", "--set", f"max.message.bytes={2 << 20}")
     for size in (33 << 20, 1):
         produce(cluster, "huge", [{"value": "x" * size}], **options)
-    assert [len(value) for value in api.values("huge", max_bytes=4 << 20)] == [29 << 20]
+    (record,) = api.read("huge", max_bytes=4 << 20).ok()
+    assert record["value_encoding"] == "base64" and base64.b64decode(record["value"]).count(b"x") == 29 << 20
     refused = api.read("huge", offset=1)
     assert refused.code == 42202 and "offset=2" in refused.text
     assert api.values("huge", offset=2) == ["x"]

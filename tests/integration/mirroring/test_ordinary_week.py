@@ -51,7 +51,8 @@ class Week:
     def end_day(self) -> None:
         def offsets(cluster: TestCluster) -> dict[int, int]:
             rows = cluster.ask("group", "describe", "billing")["partitions"]
-            return {row["partition"]: row["committed"] for row in rows}
+            # A standby stores the start of an added partition as the offset 0, where the primary has no commit.
+            return {row["partition"]: row["committed"] for row in rows if row["committed"]}
 
         def is_quiet() -> bool:
             warnings[:] = self.warnings()
