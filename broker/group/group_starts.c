@@ -247,7 +247,7 @@ void group_starts_note_passed(struct group_starts *s, const struct cluster_topic
     if (s->stored == NULL || !may_write(s) || group_starts_resume(s, t, partition, 0) >= offset)
         return;
     ARRAY_APPEND(&s->records, (struct start_record){ partition_key(s->id, t, partition),
-                                                     .value.partition = { offset } });
+                                                     .value.partition = { .offset = offset } });
 }
 
 void group_starts_note_deleted_topic(struct group_starts *s)

@@ -197,8 +197,9 @@ static inline struct world *world_new(uint64_t seed, int64_t session_ms_max)
     w->verifier = (struct token_verifier){ verify_token, ignore_verifier, close_verifier,
                                            ignore_verifier, .has_key = has_key };
     gate_configure(service_gate(w->service),
-                   &(struct gate_settings){ .authenticator = { is_denied, w, &w->verifier, NULL },
-                                            .session_ms_max = session_ms_max });
+                   &(struct gate_settings){
+                       .authenticator = { is_denied, w, .token_verifier = &w->verifier },
+                       .session_ms_max = session_ms_max });
     listen_on(w, LISTENER_KAFKA, SASL_PORT, AUTH_SASL_BITS);
     listen_on(w, LISTENER_KAFKA, OPEN_PORT, 0);
     listen_on(w, LISTENER_CONTROL, CONTROL_PORT, AUTH_BIT(AUTH_SCRAM_SHA_256));

@@ -248,7 +248,7 @@ struct model {
 
 /* Each class of names that the patterns tell apart has a topic. */
 static const char *const PATTERNS[] = { "*", "a+", "ab+", "a", "ab", "b" };
-static const char *const TOPICS[] = { "a", "ab", "abc", "ac", "b", "c", "ab" SQS_STAGING_SUFFIX };
+static const char *const TOPICS[] = { "a", "ab", "abc", "ac", "b", "c", ("ab" SQS_STAGING_SUFFIX) };
 
 static const char *mistype(const char *type, const char *name)
 {
