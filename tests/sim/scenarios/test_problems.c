@@ -298,6 +298,17 @@ TEST(each_fault_of_a_node_is_named_and_its_remedy_ends_it)
     sim_for_seeds(0, FAULTS, one_fault, NULL);
 }
 
+/* The last fault shows only on a follower, and the seed draws the node. */
+static void last_fault(void *arg, uint64_t seed)
+{
+    one_fault(arg, (seed * FAULTS) - 1);
+}
+
+TEST(a_controller_that_cannot_write_its_log_is_named_whether_or_not_it_leads)
+{
+    sim_for_seeds(2, 4, last_fault, NULL);
+}
+
 TEST(new_partitions_do_not_fail_the_check)
 {
     begin_with(1, usual_options());

@@ -16,6 +16,9 @@
  *     write with a producer id is closed or told. B6 and B8 begin then for the others. */
 #include "broker/handlers/client_reconnects.h"
 #include "broker/handlers/silent_brokers.h"
+#include "common/net/listener.h"
+#include "common/node/node.h"
+#include "common/rpc/service.h"
 #include "proto/gen/api_versions.h"
 #include "proto/gen/elect_leaders.h"
 #include "proto/gen/metadata.h"
@@ -563,6 +566,19 @@ static void expect_ok(struct sim_http *take_call)
     sim_http_free(take_call);
 }
 
+static void expect_no_old_link(void *healed_us, struct connection *c)
+{
+    const struct caller *caller = connection_user(c);
+    if (caller != NULL && caller->said_hello && caller->greeting.process.role == PROCESS_BROKER)
+        assert_true(connection_active_us(c) >= *(uint64_t *)healed_us); /* B7 */
+}
+
+/* A late write of the HTTP API is idempotent and leaves no trace, but a late receive would not be. */
+static void expect_no_old_links(void *healed_us, struct listener *l)
+{
+    if (listener_is_internal(l)) listener_each(l, expect_no_old_link, healed_us);
+}
+
 /* The victim leads again before the kernels of the clients and of the relaying broker retransmit. */
 static void return_before_the_retransmissions(void *small_topic, uint64_t seed)
 {
@@ -596,7 +612,10 @@ static void return_before_the_retransmissions(void *small_topic, uint64_t seed)
     sim_heal(victim, process_of(&w, flotilla_partition_leader(w.f, TOPIC, w.lost)), SIM_BOTH_WAYS);
     sim_heal(victim, flotilla_process(w.f, CONTROLLER(1)), SIM_BOTH_WAYS);
     if (sim_process_is_paused(victim)) sim_process_resume(victim);
+    const struct node *node = flotilla_node(w.f, BROKER(w.victim));
+    uint64_t healed_us = env_now_us(node->env);
     lead_again(&w);
+    service_each_listener(node->service, expect_no_old_links, &healed_us);
     sim_heal_all(flotilla_sim(w.f));
     flotilla_run(w.f, 10000);
     assert_int_equal(blocking_log_end(w.k, TOPIC, w.lost), end_offset); /* B7 */
