@@ -4,6 +4,8 @@
 
 #include "common/base/assert.h"
 
+enum { WORD_SLOTS = 32 };
+
 static enum message_state state_in(const uint8_t *bits, uint32_t slot)
 {
     return (enum message_state)(bits[slot / 4] >> (slot % 4 * 2) & 3);
@@ -86,7 +88,6 @@ uint64_t message_states_next_pending(const struct message_states *m, uint64_t fr
 /* Of the slots [from, end) of a page. */
 static uint32_t count_in(const struct state_page *page, uint32_t from, uint32_t end)
 {
-    enum { WORD_SLOTS = 32 };
     if (end - from == STATE_PAGE_OFFSETS) return page->pending;
     uint32_t count = 0;
     while (from < end) {
@@ -123,12 +124,26 @@ uint64_t message_states_first_pending(const struct message_states *m)
     return message_states_next_pending(m, 0, UINT64_MAX);
 }
 
-uint64_t message_states_finish_range(struct message_states *m, uint64_t from, uint64_t end)
+uint64_t message_states_first_half(const struct message_states *m)
 {
-    uint64_t finished = 0;
-    for (; (from = message_states_next_pending(m, from, end)) < end; finished++)
-        message_states_set(m, from, MESSAGE_FINISHED);
-    return finished;
+    for (size_t i = 0; m->counts[MESSAGE_HALF] > 0 && i < m->pages_n; i++) {
+        const uint8_t *bits = m->pages[i].bits;
+        for (uint32_t slot = 0; slot < STATE_PAGE_OFFSETS; slot += WORD_SLOTS) {
+            uint64_t word;
+            memcpy(&word, bits + slot / 4, sizeof word);
+            if ((word >> 1 & ~word & UINT64_C(0x5555555555555555)) == 0) continue;
+            while (state_in(bits, slot) != MESSAGE_HALF) slot++;
+            return m->pages[i].number * STATE_PAGE_OFFSETS + slot;
+        }
+    }
+    return UINT64_MAX;
+}
+
+void message_states_drop_first_page(struct message_states *m)
+{
+    ASSERT(m->pages_n > 0);
+    uint64_t offset = m->pages[0].number * STATE_PAGE_OFFSETS, end = offset + STATE_PAGE_OFFSETS;
+    for (; offset < end; offset++) message_states_set(m, offset, MESSAGE_FINISHED);
 }
 
 bool message_states_load_page(struct message_states *m, uint64_t number, struct slice bits)

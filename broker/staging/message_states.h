@@ -33,13 +33,15 @@ struct message_states {
 void message_states_close(struct message_states *m);
 enum message_state message_states_get(const struct message_states *m, uint64_t offset);
 void message_states_set(struct message_states *m, uint64_t offset, enum message_state state);
-/* Returns how many were pending. */
-uint64_t message_states_finish_range(struct message_states *m, uint64_t from, uint64_t end);
+/* Finishes all messages of the page with the lowest offsets. */
+void message_states_drop_first_page(struct message_states *m);
 /* The first pending offset in [from, end), or else `end`. */
 uint64_t message_states_next_pending(const struct message_states *m, uint64_t from, uint64_t end);
 uint64_t message_states_count_pending(const struct message_states *m, uint64_t from, uint64_t end);
 /* UINT64_MAX if none is pending. */
 uint64_t message_states_first_pending(const struct message_states *m);
+/* The lowest offset in the state HALF; UINT64_MAX if there is none. */
+uint64_t message_states_first_half(const struct message_states *m);
 /* Adds a page of a state file behind the others. Returns false if it cannot be there. */
 bool message_states_load_page(struct message_states *m, uint64_t number, struct slice bits);
 

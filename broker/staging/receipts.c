@@ -96,15 +96,3 @@ bool receipt_parse(const struct record_batch *b, struct arena *arena, struct sta
     }
     return end_offset <= (uint64_t)b->base_offset;
 }
-
-enum status receipt_apply(const struct record_batch *b, struct message_states *m)
-{
-    struct staging_receipt r;
-    struct arena arena;
-    arena_init(&arena, LIMIT_COMMAND_BYTES);
-    bool is_valid = receipt_parse(b, &arena, &r);
-    for (uint32_t i = 0; is_valid && i < r.finished.n; i++)
-        message_states_finish_range(m, r.finished.at[i].first_offset, r.finished.at[i].end_offset);
-    arena_close(&arena);
-    return is_valid ? STATUS_OK : STATUS_MALFORMED;
-}

@@ -19,7 +19,5 @@ struct buf *receipt_of_baseline(const struct message_states *m, uint64_t *offset
 bool batch_is_receipt(const struct record_batch *b);
 /* The result points into the batch and the arena. Returns false for what no leader writes. */
 bool receipt_parse(const struct record_batch *b, struct arena *arena, struct staging_receipt *out);
-/* Finishes the messages that the receipt names. Returns MALFORMED if it cannot be parsed. */
-enum status receipt_apply(const struct record_batch *b, struct message_states *m);
 
 #endif

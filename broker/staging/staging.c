@@ -141,6 +141,7 @@ static void *create(void *owner, struct partition *p)
     staging_state_init(&x->state);
     x->state.on_command = staged_query_on_command;
     list_init(&x->commands);
+    list_init(&x->led_node);
     return x;
 }
 
@@ -177,15 +178,18 @@ static enum status load(void *extension, struct slice bytes)
 
 static void lead(void *extension)
 {
-    reset_counts(state_of(extension));
-    start_expiry_count(extension);
-    staging_leader_start(extension);
+    struct staging_partition *x = extension;
+    reset_counts(&x->state);
+    start_expiry_count(x);
+    list_push_back(&x->staging->led, &x->led_node);
+    staging_leader_start(x);
 }
 
 static void resign(void *extension)
 {
     struct staging_partition *x = extension;
     while (!list_is_empty(&x->commands)) list_remove(x->commands.next);
+    list_remove(&x->led_node);
     staging_leader_stop(x);
 }
 
@@ -278,6 +282,7 @@ struct staging *staging_new(const struct staging_opts *opts)
     struct staging *s = calloc(1, sizeof *s);
     ASSERT(s != NULL);
     s->opts = *opts;
+    list_init(&s->led);
     receipt_gate_serve(opts->channel);
     partition_shard_extend(catalog_shard(opts->catalog), EXTENSION_STAGING, &extension_type, s);
     forwarder_add_source(opts->forwarder, EXTENSION_STAGING, &source);

@@ -25,6 +25,9 @@ static const char *check_directive(const struct admission *a, const struct direc
         return "A half message needs a topic for check requests. Set " STAGING_CHECK_TOPIC ".";
     if (directive_is_command(d->kind) && d->partition != a->partition)
         return "A command names a message of another partition. Send it to the partition in the id.";
+    if (d->kind == DIRECTIVE_COMMIT && !a->reports_each_command &&
+        staging_state_has_dropped(a->state, d->offset))
+        return "A commit names a half message that was canceled or has expired, so it is never delivered. Send the message again.";
     return NULL;
 }
 

@@ -21,6 +21,7 @@ struct admission {
     int32_t partition;
     int64_t now_ms;
     uint64_t uncommitted_records;
+    bool reports_each_command; /* the batch is from StagedMessages, whose response does that */
 };
 
 struct admission_verdict {

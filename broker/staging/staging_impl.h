@@ -9,6 +9,7 @@
 struct staging {
     struct staging_opts opts;
     struct metric_family *finished, *checks, *lateness;
+    struct list led; /* of struct staging_partition */
 };
 
 struct staging_partition {
@@ -16,7 +17,8 @@ struct staging_partition {
     struct partition *partition;
     struct staging_state state;
     struct staging_leader *leader; /* NULL unless it leads */
-    struct list commands;          /* of staging_query.c, while their batches are appended */
+    struct list led_node;
+    struct list commands; /* of staging_query.c, while their batches are appended */
 };
 
 /* staging_leader.c */

@@ -53,7 +53,7 @@ struct staging_leader {
     uint64_t config_version;                       /* of the cluster's metadata */
     int64_t check_after_ms;                        /* as of the newest entry, committed or not */
     struct staging_rules rules;                    /* likewise */
-    bool has_baseline;                             /* likewise */
+    bool has_baseline, has_endings;                /* likewise */
     uint64_t baseline_offset, baseline_end_offset; /* what is left of it; 0 before it begins */
     struct receipt_gate *gate;
     struct queue_leader queues[QUEUE_KINDS];
@@ -203,9 +203,12 @@ static struct forward_item item_of(const struct queue_leader *q, const struct st
 {
     if (q->timers->kind == QUEUE_DELIVERY)
         return (struct forward_item){ t->offset, (uint32_t)t->due_ms, COPY_DELIVERY };
-    if (t->checks >= q->leader->config.check_max)
+    int64_t check_max = q->leader->config.check_max;
+    if (check_max >= 0 && t->checks >= check_max)
         return (struct forward_item){ t->offset, t->checks, COPY_EXPIRY };
-    return (struct forward_item){ t->offset, t->checks + 1u, COPY_CHECK };
+    /* A timer has 16 bits for the count, which therefore stops there. */
+    return (struct forward_item){ t->offset, t->checks + (t->checks < UINT16_MAX ? 1u : 0u),
+                                  COPY_CHECK };
 }
 
 static bool submit(struct queue_leader *q, struct slice target, const struct timer_pick *pick)
@@ -309,8 +312,21 @@ static void report_missing_target(const struct staging_leader *l)
         forwarder_report_wait(l->x->partition, target, FORWARD_WAIT_TARGET_MISSING);
 }
 
+static enum status replicate_endings(struct staging_leader *l)
+{
+    if (l->has_endings || cluster_feature_level(l->x->staging->opts.cluster) < FEATURE_LEVEL_8)
+        return STATUS_OK;
+    struct staging_entry entry = { .kind = STAGING_ENTRY_ENDINGS };
+    entry.endings.pages_max = ENDING_PAGES_MAX;
+    enum status s = propose(l, &entry);
+    l->has_endings = s == STATUS_OK;
+    return s;
+}
+
 static void step(struct staging_leader *l)
 {
+    /* An expiry needs no batch. If this fails, the next step repeats it. */
+    if (l->x->state.messages.counts[MESSAGE_HALF] > 0) (void)replicate_endings(l);
     bool is_known = refresh_config(l);
     if (is_known && !is_held(l)) report_missing_target(l);
     uint64_t sleep_ms = is_known ? step_baseline(l) : RETRY_MS;
@@ -346,6 +362,7 @@ void staging_leader_start(struct staging_partition *x)
     l->check_after_ms = x->state.check_after_ms;
     l->rules = x->state.rules;
     l->has_baseline = x->state.copying.has_baseline;
+    l->has_endings = x->state.ending_pages_max > 0;
     l->gate = receipt_gate_new(&x->staging->opts, x->partition);
     for (size_t queue = 0; queue < QUEUE_KINDS; queue++)
         l->queues[queue] = (struct queue_leader){ .leader = l,
@@ -380,12 +397,14 @@ void staging_leader_retry(struct staging_partition *x)
     staging_leader_applied(x);
 }
 
+/* What replicas need to know before they apply a half message. */
 static enum status replicate_settings(struct staging_leader *l)
 {
-    if (l->check_after_ms == l->config.check_after_ms) return STATUS_OK;
+    enum status s = replicate_endings(l);
+    if (s != STATUS_OK || l->check_after_ms == l->config.check_after_ms) return s;
     struct staging_entry entry = { .kind = STAGING_ENTRY_SETTINGS };
     entry.settings.check_after_ms = l->config.check_after_ms;
-    enum status s = propose(l, &entry);
+    s = propose(l, &entry);
     if (s == STATUS_OK) l->check_after_ms = l->config.check_after_ms;
     return s;
 }
@@ -434,7 +453,8 @@ enum status staging_leader_admit(struct staging_partition *x, struct partition_a
                                    .target = target != NULL ? &target->config : NULL,
                                    .partition = partition_spec(x->partition)->id.partition,
                                    .now_ms = env_wall_ms(l->env),
-                                   .uncommitted_records = facts.offset_end - facts.high_watermark };
+                                   .uncommitted_records = facts.offset_end - facts.high_watermark,
+                                   .reports_each_command = !a->needs_validation };
     struct admission_verdict v = staging_admit(&admission, b);
     a->reason = v.reason;
     a->faults = v.faults;

@@ -60,12 +60,6 @@ static bool is_duration(int64_t ms)
     return ms >= 0 && ms <= STAGING_TIME_MAX_MS;
 }
 
-static void finish(struct staging_state *s, uint64_t offset, enum staging_outcome outcome)
-{
-    message_states_set(&s->messages, offset, MESSAGE_FINISHED);
-    s->finished[outcome]++;
-}
-
 /* ---- open transactions ---- */
 
 static struct staged_transaction *transaction_find(const struct staging_state *s,
@@ -135,6 +129,46 @@ static void transaction_free(struct staging_state *s, struct staged_transaction 
     free(t);
 }
 
+/* ---- finished messages ---- */
+
+static void retire(struct staging_state *s, uint64_t offset, bool is_delivered)
+{
+    enum message_state state = message_states_get(&s->messages, offset);
+    ASSERT(state != MESSAGE_FINISHED);
+    message_states_set(&s->messages, offset, MESSAGE_FINISHED);
+    bool is_half = state != MESSAGE_DELAYED || open_half_find(s, offset) != NULL;
+    if (!is_half || s->ending_pages_max == 0) return;
+    message_states_set(&s->endings, offset, is_delivered ? MESSAGE_COMMITTED : MESSAGE_HALF);
+    if (s->endings.pages_n > s->ending_pages_max) message_states_drop_first_page(&s->endings);
+}
+
+static void finish(struct staging_state *s, uint64_t offset, enum staging_outcome outcome)
+{
+    retire(s, offset, outcome == OUTCOME_DELIVERED);
+    s->finished[outcome]++;
+}
+
+bool staging_state_has_dropped(const struct staging_state *s, uint64_t offset)
+{
+    return message_states_get(&s->endings, offset) == MESSAGE_HALF;
+}
+
+/* A receipt that names an undecided message stands for its expiry. */
+static enum status apply_receipt(struct staging_state *s, const struct record_batch *b)
+{
+    struct staging_receipt r;
+    struct arena arena;
+    arena_init(&arena, LIMIT_COMMAND_BYTES);
+    bool is_valid = receipt_parse(b, &arena, &r);
+    for (uint32_t i = 0; is_valid && i < r.finished.n; i++) {
+        uint64_t offset = r.finished.at[i].first_offset, end = r.finished.at[i].end_offset;
+        while ((offset = message_states_next_pending(&s->messages, offset, end)) < end)
+            retire(s, offset, message_states_get(&s->messages, offset) != MESSAGE_HALF);
+    }
+    arena_close(&arena);
+    return is_valid ? STATUS_OK : STATUS_MALFORMED;
+}
+
 /* ---- lifetime ---- */
 
 void staging_state_init(struct staging_state *s)
@@ -151,6 +185,7 @@ void staging_state_close(struct staging_state *s)
     transaction_free(s, t);
     for (size_t queue = 0; queue < QUEUE_KINDS; queue++) timer_queue_close(&s->queues[queue]);
     message_states_close(&s->messages);
+    message_states_close(&s->endings);
 }
 
 size_t staging_state_bytes(const struct staging_state *s)
@@ -254,6 +289,9 @@ static bool apply_record(struct staging_state *s, const struct record_batch *b,
         return true;
     }
     enum message_state met = message_states_get(&s->messages, d.offset);
+    if (d.kind == DIRECTIVE_COMMIT &&
+        message_states_get(&s->endings, d.offset) == MESSAGE_COMMITTED)
+        met = MESSAGE_COMMITTED;
     bool is_changed = execute(s, &action, b->max_timestamp_ms, timers);
     if (is_command && s->on_command != NULL) s->on_command(s, (uint64_t)r->offset, met, is_changed);
     return true;
@@ -261,7 +299,7 @@ static bool apply_record(struct staging_state *s, const struct record_batch *b,
 
 enum status staging_state_apply_batch(struct staging_state *s, const struct record_batch *b)
 {
-    if (batch_is_receipt(b)) return receipt_apply(b, &s->messages);
+    if (batch_is_receipt(b)) return apply_receipt(s, b);
     if (record_batch_is_marker(b)) return apply_marker(s, b);
     if (record_batch_codec(b) != CODEC_NONE) return STATUS_MALFORMED;
     struct new_timers timers = { .capacity = (size_t)b->count };
@@ -299,6 +337,7 @@ static bool apply_decoded(struct staging_state *s, uint64_t index,
         return q != NULL && timer_queue_advance(q, &entry->skip.progress);
     case STAGING_ENTRY_RULES: s->rules = entry->rules.in_force; return true;
     case STAGING_ENTRY_BASELINE: s->copying.has_baseline = true; return true;
+    case STAGING_ENTRY_ENDINGS: s->ending_pages_max = entry->endings.pages_max; return true;
     }
     UNREACHABLE();
 }
@@ -366,7 +405,8 @@ enum status staging_state_apply_intent(struct staging_state *s, struct forward_i
 
 void staging_state_apply_log_start(struct staging_state *s, uint64_t offset)
 {
-    s->finished[OUTCOME_PURGED] += message_states_finish_range(&s->messages, 0, offset);
+    for (uint64_t at = 0; (at = message_states_next_pending(&s->messages, at, offset)) < offset;)
+        finish(s, at, OUTCOME_PURGED);
     for (size_t queue = 0; queue < QUEUE_KINDS; queue++)
         timer_queue_forget_below(&s->queues[queue], offset);
 }
@@ -382,22 +422,27 @@ static void describe_queue(const struct timer_queue *q, struct arena *arena,
     for (size_t i = 0; i < q->runs_n; i++) out->runs.at[i] = q->runs[i].summary;
 }
 
+static struct staging_page_array describe_pages(const struct message_states *m, struct arena *arena)
+{
+    struct staging_page_array pages;
+    bool fits = staging_page_array_init(&pages, arena, (uint32_t)m->pages_n);
+    ASSERT(fits);
+    for (size_t i = 0; i < m->pages_n; i++)
+        pages.at[i] = (struct staging_page){ m->pages[i].number,
+                                             slice_of(m->pages[i].bits, STATE_PAGE_BYTES) };
+    return pages;
+}
+
 struct buf *staging_state_save(const struct staging_state *s)
 {
     struct staging_snapshot snapshot = { .check_after_ms = s->check_after_ms };
     struct arena arena;
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
-    bool fits =
-        staging_snapshot_page_array_init(&snapshot.pages, &arena, (uint32_t)s->messages.pages_n) &&
-        staging_snapshot_queue_array_init(&snapshot.queues, &arena, QUEUE_KINDS) &&
-        staging_snapshot_transaction_array_init(&snapshot.transactions, &arena,
-                                                HASH_COUNT(s->transactions));
+    bool fits = staging_snapshot_queue_array_init(&snapshot.queues, &arena, QUEUE_KINDS) &&
+                staging_snapshot_transaction_array_init(&snapshot.transactions, &arena,
+                                                        HASH_COUNT(s->transactions));
     ASSERT(fits);
-    for (size_t i = 0; i < s->messages.pages_n; i++) {
-        const struct state_page *page = &s->messages.pages[i];
-        snapshot.pages.at[i] =
-            (struct staging_snapshot_page){ page->number, slice_of(page->bits, STATE_PAGE_BYTES) };
-    }
+    snapshot.pages = describe_pages(&s->messages, &arena);
     for (size_t queue = 0; queue < QUEUE_KINDS; queue++)
         describe_queue(&s->queues[queue], &arena, &snapshot.queues.at[queue]);
     struct staging_snapshot_transaction *to = snapshot.transactions.at;
@@ -406,9 +451,12 @@ struct buf *staging_state_save(const struct staging_state *s)
     struct writer w;
     writer_init(&w, NULL);
     staging_snapshot_encode(&w, 0, &snapshot);
-    bool has_copying = s->copying.has_baseline || s->copying.unused_offset > 0;
+    bool has_copying =
+        s->copying.has_baseline || s->copying.unused_offset > 0 || s->ending_pages_max > 0;
     if (s->rules.keeps_early_commits || has_copying) staging_rules_encode(&w, 0, &s->rules);
     if (has_copying) staging_copying_encode(&w, 0, &s->copying);
+    struct staging_endings endings = { s->ending_pages_max, describe_pages(&s->endings, &arena) };
+    if (s->ending_pages_max > 0) staging_endings_encode(&w, 0, &endings);
     struct buf *bytes = writer_finish_buf(&w);
     ASSERT(bytes != NULL);
     arena_close(&arena);
@@ -428,13 +476,18 @@ static bool load_transaction(struct staging_state *s, const struct staging_snaps
     return true;
 }
 
+static bool load_pages(struct message_states *m, struct staging_page_array pages)
+{
+    for (uint32_t i = 0; i < pages.n; i++)
+        if (!message_states_load_page(m, pages.at[i].number, pages.at[i].bits)) return false;
+    return true;
+}
+
 static bool load_decoded(struct staging_state *s, const struct staging_snapshot *snapshot)
 {
     bool is_valid = is_duration(snapshot->check_after_ms) && snapshot->queues.n == QUEUE_KINDS;
     s->check_after_ms = snapshot->check_after_ms;
-    for (uint32_t i = 0; is_valid && i < snapshot->pages.n; i++)
-        is_valid = message_states_load_page(&s->messages, snapshot->pages.at[i].number,
-                                            snapshot->pages.at[i].bits);
+    is_valid = is_valid && load_pages(&s->messages, snapshot->pages);
     for (size_t queue = 0; is_valid && queue < QUEUE_KINDS; queue++)
         is_valid = timer_queue_load(&s->queues[queue], &snapshot->queues.at[queue]);
     for (uint32_t i = 0; is_valid && i < snapshot->transactions.n; i++)
@@ -445,13 +498,17 @@ static bool load_decoded(struct staging_state *s, const struct staging_snapshot 
 enum status staging_state_load(struct staging_state *s, struct slice bytes)
 {
     struct staging_snapshot snapshot;
+    struct staging_endings endings = { .pages_max = 0 };
     struct reader r = reader_of(bytes);
     struct arena arena;
     arena_init(&arena, MIB(256)); /* decoding an array takes up to four times its size */
     staging_snapshot_decode(&r, 0, &arena, &snapshot);
     if (reader_ok(&r) && reader_left(&r) > 0) staging_rules_decode(&r, 0, NULL, &s->rules);
     if (reader_ok(&r) && reader_left(&r) > 0) staging_copying_decode(&r, 0, NULL, &s->copying);
+    if (reader_ok(&r) && reader_left(&r) > 0) staging_endings_decode(&r, 0, &arena, &endings);
     bool is_valid = reader_done(&r) == STATUS_OK && load_decoded(s, &snapshot);
+    s->ending_pages_max = endings.pages_max;
+    is_valid = is_valid && load_pages(&s->endings, endings.pages);
     arena_close(&arena);
     return is_valid ? STATUS_OK : STATUS_MALFORMED;
 }

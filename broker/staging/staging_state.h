@@ -9,6 +9,10 @@
  * overtake the marker of its half message, because EndTxn is answered before the markers are written.
  * That message becomes COMMITTED without a timer, and the marker then schedules or aborts it.
  *
+ * A commit can arrive long after its message has left the log. The `endings` therefore keep the last
+ * state of each finished half message: COMMITTED if it was delivered, and HALF if it never will be.
+ * They are kept only for the newest pages, and only once an entry of feature level 8 has asked for it.
+ *
  * It is pure, and equal on all replicas at the same Raft index. It must not move in memory. */
 #ifndef FLOTILLA_BROKER_STAGING_STAGING_STATE_H
 #define FLOTILLA_BROKER_STAGING_STAGING_STATE_H
@@ -17,6 +21,7 @@
 #include "broker/staging/timer_queue.h"
 
 enum { CHECK_INTERVAL_FIRST_MS = 5000 };
+enum { ENDING_PAGES_MAX = 32 }; /* 512 KiB, for two million offsets */
 /* How far a copy is assumed to have been behind its original, at most. */
 enum { STAGING_LOST_OFFSETS_MAX = 100000000 };
 
@@ -41,6 +46,8 @@ struct staging_state {
     size_t transactions_bytes;               /* of both tables */
     struct staging_rules rules;
     struct staging_copying copying;
+    struct message_states endings;
+    uint32_t ending_pages_max;
 
     /* The rest is not replicated. The owner may reset the counts. */
     uint64_t finished[OUTCOMES], checks;
@@ -56,6 +63,9 @@ void staging_state_close(struct staging_state *s);
 size_t staging_state_bytes(const struct staging_state *s);
 /* The most that one more record adds to that, apart from a page of states. */
 enum { STAGING_RECORD_BYTES = 128 };
+
+/* Whether the offset is known as a half message that was canceled, aborted or purged, or has expired. */
+bool staging_state_has_dropped(const struct staging_state *s, uint64_t offset);
 
 /* These return MALFORMED for what no leader writes. */
 enum status staging_state_apply_batch(struct staging_state *s, const struct record_batch *b);

@@ -5,6 +5,7 @@
  *      canceled first or its transaction aborted.
  * Q8   A half message is delivered exactly once if its first decision was a commit, and never
  *      otherwise. An undecided one gets each check once, and then expires.
+ *      A commit is refused only if its message is never delivered.
  * Q9   Replicas at one index have the same staging and forwarding state, and it stays small.
  * Q10  After the faults end, everything that is due is delivered, even without controllers.
  *
@@ -226,6 +227,7 @@ static void read_checks(struct staging_workload *w, int32_t partition, struct ev
 
 static bool is_right(const struct staged_message *m, const struct evidence *e)
 {
+    if (m->has_refused_commit && e->deliveries > 0) return false;
     if (m->fate == FATE_ABORTED) return e->deliveries + e->checks + e->expiries == 0;
     if (!m->is_half) {
         if (e->checks + e->expiries > 0) return false;

@@ -11,6 +11,7 @@
 #include "proto/gen/api.h"
 #include "proto/gen/produce.h"
 #include "proto/gen/staged_messages.h"
+#include "proto/kafka_error.h"
 #include "tests/sim/cluster/staging_workload_private.h"
 
 enum { ORDER_MS = 20000, STOP_MS = 120000, RECENT_MESSAGES = 24, CLOCK_JUMP_MAX_MS = 1500 };
@@ -163,6 +164,19 @@ static void acknowledge(struct staging_producer *p, const struct produce_partiti
     locate_decisions(p);
 }
 
+/* Each refused commit becomes a cancellation, which has no effect either. */
+static void take_refusals(struct staging_producer *p, const struct produce_partition_result *result)
+{
+    struct staged_step *steps = p->early_steps_n > 0 ? p->early_steps : p->steps;
+    for (uint32_t i = 0; i < result->record_errors.n; i++) {
+        struct staged_step *step = &steps[result->record_errors.at[i].batch_index];
+        if (step->decides != FATE_COMMITTED)
+            kafka_fail(p->w->k, "Q8: a record other than a commit is refused");
+        p->messages[step->message].has_refused_commit = true;
+        *step = (struct staged_step){ step->message, FATE_CANCELED, -1, -1 };
+    }
+}
+
 static void on_produced(struct kafka_request *r, enum status result, struct reader *body)
 {
     struct staging_producer *p = CONTAINER_OF(r, struct staging_producer, request);
@@ -179,6 +193,9 @@ static void on_produced(struct kafka_request *r, enum status result, struct read
     if (outcome->error_code == 0) {
         acknowledge(p, outcome);
         step_in(p, 10 + dice(p, 150));
+    } else if (outcome->error_code == KAFKA_INVALID_RECORD && outcome->record_errors.n > 0) {
+        take_refusals(p, outcome);
+        step_in(p, 0);
     } else if (p->transaction.is_active ? kafka_may_repeat_at_coordinator(outcome->error_code)
                                         : kafka_may_repeat(outcome->error_code)) {
         retry(p);

@@ -32,6 +32,7 @@ struct staged_message {
     enum staged_fate fate;
     uint64_t decided_below; /* a half message's decision is in effect at this offset; 0: unknown */
     bool has_outlived_decision; /* a replica beyond that offset still had it pending */
+    bool has_refused_commit;
 };
 
 /* One record of the batch in flight. */

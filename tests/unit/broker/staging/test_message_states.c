@@ -22,3 +22,18 @@ TEST(counting_pending_messages_agrees_with_visiting_them)
     }
     message_states_close(&m);
 }
+
+TEST(the_first_half_message_is_found_behind_others_and_leaves_with_its_page)
+{
+    struct message_states m = { 0 };
+    message_states_set(&m, 3, MESSAGE_COMMITTED);
+    message_states_set(&m, 64, MESSAGE_DELAYED);
+    assert_int_equal(message_states_first_half(&m), UINT64_MAX);
+    message_states_set(&m, 95, MESSAGE_HALF);
+    message_states_set(&m, 5 * (uint64_t)STATE_PAGE_OFFSETS, MESSAGE_HALF);
+    assert_int_equal(message_states_first_half(&m), 95);
+    message_states_drop_first_page(&m);
+    assert_int_equal(m.pages_n, 1);
+    assert_int_equal(message_states_first_half(&m), 5 * (uint64_t)STATE_PAGE_OFFSETS);
+    message_states_close(&m);
+}

@@ -297,6 +297,23 @@ TEST(before_the_rules_entry_an_early_commit_is_ignored)
     assert_int_equal(state_at(m, 1), MESSAGE_HALF);
 }
 
+TEST(aborted_and_canceled_half_messages_are_remembered_for_the_newest_pages)
+{
+    struct replica_model *m = *state;
+    m->s.ending_pages_max = 1;
+    put_in_transaction(m, HEADER_HALF, "shop");
+    put_in_transaction(m, HEADER_HALF, "shop");
+    put_in_transaction(m, NULL, NULL);
+    put(m, HEADER_CANCEL, "0-0");
+    assert_true(staging_state_has_dropped(&m->s, 0) && !staging_state_has_dropped(&m->s, 1));
+    end_transaction(m, TXN_ABORT);
+    assert_true(staging_state_has_dropped(&m->s, 1) && !staging_state_has_dropped(&m->s, 2));
+    m->next_offset = 100000;
+    put(m, HEADER_HALF, "shop");
+    put(m, HEADER_CANCEL, "0-100000");
+    assert_true(staging_state_has_dropped(&m->s, 100000) && !staging_state_has_dropped(&m->s, 1));
+}
+
 static void put_random_delays(struct replica_model *m, struct rng *dice, uint32_t n,
                               uint64_t below_ms)
 {
@@ -380,7 +397,7 @@ static void door_init(struct door *d, const struct replica_model *m)
 {
     d->config = staging_config_default();
     d->target = topic_config_default();
-    d->admission = (struct admission){ &m->s, &d->config, &d->target, 3, NOW_MS, 0 };
+    d->admission = (struct admission){ &m->s, &d->config, &d->target, 3, NOW_MS, 0, false };
 }
 
 /* The record follows a good one. `words` is part of the reason, if the record is at fault. */
