@@ -94,7 +94,6 @@ int64_t partition_queue_first_age_ms(const struct partition *p)
 
 uint64_t partition_queue_expired_offset(const struct partition *p)
 {
-    if (append_check_place(p) == STATUS_DISK_FULL) return p->high_watermark;
     struct topic_config limits = topic_config_default();
     limits.retention_ms = p->spec.config.retention_ms;
     limits.retention_bytes = p->spec.config.retention_bytes;

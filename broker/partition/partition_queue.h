@@ -53,7 +53,7 @@ bool partition_queue_takes_new_work(struct partition *p);
 /* The age of the record at the log start offset by its timestamp, without reading the log. It is a
  * lower bound unless the record begins a local segment whose first timestamp is known. -1: unknown. */
 int64_t partition_queue_first_age_ms(const struct partition *p);
-/* The offset below which ordinary retention would delete the records, or a low disk needs their room. */
+/* The offset below which ordinary retention would delete the records. */
 uint64_t partition_queue_expired_offset(const struct partition *p);
 
 /* ---- finished records behind unfinished ones ---- */

@@ -121,7 +121,7 @@ static int64_t load_setting(const struct cluster_topic *topic, enum sqs_number i
     return value != NULL ? strtoll(value, NULL, 10) : numbers[i].preset * numbers[i].unit;
 }
 
-/* ---- retention: the longest period stands for no expiry ---- */
+/* ---- retention: a queue without a period reads as having the longest one ---- */
 
 static int64_t load_retention_ms(const struct topic_config *c)
 {
@@ -134,17 +134,17 @@ bool sqs_attributes_has_own_period(const struct cluster_topic *topic, int32_t fe
     return feature_level >= FEATURE_LEVEL_7 && (topic == NULL || topic->config.has_queue_retention);
 }
 
-static void store_own_period(int64_t period_ms, const struct cluster_topic *topic, struct arena *a,
-                             struct sqs_settings *out)
+static void store_own_period(const struct sqs_attributes *wanted, const struct cluster_topic *topic,
+                             struct arena *a, struct sqs_settings *out)
 {
     sqs_settings_add(out, TOPIC_QUEUE_RETENTION, "true");
-    if (period_ms < RETENTION_MAX_MS)
-        sqs_settings_add_number(out, TOPIC_QUEUE_PERIOD, period_ms, a);
+    if (!wanted->removes_period)
+        sqs_settings_add_number(out, TOPIC_QUEUE_PERIOD, wanted->numbers[SQS_RETENTION_MS], a);
     else if (topic != NULL)
         sqs_settings_add(out, TOPIC_QUEUE_PERIOD, NULL);
-    if (topic == NULL || !topic->config.role.has_period || topic->config.queue_period_ms > 0)
-        return;
-    /* These have held the period so far. */
+    const struct topic_config *c = topic != NULL ? &topic->config : NULL;
+    if (c == NULL || !c->role.has_period || c->retention_ms != c->role.period_ms) return;
+    /* These held the period in its older form. */
     sqs_settings_add(out, "retention.ms", NULL);
     sqs_settings_add(out, "segment.ms", NULL);
 }
@@ -357,6 +357,11 @@ static bool parse_attribute(struct slice name, struct slice text, struct sqs_att
     int64_t value;
     if (row == NULL || row->max == 0)
         return sqs_fail(e, SQS_INVALID_ATTRIBUTE_NAME, "Unknown Attribute %.*s.", SQS_QUOTE(name));
+    if (row == &numbers[SQS_RETENTION_MS] && text.n == 0) {
+        out->numbers[SQS_RETENTION_MS] = RETENTION_MAX_MS;
+        out->has_number[SQS_RETENTION_MS] = out->removes_period = true;
+        return true;
+    }
     if (!staging_number_parse(text, &value) || value < row->min || value > row->max)
         return sqs_fail(e, SQS_INVALID_ATTRIBUTE_VALUE,
                         "Invalid value for the parameter %s. It must be from %" PRId64
@@ -406,19 +411,38 @@ static void restore_settings(const struct cluster_topic *topic, uint32_t first, 
     }
 }
 
+/* The longest period and none read the same, but a request may change one into the other. The exception
+ * is a request that names every attribute, as a tool does that writes back what it has read. */
+static bool changes_longest_period(const struct sqs_attributes *wanted,
+                                   const struct cluster_topic *topic, int32_t feature_level)
+{
+    bool names_all = true;
+    for (enum sqs_number i = 0; i < SQS_NUMBERS; i++)
+        names_all &= wanted->has_number[i] || numbers[i].max == 0;
+    return wanted->numbers[SQS_RETENTION_MS] == RETENTION_MAX_MS &&
+           sqs_attributes_has_own_period(topic, feature_level) &&
+           (wanted->removes_period || !names_all);
+}
+
 void sqs_attributes_store(const struct sqs_attributes *wanted, const struct cluster_topic *topic,
                           int32_t feature_level, struct arena *a, struct sqs_settings *out)
 {
     for (enum sqs_number i = 0; i < SQS_NUMBERS; i++) {
         if (!wanted->has_number[i]) continue;
+        if (i == SQS_RETENTION_MS && wanted->removes_period && topic != NULL &&
+            !topic->config.has_queue_retention) {
+            sqs_settings_add(out, "retention.ms", "-1");
+            continue;
+        }
         uint32_t first = out->n;
         if (i == SQS_RETENTION_MS && sqs_attributes_has_own_period(topic, feature_level))
-            store_own_period(wanted->numbers[i], topic, a, out);
+            store_own_period(wanted, topic, a, out);
         else if (i == SQS_RETENTION_MS)
             store_retention(wanted->numbers[i], topic, a, out);
         else
             sqs_settings_add_number(out, numbers[i].setting, wanted->numbers[i], a);
-        if (topic != NULL && reads_same(i, wanted->numbers[i], load_number(topic, i)))
+        if (topic != NULL && reads_same(i, wanted->numbers[i], load_number(topic, i)) &&
+            !(i == SQS_RETENTION_MS && changes_longest_period(wanted, topic, feature_level)))
             restore_settings(topic, first, a, out);
     }
     if (topic == NULL && !wanted->has_number[SQS_RETENTION_MS])

@@ -38,6 +38,7 @@ struct sqs_attributes {
     struct sqs_redrive redrive;
     /* Those that a request names. */
     bool has_number[SQS_NUMBERS], has_flag[SQS_FLAGS], has_redrive;
+    bool removes_period; /* its MessageRetentionPeriod is empty */
     /* Of a request's policy, or NULL; see sqs_admin_parse_attributes. */
     const char *arn_prefix;
     bool is_arn_usual; /* QueueArn has the same prefix for this client */

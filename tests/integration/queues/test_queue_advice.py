@@ -31,31 +31,20 @@ def advice_in(text: str) -> list[str]:
     return found[1].split()
 
 
-@pytest.mark.parametrize(("queue", "settings", "period_ms"), [
-    ("longer", ["retention.ms=7d"], 7 * DAY_MS),
-    ("unlimited", ["retention.ms=-1"], None),
-    ("kept", ["flotilla.queue.retention=true"], None),
-    ("resent", ["retention.ms=7d", "flotilla.queue.period.ms=1d"], 7 * DAY_MS),
-    ("named", ["retention.ms=1m", "flotilla.queue.period.ms=1d"], DAY_MS),
-    ("explicit", ["retention.ms=7d", "flotilla.queue.period.ms=2d"], 2 * DAY_MS)])
-def test_the_settings_that_held_the_period_in_0_6_0_still_change_it(
-        cluster: SqsCluster, queue: str, settings: list[str], period_ms: int | None) -> None:
-    cluster.flotilla("queue", "create", queue, "--retention", "1d")
-    cluster.flotilla("topic", "config", queue, *(f"--set={setting}" for setting in settings))
-    await_period(cluster, queue, period_ms)
-    cluster.flotilla("queue", "config", queue, "--retention", "3d")
-    await_period(cluster, queue, 3 * DAY_MS)
+def test_only_its_own_setting_changes_the_period(cluster: SqsCluster) -> None:
+    cluster.flotilla("queue", "create", "daily", "--retention", "1d")
+    cluster.flotilla("topic", "config", "daily", "--set=retention.ms=1m", "--set=flotilla.queue.retention=true")
+    older = ["flotilla.queue.retention=false", "retention.ms=1m", "retention.bytes=-1", "flotilla.queue.period.ms=0"]
+    done = cluster.run("topic", "config", "daily", *(f"--set={setting}" for setting in older), "--yes")
+    assert "not the retention period" in done.stderr
+    await_period(cluster, "daily", DAY_MS)
+    for retention, period_ms in (("never", None), ("14d", 14 * DAY_MS), ("never", None)):
+        cluster.flotilla("queue", "config", "daily", "--retention", retention)
+        await_period(cluster, "daily", period_ms)
 
 
-def test_unsetting_retention_ms_returns_the_period_to_the_default_retention(cluster: SqsCluster) -> None:
-    cluster.flotilla("queue", "create", "unset", "--retention", "1d")
-    cluster.flotilla("topic", "config", "unset", "--unset", "retention.ms")
-    await_period(cluster, "unset", 7 * DAY_MS)
-
-
-@pytest.mark.parametrize("setting", ["flotilla.queue.period.ms", "retention.ms"])
-def test_a_shorter_period_is_previewed(cluster: SqsCluster, setting: str) -> None:
-    queue = setting.replace(".", "-")
+def test_a_shorter_period_is_previewed(cluster: SqsCluster) -> None:
+    queue, setting = "previewed", "flotilla.queue.period.ms"
     cluster.flotilla("queue", "create", queue, "--retention", "4d")
     cluster.flotilla("produce", queue, stdin="a\nb\nc\n")
     eventually("the preview counts the jobs", lambda: "3 of the 3 records" in cluster.run(
@@ -145,6 +134,6 @@ def test_a_return_warns_that_it_changes_the_period(tmp_path: Path) -> None:
         west.flotilla("mirror", "create", "east", east.bootstrap, "--standby", "--wait", *PATIENCE)
         eventually("the check passes", lambda: west.run("mirror", "status", "east", "--check").returncode == 0, 120)
         west.flotilla("mirror", "failover", "east")
-        east.flotilla("queue", "config", "jobs", "--retention", "14d")
+        east.flotilla("queue", "config", "jobs", "--retention", "never")
         done = west.run("mirror", "return", "east", "--to", east.controller_addresses, "--dry-run")
         assert "period is unlimited on the primary, but 24 h on the standby" in " ".join(done.stdout.split())

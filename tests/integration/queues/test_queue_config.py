@@ -34,7 +34,7 @@ def test_an_existing_queue_gets_changes_and_loses_its_dead_letter_queue_and_its_
     cluster.flotilla("queue", "config", "jobs", "--dead-letters", "parked")
     assert settings(cluster, "jobs")[:2] == ("parked", 3)
     assert "queue config" in cluster.run("queue", "create", "jobs", "--retention", "1d").stderr
-    cluster.flotilla("queue", "config", "jobs", "--no-dead-letters", "--retention", "14d")
+    cluster.flotilla("queue", "config", "jobs", "--no-dead-letters", "--retention", "never")
     assert settings(cluster, "jobs") == (None, None, 120000, None)
     for words in (["--max-attempts", 2], ["--no-dead-letters", "--dead-letters", "x"], ["--delay", "1500ms"]):
         assert cluster.run("queue", "config", "jobs", *words).returncode == 2
@@ -104,5 +104,5 @@ def test_a_standby_has_the_period_of_its_queue(start_cluster):
     source.flotilla("queue", "create", "jobs", "--retention", "4d")
     standby.flotilla("mirror", "create", "east", source.bootstrap, "--standby", "--wait", *PATIENCE)
     eventually("the copy has the period", lambda: settings(standby, "jobs")[3] == 345600000, 120)
-    source.flotilla("queue", "config", "jobs", "--retention", "14d")
+    source.flotilla("queue", "config", "jobs", "--retention", "never")
     eventually("the copy has no period", lambda: settings(standby, "jobs")[3] is None, 120)

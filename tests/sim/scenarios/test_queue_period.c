@@ -140,6 +140,36 @@ TEST(an_upgrade_changes_no_period_and_deletes_no_unfinished_message)
     end();
 }
 
+TEST(after_an_upgrade_retention_ms_deletes_no_waiting_message)
+{
+    begin_at_level_6();
+    upgrade();
+    struct sim_operator op = { .f = cluster.f, .admin = cluster.admin };
+    for (size_t i = 0; i < QUEUES;
+         i++) /* "history" keeps finished messages, and has no newer form */
+        assert_int_equal(operator_runs(&op, "topic config %s --set retention.ms=1 --yes",
+                                       queues[i]) != 0,
+                         strcmp(queues[i], "history") == 0);
+    for (size_t i = 0; i < QUEUES; i++) assert_int_equal(records_in_log(queues[i]), 1);
+    assert_int_equal(attribute("daily", "MessageRetentionPeriod"), 86400);
+    end();
+}
+
+TEST(an_explicit_period_of_14_days_expires_messages_and_the_default_does_not)
+{
+    begin_at_level_6();
+    upgrade();
+    set_period("daily", "1209600");
+    set_period("limited", "");
+    flotilla_run(cluster.f, SETTLE_MS);
+    sim_wall_jump(flotilla_sim(cluster.f), 13 * INT64_C(86400000));
+    assert_int_equal(records_in_log("daily"), 1);
+    sim_wall_jump(flotilla_sim(cluster.f), 2 * INT64_C(86400000));
+    assert_int_equal(records_in_log("daily"), 0);
+    assert_int_equal(records_in_log("endless") + records_in_log("limited"), 2);
+    end();
+}
+
 TEST(a_changed_period_keeps_no_deleted_message_and_alone_decides_the_expiry)
 {
     begin_at_level_6();

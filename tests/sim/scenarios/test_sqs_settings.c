@@ -13,7 +13,7 @@
 #include "tests/sim/cluster/sim_http.h"
 #include "tests/sim/cluster/two_clusters.h"
 
-enum { ROUNDS = 12, SETTINGS_MAX = 8, SETTLE_MS = 500 };
+enum { ROUNDS = 12, SETTINGS_MAX = 9, SETTLE_MS = 500 };
 
 static struct served_cluster cluster;
 static struct arena arena;
@@ -83,8 +83,15 @@ static const char *draw_settings(void)
     const char *group = ANY_OF("jobs.sqs", "red", "green");
     const char *settings[2 * SETTINGS_MAX + 1] = { TOPIC_QUEUE_GROUP, group },
                                             **next = settings + 2;
-    add(&next, TOPIC_QUEUE_RETENTION, ANY_OF("true", "false"));
-    add(&next, "retention.ms", ANY_OF("-1", "90500", "2400000", "9000000000"));
+    const char *is_set = ANY_OF("true", "false");
+    const char *period = ANY_OF("0", "90500", "2400000", "1209600000", "9000000000");
+    add(&next, TOPIC_QUEUE_RETENTION, is_set);
+    add(&next, TOPIC_QUEUE_PERIOD, period);
+    /* The controllers refuse a retention.ms that brokers would read as the period. */
+    add(&next, "retention.ms",
+        strcmp(is_set, "false") == 0 && strcmp(period, "0") == 0
+            ? ANY_OF("-1", "9000000000")
+            : ANY_OF("-1", "90500", "2400000", "9000000000"));
     add(&next, "retention.bytes", ANY_OF("-1", "1000000000"));
     add(&next, "segment.ms", ANY_OF("600000", "86400000"));
     add(&next, SQS_SETTING_VISIBILITY, ANY_OF("900", "30000"));

@@ -96,7 +96,8 @@ static int add_attributes(struct cli *cli, struct brokers *b, const json_t *row,
     if (add_choices(cli, is_fifo, out) != CLI_DONE) return CLI_USAGE;
     for (const struct duration_attribute *d = durations; d < durations + DURATIONS; d++) {
         int64_t ms = args_number(args, d->option, -1);
-        if (ms < 0) continue;
+        if (ms == INT64_MAX && row != NULL) json_object_set_new(out, d->attribute, json_string(""));
+        if (ms < 0 || ms == INT64_MAX) continue;
         if (ms % 1000 != 0) return cli_fail(cli, CLI_USAGE, "--%s takes whole seconds", d->option);
         json_object_set_new(out, d->attribute, json_sprintf("%" PRId64, ms / 1000));
     }
@@ -180,6 +181,13 @@ int run_queue_create(struct cli *cli, const struct args *args)
 
 /* ---- showing ---- */
 
+/* SQS reports its longest period also for a queue that has a longer one, or none (-1). */
+static int64_t longest_period_ms(struct cli *cli, struct brokers *b, const char *name)
+{
+    struct topic_config config = group_queues_config(cli, b, slice_of_text(name));
+    return config.role.kind == TOPIC_QUEUE ? topic_config_expiry_ms(&config) : SQS_PERIOD_MAX_MS;
+}
+
 /* Sets the attributes in *tree, and adds their lines to *text. */
 static int describe_attributes(struct cli *cli, struct brokers *b, json_t *tree, const char **text)
 {
@@ -196,10 +204,10 @@ static int describe_attributes(struct cli *cli, struct brokers *b, json_t *tree,
     for (const struct duration_attribute *d = durations; d < durations + DURATIONS; d++) {
         const char *seconds = queue_text(json_object_get(response, "Attributes"), d->attribute);
         int64_t ms = seconds != NULL ? 1000 * (int64_t)strtol(seconds, NULL, 10) : 0;
-        bool is_never = ms == SQS_PERIOD_MAX_MS;
-        json_object_set_new(tree, d->key, show_id(is_never ? -1 : ms));
+        if (ms == SQS_PERIOD_MAX_MS) ms = longest_period_ms(cli, b, name);
+        json_object_set_new(tree, d->key, show_id(ms));
         *text = arena_printf(&cli->arena, "%s%-20s%s\n", *text, d->label,
-                             is_never ? "until finished" : duration_of(ms).text);
+                             ms < 0 ? "until finished" : duration_of(ms).text);
     }
     for (const struct choice_attribute *c = choices; c < choices + CHOICES; c++) {
         const char *value = queue_text(json_object_get(response, "Attributes"), c->attribute);
@@ -247,9 +255,9 @@ static int show(struct cli *cli, struct brokers *b, const json_t *row, const cha
 /* A shorter period deletes the older messages at the next retention check. */
 static bool confirm_expiry(struct cli *cli, const json_t *row)
 {
-    int64_t period_ms = args_number(cli->args, "retention", SQS_PERIOD_MAX_MS);
+    int64_t period_ms = args_number(cli->args, "retention", INT64_MAX);
     int64_t age_ms = json_integer_value(json_object_get(row, "oldest_age_ms"));
-    if (period_ms == SQS_PERIOD_MAX_MS || age_ms <= period_ms) return true;
+    if (age_ms <= period_ms) return true;
     cli_warn(cli, "the oldest message has waited %s; all that are older than %s expire",
              duration_of(age_ms).text, duration_of(period_ms).text);
     return args_is_dry_run(cli->args) || confirm(cli, "Let them expire?");

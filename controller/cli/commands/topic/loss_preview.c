@@ -3,7 +3,6 @@
 #include <inttypes.h>
 
 #include "common/base/assert.h"
-#include "common/config/queue_period.h"
 #include "common/config/topic_role.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/topic_status.h"
@@ -185,11 +184,6 @@ static bool read_configs(struct cli *cli, struct brokers *b, const char *topic,
         if (option_of(change, i) != NULL)
             topic_config_apply(after, slice_of_text(option_of(change, i)->name),
                                value_after(now, change, i));
-    struct queue_period_change period = { 0 };
-    for (uint32_t i = 0; change->type == CONFIG_RESOURCE_TOPIC && i < change->configs.n; i++)
-        queue_period_note(&period, change->configs.at[i].name,
-                          change->configs.at[i].operation == OPERATION_SET);
-    (void)queue_period_carry_over(period, before, after);
     topic_role_resolve(before, (struct uuid){ 0 }, SLICE_NULL, false);
     topic_role_resolve(after, (struct uuid){ 0 }, SLICE_NULL, false);
     return true;

@@ -99,9 +99,21 @@ TEST(from_level_7_the_period_is_a_setting_of_its_own_and_replaces_the_older_form
     assert_string_equal(store("MessageRetentionPeriod", "60", NULL),
                         "flotilla.queue.retention=true flotilla.queue.period.ms=60000 ");
     assert_string_equal(
-        store("MessageRetentionPeriod", "1209600", &older),
+        store("MessageRetentionPeriod", "", &older),
         "flotilla.queue.retention=true flotilla.queue.period.ms= retention.ms= segment.ms= ");
     assert_non_null(strstr(store("MessageRetentionPeriod", "60", &adopted), "retention.ms=60000"));
+    level = FEATURE_LEVEL_6;
+}
+
+TEST(an_explicit_longest_period_is_stored_also_for_a_queue_that_reads_so_already)
+{
+    struct cluster_topic endless = plain_topic(3600000), adopted = plain_topic(3600000);
+    const char *expected = "flotilla.queue.retention=true flotilla.queue.period.ms=1209600000 ";
+    endless.config.has_queue_retention = true;
+    level = FEATURE_LEVEL_7;
+    assert_string_equal(store("MessageRetentionPeriod", "1209600", NULL), expected);
+    assert_string_equal(store("MessageRetentionPeriod", "1209600", &endless), expected);
+    assert_string_equal(store("MessageRetentionPeriod", "", &adopted), "retention.ms=-1 ");
     level = FEATURE_LEVEL_6;
 }
 
