@@ -4,6 +4,7 @@
 
 #include "broker/metadata/cluster_defaults.h"
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 #include "common/config/internal_topic.h"
 #include "common/rpc/authorize.h"
 #include "common/rpc/service.h"
@@ -132,7 +133,9 @@ static void create(struct auto_create *a, struct slice name, const struct reques
     if (is_running(a, name) || auto_create_is_busy(a)) return;
     struct creation *c = creation_new(a, name, asked_by);
     c->is_tiered = source != NULL && source->is_tiered;
-    c->has_queue_retention = source != NULL && source->has_queue_retention;
+    c->has_queue_retention =
+        source != NULL &&
+        (source->has_queue_retention || cluster_feature_level(a->cluster) >= FEATURE_LEVEL_5);
     c->body = encode_create(c);
     ask_start(a->client, &c->ask);
 }

@@ -65,6 +65,13 @@ static struct wait_facts measure(const struct scan *scan, const struct partition
     return w;
 }
 
+/* Dead letters are expected to wait, so they are listed only before they expire. */
+static int64_t dead_letter_limit_ms(const struct wait_facts *w, const struct topic_config *topic)
+{
+    if (w->limit_ms < 0 || topic_config_expiry_ms(topic) < 0) return -1;
+    return group_lag_limit_ms(&(struct group_config){ 0 }, INT64_MAX, topic);
+}
+
 /* Returns whether it is listed. Otherwise only the wait is set. */
 static bool examine(struct scan *scan, const struct partition *p, struct slice group,
                     struct share_delivery *d, struct unattended_queue *q)
@@ -73,7 +80,7 @@ static bool examine(struct scan *scan, const struct partition *p, struct slice g
     q->wait = measure(scan, p, group, d);
     if (spec->config.is_dead_letter_topic ||
         (wait_is_over_limit(&q->wait) && gets_dead_letters(scan, spec)))
-        q->wait.limit_ms = -1;
+        q->wait.limit_ms = dead_letter_limit_ms(&q->wait, &spec->config);
     if (!wait_is_over_limit(&q->wait)) return false;
     /* The offset may be that of a transaction marker. */
     if (d != NULL) (void)share_survey_start(d, SHARE_SURVEY_SCRAPE_BYTES, NULL);

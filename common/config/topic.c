@@ -316,8 +316,8 @@ static const struct row rows[] = {
         "Time from the append of a half message to its first check request.", 1, STAGING_TIME_MAX_MS } },
     { .option = { STAGING_CHECK_INTERVAL_MAX_MS, TOPIC_OPTION_LONG, "120000", NULL, TOPIC_OPTION_HONOURED,
         "The time between check requests doubles from 5 seconds up to this value.", 1, STAGING_TIME_MAX_MS } },
-    { .option = { STAGING_CHECK_MAX, TOPIC_OPTION_INT, "15", NULL, TOPIC_OPTION_HONOURED,
-        "Check requests after which an undecided half message expires.", 0, 10000 } },
+    { .option = { STAGING_CHECK_MAX, TOPIC_OPTION_INT, "-1", NULL, TOPIC_OPTION_HONOURED,
+        "Check requests after which an undecided half message expires. -1 means no limit.", -1, 10000 } },
     { .option = { STAGING_CHECK_TOPIC, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
         .help = "Topic that receives check requests. Without one, Produce rejects half messages." } },
     { .option = { STAGING_DELAY_MAX_MS, TOPIC_OPTION_LONG, "3456000000", NULL, TOPIC_OPTION_HONOURED,
@@ -681,6 +681,7 @@ int32_t topic_value_feature_level(const struct topic_option *option, const char 
      * value has no effect. */
     struct topic_config c = topic_config_default();
     topic_config_apply(&c, slice_of_text(option->name), slice_of_text(value));
+    if (is_named(option, STAGING_CHECK_MAX) && strcmp(value, "-1") == 0) return FEATURE_LEVEL_8;
     if (is_named(option, TOPIC_QUEUE_PERIOD) || is_named(option, TOPIC_QUEUE_DEDUPLICATE) ||
         is_named(option, SQS_SETTING_CONTENT_DEDUP) || is_named(option, SQS_SETTING_DEDUP_SCOPE) ||
         is_named(option, SQS_SETTING_THROUGHPUT_LIMIT))

@@ -97,9 +97,9 @@ static void add_expired(struct problems *ps, const struct queue *q)
         return;
     if (q->sqs_name != NULL) {
         remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "add workers");
-        remedy_run(ps, &(struct remedy_command){ "choose the longest retention period",
+        remedy_run(ps, &(struct remedy_command){ "keep each message until it is deleted",
                                                  "queue config", .operands = { q->sqs_name },
-                                                 .options = { "--sqs", "--retention", "14d" } });
+                                                 .options = { "--sqs", "--retention", "never" } });
         return;
     }
     remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "add workers, or raise the topic's retention");

@@ -96,9 +96,11 @@ static bool take_value(struct parsing *p, const struct option *o, const char *te
                           o->min, o->max);
         break;
     case OPTION_DURATION:
-        if (strcmp(text, "never") == 0 && strcmp(o->value, "DURATION|never") == 0)
-            given.number = o->max;
-        else if (!duration_parse(text, &given.number))
+        if (strcmp(text, "never") == 0 && strcmp(o->value, "DURATION|never") == 0) {
+            given.number = INT64_MAX;
+            break;
+        }
+        if (!duration_parse(text, &given.number))
             return refuse(p,
                           "--%s: '%s' is not a valid duration; write it as in 500ms, 30s, 5m or 1h",
                           o->name, text);

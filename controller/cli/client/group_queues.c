@@ -91,6 +91,13 @@ bool group_queues_is_unprotected(struct cli *cli, struct brokers *b, struct slic
     return setting != NULL && setting->source != SOURCE_TOPIC;
 }
 
+bool group_queues_has_default_retention(struct cli *cli, struct brokers *b, struct slice topic)
+{
+    const struct describe_configs_config *time = setting_of(cli, b, topic, "retention.ms");
+    return time != NULL && time->source != SOURCE_TOPIC &&
+           group_queues_is_unprotected(cli, b, topic);
+}
+
 bool group_queues_is_plain_topic(struct cli *cli, struct brokers *b, struct slice topic)
 {
     const struct describe_configs_config *group = setting_of(cli, b, topic, TOPIC_QUEUE_GROUP);

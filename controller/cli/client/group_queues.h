@@ -13,6 +13,8 @@ struct topic_config group_queues_config(struct cli *cli, struct brokers *b, stru
 bool group_queues_keeps_jobs(struct cli *cli, struct brokers *b, struct slice topic);
 /* Whether the topic is known to set neither value of it, so that no queue moves a job there. */
 bool group_queues_is_unprotected(struct cli *cli, struct brokers *b, struct slice topic);
+/* Whether it is also known to have no retention.ms of its own. */
+bool group_queues_has_default_retention(struct cli *cli, struct brokers *b, struct slice topic);
 
 enum queue_use {
     QUEUES_NONE,     /* no topic has queue retention */

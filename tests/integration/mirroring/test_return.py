@@ -159,7 +159,7 @@ def test_return_loses_no_job_that_only_the_primary_has_redriven(east, west, tmp_
 
     groups = {name: name for name in ("jobs", "excluded", "watched", "gone", "expired", "late")}
     for name in groups:
-        east.flotilla("topic", "create", name, "--partitions", 1, "--wait")
+        east.flotilla("topic", "create", name, f"dlq.{name}", "--partitions", 1, "--wait")
         east.flotilla("group", "config", name, f"--dead-letters=dlq.{name}", "--set=share.auto.offset.reset=earliest")
     east.flotilla("topic", "config", "dlq.watched", "--set=flotilla.queue.retention=true")
     east.flotilla("group", "reset", "late", "late", "--share", "--to", "beginning", "--yes")

@@ -106,12 +106,13 @@ def test_a_dead_letter_topic_that_the_command_creates_keeps_its_jobs(cluster):
     assert setting(cluster, "dlq.named", KEEPS) == "true"
 
 
-def test_only_a_group_that_reads_a_queue_gets_a_dead_letter_topic_with_queue_retention(cluster):
+def test_every_new_dead_letter_topic_has_queue_retention_and_only_a_queue_needs_it(cluster):
     create(cluster, "read")
     cluster.flotilla("group", "reset", "reader", "read", "--share", "--to", "beginning")
-    for group, is_kept in (("reader", True), ("unrelated", False)):
+    for group in ("reader", "other"):
         cluster.flotilla("group", "config", group, "--dead-letters", f"dlq.{group}")
-        assert (KEEPS in cluster.flotilla("topic", "config", f"dlq.{group}")) == is_kept
+        assert KEEPS in cluster.flotilla("topic", "config", f"dlq.{group}")
+    cluster.flotilla("topic", "create", "dlq.unrelated", "--wait")
     done = cluster.run("group", "config", "reader", "--dead-letters", "dlq.unrelated")
     assert "warning: topic dlq.unrelated has ordinary retention" in done.stderr
     assert not cluster.run("group", "config", "reader", "--dead-letters", "dlq.reader").stderr

@@ -12,6 +12,7 @@
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/incremental_alter_configs.h"
 #include "tests/lib/c/test.h"
+#include "tests/sim/cluster/blocking_client.h"
 #include "tests/sim/cluster/restore_story.h"
 #include "tests/sim/cluster/share_admin.h"
 #include "tests/sim/cluster/share_consumer.h"
@@ -699,10 +700,14 @@ TEST(expired_half_message_cannot_be_committed_after_a_switch)
                                 SETTINGS(STAGING_CHECK_AFTER_MS, "100", STAGING_CHECK_MAX, "0"));
     const char *half = stage(SOURCE, "half", HEADER_HALF, "shop");
     await_end(SOURCE, "checks", 1);
-    stage(SOURCE, NULL, HEADER_COMMIT, half);
     start_mirror("", "");
     switch_to(TARGET, ALTER_MIRROR_ACTION_PROMOTE);
     expect_jobs_after(TARGET, 2000, "");
+    struct staged_record commit = { .headers = { { HEADER_COMMIT, half } } };
+    int64_t offset;
+    assert_int_equal(blocking_produce(TARGET->client, "later", 0,
+                                      staged_batch_new(&commit, 1, RECORD_BATCH_PLAIN), &offset),
+                     KAFKA_INVALID_RECORD);
 }
 
 TEST(copy_of_many_timers_spills_and_grows_with_its_target)

@@ -255,6 +255,7 @@ TEST(a_redrive_reaches_only_its_group_also_when_the_original_is_gone)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    RUN("topic create dlq.t --partitions 1 --wait"); /* without queue retention */
     RUN("group config g --dead-letters dlq.t");
     reject_new(s, &a, 0, "ab");
     delete_below(s, 2);
@@ -637,6 +638,7 @@ TEST(the_group_of_redrives_repeats_them_only_after_a_reset)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
+    RUN("topic create dlq.t --partitions 1 --wait"); /* without queue retention */
     RUN("group config g --dead-letters dlq.t");
     reject_new(s, &a, 0, "a");
     RUN("queue redrive g");

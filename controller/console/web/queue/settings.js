@@ -40,7 +40,7 @@ function fieldsOf(s) {
     ...common,
     ["visibility-timeout", "Visibility timeout", durationText(s.visibility_timeout_ms ?? 0), "How long a received message stays hidden"],
     ["delay", "Delay", durationText(s.delay_ms ?? 0), "Of each new message, up to 15m"],
-    ["retention", "Retention", s.retention_ms ? durationText(s.retention_ms) : "", "Older messages expire. Empty or 14d: never"],
+    ["retention", "Retention", s.retention_ms ? durationText(s.retention_ms) : "", "Older messages expire. Empty: never"],
   ];
 }
 
@@ -54,7 +54,7 @@ function optionsOf(s, values) {
     if (value === before) continue;
     if (value) options[option] = value;
     else if (option === "dead-letters") options["no-dead-letters"] = true;
-    else if (option === "retention") options.retention = "14d";
+    else if (option === "retention") options.retention = "never";
   }
   return options;
 }
