@@ -26,7 +26,7 @@
 #define SQS_LIMIT_PER_QUEUE "perQueue"
 #define SQS_LIMIT_PER_GROUP "perMessageGroupId"
 
-/* SQS has no value for "never", so its longest retention period stands for that. */
+/* SQS has no value for "never", so a queue without a period reports this one. */
 enum { SQS_PERIOD_MAX_MS = 14 * 24 * 3600 * 1000 };
 /* Only whole segments expire, so a period comes with this fraction of it as segment.ms. */
 enum { SQS_SEGMENTS_PER_PERIOD = 4 };

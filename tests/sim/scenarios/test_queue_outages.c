@@ -116,10 +116,14 @@ static int16_t decide(const char *header, uint64_t offset)
 {
     char id[STAGED_ID_SIZE];
     struct staged_record r = { .headers = { { header, staged_id_text(0, offset, id) } } };
-    int64_t command_offset;
-    flotilla_run(s->f, 1000);
-    return blocking_produce(s->k, "outbox", 0, staged_batch_new(&r, 1, RECORD_BATCH_PLAIN),
-                            &command_offset);
+    int16_t error =
+        KAFKA_NO_ANSWER; /* the first request after a restart finds its connection closed */
+    for (int tries = 0; error == KAFKA_NO_ANSWER && tries < 5; tries++) {
+        flotilla_run(s->f, 1000);
+        error =
+            blocking_produce(s->k, "outbox", 0, staged_batch_new(&r, 1, RECORD_BATCH_PLAIN), NULL);
+    }
+    return error;
 }
 
 static void outlast_the_checks(void *arg, uint64_t seed)
@@ -127,7 +131,7 @@ static void outlast_the_checks(void *arg, uint64_t seed)
     enum { CHECKS = 20 };
     begin(seed);
     stage_halves();
-    flotilla_run(s->f, 6000);
+    flotilla_run(s->f, 36000); /* by then, the brokers have stored the times of arrival */
     let_pass(10 * (int64_t)MINUTE_MS);
     assert_false(is_listed("outbox"));
     for (int round = 0; round < CHECKS + 5; round++) {
@@ -136,8 +140,10 @@ static void outlast_the_checks(void *arg, uint64_t seed)
         if (fault == 0) fill_disks_briefly();
         if (fault == 1) restart_leader("outbox");
     }
-    if (!is_listed("outbox") || count_copies("checks") < (size_t)CHECKS * HALVES)
-        fail_msg("Q30: the undecided messages are not listed, or not asked about");
+    flotilla_run(s->f, 10000); /* for an election */
+    size_t checks = count_copies("checks") / HALVES;
+    if (checks < CHECKS) fail_msg("Q30: each message has had only %zu checks", checks);
+    if (!is_listed("outbox")) fail_msg("Q30: the undecided messages are not listed");
     RUN("group config outbox --lag-limit 25h");
     assert_false(is_listed("outbox"));
     RUN("group config outbox --lag-limit default");
