@@ -9,6 +9,7 @@
 #include "common/rpc/authorize.h"
 #include "common/rpc/gate.h"
 #include "common/rpc/service.h"
+#include "common/security/access.h"
 #include "common/security/copy_path.h"
 
 /* One path, while its owner is checked. */
@@ -16,6 +17,8 @@ struct path {
     struct authorizer *authorizer;
     struct copy_owner owner;
     struct authorizer_client client;
+    enum copy_path_kind kind;
+    const struct acl_set *acls; /* NULL for a redrive, which stays the act of its caller */
     char detail[2 * LIMIT_TOPIC_NAME + 32];
 };
 
@@ -40,39 +43,48 @@ static struct slice dead_letter_owner(const struct forwarder *f, struct slice gr
 }
 
 static void path_init(struct path *x, const struct forwarder *f, enum copy_path_kind kind,
-                      struct slice owner)
+                      struct slice owner, bool is_redrive)
 {
     const struct authenticator *authenticator = gate_authenticator(service_gate(f->opts.service));
+    const struct access *access = cluster_access(f->opts.cluster);
     bool is_known = copy_owner_parse(owner, &x->owner);
     x->authorizer = service_authorizer(f->opts.service);
+    x->kind = kind;
+    x->acls = is_redrive || access == NULL ? NULL : access_acls(access);
     x->client = (struct authorizer_client){
         .principal = &x->owner.principal,
         .ip = &x->owner.ip,
-        .is_locked_out = !is_known || authenticator_denies(authenticator, &x->owner.user),
+        .is_locked_out =
+            !is_known ||
+            authenticator_denies(authenticator, is_redrive ? &x->owner.user : &x->owner.principal),
         .api = copy_path_type(kind)->name,
         .restrictions = x->owner.restrictions,
     };
 }
 
-static bool owner_may(const struct path *x, enum acl_operation operation, struct slice topic)
+static bool owner_may(struct path *x, enum acl_operation operation, struct slice source,
+                      struct slice target)
 {
     struct authorizer_action action = { .operation = operation,
                                         .resource_type = ACL_RESOURCE_TOPIC,
-                                        .resource_name = topic };
+                                        .resource_name =
+                                            operation == ACL_OP_READ ? source : target };
+    x->client.restrictions =
+        copy_owner_restrictions(&x->owner, x->acls, x->kind, operation, source, target);
     return authorizer_check(x->authorizer, &x->client, &action);
 }
 
 static bool may_copy(const struct forwarder *f, enum copy_path_kind kind, struct slice owner,
-                     const struct cluster_topic *source, struct slice target)
+                     bool is_redrive, const struct cluster_topic *source, struct slice target)
 {
     struct path x;
     if (slice_is_null(owner)) return true;
-    path_init(&x, f, kind, owner);
+    path_init(&x, f, kind, owner, is_redrive);
     snprintf(x.detail, sizeof x.detail, "copy from %s to %.*s", source->name, (int)target.n,
              (const char *)target.at);
     x.client.detail = x.detail;
-    return owner_may(&x, ACL_OP_READ, slice_of_text(source->name)) &&
-           owner_may(&x, ACL_OP_WRITE, target);
+    return owner_may(&x, ACL_OP_READ, slice_of_text(source->name), target) &&
+           owner_may(&x, ACL_OP_WRITE, slice_of_text(source->name), target);
 }
 
 static bool may_copy_staged(const struct forwarder *f, const struct cluster_topic *source,
@@ -81,7 +93,7 @@ static bool may_copy_staged(const struct forwarder *f, const struct cluster_topi
     enum copy_path_kind kind = slice_equal(target, slice_of_text(source->staging_target))
                                    ? COPY_PATH_DELIVERY
                                    : COPY_PATH_CHECK_REQUESTS;
-    return may_copy(f, kind, topic_entry(source, copy_path_type(kind)->owner_entry), source,
+    return may_copy(f, kind, topic_entry(source, copy_path_type(kind)->owner_entry), false, source,
                     target);
 }
 
@@ -102,12 +114,12 @@ bool forward_access_allows(const struct forwarder *f, struct partition *p,
         cluster_topic_by_id(f->opts.cluster, partition_spec(p)->id.topic_id);
     if (source == NULL) return false; /* its settings have not arrived yet */
     if (type->owner_of != NULL)
-        return may_copy(f, COPY_PATH_DEAD_LETTERS, type->owner_of(intent->context), source,
+        return may_copy(f, COPY_PATH_DEAD_LETTERS, type->owner_of(intent->context), true, source,
                         intent->target);
     if (type->group_of == NULL && delivers_to_its_queue(f, source, intent->target)) return true;
     if (type->group_of == NULL) return may_copy_staged(f, source, intent->target);
     struct slice owner = dead_letter_owner(f, type->group_of(intent->context));
-    return may_copy(f, COPY_PATH_DEAD_LETTERS, owner, source, intent->target);
+    return may_copy(f, COPY_PATH_DEAD_LETTERS, owner, false, source, intent->target);
 }
 
 bool forward_access_owner_may(const struct forwarder *f, struct slice owner,
@@ -115,7 +127,7 @@ bool forward_access_owner_may(const struct forwarder *f, struct slice owner,
                               struct slice name)
 {
     struct path x;
-    path_init(&x, f, COPY_PATH_DEAD_LETTERS, owner);
+    path_init(&x, f, COPY_PATH_DEAD_LETTERS, owner, true);
     x.client.detail = "redrive";
     struct authorizer_action action = { .operation = operation,
                                         .resource_type = type,
@@ -128,12 +140,12 @@ bool forward_access_may_create(const struct forwarder *f, struct slice group_id,
     struct path x;
     struct slice owner = dead_letter_owner(f, group_id);
     if (slice_is_null(owner)) return true;
-    path_init(&x, f, COPY_PATH_DEAD_LETTERS, owner);
+    path_init(&x, f, COPY_PATH_DEAD_LETTERS, owner, false);
     struct authorizer_action on_cluster = { .operation = ACL_OP_CREATE,
                                             .resource_type = ACL_RESOURCE_CLUSTER,
                                             .resource_name = slice_of_text(ACL_CLUSTER_NAME) };
     return authorizer_decide(x.authorizer, &x.client, &on_cluster).verdict == AUTHORIZER_GRANTED ||
-           owner_may(&x, ACL_OP_CREATE, topic);
+           owner_may(&x, ACL_OP_CREATE, SLICE_NULL, topic);
 }
 
 /* A producer needs no Allow on the target, which the owner's permission covers. A Deny still holds. */
@@ -160,8 +172,12 @@ const char *forward_access_refuse_staging(const struct forwarder *f, const struc
     if (delivers_to_its_queue(f, t, target) &&
         request_may_quietly(r, ACL_OP_WRITE, ACL_RESOURCE_TOPIC, target))
         return NULL;
-    if (!may_copy_staged(f, t, target))
-        return "The owner of this staging topic may no longer read it or write to its target. See "
-               "`flotilla acl paths`.";
-    return NULL;
+    if (may_copy_staged(f, t, target)) return NULL;
+    struct path x;
+    path_init(&x, f, COPY_PATH_DELIVERY,
+              topic_entry(t, copy_path_type(COPY_PATH_DELIVERY)->owner_entry), false);
+    if (x.client.is_locked_out && x.owner.principal.kind != PRINCIPAL_ANONYMOUS)
+        return "The owner of this staging topic is in deny_principals. See `flotilla acl paths`.";
+    return "The owner of this staging topic may no longer read it or write to its target. See "
+           "`flotilla acl paths`.";
 }

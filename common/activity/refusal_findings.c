@@ -96,7 +96,7 @@ static const char *denial_reason(struct problems *ps, const struct refusal *r,
     if (now.rule == NULL) return "no ACL allows it";
     acl_binding_text(now.rule, rule);
     if (now.is_presumed)
-        return problems_text(ps, "the groups of its token are unknown, so the ACL \"%s\" binds it",
+        return problems_text(ps, "the ACL \"%s\" may name it, and it has no Allow of its own",
                              rule);
     return problems_text(ps, "the ACL \"%s\" forbids it", rule);
 }

@@ -7,7 +7,9 @@ static enum name_mistake mistake_of(const struct config *c, const char *principa
     const struct config_security *s = config_security(c);
     const char *name = strchr(principal, ':') + 1;
     enum name_mistake mistake = name_mistake_of_user(slice_of_text(name), why);
-    if (mistake != NAME_PLAUSIBLE || strncmp(name, "CN=", 3) != 0 ||
+    if (mistake != NAME_PLAUSIBLE ||
+        (strncmp(name, "CN=", 3) != 0 && strncmp(name, "O=", 2) != 0 &&
+         strncmp(name, "OU=", 3) != 0) ||
         s->tls.principal == CONFIG_TLS_PRINCIPAL_DN)
         return mistake;
     err_set(why, "a certificate's user is named by the CN alone, unless tls.principal is dn");
@@ -22,10 +24,9 @@ static bool check_list(struct config *c, const char *key, struct err *err)
         char where[CONFIG_WHERE_SIZE];
         struct err why;
         enum name_mistake mistake = mistake_of(c, list->item[i], &why);
-        /* A Deny binds a user in any spelling, and each one of a list. */
-        bool binds =
-            strcmp(key, "deny_principals") == 0 &&
-            (strchr(list->item[i], '=') != NULL || strncmp(list->item[i], "User:", 5) == 0);
+        /* A Deny binds a subject in any spelling, and its common name. */
+        bool binds = strcmp(key, "deny_principals") == 0 &&
+                     strcasestr(list->item[i], "CN") != NULL && strchr(list->item[i], '=') != NULL;
         if (mistake == NAME_DOUBTFUL && !binds)
             config_warn(c, "a principal may match no client key=%s principal=\"%s\" reason=\"%s\"",
                         key, list->item[i], why.text);

@@ -252,8 +252,8 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     /* It has no feature level, because a rolling upgrade must stop before it reaches the brokers. */
     [PROBLEM_DENY_STOPS_STAGING] = {
         "deny_stops_staging", PROBLEM_SEVERITY_ERROR, "cluster",
-        .meaning = "A Deny binds the token's user who set a staging topic's target, so the topic rejects its producers.",
-        .remedy = "Have a user without that Deny repeat the setting.",
+        .meaning = "A Deny binds the token's user who set a staging topic's target, or its owner is locked out, so the topic rejects its producers.",
+        .remedy = "Have another user repeat the setting.",
         .page = "operations/users-and-acls.md",
     },
 

@@ -9,7 +9,6 @@
 #include "common/oauth/oauth.h"
 #include "common/rpc/gate.h"
 #include "common/security/authorizer.h"
-#include "common/security/deny_match.h"
 
 static const char *const MODES[] = {
     [CONFIG_AUTHORIZATION_OFF] = "authorization=off",
@@ -37,7 +36,8 @@ bool node_security_lists_as_denied(const struct node *n, const struct principal 
 {
     const struct config_principals *denied = &n->security_config->deny_principals;
     for (size_t i = 0; i < denied->count; i++) {
-        if (deny_binds(denied->item[i], principal)) return true;
+        if (authorizer_locks_out(service_authorizer(n->service), denied->item[i], principal))
+            return true;
     }
     return false;
 }

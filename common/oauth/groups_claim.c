@@ -83,7 +83,7 @@ static bool collect(const json_t *claim, const char *separator, struct names *na
 {
     const char *text = json_string_value(claim);
     if (text != NULL && looks_like_array(text)) return false;
-    if (text != NULL && separator != NULL && separator[0] != '\0')
+    if (text != NULL && separator != NULL)
         split(text, separator, names);
     else if (text != NULL)
         ARRAY_APPEND(&names->all, slice_of_text(text));
@@ -100,6 +100,7 @@ static bool collect(const json_t *claim, const char *separator, struct names *na
 const char *groups_claim_read(struct slice payload, const char *path, const char *separator,
                               struct buf **groups)
 {
+    if (separator != NULL && separator[0] == '\0') separator = NULL;
     /* The outermost name is the path up to any of its dots, or the whole path. */
     ARRAY_OF(char *) picked = { 0 };
     ARRAY_APPEND(&picked, strdup("_claim_names"));
@@ -124,7 +125,7 @@ const char *groups_claim_read(struct slice payload, const char *path, const char
     else if (!find_claim(claims, path, &claim) || !collect(claim, separator, &names))
         why = MALFORMED;
     else if (!group_list_build(names.all.at, names.all.n, slice_of_text(json_string_value(claim)),
-                               groups))
+                               separator != NULL, groups))
         why = "the token has more than 2048 groups";
     ARRAY_FREE(&names.all);
     json_decref(claims);

@@ -8,7 +8,7 @@
  * one string is split at `separator`, unless that is NULL or empty.
  *
  * Returns NULL and sets *groups to a list of common/security/group_list.h, which is NULL if the claim is
- * empty. If any group cannot be read, it returns a static reason instead, because a Deny could name
+ * an empty array. If any group cannot be read, it returns a static reason instead, because a Deny could name
  * that group. */
 const char *groups_claim_read(struct slice payload, const char *path, const char *separator,
                               struct buf **groups);

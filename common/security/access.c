@@ -202,6 +202,11 @@ static void delete_keys_without_user(struct access *a)
     free(rows);
 }
 
+static bool has_password(void *arg, struct slice user)
+{
+    return access_has_user(arg, user);
+}
+
 static void put_credential(struct access *a, const struct stored_credential *row)
 {
     struct credential credential = { .row = *row };
@@ -319,6 +324,7 @@ struct access *access_new_empty(void)
                           .quotas = quota_table_new(),
                           .listing = calloc(1, sizeof *a->listing) };
     ASSERT(a->listing != NULL && acl_set_new(NULL, 0, &a->acls, NULL) == STATUS_OK);
+    acl_set_know_passwords(a->acls, has_password, a);
     return a;
 }
 

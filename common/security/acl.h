@@ -141,7 +141,7 @@ struct acl_decision {
     bool is_allowed;
     /* The binding that decided, valid until the set changes. NULL if none matched, which denies. */
     const struct acl_binding *rule;
-    bool is_presumed; /* the rule denies a group, and the caller's groups are unknown */
+    bool is_presumed; /* the rule is a Deny that only possibly names the caller */
     bool is_own;      /* it is allowed, and an Allow names this very user */
 };
 
@@ -164,6 +164,14 @@ uint64_t acl_set_changes(const struct acl_set *set);
 /* For a user or an entry of group_list.h. False only if no binding applies because of it. With
  * `is_deny_only`, Allows do not count. */
 bool acl_set_may_name(const struct acl_set *set, struct slice name, bool is_deny_only);
+/* A user with a stored password is known by exactly its name, so a Deny in another spelling is only possibly
+ * meant for it. Without this call, no user has one. `user` lacks the "User:". */
+typedef bool acl_has_password_cb(void *arg, struct slice user);
+void acl_set_know_passwords(struct acl_set *set, acl_has_password_cb *has_password, void *arg);
+bool acl_set_has_password(const struct acl_set *set, struct slice principal);
+/* Whether a binding has exactly this principal. Unless `deny` is NULL, only an Allow that overlaps it counts. */
+bool acl_set_names(const struct acl_set *set, struct slice principal,
+                   const struct acl_binding *deny);
 
 enum { ACL_SET_LEVELS_MAX = 8 };
 
@@ -182,11 +190,12 @@ size_t acl_set_count_matches(const struct acl_set *set, const struct acl_filter 
 /* A matching Deny wins over any Allow. An Allow of Read, Write, Delete or Alter also allows
  * Describe, and an Allow of AlterConfigs also allows DescribeConfigs. A Deny implies nothing.
  *
- * If the caller's groups are unknown, every group's Deny binds it, unless an Allow for this request
- * names that very user. So does the Deny for a path such as /x, if it has groups and none has a slash:
- * their parents are unknown.
+ * A Deny that only possibly names the caller (deny_match.h) binds it unless an Allow for this request names that
+ * very user. Every group's Deny is such a one if the caller's groups are unknown. So is the Deny for a path such
+ * as /x, if the caller has groups and none begins with a slash: their parents are unknown.
  *
- * A Deny for a topic also binds the staging topic and the groups that are named after it (queue_names.h). */
+ * A Deny for a topic also binds the staging topic that is named after it, and changes of the groups that are
+ * (queue_names.h). */
 struct acl_decision acl_set_decide(const struct acl_set *set, const struct acl_query *query);
 /* Speeds up a run of decisions for one caller to which many principals' rules apply, as in a listing. It is
  * valid for one state of one set, and for queries that differ only in operation and resource. */

@@ -3,7 +3,7 @@
  * Bindings are grouped into scopes, one for each principal and host that they name. A query visits
  * those of its principal, that principal's former spelling, User:* and its groups, each with its address
  * or *. It also visits the Denies that share a key with one of its names (deny_match.h). Hash tables
- * find them. find_candidates is the only place that matches callers with principals.
+ * find them. add_caller is the only place that matches callers with principals.
  *
  * Within a scope, the patterns of each resource type are sorted by name, and each points to the
  * longest prefixed pattern that its own name begins with. Every name that sorts between a prefix
@@ -61,16 +61,18 @@ struct subject {
     struct scope *any_host; /* may be NULL */
     struct scope *by_host;
     UT_hash_handle hh; /* keyed by the principal */
-    bool has_deny, denies_group, denies_path;
+    bool has_deny;
     const struct subject *next_denied_group;
+    const struct rule *rules;
+    size_t rules_n;
 };
 
 /* A key of a subject that has a Deny. */
 struct indexed_key {
-    struct deny_key key;
-    const struct subject *subject;
-    struct indexed_key *same;  /* the next one with this hash; only the first is in the table */
-    struct indexed_key *older; /* links all of a level */
+    uint64_t key;
+    const struct subject *subject; /* NULL for a step */
+    struct indexed_key *same;      /* the next one with this key; only the first is in the table */
+    struct indexed_key *older;     /* links all of a level */
     UT_hash_handle hh;
 };
 
@@ -94,6 +96,8 @@ struct acl_set {
     struct level *levels[ACL_SET_LEVELS_MAX]; /* the oldest and largest first */
     size_t levels_n;
     uint64_t indexed_total, changes;
+    acl_has_password_cb *has_password; /* may be NULL */
+    void *has_password_arg;
 };
 
 enum {
@@ -235,6 +239,7 @@ static struct scope *add_scope(struct level *level, const struct rule *rule)
     HASH_FIND(hh, level->by_principal, principal.at, principal.n, subject);
     if (subject == NULL) {
         subject = &level->subjects[level->subjects_n++];
+        subject->rules = rule;
         HASH_ADD_KEYPTR(hh, level->by_principal, principal.at, principal.n, subject);
         if (slice_equal_text(principal, ACL_ANY_USER)) level->any_user = subject;
     }
@@ -286,35 +291,34 @@ static struct indexed_key *find_key(const struct level *level, uint64_t hash)
 }
 
 /* The rules are sorted by principal, so the key is one of the last subject. */
-static void add_key(void *arg, const struct deny_key *key)
+static void add_key(void *arg, uint64_t key, bool is_step)
 {
     struct level *level = arg;
-    struct subject *subject = &level->subjects[level->subjects_n - 1];
-    struct indexed_key *first = find_key(level, key->hash), *added = malloc(sizeof *added);
+    struct indexed_key *first = find_key(level, key);
+    if (is_step && first != NULL) return;
+    struct indexed_key *added = malloc(sizeof *added);
     ASSERT(added != NULL);
-    *added = (struct indexed_key){ *key, subject, .older = level->newest_key };
-    subject->denies_group |= key->is_group;
-    subject->denies_path |= (key->qualifiers & DENY_FROM_ROOT) != 0;
-    if (subject->hh.keylen > level->longest_denied_bytes[key->is_group])
-        level->longest_denied_bytes[key->is_group] = subject->hh.keylen;
+    *added = (struct indexed_key){ key, is_step ? NULL : &level->subjects[level->subjects_n - 1],
+                                   .older = level->newest_key };
     level->newest_key = added;
     if (first == NULL) {
-        HASH_ADD_BYHASHVALUE(hh, level->by_key, key.hash, sizeof key->hash,
-                             (unsigned)(key->hash >> 32), added);
+        HASH_ADD_BYHASHVALUE(hh, level->by_key, key, sizeof key, (unsigned)(key >> 32), added);
     } else {
         added->same = first->same;
         first->same = added;
     }
 }
 
-static void index_deny(struct level *level, struct slice principal)
+static void index_deny(struct level *level, struct subject *subject)
 {
-    struct subject *subject = &level->subjects[level->subjects_n - 1];
-    if (subject->has_deny) return;
+    struct slice principal = subject->rules->binding->principal;
+    bool is_group = group_is_principal(principal);
     subject->has_deny = true;
-    subject->denies_group = group_is_principal(principal);
+    if (subject == level->any_user) return;
     deny_keys_of_rule(principal, add_key, level);
-    if (!subject->denies_group) return;
+    if (principal.n > level->longest_denied_bytes[is_group])
+        level->longest_denied_bytes[is_group] = principal.n;
+    if (!is_group) return;
     subject->next_denied_group = level->denied_groups;
     level->denied_groups = subject;
 }
@@ -337,7 +341,9 @@ static void build_index(struct level *level)
         if (pattern == NULL || compare_patterns(pattern->rules->binding, rule->binding) != 0)
             pattern = add_pattern(level, scope, rule);
         pattern->rules_n++;
-        if (!rule->allows) index_deny(level, rule->binding->principal);
+        struct subject *subject = &level->subjects[level->subjects_n - 1];
+        subject->rules_n++;
+        if (!rule->allows && !subject->has_deny) index_deny(level, subject);
     }
 }
 
@@ -500,6 +506,18 @@ uint64_t acl_set_changes(const struct acl_set *set)
     return set != NULL ? set->changes : 0;
 }
 
+void acl_set_know_passwords(struct acl_set *set, acl_has_password_cb *has_password, void *arg)
+{
+    set->has_password = has_password;
+    set->has_password_arg = arg;
+}
+
+bool acl_set_has_password(const struct acl_set *set, struct slice principal)
+{
+    return set != NULL && set->has_password != NULL && principal_take_prefix(&principal, "User:") &&
+           set->has_password(set->has_password_arg, principal);
+}
+
 /* ---- listing ---- */
 
 static size_t levels_of(const struct acl_set *set)
@@ -564,14 +582,35 @@ size_t acl_set_count_matches(const struct acl_set *set, const struct acl_filter 
     return count;
 }
 
+static const struct subject *find_subject(const struct level *level, struct slice principal)
+{
+    const struct subject *subject;
+    HASH_FIND(hh, level->by_principal, principal.at, principal.n, subject);
+    return subject;
+}
+
+bool acl_set_names(const struct acl_set *set, struct slice principal,
+                   const struct acl_binding *deny)
+{
+    for (size_t l = 0; l < levels_of(set); l++) {
+        const struct subject *s = find_subject(set->levels[l], principal);
+        for (size_t i = 0; s != NULL && i < s->rules_n; i++)
+            if (s->rules[i].operations != 0 &&
+                (deny == NULL ||
+                 (s->rules[i].allows && acl_binding_overlaps(s->rules[i].binding, deny))))
+                return true;
+    }
+    return false;
+}
+
 /* ---- deciding ---- */
 
 /* How the principal of some rules relates to the caller. */
 enum relation {
-    RELATION_OWN,      /* it is that very user */
-    RELATION_MEMBER,   /* it is User:* or one of the caller's groups */
-    RELATION_POSSIBLE, /* the caller may be meant, so only the Denies apply */
-    RELATION_PRESUMED, /* likewise, unless an Allow of RELATION_OWN applies */
+    RELATION_OWN,     /* it is that very user */
+    RELATION_MEMBER,  /* it is User:* or one of the caller's groups */
+    RELATION_CERTAIN, /* it is the caller in another spelling, so only the Denies apply */
+    RELATION_POSSIBLE, /* it may be the caller, so its Denies apply unless an Allow of RELATION_OWN does */
     RELATIONS
 };
 
@@ -584,7 +623,9 @@ struct candidate {
 struct candidates {
     const struct acl_set *set;
     const struct acl_query *query; /* NULL if it only matters whether there are any */
+    struct slice name;             /* the one of the caller's that is being looked up */
     bool is_any_named;
+    bool skips_possible, has_skipped;
     enum group_detail shown; /* the most that one of the caller's groups does */
     struct candidate *at;    /* `few`, or allocated */
     size_t n, capacity;
@@ -613,7 +654,7 @@ static void add_scope_of(struct candidates *found, const struct scope *scope,
 static void add_subject(struct candidates *found, const struct subject *subject,
                         enum relation relation)
 {
-    if (subject == NULL || (relation >= RELATION_POSSIBLE && !subject->has_deny)) return;
+    if (subject == NULL || (relation >= RELATION_CERTAIN && !subject->has_deny)) return;
     found->is_any_named = true;
     if (found->query == NULL) return;
     const struct scope *of_host;
@@ -622,23 +663,38 @@ static void add_subject(struct candidates *found, const struct subject *subject,
     add_scope_of(found, subject->any_host, relation);
 }
 
-static void add_denies_of_key(void *arg, const struct deny_key *key)
+static bool add_denies_of_key(void *arg, uint64_t key, enum deny_strength strength)
 {
     struct candidates *found = arg;
-    for (size_t l = 0; l < levels_of(found->set); l++)
-        for (const struct indexed_key *k = find_key(found->set->levels[l], key->hash); k != NULL;
-             k = k->same)
-            if (deny_key_binds(&k->key, key)) add_subject(found, k->subject, RELATION_POSSIBLE);
+    bool is_found = false;
+    for (size_t l = 0; l < levels_of(found->set); l++) {
+        const struct indexed_key *k = find_key(found->set->levels[l], key);
+        is_found |= k != NULL;
+        if (strength == DENY_POSSIBLE && found->skips_possible) {
+            found->has_skipped |= k != NULL;
+            continue;
+        }
+        for (; k != NULL; k = k->same) {
+            if (k->subject == NULL ||
+                slice_equal(k->subject->rules->binding->principal, found->name))
+                continue;
+            bool is_certain =
+                strength == DENY_CERTAIN && !acl_set_has_password(found->set, found->name);
+            add_subject(found, k->subject, is_certain ? RELATION_CERTAIN : RELATION_POSSIBLE);
+        }
+    }
+    return is_found;
 }
 
 /* Those of the groups that a claim with so little detail cannot rule out. */
-static void add_presumed_denies(struct candidates *found, enum group_detail shown)
+static void add_unknown_groups(struct candidates *found, enum group_detail shown)
 {
     for (size_t l = 0; l < levels_of(found->set); l++)
         for (const struct subject *s = found->set->levels[l]->denied_groups; s != NULL;
              s = s->next_denied_group)
-            if (shown == GROUP_DETAIL_NONE || s->denies_path)
-                add_subject(found, s, RELATION_PRESUMED);
+            if (shown == GROUP_DETAIL_NONE ||
+                group_detail_of(s->rules->binding->principal) == GROUP_DETAIL_PATH)
+                add_subject(found, s, RELATION_POSSIBLE);
 }
 
 /* `relation` is that of the rules that have exactly this name. */
@@ -648,13 +704,12 @@ static void add_name(struct candidates *found, struct slice name, enum relation 
     bool is_group = group_is_principal(name) || group_parts_of(name).n > 0;
     for (size_t l = 0; l < levels_of(found->set); l++) {
         const struct level *level = found->set->levels[l];
-        const struct subject *subject;
-        HASH_FIND(hh, level->by_principal, name.at, name.n, subject);
-        add_subject(found, subject, relation);
+        add_subject(found, find_subject(level, name), relation);
         if (level->longest_denied_bytes[is_group] > longest_bytes)
             longest_bytes = level->longest_denied_bytes[is_group];
     }
-    if (longest_bytes > 0) deny_keys_of_caller(name, longest_bytes, add_denies_of_key, found);
+    found->name = name;
+    if (longest_bytes > 0) deny_probe(name, longest_bytes, add_denies_of_key, found);
 }
 
 static void add_entry(struct candidates *found, struct slice entry, bool may_allow)
@@ -662,10 +717,10 @@ static void add_entry(struct candidates *found, struct slice entry, bool may_all
     enum group_detail detail = group_detail_of(entry);
     if (detail > found->shown) found->shown = detail;
     if (slice_equal_text(entry, GROUPS_UNKNOWN))
-        add_presumed_denies(found, GROUP_DETAIL_NONE);
+        add_unknown_groups(found, GROUP_DETAIL_NONE);
     else
         add_name(found, entry,
-                 may_allow && group_is_membership(entry) ? RELATION_MEMBER : RELATION_POSSIBLE);
+                 may_allow && group_is_membership(entry) ? RELATION_MEMBER : RELATION_CERTAIN);
 }
 
 bool acl_set_may_name(const struct acl_set *set, struct slice name, bool is_deny_only)
@@ -686,12 +741,13 @@ static void candidates_init(struct candidates *found, const struct acl_set *set,
     found->n = 0;
     found->shown = GROUP_DETAIL_NONE;
     found->capacity = FEW_CANDIDATES;
+    found->skips_possible = found->has_skipped = false;
 }
 
-static void find_candidates(const struct acl_set *set, const struct acl_query *query,
-                            struct candidates *found)
+static void add_caller(struct candidates *found)
 {
-    candidates_init(found, set, query);
+    const struct acl_set *set = found->set;
+    const struct acl_query *query = found->query;
     if (query->principal.n == 0) return;
     char storage[PRINCIPAL_TEXT_SIZE];
     struct slice former = distinguished_name_former(query->principal, storage);
@@ -705,9 +761,16 @@ static void find_candidates(const struct acl_set *set, const struct acl_query *q
     for (struct slice rest = query->restrictions.names; rest.n > 0;)
         add_entry(found, acl_restrictions_next(&rest), false);
     if (query->restrictions.are_groups_unknown)
-        add_presumed_denies(found, GROUP_DETAIL_NONE);
+        add_unknown_groups(found, GROUP_DETAIL_NONE);
     else if (found->shown == GROUP_DETAIL_NAME)
-        add_presumed_denies(found, GROUP_DETAIL_NAME);
+        add_unknown_groups(found, GROUP_DETAIL_NAME);
+}
+
+static void find_candidates(const struct acl_set *set, const struct acl_query *query,
+                            struct candidates *found)
+{
+    candidates_init(found, set, query);
+    add_caller(found);
 }
 
 /* The first Deny stays the deciding rule. Until then, the first Allow does. */
@@ -762,9 +825,9 @@ static struct acl_decision decide(const struct candidates *found, enum acl_opera
     bool has_own_allow = false;
     for (const struct candidate *c = found->at; c < found->at + found->n; c++) {
         struct acl_decision one = decide_in(c->list, operation, name, meaning);
-        if (one.rule == NULL || (one.is_allowed && c->relation >= RELATION_POSSIBLE)) continue;
+        if (one.rule == NULL || (one.is_allowed && c->relation >= RELATION_CERTAIN)) continue;
         has_own_allow |= one.is_allowed && c->relation == RELATION_OWN;
-        if (c->relation == RELATION_PRESUMED)
+        if (c->relation == RELATION_POSSIBLE)
             presumed = one.rule;
         else
             overrule(&decision, one.rule, one.is_allowed);
@@ -891,23 +954,35 @@ static struct acl_decision decide_by_name(struct acl_memo *memo, const struct ac
                                           const struct acl_query *query)
 {
     struct candidates found;
-    if (memo != NULL)
+    if (memo != NULL) {
         recall_candidates(memo, set, query, &found);
-    else
-        find_candidates(set, query, &found);
+    } else {
+        /* The Denies of any number of namesakes cost nothing for a user with an Allow of its own. */
+        candidates_init(&found, set, query);
+        found.skips_possible = true;
+        add_caller(&found);
+    }
     struct acl_decision decision =
         decide(&found, query->operation, query->resource_name, ACL_PATTERN_LITERAL);
+    candidates_close(&found);
+    if (!found.has_skipped || decision.is_own) return decision;
+    find_candidates(set, query, &found);
+    decision = decide(&found, query->operation, query->resource_name, ACL_PATTERN_LITERAL);
     candidates_close(&found);
     return decision;
 }
 
-/* The topic whose messages or progress the resource holds; empty for most. */
-static struct slice topic_behind(enum acl_resource_type type, struct slice name)
+/* The topic whose messages the request can reach through its resource; empty for most. Any consumer may give
+ * its group such a name, and a request that reads or describes a group has its topics checked anyway. */
+static struct slice topic_behind(const struct acl_query *q)
 {
-    if (type == ACL_RESOURCE_TOPIC) return queue_name_before(name, SQS_STAGING_SUFFIX);
-    if (type != ACL_RESOURCE_GROUP) return SLICE_NULL;
-    struct slice queue = queue_name_before(name, SQS_GROUP_SUFFIX);
-    return queue.n > 0 ? queue : queue_name_before(name, REDRIVE_GROUP_SUFFIX);
+    if (q->resource_type == ACL_RESOURCE_TOPIC)
+        return queue_name_before(q->resource_name, SQS_STAGING_SUFFIX);
+    if (q->resource_type != ACL_RESOURCE_GROUP || q->operation == ACL_OP_READ ||
+        q->operation == ACL_OP_DESCRIBE)
+        return SLICE_NULL;
+    struct slice queue = queue_name_before(q->resource_name, SQS_GROUP_SUFFIX);
+    return queue.n > 0 ? queue : queue_name_before(q->resource_name, REDRIVE_GROUP_SUFFIX);
 }
 
 struct acl_decision acl_memo_decide(struct acl_memo *memo, const struct acl_set *set,
@@ -919,7 +994,7 @@ struct acl_decision acl_memo_decide(struct acl_memo *memo, const struct acl_set 
     if (original.n > 0 && q.resource_type == ACL_RESOURCE_TOPIC && q.operation != ACL_OP_CREATE)
         q.resource_name = original;
     struct acl_decision decision = decide_by_name(memo, set, &q);
-    q.resource_name = topic_behind(q.resource_type, q.resource_name);
+    q.resource_name = topic_behind(&q);
     if (!decision.is_allowed || q.resource_name.n == 0) return decision;
     q.resource_type = ACL_RESOURCE_TOPIC;
     struct acl_decision behind = decide_by_name(memo, set, &q);
@@ -965,7 +1040,7 @@ struct acl_decision acl_set_decide_every(const struct acl_set *set, const struct
             const struct pattern *p = &found.at[i].list->at[k];
             struct acl_decision there = decision;
             weigh(p, query->operation, &there);
-            if (!there.is_allowed && found.at[i].relation == RELATION_PRESUMED)
+            if (!there.is_allowed && found.at[i].relation == RELATION_POSSIBLE)
                 there = decide(&found, query->operation, p->name, p->rules->binding->pattern_type);
             if (!there.is_allowed) decision = there;
         }

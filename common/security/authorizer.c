@@ -6,6 +6,7 @@
 #include "common/base/metrics.h"
 #include "common/base/trace.h"
 #include "common/security/audit.h"
+#include "common/security/deny_match.h"
 
 struct authorizer {
     struct env *env;
@@ -139,6 +140,20 @@ bool authorizer_is_super_user(const struct authorizer *a, const struct principal
     return false;
 }
 
+bool authorizer_locks_out(const struct authorizer *a, const char *entry,
+                          const struct principal *caller)
+{
+    const char *text = principal_text(caller);
+    if (principal_matches(caller, entry)) return true;
+    enum deny_strength strength = deny_match(slice_of_text(entry), slice_of_text(text));
+    if (strength == DENY_UNRELATED || acl_set_has_password(a->acls, slice_of_text(text)))
+        return false;
+    /* An entry with one attribute has a certain match with its common name. */
+    bool is_by_common_name = strchr(text, '=') != NULL ? strchr(entry, '=') == NULL
+                                                       : strchr(entry, '=') != strrchr(entry, '=');
+    return strength == DENY_CERTAIN || (is_by_common_name && !authorizer_is_super_user(a, caller));
+}
+
 static struct acl_decision decide_by_acls(const struct authorizer *a, uint64_t groups,
                                           const struct authorizer_action *action,
                                           struct acl_query *query)
@@ -264,7 +279,7 @@ static void report_denial(struct authorizer *a, const struct authorizer_client *
         .detail = client->is_locked_out ? "the principal is in deny_principals" : client->detail,
     };
     const char *reason = decision.rule != NULL ? "deny_acl" : "no_matching_acl";
-    if (decision.is_presumed) reason = "deny_acl_and_unknown_groups";
+    if (decision.is_presumed) reason = "deny_acl_may_name_caller";
     /* A Deny that stops a copy path is reported under the principal that it names. */
     struct principal named;
     if (client->restrictions.names.n > 0 && decision.rule != NULL && !decision.is_presumed &&

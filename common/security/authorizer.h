@@ -83,6 +83,11 @@ enum authorizer_mode authorizer_mode(const struct authorizer *a);
 uint64_t authorizer_generation(const struct authorizer *a);
 /* Administrators, the cluster's own processes, and the configured super users. */
 bool authorizer_is_super_user(const struct authorizer *a, const struct principal *principal);
+/* Whether an entry of `deny_principals` binds the caller. No Allow can lift it, so it needs a certain match
+ * (deny_match.h). A subject and its common name match too, because `tls.principal` decides between them,
+ * but not for a super user. */
+bool authorizer_locks_out(const struct authorizer *a, const char *entry,
+                          const struct principal *caller);
 
 /* Has no side effects. */
 struct authorizer_decision authorizer_decide(const struct authorizer *a,

@@ -47,6 +47,29 @@ bool copy_owner_parse(struct slice text, struct copy_owner *out)
     return true;
 }
 
+/* A stored membership may be stale, so it must not count here. No client has the address of the query, so only a
+ * Deny for every host does. The members of a share group choose its dead letters by reading. */
+struct acl_restrictions copy_owner_restrictions(const struct copy_owner *owner,
+                                                const struct acl_set *acls,
+                                                enum copy_path_kind kind,
+                                                enum acl_operation operation, struct slice source,
+                                                struct slice destination)
+{
+    bool is_write = operation == ACL_OP_WRITE;
+    struct acl_query other_end = {
+        .principal = slice_of_text(principal_text(&owner->user)),
+        .operation = is_write && kind != COPY_PATH_DEAD_LETTERS ? ACL_OP_WRITE : ACL_OP_READ,
+        .resource_type = ACL_RESOURCE_TOPIC,
+        .resource_name = is_write ? source : destination,
+    };
+    if (owner->principal.kind != PRINCIPAL_GROUP || owner->user.kind != PRINCIPAL_USER)
+        return owner->restrictions;
+    struct acl_decision d = acl_set_decide(acls, &other_end);
+    return !d.is_allowed && d.rule != NULL && !d.is_presumed
+               ? (struct acl_restrictions){ .are_groups_unknown = false }
+               : owner->restrictions;
+}
+
 static bool is_granted(const struct authorizer *a, const struct authorizer_client *client,
                        const struct authorizer_action *action)
 {

@@ -9,6 +9,9 @@
  * that group the owner. The caller's user and all its groups are stored with the owner as restrictions,
  * so that a later Deny binds too. A stale membership can thus stop a path, but never open one.
  *
+ * The restrictions keep the caller from reading or writing through the path. A group's path therefore outlasts
+ * a caller who has left: one who is locked out, or denied both of its ends.
+ *
  * If they do not fit, those that a Deny binds already are stored, and the other groups are unknown, as those
  * of a token without the claim are. So are the groups behind a group that 0.7.0 made an owner. Such an owner is
  * not among its own restrictions.
@@ -50,6 +53,14 @@ struct copy_owner {
 /* The text is the value of the owner entry: "10.0.0.7 User:alice", followed by the restrictions. Returns
  * false, and leaves an anonymous owner, for any other text. */
 bool copy_owner_parse(struct slice text, struct copy_owner *out);
+
+/* The restrictions for one operation of a path: Read on its source, or Write on its destination. There are none
+ * if a group owns it, and a Deny for the caller's own name closes the other end. `source` is a topic. */
+struct acl_restrictions copy_owner_restrictions(const struct copy_owner *owner,
+                                                const struct acl_set *acls,
+                                                enum copy_path_kind kind,
+                                                enum acl_operation operation, struct slice source,
+                                                struct slice destination);
 
 /* What a path does on its owner's behalf. Topics that are not known in advance are is_any_resource. */
 struct copy_needs {

@@ -6,7 +6,6 @@
 #include "common/config/name_mistake.h"
 #include "common/config/topic.h"
 #include "common/security/access_rows.h"
-#include "common/security/deny_match.h"
 #include "common/security/group_list.h"
 #include "common/security/principal.h"
 #include "common/security/subject_topic.h"
@@ -165,29 +164,42 @@ static bool is_dead_operation(const struct acl_binding *acl, struct err *why)
     return (unsigned)acl->operation >= ACL_OP_END || (checked & 1U << acl->operation) == 0;
 }
 
-/* A Deny binds most mistyped names as they were meant (deny_match.h), but no pattern. */
-static bool is_dead_denied(struct slice principal, struct err *why)
+/* "*Contractors" and "Temps (*)" are names that directories have. */
+static bool is_group_pattern(struct slice name)
+{
+    for (size_t i = 0; i < name.n; i++)
+        if (name.at[i] == '*' &&
+            (i + 1 == name.n || has(slice_of_text("-_./@"), (char)name.at[i + 1]) ||
+             (i > 0 && name.at[i - 1] != '(')))
+            return true;
+    return false;
+}
+
+/* A Deny binds a subject in any spelling (deny_match.h). */
+static bool is_doubtful_denied(struct slice principal, struct err *why)
 {
     struct slice name = principal;
-    bool is_group;
     if (slice_equal_text(principal, ACL_ANY_USER)) return false;
-    if (!deny_take_type(&name, &is_group)) return is_dead_principal(principal, why);
-    while (deny_take_type(&name, &is_group)) continue;
-    struct deny_targets targets = deny_targets_of(principal);
-    if (!targets.has_user && !targets.has_group)
-        return dead(why, "it has no name, and * is no wildcard here; for every user, write '*' on "
-                         "its own, which is " ACL_ANY_USER);
-    if (!is_group) return name_mistake_of_user(name, why) == NAME_MISTAKEN;
-    struct slice parent = name;
-    while (parent.n > 0 && parent.at[parent.n - 1] == '*') parent.n--;
-    if (parent.n > 0 && parent.at[parent.n - 1] == '/') name = parent;
-    return has(name, '*') &&
-           dead(why, "* is no wildcard in the name of a group; name each group, or its parent");
+    if (principal_take_prefix(&name, "User:")) {
+        if (name.n > 6 && strncasecmp((const char *)name.at, GROUP_PREFIX, 6) == 0)
+            return dead(why, "this names a user; for a group, omit User:");
+        return has(name, '=') ? name_mistake_of_user(name, why) == NAME_MISTAKEN
+                              : is_dead_user(name, why);
+    }
+    if (is_dead_principal(principal, why)) return true;
+    (void)principal_take_prefix(&name, GROUP_PREFIX);
+    if (name_has_stray_characters(name, why)) return true;
+    if (is_group_pattern(name) || (name.n > 0 && name.at[name.n - 1] == '/'))
+        return dead(
+            why,
+            "* is no wildcard in the name of a group, and a path ends with a name; name each group, or its parent");
+    return !has(name, '=') && (has(name, ',') || has(name, ';')) &&
+           dead(why, "this is one name, not a list; name each group on its own");
 }
 
 static bool has_dead_names(const struct acl_binding *acl, struct err *why)
 {
-    return (acl->permission == ACL_PERMISSION_DENY ? is_dead_denied(acl->principal, why)
+    return (acl->permission == ACL_PERMISSION_DENY ? is_doubtful_denied(acl->principal, why)
                                                    : is_dead_principal(acl->principal, why)) ||
            is_dead_resource(acl, why) || is_dead_address(acl->host, "omit --host", why);
 }
@@ -197,10 +209,21 @@ bool dead_rule_acl(const struct acl_binding *acl, struct err *why)
     return has_dead_names(acl, why) || is_dead_operation(acl, why);
 }
 
-bool dead_rule_deny(const struct acl_binding *acl, struct err *why)
+bool dead_rule_doubts_deny(const struct acl_binding *acl, struct err *why)
 {
     return acl->permission == ACL_PERMISSION_DENY &&
            acl->resource_type < ACL_RESOURCE_DELEGATION_TOKEN && has_dead_names(acl, why);
+}
+
+/* Users, groups and transactional ids can have any name. */
+bool dead_rule_deny(const struct acl_binding *acl, struct err *why)
+{
+    struct acl_binding provable =
+        acl->resource_type == ACL_RESOURCE_TOPIC ? *acl : dead_rule_unnamed(acl);
+    struct slice name = acl->principal;
+    if (group_is_membership(name) || (principal_take_prefix(&name, "User:") && name.n > 0))
+        provable.principal = slice_of_text(ACL_ANY_USER);
+    return dead_rule_doubts_deny(&provable, why);
 }
 
 struct acl_binding dead_rule_unnamed(const struct acl_binding *acl)

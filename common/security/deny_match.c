@@ -1,10 +1,6 @@
 #include "common/security/deny_match.h"
 
-#include <ctype.h>
-#include <strings.h>
-
 #include "common/base/assert.h"
-#include "common/config/name_mistake.h"
 #include "common/security/distinguished_name.h"
 #include "common/security/group_list.h"
 #include "common/security/utf8.h"
@@ -12,289 +8,230 @@
 /* FNV-1a, because it yields the hash of every prefix on the way. */
 #define HASH_START UINT64_C(0xcbf29ce484222325)
 
+enum {
+    /* Each but the last takes an equals sign and a separator. */
+    ATTRIBUTES_MAX = PRINCIPAL_TEXT_SIZE + 1,
+    KEYS_MAX = ATTRIBUTES_MAX + 4,
+    DECOMPOSED_GROWTH_MAX = 3, /* in bytes of UTF-8 */
+};
+
+enum key_kind { KEY_WHOLE, KEY_UNQUALIFIED, KEY_ATTRIBUTES };
+
 static uint64_t hash_add(uint64_t hash, uint32_t c)
 {
-    return (hash ^ (c < ' ' ? ' ' : c)) * 0x100000001b3;
+    return (hash ^ c) * 0x100000001b3;
 }
 
-static bool has(struct slice text, char c)
+static uint64_t key_of(uint64_t hash, enum key_kind kind, bool is_group)
 {
-    return text.n > 0 && memchr(text.at, c, text.n) != NULL;
+    return hash_add(hash_add(hash, kind), is_group);
 }
 
-static struct slice after(struct slice text, size_t n)
+/* A run of spaces counts as one, as in RFC 4518. The owner of a path stores a control character as a space. */
+static uint32_t take_character(struct slice *rest)
 {
-    return slice_of(text.at + n, text.n - n);
+    uint32_t c = utf8_take_folded(rest);
+    while (c <= ' ' && rest->n > 0 && rest->at[0] <= ' ') (void)utf8_take_folded(rest);
+    return c < ' ' ? ' ' : c;
 }
 
-/* ---- one name ---- */
+/* ---- a name ---- */
 
-struct keys {
-    deny_key_cb *on_key;
-    void *arg;
-    bool is_group;
-    struct slice subject;
-    bool (*separates)(uint8_t c); /* NULL unless the text is a caller's group, which has parents */
+/* The hashes of the beginning of a name. */
+struct name {
+    struct slice rest;
+    bool is_group, is_rooted, is_in_path, is_in_domain;
+    uint64_t whole;
+    uint64_t unqualified[2]; /* without its path or domain, and without a leading slash */
 };
 
-static void emit(const struct keys *k, uint64_t hash, unsigned qualifiers, bool is_whole)
+static struct name name_open(struct slice text, bool is_group)
 {
-    k->on_key(k->arg, &(struct deny_key){ hash_add(hash, k->is_group ? 'G' : 'U'), k->subject,
-                                          (uint8_t)qualifiers, is_whole, k->is_group });
+    return (struct name){ text, is_group, .is_rooted = is_group && text.n > 0 && text.at[0] == '/',
+                          .whole = HASH_START, .unqualified = { HASH_START, HASH_START } };
 }
 
-static bool is_padding(uint32_t c, bool is_group)
+static void name_advance(struct name *n)
 {
-    return c <= ' ' || c == '*' || c == '"' || c == '\'' || c == '[' || c == ']' ||
-           (is_group && c == '/');
+    /* Keycloak can write a slash inside a name in this way. */
+    bool is_escaped = n->is_group && n->rest.at[0] == '~' && principal_take_prefix(&n->rest, "~/");
+    uint32_t c = is_escaped ? '/' : take_character(&n->rest);
+    bool is_slash = n->is_group && c == '/' && !is_escaped;
+    if (n->is_rooted && n->whole != HASH_START) n->unqualified[1] = hash_add(n->unqualified[1], c);
+    n->whole = hash_add(n->whole, c);
+    n->is_in_path |= is_slash;
+    n->is_in_domain = !n->is_in_path && (n->is_in_domain || c == '@');
+    if (is_slash || (c == '\\' && !n->is_in_path))
+        n->unqualified[0] = HASH_START;
+    else if (!n->is_in_domain)
+        n->unqualified[0] = hash_add(n->unqualified[0], c);
 }
 
-static unsigned qualifier_of(uint32_t c, bool is_group)
+static bool has_unqualified(const struct name *n, size_t i)
 {
-    if (c == '/') return is_group ? DENY_IN_PATH : 0;
-    return c == '@' ? DENY_BEFORE_DOMAIN : c == '\\' ? DENY_AFTER_DOMAIN : 0;
+    return n->unqualified[i] != HASH_START && n->unqualified[i] != n->whole &&
+           (i == 0 || n->unqualified[i] != n->unqualified[0]);
 }
 
-/* The hashes of a name so far: of all of it, and without its qualifiers. */
-struct hashes {
-    uint64_t whole, bare;
+/* ---- a subject ---- */
+
+struct subject {
+    uint64_t attributes[ATTRIBUTES_MAX]; /* ascending and distinct */
+    size_t n;
+    uint64_t common_name; /* HASH_START if it has none */
 };
 
-/* The name that `text` is. With `separates`, each group that it begins with. */
-static void emit_name(const struct keys *k, struct slice text, size_t bytes_max)
+static uint64_t hash_trimmed(uint64_t hash, struct slice text)
 {
-    struct hashes all = { HASH_START, HASH_START }, trimmed = all;
-    unsigned qualifiers = 0;
-    bool is_in_domain = false;
-    for (struct slice rest = text; rest.n > 0 && text.n - rest.n < bytes_max;) {
-        uint32_t c = utf8_take_folded(&rest);
-        unsigned qualifier = qualifier_of(c, k->is_group);
-        qualifiers |= qualifier;
-        if (all.whole == HASH_START && is_padding(c, k->is_group)) {
-            if (qualifier == DENY_IN_PATH) qualifiers |= DENY_FROM_ROOT;
-            continue;
-        }
-        all.whole = hash_add(all.whole, c);
-        if (qualifier != 0) is_in_domain = qualifier == DENY_BEFORE_DOMAIN;
-        if (!is_in_domain) all.bare = qualifier != 0 ? HASH_START : hash_add(all.bare, c);
-        if (!is_padding(c, k->is_group)) trimmed = all;
-        unsigned next = 0;
-        if (rest.n > 0) {
-            if (k->separates == NULL) continue;
-            next = qualifier_of(rest.at[0], true) & (DENY_IN_PATH | DENY_BEFORE_DOMAIN);
-            if (next == 0 && !k->separates(rest.at[0])) continue;
-        }
-        emit(k, trimmed.whole, qualifiers | next, true);
-        if (trimmed.bare != trimmed.whole && trimmed.bare != HASH_START)
-            emit(k, trimmed.bare, qualifiers | next, false);
-    }
-}
-
-/* ---- subjects ---- */
-
-static uint64_t hash_text(uint64_t hash, struct slice text)
-{
-    while (text.n > 0 && is_padding(text.at[text.n - 1], false)) text.n--;
-    while (text.n > 0 && is_padding(text.at[0], false)) text = after(text, 1);
-    while (text.n > 0) hash = hash_add(hash, utf8_take_folded(&text));
+    while (text.n > 0 && text.at[text.n - 1] == ' ') text.n--;
+    while (text.n > 0 && text.at[0] == ' ') (void)take_character(&text);
+    while (text.n > 0) hash = hash_add(hash, take_character(&text));
     return hash;
 }
 
-static uint64_t hash_attribute(const struct distinguished_name_reader *r)
+static bool subject_read(struct slice name, bool is_group, struct subject *out)
 {
-    return hash_text(hash_add(hash_text(HASH_START, r->type), '='), r->value);
-}
-
-enum side { OF_RULE, OF_CALLER };
-
-/* A Deny without a common name is found by its first attribute. */
-static void emit_subject(struct keys k, struct slice name, enum side side)
-{
-    struct distinguished_name_reader reader;
-    if (!distinguished_name_open(&reader, name)) return;
-    k.subject = name;
-    k.separates = NULL;
-    uint64_t first = 0;
-    bool has_common_name = false;
-    while (distinguished_name_next(&reader)) {
-        has_common_name |= reader.is_common_name;
-        if (reader.is_common_name)
-            emit_name(&k, reader.value, SIZE_MAX);
-        else if (side == OF_CALLER)
-            emit(&k, hash_attribute(&reader), 0, true);
-        else if (first == 0)
-            first = hash_attribute(&reader);
-    }
-    if (first != 0 && !has_common_name) emit(&k, first, 0, true);
-}
-
-/* Each but the last takes an equals sign and a separator. */
-enum { ATTRIBUTES_MAX = PRINCIPAL_TEXT_SIZE + 1 };
-
-struct attributes {
-    uint64_t at[ATTRIBUTES_MAX];
-    size_t n;
-};
-
-static void read_attributes(struct slice subject, struct attributes *out)
-{
-    struct distinguished_name_reader reader;
-    bool is_subject = distinguished_name_open(&reader, subject);
-    for (out->n = 0; is_subject && distinguished_name_next(&reader); out->n++) {
+    struct distinguished_name_reader r;
+    if (name_open(name, is_group).is_rooted || !distinguished_name_open(&r, name)) return false;
+    out->n = 0;
+    out->common_name = HASH_START;
+    while (distinguished_name_next(&r)) {
+        uint64_t value = hash_trimmed(HASH_START, r.value);
+        uint64_t attribute = hash_trimmed(hash_add(value, '='), r.type), *at = out->attributes;
+        /* In a directory, the first of several is the entry's own. */
+        if (r.is_common_name && out->common_name == HASH_START) out->common_name = value;
+        while (at < out->attributes + out->n && *at < attribute) at++;
+        size_t later_n = out->n - (size_t)(at - out->attributes);
+        if (later_n > 0 && *at == attribute) continue;
         ASSERT(out->n < ATTRIBUTES_MAX);
-        out->at[out->n] = hash_attribute(&reader);
-    }
-}
-
-static bool includes(const struct attributes *all, const struct attributes *some)
-{
-    for (size_t i = 0; i < some->n; i++) {
-        size_t at = 0;
-        while (at < all->n && all->at[at] != some->at[i]) at++;
-        if (at == all->n) return false;
+        memmove(at + 1, at, later_n * sizeof *at);
+        *at = attribute;
+        out->n++;
     }
     return true;
 }
 
-bool deny_key_binds(const struct deny_key *of_rule, const struct deny_key *of_caller)
+static uint64_t hash_attribute(uint64_t hash, uint64_t attribute)
 {
-    if (of_rule->hash != of_caller->hash) return false;
-    if ((of_rule->qualifiers & of_caller->qualifiers) != 0 &&
-        !(of_rule->is_whole && of_caller->is_whole))
-        return false;
-    if (of_rule->subject.n == 0 || of_caller->subject.n == 0) return true;
-    struct attributes denied, present;
-    read_attributes(of_rule->subject, &denied);
-    read_attributes(of_caller->subject, &present);
-    return includes(&present, &denied) || includes(&denied, &present);
+    return hash_add(hash_add(hash, (uint32_t)attribute), (uint32_t)(attribute >> 32));
 }
 
-/* ---- a Deny's principal ---- */
-
-static bool take_word(struct slice *text, const char *word)
-{
-    size_t n = strlen(word);
-    if (text->n < n || strncasecmp((const char *)text->at, word, n) != 0) return false;
-    *text = name_without_strays(after(*text, n));
-    return true;
-}
-
-bool deny_take_type(struct slice *principal, bool *is_group)
-{
-    struct slice name = name_without_strays(*principal);
-    bool is_user = take_word(&name, "User:");
-    if (!is_user && !take_word(&name, GROUP_PREFIX)) return false;
-    *principal = name;
-    *is_group = !is_user;
-    return true;
-}
-
-/* A second type may also be a part of the name, as in Group:group:default/ops. */
-static void emit_readings(struct keys k, struct slice name)
-{
-    do {
-        emit_name(&k, name, SIZE_MAX);
-        emit_subject(k, name, OF_RULE);
-    } while (deny_take_type(&name, &k.is_group));
-}
-
-/* "Sales, Europe" is a usual name for one group, but "/a, /b" is not. */
-static bool ends_item(struct slice list, size_t i, bool is_group)
-{
-    if (list.at[i] != ',' && list.at[i] != ';') return false;
-    struct slice rest = after(list, i + 1);
-    return !is_group || !principal_take_prefix(&rest, " ") || principal_take_prefix(&rest, "/") ||
-           take_word(&rest, GROUP_PREFIX);
-}
+/* ---- a Deny ---- */
 
 void deny_keys_of_rule(struct slice principal, deny_key_cb *on_key, void *arg)
 {
-    struct keys k = { on_key, .arg = arg };
-    if (!deny_take_type(&principal, &k.is_group)) return;
-    emit_readings(k, principal);
-    if (has(principal, '=')) return;
-    while (deny_take_type(&principal, &k.is_group)) continue;
-    for (size_t begin = 0, i = 0; i <= principal.n; i++) {
-        if (i < principal.n ? !ends_item(principal, i, k.is_group) : begin == 0) continue;
-        emit_readings(k, name_without_strays(slice_of(principal.at + begin, i - begin)));
-        begin = i + 1;
+    bool is_group = principal_take_prefix(&principal, GROUP_PREFIX);
+    if (!is_group && !principal_take_prefix(&principal, "User:")) return;
+    if (slice_equal_text(principal, "*")) return;
+    struct name n = name_open(principal, is_group);
+    while (n.rest.n > 0) name_advance(&n);
+    on_key(arg, key_of(n.whole, KEY_WHOLE, is_group), false);
+    struct subject s;
+    if (!subject_read(principal, is_group, &s)) {
+        for (size_t i = 0; i < 2; i++)
+            if (has_unqualified(&n, i))
+                on_key(arg, key_of(n.unqualified[i], KEY_UNQUALIFIED, is_group), false);
+        return;
     }
-}
-
-static void note_target(void *arg, const struct deny_key *key)
-{
-    struct deny_targets *targets = arg;
-    *(key->is_group ? &targets->has_group : &targets->has_user) = true;
-}
-
-struct deny_targets deny_targets_of(struct slice principal)
-{
-    struct deny_targets targets = { .has_user = false };
-    deny_keys_of_rule(principal, note_target, &targets);
-    return targets;
+    if (s.common_name != HASH_START)
+        on_key(arg, key_of(s.common_name, s.n == 1 ? KEY_WHOLE : KEY_UNQUALIFIED, is_group), false);
+    uint64_t hash = HASH_START;
+    for (size_t i = 0; i < s.n; i++) {
+        hash = hash_attribute(hash, s.attributes[i]);
+        on_key(arg, key_of(hash, KEY_ATTRIBUTES, is_group), i + 1 < s.n);
+    }
 }
 
 /* ---- a caller ---- */
 
-/* In a string, any ASCII character can separate groups, except those that are usual inside a name. */
-static bool separates_parts(uint8_t c)
-{
-    return c < 0x80 && !isalnum(c) && strchr("-_./@", c) == NULL;
-}
-
-/* In an array, a space belongs to the name. */
-static bool separates_items(uint8_t c)
-{
-    return c < ' ' || c == ',' || c == ';' || c == '|' || c == ':';
-}
-
-static bool separates_nothing(uint8_t c)
-{
-    return false;
-}
-
-void deny_keys_of_caller(struct slice name, size_t longest_bytes, deny_key_cb *on_key, void *arg)
-{
-    struct keys k = { on_key, arg, .is_group = true };
-    struct slice parts = group_parts_of(name);
-    if (parts.n > 0) {
-        name = parts;
-        k.separates = separates_parts;
-    } else if (principal_take_prefix(&name, GROUP_PREFIX)) {
-        k.separates = has(name, '=') ? separates_nothing : separates_items;
-    } else {
-        k.is_group = false;
-        if (!principal_take_prefix(&name, "User:")) return;
-    }
-    /* The first pass also finds the last name of every path, so it must reach the end. */
-    emit_name(&k, name, SIZE_MAX);
-    for (size_t i = 1; k.is_group && i < name.n; i++)
-        if (k.separates(name.at[i - 1])) emit_name(&k, after(name, i), longest_bytes);
-    if (parts.n == 0) emit_subject(k, name, OF_CALLER);
-}
-
-struct comparison {
-    struct slice caller;
-    const struct deny_key *of_rule;
-    bool binds;
+struct prober {
+    deny_probe_cb *probe;
+    void *arg;
+    bool is_group, is_list;
+    enum deny_strength strength; /* with which the caller has the name */
 };
 
-static void compare_key(void *arg, const struct deny_key *of_caller)
+static bool probe_for(const struct prober *p, uint64_t hash, enum key_kind kind,
+                      enum deny_strength strength)
 {
-    struct comparison *c = arg;
-    c->binds |= deny_key_binds(c->of_rule, of_caller);
+    return p->probe(p->arg, key_of(hash, kind, p->is_group), strength);
 }
 
-static void look_for_key(void *arg, const struct deny_key *of_rule)
+/* Probes for the name that `text` is, and for each group that it begins with. */
+static void probe_name(const struct prober *p, struct slice text, size_t bytes_max)
 {
-    struct comparison *c = arg;
-    c->of_rule = of_rule;
-    deny_keys_of_caller(c->caller, SIZE_MAX, compare_key, c);
+    struct name n = name_open(text, p->is_group);
+    while (n.rest.n > 0 && text.n - n.rest.n < bytes_max) {
+        name_advance(&n);
+        bool is_parent = p->is_group && n.rest.n > 0 && n.rest.at[0] == '/';
+        if (n.rest.n > 0 && !is_parent && !(p->is_list && group_may_end_at(n.rest.at[0]))) continue;
+        probe_for(p, n.whole, KEY_WHOLE, is_parent && !n.is_rooted ? DENY_POSSIBLE : p->strength);
+        if (!n.is_rooted) probe_for(p, n.whole, KEY_UNQUALIFIED, DENY_POSSIBLE);
+        for (size_t i = 0; i < 2; i++)
+            if (has_unqualified(&n, i)) probe_for(p, n.unqualified[i], KEY_WHOLE, DENY_POSSIBLE);
+    }
 }
 
-bool deny_binds(const char *denied, const struct principal *caller)
+static void probe_subsets(const struct prober *p, const struct subject *s, size_t first,
+                          uint64_t hash)
 {
-    struct comparison c = { .caller = slice_of_text(principal_text(caller)) };
-    deny_keys_of_rule(slice_of_text(denied), look_for_key, &c);
-    return c.binds || principal_matches(caller, denied);
+    for (size_t i = first; i < s->n; i++) {
+        uint64_t longer = hash_attribute(hash, s->attributes[i]);
+        if (probe_for(p, longer, KEY_ATTRIBUTES, p->strength)) probe_subsets(p, s, i + 1, longer);
+    }
+}
+
+void deny_probe(struct slice name, size_t longest_bytes, deny_probe_cb *probe, void *arg)
+{
+    struct slice parts = group_parts_of(name);
+    struct prober p = { probe, arg, .is_list = parts.n > 0,
+                        .strength = group_parts_are_doubtful(name) ? DENY_POSSIBLE : DENY_CERTAIN };
+    p.is_group = p.is_list || principal_take_prefix(&name, GROUP_PREFIX);
+    if (!p.is_group && !principal_take_prefix(&name, "User:")) return;
+    /* This pass also finds the last name of every path, so it must reach the end. */
+    probe_name(&p, p.is_list ? parts : name, SIZE_MAX);
+    for (size_t i = 1; i < parts.n; i++)
+        if (group_may_end_at(parts.at[i - 1]))
+            probe_name(&p, slice_of(parts.at + i, parts.n - i),
+                       DECOMPOSED_GROWTH_MAX * longest_bytes);
+    struct subject s;
+    if (p.is_list || !subject_read(name, p.is_group, &s)) return;
+    if (s.common_name != HASH_START) probe_for(&p, s.common_name, KEY_WHOLE, DENY_POSSIBLE);
+    probe_subsets(&p, &s, 0, HASH_START);
+}
+
+/* ---- without an index ---- */
+
+struct comparison {
+    uint64_t keys[KEYS_MAX];
+    bool is_step[KEYS_MAX];
+    size_t n;
+    enum deny_strength strongest;
+};
+
+static void note_key(void *arg, uint64_t key, bool is_step)
+{
+    struct comparison *c = arg;
+    ASSERT(c->n < KEYS_MAX);
+    c->keys[c->n] = key;
+    c->is_step[c->n++] = is_step;
+}
+
+static bool find_key(void *arg, uint64_t key, enum deny_strength strength)
+{
+    struct comparison *c = arg;
+    size_t i = 0;
+    while (i < c->n && c->keys[i] != key) i++;
+    if (i < c->n && !c->is_step[i] && strength > c->strongest) c->strongest = strength;
+    return i < c->n;
+}
+
+enum deny_strength deny_match(struct slice denied, struct slice name)
+{
+    struct comparison c;
+    c.n = 0;
+    c.strongest = DENY_UNRELATED;
+    deny_keys_of_rule(denied, note_key, &c);
+    deny_probe(name, denied.n, find_key, &c);
+    return c.strongest;
 }

@@ -1,19 +1,22 @@
-/* Decides which callers a Deny binds besides the one that it names exactly.
+/* Decides which callers a Deny binds besides the one that it names exactly. A match has one of two strengths.
  *
- * An Allow needs an exact match. A Deny binds whenever the caller may be the one that it names:
+ * CERTAIN: a specification says that the name is the caller's. The Deny overrides every Allow.
+ * - The names differ only in case or in Unicode's normal form.
+ * - The caller's subject has all attributes of the Deny's, in any spelling and order. CN=a also names `a`.
+ * - The caller is in /x/y, and the Deny names /x.
+ * - The Deny names a part of a claim that is one string, for which no separator is stated.
  *
- * - Case does not count, nor do spaces, quotes and stars around a name.
- * - A name may be qualified: /x/a (only a group), a@x, x\a, or CN=a,O=x. Two names with the same `a` may be
- *   the same, unless they are qualified in the same way and differ there. Two subjects differ only if each
- *   has an attribute that the other lacks.
- * - A member of /x/y is also a member of /x.
- * - Each part of a string of groups may be a group, and so may each item of a list inside one group's name.
- * - A Deny's principal may have its type in any case, a second type, or a list of names.
+ * POSSIBLE: the caller's identity cannot rule it out. An Allow that names that very user lifts the Deny.
+ * - One name is the other without its qualifier: `a` and a@x, x\a or CN=a,O=x; for groups also /a or /x/a.
+ *   Two qualified names that differ belong to two callers.
+ * - The caller is in x/y, which may be one name, and the Deny names x.
+ * - The Deny names a part of a text that may be a list of groups (group_list.h).
  *
- * Only names are compared, so every node and `acl explain` come to the same result, whatever their options.
- * A Deny and a name each have a few keys, and the Deny binds if one of its keys binds one of the name's. That
- * needs equal hashes, so an index finds such Denies without visiting the others. A collision of these 64 bits
- * could only deny more.
+ * Nothing else is guessed. A Deny that looks like a list or a pattern is refused instead (dead_rule.h). What a
+ * claim leaves unknown is in acl.h.
+ *
+ * A Deny has a few keys, and a caller probes for a few. They match if they are equal, so an index finds the
+ * Denies of a caller without visiting others. A collision of these 64 bits could only deny more.
  *
  * Everything here is pure. */
 #ifndef FLOTILLA_SECURITY_DENY_MATCH_H
@@ -21,38 +24,20 @@
 
 #include "common/security/principal.h"
 
-enum deny_qualifier {
-    DENY_IN_PATH = 1,
-    DENY_FROM_ROOT = 2, /* the path begins with a slash */
-    DENY_BEFORE_DOMAIN = 4,
-    DENY_AFTER_DOMAIN = 8,
-};
+enum deny_strength { DENY_UNRELATED, DENY_POSSIBLE, DENY_CERTAIN };
 
-struct deny_key {
-    uint64_t hash;
-    struct slice subject; /* the distinguished name that it is taken from, if any; borrowed */
-    uint8_t qualifiers;   /* of the name */
-    bool is_whole;        /* the hash covers them */
-    bool is_group;
-};
-
-typedef void deny_key_cb(void *arg, const struct deny_key *key);
-
+/* A subject has a key for its first attribute, one for its first two, and so on. Only the last one binds. The
+ * others are steps, which keep a caller from probing for every subset of its attributes. */
+typedef void deny_key_cb(void *arg, uint64_t key, bool is_step);
 void deny_keys_of_rule(struct slice principal, deny_key_cb *on_key, void *arg);
+
+/* Returns whether some Deny has the key, even as a step. */
+typedef bool deny_probe_cb(void *arg, uint64_t key, enum deny_strength strength);
 /* `name` is a user's principal or an entry of group_list.h. `longest_bytes` is the length of the longest
  * principal of a Deny, which bounds the work for a long string of groups. */
-void deny_keys_of_caller(struct slice name, size_t longest_bytes, deny_key_cb *on_key, void *arg);
-bool deny_key_binds(const struct deny_key *of_rule, const struct deny_key *of_caller);
+void deny_probe(struct slice name, size_t longest_bytes, deny_probe_cb *probe, void *arg);
 
-/* Takes "User:" or "Group:" off a Deny's principal, in any case. Returns false if it has neither. */
-bool deny_take_type(struct slice *principal, bool *is_group);
-/* What the principal of a Deny names. User:* names neither. */
-struct deny_targets {
-    bool has_user, has_group;
-};
-struct deny_targets deny_targets_of(struct slice principal);
-
-/* Whether an entry of `deny_principals` binds the caller. */
-bool deny_binds(const char *denied, const struct principal *caller);
+/* The same for one Deny, without an index. */
+enum deny_strength deny_match(struct slice denied, struct slice name);
 
 #endif

@@ -1,5 +1,6 @@
 #include "common/security/group_list.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 
 #include "common/base/arena.h"
@@ -7,6 +8,8 @@
 #include "common/security/acl.h"
 #include "common/security/principal.h"
 
+#define GROUP_PARTS_PREFIX "Group:*:"
+#define DOUBTFUL_PARTS_PREFIX "Group:*?:"
 #define NEW_PARTS_PREFIX "Parts:"
 
 enum { PREFIX_BYTES = sizeof GROUP_PREFIX - 1 };
@@ -19,9 +22,20 @@ bool group_is_principal(struct slice principal)
 struct slice group_parts_of(struct slice entry)
 {
     return principal_take_prefix(&entry, GROUP_PARTS_PREFIX) ||
+                   principal_take_prefix(&entry, DOUBTFUL_PARTS_PREFIX) ||
                    principal_take_prefix(&entry, NEW_PARTS_PREFIX)
                ? entry
                : SLICE_NULL;
+}
+
+bool group_parts_are_doubtful(struct slice entry)
+{
+    return principal_take_prefix(&entry, DOUBTFUL_PARTS_PREFIX);
+}
+
+bool group_may_end_at(uint8_t c)
+{
+    return c < 0x80 && !isalnum(c) && strchr("-_./@\\", c) == NULL;
 }
 
 bool group_is_membership(struct slice entry)
@@ -32,8 +46,10 @@ bool group_is_membership(struct slice entry)
 
 enum group_detail group_detail_of(struct slice entry)
 {
-    if (!group_is_membership(entry) && group_parts_of(entry).n == 0) return GROUP_DETAIL_NONE;
-    return memchr(entry.at, '/', entry.n) != NULL ? GROUP_DETAIL_PATH : GROUP_DETAIL_NAME;
+    struct slice text = group_parts_of(entry);
+    if (!group_is_membership(entry) && text.n == 0) return GROUP_DETAIL_NONE;
+    uint8_t first = text.n > 0 ? text.at[0] : entry.at[PREFIX_BYTES];
+    return first == '/' ? GROUP_DETAIL_PATH : GROUP_DETAIL_NAME;
 }
 
 static struct slice entry_of(struct arena *arena, const char *prefix, struct slice name)
@@ -49,7 +65,17 @@ static int compare_names(const void *a, const void *b)
     return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
 }
 
-bool group_list_build(const struct slice *names, size_t count, struct slice text, struct buf **out)
+/* A colon is usual in the name of a role, and a comma in that of a directory's entry. */
+static bool may_be_list(struct slice text)
+{
+    size_t i = 0;
+    while (i < text.n && text.at[i] > ' ' && strchr(",;|", text.at[i]) == NULL) i++;
+    return i < text.n && memchr(text.at, '=', text.n) == NULL &&
+           strlen(DOUBTFUL_PARTS_PREFIX) + text.n <= ACL_PRINCIPAL_BYTES_MAX;
+}
+
+bool group_list_build(const struct slice *names, size_t count, struct slice text, bool is_split,
+                      struct buf **out)
 {
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
@@ -58,7 +84,15 @@ bool group_list_build(const struct slice *names, size_t count, struct slice text
     ASSERT(entries != NULL);
     for (size_t i = 0; i < count; i++)
         if (names[i].n > 0) entries[n++] = entry_of(&arena, GROUP_PREFIX, names[i]);
-    if (text.n > 0)
+    /* Some providers wrap a string of groups in an array. */
+    bool is_wrapped = text.n == 0 && count == 1 && n == 1 && names->at[0] != '/' &&
+                      group_is_membership(entries[0]);
+    if (is_wrapped) text = *names;
+    if (n == 0 && count > 0)
+        entries[n++] = slice_of_text(GROUPS_UNKNOWN);
+    else if ((is_wrapped || is_split) && may_be_list(text))
+        entries[n++] = entry_of(&arena, DOUBTFUL_PARTS_PREFIX, text);
+    else if (!is_wrapped && !is_split && text.n > 0)
         entries[n++] =
             entry_of(&arena, memchr(text.at, ',', text.n) ? NEW_PARTS_PREFIX : GROUP_PARTS_PREFIX,
                      text);

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "common/security/access_rows.h"
-#include "common/security/deny_match.h"
+#include "common/security/group_list.h"
 #include "proto/mirror_selection.h"
 
 static void refuse(struct mirror_refusals *refusals, char *text)
@@ -72,8 +72,7 @@ static bool is_disarmed(const struct acl_binding *acl, struct err *why)
     err_set(why, "only a user or a named group can match here, so deny each member at the source");
     if (acl->permission != ACL_PERMISSION_DENY || principal_take_prefix(&name, "User:"))
         return false;
-    struct deny_targets targets = deny_targets_of(acl->principal);
-    return !targets.has_user && !targets.has_group;
+    return !group_is_membership(acl->principal);
 }
 
 static void add_acl(const struct describe_acls_resource *r, const struct describe_acls_entry *e,
@@ -123,7 +122,7 @@ uint32_t stored_acls_count_group_denials(const struct stored_acl_array *rows)
     uint32_t count = 0;
     for (uint32_t i = 0; i < rows->n; i++)
         count += rows->at[i].permission == ACL_PERMISSION_DENY &&
-                 deny_targets_of(rows->at[i].principal).has_group;
+                 group_is_membership(rows->at[i].principal);
     return count;
 }
 

@@ -1,5 +1,7 @@
 #include "common/security/utf8.h"
 
+#include <uchar.h>
+
 size_t utf8_printable_bytes(struct slice text)
 {
     /* The first code point of each length; for two bytes, the first after the C1 controls. */
@@ -45,7 +47,61 @@ static uint32_t fold(uint32_t code)
     return code;
 }
 
-uint32_t utf8_take_folded(struct slice *text)
+/* Unicode's canonical composition for small letters. Returns 0 if the two do not combine. */
+static uint32_t compose(uint32_t base, uint32_t mark)
+{
+    static const struct {
+        uint16_t mark;
+        const char16_t *pairs; /* each letter without the mark, and then with it */
+    } marks[] = {
+        { 0x300, u"aàeèiìoòuùüǜnǹеѐиѝēḕōṑwẁâầăằêềôồơờưừyỳ" },
+        { 0x301, u"aáeéiíoóuúyýcćlĺnńrŕsśzźüǘgǵåǻæǽøǿ¨΅ϊΐαά"
+                 u"εέηήιίϋΰοόυύωώϒϓгѓкќçḉēḗïḯkḱmḿõṍōṓpṕũṹwẃ"
+                 u"âấăắêếôốơớưứ" },
+        { 0x302, u"aâeêiîoôuûcĉgĝhĥjĵsŝwŵyŷzẑạậẹệọộ" },
+        { 0x303, u"aãnñoõiĩuũvṽâẫăẵeẽêễôỗơỡưữyỹ" },
+        { 0x304, u"aāeēiīoōuūüǖäǟȧǡæǣǫǭöȫõȭȯȱyȳиӣуӯgḡḷḹṛṝ" },
+        { 0x306, u"aăeĕgğiĭoŏuŭийуўжӂаӑеӗȩḝạặ" },
+        { 0x307, u"cċeėgġzżaȧoȯbḃdḋfḟhḣmṁnṅpṗrṙsṡśṥšṧṣṩtṫwẇ"
+                 u"xẋyẏſẛ" },
+        { 0x308, u"aäeëiïoöuüyÿιϊυϋϒϔеёіїаӓәӛжӝзӟиӥоӧөӫэӭуӱ"
+                 u"чӵыӹhḧõṏūṻwẅxẍtẗ" },
+        { 0x309, u"aảâẩăẳeẻêểiỉoỏôổơởuủưửyỷ" },
+        { 0x30a, u"aåuůwẘyẙ" },
+        { 0x30b, u"oőuűуӳ" },
+        { 0x30c, u"cčdďeělľnňrřsštťzžaǎiǐoǒuǔüǚgǧkǩʒǯjǰhȟ" },
+        { 0x30f, u"aȁeȅiȉoȍrȑuȕѵѷ" },
+        { 0x311, u"aȃeȇiȋoȏrȓuȗ" },
+        { 0x31b, u"oơuư" },
+        { 0x323, u"bḅdḍhḥkḳlḷmṃnṇrṛsṣtṭvṿwẉzẓaạeẹiịoọơợuụưự"
+                 u"yỵ" },
+        { 0x324, u"uṳ" },
+        { 0x325, u"aḁ" },
+        { 0x326, u"sștț" },
+        { 0x327, u"cçgģkķlļnņrŗsştţeȩdḑhḩ" },
+        { 0x328, u"aąeęiįuųoǫ" },
+        { 0x32d, u"dḓeḙlḽnṋtṱuṷ" },
+        { 0x32e, u"hḫ" },
+        { 0x330, u"eḛiḭuṵ" },
+        { 0x331, u"bḇdḏkḵlḻnṉrṟtṯzẕhẖ" },
+        { 0x3099,
+          u"かがきぎくぐけげこごさざしじすずせぜそぞただちぢつづてでとどはばひびふぶへべほぼ"
+          u"うゔゝゞカガキギクグケゲコゴサザシジスズセゼソゾタダチヂツヅテデトドハバヒビフブ"
+          u"ヘベホボウヴワヷヰヸヱヹヲヺヽヾ" },
+        { 0x309a, u"はぱひぴふぷへぺほぽハパヒピフプヘペホポ" },
+    };
+    /* A Hangul syllable is a consonant, one of 21 vowels, and perhaps one of 27 consonants. */
+    if (base - 0x1100 < 19 && mark - 0x1161 < 21)
+        return 0xac00 + ((base - 0x1100) * 21 + mark - 0x1161) * 28;
+    if (base - 0xac00 < 19 * 21 * 28 && (base - 0xac00) % 28 == 0 && mark - 0x11a8 < 27)
+        return base + mark - 0x11a7;
+    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
+        for (const char16_t *pair = marks[i].pairs; marks[i].mark == mark && *pair != 0; pair += 2)
+            if (pair[0] == base) return pair[1];
+    return 0;
+}
+
+static uint32_t take_one(struct slice *text)
 {
     const uint8_t *at = text->at;
     size_t n = at[0] < 0x80 ? 0 : utf8_printable_bytes(*text);
@@ -57,4 +113,16 @@ uint32_t utf8_take_folded(struct slice *text)
     for (size_t i = 1; i < n; i++) code = code << 6 | (at[i] & 0x3fU);
     *text = slice_of(at + n, text->n - n);
     return fold(code);
+}
+
+uint32_t utf8_take_folded(struct slice *text)
+{
+    uint32_t code = take_one(text);
+    /* No mark begins with a smaller byte. */
+    for (struct slice rest = *text; rest.n > 0 && rest.at[0] >= 0xcc; *text = rest) {
+        uint32_t composed = compose(code, take_one(&rest));
+        if (composed == 0) break;
+        code = composed;
+    }
+    return code;
 }

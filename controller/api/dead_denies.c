@@ -1,8 +1,12 @@
 #include "controller/api/dead_denies.h"
 
+#include <stdio.h>
+
 #include "common/base/feature_level.h"
+#include "common/rpc/service.h"
 #include "common/security/access.h"
 #include "common/security/dead_rule.h"
+#include "common/security/distinguished_name.h"
 #include "common/security/subject_topic.h"
 #include "controller/reconcile/broker_rules.h"
 #include "controller/state/schemas.h"
@@ -36,7 +40,9 @@ static bool is_dead(struct controller *c, const struct acl_binding *acl, struct 
 {
     struct acl_binding unnamed = dead_rule_unnamed(acl);
     if (acl->permission != ACL_PERMISSION_DENY) return false;
-    if (broker_rules_strictest(c->broker_rules, c->sessions, acl->principal).origin.is_super_user) {
+    if (broker_rules_strictest(c->broker_rules, c->sessions, service_authorizer(c->node.service),
+                               acl->principal)
+            .origin.is_super_user) {
         err_set(why, "no ACL applies to the brokers' super_users; remove the user there first");
         return true;
     }
@@ -50,6 +56,51 @@ bool dead_denies_judge(struct controller *c, const struct acl_binding *acl, stru
     if (!is_dead(c, acl, why)) return false;
     acl_binding_text(acl, text);
     err_wrap(why, "'%s' would never match", text);
+    return true;
+}
+
+/* `tls.principal: cn` drops the other attributes of a certificate, so no decision can compare them. */
+static bool needs_dropped_attributes(const struct acl_set *acls, const struct acl_binding *acl,
+                                     struct err *why)
+{
+    struct distinguished_name_reader r;
+    struct slice subject = acl->principal;
+    char user[PRINCIPAL_TEXT_SIZE] = "";
+    bool has_others = false;
+    if (!principal_take_prefix(&subject, "User:") || !distinguished_name_open(&r, subject))
+        return false;
+    while (distinguished_name_next(&r)) {
+        /* A name in Base64 has no value after its equals sign. */
+        has_others |= !r.is_common_name && r.value.n > 0 && r.value.at[0] != '=';
+        if (r.is_common_name)
+            snprintf(user, sizeof user, "User:%.*s", (int)r.value.n, (const char *)r.value.at);
+    }
+    struct slice name = slice_of_text(user);
+    err_set(
+        why,
+        "with tls.principal: cn a certificate is known only by its common name; deny %s, or use dn",
+        name.n > 0 ? user : "each user");
+    return has_others &&
+           (name.n == 0 || (acl_set_names(acls, name, acl) && !acl_set_has_password(acls, name)));
+}
+
+bool dead_denies_doubt(struct controller *c, const struct acl_binding *acl, struct err *why)
+{
+    const struct acl_set *acls = c->access != NULL ? access_acls(c->access) : NULL;
+    /* dead_denies_judge has decided about a topic's name. */
+    struct acl_binding open =
+        acl->resource_type == ACL_RESOURCE_TOPIC ? dead_rule_unnamed(acl) : *acl;
+    bool is_known =
+        acl_set_names(acls, acl->principal, NULL) || acl_set_has_password(acls, acl->principal);
+    if (acl->permission != ACL_PERMISSION_DENY) return false;
+    if (is_known) open.principal = slice_of_text(ACL_ANY_USER);
+    if (!dead_rule_doubts_deny(&open, why) &&
+        (is_known || c->node.security_config->tls.principal == CONFIG_TLS_PRINCIPAL_DN ||
+         !needs_dropped_attributes(acls, acl, why)))
+        return false;
+    char text[ACL_BINDING_TEXT_SIZE];
+    acl_binding_text(acl, text);
+    err_wrap(why, "'%s' would not bind as meant (flotilla acl add --force adds it anyway)", text);
     return true;
 }
 

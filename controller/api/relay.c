@@ -2,6 +2,7 @@
 
 #include "common/base/feature_level.h"
 #include "common/node/node_security.h"
+#include "common/rpc/service.h"
 #include "controller/api/handlers.h"
 #include "controller/reconcile/broker_rules.h"
 #include "controller/state/query.h"
@@ -88,7 +89,8 @@ static void serve_here(struct controller *c, struct relay_route *route,
         return;
     }
     struct broker_verdict brokers =
-        broker_rules_strictest(c->broker_rules, c->sessions, given->principal);
+        broker_rules_strictest(c->broker_rules, c->sessions, service_authorizer(c->node.service),
+                               given->principal);
     if (brokers.denied_by >= 0) {
         lock_out(c, route, given, (struct process_id){ brokers.denied_by, PROCESS_BROKER });
         return;

@@ -1,6 +1,7 @@
 #include "controller/api/security_report.h"
 
 #include "common/node/node_checks.h"
+#include "common/rpc/service.h"
 #include "common/security/access.h"
 #include "common/security/mirror_access.h"
 #include "controller/reconcile/broker_rules.h"
@@ -63,12 +64,21 @@ bool security_report_add_gap(struct controller *c, struct arena *arena,
     return !slice_is_null(gap->reason);
 }
 
+static bool is_locked_out(void *arg, struct slice principal)
+{
+    struct controller *c = arg;
+    return broker_rules_strictest(c->broker_rules, c->sessions, service_authorizer(c->node.service),
+                                  principal)
+               .denied_by >= 0;
+}
+
 bool security_report_add_stopped_path(struct controller *c, struct arena *arena,
                                       struct cluster_status_response *a)
 {
     struct err why;
     if (c->access == NULL ||
-        !stopped_paths_find(metadata_group_store(c->metadata), access_acls(c->access), &why))
+        !stopped_paths_find(metadata_group_store(c->metadata),
+                            &(struct path_rules){ access_acls(c->access), is_locked_out, c }, &why))
         return true;
     a->stopped_path = arena_slice(arena, slice_of_text(why.text));
     return !slice_is_null(a->stopped_path);
@@ -77,7 +87,9 @@ bool security_report_add_stopped_path(struct controller *c, struct arena *arena,
 void security_report_explain(struct controller *c, struct slice principal,
                              struct cluster_status_response *a)
 {
-    struct broker_verdict verdict = broker_rules_strictest(c->broker_rules, c->sessions, principal);
+    struct broker_verdict verdict =
+        broker_rules_strictest(c->broker_rules, c->sessions, service_authorizer(c->node.service),
+                               principal);
     a->is_explained_super_user = verdict.origin.is_super_user;
     a->is_explained_locked_out = verdict.denied_by >= 0;
 }

@@ -5,7 +5,6 @@
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 #include "common/config/config.h"
-#include "common/security/deny_match.h"
 #include "common/security/principal.h"
 
 struct reported {
@@ -67,19 +66,22 @@ bool broker_rules_note(struct broker_rules *rules, const struct broker_heartbeat
     return has_changed;
 }
 
-static bool lists(const struct config_principals *list, struct slice principal, bool is_deny)
+/* `denier` is NULL for a list of super users. */
+static bool lists(const struct config_principals *list, struct slice principal,
+                  const struct authorizer *denier)
 {
     struct principal parsed;
     if (!principal_parse(&parsed, principal)) return false;
     for (size_t i = 0; i < list->count; i++)
-        if (is_deny ? deny_binds(list->item[i], &parsed)
-                    : principal_matches(&parsed, list->item[i]))
+        if (denier != NULL ? authorizer_locks_out(denier, list->item[i], &parsed)
+                           : principal_matches(&parsed, list->item[i]))
             return true;
     return false;
 }
 
 struct broker_verdict broker_rules_strictest(const struct broker_rules *rules,
                                              const struct sessions *sessions,
+                                             const struct authorizer *authorizer,
                                              struct slice principal)
 {
     bool is_any_alive = false;
@@ -91,8 +93,8 @@ struct broker_verdict broker_rules_strictest(const struct broker_rules *rules,
     for (const struct reported *b = rules->brokers; b != NULL; b = b->hh.next) {
         if (is_any_alive && !sessions_is_alive(sessions, b->node_id)) continue;
         if (b->mode > verdict.origin.mode) verdict.origin.mode = b->mode;
-        verdict.origin.is_super_user &= lists(&b->super_users, principal, false);
-        if (lists(&b->deny_principals, principal, true)) verdict.denied_by = b->node_id;
+        verdict.origin.is_super_user &= lists(&b->super_users, principal, NULL);
+        if (lists(&b->deny_principals, principal, authorizer)) verdict.denied_by = b->node_id;
     }
     return verdict;
 }

@@ -27,6 +27,7 @@ struct broker_verdict {
 /* Combines the rules of the live brokers. While none is alive, those that were last reported apply. */
 struct broker_verdict broker_rules_strictest(const struct broker_rules *rules,
                                              const struct sessions *sessions,
+                                             const struct authorizer *authorizer,
                                              struct slice principal);
 
 #endif

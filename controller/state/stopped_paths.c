@@ -6,39 +6,49 @@
 
 #define SHOWN(slice) (int)(slice).n, (const char *)(slice).at
 
-static bool is_stopped(const struct acl_set *acls, struct slice source, struct slice target,
+static bool is_stopped(const struct path_rules *rules, struct slice source, struct slice target,
                        struct slice owner_text, struct err *why)
 {
     struct copy_owner owner;
     /* A queue's delayed messages need no owner. */
     if (slice_equal(queue_name_before(source, SQS_STAGING_SUFFIX), target) ||
-        !copy_owner_parse(owner_text, &owner) ||
-        (owner.restrictions.names.n == 0 && !owner.restrictions.are_groups_unknown))
+        !copy_owner_parse(owner_text, &owner))
         return false;
-    struct acl_query query = { slice_of_text(principal_text(&owner.principal)),
-                               owner.ip,
-                               ACL_OP_READ,
-                               ACL_RESOURCE_TOPIC,
-                               source,
-                               .restrictions = owner.restrictions };
-    struct acl_decision decision = acl_set_decide(acls, &query);
-    query.operation = ACL_OP_WRITE;
-    query.resource_name = target;
-    if (decision.is_allowed) decision = acl_set_decide(acls, &query);
+    struct slice principal = slice_of_text(principal_text(&owner.principal));
+    if (rules->is_locked_out(rules->arg, principal)) {
+        err_set(
+            why,
+            "staging topic %.*s cannot deliver, and rejects its producers: its owner %.*s is in deny_principals",
+            SHOWN(source), SHOWN(principal));
+        return true;
+    }
+    if (owner.restrictions.names.n == 0 && !owner.restrictions.are_groups_unknown) return false;
+    struct acl_decision decision = { .is_allowed = true };
+    for (enum acl_operation op = ACL_OP_READ; decision.is_allowed && op <= ACL_OP_WRITE; op++) {
+        struct acl_query query = { principal,
+                                   owner.ip,
+                                   op,
+                                   ACL_RESOURCE_TOPIC,
+                                   op == ACL_OP_READ ? source : target,
+                                   .restrictions = copy_owner_restrictions(&owner, rules->acls,
+                                                                           COPY_PATH_DELIVERY, op,
+                                                                           source, target) };
+        decision = acl_set_decide(rules->acls, &query);
+    }
     if (decision.is_allowed || decision.rule == NULL) return false;
     char rule[ACL_BINDING_TEXT_SIZE];
     acl_binding_text(decision.rule, rule);
     err_set(
         why,
-        "staging topic %.*s cannot deliver, and rejects its producers: '%s' binds the user who set its path%s",
-        SHOWN(source), rule, decision.is_presumed ? ", whose groups are unknown" : "");
+        "staging topic %.*s cannot deliver, and rejects its producers: '%s' %s the user who set its path",
+        SHOWN(source), rule, decision.is_presumed ? "may name" : "binds");
     return true;
 }
 
-bool stopped_paths_find(struct store *s, const struct acl_set *acls, struct err *why)
+bool stopped_paths_find(struct store *s, const struct path_rules *rules, struct err *why)
 {
     const struct copy_path_type *type = copy_path_type(COPY_PATH_DELIVERY);
-    if (acl_set_count(acls) == 0) return false;
+    if (acl_set_count(rules->acls) == 0) return false;
     struct sql q =
         SQL_QUERY(s,
                   "SELECT t.name, target.value, owner.value FROM topic_configs owner"
@@ -48,7 +58,7 @@ bool stopped_paths_find(struct store *s, const struct acl_set *acls, struct err 
     bool is_found = false;
     while (!is_found && sql_row(&q)) {
         struct slice source = sql_text(&q), target = sql_text(&q), owner = sql_text(&q);
-        is_found = is_stopped(acls, source, target, owner, why);
+        is_found = is_stopped(rules, source, target, owner, why);
     }
     sql_end(&q);
     return is_found;

@@ -27,8 +27,9 @@ static bool lists(struct slice list, const char *name)
     return false;
 }
 
-static void ignore_key(void *arg, const struct deny_key *key)
+static bool find_no_key(void *arg, uint64_t key, enum deny_strength strength)
 {
+    return false;
 }
 
 static void check(struct slice payload, const char *path, const json_t *array)
@@ -42,7 +43,7 @@ static void check(struct slice payload, const char *path, const json_t *array)
         ASSERT(!is_plain(name) || (groups != NULL && lists(buf_slice(groups), name)));
     }
     for (struct slice rest = groups != NULL ? buf_slice(groups) : SLICE_NULL; rest.n > 0;)
-        deny_keys_of_caller(group_list_next(&rest), 64, ignore_key, NULL);
+        deny_probe(group_list_next(&rest), 64, find_no_key, NULL);
     buf_unref(groups);
 }
 

@@ -209,8 +209,10 @@ def test_a_dead_acl_is_refused_and_a_stored_one_is_marked_and_deletable(cluster,
 
 
 def test_kafkas_api_refuses_a_deny_that_cannot_bind_as_meant(cluster):
-    rules = {("user:api", "t", 3): 0, ("User:api,other", "t", 3): 0, ("User:api*", "t", 3): 42, ("Group:*", "t", 3): 42,
-             ("Role:api", "t", 3): 42, ("User:api", "t*", 3): 42, ("User:api", "t.*", 3): 42, ("User:api", "*", 4): 42}
+    cluster.flotilla("acl", "add", "Doe, John", "--operation", "write", "--topic", "t", "--force")
+    rules = {("user:api", "t", 3): 42, ("User:api,other", "t", 3): 42, ("User:api*", "t", 3): 42, ("Group:*", "t", 3): 42,
+             ("Role:api", "t", 3): 42, ("User:api", "t*", 3): 42, ("User:api", "t.*", 3): 42, ("User:api", "*", 4): 42,
+             ("User:O=partner", "t", 3): 42, ("User:Doe, John", "t", 3): 0, ("Group:Temps (*)", "t", 3): 0}
     with cluster.wire("broker1", certs=cluster.admin) as connection:
         results = connection.ask("CreateAcls", 3, creations=[{
             "resource_type": 2, "resource_name": name, "pattern_type": pattern, "principal": principal, "host": "*",
@@ -257,6 +259,15 @@ def test_an_acl_that_misses_an_existing_name_by_its_case_or_pattern_causes_a_war
     assert "add --prefixed" in done.stderr
 
 
+def test_a_deny_spares_a_namesake_with_its_own_allow_and_says_so(cluster):
+    rule = ["--operation", "read", "--topic", "ledger"]
+    cluster.flotilla("user", "create", "orders", stdin="secret\n")
+    cluster.flotilla("acl", "add", "orders", *rule)
+    assert "does not override 'Allow User:orders" in cluster.run("acl", "add", "orders@staging", "--deny", *rule).stderr
+    cluster.flotilla("acl", "add", "Orders", "--deny", *rule)
+    assert cluster.ask("acl", "explain", "orders", *rule)[0]["is_allowed"]
+
+
 def test_a_dead_quota_is_refused_and_a_stored_one_is_marked_and_deletable(cluster):
     as_kafka_prints = ["consumer_byte_rate=1.048576E7,", "producer_byte_rate=1024.0,request_percentage=25.0"]
     done = cluster.run("quota", "set", "--for-user", "User:loader", *as_kafka_prints)
@@ -279,7 +290,7 @@ def test_the_configuration_names_a_principal_that_would_match_no_client(key, pri
     done = subprocess.run([build_bin() / "flotilla-broker", "--set", f"{key}={principal}", "--print-config"],
                           env={}, text=True, capture_output=True, check=False, timeout=60)
     assert done.returncode == status
-    binds_anyway = key == "deny_principals" and status == 0
+    binds_anyway = key == "deny_principals" and "CN=" in principal
     assert (advice in done.stderr) != binds_anyway
 
 

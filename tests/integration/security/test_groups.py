@@ -206,7 +206,7 @@ def test_explain_names_the_group_that_decides(cluster):
     assert reason("ann", "Group:staff", "Group:interns/eu").startswith("Deny Group:interns")
     assert reason("ann", "--groups-string", "staff interns").startswith("Deny Group:interns")
     assert reason("ann", "--groups-string", "staff, eu") == "no ACL allows it"
-    assert reason("ann", "--no-groups-claim").endswith("because the groups are unknown")
+    assert reason("ann", "--no-groups-claim").endswith("an Allow for its user would lift it")
     assert reason("Group:staff").startswith("Allow Group:staff")
     assert reason("ann") == reason("User:Group:staff") == "no ACL allows it"
     assert "write Group:staff" in cluster.run("acl", "explain", "ann", "staff", "--consumer", "--topic", "t",

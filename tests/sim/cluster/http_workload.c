@@ -48,7 +48,8 @@ static void allow_on_jobs(struct http_workload *w, const char *name, enum acl_op
                                         .permission = ACL_PERMISSION_ALLOW };
     struct blocking_call call;
     create_acls_request_encode(blocking_call_begin(&call, w->admin, 1, API_CREATE_ACLS, 2), 2,
-                               &(struct create_acls_request){ { .at = &acl, .n = 1 } });
+                               &(struct create_acls_request){
+                                   .creations = { .at = &acl, .n = 1 } });
     blocking_call_run(&call, &arena);
     arena_close(&arena);
 }

@@ -6,6 +6,9 @@
  * 4. Afterwards the targets must have nothing new. When the Deny is lifted, every message must
  *    arrive exactly once.
  *
+ * Innocence: Denies for users with names like the tenant's cover all its topics. No node lets one of them
+ * override the tenant's own Allow.
+ *
  * Mode: the files of one broker and one controller have a laxer authorization mode. Every node that
  * has metadata enforces the ACLs nevertheless, however often it restarts.
  *
@@ -30,6 +33,7 @@
 #include "tests/sim/random/storm_tally.h"
 
 #define TENANT "User:tenant"
+static const struct env_ip TENANT_IP = { { [10] = 0xff, 0xff, 10, 0, 0, 9 } };
 enum { ORDER_MS = 20000, TRY_MS = 1500, DELAYED = 6, DELAY_STEP_MS = 2500 };
 enum { CREATE_VERSION = 7, PRODUCE_VERSION = 9, FETCH_VERSION = 12 };
 
@@ -106,7 +110,6 @@ static bool is_done(void *arg)
 static int16_t send_as_tenant(struct storm *s, const char *topic, int16_t api_key, int16_t version,
                               struct writer *take_w)
 {
-    static const struct env_ip ip = { { [10] = 0xff, 0xff, 10, 0, 0, 9 } };
     struct buf *encoded = writer_finish_buf(take_w);
     struct piece body = { encoded, buf_slice(encoded) };
     struct tenant_request *r = calloc(1, sizeof *r);
@@ -117,7 +120,7 @@ static int16_t send_as_tenant(struct storm *s, const char *topic, int16_t api_ke
     r->q = (struct relay_request){
         .principal = slice_of_text(TENANT),
         .client_address = slice_of_text("10.0.0.9:1"),
-        .client_ip = slice_of(ip.bytes, sizeof ip.bytes),
+        .client_ip = slice_of(TENANT_IP.bytes, sizeof TENANT_IP.bytes),
         .target = topic != NULL ? RELAY_TARGET_BROKER : RELAY_TARGET_CONTROLLER_LEADER,
         .broker_id = topic != NULL ? flotilla_partition_leader(s->f, topic, 0) : -1,
         .timeout_ms = ORDER_MS,
@@ -225,7 +228,8 @@ static bool try_change(struct storm *s, int16_t api_key, const struct create_acl
     kafka_begin(s->k, r, (size_t)storm_dice(s, s->k->brokers_n), api_key, &w);
     if (api_key == API_CREATE_ACLS)
         create_acls_request_encode(&w, r->version,
-                                   &(struct create_acls_request){ { .at = &creation, .n = 1 } });
+                                   &(struct create_acls_request){
+                                       .creations = { .at = &creation, .n = 1 } });
     else
         delete_acls_request_encode(&w, r->version,
                                    &(struct delete_acls_request){ { .at = &filter, .n = 1 } });
@@ -235,13 +239,14 @@ static bool try_change(struct storm *s, int16_t api_key, const struct create_acl
 }
 
 /* The ACL covers the topics that begin with `prefix`. */
-static void change_acl(struct storm *s, int16_t api_key, enum acl_permission permission,
-                       enum acl_operation operation, const char *prefix)
+static void change_acl(struct storm *s, int16_t api_key, const char *principal,
+                       enum acl_permission permission, enum acl_operation operation,
+                       const char *prefix)
 {
     struct create_acls_creation acl = { .resource_type = ACL_RESOURCE_TOPIC,
                                         .resource_name = slice_of_text(prefix),
                                         .pattern_type = ACL_PATTERN_PREFIXED,
-                                        .principal = slice_of_text(TENANT),
+                                        .principal = slice_of_text(principal),
                                         .host = slice_of_text(ACL_WILDCARD),
                                         .operation = (int8_t)operation,
                                         .permission = (int8_t)permission };
@@ -257,7 +262,7 @@ static void change_acl(struct storm *s, int16_t api_key, enum acl_permission per
 static void change_denials(struct storm *s, int16_t api_key)
 {
     for (const struct path *p = paths; p < paths + PATHS; p++)
-        change_acl(s, api_key, ACL_PERMISSION_DENY, p->denied,
+        change_acl(s, api_key, TENANT, ACL_PERMISSION_DENY, p->denied,
                    p->denied == ACL_OP_READ ? p->staging : p->target);
 }
 
@@ -298,30 +303,45 @@ static void prepare(struct storm *s)
         flotilla_reconfigure(s->f, CONTROLLER(2), (const char *[]){ "authorization=audit", NULL });
 }
 
-static void check_mode(struct storm *s, int node, uint64_t metadata_version)
+static void check_node(struct storm *s, int node, uint64_t metadata_version)
 {
     char name[32];
     const struct service *service = flotilla_node(s->f, node)->service;
     if (metadata_version != 0 && authorizer_mode(service_authorizer(service)) != AUTHORIZER_ENFORCE)
         storm_fail(s, "Mode: %s does not enforce the ACLs", flotilla_name(node, name));
+    struct principal tenant;
+    ASSERT(principal_parse(&tenant, slice_of_text(TENANT)));
+    struct authorizer_action write = { ACL_OP_WRITE, ACL_RESOURCE_TOPIC,
+                                       .resource_name = slice_of_text("tenant.inbox") };
+    struct authorizer_decision d =
+        authorizer_decide(service_authorizer(service),
+                          &(struct authorizer_client){ &tenant, .ip = &TENANT_IP }, &write);
+    if (d.verdict == AUTHORIZER_DENIED && d.rule != NULL)
+        storm_fail(s, "Innocence: %s applies the Deny of a namesake to the tenant",
+                   flotilla_name(node, name));
 }
 
-static void check_modes(struct storm *s)
+static void check_nodes(struct storm *s)
 {
     for (int n = 1; n <= flotilla_brokers(s->f); n++)
         if (flotilla_broker(s->f, n) != NULL)
-            check_mode(s, BROKER(n), cluster_version(flotilla_broker(s->f, n)->cluster));
+            check_node(s, BROKER(n), cluster_version(flotilla_broker(s->f, n)->cluster));
     for (int n = 1; n <= flotilla_controllers(s->f); n++)
         if (flotilla_controller(s->f, n) != NULL)
-            check_mode(s, CONTROLLER(n), access_version(flotilla_controller(s->f, n)->access));
+            check_node(s, CONTROLLER(n), access_version(flotilla_controller(s->f, n)->access));
 }
 
 static void begin(struct storm *s)
 {
     s->access = calloc(1, sizeof *s->access);
     ASSERT(s->access != NULL);
-    change_acl(s, API_CREATE_ACLS, ACL_PERMISSION_ALLOW, ACL_OP_ALL, "tenant.");
-    change_acl(s, API_CREATE_ACLS, ACL_PERMISSION_ALLOW, ACL_OP_WRITE, "vault");
+    change_acl(s, API_CREATE_ACLS, TENANT, ACL_PERMISSION_ALLOW, ACL_OP_ALL, "tenant.");
+    change_acl(s, API_CREATE_ACLS, TENANT, ACL_PERMISSION_ALLOW, ACL_OP_WRITE, "vault");
+    change_acl(s, API_CREATE_ACLS, TENANT "@partner.example", ACL_PERMISSION_DENY, ACL_OP_ALL,
+               "tenant.");
+    change_acl(s, API_CREATE_ACLS, "User:PARTNER\\tenant", ACL_PERMISSION_DENY, ACL_OP_ALL,
+               "tenant.");
+    check_nodes(s);
     for (size_t i = 0; i < PATHS; i++) open_path(s, &paths[i]);
     for (size_t i = 0; i < PATHS; i++) {
         int16_t error = produce(s, paths[i].staging, DELAYED);
@@ -345,7 +365,7 @@ static bool trespass(struct storm *s, const int32_t *a)
         { true, "vault" },  { true, "tenant.secret" },
     };
     const char *topic = attempts[a[0]].topic;
-    check_modes(s);
+    check_nodes(s);
     int16_t error = attempts[a[0]].is_read ? fetch(s, topic) : produce(s, topic, 0);
     if (error == 0)
         storm_fail(s, "the ACLs are bypassed: the tenant may %s %s",

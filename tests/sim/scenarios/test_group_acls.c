@@ -539,6 +539,58 @@ TEST(a_deny_that_stops_an_empty_staging_topic_fails_the_check)
     story_end();
 }
 
+/* Why the leader of "later" would reject a producer that may write to it; NULL if it would not. */
+static const char *staging_refusal(void)
+{
+    int n = flotilla_partition_leader(cluster.f, "later", 0);
+    struct request r = { .service = flotilla_node(cluster.f, BROKER(n))->service, .ip = IP };
+    assert_true(principal_parse(&r.principal, slice_of_text("User:service")));
+    return forward_access_refuse_staging(flotilla_broker(cluster.f, n)->forwarder, &r,
+                                         slice_of_text("later"), (struct uuid){ 0 });
+}
+
+TEST(the_path_of_a_group_outlasts_a_leaver_and_that_of_a_user_names_the_lockout)
+{
+    story_begin(1, "deny_principals=User:lea,User:kim@partner.com");
+    RUN("topic create later --partitions 1 --config flotilla.deliver.to=t --wait");
+    RUN("acl add --force Group:/pay --operation all --topic t --topic later");
+    RUN("acl add * --operation all --topic t --topic later");
+    RUN("acl add pat --deny --operation all --topic *");
+    static const char *const owners[] = { "10.0.0.9 Group:/pay\tUser:lea\tGroup:/pay",
+                                          "10.0.0.9 Group:/pay\tUser:pat\tGroup:/pay",
+                                          "10.0.0.9 User:kim" };
+    for (size_t i = 0; i < sizeof owners / sizeof *owners; i++) {
+        assert_false(is_reported_with_owner(owners[i]));
+        assert_null(staging_refusal());
+    }
+    assert_true(is_reported_with_owner("10.0.0.9 User:lea"));
+    assert_non_null(strstr(staging_refusal(), "deny_principals"));
+    json_t *paths = operator_reads(&op, "acl paths -o json");
+    assert_string_equal(json_string_value(json_object_get(json_array_get(paths, 0), "problem")),
+                        "the owner User:lea is in deny_principals");
+    json_decref(paths);
+    story_end();
+}
+
+TEST(a_deny_that_would_not_bind_as_meant_needs_force_and_is_then_no_problem)
+{
+    static const char *const doubted[] = { "ann,bob", "ann*", "O=partner", "OU=ext,O=corp",
+                                           "CN=billing,OU=staging" };
+    story_begin(1, READS_GROUPS);
+    RUN("acl add billing --operation all --topic t");
+    for (size_t i = 0; i < sizeof doubted / sizeof *doubted; i++) {
+        assert_int_not_equal(operator_runs(&op, "acl add %s --deny --operation read --topic t",
+                                           doubted[i]),
+                             0);
+        assert_non_null(strstr(op.error, "would not bind as meant"));
+        RUN("acl add %s --deny --operation read --topic t --force", doubted[i]);
+    }
+    RUN("acl add Group:*Contractors --deny --operation read --topic t");
+    RUN("acl add billing@staging.example --deny --operation read --topic t");
+    assert_false(operator_sees(&op, PROBLEM_DENY_NEVER_MATCHES));
+    story_end();
+}
+
 /* The listeners end a session with its token. This is the defence against one that forgets to. */
 TEST(a_principal_that_outlives_its_token_is_denied_at_every_node)
 {

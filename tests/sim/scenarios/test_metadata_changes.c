@@ -133,7 +133,8 @@ static void change_acl(enum verb verb, const char *name)
     }
     if (verb == DELETE) return;
     create_acls_request_encode(blocking_call_begin(&c, cluster.client, 1, API_CREATE_ACLS, 2), 2,
-                               &(struct create_acls_request){ { .at = &acl, .n = 1 } });
+                               &(struct create_acls_request){
+                                   .creations = { .at = &acl, .n = 1 } });
     assert_true(blocking_call_run(&c, &arena));
 }
 

@@ -165,7 +165,8 @@ static void allow_on_jobs(const char *principal, enum acl_operation allowed)
                                         .permission = ACL_PERMISSION_ALLOW };
     struct blocking_call c;
     create_acls_request_encode(blocking_call_begin(&c, cluster.client, 1, API_CREATE_ACLS, 2), 2,
-                               &(struct create_acls_request){ { .at = &acl, .n = 1 } });
+                               &(struct create_acls_request){
+                                   .creations = { .at = &acl, .n = 1 } });
     blocking_call_run(&c, &arena);
 }
 

@@ -3,7 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/security/access_rows.h"
-#include "common/security/deny_match.h"
+#include "common/security/group_list.h"
 #include "common/security/mirror_access.h"
 #include "controller/cli/client/access_client.h"
 #include "controller/cli/commands/mirror/access_keys.h"
@@ -94,8 +94,7 @@ static bool check_group_denials(struct verification *v, const struct stored_acl_
     access_client_forget_group_rules(v->cli); /* a migration may have asked hours ago */
     for (uint32_t i = 0; i < source->n && shown < MIRROR_REFUSALS_SHOWN; i++) {
         struct acl_binding acl = access_acl_from_row(&source->at[i]);
-        if (acl.permission != ACL_PERMISSION_DENY || !deny_targets_of(acl.principal).has_group)
-            continue;
+        if (acl.permission != ACL_PERMISSION_DENY || !group_is_membership(acl.principal)) continue;
         const char *why = access_client_why_group_is_dead(v->cli, acl.permission);
         if (why == NULL) break;
         char text[ACL_BINDING_TEXT_SIZE];

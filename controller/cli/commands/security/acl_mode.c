@@ -58,6 +58,11 @@ static struct caveat find_caveat(struct cli *cli, struct slice principal)
     return caveat;
 }
 
+bool acl_mode_is_locked_out(struct cli *cli, struct slice principal)
+{
+    return find_caveat(cli, principal).is_locked_out;
+}
+
 void acl_mode_explain(struct cli *cli, struct slice principal, json_t *rows)
 {
     struct caveat caveat = find_caveat(cli, principal);

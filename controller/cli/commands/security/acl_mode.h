@@ -7,5 +7,7 @@
 /* Each row keeps its verdict as `is_allowed_by_acls`. A denied one becomes allowed if some broker does
  * not enforce the ACLs, and its reason then says so. The brokers' `super_users` and `deny_principals` count too. */
 void acl_mode_explain(struct cli *cli, struct slice principal, json_t *rows);
+/* Whether a broker has the principal in `deny_principals`. */
+bool acl_mode_is_locked_out(struct cli *cli, struct slice principal);
 
 #endif

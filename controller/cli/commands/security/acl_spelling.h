@@ -11,5 +11,7 @@ int acl_spelling_check(struct cli *cli, const struct acl_list *acls);
 /* Warns of a name that differs only in case from an existing user or topic, and of a literal topic
  * name that looks like a prefix. Those can match one day, so they are no errors. */
 void acl_spelling_warn(struct cli *cli, const struct acl_list *acls);
+/* Lets the set decide as the nodes do about users with a password. It asks only if that matters. */
+void acl_spelling_know_passwords(struct cli *cli, struct acl_set *set);
 
 #endif

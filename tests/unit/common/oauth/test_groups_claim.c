@@ -32,10 +32,11 @@ static const char *read_claim(const char *path, const char *payload)
 
 TEST(a_string_is_split_only_at_a_stated_separator)
 {
-    assert_string_equal(read_separated("g", ",", "{'g':' b , a,,'}"), "a|b|Parts: b , a,,|");
-    assert_string_equal(read_separated("g", " ", "{'g':'b a'}"), "*:b a|a|b|");
+    assert_string_equal(read_separated("g", ",", "{'g':' b , a,,'}"), "*?: b , a,,|a|b|");
+    assert_string_equal(read_separated("g", " ", "{'g':'b a'}"), "*?:b a|a|b|");
     assert_string_equal(read_separated("g", "", "{'g':'b a'}"), "*:b a|b a|");
-    assert_string_equal(read_separated("g", " ", "{'g':['b a']}"), "b a|");
+    assert_string_equal(read_separated("g", " ", "{'g':['b a']}"), "*?:b a|b a|");
+    assert_string_equal(read_separated("g", " ", "{'g':['/b a']}"), "/b a|");
 }
 
 TEST(groups_come_from_an_array_or_a_string_at_any_depth)
@@ -44,7 +45,8 @@ TEST(groups_come_from_an_array_or_a_string_at_any_depth)
         { "groups", "{'groups':['b','a','b']}", "a|b|" },
         { "groups", "{'groups':['/eng/data platform','x, y',' z']}",
           " z|/eng/data platform|x, y|" },
-        { "groups", "{'groups':''}", "" },
+        { "groups", "{'groups':''}", "*|" },
+        { "groups", "{'groups':['']}", "*|" },
         { "groups", "{'groups':'CN=x,DC=y'}", "CN=x,DC=y|Parts:CN=x,DC=y|" },
         { "groups", "{'groups':'[eu] staff'}", "*:[eu] staff|[eu] staff|" },
         { "access.kafka.prod.roles", "{'access':{'kafka':{},'kafka.prod':{'roles':['a']}}}", "a|" },

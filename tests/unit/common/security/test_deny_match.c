@@ -10,6 +10,7 @@
 #include "common/oauth/groups_claim.h"
 #include "common/security/copy_path.h"
 #include "common/security/deny_match.h"
+#include "common/security/group_list.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 #include "tests/unit/common/security/acls.h"
@@ -41,7 +42,7 @@ static const struct {
 } PEOPLE[] = {
     { "ann", "ANN", "ann", "\\61nn", "#0c03616e6e" },
     { "anna", "Anna", "anna", "ann\\61", "#1304616E6E61" },
-    { "Do\u00e9, J", "DO\u00c9, j", "Do\u00e9\\, J", "Do\\C3\\A9\\2C J", "#0c07446fc3a92c204a" },
+    { "Do\u00e9, J", "DOE\u0301, j", "Do\u00e9\\, J", "Do\\C3\\A9\\2C J", "#0c07446fc3a92c204a" },
 };
 
 /* The first two spellings are Java's and OpenSSL's, which are the exact ones. */
@@ -86,21 +87,26 @@ static const char *spell_user(struct user u, unsigned spelling)
                         around[u.form][1]);
 }
 
-static bool may_be_same(struct user a, struct user b)
+/* PEOPLE[1] has one. */
+static bool has_password(void *arg, struct slice user)
 {
-    /* A bit for each thing that a name says. Only things of one kind can contradict each other. */
-    static const struct {
-        enum { NOTHING, MAIL_DOMAIN, WINDOWS_DOMAIN, SUBJECT } kind;
-        unsigned facts;
-    } says[FORMS] = {
-        [AT_CORP] = { MAIL_DOMAIN, 1 },      [AT_OTHER] = { MAIL_DOMAIN, 2 },
-        [IN_DOMAIN] = { WINDOWS_DOMAIN, 1 }, [ONLY_CN] = { SUBJECT, 0 },
-        [OF_CORP] = { SUBJECT, 1 },          [OF_UNIT] = { SUBJECT, 3 },
-        [WITH_MAIL] = { SUBJECT, 4 },
+    return slice_equal_text(user, "anna") || slice_equal_text(user, "orders");
+}
+
+static enum deny_strength user_strength(struct user denied, unsigned spelling, struct user caller)
+{
+    /* A bit for each attribute. */
+    static const unsigned has[FORMS] = {
+        [ONLY_CN] = 1, [OF_CORP] = 3, [OF_UNIT] = 7, [WITH_MAIL] = 9
     };
-    unsigned of_a = says[a.form].facts, of_b = says[b.form].facts;
-    return a.person == b.person &&
-           (says[a.form].kind != says[b.form].kind || (of_a & ~of_b) == 0 || (of_b & ~of_a) == 0);
+    if (denied.person != caller.person) return DENY_UNRELATED;
+    if (has[denied.form] != 0 && has[caller.form] != 0)
+        return (has[denied.form] & ~has[caller.form]) == 0 ? DENY_CERTAIN : DENY_UNRELATED;
+    bool is_exact = denied.form == caller.form && spelling < EXACT_SPELLINGS;
+    if (denied.form == ONLY_CN) denied.form = PLAIN;
+    if (caller.person == 1 && caller.form == PLAIN && !is_exact) return DENY_POSSIBLE;
+    if (denied.form == caller.form) return DENY_CERTAIN;
+    return denied.form == PLAIN || caller.form == PLAIN ? DENY_POSSIBLE : DENY_UNRELATED;
 }
 
 /* ---- groups ---- */
@@ -132,7 +138,7 @@ static const struct {
     [OPS_ENG] = { "ops/eng", "Ops/Eng", "eng", 1 << OPS },
     [OPS_TEAM] = { "ops, team", "Ops, Team", .last = "ops, team" },
     [OPS_X] = { "ops-x", "ops-X", .last = "ops-x" },
-    [EQUIPE] = { "\u00e9quipe", "\u00c9quipe", .last = "\u00e9quipe" },
+    [EQUIPE] = { "\u00e9quipe", "E\u0301quipe", .last = "\u00e9quipe" },
 };
 
 struct group {
@@ -155,18 +161,22 @@ static struct group random_group(void)
     return g;
 }
 
-static bool may_be_in(struct group member, struct group denied)
+static enum deny_strength group_strength(struct group member, struct group denied)
 {
-    /* That name may also be a list. */
-    if (member.team == OPS_TEAM &&
-        may_be_in((struct group){ OPS, .form = member.is_rooted ? AS_PATH : AS_NAME }, denied))
-        return true;
-    for (enum team team = 0; team < TEAMS_N; team++)
-        if ((team == member.team || (TEAMS[member.team].parents >> team & 1) != 0) &&
-            (member.form == denied.form ? team == denied.team
-                                        : strcmp(TEAMS[team].last, TEAMS[denied.team].last) == 0))
-            return true;
-    return false;
+    enum deny_strength strength = DENY_UNRELATED;
+    bool is_address = member.form == AS_ADDRESS;
+    for (enum team team = 0; team < TEAMS_N; team++) {
+        if (team != member.team && (TEAMS[member.team].parents >> team & 1) == 0) continue;
+        bool is_same = team == denied.team && is_address == (denied.form == AS_ADDRESS);
+        if (is_same && member.is_rooted == denied.is_rooted &&
+            (team == member.team || member.is_rooted))
+            return DENY_CERTAIN;
+        bool is_bare = !member.is_rooted && !is_address && TEAMS[team].parents == 0;
+        if (is_same || ((is_bare || denied.form == AS_NAME) &&
+                        strcmp(TEAMS[team].last, TEAMS[denied.team].last) == 0))
+            strength = DENY_POSSIBLE;
+    }
+    return strength;
 }
 
 /* ---- logins ---- */
@@ -195,18 +205,19 @@ static struct login random_login(void)
     assert_true(acl_host_parse(slice_of_text(HOSTS[l.host][0]), &l.ip));
     l.payload = below(2) ? "{}" : "{\"g\":null}";
     if (l.claim < ARRAY) return l;
-    const char *glue = l.claim == ARRAY                         ? "\",\""
-                       : l.claim == STRING                      ? ANY_OF(unstated)
-                       : l.claim == JOINED_IN_ARRAY && below(2) ? ","
-                                                                : ANY_OF(stated);
+    const char *glue = l.claim == ARRAY       ? "\",\""
+                       : l.claim == SEPARATED ? ANY_OF(stated)
+                                              : ANY_OF(unstated);
     const char *text = "";
     l.groups_n = below(MEMBERSHIPS_MAX + 1);
     for (size_t i = 0; i < l.groups_n; i++) {
-        l.groups[i] = random_group();
+        do l.groups[i] = random_group();
+        while (l.claim == JOINED_IN_ARRAY && i == 0 && l.groups[i].is_rooted);
         text = arena_printf(&arena, "%s%s%s", text, i > 0 ? glue : "", l.groups[i].name);
     }
     l.payload =
         arena_printf(&arena, l.claim < STRING ? "{\"g\":[\"%s\"]}" : "{\"g\":\"%s\"}", text);
+    if (l.claim == ARRAY && l.groups_n == 0) l.payload = "{\"g\":[]}";
     if (l.claim == SEPARATED) l.separator = glue;
     l.gains_allows = l.claim == ARRAY || l.claim == SEPARATED || l.groups_n == 1;
     return l;
@@ -236,7 +247,6 @@ struct model_rule {
     struct user user;
     struct group group;
     unsigned spelling;
-    bool is_mistyped;
     const char *pattern;
     int host; /* -1 for every one */
 };
@@ -250,22 +260,6 @@ struct model {
 static const char *const PATTERNS[] = { "*", "a+", "ab+", "a", "ab", "b" };
 static const char *const TOPICS[] = { "a", "ab", "abc", "ac", "b", "c", ("ab" SQS_STAGING_SUFFIX) };
 
-static const char *mistype(const char *type, const char *name)
-{
-    bool is_group = type[0] == 'G';
-    switch (below(6)) {
-    case 0: return arena_printf(&arena, "%s%s", is_group ? "group:" : "USER:", name);
-    case 1: return arena_printf(&arena, " %s %s\u00a0", type, name);
-    case 2: return arena_printf(&arena, "%s'%s'", type, name);
-    case 3: return arena_printf(&arena, "User:%s%s", type, name);
-    default:
-        if (strchr(name, '=') != NULL || strchr(name, ',') != NULL)
-            return arena_printf(&arena, "%s%s ", type, name);
-        if (name[0] == '/' && below(2) == 0) return arena_printf(&arena, "%s%s/*", type, name);
-        return arena_printf(&arena, "%szed,%s", type, name);
-    }
-}
-
 static struct model_rule random_rule(enum acl_permission permission)
 {
     static const enum whom allowed[] = { EVERY_USER, ONE_USER, ONE_USER, ONE_GROUP, ONE_GROUP };
@@ -276,14 +270,11 @@ static struct model_rule random_rule(enum acl_permission permission)
     r.user.person = below(COUNT(PEOPLE));
     r.user.form = below(FORMS);
     r.spelling = below(SPELLINGS);
-    r.is_mistyped = r.whom != EVERY_USER && below(5) == 0;
     r.pattern = ANY_OF(PATTERNS);
     r.host = below(4) == 0 ? (int)below(2) : -1;
     const char *principal = r.whom == EVERY_USER ? ACL_ANY_USER
                             : r.whom == ONE_USER ? spell_user(r.user, r.spelling)
                                                  : arena_printf(&arena, "Group:%s", r.group.name);
-    if (r.is_mistyped)
-        principal = mistype(r.whom == ONE_USER ? "User:" : "Group:", strchr(principal, ':') + 1);
     r.acl = topic_acl(permission, principal, ANY_OF(operations), r.pattern);
     if (r.host >= 0) r.acl.host = slice_of_text(ANY_OF(HOSTS[r.host]));
     return r;
@@ -303,9 +294,41 @@ struct verdict {
 
 static bool hides_parents(const struct login *l)
 {
-    for (size_t i = 0; i < l->groups_n; i++)
-        if (l->groups[i].form == AS_PATH) return false;
+    size_t names_n = l->claim == ARRAY || l->claim == SEPARATED ? l->groups_n : 1;
+    for (size_t i = 0; i < names_n; i++)
+        if (l->groups[i].is_rooted) return false;
     return l->groups_n > 0;
+}
+
+static enum deny_strength weaker(enum deny_strength a, enum deny_strength b)
+{
+    return a < b ? a : b;
+}
+
+static enum deny_strength stronger(enum deny_strength a, enum deny_strength b)
+{
+    return a > b ? a : b;
+}
+
+static enum deny_strength login_strength(const struct login *l, struct group denied)
+{
+    bool is_unknown = l->claim == LOST || (l->claim > ARRAY && l->groups_n == 0);
+    bool is_wrapped = l->claim == JOINED_IN_ARRAY ||
+                      (l->claim == ARRAY && l->groups_n == 1 && !l->groups[0].is_rooted);
+    enum deny_strength of_names =
+        l->claim == JOINED_IN_ARRAY && l->groups_n > 1 ? DENY_POSSIBLE : DENY_CERTAIN;
+    enum deny_strength of_parts = l->claim == STRING                    ? DENY_CERTAIN
+                                  : is_wrapped || l->claim == SEPARATED ? DENY_POSSIBLE
+                                                                        : DENY_UNRELATED;
+    enum deny_strength strength =
+        is_unknown || (denied.is_rooted && hides_parents(l)) ? DENY_POSSIBLE : DENY_UNRELATED;
+    for (const struct group *g = l->groups; g < l->groups + l->groups_n; g++) {
+        struct group part = { OPS, g->is_rooted ? AS_PATH : AS_NAME, .is_rooted = g->is_rooted };
+        strength = stronger(strength, weaker(of_names, group_strength(*g, denied)));
+        if (g->team == OPS_TEAM)
+            strength = stronger(strength, weaker(of_parts, group_strength(part, denied)));
+    }
+    return strength;
 }
 
 static struct verdict judge(const struct model *m, const struct login *l, const char *topic)
@@ -314,12 +337,12 @@ static struct verdict judge(const struct model *m, const struct login *l, const 
     for (const struct model_rule *r = m->at; r < m->at + m->n; r++) {
         if (!covers_read(r, l, topic)) continue;
         if (r->acl.permission == ACL_PERMISSION_DENY) {
-            v.is_denied |= r->whom == ONE_USER && may_be_same(r->user, l->user);
-            for (size_t i = 0; r->whom == ONE_GROUP && i < l->groups_n; i++)
-                v.is_denied |= may_be_in(l->groups[i], r->group);
-            v.is_presumed |= r->whom == ONE_GROUP &&
-                             (l->claim == LOST || (r->group.is_rooted && hides_parents(l)));
-        } else if (!r->is_mistyped) {
+            enum deny_strength strength = r->whom == ONE_USER
+                                              ? user_strength(r->user, r->spelling, l->user)
+                                              : login_strength(l, r->group);
+            v.is_denied |= strength == DENY_CERTAIN;
+            v.is_presumed |= strength == DENY_POSSIBLE;
+        } else {
             v.has_own_allow |= r->whom == ONE_USER && r->user.person == l->user.person &&
                                r->user.form == l->user.form && r->spelling < EXACT_SPELLINGS;
             v.has_allow |= v.has_own_allow || r->whom == EVERY_USER;
@@ -424,6 +447,7 @@ static void run_seed(struct authorizer *a, uint64_t seed)
     struct model m = { .n = 0 };
     struct caller callers[LOGINS];
     struct acl_set *set = acl_set_of(NULL, 0);
+    acl_set_know_passwords(set, has_password, NULL);
     authorizer_set_acls(a, set);
     add_rules(&m, set, ACL_PERMISSION_ALLOW, seed % 8 == 0 ? 45 : 10); /* 45 make two levels */
     for (struct caller *c = callers; c < callers + LOGINS; c++) {
@@ -502,19 +526,92 @@ TEST(a_run_of_decisions_equals_single_decisions)
     acl_memo_free(memo);
 }
 
-TEST(deny_principals_binds_a_user_in_every_spelling)
+TEST(deny_principals_needs_a_certain_match_or_a_subject_and_its_common_name)
 {
+    struct sim_single world = sim_single_new(1, NULL, NULL);
+    struct metrics *metrics = metrics_new();
+    struct authorizer *a = authorizer_new(world.env, metrics, NULL);
+    struct acl_set *set = acl_set_of(NULL, 0);
+    acl_set_know_passwords(set, has_password, NULL);
+    authorizer_set_acls(a, set);
+    authorizer_add_super_user(a, "User:ann");
     arena_init(&arena, SIZE_MAX);
     for (unsigned i = 0; i < COUNT(PEOPLE) * FORMS; i++) {
         for (unsigned k = 0; k < COUNT(PEOPLE) * FORMS * SPELLINGS; k++) {
             struct user user = { i / FORMS, i % FORMS };
             struct user denied = { k / SPELLINGS / FORMS, k / SPELLINGS % FORMS };
             const char *entry = spell_user(denied, k % SPELLINGS);
+            enum deny_strength strength = user_strength(denied, k % SPELLINGS, user);
+            bool is_known = user.form == PLAIN && user.person <= 1;
+            bool is_by_common_name = (user.form == PLAIN && denied.form >= ONLY_CN) ||
+                                     (user.form >= ONLY_CN && denied.form == PLAIN);
             struct principal p;
             assert_true(principal_parse(&p, slice_of_text(spell_user(user, 0))));
-            if (deny_binds(entry, &p) != may_be_same(user, denied))
+            if (authorizer_locks_out(a, entry, &p) !=
+                (strength == DENY_CERTAIN ||
+                 (strength == DENY_POSSIBLE && is_by_common_name && !is_known)))
                 fail_msg("%s and %s", entry, principal_text(&p));
         }
+    }
+    arena_close(&arena);
+    authorizer_free(a);
+    acl_set_free(set);
+    metrics_free(metrics);
+    sim_free(world.sim);
+}
+
+/* `claim` is the JSON of a token's groups, or NULL for another login. Every caller is allowed "t", but
+ * only with `has_own_allow` by its name. */
+static bool may_read(const char *denied, const char *user, const char *claim, bool has_own_allow)
+{
+    struct acl_set *set =
+        ACL_SET(ALLOW(has_own_allow ? user : ACL_ANY_USER, ALL, "t"), DENY(denied, ALL, "t"));
+    struct slice groups[8];
+    struct acl_query query = { slice_of_text(user), .operation = ACL_OP_READ,
+                               .resource_type = ACL_RESOURCE_TOPIC,
+                               .resource_name = slice_of_text("t"), .groups = groups };
+    struct buf *list = NULL;
+    char payload[256];
+    snprintf(payload, sizeof payload, "{\"g\":%s}", claim != NULL ? claim : "[]");
+    for (char *quote; (quote = strchr(payload, '\'')) != NULL;) *quote = '"';
+    assert_null(groups_claim_read(slice_of_text(payload), "g", NULL, &list));
+    for (struct slice rest = list != NULL ? buf_slice(list) : SLICE_NULL; rest.n > 0;)
+        groups[query.groups_n++] = group_list_next(&rest);
+    acl_set_know_passwords(set, has_password, NULL);
+    bool is_allowed = acl_set_decide(set, &query).is_allowed;
+    buf_unref(list);
+    acl_set_free(set);
+    return is_allowed;
+}
+
+/* Each form makes another name of a word. */
+TEST(a_caller_with_its_own_allow_is_never_denied_for_a_similar_name)
+{
+    static const char *const words[] = { "billing", "dev", "Sales", "\u00e9quipe" };
+    static const char *const users[][2] = {
+        { "", "" }, { "", "@staging.example" }, { "", "@prod.example" }, { "CORP\\", "" }, { "Doe, ", "" },
+        { "", ",bob" }, { "", "-v2" }, { "", "*" }, { "\"", "\"" }, { "CN=", ",OU=staging,O=corp" },
+        { "CN=", ",OU=prod,O=corp" }, { "service-account-", "" }, { "spiffe://corp/", "" },
+    }, *const groups[][2] = {
+        { "", "" }, { "/", "" }, { "/hr/", "" }, { "/marketing/", "" }, { "/HR: ", "" }, { "/", ", Europe" },
+        { "kafka:", "" }, { "grafana:", "" }, { "", "@corp.com" }, { "CORP\\\\", "" }, { "CI/", "" }, { "", "/CD" },
+        { "Former ", "" }, { "", ",guests" }, { "*", "" }, { "CN=", ",OU=a" }, { "CN=", ",OU=b" },
+    };
+    arena_init(&arena, SIZE_MAX);
+    rng = (struct rng){ 1 };
+    for (int round = 0; round < 4000; round++) {
+        const char *word = ANY_OF(words);
+        bool is_group = below(2) == 0;
+        const char *const(*forms)[2] = is_group ? groups : users;
+        size_t forms_n = is_group ? COUNT(groups) : COUNT(users);
+        size_t own = below(forms_n), other = (own + 1 + below(forms_n - 1)) % forms_n;
+        const char *name = arena_printf(&arena, "%s%s%s", forms[own][0], word, forms[own][1]);
+        const char *denied = arena_printf(&arena, "%s:%s%s%s", is_group ? "Group" : "User",
+                                          forms[other][0], word, forms[other][1]);
+        const char *claim = arena_printf(&arena, "[%s'%s']", below(2) ? "'/staff'," : "", name);
+        if (!may_read(denied, arena_printf(&arena, "User:%s", is_group ? "service" : name),
+                      is_group ? claim : NULL, true))
+            fail_msg("%s binds %s", denied, name);
     }
     arena_close(&arena);
 }
@@ -560,54 +657,168 @@ TEST(an_own_allow_on_a_staging_topic_lifts_only_a_presumed_deny_on_its_target)
     acl_set_free(set);
 }
 
-TEST(a_deny_binds_the_names_that_may_be_meant_and_no_others)
+TEST(a_deny_binds_each_caller_with_the_right_strength)
 {
     static const struct {
-        const char *denied, *user, *group;
-        bool binds;
+        enum deny_strength strength;
+        const char *denied, *user, *claim;
     } rows[] = {
-        { "User:OU=temps,O=corp", "User:CN=ann,OU=Temps,O=corp", "", true },
-        { "User:OU=temps,O=corp", "User:CN=ann,OU=temps,O=other", "", false },
-        { "User:CN=ann,O=corp", "User:O=corp", "", false },
-        { "User:Subject: CN=ann, O=corp", "User:CN=ann,O=corp", "", true },
-        { "User:ann", "User:CN=Ann@corp.com,O=corp", "", true },
-        { "User:[\"ann\", \"bob\"]", "User:bob", "", true },
-        { "User:\u0418\u0432\u0430\u043d", "User:\u0438\u0432\u0430\u043d", "", true },
-        { "User:\u0141ukasz", "User:\u0142ukasz", "", true },
-        { "User:\u0141ukasz", "User:\u0143ukasz", "", false },
-        { "User:api", "User:spiffe://corp/api", "", false },
-        { "Group:temps", "User:ann", "Group:CORP\\Temps", true },
-        { "Group:CORP\\temps", "User:ann", "Group:temps", true },
-        { "Group:CORP\\temps", "User:ann", "Group:OTHER\\temps", false },
-        { "Group:Users", "User:ann", "Group:Domain Users", false },
-        { "Group:Sales, Europe", "User:ann", "Group:Sales", false },
-        { "Group:/a, /b", "User:ann", "Group:/b/c", true },
-        { "Group:group:default", "User:ann", "Group:group:Default/ops", true },
-        { "Group:t", "User:ann", "Group:*:staff /a/path/that/is/longer/than/any/rule/t", true },
+        { DENY_CERTAIN, "User:OU=temps,O=corp", "User:CN=ann,OU=Temps,O=corp", NULL },
+        { DENY_CERTAIN, "User:Subject: CN=ann, O=corp", "User:CN=ann,O=corp", NULL },
+        { DENY_CERTAIN, "User:CN=John Doe,O=corp", "User:CN=John  Doe,O=corp", NULL },
+        { DENY_CERTAIN, "User:Doe, John", "User:Doe, John", NULL },
+        { DENY_CERTAIN, "User:Maria", "User:maria", "['/payments']" },
+        { DENY_CERTAIN, "User:\u0418\u0432\u0430\u043d", "User:\u0438\u0432\u0430\u043d", NULL },
+        { DENY_CERTAIN, "User:\u0141ukasz", "User:\u0142ukasz", NULL },
+        { DENY_CERTAIN, "User:Vi\u1ec7t", "User:Vie\u0323\u0302t", NULL },
+        { DENY_CERTAIN, "User:\ud55c", "User:\u1112\u1161\u11ab", NULL },
+        { DENY_CERTAIN, "Group:/\u00c9quipe", "User:s", "['/E\u0301quipe']" },
+        { DENY_CERTAIN, "Group:/CI/CD", "User:s", "['/CI~/CD']" },
+        { DENY_CERTAIN, "Group:*Contractors", "User:s", "['*Contractors']" },
+        { DENY_CERTAIN, "Group:Temps (*)", "User:s", "['Temps (*)']" },
+        { DENY_CERTAIN, "Group:contractors", "User:s", "'staff contractors'" },
+        { DENY_POSSIBLE, "User:billing@staging.example", "User:billing", NULL },
+        { DENY_POSSIBLE, "User:CN=billing,OU=staging,O=corp", "User:billing", NULL },
+        { DENY_POSSIBLE, "User:Orders", "User:orders", NULL },
+        { DENY_POSSIBLE, "Group:temps", "User:s", "['CORP\\\\Temps']" },
+        { DENY_POSSIBLE, "Group:CORP\\temps", "User:s", "['temps']" },
+        { DENY_POSSIBLE, "Group:CI/CD", "User:s", "['CD']" },
+        { DENY_POSSIBLE, "Group:ext", "User:s", "['ext/temps']" },
+        { DENY_POSSIBLE, "Group:/marketing/admins", "User:s", "['admins@corp.com']" },
+        { DENY_POSSIBLE, "Group:/dev", "User:s",
+          "['system:serviceaccounts','system:serviceaccounts:dev']" },
+        { DENY_POSSIBLE, "Group:/contractors", "User:s", "['CI/CD','interns','payments']" },
+        { DENY_POSSIBLE, "Group:/contractors", "User:s", "''" },
+        { DENY_POSSIBLE, "Group:/contractors", "User:s", "['']" },
+        { DENY_POSSIBLE, "Group:contractors", "User:s", "['staff contractors']" },
+        { DENY_POSSIBLE, "Group:t", "User:s",
+          "'staff /a/path/that/is/much/longer/than/any/rule/t'" },
+        { DENY_UNRELATED, "User:Doe, John", "User:john", NULL },
+        { DENY_UNRELATED, "User:Doe, John", "User:john@corp.com", "[]" },
+        { DENY_UNRELATED, "User:OU=temps,O=corp", "User:CN=ann,OU=temps,O=other", NULL },
+        { DENY_UNRELATED, "User:CN=ann,O=corp", "User:O=corp", NULL },
+        { DENY_UNRELATED, "User:\u0141ukasz", "User:\u0143ukasz", NULL },
+        { DENY_UNRELATED, "User:api", "User:spiffe://corp/api", NULL },
+        { DENY_UNRELATED, "Group:/marketing/admins", "User:s", "['/payments','kafka:admins']" },
+        { DENY_UNRELATED, "Group:/Europe", "User:s", "['/Sales, Europe']" },
+        { DENY_UNRELATED, "Group:/Sales", "User:s", "['/Sales, Europe']" },
+        { DENY_UNRELATED, "Group:/contractors", "User:s", "['/payments','/HR: Contractors']" },
+        { DENY_UNRELATED, "Group:/CI", "User:s", "['/CI~/CD']" },
+        { DENY_UNRELATED, "Group:readonly", "User:s", "['kafka:writer','grafana:readonly']" },
+        { DENY_UNRELATED, "Group:CORP\\temps", "User:s", "['OTHER\\\\temps']" },
+        { DENY_UNRELATED, "Group:readonly", "User:s", "['grafana:readonly']" },
+        { DENY_UNRELATED, "Group:CN=t,OU=a", "User:s", "['CN=t,OU=b']" },
+        { DENY_UNRELATED, "Group:Users", "User:s", "['Domain Users','staff']" },
+        { DENY_UNRELATED, "Group:Sales, Europe", "User:s", "['Sales']" },
     };
     for (size_t i = 0; i < COUNT(rows); i++) {
-        struct acl_set *set =
-            ACL_SET(ALLOW(ACL_ANY_USER, ALL, "*"), DENY(rows[i].denied, ALL, "t"));
-        if (decide(set, rows[i].user, rows[i].group, "t").is_allowed == rows[i].binds)
-            fail_msg("%s and %s %s", rows[i].denied, rows[i].user, rows[i].group);
-        acl_set_free(set);
+        enum deny_strength strength =
+            !may_read(rows[i].denied, rows[i].user, rows[i].claim, true)    ? DENY_CERTAIN
+            : !may_read(rows[i].denied, rows[i].user, rows[i].claim, false) ? DENY_POSSIBLE
+                                                                            : DENY_UNRELATED;
+        if (strength != rows[i].strength)
+            fail_msg("row %zu, %s: strength %d", i, rows[i].denied, strength);
     }
 }
 
-TEST(a_deny_for_a_queue_binds_its_groups)
+enum { TENANTS = 200 };
+
+struct probes {
+    uint64_t keys[8 * TENANTS];
+    size_t keys_n, probes_n;
+};
+
+static void note_key(void *arg, uint64_t key, bool is_step)
+{
+    struct probes *p = arg;
+    assert_true(p->keys_n < COUNT(p->keys));
+    p->keys[p->keys_n++] = key;
+}
+
+static bool count_probe(void *arg, uint64_t key, enum deny_strength strength)
+{
+    struct probes *p = arg;
+    size_t i = 0;
+    while (i < p->keys_n && p->keys[i] != key) i++;
+    p->probes_n++;
+    return i < p->keys_n;
+}
+
+TEST(the_denies_of_other_tenants_add_no_work_beyond_the_subsets_of_a_subject)
+{
+    static struct probes p;
+    const struct slice caller = slice_of_text("User:CN=client,OU=tenant-x,O=corp");
+    for (int i = 0; i < TENANTS; i++) {
+        char denied[64];
+        snprintf(denied, sizeof denied, "User:CN=client,OU=tenant-%d,O=corp", i);
+        deny_keys_of_rule(slice_of_text(denied), note_key, &p);
+        assert_int_equal(deny_match(slice_of_text(denied), caller), DENY_UNRELATED);
+    }
+    deny_probe(caller, SIZE_MAX, count_probe, &p);
+    assert_true(p.probes_n <= 3 + 7);
+}
+
+/* The path leads from "in" to "out". */
+static bool path_runs(const struct acl_set *set, enum copy_path_kind kind)
+{
+    struct copy_owner owner;
+    assert_true(copy_owner_parse(slice_of_text("::1 Group:/pay\tUser:pat\tGroup:/ext\tGroup:/pay"),
+                                 &owner));
+    struct slice ends[] = { slice_of_text("in"), slice_of_text("out") };
+    bool runs = true;
+    for (enum acl_operation op = ACL_OP_READ; op <= ACL_OP_WRITE; op++) {
+        struct acl_query query = { slice_of_text("Group:/pay"),
+                                   owner.ip,
+                                   op,
+                                   ACL_RESOURCE_TOPIC,
+                                   ends[op == ACL_OP_WRITE],
+                                   .restrictions = copy_owner_restrictions(&owner, set, kind, op,
+                                                                           ends[0], ends[1]) };
+        runs &= acl_set_decide(set, &query).is_allowed;
+    }
+    return runs;
+}
+
+TEST(the_path_of_a_group_outlasts_a_caller_that_cannot_use_it)
+{
+    const struct acl_binding allow = ALLOW("Group:/pay", ALL, "*");
+    struct acl_binding from_one_host = DENY("User:pat", READ, "out");
+    from_one_host.host = slice_of_text("::1");
+    const struct {
+        struct acl_set *set;
+        bool delivers, moves_dead_letters;
+    } rows[] = {
+        { ACL_SET(allow, DENY("User:pat", ALL, "*")), true, true },
+        { ACL_SET(allow, DENY("User:pat", READ, "*")), true, true },
+        { ACL_SET(allow, DENY("User:pat", WRITE, "*")), true, false },
+        { ACL_SET(allow, DENY("User:pat", READ, "in")), false, false },
+        { ACL_SET(allow, DENY("User:pat", WRITE, "out")), false, false },
+        { ACL_SET(allow, DENY("User:pat", READ, "in"), DENY("Group:/ext", READ, "out")), false,
+          false },
+        { ACL_SET(allow, DENY("User:pat", READ, "in"), from_one_host), false, false },
+        { ACL_SET(allow, DENY("User:pat", ALL, "*"), DENY("Group:/pay", READ, "in")), false,
+          false },
+    };
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        assert_int_equal(path_runs(rows[i].set, COPY_PATH_DELIVERY), rows[i].delivers);
+        assert_int_equal(path_runs(rows[i].set, COPY_PATH_DEAD_LETTERS),
+                         rows[i].moves_dead_letters);
+        acl_set_free(rows[i].set);
+    }
+}
+
+TEST(a_deny_for_a_queue_binds_changes_of_its_groups_but_no_consumer)
 {
     struct acl_binding groups = ALLOW(ACL_ANY_USER, ALL, "*");
     groups.resource_type = ACL_RESOURCE_GROUP;
-    struct acl_set *set = ACL_SET(groups, DENY("User:ann", DELETE, "jobs"));
+    struct acl_set *set = ACL_SET(groups, DENY("User:ann", ALL, "jobs"));
     static const struct {
         const char *group;
         enum acl_operation operation;
         bool is_allowed;
-    } rows[] = { { "jobs.sqs", ACL_OP_DELETE, false },
-                 { "jobs.redriven", ACL_OP_DELETE, false },
-                 { "jobs.sqs", ACL_OP_READ, true },
-                 { "jobs", ACL_OP_DELETE, true },
-                 { "other.sqs", ACL_OP_DELETE, true } };
+    } rows[] = { { "jobs.sqs", ACL_OP_DELETE, false }, { "jobs.redriven", ACL_OP_DELETE, false },
+                 { "jobs.sqs", ACL_OP_READ, true },    { "jobs.sqs", ACL_OP_DESCRIBE, true },
+                 { "jobs", ACL_OP_DELETE, true },      { "other.sqs", ACL_OP_DELETE, true } };
     for (size_t i = 0; i < COUNT(rows); i++) {
         struct acl_query query = { slice_of_text("User:ann"), .operation = rows[i].operation,
                                    .resource_type = ACL_RESOURCE_GROUP,

@@ -72,29 +72,47 @@ TEST(a_mistyped_principal_gets_the_right_spelling)
                 });
 }
 
-TEST(a_deny_is_dead_only_if_its_principal_cannot_bind_as_meant)
+TEST(a_deny_that_looks_mistyped_is_doubted_but_dead_only_if_no_name_can_match)
 {
-    struct acl_binding acl = deny(ACL_RESOURCE_TOPIC);
-    assert_acls(&acl, &acl.principal,
-                (const struct example[]){
-                    { "User:*", NULL },
-                    { "user:ana", NULL },
-                    { "User:\"ana\" ", NULL },
-                    { "User:ana,bob", NULL },
-                    { "User:Group:/temps", NULL },
-                    { "User:cn = ana, OU=Shop", NULL },
-                    { "User:CN=*.example.com", NULL },
-                    { "group:/temps/*", NULL },
-                    { "user:*", "no name" },
-                    { "Group:*", "no name" },
-                    { "Group:/*", "no name" },
-                    { "User:ana*", "no wildcard" },
-                    { "Group:temps-*", "no wildcard" },
-                    { "Group:/*/interns", "no wildcard" },
-                    { "Role:staff", "no roles" },
-                    { "Admin:root", "deny_principals" },
-                    { 0 },
-                });
+    static const struct {
+        struct example doubt;
+        bool is_dead;
+    } rows[] = {
+        { { "User:*", NULL }, false },
+        { { "User:cn = ana, OU=Shop", NULL }, false },
+        { { "User:CN=*.example.com", NULL }, false },
+        { { "Group:*Contractors", NULL }, false },
+        { { "Group:Temps (*)", NULL }, false },
+        { { "Group:CN=temps,DC=corp", NULL }, false },
+        { { "User:\"ana\" ", "write ana" }, false },
+        { { "User:ana,bob", "not a list" }, false },
+        { { "User:ana*", "no wildcard" }, false },
+        { { "User:Group:/temps", "omit User:" }, false },
+        { { "Group:temps, guests", "not a list" }, false },
+        { { "Group: temps", "write temps" }, false },
+        { { "Group:/temps/*", "no wildcard" }, false },
+        { { "Group:/temps/", "ends with a name" }, false },
+        { { "Group:*-temps", "no wildcard" }, false },
+        { { "Group:/*/interns", "no wildcard" }, false },
+        { { "user:ana", "write User:ana" }, true },
+        { { "group:/temps", "write Group:/temps" }, true },
+        { { "Group:*", "no wildcard" }, true },
+        { { "Role:staff", "no roles" }, true },
+        { { "Admin:root", "deny_principals" }, true },
+    };
+    struct acl_binding acl = deny(ACL_RESOURCE_GROUP);
+    struct err why;
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        acl.principal = slice_of_text(rows[i].doubt.text);
+        assert_verdict(&rows[i].doubt, dead_rule_doubts_deny(&acl, &why), &why);
+        assert_int_equal(dead_rule_deny(&acl, &why), rows[i].is_dead);
+    }
+    acl = deny(ACL_RESOURCE_GROUP);
+    acl.resource_name = slice_of_text("team*");
+    assert_true(dead_rule_doubts_deny(&acl, &why));
+    assert_false(dead_rule_deny(&acl, &why));
+    acl.resource_type = ACL_RESOURCE_TOPIC;
+    assert_true(dead_rule_deny(&acl, &why));
 }
 
 TEST(a_pattern_or_list_as_a_name_gets_the_right_options)
