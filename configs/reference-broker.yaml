@@ -585,7 +585,7 @@ group.lag.limit.ms: 15m
 
 # Prefix that the name of a share group's dead-letter topic must have. Empty allows any name.
 # Allowed: text of 0 to 249 bytes.
-errors.deadletterqueue.topic.name.prefix: dlq.
+errors.deadletterqueue.topic.name.prefix: ""
 
 # Create a share group's dead-letter topic when it is needed and does not exist.
 # Allowed: true or false.

@@ -282,6 +282,14 @@ static void initialize_added_partitions(struct share_group *g)
     }
 }
 
+/* The deletion of a queue or a dead-letter topic has left the group behind. */
+static bool has_lost_its_topic(const struct share_group *g)
+{
+    struct slice topic = queue_name_before(g->id, SQS_GROUP_SUFFIX);
+    if (topic.n == 0) topic = queue_name_before(g->id, REDRIVE_GROUP_SUFFIX);
+    return topic.n > 0 && cluster_topic_by_name(cluster_of(g), topic) == NULL;
+}
+
 void share_group_sweep(struct desk *d, struct slice group_id)
 {
     const struct coordinator_opts *opts = &d->coordinator->opts;
@@ -291,7 +299,8 @@ void share_group_sweep(struct desk *d, struct slice group_id)
     if (share_topics_check(&g->topics, opts->cluster) && cluster_restore_id(opts->cluster) == 0)
         initialize_added_partitions(g);
     if (has_no_state(g, NULL) && list_is_empty(&g->awaiting_topics) &&
-        g->empty_since_ms <= env_wall_ms(opts->env) - coordinator_offsets_retention(opts).ms) {
+        (has_lost_its_topic(g) ||
+         g->empty_since_ms <= env_wall_ms(opts->env) - coordinator_offsets_retention(opts).ms)) {
         TRACE_INFO(opts->env->trace, "unused share group expired share_group=%s",
                    trace_escape(group_id, name));
         share_group_erase(g);

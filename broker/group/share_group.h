@@ -92,7 +92,7 @@ enum kafka_error share_group_delete_offsets(struct desk *d, struct share_offsets
  * if a partition does not confirm in time; the group then stays. */
 enum kafka_error share_group_delete(struct desk *d, struct slice group_id, struct share_wait *w);
 /* For a group without members: forgets deleted topics, initializes added partitions, and deletes the
- * group if it has long had no state. */
+ * group if it has long had no state, or is that of a deleted queue. */
 void share_group_sweep(struct desk *d, struct slice group_id);
 
 /* ---- looking; results are valid in this loop iteration ---- */

@@ -5,7 +5,7 @@
  * 3. Reply with the group's state.
  *
  * If leadership is lost at any step, the caller is told to send the call again. The state epoch makes
- * that harmless. A repeated replay skips the records that are still unfinished. */
+ * that harmless. */
 #include <stdlib.h>
 
 #include "broker/partition/partition_find.h"
@@ -154,7 +154,6 @@ static enum kafka_error outcome_of(struct served_call *c)
     const struct share_delivery *d = share_partition_delivery(sp, c->request.group_id);
     c->reply.state_epoch = share_state_epoch(&sp->state, c->request.group_id);
     if (d != NULL) describe(c, d);
-    if (c->request.action == SHARE_ACTION_REPLAY) return KAFKA_NONE;
     if (c->reply.state_epoch > c->request.state_epoch) return KAFKA_FENCED_STATE_EPOCH;
     bool had_no_room = c->reply.state_epoch < 0 && c->request.action != SHARE_ACTION_DELETE;
     return had_no_room ? KAFKA_GROUP_MAX_SIZE_REACHED : KAFKA_NONE;
@@ -277,8 +276,8 @@ static void replace_state(struct served_call *c, int64_t offset)
     /* A deleted group keeps its epoch, which is all the state that the group of redrives needs. */
     if (redrive_is_own_group(c->service, c->partition, c->request.group_id))
         c->request.action = SHARE_ACTION_DELETE;
-    if (c->request.action == SHARE_ACTION_DELETE)
-        offset = share_state_start_offset(&sp->state, c->request.group_id);
+    /* A leader of 0.7.0 gives other groups what was redriven to this one from that offset on. */
+    if (c->request.action == SHARE_ACTION_DELETE) offset = (int64_t)facts.high_watermark;
     struct offset_set finished = finished_at_start(c, (uint64_t)offset, &dead_letters);
     offset_set_close(&dead_letters);
     if (has_room_for(c, sp, (uint64_t)offset, &finished))
@@ -320,78 +319,6 @@ static void serve_replacement(struct served_call *c)
     }
 }
 
-/* ---- replaying ---- */
-
-static int by_offset(const void *left, const void *right)
-{
-    int64_t a = *(const int64_t *)left, b = *(const int64_t *)right;
-    return (a > b) - (a < b);
-}
-
-static bool is_finished(const struct share_delivery *d, int64_t offset)
-{
-    const struct share_record *r = share_window_from(&d->window, offset);
-    return offset < d->state->frontier && share_group_range_at(d->state, offset) == NULL &&
-           (r == NULL || r->offset != offset);
-}
-
-/* Leaves the distinct offsets that can be replayed, in ascending order. */
-static void select_replayable(struct served_call *c, const struct share_delivery *d,
-                              int64_t log_start_offset)
-{
-    struct int64_array *offsets = &c->request.offsets;
-    uint32_t kept = 0;
-    if (offsets->n > 0) qsort(offsets->at, offsets->n, sizeof *offsets->at, by_offset);
-    for (uint32_t i = 0; i < offsets->n; i++) {
-        int64_t offset = offsets->at[i];
-        if (offset < log_start_offset ||
-            offset_set_has(&d->owner->state.discarded, (uint64_t)offset))
-            c->reply.expired++;
-        else if (is_finished(d, offset) && (kept == 0 || offsets->at[kept - 1] != offset))
-            offsets->at[kept++] = offset;
-    }
-    offsets->n = kept;
-}
-
-/* A row that the replicated state calls finished belongs to a replay that has not committed. */
-static bool is_being_replayed(const struct share_delivery *d, int64_t offset)
-{
-    size_t at = share_window_search(&d->window, offset);
-    return at < d->window.n && d->window.records[at].offset == offset &&
-           d->window.records[at].phase == SHARE_WRITING && offset < d->state->frontier &&
-           share_group_range_at(d->state, offset) == NULL;
-}
-
-static void serve_replay(struct served_call *c, struct share_delivery *d, int64_t log_start_offset)
-{
-    const struct int64_array *offsets = &c->request.offsets;
-    for (uint32_t i = 0; i < offsets->n; i++) {
-        if (!is_being_replayed(d, offsets->at[i])) continue;
-        call_end(c,
-                 LEADER_REPLY_RETRY); /* a repeated call must not report success before the first */
-        return;
-    }
-    if (share_writer_is_discarding(&d->owner->writer)) {
-        call_end(c, LEADER_REPLY_RETRY); /* that entry decides which records are left */
-        return;
-    }
-    select_replayable(c, d, log_start_offset);
-    if (offsets->n == 0 || offsets->n > share_delivery_room(d)) {
-        describe(c, d);
-        call_end(c, offsets->n == 0 ? KAFKA_NONE : KAFKA_POLICY_VIOLATION);
-        return;
-    }
-    share_window_insert(&d->window, offsets->at, offsets->n);
-    share_writer_begin_atomic(&d->owner->writer);
-    for (uint32_t i = 0; i < offsets->n; i++)
-        share_writer_update(&d->owner->writer, d->state->group_id, d->state->generation,
-                            (struct share_range){ .first_offset = offsets->at[i],
-                                                  .end_offset = offsets->at[i] + 1,
-                                                  .outcome = SHARE_OUTCOME_AVAILABLE });
-    c->reply.replayed = (int32_t)offsets->n;
-    share_writer_wait(&d->owner->writer, &c->commit);
-}
-
 /* ---- dispatch ---- */
 
 static void serve(struct served_call *c, const struct partition_facts *facts)
@@ -402,10 +329,7 @@ static void serve(struct served_call *c, const struct partition_facts *facts)
     case SHARE_ACTION_INITIALIZE:
     case SHARE_ACTION_RESET:
     case SHARE_ACTION_DELETE: serve_replacement(c); return;
-    case SHARE_ACTION_REPLAY:
-        if (d == NULL) break;
-        serve_replay(c, d, (int64_t)partition_next_log_start(c->partition));
-        return;
+    case SHARE_ACTION_REPLAY: call_end(c, KAFKA_INVALID_REQUEST); return;
     case SHARE_ACTION_DESCRIBE:
         if (redrive_is_own_group(c->service, c->partition, c->request.group_id))
             describe_redrives(c, facts);
@@ -433,8 +357,7 @@ void share_serve_call(void *service, struct partition *p, struct slice body,
     struct reader r = reader_of(buf_slice(c->body));
     share_call_decode(&r, 0, &c->arena, &c->request);
     struct partition_facts facts;
-    if (!reader_ok(&r) || c->request.group_id.n == 0 || c->request.group_id.n > INT16_MAX ||
-        c->request.offsets.n > SHARE_CALL_RECORDS_MAX)
+    if (!reader_ok(&r) || c->request.group_id.n == 0 || c->request.group_id.n > INT16_MAX)
         call_end(c, KAFKA_INVALID_REQUEST);
     else if (!is_serving(c, &facts) ||
              cluster_feature_level(c->service->opts.cluster) < FEATURE_LEVEL_2)

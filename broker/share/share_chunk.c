@@ -28,8 +28,7 @@ static void note_addressee(struct share_chunk *c, const struct share_chunk_sourc
     struct record_batch b = batch_at(c, i);
     if (c->is_foreign == NULL) c->is_foreign = calloc(source->entries_n, sizeof *c->is_foreign);
     ASSERT(c->is_foreign != NULL);
-    c->is_foreign[i] = source->is_foreign(source->reader, forwarded_batch_addressee(&b),
-                                          record_batch_offset_end(&b));
+    c->is_foreign[i] = source->is_foreign(source->reader, forwarded_batch_addressee(&b));
 }
 
 struct share_chunk *share_chunk_new(const struct share_chunk_source *source)

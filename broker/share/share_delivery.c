@@ -470,6 +470,11 @@ static const char *refusal_of(const struct share_window *w, uint64_t holder_id,
             return "The group does not allow renewals: share.renew.acknowledge.enable is false.";
         held += type != SHARE_ACK_GAP && is_held_by(&w->records[at], holder_id);
     }
+    for (size_t i = 0; i < w->deleted_locks.n; i++) {
+        int64_t offset = w->deleted_locks.at[i];
+        held += offset >= ack->first_offset && offset <= ack->last_offset &&
+                type_at(ack, offset) != SHARE_ACK_GAP;
+    }
     if (held == records_named(ack)) return NULL;
     return "The member does not hold the record. Its lock has expired, it was acknowledged "
            "before, or the partition has a new leader.";

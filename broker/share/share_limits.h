@@ -20,7 +20,7 @@ enum {
     SHARE_MEMBER_ID_MAX = 255,
     /* Topics that one record passes through as a dead letter. It stays in the last one. */
     SHARE_DEAD_LETTER_PATH_MAX = 32,
-    /* Records that one request lists or replays. */
+    /* Records that one request lists. */
     SHARE_CALL_RECORDS_MAX = 10000,
     /* Records that one Queue request leases or names, the longest lease, and the longest wait for
      * work. More: INVALID_REQUEST. */

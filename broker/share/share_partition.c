@@ -95,15 +95,6 @@ static void warn_of_dropped_dead_letters(const struct share_delivery *d)
                share_window_failed(&d->window));
 }
 
-/* What was redriven to a deleted group is no hole for the other groups any more. */
-static void forget_holes(struct share_delivery *d)
-{
-    share_reader_drop_chunks(&d->reader);
-    share_reader_drop_chunks(&d->survey.reader);
-    d->survey.holes_n = 0;
-    d->survey.end_offset = 0;
-}
-
 void share_partition_apply(struct share_partition *sp, const struct share_change *change,
                            int64_t time_ms)
 {
@@ -122,7 +113,6 @@ void share_partition_apply(struct share_partition *sp, const struct share_change
     }
     const struct share_group_state *g = share_state_find(&sp->state, change->group_id);
     if (g != NULL) delivery_add(sp, g);
-    for (d = sp->deliveries; g == NULL && d != NULL; d = d->hh.next) forget_holes(d);
 }
 
 static enum status apply_entry(void *state, const struct internal_batch *b, uint64_t index)

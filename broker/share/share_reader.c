@@ -29,26 +29,19 @@ struct share_load {
 
 /* ---- the cache ---- */
 
-static struct slice group_of_addressee(const struct partition *p, struct slice addressee)
+struct slice share_reader_group_of(const struct partition *p, struct slice addressee)
 {
     bool is_queue = slice_equal_text(addressee, SHARE_ADDRESSEE_QUEUE);
     return is_queue ? slice_of_text(partition_spec(p)->config.queue_group) : addressee;
 }
 
-bool share_reader_has_addressee(const struct partition *p, struct slice addressee)
-{
-    struct slice group_id = group_of_addressee(p, addressee);
-    return share_is_queue_group(p, group_id) || share_delivery_find(p, group_id) != NULL;
-}
-
-/* A batch that a deleted group has left unfinished is for every share group, or it would be lost. */
-static bool is_foreign(const void *reader, struct slice addressee, int64_t end_offset)
+/* The jobs of a deleted group end with it. Those of a topic that is no queue any more have lost only
+ * the name of their group, so every group gets them. */
+static bool is_foreign(const void *reader, struct slice addressee)
 {
     const struct share_reader *r = reader;
-    const struct share_partition *sp = partition_extension(r->partition, EXTENSION_SHARE);
-    return !slice_equal(group_of_addressee(r->partition, addressee), r->group_id) &&
-           (share_reader_has_addressee(r->partition, addressee) ||
-            end_offset <= share_state_start_offset(&sp->state, addressee));
+    struct slice group_id = share_reader_group_of(r->partition, addressee);
+    return group_id.n > 0 && !slice_equal(group_id, r->group_id);
 }
 
 void share_reader_drop_chunks(struct share_reader *r)

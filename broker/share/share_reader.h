@@ -54,7 +54,7 @@ static inline bool share_reader_is_loading(const struct share_reader *r)
 
 /* The addressee of a redriven record that is for the topic's queue group, whatever its name is. */
 #define SHARE_ADDRESSEE_QUEUE TOPIC_QUEUE_GROUP
-/* At the leader: whether the group that a redriven record names reads the partition. */
-bool share_reader_has_addressee(const struct partition *p, struct slice addressee);
+/* The group that a redriven record is for. It is empty if that is the queue group of no queue. */
+struct slice share_reader_group_of(const struct partition *p, struct slice addressee);
 
 #endif

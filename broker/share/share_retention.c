@@ -20,7 +20,7 @@
  * flotilla.queue.group.
  *
  * Deletions and rewinds exclude each other at the leader. A deletion stays below every share
- * change that is not applied yet, and a reset or a replay treats a proposed log start as final.
+ * change that is not applied yet, and a reset treats a proposed log start as final.
  * A new leader has applied all earlier entries before it does either. */
 #include "broker/share/share_retention.h"
 
@@ -75,7 +75,7 @@ static uint64_t first_unfinished_offset(const void *state)
 
 /* ---- step 5 ---- */
 
-/* A reset or a replay that has not committed yet precedes the new start in the log. */
+/* A reset that has not committed yet precedes the new start in the log. */
 static void delete_below(struct share_partition *sp, uint64_t offset)
 {
     const struct topic_config *config = &partition_spec(sp->partition)->config;

@@ -39,13 +39,6 @@ int64_t share_state_epoch(const struct share_state *s, struct slice group_id)
     return g != NULL ? g->state_epoch : -1;
 }
 
-int64_t share_state_start_offset(const struct share_state *s, struct slice group_id)
-{
-    const struct share_group_state *g = find(s, group_id);
-    if (g == NULL) return 0;
-    return g->ranges.n > 0 ? g->ranges.at[0].first_offset : g->frontier;
-}
-
 /* ---- the table of groups ---- */
 
 static bool has_room(const struct share_state *s, struct slice group_id)

@@ -38,7 +38,7 @@ struct share_state {
     uint64_t metadata_version;
     /* Metadata in which a leader has seen that the topic has queue retention; 0 if none has. */
     uint64_t queue_version;
-    /* Every group has finished these records, and no reset or replay brings them back, because any
+    /* Every group has finished these records, and no reset brings them back, because any
      * replica may have compacted them away. */
     struct offset_set discarded;
 };
@@ -53,8 +53,6 @@ const struct share_group_state *share_state_next(const struct share_state *s,
                                                  const struct share_group_state *after);
 /* The group's state epoch, also if it was deleted lately; otherwise -1. */
 int64_t share_state_epoch(const struct share_state *s, struct slice group_id);
-/* The group's first unfinished offset, also if it was deleted lately; otherwise 0. */
-int64_t share_state_start_offset(const struct share_state *s, struct slice group_id);
 bool share_ranges_are_valid(const struct share_range_array *ranges);
 /* The caller frees `at`. */
 struct share_ranges share_ranges_of_finished(const struct offset_set *offsets);

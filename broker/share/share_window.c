@@ -37,6 +37,7 @@ static void keys_free(struct share_window *w)
 void share_window_close(struct share_window *w)
 {
     *w->total_unfinished -= share_window_unfinished(w);
+    ARRAY_FREE(&w->deleted_locks);
     keys_free(w);
     free(w->records);
 }
@@ -264,27 +265,6 @@ static void drop_finished(struct share_window *w)
         if (w->records[i].phase != SHARE_FINISHED) w->records[kept++] = w->records[i];
     w->n = kept;
     w->counts[SHARE_FINISHED] = 0;
-}
-
-void share_window_insert(struct share_window *w, const int64_t *offsets, size_t n)
-{
-    if (n == 0) return;
-    ASSERT(offsets[n - 1] < w->end_offset);
-    share_window_forget_keys(w);
-    drop_finished(w);
-    size_t old = w->n;
-    w->n += n;
-    w->counts[SHARE_WRITING] += n;
-    *w->total_unfinished += n;
-    w->records = share_array_fit(w->records, &w->capacity, w->n, sizeof *w->records);
-    /* Merges from the back, so that no row is overwritten before it has moved. */
-    for (size_t to = w->n; n > 0;) {
-        ASSERT(old == 0 || w->records[old - 1].offset != offsets[n - 1]);
-        if (old > 0 && w->records[old - 1].offset > offsets[n - 1])
-            w->records[--to] = w->records[--old];
-        else
-            w->records[--to] = record_new(offsets[--n], SHARE_WRITING);
-    }
 }
 
 void share_window_move(struct share_window *w, struct share_record *r, enum share_phase phase)

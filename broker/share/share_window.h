@@ -4,13 +4,15 @@
  * locks, deadlines and the order among records with one key.
  *
  * Owned by struct share_delivery and used only on the event loop. Nothing here has effects. A
- * pointer to a record is valid until the next share_window_append, _insert or _tidy. */
+ * pointer to a record is valid until the next share_window_append or _tidy. */
 #ifndef FLOTILLA_BROKER_SHARE_SHARE_WINDOW_H
 #define FLOTILLA_BROKER_SHARE_SHARE_WINDOW_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "common/base/array.h"
 
 enum share_phase {
     SHARE_AVAILABLE,
@@ -54,6 +56,9 @@ struct share_window {
     int64_t end_offset;
     /* The key of every record below this offset is linked. Only ordering by key advances it. */
     int64_t keyed_offset;
+    /* Offsets that an operator has deleted while a member held them. The member may still name
+     * them, or the acknowledgements of its other records would fail too. */
+    ARRAY_OF(int64_t) deleted_locks;
     /* private */
     size_t capacity;
     size_t ready_n;       /* records that are available and not blocked */
@@ -127,9 +132,6 @@ struct share_record *share_window_append(struct share_window *w, int64_t offset)
 /* The same for a record with failed deliveries. */
 struct share_record *share_window_append_retry(struct share_window *w, int64_t offset,
                                                int16_t failed_deliveries);
-/* Adds records in the phase WRITING. The offsets are ascending, below end_offset and not
- * unfinished. All keys must then be linked again. */
-void share_window_insert(struct share_window *w, const int64_t *offsets, size_t n);
 void share_window_move(struct share_window *w, struct share_record *r, enum share_phase phase);
 /* The mark ends when the record leaves the phase ARCHIVING. */
 void share_window_mark_moving(struct share_window *w, struct share_record *r);

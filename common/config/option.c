@@ -557,8 +557,8 @@ const struct config_option config_options[] = {
       .help = "How long a record may wait for a consumer group before the status lists the group. "
               "-1 sets no limit. flotilla group config --lag-limit overrides it for one group. "
               "Give every broker the same value." },
-    { "errors.deadletterqueue.topic.name.prefix", CONFIG_TEXT, 0, LIMIT_TOPIC_NAME,
-      .preset = "dlq.", OF_BROKER(dead_letter_prefix),
+    { "errors.deadletterqueue.topic.name.prefix", CONFIG_TEXT, 0, LIMIT_TOPIC_NAME, .preset = "",
+      OF_BROKER(dead_letter_prefix),
       .help = "Prefix that the name of a share group's dead-letter topic must have. Empty allows "
               "any name." },
     { "errors.deadletterqueue.auto.create.topics.enable", CONFIG_BOOL, .preset = "false",

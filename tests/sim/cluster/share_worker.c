@@ -9,7 +9,6 @@
 
 #include "proto/gen/api.h"
 #include "proto/gen/share_acknowledge.h"
-#include "proto/gen/share_records.h"
 #include "proto/record.h"
 #include "tests/sim/cluster/share_workload_private.h"
 
@@ -267,44 +266,13 @@ static void close_session(struct share_worker *m)
     send_acknowledge(m);
 }
 
-static void on_replayed(struct kafka_request *r, enum status result, struct reader *body)
-{
-    struct share_worker *m = CONTAINER_OF(r, struct share_worker, request);
-    struct share_records_response a;
-    if (result != STATUS_OK) {
-        start_over(m, -1);
-        return;
-    }
-    share_records_response_decode(body, 0, NULL, &a);
-    workload_of(m)->tally.replayed += (uint64_t)a.result.replayed;
-    step_after(m, 0);
-}
-
-/* Stands in for an operator. Returns false if there is no rejected record to replay. */
-static bool send_replay(struct share_worker *m)
-{
-    struct share_queue *queue = m->queue;
-    int64_t offset = (int64_t)queue->fates_n - 1;
-    while (offset >= 0 && !queue->fates[offset].is_rejected) offset--;
-    if (offset < 0 || queue->fates[offset].may_be_replayed) return false;
-    queue->fates[offset].may_be_replayed = true;
-    struct share_records_request q = { .group_id = slice_of_text(queue->group),
-                                       .topic = slice_of_text(queue->topic),
-                                       .replay_offsets = { .at = &offset, .n = 1 } };
-    struct writer w;
-    kafka_begin_as(m->k, &m->request, (size_t)m->broker - 1, API_SHARE_RECORDS, 0, &w);
-    share_records_request_encode(&w, 0, &q);
-    kafka_send(&m->request, &w, ANSWER_MS, on_replayed);
-    return true;
-}
-
 static void on_step(struct env_timer *t)
 {
     struct share_worker *m = CONTAINER_OF(t, struct share_worker, timer);
     if (m->held_n == 0) m->slow_until_ms = 0;
     m->is_renewing = m->held_n > 0 && (is_slow(m) || misbehaves(m, 3));
     if (m->held_n == 0) {
-        if (!misbehaves(m, 2) || !send_replay(m)) send_fetch(m);
+        send_fetch(m);
     } else if (m->is_renewing || dice(m, 3) == 0) {
         send_acknowledge(m);
     } else if (misbehaves(m, 3)) {

@@ -3,7 +3,7 @@
  *
  * Q1   Within one leader term, a record has at most one holder per group.
  * Q2   An accept or reject is answered after it has committed, and no leader, not even a deposed
- *      one, delivers the record again, except after a replay or a reset.
+ *      one, delivers the record again, except after a reset.
  * Q3   Every record is eventually accepted, dead-lettered, skipped by a reset, or removed by
  *      retention or compaction. A reset to an earlier offset delivers accepted records again.
  * Q4   Committed delivery counts never fall or exceed the limit. While the clocks agree, no
@@ -243,7 +243,7 @@ static void take_dead_letter(void *arg, const struct record *r)
     w->tally.dead_letters++;
 }
 
-/* A replay or a reset may still be under way when the queues first look empty, and so may dead
+/* A reset may still be under way when the queues first look empty, and so may dead
  * letters. */
 static void drain(struct share_workload *w)
 {

@@ -3,7 +3,7 @@
  *
  * Two groups, one of them ordered by key, consume what idempotent producers write. Their workers
  * accept, release, reject and renew records, let locks expire, crash and close their sessions. An
- * operator replays dead letters, and resets each group's offset in each topic once. A broken
+ * operator resets each group's offset in each topic once. A broken
  * invariant ends the test.
  *
  * Brokers need a short log.cleaner.backoff.ms. */
@@ -19,7 +19,7 @@
 struct share_workload;
 
 struct share_tally {
-    uint64_t accepted, retried, dead_letters, replayed, resets;
+    uint64_t accepted, retried, dead_letters, resets;
     uint64_t expired, compacted; /* records that left the log before they were finished */
     uint64_t discarded;          /* finished records of a queue that followed an unfinished one */
     uint64_t seen_full;          /* how often the inspector has found the queue full */

@@ -32,7 +32,7 @@ struct share_fate {
     /* When the last durable lock was received, and its earliest end. 0 once its holder decides. */
     uint64_t locked_ms, locked_until_ms;
     bool may_be_accepted, is_accepted, is_rejected;
-    bool may_be_replayed;     /* or be affected by a reset; only Q3 applies to it then */
+    bool may_be_replayed;     /* by a reset; only Q3 applies to it then */
     bool may_be_reset;        /* which drops a dead letter that has no intent yet */
     bool awaits_redelivery;   /* it was accepted before a reset to its offset or an earlier one */
     bool was_finished_in_log; /* so retention is not the reason */

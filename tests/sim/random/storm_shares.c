@@ -59,7 +59,6 @@ static void judge(struct storm *s)
     tally_corner(s->tally, "share records accepted", tally.accepted);
     tally_corner(s->tally, "share records retried", tally.retried);
     tally_corner(s->tally, "dead letters", tally.dead_letters);
-    tally_corner(s->tally, "share records replayed", tally.replayed);
     tally_corner(s->tally, "share groups reset", tally.resets);
     tally_corner(s->tally, "share records expired", tally.expired);
     tally_corner(s->tally, "share records compacted", tally.compacted);

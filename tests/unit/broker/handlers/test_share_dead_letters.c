@@ -116,9 +116,11 @@ TEST(start_offset_waits_for_a_dead_letter_unless_the_group_is_reset)
     assert_int_equal(describe_state(s).start_offset, 3);
 }
 
-TEST(topic_without_the_prefix_gets_nothing_and_the_leader_says_why)
+TEST(topic_without_a_configured_prefix_gets_nothing_and_the_leader_says_why)
 {
     struct scene *s = *state;
+    for (int i = 1; i <= BROKERS; i++)
+        memcpy((char *)flotilla_broker(s->f, i)->config->dead_letter_prefix, "dlq.", sizeof "dlq.");
     struct share_member a = member_of(s, "a");
     create_topic(s, "other");
     share_admin_configure_topic(s->k, "other", SETTINGS(ENABLED, "true"));

@@ -507,71 +507,23 @@ TEST(group_can_start_at_a_time)
     assert_int_equal(reply.start_offset, 5);
 }
 
-TEST(replay_makes_finished_records_available_to_one_group)
+TEST(unfinished_records_are_listed_in_pages_and_a_replay_of_an_old_cli_is_refused)
 {
     struct scene *s = *state;
-    struct share_member a = member_of(s, "a"), other = member_of(s, "o");
-    struct share_call call = { .action = SHARE_ACTION_INITIALIZE,
-                               .group_id = slice_of_text(other.group = "other"),
-                               .start_offset = -1,
-                               .start_timestamp_ms = -1 };
+    struct share_member a = member_of(s, "a");
     append(s, ".....");
-    assert_int_equal(share_admin_call(s->k, "t", 0, &call, NULL), KAFKA_NONE);
     take(&a);
-    ack(&a, 0, "RRAR");
-    delete_below(s, 1);
-    int64_t offsets[] = { 3, 0, 1, 3, 4, 99 };
-    struct share_records_request q = { .replay_offsets = { .at = offsets, .n = 6 } };
+    ack(&a, 0, "RRALL");
+    struct share_records_request q = { .replay_offsets = { .at = &(int64_t){ 0 }, .n = 1 } };
     struct share_reply reply;
     char summary[SUMMARY_SIZE];
+    assert_int_equal(ask_records(s, q, &reply, summary), KAFKA_INVALID_REQUEST);
+    q = (struct share_records_request){ .from_offset = 0, .max_records = 1 };
     assert_int_equal(ask_records(s, q, &reply, summary), KAFKA_NONE);
-    assert_int_equal(reply.replayed, 2);
-    assert_int_equal(reply.expired, 1);
-    q = (struct share_records_request){ .from_offset = 2, .max_records = 1 };
-    assert_int_equal(ask_records(s, q, &reply, summary), KAFKA_NONE);
-    assert_string_equal(summary, "3:available:0");
+    assert_int_equal(strncmp(summary, "3:", 2), 0);
     assert_int_equal(reply.next_offset, 4);
     q.group_id = slice_of_text("nobody");
     assert_int_equal(ask_records(s, q, &reply, summary), KAFKA_GROUP_ID_NOT_FOUND);
-    fail_over(s);
-    assert_string_equal(take(&other), "");
-    assert_string_equal(take(&a), "1x1 3-4x1");
-}
-
-TEST(repeated_replay_is_not_answered_before_the_first_has_committed)
-{
-    enum { COMMIT_DELAY_MS = 400, ATTEMPTS = 2 };
-    struct scene *s = *state;
-    struct share_member a = member_of(s, "a");
-    struct question attempts[ATTEMPTS];
-    int64_t offset = 0;
-    struct share_records_request q = { .group_id = slice_of_text("g"),
-                                       .topic = slice_of_text("t"),
-                                       .replay_offsets = { .at = &offset, .n = 1 } };
-    append(s, ".");
-    take(&a);
-    ack(&a, 0, "A");
-    share_admin_delay_commits(s->k, COMMIT_DELAY_MS);
-    for (size_t i = 0; i < ATTEMPTS; i++) {
-        question_begin(&attempts[i], s->k, i, API_SHARE_RECORDS, 0);
-        share_records_request_encode(&attempts[i].w, 0, &q);
-        question_send(&attempts[i], SETTLE_MS);
-    }
-    flotilla_run(s->f, COMMIT_DELAY_MS / 2);
-    for (size_t i = 0; i < ATTEMPTS; i++) assert_false(attempts[i].is_done);
-    share_admin_delay_commits(s->k, 0);
-
-    int32_t replayed = 0;
-    for (struct question *x = attempts; x < attempts + ATTEMPTS; x++) {
-        struct share_records_response response;
-        question_wait(x);
-        share_records_response_decode(&x->body, 0, &x->arena, &response);
-        assert_int_equal(response.error_code, KAFKA_NONE);
-        replayed += response.result.replayed;
-        question_end(x);
-    }
-    assert_int_equal(replayed, 1);
-    assert_string_equal(take(&a), "0x1");
 }
 
 /* ---- replicas ---- */

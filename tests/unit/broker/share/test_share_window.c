@@ -27,18 +27,6 @@ static struct share_record *search_first_ready(struct share_window *w)
     return NULL;
 }
 
-static void replay_some(struct share_window *w, struct rng *dice)
-{
-    int64_t offsets[3];
-    size_t n = 0;
-    for (int64_t at = (int64_t)rng_below(dice, (uint64_t)w->end_offset + 1);
-         at < w->end_offset && n < 3; at += 2) {
-        const struct share_record *r = share_window_from(w, at);
-        if (r == NULL || r->offset != at) offsets[n++] = at;
-    }
-    share_window_insert(w, offsets, n);
-}
-
 static void advance_one(struct share_window *w, struct rng *dice)
 {
     struct share_record *r = &w->records[rng_below(dice, w->n)];
@@ -59,7 +47,7 @@ TEST(first_ready_record_is_the_lowest_without_an_unfinished_predecessor)
         if (choice < 15 || w.n == 0)
             share_window_append(&w, w.end_offset + (int64_t)rng_below(&dice, 2));
         else if (choice < 17)
-            replay_some(&w, &dice);
+            share_window_forget_keys(&w);
         else
             advance_one(&w, &dice);
         for (struct share_record *r; (r = share_window_from(&w, w.keyed_offset)) != NULL;)
