@@ -444,6 +444,12 @@ uint64_t forwarder_first_open_offset(const struct partition *p)
     return x != NULL ? first_needed_offset(x) : UINT64_MAX;
 }
 
+int64_t forwarder_producer_id(const struct partition *p)
+{
+    const struct forwarding *x = partition_extension(p, EXTENSION_FORWARD);
+    return x != NULL ? x->state.producer_id : 0;
+}
+
 const struct open_intent *forwarder_next_open(const struct partition *p,
                                               const struct open_intent *after)
 {

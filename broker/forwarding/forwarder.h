@@ -29,7 +29,7 @@ struct service;
 
 enum {
     FORWARD_ITEMS_MAX = 4096,
-    FORWARD_CONTEXT_BYTES_MAX = 1 << 20,
+    FORWARD_CONTEXT_BYTES_MAX = 3 << 20, /* 1 MiB below feature level 8 */
     FORWARD_INTENTS_MAX = 64,            /* open in one partition; a further one waits */
     FORWARD_RECORD_BYTES_MAX = 16 << 20, /* a larger original is not read */
 };
@@ -132,6 +132,8 @@ void forwarder_report_wait(struct partition *p, struct slice target, enum forwar
 bool forwarder_submit(struct partition *p, const struct forward_intent *intent);
 /* The lowest offset in the open intents that pin the log; UINT64_MAX if there is none. */
 uint64_t forwarder_first_open_offset(const struct partition *p);
+/* The producer id of the partition's copies, or 0. No other partition of the same name has it. */
+int64_t forwarder_producer_id(const struct partition *p);
 /* Iterates over the open intents (forward_state.h). NULL begins and ends. */
 struct open_intent;
 const struct open_intent *forwarder_next_open(const struct partition *p,

@@ -8,6 +8,8 @@
  *
  * If leadership is lost, the response is NOT_LEADER_OR_FOLLOWER, and the caller repeats the request
  * at the next leader. If the caller has gone by step 5, its new leases end at once. */
+#include <inttypes.h>
+
 #include "broker/coordinator/leader_channel.h"
 #include "broker/handlers/fetch_budget.h"
 #include "broker/handlers/handlers.h"
@@ -16,8 +18,8 @@
 #include "broker/handlers/transfers.h"
 #include "broker/share/share_counts.h"
 #include "broker/share/share_delay.h"
+#include "broker/share/share_delete.h"
 #include "broker/share/share_limits.h"
-#include "broker/share/share_queue.h"
 #include "broker/share/share_service.h"
 #include "broker/share/share_survey.h"
 #include "broker/share/share_trim.h"
@@ -92,10 +94,15 @@ static void decide(struct queue_call *c, enum kafka_error error)
     c->response.error_code = (int16_t)error;
 }
 
+static bool names_group(const struct queue_call *c)
+{
+    return c->q.action == QUEUE_ACTION_PURGE_GROUP ||
+           (c->q.action == QUEUE_ACTION_DELETE_MESSAGE && c->q.group_id.n > 0);
+}
+
 static struct slice group_of(const struct queue_call *c, const struct target *t)
 {
-    return c->q.action == QUEUE_ACTION_PURGE_GROUP ? c->q.group_id
-                                                   : slice_of_text(t->topic->config.queue_group);
+    return names_group(c) ? c->q.group_id : slice_of_text(t->topic->config.queue_group);
 }
 
 /* ---- step 5 ---- */
@@ -287,19 +294,33 @@ static void count(struct queue_call *c, const struct target *t, struct share_del
     proceed(c, t, d, SHARE_QUEUE_UNCHANGED);
 }
 
-/* It is audited when it begins, because it may take effect even if the response is an error. */
+/* A change is audited when it begins, because it may take effect even if the response is an error. */
+static void audit(struct queue_call *c, const struct target *t, const char *what)
+{
+    const char *detail =
+        arena_printf(&c->request->arena, "%s %s-%d", what, t->topic->name, c->q.partition);
+    request_audit_resource(c->request, (struct acl_resource){ ACL_RESOURCE_GROUP, group_of(c, t) },
+                           (struct audit_event){ .detail = detail,
+                                                 .topic = slice_of_text(t->topic->name) });
+}
+
 static void purge(struct queue_call *c, const struct target *t, struct share_delivery *d)
 {
     if (c->purge_end_offset < 0) {
         c->purge_end_offset = (int64_t)t->facts.high_watermark;
-        const char *detail =
-            arena_printf(&c->request->arena, "purge %s-%d", t->topic->name, c->q.partition);
-        request_audit_resource(c->request,
-                               (struct acl_resource){ ACL_RESOURCE_GROUP, group_of(c, t) },
-                               (struct audit_event){ .detail = detail,
-                                                     .topic = slice_of_text(t->topic->name) });
+        audit(c, t, "purge");
     }
     proceed(c, t, d, share_queue_purge(d, c->purge_end_offset));
+}
+
+static void delete_message(struct queue_call *c, const struct target *t, struct share_delivery *d)
+{
+    int64_t offset = c->q.items.at->lease.offset;
+    enum share_queue_progress progress = share_delete(d, offset, &c->response.results.at->outcome);
+    bool has_deleted = progress == SHARE_QUEUE_WRITTEN;
+    if (has_deleted)
+        audit(c, t, arena_printf(&c->request->arena, "delete offset %" PRId64 " of", offset));
+    proceed(c, t, d, progress);
 }
 
 static void act(struct queue_call *c, const struct target *t, struct share_delivery *d)
@@ -315,6 +336,7 @@ static void act(struct queue_call *c, const struct target *t, struct share_deliv
     case QUEUE_ACTION_COUNT: count(c, t, d); break;
     case QUEUE_ACTION_PURGE:
     case QUEUE_ACTION_PURGE_GROUP: purge(c, t, d); break;
+    case QUEUE_ACTION_DELETE_MESSAGE: delete_message(c, t, d); break;
     }
 }
 
@@ -347,7 +369,7 @@ static void open_queue(struct queue_call *c, const struct target *t)
 static bool needs_opening(const struct queue_call *c, const struct target *t,
                           const struct share_delivery *d)
 {
-    if (c->q.action == QUEUE_ACTION_PURGE_GROUP) return false;
+    if (names_group(c)) return false;
     if (c->q.action != QUEUE_ACTION_COUNT) return d == NULL || !share_queue_is_open(d);
     return d == NULL && partition_check_writable(t->hosted) == STATUS_OK &&
            request_may_quietly(c->request, ACL_OP_READ, ACL_RESOURCE_GROUP, group_of(c, t)) &&
@@ -397,7 +419,7 @@ static void attempt(struct queue_call *c)
     struct share_delivery *d = share_delivery_find(t.hosted, group_of(c, &t));
     if (d != NULL && c->is_opened) share_queue_open(d);
     c->is_opened = false;
-    if (d == NULL && c->q.action == QUEUE_ACTION_PURGE_GROUP) {
+    if (d == NULL && names_group(c)) {
         decide(c, KAFKA_COORDINATOR_NOT_AVAILABLE);
     } else if (!needs_opening(c, &t, d)) {
         act(c, &t, d);
@@ -428,6 +450,7 @@ static bool is_valid(const struct queue_request *q)
     bool wants_records = q->action == QUEUE_ACTION_RECEIVE || q->action == QUEUE_ACTION_WAIT;
     for (uint32_t i = 0; i < q->items.n; i++)
         if (!is_within(q->items.at[i].visibility_ms, 0, SHARE_LEASE_MS_MAX)) return false;
+    if (q->action == QUEUE_ACTION_DELETE_MESSAGE && q->items.n != 1) return false;
     return q->items.n <= SHARE_QUEUE_RECORDS_MAX &&
            is_within(q->max_records, wants_records ? 1 : 0, SHARE_QUEUE_RECORDS_MAX) &&
            is_within(q->visibility_ms, 0, SHARE_LEASE_MS_MAX) &&

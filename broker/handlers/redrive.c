@@ -1,5 +1,5 @@
 /* Redrive works on the redrives of a dead-letter topic, by calling the leaders of its partitions. A start
- * has these rounds of calls, and every other action has one:
+ * has these rounds of calls. The deletion of a dead letter has step 2 and its own, and other actions have one:
  *
  * 1. List the tasks and the end offsets, so that no dead letter counts that the task itself causes.
  * 2. In every partition, open the group through which mirrors and backups learn what has moved.
@@ -9,6 +9,7 @@
  * If this broker fails before step 4 is over, a request with the same id completes the start. */
 #include "proto/gen/redrive.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "broker/handlers/handlers.h"
@@ -20,8 +21,9 @@
 #include "common/base/offset_set.h"
 #include "common/base/queue_names.h"
 #include "common/security/copy_path.h"
+#include "proto/redrive_failure.h"
 
-enum { TIMEOUT_MS = 8000, CHOSEN_MAX = 1000 };
+enum { TIMEOUT_MS = 8000 };
 
 enum round { ROUND_LIST, ROUND_OPEN, ROUND_START_FIRST, ROUND_LAST };
 
@@ -50,6 +52,11 @@ static bool is_start_or_check(const struct redrive_rounds *x)
     return x->q.action == REDRIVE_ACTION_START || x->q.action == REDRIVE_ACTION_CHECK;
 }
 
+static bool is_of_one_partition(const struct redrive_rounds *x)
+{
+    return x->q.action == REDRIVE_ACTION_FIND_FINISHED || x->q.action == REDRIVE_ACTION_DELETE;
+}
+
 static const char *text_of(enum kafka_error error)
 {
     static const struct {
@@ -66,6 +73,10 @@ static const char *text_of(enum kafka_error error)
         { KAFKA_CONCURRENT_TRANSACTIONS,
           "Another redrive of this dead-letter queue is running. Wait for it, or cancel it." },
         { KAFKA_POLICY_VIOLATION, "The dead-letter queue is a mirror's copy. Promote it first." },
+        { KAFKA_INVALID_RECORD_STATE,
+          "It has no such dead letter any more: that is deleted, or a redrive has taken it." },
+        { KAFKA_OFFSET_OUT_OF_RANGE,
+          "The dead letter lies behind 65,536 others. Redrive or delete those first." },
         { KAFKA_REQUEST_TIMED_OUT, "A partition of the dead-letter queue has no leader." },
         { KAFKA_TOPIC_AUTHORIZATION_FAILED,
           "A redrive needs Read on the dead-letter topic, and Write on the topic that it writes to "
@@ -151,14 +162,19 @@ static void note_ends(struct redrive_rounds *x)
 static void end_round(struct redrive_rounds *x)
 {
     if (x->error == KAFKA_NONE && x->round == ROUND_LIST) note_ends(x);
-    if (x->error == KAFKA_NONE && x->round != ROUND_LAST && x->q.action == REDRIVE_ACTION_START) {
-        start_round(x, (enum round)(x->round + 1));
+    if (x->error == KAFKA_NONE && x->round != ROUND_LAST && x->q.action != REDRIVE_ACTION_CHECK) {
+        start_round(x, is_of_one_partition(x) ? ROUND_LAST : (enum round)(x->round + 1));
         return;
     }
     if (x->error == KAFKA_NONE) sum_up(x);
     if (x->q.action == REDRIVE_ACTION_START || x->q.action == REDRIVE_ACTION_CANCEL)
         request_audit_change(x->request, ACL_RESOURCE_TOPIC, x->response.topic,
                              x->q.action == REDRIVE_ACTION_START ? "redrive" : "cancel a redrive",
+                             (int16_t)x->error);
+    if (x->q.action == REDRIVE_ACTION_DELETE)
+        request_audit_change(x->request, ACL_RESOURCE_TOPIC, x->response.topic,
+                             arena_printf(&x->request->arena, "delete dead letter %d-%" PRId64,
+                                          x->q.partition, x->q.from_offset),
                              (int16_t)x->error);
     respond(x, x->error);
 }
@@ -226,18 +242,20 @@ static void start_round(struct redrive_rounds *x, enum round round)
     x->round = round;
     for (int32_t i = 0; i < (x->round == ROUND_START_FIRST ? 1 : x->parts_n); i++) {
         struct redrive_part *part = &x->parts[i];
+        int32_t partition = is_of_one_partition(x) ? x->q.partition : i;
         part->rounds = x;
         part->call = (struct leader_call){
             .kind = LEADER_CALL_REDRIVE,
             .topic_id = x->topic_id,
-            .partition = x->q.action == REDRIVE_ACTION_FIND_FINISHED ? x->q.partition : i,
+            .partition = partition,
             .timeout_ms = TIMEOUT_MS,
             .cb = on_reply,
         };
         if (x->round != ROUND_OPEN) {
             call_leader(x, part);
         } else if (!queue_open_start(x->request, &part->call,
-                                     &(struct queue_open_call){ x->group_id, x->topic_id, i })) {
+                                     &(struct queue_open_call){ x->group_id, x->topic_id,
+                                                                partition })) {
             x->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
             break;
         }
@@ -324,7 +342,7 @@ static enum kafka_error check_chosen(struct redrive_rounds *x)
         return refuse(
             x, KAFKA_UNSUPPORTED_VERSION,
             "A redrive of chosen dead letters needs feature level 7. Run `flotilla cluster upgrade --finalize`.");
-    if (all->n > CHOSEN_MAX)
+    if (all->n > REDRIVE_CHOSEN_MAX)
         return refuse(x, KAFKA_INVALID_REQUEST, "A redrive can choose at most 1,000 dead letters.");
     for (const struct redrive_chosen_letter *l = all->at; l < all->at + all->n; l++)
         if (l->partition < 0 || l->partition >= x->task.partitions || l->offset < 0 ||
@@ -366,13 +384,24 @@ static enum kafka_error check_start(struct redrive_rounds *x)
     return KAFKA_NONE;
 }
 
+static enum kafka_error check_deletion(struct redrive_rounds *x)
+{
+    if (cluster_feature_level(broker_of(x->request)->cluster) < FEATURE_LEVEL_8)
+        return refuse(
+            x, KAFKA_UNSUPPORTED_VERSION,
+            "Deleting a dead letter needs feature level 8. Run `flotilla cluster upgrade --finalize`.");
+    return uuid_equal(x->q.task_id, x->topic_id) ? KAFKA_NONE : KAFKA_INVALID_RECORD_STATE;
+}
+
 static enum kafka_error check(struct redrive_rounds *x)
 {
     const struct request *r = x->request;
     const struct broker *b = broker_of(r);
-    bool is_change = is_start_or_check(x) || x->q.action == REDRIVE_ACTION_CANCEL;
+    bool deletes = x->q.action == REDRIVE_ACTION_DELETE;
+    bool is_change = is_start_or_check(x) || deletes || x->q.action == REDRIVE_ACTION_CANCEL;
     enum acl_operation operation = is_change ? ACL_OP_READ : ACL_OP_DESCRIBE;
-    if (x->q.action == REDRIVE_ACTION_OFFER) return KAFKA_INVALID_REQUEST;
+    if (x->q.action == REDRIVE_ACTION_OFFER || x->q.action == REDRIVE_ACTION_OFFER_WITHOUT_COPIES)
+        return KAFKA_INVALID_REQUEST;
     bool is_group = resolve_name(x);
     if (is_group && !request_may_group(r, operation, x->q.name))
         return KAFKA_GROUP_AUTHORIZATION_FAILED;
@@ -396,16 +425,17 @@ static enum kafka_error check(struct redrive_rounds *x)
             slice_of_text(arena_printf(&x->request->arena, "%s" REDRIVE_GROUP_SUFFIX, t->name));
     if (is_change && !request_may_group(r, ACL_OP_READ, worker.n > 0 ? worker : x->group_id))
         return KAFKA_GROUP_AUTHORIZATION_FAILED;
-    if (is_change && is_ambiguous(x))
+    if (is_change && !deletes && is_ambiguous(x))
         return refuse(
             x, KAFKA_INVALID_REQUEST,
             "An SQS queue and a share group have that name. Name the dead-letter queue with --from instead.");
     if (cluster_feature_level(b->cluster) < FEATURE_LEVEL_6) return KAFKA_UNSUPPORTED_VERSION;
-    if (is_start_or_check(x) && t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED)
+    if ((is_start_or_check(x) || deletes) && t->mirror != NULL &&
+        t->mirror->phase != MIRROR_PHASE_ENDED)
         return KAFKA_POLICY_VIOLATION;
-    if (x->q.action == REDRIVE_ACTION_FIND_FINISHED && cluster_partition(t, x->q.partition) == NULL)
+    if (is_of_one_partition(x) && cluster_partition(t, x->q.partition) == NULL)
         return refuse(x, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "The partition does not exist.");
-    enum kafka_error error = check_chosen(x);
+    enum kafka_error error = deletes ? check_deletion(x) : check_chosen(x);
     return error == KAFKA_NONE && is_start_or_check(x) ? check_start(x) : error;
 }
 
@@ -453,12 +483,15 @@ void handle_redrive(struct request *take_r)
     x->task.started_ms = env_wall_ms(broker_of(take_r)->env);
     x->task.destination = x->q.destination;
     x->task.max_per_second = x->q.max_per_second;
-    x->parts_n = x->q.action == REDRIVE_ACTION_FIND_FINISHED ? 1 : x->task.partitions;
+    x->parts_n = is_of_one_partition(x) ? 1 : x->task.partitions;
     x->parts = arena_array(&take_r->arena, (size_t)x->parts_n, sizeof *x->parts);
     if (x->parts == NULL) {
         request_hang_up(take_r, "Redrive request exceeds the memory limit of one request");
         return;
     }
     memset(x->parts, 0, (size_t)x->parts_n * sizeof *x->parts);
-    start_round(x, is_start_or_check(x) ? ROUND_LIST : ROUND_LAST);
+    if (x->q.action == REDRIVE_ACTION_DELETE)
+        start_round(x, ROUND_OPEN);
+    else
+        start_round(x, is_start_or_check(x) ? ROUND_LIST : ROUND_LAST);
 }

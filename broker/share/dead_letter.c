@@ -5,6 +5,7 @@
 
 #include "broker/partition/forwarded_batch.h"
 #include "broker/share/share_limits.h"
+#include "common/base/decimal.h"
 #include "common/base/queue_names.h"
 
 #define ERROR_HEADER_PREFIX "__dlq.errors."
@@ -95,7 +96,7 @@ static void add_path(struct forward_copy *copy, struct slice path)
 }
 
 /* A record that was a dead letter before keeps only the new error headers, so that a producer cannot
- * choose what `flotilla dlq replay` replays. */
+ * choose the target of a redrive. */
 static void copy_original(struct forward_copy *copy)
 {
     struct reader headers = reader_of(copy->original->headers);
@@ -166,27 +167,19 @@ bool dead_letter_compose(struct forward_copy *copy, const struct share_dead_lett
 
 /* ---- the way back ---- */
 
-/* -1 unless the text is a partition's number. */
-static int32_t partition_of(struct slice text)
-{
-    int32_t n = 0;
-    for (size_t i = 0; i < text.n; i++) {
-        if (text.at[i] < '0' || text.at[i] > '9' || n > LIMIT_PARTITIONS_PER_TOPIC) return -1;
-        n = 10 * n + (text.at[i] - '0');
-    }
-    return text.n > 0 ? n : -1;
-}
-
 struct dead_letter_origin dead_letter_origin_of(const struct record *r)
 {
     struct dead_letter_origin o = { .partition = -1,
+                                    .offset = -1,
                                     .is_copy = !slice_is_null(r->key) || !slice_is_null(r->value) };
     struct reader headers = reader_of(r->headers);
     for (struct record_header h; record_header_next(&headers, &h);) {
         if (slice_equal_text(h.key, ERROR_HEADER_PREFIX "topic")) o.topic = h.value;
         if (slice_equal_text(h.key, ERROR_HEADER_PREFIX "group")) o.group_id = h.value;
         if (slice_equal_text(h.key, ERROR_HEADER_PREFIX "partition"))
-            o.partition = partition_of(h.value);
+            o.partition = (int32_t)slice_decimal(h.value, INT32_MAX);
+        if (slice_equal_text(h.key, ERROR_HEADER_PREFIX "offset"))
+            o.offset = slice_decimal(h.value, INT64_MAX / 2);
         o.is_of_queue |= slice_equal_text(h.key, ERROR_HEADER_PREFIX "queue");
         /* A staging topic forwards a client's headers too, but always puts its own last. */
         o.is_genuine = is_error_header(h.key);
@@ -198,7 +191,7 @@ struct dead_letter_origin dead_letter_origin_of(const struct record *r)
     if (topic_name_is_valid(o.topic) && o.partition >= 0 && o.group_id.n > 0 &&
         o.group_id.n <= INT16_MAX)
         return o;
-    return (struct dead_letter_origin){ .is_copy = true };
+    return (struct dead_letter_origin){ .offset = -1, .is_copy = true };
 }
 
 /* They come last, as in any dead letter that a broker has written. */

@@ -20,6 +20,7 @@ bool dead_letter_compose(struct forward_copy *copy, const struct share_dead_lett
 struct dead_letter_origin {
     struct slice topic, group_id;
     int32_t partition;
+    int64_t offset;   /* -1: unknown */
     bool is_of_queue; /* the group was the queue group of that topic */
     bool is_copy;     /* otherwise it has only its error headers */
     bool is_genuine;  /* a broker has written those headers, and no client */

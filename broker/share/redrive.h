@@ -11,8 +11,10 @@
 #include "proto/gen/redrive_log.h"
 
 enum {
-    REDRIVE_FORMAT = 128,   /* the first byte of its entries, intents and snapshots */
-    REDRIVE_TASKS_MAX = 10, /* that a partition remembers, as in SQS */
+    REDRIVE_FORMAT = 128,     /* the first byte of its entries, intents and snapshots */
+    REDRIVE_TASKS_MAX = 10,   /* that a partition remembers, as in SQS */
+    REDRIVE_ITEMS_MAX = 1000, /* of one intent */
+    REDRIVE_ORIGINALS_BYTES_MAX = 2 << 20, /* that one intent carries */
 };
 
 struct redrive {
@@ -50,6 +52,8 @@ struct redrive_task *redrive_find(struct redrive *rd, struct uuid id);
 struct redrive_task *redrive_running(struct redrive *rd);
 /* Of any task if the id is NULL. */
 bool redrive_has_open_intent(const struct redrive *rd, const struct uuid *task_id);
+/* Searches a sequence of encoded originals. */
+bool redrive_find_original(struct slice originals, int64_t offset, struct redrive_original *out);
 /* As share_dead_letters_mover. */
 bool redrive_mover(struct slice encoded, struct slice *group_id, int64_t *generation);
 
@@ -64,6 +68,10 @@ bool redrive_is_own_group(const struct share_service *s, const struct partition 
 /* RESET replaces the set, and INITIALIZE adds to it. */
 void redrive_write_finished(struct share_partition *sp, enum share_change_kind kind,
                             const struct offset_set *offsets);
+/* Finishes dead letters that are waiting or held, without a copy. They lie within the keeper's reach. */
+void redrive_finish(struct share_partition *sp, const struct offset_set *offsets);
+/* Whether such a change may be uncommitted, so that the state of no dead letter is certain. */
+bool redrive_is_finishing(const struct share_partition *sp);
 /* Call it before a group is added or deleted. Returns what it adds to the set; the caller closes that. */
 struct offset_set redrive_keep_progress(struct share_partition *sp);
 
@@ -79,6 +87,10 @@ enum redrive_letter_state {
     REDRIVE_LETTER_FINISHED, /* or it is being moved */
 };
 enum redrive_letter_state redrive_letter_state(const struct share_partition *sp, int64_t offset);
+/* Whether the keeper and the finished set have room to finish the dead letter. */
+bool redrive_can_reach(const struct share_partition *sp, int64_t offset);
+/* Whether an intent that has yet to be applied may name any dead letter. `rd` may be NULL. */
+bool redrive_is_submitting(const struct redrive *rd);
 /* Proposes the start of a task that is running, and otherwise its end. `choice` may be null. */
 void redrive_propose(struct share_partition *sp, const struct redrive_task *task,
                      struct slice choice);
@@ -93,8 +105,9 @@ void redrive_stop(struct redrive *rd);
 /* The committed records of about 1 MiB of the log. */
 struct redrive_scan {
     struct redrive_letter {
-        int64_t offset;
+        int64_t offset, timestamp_ms, producer_id;
         uint64_t key_hash;
+        uint64_t job_hash; /* equal for the dead letters of one job; 0 if a client has written it */
         struct dead_letter_origin origin; /* its slices lie in `arena` */
         bool is_decided;                  /* for the owner */
     } *letters;
@@ -102,17 +115,23 @@ struct redrive_scan {
     int64_t end_offset;
     bool is_loading;
     struct arena arena;
+    struct writer
+        originals; /* the wanted records below end_offset, except those that are too large */
     /* private */
-    struct redrive *owner; /* NULL once it is freed */
+    struct offset_set wanted;
+    void (*on_loaded)(void *arg); /* NULL once it is freed */
+    void *arg;
     struct share_jobs *jobs;
     struct partition_read read;
     struct share_chunk *chunk;
     struct env_job job;
     size_t capacity;
 };
-/* Calls redrive_step once it has loaded, unless it fails at once. After a failure, end_offset is the
- * offset that was given. */
-struct redrive_scan *redrive_scan_start(struct redrive *rd, int64_t offset);
+/* Calls back once it has loaded, unless it fails at once. After a failure, end_offset is the offset
+ * that was given. It collects `originals` instead of letters unless `wanted` is NULL. */
+struct redrive_scan *redrive_scan_start(struct share_partition *sp, int64_t offset,
+                                        const struct offset_set *wanted,
+                                        void (*on_loaded)(void *arg), void *arg);
 /* Accepts NULL, and a scan that is loading. */
 void redrive_scan_free(struct redrive_scan *take_scan);
 

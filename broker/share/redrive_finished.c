@@ -1,8 +1,8 @@
 /* The finished dead letters of a partition, which no redrive moves again.
  *
  * The set belongs to the partition, so it outlives the groups and the settings of the topic. It gains
- * every dead letter that a redrive has moved, and what the topic's groups have finished whenever a
- * group is about to be added or deleted.
+ * every dead letter that a redrive has moved or an operator has deleted, and what the topic's groups
+ * have finished whenever a group is about to be added or deleted.
  *
  * Coordinators see the set as the progress of the group TOPIC.redriven, so mirrors and backups copy it
  * like that of any share group. That group has no delivery state, and holds no record back. */
@@ -11,6 +11,7 @@
 #include "broker/metadata/cluster_queues.h"
 #include "broker/metadata/cluster_restore.h"
 #include "broker/share/redrive.h"
+#include "broker/share/share_delete.h"
 #include "common/base/feature_level.h"
 #include "common/base/queue_names.h"
 
@@ -47,6 +48,22 @@ void redrive_write_finished(struct share_partition *sp, enum share_change_kind k
                                                  .group_id = slice_of_text(""),
                                                  .ranges = { .at = ranges.at, .n = n } });
     free(ranges.at);
+}
+
+void redrive_finish(struct share_partition *sp, const struct offset_set *offsets)
+{
+    struct share_delivery *keeper = redrive_keeper(sp);
+    enum queue_outcome unused;
+    share_writer_begin_atomic(&sp->writer);
+    for (size_t i = 0; keeper != NULL && i < offsets->n; i++)
+        for (uint64_t offset = offsets->at[i].first; offset < offsets->at[i].end; offset++)
+            (void)share_delete(keeper, (int64_t)offset, &unused);
+    redrive_write_finished(sp, SHARE_CHANGE_KIND_INITIALIZE, offsets);
+}
+
+bool redrive_is_finishing(const struct share_partition *sp)
+{
+    return share_writer_lowest_reset_offset(&sp->writer) != UINT64_MAX;
 }
 
 /* A mirror or a restore brings the groups one by one, and so does an operator while the cleanup policy

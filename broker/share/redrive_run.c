@@ -6,6 +6,13 @@
  * 3. When that intent has closed, and the task's rate allows it, continue at step 2 or step 1.
  * 4. Propose the end of the task.
  *
+ * An offer to the originals' own partition names their offsets. For dead letters without a copy, the
+ * reply has those records, and the intent carries them, so they are sent once like any copy.
+ *
+ * A reset of the group, or `dlq replay` of 0.7.0, can have sent a job back without finishing its
+ * dead letter. Such a dead letter is superseded, and finishes without a copy, if the reply says that
+ * the job is unfinished, or if this leader has moved another dead letter of the job in this task.
+ *
  * If a target keeps refusing, the scan passes over its dead letters, and is then repeated.
  *
  * A dead letter that cannot move stays, and the task then ends as failed. It blocks no other, except
@@ -18,7 +25,7 @@
  *
  * The copies have the batch attribute 0x4000, and name their group in a header, or
  * flotilla.queue.group for the topic's queue group. Other share groups treat such a batch as a
- * hole while that group reads the partition. Fetch always does, except for the client id
+ * hole. So does Fetch, except for the client id
  * `flotilla`, because mirrors must copy it. The attribute counts only with a forwarder's
  * producer id, so no client can set it. */
 #include <stdlib.h>
@@ -26,11 +33,14 @@
 #include "broker/forwarding/forward_access.h"
 #include "broker/metadata/cluster_mirrors.h"
 #include "broker/share/redrive.h"
+#include "broker/share/share_delete.h"
 #include "common/base/array.h"
+#include "common/base/feature_level.h"
 #include "proto/gen/redrive_calls.h"
 
 enum {
-    ITEMS_MAX = 1000, /* of one intent */
+    ORIGINALS_MAX = 200,    /* of one intent; each is searched among the others */
+    MOVED_JOBS_MAX = 16384, /* that a task remembers */
     OFFER_TIMEOUT_MS = 2000,
     DOUBT_RETRY_MS = 5,
     RETRY_MS = 250,
@@ -61,6 +71,8 @@ struct redrive_run {
     bool is_offering;
     int64_t offered_offset; /* of the first letter of the offer; -1 once its reply is used */
     enum kafka_error offer_error;
+    struct buf *offer_reply;       /* NULL if it had none */
+    ARRAY_OF(uint64_t) moved_jobs; /* their hashes, ascending */
     unsigned refusals, refusals_max;
     ARRAY_OF(struct redrive_target)
     postponed; /* until the next scan, so that their letters stay in order */
@@ -117,6 +129,13 @@ enum redrive_letter_state redrive_letter_state(const struct share_partition *sp,
     }
     if (is_finished) return REDRIVE_LETTER_FINISHED;
     return is_held ? REDRIVE_LETTER_HELD : REDRIVE_LETTER_WAITING;
+}
+
+bool redrive_can_reach(const struct share_partition *sp, int64_t offset)
+{
+    const struct share_delivery *keeper = redrive_keeper(sp);
+    return (keeper == NULL || offset < share_delete_reach(keeper)) &&
+           redrive_finished(sp)->n < SHARE_UNFINISHED_MAX;
 }
 
 /* ---- step 4 ---- */
@@ -194,7 +213,9 @@ static enum redrive_failure check_target(const struct redrive_run *run,
 {
     const struct share_service_opts *opts = opts_of(run);
     struct slice name = target_of(task, o);
-    if (!o->is_copy) return REDRIVE_FAILURE_NO_COPY;
+    bool has_original = o->is_genuine && o->offset >= 0 && task->destination.n == 0 &&
+                        cluster_feature_level(opts->cluster) >= FEATURE_LEVEL_8;
+    if (!o->is_copy && !has_original) return REDRIVE_FAILURE_NO_COPY;
     if (task->destination.n == 0 && !o->is_genuine) return REDRIVE_FAILURE_NO_ORIGIN;
     if (!forward_access_owner_may(opts->forwarder, task->owner, ACL_OP_WRITE, ACL_RESOURCE_TOPIC,
                                   name))
@@ -251,19 +272,51 @@ static void leave(struct redrive_run *run, const struct redrive_task *task,
 struct selection {
     const struct dead_letter_origin *origin; /* NULL if there are none */
     enum redrive_failure failure;            /* why they must stay */
-    struct redrive_letter *letters[ITEMS_MAX];
+    struct redrive_letter *letters[REDRIVE_ITEMS_MAX];
     uint32_t n;
     bool is_in_doubt; /* some letter could not be decided yet */
+    struct offset_set superseded;
+    struct writer originals; /* of the letters without a copy */
 };
+
+static int by_value(const void *left, const void *right)
+{
+    uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
+    return (a > b) - (a < b);
+}
+
+static void supersede(struct selection *s, struct redrive_letter *l)
+{
+    offset_set_append(&s->superseded, (uint64_t)l->offset, (uint64_t)l->offset + 1);
+    l->is_decided = true;
+}
+
+/* Whether another dead letter of the job has moved, or is selected. */
+static bool skip_twin(const struct redrive_run *run, struct selection *s, struct redrive_letter *l)
+{
+    if (l->job_hash == 0) return false;
+    if (run->moved_jobs.n > 0 && redrive_can_reach(run->owner->owner, l->offset) &&
+        bsearch(&l->job_hash, run->moved_jobs.at, run->moved_jobs.n, sizeof l->job_hash,
+                by_value) != NULL) {
+        supersede(s, l);
+        return true;
+    }
+    for (uint32_t i = 0; i < s->n; i++)
+        if (s->letters[i]->job_hash == l->job_hash) return true;
+    return false;
+}
+
+static void note_moved_jobs(struct redrive_run *run, const struct selection *s)
+{
+    if (run->moved_jobs.n >= MOVED_JOBS_MAX) return;
+    for (uint32_t i = 0; i < s->n; i++) ARRAY_APPEND(&run->moved_jobs, s->letters[i]->job_hash);
+    qsort(run->moved_jobs.at, run->moved_jobs.n, sizeof *run->moved_jobs.at, by_value);
+}
 
 static void select_letters(struct redrive_run *run, const struct redrive_task *task, uint32_t max,
                            struct selection *out)
 {
     const struct share_partition *sp = run->owner->owner;
-    const struct share_delivery *keeper = redrive_keeper(sp);
-    int64_t reach = keeper != NULL
-                        ? keeper->window.end_offset + (int64_t)share_delivery_room(keeper)
-                        : INT64_MAX;
     for (size_t i = run->next; i < run->scan->n && out->n < max; i++) {
         struct redrive_letter *l = &run->scan->letters[i];
         l->is_decided |= l->offset >= task->end_offset || !is_chosen(run->owner, l->offset);
@@ -285,32 +338,31 @@ static void select_letters(struct redrive_run *run, const struct redrive_task *t
         out->is_in_doubt |= state == REDRIVE_LETTER_IN_DOUBT;
         l->is_decided = state == REDRIVE_LETTER_FINISHED || state == REDRIVE_LETTER_HELD;
         if (state == REDRIVE_LETTER_HELD) leave(run, task, l);
-        if (state != REDRIVE_LETTER_WAITING) continue;
+        if (state != REDRIVE_LETTER_WAITING || skip_twin(run, out, l)) continue;
+        bool has_room = redrive_can_reach(sp, l->offset);
         if (out->n == 0) {
             out->origin = &l->origin;
-            bool has_room = l->offset < reach && run->owner->finished.n < SHARE_UNFINISHED_MAX;
+            if (!l->origin.is_copy && max > ORIGINALS_MAX) max = ORIGINALS_MAX;
             out->failure =
                 has_room ? check_target(run, task, &l->origin) : REDRIVE_FAILURE_TOO_MANY_LEFT;
-        } else if (l->offset >= reach && out->failure == REDRIVE_FAILURE_NONE) {
+        } else if (!has_room && out->failure == REDRIVE_FAILURE_NONE) {
             break;
         }
         out->letters[out->n++] = l;
     }
 }
 
-/* The keeper's window gets a row for each letter, and for the earlier offsets that it has not reached. */
 static struct share_record *row_of(struct share_delivery *keeper, int64_t offset)
 {
-    struct share_window *w = &keeper->window;
-    while (w->end_offset <= offset) (void)share_window_append(w, w->end_offset);
-    struct share_record *r = share_window_find(w, offset);
+    struct share_record *r = share_delete_row(keeper, offset);
     ASSERT(r != NULL && (r->phase == SHARE_AVAILABLE || r->phase == SHARE_BACKING_OFF));
     return r;
 }
 
 static struct buf *encode_context(const struct share_partition *sp, const struct redrive_task *task,
-                                  const struct dead_letter_origin *origin)
+                                  struct selection *s)
 {
+    const struct dead_letter_origin *origin = s->origin;
     const struct share_delivery *keeper = redrive_keeper(sp);
     const struct redrive_run *run = sp->redrive->run;
     struct redrive_intent context = {
@@ -325,14 +377,16 @@ static struct buf *encode_context(const struct share_partition *sp, const struct
     struct writer w;
     writer_init(&w, NULL);
     redrive_intent_encode(&w, 0, &context);
+    struct buf *originals = origin->is_copy ? NULL : writer_finish_buf(&s->originals);
+    if (originals != NULL) write_raw(&w, buf_slice(originals));
+    buf_unref(originals);
     return writer_finish_buf(&w);
 }
 
-static bool submit(struct share_partition *sp, const struct redrive_task *task,
-                   const struct selection *s)
+static bool submit(struct share_partition *sp, const struct redrive_task *task, struct selection *s)
 {
     struct share_delivery *keeper = redrive_keeper(sp);
-    struct forward_item items[ITEMS_MAX];
+    struct forward_item items[REDRIVE_ITEMS_MAX];
     for (uint32_t i = 0; i < s->n; i++) {
         int64_t offset = s->letters[i]->offset;
         ASSERT(offset < task->end_offset && is_chosen(sp->redrive, offset) &&
@@ -340,7 +394,7 @@ static bool submit(struct share_partition *sp, const struct redrive_task *task,
         items[i] = (struct forward_item){ .offset = (uint64_t)offset };
         if (keeper != NULL) items[i].count = (uint32_t)row_of(keeper, offset)->failed_deliveries;
     }
-    struct buf *context = encode_context(sp, task, s->origin);
+    struct buf *context = encode_context(sp, task, s);
     struct forward_intent intent = { .source = EXTENSION_SHARE,
                                      .target = target_of(task, s->origin),
                                      .context = buf_slice(context),
@@ -371,7 +425,25 @@ static void on_offered(struct leader_call *call, enum kafka_error error, struct 
     struct redrive_run *run = CONTAINER_OF(call, struct redrive_run, offer);
     run->is_offering = false;
     run->offer_error = error;
+    buf_unref(run->offer_reply);
+    run->offer_reply = reply.n > 0 ? buf_copy(NULL, reply) : NULL;
     redrive_step(run->owner);
+}
+
+static void name_originals(const struct selection *s, struct writer *w)
+{
+    uint64_t offsets[REDRIVE_ITEMS_MAX];
+    size_t n = 0;
+    for (uint32_t i = 0; i < s->n; i++)
+        if (s->letters[i]->origin.offset >= 0)
+            offsets[n++] = (uint64_t)s->letters[i]->origin.offset;
+    qsort(offsets, n, sizeof *offsets, by_value);
+    struct offset_set set = { 0 };
+    for (size_t i = 0; i < n; i++) offset_set_append(&set, offsets[i], offsets[i] + 1);
+    struct buf *bytes = offset_set_encode(&set, UINT64_MAX, SIZE_MAX);
+    if (bytes != NULL) redrive_choice_encode(w, 0, &(struct redrive_choice){ buf_slice(bytes) });
+    buf_unref(bytes);
+    offset_set_close(&set);
 }
 
 /* Returns true if the target has just replied to the offer of these letters, and else makes it. */
@@ -382,10 +454,12 @@ static bool offer(struct redrive_run *run, const struct redrive_task *task,
     if (run->offered_offset == s->letters[0]->offset && uuid_equal(run->offer.topic_id, topic_id))
         return true;
     struct redrive_call body = { .action = REDRIVE_ACTION_OFFER, .task = *task };
+    if (!s->origin->is_copy) body.action = REDRIVE_ACTION_OFFER_WITHOUT_COPIES;
     body.task.group_id = addressee_of(run, task, s->origin);
     struct writer w;
     writer_init(&w, NULL);
     redrive_call_encode(&w, 0, &body);
+    if (task->destination.n == 0) name_originals(s, &w);
     run->offer = (struct leader_call){ .kind = LEADER_CALL_REDRIVE,
                                        .topic_id = topic_id,
                                        .partition = partition_of(run, task, s->origin),
@@ -395,6 +469,61 @@ static bool offer(struct redrive_run *run, const struct redrive_task *task,
     run->offered_offset = s->letters[0]->offset;
     leader_call_start(opts_of(run)->channel, &run->offer, writer_finish_buf(&w));
     return false;
+}
+
+/* Returns whether the intent carries the letter's original. In a topic that was created again, the
+ * offset is that of a record which is newer than the letter. */
+static bool take_original(struct redrive_run *run, const struct redrive_task *task,
+                          const struct redrive_offer_reply *reply, struct selection *s,
+                          struct redrive_letter *l)
+{
+    struct redrive_original o;
+    if (!redrive_find_original(reply->originals, l->origin.offset, &o) ||
+        (l->producer_id != reply->forwarder_id && o.timestamp_ms > l->timestamp_ms)) {
+        l->is_decided = true;
+        leave(run, task, l);
+        if (run->failure == REDRIVE_FAILURE_NONE) run->failure = REDRIVE_FAILURE_NO_COPY;
+        return false;
+    }
+    if (s->originals.size_bytes + o.key.n + o.value.n + o.headers.n > REDRIVE_ORIGINALS_BYTES_MAX)
+        return false;
+    o.offset = l->offset;
+    redrive_original_encode(&s->originals, 0, &o);
+    return true;
+}
+
+/* Keeps the letters that can move now. Those that it does not decide get another offer. */
+static void use_reply(struct redrive_run *run, const struct redrive_task *task, struct selection *s)
+{
+    struct redrive_offer_reply reply = { .forwarder_id = 0 };
+    if (run->offer_reply != NULL) {
+        struct reader r = reader_of(buf_slice(run->offer_reply));
+        redrive_offer_reply_decode(&r, 0, NULL, &reply);
+    }
+    struct offset_set unfinished = offset_set_decode(reply.unfinished);
+    struct offset_set looked_up = offset_set_decode(reply.looked_up);
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < s->n; i++) {
+        struct redrive_letter *l = s->letters[i];
+        uint64_t original = (uint64_t)l->origin.offset;
+        if (l->producer_id == reply.forwarder_id && offset_set_has(&unfinished, original))
+            supersede(s, l);
+        else if (l->origin.is_copy ||
+                 (offset_set_has(&looked_up, original) && take_original(run, task, &reply, s, l)))
+            s->letters[kept++] = l;
+    }
+    s->n = kept;
+    offset_set_close(&looked_up);
+    offset_set_close(&unfinished);
+}
+
+/* The selected letters wait for the next round, which begins when that has committed. */
+static void finish_superseded(struct redrive_run *run, struct selection *s)
+{
+    if (s->superseded.n == 0) return;
+    redrive_finish(run->owner->owner, &s->superseded);
+    offset_set_close(&s->superseded);
+    s->n = 0;
 }
 
 static bool is_postponed(const struct redrive_run *run, const struct redrive_task *task,
@@ -411,9 +540,10 @@ static void move_letters(struct redrive_run *run, const struct redrive_task *tas
 {
     int64_t partitions = task->busy_partitions > 0 ? task->busy_partitions : 1;
     int64_t rate = task->max_per_second;
-    int64_t max = rate > 0 ? 1 + rate / (partitions * INTENTS_PER_SECOND) : ITEMS_MAX;
+    int64_t max = rate > 0 ? 1 + rate / (partitions * INTENTS_PER_SECOND) : REDRIVE_ITEMS_MAX;
     struct selection s = { .origin = NULL };
-    select_letters(run, task, (uint32_t)(max < ITEMS_MAX ? max : ITEMS_MAX), &s);
+    select_letters(run, task, (uint32_t)(max < REDRIVE_ITEMS_MAX ? max : REDRIVE_ITEMS_MAX), &s);
+    finish_superseded(run, &s);
     uint64_t pause_ms = s.n == 0 && s.is_in_doubt ? DOUBT_RETRY_MS : 0;
     bool is_offered =
         s.n > 0 && s.failure == REDRIVE_FAILURE_NONE && !is_postponed(run, task, s.origin);
@@ -421,6 +551,9 @@ static void move_letters(struct redrive_run *run, const struct redrive_task *tas
         if (!offer(run, task, &s)) return;
         if (run->offer_error == KAFKA_GROUP_ID_NOT_FOUND) s.failure = REDRIVE_FAILURE_NO_ORIGIN;
     }
+    writer_init(&s.originals, NULL);
+    if (is_offered && run->offer_error == KAFKA_NONE) use_reply(run, task, &s);
+    finish_superseded(run, &s);
     run->offered_offset = -1;
     if (s.failure != REDRIVE_FAILURE_NONE) {
         for (uint32_t i = 0; i < s.n; i++) leave(run, task, s.letters[i]);
@@ -429,12 +562,14 @@ static void move_letters(struct redrive_run *run, const struct redrive_task *tas
                ++run->refusals > run->refusals_max) {
         struct redrive_target target = { run->offer.topic_id, run->offer.partition };
         ARRAY_APPEND(&run->postponed, target);
-    } else if (is_offered) {
+    } else if (is_offered && s.n > 0) {
         run->is_submitted = run->offer_error == KAFKA_NONE && submit(run->owner->owner, task, &s);
+        if (run->is_submitted) note_moved_jobs(run, &s);
         if (!run->is_submitted) s.n = 0;
         if (!run->is_submitted) pause_ms = RETRY_MS;
         if (run->is_submitted && rate > 0) pause_ms = (uint64_t)(partitions * s.n * 1000 / rate);
     }
+    writer_close(&s.originals);
     for (uint32_t i = 0; i < s.n; i++) s.letters[i]->is_decided = true;
     while (run->next < run->scan->n && run->scan->letters[run->next].is_decided) run->next++;
     pause_for(run, pause_ms);
@@ -442,9 +577,14 @@ static void move_letters(struct redrive_run *run, const struct redrive_task *tas
 
 /* ---- step 1 ---- */
 
+static void on_scanned(void *rd)
+{
+    redrive_step(rd);
+}
+
 static void scan_next(struct redrive_run *run, const struct redrive_task *task)
 {
-    const struct share_partition *sp = run->owner->owner;
+    struct share_partition *sp = run->owner->owner;
     bool has_failed = run->scan != NULL && run->scan->end_offset == run->offset;
     if (run->scan != NULL) run->offset = run->scan->end_offset;
     redrive_scan_free(run->scan);
@@ -472,7 +612,7 @@ static void scan_next(struct redrive_run *run, const struct redrive_task *task)
         end_task(run, *task, run->failure);
         return;
     }
-    if (!has_failed) run->scan = redrive_scan_start(run->owner, run->offset);
+    if (!has_failed) run->scan = redrive_scan_start(sp, run->offset, NULL, on_scanned, run->owner);
     if (has_failed || !run->scan->is_loading) pause_for(run, RETRY_MS);
 }
 
@@ -483,6 +623,11 @@ void redrive_note_taken(struct redrive *rd)
     if (rd->run != NULL) rd->run->is_submitted = false;
 }
 
+bool redrive_is_submitting(const struct redrive *rd)
+{
+    return rd != NULL && rd->run != NULL && rd->run->is_submitted;
+}
+
 void redrive_stop(struct redrive *rd)
 {
     if (rd->run == NULL) return;
@@ -490,6 +635,8 @@ void redrive_stop(struct redrive *rd)
     if (rd->run->is_offering) leader_call_cancel(&rd->run->offer);
     redrive_scan_free(rd->run->scan);
     ARRAY_FREE(&rd->run->postponed);
+    ARRAY_FREE(&rd->run->moved_jobs);
+    buf_unref(rd->run->offer_reply);
     redrive_left_clear(&rd->run->left_keys);
     free(rd->run);
     rd->run = NULL;
@@ -533,8 +680,8 @@ void redrive_step(struct redrive *rd)
         return;
     else if (run->scan == NULL || run->next == run->scan->n)
         scan_next(run, task);
-    else if (!share_writer_is_flushed(&sp->writer)) /* its entry must precede the intent */
-        pause_for(run, 1);
+    else if (!share_writer_is_flushed(&sp->writer) || redrive_is_finishing(sp))
+        pause_for(run, 1); /* the writer's entry must precede the intent */
     else if (!owner_may_take(run, task))
         end_task(run, *task, REDRIVE_FAILURE_DENIED);
     else

@@ -139,7 +139,7 @@ static bool decode_context(struct slice encoded, struct redrive_intent *out)
 {
     struct reader r = reader_of(encoded);
     redrive_intent_decode(&r, 0, NULL, out);
-    return reader_done(&r) == STATUS_OK;
+    return reader_ok(&r); /* originals may follow */
 }
 
 /* For the context of an intent that was submitted or taken. */
@@ -217,9 +217,35 @@ static struct uuid target_id_of(struct slice encoded, uint64_t *metadata_version
     return context.target_id;
 }
 
+bool redrive_find_original(struct slice originals, int64_t offset, struct redrive_original *out)
+{
+    for (struct reader r = reader_of(originals); reader_ok(&r) && reader_left(&r) > 0;) {
+        redrive_original_decode(&r, 0, NULL, out);
+        if (reader_ok(&r) && out->offset == offset) return true;
+    }
+    return false;
+}
+
 static bool compose(struct forward_copy *copy)
 {
-    return dead_letter_compose_return(copy, context_of(copy->context).addressee);
+    struct redrive_intent context;
+    struct redrive_original carried;
+    struct record original;
+    struct reader r = reader_of(copy->context);
+    redrive_intent_decode(&r, 0, NULL, &context);
+    size_t n = reader_left(&r);
+    const struct record *letter = copy->original;
+    if (letter != NULL && redrive_find_original(slice_of(copy->context.at + copy->context.n - n, n),
+                                                (int64_t)copy->item.offset, &carried)) {
+        original = (struct record){ .key = carried.key,
+                                    .value = carried.value,
+                                    .headers = carried.headers };
+        copy->original = &original;
+        copy->is_original_forwarded = false;
+    }
+    bool has_copy = dead_letter_compose_return(copy, context.addressee);
+    copy->original = letter;
+    return has_copy;
 }
 
 /* In a compacted topic, an old record would replace the newest value of its key. */

@@ -56,9 +56,11 @@ static bool is_target_ready(struct share_delivery *d, const char *topic)
     const char *prefix = opts->config->dead_letter_prefix;
     struct slice name = slice_of_text(topic);
     const struct cluster_topic *target = topic_named(d, topic);
-    if (strncmp(topic, prefix, strlen(prefix)) != 0 && !is_queue(target)) {
-        bool lacks_queue =
-            target == NULL && share_is_queue_group(d->owner->partition, d->state->group_id);
+    /* A topic that the broker created would take the name of a missing dead-letter queue. */
+    bool lacks_queue = target == NULL &&
+                       share_is_queue_group(d->owner->partition, d->state->group_id) &&
+                       (strchr(topic, '.') == NULL || topic_name_has_fifo_suffix(name));
+    if (lacks_queue || (strncmp(topic, prefix, strlen(prefix)) != 0 && !is_queue(target))) {
         forwarder_report_wait(d->owner->partition, name,
                               lacks_queue ? FORWARD_WAIT_TARGET_MISSING
                                           : FORWARD_WAIT_TARGET_MISNAMED);

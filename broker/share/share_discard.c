@@ -9,7 +9,7 @@
  * 4. Each replica gives that set to the compactor, which then ignores keys, and does not read
  *    segments that lose every record.
  *
- * Applying a reset finishes the discarded offsets again, and a replay reports them as expired.
+ * Applying a reset finishes the discarded offsets again.
  * The set goes when the log start offset passes its end.
  *
  * Compaction also drops the entries with delivery state, which the state file has. It therefore
@@ -58,7 +58,6 @@ static void add_from(struct offset_set *out, uint64_t offset)
     offset_set_close(&rest);
 }
 
-/* Unlike the replicated state, the window also has the records of a replay that has not committed. */
 void share_discard_add_group(const struct share_delivery *d, struct offset_set *out)
 {
     struct offset_set own = { 0 };

@@ -305,7 +305,7 @@ static bool shows_deletion(const struct sqs_queue *q, const void *deleted_id)
     return uuid_is_zero(q->topic_id) || !uuid_equal(q->topic_id, *(const struct uuid *)deleted_id);
 }
 
-/* This only tidies up: an empty group expires by itself, and its state went with the topic. */
+/* If this fails, the coordinator's next sweep deletes the group. Its state went with the topic. */
 static bool plan_group_removal(struct sqs_request *r, void *arg)
 {
     if (uuid_is_zero(r->queue.topic_id)) sqs_call_delete_group(r);

@@ -63,6 +63,8 @@ static const struct console_action actions[] = {
           "sqs share-group dead-letters no-dead-letters max-attempts visibility-timeout delay retention lag-limit deduplicate-by deduplication-scope dry-run",
       .is_change = true },
     { "queue/peek", .group = "queue", .command = "peek", .options = "sqs share-group state count" },
+    { "queue/delete-message", .group = "queue", .command = "delete-message",
+      .options = "sqs share-group state topic timestamp", .is_change = true },
     { "queue/purge", .group = "queue", .command = "purge", .options = "sqs share-group dry-run",
       .is_change = true },
     { "queue/delete", .group = "queue", .command = "delete", .options = "sqs share-group dry-run",

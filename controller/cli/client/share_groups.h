@@ -24,7 +24,7 @@ int share_groups_start_offsets(struct cli *cli, struct brokers *b, const char *g
                                struct offset_fetch_topic_result_array *out);
 int share_groups_reset(struct cli *cli, struct brokers *b, const char *group,
                        const struct offset_commit_topic *offsets);
-/* Lists or replays records of one partition. */
+/* Lists the unfinished records of one partition. */
 int share_groups_records(struct cli *cli, struct brokers *b, const struct share_records_request *q,
                          struct share_reply *out);
 /* The group's state in one partition. It asks once, reports nothing, and returns the error code. */

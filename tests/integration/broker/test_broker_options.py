@@ -48,7 +48,7 @@ def test_values_are_in_the_form_that_kafka_uses(cluster):
     assert values["replica.lag.time.max.ms"] == "120000"
     assert values["max.connections.per.ip"] == "77"
     assert values["auto.create.topics.enable"] == "true"
-    assert values["errors.deadletterqueue.topic.name.prefix"] == "dlq."
+    assert values["errors.deadletterqueue.topic.name.prefix"] == ""
 
 
 @pytest.mark.parametrize(("node", "listener"), [("broker1", "kafka"), ("controller1", "control")])

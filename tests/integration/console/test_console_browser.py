@@ -288,6 +288,30 @@ def test_a_redrive_is_started_shown_and_cancelled_by_clicking(cluster, browser):
     assert cluster.ask("queue", "describe", "faxes")["last_redrive"]["status"] == "completed"
 
 
+def test_a_chosen_message_and_a_chosen_dead_letter_are_deleted_by_clicking(cluster, browser):
+    def values():
+        return [row["Value"] for row in browser.rows() if "ID" in row]
+
+    cluster.flotilla("queue", "create", "spam", "--dead-letters", "spam-dead")
+    cluster.flotilla("produce", "spam", stdin="first\nsecond\n")
+    browser.go("queues", "sqs", "spam")
+    browser.wait("the waiting messages are listed", lambda: values() == ["first", "second"])
+    browser.click("Delete this")
+    assert "first" in browser.text("dialog")
+    browser.submit("Delete")
+    browser.wait("the other one stays", lambda: values() == ["second"])
+    cluster.flotilla("consume", "spam", "--share", "spam.sqs", "--follow", "--count", 1, "--ack", "reject",
+                     "--timeout", "2m")
+    wait_figure(browser, "Dead letters", "1")
+    browser.choose("state", "dead", "//main")
+    browser.wait("the dead letter is listed", lambda: "Redrive this" in browser.text("main"))
+    browser.click("Delete this")
+    browser.submit("Delete")
+    wait_figure(browser, "Dead letters", "0")
+    cluster.flotilla("queue", "delete", "spam")
+    cluster.flotilla("queue", "delete", "spam-dead")
+
+
 def test_a_queue_is_changed_looked_into_and_redriven_in_part_by_clicking(cluster, browser):
     def values():
         return [row["Value"] for row in browser.rows() if "ID" in row]

@@ -81,4 +81,4 @@ def test_a_replayed_dead_letter_is_stored_although_its_id_still_counts(cluster):
     eventually("the dead letter", lambda: cluster.ask("dlq", "list", "workers")["total"] == 1, 120)
     cluster.flotilla("dlq", "replay", "workers", "--to", "jobs", "--yes")
     copy = http_api_of(cluster).read("jobs", offset=1).ok()[0]
-    assert (copy["value"], [header["key"] for header in copy["headers"]]) == (1, ["other"])
+    assert (copy["value"], {header["key"]: header["value"] for header in copy["headers"]}["other"]) == (1, "kept")

@@ -130,7 +130,7 @@ def test_a_trim_warns_of_the_unfinished_jobs_that_it_deletes(cluster):
         assert "up to 2 jobs that share group trimmer has not finished" in cluster.run(*trim, "end", option).stderr
 
 
-def test_a_replay_that_lacks_some_originals_fails_and_replays_none(cluster):
+def test_a_replay_needs_no_originals(cluster):
     create(cluster, "partial", jobs="gone\nleft\n")
     cluster.flotilla("group", "reset", "partial", "partial", "--share", "--to", "beginning")
     cluster.flotilla("group", "reset", "slow", "partial", "--share", "--offsets", "0=1")
@@ -138,10 +138,8 @@ def test_a_replay_that_lacks_some_originals_fails_and_replays_none(cluster):
     cluster.flotilla("consume", "partial", "--share", "partial", "--follow", "--count", 2, "--ack", "reject")
     eventually("one original is left", lambda: cluster.flotilla("consume", "partial").split() == ["left"], 60)
     eventually("both dead letters", lambda: cluster.ask("dlq", "list", "partial")["total"] == 2, 60)
-    for option in ("--dry-run", "--yes"):
-        done = cluster.run("dlq", "replay", "partial", option)
-        assert (done.returncode, "1 of 2 records" in done.stderr) == (1, True)
-    assert cluster.ask("group", "describe", "partial")["lag"] == 0
+    assert cluster.ask("dlq", "replay", "partial")["replayed"] == 2
+    assert cluster.ask("group", "describe", "partial")["lag"] == 2
 
 
 def test_a_reset_warns_of_skipped_jobs_and_cannot_be_undone_once_they_are_deleted(cluster):

@@ -124,17 +124,14 @@ def test_delayed_messages_wait_for_a_full_queue_and_the_check_passes(start_clust
     assert work(cluster, 2) == ["first", "delayed"]
 
 
-def test_a_replay_of_deleted_originals_fails_and_so_does_its_dry_run(start_cluster):
+def test_a_replay_returns_a_job_whose_original_is_deleted(start_cluster):
     cluster = start_cluster(settings=SETTINGS)
     create_queue(cluster)
     cluster.flotilla("group", "config", "workers", "--dead-letters", "dlq.jobs")
     cluster.flotilla("produce", "jobs", stdin="failed\n")
     cluster.flotilla("consume", "jobs", "--share", "workers", "--follow", "--count", 1, "--ack", "reject")
     await_log(cluster)
-    for option in ("--dry-run", "--yes"):
-        done = cluster.run("dlq", "replay", "workers", option)
-        assert (done.returncode, "--to can republish" in done.stderr) == (1, True)
-    cluster.flotilla("dlq", "replay", "workers", "--to", "jobs", "--yes")
+    cluster.flotilla("dlq", "replay", "workers", "--yes")
     assert work(cluster, 1) == ["failed"]
 
 

@@ -38,14 +38,26 @@ def test_a_redrive_needs_exactly_one_name(cluster, words):
     assert (done.returncode, "either QUEUE or --from" in done.stderr) == (2, True)
 
 
-def test_a_replay_warns_that_a_redrive_repeats_its_jobs(cluster):
+def test_a_redrive_does_not_repeat_a_replayed_job(cluster):
     sqs = cluster.sqs()
     cluster.flotilla("queue", "create", "tried", "--dead-letters", "tried-dead", "--max-attempts", 1)
     sqs.send_message(QueueUrl="tried", MessageBody="job")
     fail_one(sqs, "tried", "tried-dead")
-    for options in (["--dry-run"], ["--yes"], ["--to", "tried", "--yes"]):
-        done = cluster.run("dlq", "replay", "tried", *options)
-        assert (done.returncode, "a later redrive" in done.stderr) == (0, True)
+    assert [cluster.ask("dlq", "replay", "tried")["replayed"] for _ in range(2)] == [1, 0]
+    assert cluster.ask("queue", "redrive", "tried")["moved"] == 0
+    assert counts(sqs, "tried") == (1, 0, 0)
+
+
+def test_deleting_the_first_message_of_a_fifo_group_lets_the_next_one_go(cluster):
+    sqs = cluster.sqs()
+    cluster.flotilla("queue", "create", "stuck.fifo", "--deduplicate-by", "content", "--visibility-timeout", "1h")
+    for body in ("poison", "unwanted", "next"):
+        sqs.send_message(QueueUrl="stuck.fifo", MessageBody=body, MessageGroupId="g")
+    cluster.flotilla("queue", "delete-message", "stuck.fifo", "0-1")
+    eventually("it is received", lambda: "Messages" in sqs.receive_message(QueueUrl="stuck.fifo"), 60)
+    assert "(poison)" in cluster.flotilla("queue", "delete-message", "stuck.fifo", "0-0", "--dry-run")
+    cluster.flotilla("queue", "delete-message", "stuck.fifo", "0-0")
+    assert bodies(receive(sqs, "stuck.fifo")) == ["next"]
 
 
 def test_a_job_returns_from_the_end_of_a_chain_to_its_first_queue(cluster):

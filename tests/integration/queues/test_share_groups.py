@@ -75,8 +75,7 @@ def test_pending_shows_holders_and_retries(cluster):
 def test_dead_letters_are_listed_replayed_and_republished(cluster):
     queue(cluster, "mail", ["a:bad", "b:stuck"], "share.delivery.count.limit=2")
     assert cluster.run("dlq", "list", "mail", *PATIENCE).returncode == 4
-    assert "must begin with dlq." in cluster.run("group", "config", "mail", "--dead-letters", "x", *PATIENCE).stderr
-    cluster.flotilla("group", "config", "mail", "--dead-letters", "dlq.mail", *PATIENCE)
+    cluster.flotilla("group", "config", "mail", "--dead-letters", "mail.dead", *PATIENCE)
     assert work(cluster, "mail", 1, "--ack", "reject") == ["bad"]
     assert work(cluster, "mail", 2, "--ack", "release") == ["stuck", "stuck"]
 
@@ -87,7 +86,7 @@ def test_dead_letters_are_listed_replayed_and_republished(cluster):
     listed = eventually("both records are dead letters", both, 120, 0.3)
     assert listed["reasons"] == {"rejected": 1, "delivery_limit": 1}
     assert [(r["offset"], r["value"], r["attempts"]) for r in listed["records"]] == [(0, "bad", 1), (1, "stuck", 2)]
-    assert "1 dead letter in dlq.mail" in cluster.flotilla("dlq", "list", "mail", "--reason", "rejected", *PATIENCE)
+    assert "1 dead letter in mail.dead" in cluster.flotilla("dlq", "list", "mail", "--reason", "rejected", *PATIENCE)
     assert cluster.ask("dlq", "list", "mail", "--until", "-1h", *PATIENCE)["total"] == 0
     assert cluster.ask("dlq", "list", "mail", "--from", "-1h", *PATIENCE)["total"] == 2
 
@@ -95,7 +94,7 @@ def test_dead_letters_are_listed_replayed_and_republished(cluster):
     assert cluster.ask("dlq", "replay", "mail", "--offset", 1, *PATIENCE)["replayed"] == 1
     assert work(cluster, "mail", 1) == ["stuck"]
     cluster.flotilla("topic", "create", "mail.again", "--wait", *PATIENCE)
-    assert cluster.ask("dlq", "replay", "mail", "--to", "mail.again", *PATIENCE)["written"] == 2
+    assert cluster.ask("dlq", "replay", "mail", "--to", "mail.again", *PATIENCE)["written"] == 1
     copy = json.loads(cluster.flotilla("consume", "mail.again", "--count", 1, "--json", *PATIENCE))
     assert (copy["key"], copy["value"], copy["headers"]) == ("a", "bad", [{"key": "origin", "value": "test"}])
 

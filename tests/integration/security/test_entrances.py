@@ -318,7 +318,7 @@ STEPS = [
     Step("topic/trim", {"args": ["trimmed"], "options": {"to": "end"}}, "topic trim trimmed --to end",
          "produce trimmed", "DeleteRecords"),
     Step("dlq/replay", {"args": [GROUP], "options": {"reason": "rejected"}}, f"dlq replay {GROUP} --reason rejected",
-         audited_api="ShareRecords"),
+         audited_api="Redrive"),
     Step("queue-redrive", {"name": GROUP}, f"queue redrive {GROUP}", audited_api="Redrive"),
     Step("group/configure", {"args": [GROUP], "options": {"lag-limit": "2h"}}, f"group config {GROUP} --lag-limit 2h"),
     Step("group/delete-offsets", {"args": [GROUP, "trimmed"]}, f"group delete-offsets {GROUP} trimmed",

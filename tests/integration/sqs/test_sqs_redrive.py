@@ -154,13 +154,13 @@ def test_the_cli_skips_purged_deleted_and_redriven_dead_letters(cluster, sqs):
             sqs.change_message_visibility(**handle, VisibilityTimeout=0)
     eventually("the originals are gone", lambda: not cluster.flotilla("consume", "cli"), 60, 0.3)
     assert cluster.ask("dlq", "list", "cli")["total"] == 1
-    assert cluster.ask("dlq", "replay", "cli.sqs", "--to", "cli")["written"] == 1
-    assert cluster.ask("dlq", "replay", "cli")["replayed"] == 1
     assert cluster.ask("queue", "redrive", "cli", "--dry-run")["at_most"] == 1
-    assert [cluster.ask("queue", "redrive", name)["moved"] for name in ("cli", "cli-dead")] == [1, 0]
+    assert cluster.ask("dlq", "replay", "cli.sqs", "--to", "cli")["written"] == 1
+    assert cluster.ask("dlq", "replay", "cli")["replayed"] == 0
+    assert [cluster.ask("queue", "redrive", name)["moved"] for name in ("cli", "cli-dead")] == [0, 0]
     assert cluster.ask("dlq", "list", "cli")["total"] == 0
-    assert counts(sqs, "cli") == (3, 0, 0)
-    assert bodies(receive(sqs, "cli", 3)) == ["waiting"] * 3
+    assert counts(sqs, "cli") == (1, 0, 0)
+    assert bodies(receive(sqs, "cli")) == ["waiting"]
     assert cluster.run("queue", "redrive", "missing").returncode == 4
 
 
@@ -220,7 +220,7 @@ def test_a_replay_copies_a_record_of_a_client_only_to_a_named_topic(cluster, sqs
     done = cluster.run("dlq", "replay", "claimed")
     assert done.returncode == 0 and "skipped 1 record" in done.stderr
     assert counts(sqs, "claimed") == (1, 0, 0)
-    assert cluster.ask("dlq", "replay", "claimed", "--to", "claimed")["written"] == 2
+    assert cluster.ask("dlq", "replay", "claimed", "--to", "claimed")["written"] == 1
 
 
 def test_cancelling_by_the_name_of_a_queue_spares_the_redrive_of_another(cluster, sqs):
@@ -235,14 +235,14 @@ def test_cancelling_by_the_name_of_a_queue_spares_the_redrive_of_another(cluster
 
 
 def test_each_replay_runs_a_job_once_however_often_its_copies_have_failed(cluster, sqs):
-    def have_failed(n):
+    def have_failed():
         sqs.receive_message(QueueUrl="again", MaxNumberOfMessages=10, VisibilityTimeout=0)
-        return counts(sqs, "again-dead")[0] == n
+        return counts(sqs, "again-dead")[0] == 2
 
     create(sqs, "again-dead", "again")
     cluster.flotilla("produce", "again", stdin="same\nsame\n")
-    for n in (2, 4, 6):
-        eventually("the dead letters", lambda n=n: have_failed(n), 60)
+    for _ in range(2):
+        eventually("the dead letters", have_failed, 60)
         eventually("the originals are gone", lambda: not cluster.flotilla("consume", "again"), 60, 0.3)
         assert cluster.ask("dlq", "replay", "again", "--dry-run")["matched"] == 2
         assert cluster.ask("dlq", "replay", "again")["replayed"] == 2

@@ -353,12 +353,6 @@ CASES = [
         prepare=lambda admin, s: admin,
     ),
     Case("ShareRecords", on(GROUP, "Describe") + on(TOPIC, "Describe"), share_records),
-    Case(
-        "ShareRecords",
-        on(GROUP, "Read") + on(TOPIC, "Read"),
-        lambda s: share_records(s, replay_offsets=[0]),
-        "replay",
-    ),
     Case("Redrive", on(TOPIC, "Describe"), lambda s: {"action": "list", "name": s.topic, "name_kind": "any"}),
     Case(
         "Redrive",
@@ -376,6 +370,12 @@ CASES = [
         on(TOPIC, "Read") + on(GROUP, "Read"),
         lambda s: {"topic_id": s.topic_id, "action": "purge_group", "group_id": s.new},
         "purge_group",
+    ),
+    Case(
+        "Queue",
+        on(TOPIC, "Read") + on(GROUP, "Read"),
+        lambda s: {"topic_id": s.topic_id, "action": "delete_message", "group_id": s.new, "items": [{}]},
+        "delete_message",
     ),
     Case("DescribeQueues", on(TOPIC, "Describe", error=FILTERED), lambda s: {"name": s.new, "topics": [s.topic]}),
     Case(

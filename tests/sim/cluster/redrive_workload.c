@@ -5,7 +5,8 @@
  * R3  A redrive returns every waiting dead letter, and none that is held or deleted.
  * R4  A redrive ends, also after a kill, and returns no message a second time.
  * R5  Failed messages leave their queue on a low disk.
- * R6  After both queues get new groups, a redrive returns exactly the unfinished dead letters. */
+ * R6  After both queues get new groups, a redrive returns exactly the unfinished dead letters.
+ * R7  A dead letter returns once, whichever commands choose it, and a deleted message never does. */
 #include "tests/sim/cluster/redrive_workload.h"
 
 #include <stdio.h>
@@ -14,6 +15,7 @@
 #include "tests/sim/cluster/flotilla_kafka_private.h"
 #include "tests/sim/cluster/share_admin.h"
 #include "tests/sim/cluster/sim_http.h"
+#include "tests/sim/cluster/sim_operator.h"
 
 #define FAIL(w, ...) kafka_fail((w)->admin, __VA_ARGS__)
 #define DEAD_ARN "arn:aws:sqs:x:0:" REDRIVE_DEAD
@@ -33,6 +35,7 @@ static const char *const queue_names[QUEUES] = { REDRIVE_JOBS, REDRIVE_DEAD };
 /* The model. A message's body is its index. */
 struct modeled {
     enum { WAITING, HELD, DELETED } state; /* as a dead letter */
+    bool is_chosen;                        /* by a command before the last redrive */
     int returns;                           /* in the last redrive */
     char handle[256];                      /* empty unless the judge has it in flight */
 };
@@ -41,6 +44,7 @@ struct redrive_workload {
     struct flotilla *f;
     struct sim *sim;
     struct kafka *admin;
+    struct sim_operator op;
     struct sim_http *requests[ROLES];
     char task_handle[128]; /* of the operator's last start */
     enum { RUNNING, STOPPING, STOPPED } phase;
@@ -275,6 +279,67 @@ static void release_or_delete_some(struct redrive_workload *w)
     }
 }
 
+/* The caller releases the result. */
+static json_t *peek(struct redrive_workload *w, const char *state)
+{
+    char command[96];
+    snprintf(command, sizeof command, "queue peek " REDRIVE_JOBS " --state %s --count %d -o json",
+             state, MESSAGES);
+    return operator_reads(&w->op, command);
+}
+
+static struct modeled *peeked_message(struct redrive_workload *w, const json_t *row)
+{
+    long i = strtol(text_of(row, "value"), NULL, 10);
+    ASSERT(i >= 0 && i < MESSAGES);
+    return &w->messages[i];
+}
+
+static void delete_message(struct redrive_workload *w, const json_t *row, const char *state)
+{
+    if (operator_runs(&w->op, "queue delete-message " REDRIVE_JOBS " %s --state %s --yes",
+                      text_of(row, "id"), state) != 0)
+        FAIL(w, "R7: a deletion fails: %s", w->op.error);
+    peeked_message(w, row)->state = DELETED;
+    peeked_message(w, row)->is_chosen = true;
+}
+
+/* Each command runs twice, like that of a second operator. Only the first must succeed. */
+static void move_back(struct redrive_workload *w, const json_t *row)
+{
+    for (int run = 0; run < 2; run++) {
+        int exit = draw(w, 2) == 0
+                       ? operator_runs(&w->op, "queue redrive " REDRIVE_JOBS " --id %s --yes",
+                                       text_of(row, "id"))
+                       : operator_runs(&w->op, "dlq replay " REDRIVE_JOBS " --offset %lld --yes",
+                                       json_integer_value(json_object_get(row, "offset")));
+        if (exit != 0 && run == 0) FAIL(w, "R7: a chosen dead letter stays: %s", w->op.error);
+    }
+    peeked_message(w, row)->is_chosen = true;
+}
+
+/* Deletes and moves single dead letters, and then deletes some of the messages that have returned. */
+static void choose_some(struct redrive_workload *w)
+{
+    w->op = (struct sim_operator){ .f = w->f, .admin = sysadmin_new(w->f, "redrive-operator") };
+    json_t *dead = peek(w, "dead"), *row;
+    size_t i;
+    json_array_foreach(json_object_get(dead, "messages"), i, row)
+    {
+        int choice = draw(w, 6);
+        if (choice == 0) delete_message(w, row, "dead");
+        if (choice > 3 && peeked_message(w, row)->state == WAITING) move_back(w, row);
+    }
+    json_t *waiting = peek(w, "waiting");
+    json_array_foreach(json_object_get(waiting, "messages"), i, row)
+    {
+        if (draw(w, 3) == 0) delete_message(w, row, "waiting");
+    }
+    json_decref(waiting);
+    json_decref(dead);
+    sysadmin_free(w->op.admin);
+}
+
 static void set_disks_low(struct redrive_workload *w, bool are_low)
 {
     for (int i = 1; i <= flotilla_brokers(w->f); i++) {
@@ -339,6 +404,12 @@ static void redrive_after_renames(struct redrive_workload *w)
              left);
 }
 
+static const char *invariant_of(const struct modeled *m)
+{
+    if (m->is_chosen) return "R7";
+    return m->returns > 1 ? "R4" : "R3";
+}
+
 static bool has_stopped(void *arg)
 {
     return ((const struct redrive_workload *)arg)->phase == STOPPED;
@@ -352,6 +423,7 @@ uint64_t redrive_workload_judge(struct redrive_workload *w)
     await_dead_letters(w, "R4: a redrive or a dead letter does not end");
     hold_dead_letters(w);
     release_or_delete_some(w);
+    choose_some(w);
     redrive_through_a_kill(w);
     set_disks_low(w, true);
     flotilla_run(w->f, 6000);
@@ -359,7 +431,7 @@ uint64_t redrive_workload_judge(struct redrive_workload *w)
     set_disks_low(w, false);
     for (const struct modeled *m = w->messages; m < w->messages + MESSAGES; m++)
         if (m->returns != (m->state == WAITING))
-            FAIL(w, "%s: message %td in state %d returns %d times", m->returns > 1 ? "R4" : "R3",
+            FAIL(w, "%s: message %td in state %d returns %d times", invariant_of(m),
                  m - w->messages, m->state, m->returns);
     hold_dead_letters(w);
     flotilla_settle(w->f, PATIENCE_MS);

@@ -417,48 +417,24 @@ TEST(a_dead_letter_that_is_under_way_waits_if_its_topic_returns_with_ordinary_re
     assert_int_equal(settled_start(s, 0), 1);
 }
 
-/* "slow" keeps the originals. */
-TEST(a_replay_succeeds_only_if_the_records_at_its_offsets_are_its_jobs)
+TEST(a_replay_returns_deleted_jobs_also_to_a_topic_that_was_created_again)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a"), b = member_of(s, "b");
     RUN("group config g --dead-letters dlq.t");
-    change(s, SHARE_ACTION_RESET, "slow", 0, 0);
     append(s, "abc");
     take(&a);
     ack(&a, 0, "RAR");
-    assert_int_equal(settled_start(s, 0), 0);
-    RUN("dlq replay g --yes");
-    assert_string_equal(take(&a), "0x1 2x1");
-
+    assert_int_equal(settled_start(s, 0), 3);
     RUN("topic delete t --yes --wait");
     RUN("topic create t --partitions 1 --wait");
     s->topic_id = share_admin_topic_id(s->k, "t");
     change(s, SHARE_ACTION_RESET, "g", 0, 0);
-    assert_int_equal(operator_runs(&op, "dlq replay g --yes"), 1);
-    append(s, "abx");
+    append(s, "abc");
     take(&b);
-    ack(&b, 0, "AAA");
-    assert_int_equal(operator_runs(&op, "dlq replay g --yes"), 1);
-    assert_non_null(strstr(op.error, "1 of 2 records cannot be replayed"));
-    assert_string_equal(take(&b), "");
-}
-
-TEST(a_replay_of_a_deleted_job_fails_after_the_setting_is_turned_off)
-{
-    struct scene *s = *state;
-    struct share_member a = member_of(s, "a");
-    RUN("group config g --dead-letters dlq.t");
-    append(s, "ab");
-    take(&a);
-    ack(&a, 0, "R");
-    assert_int_equal(settled_start(s, 0), 1);
-    share_admin_configure_topic(s->k, "t",
-                                SETTINGS(TOPIC_QUEUE_RETENTION, "false", "retention.ms", "-1",
-                                         "retention.bytes", "-1"));
-    ack(&a, 1, "R");
-    assert_int_equal(settled_start(s, 0), 1);
-    assert_int_equal(operator_runs(&op, "dlq replay g --yes"), 1);
+    ack(&b, 1, "AA");
+    RUN("dlq replay g --yes");
+    assert_string_equal(take(&b), "3-4x1");
 }
 
 /* ---- consumer groups ---- */
@@ -543,15 +519,9 @@ TEST(a_rewind_among_discarded_records_gets_and_counts_only_those_that_are_left)
 {
     struct scene *s = *state;
     struct share_member b = member_of(s, "b");
-    struct share_reply reply;
     finish_all_but_two(s);
     assert_int_equal(settled_records(s), 2);
     fail_over(s);
-    struct share_call replay = { .action = SHARE_ACTION_REPLAY,
-                                 .group_id = slice_of_text("g"),
-                                 .offsets = { .at = &(int64_t){ 7 }, .n = 1 } };
-    assert_int_equal(share_admin_call(s->k, "t", 0, &replay, &reply), KAFKA_NONE);
-    assert_true(reply.replayed == 0 && reply.expired == 1);
     assert_int_equal(change(s, SHARE_ACTION_INITIALIZE, "new", 0, EARLIEST), 0);
     assert_int_equal(change(s, SHARE_ACTION_RESET, "g", 0, 10), 50);
     assert_int_equal(describe_state(s).lag, 1);

@@ -1,5 +1,6 @@
 /* The dead letters and redrives of share groups, as their members and an operator see them. */
 #include "broker/share/share_impl.h"
+#include "proto/gen/redrive.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/cluster/sim_trimmer.h"
@@ -452,7 +453,7 @@ TEST(the_dead_letters_of_a_deleted_group_stay_and_block_no_other_group)
     assert_string_equal(take(&a), "1x1");
 }
 
-TEST(a_record_that_was_redriven_to_a_deleted_group_reaches_the_other_groups)
+TEST(a_record_that_was_redriven_to_a_deleted_group_reaches_no_other_group)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a"), b = member_of(s, "b");
@@ -465,7 +466,8 @@ TEST(a_record_that_was_redriven_to_a_deleted_group_reaches_the_other_groups)
     RUN("queue redrive g");
     flotilla_run(s->f, SEVERAL_CHECKS_MS);
     delete_group(s, "g");
-    assert_string_equal(take(&b), "1x1");
+    append(s, "b");
+    assert_string_equal(take(&b), "2x1");
 }
 
 TEST(a_record_that_was_redriven_to_a_queue_reaches_the_next_group_of_that_queue)
@@ -515,19 +517,91 @@ TEST(dead_letters_that_several_groups_have_all_finished_do_not_count)
     assert_int_equal(share_counts_dead_letters(partition_at_leader(s, "dlq.t")), 1);
 }
 
+static void stop_copying(struct scene *s)
+{
+    configure(s, SETTINGS("errors.deadletterqueue.topic.name", "dlq.t",
+                          "errors.deadletterqueue.copy.record.enable", "false"));
+}
+
 TEST(a_dead_letter_that_cannot_return_stays_and_blocks_no_other)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
-    configure(s, SETTINGS("errors.deadletterqueue.topic.name", "dlq.t"));
-    reject_new(s, &a, 0, "a");
-    configure(s, SETTINGS("errors.deadletterqueue.copy.record.enable", "true"));
-    reject_new(s, &a, 1, "b");
+    RUN("group reset g t --share --to beginning --yes");
+    stop_copying(s);
+    reject_new(s, &a, 0, "ab");
+    delete_below(s, 1);
     assert_int_equal(operator_runs(&op, "queue redrive g"), 1);
     assert_non_null(strstr(op.error, "no readable copy"));
-    assert_string_equal(take(&a), "2x1");
-    RUN("dlq replay g --yes");
-    assert_string_equal(take(&a), "0x1");
+    assert_int_equal(partition_high_watermark(partition_at_leader(s, "t")), 3);
+    assert_int_equal(operator_runs(&op, "dlq replay g --dry-run"), 1);
+    RUN("queue delete-message g 0-0 --state dead --yes");
+    RUN("queue redrive g");
+}
+
+TEST(dead_letters_without_copies_return_once_from_their_originals_also_through_a_kill)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    stop_copying(s);
+    reject_new(s, &a, 0, "abcdef");
+    assert_values(s, "dlq.t", "______");
+    RUN("dlq replay g --offset 2 --yes");
+    RUN("dlq replay g --offset 2 --yes");
+    RUN("queue redrive g --rate 2 --no-wait");
+    flotilla_run(s->f, 600);
+    kill_leader(s, "dlq.t");
+    kill_leader(s, "t");
+    RUN("queue redrive g");
+    assert_values(s, "t", "abcdefcabdef");
+}
+
+TEST(a_dead_letter_without_a_copy_takes_no_record_of_a_later_topic_for_its_original)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    stop_copying(s);
+    reject_new(s, &a, 0, "a");
+    RUN("topic delete t --yes --wait");
+    RUN("topic create t --partitions 1 --wait");
+    s->topic_id = share_admin_topic_id(s->k, "t");
+    start_group(s, "g", "t");
+    append(s, "x");
+    assert_int_equal(operator_runs(&op, "queue redrive g"), 1);
+    assert_values(s, "t", "x");
+}
+
+/* A reset leaves the same state as `dlq replay` of 0.7.0: "a" has failed again, and "b" is running. */
+TEST(a_job_that_went_back_without_its_dead_letter_does_not_run_twice)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    RUN("group config g --dead-letters dlq.t");
+    reject_new(s, &a, 0, "ab");
+    assert_int_equal(set_state(s, SHARE_ACTION_RESET, 11, 0), KAFKA_NONE);
+    assert_string_equal(take(&a), "0-1x1");
+    ack(&a, 0, "RL");
+    assert_values(s, "dlq.t", "aba");
+    RUN("queue redrive g");
+    assert_values(s, "t", "aba");
+    assert_int_equal(share_counts_dead_letters(partition_at_leader(s, "dlq.t")), 0);
+}
+
+TEST(a_replay_of_more_dead_letters_than_one_task_can_choose_moves_each_once)
+{
+    enum { LETTERS = 1200, BATCH = 400 };
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    stop_copying(s);
+    for (int64_t first = 0; first < LETTERS; first += BATCH) {
+        append_many(s, '.', BATCH);
+        take(&a);
+        assert_int_equal(ack_range(&a, first, first + BATCH - 1, "R"), KAFKA_NONE);
+    }
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    RUN("dlq replay g --reason rejected --yes");
+    RUN("queue redrive g");
+    assert_int_equal(partition_high_watermark(partition_at_leader(s, "t")), 2 * LETTERS);
 }
 
 TEST(a_redrive_empties_a_dead_letter_topic_that_its_group_no_longer_names)
@@ -569,7 +643,7 @@ TEST(a_full_target_holds_up_no_other_and_later_gets_its_dead_letters_in_order)
     reject_new(s, &a, 0, "a");
     RUN("topic create u --partitions 1 --wait");
     start_group(s, "g", "u");
-    RUN("dlq replay g --to u --yes");
+    staged_send(s->k, "u", (struct staged_record){ .value = "a" });
     struct scene of_u = *s;
     of_u.topic_id = share_admin_topic_id(s->k, "u");
     struct share_member b = member_of(&of_u, "b");
@@ -660,6 +734,60 @@ TEST(a_redriven_record_that_a_deleted_group_has_finished_reaches_no_other_group)
     ack(&a, 1, "A");
     delete_group(s, "g");
     assert_string_equal(take(&b), "0x1");
+}
+
+/* ---- deleting a chosen message ---- */
+
+TEST(a_deleted_message_frees_its_key_and_spares_the_acknowledgements_of_its_holder)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    RUN("group reset g t --share --to beginning --yes");
+    configure(s, SETTINGS("share.ordering", "key"));
+    append(s, "abca");
+    assert_string_equal(take(&a), "0-2x1");
+    append(s, "de");
+    RUN("queue delete-message g 0-0 --yes");
+    RUN("queue delete-message g 0-5 --yes");
+    assert_int_equal(ack_range(&a, 0, 2, "A"), KAFKA_NONE);
+    assert_int_equal(operator_runs(&op, "queue delete-message g 0-1 --yes"), 4);
+    assert_int_equal(operator_runs(&op, "queue delete-message g 0-6 --yes"), 4);
+    assert_int_equal(operator_runs(&op, "queue delete-message g 0-4 --timestamp 1 --yes"), 4);
+    kill_leader(s, "t");
+    a = member_of(s, "b");
+    assert_string_equal(take(&a), "3-4x1");
+}
+
+TEST(a_group_deletes_only_its_own_dead_letters_in_a_shared_topic)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    RUN("group reset g t --share --to beginning --yes");
+    RUN("group config g --dead-letters dlq.t");
+    RUN("group config other --dead-letters dlq.t");
+    b.group = "other";
+    start_group(s, "other", "t");
+    reject_new(s, &b, 0, "ab");
+    take(&a);
+    ack(&a, 0, "RR");
+    assert_values(s, "dlq.t", "abab");
+    struct redrive_request q = { .action = REDRIVE_ACTION_DELETE,
+                                 .name = slice_of_text("g"),
+                                 .task_id = share_admin_topic_id(s->k, "dlq.t"),
+                                 .destination = slice_of_text("") };
+    struct redrive_response response;
+    struct question x;
+    question_begin(&x, s->k, 0, API_REDRIVE, 0);
+    redrive_request_encode(&x.w, 0, &q);
+    question_ask(&x);
+    redrive_response_decode(&x.body, 0, &x.arena, &response);
+    assert_int_equal(response.error_code, KAFKA_INVALID_RECORD_STATE);
+    question_end(&x);
+    RUN("queue delete-message g 0-2 --state dead --yes");
+    assert_int_equal(operator_runs(&op, "queue delete-message g 0-2 --state dead --yes"), 4);
+    kill_leader(s, "dlq.t");
+    RUN("queue redrive dlq.t");
+    assert_values(s, "t", "ababb");
 }
 
 TEST_FIXTURE(set_up, tear_down)

@@ -4,6 +4,7 @@
 #include "broker/context/context.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/sim_http.h"
+#include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/cluster/staging_client.h"
 #include "tests/sim/cluster/two_clusters.h"
 
@@ -164,6 +165,21 @@ TEST(a_queue_whose_topic_was_deleted_alone_leaves_nothing_to_its_successor)
     assert_int_equal(kafka_delete_topic(cluster.client, "jobs", PATIENCE_MS, response), 0);
     succeed("CreateQueue", PLAIN);
     assert_false(check_new_queue());
+    served_cluster_free(&cluster);
+}
+
+TEST(a_deletion_that_ends_after_the_topic_leaves_no_group_behind)
+{
+    begin(1);
+    struct sim_operator op = { .f = cluster.f, .admin = sysadmin_new(cluster.f, "operator") };
+    succeed("CreateQueue", PLAIN);
+    succeed("ReceiveMessage", "{" JOBS "}");
+    flotilla_run(cluster.f, PATIENCE_MS / 2);
+    assert_int_equal(operator_runs(&op, "group describe jobs.sqs"), 0);
+    assert_int_equal(kafka_delete_topic(cluster.client, "jobs", PATIENCE_MS, response), 0);
+    flotilla_run(cluster.f, PATIENCE_MS / 2);
+    assert_int_equal(operator_runs(&op, "group describe jobs.sqs"), 4);
+    sysadmin_free(op.admin);
     served_cluster_free(&cluster);
 }
 

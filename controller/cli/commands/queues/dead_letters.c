@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/decimal.h"
 #include "common/base/queue_names.h"
 #include "common/config/topic.h"
 #include "controller/cli/client/group_queues.h"
@@ -28,6 +29,7 @@ struct reading {
     struct cli *cli;
     struct brokers *brokers;
     const char *topic;
+    struct uuid topic_id;
     struct finished_page *pages; /* by partition */
     bool lacks_pages;            /* the cluster is below feature level 6 */
     const struct args *args;
@@ -53,31 +55,19 @@ json_t *dead_letters_preview(struct slice bytes)
     return show_text(slice_of(text, n + 3));
 }
 
-/* -1 unless the text is a decimal number of at most `max`. */
-static int64_t number_of(struct slice text, int64_t max)
-{
-    int64_t n = 0;
-    for (size_t i = 0; i < text.n; i++) {
-        int digit = text.at[i] - '0';
-        if (digit < 0 || digit > 9 || n > (max - digit) / 10) return -1;
-        n = 10 * n + digit;
-    }
-    return text.n > 0 ? n : -1;
-}
-
 /* False for a header of the original record. If a name repeats, the last one counts. */
 static bool take_header(const struct record_header *h, struct dead_letter *out, struct slice *group)
 {
     if (slice_equal_text(h->key, HEADER_PREFIX "topic"))
         out->topic = h->value;
     else if (slice_equal_text(h->key, HEADER_PREFIX "partition"))
-        out->partition = (int32_t)number_of(h->value, INT32_MAX);
+        out->partition = (int32_t)slice_decimal(h->value, INT32_MAX);
     else if (slice_equal_text(h->key, HEADER_PREFIX "offset"))
-        out->offset = number_of(h->value, INT64_MAX);
+        out->offset = slice_decimal(h->value, INT64_MAX);
     else if (slice_equal_text(h->key, HEADER_PREFIX "group"))
         *group = h->value;
     else if (slice_equal_text(h->key, HEADER_PREFIX "delivery.count"))
-        out->attempts = number_of(h->value, INT32_MAX);
+        out->attempts = slice_decimal(h->value, INT32_MAX);
     else if (slice_equal_text(h->key, HEADER_PREFIX "message"))
         out->reason = slice_equal_text(h->value, "Offset rejected by client.")
                           ? DEAD_LETTER_REJECTED
@@ -152,6 +142,7 @@ static bool on_record(void *arg, struct consume_range *range, const struct recor
     struct slice group = SLICE_NULL;
     struct writer own;
     writer_init(&own, NULL);
+    letter.copy_topic_id = r->topic_id;
     letter.copy_partition = range->partition;
     letter.copy.headers_n = 0;
     size_t end = 0;
@@ -178,6 +169,7 @@ static int read_topic(struct reading *r, struct offsets *at, const struct start_
                       const struct start_at *until)
 {
     uint32_t n = at->place.partitions_n;
+    r->topic_id = at->place.id;
     struct consume_range *ranges = calloc(n + 1, sizeof *ranges);
     r->pages = calloc(n + 1, sizeof *r->pages);
     ASSERT(ranges != NULL && r->pages != NULL);

@@ -58,8 +58,6 @@ struct peek {
     struct peeked *wanted;
     size_t wanted_n, next;
     bool is_sqs;
-    struct slice addressee; /* the last other group that a redriven record of the partition named */
-    bool has_addressee;     /* that group reads the partition */
 };
 
 static bool is_full(const struct peek *p)
@@ -93,8 +91,8 @@ static void list(struct peek *p, const char *topic, int32_t partition, const str
 
 /* ---- reading the wanted messages ---- */
 
-/* A redriven record is only for the group in which it failed, unless that group has been deleted. */
-static bool is_for_another_group(struct peek *p, const struct consume_range *range,
+/* A redriven record is only for the group in which it failed. */
+static bool is_for_another_group(const struct peek *p, const struct consume_range *range,
                                  const struct record *record)
 {
     struct reader headers = reader_of(record->headers);
@@ -103,15 +101,7 @@ static bool is_for_another_group(struct peek *p, const struct consume_range *ran
         !slice_equal_text(h.key, "__dlq.errors.redriven") || h.value.n == 0 ||
         slice_equal_text(h.value, p->group))
         return false;
-    if (slice_equal_text(h.value, TOPIC_QUEUE_GROUP)) return !p->is_sqs;
-    if (!slice_equal(h.value, p->addressee)) {
-        struct share_reply unused;
-        p->addressee = arena_slice(&p->cli->arena, h.value);
-        p->has_addressee =
-            share_groups_peek(p->cli, p->brokers, p->addressee, slice_of_text(p->topic.topic),
-                              range->partition, &unused) != KAFKA_GROUP_ID_NOT_FOUND;
-    }
-    return p->has_addressee;
+    return !p->is_sqs || !slice_equal_text(h.value, TOPIC_QUEUE_GROUP);
 }
 
 /* Behind the wanted messages, it lists every record as one that has had no attempt. */
@@ -197,7 +187,6 @@ static int list_unfinished(struct peek *p, int32_t partition)
 {
     int64_t unreached = -1, delayed = INT64_MAX, end = 0;
     bool lists_delayed = strcmp(p->state, "delayed") == 0;
-    p->addressee = SLICE_NULL;
     int failed = find_reached(p, partition, &unreached, &delayed);
     if (failed == CLI_DONE) failed = read_wanted(p, partition);
     if (failed != CLI_DONE || unreached < 0 || (!lists_delayed && strcmp(p->state, "waiting") != 0))

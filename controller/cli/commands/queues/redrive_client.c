@@ -13,8 +13,7 @@ static const struct exchange redrive = EXCHANGE(API_REDRIVE, 0);
 static const struct exchange redrive_chosen = EXCHANGE(API_REDRIVE, 1);
 static const struct exchange api_versions = EXCHANGE(API_API_VERSIONS, 3);
 
-/* Such a broker closes the connection, as one does that has died. */
-static bool lacks_level(struct cli *cli, struct brokers *b, int level)
+bool redrive_client_lacks_level(struct cli *cli, struct brokers *b, int level)
 {
     struct api_versions_request q = { .client_software_name = slice_of_text("flotilla"),
                                       .client_software_version = slice_of_text("0") };
@@ -38,7 +37,7 @@ int16_t redrive_client_ask(struct cli *cli, struct brokers *b, const struct redr
     for (;; loop_sleep(&cli->loop, PAUSE_MS)) {
         struct err err;
         if (brokers_ask(b, BROKERS_ANY, x, q, REQUEST_MS, &cli->arena, out, &err) != STATUS_OK) {
-            bool is_old = lacks_level(cli, b, level);
+            bool is_old = redrive_client_lacks_level(cli, b, level);
             redrive_response_init(out);
             out->error_code = is_old ? KAFKA_UNSUPPORTED_VERSION : KAFKA_REQUEST_TIMED_OUT;
             if (is_old)

@@ -13,5 +13,13 @@ int16_t redrive_client_ask(struct cli *cli, struct brokers *b, const struct redr
 /* The same, and reports a failure. */
 int redrive_client_require(struct cli *cli, struct brokers *b, const struct redrive_request *q,
                            struct redrive_response *out);
+/* Whether the broker of the last request is older than the feature level. It closes the connection
+ * after a request that it does not know, as one does that has died. */
+bool redrive_client_lacks_level(struct cli *cli, struct brokers *b, int level);
+
+/* redrive_command.c: moves the request's chosen dead letters, however many they are, out of `topic`,
+ * and waits for that. It reports failures. */
+int redrive_move_chosen(struct cli *cli, struct brokers *b, const struct redrive_request *q,
+                        const char *topic, int64_t *moved);
 
 #endif

@@ -75,11 +75,16 @@ static int await_end(struct redriving *r, struct redrive_task *task)
     return failed;
 }
 
+static bool is_fifo(const struct redriving *r)
+{
+    return topic_name_has_fifo_suffix(slice_of_text(r->topic)) ||
+           topic_name_has_fifo_suffix(slice_of_text(r->name));
+}
+
 /* The task counts the dead letters that have stayed, but not their reasons. */
 static const char *why_left(struct redriving *r, int64_t left)
 {
-    if (topic_name_has_fifo_suffix(slice_of_text(r->topic)) ||
-        topic_name_has_fifo_suffix(slice_of_text(r->name)))
+    if (is_fifo(r))
         return arena_printf(&r->cli->arena,
                             "%" PRId64
                             " stayed. Dead letters that workers of %s hold stay, and so do "
@@ -94,7 +99,8 @@ static const char *why_left(struct redriving *r, int64_t left)
         left, r->topic, r->topic);
 }
 
-static int report(struct redriving *r, const struct redrive_task *task)
+/* Reports the dead letters that have stayed. */
+static int report_left(struct redriving *r, const struct redrive_task *task)
 {
     struct cli *cli = r->cli;
     if (task->status == REDRIVE_STATUS_FAILED)
@@ -113,6 +119,13 @@ static int report(struct redriving *r, const struct redrive_task *task)
         if (task->moved == 0) return cli_fail(cli, CLI_FAILED, "no dead letter has moved: %s", why);
         cli_warn(cli, "%s", why);
     }
+    return CLI_DONE;
+}
+
+static int report(struct redriving *r, const struct redrive_task *task)
+{
+    struct cli *cli = r->cli;
+    if (report_left(r, task) != CLI_DONE) return CLI_FAILED;
     json_t *tree =
         json_pack("{s:o, s:s, s:s, s:I, s:I}", "queue", show_text(slice_of_text(r->name)),
                   "dead_letter_topic", r->topic, "status", redrive_status_text(task->status),
@@ -125,6 +138,44 @@ static int report(struct redriving *r, const struct redrive_task *task)
                  task->status == REDRIVE_STATUS_COMPLETED ? "" : " before the cancellation");
     bool is_cut_short = task->status != REDRIVE_STATUS_COMPLETED && !args_has(cli->args, "cancel");
     return is_cut_short ? CLI_FAILED : failed;
+}
+
+static struct uuid new_task_id(struct cli *cli)
+{
+    uint8_t random[sizeof(struct uuid)];
+    env_random(cli->opts->env, random, sizeof random);
+    return uuid_from_random(random);
+}
+
+/* A task keeps the order only among its own dead letters, so a FIFO queue stops once one has stayed. */
+int redrive_move_chosen(struct cli *cli, struct brokers *b, const struct redrive_request *q,
+                        const char *topic, int64_t *moved)
+{
+    struct redriving r = { cli, b, *q, arena_text(&cli->arena, q->name), topic };
+    struct redrive_task sum = { .status = REDRIVE_STATUS_COMPLETED }, task;
+    for (uint32_t next = 0; next < q->chosen.n; next += r.q.chosen.n) {
+        uint32_t rest = q->chosen.n - next;
+        if (sum.left > 0 && is_fifo(&r)) {
+            sum.left += rest;
+            break;
+        }
+        r.q.chosen.at = q->chosen.at + next;
+        r.q.chosen.n = rest < REDRIVE_CHOSEN_MAX ? rest : REDRIVE_CHOSEN_MAX;
+        r.q.task_id = new_task_id(cli);
+        int failed = ask_about(&r, REDRIVE_ACTION_START, &task);
+        if (failed == CLI_DONE) failed = await_end(&r, &task);
+        if (failed != CLI_DONE) return failed;
+        *moved = sum.moved += task.moved;
+        sum.left += task.left;
+        if (task.status == REDRIVE_STATUS_CANCELLED)
+            return cli_fail(cli, CLI_FAILED,
+                            "the redrive was cancelled after %" PRId64 " dead letters", sum.moved);
+        if (task.status != REDRIVE_STATUS_FAILED) continue;
+        sum.status = task.status;
+        sum.failure = task.failure;
+    }
+    r.q.chosen.n = 0; /* those that were finished meanwhile are no failure */
+    return report_left(&r, &sum);
 }
 
 static bool is_same_work(const struct redriving *r, const struct redrive_response *a,
@@ -189,11 +240,9 @@ int run_queue_redrive(struct cli *cli, const struct args *args)
             "the running redrive moves other dead letters; to cancel it, run flotilla queue redrive --from %s --cancel",
             r.topic);
     enum redrive_action action = cancels ? REDRIVE_ACTION_CANCEL : REDRIVE_ACTION_START;
-    uint8_t random[sizeof r.q.task_id.bytes];
-    env_random(cli->opts->env, random, sizeof random);
     /* A start with the id of the running task only completes what an interrupted one has left out. */
     bool joins = running != NULL && (cancels || is_same_work(&r, &a, running));
-    r.q.task_id = joins ? running->id : uuid_from_random(random);
+    r.q.task_id = joins ? running->id : new_task_id(cli);
     const char *what =
         cancels ? arena_printf(&cli->arena, "cancel the redrive of %s", r.topic)
                 : arena_printf(&cli->arena, "move up to %" PRId64 " dead letters out of %s",

@@ -15,7 +15,7 @@ function showResult({ matched, replayed, expired }) {
   const pending = matched - replayed - expired;
   toast([
     `Replayed ${plural(replayed, "record")}.`,
-    pending > 0 && `Already pending: ${number(pending)}.`,
+    pending > 0 && `Held or already back: ${number(pending)}.`,
     expired > 0 && `Removed by retention: ${number(expired)}.`,
   ].filter(Boolean).join(" "), expired > 0 ? "warn" : "good");
 }
@@ -38,8 +38,7 @@ export function replayMany(group) {
     title: "Replay dead letters",
     action: "Replay",
     content: [
-      h("p", "Only this group gets the records again. The dead letters stay in their topic, so a second " +
-        "replay delivers them a second time."),
+      h("p", "This moves the matching dead letters back, once each. Only this group gets them."),
       h("div.fields",
         field("Original topic", h("input", { name: "topic", placeholder: "Any", autocomplete: "off" })),
         field("Reason", select({ name: "reason" },

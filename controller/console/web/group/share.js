@@ -51,13 +51,13 @@ function replay(group, letter) {
     action: "Replay",
     isWide: true,
     content: [
-      h("p", "Only this group gets the record again. The dead letter stays in its topic."),
+      h("p", "This moves the dead letter back. Only this group gets it."),
       shortenedNotice(letter),
       recordContent(letter),
     ],
     async submit() {
       const result = await call("dlq/replay", { args: [group], options: { topic, partition, offset } });
-      toast(result.replayed > 0 ? "Replayed the record." : "The record is already pending.");
+      toast(result.replayed > 0 ? "Replayed the record." : "The record is already back, or its dead letter was deleted.");
     },
   });
 }

@@ -34,6 +34,25 @@ function redriveOne(parameters, message, onMoved) {
   });
 }
 
+// The timestamp makes the deletion fail if the id has come to name another message than the shown one.
+/** @type {(queue: Queue, message: any, onDeleted: () => void) => void} */
+function deleteOne(queue, message, onDeleted) {
+  const { id, state, topic, timestamp_ms: timestamp } = message;
+  const what = `${state === "dead" ? "dead letter" : "message"} ${id}`;
+  openDialog({
+    title: `Delete ${what}`,
+    action: "Delete",
+    kind: "danger",
+    isWide: true,
+    content: [h("p", `No worker of ${queue.queue} gets this message again. That cannot be undone.`), contentOf(message)],
+    async submit() {
+      await call("queue/delete-message", { ...parametersOf(queue, { state, topic, timestamp }), args: [queue.queue, id] });
+      toast(`Deleted ${what}.`);
+      onDeleted();
+    },
+  });
+}
+
 /**
  * @param {import("../lib/view.js").View} view
  * @param {Queue} queue
@@ -52,6 +71,12 @@ export function messagesCard(view, queue, isDeadLetterQueue, onMoved) {
     const start = () => redriveOne(parameters, message, () => [refresh(), onMoved()]);
     return view.permit(button("Redrive this", start, { kind: "quiet" }), isDead ? "queue-redrive" : "record/read");
   }
+  /** @param {any} message */
+  function deleteButton(message) {
+    if (message.state === "delayed" && !queue.is_fifo) return null; // it is still in a staging topic
+    const start = () => deleteOne(queue, message, () => [refresh(), onMoved()]);
+    return view.permit(button("Delete this", start, { kind: "quiet-danger" }), "queue/delete-message");
+  }
   const list = table({
     empty: "No message is in this state.",
     pageSize: 10,
@@ -63,7 +88,8 @@ export function messagesCard(view, queue, isDeadLetterQueue, onMoved) {
       numberColumn("Attempts", "attempts"),
       { title: "Value", cell: (/** @type {any} */ row) => h("div.clamped.letter", preview(row, "value")) },
       actionsColumn((/** @type {any} */ row) =>
-        [button("Show", () => showDialog(`Message ${row.id}`, contentOf(row)), { kind: "quiet" }), redriveButton(row)]),
+        [button("Show", () => showDialog(`Message ${row.id}`, contentOf(row)), { kind: "quiet" }), redriveButton(row),
+          deleteButton(row)]),
     ].filter(Boolean),
   });
   failure.hidden = true;
