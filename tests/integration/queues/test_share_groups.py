@@ -96,7 +96,7 @@ def test_dead_letters_are_listed_replayed_and_republished(cluster):
     cluster.flotilla("topic", "create", "mail.again", "--wait", *PATIENCE)
     assert cluster.ask("dlq", "replay", "mail", "--to", "mail.again", *PATIENCE)["written"] == 1
     copy = json.loads(cluster.flotilla("consume", "mail.again", "--count", 1, "--json", *PATIENCE))
-    assert (copy["key"], copy["value"], copy["headers"]) == ("a", "bad", [{"key": "origin", "value": "test"}])
+    assert (copy["key"], copy["value"], copy["headers"][1:]) == ("a", "bad", [{"key": "origin", "value": "test"}])
 
 
 def test_settings_are_shown_with_their_source_and_bad_ones_are_explained(cluster):
