@@ -48,6 +48,19 @@ def test_a_redrive_does_not_repeat_a_replayed_job(cluster):
     assert counts(sqs, "tried") == (1, 0, 0)
 
 
+def test_a_job_whose_copy_from_a_replay_of_0_7_0_has_failed_too_returns_once(cluster):
+    sqs = cluster.sqs()
+    cluster.flotilla("queue", "create", "old", "--dead-letters", "old-dead", "--max-attempts", 1)
+    cluster.flotilla("produce", "old", stdin="job\n")
+    copy = '{"value": "job", "headers": [{"key": "sqs:replay-of", "value": "0-0"}]}\n'
+    cluster.flotilla("produce", "old", "--input", "json", stdin=copy)
+    cluster.flotilla("consume", "old", "--share", "old.sqs", "--follow", "--count", 2, "--ack", "reject",
+                     "--timeout", "2m")
+    eventually("both dead letters", lambda: counts(sqs, "old-dead")[0] == 2, 60)
+    assert cluster.ask("queue", "redrive", "old")["moved"] == 1
+    assert (counts(sqs, "old"), counts(sqs, "old-dead")) == ((1, 0, 0), (0, 0, 0))
+
+
 def test_deleting_the_first_message_of_a_fifo_group_lets_the_next_one_go(cluster):
     sqs = cluster.sqs()
     cluster.flotilla("queue", "create", "stuck.fifo", "--deduplicate-by", "content", "--visibility-timeout", "1h")
