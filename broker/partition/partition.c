@@ -50,6 +50,7 @@ void partition_free(struct partition *p)
     ASSERT(list_is_empty(&p->replicating));
     ASSERT(p->verifications == NULL);
     aborted_cache_forget(p);
+    dedup_forget(p);
     /* The shard may be freed after its last partition. The next new producer starts a round again. */
     env_defer_cancel(&p->shard->producers_round);
     producers_free(p->producers);
@@ -268,7 +269,7 @@ static void apply_batch(struct partition *p, const struct entry *e)
     ASSERT(entry_offset_end(e) > p->high_watermark); /* P2 */
     queue_count_batch(p, e);
     p->high_watermark = entry_offset_end(e);
-    if (p->spec.config.role.deduplicates) dedup_note_progress(p);
+    if (p->spec.config.role.deduplicates) dedup_apply(p, &b);
 }
 
 static enum status apply_log_start(struct partition *p, const struct entry *e,

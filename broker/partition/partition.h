@@ -49,6 +49,12 @@ struct cached_entry {
 };
 enum { CACHED_ENTRIES_MAX = 64 };
 
+/* The tables of deduplication ids that share one limit; private to dedup_pool.c. Zeroed at first. */
+struct dedup_pool {
+    struct list members;
+    size_t members_n, size_bytes;
+};
+
 /* What partitions of one broker share. */
 struct partition_shard {
     struct env *env;
@@ -81,7 +87,7 @@ struct partition_shard {
     /* private to partition_aborted.c */
     struct cached_entry aborted_cache[CACHED_ENTRIES_MAX];
     size_t aborted_cache_next;
-    size_t dedup_bytes; /* of all tables of ids; private to partition_dedup.c */
+    struct dedup_pool leaders_ids, followers_ids; /* private to partition_dedup.c */
     /* private to partition_extension.c */
     struct {
         const struct extension_type *type;

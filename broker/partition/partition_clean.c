@@ -245,10 +245,7 @@ void partition_retain(struct partition *p, int64_t wall_ms)
 {
     struct rlog *log = log_of(p);
     if (log == NULL) return;
-    if (p->spec.config.role.deduplicates) {
-        dedup_note_progress(p);
-        dedup_expire(p);
-    }
+    if (p->spec.config.role.deduplicates) dedup_check(p);
     roll_if_emptied(p, log);
     drop_deleted_segments(p, log);
     if (!extensions_replace_retention(p)) schedule_purge(p, log, wall_ms);

@@ -18,6 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/partition/partition_dedup.h"
 #include "broker/partition/partition_impl.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
@@ -135,6 +136,7 @@ static void take_state(struct state_job *j, uint64_t index)
     j->has_sections = p->level >= FEATURE_LEVEL_2;
     if (j->has_sections) j->saved[SECTION_ABORTED].bytes = aborted_index_save(p->aborted);
     if (j->has_sections) j->saved[SECTION_ARRIVALS].bytes = arrival_log_save(p);
+    if (j->has_sections) j->saved[SECTION_DEDUP].bytes = dedup_save(p);
     for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) {
         const struct extension_type *type = extension_type_of(p, kind);
         const void *state = p->extensions[kind];
@@ -205,6 +207,7 @@ static void write_work(struct env_job *job)
 static void on_written(struct env_job *job)
 {
     struct state_job *j = CONTAINER_OF(job, struct state_job, job);
+    if (j->checkpoint != NULL) j->checkpoint->size_bytes = j->bytes->size_bytes;
     buf_unref(j->bytes);
     if (j->checkpoint != NULL)
         j->checkpoint->cb(j->checkpoint, j->result);
@@ -298,6 +301,7 @@ static void state_begin_empty(struct partition *p)
     producers_join(p->producers, &p->shard->producers, p);
     (void)aborted_index_load(p->aborted, SLICE_NULL);
     arrival_log_close(p);
+    dedup_forget(p);
     extensions_free(p);
     extensions_open(p);
     p->level = FEATURE_LEVEL_1;
@@ -312,7 +316,7 @@ static enum status load_sections(struct partition *p, const struct slice *sectio
     extensions_close(p);
     extensions_open(p);
     for (enum section_tag tag = SECTION_ABORTED + 1; tag < SECTIONS_N && s == STATUS_OK; tag++)
-        if (tag != SECTION_ARRIVALS && sections[tag].n > 0)
+        if (tag != SECTION_ARRIVALS && tag != SECTION_DEDUP && sections[tag].n > 0)
             s = extension_load(p, tag, sections[tag]);
     return s;
 }
@@ -321,6 +325,7 @@ static enum status state_take(struct partition *p, struct state_job *j)
 {
     enum status s = producers_load(p->producers, j->producers);
     if (s == STATUS_OK) s = load_sections(p, j->sections);
+    if (s == STATUS_OK) s = dedup_load(p, j->sections[SECTION_DEDUP], j->high_watermark);
     if (s != STATUS_OK) {
         state_begin_empty(p); /* half of a state would contradict the high watermark */
         return s;

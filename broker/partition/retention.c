@@ -53,7 +53,7 @@ uint64_t retention_local_start(const struct rlog_segment_facts *segments, size_t
                                uint64_t end_offset, struct retention_age age)
 {
     struct topic_config local = local_limits(config);
-    /* A new leader reads the recent ids, and sends wait for that. */
+    /* A new leader may read the recent ids, and sends wait for that. */
     for (size_t i = 0; config->role.deduplicates && i < n; i++)
         if (segments[i].timestamp_max_ms >= age.now_ms - DEDUP_RETAINED_MS &&
             segments[i].offset_base < end_offset)

@@ -4,6 +4,7 @@
  * 2. In a job, open them and read each record's error headers. */
 #include <stdlib.h>
 
+#include "broker/partition/key_hash.h"
 #include "broker/partition/producers.h"
 #include "broker/share/redrive.h"
 #include "common/compress/decompress.h"
@@ -71,7 +72,7 @@ static void scan_batch(struct redrive_scan *s, const struct share_span *span)
             origin.is_copy &= it.record_bytes <= FORWARD_RECORD_BYTES_MAX;
             origin.is_genuine &= producer_id_is_forwarder(b.producer_id);
             add_letter(s, r.offset, origin);
-            s->letters[s->n - 1].key_hash = share_chunk_hash_key(r.key);
+            s->letters[s->n - 1].key_hash = key_hash_of(r.key);
             next = r.offset + 1;
         }
         decompressed_close(&plain);

@@ -4,7 +4,8 @@
  *
  * While both retries and first deliveries wait, each kind gets half of the deliveries.
  *
- * Under ordering by key, the keys of the window are first read again if they are not known.
+ * Under ordering by key, the keys of the window are first linked again. A record is read for its
+ * key only if share_keys.h does not have that.
  *
  * A FIFO queue is ordered by key, and its leases take several records of one key: see lease_groups.
  *
@@ -119,18 +120,25 @@ static const struct share_span *span_at(const struct acquisition *a, int64_t off
     return span != NULL && span->first_offset <= offset ? span : NULL;
 }
 
+static void link_key(struct acquisition *a, struct share_record *r, uint64_t key_hash)
+{
+    share_window_link_key(a->window, r, key_hash);
+    share_keys_note_linked(a->delivery->owner);
+}
+
 /* A record that has left the log has no key any more, and blocks no other. */
 static bool link_keys(struct acquisition *a)
 {
     for (struct share_record *r;
          (r = share_window_from(a->window, a->window->keyed_offset)) != NULL;) {
         uint64_t key_hash = SHARE_NO_KEY;
-        if (r->offset >= a->log_start_offset) {
+        if (r->offset >= a->log_start_offset &&
+            !share_keys_find(a->delivery, r->offset, &key_hash)) {
             if (r->offset >= a->readable_end_offset || !read_at(a, r->offset, true)) return false;
             const struct share_span *span = span_at(a, r->offset);
             if (span != NULL) key_hash = share_chunk_key_hash(a->chunk, span, r->offset);
         }
-        share_window_link_key(a->window, r, key_hash);
+        link_key(a, r, key_hash);
     }
     return true;
 }
@@ -234,12 +242,23 @@ static bool step_retry(struct acquisition *a, struct share_record *r)
     return !goes_alone;
 }
 
+/* Adds a record to the window without reading it. A later step delivers it, unless it is blocked. */
+static bool step_known_key(struct acquisition *a, int64_t offset)
+{
+    uint64_t key_hash;
+    if (!a->is_ordered || !share_keys_find(a->delivery, offset, &key_hash)) return false;
+    link_key(a, share_window_append(a->window, offset), key_hash);
+    a->room--;
+    return true;
+}
+
 static bool step_new(struct acquisition *a)
 {
     int64_t offset = a->window->end_offset;
-    if (offset >= a->readable_end_offset || offset >= a->delayed_offset || a->room == 0 ||
-        !read_at(a, offset, a->is_ordered))
+    if (offset >= a->readable_end_offset || offset >= a->delayed_offset || a->room == 0)
         return false;
+    if (step_known_key(a, offset)) return true;
+    if (!read_at(a, offset, a->is_ordered)) return false;
     const struct share_span *span = share_chunk_span_from(a->chunk, offset);
     if (span == NULL || span->first_offset > offset) {
         share_delivery_skip_to(a->delivery,
@@ -250,8 +269,7 @@ static bool step_new(struct acquisition *a)
     if (!budget_admits(a, batch)) return false;
     struct share_record *r = share_window_append(a->window, offset);
     a->room--;
-    if (a->is_ordered)
-        share_window_link_key(a->window, r, share_chunk_key_hash(a->chunk, span, offset));
+    if (a->is_ordered) link_key(a, r, share_chunk_key_hash(a->chunk, span, offset));
     if (!share_record_is_blocked(r) && !leases_groups(a)) deliver(a, r, batch);
     return true;
 }

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 
 #include "broker/partition/forwarded_batch.h"
+#include "broker/partition/key_hash.h"
 #include "broker/share/share_array.h"
 #include "broker/share/share_window.h"
-#include "common/base/siphash.h"
 #include "common/compress/decompress.h"
 #include "proto/record.h"
 #include "proto/txn_marker.h"
@@ -109,13 +109,7 @@ static void add_span(struct share_chunk *c, struct share_span span)
     c->spans[c->spans_n++] = span;
 }
 
-/* Two keys with one hash are merely ordered with each other, so the hash needs no secret. */
-uint64_t share_chunk_hash_key(struct slice key)
-{
-    if (slice_is_null(key)) return SHARE_NO_KEY;
-    uint64_t hash = siphash13(&(struct siphash_secret){ 0 }, key);
-    return hash != SHARE_NO_KEY ? hash : SHARE_NO_KEY + 1;
-}
+static_assert(SHARE_NO_KEY == 0, "the hash of a null key");
 
 static void add_record(struct share_chunk *c, uint32_t batch, const struct record *r)
 {
@@ -126,7 +120,7 @@ static void add_record(struct share_chunk *c, uint32_t batch, const struct recor
         add_span(c, (struct share_span){ r->offset, r->offset + 1, batch, (uint32_t)c->keys_n });
     c->key_hashes =
         share_array_fit(c->key_hashes, &c->keys_capacity, c->keys_n + 1, sizeof *c->key_hashes);
-    c->key_hashes[c->keys_n++] = c->has_keys ? share_chunk_hash_key(r->key) : SHARE_NO_KEY;
+    c->key_hashes[c->keys_n++] = c->has_keys ? key_hash_of(r->key) : SHARE_NO_KEY;
 }
 
 /* Moves *end_offset down if the chunk fills up. False: the records are malformed or out of order. */

@@ -52,8 +52,6 @@ void share_chunk_index(struct share_chunk *c);
 
 /* The first span that ends after the offset, or NULL. */
 const struct share_span *share_chunk_span_from(const struct share_chunk *c, int64_t offset);
-/* SHARE_NO_KEY if the key is null. */
-uint64_t share_chunk_hash_key(struct slice key);
 /* The offset lies in the span. */
 uint64_t share_chunk_key_hash(const struct share_chunk *c, const struct share_span *span,
                               int64_t offset);

@@ -7,6 +7,7 @@
 #include "broker/share/share_delay.h"
 #include "broker/share/share_delivery.h"
 #include "broker/share/share_findings.h"
+#include "broker/share/share_keys.h"
 #include "broker/share/share_rate.h"
 #include "broker/share/share_reader.h"
 #include "broker/share/share_retention.h"
@@ -47,6 +48,7 @@ struct share_partition {
     struct share_service *service;
     struct partition *partition;
     struct share_state state;
+    struct share_keys keys;
     struct redrive *redrive; /* NULL unless the partition has had one */
     /* The rest is used only while the replica leads. */
     struct list led_node;

@@ -75,6 +75,7 @@ static void on_resign(void *state)
     struct share_partition *sp = state;
     list_remove(&sp->led_node);
     env_timer_stop(sp->service->opts.env, &sp->dead_letter_timer);
+    env_timer_stop(sp->service->opts.env, &sp->keys.timer);
     while (sp->deliveries != NULL) delivery_remove(sp, sp->deliveries);
     share_writer_abandon(&sp->writer);
     if (sp->redrive != NULL) redrive_stop(sp->redrive);
@@ -110,6 +111,7 @@ void share_partition_apply(struct share_partition *sp, const struct share_change
     enum share_effect effect = share_state_apply(&sp->state, change, time_ms);
     bool is_deletion = effect == SHARE_REPLACED && change->kind == SHARE_CHANGE_KIND_DELETE;
     if (is_deletion) share_metrics_end(sp, change->group_id); /* also of an earlier leadership */
+    if (effect == SHARE_REPLACED) share_keys_forget(&sp->keys, change->group_id);
     if (effect == SHARE_IGNORED || !share_partition_leads(sp)) return;
     struct share_delivery *d = share_partition_delivery(sp, change->group_id);
     if (effect == SHARE_UPDATED) {
@@ -128,6 +130,7 @@ void share_partition_apply(struct share_partition *sp, const struct share_change
 static enum status apply_entry(void *state, const struct internal_batch *b, uint64_t index)
 {
     struct share_partition *sp = state;
+    if (share_keys_has_format(b->payload)) return share_keys_apply(sp, b->payload);
     if (redrive_has_format(b->payload)) return redrive_apply(sp, b->payload);
     struct arena arena;
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
@@ -183,6 +186,7 @@ static void destroy(void *state)
     ASSERT(!share_partition_leads(sp));
     redrive_free(sp->redrive);
     share_state_close(&sp->state);
+    share_keys_close(&sp->keys);
     free(sp);
 }
 
@@ -191,13 +195,16 @@ static struct buf *save(const void *state)
     const struct share_partition *sp = state;
     bool is_empty = sp->state.groups == NULL && sp->state.queue_version == 0;
     struct buf *bytes = is_empty ? NULL : share_state_save(&sp->state);
-    return sp->redrive != NULL ? redrive_save(sp->redrive, bytes) : bytes;
+    if (sp->redrive != NULL) bytes = redrive_save(sp->redrive, bytes);
+    return share_keys_save(&sp->keys, bytes);
 }
 
 static enum status load(void *state, struct slice bytes)
 {
     struct share_partition *sp = state;
-    enum status s = redrive_has_format(bytes) ? redrive_load(sp, bytes, &bytes) : STATUS_OK;
+    enum status s = STATUS_OK;
+    if (share_keys_has_format(bytes)) s = share_keys_load(&sp->keys, bytes, &bytes);
+    if (s == STATUS_OK && redrive_has_format(bytes)) s = redrive_load(sp, bytes, &bytes);
     return s == STATUS_OK ? share_state_load(&sp->state, bytes) : s;
 }
 

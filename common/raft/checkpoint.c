@@ -180,6 +180,8 @@ static bool is_due(const struct replica *r)
 {
     uint64_t bytes = r->spec.options.segment_bytes;
     if (bytes == 0) bytes = r->host->shard.segment_bytes;
+    /* Small segments must not make a replica write more state than log. */
+    if (bytes < r->checkpoint.state.size_bytes) bytes = r->checkpoint.state.size_bytes;
     return r->unsaved.bytes >= (bytes < DUE_BYTES ? bytes : DUE_BYTES) ||
            r->unsaved.entries >= DUE_ENTRIES || has_its_turn(r);
 }

@@ -17,6 +17,7 @@ struct state_checkpoint {
     uint64_t index;     /* last applied when asked; the answer may be lower */
     /* The machine fills: */
     char state_name[64]; /* file it wrote in `folder`, "" = it keeps its state elsewhere */
+    uint64_t size_bytes; /* of that file; may stay 0 */
     void (*cb)(struct state_checkpoint *op, enum status result);
     void *private_run;
 };
