@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/dedup_headers.h"
+#include "broker/partition/key_hash.h"
 #include "broker/partition/partition_impl.h"
 #include "common/base/assert.h"
 #include "proto/gateway_producer_id.h"
@@ -18,24 +19,28 @@ bool dedup_batch_may_count(const struct record_batch *b)
 static void finish(struct dedup_scan *s, enum status result)
 {
     struct partition *p = s->partition;
-    struct dedup_row *rows = s->rows; /* the callback may start the next step */
+    struct dedup_rows rows = s->rows; /* the callback may start the next step */
     s->cb(s, result);
-    free(rows);
+    ARRAY_FREE(&rows.list);
     partition_release(p);
 }
 
-static void add_rows(struct dedup_scan *s, const struct record_batch *b)
+void dedup_rows_append(struct dedup_rows *rows, const struct record_batch *b, uint64_t from_offset)
 {
     struct record_iterator it;
     struct record r;
-    s->rows = realloc(s->rows, (s->rows_n + (size_t)b->count + 1) * sizeof *s->rows);
-    ASSERT(s->rows != NULL);
+    if (!dedup_batch_may_count(b)) return;
     record_iterator_init(&it, b, b->records);
     while (record_next(&it, &r)) {
         struct dedup_headers h = dedup_headers_of(&r);
-        if (slice_is_null(h.id) || (uint64_t)r.offset < s->read.offset) continue;
-        s->rows[s->rows_n++] = (struct dedup_row){ dedup_digest_of(h.id), h.message_id,
-                                                   (uint64_t)r.offset, b->max_timestamp_ms };
+        /* A mirror copies whatever its source has, so the offsets need not ascend. */
+        if (slice_is_null(h.id) || r.offset < (int64_t)from_offset ||
+            r.offset >= record_batch_offset_end(b))
+            continue;
+        from_offset = (uint64_t)r.offset + 1;
+        ARRAY_APPEND(&rows->list,
+                     (struct dedup_row){ dedup_digest_of(h.id), h.message_id, (uint64_t)r.offset,
+                                         b->max_timestamp_ms, key_hash_of(r.key) });
     }
 }
 
@@ -47,9 +52,9 @@ static void hash_work(struct env_job *job)
         struct record_batch b;
         s->result = record_batch_view(e->piece.slice, &b);
         s->end_offset = entry_offset_end(e);
-        if (s->result == STATUS_OK && dedup_batch_may_count(&b) &&
-            dedup_is_in_window(b.max_timestamp_ms, s->now_ms))
-            add_rows(s, &b);
+        if (s->result == STATUS_OK)
+            dedup_rows_append(&s->rows, &b,
+                              e->offset > s->read.offset ? e->offset : s->read.offset);
     }
 }
 
@@ -89,15 +94,13 @@ void dedup_scan_start(struct partition *p, struct dedup_scan *s)
     ASSERT(s->from_offset < p->high_watermark);
     partition_hold(p);
     s->partition = p;
-    s->now_ms = env_wall_ms(p->shard->env);
-    s->rows = NULL;
-    s->rows_n = 0;
+    s->rows = (struct dedup_rows){ 0 };
     s->end_offset = p->high_watermark; /* if the search finds nothing */
     if (!s->searches) {
         read_from(s, s->from_offset);
         return;
     }
-    s->find =
-        (struct partition_find){ .timestamp_ms = s->now_ms - DEDUP_WINDOW_MS, .cb = on_found };
+    int64_t oldest_ms = env_wall_ms(p->shard->env) - DEDUP_WINDOW_MS;
+    s->find = (struct partition_find){ .timestamp_ms = oldest_ms, .cb = on_found };
     partition_find_start(p, &s->find);
 }

@@ -1,5 +1,9 @@
 /* The rows are a ring. Each hash bucket chains its rows from the newest to the oldest, so dropping
- * the oldest row changes no link: a chain ends at the first number that has been dropped. */
+ * the oldest row changes no link: a chain ends at the first number that has been dropped.
+ *
+ * A saved table has end_offset, omitted_ms and omitted_future_ms as int64, and a count as uint32. Each
+ * row follows with its digest, its message id, its key hash, and as varlongs the differences of its
+ * offset and its append time from those of the row before. That is about 42 bytes. */
 #include "broker/partition/dedup_table.h"
 
 #include <stdlib.h>
@@ -9,13 +13,16 @@
 #include "common/base/limits.h"
 #include "common/config/topic.h"
 #include "common/security/sha256.h"
+#include "proto/wire.h"
 
-enum { CAPACITY_MIN = 16 };
+enum { CAPACITY_MIN = 16, SAVED_ROW_BYTES_MIN = 42 };
+/* The clock of a later leader may be behind, so an id from the future matters this much earlier. */
+enum { CLOCK_MARGIN_MS = DEDUP_RETAINED_MS - DEDUP_WINDOW_MS };
 
 struct dedup_slot {
     struct dedup_row row;
-    uint64_t older;       /* the next row in the bucket of `row` */
-    uint64_t bucket_head; /* of the bucket with this slot's index; unrelated to `row` */
+    uint32_t older;       /* the next row in the bucket of `row` */
+    uint32_t bucket_head; /* of the bucket with this slot's index; unrelated to `row` */
 };
 
 struct dedup_digest dedup_digest_of(struct slice id)
@@ -37,7 +44,7 @@ static struct dedup_slot *slot_of(const struct dedup_table *t, uint64_t number)
     return &t->slots[number & (t->capacity - 1)];
 }
 
-static uint64_t *bucket_of(const struct dedup_table *t, struct dedup_digest digest)
+static uint32_t *bucket_of(const struct dedup_table *t, struct dedup_digest digest)
 {
     return &slot_of(t, hash_table_hash(&digest, sizeof digest))->bucket_head;
 }
@@ -71,11 +78,38 @@ const struct dedup_row *dedup_table_find(const struct dedup_table *t, struct ded
     return NULL;
 }
 
-void dedup_table_add(struct dedup_table *t, const struct dedup_row *row)
+/* The number of the last row below the offset, or `dropped`. */
+static uint32_t number_below(const struct dedup_table *t, uint64_t offset)
 {
-    ASSERT(count_of(t) < t->capacity);
-    ASSERT(count_of(t) == 0 || slot_of(t, t->added)->row.offset < row->offset);
-    uint64_t *bucket = bucket_of(t, row->digest);
+    uint32_t low = t->dropped, high = t->added;
+    while (low < high) {
+        uint32_t middle = high - (high - low) / 2;
+        if (slot_of(t, middle)->row.offset < offset)
+            low = middle;
+        else
+            high = middle - 1;
+    }
+    return low;
+}
+
+const struct dedup_row *dedup_table_at(const struct dedup_table *t, uint64_t offset)
+{
+    uint32_t number = number_below(t, offset + 1);
+    bool is_found = number > t->dropped && slot_of(t, number)->row.offset == offset;
+    return is_found ? &slot_of(t, number)->row : NULL;
+}
+
+int64_t dedup_table_incomplete_ms(const struct dedup_table *t, int64_t now_ms)
+{
+    if (t->omitted_future_ms != 0 && t->omitted_future_ms <= now_ms + CLOCK_MARGIN_MS)
+        return INT64_MAX;
+    int64_t oldest_ms = now_ms - DEDUP_WINDOW_MS;
+    return t->omitted_ms >= oldest_ms ? t->omitted_ms - oldest_ms + 1 : 0;
+}
+
+static void link_row(struct dedup_table *t, const struct dedup_row *row)
+{
+    uint32_t *bucket = bucket_of(t, row->digest);
     struct dedup_slot *slot = slot_of(t, ++t->added);
     slot->row = *row;
     slot->older = *bucket;
@@ -89,14 +123,24 @@ static size_t capacity_for(size_t rows)
     return capacity;
 }
 
+/* Numbers the rows from 1 again. */
 static void resize(struct dedup_table *t, size_t capacity)
 {
     struct dedup_table old = *t;
-    *t = (struct dedup_table){ calloc(capacity, sizeof *t->slots), .capacity = capacity };
-    ASSERT(t->slots != NULL);
-    for (uint64_t i = old.dropped + 1; i <= old.added; i++)
-        dedup_table_add(t, &slot_of(&old, i)->row);
+    t->slots = capacity > 0 ? calloc(capacity, sizeof *t->slots) : NULL;
+    ASSERT(capacity >= count_of(&old) && (t->slots != NULL || capacity == 0));
+    t->capacity = capacity;
+    t->dropped = t->added = 0;
+    while (old.dropped < old.added) link_row(t, &slot_of(&old, ++old.dropped)->row);
     free(old.slots);
+}
+
+void dedup_table_add(struct dedup_table *t, const struct dedup_row *row)
+{
+    ASSERT(count_of(t) < t->capacity);
+    ASSERT(count_of(t) == 0 || slot_of(t, t->added)->row.offset < row->offset);
+    if (t->added == UINT32_MAX) resize(t, t->capacity);
+    link_row(t, row);
 }
 
 bool dedup_table_reserve(struct dedup_table *t, size_t n, size_t spare_bytes)
@@ -109,15 +153,105 @@ bool dedup_table_reserve(struct dedup_table *t, size_t n, size_t spare_bytes)
     return true;
 }
 
+void dedup_table_omit(struct dedup_table *t, int64_t append_ms, int64_t now_ms)
+{
+    if (append_ms <= now_ms + DEDUP_WINDOW_MS) {
+        if (append_ms > t->omitted_ms) t->omitted_ms = append_ms;
+    } else if (t->omitted_future_ms == 0 || append_ms < t->omitted_future_ms) {
+        t->omitted_future_ms = append_ms;
+    }
+}
+
+bool dedup_table_omit_oldest(struct dedup_table *t, int64_t now_ms)
+{
+    if (count_of(t) == 0) return false;
+    dedup_table_omit(t, slot_of(t, ++t->dropped)->row.append_ms, now_ms);
+    return true;
+}
+
+void dedup_table_evict(struct dedup_table *t, int64_t now_ms)
+{
+    while (dedup_table_omit_oldest(t, now_ms)) continue;
+    resize(t, 0);
+}
+
+void dedup_table_truncate(struct dedup_table *t, uint64_t end_offset)
+{
+    if (end_offset < t->end_offset) t->end_offset = end_offset;
+    for (uint32_t kept = number_below(t, end_offset); t->added > kept; t->added--) {
+        const struct dedup_slot *newest = slot_of(t, t->added);
+        *bucket_of(t, newest->row.digest) = newest->older;
+    }
+}
+
 void dedup_table_expire(struct dedup_table *t, uint64_t log_start_offset, int64_t now_ms)
 {
-    for (; count_of(t) > 0; t->dropped++) {
+    while (count_of(t) > 0) {
         const struct dedup_row *oldest = &slot_of(t, t->dropped + 1)->row;
-        if (oldest->offset >= log_start_offset && dedup_is_in_window(oldest->append_ms, now_ms))
+        if (oldest->offset < log_start_offset)
+            t->dropped++;
+        else if (!dedup_is_in_window(oldest->append_ms, now_ms))
+            (void)dedup_table_omit_oldest(t, now_ms);
+        else
             break;
     }
-    if (count_of(t) == 0)
-        dedup_table_close(t);
-    else if (capacity_for(2 * count_of(t)) < t->capacity)
-        resize(t, capacity_for(2 * count_of(t)));
+    size_t capacity = count_of(t) > 0 ? capacity_for(2 * count_of(t)) : 0;
+    if (capacity < t->capacity) resize(t, capacity);
+}
+
+/* ---- the state file ---- */
+
+struct buf *dedup_table_save(const struct dedup_table *t, uint64_t end_offset)
+{
+    uint32_t last = number_below(t, end_offset);
+    struct writer w;
+    writer_init(&w, NULL);
+    write_uint64(&w, end_offset < t->end_offset ? end_offset : t->end_offset);
+    write_int64(&w, t->omitted_ms);
+    write_int64(&w, t->omitted_future_ms);
+    write_uint32(&w, last - t->dropped);
+    struct dedup_row previous = { 0 };
+    for (uint32_t number = t->dropped; number < last;) {
+        const struct dedup_row *row = &slot_of(t, ++number)->row;
+        write_raw(&w, slice_of(row->digest.bytes, sizeof row->digest.bytes));
+        write_uuid(&w, row->message_id);
+        write_uint64(&w, row->key_hash);
+        write_varlong(&w, (int64_t)(row->offset - previous.offset));
+        write_varlong(&w, (int64_t)((uint64_t)row->append_ms - (uint64_t)previous.append_ms));
+        previous = *row;
+    }
+    struct buf *bytes = writer_finish_buf(&w);
+    ASSERT(bytes != NULL);
+    return bytes;
+}
+
+/* Turns a row into the next one. */
+static void read_row(struct reader *r, struct dedup_row *row)
+{
+    struct slice digest = read_raw(r, sizeof row->digest.bytes);
+    if (reader_ok(r)) memcpy(row->digest.bytes, digest.at, digest.n);
+    row->message_id = read_uuid(r);
+    row->key_hash = read_uint64(r);
+    row->offset += (uint64_t)read_varlong(r);
+    row->append_ms = (int64_t)((uint64_t)row->append_ms + (uint64_t)read_varlong(r));
+}
+
+enum status dedup_table_load(struct dedup_table *t, struct slice bytes, uint64_t end_offset_max)
+{
+    struct reader r = reader_of(bytes);
+    t->end_offset = read_uint64(&r);
+    t->omitted_ms = read_int64(&r);
+    t->omitted_future_ms = read_int64(&r);
+    uint32_t n = read_uint32(&r);
+    bool is_valid = t->end_offset <= end_offset_max && n <= reader_left(&r) / SAVED_ROW_BYTES_MIN &&
+                    dedup_table_reserve(t, n, SIZE_MAX);
+    struct dedup_row row = { 0 };
+    for (uint64_t next_offset = 0; is_valid && n > 0; n--, next_offset = row.offset + 1) {
+        read_row(&r, &row);
+        is_valid = row.offset >= next_offset && row.offset < t->end_offset;
+        if (is_valid) dedup_table_add(t, &row);
+    }
+    if (is_valid && reader_done(&r) == STATUS_OK) return STATUS_OK;
+    dedup_table_close(t);
+    return STATUS_MALFORMED;
 }

@@ -4,7 +4,8 @@
 #ifndef FLOTILLA_BROKER_PARTITION_DEDUP_TABLE_H
 #define FLOTILLA_BROKER_PARTITION_DEDUP_TABLE_H
 
-#include "common/base/slice.h"
+#include "common/base/buf.h"
+#include "common/base/status.h"
 #include "common/base/uuid.h"
 
 /* The start of an id's SHA-256. A collision would lose a record, so 64 bits are too few. */
@@ -17,13 +18,19 @@ struct dedup_row {
     struct uuid message_id;
     uint64_t offset;
     int64_t append_ms;
+    uint64_t key_hash;
 };
 
+/* It has a row for each id between the log start offset and end_offset, except the omitted ones. */
 struct dedup_table {
+    uint64_t end_offset;
+    /* The latest append time of an omitted id, and the earliest of those that were omitted for lying
+     * beyond the window. 0: there is none. */
+    int64_t omitted_ms, omitted_future_ms;
     /* private: rows are numbered from 1, and those in (dropped, added] are present */
     struct dedup_slot *slots;
     size_t capacity; /* 0 or a power of two */
-    uint64_t dropped, added;
+    uint32_t dropped, added;
 };
 
 /* Any thread may call these two. */
@@ -36,12 +43,30 @@ size_t dedup_table_bytes(const struct dedup_table *t);
 /* The latest row of the id that is within the window, or NULL. */
 const struct dedup_row *dedup_table_find(const struct dedup_table *t, struct dedup_digest digest,
                                          int64_t now_ms);
+/* The row of the record at this offset, or NULL. */
+const struct dedup_row *dedup_table_at(const struct dedup_table *t, uint64_t offset);
+/* For how long an omitted id may still be within the window; 0 if the table is complete. */
+int64_t dedup_table_incomplete_ms(const struct dedup_table *t, int64_t now_ms);
+
 /* Makes room for n more rows. False: that would pass LIMIT_DEDUP_IDS, or take more than
  * `spare_bytes` of further memory. */
 bool dedup_table_reserve(struct dedup_table *t, size_t n, size_t spare_bytes);
 /* The row has room, and a higher offset than all others. */
 void dedup_table_add(struct dedup_table *t, const struct dedup_row *row);
+/* Notes that an id with this append time has no row. */
+void dedup_table_omit(struct dedup_table *t, int64_t append_ms, int64_t now_ms);
+/* Omits the oldest row, which makes room for another. False: the table is empty. */
+bool dedup_table_omit_oldest(struct dedup_table *t, int64_t now_ms);
+/* Omits all rows, and frees their memory. */
+void dedup_table_evict(struct dedup_table *t, int64_t now_ms);
+/* Drops the rows from this offset on. */
+void dedup_table_truncate(struct dedup_table *t, uint64_t end_offset);
 /* Drops the rows below the log start offset, and the oldest rows while they are outside the window. */
 void dedup_table_expire(struct dedup_table *t, uint64_t log_start_offset, int64_t now_ms);
+
+/* The table as it would be after a truncation at end_offset. */
+struct buf *dedup_table_save(const struct dedup_table *t, uint64_t end_offset);
+/* Fills an empty table. MALFORMED leaves it empty. */
+enum status dedup_table_load(struct dedup_table *t, struct slice bytes, uint64_t end_offset_max);
 
 #endif

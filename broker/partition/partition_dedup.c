@@ -1,7 +1,12 @@
-/* An append to a topic that deduplicates:
+/* Every replica adds the ids of the batches that it applies to its table, and from feature level 8 on
+ * saves the table in its state file. A follower never reads the log for its table. It omits the ids that
+ * it lacks or has no memory for, and the table is complete again once those have left the window.
+ *
+ * An append to a topic that deduplicates:
  *
  * 1. Hash the ids of the batch. A batch without ids skips steps 2 and 3.
- * 2. Wait until the table covers the whole log. A new leader reads the last five minutes for that.
+ * 2. Wait until the table covers the whole log. A new leader whose table is incomplete reads the last
+ *    five minutes for that.
  * 3. Look up each id, and wait for any original that has not committed. If there are duplicates,
  *    name them and append nothing.
  * 4. Propose the batch, and add its ids to the table.
@@ -13,11 +18,16 @@
 #include <stdlib.h>
 
 #include "broker/partition/dedup_headers.h"
+#include "broker/partition/dedup_pool.h"
 #include "broker/partition/dedup_scan.h"
+#include "broker/partition/key_hash.h"
 #include "broker/partition/partition_impl.h"
 #include "common/base/assert.h"
 
 enum { PERIOD_MS = 15000, PERIODS = DEDUP_RETAINED_MS / PERIOD_MS + 2 };
+/* A table that will be complete this soon is awaited instead of read again. That is the usual case for a
+ * queue at its limit of ids whose old leader's clock was a little ahead. */
+enum { AWAITED_MS = 1000 };
 
 /* This replica had applied all records below end_offset at last_ms, by its monotonic clock. */
 struct period {
@@ -27,14 +37,14 @@ struct period {
 struct partition_dedup {
     struct period periods[PERIODS]; /* a ring; an unused one has end_offset 0 */
     size_t newest_period;
-
-    /* The rest is the leader's. The table has every id below end_offset that counts, committed or not. */
-    struct dedup_table table;
-    uint64_t end_offset;
-    struct dedup_scan scan;
     struct partition *partition;
+    struct dedup_member ids;
+
+    /* The rest is the leader's. */
+    bool is_verified; /* the table lacks no id below its end_offset that counts */
+    struct dedup_scan scan;
     bool is_scanning;
-    bool is_scan_outdated;    /* leadership has ended since it began */
+    bool is_scan_outdated;    /* the role has changed or the table was dropped since it began */
     enum status scan_failure; /* only while the waiting appends learn of it */
 };
 
@@ -55,7 +65,7 @@ static uint64_t higher(uint64_t a, uint64_t b)
 
 /* ---- what retention keeps ---- */
 
-void dedup_note_progress(struct partition *p)
+static void note_progress(struct partition *p)
 {
     struct partition_dedup *d = state_of(p);
     struct period *period = &d->periods[d->newest_period];
@@ -89,34 +99,135 @@ uint64_t partition_dedup_kept_offset(const struct partition *p)
     return offset;
 }
 
-/* ---- the table's memory ---- */
+/* ---- the table, on every replica ---- */
+
+static int64_t wall_ms_of(const struct partition_dedup *d)
+{
+    return env_wall_ms(d->partition->shard->env);
+}
+
+/* Leaders and followers have separate limits, so that no follower's table causes a refusal. */
+static struct dedup_budget budget_of(const struct partition_dedup *d)
+{
+    struct partition_shard *shard = d->partition->shard;
+    size_t limit_bytes = shard->account->limit_bytes / 2;
+    return d->partition->role == REPLICA_LEADER
+               ? (struct dedup_budget){ &shard->leaders_ids, limit_bytes, DEDUP_EXCEED_LIMIT }
+               : (struct dedup_budget){ &shard->followers_ids, limit_bytes, DEDUP_EVICT_LARGEST };
+}
 
 static bool reserve(struct partition_dedup *d, size_t rows)
 {
-    struct partition_shard *shard = d->partition->shard;
-    size_t before = dedup_table_bytes(&d->table), limit_bytes = shard->account->limit_bytes / 2;
-    size_t spare_bytes = limit_bytes > shard->dedup_bytes ? limit_bytes - shard->dedup_bytes : 0;
-    bool has_room = dedup_table_reserve(&d->table, rows, spare_bytes);
-    shard->dedup_bytes += dedup_table_bytes(&d->table) - before;
-    return has_room;
+    struct dedup_budget budget = budget_of(d);
+    return dedup_pool_reserve(&budget, &d->ids, rows, wall_ms_of(d));
 }
 
-void dedup_expire(struct partition *p)
+static void expire(struct partition_dedup *d)
 {
-    struct dedup_table *table = &state_of(p)->table;
-    p->shard->dedup_bytes -= dedup_table_bytes(table);
-    dedup_table_expire(table, p->log_start_offset, env_wall_ms(p->shard->env));
-    p->shard->dedup_bytes += dedup_table_bytes(table);
+    struct dedup_budget budget = budget_of(d);
+    dedup_table_expire(&d->ids.table, d->partition->log_start_offset, wall_ms_of(d));
+    dedup_pool_count(&budget, &d->ids, wall_ms_of(d));
+}
+
+/* False: the row counts, but there is no room for it. */
+static bool take_row(struct partition_dedup *d, const struct dedup_row *row, int64_t now_ms)
+{
+    if (!dedup_is_in_window(row->append_ms, now_ms))
+        dedup_table_omit(&d->ids.table, row->append_ms, now_ms);
+    else if (reserve(d, 1))
+        dedup_table_add(&d->ids.table, row);
+    else
+        return false;
+    return true;
+}
+
+/* Without room, the oldest ids give way, because they are the first to expire. */
+static void take_batch(struct partition_dedup *d, const struct record_batch *b, int64_t now_ms)
+{
+    struct dedup_table *table = &d->ids.table;
+    struct dedup_rows rows = { 0 };
+    dedup_rows_append(&rows, b, (uint64_t)b->base_offset);
+    for (size_t i = 0; i < rows.list.n; i++) {
+        if (take_row(d, &rows.list.at[i], now_ms)) continue;
+        d->is_verified = false;
+        if (dedup_table_omit_oldest(table, now_ms))
+            dedup_table_add(table, &rows.list.at[i]);
+        else
+            dedup_table_omit(table, b->max_timestamp_ms, now_ms);
+    }
+    ARRAY_FREE(&rows.list);
+}
+
+void dedup_apply(struct partition *p, const struct record_batch *b)
+{
+    struct partition_dedup *d = state_of(p);
+    struct dedup_table *table = &d->ids.table;
+    note_progress(p);
+    if (table->end_offset >= p->high_watermark) return; /* step 4 has added its ids */
+    bool has_gap = higher(table->end_offset, p->log_start_offset) < (uint64_t)b->base_offset;
+    if (d->is_verified && (has_gap || d->is_scanning)) return; /* step 2 will read it */
+    int64_t now_ms = wall_ms_of(d);
+    /* A gap means that the state file had no table. A batch without records may stand for those that a
+     * restore has left in the bucket. Either clock may be behind. */
+    if (has_gap || b->count == 0) {
+        d->is_verified = false;
+        dedup_table_omit(table, now_ms, now_ms);
+        dedup_table_omit(table, b->max_timestamp_ms, now_ms);
+    }
+    ASSERT(table->end_offset <= (uint64_t)b->base_offset);
+    expire(d);
+    take_batch(d, b, now_ms);
+    table->end_offset = p->high_watermark;
+}
+
+void dedup_check(struct partition *p)
+{
+    note_progress(p);
+    expire(state_of(p));
+}
+
+static void distrust(struct partition_dedup *d)
+{
+    d->is_verified = false;
+    d->is_scan_outdated = true;
 }
 
 void dedup_resign(struct partition *p)
 {
-    struct partition_dedup *d = p->dedup;
-    if (d == NULL) return;
-    if (d->table.capacity > 0) p->shard->dedup_bytes -= dedup_table_bytes(&d->table);
-    dedup_table_close(&d->table);
-    d->end_offset = 0;
-    d->is_scan_outdated = true;
+    if (p->dedup == NULL || p->is_freed) return;
+    distrust(p->dedup);
+    dedup_table_truncate(&p->dedup->ids.table, p->high_watermark);
+    expire(p->dedup); /* which also moves the table to the pool of its new role */
+}
+
+void dedup_forget(struct partition *p)
+{
+    if (p->dedup == NULL) return;
+    distrust(p->dedup);
+    dedup_member_close(&p->dedup->ids);
+}
+
+const struct dedup_table *partition_dedup_table(const struct partition *p)
+{
+    return p->dedup != NULL ? &p->dedup->ids.table : NULL;
+}
+
+struct buf *dedup_save(const struct partition *p)
+{
+    if (p->dedup == NULL || shard_feature_level(p->shard) < FEATURE_LEVEL_8) return NULL;
+    return dedup_table_save(&p->dedup->ids.table, p->high_watermark);
+}
+
+enum status dedup_load(struct partition *p, struct slice section, uint64_t high_watermark)
+{
+    dedup_forget(p);
+    if (section.n == 0) return STATUS_OK;
+    struct partition_dedup *d = state_of(p);
+    struct dedup_budget budget = budget_of(d);
+    enum status s = dedup_table_load(&d->ids.table, section, high_watermark);
+    dedup_table_expire(&d->ids.table, 0, wall_ms_of(d));
+    dedup_pool_count(&budget, &d->ids, wall_ms_of(d));
+    return s;
 }
 
 /* ---- step 2 ---- */
@@ -126,23 +237,27 @@ static void on_scanned(struct dedup_scan *scan, enum status result);
 static void scan_next(struct partition_dedup *d, bool is_first)
 {
     struct partition *p = d->partition;
-    d->end_offset = higher(d->end_offset, p->log_start_offset);
-    if (d->end_offset >= p->high_watermark) return;
+    struct dedup_table *table = &d->ids.table;
+    table->end_offset = higher(table->end_offset, p->log_start_offset);
+    if (table->end_offset >= p->high_watermark) return;
+    /* The search passes over older ids. */
+    if (is_first) dedup_table_omit(table, wall_ms_of(d) - DEDUP_WINDOW_MS - 1, wall_ms_of(d));
     d->is_scanning = true;
     d->is_scan_outdated = false;
-    d->scan =
-        (struct dedup_scan){ .from_offset = d->end_offset, .searches = is_first, .cb = on_scanned };
+    d->scan = (struct dedup_scan){ .from_offset = table->end_offset,
+                                   .searches = is_first,
+                                   .cb = on_scanned };
     dedup_scan_start(p, &d->scan);
 }
 
 static enum status take_rows(struct partition_dedup *d, const struct dedup_scan *scan)
 {
-    for (const struct dedup_row *row = scan->rows; row < scan->rows + scan->rows_n; row++) {
-        d->end_offset = row->offset;
-        if (!reserve(d, 1)) return STATUS_DISK_FULL;
-        dedup_table_add(&d->table, row);
+    int64_t now_ms = wall_ms_of(d);
+    for (size_t i = 0; i < scan->rows.list.n; i++) {
+        d->ids.table.end_offset = scan->rows.list.at[i].offset;
+        if (!take_row(d, &scan->rows.list.at[i], now_ms)) return STATUS_DISK_FULL;
     }
-    d->end_offset = scan->end_offset;
+    d->ids.table.end_offset = scan->end_offset;
     return STATUS_OK;
 }
 
@@ -165,7 +280,7 @@ static enum status refuse_as_full(struct partition_append *a)
 {
     a->reason =
         "The queue is full: the partition has stored 1,048,576 deduplication ids within five "
-        "minutes, or the broker's ids fill half of its `memory`. Send more slowly.";
+        "minutes, or its ids fill their share of the broker's `memory`. Send more slowly.";
     return STATUS_DISK_FULL;
 }
 
@@ -177,9 +292,15 @@ static enum status await_table(struct partition_dedup *d, struct partition_appen
         a->reason = "The leader cannot read the deduplication ids of the last five minutes.";
         return STATUS_UNREACHABLE;
     }
-    dedup_expire(d->partition);
+    if (!d->is_verified) {
+        int64_t incomplete_ms = dedup_table_incomplete_ms(&d->ids.table, wall_ms_of(d));
+        if (incomplete_ms > 0 && incomplete_ms <= AWAITED_MS) return STATUS_BUSY;
+        if (incomplete_ms > 0) dedup_forget(d->partition);
+        d->is_verified = true;
+    }
+    expire(d);
     if (!d->is_scanning) scan_next(d, true);
-    bool is_complete = d->end_offset == replica_offset_end(d->partition->replica);
+    bool is_complete = d->ids.table.end_offset == replica_offset_end(d->partition->replica);
     return is_complete && !d->is_scanning ? STATUS_OK : STATUS_BUSY;
 }
 
@@ -226,7 +347,8 @@ static const char *read_ids(const struct record_batch *b, struct batch_ids *ids)
         if (h.fault != NULL) return h.fault;
         if (slice_is_null(h.id)) continue;
         ids->rows[ids->n++] =
-            (struct dedup_row){ dedup_digest_of(h.id), h.message_id, .offset = (uint64_t)index };
+            (struct dedup_row){ dedup_digest_of(h.id), h.message_id, .offset = (uint64_t)index,
+                                .key_hash = key_hash_of(r.key) };
     }
     if (it.status != STATUS_OK) return "The records of the batch are malformed.";
     return has_repeats(ids) ? "Two records of the batch have the same " HEADER_DEDUP_ID "." : NULL;
@@ -240,7 +362,7 @@ static enum status find_duplicates(const struct partition_dedup *d, struct parti
     struct append_duplicate *found = NULL;
     uint32_t n = 0;
     for (const struct dedup_row *id = ids->rows; id < ids->rows + ids->n; id++) {
-        const struct dedup_row *original = dedup_table_find(&d->table, id->digest, now_ms);
+        const struct dedup_row *original = dedup_table_find(&d->ids.table, id->digest, now_ms);
         if (original == NULL) continue;
         if (original->offset >= p->high_watermark) { /* an election may still lose it */
             free(found);
@@ -271,13 +393,13 @@ static enum status admit(struct partition_dedup *d, struct partition_append *a,
 static void remember(struct partition_dedup *d, const struct batch_ids *ids)
 {
     const struct inflight *f = LIST_ENTRY(d->partition->inflight.prev, struct inflight, node);
-    bool follows_table = !d->is_scanning && f->proposal.offset == d->end_offset;
+    bool follows_table = !d->is_scanning && f->proposal.offset == d->ids.table.end_offset;
     ASSERT(follows_table || ids->n == 0);
-    if (follows_table) d->end_offset += f->proposal.count;
+    if (follows_table) d->ids.table.end_offset += f->proposal.count;
     for (struct dedup_row *row = ids->rows; row < ids->rows + ids->n; row++) {
         row->offset += f->proposal.offset;
         row->append_ms = f->log_append_time_ms;
-        dedup_table_add(&d->table, row);
+        dedup_table_add(&d->ids.table, row);
     }
 }
 
@@ -291,6 +413,9 @@ enum status dedup_append(struct partition *p, struct partition_append *a)
     struct batch_ids ids = { 0 };
     /* The validator has rejected the ids of other senders. */
     enum status s = a->deduplicates ? admit(d, a, &ids) : STATUS_OK;
+    /* The state file has sections only after such an entry. */
+    if (s == STATUS_OK && shard_feature_level(p->shard) >= FEATURE_LEVEL_8)
+        s = internal_require_level_2(p);
     if (s == STATUS_OK) s = append_propose(p, a);
     if (s == STATUS_OK) remember(d, &ids);
     free(ids.rows);

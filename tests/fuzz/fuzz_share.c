@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "broker/share/share_chunk.h"
+#include "broker/share/share_keys.h"
 #include "broker/share/share_state.h"
 #include "broker/share/share_trim.h"
 #include "proto/record.h"
@@ -50,6 +51,9 @@ static void apply_entry(struct slice bytes)
 static void load_section(struct slice bytes)
 {
     struct share_state s = { 0 };
+    struct share_keys keys = { 0 };
+    if (share_keys_has_format(bytes)) (void)share_keys_load(&keys, bytes, &bytes);
+    share_keys_close(&keys);
     if (share_state_load(&s, bytes) == STATUS_OK && bytes.n > 0) {
         struct buf *saved = share_state_save(&s);
         ASSERT(slice_equal(buf_slice(saved), bytes));

@@ -14,6 +14,7 @@
 #include "broker/group/consumer/modern_group.h"
 #include "broker/group/core/ledger.h"
 #include "broker/metadata/image_file.h"
+#include "broker/partition/partition_dedup.h"
 #include "broker/partition/partition_impl.h"
 #include "common/base/crc32c.h"
 #include "common/identity/identity.h"
@@ -32,6 +33,7 @@ struct run {
     struct slice bytes;
     struct err err;
     struct arena arena;
+    struct account account;
     struct partition_shard shard;
     struct partition partition;
     struct state_import import;
@@ -156,7 +158,9 @@ static void on_imported(struct state_import *op, enum status result)
 /* It goes on in a job. */
 static void state(struct run *run)
 {
+    account_init(&run->account, MIB(16));
     run->shard.env = run->s.env;
+    run->shard.account = &run->account;
     run->partition = (struct partition){ .shard = &run->shard,
                                          .producers = producers_new(PRODUCER_EXPIRATION_MS),
                                          .aborted = aborted_index_new() };
@@ -172,6 +176,8 @@ static void state_end(struct run *run)
     producers_free(run->partition.producers);
     aborted_index_free(run->partition.aborted);
     extensions_free(&run->partition);
+    dedup_forget(&run->partition);
+    free(run->partition.dedup);
 }
 
 /* ---- images, one upon the other ---- */

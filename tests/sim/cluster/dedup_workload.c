@@ -5,13 +5,18 @@
  * D2  Without a purge or a clock step, no two records share an id within the window, also on a
  *     low disk and after a switch.
  * D3  A new leader responds as one that never changed.
- * D4  The log holds only the senders' records, at the offsets that were acknowledged. */
+ * D4  The log holds only the senders' records, at the offsets that were acknowledged.
+ * D5  Each replica's table has exactly the ids of its log, except those that it knows it has
+ *     omitted. Only a leader's has ids that have not committed. */
 #include "tests/sim/cluster/dedup_workload.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/broker.h"
+#include "broker/partition/catalog.h"
+#include "broker/partition/partition_dedup.h"
 #include "common/base/array.h"
 #include "tests/sim/cluster/flotilla_kafka.h"
 #include "tests/sim/cluster/sim_http.h"
@@ -21,6 +26,7 @@ enum { SENDERS = 3, CLIENTS = SENDERS + 3, BATCH_MAX = 5, STEP_MS = 10, PATIENCE
 enum { WINDOW_MS = 300000, UNKNOWN = -1 };
 /* A purge without a response may still take effect for this long. */
 enum { LATE_PURGE_MS = 30000 };
+enum { TABLE_CHECK_STEPS = 25 };
 
 #define FAIL(w, format, ...)                                                                       \
     do {                                                                                           \
@@ -38,6 +44,7 @@ struct attempt {
 struct logged {
     int64_t attempt; /* UNKNOWN if it was purged before any client saw it */
     int64_t seen_ms;
+    struct dedup_digest digest;
 };
 
 struct purge {
@@ -64,7 +71,7 @@ struct dedup_workload {
     struct dedup_workload_opts opts;
     struct client clients[CLIENTS];
     bool is_pausing, is_paused;
-    int64_t ids_n;
+    int64_t ids_n, steps_n;
     int64_t clock_min_ms, clock_max_ms; /* of all brokers, relative to the simulated time */
     ARRAY_OF(struct attempt) attempts;
     ARRAY_OF(struct logged) log; /* by offset */
@@ -90,12 +97,20 @@ static int64_t number_of(const json_t *object, const char *name)
 
 /* ---- the model ---- */
 
+static struct dedup_digest digest_of(int64_t id)
+{
+    char text[32];
+    snprintf(text, sizeof text, "id-%" PRId64, id);
+    return dedup_digest_of(slice_of_text(text));
+}
+
 static void note_logged(struct dedup_workload *w, int64_t offset, int64_t attempt)
 {
     const struct logged unseen = { .attempt = UNKNOWN };
     while ((int64_t)w->log.n <= offset) ARRAY_APPEND(&w->log, unseen);
     struct logged *l = &w->log.at[offset];
-    if (l->attempt == UNKNOWN) *l = (struct logged){ attempt, now_ms(w) };
+    if (l->attempt == UNKNOWN)
+        *l = (struct logged){ attempt, now_ms(w), digest_of(w->attempts.at[attempt].id) };
     if (l->attempt != attempt)
         FAIL(w, "D4: offset %" PRId64 " holds both the records %" PRId64 " and %" PRId64, offset,
              l->attempt, attempt);
@@ -162,6 +177,49 @@ static void check_log(struct dedup_workload *w)
         w->tally.stored_again++;
     }
     free(latest);
+}
+
+/* ---- the replicas' tables ---- */
+
+static void each_replica(struct dedup_workload *w, void (*each)(void *arg, struct partition *p))
+{
+    for (int n = 1; n <= flotilla_brokers(w->f); n++)
+        if (flotilla_is_member(w->f, BROKER(n)))
+            catalog_each(flotilla_broker(w->f, n)->catalog, each, w);
+}
+
+static void check_table(void *arg, struct partition *p)
+{
+    struct dedup_workload *w = arg;
+    const struct dedup_table *t = partition_dedup_table(p);
+    if (t == NULL || strcmp(partition_spec(p)->topic, DEDUP_QUEUE) != 0) return;
+    struct partition_facts f;
+    partition_facts(p, &f);
+    if (f.role != REPLICA_LEADER && t->end_offset > f.high_watermark)
+        FAIL(w, "D5: a follower's table ends at %" PRIu64 ", beyond its high watermark",
+             t->end_offset);
+    for (uint64_t at = f.log_start_offset;
+         at < f.high_watermark && at < t->end_offset && at < w->log.n; at++) {
+        const struct logged *l = &w->log.at[at];
+        const struct dedup_row *row = dedup_table_at(t, at);
+        if (l->attempt == UNKNOWN) continue;
+        if (row != NULL && memcmp(&row->digest, &l->digest, sizeof l->digest) != 0)
+            FAIL(w, "D5: a table has another id at offset %" PRIu64 " than the log", at);
+        int64_t earliest_ms = w->attempts.at[l->attempt].requested_ms + w->clock_min_ms - STEP_MS;
+        if (row == NULL && t->omitted_ms < earliest_ms && t->omitted_future_ms == 0)
+            FAIL(w, "D5: a table lacks the id at offset %" PRIu64 ", and does not know that", at);
+        w->tally.followers_rows += row != NULL && f.role != REPLICA_LEADER;
+    }
+}
+
+static void lose_table(void *arg, struct partition *p)
+{
+    dedup_forget(p);
+}
+
+void dedup_workload_lose_tables(struct dedup_workload *w)
+{
+    each_replica(w, lose_table);
 }
 
 /* ---- the clients ---- */
@@ -324,6 +382,7 @@ static void step(void *arg)
     struct dedup_workload *w = arg;
     bool is_busy = false;
     note_clocks(w);
+    if (++w->steps_n % TABLE_CHECK_STEPS == 0) each_replica(w, check_table);
     for (size_t i = 0; i < CLIENTS; i++) is_busy |= client_step(&w->clients[i]);
     w->is_paused = w->is_pausing && !is_busy;
     if (!w->is_paused) sim_at(w->sim, STEP_MS, step, w);

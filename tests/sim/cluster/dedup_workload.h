@@ -1,4 +1,4 @@
-/* A workload for a queue that deduplicates, with the checkers of the invariants D1 to D4
+/* A workload for a queue that deduplicates, with the checkers of the invariants D1 to D5
  * (docs/development/simulation.md).
  *
  * Senders post batches of new and repeated ids over REST. A worker deletes the messages, an operator
@@ -20,7 +20,8 @@ struct dedup_workload_opts {
 
 struct dedup_tally {
     uint64_t stored, duplicates, deleted, purges;
-    uint64_t stored_again; /* ids that a purge or the end of the window had freed */
+    uint64_t stored_again;   /* ids that a purge or the end of the window had freed */
+    uint64_t followers_rows; /* that were compared with the log */
 };
 
 struct dedup_workload;
@@ -31,6 +32,8 @@ struct dedup_workload *dedup_workload_new(struct flotilla *f, struct dedup_workl
 void dedup_workload_pause(struct dedup_workload *w);
 /* `f` may be another cluster of the same world, after a planned switch. */
 void dedup_workload_resume(struct dedup_workload *w, struct flotilla *f);
+/* Every replica is as after a state file of feature level 7, so the leaders must read their logs. */
+void dedup_workload_lose_tables(struct dedup_workload *w);
 /* After the faults have ended: requires progress, stops the clients, and checks the whole history. */
 struct dedup_tally dedup_workload_judge(struct dedup_workload *w);
 void dedup_workload_free(struct dedup_workload *w);

@@ -1,4 +1,5 @@
-/* The workload of deduplication (dedup_workload.h) in a randomized run. Its verb aims at the leader. */
+/* The workload of deduplication (dedup_workload.h) in a randomized run. Its verbs aim at the leader,
+ * and at the tables of ids. */
 #include "common/config/internal_topic.h"
 #include "tests/sim/cluster/dedup_workload.h"
 #include "tests/sim/random/storm.h"
@@ -18,6 +19,12 @@ static bool stall_dedup_leader(struct storm *s, const int32_t *a)
     int leader = flotilla_partition_leader(s->f, DEDUP_QUEUE, 0);
     if (leader != 0) sim_process_stall(flotilla_process(s->f, BROKER(leader)), (uint64_t)a[0]);
     return leader != 0;
+}
+
+static bool lose_dedup_tables(struct storm *s, const int32_t *a)
+{
+    dedup_workload_lose_tables(s->dedup);
+    return true;
 }
 
 static void judge(struct storm *s)
@@ -40,6 +47,7 @@ static void end(struct storm *s)
 
 static const struct verb verbs[] = {
     { "stall-dedup-leader", 3, { { ARGUMENT_MS, 500, 3000 } }, stall_dedup_leader, false },
+    { "lose-dedup-tables", 1, { { 0 } }, lose_dedup_tables, false },
 };
 
 const struct storm_part dedup_part = {

@@ -1,5 +1,5 @@
 /* Deduplication through what the randomized runs are too short or too mild for: the end of the window,
- * low disks, switches and limits. The invariants are D1 to D4 of cluster/dedup_workload.c. */
+ * low disks, switches and limits. The invariants are D1 to D5 of cluster/dedup_workload.c. */
 #include "tests/lib/c/test.h"
 
 #include "common/config/sqs_queue.h"
@@ -72,10 +72,11 @@ TEST(ids_count_for_five_minutes_across_crashes_and_their_records_are_deleted_aft
         dedup_workload_new(SOURCE->f, (struct dedup_workload_opts){ .pause_ms = 3000 });
     for (int minute = 0; minute < 8; minute++) {
         flotilla_run(SOURCE->f, MINUTE_MS);
+        if (minute == 1) dedup_workload_lose_tables(w);
         if (minute % 3 == 2) crash_leader(DEDUP_QUEUE);
     }
     struct dedup_tally tally = judge(w);
-    assert_true(tally.stored_again > 0 && tally.deleted > 0);
+    assert_true(tally.stored_again > 0 && tally.deleted > 0 && tally.followers_rows > 0);
     flotilla_run(SOURCE->f, 7 * MINUTE_MS);
     assert_true(blocking_log_start(SOURCE->client, DEDUP_QUEUE, 0) > (int64_t)tally.stored / 2);
 }
@@ -106,6 +107,7 @@ static void keep_ids_on_low_disks(bool keeps_first)
     }
     flotilla_run(SOURCE->f, MINUTE_MS);
     for (int n = 1; n <= BROKERS; n++) sim_disk_set_others(flotilla_disk(SOURCE->f, BROKER(n)), 0);
+    dedup_workload_lose_tables(w);
     crash_leader(DEDUP_QUEUE);
     flotilla_run(SOURCE->f, 5000);
     assert_true(judge(w).deleted > 100);
@@ -157,11 +159,17 @@ TEST(purged_ids_stay_forgotten_after_a_switch_and_a_return)
 
 /* ---- single requests ---- */
 
-static struct sim_http *start_post(int broker, const char *records)
+static struct sim_http *start_post_to(const char *topic, int broker, const char *records)
 {
     const char *body = arena_printf(&arena, "{\"records\":[%s]}", records);
-    return sim_http_start(SOURCE->f, &(struct sim_http_request){ broker, .target = "/topics/t",
+    const char *target = arena_printf(&arena, "/topics/%s", topic);
+    return sim_http_start(SOURCE->f, &(struct sim_http_request){ broker, .target = target,
                                                                  .body = slice_of_text(body) });
+}
+
+static struct sim_http *start_post(int broker, const char *records)
+{
+    return start_post_to("t", broker, records);
 }
 
 /* The offsets, such as "0 1* -", where a star marks a duplicate; or the message of an error. */
@@ -183,9 +191,14 @@ static const char *result_of(struct sim_http *take_h)
     return text;
 }
 
+static const char *post_to(const char *topic, const char *records)
+{
+    return result_of(start_post_to(topic, leader_of(topic), records));
+}
+
 static const char *post(const char *records)
 {
-    return result_of(start_post(leader_of("t"), records));
+    return post_to("t", records);
 }
 
 static void begin_topic(const char *broker_set)
@@ -243,6 +256,40 @@ TEST(isolated_leader_names_no_duplicate_because_its_successor_may_trim)
     assert_int_equal(blocking_delete_records(SOURCE->client, "t", 0, 1), 0);
     sim_heal_all(flotilla_sim(SOURCE->f));
     assert_string_equal(result_of(retry), "1");
+}
+
+TEST(deposed_leader_forgets_the_ids_that_did_not_commit)
+{
+    begin_topic(NULL);
+    assert_string_equal(post(RECORD("a")), "0");
+    int old = leader_of("t");
+    struct sim_process *isolated = flotilla_process(SOURCE->f, BROKER(old));
+    for (int n = 1; n <= BROKERS; n++)
+        if (n != old) sim_cut(isolated, flotilla_process(SOURCE->f, BROKER(n)), SIM_BOTH_WAYS);
+    struct sim_http *lost = start_post(old, RECORD("lost"));
+    EVENTUALLY(leader_of("t") != old);
+    assert_string_equal(post(RECORD("b")), "1");
+    sim_heal_all(flotilla_sim(SOURCE->f));
+    assert_string_equal(result_of(lost), "2");
+    EVENTUALLY(leader_of("t") == old);
+    assert_string_equal(post(RECORD("lost") "," RECORD("b")), "2* 1*");
+}
+
+TEST(followers_whose_clocks_were_wrong_read_the_ids_that_they_have_omitted)
+{
+    for (int64_t by_ms = -10 * MINUTE_MS; by_ms <= 10 * MINUTE_MS; by_ms += 20 * MINUTE_MS) {
+        begin_topic(NULL);
+        int old = leader_of("t");
+        for (int n = 1; n <= BROKERS; n++)
+            if (n != old) sim_process_wall_jump(flotilla_process(SOURCE->f, BROKER(n)), by_ms);
+        assert_string_equal(post(RECORD("a")), "0");
+        flotilla_run(SOURCE->f, 1000);
+        for (int n = 1; n <= BROKERS; n++)
+            if (n != old) sim_process_wall_jump(flotilla_process(SOURCE->f, BROKER(n)), -by_ms);
+        flotilla_stop(SOURCE->f, BROKER(old));
+        assert_string_equal(post(RECORD("a")), "0*");
+        if (by_ms < 0) mirror_story_end(NULL);
+    }
 }
 
 static struct buf *batch_with_id(struct record_batch_options options)
@@ -329,21 +376,29 @@ TEST(fifo_messages_that_fit_only_one_by_one_keep_their_order)
     assert_string_equal(order, "012356789");
 }
 
-static const char *post_new_ids(int first, int n)
+static void post_new_ids(const char *topic, int n)
 {
-    char *records = arena_alloc(&arena, (size_t)n * 64), *end = records;
-    for (int i = 0; i < n; i++) end += sprintf(end, "%s" RECORD("%d"), i > 0 ? "," : "", first + i);
-    struct sim_http *h = start_post(leader_of("t"), records);
-    if (sim_http_wait(h) != 200) return result_of(h);
-    sim_http_free(h);
-    return NULL;
+    enum { BATCH = 4096 };
+    char *records = arena_alloc(&arena, (size_t)BATCH * 64);
+    for (int first = 0; first < n; first += BATCH) {
+        char *end = records;
+        for (int id = first; id < first + BATCH && id < n; id++)
+            end += sprintf(end, "%s" RECORD("%d"), id > first ? "," : "", id);
+        struct sim_http *h = start_post_to(topic, leader_of(topic), records);
+        if (sim_http_wait(h) != 200) fail_msg("%s", result_of(h));
+        sim_http_free(h);
+    }
 }
 
-TEST(full_table_refuses_new_ids_retriably_and_evicts_none)
+enum { ROWS = 131072 }; /* of 64 bytes, in half of 16 MiB */
+
+TEST(full_table_refuses_new_ids_retriably_evicts_none_and_blocks_no_other_topic)
 {
-    enum { BATCH = 4096, ROWS = 131072 }; /* of 64 bytes, in half of the memory */
     begin_topic("memory=16MiB");
-    for (int first = 0; first < ROWS; first += BATCH) assert_null(post_new_ids(first, BATCH));
+    post_new_ids("t", ROWS);
+    require(SOURCE,
+            arena_printf(&arena, "topic create quiet --place %d --wait" DEDUP, leader_of("t")));
+    assert_string_equal(post_to("quiet", RECORD("a")), "0");
     for (int i = 0; i < 2; i++) {
         expect_words(slice_of_text(post(RECORD("new"))), "503 The queue is full");
         assert_string_equal(post(RECORD("0") "," RECORD("131071")), "0* 131071*");
@@ -351,6 +406,21 @@ TEST(full_table_refuses_new_ids_retriably_and_evicts_none)
     }
     flotilla_run(SOURCE->f, 5 * MINUTE_MS);
     assert_string_equal(post(RECORD("0")), "131072");
+}
+
+/* Broker 2 follows both topics, and has room for the table of only one. */
+TEST(follower_that_was_short_of_memory_recognizes_every_id_as_a_leader)
+{
+    begin_with("memory=16MiB");
+    require(SOURCE, "topic create t --place 1,2,3 --wait" DEDUP);
+    require(SOURCE, "topic create u --place 3,2,1 --wait" DEDUP);
+    EVENTUALLY(leader_of("t") == 1 && leader_of("u") == 3);
+    post_new_ids("t", ROWS / 2 + 1);
+    post_new_ids("u", 2);
+    flotilla_run(SOURCE->f, MINUTE_MS);
+    require(SOURCE, "partition reassign t-0 --brokers 2,1,3 --wait");
+    EVENTUALLY(leader_of("t") == 2);
+    assert_string_equal(post(RECORD("0") "," RECORD("65536") "," RECORD("new")), "0* 65536* 65537");
 }
 
 /* ---- the controllers' rules ---- */

@@ -1,4 +1,5 @@
-#include "broker/partition/dedup_table.h"
+#include "broker/partition/dedup_pool.h"
+#include "broker/partition/key_hash.h"
 #include "broker/partition/retention.h"
 #include "common/base/limits.h"
 #include "tests/lib/c/test.h"
@@ -18,7 +19,9 @@ static struct dedup_digest digest(uint64_t id)
 static void add(struct dedup_table *t, uint64_t id, uint64_t offset, int64_t append_ms)
 {
     assert_true(dedup_table_reserve(t, 1, SIZE_MAX));
-    dedup_table_add(t, &(struct dedup_row){ digest(id), .offset = offset, .append_ms = append_ms });
+    dedup_table_add(t, &(struct dedup_row){ digest(id), .offset = offset, .append_ms = append_ms,
+                                            .key_hash = id });
+    t->end_offset = offset + 1;
 }
 
 static int64_t offset_of(const struct dedup_table *t, uint64_t id, int64_t now_ms)
@@ -61,6 +64,109 @@ TEST(table_at_its_limit_refuses_rows_and_returns_its_memory_after_a_trim)
     assert_int_equal(offset_of(&t, LIMIT_DEDUP_IDS - 5, 0), LIMIT_DEDUP_IDS - 5);
     dedup_table_expire(&t, LIMIT_DEDUP_IDS, 0);
     assert_int_equal(dedup_table_bytes(&t), 0);
+}
+
+TEST(truncation_uncovers_an_older_row_of_the_same_id)
+{
+    struct dedup_table t = { 0 };
+    for (uint64_t i = 0; i < 100; i++) add(&t, i % 50, 2 * i, 1000);
+    dedup_table_truncate(&t, 119);
+    assert_int_equal(t.end_offset, 119);
+    for (uint64_t id = 0; id < 50; id++)
+        assert_int_equal(offset_of(&t, id, 1000), id < 10 ? 100 + 2 * id : 2 * id);
+    assert_int_equal(dedup_table_at(&t, 118)->key_hash, 9);
+    assert_null(dedup_table_at(&t, 117));
+    assert_null(dedup_table_at(&t, 120));
+    dedup_table_close(&t);
+}
+
+TEST(row_numbers_start_again_before_they_overflow)
+{
+    struct dedup_table t = { 0 };
+    assert_true(dedup_table_reserve(&t, 10, SIZE_MAX));
+    t.dropped = t.added = UINT32_MAX - 5;
+    for (uint64_t i = 0; i < 10; i++) add(&t, i, i, 1000);
+    for (uint64_t i = 0; i < 10; i++) assert_int_equal(offset_of(&t, i, 1000), i);
+    dedup_table_close(&t);
+}
+
+TEST(table_is_incomplete_while_an_omitted_id_could_count)
+{
+    struct dedup_table t = { 0 };
+    add(&t, 1, 0, 1000000);
+    dedup_table_expire(&t, 0, 1300001);
+    assert_int_equal(dedup_table_incomplete_ms(&t, 1300001), 0);
+    assert_int_equal(dedup_table_incomplete_ms(&t, 1299991), 10); /* the clock has stepped back */
+    add(&t, 2, 1, 1400000);
+    dedup_table_evict(&t, 1400000);
+    assert_int_equal(dedup_table_incomplete_ms(&t, 1700000), 1);
+    assert_int_equal(dedup_table_incomplete_ms(&t, 1700001), 0);
+    add(&t, 3, 2, 9000000);
+    dedup_table_expire(&t, 0, 1700001);
+    assert_int_equal(dedup_table_incomplete_ms(&t, 1700001), 0);
+    assert_int_equal(dedup_table_incomplete_ms(&t, 9000000), INT64_MAX); /* and forward */
+}
+
+TEST(saved_table_has_only_the_committed_rows_and_no_part_of_it_loads)
+{
+    struct dedup_table t = { .omitted_ms = 5, .omitted_future_ms = 6 }, loaded = { 0 };
+    for (uint64_t i = 0; i < 4; i++) add(&t, i, 3 * i, 2000 - (int64_t)i);
+    struct buf *saved = dedup_table_save(&t, 8);
+    for (size_t n = 0; n < saved->size_bytes; n++)
+        assert_int_equal(dedup_table_load(&loaded, slice_of(saved->bytes, n), 8), STATUS_MALFORMED);
+    assert_int_equal(dedup_table_load(&loaded, buf_slice(saved), 7), STATUS_MALFORMED);
+    assert_int_equal(dedup_table_load(&loaded, buf_slice(saved), 8), STATUS_OK);
+    assert_true(loaded.end_offset == 8 && loaded.omitted_ms == 5 && loaded.omitted_future_ms == 6);
+    for (uint64_t i = 0; i < 3; i++)
+        assert_memory_equal(dedup_table_find(&loaded, digest(i), 2000), dedup_table_at(&t, 3 * i),
+                            sizeof(struct dedup_row));
+    assert_int_equal(offset_of(&loaded, 3, 2000), -1);
+    buf_unref(saved);
+    dedup_table_close(&t);
+    dedup_table_close(&loaded);
+}
+
+TEST(stored_hash_of_a_key_never_changes)
+{
+    assert_int_equal(key_hash_of(SLICE_NULL), 0);
+    assert_int_equal(key_hash_of(slice_of_text("abc")), 0xc03bc3a0042630f2);
+}
+
+/* Returns how many rows it could add. */
+static size_t fill(const struct dedup_budget *b, struct dedup_member *m)
+{
+    size_t n = 0;
+    for (; dedup_pool_reserve(b, m, 1, 1000); n++) add(&m->table, n, n, 1000);
+    return n;
+}
+
+TEST(leader_grows_to_its_equal_share_although_others_fill_the_limit)
+{
+    struct dedup_pool pool = { 0 };
+    const struct dedup_budget b = { &pool, KIB(64), DEDUP_EXCEED_LIMIT };
+    struct dedup_member m[3] = { 0 };
+    assert_int_equal(fill(&b, &m[0]), 1024);
+    assert_int_equal(fill(&b, &m[1]), 512);
+    assert_int_equal(fill(&b, &m[2]), 512); /* a third, rounded up */
+    assert_int_equal(offset_of(&m[0].table, 0, 1000), 0);
+    for (size_t i = 0; i < 3; i++) dedup_member_close(&m[i]);
+    assert_int_equal(pool.size_bytes, 0);
+}
+
+TEST(follower_within_its_share_evicts_the_largest_table_and_the_limit_holds)
+{
+    struct dedup_pool pool = { 0 };
+    const struct dedup_budget b = { &pool, KIB(64), DEDUP_EVICT_LARGEST };
+    struct dedup_member large = { 0 }, small = { 0 };
+    assert_int_equal(fill(&b, &large), 1024);
+    assert_true(dedup_pool_reserve(&b, &small, 1, 1000));
+    assert_int_equal(pool.size_bytes, KIB(1));
+    assert_true(dedup_table_incomplete_ms(&large.table, 1000) > 0);
+    assert_int_equal(fill(&b, &large), 512);
+    assert_int_equal(fill(&b, &small), 512);
+    assert_int_equal(pool.size_bytes, KIB(64));
+    dedup_member_close(&large);
+    dedup_member_close(&small);
 }
 
 TEST(local_retention_keeps_the_segments_of_the_last_six_minutes)
