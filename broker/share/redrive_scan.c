@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/partition/key_hash.h"
 #include "broker/partition/producers.h"
 #include "broker/share/redrive.h"
 #include "common/compress/decompress.h"
@@ -69,19 +70,19 @@ static uint64_t job_hash_of(const struct redrive_letter *l, const struct record 
     struct slice place = schema_frame_header(r, "sqs:replay-of");
     uint64_t parts[] = {
         (uint64_t)l->producer_id,
-        share_chunk_hash_key(l->origin.group_id),
-        share_chunk_hash_key(slice_is_null(place) ? slice_of_text(own_place) : place),
+        key_hash_of(l->origin.group_id),
+        key_hash_of(slice_is_null(place) ? slice_of_text(own_place) : place),
         l->key_hash,
-        share_chunk_hash_key(r->value),
+        key_hash_of(r->value),
     };
-    return share_chunk_hash_key(slice_of(parts, sizeof parts));
+    return key_hash_of(slice_of(parts, sizeof parts));
 }
 
 static void describe_letter(struct redrive_letter *l, const struct record *r, int64_t producer_id)
 {
     l->timestamp_ms = r->timestamp_ms;
     l->producer_id = producer_id;
-    l->key_hash = share_chunk_hash_key(r->key);
+    l->key_hash = key_hash_of(r->key);
     if (l->origin.is_genuine && l->origin.offset >= 0) l->job_hash = job_hash_of(l, r);
 }
 
