@@ -1,131 +1,33 @@
-/* The index of a set of ACLs.
+/* Builds, changes and lists a set of ACLs.
  *
- * Bindings are grouped into scopes, one for each principal and host that they name. A query visits
- * those of its principal, that principal's former spelling, User:* and its groups, each with its address
- * or *. It also visits the Denies that share a key with one of its names (deny_match.h). Hash tables
- * find them. add_caller is the only place that matches callers with principals.
- *
- * Within a scope, the patterns of each resource type are sorted by name, and each points to the
- * longest prefixed pattern that its own name begins with. Every name that sorts between a prefix
- * and a resource's name begins with that prefix. So one binary search, followed by those pointers,
- * finds all patterns that apply to the resource.
- *
- * Such an index cannot grow, so a set has a few of them, called levels, and a query visits each. New
+ * The index of acl_index.h cannot grow, so a set has a few of them, called levels, and a query visits each. New
  * bindings form a new level, together with the last levels unless those are much larger. A binding is
  * thus sorted once, and merged and indexed a logarithmic number of times. A removed binding stays in
  * its level without any operation, until half of that level has been removed. */
-#include <stdlib.h>
-
-#include "common/base/assert.h"
-#include "common/base/hash_table.h"
-#include "common/base/kept_name.h"
-#include "common/base/queue_names.h"
-#include "common/security/acl.h"
+#include "common/security/acl_index.h"
 #include "common/security/deny_match.h"
-#include "common/security/distinguished_name.h"
 #include "common/security/group_list.h"
 
-/* What a decision needs of a binding, so that it does not have to load the binding itself. */
-struct rule {
-    struct acl_binding *binding;
-    uint16_t operations; /* bit 1 << operation for each one that it allows or denies */
-    bool allows;
-    bool is_any_host;
-    struct env_ip host; /* zero if is_any_host */
-};
-
-/* The rules of one scope that share a resource pattern. */
-struct pattern {
-    struct slice name;
-    bool is_prefixed;
-    const struct pattern *prefix; /* NULL if no prefixed pattern begins this name */
-    const struct rule *rules;
-    size_t rules_n;
-};
-
-struct pattern_list {
-    const struct pattern *at; /* by name; a prefixed pattern precedes the literal one of its name */
-    size_t n;
-    const struct pattern *wildcard; /* the literal "*" among them, or NULL */
-};
-
-enum { RESOURCE_TYPES = ACL_RESOURCE_END - ACL_RESOURCE_TOPIC };
-
-struct scope {
-    struct env_ip host;
-    struct pattern_list by_type[RESOURCE_TYPES];
-    UT_hash_handle hh;
-};
-
-struct subject {
-    struct scope *any_host; /* may be NULL */
-    struct scope *by_host;
-    UT_hash_handle hh; /* keyed by the principal */
-    bool has_deny;
-    const struct subject *next_denied_group;
-    const struct rule *rules;
-    size_t rules_n;
-};
-
-/* A key of a subject that has a Deny. */
-struct indexed_key {
-    uint64_t key;
-    const struct subject *subject; /* NULL for a step */
-    struct indexed_key *same;      /* the next one with this key; only the first is in the table */
-    struct indexed_key *older;     /* links all of a level */
-    UT_hash_handle hh;
-};
-
-struct level {
-    struct acl_binding *bindings;
-    uint32_t *rule_of; /* by binding: its position in `rules` */
-    size_t count, removed_n;
-    uint8_t *texts; /* the bytes of every slice in bindings */
-    struct rule *rules;
-    struct pattern *patterns;
-    struct scope *scopes;
-    struct subject *subjects;
-    size_t patterns_n, scopes_n, subjects_n;
-    struct subject *by_principal;
-    const struct subject *any_user, *denied_groups;
-    struct indexed_key *by_key, *newest_key;
-    size_t longest_denied_bytes[2]; /* among the users and among the groups that have keys */
-};
-
-struct acl_set {
-    struct level *levels[ACL_SET_LEVELS_MAX]; /* the oldest and largest first */
-    size_t levels_n;
-    uint64_t indexed_total, changes;
-    acl_has_password_cb *has_password; /* may be NULL */
-    void *has_password_arg;
-};
-
 enum {
-    FEW_CANDIDATES = 16,
     /* A level is left alone if it has more than LEVEL_BINDINGS_MIN, and more than LEVEL_RATIO times
      * the bindings of the new one. */
     LEVEL_BINDINGS_MIN = 32,
     LEVEL_RATIO = 8,
 };
 
-static bool begins_with(struct slice name, struct slice prefix)
-{
-    return name.n >= prefix.n && slice_equal(slice_of(name.at, prefix.n), prefix);
-}
-
 /* ---- building ---- */
 
-static int compare_patterns(const struct acl_binding *a, const struct acl_binding *b)
+int acl_compare_patterns(const struct acl_binding *a, const struct acl_binding *b)
 {
     int order = (int)a->resource_type - (int)b->resource_type;
     if (order == 0) order = slice_compare(a->resource_name, b->resource_name);
     return order != 0 ? order : (int)b->pattern_type - (int)a->pattern_type;
 }
 
-static int compare_bindings(const void *left, const void *right)
+int acl_compare_bindings(const void *left, const void *right)
 {
     const struct acl_binding *a = left, *b = right;
-    int order = compare_patterns(a, b);
+    int order = acl_compare_patterns(a, b);
     if (order == 0) order = slice_compare(a->principal, b->principal);
     if (order == 0) order = slice_compare(a->host, b->host);
     if (order == 0) order = (int)a->operation - (int)b->operation;
@@ -147,13 +49,6 @@ static int compare_rules(const void *left, const void *right)
     return order != 0 ? order : (a->binding > b->binding) - (a->binding < b->binding);
 }
 
-static void *zeroed(size_t count, size_t size)
-{
-    void *memory = calloc(count + 1, size);
-    ASSERT(memory != NULL);
-    return memory;
-}
-
 static struct level *level_new(size_t count)
 {
     struct level *level = calloc(1, sizeof *level);
@@ -168,7 +63,7 @@ static struct level *level_new(size_t count)
 static void sort_bindings(struct level *level, const struct acl_binding *bindings)
 {
     for (size_t i = 0; i < level->count; i++) level->bindings[i] = bindings[i];
-    qsort(level->bindings, level->count, sizeof *level->bindings, compare_bindings);
+    qsort(level->bindings, level->count, sizeof *level->bindings, acl_compare_bindings);
 }
 
 static void sort_rules(struct level *level)
@@ -252,16 +147,8 @@ static struct scope *add_scope(struct level *level, const struct rule *rule)
     return scope;
 }
 
-/* The longest prefixed pattern that begins `name`, given the last pattern that sorts before it. */
-static const struct pattern *longest_prefix(const struct pattern *before, struct slice name)
-{
-    while (before != NULL && !(before->is_prefixed && begins_with(name, before->name)))
-        before = before->prefix;
-    return before;
-}
-
-static struct pattern *add_pattern(struct level *level, struct scope *scope,
-                                   const struct rule *rule)
+struct pattern *acl_level_add_pattern(struct level *level, struct scope *scope,
+                                      const struct rule *rule)
 {
     const struct acl_binding *binding = rule->binding;
     struct pattern_list *list = &scope->by_type[binding->resource_type - ACL_RESOURCE_TOPIC];
@@ -281,13 +168,6 @@ static struct pattern *add_pattern(struct level *level, struct scope *scope,
 static bool begins_scope(const struct level *level, size_t i)
 {
     return i == 0 || compare_scopes(&level->rules[i - 1], &level->rules[i]) != 0;
-}
-
-static struct indexed_key *find_key(const struct level *level, uint64_t hash)
-{
-    struct indexed_key *found;
-    HASH_FIND_BYHASHVALUE(hh, level->by_key, &hash, sizeof hash, (unsigned)(hash >> 32), found);
-    return found;
 }
 
 /* The rules are sorted by principal, so the key is one of the last subject. */
@@ -338,8 +218,8 @@ static void build_index(struct level *level)
             scope = add_scope(level, rule);
             pattern = NULL;
         }
-        if (pattern == NULL || compare_patterns(pattern->rules->binding, rule->binding) != 0)
-            pattern = add_pattern(level, scope, rule);
+        if (pattern == NULL || acl_compare_patterns(pattern->rules->binding, rule->binding) != 0)
+            pattern = acl_level_add_pattern(level, scope, rule);
         pattern->rules_n++;
         struct subject *subject = &level->subjects[level->subjects_n - 1];
         subject->rules_n++;
@@ -347,7 +227,7 @@ static void build_index(struct level *level)
     }
 }
 
-static void level_free(struct level *level)
+void acl_level_free(struct level *level)
 {
     for (size_t i = 0; i < level->subjects_n; i++) HASH_CLEAR(hh, level->subjects[i].by_host);
     HASH_CLEAR(hh, level->by_principal);
@@ -377,8 +257,9 @@ static bool is_removed(const struct level *level, size_t i)
 static void merge_bindings(struct level *merged, struct level *a, struct level *b)
 {
     for (size_t i = 0, k = 0, n = 0; i < a->count || k < b->count;) {
-        bool a_is_next = k == b->count ||
-                         (i < a->count && compare_bindings(&a->bindings[i], &b->bindings[k]) < 0);
+        bool a_is_next =
+            k == b->count ||
+            (i < a->count && acl_compare_bindings(&a->bindings[i], &b->bindings[k]) < 0);
         struct level *from = a_is_next ? a : b;
         size_t at = a_is_next ? i++ : k++;
         if (is_removed(from, at)) continue;
@@ -420,16 +301,16 @@ static void merge_levels(struct acl_set *set, size_t first, const struct acl_bin
     for (size_t l = set->levels_n; l > first; l--) {
         struct level *smaller = merged;
         merged = level_merged(set->levels[l - 1], smaller);
-        level_free(smaller);
+        acl_level_free(smaller);
     }
     copy_texts(merged);
     build_index(merged);
-    while (set->levels_n > first) level_free(set->levels[--set->levels_n]);
+    while (set->levels_n > first) acl_level_free(set->levels[--set->levels_n]);
     set->indexed_total += merged->count;
     if (merged->count > 0)
         set->levels[set->levels_n++] = merged;
     else
-        level_free(merged);
+        acl_level_free(merged);
 }
 
 void acl_set_add(struct acl_set *set, const struct acl_binding *bindings, size_t count)
@@ -451,7 +332,7 @@ static size_t count_before(const struct level *level, const struct acl_binding *
     size_t low = 0, high = level->count;
     while (low < high) {
         size_t middle = (low + high) / 2;
-        if (compare_bindings(&level->bindings[middle], key) < 0)
+        if (acl_compare_bindings(&level->bindings[middle], key) < 0)
             low = middle + 1;
         else
             high = middle;
@@ -465,7 +346,7 @@ void acl_set_remove(struct acl_set *set, const struct acl_binding *binding)
     for (size_t l = 0; l < set->levels_n; l++) {
         struct level *level = set->levels[l];
         size_t i = count_before(level, binding);
-        if (i == level->count || compare_bindings(&level->bindings[i], binding) != 0 ||
+        if (i == level->count || acl_compare_bindings(&level->bindings[i], binding) != 0 ||
             is_removed(level, i))
             continue;
         level->rules[level->rule_of[i]].operations = 0;
@@ -492,7 +373,7 @@ enum status acl_set_new(const struct acl_binding *bindings, size_t count, struct
 void acl_set_free(struct acl_set *set)
 {
     if (set == NULL) return;
-    for (size_t l = 0; l < set->levels_n; l++) level_free(set->levels[l]);
+    for (size_t l = 0; l < set->levels_n; l++) acl_level_free(set->levels[l]);
     free(set);
 }
 
@@ -519,11 +400,6 @@ bool acl_set_has_password(const struct acl_set *set, struct slice principal)
 }
 
 /* ---- listing ---- */
-
-static size_t levels_of(const struct acl_set *set)
-{
-    return set != NULL ? set->levels_n : 0;
-}
 
 size_t acl_set_count(const struct acl_set *set)
 {
@@ -566,7 +442,7 @@ const struct acl_binding *acl_cursor_next(struct acl_cursor *cursor)
     size_t first_level = 0;
     for (size_t l = 0; l < levels_of(cursor->set); l++) {
         const struct acl_binding *next = next_in_level(cursor, l);
-        if (next == NULL || (first != NULL && compare_bindings(first, next) <= 0)) continue;
+        if (next == NULL || (first != NULL && acl_compare_bindings(first, next) <= 0)) continue;
         first = next;
         first_level = l;
     }
@@ -582,13 +458,6 @@ size_t acl_set_count_matches(const struct acl_set *set, const struct acl_filter 
     return count;
 }
 
-static const struct subject *find_subject(const struct level *level, struct slice principal)
-{
-    const struct subject *subject;
-    HASH_FIND(hh, level->by_principal, principal.at, principal.n, subject);
-    return subject;
-}
-
 bool acl_set_names(const struct acl_set *set, struct slice principal,
                    const struct acl_binding *deny)
 {
@@ -601,481 +470,4 @@ bool acl_set_names(const struct acl_set *set, struct slice principal,
                 return true;
     }
     return false;
-}
-
-/* ---- deciding ---- */
-
-/* How the principal of some rules relates to the caller. */
-enum relation {
-    RELATION_OWN,     /* it is that very user */
-    RELATION_MEMBER,  /* it is User:* or one of the caller's groups */
-    RELATION_CERTAIN, /* it is the caller in another spelling, so only the Denies apply */
-    RELATION_POSSIBLE, /* it may be the caller, so its Denies apply unless an Allow of RELATION_OWN does */
-    RELATIONS
-};
-
-struct candidate {
-    const struct pattern_list *list;
-    enum relation relation;
-};
-
-/* The patterns that a query has to consider. */
-struct candidates {
-    const struct acl_set *set;
-    const struct acl_query *query; /* NULL if it only matters whether there are any */
-    struct slice name;             /* the one of the caller's that is being looked up */
-    bool is_any_named;
-    bool skips_possible, has_skipped;
-    enum group_detail shown; /* the most that one of the caller's groups does */
-    struct candidate *at;    /* `few`, or allocated */
-    size_t n, capacity;
-    struct candidate few[FEW_CANDIDATES];
-};
-
-static void candidates_close(struct candidates *found)
-{
-    if (found->at != found->few) free(found->at);
-}
-
-static void add_scope_of(struct candidates *found, const struct scope *scope,
-                         enum relation relation)
-{
-    if (scope == NULL) return;
-    if (found->n == found->capacity) {
-        struct candidate *more = zeroed(found->capacity *= 4, sizeof *more);
-        memcpy(more, found->at, found->n * sizeof *more);
-        candidates_close(found);
-        found->at = more;
-    }
-    size_t type = found->query->resource_type - ACL_RESOURCE_TOPIC;
-    found->at[found->n++] = (struct candidate){ &scope->by_type[type], relation };
-}
-
-static void add_subject(struct candidates *found, const struct subject *subject,
-                        enum relation relation)
-{
-    if (subject == NULL || (relation >= RELATION_CERTAIN && !subject->has_deny)) return;
-    found->is_any_named = true;
-    if (found->query == NULL) return;
-    const struct scope *of_host;
-    HASH_FIND(hh, subject->by_host, &found->query->host, sizeof found->query->host, of_host);
-    add_scope_of(found, of_host, relation);
-    add_scope_of(found, subject->any_host, relation);
-}
-
-static bool add_denies_of_key(void *arg, uint64_t key, enum deny_strength strength)
-{
-    struct candidates *found = arg;
-    bool is_found = false;
-    for (size_t l = 0; l < levels_of(found->set); l++) {
-        const struct indexed_key *k = find_key(found->set->levels[l], key);
-        is_found |= k != NULL;
-        if (strength == DENY_POSSIBLE && found->skips_possible) {
-            found->has_skipped |= k != NULL;
-            continue;
-        }
-        for (; k != NULL; k = k->same) {
-            if (k->subject == NULL ||
-                slice_equal(k->subject->rules->binding->principal, found->name))
-                continue;
-            bool is_certain =
-                strength == DENY_CERTAIN && !acl_set_has_password(found->set, found->name);
-            add_subject(found, k->subject, is_certain ? RELATION_CERTAIN : RELATION_POSSIBLE);
-        }
-    }
-    return is_found;
-}
-
-/* Those of the groups that a claim with so little detail cannot rule out. */
-static void add_unknown_groups(struct candidates *found, enum group_detail shown)
-{
-    for (size_t l = 0; l < levels_of(found->set); l++)
-        for (const struct subject *s = found->set->levels[l]->denied_groups; s != NULL;
-             s = s->next_denied_group)
-            if (shown == GROUP_DETAIL_NONE ||
-                group_detail_of(s->rules->binding->principal) == GROUP_DETAIL_PATH)
-                add_subject(found, s, RELATION_POSSIBLE);
-}
-
-/* `relation` is that of the rules that have exactly this name. */
-static void add_name(struct candidates *found, struct slice name, enum relation relation)
-{
-    size_t longest_bytes = 0;
-    bool is_group = group_is_principal(name) || group_parts_of(name).n > 0;
-    for (size_t l = 0; l < levels_of(found->set); l++) {
-        const struct level *level = found->set->levels[l];
-        add_subject(found, find_subject(level, name), relation);
-        if (level->longest_denied_bytes[is_group] > longest_bytes)
-            longest_bytes = level->longest_denied_bytes[is_group];
-    }
-    found->name = name;
-    if (longest_bytes > 0) deny_probe(name, longest_bytes, add_denies_of_key, found);
-}
-
-static void add_entry(struct candidates *found, struct slice entry, bool may_allow)
-{
-    enum group_detail detail = group_detail_of(entry);
-    if (detail > found->shown) found->shown = detail;
-    if (slice_equal_text(entry, GROUPS_UNKNOWN))
-        add_unknown_groups(found, GROUP_DETAIL_NONE);
-    else
-        add_name(found, entry,
-                 may_allow && group_is_membership(entry) ? RELATION_MEMBER : RELATION_CERTAIN);
-}
-
-bool acl_set_may_name(const struct acl_set *set, struct slice name, bool is_deny_only)
-{
-    struct candidates found = { .set = set };
-    add_entry(&found, name, !is_deny_only);
-    return found.is_any_named;
-}
-
-static void candidates_init(struct candidates *found, const struct acl_set *set,
-                            const struct acl_query *query)
-{
-    ASSERT(query->resource_type >= ACL_RESOURCE_TOPIC && query->resource_type < ACL_RESOURCE_END);
-    ASSERT(query->operation > ACL_OP_ALL && query->operation < ACL_OP_END);
-    found->set = set;
-    found->query = query;
-    found->at = found->few;
-    found->n = 0;
-    found->shown = GROUP_DETAIL_NONE;
-    found->capacity = FEW_CANDIDATES;
-    found->skips_possible = found->has_skipped = false;
-}
-
-static void add_caller(struct candidates *found)
-{
-    const struct acl_set *set = found->set;
-    const struct acl_query *query = found->query;
-    if (query->principal.n == 0) return;
-    char storage[PRINCIPAL_TEXT_SIZE];
-    struct slice former = distinguished_name_former(query->principal, storage);
-    bool is_shared =
-        group_is_principal(query->principal) || slice_equal_text(query->principal, ACL_ANY_USER);
-    add_name(found, query->principal, is_shared ? RELATION_MEMBER : RELATION_OWN);
-    if (former.n > 0) add_name(found, former, RELATION_OWN);
-    for (size_t l = 0; l < levels_of(set); l++)
-        add_subject(found, set->levels[l]->any_user, RELATION_MEMBER);
-    for (size_t g = 0; g < query->groups_n; g++) add_entry(found, query->groups[g], true);
-    for (struct slice rest = query->restrictions.names; rest.n > 0;)
-        add_entry(found, acl_restrictions_next(&rest), false);
-    if (query->restrictions.are_groups_unknown)
-        add_unknown_groups(found, GROUP_DETAIL_NONE);
-    else if (found->shown == GROUP_DETAIL_NAME)
-        add_unknown_groups(found, GROUP_DETAIL_NAME);
-}
-
-static void find_candidates(const struct acl_set *set, const struct acl_query *query,
-                            struct candidates *found)
-{
-    candidates_init(found, set, query);
-    add_caller(found);
-}
-
-/* The first Deny stays the deciding rule. Until then, the first Allow does. */
-static void overrule(struct acl_decision *decision, const struct acl_binding *rule, bool allows)
-{
-    if (decision->rule == NULL || (decision->is_allowed && !allows))
-        *decision = (struct acl_decision){ .is_allowed = allows, .rule = rule };
-}
-
-static void weigh(const struct pattern *pattern, enum acl_operation operation,
-                  struct acl_decision *decision)
-{
-    for (size_t i = 0; pattern != NULL && i < pattern->rules_n; i++) {
-        const struct rule *rule = &pattern->rules[i];
-        if (rule->operations & (1U << operation)) overrule(decision, rule->binding, rule->allows);
-    }
-}
-
-static const struct pattern *last_at_or_before(const struct pattern_list *list, struct slice name)
-{
-    size_t low = 0, high = list->n;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (slice_compare(list->at[middle].name, name) <= 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low > 0 ? &list->at[low - 1] : NULL;
-}
-
-static struct acl_decision decide_in(const struct pattern_list *list, enum acl_operation operation,
-                                     struct slice name, enum acl_pattern_type meaning)
-{
-    struct acl_decision decision = { .is_allowed = false };
-    const struct pattern *last = last_at_or_before(list, name);
-    if (meaning == ACL_PATTERN_LITERAL && last != NULL && !last->is_prefixed &&
-        slice_equal(last->name, name))
-        weigh(last, operation, &decision);
-    for (const struct pattern *p = longest_prefix(last, name); p != NULL; p = p->prefix)
-        weigh(p, operation, &decision);
-    weigh(list->wildcard, operation, &decision);
-    return decision;
-}
-
-/* With ACL_PATTERN_PREFIXED, `name` stands for some unnamed resource that begins with it. */
-static struct acl_decision decide(const struct candidates *found, enum acl_operation operation,
-                                  struct slice name, enum acl_pattern_type meaning)
-{
-    struct acl_decision decision = { .is_allowed = false };
-    const struct acl_binding *presumed = NULL;
-    bool has_own_allow = false;
-    for (const struct candidate *c = found->at; c < found->at + found->n; c++) {
-        struct acl_decision one = decide_in(c->list, operation, name, meaning);
-        if (one.rule == NULL || (one.is_allowed && c->relation >= RELATION_CERTAIN)) continue;
-        has_own_allow |= one.is_allowed && c->relation == RELATION_OWN;
-        if (c->relation == RELATION_POSSIBLE)
-            presumed = one.rule;
-        else
-            overrule(&decision, one.rule, one.is_allowed);
-    }
-    if (presumed != NULL && !has_own_allow && (decision.is_allowed || decision.rule == NULL))
-        return (struct acl_decision){ .rule = presumed, .is_presumed = true };
-    decision.is_own = decision.is_allowed && has_own_allow;
-    return decision;
-}
-
-/* ---- a run of decisions ----
- *
- * A decision visits each candidate, and a token can have thousands. Once a run has visited as many as the
- * set has bindings, its candidates are merged into one list for each relation, which costs about as much. */
-
-struct acl_memo {
-    size_t visited_n[RESOURCE_TYPES];
-    struct level *merged[RESOURCE_TYPES]; /* only its rules and patterns; NULL until then */
-    struct scope by_relation[RELATIONS];
-};
-
-struct acl_memo *acl_memo_new(void)
-{
-    return zeroed(0, sizeof(struct acl_memo));
-}
-
-void acl_memo_clear(struct acl_memo *memo)
-{
-    for (size_t type = 0; type < RESOURCE_TYPES; type++) {
-        if (memo->merged[type] != NULL) level_free(memo->merged[type]);
-        memo->merged[type] = NULL;
-        memo->visited_n[type] = 0;
-    }
-}
-
-void acl_memo_free(struct acl_memo *memo)
-{
-    acl_memo_clear(memo);
-    free(memo);
-}
-
-static int compare_candidates(const void *left, const void *right)
-{
-    const struct candidate *a = left, *b = right;
-    uintptr_t of_a = (uintptr_t)a->list, of_b = (uintptr_t)b->list;
-    return a->relation != b->relation ? (int)a->relation - (int)b->relation
-                                      : (of_a > of_b) - (of_a < of_b);
-}
-
-static int compare_rules_by_binding(const void *a, const void *b)
-{
-    return compare_bindings(((const struct rule *)a)->binding, ((const struct rule *)b)->binding);
-}
-
-/* Returns the number of rules of the sorted candidates with that relation. `out` may be NULL. */
-static size_t gather_rules(const struct candidates *found, enum relation relation, struct rule *out)
-{
-    size_t n = 0;
-    for (const struct candidate *c = found->at; c < found->at + found->n; c++) {
-        if (c->relation != relation || (c > found->at && compare_candidates(c - 1, c) == 0))
-            continue;
-        for (size_t k = 0; k < c->list->n; n += c->list->at[k++].rules_n)
-            if (out != NULL)
-                memcpy(out + n, c->list->at[k].rules, c->list->at[k].rules_n * sizeof *out);
-    }
-    return n;
-}
-
-/* Drops each rule that adds no operation to those of its pattern. */
-static void index_merged(struct level *level, struct scope *scope, struct rule *rules, size_t n)
-{
-    struct pattern *pattern = NULL;
-    uint16_t covered[2] = { 0 };
-    qsort(rules, n, sizeof *rules, compare_rules_by_binding);
-    for (struct rule *from = rules, *to = rules; from < rules + n; from++) {
-        *to = *from;
-        if (pattern == NULL || compare_patterns(pattern->rules->binding, to->binding) != 0) {
-            pattern = add_pattern(level, scope, to);
-            covered[false] = covered[true] = 0;
-        } else if ((to->operations & ~covered[to->allows]) == 0) {
-            continue;
-        }
-        covered[to->allows] |= to->operations;
-        pattern->rules_n++;
-        to++;
-    }
-}
-
-static void merge_candidates(struct acl_memo *memo, struct candidates *found, size_t type)
-{
-    size_t count = 0;
-    qsort(found->at, found->n, sizeof *found->at, compare_candidates);
-    for (enum relation r = 0; r < RELATIONS; r++) count += gather_rules(found, r, NULL);
-    struct level *level = memo->merged[type] = zeroed(0, sizeof *level);
-    struct rule *next = level->rules = zeroed(count, sizeof *level->rules);
-    level->patterns = zeroed(count, sizeof *level->patterns);
-    for (enum relation r = 0; r < RELATIONS; r++) {
-        size_t n = gather_rules(found, r, next);
-        memo->by_relation[r].by_type[type] = (struct pattern_list){ .n = 0 };
-        index_merged(level, &memo->by_relation[r], next, n);
-        next += n;
-    }
-}
-
-static void recall_candidates(struct acl_memo *memo, const struct acl_set *set,
-                              const struct acl_query *query, struct candidates *found)
-{
-    size_t type = query->resource_type - ACL_RESOURCE_TOPIC;
-    ASSERT(type < RESOURCE_TYPES);
-    if (memo->merged[type] != NULL) {
-        candidates_init(found, set, query);
-        for (enum relation r = 0; r < RELATIONS; r++) add_scope_of(found, &memo->by_relation[r], r);
-        return;
-    }
-    find_candidates(set, query, found);
-    memo->visited_n[type] += found->n + query->groups_n;
-    if (found->n + query->groups_n > FEW_CANDIDATES && memo->visited_n[type] > acl_set_count(set))
-        merge_candidates(memo, found, type);
-}
-
-/* ---- one resource, or all of a type ---- */
-
-static struct acl_decision decide_by_name(struct acl_memo *memo, const struct acl_set *set,
-                                          const struct acl_query *query)
-{
-    struct candidates found;
-    if (memo != NULL) {
-        recall_candidates(memo, set, query, &found);
-    } else {
-        /* The Denies of any number of namesakes cost nothing for a user with an Allow of its own. */
-        candidates_init(&found, set, query);
-        found.skips_possible = true;
-        add_caller(&found);
-    }
-    struct acl_decision decision =
-        decide(&found, query->operation, query->resource_name, ACL_PATTERN_LITERAL);
-    candidates_close(&found);
-    if (!found.has_skipped || decision.is_own) return decision;
-    find_candidates(set, query, &found);
-    decision = decide(&found, query->operation, query->resource_name, ACL_PATTERN_LITERAL);
-    candidates_close(&found);
-    return decision;
-}
-
-/* The topic whose messages the request can reach through its resource; empty for most. Any consumer may give
- * its group such a name, and a request that reads or describes a group has its topics checked anyway. */
-static struct slice topic_behind(const struct acl_query *q)
-{
-    if (q->resource_type == ACL_RESOURCE_TOPIC)
-        return queue_name_before(q->resource_name, SQS_STAGING_SUFFIX);
-    if (q->resource_type != ACL_RESOURCE_GROUP || q->operation == ACL_OP_READ ||
-        q->operation == ACL_OP_DESCRIBE)
-        return SLICE_NULL;
-    struct slice queue = queue_name_before(q->resource_name, SQS_GROUP_SUFFIX);
-    return queue.n > 0 ? queue : queue_name_before(q->resource_name, REDRIVE_GROUP_SUFFIX);
-}
-
-struct acl_decision acl_memo_decide(struct acl_memo *memo, const struct acl_set *set,
-                                    const struct acl_query *query)
-{
-    struct acl_query q = *query;
-    /* The renamed copy of a deleted topic keeps that topic's ACLs. They let no client create one. */
-    struct slice original = kept_name_original(q.resource_name);
-    if (original.n > 0 && q.resource_type == ACL_RESOURCE_TOPIC && q.operation != ACL_OP_CREATE)
-        q.resource_name = original;
-    struct acl_decision decision = decide_by_name(memo, set, &q);
-    q.resource_name = topic_behind(&q);
-    if (!decision.is_allowed || q.resource_name.n == 0) return decision;
-    q.resource_type = ACL_RESOURCE_TOPIC;
-    struct acl_decision behind = decide_by_name(memo, set, &q);
-    return acl_denies_onward(decision, behind) ? behind : decision;
-}
-
-struct acl_decision acl_set_decide(const struct acl_set *set, const struct acl_query *query)
-{
-    return acl_memo_decide(NULL, set, query);
-}
-
-struct acl_decision acl_set_decide_any(const struct acl_set *set, const struct acl_query *query)
-{
-    struct candidates found;
-    find_candidates(set, query, &found);
-    /* Only the wildcard applies to the empty prefix, and it settles the question either way, unless
-     * the user's own Allow may lift its Deny. */
-    struct acl_decision decision =
-        decide(&found, query->operation, slice_of_text(""), ACL_PATTERN_PREFIXED);
-    for (size_t i = 0; i < found.n; i++) {
-        for (size_t k = 0;
-             (decision.rule == NULL || decision.is_presumed) && k < found.at[i].list->n; k++) {
-            const struct pattern *p = &found.at[i].list->at[k];
-            struct acl_decision own = { .is_allowed = false };
-            weigh(p, query->operation, &own);
-            if (!own.is_allowed) continue;
-            own = decide(&found, query->operation, p->name, p->rules->binding->pattern_type);
-            if (own.is_allowed) decision = own;
-        }
-    }
-    candidates_close(&found);
-    return decision;
-}
-
-struct acl_decision acl_set_decide_every(const struct acl_set *set, const struct acl_query *query)
-{
-    struct candidates found;
-    find_candidates(set, query, &found);
-    struct acl_decision decision =
-        decide(&found, query->operation, slice_of_text(""), ACL_PATTERN_PREFIXED);
-    for (size_t i = 0; i < found.n; i++) {
-        for (size_t k = 0; decision.is_allowed && k < found.at[i].list->n; k++) {
-            const struct pattern *p = &found.at[i].list->at[k];
-            struct acl_decision there = decision;
-            weigh(p, query->operation, &there);
-            if (!there.is_allowed && found.at[i].relation == RELATION_POSSIBLE)
-                there = decide(&found, query->operation, p->name, p->rules->binding->pattern_type);
-            if (!there.is_allowed) decision = there;
-        }
-    }
-    candidates_close(&found);
-    return decision;
-}
-
-/* Among the Allows of `query` and the Denies of `other` that apply to such a resource, the narrowest
- * has a pattern that stands for such a resource too. So it suffices to try those patterns. */
-struct acl_decision acl_set_decide_wherever(const struct acl_set *set,
-                                            const struct acl_query *query,
-                                            const struct acl_query *other)
-{
-    struct candidates found[2];
-    struct acl_decision decision = { .is_allowed = true };
-    find_candidates(set, query, &found[0]);
-    find_candidates(set, other, &found[1]);
-    for (const struct candidates *of = found; of < found + 2; of++) {
-        for (size_t i = 0; i < of->n; i++) {
-            for (size_t k = 0; decision.is_allowed && k < of->at[i].list->n; k++) {
-                const struct pattern *p = &of->at[i].list->at[k];
-                struct acl_decision own = { .is_allowed = false };
-                weigh(p, query->operation, &own);
-                if (own.rule == NULL || own.is_allowed != (of == found)) continue;
-                bool is_wildcard = p == of->at[i].list->wildcard;
-                struct slice name = is_wildcard ? slice_of_text("") : p->name;
-                enum acl_pattern_type meaning =
-                    is_wildcard ? ACL_PATTERN_PREFIXED : p->rules->binding->pattern_type;
-                if (decide(&found[0], query->operation, name, meaning).is_allowed)
-                    decision = decide(&found[1], query->operation, name, meaning);
-            }
-        }
-    }
-    candidates_close(&found[0]);
-    candidates_close(&found[1]);
-    return decision;
 }
