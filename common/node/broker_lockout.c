@@ -2,6 +2,7 @@
 
 #include "common/config/shared_options.h"
 #include "common/rpc/service.h"
+#include "common/security/authorizer.h"
 
 struct votes {
     size_t brokers, denials;

@@ -1,4 +1,4 @@
-/* Names, validation and filters of ACL bindings. The index is in acl_set.c. */
+/* Names, validation and filters of ACL bindings. The index is in acl_index.h. */
 #include "common/security/acl.h"
 
 #include <arpa/inet.h>

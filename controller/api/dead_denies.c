@@ -6,6 +6,7 @@
 #include "common/rpc/service.h"
 #include "common/security/access.h"
 #include "common/security/dead_rule.h"
+#include "common/security/deny_match.h"
 #include "common/security/distinguished_name.h"
 #include "common/security/subject_topic.h"
 #include "controller/reconcile/broker_rules.h"
@@ -84,6 +85,17 @@ static bool needs_dropped_attributes(const struct acl_set *acls, const struct ac
            (name.n == 0 || (acl_set_names(acls, name, acl) && !acl_set_has_password(acls, name)));
 }
 
+static bool spells_super_user(const struct config_principals *super_users, struct slice denied,
+                              struct err *why)
+{
+    for (size_t i = 0; i < super_users->count; i++) {
+        if (deny_match(denied, slice_of_text(super_users->item[i])) != DENY_CERTAIN) continue;
+        err_set(why, "%s is in super_users, to which no ACL applies", super_users->item[i]);
+        return true;
+    }
+    return false;
+}
+
 bool dead_denies_doubt(struct controller *c, const struct acl_binding *acl, struct err *why)
 {
     const struct acl_set *acls = c->access != NULL ? access_acls(c->access) : NULL;
@@ -94,9 +106,11 @@ bool dead_denies_doubt(struct controller *c, const struct acl_binding *acl, stru
         acl_set_names(acls, acl->principal, NULL) || acl_set_has_password(acls, acl->principal);
     if (acl->permission != ACL_PERMISSION_DENY) return false;
     if (is_known) open.principal = slice_of_text(ACL_ANY_USER);
+    const struct config_security *config = c->node.security_config;
+    bool drops_attributes = config->tls.principal != CONFIG_TLS_PRINCIPAL_DN;
     if (!dead_rule_doubts_deny(&open, why) &&
-        (is_known || c->node.security_config->tls.principal == CONFIG_TLS_PRINCIPAL_DN ||
-         !needs_dropped_attributes(acls, acl, why)))
+        !spells_super_user(&config->super_users, open.principal, why) &&
+        !(drops_attributes && !is_known && needs_dropped_attributes(acls, acl, why)))
         return false;
     char text[ACL_BINDING_TEXT_SIZE];
     acl_binding_text(acl, text);

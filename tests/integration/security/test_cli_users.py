@@ -228,6 +228,8 @@ def test_a_deny_for_a_super_user_is_refused_and_explain_follows_the_options(tmp_
         eventually("the broker has reported", lambda: cluster.ask("acl", "explain", "root", *rule)[0]["is_allowed"])
         done = cluster.run("acl", "add", "root", "--deny", *rule)
         assert done.returncode == 1 and "super_users" in done.stderr
+        assert "User:root is in super_users" in cluster.run("acl", "add", "Root", "--deny", *rule).stderr
+        cluster.flotilla("acl", "add", "root@partner.com", "--deny", *rule)
         cluster.flotilla("acl", "add", "*", *rule)
         assert [cluster.ask("acl", "explain", user, *rule)[0]["is_allowed"] for user in ("ann", "Eve")] == [True, False]
 

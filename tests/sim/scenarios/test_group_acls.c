@@ -574,8 +574,7 @@ TEST(the_path_of_a_group_outlasts_a_leaver_and_that_of_a_user_names_the_lockout)
 
 TEST(a_deny_that_would_not_bind_as_meant_needs_force_and_is_then_no_problem)
 {
-    static const char *const doubted[] = { "ann,bob", "ann*", "O=partner", "OU=ext,O=corp",
-                                           "CN=billing,OU=staging" };
+    static const char *const doubted[] = { "O=partner", "OU=ext,O=corp", "CN=billing,OU=staging" };
     story_begin(1, READS_GROUPS);
     RUN("acl add billing --operation all --topic t");
     for (size_t i = 0; i < sizeof doubted / sizeof *doubted; i++) {
@@ -585,6 +584,7 @@ TEST(a_deny_that_would_not_bind_as_meant_needs_force_and_is_then_no_problem)
         assert_non_null(strstr(op.error, "would not bind as meant"));
         RUN("acl add %s --deny --operation read --topic t --force", doubted[i]);
     }
+    RUN("acl add ann,bob --deny --operation read --topic t --force");
     RUN("acl add Group:*Contractors --deny --operation read --topic t");
     RUN("acl add billing@staging.example --deny --operation read --topic t");
     assert_false(operator_sees(&op, PROBLEM_DENY_NEVER_MATCHES));

@@ -110,7 +110,7 @@ static void store_at_source(void *arg)
 
 TEST(a_deny_that_never_matches_is_refused_and_a_copied_one_fails_the_check)
 {
-    static const char rule[] = "user:ann --deny --operation read --topic t";
+    static const char rule[] = "User:ann --deny --operation read --topic t*";
     const struct flotilla_opts opts = { .controllers = 1,
                                         .brokers = 3,
                                         .broker_sets = { "authorization=audit" } };
@@ -121,14 +121,14 @@ TEST(a_deny_that_never_matches_is_refused_and_a_copied_one_fails_the_check)
     assert_non_null(strstr(there.error, "would never match"));
     assert_false(operator_sees(&here, PROBLEM_DENY_NEVER_MATCHES));
 
-    struct acl_binding acl = { ACL_RESOURCE_TOPIC,        slice_of_text("t"), ACL_PATTERN_LITERAL,
-                               slice_of_text("user:ann"), slice_of_text("*"), ACL_OP_READ,
+    struct acl_binding acl = { ACL_RESOURCE_TOPIC,        slice_of_text("t*"), ACL_PATTERN_LITERAL,
+                               slice_of_text("User:ann"), slice_of_text("*"),  ACL_OP_READ,
                                ACL_PERMISSION_DENY };
     struct stored_earlier x = { .row = access_acl_to_row(&acl) };
     sim_process_call(flotilla_process(t.source.f, CONTROLLER(1)), store_at_source, &x);
     start_mirror("", "");
     assert_true(operator_awaits(&here, PROBLEM_DENY_NEVER_MATCHES));
-    assert_true(is_marked("acl list user:ann -o json"));
+    assert_true(is_marked("acl list User:ann -o json"));
     assert_int_equal(operator_runs(&here, "cluster status --check"), 1);
 
     assert_int_equal(operator_runs(&there, "acl delete %s --yes", rule), 0);
