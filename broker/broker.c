@@ -1,6 +1,7 @@
 /* Birth in the order of dependence, as broker.h has it; every step says why it cannot.
  * The end                                           what if it hangs
- * 1 broker_stop      the agent says so and ends     its own short deadline
+ * 0 broker_stop      running jobs are acknowledged  share_handover.c passes their locks on
+ * 1 on_handed_over   the agent says so and ends     its own short deadline
  * 2 on_agent_closed  its clients of the controllers -
  * 3 on_client_closed node_close: leaderships away   TRANSFER_MS in all
  * 4 on_replicas_closed  partitions answer what waits; until now changes of topics were passed on
@@ -57,6 +58,7 @@
 
 enum { TRANSFER_MS = 3000, TICK_MS = 100 };
 
+static void on_handed_over(void *arg);
 static void on_agent_closed(void *arg);
 static void on_client_closed(void *arg);
 static void on_poll_client_closed(void *arg);
@@ -616,6 +618,12 @@ void broker_stop(struct broker *b, void (*on_stopped)(void *arg), void *arg)
     silent_brokers_stop(b->silent_brokers);
     host_decline_leadership(b->node.host);
     compactor_stop(b->compactor);
+    if (share_service_hand_over(b->shares, on_handed_over, b)) on_handed_over(b);
+}
+
+static void on_handed_over(void *arg)
+{
+    struct broker *b = arg;
     agent_close(b->agent, on_agent_closed, b);
 }
 

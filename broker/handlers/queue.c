@@ -225,7 +225,6 @@ static struct share_budget budget_of(const struct queue_call *c)
     bool has_room = fetch_budget_admits(&memory, MIB(1));
     return (struct share_budget){ .records = quota_bytes > 0 ? c->q.max_records : 0,
                                   .bytes = bytes < quota_bytes ? bytes : quota_bytes,
-                                  .is_record_limit_strict = true,
                                   .may_read_disk = has_room,
                                   .may_download = has_room };
 }

@@ -122,6 +122,12 @@ void *partition_extension_attach(struct partition *p, enum extension_kind kind)
     return state;
 }
 
+bool partition_hand_over(struct partition *p, enum handover_step step)
+{
+    return !is_leading(p, EXTENSION_SHARE) ||
+           type_of(p, EXTENSION_SHARE)->hand_over(p->extensions[EXTENSION_SHARE], step);
+}
+
 void extensions_applied(struct partition *p)
 {
     for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) {

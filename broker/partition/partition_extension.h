@@ -26,6 +26,9 @@ enum section_tag {
     SECTION_TRAILER = SECTIONS_N,
 };
 
+enum handover_step { HANDOVER_PREPARE, HANDOVER_CANCEL };
+enum { HANDOVER_POLL_MS = 50 };
+
 /* The functions marked "optional" may be NULL. */
 struct extension_type {
     enum entry_type entry_type; /* of its own entries, if it has `apply_entry` */
@@ -90,6 +93,8 @@ struct extension_type {
 
     const struct remote_log *remote_log;       /* only for EXTENSION_TIERING */
     const struct queue_readers *queue_readers; /* only for EXTENSION_SHARE; see partition_queue.h */
+    /* Only for EXTENSION_SHARE, between lead and resign: the result of partition_hand_over. */
+    bool (*hand_over)(void *state, enum handover_step step);
 };
 
 /* Call it before the shard's first partition is created. `owner` is passed to `create`. */
@@ -110,6 +115,11 @@ enum status partition_propose(struct partition *p, enum extension_kind kind, str
 /* Appends a control batch of one record and no producer. A low disk admits it. The results are those of
  * replica_propose, and DENIED unless the partition is writable. */
 enum status partition_propose_control(struct partition *p, struct buf *take_batch);
+
+/* Before a planned transfer of the leadership, repeat HANDOVER_PREPARE every HANDOVER_POLL_MS until
+ * it returns true. If no transfer follows, the partition resumes by itself after a few seconds, and
+ * at once after HANDOVER_CANCEL. */
+bool partition_hand_over(struct partition *p, enum handover_step step);
 
 /* Sets what partition_forward_wait returns. The next heartbeat reports it. */
 void partition_set_forward_wait(struct partition *p, enum forward_wait wait);

@@ -137,13 +137,15 @@ static void finish_without_dead_letters(struct share_delivery *d)
     bool keeps_exhausted = share_delivery_keeps_exhausted(d);
     /* Kept records can wait for days, so the window is not searched after every entry. */
     if (keeps_exhausted && env_timer_is_running(&d->owner->dead_letter_timer)) return;
-    int64_t limit = share_delivery_limit(d, share_config(d));
+    const struct group_config *config = share_config(d);
+    int64_t limit = share_delivery_limit(d, config);
+    bool retries_rejected = config->is_delivery_limit_set && config->delivery_count_limit < 0;
     for (size_t i = 0; i < d->window.n; i++) {
         struct share_record *r = &d->window.records[i];
         if (r->phase != SHARE_ARCHIVING || r->is_moving) continue;
         bool has_failed = r->failed_deliveries >= limit || r->is_rejected;
         if (has_failed && share_delivery_try_discard(d, r)) continue;
-        if (!has_failed || share_config(d)->delivery_count_limit < 0) share_delivery_requeue(d, r);
+        if (!has_failed || retries_rejected) share_delivery_requeue(d, r);
     }
 }
 

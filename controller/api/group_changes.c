@@ -1,8 +1,12 @@
 #include "controller/api/group_changes.h"
 
+#include "common/base/queue_names.h"
 #include "common/base/repeats.h"
 #include "common/config/group.h"
 #include "controller/state/group_configs.h"
+
+#define DEAD_LETTER_TOPIC "errors.deadletterqueue.topic.name"
+#define DEAD_LETTER_COPY "errors.deadletterqueue.copy.record.enable"
 
 enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
 
@@ -61,6 +65,27 @@ static struct admin_outcome check_id(struct admin_call *c, struct store *store, 
     return admin_fine();
 }
 
+static bool has_value(const struct config_entry_array *entries, const char *name)
+{
+    for (uint32_t i = 0; i < entries->n; i++)
+        if (slice_equal_text(entries->at[i].name, name)) return entries->at[i].value.n > 0;
+    return false;
+}
+
+/* A dead letter without its record loses the job when the original expires. The setting is stored,
+ * and is no default, so that older paths reveal no more than their owners chose. The dead letters of
+ * an SQS queue are always copies. */
+static void copy_on_new_path(const struct incremental_alter_configs_resource *asked,
+                             const struct config_entry_array *before,
+                             struct config_entry_array *out)
+{
+    struct slice copy = slice_of_text(DEAD_LETTER_COPY);
+    if (has_value(out, DEAD_LETTER_TOPIC) && !has_value(before, DEAD_LETTER_TOPIC) &&
+        !is_named(asked, copy) && !has_value(before, DEAD_LETTER_COPY) &&
+        queue_name_before(asked->name, SQS_GROUP_SUFFIX).n == 0)
+        out->at[out->n++] = (struct config_entry){ copy, slice_of_text("true") };
+}
+
 struct admin_outcome group_changes_check(struct admin_call *c,
                                          const struct incremental_alter_configs_resource *asked,
                                          bool is_whole, struct config_entry_array *out)
@@ -71,7 +96,7 @@ struct admin_outcome group_changes_check(struct admin_call *c,
     struct admin_outcome o = check_id(c, store, asked->name);
     if (o.code != 0) return o;
     if (group_configs_of(store, c->arena, asked->name, &before) != STATUS_OK ||
-        !config_entry_array_init(out, c->arena, asked->configs.n + before.n) ||
+        !config_entry_array_init(out, c->arena, asked->configs.n + before.n + 1) ||
         !repeats_find(&names, c->arena, NAMES_OF(asked->configs, name)))
         return admin_out_of_memory();
     out->n = 0;
@@ -81,13 +106,16 @@ struct admin_outcome group_changes_check(struct admin_call *c,
         o = add_change(c, &asked->configs.at[i], out);
         if (o.code != 0) return o;
     }
+    copy_on_new_path(asked, &before, out);
 
     struct group_config config = group_config_default();
     for (uint32_t i = 0; i < out->n; i++)
         group_config_apply(&config, out->at[i].name, out->at[i].value);
     for (uint32_t i = 0; i < before.n; i++) {
         if (is_named(asked, before.at[i].name)) continue;
-        if (is_whole)
+        bool belongs_to_path = slice_equal_text(before.at[i].name, DEAD_LETTER_COPY) &&
+                               has_value(out, DEAD_LETTER_TOPIC);
+        if (is_whole && !belongs_to_path)
             out->at[out->n++] = (struct config_entry){ before.at[i].name, SLICE_NULL };
         else
             group_config_apply(&config, before.at[i].name, before.at[i].value);

@@ -216,6 +216,7 @@ TEST(a_broker_that_has_missed_the_setting_deletes_nothing_while_it_leads_without
 
 static void exhaust_one_record(struct scene *s, struct share_member *m)
 {
+    configure(s, SETTINGS("share.delivery.count.limit", "5"));
     append(s, "a");
     while (take(m)[0] != '\0') ack(m, 0, "L");
     assert_int_equal(settled_start(s, 0), 0);
@@ -375,7 +376,8 @@ static void open_an_intent(struct scene *s)
     struct share_member a = member_of(s, "a");
     RUN("topic create dlq.t --partitions 1 --wait --config " TOPIC_QUEUE_RETENTION "=true "
         "--config retention.bytes=1 --config errors.deadletterqueue.group.enable=true");
-    configure(s, SETTINGS("errors.deadletterqueue.topic.name", "dlq.t"));
+    configure(s, SETTINGS("errors.deadletterqueue.topic.name", "dlq.t",
+                          "errors.deadletterqueue.copy.record.enable", "false"));
     append(s, "ab");
     take(&a);
     ack(&a, 0, "R");
@@ -598,6 +600,7 @@ TEST(an_open_transaction_keeps_the_finished_records_that_follow_it)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
+    configure(s, SETTINGS("share.isolation.level", "read_uncommitted"));
     set(s, "retention.bytes", "4000");
     find_coordinator(s, 1, "open");
     struct producer open = producer_new(s, "open", KIP890);

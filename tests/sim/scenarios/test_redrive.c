@@ -519,7 +519,8 @@ TEST(a_dead_letter_that_cannot_return_stays_and_blocks_no_other)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
-    configure(s, SETTINGS("errors.deadletterqueue.topic.name", "dlq.t"));
+    configure(s, SETTINGS("errors.deadletterqueue.topic.name", "dlq.t",
+                          "errors.deadletterqueue.copy.record.enable", "false"));
     reject_new(s, &a, 0, "a");
     configure(s, SETTINGS("errors.deadletterqueue.copy.record.enable", "true"));
     reject_new(s, &a, 1, "b");
