@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 
 enum { START_LATEST = -1, START_EARLIEST = -2 };
+enum { TIMESTAMP_EARLIEST_IF_UNREAD = -2 };
 
 struct partition_call {
     struct leader_call call;
@@ -36,6 +37,8 @@ static void set_default_start(const struct share_calls_opts *opts, struct share_
     call->start_offset = config->offset_reset == SHARE_RESET_LATEST ? START_LATEST : START_EARLIEST;
     if (config->offset_reset == SHARE_RESET_BY_DURATION && since_ms > 0)
         call->start_timestamp_ms = since_ms;
+    if (!config->is_offset_reset_set && call->action == SHARE_ACTION_INITIALIZE)
+        call->start_timestamp_ms = TIMESTAMP_EARLIEST_IF_UNREAD;
 }
 
 static struct share_call call_of(const struct share_calls_opts *opts, const struct share_topic *t,

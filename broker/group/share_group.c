@@ -262,10 +262,16 @@ void share_group_refresh(struct share_group *g)
         return;
     if (!share_topics_check(&g->topics, cluster) || share_now_ms(g) < g->no_new_topics_until_ms)
         return;
+    /* A topic that appears under an unchanged subscription has no history to skip. */
+    bool starts_at_beginning =
+        !g->members.has_new_topic && !cluster_group_config(cluster, g->id)->is_offset_reset_set;
     for (const struct share_subscribed *s = NULL;
          (s = share_members_next_topic(&g->members, s)) != NULL;) {
         const struct cluster_topic *t = cluster_topic_by_name(cluster, s->name);
-        if (t != NULL && !t->is_internal) share_group_use_topic(g, t);
+        if (t == NULL || t->is_internal) continue;
+        if (starts_at_beginning && share_topics_find(&g->topics, s->name) == NULL)
+            share_topics_open_queue(&g->topics, cluster, t, 0);
+        share_group_use_topic(g, t);
     }
     g->refreshed_metadata = cluster_version(cluster);
     g->refreshed_topics = g->topics.ready_version;

@@ -165,28 +165,43 @@ static void on_commit_ended(struct share_commit *commit, enum status result)
     if (--sr->commits_running == 0) env_defer(sr->broker->env, &sr->resume, sr->on_committed);
 }
 
-static void acknowledge(struct share_part *part, uint64_t holder_id)
+static void add_to_sum(struct share_acks acks, struct share_pace_acks *sum)
+{
+    sum->accepted += share_acks_count(acks, SHARE_ACK_ACCEPT);
+    sum->failed +=
+        share_acks_count(acks, SHARE_ACK_RELEASE) + share_acks_count(acks, SHARE_ACK_REJECT);
+    sum->has_renewed |= share_acks_count(acks, SHARE_ACK_RENEW) > 0;
+}
+
+static void acknowledge(struct share_part *part, uint64_t holder_id, struct share_pace_acks *sum)
 {
     struct target t;
     struct share_delivery *d = share_part_find(part, &t, &part->ack_error);
     const char *fault = share_acks_fault(part->acks, part->owner->may_renew);
     if (fault != NULL && t.error != KAFKA_TOPIC_AUTHORIZATION_FAILED)
         part->ack_error = (struct share_error){ KAFKA_INVALID_REQUEST, fault };
+    if (fault == NULL) add_to_sum(part->acks, sum);
     if (part->ack_error.code != KAFKA_NONE) return;
     part->commit.cb = on_commit_ended;
     struct share_ack_result result = share_acknowledge(d, holder_id, part->acks, &part->commit);
     part->ack_error = (struct share_error){ result.error, result.message };
     part->is_committing = result.is_committing;
     part->owner->commits_running += result.is_committing;
+    sum->is_late |= result.error != KAFKA_NONE;
 }
 
 void share_request_acknowledge(struct share_request *sr, struct share_session *session)
 {
+    struct share_pace_acks sum = { 0 };
     for (size_t i = 0; i < sr->parts_n; i++) {
         struct share_part *part = &sr->parts[i];
         if (part->acks.n > 0 && part->ack_error.code == KAFKA_NONE)
-            acknowledge(part, session->holder_id);
+            acknowledge(part, session->holder_id, &sum);
     }
+    if (sr->has_acks)
+        share_pace_acknowledge(&session->pace,
+                               cluster_group_config(sr->broker->cluster, sr->group_id), sum,
+                               env_now_ms(sr->broker->env));
     if (sr->epoch == SHARE_EPOCH_CLOSE)
         share_sessions_end(share_service_sessions(sr->broker->shares), session,
                            SHARE_SESSION_CLOSED);

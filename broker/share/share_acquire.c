@@ -23,6 +23,7 @@
 enum { CHUNKS_PER_CALL_MAX = 16 };
 /* How far a lease in a FIFO queue looks for further records of its first new group. */
 enum { LOOKAHEAD_RECORDS = 100 };
+enum { FIRST_ATTEMPT_ALONE = 5 };
 
 struct acquisition {
     struct share_delivery *delivery;
@@ -48,12 +49,18 @@ void share_acquired_close(struct share_acquired *a)
     *a = (struct share_acquired){ 0 };
 }
 
-static int64_t readable_end_offset(const struct share_delivery *d,
-                                   const struct partition_facts *facts,
+int64_t share_acquired_records(const struct share_acquired *a)
+{
+    int64_t records = 0;
+    for (size_t i = 0; i < a->ranges_n; i++)
+        records += a->ranges[i].last_offset - a->ranges[i].first_offset + 1;
+    return records;
+}
+
+static int64_t readable_end_offset(const struct partition_facts *facts,
                                    const struct group_config *config)
 {
-    return (int64_t)(share_is_read_committed(d, config) ? facts->last_stable_offset
-                                                        : facts->high_watermark);
+    return (int64_t)(config->is_read_committed ? facts->last_stable_offset : facts->high_watermark);
 }
 
 static bool has_free_lock(const struct share_window *w, const struct group_config *config)
@@ -76,7 +83,7 @@ int64_t share_delivery_work(const struct share_delivery *d)
     struct partition_facts facts;
     partition_facts(d->owner->partition, &facts);
     const struct share_window *w = &d->window;
-    int64_t end_offset = readable_end_offset(d, &facts, share_config(d));
+    int64_t end_offset = readable_end_offset(&facts, share_config(d));
     int64_t delayed_offset = share_delay_offset(d), ready = (int64_t)share_window_ready(w);
     /* After the delay was raised, the window can hold delayed records. */
     if (delayed_offset < w->end_offset && !share_window_has_fresh_below(w, delayed_offset))
@@ -102,7 +109,7 @@ static bool read_at(struct acquisition *a, int64_t offset, bool wants_keys)
         (c->has_keys || !wants_keys))
         return true;
     struct share_read read = { .offset = offset,
-                               .is_read_committed = share_is_read_committed(a->delivery, a->config),
+                               .is_read_committed = a->config->is_read_committed,
                                .wants_keys = wants_keys,
                                .may_read_disk = a->budget->may_read_disk,
                                .may_download = a->budget->may_download };
@@ -147,7 +154,7 @@ static bool is_last_batch(const struct share_acquired *out, struct piece batch)
 static bool budget_admits(const struct acquisition *a, struct piece batch)
 {
     const struct share_budget *budget = a->budget;
-    if (is_last_batch(a->out, batch)) return budget->records > 0 || !budget->is_record_limit_strict;
+    if (is_last_batch(a->out, batch)) return budget->records > -budget->excess_records;
     return budget->records > 0 && (!budget->has_records || (int64_t)batch.slice.n <= budget->bytes);
 }
 
@@ -207,6 +214,15 @@ static void deliver(struct acquisition *a, struct share_record *r, struct piece 
 
 /* ---- steps: each returns whether another may follow ---- */
 
+/* If such a record crashes its consumer once more, no other record fails with it. */
+static bool goes_alone(const struct acquisition *a, const struct share_record *r)
+{
+    int16_t attempt = share_record_next_count(r);
+    return !is_lease(a) && attempt > 1 &&
+           (attempt >= FIRST_ATTEMPT_ALONE ||
+            attempt == share_delivery_limit(a->delivery, a->config));
+}
+
 static bool step_retry(struct acquisition *a, struct share_record *r)
 {
     int64_t limit = share_delivery_limit(a->delivery, a->config);
@@ -221,17 +237,16 @@ static bool step_retry(struct acquisition *a, struct share_record *r)
         share_delivery_finish(a->delivery, r);
         return true;
     }
-    /* If it crashes its consumer once more, no other record loses an attempt. */
-    bool goes_alone = !is_lease(a) && r->failed_deliveries > 0 && r->failed_deliveries + 1 == limit;
+    bool is_alone = goes_alone(a, r);
     struct piece batch = a->chunk->batches[span->batch];
-    if (!budget_admits(a, batch) || (goes_alone && a->budget->has_records)) return false;
+    if (!budget_admits(a, batch) || (is_alone && a->budget->has_records)) return false;
     if (r->failed_deliveries > 0) {
         a->retries++;
         a->last_retry_offset = r->offset;
     }
     deliver(a, r, batch);
-    if (goes_alone) a->budget->records = 0;
-    return !goes_alone;
+    if (is_alone) a->budget->records = 0;
+    return !is_alone;
 }
 
 static bool step_new(struct acquisition *a)
@@ -307,6 +322,7 @@ static int64_t retry_quota(const struct acquisition *a, int64_t fresh)
     int64_t wanted = a->budget->records, excess = a->delivery->retry_excess;
     int64_t locks = a->config->max_record_locks - (int64_t)a->window->counts[SHARE_ACQUIRED];
     if (fresh == 0) return INT64_MAX;
+    if (excess > 1 && !is_lease(a)) return 0; /* a retry that goes alone takes the whole request */
     if (!is_lease(a) && locks < wanted) wanted = locks;
     int64_t half = excess > 1 ? 0 : (wanted + 1 - excess) / 2;
     return wanted - fresh > half ? wanted - fresh : half;
@@ -329,9 +345,7 @@ static void deliver_fairly(struct acquisition *a)
         deliver_from(a, d->next_retry_offset, INT64_MAX);
         if (a->out->ranges_n == 0 && a->status == STATUS_OK) deliver_from(a, 0, INT64_MAX);
     }
-    int64_t delivered = 0;
-    for (size_t i = 0; i < a->out->ranges_n; i++)
-        delivered += a->out->ranges[i].last_offset - a->out->ranges[i].first_offset + 1;
+    int64_t delivered = share_acquired_records(a->out);
     d->retry_excess += a->retries - (delivered - a->retries);
     bool is_unreadable =
         a->status != STATUS_OK && a->status != STATUS_NOT_READY && a->status != STATUS_BUSY;
@@ -492,7 +506,7 @@ enum status share_acquire_with(struct share_delivery *d, const struct share_hold
         .budget = budget,
         .out = out,
         .log_start_offset = (int64_t)facts.log_start_offset,
-        .readable_end_offset = readable_end_offset(d, &facts, config),
+        .readable_end_offset = readable_end_offset(&facts, config),
         .delayed_offset = share_delay_offset(d),
         .is_fifo = share_is_fifo(d),
         .room = share_delivery_room(d),
@@ -517,6 +531,7 @@ enum status share_acquire_with(struct share_delivery *d, const struct share_hold
 enum status share_acquire(struct share_delivery *d, uint64_t holder_id, struct share_budget *budget,
                           struct share_acquired *out)
 {
+    if (share_handover_is_running(d->owner)) return STATUS_OK;
     struct share_hold lock = share_lock_now(d, holder_id);
     return share_acquire_with(d, &lock, budget, out);
 }
@@ -535,7 +550,7 @@ void share_delivery_skip_markers(struct share_delivery *d)
     struct acquisition a = { .delivery = d,
                              .config = share_config(d),
                              .budget = &(struct share_budget){ .may_read_disk = true } };
-    int64_t offset = d->window.end_offset, end_offset = readable_end_offset(d, &facts, a.config);
+    int64_t offset = d->window.end_offset, end_offset = readable_end_offset(&facts, a.config);
     while (offset < end_offset && offset >= d->seen_record_end && read_at(&a, offset, false)) {
         const struct share_span *span = share_chunk_span_from(a.chunk, offset);
         /* An idle group may be about to replace the one that these records were redriven to. */

@@ -1,6 +1,7 @@
 /* Serves the calls of the group coordinator and of ShareRecords at a partition's leader.
  *
- * 1. If the group is to start at a time, find that offset in the log.
+ * 1. If the group is to start at a time, find that offset in the log. If it sets no start, find out
+ *    whether another group has read the topic.
  * 2. Write the change, and wait until it is applied.
  * 3. Reply with the group's state.
  *
@@ -12,10 +13,12 @@
 #include "broker/partition/partition_queue.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
+#include "broker/share/share_readers.h"
 #include "common/base/feature_level.h"
 #include "proto/gen/share_calls.h"
 
 enum { START_LATEST = -1 };
+enum { TIMESTAMP_EARLIEST_IF_UNREAD = -2 };
 
 struct served_call {
     struct share_service *service;
@@ -26,6 +29,7 @@ struct served_call {
     struct share_call request;
     struct share_reply reply;
     struct partition_find find;
+    struct share_readers readers;
     struct share_commit commit;
 };
 
@@ -300,6 +304,29 @@ static void on_found(struct partition_find *find, enum status result)
         call_end(c, LEADER_REPLY_RETRY);
 }
 
+static void on_readers(struct share_readers *readers, enum status result)
+{
+    struct served_call *c = CONTAINER_OF(readers, struct served_call, readers);
+    if (result == STATUS_OK || result == STATUS_NOT_FOUND)
+        replace_state(c, result == STATUS_OK ? c->request.start_offset : 0);
+    else
+        call_end(c, LEADER_REPLY_RETRY);
+}
+
+static void start_at_beginning_if_unread(struct served_call *c)
+{
+    uint64_t end_offset = partition_high_watermark(c->partition);
+    c->request.start_offset = (int64_t)end_offset;
+    c->readers = (struct share_readers){ .service = c->service,
+                                         .partition = c->partition,
+                                         .cb = on_readers };
+    if (end_offset <= partition_next_log_start(c->partition) ||
+        partition_may_be_queue(c->partition) || share_readers_include_share_group(c->partition))
+        replace_state(c, c->request.start_offset);
+    else if (!share_readers_start(&c->readers))
+        call_end(c, LEADER_REPLY_RETRY);
+}
+
 static void serve_replacement(struct served_call *c)
 {
     int64_t timestamp_ms = c->request.start_timestamp_ms;
@@ -309,6 +336,8 @@ static void serve_replacement(struct served_call *c)
                share_is_queue_group(c->partition, c->request.group_id)) {
         replace_state(c,
                       0); /* a share consumer that comes first must not skip the queue's messages */
+    } else if (timestamp_ms == TIMESTAMP_EARLIEST_IF_UNREAD) {
+        start_at_beginning_if_unread(c);
     } else if (timestamp_ms < 0 || c->request.action == SHARE_ACTION_DELETE) {
         replace_state(c, c->request.start_offset);
     } else {

@@ -14,6 +14,11 @@
 
 static void on_timer(struct env_timer *t);
 
+bool share_delivery_is_new(const struct share_delivery *d)
+{
+    return env_now_ms(share_env(d)) < d->new_until_ms;
+}
+
 /* ---- waking ---- */
 
 bool share_delivery_is_downloading(const struct share_delivery *d)
@@ -120,13 +125,6 @@ void share_delivery_skip_to(struct share_delivery *d, int64_t end_offset)
     d->window.end_offset = end_offset;
 }
 
-/* A group that reads its own dead-letter topic has asked to keep failed records there. */
-static bool has_failure_policy(const struct share_delivery *d, const struct group_config *config)
-{
-    return config->dead_letter_topic[0] != '\0' ? share_has_dead_letter_topic(d)
-                                                : config->is_delivery_limit_set;
-}
-
 static bool is_queue(const struct share_delivery *d)
 {
     const struct partition *p = d->owner->partition;
@@ -172,10 +170,10 @@ void share_delivery_archive(struct share_delivery *d, struct share_record *r,
     write_record(d, r, (struct share_range){ .outcome = why, .delivery_count = delivery_count });
 }
 
-/* As in SQS, a queue retries without end unless the operator has asked for a limit. */
+/* The group of an SQS queue that is its own dead-letter queue has asked to keep failed records there. */
 int64_t share_delivery_limit(const struct share_delivery *d, const struct group_config *config)
 {
-    bool keeps_all = !has_failure_policy(d, config) &&
+    bool keeps_all = config->dead_letter_topic[0] != '\0' && !share_has_dead_letter_topic(d) &&
                      share_is_queue_group(d->owner->partition, d->state->group_id);
     return keeps_all || config->delivery_count_limit < 0 ? INT64_MAX : config->delivery_count_limit;
 }
@@ -400,7 +398,7 @@ void share_delivery_release(struct share_delivery *d, uint64_t holder_id,
     for (size_t i = 0; i < d->window.n; i++) {
         struct share_record *r = &d->window.records[i];
         if (!is_held_by(r, holder_id)) continue;
-        if (r->is_durable && how != SHARE_SESSION_CLOSED) {
+        if (r->is_durable && now.config->has_durable_locks && how != SHARE_SESSION_CLOSED) {
             share_hold_detach(d, r);
             continue;
         }
@@ -451,12 +449,24 @@ static enum share_ack_type type_at(const struct share_ack *ack, int64_t offset)
     return (enum share_ack_type)ack->types.at[ack->types.n == 1 ? 0 : offset - ack->first_offset];
 }
 
+static int64_t count_of(const struct share_ack *ack, enum share_ack_type type)
+{
+    int64_t n = 0;
+    for (uint32_t i = 0; i < ack->types.n; i++) n += ack->types.at[i] == (int8_t)type;
+    return ack->types.n == 1 ? n * (ack->last_offset - ack->first_offset + 1) : n;
+}
+
+int64_t share_acks_count(struct share_acks acks, enum share_ack_type type)
+{
+    int64_t n = 0; /* the ranges do not overlap, so it cannot overflow */
+    for (size_t i = 0; i < acks.n; i++) n += count_of(&acks.at[i], type);
+    return n < SHARE_UNFINISHED_MAX ? n : SHARE_UNFINISHED_MAX;
+}
+
 /* Gaps may name offsets that the broker has archived by itself. */
 static int64_t records_named(const struct share_ack *ack)
 {
-    int64_t named = 0;
-    for (uint32_t i = 0; i < ack->types.n; i++) named += ack->types.at[i] != SHARE_ACK_GAP;
-    return ack->types.n == 1 ? named * (ack->last_offset - ack->first_offset + 1) : named;
+    return ack->last_offset - ack->first_offset + 1 - count_of(ack, SHARE_ACK_GAP);
 }
 
 static const char *refusal_of(const struct share_window *w, uint64_t holder_id,

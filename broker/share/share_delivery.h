@@ -16,12 +16,15 @@ struct share_delivery *share_delivery_find(const struct partition *p, struct sli
 /* Whether the group's next records are on their way from the bucket. */
 bool share_delivery_is_downloading(const struct share_delivery *d);
 
+/* Whether the group has first come to the partition within the last lock duration. */
+bool share_delivery_is_new(const struct share_delivery *d);
+
 /* ---- acquiring ---- */
 
 /* What is left for one response. Every share_acquire lowers it. */
 struct share_budget {
-    int64_t records, bytes;      /* the first batch of a response may exceed `bytes` */
-    bool is_record_limit_strict; /* otherwise `records` may be exceeded to end at a batch */
+    int64_t records, bytes; /* the first batch of a response may exceed `bytes` */
+    int64_t excess_records; /* by which `records` may be exceeded to end at a batch */
     bool may_read_disk, may_download;
     bool has_records; /* the response is not empty */
 };
@@ -44,12 +47,17 @@ struct share_acquired {
 };
 
 void share_acquired_close(struct share_acquired *a);
+int64_t share_acquired_records(const struct share_acquired *a);
 
 /* Locks records for the holder, lowest offsets first, and adds them to the empty *out. The result
  * says why it found no more. OK: the budget is used, or a watch tells when to try again. NOT_READY:
  * the same, and the log is being read. BUSY: try again soon. Otherwise the log cannot be read. */
 enum status share_acquire(struct share_delivery *d, uint64_t holder_id, struct share_budget *budget,
                           struct share_acquired *out);
+
+/* Gives the locks that share_acquire has just granted this duration, at this leader only. */
+void share_extend_locks(struct share_delivery *d, const struct share_acquired *acquired,
+                        int64_t duration_ms);
 
 /* Waits for what was just written. The commit also confirms the leadership. */
 void share_delivery_await(struct share_delivery *d, struct share_commit *commit);
@@ -82,6 +90,9 @@ struct share_acks {
 
 /* NULL if they are well formed, otherwise what is wrong. */
 const char *share_acks_fault(struct share_acks acks, bool may_renew);
+
+/* How many records the well-formed acknowledgements give this type. */
+int64_t share_acks_count(struct share_acks acks, enum share_ack_type type);
 
 struct share_ack_result {
     enum kafka_error error;

@@ -72,6 +72,20 @@ bool share_hold_grant(struct share_delivery *d, struct share_record *r,
     return true;
 }
 
+void share_extend_locks(struct share_delivery *d, const struct share_acquired *acquired,
+                        int64_t duration_ms)
+{
+    uint64_t due_ms = share_hold_now(d, SHARE_HOLD_LOCK, SHARE_NO_HOLDER, duration_ms).due_ms;
+    for (size_t i = 0; i < acquired->ranges_n; i++) {
+        const struct share_fetch_acquired *range = &acquired->ranges[i];
+        struct share_record *r = share_window_find(&d->window, range->first_offset);
+        for (int64_t offset = range->first_offset; offset <= range->last_offset; offset++, r++) {
+            ASSERT(r->offset == offset && r->phase == SHARE_ACQUIRED);
+            r->due_ms = due_ms;
+        }
+    }
+}
+
 void share_hold_restore(struct share_delivery *d, const struct share_range *range)
 {
     bool is_lease = range->outcome == SHARE_OUTCOME_LEASED;

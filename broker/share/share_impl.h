@@ -38,6 +38,9 @@ struct share_service {
     struct share_unattended unattended;
     struct metric_family *counter_families[SHARE_COUNTERS];
     uint64_t counters_version; /* of the metadata, when the counters of deleted topics last ended */
+    struct env_timer handover_timer;
+    void (*on_handed_over)(void *arg);
+    void *on_handed_over_arg;
     void (*on_closed)(void *arg);
     void *on_closed_arg;
 };
@@ -56,6 +59,8 @@ struct share_partition {
     struct share_writer writer;
     struct share_rate sent;
     struct env_timer dead_letter_timer;
+    struct env_timer handover_timer; /* members get no records while it runs */
+    uint64_t handover_due_ms;
 };
 
 /* Finds a holder's detached records. A row may outlast its hold. */
@@ -84,6 +89,7 @@ struct share_delivery {
     struct share_reader reader;
     struct share_survey survey;
     struct share_rate finished;
+    uint64_t new_until_ms; /* see share_delivery_is_new */
     uint64_t delivered_ms; /* when this leader last gave a record to a worker, or 0 */
     /* Each waiting member is in one of these lists. The first has waited longer than the second. The
      * third has those that found the log being read; all of them are woken when the read ends. */
@@ -132,14 +138,6 @@ static inline bool share_is_fifo(const struct share_delivery *d)
 {
     return partition_spec(d->owner->partition)->config.role.is_fifo &&
            share_is_queue_group(d->owner->partition, d->state->group_id);
-}
-
-/* An HTTP client cannot tell an aborted record from others. */
-static inline bool share_is_read_committed(const struct share_delivery *d,
-                                           const struct group_config *config)
-{
-    return config->is_isolation_set ? config->is_read_committed
-                                    : share_is_queue_group(d->owner->partition, d->state->group_id);
 }
 
 /* share_partition.c */
@@ -216,6 +214,13 @@ int64_t share_first_leased_ms(const struct share_delivery *d, int64_t offset, in
 
 /* share_discard.c: adds the offsets that the group has not finished */
 void share_discard_add_group(const struct share_delivery *d, struct offset_set *out);
+
+/* share_handover.c: as `hand_over` in struct extension_type */
+bool share_handover_step(void *state, enum handover_step step);
+static inline bool share_handover_is_running(const struct share_partition *sp)
+{
+    return env_timer_is_running(&sp->handover_timer);
+}
 
 /* share_polls.c */
 void share_polls_offer(struct share_delivery *d);

@@ -75,6 +75,7 @@ static void on_resign(void *state)
     struct share_partition *sp = state;
     list_remove(&sp->led_node);
     env_timer_stop(sp->service->opts.env, &sp->dead_letter_timer);
+    env_timer_stop(sp->service->opts.env, &sp->handover_timer);
     while (sp->deliveries != NULL) delivery_remove(sp, sp->deliveries);
     share_writer_abandon(&sp->writer);
     if (sp->redrive != NULL) redrive_stop(sp->redrive);
@@ -116,12 +117,18 @@ void share_partition_apply(struct share_partition *sp, const struct share_change
         share_delivery_apply(d, &change->ranges);
         return;
     }
+    bool is_new = d == NULL;
     if (d != NULL) {
         warn_of_dropped_dead_letters(d);
         delivery_remove(sp, d);
     }
     const struct share_group_state *g = share_state_find(&sp->state, change->group_id);
     if (g != NULL) delivery_add(sp, g);
+    if (g != NULL && is_new) {
+        d = share_partition_delivery(sp, g->group_id);
+        d->new_until_ms =
+            env_now_ms(share_env(d)) + (uint64_t)share_config(d)->record_lock_duration_ms;
+    }
     for (d = sp->deliveries; g == NULL && d != NULL; d = d->hh.next) forget_holes(d);
 }
 
@@ -215,4 +222,5 @@ const struct extension_type share_extension = {
     .resign = on_resign,
     .applied = on_applied,
     .queue_readers = &share_queue_readers,
+    .hand_over = share_handover_step,
 };

@@ -25,6 +25,9 @@ struct share_service_opts {
 
 /* Call it before the catalog opens a partition. */
 struct share_service *share_service_new(const struct share_service_opts *opts);
+/* Prepares every led partition for the broker's stop. Returns true if they are ready. Otherwise the
+ * callback follows when they are. */
+bool share_service_hand_over(struct share_service *s, void (*on_done)(void *arg), void *arg);
 /* Call it after catalog_end. The callback runs when no read or job is left, never from inside. */
 void share_service_close(struct share_service *s, void (*on_closed)(void *arg), void *arg);
 /* After the catalog is freed. */

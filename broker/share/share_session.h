@@ -6,6 +6,7 @@
 #ifndef FLOTILLA_BROKER_SHARE_SHARE_SESSION_H
 #define FLOTILLA_BROKER_SHARE_SHARE_SESSION_H
 
+#include "broker/share/share_pace.h"
 #include "common/base/hash_table.h"
 #include "common/base/list.h"
 #include "common/base/uuid.h"
@@ -32,6 +33,7 @@ struct share_session {
     size_t partitions_n;
     size_t first_partition; /* where the next fetch begins, so that all partitions get their turn */
     uint64_t requests;      /* that have entered it */
+    struct share_pace pace;
     /* private */
     int32_t next_epoch;
     uint64_t connection; /* the serial number of the one that sent the last request */

@@ -84,7 +84,7 @@ int64_t share_survey_oldest_age_ms(const struct share_delivery *d)
 static void forget_outdated_holes(struct share_delivery *d)
 {
     struct share_survey *s = &d->survey;
-    bool is_read_committed = share_is_read_committed(d, share_config(d));
+    bool is_read_committed = share_config(d)->is_read_committed;
     int64_t from = first_unreached_offset(d);
     /* A mirror's copy can lose records that its group has not reached, and a survey has counted. */
     uint64_t erased = partition_erased_from(d->owner->partition, (uint64_t)from);

@@ -73,7 +73,6 @@ static bool set_flag(bool *flag, const char *value, const char *off, const char 
 
 static bool set_isolation(struct group_config *c, const char *value)
 {
-    c->is_isolation_set = true;
     return set_flag(&c->is_read_committed, value, "read_uncommitted", "read_committed");
 }
 
@@ -151,6 +150,9 @@ struct row {
 
 #define DELIVERY_LIMIT "share.delivery.count.limit"
 #define DURABLE_LOCKS "share.record.lock.durable"
+#define LOCK_DURATION "share.record.lock.duration.ms"
+#define OFFSET_RESET "share.auto.offset.reset"
+#define BACKOFF "share.retry.backoff.ms"
 #define FIELD(name) .position = offsetof(struct group_config, name)
 
 /* clang-format off */
@@ -163,22 +165,25 @@ static const struct row rows[] = {
         "How long a member of a consumer protocol group (KIP-848) stays in it without a heartbeat.", SECOND_MS, HOUR_MS },
       FIELD(consumer_session_timeout_ms) },
     { { "errors.deadletterqueue.copy.record.enable", TOPIC_OPTION_BOOLEAN, "false", NULL,
-        .help = "Whether a dead letter has the key, value and headers of the original record." },
+        .help = "Whether a dead letter has the key, value and headers of the original record. "
+                "Naming a group's first dead-letter topic sets it to true, unless it is set." },
       FIELD(copies_dead_letters) },
     { { "errors.deadletterqueue.topic.name", TOPIC_OPTION_STRING, "", NULL,
         .help = "Topic that receives the records that are rejected or reach the delivery limit. If it is "
-                "empty, those records are skipped." },
+                "empty, rejected records are skipped, and there is no delivery limit unless one is set." },
       .set = set_dead_letter_topic, .expected = "a topic name that does not begin with __, or nothing" },
     { { GROUP_LAG_LIMIT, TOPIC_OPTION_LONG, "0", NULL,
         "How long a record may wait for the group before the status lists it. -1 means no limit. 0 means the "
         "brokers' group.lag.limit.ms (15 minutes), or 25 hours for a share group.", -1, INT64_MAX },
       FIELD(lag_limit_ms) },
-    { { "share.auto.offset.reset", TOPIC_OPTION_STRING, "latest", NULL,
+    { { OFFSET_RESET, TOPIC_OPTION_STRING, "latest", NULL,
         .help = "Where the group starts in a partition that it has not read before: latest, earliest, or "
-                "by_duration:PnDTnHnMn.nS for the records of that last period." },
+                "by_duration:PnDTnHnMn.nS for the records of that last period. If it is not set, a topic that "
+                "no group has read, or that is newer than the subscription, is read from its beginning." },
       .set = set_offset_reset, .expected = "latest, earliest or by_duration:PnDTnHnMn.nS" },
-    { { DELIVERY_LIMIT, TOPIC_OPTION_INT, "5", "group.share.delivery.count.limit",
-        "How often a record is delivered before it becomes a dead letter. -1 means no limit.", -1, 1000 },
+    { { DELIVERY_LIMIT, TOPIC_OPTION_INT, "-1", "group.share.delivery.count.limit",
+        "How often a record is delivered before it becomes a dead letter. -1 means no limit. With a "
+        "dead-letter topic, the default is 5.", -1, 1000 },
       FIELD(delivery_count_limit) },
     { { "share.delivery.count.on.close", TOPIC_OPTION_BOOLEAN, "true", NULL,
         .help = "Whether a delivery counts as failed if the member closes its consumer without acknowledging "
@@ -187,7 +192,7 @@ static const struct row rows[] = {
     { { "share.heartbeat.interval.ms", TOPIC_OPTION_INT, "5000", "group.share.heartbeat.interval.ms",
         "How often members send heartbeats. It must be less than share.session.timeout.ms.", 100, MINUTE_MS },
       FIELD(heartbeat_interval_ms) },
-    { { "share.isolation.level", TOPIC_OPTION_STRING, "read_uncommitted", NULL,
+    { { "share.isolation.level", TOPIC_OPTION_STRING, "read_committed", NULL,
         .help = "read_committed delivers transactional records only after their commit, and "
                 "read_uncommitted delivers all records." },
       .set = set_isolation, .expected = "read_uncommitted or read_committed" },
@@ -202,17 +207,18 @@ static const struct row rows[] = {
         .help = "Whether locks are replicated, so that they survive a change of leader and a lost connection. "
                 "The records of a member that crashes then wait until their locks expire." },
       FIELD(has_durable_locks) },
-    { { "share.record.lock.duration.ms", TOPIC_OPTION_INT, "30000", "group.share.record.lock.duration.ms",
-        "How long a member holds a record before it is delivered again, unless the member renews the lock.",
+    { { LOCK_DURATION, TOPIC_OPTION_INT, "30000", "group.share.record.lock.duration.ms",
+        "How long a member holds a record before it is delivered again, unless the member renews the lock. "
+        "If it is not set, a connected member gets this time for each record that it holds, up to five minutes.",
         SECOND_MS, INT64_C(12) * HOUR_MS },
       FIELD(record_lock_duration_ms) },
     { { "share.renew.acknowledge.enable", TOPIC_OPTION_BOOLEAN, "true", NULL,
         .help = "Whether members can renew their locks." },
       FIELD(is_renew_enabled) },
-    { { "share.retry.backoff.max.ms", TOPIC_OPTION_INT, "30000", NULL,
+    { { "share.retry.backoff.max.ms", TOPIC_OPTION_INT, "900000", NULL,
         "Longest wait before a retry. It must be at least share.retry.backoff.ms.", 0, INT64_C(7) * DAY_MS },
       FIELD(retry_backoff_max_ms) },
-    { { "share.retry.backoff.ms", TOPIC_OPTION_INT, "0", NULL,
+    { { BACKOFF, TOPIC_OPTION_INT, "1000", NULL,
         "How long a record waits after its first failed delivery. 0 retries at once.", 0, INT64_C(7) * DAY_MS },
       FIELD(retry_backoff_ms) },
     { { "share.retry.backoff.multiplier", TOPIC_OPTION_DOUBLE, "2", NULL,
@@ -330,7 +336,8 @@ struct group_config group_config_default(void)
                            slice_of_text(rows[i].option.preset));
     c.consumer_session_timeout_ms = c.consumer_heartbeat_interval_ms = 0;
     c.streams.session_timeout_ms = c.streams.heartbeat_interval_ms = 0;
-    c.is_delivery_limit_set = c.is_isolation_set = false;
+    c.is_delivery_limit_set = c.is_lock_duration_set = false;
+    c.is_offset_reset_set = c.is_backoff_set = false;
     return c;
 }
 
@@ -341,6 +348,9 @@ void group_config_apply(struct group_config *c, struct slice name, struct slice 
     if (option == NULL || group_value_parse(option, value, &parsed, NULL) != STATUS_OK) return;
     const struct row *row = row_of(option);
     c->is_delivery_limit_set |= slice_equal_text(name, DELIVERY_LIMIT);
+    c->is_lock_duration_set |= slice_equal_text(name, LOCK_DURATION);
+    c->is_offset_reset_set |= slice_equal_text(name, OFFSET_RESET);
+    c->is_backoff_set |= slice_equal_text(name, BACKOFF);
     if (row->set != NULL) {
         row->set(c, parsed.text);
     } else if (option->type == TOPIC_OPTION_BOOLEAN) {
@@ -350,6 +360,8 @@ void group_config_apply(struct group_config *c, struct slice name, struct slice 
         int64_t number = strtoll(parsed.text, NULL, 10);
         memcpy((char *)c + row->position, &number, sizeof number);
     }
+    if (!c->is_delivery_limit_set)
+        c->delivery_count_limit = c->dead_letter_topic[0] != '\0' ? GROUP_DEAD_LETTER_ATTEMPTS : -1;
 }
 
 static enum status check_heartbeat(const char *prefix, int64_t interval_ms, int64_t timeout_ms,
@@ -365,7 +377,7 @@ static enum status check_heartbeat(const char *prefix, int64_t interval_ms, int6
 
 enum status group_config_check(const struct group_config *c, struct err *err)
 {
-    if (c->retry_backoff_ms > c->retry_backoff_max_ms) {
+    if (c->is_backoff_set && c->retry_backoff_ms > c->retry_backoff_max_ms) {
         err_set(err,
                 "share.retry.backoff.ms (%" PRId64
                 ") must not exceed share.retry.backoff.max.ms (%" PRId64 ").",

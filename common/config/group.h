@@ -26,6 +26,8 @@ struct streams_config {
 enum { STREAMS_SESSION_TIMEOUT_MS = 45000, STREAMS_HEARTBEAT_INTERVAL_MS = 5000 };
 #define STREAMS_ASSIGNOR "sticky"
 #define GROUP_LAG_LIMIT "flotilla.lag.limit.ms"
+/* The delivery limit of a group that has a dead-letter topic and sets no limit. */
+enum { GROUP_DEAD_LETTER_ATTEMPTS = 5 };
 
 /* Splits streams.rack.aware.assignment.tags into its names, and returns their number. */
 size_t streams_config_tags(const struct streams_config *c, struct slice out[LIMIT_STREAMS_TAGS]);
@@ -48,11 +50,12 @@ struct group_config {
     bool is_read_committed;
     bool is_renew_enabled;
     bool has_durable_locks;
-    bool is_delivery_limit_set, is_isolation_set; /* a queue has other defaults for these */
+    bool is_delivery_limit_set, is_lock_duration_set;
     bool counts_delivery_on_close;
     bool is_ordered_by_key;
     bool copies_dead_letters; /* with the key, value and headers of the original */
     char dead_letter_topic[LIMIT_TOPIC_NAME + 1]; /* "": none */
+    bool is_offset_reset_set, is_backoff_set;
 };
 
 struct group_option {

@@ -56,6 +56,9 @@ DECIDED = [
     ("produce_bad_batches/transactional", 87),
     ("txn_end/*, repeated in the other version", 0),
     ("txn_timeout/abort, version 3", 0),
+    # Kafka's defaults lose jobs, and run those of aborted transactions
+    ("share_settings/*/share.delivery.count.limit*", ANYTHING),
+    ("share_settings/*/share.isolation.level*", ANYTHING),
     # one thing named twice
     ("produce_same_partition_twice/*", ANYTHING),
     ("list_offsets_refused/twice/*", ANYTHING),

@@ -185,6 +185,7 @@ def test_a_group_without_workers_passes_a_transaction_marker_but_no_job(cluster,
     topic = f"marker-{keeps}"
     cluster.flotilla("topic", "create", topic, "--partitions", 1, "--wait", f"--config={KEEPS}={keeps}")
     cluster.flotilla("group", "reset", topic, topic, "--share", "--to", "beginning")
+    cluster.flotilla("group", "config", topic, "--set=share.isolation.level=read_uncommitted")
     producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": topic})
     producer.init_transactions(60)
     producer.begin_transaction()
@@ -202,8 +203,8 @@ def test_a_group_without_workers_passes_a_transaction_marker_but_no_job(cluster,
 
 def test_a_trimmed_job_that_had_failed_holds_no_later_job_back(cluster):
     create(cluster, "trimmed")
-    for _ in range(5):
-        work(cluster, "trimmed", "release")
+    cluster.flotilla("group", "config", "trimmed", "--set=share.delivery.count.limit=1")
+    work(cluster, "trimmed", "release")
     cluster.flotilla("topic", "trim", "trimmed", "--to", "end")
     cluster.flotilla("produce", "trimmed", stdin="next\n")
     assert work(cluster, "trimmed") == "next"

@@ -108,7 +108,7 @@ def test_settings_are_shown_with_their_source_and_bad_ones_are_explained(cluster
     cluster.flotilla("group", "config", "tuned", "--set", "share.retry.backoff.ms=2s", *PATIENCE)
     assert shown("share.retry.backoff.ms") == ("2000", "group")
     cluster.flotilla("group", "config", "tuned", "--unset", "share.retry.backoff.ms", *PATIENCE)
-    assert shown("share.retry.backoff.ms") == ("0", "default")
+    assert shown("share.retry.backoff.ms") == ("1000", "default")
     rejected = cluster.run("group", "config", "tuned", "--set", "share.ordering=fifo", *PATIENCE)
     assert (rejected.returncode, "expected none or key" in rejected.stderr) == (1, True)
     assert cluster.run("consume", "jobs", "--share", "tuned", "--from", "end").returncode == 2

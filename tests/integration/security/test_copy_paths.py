@@ -178,7 +178,7 @@ def start_group(tenant, group, *settings):
 def test_choosing_or_widening_dead_letters_needs_write_on_their_topic(cluster):
     f = Tenant(cluster, "f")
     assert "needs the Write permission" in f.is_refused("group", "config", "f.g", "--set", f"{DEAD_LETTERS}=dlq.other")
-    cluster.flotilla("group", "config", "f.g", "--set", f"{DEAD_LETTERS}=dlq.other")
+    cluster.flotilla("group", "config", "f.g", "--set", f"{DEAD_LETTERS}=dlq.other", "--set", f"{COPY}=false")
     assert "needs the Write permission" in f.is_refused("group", "config", "f.g", "--set", f"{COPY}=true")
     f.does("group", "config", "f.g", "--set", f"{DEAD_LETTERS}=dlq.other", "--set", "share.delivery.count.limit=3")
     f.add(Acl("Deny", "Write", "Topic", "dlq.other"))

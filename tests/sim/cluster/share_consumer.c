@@ -93,7 +93,7 @@ static void process(struct attempt *x, const struct share_fetch_partition_result
     consumed_log_close(&log);
 }
 
-static bool try_acknowledge(struct attempt *x, struct uuid topic_id,
+static bool try_acknowledge(struct attempt *x, struct uuid topic_id, int32_t epoch,
                             const struct share_fetch_acquired_array *ranges)
 {
     int8_t type = x->consumer->rejects ? REJECT : ACCEPT;
@@ -101,7 +101,8 @@ static bool try_acknowledge(struct attempt *x, struct uuid topic_id,
     share_acknowledge_acknowledgement_array_init(&p.acknowledgements, &x->arena, ranges->n);
     p.acknowledgements.n = 0;
     for (uint32_t i = 0; i < ranges->n; i++) {
-        int64_t first = ranges->at[i].first_offset + (i == 0 && x->consumer->leaves_first);
+        int64_t first =
+            ranges->at[i].first_offset + (i == 0 && epoch == 1 && x->consumer->leaves_first);
         if (first > ranges->at[i].last_offset) continue;
         p.acknowledgements.at[p.acknowledgements.n++] = (struct share_acknowledge_acknowledgement){
             first, ranges->at[i].last_offset, { .at = &type, .n = 1 }
@@ -110,7 +111,7 @@ static bool try_acknowledge(struct attempt *x, struct uuid topic_id,
     struct share_acknowledge_topic topic = { topic_id, { .at = &p, .n = 1 } };
     struct share_acknowledge_request q = { .group_id = x->group,
                                            .member_id = x->member,
-                                           .session_epoch = EPOCH_CLOSE,
+                                           .session_epoch = epoch,
                                            .topics = { .at = &topic, .n = 1 } };
     struct share_acknowledge_response a;
     return EXCHANGE(x, share_acknowledge, 2, &q, &a) && a.error_code == 0;
@@ -128,12 +129,20 @@ static bool try_accept(struct attempt *x)
                                      .max_records = (int32_t)x->argument,
                                      .acquire_mode = RECORD_LIMIT,
                                      .topics = { .at = &topic, .n = 1 } };
-    struct share_fetch_response a;
-    if (!EXCHANGE(x, share_fetch, 2, &q, &a) || a.error_code != 0 ||
-        a.topics.at->partitions.at->error_code != 0)
-        return false;
-    process(x, a.topics.at->partitions.at);
-    return try_acknowledge(x, topic_id, &a.topics.at->partitions.at->acquired);
+    /* A session's first responses are small. */
+    for (; q.max_records > 0; q.session_epoch += 2, q.max_wait_ms = 0) {
+        struct share_fetch_response a;
+        if (!EXCHANGE(x, share_fetch, 2, &q, &a) || a.error_code != 0 ||
+            a.topics.at->partitions.at->error_code != 0)
+            return false;
+        const struct share_fetch_partition_result *result = a.topics.at->partitions.at;
+        if (result->acquired.n == 0) break;
+        int64_t before = x->result;
+        process(x, result);
+        q.max_records -= (int32_t)(x->result - before);
+        if (!try_acknowledge(x, topic_id, q.session_epoch + 1, &result->acquired)) return false;
+    }
+    return try_acknowledge(x, topic_id, EPOCH_CLOSE, &(struct share_fetch_acquired_array){ 0 });
 }
 
 uint32_t share_consumer_accept(const struct share_consumer *c, int32_t records_max)

@@ -17,7 +17,7 @@ struct share_consumer {
 
 /* Returns when the partition is assigned. The member sends no further heartbeats. */
 void share_consumer_join(const struct share_consumer *c);
-/* Fetches once, processes the records and accepts them. Returns their number. */
+/* Processes and accepts the records that are available, in one session. Returns their number. */
 uint32_t share_consumer_accept(const struct share_consumer *c, int32_t records_max);
 void share_consumer_leave(const struct share_consumer *c);
 

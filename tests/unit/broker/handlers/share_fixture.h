@@ -10,6 +10,7 @@
 #include "common/base/metrics.h"
 #include "common/compress/recompress.h"
 #include "proto/gen/delete_records.h"
+#include "proto/gen/elect_leaders.h"
 #include "proto/gen/share_acknowledge.h"
 #include "proto/gen/share_records.h"
 #include "tests/sim/cluster/share_admin.h"
@@ -64,7 +65,7 @@ static inline struct share_reply describe_state(struct scene *s)
     return reply;
 }
 
-static inline void share_setup_with_seed(void **state, uint64_t seed)
+static inline void share_setup_with_defaults(void **state, uint64_t seed)
 {
     struct scene *s = *state = calloc(1, sizeof *s);
     s->f =
@@ -84,6 +85,15 @@ static inline void share_setup_with_seed(void **state, uint64_t seed)
     assert_int_equal(kafka_create_topic(s->k, "t", PARTITIONS, 3, SETTLE_MS, NULL), 0);
     s->topic_id = share_admin_topic_id(s->k, "t");
     assert_int_equal(set_state(s, SHARE_ACTION_INITIALIZE, 10, -2), KAFKA_NONE);
+}
+
+/* A failed record returns at once, and a response's size and locks do not depend on earlier ones. */
+static inline void share_setup_with_seed(void **state, uint64_t seed)
+{
+    share_setup_with_defaults(state, seed);
+    share_admin_configure_group(((struct scene *)*state)->k, "g",
+                                SETTINGS("share.retry.backoff.ms", "0",
+                                         "share.record.lock.duration.ms", "30000"));
 }
 
 static inline int share_setup(void **state)
@@ -182,6 +192,18 @@ static inline int fail_over(struct scene *s)
     flotilla_kill(s->f, BROKER(old), SIM_KILL);
     assert_int_not_equal(leader_of(s, "t", 0), old);
     return old;
+}
+
+/* Asks for the preferred leaders of all partitions, and waits a second at most. */
+static inline void elect_preferred_leaders(struct scene *s)
+{
+    struct elect_leaders_request q = { .topics.is_null = true, .timeout_ms = 1000 };
+    struct question x;
+    question_begin(&x, s->k, 0, API_ELECT_LEADERS, 2);
+    elect_leaders_request_encode(&x.w, 2, &q);
+    question_ask(&x);
+    elect_leaders_response_decode(&x.body, 2, &x.arena, &(struct elect_leaders_response){ 0 });
+    question_end(&x);
 }
 
 static inline void assert_metric(struct scene *s, const char *family, const char *line)

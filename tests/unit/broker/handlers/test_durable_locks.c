@@ -71,6 +71,7 @@ TEST(lost_connection_keeps_the_locks_and_closing_ends_them_durably)
 static uint64_t entries_for_one_job(struct scene *s, struct share_member *m, int64_t offset)
 {
     append(s, "a");
+    flotilla_run(s->f, 2000); /* until the leader has written the record's arrival */
     uint64_t before = applied_index(s);
     take(m);
     ack(m, offset, "N");

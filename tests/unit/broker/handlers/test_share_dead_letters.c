@@ -59,11 +59,11 @@ TEST(rejected_and_exhausted_records_are_copied_with_error_headers)
     assert_metric(s, "dead_letters_total", "reason=\"delivery_limit\"} 1\n");
 }
 
-TEST(dead_letter_has_only_error_headers_by_default)
+TEST(dead_letter_without_a_copy_has_only_error_headers)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
-    configure(s, SETTINGS(TOPIC_NAME, "dlq.t"));
+    configure(s, SETTINGS(TOPIC_NAME, "dlq.t", COPIES, "false"));
     append(s, "a");
     take(&a);
     ack(&a, 0, "R");
@@ -103,7 +103,7 @@ TEST(start_offset_waits_for_a_dead_letter_unless_the_group_is_reset)
     create_topic(s, "dlq.t");
     share_admin_configure_topic(s->k, "dlq.t",
                                 SETTINGS(ENABLED, "true", "min.insync.replicas", "3"));
-    configure(s, SETTINGS(TOPIC_NAME, "dlq.t"));
+    configure(s, SETTINGS(TOPIC_NAME, "dlq.t", COPIES, "false"));
     append(s, "abc");
     flotilla_kill(s->f, BROKER(leader_of(s, "t", 0) % BROKERS + 1), SIM_KILL);
     flotilla_run(s->f, 40000);
@@ -175,7 +175,7 @@ TEST(dead_letter_is_written_once_whenever_the_leader_dies)
     char expected[1024] = "";
     create_topic(s, "dlq.t");
     share_admin_configure_topic(s->k, "dlq.t", SETTINGS(ENABLED, "true"));
-    configure(s, SETTINGS(TOPIC_NAME, "dlq.t"));
+    configure(s, SETTINGS(TOPIC_NAME, "dlq.t", COPIES, "false"));
     for (int round = 0; round < 10; round++) {
         struct share_member a = member_of(s, "a");
         append(s, ".");
@@ -209,7 +209,8 @@ static void reject_in(struct scene *s, const char *group, const char *topic,
                                .start_timestamp_ms = -1 };
     struct share_member m = member_of(s, topic);
     m.group = group;
-    share_admin_configure_group(s->k, group, SETTINGS(TOPIC_NAME, dead_letter_topic));
+    share_admin_configure_group(s->k, group,
+                                SETTINGS(TOPIC_NAME, dead_letter_topic, COPIES, "false"));
     assert_int_equal(share_admin_call(s->k, topic, 0, &call, NULL), KAFKA_NONE);
     s->topic_id = share_admin_topic_id(s->k, topic);
     fetch_send_to(&m, leader_of(s, topic, 0));

@@ -306,6 +306,7 @@ TEST(record_that_makes_each_worker_close_reaches_the_delivery_limit)
 {
     static const char *const deliveries[] = { "0x1", "0x2", "0x3", "0x4", "0x5", "" };
     struct scene *s = *state;
+    configure(s, SETTINGS("share.delivery.count.limit", "5"));
     append(s, ".");
     for (size_t i = 0; i < sizeof deliveries / sizeof *deliveries; i++) {
         struct share_member worker = member_of(s, "a");
@@ -627,7 +628,7 @@ TEST(broker_stops_cleanly_with_requests_and_reads_in_flight)
     flotilla_stop(s->f, BROKER(a.broker));
     fetch_receive(&a);
     assert_int_equal(a.partition_error, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    assert_string_equal(take(&a), "0-2x1");
+    assert_string_equal(take(&a), "0-2x1"); /* the new leader has inherited its locks */
     assert_int_equal(kafka_delete_topic(s->k, "t", SETTLE_MS, NULL), 0);
 }
 

@@ -94,7 +94,7 @@ TEST(every_member_of_a_small_group_gets_every_partition)
     struct consumer m[6] = { join(s, "a", "t") };
     assert_int_equal(m[0].partitions, ALL);
     assert_int_equal(m[0].interval_ms, 5000);
-    assert_true(start_offset(s, "t", 2) >= RECORDS);
+    assert_int_equal(start_offset(s, "t", 2), 0);
     beat(s, &m[0]);
     assert_false(m[0].was_told);
 
@@ -439,7 +439,7 @@ TEST(a_change_that_exceeds_a_batch_fails_and_leaves_the_group_working)
 
 /* ---- other kinds of group ---- */
 
-static int16_t commit_offset(struct scene *s)
+static int16_t commit_offset_of(struct scene *s, const char *group)
 {
     struct offset_commit_partition p = { .committed_offset = 1 };
     struct offset_commit_topic t = { .name = slice_of_text("t"),
@@ -447,10 +447,44 @@ static int16_t commit_offset(struct scene *s)
     struct offset_commit_request q;
     struct offset_commit_response a;
     offset_commit_request_init(&q);
-    q.group_id = slice_of_text("g");
+    q.group_id = slice_of_text(group);
     q.topics = (struct offset_commit_topic_array){ .at = &t, .n = 1 };
     assert_true(ask(s, "offset_commit", 9, &q, &a));
     return a.topics.at->partitions.at->error_code;
+}
+
+TEST(a_default_group_skips_the_history_only_of_a_topic_that_a_group_has_read)
+{
+    struct scene *s = *state;
+    assert_int_equal(kafka_create_topic(s->k, "unread", 1, 3, SETTLE_MS, NULL), 0);
+    fill_partition(s, "unread", 0);
+    assert_int_equal(commit_offset_of(s, "readers"), 0);
+    join(s, "a", "t");
+    join(s, "b", "unread");
+    for (int32_t i = 0; i < PARTITIONS; i++) assert_true(start_offset(s, "t", i) >= RECORDS);
+    assert_int_equal(start_offset(s, "unread", 0), 0);
+}
+
+TEST(an_explicit_latest_skips_the_records_of_an_unread_topic)
+{
+    struct scene *s = *state;
+    share_admin_configure_group(s->k, "g", SETTINGS("share.auto.offset.reset", "latest"));
+    join(s, "a", "t");
+    assert_true(start_offset(s, "t", 0) >= RECORDS);
+}
+
+TEST(a_topic_that_is_newer_than_the_subscription_starts_at_its_beginning)
+{
+    struct scene *s = *state;
+    struct share_call other = { .group_id = slice_of_text("other"),
+                                .start_offset = -1,
+                                .start_timestamp_ms = -1 };
+    struct consumer m = join(s, "a", "later");
+    assert_int_equal(kafka_create_topic(s->k, "later", 1, 3, SETTLE_MS, NULL), 0);
+    fill_partition(s, "later", 0);
+    assert_int_equal(share_admin_call(s->k, "later", 0, &other, NULL), KAFKA_NONE);
+    for (int i = 0; i < 2; i++, flotilla_run(s->f, 500)) beat(s, &m);
+    assert_int_equal(start_offset(s, "later", 0), 0);
 }
 
 static struct consumer_group_heartbeat_response join_as_consumer(struct scene *s)
@@ -485,7 +519,7 @@ TEST(an_id_belongs_either_to_a_share_group_or_to_a_consumer_group)
     struct scene *s = *state;
     struct list_groups_response listed;
     assert_int_equal(reset(s, "t", 0, 0), 0);
-    assert_int_equal(commit_offset(s), KAFKA_GROUP_ID_NOT_FOUND);
+    assert_int_equal(commit_offset_of(s, "g"), KAFKA_GROUP_ID_NOT_FOUND);
     assert_int_equal(join_as_consumer(s).error_code, KAFKA_GROUP_ID_NOT_FOUND);
     assert_int_equal(join_as_classic(s), KAFKA_INCONSISTENT_GROUP_PROTOCOL);
     assert_true(ask(s, "list_groups", 5, &(struct list_groups_request){ 0 }, &listed));
@@ -494,7 +528,7 @@ TEST(an_id_belongs_either_to_a_share_group_or_to_a_consumer_group)
     assert_true(slice_equal_text(listed.groups.at->group_state, "Empty"));
 
     assert_int_equal(delete_group(s), 0);
-    assert_int_equal(commit_offset(s), 0);
+    assert_int_equal(commit_offset_of(s, "g"), 0);
     assert_int_equal(heartbeat(s, &(struct consumer){ .id = "a" }, "t"), KAFKA_GROUP_ID_NOT_FOUND);
     assert_int_equal(reset(s, "t", 0, 0), KAFKA_GROUP_ID_NOT_FOUND);
 }
@@ -549,7 +583,21 @@ TEST(settings_are_checked_and_outlive_a_restart_without_controllers)
     flotilla_run(s->f, 1000);
     const struct cluster *cached = flotilla_broker(s->f, 1)->cluster;
     assert_int_equal(cluster_group_config(cached, slice_of_text("g"))->delivery_count_limit, 9);
-    assert_int_equal(cluster_group_config(cached, slice_of_text("h"))->delivery_count_limit, 5);
+    assert_int_equal(cluster_group_config(cached, slice_of_text("h"))->delivery_count_limit, -1);
+}
+
+TEST(only_a_new_path_for_dead_letters_starts_to_copy_records)
+{
+    static const char topic[] = "errors.deadletterqueue.topic.name";
+    static const char copy[] = "errors.deadletterqueue.copy.record.enable";
+    struct scene *s = *state;
+    assert_setting(s, "share.delivery.count.limit", "-1", SOURCE_DEFAULT);
+    assert_int_equal(set(s, topic, "dlq.a").error_code, 0);
+    assert_setting(s, copy, "true", SOURCE_GROUP);
+    assert_setting(s, "share.delivery.count.limit", "5", SOURCE_DEFAULT);
+    assert_int_equal(set(s, copy, NULL).error_code, 0);
+    assert_int_equal(set(s, topic, "dlq.b").error_code, 0);
+    assert_setting(s, copy, "false", SOURCE_DEFAULT);
 }
 
 TEST(a_consumer_protocol_group_uses_its_own_timeouts)

@@ -62,11 +62,26 @@ TEST(by_duration_takes_an_iso_8601_duration)
     assert_int_equal(c.offset_reset_duration_ms, 90 * 60000);
 }
 
+TEST(only_a_dead_letter_topic_brings_a_default_delivery_limit)
+{
+    struct group_config c = group_config_default();
+    assert_int_equal(c.delivery_count_limit, -1);
+    apply(&c, "errors.deadletterqueue.topic.name", "dlq.t");
+    assert_int_equal(c.delivery_count_limit, 5);
+    apply(&c, "share.delivery.count.limit", "-1");
+    apply(&c, "share.ordering", "key");
+    assert_int_equal(c.delivery_count_limit, -1);
+}
+
 TEST(the_backoff_grows_by_its_multiplier_up_to_the_maximum)
 {
     struct group_config c = group_config_default();
-    assert_int_equal(group_config_backoff_ms(&c, 3), 0);
-    apply(&c, "share.retry.backoff.ms", "1000");
+    assert_int_equal(group_config_backoff_ms(&c, 3), 4000);
+    assert_int_equal(group_config_backoff_ms(&c, 1000), 15 * 60000);
+    apply(&c, "share.retry.backoff.max.ms", "500"); /* it caps the default */
+    assert_int_equal(group_config_check(&c, NULL), STATUS_OK);
+    assert_int_equal(group_config_backoff_ms(&c, 1), 500);
+    apply(&c, "share.retry.backoff.max.ms", "30000");
     apply(&c, "share.retry.backoff.multiplier", "1.5");
     assert_int_equal(group_config_backoff_ms(&c, 1), 1000);
     assert_int_equal(group_config_backoff_ms(&c, 3), 2250);

@@ -1,0 +1,112 @@
+/* A share group without settings as its members see it, on virtual time. */
+#include <stdio.h>
+
+#include "tests/lib/c/test.h"
+#include "tests/unit/broker/handlers/share_fixture.h"
+
+static int setup(void **state)
+{
+    share_setup_with_defaults(state, 1);
+    return 0;
+}
+
+static struct share_member patient_member(struct scene *s, const char *id)
+{
+    struct share_member m = member_of(s, id);
+    m.max_wait_ms = 20000;
+    return m;
+}
+
+TEST(a_first_response_is_whole_and_its_locks_last_for_all_of_its_jobs)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    append_many(s, '.', 100);
+    assert_string_equal(take(&a), "0-99x1");
+    flotilla_run(s->f, 50000);
+    assert_string_equal(take(&b), "");
+    assert_int_equal(ack_range(&a, 0, 99, "A"), KAFKA_NONE);
+    append_many(s, '.', 100);
+    a.acquire_mode = b.acquire_mode = 0;
+    assert_string_equal(take(&a), "100-104x1");
+    assert_string_equal(take(&b), "105x1"); /* it has shown nothing yet */
+}
+
+TEST(a_long_lock_ends_with_its_connection_and_after_five_minutes)
+{
+    struct scene *s = *state;
+    struct share_member dead = member_of(s, "dead"), hung = patient_member(s, "hung");
+    dead.k = kafka_new(s->f, "other", (int[]){ 1, 2, 3, 0 });
+    append_many(s, '.', 100);
+    assert_string_equal(take(&dead), "0-99x1");
+    kafka_free(dead.k);
+    assert_string_equal(take(&hung), "0-99x2");
+    flotilla_run(s->f, 300000 + 3000);
+    assert_string_equal(take(&hung), "0x3");
+}
+
+TEST(from_the_fifth_attempt_jobs_go_alone_and_take_turns_with_new_ones)
+{
+    struct scene *s = *state;
+    struct share_member a = patient_member(s, "a");
+    append(s, "....");
+    for (int attempt = 1; attempt <= 4; attempt++) {
+        take(&a);
+        ack(&a, 0, "LLLL");
+    }
+    flotilla_run(s->f, 9000);
+    append(s, "..");
+    assert_string_equal(take(&a), "0x5");
+    assert_string_equal(take(&a), "1x5");
+    assert_string_equal(take(&a), "4-5x1");
+    ack(&a, 0, "L");
+    assert_pending(s, "0:backoff:5 1:acquired:5:a 2:available:4 3:available:4 4:acquired:1:a "
+                      "5:acquired:1:a");
+}
+
+TEST(the_job_of_an_aborted_transaction_is_not_delivered)
+{
+    struct scene *s = *state;
+    struct share_member a = patient_member(s, "a");
+    assert_in_range(find_coordinator(s, 1, "p"), 1, BROKERS);
+    flotilla_run(s->f, 1200);
+    struct producer p = producer_new(s, "p", KIP890);
+    assert_int_equal(produce(&p, 0, "v"), KAFKA_NONE);
+    append(s, ".");
+    assert_int_equal(end(&p, ABORT), KAFKA_NONE);
+    assert_string_equal(take(&a), "1x1");
+}
+
+TEST(a_clean_stop_passes_on_the_locks_that_outlast_its_wait)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    append(s, "..");
+    assert_string_equal(take(&a), "0-1x1");
+    flotilla_stop(s->f, BROKER(a.broker));
+    flotilla_run(s->f, 25000);
+    assert_string_equal(take(&b), "");
+    flotilla_run(s->f, 10000); /* the holder may be dead, so they last only one lock duration */
+    assert_string_equal(take(&b), "0x2");
+}
+
+TEST(a_transfer_delivers_nothing_and_waits_for_the_acknowledgement)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    int preferred = fail_over(s);
+    flotilla_start(s->f, BROKER(preferred));
+    flotilla_settle(s->f, SETTLE_MS);
+    flotilla_run(s->f, 10000); /* until the controller knows that it is in sync */
+    append(s, "..");
+    assert_string_equal(take(&a), "0x1");
+    elect_preferred_leaders(s);
+    flotilla_run(s->f, 5000);
+    assert_string_equal(take(&b), "");
+    ack(&a, 0, "A");
+    flotilla_run(s->f, 1000);
+    assert_int_equal(leader_of(s, "t", 0), preferred);
+    assert_string_equal(take(&b), "1x1");
+}
+
+TEST_FIXTURE(setup, scene_teardown)
