@@ -24,7 +24,6 @@
 enum { CHUNKS_PER_CALL_MAX = 16 };
 /* How far a lease in a FIFO queue looks for further records of its first new group. */
 enum { LOOKAHEAD_RECORDS = 100 };
-enum { FIRST_ATTEMPT_ALONE = 5 };
 
 struct acquisition {
     struct share_delivery *delivery;
@@ -227,7 +226,7 @@ static bool goes_alone(const struct acquisition *a, const struct share_record *r
 {
     int16_t attempt = share_record_next_count(r);
     return !is_lease(a) && attempt > 1 &&
-           (attempt >= FIRST_ATTEMPT_ALONE ||
+           (attempt >= SHARE_FIRST_ATTEMPT_ALONE ||
             attempt == share_delivery_limit(a->delivery, a->config));
 }
 

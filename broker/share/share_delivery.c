@@ -183,13 +183,14 @@ struct failure_time {
     const struct group_config *config;
     uint64_t now_ms;
     int64_t wall_ms;
+    bool is_closing; /* the holder closes its consumer */
 };
 
 static struct failure_time failure_time_now(const struct share_delivery *d)
 {
     int64_t wall_ms = env_wall_ms(share_env(d));
     return (struct failure_time){ share_config(d), env_now_ms(share_env(d)),
-                                  wall_ms > 0 ? wall_ms : 0 };
+                                  .wall_ms = wall_ms > 0 ? wall_ms : 0 };
 }
 
 /* The record was released, or its lock has expired, or its holder is gone. */
@@ -202,6 +203,9 @@ static void fail_delivery(struct share_delivery *d, struct share_record *r,
         return;
     }
     int64_t backoff_ms = group_config_backoff_ms(at->config, count);
+    /* A consumer that closes has probably not begun the record, unless it had no other. */
+    if (at->is_closing && !at->config->is_backoff_set && count < SHARE_FIRST_ATTEMPT_ALONE)
+        backoff_ms = 0;
     if (backoff_ms > 0) backoff_ms++; /* the clocks are rounded down */
     r->due_ms = at->now_ms + (uint64_t)backoff_ms;
     write_record(d, r,
@@ -395,6 +399,7 @@ void share_delivery_release(struct share_delivery *d, uint64_t holder_id,
 {
     if (d->window.counts[SHARE_ACQUIRED] == 0) return;
     struct failure_time now = failure_time_now(d);
+    now.is_closing = how == SHARE_SESSION_CLOSED;
     for (size_t i = 0; i < d->window.n; i++) {
         struct share_record *r = &d->window.records[i];
         if (!is_held_by(r, holder_id)) continue;

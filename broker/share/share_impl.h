@@ -19,6 +19,8 @@
 #include "broker/share/share_window.h"
 #include "common/config/group.h"
 
+enum { SHARE_FIRST_ATTEMPT_ALONE = 5 };
+
 /* The first rows are the acknowledgement types. */
 enum share_counter {
     SHARE_COUNT_LOCK_TIMEOUTS = SHARE_ACK_TYPES,

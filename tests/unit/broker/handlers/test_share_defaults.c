@@ -64,6 +64,20 @@ TEST(from_the_fifth_attempt_jobs_go_alone_and_take_turns_with_new_ones)
                       "5:acquired:1:a");
 }
 
+TEST(a_closed_consumer_delays_only_a_job_that_it_had_alone)
+{
+    static const char *const deliveries[] = { "0x1", "0x2", "0x3", "0x4", "0x5", "" };
+    struct scene *s = *state;
+    append(s, ".");
+    for (size_t i = 0; i < sizeof deliveries / sizeof *deliveries; i++) {
+        struct share_member worker = member_of(s, "a");
+        worker.max_wait_ms = 500;
+        assert_string_equal(take(&worker), deliveries[i]);
+        close_session(&worker);
+    }
+    assert_pending(s, "0:backoff:5");
+}
+
 TEST(the_job_of_an_aborted_transaction_is_not_delivered)
 {
     struct scene *s = *state;
