@@ -97,15 +97,6 @@ static void warn_of_dropped_dead_letters(const struct share_delivery *d)
                share_window_failed(&d->window));
 }
 
-/* What was redriven to a deleted group is no hole for the other groups any more. */
-static void forget_holes(struct share_delivery *d)
-{
-    share_reader_drop_chunks(&d->reader);
-    share_reader_drop_chunks(&d->survey.reader);
-    d->survey.holes_n = 0;
-    d->survey.end_offset = 0;
-}
-
 void share_partition_apply(struct share_partition *sp, const struct share_change *change,
                            int64_t time_ms)
 {
@@ -131,7 +122,6 @@ void share_partition_apply(struct share_partition *sp, const struct share_change
         d->new_until_ms =
             env_now_ms(share_env(d)) + (uint64_t)share_config(d)->record_lock_duration_ms;
     }
-    for (d = sp->deliveries; g == NULL && d != NULL; d = d->hh.next) forget_holes(d);
 }
 
 static enum status apply_entry(void *state, const struct internal_batch *b, uint64_t index)
