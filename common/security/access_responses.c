@@ -128,7 +128,6 @@ static bool describe_user(const struct access *access, struct arena *arena,
         const struct scram_credential *credential = access_credential(access, result->user, m);
         if (credential == NULL) continue;
         infos->at[infos->n].mechanism = (int8_t)m;
-        infos->at[infos->n].is_disabled = access_credential_is_disabled(credential);
         infos->at[infos->n++].iterations = (int32_t)credential->iterations;
     }
     if (infos->n == 0)

@@ -136,9 +136,3 @@ const char *access_quota_finish_entity(struct quota_entity *entity, struct arena
     entity->ip.name = slice_of_text(ip_text(&ip, text));
     return NULL;
 }
-
-bool access_credential_is_disabled(const struct scram_credential *c)
-{
-    static const uint8_t zeros[SCRAM_KEY_BYTES_MAX];
-    return c != NULL && secret_equal(c->stored_key, zeros, scram_key_bytes(c->mechanism));
-}

@@ -31,7 +31,5 @@ const char *access_quota_add_part(struct quota_entity *entity, struct slice type
 const char *access_quota_finish_entity(struct quota_entity *entity, struct arena *arena);
 /* Orders entities like the rows of the table. */
 int access_quota_entity_compare(const struct quota_entity *a, const struct quota_entity *b);
-/* See controller/state/partner_credentials.h. Accepts NULL. */
-bool access_credential_is_disabled(const struct scram_credential *c);
 
 #endif

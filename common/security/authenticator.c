@@ -7,7 +7,6 @@
 #include "common/base/feature_level.h"
 #include "common/base/hash_table.h"
 #include "common/security/access.h"
-#include "common/security/access_rows.h"
 #include "common/security/group_list.h"
 #include "common/security/group_table.h"
 #include "common/security/password_checker.h"
@@ -163,16 +162,8 @@ const struct scram_credential *authenticator_credential(const struct authenticat
 {
     if (a->access == NULL) return NULL;
     enum scram_mechanism mechanism = mechanism_of(a, method);
-    if (method == AUTH_PLAIN) return access_latest_credential(a->access, user, mechanism);
-    const struct scram_credential *c = access_credential(a->access, user, mechanism);
-    return access_credential_is_disabled(c) ? NULL : c;
-}
-
-bool authenticator_has_disabled(const struct authenticator *a, struct slice user,
-                                enum auth_method method)
-{
-    return a->access != NULL && access_credential_is_disabled(
-                                    access_credential(a->access, user, mechanism_of(a, method)));
+    return method == AUTH_PLAIN ? access_latest_credential(a->access, user, mechanism)
+                                : access_credential(a->access, user, mechanism);
 }
 
 const struct stored_access_key *authenticator_access_key(const struct authenticator *a,

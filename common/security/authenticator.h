@@ -64,9 +64,6 @@ bool authenticator_knows_users(const struct authenticator *a);
 /* The credential that `method` checks the user's password against; NULL if there is none. */
 const struct scram_credential *authenticator_credential(const struct authenticator *a,
                                                         struct slice user, enum auth_method method);
-/* Whether the credential that `method` would check has ended with that of the other mechanism. */
-bool authenticator_has_disabled(const struct authenticator *a, struct slice user,
-                                enum auth_method method);
 /* A credential that no password matches. It looks like a real one, and is the same on every attempt
  * and every node, so that a client cannot find out which users exist. */
 void authenticator_fake_credential(struct authenticator *a, struct slice user,

@@ -106,10 +106,7 @@ static void choose_credential(struct sasl_server *s)
 static void conclude_password(struct sasl_server *s, const char *why_not)
 {
     const struct scram_credential *now = current_credential(s);
-    struct slice user = principal_name(&s->step.principal);
-    if (now == NULL && authenticator_has_disabled(s->authenticator, user, s->method))
-        fail(s, "the password was changed or deleted for the other SCRAM mechanism; set both");
-    else if (now == NULL)
+    if (now == NULL)
         fail(s, "the user does not exist or has no credential for this mechanism");
     else if (why_not != NULL)
         fail(s, why_not);

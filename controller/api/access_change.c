@@ -131,7 +131,5 @@ void access_change_credentials(struct access_change *change, const struct metada
     ASSERT(command->kind == METADATA_COMMAND_ALTER_CREDENTIALS);
     env_random(c->env, secret, sizeof secret);
     complete.alter_credentials.secret = slice_of(secret, sizeof secret);
-    if (store_feature_level(metadata_group_store(c->metadata)) >= FEATURE_LEVEL_8)
-        complete.alter_credentials.changed_ms = env_wall_ms(c->env);
     access_change_start(change, &complete);
 }

@@ -4,7 +4,6 @@
 
 #include "common/base/assert.h"
 #include "common/security/access.h"
-#include "common/security/access_rows.h"
 #include "common/security/mirror_access.h"
 #include "common/security/principal.h"
 #include "proto/gen/api.h"
@@ -203,12 +202,9 @@ static bool can_log_in_here(const struct mirror_watch *w,
     const struct access *access = store_access(mirror_watch_store(w));
     for (uint32_t i = 0; i < user->credentials.n; i++) {
         int8_t mechanism = user->credentials.at[i].mechanism;
-        if ((mechanism != SCRAM_SHA_256 && mechanism != SCRAM_SHA_512) ||
-            user->credentials.at[i].is_disabled)
-            continue;
-        const struct scram_credential *here =
-            access_credential(access, user->user, (enum scram_mechanism)mechanism);
-        if (here == NULL || access_credential_is_disabled(here)) return false;
+        if ((mechanism == SCRAM_SHA_256 || mechanism == SCRAM_SHA_512) &&
+            access_credential(access, user->user, (enum scram_mechanism)mechanism) == NULL)
+            return false;
     }
     return true;
 }

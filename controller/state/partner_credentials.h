@@ -1,26 +1,23 @@
 /* Ends a password for both SCRAM mechanisms, although Kafka's tools change only one per request.
  *
- * The server sees only salted passwords, so it must assume that a user's two credentials hold the same
- * one. Replacing or deleting a working credential therefore disables the other, its partner. Setting
- * the disabled one within ten minutes completes that rotation, and both work. A later setting begins
- * the next rotation. These changes end no password, and so disable nothing:
+ * The server sees only salted passwords, so it cannot tell whether a user's two credentials hold the
+ * same one. Two rules decide when a change of one deletes the other, its partner:
  *
- * - adding a mechanism, or repeating a request;
- * - deleting a disabled credential;
- * - deleting the older credential if the other was added more than ten minutes later, or before
- *   feature level 8. That ends a migration.
+ * - Replacing a credential does. A tool that rotates both then adds the partner again, in any order
+ *   and after any time, because adding a credential deletes nothing. Nor does repeating a request.
+ * - Deleting a credential does if one request had set both. Otherwise the user has added each by name,
+ *   as in a migration between the mechanisms, and deletes each by name.
  *
- * A disabled credential keeps its row, with keys of zeros. The user and its access keys thus remain
- * until every mechanism is deleted by name, and tools see no drift that they would repair in turns.
- *
- * The decision is part of applying the command, because Terraform sends its requests concurrently. */
+ * A stored credential therefore always works, and DescribeUserScramCredentials shows a tool what it
+ * has to repair. The rules are part of applying the command, because Terraform sends its requests
+ * concurrently. */
 #ifndef FLOTILLA_CONTROLLER_STATE_PARTNER_CREDENTIALS_H
 #define FLOTILLA_CONTROLLER_STATE_PARTNER_CREDENTIALS_H
 
 #include "controller/state/applying.h"
 
-/* From feature level 8. The command's own rows are written afterwards, and so are never disabled. */
-void partner_credentials_disable(struct applying *a,
-                                 const struct metadata_command_alter_credentials *x);
+/* From feature level 8. The command's own rows are written afterwards. */
+void partner_credentials_delete(struct applying *a,
+                                const struct metadata_command_alter_credentials *x);
 
 #endif

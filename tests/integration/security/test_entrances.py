@@ -426,8 +426,9 @@ class Passwords:
         self.alter(deletions=[{"name": self.user, "mechanism": mechanism}])
 
     def mechanisms(self):
-        (row,) = [row for row in self.cluster.ask("user", "list") if row["user"] == self.user]
-        return [name.removeprefix("SCRAM-SHA-") for name in row["mechanisms"]]
+        with self.cluster.wire("controller1", "control", certs=self.cluster.admin) as admin:
+            (result,) = admin.ask("DescribeUserScramCredentials", 0, users=[{"name": self.user}])["results"]
+        return [credential["mechanism"] for credential in result["credentials"]]
 
     def opens(self, password, source):
         """Failed logins slow down their address, so each test has its own."""
@@ -458,19 +459,21 @@ def test_a_password_that_is_changed_or_deleted_for_one_mechanism_opens_nothing(c
     assert user.opens("old", source) == NEITHER
 
 
-def test_a_change_of_one_mechanism_disables_the_other_and_spares_the_access_keys(cluster):
+def test_describe_shows_the_mechanisms_that_work_and_access_keys_end_with_the_last(cluster):
+    def has_key():
+        return user.user in [row["user"] for row in cluster.ask("user", "key", "list")]
+
     user = Passwords(cluster, "rotating")
     cluster.flotilla("user", "key", "create", user.user)
     user.set(1, "second")
+    assert user.mechanisms() == [1]
     user.set(2, "second")
-    assert user.mechanisms() == ["256", "512"]
-    user.set(2, "third")
-    assert user.mechanisms() == ["512"]
-    user.set(1, "third")
+    assert user.mechanisms() == [1, 2]
     user.delete(1)
-    assert (user.mechanisms(), len(cluster.ask("user", "key", "list", user.user))) == ([], 1)
-    cluster.flotilla("user", "password", user.user, stdin="fourth\n")
-    assert user.mechanisms() == ["256", "512"]
+    assert (user.mechanisms(), has_key()) == ([2], True)
+    cluster.flotilla("user", "password", user.user, stdin="third\n")
+    user.delete(2)
+    assert (user.mechanisms(), has_key()) == ([], False)
 
 
 def test_only_a_super_user_gives_a_super_user_a_credential(cluster):
@@ -490,7 +493,6 @@ def test_only_a_super_user_gives_a_super_user_a_credential(cluster):
 def test_deleting_the_older_credential_keeps_the_latest_password(cluster):
     user = Passwords(cluster, "migrating")
     user.set(1, "old")
-    user.set(2, "newer")
     user.set(2, "new")
     user.delete(1)
     eventually("the new password works", lambda: user.opens("new", "127.0.0.23") == BOTH, seconds=15)

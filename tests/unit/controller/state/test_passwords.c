@@ -96,38 +96,48 @@ static unsigned working(struct fixture *f)
     return mechanisms;
 }
 
-enum { BOTH = SHA_256 | SHA_512, DAY = 24 * 60 };
+enum { BOTH = SHA_256 | SHA_512 };
 
 struct step {
-    int after_minutes;
     unsigned set, deleted, working;
     bool is_repeated; /* it has the keys of the step before */
 };
 
+static unsigned stored(struct fixture *f)
+{
+    const struct access *access = store_access(f->store);
+    struct slice user = slice_of_text("alice");
+    return (access_credential(access, user, SCRAM_SHA_256) != NULL ? SHA_256 : NONE) |
+           (access_credential(access, user, SCRAM_SHA_512) != NULL ? SHA_512 : NONE);
+}
+
+/* Returns the mechanisms that work afterwards. */
+static unsigned take_step(struct fixture *f, const struct step *s, uint32_t password)
+{
+    struct stored_credential upsertions[2], deletions[2];
+    uint8_t salted[SCRAM_KEY_BYTES_MAX] = { 1 };
+    struct metadata_command c = command_of(METADATA_COMMAND_ALTER_CREDENTIALS);
+    memcpy(salted + 1, &password, sizeof password);
+    c.alter_credentials.secret = slice_of(key, ACCESS_SECRET_BYTES);
+    c.alter_credentials.upsertions = rows_of(s->set, upsertions);
+    c.alter_credentials.deletions = rows_of(s->deleted, deletions);
+    for (uint32_t i = 0; i < c.alter_credentials.upsertions.n; i++)
+        upsertions[i].stored_key.at = salted;
+    assert_int_equal(apply(f, &c), STATUS_OK);
+    assert_int_equal(stored(f), working(f));
+    assert_int_equal(checked_by_plain(f, AUTH_SASL_BITS) & ~working(f), NONE);
+    return working(f);
+}
+
 static void run_steps(int32_t level, const struct step *steps, size_t n)
 {
     struct fixture f;
-    struct stored_credential upsertions[2], deletions[2];
-    uint8_t salted[SCRAM_KEY_BYTES_MAX] = { 0 };
-    int64_t now_ms = INT64_C(1800000000000);
-    unsigned stored = NONE;
+    uint32_t password = 0;
     begin_at(&f, level);
     for (const struct step *s = steps; s < steps + n; s++) {
-        struct metadata_command c = command_of(METADATA_COMMAND_ALTER_CREDENTIALS);
-        salted[0] += !s->is_repeated;
-        now_ms += s->after_minutes * INT64_C(60000);
-        c.alter_credentials.changed_ms = now_ms;
-        c.alter_credentials.secret = slice_of(key, ACCESS_SECRET_BYTES);
-        c.alter_credentials.upsertions = rows_of(s->set, upsertions);
-        c.alter_credentials.deletions = rows_of(s->deleted, deletions);
-        for (uint32_t i = 0; i < c.alter_credentials.upsertions.n; i++)
-            upsertions[i].stored_key.at = salted;
-        assert_int_equal(apply(&f, &c), STATUS_OK);
-        if (working(&f) != s->working) fail_msg("step %d leaves %u", (int)(s - steps), working(&f));
-        assert_int_equal(checked_by_plain(&f, AUTH_SASL_BITS) & ~s->working, NONE);
-        stored = (stored & ~s->deleted) | s->set;
-        assert_int_equal(access_has_user(store_access(f.store), slice_of_text("alice")),
-                         stored != NONE);
+        password += !s->is_repeated;
+        unsigned left = take_step(&f, s, password);
+        if (left != s->working) fail_msg("step %d leaves %u", (int)(s - steps), left);
     }
     fixture_close(&f);
 }
@@ -138,49 +148,50 @@ static void run_steps(int32_t level, const struct step *steps, size_t n)
         run_steps(level, steps, sizeof steps / sizeof *steps);                                     \
     } while (0)
 
+/* The plain model: a request works as sent, a replaced password ends everywhere, credentials that were
+ * set together are deleted together, and nothing else ends. */
+TEST(every_sequence_of_requests_ends_the_replaced_passwords_and_no_others)
+{
+    static const struct step requests[] = {
+        { .set = SHA_256 },     { .set = SHA_512 },     { .set = BOTH },
+        { .deleted = SHA_256 }, { .deleted = SHA_512 }, { .set = SHA_512, .deleted = SHA_256 },
+    };
+    enum { KINDS = sizeof requests / sizeof *requests, SEQUENCES = KINDS * KINDS * KINDS * KINDS };
+    struct fixture f;
+    uint32_t password = 0;
+    begin_at(&f, FEATURE_LEVEL_8);
+    for (unsigned sequence = 0; sequence < SEQUENCES; sequence++) {
+        unsigned expected = take_step(&f, &(struct step){ .deleted = BOTH }, 0);
+        bool are_together = false;
+        assert_int_equal(expected, NONE);
+        for (unsigned place = 1; place < SEQUENCES; place *= KINDS) {
+            const struct step *s = &requests[sequence / place % KINDS];
+            if ((s->deleted & ~expected) != NONE) continue; /* RESOURCE_NOT_FOUND */
+            if ((s->set & expected) != NONE || (s->deleted != NONE && are_together))
+                expected = NONE;
+            expected = (expected & ~s->deleted) | s->set;
+            are_together = s->set == BOTH;
+            assert_int_equal(take_step(&f, s, ++password), expected);
+        }
+    }
+    fixture_close(&f);
+}
+
 TEST(a_rotation_in_two_requests_leaves_both_mechanisms_working_in_either_order)
 {
-    RUN_STEPS(FEATURE_LEVEL_8, { 0, SHA_256, NONE, .working = SHA_256 },
-              { 0, SHA_512, NONE, .working = BOTH }, { 0, SHA_256, NONE, .working = SHA_256 },
-              { 0, SHA_512, NONE, .working = BOTH }, { DAY, SHA_512, NONE, .working = SHA_512 },
-              { 10, SHA_256, NONE, .working = BOTH },
-              { 0, SHA_256, NONE, .working = BOTH, .is_repeated = true },
+    RUN_STEPS(FEATURE_LEVEL_8, { BOTH, NONE, .working = BOTH },
+              { SHA_256, NONE, .working = SHA_256 }, { SHA_512, NONE, .working = BOTH },
+              { SHA_512, NONE, .working = SHA_512 }, { SHA_256, NONE, .working = BOTH },
+              { SHA_256, NONE, .working = BOTH, .is_repeated = true },
               /* A tool that replaces each resource. */
-              { DAY, NONE, SHA_256, .working = NONE }, { 0, SHA_256, NONE, .working = SHA_256 },
-              { 0, NONE, SHA_512, .working = SHA_256 }, { 0, SHA_512, NONE, .working = BOTH },
-              /* A single change does not upset the next rotation. */
-              { DAY, SHA_512, NONE, .working = SHA_512 },
-              { DAY, SHA_256, NONE, .working = SHA_256 }, { 0, SHA_512, NONE, .working = BOTH });
-}
-
-TEST(a_password_that_is_replaced_for_one_mechanism_ends_for_the_other)
-{
-    RUN_STEPS(FEATURE_LEVEL_8, { 0, BOTH, NONE, .working = BOTH },
-              { 0, SHA_256, NONE, .working = SHA_256 }, { 0, SHA_512, NONE, .working = BOTH },
-              { 0, SHA_512, NONE, .working = SHA_512 }, { 0, SHA_256, NONE, .working = BOTH },
-              { 0, SHA_512, NONE, .working = SHA_512 }, { 11, SHA_256, NONE, .working = SHA_256 },
-              { DAY, BOTH, NONE, .working = BOTH });
-}
-
-TEST(a_deleted_password_ends_for_both_mechanisms_but_its_user_remains)
-{
-    RUN_STEPS(FEATURE_LEVEL_8, { 0, BOTH, NONE, .working = BOTH },
-              { DAY, NONE, SHA_256, .working = NONE }, { DAY, SHA_512, NONE, .working = SHA_512 },
-              { 0, SHA_256, NONE, .working = BOTH }, { DAY, NONE, SHA_512, .working = NONE },
-              { 0, NONE, SHA_256, .working = NONE }, { 0, BOTH, NONE, .working = BOTH },
-              { DAY, SHA_512, SHA_256, .working = SHA_512 });
-}
-
-TEST(a_migration_to_the_other_mechanism_disables_nothing)
-{
-    RUN_STEPS(FEATURE_LEVEL_8, { 0, SHA_256, NONE, .working = SHA_256 },
-              { DAY, SHA_512, NONE, .working = BOTH }, { DAY, NONE, SHA_256, .working = SHA_512 });
+              { NONE, SHA_256, .working = SHA_512 }, { SHA_256, NONE, .working = BOTH },
+              { NONE, SHA_512, .working = SHA_256 }, { SHA_512, NONE, .working = BOTH });
 }
 
 TEST(below_level_8_a_change_of_one_mechanism_leaves_the_other)
 {
-    RUN_STEPS(FEATURE_LEVEL_7, { 0, BOTH, NONE, .working = BOTH },
-              { DAY, SHA_512, NONE, .working = BOTH }, { DAY, NONE, SHA_512, .working = SHA_256 });
+    RUN_STEPS(FEATURE_LEVEL_7, { BOTH, NONE, .working = BOTH }, { SHA_512, NONE, .working = BOTH },
+              { NONE, SHA_512, .working = SHA_256 });
 }
 
 TEST(below_level_3_plain_follows_the_only_scram_mechanism_on_offer)
