@@ -246,10 +246,12 @@ static struct acl_decision decide(const struct candidates *found, enum acl_opera
 
 /* ---- a run of decisions ----
  *
- * A decision visits each candidate, and a token can have thousands. Once a run has visited as many as the
- * set has bindings, its candidates are merged into one list for each relation, which costs about as much. */
+ * A run finds its candidates once, because a string of groups takes long to search. A decision visits each
+ * candidate, and a token can have thousands. Once a run has visited as many as the set has bindings, its
+ * candidates are merged into one list for each relation, which costs about as much. */
 
 struct acl_memo {
+    struct candidates found[RESOURCE_TYPES]; /* `at` is NULL until they are needed */
     size_t visited_n[RESOURCE_TYPES];
     struct level *merged[RESOURCE_TYPES]; /* only its rules and patterns; NULL until then */
     struct scope by_relation[RELATIONS];
@@ -265,6 +267,8 @@ void acl_memo_clear(struct acl_memo *memo)
     for (size_t type = 0; type < RESOURCE_TYPES; type++) {
         if (memo->merged[type] != NULL) acl_level_free(memo->merged[type]);
         memo->merged[type] = NULL;
+        candidates_close(&memo->found[type]);
+        memo->found[type].at = NULL;
         memo->visited_n[type] = 0;
     }
 }
@@ -339,20 +343,21 @@ static void merge_candidates(struct acl_memo *memo, struct candidates *found, si
     }
 }
 
-static void recall_candidates(struct acl_memo *memo, const struct acl_set *set,
-                              const struct acl_query *query, struct candidates *found)
+static const struct candidates *recall_candidates(struct acl_memo *memo, const struct acl_set *set,
+                                                  const struct acl_query *query)
 {
     size_t type = query->resource_type - ACL_RESOURCE_TOPIC;
     ASSERT(type < RESOURCE_TYPES);
-    if (memo->merged[type] != NULL) {
-        candidates_init(found, set, query);
-        for (enum relation r = 0; r < RELATIONS; r++) add_scope_of(found, &memo->by_relation[r], r);
-        return;
-    }
-    find_candidates(set, query, found);
-    memo->visited_n[type] += found->n + query->groups_n;
-    if (found->n + query->groups_n > FEW_CANDIDATES && memo->visited_n[type] > acl_set_count(set))
-        merge_candidates(memo, found, type);
+    struct candidates *found = &memo->found[type];
+    if (found->at == NULL) find_candidates(set, query, found);
+    memo->visited_n[type] += found->n;
+    if (found->n <= FEW_CANDIDATES || memo->visited_n[type] <= acl_set_count(set)) return found;
+    ASSERT(memo->merged[type] == NULL);
+    merge_candidates(memo, found, type);
+    candidates_close(found);
+    candidates_init(found, set, query);
+    for (enum relation r = 0; r < RELATIONS; r++) add_scope_of(found, &memo->by_relation[r], r);
+    return found;
 }
 
 /* ---- one resource, or all of a type ---- */
@@ -360,15 +365,14 @@ static void recall_candidates(struct acl_memo *memo, const struct acl_set *set,
 static struct acl_decision decide_by_name(struct acl_memo *memo, const struct acl_set *set,
                                           const struct acl_query *query)
 {
+    if (memo != NULL)
+        return decide(recall_candidates(memo, set, query), query->operation, query->resource_name,
+                      ACL_PATTERN_LITERAL);
+    /* The Denies of any number of namesakes cost nothing for a user with an Allow of its own. */
     struct candidates found;
-    if (memo != NULL) {
-        recall_candidates(memo, set, query, &found);
-    } else {
-        /* The Denies of any number of namesakes cost nothing for a user with an Allow of its own. */
-        candidates_init(&found, set, query);
-        found.skips_possible = true;
-        add_caller(&found);
-    }
+    candidates_init(&found, set, query);
+    found.skips_possible = true;
+    add_caller(&found);
     struct acl_decision decision =
         decide(&found, query->operation, query->resource_name, ACL_PATTERN_LITERAL);
     candidates_close(&found);

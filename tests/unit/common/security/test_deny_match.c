@@ -503,8 +503,9 @@ TEST(a_run_of_decisions_equals_single_decisions)
         acl_set_remove(set, &m.at[below(m.n)].acl);
         struct slice groups[NAMES];
         for (size_t i = 0; i < NAMES; i++)
-            groups[i] = slice_of_text(
-                arena_printf(&arena, "Group:%s", i < 3 ? random_group().name : "none"));
+            groups[i] =
+                slice_of_text(arena_printf(&arena, "Group:%s",
+                                           i < 3 || seed % 2 == 0 ? random_group().name : "none"));
         if (below(3) == 0) groups[0] = slice_of_text("Group:*");
         struct login l = random_login();
         struct acl_query query = { slice_of_text(spell_user(l.user, 0)), l.ip,
@@ -719,6 +720,33 @@ TEST(a_deny_binds_each_caller_with_the_right_strength)
         if (strength != rows[i].strength)
             fail_msg("row %zu, %s: strength %d", i, rows[i].denied, strength);
     }
+}
+
+static bool count_lookup(void *arg, struct slice user)
+{
+    ++*(int *)arg;
+    return false;
+}
+
+/* A Deny in another case makes each search for the caller's names ask about its password. */
+TEST(a_run_of_decisions_searches_the_names_of_its_caller_once)
+{
+    struct acl_set *set = ACL_SET(ALLOW(ACL_ANY_USER, ALL, "*"), DENY("User:Ann", ALL, "a"),
+                                  DENY("Group:/temps", ALL, "b"));
+    struct slice string = slice_of_text("Parts:/staff,/temps");
+    struct acl_query query = { slice_of_text("User:ann"), .operation = ACL_OP_READ,
+                               .resource_type = ACL_RESOURCE_TOPIC, .groups = &string,
+                               .groups_n = 1 };
+    struct acl_memo *memo = acl_memo_new();
+    int lookups = 0;
+    acl_set_know_passwords(set, count_lookup, &lookups);
+    for (const char *topic = "abc"; *topic != '\0'; topic++) {
+        query.resource_name = slice_of(topic, 1);
+        assert_int_equal(acl_memo_decide(memo, set, &query).is_allowed, *topic == 'c');
+    }
+    assert_int_equal(lookups, 1);
+    acl_memo_free(memo);
+    acl_set_free(set);
 }
 
 enum { TENANTS = 200 };
