@@ -133,22 +133,22 @@ def test_a_member_with_an_unrelated_deny_sets_a_dead_letter_topic_and_redrives(p
 def test_a_later_deny_of_the_caller_stops_dead_letters_that_the_owner_is_allowed_later(cluster, payments):
     cluster.flotilla("acl", "add", "Group:late", "--operation", "all", "--topic", "late", "--group", "late",
                      "--prefixed")
-    deny = ["Group:/guests", "--deny", "--operation", "read", "--topic", "hr"]
+    deny = ["Group:guests", "--deny", "--operation", "read", "--topic", "hr"]
     cluster.flotilla("acl", "add", "Group:late", "--operation", "all", "--group", "hr.sqs")
     worker = client_of(cluster, Sqs, queue="hr", groups=["staff"])
-    guest = client_of(cluster, Sqs, queue="late-dead", groups=["late", "/guests"])
+    guest = client_of(cluster, Sqs, queue="late-dead", groups=["late", "guests"])
     assert worker.create("hr") == Outcome.SERVED
     eventually("the queue is created", lambda: guest.create("late-dead") == Outcome.SERVED, PATIENCE_S)
     configs = [{"name": name, "operation": 0, "value": value} for name, value in (
         ("errors.deadletterqueue.topic.name", "late-dead"), ("errors.deadletterqueue.copy.record.enable", "true"),
         ("share.delivery.count.limit", "2"))]
     with cluster.wire("broker1") as connection:
-        assert client_of(cluster, Kafka, groups=[*MANY, "late", "/guests/eu"]).log_in(connection)
+        assert client_of(cluster, Kafka, groups=[*MANY, "late", "guests/eu"]).log_in(connection)
         eventually("the path is set", lambda: not codes(connection.ask(
             "IncrementalAlterConfigs", 1, resources=[{"type": 32, "name": "hr.sqs", "configs": configs}])), 20)
     cluster.flotilla("acl", "add", *deny)
     cluster.flotilla("acl", "add", "Group:late", "--operation", "read", "--topic", "hr")
-    assert "Deny Group:/guests Read" in cluster.flotilla("acl", "paths")
+    assert "Deny Group:guests Read" in cluster.flotilla("acl", "paths")
     eventually("the message is sent", lambda: worker.write("a salary") == Outcome.SERVED, PATIENCE_S)
 
     def receives(client: Sqs) -> bool:
@@ -157,8 +157,8 @@ def test_a_later_deny_of_the_caller_stops_dead_letters_that_the_owner_is_allowed
 
     def is_copy_denied() -> bool:
         receives(worker)
-        return any('principal="Group:/guests"' in line and "api=dead_letters" in line
-                   for _, _, line in cluster.log_lines(worker.node))
+        return any('principal="Group:late"' in line and "deny_acl_may_name_caller" in line
+                   and "api=dead_letters" in line for _, _, line in cluster.log_lines(worker.node))
 
     eventually("the broker refuses the copy", is_copy_denied, PATIENCE_S)
     assert not receives(guest)
