@@ -68,6 +68,11 @@ static void list_acls(const struct mirror_watch *w, struct mirror_inventory *inv
         mirror_inventory_not_copied(
             inv, kind, SLICE_NULL, "acl_refused",
             "a Deny ACL for a group cannot match here, so this cluster allows more: %s", why.text);
+    else if (w->is_claim_denied && user_check_lacks_options(w))
+        mirror_inventory_not_copied(inv, kind, SLICE_NULL, "acl_refused",
+                                    "the ACLs for groups may match other users here, because the "
+                                    "source denies reading its oauth.groups_claim, which needs "
+                                    "DescribeConfigs on the cluster");
     else if (w->source_groups_claim[0] != '\0' &&
              !group_rules_read_claim(w->all->opts.node, store_feature_level(mirror_watch_store(w)),
                                      w->source_groups_claim, &why))

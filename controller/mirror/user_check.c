@@ -1,33 +1,51 @@
+/* A round runs every 30 s, and once more before a promotion:
+ *
+ * 1. List the source's users. A Flotilla adds its revocations and access options, and for a standby
+ *    the users' secrets (broker/handlers/user_export.h).
+ * 2. If something is to be deleted here, wait for the next listing of the source's topics. A source that
+ *    has lost all of them may have lost its users too, so nothing is deleted then.
+ * 3. Commit one command for each revocation and user that differs, so that none can block the others.
+ * 4. On a standby, store the users' stamps and the source's options, so that a restart forgets nothing.
+ *
+ * A listing that fails changes nothing. If the source did not respond, the round is repeated after five
+ * seconds. A command that is rejected fails the check until a later round succeeds. */
 #include "controller/mirror/user_check.h"
 
 #include <stdlib.h>
 
 #include "common/base/assert.h"
 #include "common/security/access.h"
-#include "common/security/access_rows.h"
 #include "common/security/mirror_access.h"
-#include "common/security/principal.h"
+#include "controller/mirror/source_probe.h"
+#include "controller/mirror/topic_plan.h"
+#include "controller/mirror/user_plan.h"
+#include "controller/state/copied_users.h"
+#include "controller/state/plaintext_peers.h"
 #include "proto/gen/api.h"
-#include "proto/gen/describe_user_scram_credentials.h"
 #include "proto/kafka_error.h"
-#include "proto/mirror_selection.h"
+
+enum user_check_state { USERS_IDLE, USERS_LISTING, USERS_AWAITING_TOPICS, USERS_COMMITTING };
 
 struct user_check {
     struct mirror_watch *watch;
-    bool is_running;
+    enum user_check_state state;
     uint64_t started_ms, due_ms;
+    uint64_t settled_ms; /* when the last round began that has reached its end */
+    char own_cluster_id[UUID_TEXT_SIZE];
     struct describe_user_scram_credentials_request request, by_name;
     struct describe_user_scram_credentials_response *listing; /* while `by_name` is asked */
     struct kafka_call call;
     struct arena response_arena;
     /* The last response. */
-    uint64_t listed_ms;
+    uint64_t listed_ms, answered_ms;
     struct arena arena;
-    struct describe_user_scram_credentials_result_array users;
-    bool lists_access_keys;
-    const char *refusal;  /* NULL if the source has listed its users */
-    struct command_op op; /* stores their names */
-    bool is_proposing;
+    struct source_users source;
+    const char *refusal;         /* NULL if the source has listed its users */
+    struct arena commands_arena; /* the size of the response bounds it */
+    struct user_commands commands;
+    size_t next_command;
+    struct command_op op;
+    struct err failure, new_failure; /* of the last round, and of the running one; may be empty */
 };
 
 struct user_check *user_check_new(struct mirror_watch *w)
@@ -35,6 +53,7 @@ struct user_check *user_check_new(struct mirror_watch *w)
     struct user_check *c = calloc(1, sizeof *c);
     ASSERT(c != NULL);
     c->watch = w;
+    uuid_to_text(store_facts(mirror_watch_store(w))->cluster_id, c->own_cluster_id);
     c->request.users.is_null = true;
     c->request.wants_access_keys = true;
     return c;
@@ -42,17 +61,119 @@ struct user_check *user_check_new(struct mirror_watch *w)
 
 void user_check_free(struct user_check *c)
 {
-    if (c->is_proposing) command_forget(&c->op);
+    if (c->state == USERS_COMMITTING) command_forget(&c->op);
+    ARRAY_FREE(&c->commands);
+    arena_close(&c->commands_arena);
     arena_close(&c->response_arena);
     arena_close(&c->arena);
     free(c);
 }
 
-/* An operator who leaves the ACLs out manages the access to this cluster separately. */
-static bool skips_users(const struct stored_mirror *m)
+static struct user_plan plan_of(const struct user_check *c)
 {
-    return m->skips_acls || mirror_patterns_match(&m->selection.user_excludes, slice_of_text(""));
+    const struct mirror_watch *w = c->watch;
+    return (struct user_plan){ .node = w->all->opts.node,
+                               .store = mirror_watch_store(w),
+                               .mirror = &w->row.stored,
+                               .source = &c->source };
 }
+
+static bool should_copy(const struct mirror_watch *w)
+{
+    return !w->is_closing && !w->row.stored.is_paused &&
+           mirror_phase_is_copying(w->row.stored.phase);
+}
+
+/* ---- 2 to 4 ---- */
+
+static void on_stored(struct command_op *op, enum status result)
+{
+    CONTAINER_OF(op, struct user_check, op)->state = USERS_IDLE;
+}
+
+static void end_round(struct user_check *c)
+{
+    const struct user_plan plan = plan_of(c);
+    struct metadata_command command;
+    c->failure = c->new_failure;
+    c->settled_ms = c->listed_ms;
+    c->state =
+        user_plan_record(&plan, &c->commands_arena, &command) ? USERS_COMMITTING : USERS_IDLE;
+    c->op = (struct command_op){ .cb = on_stored };
+    if (c->state == USERS_COMMITTING) mirror_watch_propose(c->watch, &c->op, &command);
+}
+
+static void commit_next(struct user_check *c);
+
+static void on_committed(struct command_op *op, enum status result)
+{
+    struct user_check *c = CONTAINER_OF(op, struct user_check, op);
+    const struct user_command *done = &c->commands.at[c->next_command++];
+    bool is_user = done->command.kind == METADATA_COMMAND_ALTER_CREDENTIALS;
+    if (result != STATUS_OK) {
+        c->state = USERS_IDLE;
+        c->due_ms = c->started_ms + TOPICS_EVERY_MS;
+        return;
+    }
+    if (op->applied.status == STATUS_OK)
+        mirror_watch_audit(c->watch, is_user ? "AlterUserScramCredentials" : "RevokeCertificate",
+                           is_user ? ACL_RESOURCE_USER : ACL_RESOURCE_CLUSTER, done->name,
+                           done->action);
+    else
+        err_set(&c->new_failure, "%.*s: %s: %s", (int)done->name.n, (const char *)done->name.at,
+                done->action, op->applied.text);
+    mirroring_load(c->watch->all);
+    commit_next(c);
+}
+
+static void commit_next(struct user_check *c)
+{
+    struct mirror_watch *w = c->watch;
+    char mark[COPIED_USERS_MARK_SIZE];
+    if (!should_copy(w)) {
+        c->state = USERS_IDLE;
+        c->due_ms = 0;
+    } else if (c->next_command == c->commands.n) {
+        end_round(c);
+    } else {
+        c->state = USERS_COMMITTING;
+        c->op = (struct command_op){ .cb = on_committed };
+        command_start_as(w->all->opts.metadata, &c->op, &c->commands.at[c->next_command].command,
+                         copied_users_mark(w->row.stored.source_cluster_id, mark));
+    }
+}
+
+static bool has_lost_all_topics(const struct mirror_watch *w)
+{
+    const struct kafka_metadata *metadata = kafka_client_metadata(w->client);
+    for (const struct mirror_topic_row *t = w->topics.at; t < w->topics.at + w->topics.n; t++) {
+        enum source_presence presence =
+            topic_plan_presence(t, kafka_metadata_topic(metadata, slice_of_text(t->name)));
+        if (presence == SOURCE_HAS_TOPIC || presence == SOURCE_DENIES_TOPIC) return false;
+    }
+    return w->topics.n > 1;
+}
+
+static void begin_commits(struct user_check *c)
+{
+    struct mirror_watch *w = c->watch;
+    const struct user_plan plan = plan_of(c);
+    arena_close(&c->commands_arena);
+    arena_init(&c->commands_arena, SIZE_MAX);
+    c->commands.n = c->next_command = 0;
+    c->new_failure.text[0] = '\0';
+    user_plan_deletions(&plan, &c->commands_arena, &c->commands);
+    if (c->commands.n > 0 && w->topics_listed_ms <= c->answered_ms && should_copy(w)) {
+        c->state = USERS_AWAITING_TOPICS;
+        topic_sync_hurry(w->topic_sync);
+        return;
+    }
+    if (c->commands.n > 0 && has_lost_all_topics(w)) c->commands.n = 0;
+    user_plan_copies(&plan, &c->commands_arena, &c->commands);
+    commit_next(c);
+}
+
+/* ---- 1 ---- */
 
 static const char *refusal_of(enum status result,
                               const struct describe_user_scram_credentials_response *a)
@@ -64,111 +185,40 @@ static const char *refusal_of(enum status result,
     return a->error_code != 0 ? "the source refuses to list its users" : NULL;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
-static bool has_name(const struct string_array *sorted, struct slice name)
-{
-    return sorted->n > 0 &&
-           bsearch(&name, sorted->at, sorted->n, sizeof name, compare_names) != NULL;
-}
-
-/* The users of the last listing, sorted. */
-static struct string_array listed_names(const struct user_check *c, struct arena *a)
-{
-    struct string_array names = { .at = arena_array(a, c->users.n + (size_t)1, sizeof *names.at) };
-    ASSERT(names.at != NULL);
-    for (uint32_t i = 0; i < c->users.n; i++) names.at[names.n++] = c->users.at[i].user;
-    qsort(names.at, names.n, sizeof *names.at, compare_names);
-    return names;
-}
-
-/* For a user that the source has had. */
-static bool is_left_over(const struct mirror_watch *w, const struct string_array *listed,
-                         struct slice user)
-{
-    return !has_name(listed, user) && access_has_user(store_access(mirror_watch_store(w)), user);
-}
-
-static void on_stored(struct command_op *op, enum status result)
-{
-    CONTAINER_OF(op, struct user_check, op)->is_proposing = false;
-}
-
-/* Only the stored names tell a user that the source has deleted from one of the standby's own. After a
- * failure, the next listing tries again.
- *
- * Names are stored from feature level 7, and a name is dropped once neither cluster has the
- * user. */
-static void store_names(struct user_check *c)
-{
-    struct mirror_watch *w = c->watch;
-    const struct stored_mirror *m = &w->row.stored;
-    struct arena arena;
-    if (c->is_proposing || w->is_closing || !m->is_standby ||
-        store_feature_level(mirror_watch_store(w)) < FEATURE_LEVEL_7)
-        return;
-    arena_init(&arena, SIZE_MAX); /* the size of the response bounds it */
-    const struct string_array listed = listed_names(c, &arena);
-    struct string_array names = { .at = arena_array(&arena, LIMIT_USERS, sizeof *names.at) };
-    for (uint32_t i = 0; i < m->source_users.n; i++)
-        if (is_left_over(w, &listed, m->source_users.at[i]))
-            names.at[names.n++] = m->source_users.at[i];
-    for (uint32_t i = 0; i < listed.n && names.n < LIMIT_USERS; i++)
-        if (listed.at[i].n <= PRINCIPAL_NAME_MAX) names.at[names.n++] = listed.at[i];
-    qsort(names.at, names.n, sizeof *names.at, compare_names);
-    bool is_stored = names.n == m->source_users.n;
-    for (uint32_t i = 0; is_stored && i < names.n; i++)
-        is_stored = slice_equal(names.at[i], m->source_users.at[i]);
-    if (!is_stored) {
-        struct metadata_command command = { .kind = METADATA_COMMAND_UPDATE_MIRROR };
-        metadata_command_update_mirror_init(&command.update_mirror);
-        command.update_mirror.name = m->name;
-        command.update_mirror.since_version = m->since_version;
-        command.update_mirror.sets_source_users = true;
-        command.update_mirror.source_users = names;
-        c->is_proposing = true;
-        c->op.cb = on_stored;
-        mirror_watch_propose(w, &c->op, &command);
-    }
-    arena_close(&arena);
-}
-
-static void finish(struct user_check *c, enum status result,
-                   const struct describe_user_scram_credentials_response *a)
+static void finish_listing(struct user_check *c, enum status result,
+                           struct describe_user_scram_credentials_response *a)
 {
     bool is_final =
         result == STATUS_OK || result == STATUS_UNSUPPORTED_VERSION || result == STATUS_TOO_BIG;
-    c->is_running = false;
+    c->state = USERS_IDLE;
     c->due_ms = c->started_ms + (is_final ? SETTINGS_EVERY_MS : TOPICS_EVERY_MS);
     arena_close(is_final ? &c->arena : &c->response_arena);
     if (!is_final) return;
     c->arena = c->response_arena;
     c->response_arena = (struct arena){ 0 };
     c->listed_ms = c->started_ms;
+    c->answered_ms = env_now_ms(c->watch->env);
     c->refusal = refusal_of(result, a);
-    c->users.n = 0;
-    if (c->refusal == NULL) c->users = a->results;
-    c->lists_access_keys = c->refusal == NULL && a->lists_access_keys;
-    if (c->refusal == NULL) store_names(c);
+    c->source = source_users_of(result == STATUS_OK ? a : NULL, c->request.wants_secrets);
+    c->source.kind = c->request.wants_export ? SOURCE_IS_FLOTILLA : SOURCE_IS_KAFKA;
+    mirroring_load(c->watch->all);
+    if (should_copy(c->watch)) begin_commits(c);
 }
 
 static void on_named(struct kafka_call *call, enum status result, void *response)
 {
     struct user_check *c = CONTAINER_OF(call, struct user_check, call);
     mirror_users_rename(&c->listing->results, response, &c->response_arena);
-    finish(c, result, c->listing);
+    finish_listing(c, result, c->listing);
 }
 
 static void on_listed(struct kafka_call *call, enum status result, void *response)
 {
     struct user_check *c = CONTAINER_OF(call, struct user_check, call);
     c->listing = response;
-    if (result != STATUS_OK || c->watch->is_closing ||
+    if (result != STATUS_OK || c->watch->is_closing || c->request.wants_secrets ||
         !mirror_users_doubt(&c->listing->results, &c->response_arena, &c->by_name)) {
-        finish(c, result, response);
+        finish_listing(c, result, response);
         return;
     }
     c->call = (struct kafka_call){ .api_key = API_DESCRIBE_USER_SCRAM_CREDENTIALS,
@@ -178,149 +228,122 @@ static void on_listed(struct kafka_call *call, enum status result, void *respons
     kafka_call_start(c->watch->client, &c->call);
 }
 
-void user_check_step(struct user_check *c)
+/* NULL if this cluster can take the source's secrets. Otherwise it completes "passwords are". */
+static const char *why_secrets_stay(const struct mirror_watch *w, struct arena *a)
+{
+    struct store *store = mirror_watch_store(w);
+    struct mirror_source source;
+    ASSERT(query_mirror_source(store, a, w->row.stored.name, &source) == STATUS_OK);
+    if (!w->row.stored.is_standby || source_kind_of(w->client) != SOURCE_IS_FLOTILLA)
+        return "not copied";
+    if (!source.uses_tls) return "copied only over TLS";
+    if (store_feature_level(store) < FEATURE_LEVEL_8)
+        return "copied only once this cluster's upgrade is finalized";
+    if (plaintext_peers_exist(w->env, store, w->all->opts.node->identity.process.node_id, a))
+        return "copied only with TLS between this cluster's controllers";
+    return NULL;
+}
+
+static void list_users(struct user_check *c)
 {
     struct mirror_watch *w = c->watch;
-    const struct stored_mirror *m = &w->row.stored;
-    uint64_t now_ms = env_now_ms(w->env);
-    if (c->is_running || now_ms < c->due_ms || m->is_paused || skips_users(m) ||
-        !mirror_phase_is_copying(m->phase) || w->topics_compared_ms == 0 ||
-        w->reason != MIRROR_REASON_NONE)
-        return;
-    c->is_running = true;
-    c->started_ms = now_ms;
+    bool skips_users = user_plan_skips_users(&w->row.stored);
+    c->state = USERS_LISTING;
+    c->started_ms = env_now_ms(w->env);
     arena_init(&c->response_arena, LIMIT_REQUEST_ARENA_BYTES);
+    c->request.wants_export = source_kind_of(w->client) == SOURCE_IS_FLOTILLA;
+    c->request.wants_secrets = !skips_users && why_secrets_stay(w, &c->response_arena) == NULL;
+    c->request.mirror_cluster_id = slice_of_text(c->request.wants_export ? c->own_cluster_id : "");
     c->call = (struct kafka_call){ .api_key = API_DESCRIBE_USER_SCRAM_CREDENTIALS,
                                    .request = &c->request,
                                    .response_arena = &c->response_arena,
                                    .cb = on_listed };
-    kafka_call_start(w->client, &c->call);
-}
-
-static bool can_log_in_here(const struct mirror_watch *w,
-                            const struct describe_user_scram_credentials_result *user)
-{
-    const struct access *access = store_access(mirror_watch_store(w));
-    for (uint32_t i = 0; i < user->credentials.n; i++) {
-        int8_t mechanism = user->credentials.at[i].mechanism;
-        if ((mechanism != SCRAM_SHA_256 && mechanism != SCRAM_SHA_512) ||
-            user->credentials.at[i].is_disabled)
-            continue;
-        const struct scram_credential *here =
-            access_credential(access, user->user, (enum scram_mechanism)mechanism);
-        if (here == NULL || access_credential_is_disabled(here)) return false;
-    }
-    return true;
-}
-
-/* The first id in `ids` that the user lacks here, or a null slice. */
-static struct slice missing_key(const struct access *access, struct slice user,
-                                const struct string_array *ids)
-{
-    for (uint32_t i = 0; i < ids->n; i++) {
-        const struct stored_access_key *key = access_find_key(access, ids->at[i]);
-        if (key == NULL || !slice_equal(key->user, user)) return ids->at[i];
-    }
-    return SLICE_NULL;
-}
-
-/* The first id that the user has here and not in `ids`, or a null slice. */
-static struct slice extra_key(const struct access *access, struct slice user,
-                              const struct string_array *ids)
-{
-    struct stored_access_key_array keys = access_keys_of(access, user);
-    for (uint32_t k = 0; k < keys.n; k++) {
-        uint32_t i = 0;
-        while (i < ids->n && !slice_equal(ids->at[i], keys.at[k].key_id)) i++;
-        if (i == ids->n) return keys.at[k].key_id;
-    }
-    return SLICE_NULL;
-}
-
-/* Returns false, and adds no item, if the user has the same access keys on both sides. */
-static bool list_differing_key(const struct mirror_watch *w,
-                               const struct describe_user_scram_credentials_result *u,
-                               struct mirror_inventory *inv)
-{
-    const struct access *access = store_access(mirror_watch_store(w));
-    const char *missing =
-        mirror_inventory_text(inv, missing_key(access, u->user, &u->access_key_ids));
-    const char *extra = mirror_inventory_text(inv, extra_key(access, u->user, &u->access_key_ids));
-    if (extra[0] != '\0') {
-        mirror_inventory_not_copied(
-            inv, MIRROR_ITEM_KIND_USER, u->user, "users_not_copied",
-            "its access key %s works only here, so the source may have revoked it", extra);
-        mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "user", "key", "delete", extra, NULL);
-    } else if (missing[0] != '\0') {
-        mirror_inventory_not_copied(
-            inv, MIRROR_ITEM_KIND_USER, u->user, "users_not_copied",
-            "its access key %s does not work here, because secrets are not copied", missing);
-        mirror_inventory_advise(inv, REMEDY_KEEPS_DATA, "user", "key", "create",
-                                mirror_inventory_text(inv, u->user), "--id", missing, NULL);
-    }
-    return extra[0] != '\0' || missing[0] != '\0';
-}
-
-static void list_each(const struct mirror_watch *w, int64_t age_ms, struct mirror_inventory *inv)
-{
-    const enum mirror_item_kind kind = MIRROR_ITEM_KIND_USER;
-    const struct stored_mirror *m = &w->row.stored;
-    struct mirror_source source;
-    ASSERT(query_mirror_source(mirror_watch_store(w), &inv->arena, m->name, &source) == STATUS_OK);
-    for (uint32_t i = 0; i < w->user_check->users.n; i++) {
-        const struct describe_user_scram_credentials_result *u = &w->user_check->users.at[i];
-        bool is_excluded = mirror_patterns_match(&m->selection.user_excludes, u->user);
-        bool compares_keys =
-            w->user_check->lists_access_keys && !is_excluded && mirror_phase_is_copying(m->phase);
-        if (can_log_in_here(w, u)) {
-            if (!compares_keys || !list_differing_key(w, u, inv))
-                mirror_inventory_copied(inv, kind, u->user, age_ms);
-        } else if (slice_equal(u->user, source.user) || is_excluded) {
-            mirror_inventory_add(inv, kind, u->user, MIRROR_ITEM_STATE_LEFT_OUT);
-        } else {
-            mirror_inventory_not_copied(inv, kind, u->user, "users_not_copied",
-                                        "it cannot log in here, because passwords are not copied");
-            mirror_inventory_advise(inv, REMEDY_KEEPS_DATA, "user", "create",
-                                    mirror_inventory_text(inv, u->user), NULL);
-        }
+    if (skips_users && !c->request.wants_export) {
+        finish_listing(c, STATUS_UNSUPPORTED_VERSION, NULL);
+        c->due_ms = c->started_ms + TOPICS_EVERY_MS; /* the selection may change */
+    } else {
+        kafka_call_start(w->client, &c->call);
     }
 }
 
-/* A deletion is not copied, so a switch would let these users in again. */
-static void list_left_over(const struct mirror_watch *w, struct mirror_inventory *inv)
+bool user_check_holds_back(const struct mirror_watch *w)
+{
+    const struct user_check *c = w->user_check;
+    return c->settled_ms < w->confirmed_ms && source_kind_of(w->client) == SOURCE_IS_FLOTILLA;
+}
+
+void user_check_step(struct user_check *c)
+{
+    struct mirror_watch *w = c->watch;
+    bool is_due = env_now_ms(w->env) >= c->due_ms || c->started_ms < w->confirmed_ms;
+    if (!should_copy(w) || w->topics_compared_ms == 0 || w->reason != MIRROR_REASON_NONE) return;
+    if (is_due && (c->state == USERS_IDLE || c->state == USERS_AWAITING_TOPICS))
+        list_users(c);
+    else if (c->state == USERS_AWAITING_TOPICS && w->topics_listed_ms > c->answered_ms)
+        begin_commits(c);
+}
+
+/* ---- the inventory ---- */
+
+static const struct mirror_access_options *options_of(const struct mirror_watch *w)
+{
+    const struct mirror_access_options *listed = w->user_check->source.options;
+    return listed != NULL ? listed : w->row.stored.source_options;
+}
+
+bool user_check_lacks_options(const struct mirror_watch *w)
+{
+    return source_kind_of(w->client) == SOURCE_IS_FLOTILLA &&
+           (options_of(w) == NULL || !w->row.stored.is_standby);
+}
+
+static bool has_copied_acl(const struct mirror_watch *w)
+{
+    const struct stored_acl_array *acls = &access_rows(store_access(mirror_watch_store(w)))->acls;
+    for (uint32_t i = 0; i < acls->n; i++)
+        if (slice_equal_text(acls->at[i].mirror, w->name)) return true;
+    return false;
+}
+
+/* A migration may try its ACLs in the audit mode, and change its options on purpose. */
+static void list_options(const struct mirror_watch *w, struct mirror_inventory *inv)
 {
     const struct stored_mirror *m = &w->row.stored;
-    struct arena arena;
-    if (w->user_check->listed_ms == 0 || !mirror_phase_is_copying(m->phase)) return;
-    arena_init(&arena, SIZE_MAX); /* the size of the response bounds it */
-    const struct string_array listed = listed_names(w->user_check, &arena);
-    for (uint32_t i = 0; i < m->source_users.n; i++) {
-        struct slice user = m->source_users.at[i];
-        if (!is_left_over(w, &listed, user) ||
-            mirror_patterns_match(&m->selection.user_excludes, user))
-            continue;
-        mirror_inventory_not_copied(inv, MIRROR_ITEM_KIND_USER, user, "users_not_copied",
-                                    "the source has deleted it, but it can still log in here");
-        mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "user", "delete",
-                                mirror_inventory_text(inv, user), NULL);
-    }
-    arena_close(&arena);
+    struct err why;
+    if (m->skips_acls || (options_of(w) == NULL && w->user_check->listed_ms == 0)) return;
+    struct original_access source =
+        copy_guard_of_source(options_of(w), has_copied_acl(w), w->user_check->source.kind);
+    source.is_strict = source.compares_options = m->is_standby;
+    source.user_excludes = &m->selection.user_excludes;
+    source.cluster_id = m->source_cluster_id;
+    if (copy_guard_finds_laxer(w->all->opts.node, mirror_watch_store(w), &source, &why))
+        mirror_inventory_not_copied(inv, MIRROR_ITEM_KIND_ACL, SLICE_NULL, "laxer_than_source",
+                                    "%s", why.text);
 }
 
 void user_check_list(const struct mirror_watch *w, struct mirror_inventory *inv)
 {
     const enum mirror_item_kind kind = MIRROR_ITEM_KIND_USER;
     const struct user_check *c = w->user_check;
-    if (skips_users(&w->row.stored)) {
+    const struct user_plan plan = plan_of(c);
+    bool is_changing = c->state == USERS_AWAITING_TOPICS || c->next_command < c->commands.n;
+    list_options(w, inv);
+    if (c->failure.text[0] != '\0')
+        mirror_inventory_not_copied(inv, kind, SLICE_NULL, "laxer_than_source",
+                                    "a change of the source is rejected here: %s", c->failure.text);
+    else if (is_changing)
+        mirror_inventory_pending(inv, kind, SLICE_NULL, "changes of the source are being copied");
+    if (user_plan_skips_users(&w->row.stored)) {
         mirror_inventory_add(inv, kind, SLICE_NULL, MIRROR_ITEM_STATE_LEFT_OUT);
     } else if (c->refusal != NULL) {
         mirror_inventory_not_copied(inv, kind, SLICE_NULL, "users_not_copied", "%s", c->refusal);
         mirror_inventory_advise(inv, REMEDY_KEEPS_DATA, "mirror", "update", w->name,
                                 "--exclude-user", "*", NULL);
-    } else if (c->users.n == 0) {
-        mirror_inventory_copied(inv, kind, SLICE_NULL, mirror_watch_age_ms(w, c->listed_ms));
     } else {
-        list_each(w, mirror_watch_age_ms(w, c->listed_ms), inv);
+        user_plan_list(&plan,
+                       &(struct user_listing){ .age_ms = mirror_watch_age_ms(w, c->listed_ms),
+                                               .why_secrets_stay = why_secrets_stay(w, &inv->arena),
+                                               .is_changing = is_changing },
+                       inv);
     }
-    if (!skips_users(&w->row.stored) && c->refusal == NULL) list_left_over(w, inv);
 }

@@ -1,7 +1,7 @@
 /* Uploads the backups of the metadata to the bucket.
  *
- * A change of the schema registry starts a backup within about a second. Such backups are one
- * second apart for each megabyte of the database. */
+ * A change of the schemas or the access rules starts a backup within about a second. Such backups
+ * are one second apart for each megabyte of the database. */
 #include "controller/restore/metadata_uploader.h"
 
 #include <stdlib.h>
@@ -10,6 +10,7 @@
 #include "common/remote/backup_keys.h"
 #include "common/remote/backup_object.h"
 #include "common/remote/bucket_node.h"
+#include "common/security/access.h"
 #include "common/security/backup_cipher.h"
 #include "controller/restore/history_check.h"
 #include "controller/restore/metadata_history.h"
@@ -20,8 +21,8 @@
 
 enum {
     RETRY_MS = 30000,
-    /* Backups for new schemas are spaced so that they upload at most about 1 MB/s. */
-    SCHEMA_BACKUP_BYTES_PER_MS = 1000,
+    /* Backups that cannot wait are spaced so that they upload at most about 1 MB/s. */
+    URGENT_BACKUP_BYTES_PER_MS = 1000,
     /* After a restore, a former owner that still runs can overwrite the backup for so long. */
     FORMER_OWNER_MS = 3 * 60 * 1000,
 };
@@ -50,7 +51,7 @@ struct metadata_uploader {
     bool has_new_key;
     bool is_contested; /* a restore has ended within FORMER_OWNER_MS */
     uint64_t due_ms, made_ms;
-    uint64_t schemas_revision; /* when the last backup was begun */
+    uint64_t schemas_revision, access_version; /* when the last backup was begun */
     uint64_t changed_ms; /* when a change that is not uploaded was first seen; 0: there is none */
     struct backup_jobs jobs;
     uint64_t job_serial, job_version; /* of the newest job */
@@ -119,6 +120,7 @@ static void make_backup(struct metadata_uploader *u)
     struct buf *file = NULL;
     if (backup_task_is_running(store, BACKUP_FOR_BUCKET)) return;
     u->schemas_revision = schemas_state(store).revision;
+    u->access_version = access_version(store_access(store));
     if (backup_size_bytes(store) > BACKUP_INLINE_BYTES_MAX) {
         backup_task_make(store, BACKUP_FOR_BUCKET, u->config->data, secrets, send_backup, u);
         return;
@@ -158,20 +160,22 @@ static bool is_needed(const struct metadata_uploader *u)
             schemas_state(store_of(u)).versions > 0);
 }
 
-/* Full objects are uploaded at once, and their records are unreadable without their schema. */
-static bool has_new_schemas(const struct metadata_uploader *u)
+/* Full objects are uploaded at once, and their records are unreadable without their schema. A backup
+ * with older access rules would revive a credential or a permission. */
+static bool has_urgent_change(const struct metadata_uploader *u)
 {
     struct store *store = store_of(u);
-    return schemas_state(store).revision != u->schemas_revision &&
+    return (schemas_state(store).revision != u->schemas_revision ||
+            access_version(store_access(store)) != u->access_version) &&
            env_now_ms(u->env) >=
-               u->made_ms + (backup_size_bytes(store) / SCHEMA_BACKUP_BYTES_PER_MS);
+               u->made_ms + (backup_size_bytes(store) / URGENT_BACKUP_BYTES_PER_MS);
 }
 
 /* A backup is not replaced on its way to the bucket, or a slow store would never finish one. */
 static bool is_backup_due(const struct metadata_uploader *u)
 {
     return (store_facts(store_of(u))->version != u->made.version || u->has_new_key) &&
-           (env_now_ms(u->env) >= u->due_ms || has_new_schemas(u)) &&
+           (env_now_ms(u->env) >= u->due_ms || has_urgent_change(u)) &&
            (!u->is_sending || u->object.error.text[0] != '\0');
 }
 

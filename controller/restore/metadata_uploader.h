@@ -1,7 +1,7 @@
 /* Uploads a backup of the metadata from the leading controller when it has changed, at most once in
- * remote.upload_every, and at once after a change of the schemas. Nothing is uploaded during a restore,
- * or by a cluster that has had no topic, so that the backup of a lost cluster cannot be replaced by an
- * empty one.
+ * remote.upload_every, and at once after a change of the schemas or the access rules. Nothing is uploaded
+ * during a restore, or by a cluster that has had no topic, so that the backup of a lost cluster cannot be
+ * replaced by an empty one.
  *
  * Owned by struct cluster_restore and used only on the event loop. */
 #ifndef FLOTILLA_CONTROLLER_RESTORE_METADATA_UPLOADER_H

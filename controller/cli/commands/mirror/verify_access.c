@@ -106,16 +106,18 @@ static bool check_group_denials(struct verification *v, const struct stored_acl_
     return shown == 0;
 }
 
-/* The controllers compare the claim that the nodes take groups from with the source's. */
-static void report_refused_acls(struct verification *v)
+/* Only the controllers compare the nodes' options, and remember the source's earlier users. */
+static void report_laxer_items(struct verification *v, enum mirror_item_kind kind, const char *area)
 {
     struct mirror_inventory inv;
     mirror_inventory_take(&inv, &v->mirror);
-    for (size_t i = 0; i < inv.items.n; i++) {
-        const struct mirror_item *item = &inv.items.at[i];
-        if (!slice_equal_text(item->reason, "acl_refused")) continue;
-        findings_add(v->findings, FINDING_DIFFERENCE, "acls", NULL, "%s",
-                     arena_text(&v->arena, item->detail));
+    for (const struct mirror_item *i = inv.items.at; i < inv.items.at + inv.items.n; i++) {
+        if (i->kind != kind || (!slice_equal_text(i->reason, "acl_refused") &&
+                                !slice_equal_text(i->reason, "laxer_than_source")))
+            continue;
+        findings_add(v->findings, FINDING_DIFFERENCE, area,
+                     i->name.n > 0 ? arena_text(&v->arena, i->name) : NULL, "%s",
+                     arena_text(&v->arena, i->detail));
         v->may_yet_agree = true;
     }
     mirror_inventory_close(&inv);
@@ -140,7 +142,7 @@ void verify_acls(struct verification *v)
     report_refusals(v, "acls", &refusals[SIDE_SOURCE]);
     report_missing_acls(v, acls);
     if (check_group_denials(v, &acls[SIDE_SOURCE]) && refusals[SIDE_SOURCE].denials == 0)
-        report_refused_acls(v);
+        report_laxer_items(v, MIRROR_ITEM_KIND_ACL, "acls");
     int32_t kept = drop_kept_acls(v, acls);
     struct extra_acls_opts extra = {
         .source = v->remotes[SIDE_SOURCE],
@@ -219,41 +221,14 @@ static void verify_access_keys(struct verification *v)
     if (!access_keys_compare(&keys, v->findings, &err)) report_unchecked(v, "users", &err);
 }
 
-/* The controllers remember the source's users, and list one that it has deleted. */
-static bool is_deleted_at_source(const struct mirror_inventory *inv, const char *user)
+/* Only Flotilla lists access keys. A standby's controllers notice each change of its passwords. */
+static bool are_passwords_followed(struct verification *v)
 {
-    for (const struct mirror_item *i = inv->items.at; i < inv->items.at + inv->items.n; i++)
-        if (i->kind == MIRROR_ITEM_KIND_USER && i->state == MIRROR_ITEM_STATE_NOT_COPIED &&
-            slice_equal_text(i->name, user))
-            return true;
-    return false;
-}
-
-/* Users are not copied, so neither is their deletion, and a switch would let them in again.
- * Any other user may be the standby's own, so it fails no verification. */
-static void report_standby_users(struct verification *v, const json_t *source, json_t *local)
-{
-    const char *user;
-    const json_t *mechanisms;
-    void *next;
-    if (!v->mirror.is_standby || v->mirror.phase == MIRROR_PHASE_ENDED) return;
-    struct mirror_inventory inv;
-    mirror_inventory_take(&inv, &v->mirror);
-    json_object_foreach_safe(local, next, user, mechanisms)
-    {
-        if (json_object_get(source, user) != NULL || slice_equal_text(v->mirror.user, user) ||
-            mirror_patterns_match(&v->mirror.selection.user_excludes, slice_of_text(user)))
-            continue;
-        if (is_deleted_at_source(&inv, user))
-            findings_add(v->findings, FINDING_DIFFERENCE, "users", user,
-                         "the primary has deleted it; run flotilla user delete here");
-        else
-            findings_add(
-                v->findings, FINDING_WARNING, "users", user,
-                "only the standby has it. If the primary has deleted it, run flotilla user delete here; otherwise run flotilla mirror update --exclude-user");
-        json_object_del(local, user);
-    }
-    mirror_inventory_close(&inv);
+    struct err ignored;
+    json_t *keys = inventory_access_keys(v->remotes[SIDE_SOURCE], &ignored);
+    bool is_flotilla = json_is_object(keys);
+    json_decref(keys);
+    return is_flotilla;
 }
 
 void verify_users(struct verification *v)
@@ -277,11 +252,12 @@ void verify_users(struct verification *v)
                          "%s; run flotilla user import, or flotilla user create",
                          here == 0 ? "missing here" : "lacks a SCRAM mechanism here");
     }
-    if (local != NULL) {
-        report_standby_users(v, source, local);
+    bool is_standby = v->mirror.is_standby && v->mirror.phase < MIRROR_PHASE_ENDING;
+    if (local != NULL && !(is_standby && are_passwords_followed(v)))
         passwords_compare(v->remotes[SIDE_SOURCE], source, local, FINDING_DIFFERENCE, v->findings);
-        verify_access_keys(v);
-    }
+    if (local != NULL) verify_access_keys(v);
+    if (is_standby) report_laxer_items(v, MIRROR_ITEM_KIND_USER, "users");
+    v->may_yet_agree |= is_standby && findings_count(v->findings, FINDING_DIFFERENCE) > 0;
     json_decref(source);
     json_decref(local);
 }

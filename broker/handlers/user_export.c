@@ -1,0 +1,81 @@
+#include "broker/handlers/user_export.h"
+
+#include <stdlib.h>
+
+#include "broker/context/context.h"
+#include "broker/metadata/cluster_mirrors.h"
+#include "common/config/shared_options.h"
+#include "common/rpc/authorize.h"
+#include "common/security/access_responses.h"
+#include "common/security/access_rows.h"
+#include "common/security/user_stamp.h"
+
+/* Loopback does not count, because it may be the end of a tunnel. The audit mode grants nothing. */
+static bool may_have_secrets(const struct request *r)
+{
+    return REQUEST_DECODED(r, describe_user_scram_credentials)->wants_secrets &&
+           r->caller != NULL && secure_peer_is_encrypted(&r->caller->secure) &&
+           r->principal.kind != PRINCIPAL_ANONYMOUS &&
+           request_is_granted_on_cluster(r, ACL_OP_CLUSTER_ACTION);
+}
+
+/* The mirror by which this cluster is, or was, a standby of the caller's. NULL if there is none. */
+static const struct stored_mirror *find_mirror_of_caller(const struct request *r)
+{
+    struct slice id = REQUEST_DECODED(r, describe_user_scram_credentials)->mirror_cluster_id;
+    const struct stored_mirror_array *all = cluster_mirrors(broker_of(r)->cluster);
+    const struct stored_mirror *newest = NULL;
+    for (const struct stored_mirror *m = all->at; m < all->at + all->n; m++)
+        if (m->user_stamps.n > 0 && slice_equal(m->source_cluster_id, id) &&
+            (newest == NULL || m->since_version > newest->since_version))
+            newest = m;
+    return newest;
+}
+
+/* A mirror's stamps stay as they were at its switch. */
+static enum describe_user_scram_credentials_precedence
+precedence_of(const struct stored_mirror *m, struct slice user, struct mirror_user_stamps now)
+{
+    if (m == NULL) return DESCRIBE_USER_SCRAM_CREDENTIALS_PRECEDENCE_UNKNOWN;
+    struct mirror_user_stamps stored = user_stamps_stored(m, user);
+    if (m->phase < MIRROR_PHASE_ENDING)
+        return stored.is_copy ? DESCRIBE_USER_SCRAM_CREDENTIALS_PRECEDENCE_CALLER
+                              : DESCRIBE_USER_SCRAM_CREDENTIALS_PRECEDENCE_UNKNOWN;
+    return stored.local == now.local && stored.local_keys == now.local_keys
+               ? DESCRIBE_USER_SCRAM_CREDENTIALS_PRECEDENCE_CALLER
+               : DESCRIBE_USER_SCRAM_CREDENTIALS_PRECEDENCE_RESPONDER;
+}
+
+bool user_export_add(struct request *r, const struct access *access,
+                     struct describe_user_scram_credentials_response *a)
+{
+    const struct authorizer *authorizer = service_authorizer(r->service);
+    if (!access_list_revocations(access, &r->arena, &a->revocations)) return false;
+    if (a->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED) return true;
+    a->options = arena_alloc(&r->arena, sizeof *a->options);
+    if (a->options == NULL) return false;
+    char *summary =
+        shared_options_summary(slice_of_text(broker_of(r)->node.identity.shared_options));
+    a->options->authorization = (uint8_t)authorizer_mode(authorizer);
+    a->options->report = arena_slice(&r->arena, slice_of_text(summary));
+    free(summary);
+    if (slice_is_null(a->options->report)) return false;
+    const struct stored_mirror *mirror = find_mirror_of_caller(r);
+    bool has_secrets = may_have_secrets(r);
+    for (uint32_t i = 0; i < a->results.n; i++) {
+        struct describe_user_scram_credentials_result *u = &a->results.at[i];
+        struct principal user;
+        if (u->error_code != 0 || !principal_init(&user, PRINCIPAL_USER, u->user)) continue;
+        struct mirror_user_stamps stamps = user_stamps_of(access, u->user);
+        u->password_stamp = stamps.local;
+        u->precedence = precedence_of(mirror, u->user, stamps);
+        u->is_super_user = authorizer_is_super_user(authorizer, &user);
+        /* Alter on the cluster can grant any ACL, and must not lead to a super user's keys. */
+        if (!has_secrets ||
+            (u->is_super_user && !authorizer_is_super_user(authorizer, &r->principal)))
+            continue;
+        u->passwords = user_credentials_of(access, u->user);
+        u->keys = access_keys_of(access, u->user);
+    }
+    return true;
+}

@@ -1,0 +1,66 @@
+/* Decides what a mirror does with its source's users and revoked certificates. It changes nothing.
+ *
+ * Every mirror copies revocations. A standby also copies a user that it lacks, and follows its changes
+ * and its deletion (controller/state/copied_users.h). It changes no user of its own, unless the source
+ * has changed that user after a switch from this cluster, which is the way back.
+ *
+ * Any other user is compared. A password cannot be compared with one that has another salt, so the check
+ * fails once the source's has changed and the one here has not (common/security/user_stamp.h). */
+#ifndef FLOTILLA_CONTROLLER_MIRROR_USER_PLAN_H
+#define FLOTILLA_CONTROLLER_MIRROR_USER_PLAN_H
+
+#include "controller/inventory/mirror_inventory.h"
+#include "controller/reconcile/copy_guard.h"
+#include "proto/gen/describe_user_scram_credentials.h"
+#include "proto/gen/metadata_commands.h"
+
+/* One listing of a source. */
+struct source_users {
+    enum source_kind kind;
+    bool is_listed, lists_access_keys;
+    struct describe_user_scram_credentials_result_array users; /* ordered by name */
+    struct slice revocations;                                  /* null if the source tells none */
+    struct mirror_access_options *options;                     /* likewise NULL */
+};
+
+/* Borrows the response, which may be NULL. It drops secrets that are invalid or were not asked for. */
+struct source_users source_users_of(struct describe_user_scram_credentials_response *a,
+                                    bool wants_secrets);
+
+struct user_plan {
+    struct node *node;
+    struct store *store;
+    const struct stored_mirror *mirror;
+    const struct source_users *source;
+};
+
+struct user_command {
+    struct metadata_command command;
+    struct slice name;  /* of the user or the cluster, for the audit log */
+    const char *action; /* likewise */
+};
+
+struct user_commands {
+    struct user_command *at;
+    size_t n, capacity;
+};
+
+/* An operator who leaves the ACLs out manages the users of this cluster separately. */
+bool user_plan_skips_users(const struct stored_mirror *m);
+
+/* The results borrow from the listing and the arena, which must have no limit. */
+void user_plan_deletions(const struct user_plan *p, struct arena *a, struct user_commands *out);
+void user_plan_copies(const struct user_plan *p, struct arena *a, struct user_commands *out);
+/* The command that stores the names, stamps and options. False if the mirror has them already. */
+bool user_plan_record(const struct user_plan *p, struct arena *a, struct metadata_command *out);
+
+struct user_listing {
+    int64_t age_ms;
+    const char *why_secrets_stay; /* completes "passwords are"; NULL if the mirror asks for them */
+    bool is_changing;             /* the mirror is working off its commands */
+};
+
+void user_plan_list(const struct user_plan *p, const struct user_listing *l,
+                    struct mirror_inventory *inv);
+
+#endif

@@ -1,0 +1,17 @@
+/* Tells the users that a standby has copied from those of its own.
+ *
+ * A mirror writes credentials and revocations as the principal Source:CLUSTER_ID, which the tables keep
+ * in `changed_by`. The mark therefore outlives the mirror, and a later mirror of the same source goes on
+ * following those rows. A password that an operator sets makes the user this cluster's own. */
+#ifndef FLOTILLA_CONTROLLER_STATE_COPIED_USERS_H
+#define FLOTILLA_CONTROLLER_STATE_COPIED_USERS_H
+
+#include "controller/state/store.h"
+
+enum { COPIED_USERS_MARK_SIZE = 128 };
+
+/* The principal, in `out`. */
+struct slice copied_users_mark(struct slice cluster_id, char out[COPIED_USERS_MARK_SIZE]);
+bool copied_users_has(struct store *s, struct slice cluster_id, struct slice user);
+
+#endif
