@@ -186,10 +186,13 @@ static bool complete_http_api(struct config *c, struct err *err)
 static bool complete_listeners(struct config *c, bool *authenticates, struct err *err)
 {
     const struct config_listeners *all = &c->values.broker.listeners;
+    bool is_open = false;
     for (size_t i = 0; i < all->count; i++) {
         if (!complete_listener(c, (int)i, err)) return false;
         *authenticates |= all->item[i].authentication != 0;
+        is_open |= all->item[i].kind == CONFIG_LISTENER_KAFKA && all->item[i].authentication == 0;
     }
+    security_of(c)->requires_logins = *authenticates && !is_open;
     if (!complete_http_api(c, err)) return false;
     security_of(c)->oauth.is_offered =
         c->values.broker.http_api.authentication & CONFIG_AUTH_OAUTHBEARER;

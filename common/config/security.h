@@ -90,6 +90,7 @@ struct config_security {
     struct config_server_tls http_tls;
     char http_token_file[CONFIG_TEXT_SIZE];
     bool http_insecure;
+    bool requires_logins; /* derived: a broker has no Kafka listener for anonymous clients */
 };
 
 #endif

@@ -1,5 +1,6 @@
 #include "common/config/shared_options.h"
 
+#include "common/base/crc32c.h"
 #include "common/config/value.h"
 
 enum sharing {
@@ -101,6 +102,7 @@ char *shared_options_report(const struct config_security *config)
          o++)
         if (sharing_of(o) != NOT_SHARED && (config->oauth.is_offered || !is_about_tokens(o)))
             report_option(&out, o, (const char *)config + offset_of(o));
+    if (config->requires_logins) config_text_add(&out, SHARED_OPTIONS_LOGINS "=required\n");
     return config_text_take(&out);
 }
 
@@ -120,9 +122,24 @@ bool shared_options_next(struct slice *report, const char *key, struct slice *va
     return false;
 }
 
+char *shared_options_summary(struct slice report)
+{
+    struct config_text out = { 0 };
+    for (const struct config_option *o = config_options; o < config_options + config_options_count;
+         o++)
+        for (struct slice rest = report, value; shared_options_next(&rest, o->key, &value);)
+            if (o->type == CONFIG_PRINCIPALS)
+                config_text_add(&out, "%s=%.*s\n", o->key, (int)value.n, (const char *)value.at);
+            else
+                config_text_add(&out, "%s=%08x\n", o->key, crc32c(0, value.at, value.n));
+    if (shared_options_next(&report, SHARED_OPTIONS_LOGINS, &(struct slice){ 0 }))
+        config_text_add(&out, SHARED_OPTIONS_LOGINS "=required\n");
+    return config_text_take(&out);
+}
+
 /* ---- the comparison ---- */
 
-static bool has_value(struct slice report, const char *key, struct slice wanted)
+bool shared_options_have(struct slice report, const char *key, struct slice wanted)
 {
     struct slice value;
     while (shared_options_next(&report, key, &value))
@@ -134,7 +151,7 @@ static bool includes(struct slice whole, struct slice part, const char *key)
 {
     struct slice value;
     while (shared_options_next(&part, key, &value))
-        if (!has_value(whole, key, value)) return false;
+        if (!shared_options_have(whole, key, value)) return false;
     return true;
 }
 
@@ -184,4 +201,22 @@ struct shared_difference shared_options_compare(const struct shared_report *node
         if (sharing != NOT_SHARED) d = compare_option(&config_options[i], sharing, nodes, n);
     }
     return d;
+}
+
+/* The keys of a token's issuer and the console's proxy may have another address at each site. */
+const char *shared_options_find_laxer(struct slice original, struct slice copy)
+{
+    for (const struct config_option *o = config_options; o < config_options + config_options_count;
+         o++) {
+        enum sharing sharing = sharing_of(o);
+        if (sharing == NOT_SHARED || sharing == SHARED_BY_ROLE ||
+            strcmp(o->key, "super_users") == 0 ||
+            !applies(o, &(struct shared_report){ .text = copy }))
+            continue;
+        bool adds = !includes(original, copy, o->key), omits = !includes(copy, original, o->key);
+        if (strcmp(o->key, "deny_principals") == 0 ? omits
+                                                   : adds || (omits && sharing == SHARED_BY_ALL))
+            return o->key;
+    }
+    return NULL;
 }

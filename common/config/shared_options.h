@@ -15,10 +15,17 @@
 #include "common/base/slice.h"
 #include "common/config/security.h"
 
+/* Only the report of a broker without anonymous clients has this key. The nodes need not agree on it. */
+#define SHARED_OPTIONS_LOGINS "logins"
+
 /* The caller frees the report. */
 char *shared_options_report(const struct config_security *config);
+/* The report for another cluster. Values other than principals are checksums, because a URL may hold a
+ * secret. The caller frees it. */
+char *shared_options_summary(struct slice report);
 /* Takes the next value of `key` off a report. Returns false if none is left. */
 bool shared_options_next(struct slice *report, const char *key, struct slice *value);
+bool shared_options_have(struct slice report, const char *key, struct slice wanted);
 
 struct shared_report {
     struct process_id process;
@@ -31,5 +38,8 @@ struct shared_difference {
 };
 
 struct shared_difference shared_options_compare(const struct shared_report *nodes, size_t n);
+/* An option by which a broker of a copy may admit a caller that a broker of its original rejects, or
+ * NULL. It takes two summaries, and ignores super_users, because a copy may have an administrator of its own. */
+const char *shared_options_find_laxer(struct slice original, struct slice copy);
 
 #endif

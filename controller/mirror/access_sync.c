@@ -376,7 +376,9 @@ static void on_claim(struct kafka_call *call, enum status result, void *response
     const struct describe_configs_response *a = response;
     char *claim = s->watch->source_groups_claim;
     s->is_incomplete |= result != STATUS_OK && result != STATUS_UNSUPPORTED_VERSION;
-    if (result == STATUS_OK && a->results.n == 1 && a->results.at->error_code == 0) {
+    if (result == STATUS_OK)
+        s->watch->is_claim_denied = a->results.n != 1 || a->results.at->error_code != 0;
+    if (result == STATUS_OK && !s->watch->is_claim_denied) {
         const struct describe_configs_config_array *all = &a->results.at->configs;
         claim[0] = '\0';
         for (uint32_t i = 0; i < all->n; i++)
@@ -481,6 +483,7 @@ static bool select_acls(struct access_sync *s, const struct describe_acls_respon
     for (uint32_t i = 0; i < s->acls.n; i++)
         s->needs_claim |= group_is_principal(s->acls.at[i].principal);
     if (!s->needs_claim) s->watch->source_groups_claim[0] = '\0';
+    s->watch->is_claim_denied &= s->needs_claim;
     return true;
 }
 

@@ -84,6 +84,7 @@ struct mirror_watch {
     size_t group_denials; /* copied ones, which match only if the nodes read groups */
     /* The source's oauth.groups_claim. Empty if that is unknown, or no copied ACL is for a group. */
     char source_groups_claim[CONFIG_TEXT_SIZE];
+    bool is_claim_denied; /* the source has refused the last request for it */
     /* The last listing was denied, or could not be stored. */
     bool are_acls_outdated, are_quotas_outdated;
     bool has_present_topic; /* the last listing had one of the topics that were copied */

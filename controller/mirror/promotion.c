@@ -28,6 +28,7 @@
 #include "controller/mirror/promotion_plan.h"
 #include "controller/mirror/schema_sync.h"
 #include "controller/mirror/staging_check.h"
+#include "controller/mirror/user_check.h"
 #include "proto/gen/api.h"
 
 /* A group that cannot be copied must not prevent the promotion. */
@@ -78,6 +79,8 @@ bool promotion_is_held_back(const struct mirror_watch *w, struct err *why)
         err_set(why, "topics and settings are being compared once more");
     else if (is_whole && w->access_settled_ms < w->confirmed_ms)
         err_set(why, "ACLs and quotas are being compared once more");
+    else if (is_whole && user_check_holds_back(w))
+        err_set(why, "users and revoked certificates are being compared once more");
     else if (staging_check_holds_back(w, why) || schema_sync_holds_back(w->schema_sync, why))
         return true;
     else if (awaits_groups(w))

@@ -163,7 +163,10 @@ static void propose(struct mode_agreement *a, const char *name, const char *valu
     metadata_command_set_cluster_configs_init(&m.set_cluster_configs);
     m.set_cluster_configs.configs = (struct config_entry_array){ .at = &row, .n = 1 };
     TRACE_INFO(a->opts.node->env->trace, "the nodes' access rules have changed key=%s value=%s",
-               name, value != NULL ? value : "none");
+               name,
+               value == NULL                 ? "none"
+               : strchr(value, '\n') != NULL ? "list"
+                                             : value);
     a->is_proposing = true;
     a->op.cb = on_stored;
     command_start(a->opts.metadata, &a->op, &m);
@@ -182,6 +185,27 @@ static void record_gap(struct mode_agreement *a, const struct mode_census *c)
     if (!has_gap && is_recorded && !c->is_incomplete) propose(a, STORED_MODE_GAP_ROW, NULL);
 }
 
+/* One broker stands for all, because a difference between them is a gap. */
+static void record_options(struct mode_agreement *a)
+{
+    struct reports all = { .known = a->opts.node->known };
+    const struct shared_report *first = NULL;
+    mesh_each(a->opts.node->mesh, add_report, &all);
+    for (const struct shared_report *r = all.at; r < all.at + all.n; r++)
+        if (r->process.role == PROCESS_BROKER && !slice_is_null(r->text) &&
+            (first == NULL || r->process.node_id < first->process.node_id))
+            first = r;
+    if (first == NULL) return;
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    struct slice stored = stored_mode_options(metadata_group_store(a->opts.metadata), &arena);
+    char *summary = shared_options_summary(first->text);
+    if (!slice_equal_text(stored, summary))
+        propose(a, STORED_MODE_OPTIONS_ROW, summary[0] != '\0' ? summary : NULL);
+    free(summary);
+    arena_close(&arena);
+}
+
 void mode_agreement_advance(struct mode_agreement *a)
 {
     struct store *store = metadata_group_store(a->opts.metadata);
@@ -195,6 +219,7 @@ void mode_agreement_advance(struct mode_agreement *a)
         propose(a, STORED_MODE_ROW, authorizer_mode_name(c.laxest.mode));
     else
         record_gap(a, &c);
+    if (!a->is_proposing) record_options(a);
 }
 
 void mode_agreement_stop(struct mode_agreement *a)

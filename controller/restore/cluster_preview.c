@@ -85,6 +85,10 @@ static const char *obstacle_in_cluster(const struct cluster_preview *p, struct r
     if (has_keys &&
         plaintext_peers_exist(p->opts->env, target.store, p->opts->config->node_id, &call->arena))
         return "the backup has access keys, which need TLS between the controllers";
+    if (!call->request->allows_laxer_access &&
+        copy_guard_finds_laxer(p->opts->node, target.store, &p->source->access_options, &why))
+        return arena_printf(&call->arena,
+                            "%s. To accept that this cluster allows more, add --no-acls", why.text);
     if (topics > 0 && !call->request->deletes_topics)
         return arena_printf(
             &call->arena,

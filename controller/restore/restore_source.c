@@ -453,6 +453,7 @@ static void read_tables(struct restore_source *s, struct store *store)
     classify_staging_topics(s);
     s->next_producer_id = restore_next_producer_id(store);
     s->access = access_ref(store_access(store));
+    s->access_options = copy_guard_read_backup(store, &s->arena);
     const struct access_tables *tables = access_rows(s->access);
     const struct stored_credential *credentials = tables->credentials.at;
     for (uint32_t i = 0; i < tables->credentials.n; i++)

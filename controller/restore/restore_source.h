@@ -9,6 +9,7 @@
 #include "common/remote/bucket.h"
 #include "common/remote/chain_verifier.h"
 #include "common/security/access.h"
+#include "controller/reconcile/copy_guard.h"
 #include "controller/restore/expected_ends.h"
 #include "controller/restore/history_listing.h"
 #include "controller/restore/metadata_download.h"
@@ -57,6 +58,7 @@ struct restore_source {
     struct config_entry_array cluster_configs;
     struct cluster_image_group_array group_configs;
     struct access *access;
+    struct original_access access_options;
     uint64_t next_producer_id;
     struct store *schemas;  /* the backup, which stays open; NULL if its registry was never used */
     int64_t next_schema_id; /* above those that the cluster may have used after the backup */

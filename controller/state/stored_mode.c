@@ -20,7 +20,17 @@ int64_t stored_mode_gap_since_ms(struct store *s)
                          " WHERE name = '" STORED_MODE_GAP_ROW "'");
 }
 
+struct slice stored_mode_options(struct store *s, struct arena *a)
+{
+    struct sql q = sql_begin(s, "SELECT value FROM cluster_configs"
+                                " WHERE name = '" STORED_MODE_OPTIONS_ROW "'");
+    struct slice report = sql_row(&q) ? arena_slice(a, sql_text(&q)) : slice_of_text("");
+    sql_end(&q);
+    return report;
+}
+
 bool stored_mode_owns_row(const char *name)
 {
-    return strcmp(name, STORED_MODE_ROW) == 0 || strcmp(name, STORED_MODE_GAP_ROW) == 0;
+    return strcmp(name, STORED_MODE_ROW) == 0 || strcmp(name, STORED_MODE_GAP_ROW) == 0 ||
+           strcmp(name, STORED_MODE_OPTIONS_ROW) == 0;
 }

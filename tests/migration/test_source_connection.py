@@ -31,7 +31,7 @@ def scram(source, password="secret"):
 
 def mirror(target, source, topic, *options):
     options = options or (source.sasl_bootstrap, "--source-ca", source.ca, *scram(source))
-    target.flotilla("mirror", "create", topic, *options, "--topic", topic, "--group", topic, *PATIENCE)
+    target.flotilla("mirror", "create", topic, *options, "--topic", topic, "--group", topic, "--no-acls", *PATIENCE)
 
 
 def test_each_mistake_in_the_connection_is_named(source, shared_cluster, tmp_path):
@@ -62,7 +62,7 @@ def test_a_client_certificate_logs_in(source, shared_cluster, tmp_path):
 
 
 def test_a_hidden_topic_and_a_password_that_changed_after_the_import_stop_a_migration(source, start_cluster, tmp_path):
-    target = start_cluster()
+    target = start_cluster(settings=["authorization=audit"])
     for topic in ("hr-open", "hr-payroll"):
         source.create_topic(topic)
         produce(Login(source.bootstrap), topic, [("k", "v")])

@@ -23,7 +23,7 @@ from servers.cloud import (
     decode_msk_token,
 )
 from servers.identity_provider import IdentityProvider, OAuthCluster
-from servers.mirrors import PATIENCE, SMALL, fill, wait_copied
+from servers.mirrors import AUDITING, PATIENCE, SMALL, fill, wait_copied
 
 
 @pytest.fixture(scope="module")
@@ -139,7 +139,7 @@ def test_mirror_gets_its_tokens_through_the_proxy_from_a_busy_provider(source: O
     service.intercept = lambda request: (503, "Busy") if len(service.requests) == 1 else None
     with HttpProxy() as proxy, mirroring_cluster(tmp_path / "target", {"proxy": proxy.url}) as target:
         target.flotilla("mirror", "create", "m", source.bootstrap, *oauth_options(source, service, "source-"),
-                        *PATIENCE)
+                        "--no-acls", *PATIENCE)
         wait_copied(source, target, "orders")
         assert_no_secret(target, tmp_path)
     assert proxy.reached == {service.url}
@@ -147,7 +147,7 @@ def test_mirror_gets_its_tokens_through_the_proxy_from_a_busy_provider(source: O
 
 def test_migrate_takes_oauth_from_properties(source: OAuthCluster, service: IdentityService, start_cluster: Any,
                                              tmp_path: Path) -> None:
-    target = start_cluster(settings=[*SMALL, "log_level=debug"])
+    target = start_cluster(settings=[*AUDITING, "log_level=debug"])
     properties = write_secret(tmp_path / "client.properties", f"""
         bootstrap.servers={source.bootstrap}
         security.protocol=SASL_SSL

@@ -57,12 +57,14 @@ def test_a_permission_that_redpanda_does_not_report_passes_no_check(source, targ
         eventually("the check passes", lambda: target.flotilla(*check), 120)
 
 
-def test_a_source_that_cannot_list_its_users_silences_no_other_check(source, target):
+def test_a_source_with_acls_needs_authorization_here_and_its_users_are_checked_without_a_list(source, target):
     def one_acl(_request, response):
         response.update(error_code=0, resources=[{"type": 2, "name": "orders", "pattern_type": 3, "acls": [
             {"principal": "User:ann", "host": "*", "operation": 3, "permission": 3}]}])
 
     with HostedSource(source.bootstrap, ApiVersions=REDPANDA_VERSIONS, DescribeAcls=one_acl) as old:
+        assert "authorization is off here" in target.run("mirror", "create", "m", old.bootstrap).stderr
+        target.flotilla("cluster", "config", "set", "authorization", "audit")
         findings = target.ask("migrate", old.bootstrap, "--dry-run")["checks"]["findings"]
     assert ("users", "ann") in {(row["area"], row["subject"]) for row in findings}
 

@@ -12,7 +12,7 @@ import tarfile
 import pytest
 from cluster import TestCluster, eventually
 from confluent_kafka import Producer
-from servers.mirrors import PATIENCE, SMALL, GroupMember, fill, records, topic_status, wait_copied, wait_topic
+from servers.mirrors import AUDITING, PATIENCE, SMALL, GroupMember, fill, records, topic_status, wait_copied, wait_topic
 from servers.secure_cluster import SecureCluster, SteadyProducer
 from test_manual import Page
 from test_user_import import FIXTURES
@@ -163,7 +163,7 @@ def write_properties(path, **settings):
 
 @pytest.mark.full
 def test_a_secured_source_names_what_it_denies_and_its_secrets_stay_hidden(start_cluster, tmp_path):
-    target = start_cluster(settings=[*SMALL, "broker:log_level=debug", "controller:log_level=debug"])
+    target = start_cluster(settings=[*AUDITING, "broker:log_level=debug", "controller:log_level=debug"])
     with SecureCluster(tmp_path / "source", settings=SMALL) as source:
         fill(source, "orders")
         source.flotilla("user", "create", "mover", stdin=f"{PASSWORD}\n")
@@ -222,7 +222,7 @@ def test_a_secured_source_names_what_it_denies_and_its_secrets_stay_hidden(start
 
 @pytest.mark.full
 def test_a_source_with_plain_but_no_tls_is_mirrored_once_the_risk_is_accepted(start_cluster, tmp_path):
-    target, source = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    target, source = start_cluster(settings=AUDITING), start_cluster(settings=SMALL)
     fill(source, "orders")
     source.flotilla("user", "create", "mover", stdin=f"{PASSWORD}\n")
     source["broker1"].stop()

@@ -34,7 +34,8 @@ def test_an_empty_endpoint_identification_skips_the_host_name_but_not_the_ca(mis
             ssl_key_location=source.admin / "key.pem", **{"ssl_ca_location": source.ca, **more})
 
     def migrate(**more):
-        return shared_cluster.run("migrate", "--source-config", properties(**more), "--no-promote", *PATIENCE)
+        return shared_cluster.run("migrate", "--source-config", properties(**more), "--no-promote", "--no-acls",
+                                  *PATIENCE)
 
     unchecked = {"ssl_endpoint_identification_algorithm": ""}
     assert "another host name" in migrate().stderr
@@ -50,7 +51,7 @@ def test_the_systems_cas_are_found_where_red_hat_keeps_them(source, shared_clust
     script = 'mount -t tmpfs none /etc && install -D "$0" /etc/pki/tls/certs/ca-bundle.crt && exec "$@"'
     done = subprocess.run(
         ["unshare", "--mount", "sh", "-c", script, source.ca, source.binary("flotilla"), "migrate", source.bootstrap,
-         "--dry-run", "--name", "red-hat", "--source-cert", source.admin / "cert.pem",
+         "--dry-run", "--no-acls", "--name", "red-hat", "--source-cert", source.admin / "cert.pem",
          "--source-key", source.admin / "key.pem", "-c", shared_cluster.controller_addresses],
         env={"PATH": "/usr/bin:/bin"}, capture_output=True, text=True, check=False)
     assert "to copy: topics 1" in done.stdout, done.stderr

@@ -9,7 +9,7 @@ import pytest
 from cluster import ACCEPTS_ACLS, TestCluster, eventually
 from confluent_kafka import Producer
 from servers.kafka_proxy import KafkaProxy
-from servers.mirrors import PATIENCE, SMALL, fill, wait_topic
+from servers.mirrors import AUDITING, PATIENCE, SMALL, fill, wait_topic
 from servers.secure_cluster import SecureCluster
 from test_mirror_commands import create, findings, verify
 from wire import Connection, batches
@@ -279,7 +279,7 @@ def set_password_as_kafka_does(cluster, user, salt):
 
 
 def test_hidden_topics_and_changed_passwords_are_found(start_cluster, tmp_path):
-    target = start_cluster(settings=SMALL)
+    target = start_cluster(settings=AUDITING)
     with SecureCluster(tmp_path / "source", settings=SMALL) as source:
         for topic in ("orders", "payroll"):
             fill(source, topic)

@@ -7,6 +7,7 @@ from cluster import eventually
 from confluent_kafka import Consumer, Producer
 
 SMALL = ["broker:offsets.topic.num.partitions=1", "broker:transaction.state.log.num.partitions=1"]
+AUDITING = [*SMALL, "authorization=audit"]  # for a target without logins whose source has ACLs
 PATIENCE = ("--timeout", "100s")
 
 

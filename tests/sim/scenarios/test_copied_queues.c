@@ -1016,7 +1016,8 @@ static void add_source_acl(enum acl_permission permission, enum acl_resource_typ
 static void begin_with_acls(void)
 {
     mirror_story_begin(
-        1, &(struct flotilla_opts){ ONE_BROKER, .broker_sets = { "authorization=enforce" } }, NULL);
+        1, &(struct flotilla_opts){ ONE_BROKER, .broker_sets = { "authorization=enforce" } },
+        &(struct flotilla_opts){ ONE_BROKER, .broker_sets = { "authorization=audit" } });
     add_source_acl(ACL_PERMISSION_ALLOW, ACL_RESOURCE_CLUSTER, ACL_CLUSTER_NAME);
     add_source_acl(ACL_PERMISSION_ALLOW, ACL_RESOURCE_TOPIC, "*");
     add_source_acl(ACL_PERMISSION_ALLOW, ACL_RESOURCE_GROUP, "*");

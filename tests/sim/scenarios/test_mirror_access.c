@@ -309,10 +309,9 @@ TEST(grant_that_the_source_lacks_is_listed)
 /* Only the broker enforces, so the test can change ACLs at the controller. */
 static void begin_with_enforcing_source(uint64_t seed)
 {
-    mirror_story_begin(seed,
-                       &(struct flotilla_opts){ ONE_BROKER,
-                                                .broker_sets = { "authorization=enforce" } },
-                       NULL);
+    mirror_story_begin(
+        seed, &(struct flotilla_opts){ ONE_BROKER, .broker_sets = { "authorization=enforce" } },
+        &(struct flotilla_opts){ ONE_BROKER, .broker_sets = { "authorization=audit" } });
     add_acl(SOURCE, allow(ANONYMOUS, ACL_OP_ALL, "*"));
     add_acl(SOURCE, allow(ANONYMOUS, ACL_OP_ALL, NULL));
 }

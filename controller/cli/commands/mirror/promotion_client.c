@@ -24,7 +24,8 @@ static bool cannot_complete(const struct mirror_item *item)
 /* After the promotion, a user can still be created, a default set, and a consumer moved. */
 static bool can_follow_later(const struct mirror_item *item)
 {
-    return item->kind == MIRROR_ITEM_KIND_USER || item->kind == MIRROR_ITEM_KIND_DEFAULT_SETTING ||
+    return slice_equal_text(item->reason, "users_not_copied") ||
+           item->kind == MIRROR_ITEM_KIND_DEFAULT_SETTING ||
            slice_equal_text(item->reason, "consumer_left_behind");
 }
 

@@ -202,21 +202,23 @@ static void plan_users(struct mirror_return *r, struct remote *primary, struct r
     struct err err;
     json_t *ours = inventory_users(primary, &err);
     json_t *theirs = ours != NULL ? inventory_users(standby, &err) : NULL;
-    const struct access_keys_comparison keys = { .from = standby,
-                                                 .to = primary,
-                                                 .user_excludes =
-                                                     &r->forward.selection.user_excludes,
-                                                 .missing_kind = FINDING_WARNING,
-                                                 .extra_kind = return_blocker_unless_forced(r) };
+    const struct access_keys_comparison keys = {
+        .from = standby,
+        .to = primary,
+        .user_excludes = &r->forward.selection.user_excludes,
+        .missing_kind = r->source->uses_tls ? FINDING_NOTE : FINDING_WARNING,
+        .extra_kind = return_blocker_unless_forced(r)
+    };
     if (theirs == NULL || !access_keys_compare(&keys, &r->plan, &err)) {
         findings_add(&r->plan, return_blocker_unless_forced(r), "users", NULL, "%s", err.text);
     } else {
         report_missing_users(
             r, ours, theirs, return_blocker_unless_forced(r),
             "only the primary has it. If it was revoked, delete it there with flotilla user delete; otherwise create it on the standby, or use --force");
-        report_missing_users(
-            r, theirs, ours, FINDING_WARNING,
-            "it cannot log in to the primary; create it there with flotilla user create");
+        if (!r->source->uses_tls)
+            report_missing_users(r, theirs, ours, FINDING_WARNING,
+                                 "it cannot log in to the primary, because users are copied only "
+                                 "over TLS; create it there with flotilla user create");
     }
     json_decref(ours);
     json_decref(theirs);
