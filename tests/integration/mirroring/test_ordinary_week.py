@@ -13,7 +13,8 @@ from cluster import TestCluster, eventually
 from confluent_kafka import Producer
 from servers.buckets import BucketCluster, FakeStore
 from servers.builtin_registry import record, registry_of, with_registry
-from servers.mirrors import PATIENCE, GroupMember, fill, records, wait_copied
+from servers.mirrors import PATIENCE, SMALL, GroupMember, fill, records, wait_copied
+from servers.secure_cluster import SecureCluster
 from servers.sqs_cluster import SqsCluster
 
 pytestmark = pytest.mark.full
@@ -208,3 +209,46 @@ def test_an_ordinary_week_meets_no_refusal_and_no_lasting_warning(week: Week, tm
     assert do_jobs(east, "ci", "build") == ["build"]
     east.flotilla("remote", "upload", *PATIENCE)
     east.flotilla("remote", "verify", *PATIENCE)
+
+
+def test_a_secure_week_with_rotated_passwords_needs_no_second_list_of_users(tmp_path: Path,
+                                                                            monkeypatch: pytest.MonkeyPatch) -> None:
+    def login(cluster: SecureCluster, user: str, password: str) -> Path:
+        settings = cluster.rdkafka(**cluster.sasl(user, password))
+        path = tmp_path / f"{cluster.folder.name}-{user}.properties"
+        path.touch(0o600)
+        path.write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
+        return path
+
+    def reads(cluster: SecureCluster, password: str) -> bool:
+        words = ("consume", "orders", "--command-config", login(cluster, "billing", password), "--count", 1)
+        return bool(TestCluster.run(cluster, *words).returncode == 0)
+
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    with SecureCluster(tmp_path / "east", settings=SMALL) as east, \
+            SecureCluster(tmp_path / "west", settings=SMALL) as west:
+        fill(east, "orders")
+        for user in ("mirror", "billing"):
+            east.flotilla("user", "create", user, stdin="monday's password\n")
+        east.flotilla("acl", "add", "billing", "--operation", "read", "--topic", "orders")
+        east.flotilla("acl", "add", "mirror", "--operation", "read", "--topic", "*")
+        east.flotilla("acl", "add", "mirror", "--operation", "describe", "--operation", "describe-configs",
+                      "--topic", "*", "--group", "*", "--cluster")
+        east.flotilla("acl", "add", "mirror", "--operation", "cluster-action", "--cluster")
+        source = ("--source-config", login(east, "mirror", "monday's password"))
+        west.flotilla("mirror", "create", "east", *source, "--standby", "--wait", *PATIENCE)
+
+        east.flotilla("user", "password", "billing", stdin="tuesday's password\n")
+        east.flotilla("user", "key", "create", "billing")
+        assert west.ask("mirror", "verify", "east", *source, *PATIENCE)["findings"] == []
+        eventually("the check passes", lambda: west.flotilla("mirror", "status", "east", "--check"), 120, pause=1)
+        west.flotilla("mirror", "failover", "east")
+        assert (reads(west, "monday's password"), reads(west, "tuesday's password")) == (False, True)
+
+        west.flotilla("user", "password", "billing", stdin="friday's password\n")
+        east.flotilla("profile", "create", "home", "--controllers", east.controller_addresses, "--certs", east.admin)
+        returned = west.ask("mirror", "return", "east", "--to", "home", "--tails", tmp_path / "tails", "--yes",
+                            "--source-config", login(west, "mirror", "monday's password"), *PATIENCE, seconds=400)
+        assert [row for row in returned["findings"] if row["kind"] != "note"] == []
+        assert (reads(east, "tuesday's password"), reads(east, "friday's password")) == (False, True)
+        eventually("the check passes", lambda: west.flotilla("mirror", "status", "east", "--check"), 120, pause=1)
