@@ -350,13 +350,14 @@ static void fail_over_and_return(void *arg, uint64_t seed)
 
     change(TARGET, 0, NEW_PASSWORD);
     change(TARGET, 1, TOGGLE_KEY);
-    if (!model[2].is_revoked) change(TARGET, 2, TOGGLE_CERTIFICATE);
+    set_revoked(TARGET, USERS, true); /* outside the model, because no source can take it back */
     change(SOURCE, 3, model[3].password != 0 ? DELETE_USER : NEW_PASSWORD); /* it was not copied */
     struct alter_mirror_request back = standby_of(TARGET);
     back.is_reverse = true;
     mirror_admin_require(SOURCE, &back);
     await_check(SOURCE);
     expect_model(SOURCE);
+    assert_false(accepts_certificate(SOURCE, USERS));
     must(SOURCE, "mirror promote m --wait --timeout 60s");
     change(SOURCE, 0, NEW_PASSWORD);
     steer(ALTER_MIRROR_ACTION_RESTART, "");
