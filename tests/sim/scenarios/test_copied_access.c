@@ -20,9 +20,9 @@ enum { USERS = 4, SECRETS = 3, ROUND_MS = 35000 };
 
 /* ---- the clusters ---- */
 
-#define TLS_LISTENER(host)                                                                         \
+#define TLS_LISTENER                                                                               \
     "listeners.tls.kind=kafka", "listeners.tls.bind=0.0.0.0:9094",                                 \
-        "listeners.tls.advertised=" host ":9094", "listeners.tls.authentication=SCRAM-SHA-256"
+        "listeners.tls.authentication=SCRAM-SHA-256"
 /* The test's own clients are anonymous. */
 #define ENFORCING "authorization=enforce", "super_users=User:ANONYMOUS"
 
@@ -278,15 +278,16 @@ static void expect_model(struct served_cluster *c)
 
 static void begin_with_primary(uint64_t seed)
 {
-    mirror_story_begin(seed,
-                       &(struct flotilla_opts){
-                           ONE_BROKER, .broker_sets = { ENFORCING, TLS_LISTENER("source-broker1") },
-                           .before_open = install_source_tls },
-                       &(struct flotilla_opts){
-                           ONE_BROKER,
-                           .controller_sets = { "audit_file=data/audit.log", "log_level=debug" },
-                           .broker_sets = { ENFORCING, TLS_LISTENER("broker1") },
-                           .before_open = install_target_tls });
+    mirror_story_begin(
+        seed,
+        &(struct flotilla_opts){ ONE_BROKER,
+                                 .broker_sets = { ENFORCING, TLS_LISTENER,
+                                                  "listeners.tls.advertised=source-broker1:9094" },
+                                 .before_open = install_source_tls },
+        &(struct flotilla_opts){
+            ONE_BROKER, .controller_sets = { "audit_file=data/audit.log", "log_level=debug" },
+            .broker_sets = { ENFORCING, TLS_LISTENER, "listeners.tls.advertised=broker1:9094" },
+            .before_open = install_target_tls });
     fill(SOURCE, "t", 1);
     set_password(SOURCE, "mover", "moving");
     must(SOURCE, "acl add mover --operation read --operation describe-configs --topic * --force");
