@@ -115,7 +115,7 @@ def test_a_new_cluster_is_restored_from_the_bucket_of_the_release(tmp_path, rele
     subprocess.run(["tar", "-xJf", release.fixtures / "data.tar.xz", "-C", cluster.folder, level_3_data.OBJECTS_FILE],
                    check=True)
     with cluster:
-        cluster.flotilla("cluster", "restore")
+        cluster.flotilla("cluster", "restore", "--no-acls")  # the backup has ACLs, and this cluster checks none
         assert level_3_data.observe_bucket(cluster).items() <= observed.items()
         assert [row["user"] for row in cluster.ask("user", "list")] == [row[0] for row in observed["users"]]
         if release.feature_level >= 4:
