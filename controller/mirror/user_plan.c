@@ -183,7 +183,6 @@ static void add_user(const struct user_plan *p, struct slice name,
     metadata_command_alter_credentials_init(x);
     env_random(p->node->env, secret, ACCESS_SECRET_BYTES);
     x->secret = slice_of(secret, ACCESS_SECRET_BYTES);
-    x->changed_ms = env_wall_ms(p->node->env);
     ASSERT(stored_credential_array_init(&x->deletions, a, 2));
     x->deletions.at[0].user = x->deletions.at[1].user = name;
     x->deletions.at[0].mechanism = SCRAM_SHA_256;
@@ -294,12 +293,9 @@ static bool can_log_in_here(const struct access *access,
 {
     for (uint32_t i = 0; i < user->credentials.n; i++) {
         int8_t mechanism = user->credentials.at[i].mechanism;
-        if ((mechanism != SCRAM_SHA_256 && mechanism != SCRAM_SHA_512) ||
-            user->credentials.at[i].is_disabled)
-            continue;
-        const struct scram_credential *here =
-            access_credential(access, user->user, (enum scram_mechanism)mechanism);
-        if (here == NULL || access_credential_is_disabled(here)) return false;
+        if ((mechanism == SCRAM_SHA_256 || mechanism == SCRAM_SHA_512) &&
+            access_credential(access, user->user, (enum scram_mechanism)mechanism) == NULL)
+            return false;
     }
     return true;
 }
