@@ -205,7 +205,8 @@ static void check_restore(struct restore_checker *c, struct served_cluster *clus
     restore_admin_start_with(cluster, (struct restore_cluster_request){
                                           .action = is_rehearsal ? RESTORE_CLUSTER_ACTION_REHEARSE
                                                                  : RESTORE_CLUSTER_ACTION_START,
-                                          .is_confirmed = true });
+                                          .is_confirmed = true,
+                                          .allows_laxer_access = true });
     restore_admin_await(cluster);
     const struct restore_cluster_topic *topic = previewed(a.preview, STORM_TOPIC);
     if (a.preview->backup_ms > c->tiered_ms &&
