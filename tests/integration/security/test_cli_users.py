@@ -210,7 +210,8 @@ def test_a_dead_acl_is_refused_and_a_stored_one_is_marked_and_deletable(cluster,
 
 def test_kafkas_api_refuses_a_deny_that_cannot_bind_as_meant(cluster):
     cluster.flotilla("acl", "add", "Doe, John", "--operation", "write", "--topic", "t", "--force")
-    rules = {("user:api", "t", 3): 42, ("User:api,other", "t", 3): 42, ("User:api*", "t", 3): 42, ("Group:*", "t", 3): 42,
+    rules = {("user:api", "t", 3): 42, ("User:api,other", "t", 3): 42, ("User:api*", "t", 3): 42,
+             ("Group:*", "t", 3): 42,
              ("Role:api", "t", 3): 42, ("User:api", "t*", 3): 42, ("User:api", "t.*", 3): 42, ("User:api", "*", 4): 42,
              ("User:O=partner", "t", 3): 42, ("User:Doe, John", "t", 3): 0, ("Group:Temps (*)", "t", 3): 0}
     with cluster.wire("broker1", certs=cluster.admin) as connection:
