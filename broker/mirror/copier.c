@@ -6,7 +6,7 @@
  * 3. Ask that leader whether its log still contains the copy (source_check.c), and compare the last
  *    copied batch with it.
  * 4. Fetch from the log end, and append (source_fetch.c, copier_append.c).
- * 5. Append the end entry when the metadata says so.
+ * 5. Append the end entry when the metadata says so. A failover first plans a gap (partition_gap.h).
  *
  * After any failure it backs off and returns to step 2 (copier_failures.c). The log end is the only
  * position, so a new leader also starts there. This file compares the log with the goal in the
@@ -147,7 +147,18 @@ static enum status begin(struct copier *c, const struct stored_mirror_topic *goa
                                                     .begin = { goal->since_version } });
 }
 
-static enum status end(struct copier *c, int64_t end_offset)
+static enum status plan_gap(struct copier *c)
+{
+    struct lost_tail tail = { .known_offsets = c->lag.source.end_offset -
+                                               (int64_t)partition_import_end(c->partition) };
+    if (c->age.caught_up_ms >= 0)
+        tail.complete_ms =
+            env_wall_ms(copier_env(c)) - (mirror_now_ms(c->service) - c->age.caught_up_ms);
+    return partition_plan_gap(c->partition, tail);
+}
+
+/* `goal` is NULL if the mirror was deleted, which acts as a failover. */
+static enum status end(struct copier *c, const struct stored_mirror_topic *goal, int64_t end_offset)
 {
     copier_stop(c);
     copier_clear_failures(c);
@@ -157,6 +168,7 @@ static enum status end(struct copier *c, int64_t end_offset)
         s = copier_follow_log_start(c);
     }
     if (s == STATUS_OK) s = partition_propose_arrivals(c->partition, 0);
+    if (s == STATUS_OK && (goal == NULL || goal->is_failover)) s = plan_gap(c);
     if (s == STATUS_OK)
         s = copier_propose(c, (struct mirror_entry){ .kind = MIRROR_ENTRY_END,
                                                      .end = { c->state.since_version } });
@@ -232,12 +244,12 @@ static enum status follow_goal(struct copier *c)
     }
     const struct stored_mirror_topic *goal = topic->mirror;
     if (goal == NULL || goal->phase == MIRROR_PHASE_ENDED)
-        return is_mirroring ? end(c, -1) : STATUS_OK;
+        return is_mirroring ? end(c, goal, -1) : STATUS_OK;
 
     enum status s = c->state.since_version < goal->since_version ? begin(c, goal) : STATUS_OK;
     if (s != STATUS_OK || c->state.has_ended) return s;
     struct stored_mirror_partition directives = cluster_mirror_partition(topic, id->partition);
-    if (goal->phase == MIRROR_PHASE_ENDING) return end(c, directives.end_offset);
+    if (goal->phase == MIRROR_PHASE_ENDING) return end(c, goal, directives.end_offset);
     s = repair(c, &directives);
     return s != STATUS_OK ? s : copy(c, cluster_mirror(cluster, goal->mirror), goal);
 }

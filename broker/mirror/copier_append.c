@@ -376,6 +376,18 @@ static void import_arrivals(struct copier *c)
                                      ARRIVALS_SLACK_MS); /* or a retention check will */
 }
 
+/* Consumers still hold lost offsets of an idle partition when the applications return. */
+static enum status copy_planned_gap(struct copier *c)
+{
+    int64_t end = (int64_t)partition_import_end(c->partition), to = c->planned_gap_end_offset;
+    if (end != c->lag.source.end_offset || to <= end || to > MIRROR_OFFSET_MAX ||
+        to - end > (int64_t)MIRROR_HOLE_OFFSETS_MAX)
+        return STATUS_OK;
+    enum status s = partition_copy_gap(c->partition, to);
+    if (s == STATUS_OK) c->planned_gap_end_offset = 0;
+    return s;
+}
+
 enum status copier_append(struct copier *c)
 {
     if (c->step != COPIER_FETCHING) return STATUS_OK;
@@ -388,6 +400,7 @@ enum status copier_append(struct copier *c)
     import_arrivals(c);
     *copied_bytes += appended_bytes;
     if (s == STATUS_OK && c->step == COPIER_FETCHING) s = copier_follow_log_start(c);
+    if (s == STATUS_OK && c->step == COPIER_FETCHING) s = copy_planned_gap(c);
     if (s == STATUS_OK && c->step == COPIER_FETCHING && c->has_response && c->state.synced_ms == 0)
         s = copier_record_sync(c, SYNC_INTERVAL_MIN_MS);
     return s;
@@ -449,6 +462,7 @@ bool copier_take(struct copier *c, const struct fetch_partition_result *result)
     copier_update_lag(c);
     if (records.n > 0) keep_batches(c, result);
     keep_arrivals(c, result->arrivals);
+    c->planned_gap_end_offset = result->gap_end_offset;
     copier_advance(c);
     if (c->fetched.buf != NULL) detach_from_response(c, records);
     return c->fetched.buf != NULL || partition_import_end(c->partition) > c->fetch_offset;

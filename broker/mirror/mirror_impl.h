@@ -11,6 +11,7 @@
 #include "broker/mirror/mirror_state.h"
 #include "broker/mirror/source_batches.h"
 #include "broker/partition/partition_arrivals.h"
+#include "broker/partition/partition_gap.h"
 #include "common/base/barrier.h"
 #include "common/kafka_client/client.h"
 
@@ -84,6 +85,7 @@ struct copier {
     int64_t gap_end_offset;
     struct source_discards discards;
     struct arrival_series arrivals; /* of the last response, as far as its batches reach */
+    int64_t planned_gap_end_offset; /* of the last response, until it is proposed; otherwise 0 */
     int64_t leads_since_ms;
     struct list service_node, due_node;
     struct env_timer repeat_timer; /* after the log has refused an entry */

@@ -84,6 +84,15 @@ static void applied(void *state)
         copier_wake(mp->copier);
 }
 
+/* NULL unless a planned switch has made the topic read-only. `topic` may be NULL. */
+static const char *fenced_by(const struct cluster_topic *topic)
+{
+    for (size_t i = 0; topic != NULL && i < topic->configs_n; i++)
+        if (strcmp(topic->configs[i].name, TOPIC_FENCED_BY) == 0)
+            return topic->configs[i].value[0] != '\0' ? topic->configs[i].value : NULL;
+    return NULL;
+}
+
 /* The log and the metadata can each be the first to know, so either of them refuses. */
 static enum status check_writable(void *owner, const struct partition *p)
 {
@@ -95,7 +104,7 @@ static enum status check_writable(void *owner, const struct partition *p)
         (is_importing(mp) || (mp->copier != NULL && mirror_state_is_mirroring(&mp->copier->state)));
     bool will_begin = goal != NULL && goal->phase != MIRROR_PHASE_ENDED &&
                       (mp == NULL || mp->state.since_version < goal->since_version);
-    if (!is_in_log && !will_begin) return STATUS_OK;
+    if (!is_in_log && !will_begin) return fenced_by(topic) != NULL ? STATUS_DENIED : STATUS_OK;
     return goal != NULL && goal->phase == MIRROR_PHASE_MIRRORING ? STATUS_DENIED
                                                                  : STATUS_UNREACHABLE;
 }
@@ -156,7 +165,12 @@ int64_t mirror_partition_age_ms(const struct partition *p)
 const char *mirror_refusal_text(const struct cluster_topic *topic, struct arena *a)
 {
     const char *text = NULL;
-    if (topic != NULL && topic->mirror != NULL) {
+    if (fenced_by(topic) != NULL) {
+        text = arena_printf(a,
+                            "The topic is read-only, because it was switched to the cluster %s. "
+                            "Write to that, or run `flotilla mirror unfence`.",
+                            fenced_by(topic));
+    } else if (topic != NULL && topic->mirror != NULL) {
         struct slice name = topic->mirror->mirror;
         text = arena_printf(a,
                             "The topic is read-only, because the mirror %.*s copies it. Write to "

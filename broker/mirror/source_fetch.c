@@ -166,6 +166,8 @@ static enum source_match match_last_batch(const struct copier *c,
     const struct mirror_fingerprint *last = &c->state.last_batch;
     struct slice records = records_piece(&result->records).slice;
     int64_t start = (int64_t)c->log_start_offset;
+    if (last->end_offset > result->gap_first_offset && last->base_offset < result->gap_end_offset)
+        return SOURCE_MATCH_DIFFERS; /* the source has lost it, and skipped its offsets */
     if (!mirror_state_is_unproven(&c->state)) return source_batches_match(records, last);
     if (result->last_stable_offset < last->end_offset) return SOURCE_MATCH_DIFFERS;
     return source_batches_match_original(

@@ -19,6 +19,7 @@
 #include "broker/group/consumer_group.h"
 #include "broker/metadata/auto_create.h"
 #include "broker/mirror/mirror_source.h"
+#include "broker/recovery_point/offset_batch.h"
 #include "common/base/assert.h"
 #include "proto/mirror_selection.h"
 
@@ -26,6 +27,7 @@ enum {
     TICK_MS = 1000,
     CLIENT_WAITS_MS = 15000, /* after its last request */
     MARKS_ERASED_PER_TICK = 1000,
+    RENEWALS_PER_RETENTION = 8,
 };
 
 /* ---- groups ---- */
@@ -376,6 +378,35 @@ static bool resume_group(struct group_mirror *m, struct desk *d, struct slice id
     return true;
 }
 
+/* No consumer can keep these offsets alive before the switch, however long the source has been
+ * lost. They are written again, so that nearly all of their retention is left by then. */
+static void renew_copies(struct desk *d, struct slice id)
+{
+    const struct coordinator_opts *opts = &d->coordinator->opts;
+    const struct ledger_group *g = ledger_group(d->ledger, id);
+    int64_t due_ms =
+        env_wall_ms(opts->env) - (coordinator_offsets_retention(opts).ms / RENEWALS_PER_RETENTION);
+    struct offset_batch batch;
+    if (g == NULL || g->pending != NULL || coordinator_writes_concern(&d->shard, id)) return;
+    batch.n = 0;
+    for (const struct ledger_topic *t = NULL; (t = ledger_next_topic(g, t)) != NULL;) {
+        for (uint32_t i = 0; i < t->offsets_n && batch.n < OFFSET_BATCH_MAX; i++) {
+            const struct ledger_offset *o = &t->offsets[i];
+            if ((!o->is_copy && !o->is_provisional) || o->commit_ms > due_ms) continue;
+            struct offset_commit_value v =
+                offset_copy(opts, (struct offset_key){ o->topic_id, o->partition }, o->offset,
+                            o->metadata);
+            v.leader_epoch = o->leader_epoch;
+            v.partition_term = o->partition_term;
+            v.is_copy = o->is_copy;
+            v.is_provisional = o->is_provisional;
+            v.source_offset = o->source_offset;
+            offset_batch_add(&batch, id, t->name, o->partition, v);
+        }
+    }
+    if (batch.n > 0) desk_write_unawaited(d, batch.records, batch.n);
+}
+
 /* A resumption comes first, because any new mark would decline it. */
 static void tick_marks(struct group_mirror *m, struct desk *d)
 {
@@ -398,6 +429,9 @@ static void tick_marks(struct group_mirror *m, struct desk *d)
             if (standby_apply_switch(m->all, d, m->since_version, g->id))
                 standby_settle_commits(d, g->id);
         }
+        if (!g->is_storing && desk_mark(d, m->since_version, g->id) == MIRROR_MARK_COPYING &&
+            group_mirror_retains(m->all, d, g->id))
+            renew_copies(d, g->id);
     }
 }
 

@@ -283,17 +283,13 @@ static void plan_start_offset(struct group_store *s, struct desk *d, struct dest
                                      h->key.partition, offset, KAFKA_NONE, finished };
 }
 
-/* A copy is also written again halfway through its retention, so that the offsets of a released group
- * do not expire at once. */
-static bool is_current(const struct coordinator_opts *opts, const struct ledger_offset *stored,
-                       const struct offset_commit_value *v)
+static bool is_current(const struct ledger_offset *stored, const struct offset_commit_value *v)
 {
     return stored != NULL && stored->offset == v->offset && stored->is_copy == v->is_copy &&
            stored->leader_epoch == v->leader_epoch && slice_equal(stored->metadata, v->metadata) &&
            stored->is_provisional == v->is_provisional &&
            stored->source_offset == v->source_offset &&
-           !log_cuts_may_follow(stored, v->partition_term) &&
-           v->commit_timestamp_ms - stored->commit_ms < coordinator_offsets_retention(opts).ms / 2;
+           !log_cuts_may_follow(stored, v->partition_term);
 }
 
 static void plan_offset(struct group_store *s, struct desk *d, struct destination to,
@@ -310,7 +306,7 @@ static void plan_offset(struct group_store *s, struct desk *d, struct destinatio
         return;
     }
     standby_keep_commit(group_mirror_goal(s->pass->mirror), d, id, to.stored, &v);
-    if (!is_current(opts, to.stored, &v)) offset_batch_add(batch, id, topic, h->key.partition, v);
+    if (!is_current(to.stored, &v)) offset_batch_add(batch, id, topic, h->key.partition, v);
 }
 
 static void write_changes(struct group_store *s, struct desk *d)

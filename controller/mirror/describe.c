@@ -8,6 +8,7 @@
 #include "controller/mirror/schema_sync.h"
 #include "controller/mirror/source_items.h"
 #include "controller/mirror/status_plan.h"
+#include "proto/gen/api.h"
 #include "proto/mirror_selection.h"
 
 static bool add_texts(struct string_array *to, const struct text_list *from, struct arena *a)
@@ -146,6 +147,8 @@ static bool describe_mirror(const struct mirror_watch *w, const struct describe_
     out->is_paused = m->is_paused;
     out->is_reverse = m->is_reverse;
     out->is_standby = m->is_standby;
+    out->may_have_flotilla_source =
+        w->topics_listed_ms == 0 || kafka_client_version(w->client, API_DESCRIBE_MIRRORS) >= 0;
     out->skips_acls = m->skips_acls;
     out->skips_quotas = m->skips_quotas;
     out->phase = m->phase;

@@ -304,7 +304,7 @@ class Mirror(SteadyProducer):
     def check(self) -> dict[str, int]:
         self.stage.flotilla("mirror", "verify", self.name)
         refuse("mirrored records are missing", self.acknowledged - set(read_keys(self.stage, self.name)))
-        self.stage.flotilla("mirror", "promote", self.name, "--yes", "--wait")
+        self.stage.flotilla("mirror", "promote", self.name, "--yes", "--wait", "--leave-source-writable")
         self.stage.flotilla("mirror", "delete", self.name)
         self.stage.drop_topic(self.name)
         self.stage.source.flotilla("topic", "delete", self.name)

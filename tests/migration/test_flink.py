@@ -59,7 +59,7 @@ def test_a_job_that_is_restored_with_a_new_sink_writes_each_record_once(tmp_path
         writer = Writer(there, "in", ((b"k", b"%d" % n) for n in itertools.count())).start()
         with job(class_path, source.bootstrap, "sink", tmp_path) as flink:
             wait_for_output(flink, there, 1)
-            target.flotilla("mirror", "create", "migration", source.bootstrap, "--wait", *PATIENCE)
+            target.flotilla("migrate", source.bootstrap, "--no-promote", *PATIENCE)
             savepoint = flink.communicate(timeout=TIMEOUT_S)[0].splitlines()[-1]
             assert flink.returncode == 0
         kill_and_restart(source, target)

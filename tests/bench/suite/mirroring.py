@@ -187,7 +187,8 @@ class Standby(Mirroring, partitions.Idle):
             figures = {"mirrored_cpu_percent": self.idle_cpu_percent(),
                        "awake": self.system.metric("raft_replicas") - self.system.metric("raft_replicas_asleep")}
             topics.produce_until_acknowledged(self.source.bootstrap, "promoted", 0)
-            figures["promote_s"] = self.seconds_until_writable("promoted", "promote", "promoted", "--wait")
+            figures["promote_s"] = self.seconds_until_writable("promoted", "promote", "promoted", "--wait",
+                                                               "--leave-source-writable")
             self.mirror("delete", "promoted")
             figures["extra_cpu_percent"] = figures["mirrored_cpu_percent"] - self.idle_cpu_percent()
             self.mirror_new_topic("failed")

@@ -423,7 +423,7 @@ def test_produce_waits_for_a_promotion(cluster, start_cluster, tmp_path):
     before = refused_writes()
     producer = sh.start("echo order | flotilla produce moving --timeout 2m")
     eventually("the write is refused", lambda: refused_writes() > before, 120)
-    sh("flotilla mirror promote move --yes")
+    sh("flotilla mirror promote move --yes --leave-source-writable")
     output, errors = producer.communicate(timeout=180)
     assert output.startswith("1 record written"), errors
 

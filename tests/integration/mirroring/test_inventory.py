@@ -6,7 +6,7 @@ import shlex
 import pytest
 from cluster import ACCEPTS_ACLS, eventually
 from confluent_kafka import Producer
-from servers.mirrors import PATIENCE, SMALL, fill, records, topic_status, wait_copied, wait_topic
+from servers.mirrors import PATIENCE, SMALL, fill, records, start_migration, topic_status, wait_copied, wait_topic
 
 pytestmark = pytest.mark.full
 
@@ -51,8 +51,8 @@ def test_a_deleted_topic_with_its_acl_stops_no_check_and_no_promotion(source, st
 
 
 def test_the_advice_for_a_recreated_topic_and_a_missing_user_is_accepted(start_cluster, source):
-    standby = start_cluster(settings=SMALL)  # with --standby, it would copy the new topic by itself
-    standby.flotilla("mirror", "create", "east", source.bootstrap, "--wait", *PATIENCE)
+    standby = start_cluster(settings=SMALL)
+    start_migration(standby, "east", source)  # a standby would copy the new topic by itself
     source.flotilla("topic", "delete", "scratch", "--wait")
     fill(source, "scratch", 3)
     eventually("it is noticed", lambda: "created again" in check(standby).stderr, 120)
@@ -117,6 +117,6 @@ def test_schemas_that_nobody_has_excluded_fail_the_check_and_stop_a_return(sourc
 
 def test_a_failover_by_name_says_that_the_groups_still_wait_for_the_source(start_cluster, source):
     target = start_cluster(settings=SMALL)
-    target.flotilla("mirror", "create", "east", source.bootstrap, "--wait", *PATIENCE)
+    start_migration(target, "east", source)
     done = target.run("mirror", "failover", "east", "orders", "scratch")
     assert done.returncode == 0 and "flotilla mirror failover east`" in done.stderr

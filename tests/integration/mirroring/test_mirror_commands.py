@@ -9,7 +9,7 @@ import subprocess
 import pytest
 from cluster import ACCEPTS_ACLS, HOST, TestCluster, eventually
 from confluent_kafka import Producer
-from servers.mirrors import PATIENCE, SMALL, fill, records, topic_status, wait_copied, wait_topic, write_transactions
+from servers.mirrors import PATIENCE, SMALL, fill, records, start_migration, topic_status, wait_copied, wait_topic, write_transactions
 from servers.secure_cluster import SteadyProducer
 
 
@@ -269,7 +269,7 @@ def test_the_remedy_that_migrate_names_for_a_busy_topic_works(source, target):
 def test_the_remedies_that_the_status_names_for_a_deleted_source_topic_work(source, target):
     for topic in ("x-kept", "x-again"):
         fill(source, topic)
-    create(source, target, "x")
+    start_migration(target, "x", source, "--topic", "x*", "--group", "x*", "--skip", "users")
     for topic in ("x-kept", "x-again"):
         source.flotilla("topic", "delete", topic)
         wait_topic(target, "x", topic, state="blocked", reason="source_deleted")

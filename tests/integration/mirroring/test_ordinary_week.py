@@ -173,9 +173,6 @@ def hold_a_drill(week: Week) -> None:
 def switch_and_return(week: Week, tails: Path) -> None:
     east, west = week.east, week.west
     east.flotilla("topic", "delete", "staging-test", "--yes", "--wait")
-    for row in east.ask("topic", "list"):
-        if row.get("kind") == "staging":
-            east.flotilla("topic", "config", row["topic"], "--set", "flotilla.deliver.paused=true")
     west.flotilla("mirror", "verify", "east", "--skip", "records", *PATIENCE)
     west.flotilla("mirror", "promote", "east", "--wait", *PATIENCE)
     week.take_orders(west)

@@ -146,8 +146,6 @@ def test_a_switch_and_its_return_change_nothing_that_no_check_has_named(tmp_path
         delete(east, "first")
         add(east, "third")
         expected = view(east)
-        for topic in [row["topic"] for row in east.ask("topic", "list") if row["topic"].endswith(("later", "delayed"))]:
-            east.flotilla("topic", "config", topic, "--set", "flotilla.deliver.paused=true")
         eventually("the standby notices the deleted user",
                    lambda: "user delete first-user" in west.run("mirror", "status", "east").stdout, 120, pause=2)
         done = west.run("mirror", "verify", "east", "--catch-up", "45s", "--json")

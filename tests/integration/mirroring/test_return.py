@@ -139,9 +139,8 @@ def test_a_failed_switch_between_secure_clusters_leaves_no_promotion_and_no_paus
         words = ("mirror", "return", "east", "--to", "home", *login(west), "--tails", tmp_path / "tails", "--yes")
         with SteadyProducer("forgotten", "orders", west.rdkafka(**west.mtls(west.admin))) as producer:
             producer.wait_until_flowing()
-            eventually("the promotion times out",
-                       lambda: "was cancelled" in west.run(*words, "--timeout", "25s", seconds=RETURN_SECONDS).stderr,
-                       200)
+            eventually("the wait for the producer times out", lambda: "stop its producers" in west.run(
+                *words, "--timeout", "25s", seconds=RETURN_SECONDS).stderr, 200)
         assert [row["state"] for row in east.ask("mirror", "list")] == ["mirroring"]
         eventually("the standby delivers again", lambda: not is_paused(west))
         west.flotilla(*words, *PATIENCE, seconds=RETURN_SECONDS)
@@ -274,7 +273,7 @@ def test_standby_that_trims_after_the_promotion_is_copied_again_unless_it_has_a_
     fill(east, "jobs", 10, "--partitions", 1, "--config", "flotilla.queue.retention=true")
     fail_over(east, west)
     assert go_back(east, west, tmp_path, "--yes", "--no-promote", *PATIENCE).returncode == 0
-    east.flotilla("mirror", "promote", "east-return", "--wait", *PATIENCE)
+    east.flotilla("mirror", "promote", "east-return", "--wait", "--leave-source-writable", *PATIENCE)
     west.flotilla("topic", "trim", "jobs", "--to", 4)
     if has_tail:
         west.flotilla("produce", "jobs", stdin="left behind\n")

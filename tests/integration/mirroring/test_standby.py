@@ -7,7 +7,7 @@ from contextlib import closing
 import pytest
 from cluster import TestCluster, eventually
 from confluent_kafka import Consumer, KafkaException, TopicPartition
-from servers.mirrors import PATIENCE, SMALL, GroupMember, fill
+from servers.mirrors import PATIENCE, SMALL, GroupMember, fill, start_migration
 
 
 @pytest.mark.full
@@ -15,7 +15,7 @@ def test_a_drill_fails_the_check_until_the_group_is_copied_again(start_cluster: 
     source, standby = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
     fill(source, "orders", 100)
     source.flotilla("group", "reset", "billing", "orders", "--to", 10)
-    standby.flotilla("mirror", "create", "east", source.bootstrap, "--wait", *PATIENCE)
+    start_migration(standby, "east", source)
     standby.flotilla("consume", "orders", "--group", "billing", "--count", 1)
     source.flotilla("group", "reset", "billing", "orders", "--to", 90)
     eventually("the check names the remedy",
@@ -50,7 +50,7 @@ def test_the_end_of_the_copying_warns_of_a_drill(start_cluster: Callable[..., Te
     fill(source, "orders", 100)
     for group in ("billing", "shipping"):
         source.flotilla("group", "reset", group, "orders", "--to", 10)
-    standby.flotilla("mirror", "create", "east", source.bootstrap, "--wait", *PATIENCE)
+    start_migration(standby, "east", source)
     standby.flotilla("consume", "orders", "--group", "billing")
     source.flotilla("group", "reset", "billing", "orders", "--to", 20)
     eventually("it is found", lambda: "billing" in standby.run("mirror", "status", "east", "--check").stderr, 120)
@@ -66,12 +66,16 @@ def test_a_promotion_undoes_or_names_a_drill(start_cluster: Callable[..., TestCl
     source, copy = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
     fill(source, "orders", 100)
     source.flotilla("group", "reset", "nightly", "orders", "--to", 10)
-    copy.flotilla("mirror", "create", "east", source.bootstrap, *["--standby"] * is_standby, "--wait", *PATIENCE)
+    if is_standby:
+        copy.flotilla("mirror", "create", "east", source.bootstrap, "--wait", *PATIENCE)
+    else:
+        start_migration(copy, "east", source)
     assert len(copy.flotilla("consume", "orders", "--group", "nightly").splitlines()) == 90
     copy.flotilla("mirror", "verify", "east", *PATIENCE)
     done = copy.run("mirror", "promote", "east", "--wait", *PATIENCE)
     assert (done.returncode, "group nightly" in done.stderr) == (0, not is_standby), done.stderr
     assert len(copy.flotilla("consume", "orders", "--group", "nightly").splitlines()) == (90 if is_standby else 0)
+    assert ("was switched to" in source.run("produce", "orders", stdin="late\n").stderr) == is_standby
 
 
 @pytest.mark.full

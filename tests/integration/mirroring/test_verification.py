@@ -9,7 +9,7 @@ import pytest
 from cluster import ACCEPTS_ACLS, TestCluster, eventually
 from confluent_kafka import Producer
 from servers.kafka_proxy import KafkaProxy
-from servers.mirrors import PATIENCE, SMALL, fill, wait_topic
+from servers.mirrors import PATIENCE, SMALL, fill, start_migration, wait_topic
 from servers.secure_cluster import SecureCluster
 from test_mirror_commands import create, findings, verify
 from wire import Connection, batches
@@ -173,7 +173,7 @@ def test_a_group_that_a_drill_has_advanced_stops_the_migration(source, target):
     subject = ("groups", "drill-readers")
     fill(source, "drill")
     source.flotilla("group", "reset", "drill-readers", "drill", "--to", 2)
-    create(source, target, "drill")
+    start_migration(target, "drill", source, "--topic", "drill*", "--group", "drill*", "--skip", "users")
     target.flotilla("group", "reset", "drill-readers", "drill", "--to", 9)
     assert "skip" in findings(verify(target, "drill"), "warning")[subject]
     source.flotilla("group", "reset", "drill-readers", "drill", "--to", 3)

@@ -6,7 +6,7 @@ import itertools
 import pytest
 from cluster import eventually
 from servers.buckets import BucketCluster, FakeStore
-from servers.mirrors import PATIENCE, SMALL
+from servers.mirrors import PATIENCE, SMALL, start_migration
 from streams_wire import TIMEOUT_S, Member, configure, create_topic, offsets, partition_count, settle, subtopology
 from txn_wire import RawProducer, find_coordinator, first_error
 from wire import Connection
@@ -251,7 +251,7 @@ def test_a_mirror_hands_over_a_group_once_its_members_have_left(start_cluster):
     source, target = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
     with Connection(source.bootstrap, TIMEOUT_S) as old, Connection(target.bootstrap, TIMEOUT_S) as new:
         a = start_and_commit(source, old)
-        target.flotilla("mirror", "create", "old", source.bootstrap, "--wait", *PATIENCE)
+        start_migration(target, "old", source)
 
         def waits_for_members():
             a.beat()

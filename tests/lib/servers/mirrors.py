@@ -18,6 +18,11 @@ def wait_topic(cluster: Any, mirror: str, topic: str, **expected: Any) -> None:
     eventually(f"{topic} has {expected}", lambda: expected.items() <= topic_status(cluster, mirror, topic).items(), 120)
 
 
+def start_migration(target: Any, mirror: str, source: Any, *options: Any) -> None:
+    """Creates a mirror that is no standby, so that consumers take their groups over."""
+    target.flotilla("migrate", source.bootstrap, "--name", mirror, "--no-promote", *options, *PATIENCE)
+
+
 def records(cluster: Any, topic: str) -> list[str]:
     return sorted(cluster.flotilla("consume", topic, "--format", r"%p %o %k %s\n").splitlines())
 

@@ -71,6 +71,27 @@ struct consumed_log consumed_log_read(struct kafka *k, const char *topic, int32_
     return log;
 }
 
+void consumed_log_resume(struct consumed_log *log, struct kafka *k, const char *topic,
+                         int32_t partition)
+{
+    uint64_t deadline_ms = sim_now_ms(k->sim) + READ_MS;
+    for (bool is_at_end = false; !is_at_end;) {
+        struct arena arena;
+        struct fetch_partition_result result;
+        if (sim_now_ms(k->sim) > deadline_ms)
+            kafka_fail(k, "%s-%d is unreadable at offset %" PRId64, topic, partition,
+                       log->position);
+        arena_init(&arena, SIZE_MAX);
+        int16_t error = blocking_fetch(k, topic, partition, log->position, &arena, &result);
+        if (error == 0) consumed_log_take(log, k, &result);
+        is_at_end = error == 0 && log->position >= result.high_watermark;
+        if (error == KAFKA_OFFSET_OUT_OF_RANGE)
+            log->position = blocking_log_end(k, topic, partition);
+        if (error != 0) sim_run_for(k->sim, KAFKA_RETRY_MS);
+        arena_close(&arena);
+    }
+}
+
 void consumed_log_close(struct consumed_log *log)
 {
     ARRAY_FREE(&log->records);

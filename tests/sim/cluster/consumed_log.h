@@ -28,6 +28,10 @@ void consumed_log_take(struct consumed_log *log, struct kafka *k,
 /* Reads from the log start to the end, and runs the world meanwhile. */
 struct consumed_log consumed_log_read(struct kafka *k, const char *topic, int32_t partition,
                                       enum isolation isolation);
+/* Reads on from `position`, as a consumer that stores its own offsets. If that is out of range, it
+ * skips to the end, as clients do by default. */
+void consumed_log_resume(struct consumed_log *log, struct kafka *k, const char *topic,
+                         int32_t partition);
 void consumed_log_close(struct consumed_log *log);
 
 /* The first offset in [from, to) at which the two differ in a record or its batch; -1 if none. A

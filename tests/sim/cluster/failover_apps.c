@@ -2,7 +2,8 @@
  *
  * M6  No record that the standby has acknowledged is missing there.
  * M7  At no moment would a failover make a job skip a record whose result is missing.
- * M8  The standby has all records and offsets that are older than the ages in the status. */
+ * M8  The standby has all records and offsets that are older than the ages in the status.
+ * M9  A consumer that stores its own offsets gets each record that the standby has acknowledged, once. */
 #include "tests/sim/cluster/failover_apps.h"
 
 #include <inttypes.h>
@@ -25,6 +26,7 @@ struct failover_apps {
     uint32_t values_n;
     uint32_t first_standby_value; /* this and the later ones were acknowledged by the standby */
     int64_t position;             /* of the job */
+    struct consumed_log inbox;    /* what the consumer with its own offsets has got */
     /* When the source had acknowledged each step's two records and its commit. */
     ARRAY_OF(int64_t) steps_ms;
     int64_t claimed_records, claimed_offset; /* the most that any status has promised */
@@ -84,6 +86,7 @@ void failover_apps_step(struct failover_apps *a)
     a->position = input.position;
     consumed_log_close(&input);
     mirror_offsets_commit(a->at, FAILOVER_GROUP, FAILOVER_INPUT, 0, a->position);
+    consumed_log_resume(&a->inbox, a->at->client, FAILOVER_INPUT, 0);
     if (a->at != a->standby) ARRAY_APPEND(&a->steps_ms, now_ms(a));
 }
 
@@ -142,16 +145,18 @@ void failover_apps_follow(struct failover_apps *a)
     a->at = a->standby;
     a->position = check_standby(a);
     a->first_standby_value = a->values_n;
+    if (sim_random(a->at->client->sim, 2) == 0) /* it may start before the producers */
+        consumed_log_resume(&a->inbox, a->at->client, FAILOVER_INPUT, 0);
     /* With the same id, the running producer's next batch would look like this one's last. */
     struct record_batch_options restarted = start_producer(a);
     while (restarted.base_sequence <= a->writer.base_sequence) write_input(a, &restarted);
 }
 
-static bool has_value(const struct consumed_log *log, const char *value)
+static size_t count_value(const struct consumed_log *log, const char *value)
 {
-    for (size_t i = 0; i < log->records.n; i++)
-        if (strcmp(log->records.at[i].value, value) == 0) return true;
-    return false;
+    size_t n = 0;
+    for (size_t i = 0; i < log->records.n; i++) n += strcmp(log->records.at[i].value, value) == 0;
+    return n;
 }
 
 void failover_apps_judge(struct failover_apps *a)
@@ -161,11 +166,14 @@ void failover_apps_judge(struct failover_apps *a)
     for (uint32_t n = a->first_standby_value; n < a->values_n; n++) {
         char value[VALUE_SIZE];
         snprintf(value, sizeof value, "%u", n);
-        if (!has_value(&input, value))
+        if (count_value(&input, value) == 0)
             BROKEN(a, "M6: the acknowledged record %s is missing", value);
+        if (count_value(&a->inbox, value) != 1)
+            BROKEN(a, "M9: the consumer with its own offsets got record %s %zu times", value,
+                   count_value(&a->inbox, value));
     }
     for (size_t i = 0; i < input.records.n; i++)
-        if (!has_value(&output, input.records.at[i].value))
+        if (count_value(&output, input.records.at[i].value) == 0)
             BROKEN(a, "M7: the record %s has no result", input.records.at[i].value);
     consumed_log_close(&input);
     consumed_log_close(&output);
@@ -187,5 +195,6 @@ struct failover_apps *failover_apps_new(struct two_clusters *clusters)
 void failover_apps_free(struct failover_apps *a)
 {
     ARRAY_FREE(&a->steps_ms);
+    consumed_log_close(&a->inbox);
     free(a);
 }

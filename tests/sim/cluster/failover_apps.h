@@ -1,8 +1,8 @@
-/* Applications that keep running across a failover, with the checkers of the invariants M6 to M8
+/* Applications that keep running across a failover, with the checkers of the invariants M6 to M9
  * (docs/development/simulation.md). A broken invariant ends the test.
  *
  * An idempotent producer writes to the input topic. A job writes each input value to the output topic,
- * and then commits its offset. Every function runs the world. */
+ * and then commits its offset. Another consumer stores its own. Every function runs the world. */
 #ifndef FLOTILLA_TESTS_SIM_CLUSTER_FAILOVER_APPS_H
 #define FLOTILLA_TESTS_SIM_CLUSTER_FAILOVER_APPS_H
 
@@ -25,7 +25,7 @@ void failover_apps_step(struct failover_apps *a);
 bool failover_apps_inspect(struct failover_apps *a);
 /* After the failover. The producers keep their ids and sequences, and another one starts. */
 void failover_apps_follow(struct failover_apps *a);
-/* Checks M6 and M7 against the standby's logs. */
+/* Checks M6, M7 and M9 against the standby's logs. */
 void failover_apps_judge(struct failover_apps *a);
 
 #endif

@@ -8,6 +8,7 @@
 #include "controller/controller.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
+#include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/mirror_admin.h"
 
@@ -231,6 +232,18 @@ static inline int16_t produce_one(struct served_cluster *c, const char *topic)
 static inline void await_end(struct served_cluster *c, const char *topic, int64_t offset)
 {
     WANT(c->f, blocking_wait_for_end(c->client, topic, 0, offset, PATIENCE_MS));
+}
+
+/* For a log with a gap (partition_gap.h), whose end does not count its records. */
+static inline void await_records(struct served_cluster *c, const char *topic, size_t n)
+{
+    size_t found = 0;
+    for (uint64_t deadline_ms = now_ms() + PATIENCE_MS; found != n; flotilla_run(c->f, 100)) {
+        if (now_ms() > deadline_ms) fail_msg("%s has %zu records, and not %zu", topic, found, n);
+        struct consumed_log log = consumed_log_read(c->client, topic, 0, ISOLATION_COMMITTED);
+        found = log.records.n;
+        consumed_log_close(&log);
+    }
 }
 
 /* As broker 1 of the target knows it; NULL if it does not. */

@@ -163,12 +163,6 @@ void order_pipeline_observe(struct order_pipeline *p, struct served_cluster *sta
     }
 }
 
-void order_pipeline_stop(struct order_pipeline *p)
-{
-    share_admin_configure_topic(p->at->client, PIPELINE_STAGING,
-                                (const char *[]){ STAGING_DELIVER_PAUSED, "true", NULL });
-}
-
 static void arrive(struct order_pipeline *p, struct served_cluster *to)
 {
     for (size_t i = 0; i < p->orders.n; i++) {

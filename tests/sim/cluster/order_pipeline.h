@@ -31,8 +31,6 @@ void order_pipeline_promise(struct order_pipeline *p, int64_t until_ms);
 /* Notes which orders the standby has. A failover must keep those too. */
 void order_pipeline_observe(struct order_pipeline *p, struct served_cluster *standby);
 
-/* Pauses the deliveries, before a planned switch. */
-void order_pipeline_stop(struct order_pipeline *p);
 /* After a planned switch. Both clusters must have the same results. */
 void order_pipeline_move(struct order_pipeline *p, struct served_cluster *to);
 void order_pipeline_fail_over(struct order_pipeline *p, struct served_cluster *to);

@@ -4,6 +4,7 @@
 #define FLOTILLA_TESTS_SIM_CLUSTER_RESTORE_STORY_H
 
 #include "broker/broker.h"
+#include "broker/partition/partition_gap.h"
 #include "broker/tiering/tiering_status.h"
 #include "proto/record.h"
 #include "tests/sim/cluster/consumed_log.h"
@@ -116,13 +117,29 @@ static inline void create_tiered(const char *topic, const char *cleanup_policy)
                      0);
 }
 
-/* Each object has ten records with different keys, and the value "v/<offset>". */
+static inline int number_of(const struct consumed_record *r)
+{
+    return (int)strtol(r->value + strlen("v/"), NULL, 10);
+}
+
+/* The offset that the next record would get if no restore had left a gap. */
+static inline int64_t next_number(const char *topic)
+{
+    int64_t end = blocking_log_end(HERE->client, topic, 0);
+    if (end < GAP_BURST_OFFSETS) return end;
+    struct consumed_log log = consumed_log_read(HERE->client, topic, 0, ISOLATION_COMMITTED);
+    int number = number_of(&log.records.at[log.records.n - 1]) + 1;
+    consumed_log_close(&log);
+    return number;
+}
+
+/* Each object has ten records with different keys, and the value "v/<number>". */
 static inline void upload_objects(const char *topic, int objects)
 {
     for (int i = 0; i < objects; i++) {
         struct record records[10];
         int64_t offset;
-        EVENTUALLY((offset = blocking_log_end(HERE->client, topic, 0)) >= 0);
+        EVENTUALLY((offset = next_number(topic)) >= 0);
         for (int j = 0; j < 10; j++) {
             struct slice text = slice_of_text(arena_printf(&arena, "v/%d", (int)offset + j));
             records[j] = (struct record){ .offset = j,
@@ -171,18 +188,19 @@ static inline void intercept(enum sim_bucket_fault (*on_request)(void *,
     sim_bucket_options(bucket)->arg = (void *)arg;
 }
 
-/* The offsets that a consumer gets, as in "[0,10)[20,30)". Their values are those of upload_objects. */
+/* The numbers of upload_objects that a consumer gets, as in "[0,10)[20,30)". Only a gap before a
+ * record makes its offset differ from its number. */
 static inline const char *readable(struct served_cluster *c, const char *topic)
 {
     struct consumed_log log = consumed_log_read(c->client, topic, 0, ISOLATION_COMMITTED);
     const char *text = "";
     for (size_t i = 0; i < log.records.n; i++) {
         const struct consumed_record *r = &log.records.at[i];
-        assert_string_equal(r->value, arena_printf(&arena, "v/%d", (int)r->offset));
-        if (i == 0 || r[-1].offset + 1 != r->offset)
-            text = arena_printf(&arena, "%s[%d,", text, (int)r->offset);
-        if (i + 1 == log.records.n || r[1].offset != r->offset + 1)
-            text = arena_printf(&arena, "%s%d)", text, (int)r->offset + 1);
+        int n = number_of(r);
+        assert_true(r->offset == n || r->offset >= n + GAP_BURST_OFFSETS);
+        if (i == 0 || number_of(r - 1) + 1 != n) text = arena_printf(&arena, "%s[%d,", text, n);
+        if (i + 1 == log.records.n || number_of(r + 1) != n + 1)
+            text = arena_printf(&arena, "%s%d)", text, n + 1);
     }
     consumed_log_close(&log);
     return text;
@@ -201,14 +219,16 @@ static inline void expect_acknowledged(const char *topic, const struct kafka_wri
                                        uint64_t first, uint64_t end)
 {
     struct consumed_log log = consumed_log_read(HERE->client, topic, 0, ISOLATION_COMMITTED);
+    const struct consumed_record *r = log.records.at, *last = r + log.records.n;
     assert_true(first < end);
     for (uint64_t n = first; n < end; n++) {
         const char *value =
             arena_printf(&arena, "%s/%llu", kafka_writer_name(w), (unsigned long long)n);
-        size_t offset = (size_t)kafka_writer_offset(w, n);
-        if (offset >= log.records.n || strcmp(log.records.at[offset].value, value) != 0)
-            fail_msg("%s was acknowledged at offset %zu of %s, and is missing", value, offset,
-                     topic);
+        int64_t offset = kafka_writer_offset(w, n);
+        while (r < last && r->offset < offset) r++;
+        if (r == last || r->offset != offset || strcmp(r->value, value) != 0)
+            fail_msg("%s was acknowledged at offset %lld of %s, and is missing", value,
+                     (long long)offset, topic);
     }
     consumed_log_close(&log);
 }

@@ -188,7 +188,12 @@ static void one_storm(void *arg, uint64_t seed)
         events[dice(sizeof events / sizeof *events)]();
         work_for(dice(EVENT_MS));
     }
+    if (dice(4) > 0) { /* the standby sees no sign of the last records */
+        clusters_cut(t.source.f, t.target.f);
+        for (uint64_t left = 1 + dice(EVENTS); left > 0; left--) failover_apps_step(apps);
+    }
     disasters[seed % (sizeof disasters / sizeof *disasters)]();
+    clusters_heal(t.source.f, t.target.f);
     flotilla_run(t.target.f, dice(EVENT_MS));
     command(step_of(ALTER_MIRROR_ACTION_FAILOVER, ""));
     failover_apps_follow(apps);

@@ -71,8 +71,9 @@ static void one_storm(void *arg, uint64_t seed)
                                             shorten_the_old_retention, run_an_old_worker,
                                             restart_the_new_broker };
     static const char *const switches[] = {
-        "mirror promote m --wait --yes --timeout 60s",
-        "mirror promote m " WORK_QUEUE_JOBS " " WORK_QUEUE_DONE " --wait --yes --timeout 60s",
+        "mirror promote m --wait --yes --timeout 60s --leave-source-writable",
+        "mirror promote m " WORK_QUEUE_JOBS " " WORK_QUEUE_DONE
+        " --wait --yes --timeout 60s --leave-source-writable",
         "mirror failover m --yes --timeout 60s",
     };
     const struct flotilla_opts opts = { ONE_BROKER,
@@ -83,8 +84,9 @@ static void one_storm(void *arg, uint64_t seed)
     require(OLD, "group reset readers events --to beginning --yes"); /* it gets a coordinator */
     struct work_queue *queue = work_queue_new(OLD);
     if (dice(3) > 0) work_queue_enable_queue_retention(queue);
-    require(NEW, arena_printf(&arena, "mirror create m " SOURCE_PREFIX "broker1:9092%s",
-                              seed % 4 == 0 ? " --standby" : ""));
+    struct alter_mirror_request creation = creation_from(OLD);
+    creation.is_standby = seed % 4 == 0;
+    mirror_admin_require(NEW, &creation);
     for (int step = 0; step < STEPS; step++) work_queue_step(queue);
     work_queue_add_job(queue); /* so that one waits in every run */
     flotilla_run(NEW->f, COPY_MS);

@@ -252,7 +252,7 @@ static void switch_and_return(struct served_cluster *loser)
     else
         write_some(PRIMARY);
     flotilla_run(STANDBY->f, dice(2) * 2000);
-    require(dice(4) == 0 ? "mirror promote m --wait --yes --timeout 60s"
+    require(dice(4) == 0 ? "mirror promote m --wait --yes --timeout 60s --leave-source-writable"
                          : "mirror failover m --yes --timeout 60s");
     if (loser != NULL) recover_from_the_outdated_replica(loser);
     if (dice(4) == 0) {

@@ -229,7 +229,6 @@ static void switch_over(void)
     announce(__func__);
     if (dice(2) == 0) replay_jobs();
     if (dice(3) == 0) drill();
-    order_pipeline_stop(pipeline);
     for (int left = ATTEMPTS;
          operator_runs(&at_standby, "mirror promote m --wait --yes --timeout 60s") != 0; left--) {
         if (left == 0) BROKEN("S5: the promotion keeps failing: %s", at_standby.error);

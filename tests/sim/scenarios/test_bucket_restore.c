@@ -12,6 +12,7 @@
 #include "broker/broker.h"
 #include "broker/group/coordinator.h"
 #include "broker/metadata/cluster_restore.h"
+#include "broker/partition/partition_gap.h"
 #include "common/config/staging_topic.h"
 #include "common/config/topic.h"
 #include "common/remote/backup_keys.h"
@@ -223,6 +224,17 @@ static int64_t check_records(const char *topic, const char *writer, bool is_comp
     return end;
 }
 
+/* For a log with gaps, whose values count from "v/0". Returns their number. */
+static size_t check_values(const char *topic)
+{
+    struct consumed_log log = consumed_log_read(here.client, topic, 0, ISOLATION_COMMITTED);
+    size_t n = log.records.n;
+    for (size_t i = 0; i < n; i++)
+        assert_string_equal(log.records.at[i].value, arena_printf(&arena, "v/%zu", i));
+    consumed_log_close(&log);
+    return n;
+}
+
 static void lose_and_restore(void *arg, uint64_t seed)
 {
     static const char *const offsets_options[] = { "offsets.topic.num.partitions=3",
@@ -272,12 +284,13 @@ static void lose_and_restore(void *arg, uint64_t seed)
     WANT(here.f, is_quiet ? end == events_end && keys_end == table_end : end >= 10 && keys_end > 0);
     WANT(here.f,
          committed("behind", "events") == 5 && committed("ahead", "events") == end); /* BR3 */
-    assert_int_equal(committed("behind", "plain"), 0);
+    int64_t plain = committed("behind", "plain"); /* the impatient writer may have opened its gap */
+    WANT(here.f, plain == 0 || plain == GAP_ESTIMATE_OFFSETS_MAX);
     assert_int_equal(share_start("workers"), 7);
 
     struct kafka_writer *later = kafka_writer_new(here.client, "later", "events", 0, brisk);
-    WANT(here.f,
-         kafka_writer_run(later, 3, RESTORE_WAIT_MS) && kafka_writer_offset(later, 0) == end);
+    WANT(here.f, kafka_writer_run(later, 3, RESTORE_WAIT_MS) &&
+                     kafka_writer_offset(later, 0) >= end + GAP_BURST_OFFSETS);
     WANT(here.f, kafka_writer_run(impatient, 3, RESTORE_WAIT_MS));
     end_world();
 }
@@ -336,15 +349,17 @@ TEST(clients_wait_until_the_offsets_are_loaded)
 TEST(a_restored_cluster_can_be_lost_and_restored_again)
 {
     fill_small_cluster();
+    int64_t position = 25;
     for (uint32_t round = 0; round < 2; round++) {
         lose_cluster(1);
         start_cluster(2 + round, 1, 1, NULL);
         restore_admin_start(&here);
         await_restore(0);
-        assert_int_equal(check_records("events", "v", false), 30 + 10 * round);
-        assert_int_equal(committed("g", "events"), 25 + 10 * round);
+        assert_int_equal(check_values("events"), 30 + 10 * round);
+        assert_int_equal(committed("g", "events"), position);
         assert_int_equal(blocking_produce_values(here.client, "events", 0, 30 + 10 * round, 10), 0);
-        commit("g", "events", 35);
+        position = blocking_log_end(here.client, "events", 0) - 5;
+        commit("g", "events", position);
         flotilla_run(here.f, 10000);
     }
     end_world();
@@ -474,10 +489,11 @@ TEST(an_idempotent_producer_loses_nothing_after_a_restore)
     int64_t new_id = kafka_init_producer(here.client, RESTORE_WAIT_MS);
     assert_true(new_id > old_id);
     for (int i = 0; i < 2; i++) {
-        assert_int_equal(produce_numbered(new_id, 0, topics[i]), 3);
-        assert_int_equal(produce_numbered(new_id, 0, topics[i]), 3); /* a retry */
+        int64_t offset = produce_numbered(new_id, 0, topics[i]);
+        assert_true(i == 0 ? offset >= 3 + GAP_BURST_OFFSETS : offset == 3);
+        assert_int_equal(produce_numbered(new_id, 0, topics[i]), offset); /* a retry */
         /* The restored batches are in no producer table. */
-        assert_int_equal(produce_numbered(old_id, 0, topics[i]), 4);
+        assert_int_equal(produce_numbered(old_id, 0, topics[i]), offset + 1);
     }
     end_world();
 }
@@ -545,6 +561,7 @@ TEST(every_topic_setting_is_restored)
         if (topic_option_has_confluent_name(o) && o->type == TOPIC_OPTION_BOOLEAN) continue;
         /* A compacted topic cannot be a queue. test_restore_recovery_point.c restores one. */
         if (strcmp(o->name, TOPIC_QUEUE_RETENTION) == 0) continue;
+        if (strcmp(o->name, TOPIC_FENCED_BY) == 0) continue; /* the topic would take no record */
         /* Only a new topic can get it, and not a compacted one. */
         if (strcmp(o->name, "flotilla.queue.deduplicate") == 0) continue;
         if (sysadmin_set(here.admin, SYSADMIN_TOPIC, "all", o->name, unusual_value(o)) != 0)
@@ -645,7 +662,7 @@ TEST(a_former_owner_that_still_runs_is_fenced_and_its_last_backup_is_replaced)
     served_cluster_free(&former);
 
     restore_small_cluster();
-    assert_int_equal(check_records("events", "v", false), 35);
+    assert_int_equal(check_values("events"), 35);
     end_world();
 }
 

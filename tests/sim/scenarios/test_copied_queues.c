@@ -566,7 +566,7 @@ TEST(the_return_advises_a_cancellation_with_from_for_a_redrive_of_a_whole_topic)
 TEST(redrive_on_the_primary_stops_the_return_until_it_is_cancelled)
 {
     begin_with_dead_letters();
-    require("mirror promote m --wait --yes --timeout 60s");
+    require("mirror promote m --wait --yes --timeout 60s --leave-source-writable");
     require_at_source("queue redrive workers --rate 1 --no-wait");
     flotilla_run(SOURCE->f, 5000);
     expect_failure(RETURN " --dry-run", "2 blockers"); /* the redrive, and its writes */
@@ -580,7 +580,7 @@ TEST(promotion_waits_for_a_redrive_at_the_source_and_moves_each_job_once)
 {
     begin_with_dead_letters();
     require_at_source("queue redrive workers --rate 1 --no-wait");
-    require("mirror promote m --yes");
+    require("mirror promote m --yes --leave-source-writable");
     flotilla_run(TARGET->f, 40000);
     assert_int_equal(describe()->phase, MIRROR_PHASE_PROMOTING);
     require_at_source("queue redrive workers --cancel");
@@ -597,7 +597,7 @@ TEST(delayed_job_survives_a_return_although_the_primary_has_purged_it)
     create_staging(SOURCE);
     stage(SOURCE, "a", HEADER_DELAY_MS, "300000");
     await_copy();
-    require("mirror promote m --wait --yes --timeout 60s");
+    require("mirror promote m --wait --yes --timeout 60s --leave-source-writable");
     require_at_source("topic trim later --to end --yes");
     require(RETURN " --yes --timeout 90s");
     assert_int_equal(blocking_log_end(SOURCE->client, "jobs", 0), JOBS);
@@ -789,7 +789,7 @@ TEST(reverse_mirror_does_not_continue_a_log_that_was_purged_further)
     q.is_reverse = true;
     mirror_admin_require(SOURCE, &q);
     await_blocked(SOURCE, "purged", MIRROR_REASON_DIVERGED, "from offset 0");
-    await_end(SOURCE, "expired", 11);
+    await_end(SOURCE, "expired", blocking_log_end(TARGET->client, "expired", 0));
 }
 
 /* The first check can also precede the copy of the source's settings. */
@@ -807,7 +807,7 @@ TEST(promotion_of_a_continued_log_judges_its_purge_by_the_retention_of_the_sourc
     q.is_reverse = true;
     mirror_admin_require(SOURCE, &q);
     assert_int_equal(produce_one(TARGET, "kept"), 0);
-    await_end(SOURCE, "kept", 11);
+    await_end(SOURCE, "kept", blocking_log_end(TARGET->client, "kept", 0));
     share_admin_configure_topic(TARGET->client, "kept", SETTINGS("retention.ms", "-1"));
     q = mirror_admin_request(ALTER_MIRROR_ACTION_PROMOTE);
     mirror_admin_require(SOURCE, &q);

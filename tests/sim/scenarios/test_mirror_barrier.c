@@ -263,7 +263,11 @@ TEST_WITH(coordinator_that_missed_a_failover_skips_no_local_record, NULL, mirror
                                   .broker_sets = { "offsets.topic.num.partitions=1" } };
     mirror_story_begin(1, NULL, &opts);
     fill(TARGET, "shifts-the-leaders", 1);
-    fill(SOURCE, "t", 1);
+    /* A queue gets no gap, so its local record takes the offset that the source's had. */
+    const char *const settings[] = { TOPIC_QUEUE_RETENTION, "true", NULL };
+    assert_int_equal(kafka_create_configured(SOURCE->client, "t", 1, settings, PATIENCE_MS, NULL),
+                     0);
+    EVENTUALLY(blocking_produce_values(SOURCE->client, "t", 0, 0, 10) == 0);
     commit(SOURCE, "t", 2);
     start_mirror("", "");
     EVENTUALLY(copied("t") == 2);

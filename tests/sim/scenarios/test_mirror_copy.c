@@ -261,11 +261,11 @@ TEST(after_a_failover_the_source_producer_ids_are_free)
     assert_int_equal(blocking_produce(t.target.client, "t", 0,
                                       batch_of("k", slice_of_text("here"), p), &offset),
                      0);
-    assert_int_equal(offset, 1);
+    assert_true(offset > 1); /* it is no repeat, and follows the gap */
     write_to(SOURCE, 0, 5);
     clusters_heal(t.source.f, t.target.f);
     run(6000);
-    assert_int_equal(blocking_log_end(t.target.client, "t", 0), 2);
+    assert_int_equal(blocking_log_end(t.target.client, "t", 0), offset + 1);
 }
 
 /* ---- refusals ---- */
@@ -339,7 +339,10 @@ TEST(staged_message_waits_until_its_target_is_writable)
     write_to(SOURCE, 0, 2);
     assert_int_equal(expect_mirrored(), 12);
     act(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
-    WANT(t.target.f, blocking_wait_for_end(t.target.client, "t", 0, 13, PATIENCE_MS));
+    run(10000);
+    struct consumed_log log = consumed_log_read(t.target.client, "t", 0, ISOLATION_COMMITTED);
+    assert_int_equal(log.records.n, 13);
+    consumed_log_close(&log);
 }
 
 /* Redpanda 28825 */
@@ -358,7 +361,7 @@ TEST(deleting_the_mirror_while_it_fetches_leaves_a_writable_prefix)
     struct consumed_log original = consumed_log_read(t.source.client, "t", 0, ISOLATION_COMMITTED);
     struct consumed_log copy = consumed_log_read(t.target.client, "t", 0, ISOLATION_COMMITTED);
     assert_int_equal(consumed_log_difference(&original, &copy, 0, INT64_MAX), end);
-    assert_int_equal(copy.position, end + 1);
+    assert_int_equal(copy.records.n, end + 1);
     consumed_log_close(&original);
     consumed_log_close(&copy);
     for (int n = 1; n <= BROKERS; n++) {

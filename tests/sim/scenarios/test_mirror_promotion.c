@@ -380,11 +380,12 @@ TEST(reverse_mirror_after_a_failover_blocks_the_topic_that_is_ahead)
     EVENTUALLY(contains(findings(), "0:10-12"));
 
     start_reverse();
-    await_end(SOURCE, "u", 11);
+    await_records(SOURCE, "u", 11);
     await_blocked(SOURCE, "t", MIRROR_REASON_DIVERGED, "from offset 10");
     assert_int_equal(blocking_log_end(t.source.client, "t", 0), 13);
     mirror_admin_require(SOURCE, &recopy);
-    await_end(SOURCE, "t", 18);
+    await_end(SOURCE, "t", blocking_log_end(t.target.client, "t", 0));
+    await_records(SOURCE, "t", 18);
 }
 
 TEST(reverse_mirror_leaves_an_unrelated_topic_of_the_same_name_alone)

@@ -34,6 +34,12 @@ static void fail_over(void)
     require(STANDBY, "mirror failover m --yes --timeout 60s");
 }
 
+/* Unlike a failover it leaves no gap, so a forced recovery uses the lost offsets again. */
+static void promote(void)
+{
+    require(STANDBY, "mirror promote m --wait --yes --timeout 60s --leave-source-writable");
+}
+
 static struct env *operator_env(void)
 {
     return sim_process_env(sysadmin_process(STANDBY->admin));
@@ -63,10 +69,11 @@ TEST(records_that_the_standby_has_trimmed_do_not_stop_the_return)
     create_standby();
     fail_over();
     assert_int_equal(blocking_produce_values(STANDBY->client, "t", 0, 10, 10), 0);
-    assert_int_equal(blocking_delete_records(STANDBY->client, "t", 0, 15), 0);
+    int64_t end = blocking_log_end(STANDBY->client, "t", 0);
+    assert_int_equal(blocking_delete_records(STANDBY->client, "t", 0, end - 5), 0);
     require(STANDBY, RETURN);
-    assert_int_equal(blocking_log_start(PRIMARY->client, "t", 0), 15);
-    assert_int_equal(blocking_log_end(PRIMARY->client, "t", 0), 20);
+    assert_int_equal(blocking_log_start(PRIMARY->client, "t", 0), end - 5);
+    assert_int_equal(blocking_log_end(PRIMARY->client, "t", 0), end);
 }
 
 TEST(return_waits_for_an_election_on_the_standby_but_not_for_a_lost_partition)
@@ -170,7 +177,8 @@ TEST(old_cluster_removes_no_acl_of_a_topic_that_was_promoted_by_name)
     fill(PRIMARY, "copied", 1);
     require(PRIMARY, "acl add reader --operation read --topic moved");
     require(PRIMARY, "acl add reader --operation read --topic copied");
-    require(STANDBY, "mirror create m " SOURCE_PREFIX "broker1:9092 --wait --timeout 60s");
+    start_mirror("", ""); /* as migrate does */
+    require(STANDBY, "mirror status m --wait --timeout 60s");
     EVENTUALLY(has_acl(STANDBY, "reader", "copied"));
     require(STANDBY, "mirror promote m moved --wait --yes --timeout 60s");
     require(PRIMARY, "acl delete reader --operation read --topic moved --yes");
@@ -187,7 +195,8 @@ TEST(old_cluster_changes_no_group_setting_or_quota_after_a_promotion_by_name)
     require(PRIMARY,
             "group config workers --set share.delivery.count.limit=7 --set share.ordering=key");
     require(PRIMARY, "quota set --for-user app producer_byte_rate=1MiB");
-    require(STANDBY, "mirror create m " SOURCE_PREFIX "broker1:9092 --wait --timeout 60s");
+    start_mirror("", ""); /* as migrate does */
+    require(STANDBY, "mirror status m --wait --timeout 60s");
     require(STANDBY, "mirror promote m moved --wait --yes --timeout 60s");
     require(PRIMARY, "group config workers --unset share.ordering");
     require(PRIMARY, "quota delete --for-user app");
@@ -389,7 +398,7 @@ TEST(copied_offset_is_limited_to_where_the_promoted_log_lost_its_end)
     copy_twenty_offsets(STANDBY);
     mirror_offsets_commit(PRIMARY, "idle", "t", 0, 20);
     EVENTUALLY(mirror_offsets_read(STANDBY, "idle", "t", 0) == 20);
-    fail_over();
+    promote();
     recover_from_broker_1(STANDBY, 30);
     assert_int_equal(mirror_offsets_read(STANDBY, "idle", "t", 0), 10);
 }
@@ -485,7 +494,7 @@ TEST(records_that_the_standby_loses_during_the_return_are_saved)
     mirror_story_begin(1, NULL, &three_brokers);
     fill(PRIMARY, "t", 1);
     create_standby();
-    fail_over();
+    promote();
     require(STANDBY, RETURN " --no-promote");
     flotilla_kill(STANDBY->f, BROKER(1), SIM_POWER_LOSS);
     EVENTUALLY(blocking_produce_values(STANDBY->client, "t", 0, 10, 10) == 0);
@@ -634,7 +643,7 @@ static void replace_an_aborted_transaction_on_the_standby(const char *policy)
     flotilla_kill(STANDBY->f, BROKER(1), SIM_POWER_LOSS);
     abort_a_transaction();
     await_end(STANDBY, "t", 12);
-    fail_over();
+    promote();
     recover_from_broker_1(STANDBY, 5);
     require(STANDBY, arena_printf(&arena, "topic config t --set cleanup.policy=%s", policy));
 }

@@ -267,7 +267,6 @@ static void switch_and_return(void)
     sqs_do(PRIMARY, "DeleteQueue", "imports");
     sqs_do(PRIMARY, "DeleteQueue", "ci");
     sqs_send(PRIMARY, "exports", "withdrawn");
-    order_pipeline_stop(week.pipeline);
     require(STANDBY, PROMOTE);
     move_applications(STANDBY);
     release_a_schema();

@@ -222,7 +222,9 @@ static void lose_replica_and_restore(void *arg, uint64_t seed)
     /* A consumer that had read further goes back to the restored end, and no further. */
     uint32_t epoch;
     assert_true(partition_epoch_end(leader_of("events"), lost.term, &epoch, &epoch_end));
-    assert_int_equal(epoch_end, kafka_writer_offset(w, first_afterwards));
+    struct offset_gap gap = partition_gap(leader_of("events"));
+    assert_int_equal(epoch_end, gap.first_offset);
+    assert_int_equal(gap.end_offset, kafka_writer_offset(w, first_afterwards));
     restore_story_end(NULL);
 }
 

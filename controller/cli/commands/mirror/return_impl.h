@@ -11,6 +11,7 @@
 #include "controller/cli/commands/mirror/inventory.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/remote.h"
+#include "controller/cli/commands/mirror/topic_fence.h"
 #include "proto/record.h"
 
 /* How far earlier runs have come. */
@@ -36,10 +37,13 @@ struct mirror_return {
     struct arena arena;
     const char *name;         /* of the standby's mirror */
     const char *reverse_name; /* of the primary's temporary mirror */
+    const char *primary;      /* a profile or its controllers; NULL: the brokers of `forward` */
     const char *tails_directory;
     struct describe_mirrors_mirror forward; /* the standby's mirror, with its partitions */
     struct describe_mirrors_mirror reverse; /* likewise, once the primary is writable */
     struct slice standby_id;
+    struct topic_fence
+        fence; /* of the cluster that is left; without topics below feature level 8 */
     struct string_array paused_topics; /* staging topics of the standby that this run has paused */
     struct kafka_source *source;       /* how the primary reaches the standby */
     struct remote *standby;            /* reached that way, while the primary copies it */
@@ -133,6 +137,10 @@ void return_plan_redrives(struct mirror_return *r);
 
 /* Adds a blocker for each application that still uses the primary. It can take a minute. */
 int return_plan_usage(struct mirror_return *r, struct remote *primary);
+enum writers { WRITERS_CLIENTS, WRITERS_ALL };
+/* Watches the topics for that long. *used is one that has been written to, or else empty. */
+int return_find_writer(struct remote *cluster, const struct string_array *topics,
+                       enum writers writers, uint64_t watch_ms, struct slice *used);
 
 /* ---- return_standby.c ---- */
 
@@ -147,9 +155,13 @@ void return_keep_active_groups(const struct mirror_return *r, struct remote *clu
                                enum new_groups new_groups, struct listed_groups *groups);
 /* Waits until no selected group has members. */
 int return_await_consumers(struct mirror_return *r, struct cli *cli);
-int return_pause_deliveries(struct mirror_return *r, struct cli *cli);
-/* Of the topics that this run has paused. */
-int return_resume_deliveries(struct mirror_return *r, struct cli *cli);
+/* Fills in r->fence. */
+void return_plan_fence(struct mirror_return *r, const struct remote *standby);
+/* These three are the functions of topic_fence.h as steps. A fence without topics only pauses the staging
+ * topics, and lifting it resumes those that this run has paused. */
+int return_check_fence(struct mirror_return *r, struct cli *cli);
+int return_raise_fence(struct mirror_return *r, struct cli *cli);
+int return_lift_fence(struct mirror_return *r, struct cli *cli);
 
 /* ---- return_tails.c ---- */
 

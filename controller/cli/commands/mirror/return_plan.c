@@ -234,11 +234,12 @@ static int describe_forward_mirror(struct mirror_return *r, struct cli *cli)
 int return_inspect_standby(struct mirror_return *r, struct cli *cli)
 {
     struct remote standby = { 0 };
+    int32_t feature_level = 0;
     int result = describe_forward_mirror(r, cli);
     if (result == CLI_NOT_FOUND)
         cli_fail(cli, CLI_NOT_FOUND,
                  "run this command against the standby, and name the primary with --to");
-    if (result == CLI_DONE) result = open_cluster(cli, "the standby", &standby, &(int32_t){ 0 });
+    if (result == CLI_DONE) result = open_cluster(cli, "the standby", &standby, &feature_level);
     if (result == CLI_DONE) result = check_restart(r, cli);
     if (result == CLI_DONE && r->forward.phase == MIRROR_PHASE_ENDED)
         result = return_exclude_kept_copies(r, cli);
@@ -249,6 +250,11 @@ int return_inspect_standby(struct mirror_return *r, struct cli *cli)
         r->source = source_options_read(cli, args_text(cli->args, "source", NULL),
                                         addresses_of(&standby, &r->arena));
         if (r->source == NULL) result = CLI_USAGE;
+    }
+    if (result == CLI_DONE && r->forward.phase == MIRROR_PHASE_ENDED &&
+        feature_level >= FEATURE_LEVEL_8) {
+        return_plan_fence(r, &standby);
+        result = return_check_fence(r, cli);
     }
     remote_close(&standby);
     return result;

@@ -1,6 +1,5 @@
 /* Connects one step of the return to either cluster. The command's connection options name the
- * standby. --to names the primary: a profile brings its own credentials, and addresses use the
- * standby's. */
+ * standby. The primary's profile brings its own credentials, and its addresses use the standby's. */
 #include "common/base/assert.h"
 #include "controller/cli/client/cluster_sources.h"
 #include "controller/cli/client/profiles.h"
@@ -22,7 +21,8 @@ static int run_step(struct cli *cli, const struct args *args)
     else
         result = cluster_sources_select(cli, NULL);
     if (result != CLI_DONE) return result;
-    if (cli_controllers(cli) == NULL) return CLI_USAGE;
+    bool needs_controllers = s->side == ON_STANDBY || s->r->primary != NULL;
+    if (needs_controllers && cli_controllers(cli) == NULL) return CLI_USAGE;
     result = s->step(s->r, cli);
     cli_progress(cli, NULL);
     return result;
@@ -46,10 +46,12 @@ static void drop_variable(char **environment, const char *name)
     environment[kept] = NULL;
 }
 
-static void aim_at_primary(struct args *args, struct cli_opts *opts, struct arena *a)
+static void aim_at_primary(struct mirror_return *r, struct args *args, struct cli_opts *opts)
 {
-    const char *to = args_text(args, "to", NULL);
-    bool is_profile = strchr(to, ':') == NULL;
+    struct arena *a = &r->arena;
+    const char *to = r->primary != NULL ? r->primary : arena_text(a, r->forward.bootstrap);
+    const char *addresses = r->primary != NULL ? "controllers" : "bootstrap";
+    bool is_profile = r->primary != NULL && strchr(to, ':') == NULL;
     size_t n = 0;
     while (opts->environment != NULL && opts->environment[n] != NULL) n++;
     char **environment = (char **)arena_array(a, n + 1, sizeof *environment);
@@ -57,6 +59,7 @@ static void aim_at_primary(struct args *args, struct cli_opts *opts, struct aren
     for (size_t i = 0; i < n; i++) environment[i] = opts->environment[i];
     opts->environment = environment;
     drop_option(args, "to");
+    drop_option(args, "primary");
     drop_option(args, "profile");
     drop_variable(environment, "FLOTILLA_PROFILE");
     for (const struct profile_setting *s = profile_settings; s->option != NULL; s++) {
@@ -67,7 +70,7 @@ static void aim_at_primary(struct args *args, struct cli_opts *opts, struct aren
         drop_variable(environment, s->variable);
     }
     const struct option *option =
-        option_find(args->command, slice_of_text(is_profile ? "profile" : "controllers"));
+        option_find(args->command, slice_of_text(is_profile ? "profile" : addresses));
     args->options[args->options_n++] = (struct args_option){ .option = option, .text = to };
 }
 
@@ -78,6 +81,6 @@ int return_session(struct mirror_return *r, enum return_side side, return_step s
     struct cli_opts opts = *r->cli->opts;
     command.run = run_step;
     s.args.command = &command;
-    if (side == ON_PRIMARY) aim_at_primary(&s.args, &opts, &r->arena);
+    if (side == ON_PRIMARY) aim_at_primary(r, &s.args, &opts);
     return cli_run(&opts, &s.args);
 }

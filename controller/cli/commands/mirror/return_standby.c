@@ -1,18 +1,14 @@
 /* Brings the standby to rest before the switch.
  *
- * A staging topic writes to its target like a producer, so the standby's are paused for the promotion.
- * The standby's mirror clears that setting when it follows the primary again. */
+ * The standby is fenced for the promotion. Below feature level 8, only its staging topics are paused,
+ * because they write to their targets like a producer. The standby's mirror clears either setting
+ * when it follows the primary again. */
 #include "common/config/staging_topic.h"
 #include "controller/cli/commands/mirror/group_offsets.h"
 #include "controller/cli/commands/mirror/inventory.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
 #include "controller/cli/commands/mirror/return_impl.h"
-#include "proto/config_resource.h"
-#include "proto/gen/api.h"
-#include "proto/gen/incremental_alter_configs.h"
 #include "proto/mirror_selection.h"
-
-enum operation { OPERATION_SET, OPERATION_DELETE };
 
 bool return_concerns_offsets(const struct mirror_return *r, json_t *offsets)
 {
@@ -77,30 +73,19 @@ int return_await_consumers(struct mirror_return *r, struct cli *cli)
     return result;
 }
 
-static int change_pause(struct remote *standby, struct slice topic, enum operation operation)
+void return_plan_fence(struct mirror_return *r, const struct remote *standby)
 {
-    struct cli *cli = standby->cli;
-    struct incremental_alter_configs_config config = { slice_of_text(STAGING_DELIVER_PAUSED),
-                                                       (int8_t)operation, slice_of_text("true") };
-    struct incremental_alter_configs_resource resource = { CONFIG_RESOURCE_TOPIC,
-                                                           topic,
-                                                           { .at = &config, .n = 1 } };
-    struct incremental_alter_configs_request request = { .resources = { .at = &resource, .n = 1 } };
-    struct broker_request q = { API_INCREMENTAL_ALTER_CONFIGS, 1, BROKERS_ANY,
-                                .request = &request };
-    if (remote_ask(standby, &q, &cli->arena) == STATUS_OK) {
-        const struct incremental_alter_configs_response *a = q.response;
-        if (a->responses.n == 1 && a->responses.at->error_code == 0) return CLI_DONE;
-        if (a->responses.n == 1)
-            remote_explain(standby, a->responses.at->error_code, a->responses.at->error_message,
-                           &q.err);
-    }
-    return cli_fail(cli, CLI_FAILED, "cannot %s %s on the standby's topic %s: %s",
-                    operation == OPERATION_SET ? "set" : "unset", STAGING_DELIVER_PAUSED,
-                    arena_text(&cli->arena, topic), q.err.text);
+    const struct metadata_topic_result_array *all = &standby->metadata.topics;
+    r->fence =
+        (struct topic_fence){ "the standby", r->standby_id, r->forward.source_cluster_id,
+                              .topics.at = arena_array(&r->arena, all->n, sizeof(struct slice)),
+                              .awaits_producers = true };
+    for (uint32_t i = 0; i < all->n; i++)
+        if (inventory_is_copied(&r->forward.selection, &all->at[i]))
+            r->fence.topics.at[r->fence.topics.n++] = arena_slice(&r->arena, all->at[i].name);
 }
 
-int return_pause_deliveries(struct mirror_return *r, struct cli *cli)
+static int pause_deliveries(struct mirror_return *r, struct cli *cli)
 {
     struct remote standby;
     int result = remote_open_local(&standby, cli);
@@ -118,18 +103,31 @@ int return_pause_deliveries(struct mirror_return *r, struct cli *cli)
             continue;
         }
         r->paused_topics.at[r->paused_topics.n++] = settings.topic;
-        result = change_pause(&standby, settings.topic, OPERATION_SET);
     }
+    if (result == CLI_DONE)
+        result = topic_fence_set(&standby, &r->paused_topics, STAGING_DELIVER_PAUSED,
+                                 slice_of_text("true"));
     remote_close(&standby);
     return result;
 }
 
-int return_resume_deliveries(struct mirror_return *r, struct cli *cli)
+int return_check_fence(struct mirror_return *r, struct cli *cli)
 {
+    return topic_fence_check(cli, &r->fence);
+}
+
+int return_raise_fence(struct mirror_return *r, struct cli *cli)
+{
+    return r->fence.topics.n > 0 ? topic_fence_raise(cli, &r->fence) : pause_deliveries(r, cli);
+}
+
+int return_lift_fence(struct mirror_return *r, struct cli *cli)
+{
+    if (r->fence.topics.n > 0) return topic_fence_lift(cli, &r->fence);
     struct remote standby;
     int result = remote_open_local(&standby, cli);
-    for (uint32_t i = 0; result == CLI_DONE && i < r->paused_topics.n; i++)
-        result = change_pause(&standby, r->paused_topics.at[i], OPERATION_DELETE);
+    if (result == CLI_DONE)
+        result = topic_fence_set(&standby, &r->paused_topics, STAGING_DELIVER_PAUSED, SLICE_NULL);
     remote_close(&standby);
     return result;
 }

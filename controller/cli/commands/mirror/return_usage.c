@@ -6,6 +6,9 @@
  *    New records are read every second. One that retention deletes unread is a blocker too.
  * 2. Wait until no group of the selected topics has members there, because those from before a crash
  *    stay until their sessions expire. A group that keeps its members is a blocker. */
+#include <stdlib.h>
+
+#include "common/base/assert.h"
 #include "common/config/staging_topic.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
 #include "controller/cli/commands/mirror/return_impl.h"
@@ -29,6 +32,7 @@ static void report_usage(struct mirror_return *r, enum finding_kind kind, const 
 /* The records that clients have written to a range of one partition. */
 struct writes {
     bool is_found;
+    bool has_grown;  /* by records of any writer */
     bool has_unread; /* records of any writer were deleted before they were read */
 };
 
@@ -43,15 +47,16 @@ static bool add_client_record(void *arg, struct consume_range *range, const stru
     return true;
 }
 
-static int read_writes(struct mirror_return *r, struct remote *primary,
-                       const struct partition_offset *end, int64_t from, struct writes *out)
+static int read_writes(struct remote *primary, const struct partition_offset *end, int64_t from,
+                       struct writes *out)
 {
     if (from < end->offset - RECENT_RECORDS) from = end->offset - RECENT_RECORDS;
     struct consume_range range = { end->partition, .position = from, .end = end->offset,
                                    .skips_trimmed = true };
     struct offsets at;
-    int result = offsets_open(&at, primary->cli, primary->brokers,
-                              arena_text(&r->arena, end->topic), end->partition);
+    char topic[LIMIT_TOPIC_NAME + 1];
+    slice_to_text(end->topic, topic, sizeof topic);
+    int result = offsets_open(&at, primary->cli, primary->brokers, topic, end->partition);
     if (result == CLI_DONE) result = consume_ranges(&at, &range, 1, add_client_record, out);
     out->has_unread |= range.has_skipped;
     offsets_close(&at);
@@ -59,9 +64,8 @@ static int read_writes(struct mirror_return *r, struct remote *primary,
 }
 
 /* Reads what each log has gained since `read_ends`, and advances those. */
-static int read_growth(struct mirror_return *r, struct remote *primary,
-                       struct partition_offset *ends, size_t n, int64_t *read_ends,
-                       struct writes *growth)
+static int read_growth(struct remote *primary, struct partition_offset *ends, size_t n,
+                       int64_t *read_ends, struct writes *growth)
 {
     int result = CLI_DONE;
     struct slice used = SLICE_NULL;
@@ -70,11 +74,63 @@ static int read_growth(struct mirror_return *r, struct remote *primary,
         if (!growth[i].is_found && ends[i].offset > read_ends[i] &&
             !slice_equal(ends[i].topic, used)) {
             if (read_ends[i] >= 0)
-                result = read_writes(r, primary, &ends[i], read_ends[i], &growth[i]);
+                result = read_writes(primary, &ends[i], read_ends[i], &growth[i]);
             read_ends[i] = ends[i].offset;
+            growth[i].has_grown = true;
         }
         if (growth[i].is_found) used = ends[i].topic;
     }
+    return result;
+}
+
+typedef ARRAY_OF(struct partition_offset) partition_ends;
+
+/* `name` outlives the metadata. */
+static void add_partitions(partition_ends *ends, const struct metadata_topic_result *t,
+                           struct slice name)
+{
+    for (uint32_t k = 0; t != NULL && k < t->partitions.n; k++)
+        if (t->partitions.at[k].leader_id >= 0)
+            ARRAY_APPEND(ends, (struct partition_offset){ name, .partition = (int32_t)k });
+}
+
+/* Begins at the offsets in `ends`, and stops early at a client's record. */
+static int watch(struct remote *cluster, struct partition_offset *ends, size_t n, uint64_t watch_ms,
+                 struct writes *growth)
+{
+    struct loop *loop = &cluster->cli->loop;
+    uint64_t until_ms = loop_now_ms(loop) + watch_ms;
+    int64_t *read_ends = calloc(n + 1, sizeof *read_ends);
+    int result = CLI_DONE;
+    ASSERT(read_ends != NULL);
+    for (size_t i = 0; i < n; i++) read_ends[i] = ends[i].offset;
+    for (bool is_over = false; result == CLI_DONE && !is_over;) {
+        loop_sleep(loop, POLL_MS);
+        is_over = loop_now_ms(loop) >= until_ms;
+        result = read_growth(cluster, ends, n, read_ends, growth);
+        for (size_t i = 0; i < n; i++) is_over |= growth[i].is_found;
+    }
+    free(read_ends);
+    return result;
+}
+
+int return_find_writer(struct remote *cluster, const struct string_array *topics,
+                       enum writers writers, uint64_t watch_ms, struct slice *used)
+{
+    partition_ends ends = { 0 };
+    for (uint32_t i = 0; i < topics->n; i++)
+        add_partitions(&ends, remote_topic(cluster, topics->at[i]), topics->at[i]);
+    struct writes *growth = calloc(ends.n + 1, sizeof *growth);
+    ASSERT(growth != NULL);
+    inventory_offsets(cluster, OFFSET_END, ends.at, ends.n);
+    int result = watch(cluster, ends.at, ends.n, watch_ms, growth);
+    *used = SLICE_NULL;
+    for (size_t i = 0; i < ends.n; i++)
+        if (growth[i].is_found || growth[i].has_unread ||
+            (writers == WRITERS_ALL && growth[i].has_grown))
+            *used = ends.at[i].topic;
+    free(growth);
+    ARRAY_FREE(&ends);
     return result;
 }
 
@@ -89,26 +145,21 @@ static bool report_unread(struct mirror_return *r, struct slice topic, const str
 
 static int watch_producers(struct mirror_return *r, struct remote *primary, bool *is_used)
 {
-    ARRAY_OF(struct partition_offset) ends = { 0 };
+    partition_ends ends = { 0 };
     for (uint32_t i = 0; i < primary->metadata.topics.n; i++) {
         const struct metadata_topic_result *t = &primary->metadata.topics.at[i];
         const struct describe_mirrors_topic *copy = return_topic_in(&r->forward, t->name);
         if (!inventory_is_copied(&r->forward.selection, t) || copy == NULL ||
             !uuid_equal(copy->source_topic_id, t->topic_id))
             continue;
-        struct slice name = arena_slice(&r->arena, t->name);
-        for (uint32_t k = 0; k < t->partitions.n; k++)
-            if (t->partitions.at[k].leader_id >= 0)
-                ARRAY_APPEND(&ends, (struct partition_offset){ name, .partition = (int32_t)k });
+        add_partitions(&ends, t, arena_slice(&r->arena, t->name));
     }
-    int64_t *before = arena_array(&r->arena, ends.n, sizeof *before);
     struct writes *growth = arena_array(&r->arena, ends.n, sizeof *growth);
     bool has_grown = false;
     int result = CLI_DONE;
     inventory_offsets(primary, OFFSET_END, ends.at, ends.n);
     for (size_t i = 0; i < ends.n; i++) {
         const struct partition_offset *end = &ends.at[i];
-        before[i] = end->offset;
         has_grown |= end->offset > return_switch_offset(&r->forward, end->topic, end->partition);
     }
     /* A log that has grown has a tail to save. */
@@ -116,14 +167,7 @@ static int watch_producers(struct mirror_return *r, struct remote *primary, bool
     if (has_grown && result == CLI_DONE)
         ticker_show(primary->cli, &(struct ticker){ 0 },
                     "watching the primary for producers, for one minute");
-    struct loop *loop = &primary->cli->loop;
-    uint64_t until_ms = loop_now_ms(loop) + WATCH_MS;
-    for (bool is_over = !has_grown; result == CLI_DONE && !is_over;) {
-        loop_sleep(loop, POLL_MS);
-        is_over = loop_now_ms(loop) >= until_ms;
-        result = read_growth(r, primary, ends.at, ends.n, before, growth);
-        for (size_t i = 0; i < ends.n; i++) is_over |= growth[i].is_found;
-    }
+    if (has_grown && result == CLI_DONE) result = watch(primary, ends.at, ends.n, WATCH_MS, growth);
     struct slice reported = SLICE_NULL;
     for (size_t i = 0; result == CLI_DONE && i < ends.n; i++) {
         const struct partition_offset *end = &ends.at[i];

@@ -1,0 +1,135 @@
+/* A gap has these steps:
+ *
+ * 1. The leader proposes its end, before the entry that ends the import.
+ * 2. Every replica stores that end, with the log's end as the first offset.
+ * 3. Before the next append, the leader commits fillers up to that end. A new leader continues that.
+ *
+ * A mirror may import records after step 2, as on a restored standby. That cancels the gap.
+ *
+ * A gap is no larger than it has to be, because tools subtract offsets to count records, and Spark
+ * passes only a limited number of offsets in each batch. */
+#include "broker/partition/partition_gap.h"
+
+#include "broker/partition/arrivals.h"
+#include "broker/partition/partition_impl.h"
+#include "common/base/assert.h"
+#include "common/config/internal_topic.h"
+#include "common/config/staging_topic.h"
+
+enum { RATE_MARGIN = 4, RATE_WINDOW_MIN_MS = 1000 };
+/* A mirror's source may claim any end, and each filler takes at most 2^28 offsets. */
+#define KNOWN_OFFSETS_MAX (INT64_C(1) << 40)
+
+/* The time that the copy has missed is compared with the equally long time before it. */
+static double estimate_offsets(const struct lost_tail *tail, int64_t wall_ms)
+{
+    const struct arrival_series *s = tail->arrivals;
+    struct arrival_sample last = arrival_series_last(s);
+    int64_t complete_ms = tail->complete_ms > 0 ? tail->complete_ms : last.wall_ms;
+    int64_t missed_ms = wall_ms - complete_ms;
+    if (s->samples.n == 0 || missed_ms <= 0) return 0;
+    int64_t before = (int64_t)arrival_series_end_before(s, complete_ms - missed_ms);
+    if (before > 0) return (double)(last.end_offset - before);
+    /* The samples cover a shorter time. */
+    int64_t window_ms = (int64_t)last.wall_ms - (int64_t)s->samples.at[0].wall_ms;
+    if (window_ms < RATE_WINDOW_MIN_MS) window_ms = RATE_WINDOW_MIN_MS;
+    double offsets = (double)(last.end_offset - s->samples.at[0].end_offset);
+    return window_ms < missed_ms ? offsets * (double)missed_ms / (double)window_ms : offsets;
+}
+
+int64_t lost_tail_offsets(const struct lost_tail *tail, int64_t wall_ms)
+{
+    double estimate = RATE_MARGIN * estimate_offsets(tail, wall_ms);
+    int64_t known = tail->known_offsets > 0 ? tail->known_offsets : 0;
+    return GAP_BURST_OFFSETS + (known < KNOWN_OFFSETS_MAX ? known : KNOWN_OFFSETS_MAX) +
+           (estimate < (double)GAP_ESTIMATE_OFFSETS_MAX ? (int64_t)estimate
+                                                        : GAP_ESTIMATE_OFFSETS_MAX);
+}
+
+struct offset_gap partition_gap(const struct partition *p)
+{
+    return p->gap;
+}
+
+bool partition_gap_awaits(const struct partition *p, int64_t offset)
+{
+    return offset > (int64_t)p->high_watermark && offset <= p->gap.end_offset;
+}
+
+/* ---- step 1 ---- */
+
+/* Kafka Streams notices a stale store only if its checkpoint is beyond the end of the compacted
+ * changelog. A queue deletes what its share groups have finished, and its counts are differences
+ * of offsets. A staging topic skips its lost ids by itself. */
+static bool gets_gaps(const struct partition *p)
+{
+    return shard_feature_level(p->shard) >= FEATURE_LEVEL_8 &&
+           !topic_config_may_compact(&p->spec.config) && !is_staging_topic(p->spec.id.topic_id) &&
+           internal_topic_of(p->spec.id.topic_id) == INTERNAL_TOPIC_NONE;
+}
+
+enum status partition_copy_gap(struct partition *p, int64_t end_offset)
+{
+    if (!gets_gaps(p) || end_offset <= p->gap.end_offset) return STATUS_OK;
+    if (!p->is_serving || p->is_ended || p->replica == NULL) return STATUS_NOT_LEADER;
+    ASSERT((uint64_t)end_offset > partition_import_end(p));
+    enum status s = internal_require_level_2(p); /* the state file needs its sections */
+    if (s != STATUS_OK) return s;
+    struct buf *batch =
+        internal_batch_gap(p->shard->account, end_offset, env_wall_ms(p->shard->env));
+    struct proposal proposal = { .type = ENTRY_LOG_START, .piece = { batch, buf_slice(batch) } };
+    s = replica_propose(p->replica, &proposal);
+    proposal_forget(&proposal);
+    buf_unref(batch);
+    return s;
+}
+
+/* If the original had planned a gap too, its lost records lie behind that. */
+enum status partition_plan_gap(struct partition *p, struct lost_tail tail)
+{
+    int64_t from = (int64_t)partition_import_end(p);
+    if (p->gap.end_offset > from) from = p->gap.end_offset;
+    if (tail.arrivals == NULL) tail.arrivals = partition_own_arrivals(p);
+    return partition_copy_gap(p, from + lost_tail_offsets(&tail, env_wall_ms(p->shard->env)));
+}
+
+/* ---- step 2 ---- */
+
+void gap_apply_entry(struct partition *p, struct offset_gap gap)
+{
+    if (gap.end_offset > p->gap.end_offset) p->gap = gap;
+}
+
+void gap_apply_batch(struct partition *p, const struct record_batch *b)
+{
+    if (b->count > 0 && b->base_offset < p->gap.end_offset) p->gap = (struct offset_gap){ 0 };
+}
+
+struct buf *gap_save(const struct partition *p)
+{
+    if (p->gap.end_offset == 0) return NULL;
+    struct writer w;
+    writer_init(&w, NULL);
+    write_int64(&w, p->gap.first_offset);
+    write_int64(&w, p->gap.end_offset);
+    return writer_finish_buf(&w);
+}
+
+enum status gap_load(struct partition *p, struct slice section)
+{
+    p->gap = (struct offset_gap){ 0 };
+    if (section.n == 0) return STATUS_OK;
+    struct reader r = reader_of(section);
+    p->gap.first_offset = read_int64(&r);
+    p->gap.end_offset = read_int64(&r);
+    return reader_done(&r);
+}
+
+/* ---- step 3 ---- */
+
+enum status gap_open(struct partition *p)
+{
+    if ((int64_t)p->high_watermark >= p->gap.end_offset) return STATUS_OK;
+    enum status s = partition_import_fill(p, (uint64_t)p->gap.end_offset);
+    return s == STATUS_OK ? STATUS_BUSY : s;
+}

@@ -1,0 +1,46 @@
+/* The offsets that a partition skips after a failover or a restore.
+ *
+ * The original log may have had records beyond the copy's end, and a consumer that stores its own
+ * position may have read them. If new records took those offsets, it would miss them. The leader
+ * therefore plans a gap when the copy ends, and opens it before the first new record. An idle
+ * partition thus keeps its end, and is still protected if it only looked idle.
+ *
+ * The last gap is replicated state of struct partition, and is used only on the event loop. */
+#ifndef FLOTILLA_BROKER_PARTITION_PARTITION_GAP_H
+#define FLOTILLA_BROKER_PARTITION_PARTITION_GAP_H
+
+#include "broker/partition/arrival_series.h"
+#include "broker/partition/partition.h"
+
+/* Every gap has room for a burst of this many records of which the copy saw no sign. */
+#define GAP_BURST_OFFSETS INT64_C(10000000)
+/* The most that a gap allows for records that are only estimated. */
+#define GAP_ESTIMATE_OFFSETS_MAX (INT64_C(1) << 32)
+
+/* No record has one of these offsets. All zeros if there is no gap. It is open once the high
+ * watermark has reached its end, and planned until then. */
+struct offset_gap {
+    int64_t first_offset, end_offset;
+};
+
+/* What is known of the records that the copy lacks. */
+struct lost_tail {
+    int64_t known_offsets; /* that the original is known to have had */
+    int64_t complete_ms;   /* the wall time until which none is lost; 0: that of the last arrival */
+    const struct arrival_series *arrivals; /* NULL: this replica's own samples */
+};
+
+/* The number of offsets to skip. It has no effects, and needs tail->arrivals. */
+int64_t lost_tail_offsets(const struct lost_tail *tail, int64_t wall_ms);
+
+struct offset_gap partition_gap(const struct partition *p);
+/* Whether a consumer at this offset is beyond the log's end, but will get its next record. */
+bool partition_gap_awaits(const struct partition *p, int64_t offset);
+
+/* A leader calls these at the end of an import. They do nothing below feature level 8, or in a
+ * topic that gets no gaps. The results are those of replica_propose. */
+enum status partition_plan_gap(struct partition *p, struct lost_tail tail);
+/* Plans the gap that a mirror's source has planned. */
+enum status partition_copy_gap(struct partition *p, int64_t end_offset);
+
+#endif

@@ -1,0 +1,269 @@
+/* A fence is raised in these steps:
+ *
+ * 1. Watch the topics until no client has written for ten seconds.
+ * 2. Pause the staging topics, and wait until all logs stand still. A delivery that the fence
+ *    interrupted would lack its receipt, and the other cluster would repeat it.
+ * 3. Change the setting, and wait until every broker that responds has it.
+ * 4. End those pauses, also after a failure. The fence now holds the deliveries back, and the other
+ *    cluster copies only a pause that the operator has set. */
+#include "controller/cli/commands/mirror/topic_fence.h"
+
+#include "common/config/staging_topic.h"
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/commands/mirror/mirror_view.h"
+#include "controller/cli/commands/mirror/mirror_wait.h"
+#include "controller/cli/commands/mirror/return_impl.h"
+#include "proto/config_resource.h"
+#include "proto/gen/api.h"
+#include "proto/gen/describe_configs.h"
+#include "proto/gen/incremental_alter_configs.h"
+#include "proto/mirror_selection.h"
+
+enum operation { OPERATION_SET, OPERATION_DELETE };
+enum purpose { PURPOSE_CHECK, PURPOSE_RAISE, PURPOSE_LIFT };
+enum { TOPICS_PER_REQUEST = 500, QUIET_MS = 10000, DRAINED_MS = 2000 };
+
+/* The topics that a purpose changes, and the staging topics among them that are not paused. */
+struct choice {
+    struct string_array topics, delivering;
+};
+
+/* ---- requests ---- */
+
+static int alter(struct remote *cluster, const struct string_array *topics,
+                 struct incremental_alter_configs_config config, enum purpose purpose)
+{
+    struct cli *cli = cluster->cli;
+    struct incremental_alter_configs_resource resources[TOPICS_PER_REQUEST];
+    struct incremental_alter_configs_request request = { .resources.at = resources,
+                                                         .validate_only =
+                                                             purpose == PURPOSE_CHECK };
+    config.operation = slice_is_null(config.value) ? OPERATION_DELETE : OPERATION_SET;
+    for (uint32_t i = 0; i < topics->n; i++) {
+        resources[request.resources.n++] = (struct incremental_alter_configs_resource){
+            CONFIG_RESOURCE_TOPIC, topics->at[i], { .at = &config, .n = 1 }
+        };
+        if (request.resources.n < TOPICS_PER_REQUEST && i + 1 < topics->n) continue;
+        struct broker_request q = { API_INCREMENTAL_ALTER_CONFIGS, 1, BROKERS_ANY,
+                                    .request = &request };
+        bool is_done = remote_ask(cluster, &q, &cli->arena) == STATUS_OK;
+        const struct incremental_alter_configs_response *a = q.response;
+        for (uint32_t k = 0; is_done && k < a->responses.n; k++) {
+            is_done = a->responses.at[k].error_code == 0;
+            if (is_done) continue;
+            remote_explain(cluster, a->responses.at[k].error_code, a->responses.at[k].error_message,
+                           &q.err);
+            err_wrap(&q.err, "topic %s", arena_text(&cli->arena, a->responses.at[k].name));
+        }
+        if (!is_done)
+            return cli_fail(cli, CLI_FAILED, "cannot change %s: %s",
+                            arena_text(&cli->arena, config.name), q.err.text);
+        request.resources.n = 0;
+    }
+    return CLI_DONE;
+}
+
+int topic_fence_set(struct remote *cluster, const struct string_array *topics, const char *name,
+                    struct slice value)
+{
+    return alter(cluster, topics,
+                 (struct incremental_alter_configs_config){ .name = slice_of_text(name),
+                                                            .value = value },
+                 PURPOSE_RAISE);
+}
+
+/* A broker that has lost the controllers would go on accepting records. Returns its id, or -1. */
+static int32_t find_unaware_broker(struct remote *cluster, struct slice last_topic, struct arena *a)
+{
+    struct slice key = slice_of_text(TOPIC_FENCED_BY);
+    struct describe_configs_resource resource = { CONFIG_RESOURCE_TOPIC, last_topic,
+                                                  .keys = { .at = &key, .n = 1 } };
+    struct describe_configs_request request = { .resources = { .at = &resource, .n = 1 } };
+    const struct broker_request *calls =
+        remote_ask_each(cluster, API_DESCRIBE_CONFIGS, 4, &request, a);
+    for (uint32_t b = 0; b < cluster->metadata.brokers.n; b++) {
+        const struct describe_configs_response *r = calls[b].response;
+        if (calls[b].status == STATUS_OK && (r->results.n != 1 || r->results.at->configs.n != 1 ||
+                                             r->results.at->configs.at->value.n == 0))
+            return cluster->metadata.brokers.at[b].node_id;
+    }
+    return -1;
+}
+
+/* Brokers apply the metadata in order, so the topic that was changed last stands for all. */
+static int await_brokers(struct remote *cluster, struct slice last_topic)
+{
+    enum { POLL_MS = 250 };
+    struct cli *cli = cluster->cli;
+    for (uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;;
+         loop_sleep(&cli->loop, POLL_MS)) {
+        int32_t broker = find_unaware_broker(cluster, last_topic, &cli->arena);
+        if (broker < 0) return CLI_DONE;
+        if (loop_now_ms(&cli->loop) >= until_ms)
+            return cli_fail(
+                cli, CLI_TIMED_OUT,
+                "broker %d of %s has not learned of the fence; see flotilla cluster status there",
+                broker, cluster->name);
+    }
+}
+
+static int await_quiet(struct remote *cluster, const struct topic_fence *f,
+                       const struct string_array *topics, enum writers writers)
+{
+    struct cli *cli = cluster->cli;
+    struct ticker ticker = { 0 };
+    uint64_t begun_ms = loop_now_ms(&cli->loop);
+    for (;;) {
+        struct slice used;
+        int result = return_find_writer(cluster, topics, writers,
+                                        writers == WRITERS_CLIENTS ? QUIET_MS : DRAINED_MS, &used);
+        if (result != CLI_DONE || used.n == 0) return result;
+        struct err why;
+        err_set(&why, "topic %.*s is still written to on %s; stop its producers", (int)used.n,
+                (const char *)used.at, f->role);
+        bool waits = writers == WRITERS_CLIENTS
+                         ? f->awaits_producers
+                         : loop_now_ms(&cli->loop) - begun_ms < cli->timeout_ms;
+        result = waits ? ticker_pause(cli, &ticker, begun_ms, why.text)
+                       : cli_fail(cli, CLI_FAILED, "%s", why.text);
+        if (result != CLI_DONE) return result;
+    }
+}
+
+static int raise_over(struct remote *cluster, const struct topic_fence *f, const struct choice *c)
+{
+    ticker_show(cluster->cli, &(struct ticker){ 0 },
+                arena_printf(&cluster->cli->arena, "waiting for ten quiet seconds on %s", f->role));
+    int result = await_quiet(cluster, f, &c->topics, WRITERS_CLIENTS);
+    if (result != CLI_DONE) return result;
+    result =
+        topic_fence_set(cluster, &c->delivering, STAGING_DELIVER_PAUSED, slice_of_text("true"));
+    if (result == CLI_DONE && c->delivering.n > 0)
+        result = await_quiet(cluster, f, &c->topics, WRITERS_ALL);
+    if (result == CLI_DONE)
+        result = topic_fence_set(cluster, &c->topics, TOPIC_FENCED_BY, f->owner_id);
+    if (result == CLI_DONE) result = await_brokers(cluster, c->topics.at[c->topics.n - 1]);
+    int resumed = topic_fence_set(cluster, &c->delivering, STAGING_DELIVER_PAUSED, SLICE_NULL);
+    return result != CLI_DONE ? result : resumed;
+}
+
+/* ---- one cluster ---- */
+
+/* Without an owner, every fence is lifted. */
+static int choose_topics(struct remote *cluster, const struct topic_fence *f, enum purpose purpose,
+                         struct arena *a, struct choice *out)
+{
+    struct cli *cli = cluster->cli;
+    struct topic_settings *all = arena_array(a, f->topics.n, sizeof *all);
+    size_t n = 0;
+    for (uint32_t i = 0; i < f->topics.n; i++)
+        if (remote_topic(cluster, f->topics.at[i]) != NULL) all[n++].topic = f->topics.at[i];
+    inventory_settings(cluster, all, n, a);
+    *out = (struct choice){ .topics.at = arena_array(a, n, sizeof(struct slice)),
+                            .delivering.at = arena_array(a, n, sizeof(struct slice)) };
+    for (const struct topic_settings *s = all; s < all + n; s++) {
+        const char *name = arena_text(a, s->topic);
+        if (s->failure != NULL)
+            return cli_fail(cli, CLI_FAILED, "cannot read topic %s: %s", name, s->failure);
+        struct slice owner = inventory_setting(s, TOPIC_FENCED_BY);
+        bool is_own = owner.n > 0 && (f->owner_id.n == 0 || slice_equal(owner, f->owner_id));
+        if (purpose != PURPOSE_LIFT && owner.n > 0 && !is_own)
+            return cli_fail(
+                cli, CLI_FAILED,
+                "topic %s of %s was already switched to the cluster %s; if that is not in use, run flotilla mirror unfence on %s",
+                name, f->role, arena_text(a, owner), f->role);
+        bool is_paused = slice_equal_text(inventory_setting(s, STAGING_DELIVER_PAUSED), "true");
+        if (is_own == (purpose == PURPOSE_LIFT)) out->topics.at[out->topics.n++] = s->topic;
+        if (!is_own && !is_paused && is_staging_topic(remote_topic(cluster, s->topic)->topic_id))
+            out->delivering.at[out->delivering.n++] = s->topic;
+        if (purpose == PURPOSE_CHECK && is_paused)
+            cli_warn(
+                cli,
+                "staging topic %s is paused, and stays paused after the switch; flotilla topic config %s --unset " STAGING_DELIVER_PAUSED
+                " resumes it",
+                name, name);
+    }
+    return CLI_DONE;
+}
+
+static int apply(struct cli *cli, const struct topic_fence *f, enum purpose purpose)
+{
+    const struct incremental_alter_configs_config config = {
+        .name = slice_of_text(TOPIC_FENCED_BY),
+        .value = purpose == PURPOSE_LIFT ? SLICE_NULL : f->owner_id,
+    };
+    struct remote cluster;
+    struct choice c = { 0 };
+    struct arena arena;
+    arena_init(&arena, MIRROR_ARENA_BYTES);
+    int result = remote_open_local(&cluster, cli);
+    cluster.name = f->role;
+    if (result == CLI_DONE && !slice_equal(cluster.metadata.cluster_id, f->cluster_id))
+        result = cli_fail(cli, CLI_FAILED, "%s is the cluster %s, but its address leads to %s",
+                          f->role, arena_text(&arena, f->cluster_id),
+                          arena_text(&arena, cluster.metadata.cluster_id));
+    if (result == CLI_DONE) result = choose_topics(&cluster, f, purpose, &arena, &c);
+    if (result == CLI_DONE && c.topics.n > 0)
+        result = purpose == PURPOSE_RAISE ? raise_over(&cluster, f, &c)
+                                          : alter(&cluster, &c.topics, config, purpose);
+    remote_close(&cluster);
+    arena_close(&arena);
+    return result;
+}
+
+int topic_fence_check(struct cli *cli, const struct topic_fence *f)
+{
+    return apply(cli, f, PURPOSE_CHECK);
+}
+
+int topic_fence_raise(struct cli *cli, const struct topic_fence *f)
+{
+    return apply(cli, f, PURPOSE_RAISE);
+}
+
+int topic_fence_lift(struct cli *cli, const struct topic_fence *f)
+{
+    return apply(cli, f, PURPOSE_LIFT);
+}
+
+/* ---- flotilla mirror unfence ---- */
+
+static int unfence(struct remote *cluster, struct arena *a)
+{
+    struct cli *cli = cluster->cli;
+    const struct metadata_topic_result_array *all = &cluster->metadata.topics;
+    struct topic_fence f = { .topics.at = arena_array(a, all->n, sizeof *f.topics.at) };
+    struct choice c = { 0 };
+    for (uint32_t i = 0; i < all->n; i++) {
+        bool is_named = cli->args->positionals_n == 0 && !all->at[i].is_internal;
+        for (size_t k = 0; k < cli->args->positionals_n; k++)
+            is_named |= mirror_pattern_matches(slice_of_text(args_positional(cli->args, k)),
+                                               all->at[i].name);
+        if (is_named) f.topics.at[f.topics.n++] = arena_slice(a, all->at[i].name);
+    }
+    int result = choose_topics(cluster, &f, PURPOSE_LIFT, a, &c);
+    if (result != CLI_DONE) return result;
+    const struct string_array fenced = c.topics;
+    const char *count = arena_printf(a, "%u topic%s", fenced.n, fenced.n == 1 ? "" : "s");
+    bool is_dry_run = args_has(cli->args, "dry-run");
+    if (!is_dry_run && fenced.n > 0 &&
+        !confirm(cli, "Make %s writable, although the other cluster may be writable too?", count))
+        return CLI_FAILED;
+    if (!is_dry_run) result = topic_fence_set(cluster, &fenced, TOPIC_FENCED_BY, SLICE_NULL);
+    if (result != CLI_DONE) return result;
+    json_t *tree = json_pack("{s:o}", "topics", mirror_view_strings(&fenced));
+    return is_dry_run ? dry_run_done(cli, tree, "unfence %s", count)
+                      : cli_done(cli, tree, "unfenced %s\n", count);
+}
+
+int run_mirror_unfence(struct cli *cli, const struct args *args)
+{
+    struct remote cluster;
+    struct arena arena;
+    arena_init(&arena, MIRROR_ARENA_BYTES);
+    int result = remote_open_local(&cluster, cli);
+    if (result == CLI_DONE) result = unfence(&cluster, &arena);
+    remote_close(&cluster);
+    arena_close(&arena);
+    return result;
+}

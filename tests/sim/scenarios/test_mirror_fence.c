@@ -1,0 +1,147 @@
+/* Which cluster is writable during and after a planned switch, and what becomes of paused deliveries. */
+#include "tests/lib/c/test.h"
+
+#include "common/config/staging_topic.h"
+#include "tests/sim/cluster/consumed_log.h"
+#include "tests/sim/cluster/staging_client.h"
+#include "tests/sim/cluster/standby_story.h"
+
+TEST_FIXTURE(NULL, mirror_story_end)
+
+static void begin_with_topics(void)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(PRIMARY, "t", 1);
+    fill(PRIMARY, "other", 1);
+    require(PRIMARY, "topic create later --deliver-to t --wait");
+    require(STANDBY, "mirror create m " SOURCE_PREFIX "broker1:9092 --wait --timeout 90s");
+}
+
+static void expect_failure(const char *command, const char *words)
+{
+    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
+    assert_int_not_equal(operator_runs(&op, "%s", command), 0);
+    expect_words(slice_of_text(op.error), words);
+}
+
+static void expect_writable_only(struct served_cluster *c, const char *topic)
+{
+    assert_int_equal(produce_one(c == PRIMARY ? STANDBY : PRIMARY, topic), KAFKA_POLICY_VIOLATION);
+    EVENTUALLY(produce_one(c, topic) == 0);
+}
+
+static void delay(struct served_cluster *c, int delay_ms)
+{
+    staged_send(c->client, "later",
+                (struct staged_record){
+                    .value = "delayed",
+                    .headers = { { HEADER_DELAY_MS, arena_printf(&arena, "%d", delay_ms) } } });
+}
+
+static size_t records_after(struct served_cluster *c, uint64_t ms)
+{
+    flotilla_run(c->f, ms);
+    struct consumed_log log = consumed_log_read(c->client, "t", 0, ISOLATION_COMMITTED);
+    size_t n = log.records.n;
+    consumed_log_close(&log);
+    return n;
+}
+
+TEST(one_cluster_is_writable_after_each_switch_and_return)
+{
+    begin_with_topics();
+    assert_true(describe()->is_standby);
+    for (int turn = 0; turn < 2; turn++) {
+        require(STANDBY, "mirror promote m --yes");
+        expect_writable_only(STANDBY, "t");
+        require(STANDBY, RETURN);
+        expect_writable_only(PRIMARY, "t");
+    }
+    require(STANDBY, "mirror failover m --yes");
+    assert_int_equal(produce_one(STANDBY, "t"), 0);
+    assert_int_equal(produce_one(PRIMARY, "t"), 0);
+}
+
+TEST(switch_by_name_fences_only_its_topics_until_they_are_unfenced)
+{
+    begin_with_topics();
+    require(STANDBY, "mirror promote m t --yes --primary " SOURCE_PREFIX "controller1:9190");
+    require(STANDBY, "mirror promote m --cancel");
+    expect_writable_only(STANDBY, "t");
+    expect_writable_only(PRIMARY, "other");
+    require(PRIMARY, "mirror unfence --yes");
+    EVENTUALLY(produce_one(PRIMARY, "t") == 0);
+}
+
+TEST(drill_and_dry_run_leave_the_primary_writable)
+{
+    begin_with_topics();
+    require(STANDBY, "mirror promote m --dry-run");
+    expect_writable_only(PRIMARY, "t");
+    require(STANDBY, PROMOTE " --leave-source-writable");
+    assert_int_equal(produce_one(PRIMARY, "t"), 0);
+}
+
+TEST(primary_with_a_producer_is_never_fenced)
+{
+    begin_with_topics();
+    struct kafka_writer *w =
+        kafka_writer_new(PRIMARY->client, "w", "other", 0, (struct sim_range){ 3000, 3000 });
+    expect_failure(PROMOTE, "--leave-source-writable");
+    assert_int_equal(describe()->phase, MIRROR_PHASE_MIRRORING);
+    expect_writable_only(PRIMARY, "t");
+    assert_true(kafka_writer_written(w) > 0);
+}
+
+TEST(wrong_primary_stops_the_promotion)
+{
+    begin_with_topics();
+    expect_failure(PROMOTE " --primary controller1:9190", "cannot be fenced");
+    expect_writable_only(PRIMARY, "t");
+}
+
+TEST(failed_promotion_lifts_the_fence)
+{
+    begin_with_topics();
+    expect_failure("mirror promote m --yes --timeout 5s", "was cancelled");
+    expect_writable_only(PRIMARY, "t");
+}
+
+TEST(cancellation_lifts_the_fence_of_an_interrupted_switch)
+{
+    begin_with_topics();
+    struct uuid standby_id = cluster_id(flotilla_broker(STANDBY->f, 1)->cluster);
+    char id[UUID_TEXT_SIZE];
+    uuid_to_text(standby_id, id);
+    require(PRIMARY, arena_printf(&arena, "topic config t --set " TOPIC_FENCED_BY "=%s", id));
+    require(PRIMARY, "topic config other --set " TOPIC_FENCED_BY "=another-standby");
+    steer(ALTER_MIRROR_ACTION_PROMOTE, "");
+    require(STANDBY, "mirror promote m --cancel");
+    expect_writable_only(PRIMARY, "t");
+    assert_int_equal(produce_one(PRIMARY, "other"), KAFKA_POLICY_VIOLATION);
+    expect_failure(PROMOTE, "cannot be fenced");
+}
+
+TEST(switch_during_deliveries_delivers_each_message_once)
+{
+    begin_with_topics();
+    for (int i = 0; i < 200; i++) delay(PRIMARY, 250 * i);
+    require(STANDBY, PROMOTE);
+    assert_int_equal(records_after(STANDBY, 50000), 210);
+}
+
+TEST(paused_messages_stay_paused_through_a_failover_a_return_and_a_switch)
+{
+    begin_with_topics();
+    require(PRIMARY, "topic config later --set " STAGING_DELIVER_PAUSED "=true");
+    delay(PRIMARY, 0);
+    flotilla_run(STANDBY->f, TWO_ROUNDS_MS);
+    require(STANDBY, "mirror failover m --yes");
+    assert_int_equal(records_after(STANDBY, 5000), 10);
+    require(STANDBY, RETURN);
+    assert_int_equal(records_after(PRIMARY, 5000), 10);
+    require(STANDBY, PROMOTE);
+    assert_int_equal(records_after(STANDBY, 5000), 10);
+    require(STANDBY, "topic config later --unset " STAGING_DELIVER_PAUSED);
+    assert_int_equal(records_after(STANDBY, 5000), 11);
+}

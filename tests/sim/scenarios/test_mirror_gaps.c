@@ -1,0 +1,227 @@
+/* The offsets that a partition skips after a failover or a restore (partition_gap.h), as consumers and
+ * operators see them. */
+#include "tests/lib/c/test.h"
+
+#include "broker/partition/partition_gap.h"
+#include "tests/sim/cluster/restore_story.h"
+#include "tests/sim/cluster/standby_story.h"
+
+#define FAIL_OVER "mirror failover m --yes --timeout 60s"
+
+static struct consumed_log inbox; /* of a consumer that stores its own offsets */
+
+static int end_story(void **state)
+{
+    consumed_log_close(&inbox);
+    inbox = (struct consumed_log){ 0 };
+    (bucket != NULL ? restore_story_end : mirror_story_end)(state);
+    t = (struct two_clusters){ 0 };
+    bucket = NULL;
+    return 0;
+}
+
+TEST_FIXTURE(NULL, end_story)
+
+static void add_records(struct served_cluster *c, const char *topic, uint32_t n)
+{
+    EVENTUALLY(blocking_produce_values(c->client, topic, 0, 0, n) == 0);
+}
+
+static size_t poll_inbox(struct served_cluster *c)
+{
+    size_t before = inbox.records.n;
+    consumed_log_resume(&inbox, c->client, "t", 0);
+    return inbox.records.n - before;
+}
+
+static void expect_new_records(struct served_cluster *c, uint32_t n)
+{
+    add_records(c, "t", n);
+    assert_int_equal(poll_inbox(c), n);
+}
+
+/* The standby has 10 records of "t", and the consumer has read 40. */
+static void fail_over_after_an_unseen_burst(void)
+{
+    require(STANDBY, CREATE_STANDBY);
+    clusters_cut(PRIMARY->f, STANDBY->f);
+    add_records(PRIMARY, "t", 30);
+    assert_int_equal(poll_inbox(PRIMARY), 40);
+    require(STANDBY, FAIL_OVER);
+    clusters_heal(PRIMARY->f, STANDBY->f);
+}
+
+static void begin_with_topics(void)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(PRIMARY, "t", 1);
+}
+
+static void restart_broker(struct served_cluster *c)
+{
+    flotilla_kill(c->f, BROKER(1), SIM_POWER_LOSS);
+    flotilla_start(c->f, BROKER(1));
+    flotilla_settle(c->f, PATIENCE_MS);
+}
+
+static json_int_t reported_lag(const char *group)
+{
+    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
+    json_t *tree = operator_reads(&op, arena_printf(&arena, "group describe %s --json", group));
+    json_t *row = json_array_get(json_object_get(tree, "partitions"), 0);
+    json_t *lag = json_object_get(row, "lag");
+    json_int_t n = json_is_integer(lag) ? json_integer_value(lag) : -1;
+    json_decref(tree);
+    return n;
+}
+
+/* ---- failovers ---- */
+
+TEST(idle_partition_keeps_its_end_and_skips_offsets_before_its_first_record)
+{
+    begin_with_topics();
+    fail_over_after_an_unseen_burst();
+    assert_int_equal(poll_inbox(STANDBY), 0);
+    assert_int_equal(inbox.position, 40); /* it waits, and is not reset */
+    flotilla_run(STANDBY->f, TWO_ROUNDS_MS);
+    restart_broker(STANDBY);
+    await_end(STANDBY, "t", 10);
+    expect_new_records(STANDBY, 50);
+}
+
+TEST(consumer_beyond_the_gap_is_out_of_range)
+{
+    struct fetch_partition_result result;
+    begin_with_topics();
+    fail_over_after_an_unseen_burst();
+    assert_int_equal(blocking_fetch(STANDBY->client, "t", 0, 2 * GAP_BURST_OFFSETS, &arena,
+                                    &result),
+                     KAFKA_OFFSET_OUT_OF_RANGE);
+}
+
+TEST(groups_do_not_count_the_gap_as_lag)
+{
+    begin_with_topics();
+    mirror_offsets_commit(PRIMARY, "current", "t", 0, 10);
+    mirror_offsets_commit(PRIMARY, "behind", "t", 0, 4);
+    fail_over_after_an_unseen_burst();
+    mirror_offsets_commit(STANDBY, "resumed", "t", 0, 10);
+    assert_int_equal(mirror_offsets_read(STANDBY, "current", "t", 0), 10);
+    EVENTUALLY(reported_lag("current") == 0);
+    add_records(STANDBY, "t", 3);
+    int64_t end = blocking_log_end(STANDBY->client, "t", 0);
+    assert_true(end > GAP_BURST_OFFSETS);
+    assert_int_equal(end - mirror_offsets_read(STANDBY, "current", "t", 0), 3);
+    assert_int_equal(end - mirror_offsets_read(STANDBY, "resumed", "t", 0), 3);
+    assert_int_equal(mirror_offsets_read(STANDBY, "behind", "t", 0), 4);
+    EVENTUALLY(reported_lag("current") == 3 && reported_lag("behind") == 9);
+}
+
+TEST(checkpoint_beyond_a_compacted_log_stays_out_of_range)
+{
+    struct fetch_partition_result result;
+    struct record keyed = { .key = slice_of_text("k"), .value = slice_of_text("v") };
+    begin_with_topics();
+    create_compacted_table(PRIMARY, "changelog", "86400000");
+    fail_over_after_an_unseen_burst();
+    assert_int_equal(blocking_produce(STANDBY->client, "changelog", 0,
+                                      record_batch_new(NULL, &keyed, 1, RECORD_BATCH_PLAIN), NULL),
+                     0);
+    assert_int_equal(blocking_fetch(STANDBY->client, "changelog", 0, 30, &arena, &result),
+                     KAFKA_OFFSET_OUT_OF_RANGE);
+}
+
+TEST(return_carries_the_gap_of_a_partition_that_has_stayed_idle)
+{
+    begin_with_topics();
+    fail_over_after_an_unseen_burst();
+    require(STANDBY, RETURN);
+    await_end(PRIMARY, "t", 10);
+    clusters_cut(PRIMARY->f, STANDBY->f);
+    expect_new_records(PRIMARY, 50);
+    require(STANDBY, FAIL_OVER); /* the standby has not seen the gap open */
+    expect_new_records(STANDBY, 5);
+}
+
+TEST(planned_switch_and_return_leave_no_gap)
+{
+    begin_with_topics();
+    require(STANDBY, CREATE_STANDBY);
+    require(STANDBY, PROMOTE);
+    add_records(STANDBY, "t", 1);
+    require(STANDBY, RETURN);
+    add_records(PRIMARY, "t", 1);
+    await_end(STANDBY, "t", 12);
+}
+
+TEST(offsets_have_their_retention_left_at_a_late_failover)
+{
+    const struct flotilla_opts standby = { ONE_BROKER,
+                                           .broker_sets = { "offsets.topic.num.partitions=1",
+                                                            "offsets.retention.minutes=1" } };
+    mirror_story_begin(1, NULL, &standby);
+    fill(PRIMARY, "t", 1);
+    mirror_offsets_commit(PRIMARY, "g", "t", 0, 4);
+    require(STANDBY, CREATE_STANDBY);
+    clusters_cut(PRIMARY->f, STANDBY->f);
+    flotilla_run(STANDBY->f, 90000);
+    require(STANDBY, FAIL_OVER);
+    flotilla_run(STANDBY->f, 30000);
+    assert_int_equal(mirror_offsets_read(STANDBY, "g", "t", 0), 4);
+    EVENTUALLY(mirror_offsets_read(STANDBY, "g", "t", 0) == -1);
+}
+
+/* ---- restores ---- */
+
+static enum sim_bucket_fault fail_records(void *arg, const struct sim_bucket_request *r)
+{
+    return r->verb == BUCKET_PUT && strstr(r->key, "/0/") != NULL ? SIM_BUCKET_FAIL
+                                                                  : SIM_BUCKET_NO_FAULT;
+}
+
+/* The bucket has 20 records of "t", and the consumer has read 50. */
+static void outrun_the_uploads(void)
+{
+    restore_story_begin(1, 1, 1);
+    create_tiered("t", "delete");
+    upload_objects("t", 2);
+    intercept(fail_records, NULL);
+    add_records(HERE, "t", 30);
+    assert_int_equal(poll_inbox(HERE), 50);
+}
+
+TEST(restored_cluster_skips_the_offsets_that_were_not_uploaded)
+{
+    outrun_the_uploads();
+    lose_all_disks();
+    intercept(NULL, NULL);
+    restore(HERE, REQUEST(START));
+    await_end(HERE, "t", 20);
+    expect_new_records(HERE, 40);
+    flotilla_run(HERE->f, UPLOAD_MS);
+    lose_all_disks();
+    restore(HERE, REQUEST(START));
+    inbox.position = 50;
+    assert_int_equal(poll_inbox(HERE), 40); /* through the gap, which is now in the bucket */
+}
+
+TEST(restored_topic_skips_the_offsets_that_were_not_uploaded)
+{
+    outrun_the_uploads();
+    assert_int_equal(kafka_delete_topic(HERE->client, "t", PATIENCE_MS, NULL), 0);
+    intercept(NULL, NULL);
+    require(HERE, "topic restore t --yes --timeout 60s");
+    expect_new_records(HERE, 40);
+}
+
+TEST(untiered_topic_of_a_restored_cluster_reuses_no_offset)
+{
+    restore_story_begin(1, 1, 1);
+    create_tiered("other", "delete");
+    require(HERE, "topic create t -p 1 --wait --config remote.storage.enable=false");
+    expect_new_records(HERE, 10);
+    upload_objects("other", 1);
+    lose_all_disks();
+    restore(HERE, REQUEST(START));
+    expect_new_records(HERE, 40);
+}
