@@ -54,19 +54,31 @@ struct buf *internal_batch_producer_expiry(struct account *account, struct inter
     return batch;
 }
 
-struct buf *internal_batch_arrivals(struct account *account, struct slice arrivals,
-                                    int64_t timestamp_ms)
+static struct buf *unmoved_log_start(struct account *account, int64_t gap_end_offset,
+                                     struct slice arrivals, int64_t timestamp_ms)
 {
     struct writer w;
     writer_init(&w, account);
     write_int64(&w, 0);
     write_int64(&w, 0);
+    write_int64(&w, gap_end_offset);
     write_raw(&w, arrivals);
     struct buf *payload = writer_finish_buf(&w);
     struct buf *batch =
         internal_batch_new(account, INTERNAL_LOG_START, buf_slice(payload), timestamp_ms);
     buf_unref(payload);
     return batch;
+}
+
+struct buf *internal_batch_arrivals(struct account *account, struct slice arrivals,
+                                    int64_t timestamp_ms)
+{
+    return unmoved_log_start(account, 0, arrivals, timestamp_ms);
+}
+
+struct buf *internal_batch_gap(struct account *account, int64_t end_offset, int64_t timestamp_ms)
+{
+    return unmoved_log_start(account, end_offset, slice_of("", 0), timestamp_ms);
 }
 
 struct buf *internal_batch_closing(struct account *account, struct uuid topic_id,
@@ -115,6 +127,7 @@ enum status internal_batch_parse_log_start(const struct internal_batch *b,
     struct reader r = reader_of(b->payload);
     out->offset = read_int64(&r);
     out->producers_offset = reader_left(&r) > 0 ? read_int64(&r) : 0;
+    out->gap_end_offset = reader_left(&r) > 0 ? read_int64(&r) : 0;
     out->arrivals = read_raw(&r, reader_left(&r));
     return reader_done(&r);
 }

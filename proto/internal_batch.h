@@ -12,7 +12,7 @@ enum internal_type {
     INTERNAL_CONFIGURATION = 2, /* members of the raft group, in raft's encoding */
     INTERNAL_BARRIER = 3,       /* empty: a leader's first entry */
     INTERNAL_COMMAND = 4,       /* struct metadata_entry */
-    INTERNAL_LOG_START = 5,     /* the log start moved, producers expired, or records arrived */
+    INTERNAL_LOG_START = 5,     /* the log start moved, or see struct internal_log_start */
     INTERNAL_CLOSING = 6,       /* the topic is deleted; only barriers follow */
     INTERNAL_LEVEL = 7,         /* a feature level, as an int32 */
     INTERNAL_ABORTED = 8,       /* rows of the aborted-transaction index */
@@ -44,6 +44,7 @@ struct internal_log_start {
     int64_t offset;
     int64_t producers_offset; /* producers whose last batch is below it are forgotten; 0: none */
     struct slice arrivals;    /* parsed from internal_batch_arrivals; otherwise empty */
+    int64_t gap_end_offset;   /* parsed from internal_batch_gap; otherwise 0 */
 };
 struct buf *internal_batch_producer_expiry(struct account *account, struct internal_log_start start,
                                            int64_t timestamp_ms);
@@ -51,6 +52,8 @@ struct buf *internal_batch_producer_expiry(struct account *account, struct inter
  * level 8. */
 struct buf *internal_batch_arrivals(struct account *account, struct slice arrivals,
                                     int64_t timestamp_ms);
+/* A log start that moves nothing, followed by the end of a planned gap. It needs feature level 8. */
+struct buf *internal_batch_gap(struct account *account, int64_t end_offset, int64_t timestamp_ms);
 struct buf *internal_batch_closing(struct account *account, struct uuid topic_id,
                                    int64_t timestamp_ms);
 struct buf *internal_batch_level(struct account *account, int32_t level, int64_t timestamp_ms);

@@ -3,7 +3,9 @@
 #include <stdlib.h>
 
 #include "broker/group/log_cuts.h"
+#include "broker/group/log_ranges.h"
 #include "broker/mirror/mirror_partition.h"
+#include "broker/partition/partition_gap.h"
 #include "broker/partition/partition_remote.h"
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
@@ -73,6 +75,10 @@ static void serve_high_watermark(void *owner, struct partition *p, struct slice 
         write_uint64(&w, mirror.since_version);
         write_bool(&w, mirror.has_ended);
         write_uint64(&w, mirror.end_offset);
+        if (body.at[0] == LOG_RANGE_WITH_GAP) {
+            write_int64(&w, partition_gap(p).first_offset);
+            write_int64(&w, partition_gap(p).end_offset);
+        }
         log_cuts_write(&w, p);
     }
     leader_reply(caller, KAFKA_NONE, writer_finish_buf(&w));

@@ -1,6 +1,7 @@
 #include "broker/group/log_ranges.h"
 
 #include "broker/mirror/mirror_partition.h"
+#include "broker/partition/partition_gap.h"
 #include "common/base/feature_level.h"
 
 struct range_lookup {
@@ -8,6 +9,8 @@ struct range_lookup {
     struct log_range range;
     struct mirror_facts mirror;
     struct log_cuts cuts;
+    uint8_t form; /* enum log_range_form */
+    struct offset_gap gap;
     struct log_ranges *owner; /* NULL once the call has ended */
     struct leader_call call;
     UT_hash_handle hh;
@@ -31,6 +34,10 @@ static void on_reply(struct leader_call *call, enum kafka_error error, struct sl
         l->mirror.since_version = read_uint64(&r);
         l->mirror.has_ended = read_bool(&r);
         l->mirror.end_offset = read_uint64(&r);
+    }
+    if (l->form == LOG_RANGE_WITH_GAP) {
+        l->gap.first_offset = read_int64(&r);
+        l->gap.end_offset = read_int64(&r);
     }
     log_cuts_read(&r, &l->cuts);
     if (error == KAFKA_NONE && reader_ok(&r))
@@ -56,7 +63,9 @@ void log_ranges_ask(struct log_ranges *s, struct offset_key key)
     s->waiting++;
     /* Any body makes the leader add the log start offset. */
     size_t body_bytes = cluster_feature_level(s->cluster) >= FEATURE_LEVEL_4 ? 1 : 0;
-    leader_call_start(s->channel, &l->call, buf_copy(NULL, slice_of("\1", body_bytes)));
+    l->form =
+        cluster_feature_level(s->cluster) >= FEATURE_LEVEL_8 ? LOG_RANGE_WITH_GAP : LOG_RANGE_PLAIN;
+    leader_call_start(s->channel, &l->call, buf_copy(NULL, slice_of(&l->form, body_bytes)));
 }
 
 struct log_range log_ranges_get(const struct log_ranges *s, struct offset_key key)
@@ -77,7 +86,13 @@ int64_t log_ranges_copied_end(const struct log_ranges *s, const struct cluster_t
 void log_ranges_limit(const struct log_ranges *s, struct offset_key key, struct ledger_offset *o)
 {
     const struct range_lookup *l = find(s, key);
-    if (l != NULL && l->range.end_offset >= 0) log_cuts_limit(&l->cuts, o);
+    if (l == NULL || l->range.end_offset < 0) return;
+    log_cuts_limit(&l->cuts, o);
+    if (o->offset < l->gap.first_offset || o->offset >= l->gap.end_offset ||
+        l->range.end_offset < l->gap.end_offset)
+        return;
+    o->offset = l->gap.end_offset;
+    o->leader_epoch = -1;
 }
 
 void log_ranges_close(struct log_ranges *s)

@@ -9,6 +9,9 @@
 #include "broker/group/core/offset_key.h"
 #include "broker/group/log_cuts.h"
 
+/* The body of the call. The second needs feature level 8. */
+enum log_range_form { LOG_RANGE_PLAIN = 1, LOG_RANGE_WITH_GAP = 2 };
+
 struct log_ranges {
     struct leader_channel *channel;
     const struct cluster *cluster;
@@ -33,7 +36,8 @@ struct log_range log_ranges_get(const struct log_ranges *s, struct offset_key ke
  * records after a failover that this broker's metadata does not show yet. */
 int64_t log_ranges_copied_end(const struct log_ranges *s, const struct cluster_topic *t,
                               int32_t partition);
-/* Moves a committed offset back if that log has lost its end since the commit. */
+/* Moves a committed offset back if that log has lost its end since the commit. One in an open gap
+ * becomes the gap's end, so that no tool counts the gap as lag. */
 void log_ranges_limit(const struct log_ranges *s, struct offset_key key, struct ledger_offset *o);
 /* Cancels the calls that still run. */
 void log_ranges_close(struct log_ranges *s);

@@ -41,6 +41,7 @@
 #include "broker/lag/lag.h"
 #include "broker/partition/forwarded_batch.h"
 #include "broker/partition/partition_arrivals.h"
+#include "broker/partition/partition_gap.h"
 #include "broker/partition/partition_remote.h"
 #include "common/rpc/gate.h"
 #include "common/rpc/long_poll.h"
@@ -271,6 +272,8 @@ static void tell_arrivals(struct fetch_part *part, int64_t end_offset)
     part->arrivals = partition_export_arrivals(part->partition, from_offset, (uint64_t)end_offset,
                                                env_wall_ms(part->fetch->broker->env));
     part->result->arrivals = buf_slice(part->arrivals);
+    part->result->gap_first_offset = partition_gap(part->partition).first_offset;
+    part->result->gap_end_offset = partition_gap(part->partition).end_offset;
 }
 
 /* The response may end before the read does. */
@@ -633,10 +636,13 @@ static bool part_read(struct fetch_part *part)
         part_fail(part, KAFKA_OFFSET_NOT_AVAILABLE, &t);
         return true;
     }
+    /* A reset would race with the first new record. A mirror must learn that its records are lost. */
+    bool awaits_gap =
+        !f->q.wants_arrivals && partition_gap_awaits(part->partition, part->q->fetch_offset);
     /* A consumer that is told OFFSET_OUT_OF_RANGE resets its position, and this leader may be
      * deposed without knowing it. The consumer may then have read that far from its successor. */
     if (t.facts.is_serving && part->q->fetch_offset > (int64_t)t.facts.offset_end &&
-        !part->is_confirmed) {
+        !part->is_confirmed && !awaits_gap) {
         if (f->is_counting) { /* The reading pass confirms. */
             f->missing_bytes = 0;
             return true;
@@ -647,7 +653,7 @@ static bool part_read(struct fetch_part *part)
     }
     f->served++;
     bool is_behind = t.facts.is_following && part->q->fetch_offset > (int64_t)t.facts.offset_end;
-    if (part->q->fetch_offset < 0 || is_behind) { /* the leader may have it */
+    if (part->q->fetch_offset < 0 || (is_behind && !awaits_gap)) { /* the leader may have it */
         part_fail(part, is_behind ? KAFKA_OFFSET_NOT_AVAILABLE : KAFKA_OFFSET_OUT_OF_RANGE, &t);
         return true;
     }
@@ -656,7 +662,8 @@ static bool part_read(struct fetch_part *part)
     reader_notes_fetch(lag_reader_notes(f->broker->lag), f->request, part->partition,
                        part->q->fetch_offset, (int64_t)t.facts.log_start_offset);
     if (is_sent_on(part, &t) || has_diverged(part, &t)) return true;
-    if ((uint64_t)part->q->fetch_offset == t.facts.high_watermark && is_in_range(part, &t)) {
+    if (awaits_gap ||
+        ((uint64_t)part->q->fetch_offset == t.facts.high_watermark && is_in_range(part, &t))) {
         part->result->records = (struct records){ .n = 0 };
         part->is_idle = true;
         part->idle_until_ms = fetch_idle_until_ms_from(part->partition, &t.facts);

@@ -112,7 +112,8 @@ static const char *text_of(int16_t error)
                                  "hours, and wait for at most a minute." },
         { KAFKA_INVALID_TOPIC,
           "The topic is not a queue, because it lacks " TOPIC_QUEUE_GROUP "." },
-        { KAFKA_POLICY_VIOLATION, "The queue is a mirror's copy. Promote it first." },
+        { KAFKA_POLICY_VIOLATION,
+          "The queue is a mirror's copy, or fenced by a switch. Promote or unfence it first." },
         { KAFKA_COORDINATOR_NOT_AVAILABLE, "The queue's share group is not ready. Try again." },
         { KAFKA_GROUP_ID_NOT_FOUND, TOPIC_QUEUE_GROUP " names a group that is not a share group." },
         { KAFKA_GROUP_MAX_SIZE_REACHED, "The partition or the coordinator has no room for the "

@@ -65,7 +65,8 @@ static const char *text_of(enum kafka_error error)
           "queue, first name it in the RedrivePolicy of any queue." },
         { KAFKA_CONCURRENT_TRANSACTIONS,
           "Another redrive of this dead-letter queue is running. Wait for it, or cancel it." },
-        { KAFKA_POLICY_VIOLATION, "The dead-letter queue is a mirror's copy. Promote it first." },
+        { KAFKA_POLICY_VIOLATION,
+          "The dead-letter queue is a mirror's copy, or fenced by a switch. Promote or unfence it first." },
         { KAFKA_REQUEST_TIMED_OUT, "A partition of the dead-letter queue has no leader." },
         { KAFKA_TOPIC_AUTHORIZATION_FAILED,
           "A redrive needs Read on the dead-letter topic, and Write on the topic that it writes to "

@@ -1,5 +1,7 @@
 #include "broker/handlers/topic_usage.h"
 
+#include "broker/partition/partition_gap.h"
+
 bool replica_usage_of(const struct broker *b, const struct cluster_topic *t, size_t partition,
                       struct replica_usage *out)
 {
@@ -15,6 +17,12 @@ bool replica_usage_of(const struct broker *b, const struct cluster_topic *t, siz
                                    .size_bytes = log_facts.size_bytes,
                                    .start_offset = facts.log_start_offset,
                                    .end_offset = facts.high_watermark };
+    struct offset_gap gap = partition_gap(p);
+    if (gap.first_offset < (int64_t)out->start_offset)
+        gap.first_offset = (int64_t)out->start_offset;
+    if (gap.end_offset > (int64_t)out->end_offset) gap.end_offset = (int64_t)out->end_offset;
+    if (gap.end_offset > gap.first_offset)
+        out->gap_offsets = (uint64_t)(gap.end_offset - gap.first_offset);
     return true;
 }
 
@@ -29,7 +37,7 @@ struct topic_usage topic_usage_of(const struct broker *b, const struct cluster_t
         if (!replica.leads) continue;
         sum.leader_bytes += replica.size_bytes;
         if (replica.end_offset > replica.start_offset)
-            sum.leader_records += replica.end_offset - replica.start_offset;
+            sum.leader_records += replica.end_offset - replica.start_offset - replica.gap_offsets;
     }
     return sum;
 }

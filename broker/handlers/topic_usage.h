@@ -7,6 +7,7 @@
 struct replica_usage {
     bool leads;
     uint64_t size_bytes, start_offset, end_offset;
+    uint64_t gap_offsets; /* among those */
 };
 
 /* Returns false if the partition has no running replica on this broker. */

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "broker/group/log_cuts.h"
+#include "broker/partition/partition_gap.h"
 #include "broker/partition/partition_remote.h"
 #include "common/base/assert.h"
 #include "proto/txn_marker.h"
@@ -201,6 +202,8 @@ static void serve(void *owner, struct partition *p, struct slice body, struct le
         .reply.log = { .start_offset = (int64_t)facts.log_start_offset,
                        .stable_offset = (int64_t)facts.last_stable_offset,
                        .end_offset = (int64_t)facts.high_watermark,
+                       .gap_first_offset = partition_gap(p).first_offset,
+                       .gap_end_offset = partition_gap(p).end_offset,
                        .capacity_records = capacity_records(p),
                        .producer_id = partition_oldest_transaction_producer(p),
                        .transaction_age_ms = (int64_t)partition_oldest_transaction_ms(p) },

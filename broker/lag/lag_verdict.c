@@ -62,6 +62,12 @@ void lag_summary_add(struct lag_summary *sum, const struct lag_summary *part)
 
 /* ---- partitions ---- */
 
+/* What the offset would be if a failover or a restore had left no gap. */
+static int64_t without_gap(const struct lag_log *log, int64_t offset)
+{
+    return offset - larger(smaller(offset, log->gap_end_offset) - log->gap_first_offset, 0);
+}
+
 /* -1 until the leader has replied about a partition without a commit. */
 static int64_t known_position(const struct lag_partition *p)
 {
@@ -110,7 +116,7 @@ static int64_t locate(struct lag_partition *p)
 static int64_t count_missed(const struct lag_partition *p, int64_t resumed_offset)
 {
     const struct lag_partition_history *h = &p->history;
-    int64_t offsets = resumed_offset - h->next_offset;
+    int64_t offsets = without_gap(p->log, resumed_offset) - without_gap(p->log, h->next_offset);
     /* A single deleted offset may have been the marker after the last record that the group read. */
     return offsets > 1 || (offsets == 1 && h->has_record) ? offsets : 0;
 }
@@ -196,8 +202,10 @@ static void measure(const struct lag_group *g, struct lag_partition *p)
      * is known, the fetched records count as unread, but raise no finding. */
     bool is_unproven = w->position == WAIT_POSITION_FETCH && !g->history.never_commits;
     int64_t unread = is_unproven ? smaller(h->first_position, h->position) : h->position;
-    w->records = larger(log->end_offset - larger(unread, log->start_offset), 0);
-    if (offset >= log->end_offset) {
+    w->records = larger(without_gap(log, log->end_offset) -
+                            without_gap(log, larger(unread, log->start_offset)),
+                        0);
+    if (without_gap(log, offset) >= without_gap(log, log->end_offset)) {
         w->waited_ms = 0;
         return;
     }
@@ -324,8 +332,8 @@ static void forecast(const struct lag_group *g, struct lag_topic *t)
     struct lag_summary *s = &t->summary;
     struct lag_sample now = { .at_ms = g->now_ms, .partitions_n = t->partitions_n };
     for (const struct lag_partition *p = t->partitions; p < t->partitions + t->partitions_n; p++) {
-        now.written += (double)p->log->end_offset;
-        now.read += (double)smaller(p->history.position, p->log->end_offset);
+        now.written += (double)without_gap(p->log, p->log->end_offset);
+        now.read += (double)without_gap(p->log, smaller(p->history.position, p->log->end_offset));
     }
     if (now.partitions_n != h->newer.partitions_n || now.read < h->newer.read ||
         now.written < h->newer.written)

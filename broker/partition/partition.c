@@ -265,6 +265,7 @@ static void apply_batch(struct partition *p, const struct entry *e)
         producers_commit(p->producers, &pb);
     }
     apply_records(p, e, &b);
+    gap_apply_batch(p, &b);
     ASSERT(entry_offset_end(e) > p->high_watermark); /* P2 */
     queue_count_batch(p, e);
     p->high_watermark = entry_offset_end(e);
@@ -277,6 +278,10 @@ static enum status apply_log_start(struct partition *p, const struct entry *e,
     struct internal_log_start start;
     enum status s = internal_batch_parse_log_start(b, &start);
     if (s != STATUS_OK) return s;
+    if (start.gap_end_offset > 0) {
+        gap_apply_entry(p, (struct offset_gap){ b->offset, start.gap_end_offset });
+        return STATUS_OK;
+    }
     if (start.arrivals.n > 0) return arrival_log_apply(p, start.arrivals);
     if ((uint64_t)start.offset > p->log_start_offset) p->log_start_offset = (uint64_t)start.offset;
     producers_forget_below(p->producers, (uint64_t)start.producers_offset);

@@ -292,6 +292,7 @@ static enum status append_forwarded(struct partition *p, struct partition_append
     if (insync_is_too_small(p)) return STATUS_UNREACHABLE;
     enum status s;
     if (joined_known(p, a, &s)) return STATUS_OK;
+    if (s == STATUS_OK) s = gap_open(p);
     return s != STATUS_OK ? s : append_propose(p, a);
 }
 
@@ -323,6 +324,7 @@ static enum status append_one(struct partition *p, struct partition_append *a)
     s = append_validate(a);
     if (s != STATUS_OK) return s;
     if (joined_known(p, a, &s)) return STATUS_OK;
+    if (s == STATUS_OK) s = gap_open(p);
     if (s == STATUS_OK) s = extensions_admit(p, a);
     if (s != STATUS_OK) return s;
     if (p->spec.config.role.deduplicates || a->deduplicates) return append_unless_duplicate(p, a);

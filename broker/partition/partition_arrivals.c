@@ -49,7 +49,7 @@ struct agreed_time partition_time(const struct partition *p, int64_t wall_ms)
 
 /* ---- looking up ---- */
 
-static const struct arrival_series *own_samples(const struct partition *p)
+const struct arrival_series *partition_own_arrivals(const struct partition *p)
 {
     const struct arrival_series *s =
         p->shard->arrivals != NULL ? arrivals_of(p->shard->arrivals, p) : NULL;
@@ -63,7 +63,7 @@ static bool has_draft(const struct partition *p)
 
 static const struct arrival_series *series_of(const struct partition *p)
 {
-    if (!has_level_8(p)) return own_samples(p);
+    if (!has_level_8(p)) return partition_own_arrivals(p);
     return has_draft(p) ? &p->arrivals.draft : &p->arrivals.committed;
 }
 
@@ -132,7 +132,7 @@ static void add_samples_from_before_level_8(const struct partition *p, struct ar
     int64_t wall_ms = env_wall_ms(p->shard->env);
     struct agreed_time time = partition_time(p, wall_ms);
     if (!time.is_known || wall_ms < time.latest_ms - CLOCK_TOLERANCE_MS) return;
-    const struct arrival_series *own = own_samples(p);
+    const struct arrival_series *own = partition_own_arrivals(p);
     for (size_t i = 0; i < own->samples.n; i++) {
         const struct arrival_sample *x = &own->samples.at[i];
         if (!x->is_lag_only && (uint64_t)x->end_offset <= p->high_watermark)

@@ -20,6 +20,7 @@ enum section_tag {
     SECTION_MIRROR = 4,
     SECTION_TIERING = 5,
     SECTION_ARRIVALS = 6, /* the partition's own; from feature level 8 on */
+    SECTION_GAP = 7,      /* likewise */
     SECTIONS_N,
     /* The untagged end of the file, which unlike the others needs no feature level 2. At most one
      * extension of a partition uses it. That one is always attached, and has `freeze`. */

@@ -5,6 +5,7 @@
 #include "broker/partition/aborted.h"
 #include "broker/partition/partition_arrivals.h"
 #include "broker/partition/partition_extension.h"
+#include "broker/partition/partition_gap.h"
 #include "broker/partition/retention.h"
 #include "common/base/feature_level.h"
 #include "proto/internal_batch.h"
@@ -73,6 +74,7 @@ struct partition {
     bool is_retaining;
     struct cleaning_state cleaning;
     struct arrival_log arrivals;
+    struct offset_gap gap;
     uint64_t staged_limit_bytes;   /* see partition_limit_staged; 0: none */
     struct backlog_meter *backlog; /* NULL unless the topic is a queue with a size limit */
     struct partition_dedup *dedup; /* NULL unless the topic deduplicates */
@@ -162,6 +164,16 @@ enum status arrival_log_apply(struct partition *p, struct slice samples);
 struct buf *arrival_log_save(const struct partition *p);
 enum status arrival_log_load(struct partition *p, struct slice section);
 void arrival_log_close(struct partition *p);
+/* This replica's own samples (arrivals.h); never NULL. */
+const struct arrival_series *partition_own_arrivals(const struct partition *p);
+/* partition_gap.c */
+void gap_apply_entry(struct partition *p, struct offset_gap gap);
+void gap_apply_batch(struct partition *p, const struct record_batch *b);
+/* The section of the state file; NULL if it is empty. */
+struct buf *gap_save(const struct partition *p);
+enum status gap_load(struct partition *p, struct slice section);
+/* Call it before a batch is appended. BUSY: the fillers of a gap have yet to commit. */
+enum status gap_open(struct partition *p);
 /* partition_clean.c: any replica has applied a new log start offset */
 void partition_after_trim(struct partition *p);
 /* The segments, after the objects that retention counts. The caller frees them. */

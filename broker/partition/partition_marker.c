@@ -51,6 +51,7 @@ enum status marker_append(struct partition *p, struct partition_append *a)
         return STATUS_OK;
     }
     enum status s = internal_require_level_2(p);
+    if (s == STATUS_OK) s = gap_open(p);
     if (s == STATUS_OK) s = append_propose(p, a);
     if (s == STATUS_OK) verification_note_marker(p, marker);
     /* Raft refuses as soon as the closing entry is in the log, but that entry may still be lost. */

@@ -135,6 +135,7 @@ static void take_state(struct state_job *j, uint64_t index)
     j->has_sections = p->level >= FEATURE_LEVEL_2;
     if (j->has_sections) j->saved[SECTION_ABORTED].bytes = aborted_index_save(p->aborted);
     if (j->has_sections) j->saved[SECTION_ARRIVALS].bytes = arrival_log_save(p);
+    if (j->has_sections) j->saved[SECTION_GAP].bytes = gap_save(p);
     for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) {
         const struct extension_type *type = extension_type_of(p, kind);
         const void *state = p->extensions[kind];
@@ -298,6 +299,7 @@ static void state_begin_empty(struct partition *p)
     producers_join(p->producers, &p->shard->producers, p);
     (void)aborted_index_load(p->aborted, SLICE_NULL);
     arrival_log_close(p);
+    (void)gap_load(p, SLICE_NULL);
     extensions_free(p);
     extensions_open(p);
     p->level = FEATURE_LEVEL_1;
@@ -309,10 +311,11 @@ static enum status load_sections(struct partition *p, const struct slice *sectio
 {
     enum status s = aborted_index_load(p->aborted, sections[SECTION_ABORTED]);
     if (s == STATUS_OK) s = arrival_log_load(p, sections[SECTION_ARRIVALS]);
+    if (s == STATUS_OK) s = gap_load(p, sections[SECTION_GAP]);
     extensions_close(p);
     extensions_open(p);
     for (enum section_tag tag = SECTION_ABORTED + 1; tag < SECTIONS_N && s == STATUS_OK; tag++)
-        if (tag != SECTION_ARRIVALS && sections[tag].n > 0)
+        if (tag != SECTION_ARRIVALS && tag != SECTION_GAP && sections[tag].n > 0)
             s = extension_load(p, tag, sections[tag]);
     return s;
 }

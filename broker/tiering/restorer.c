@@ -5,8 +5,8 @@
  * 2. Put its objects into the manifest, with as many entries as that takes.
  * 3. Advance the log to the chain's end: with fillers if the records may stay in the bucket, and for
  *    a compacted or staging topic by downloading and importing them.
- * 4. Commit the log start offset, the objects' arrival times and the entry that ends the restore, and
- *    tell the controllers.
+ * 4. Commit the log start offset, the objects' arrival times, a gap for the records that were not
+ *    uploaded (partition_gap.h) and the entry that ends the restore, and tell the controllers.
  *
  * A new leader starts again at step 1 until step 2 is complete, and later continues at the log's
  * end. Failed requests are repeated. An object that stays unreadable ends the log there, or becomes
@@ -25,6 +25,7 @@
 
 #include "broker/metadata/cluster_restore.h"
 #include "broker/partition/partition_arrivals.h"
+#include "broker/partition/partition_gap.h"
 #include "broker/partition/partition_import.h"
 #include "broker/partition/partition_restored.h"
 #include "broker/tiering/object_copy.h"
@@ -255,6 +256,27 @@ static enum status import_arrivals(struct tiered_partition *tp)
     return partition_propose_arrivals(tp->partition, 0);
 }
 
+static enum status plan_gap(struct tiered_partition *tp, uint64_t end_offset)
+{
+    const struct object_chain *chain = &tp->manifest.chain;
+    struct arrival_series arrivals = { 0 };
+    for (size_t i = 0; i < chain->objects.n; i++) {
+        const struct remote_object *o = &chain->objects.at[i];
+        int64_t wall_ms = o->arrived_ms > 0 ? o->arrived_ms : o->max_timestamp_ms;
+        if (wall_ms > 0)
+            (void)arrival_series_add(&arrivals,
+                                     (struct arrival_sample){ (int64_t)chain_object_end(chain, i),
+                                                              .wall_ms = wall_ms });
+    }
+    enum status s =
+        partition_plan_gap(tp->partition,
+                           (struct lost_tail){ (int64_t)tp->manifest.restore.lost_end_offset -
+                                                   (int64_t)end_offset,
+                                               .arrivals = &arrivals });
+    arrival_series_close(&arrivals);
+    return s;
+}
+
 static void finish(struct restorer *r, uint64_t end_offset, bool is_remote)
 {
     struct partition *p = r->tp->partition;
@@ -262,6 +284,7 @@ static void finish(struct restorer *r, uint64_t end_offset, bool is_remote)
     enum status s = partition_import_fill(p, end_offset);
     if (s == STATUS_OK && first_offset > 0) s = partition_import_log_start(p, first_offset);
     if (s == STATUS_OK) s = import_arrivals(r->tp);
+    if (s == STATUS_OK) s = plan_gap(r->tp, end_offset);
     if (s != STATUS_OK) {
         wait_a_moment(r);
         return;

@@ -3,6 +3,9 @@
 #include <string.h>
 
 #include "broker/metadata/cluster_changes.h"
+#include "broker/metadata/cluster_restore.h"
+#include "broker/partition/partition_gap.h"
+#include "broker/partition/partition_import.h"
 #include "broker/tiering/tiering_backup.h"
 #include "broker/tiering/tiering_impl.h"
 #include "common/base/feature_level.h"
@@ -354,9 +357,19 @@ enum status tiering_purge_preserved(struct tiering_service *s, struct partition 
 
 /* ---- events ---- */
 
+/* A restore brings an untiered partition back empty, and nothing tells where it had ended. */
+static void plan_untiered_gap(const struct tiering_service *s, struct partition *p)
+{
+    if (cluster_restore_id(s->opts.cluster) != 0 && partition_import_end(p) == 0)
+        (void)partition_copy_gap(p, GAP_ESTIMATE_OFFSETS_MAX);
+}
+
 void tiering_service_on_leadership(struct tiering_service *s, struct partition *p)
 {
-    if (!partition_spec(p)->config.is_tiered) return;
+    if (!partition_spec(p)->config.is_tiered) {
+        plan_untiered_gap(s, p);
+        return;
+    }
     struct partition_facts facts;
     partition_facts(p, &facts);
     if (facts.role == REPLICA_LEADER) partition_extension_attach(p, EXTENSION_TIERING);

@@ -160,6 +160,9 @@ static const struct row rows[] = {
       FIELD(is_dead_letter_topic) },
     { .option = { "file.delete.delay.ms", TOPIC_OPTION_LONG, "60000", "log.segment.delete.delay.ms", TOPIC_OPTION_NO_EFFECT,
         "An expired segment is deleted as soon as no read uses it.", 0, INT64_MAX } },
+    { .option = { TOPIC_FENCED_BY, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
+        .help = "The id of the cluster that has taken the topic over in a planned switch. The topic is "
+                "read-only until `flotilla mirror unfence` or a return removes it." } },
     { { TOPIC_KEY_VALIDATION, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
         .help = "Whether each non-null key must name a schema of the subject TOPIC-key in "
                 "the built-in registry. Produce rejects any other with INVALID_RECORD." },
@@ -323,8 +326,8 @@ static const struct row rows[] = {
     { .option = { STAGING_DELAY_MAX_MS, TOPIC_OPTION_LONG, "3456000000", NULL, TOPIC_OPTION_HONOURED,
         "Longest delay. Produce rejects a longer one with INVALID_RECORD.", 0, STAGING_TIME_MAX_MS } },
     { .option = { STAGING_DELIVER_PAUSED, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
-        .help = "Holds back deliveries, check requests and expiries. Set it on a mirror's source before "
-                "a promotion. The mirror's copy does not inherit it." } },
+        .help = "Holds back deliveries, check requests and expiries. A mirror copies it. Only a "
+                "promotion that leaves the source writable removes it from the copy." } },
     { .option = { STAGING_DELIVER_TO, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
         .help = "Makes a new topic a staging topic that delivers to this one. It cannot be changed." } },
 };
@@ -352,7 +355,7 @@ bool topic_option_is_staging(const struct topic_option *option)
 static bool is_in_config(const struct topic_option *option)
 {
     return option->support == TOPIC_OPTION_HONOURED && !is_replica_list(option) &&
-           !topic_option_is_staging(option) &&
+           !topic_option_is_staging(option) && strcmp(option->name, TOPIC_FENCED_BY) != 0 &&
            (strstr(option->name, SQS_SETTING_PREFIX) == NULL || row_of(option)->position != 0);
 }
 
@@ -413,7 +416,8 @@ bool topic_option_is_queue(const struct topic_option *option)
 
 bool topic_option_is_unlisted(const struct topic_option *option)
 {
-    return topic_option_is_validation(option) || topic_option_is_queue(option);
+    return topic_option_is_validation(option) || topic_option_is_queue(option) ||
+           is_named(option, TOPIC_FENCED_BY);
 }
 
 bool topic_option_has_confluent_name(const struct topic_option *option)
@@ -603,7 +607,8 @@ static bool parse_text(const struct topic_option *o, struct topic_value *v, stru
         if (is_named(o, SQS_SETTING_REDRIVE_ARN)) return parse_arn_prefix(v, expected);
         if (is_named(o, SQS_SETTING_TAGS))
             return queue_tags_check(slice_of_text(v->text), expected);
-        if (topic_option_is_staging(o)) return parse_topic_name(v, expected);
+        if (topic_option_is_staging(o) || is_named(o, TOPIC_FENCED_BY))
+            return parse_topic_name(v, expected);
         if (row_of(o)->choices == strategies && strategy_index(v->text) >= 0) return true;
         return parse_choice(row_of(o)->choices, v, expected);
     case TOPIC_OPTION_SHORT:
@@ -681,6 +686,7 @@ int32_t topic_value_feature_level(const struct topic_option *option, const char 
      * value has no effect. */
     struct topic_config c = topic_config_default();
     topic_config_apply(&c, slice_of_text(option->name), slice_of_text(value));
+    if (is_named(option, TOPIC_FENCED_BY)) return FEATURE_LEVEL_8;
     if (is_named(option, TOPIC_QUEUE_PERIOD) || is_named(option, TOPIC_QUEUE_DEDUPLICATE) ||
         is_named(option, SQS_SETTING_CONTENT_DEDUP) || is_named(option, SQS_SETTING_DEDUP_SCOPE) ||
         is_named(option, SQS_SETTING_THROUGHPUT_LIMIT))

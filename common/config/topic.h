@@ -18,6 +18,7 @@
 #define TOPIC_QUEUE_RETENTION "flotilla.queue.retention"
 #define TOPIC_QUEUE_PERIOD "flotilla.queue.period.ms"
 #define TOPIC_QUEUE_DEDUPLICATE "flotilla.queue.deduplicate"
+#define TOPIC_FENCED_BY "flotilla.fenced.by"
 #define TOPIC_KEY_VALIDATION "flotilla.key.schema.validation"
 #define TOPIC_VALUE_VALIDATION "flotilla.value.schema.validation"
 #define TOPIC_KEY_STRATEGY "flotilla.key.subject.name.strategy"
@@ -150,7 +151,7 @@ const struct topic_option *topic_option_of_inherited(struct slice row_name);
 /* Such a setting is reported only where it is set or requested by name, because tools that copy a
  * topic to Kafka send every reported setting. */
 bool topic_option_is_unlisted(const struct topic_option *option);
-/* The two kinds of unlisted settings. Those of queues need feature level 5. */
+/* The unlisted settings, apart from TOPIC_FENCED_BY. Those of queues need feature level 5. */
 bool topic_option_is_queue(const struct topic_option *option);
 bool topic_option_is_validation(const struct topic_option *option);
 /* Each validation setting also exists under Confluent's name. It is stored and reported under the name

@@ -86,7 +86,7 @@ static void change_row(struct config_entry_array *changes, const struct config_r
     config_entries_add_change(changes, name, before, wanted);
 }
 
-enum status queue_plan_staging(int32_t feature_level,
+enum status queue_plan_staging(int32_t feature_level, enum mirror_phase phase,
                                const struct describe_configs_config_array *source,
                                const struct config_rows *stored, struct arena *a,
                                struct config_entry_array *changes, struct err *err)
@@ -95,13 +95,15 @@ enum status queue_plan_staging(int32_t feature_level,
     struct config_entry_array all =
         entries_new(a, changes->n + topic_options_count_with_staging() + COPY_PATH_KINDS);
     for (uint32_t i = 0; i < changes->n; i++) all.at[all.n++] = changes->at[i];
+    /* A source without a fence is paused so that the promoted copy can take over its deliveries. */
+    const struct describe_configs_config *fence = find(source, TOPIC_FENCED_BY);
+    bool copies_pause = phase < MIRROR_PHASE_PROMOTING || (fence != NULL && fence->value.n > 0);
     for (size_t i = topic_options_count(); i < topic_options_count_with_staging(); i++) {
         const struct topic_option *option = topic_option(i);
         const struct describe_configs_config *c = find(source, option->name);
         struct topic_value value;
-        /* The source is paused so that the copy can take over its deliveries. */
         bool is_set = c != NULL && c->source == CONFIG_SOURCE_TOPIC &&
-                      strcmp(option->name, STAGING_DELIVER_PAUSED) != 0;
+                      (copies_pause || strcmp(option->name, STAGING_DELIVER_PAUSED) != 0);
         if (is_set && topic_value_parse(option, c->value, &value, err) != STATUS_OK)
             return STATUS_INVALID;
         change_row(&all, stored, option->name,

@@ -9,13 +9,14 @@
 #include "controller/state/query.h"
 #include "proto/config_entries.h"
 #include "proto/gen/describe_configs.h"
+#include "proto/gen/mirror_tables.h"
 
 /* What to ask a Flotilla for, about a staging topic or a group. */
 struct string_array queue_plan_keys(enum acl_resource_type type, struct arena *a);
 
 /* Adds to `changes` the settings that only staging topics have. Returns INVALID, with the reason, if
  * the topic cannot be copied. */
-enum status queue_plan_staging(int32_t feature_level,
+enum status queue_plan_staging(int32_t feature_level, enum mirror_phase phase,
                                const struct describe_configs_config_array *source,
                                const struct config_rows *stored, struct arena *a,
                                struct config_entry_array *changes, struct err *err);

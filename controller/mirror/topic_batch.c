@@ -329,7 +329,8 @@ static enum status plan_settings(struct planning *p, struct watched_topic *t,
         topic_plan_inherit(&wanted, former_topics_recopied(m, slice_of_text(t->name)), out);
     const struct mirror_watch *w = p->batch->watch;
     if (status != STATUS_OK || !is_staging(w, t->name)) return status;
-    return queue_plan_staging(store_feature_level(mirror_watch_store(w)), &r->configs, &stored, a,
+    return queue_plan_staging(store_feature_level(mirror_watch_store(w)),
+                              row != NULL ? row->stored.phase : m->phase, &r->configs, &stored, a,
                               out, err);
 }
 

@@ -4,7 +4,7 @@ import pytest
 from access.acl_cases import succeed
 from cluster import eventually
 from servers.buckets import BucketCluster, FakeStore
-from servers.mirrors import PATIENCE, SMALL
+from servers.mirrors import PATIENCE, SMALL, start_migration
 from wire import Connection
 
 POLICY_VIOLATION = 44
@@ -42,11 +42,14 @@ def test_a_lease_survives_a_kill_and_shows_in_the_group_commands(start_cluster):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize(("options", "switch"), [(["--standby"], "failover"), ([], "promote")])
-def test_a_mirrored_queue_resumes_at_its_first_unfinished_record_after_the_switch(start_cluster, options, switch):
+@pytest.mark.parametrize("switch", ["failover", "promote"])
+def test_a_mirrored_queue_resumes_at_its_first_unfinished_record_after_the_switch(start_cluster, switch):
     source, copy = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
     fill_queue(source)
-    copy.flotilla("mirror", "create", "east", source.bootstrap, *options, "--wait", *PATIENCE)
+    if switch == "failover":
+        copy.flotilla("mirror", "create", "east", source.bootstrap, "--wait", *PATIENCE)
+    else:
+        start_migration(copy, "east", source)
     eventually("the group is copied", lambda: copy.ask("group", "describe", "workers")["lag"] == 2, 120)
     assert call(copy, Connection.ask, action="receive", max_records=1)["error_code"] == POLICY_VIOLATION
     copy.flotilla("mirror", switch, "east", *PATIENCE)

@@ -172,7 +172,7 @@ def test_a_queue_returns_to_a_cluster_that_has_finished_more_jobs(start_cluster)
     leave_two_old_jobs(east)
     east.flotilla("topic", "config", "jobs", "--set", "retention.ms=1d")
     west.flotilla("mirror", "create", "east", east.bootstrap, "--wait", *PATIENCE)
-    west.flotilla("mirror", "promote", "east", "--yes", "--wait", *PATIENCE)
+    west.flotilla("mirror", "promote", "east", "--yes", "--wait", "--leave-source-writable", *PATIENCE)
     west.flotilla("mirror", "promote", "east", "--group", "workers", "--yes", *PATIENCE)  # or its progress would follow
     assert work(east, 2) == ["a", "b"]
     await_log(east)

@@ -1,7 +1,8 @@
-/* Checks this invariant of tiered storage:
+/* Checks these invariants of tiered storage:
  *
  * TS4  A restore at any moment yields a prefix of each partition, or a compacted topic's earlier
  *     state.
+ * M9  A consumer that stores its own offsets gets each new record, however far it had read.
  *
  * A topic is not checked if the backup precedes its tiering. */
 #include "tests/sim/random/storm_restore.h"
@@ -12,6 +13,7 @@
 
 #include "broker/broker.h"
 #include "broker/tiering/tiering_service.h"
+#include "common/base/feature_level.h"
 #include "common/base/rng.h"
 #include "common/remote/backup_keys.h"
 #include "controller/controller.h"
@@ -172,6 +174,22 @@ static int64_t check_log(struct kafka *k, const char *topic, int32_t partition,
     return end - start;
 }
 
+static void check_own_offset(struct kafka *k, int32_t partition,
+                             const struct expected_log *expected)
+{
+    struct consumed_log inbox = { .position = (int64_t)expected->values.n };
+    uint64_t deadline_ms = sim_now_ms(k->sim) + RESTORE_WAIT_MS;
+    while (blocking_produce_values(k, STORM_TOPIC, partition, 0, 1) != 0) {
+        if (sim_now_ms(k->sim) > deadline_ms) kafka_fail(k, "the restored topic takes no record");
+        sim_run_for(k->sim, KAFKA_RETRY_MS);
+    }
+    consumed_log_resume(&inbox, k, STORM_TOPIC, partition);
+    if (inbox.records.n == 0 || strcmp(inbox.records.at[inbox.records.n - 1].value, "v/0") != 0)
+        kafka_fail(k, "M9: a consumer at offset %zu of partition %d misses a new record",
+                   expected->values.n, partition);
+    consumed_log_close(&inbox);
+}
+
 /* NULL unless the backup has the topic as a tiered one. */
 static const struct restore_cluster_topic *previewed(const struct restore_cluster_preview *p,
                                                      const char *name)
@@ -228,6 +246,12 @@ static void check_restore(struct restore_checker *c, struct served_cluster *clus
         for (int32_t p = 0; p < STORM_PARTITIONS; p++)
             (void)check_log(cluster->client, STORM_TOPIC, p, &c->logs[p], 0);
     }
+    /* Retention could remove the new record, and a backup may be from before level 8. */
+    bool has_gaps =
+        topic != NULL && !is_rehearsal && storm_keeps_all(c->storm) &&
+        cluster_feature_level(flotilla_broker(cluster->f, 1)->cluster) >= FEATURE_LEVEL_8;
+    for (int32_t p = 0; has_gaps && p < STORM_PARTITIONS; p++)
+        check_own_offset(cluster->client, p, &c->logs[p]);
     arena_close(&arena);
 }
 

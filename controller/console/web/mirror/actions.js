@@ -28,12 +28,15 @@ const showFailure = (error) => toast(error.message, "bad");
 
 /** @param {Subject} subject */
 function promote(subject) {
+  const drill = /** @type {HTMLInputElement} */ (h("input", { type: "checkbox", name: "leave_source_writable" }));
   openDialog({
     title: "Promote the topics",
     action: "Promote",
-    content: h("p", "Stop the source's producers. The topics become writable here once the source has stood " +
+    content: [h("p", "Stop the source's producers. The topics become writable here once the source has stood " +
       "still for ten seconds and everything is copied. After that, the copying cannot be resumed."),
-    submit: () => change(subject, "promote", "The promotion has begun."),
+    h("label.check", drill, "Leave a Flotilla primary writable. Only the CLI can make it read-only.")],
+    submit: () => change(subject, "promote", "The promotion has begun.",
+      { options: drill.checked ? { "leave-source-writable": true } : {} }),
   });
 }
 

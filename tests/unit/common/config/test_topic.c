@@ -40,12 +40,13 @@ TEST(every_default_is_valid_and_equals_the_default_config)
         assert_string_equal(text.text, o->preset);
         assert_string_equal(parse(o->name, o->preset), o->preset);
         int32_t level = topic_value_feature_level(o, o->preset, 1);
-        assert_true(topic_option_is_queue(o) ? level >= FEATURE_LEVEL_5 : level == FEATURE_LEVEL_1);
+        bool is_new = topic_option_is_queue(o) || strcmp(o->name, TOPIC_FENCED_BY) == 0;
+        assert_true(is_new ? level >= FEATURE_LEVEL_5 : level == FEATURE_LEVEL_1);
         of_queues += topic_option_is_queue(o);
         assert_true(i == 0 || strcmp(topic_option(i - 1)->name, o->name) < 0);
     }
-    /* Kafka's, and those of schema validation. */
-    assert_int_equal(topic_options_count() - of_queues, 37 + 8);
+    /* Kafka's, those of schema validation, and the fence. */
+    assert_int_equal(topic_options_count() - of_queues, 37 + 8 + 1);
 }
 
 TEST(values_are_stored_in_their_order_and_spelling)
