@@ -172,7 +172,7 @@ static void move_back(struct group_rewind *r, const struct group_move *m)
 int group_rewind_all(struct cli *cli, const struct restore_cluster_preview *preview)
 {
     static const char risk[] =
-        "the offsets beyond the restored end are used again, so a group that is not moved back skips new records";
+        "the offsets beyond the restored end can be used again, so a group that is not moved back may skip new records";
     struct group_rewind r = { .cli = cli, .preview = preview };
     bool goes_on = args_has(cli->args, "ignore-groups");
     if (preview->lost_partitions.n == 0) return CLI_DONE;
