@@ -9,7 +9,17 @@ import subprocess
 import pytest
 from cluster import ACCEPTS_ACLS, HOST, TestCluster, eventually
 from confluent_kafka import Producer
-from servers.mirrors import PATIENCE, SMALL, fill, records, start_migration, topic_status, wait_copied, wait_topic, write_transactions
+from servers.mirrors import (
+    PATIENCE,
+    SMALL,
+    fill,
+    records,
+    start_migration,
+    topic_status,
+    wait_copied,
+    wait_topic,
+    write_transactions,
+)
 from servers.secure_cluster import SteadyProducer
 
 

@@ -58,7 +58,7 @@ def test_missing_reference_does_not_bind_to_an_older_local_schema(target, source
 def test_missing_reference_does_not_bind_to_a_later_local_schema(target, source, registry):
     registry.add("orders-value", record("Order", d="D"), references=[reference("D", "detail")])
     create_mirror(target, source, registry)
-    target.flotilla("mirror", "promote", "m", "--yes", "--wait", *PATIENCE)
+    target.flotilla("mirror", "promote", "m", "--leave-source-writable", "--yes", "--wait", *PATIENCE)
     registry_of(target).register("detail", record("D", unrelated="int"))
     assert registry_of(target).get("/subjects/detail/versions") == [2]
 
@@ -68,7 +68,7 @@ def test_verify_finds_a_subject_that_the_source_created_again_after_the_promotio
     registry.add("orders-value", '"int"')
     registry.schemas[0]["version"] = 3
     create_mirror(target, source, registry)
-    target.flotilla("mirror", "promote", "m", "--yes", "--wait", *PATIENCE)
+    target.flotilla("mirror", "promote", "m", "--leave-source-writable", "--yes", "--wait", *PATIENCE)
     registry.schemas[0] |= {"version": 1, "id": 6, "schema": '"string"'}
     assert "id 6 is registered at the source" in target.run("mirror", "verify", "m").stdout
 
@@ -105,6 +105,6 @@ def test_displaced_schema_stays_with_the_topic_of_its_subject(target, source, re
     old_id = registry.add("com.example.Order", '"int"')
     create_mirror(target, source, registry)
     registry.schemas = [{"subject": "com.example.Order", "version": 1, "id": 6, "schema": '"long"'}]
-    target.flotilla("mirror", "promote", "m", "--yes", "--wait", *PATIENCE)
+    target.flotilla("mirror", "promote", "m", "--leave-source-writable", "--yes", "--wait", *PATIENCE)
     [subject] = registry_of(target).get(f"/schemas/ids/{old_id}/subjects?deleted=true")
     assert subject.rpartition("-")[0] == "com.example.Order"

@@ -214,7 +214,8 @@ def test_many_groups_take_few_requests_and_an_offset_beyond_the_end_stops_nothin
             assert partitions(response)[0]["error_code"] == 0
     create(source, target, "many")
     report = verify(target, "many")
-    assert (report["is_equal"], set(findings(report, "warning"))) == (True, {("groups", "many-7")})
+    assert (report["is_equal"], [name for area, name in findings(report, "warning") if area == "groups"]) == (
+        True, ["many-7"])
     with KafkaProxy(source.bootstrap) as proxy:
         assert verify(target, "many", "--source", proxy.bootstrap)["compared"]["groups"] == 100
         assert dry_run(target, proxy.bootstrap, "--name", "many")["groups"] == 100

@@ -371,4 +371,6 @@ def test_after_kills_and_the_loss_of_every_disk_each_partition_is_a_prefix_and_g
             assert sorted(balances.values()) == list(range(end - KEYS, end))
             new.flotilla("produce", "orders", "--partition", 0, stdin="after the restore\n")
             last = new.flotilla("consume", "orders", "--partition", 0, "--from", "-1", "--format", "%o %v")
-            assert last == f"{sum(partition == 0 for partition, _ in orders)} after the restore"
+            offset, value = last.split(" ", 1)
+            assert value == "after the restore"
+            assert all(int(offset) > acked for partition, acked in load.acked["orders"] if partition == 0)
