@@ -157,8 +157,8 @@ def test_a_later_deny_of_the_caller_stops_dead_letters_that_the_owner_is_allowed
 
     def is_copy_denied() -> bool:
         receives(worker)
-        return any('principal="Group:guests"' in line and "api=dead_letters" in line
-                   for _, _, line in cluster.log_lines(worker.node))
+        return any('principal="Group:late"' in line and "deny_acl_may_name_caller" in line
+                   and "api=dead_letters" in line for _, _, line in cluster.log_lines(worker.node))
 
     eventually("the broker refuses the copy", is_copy_denied, PATIENCE_S)
     assert not receives(guest)
@@ -206,7 +206,7 @@ def test_explain_names_the_group_that_decides(cluster):
     assert reason("ann", "Group:staff", "Group:interns/eu").startswith("Deny Group:interns")
     assert reason("ann", "--groups-string", "staff interns").startswith("Deny Group:interns")
     assert reason("ann", "--groups-string", "staff, eu") == "no ACL allows it"
-    assert reason("ann", "--no-groups-claim").endswith("because the groups are unknown")
+    assert reason("ann", "--no-groups-claim").endswith("an Allow for its user would lift it")
     assert reason("Group:staff").startswith("Allow Group:staff")
     assert reason("ann") == reason("User:Group:staff") == "no ACL allows it"
     assert "write Group:staff" in cluster.run("acl", "explain", "ann", "staff", "--consumer", "--topic", "t",
