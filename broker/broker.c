@@ -121,6 +121,7 @@ static void on_metadata(void *owner)
     mirror_service_on_metadata(b->mirrors);
     staging_on_metadata(b->staging);
     tiering_service_on_metadata(b->tiering);
+    offsets_loader_on_metadata(b->offsets_loader);
     if (b->agent != NULL)
         producer_ids_follow_restore(agent_producer_ids(b->agent), cluster_restore_id(b->cluster));
 }

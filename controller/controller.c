@@ -27,6 +27,7 @@
 #include "controller/api/mirror_requests.h"
 #include "controller/api/problem_metrics.h"
 #include "controller/api/registry_route.h"
+#include "controller/api/remote_agreement.h"
 #include "controller/api/replaced_certificates.h"
 #include "controller/context/peers.h"
 #include "controller/reconcile/broker_rules.h"
@@ -295,6 +296,12 @@ static void on_first_reports_due(void *owner)
     if (alive_n == 0 || alive_n < w->brokers_n) on_alive_changed(c);
 }
 
+static bool has_common_bucket(void *owner)
+{
+    struct err ignored;
+    return remote_buckets_agree(owner, &ignored);
+}
+
 static void on_compared(void *owner)
 {
     propose_found(owner);
@@ -362,6 +369,7 @@ static void open_parts(struct controller *c)
         .evacuate_after_ms = (uint64_t)c->config->evacuate_after_ms,
         .session_timeout_ms = (uint64_t)c->config->broker_session_timeout_ms,
         .on_compared = on_compared,
+        .has_common_bucket = has_common_bucket,
         .owner = c,
     });
     c->modes = mode_agreement_new(&(struct mode_agreement_opts){ .node = &c->node,

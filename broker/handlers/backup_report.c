@@ -3,6 +3,7 @@
 #include "broker/context/context.h"
 #include "broker/recovery_point/offsets_bucket.h"
 #include "broker/tiering/tiering_backup.h"
+#include "common/config/file_option.h"
 #include "common/config/internal_topic.h"
 #include "common/remote/backup_progress.h"
 
@@ -37,11 +38,22 @@ static void add_partition(void *visit, struct partition *p)
         v->report->needed_version = tiering_manifest(p)->metadata_version;
 }
 
+static bool is_untiered_by_omission(const struct cluster *c, const struct cluster_topic *t)
+{
+    for (size_t i = 0; i < t->configs_n; i++)
+        if (strcmp(t->configs[i].name, TOPIC_TIERING) == 0) return false;
+    return !t->config.is_tiered && !t->is_internal && !t->is_deleting &&
+           t->staging_target == NULL &&
+           cluster_topic_default_text(c, topic_option_find(slice_of_text(TOPIC_TIERING))) == NULL;
+}
+
 static void add_topic(void *visit, const struct cluster_topic *t)
 {
     struct visit *v = visit;
     bool has_offsets = internal_topic_of(t->topic_id) == INTERNAL_TOPIC_CONSUMER_OFFSETS;
     v->report->untiered_topics += !t->config.is_tiered && !t->is_internal;
+    if (is_untiered_by_omission(v->broker->cluster, t) && v->report->unstated_topics++ == 0)
+        v->report->unstated_topic = slice_of_text(t->name);
     if (!t->config.is_tiered && !has_offsets) return;
     v->topic = &v->report->topics.at[v->report->topics.n++];
     *v->topic = (struct backup_topic){

@@ -36,6 +36,13 @@ int64_t cluster_option_in_force(const struct cluster *c, enum file_option which,
     return stated;
 }
 
+const char *cluster_topic_preset(const struct cluster *c, const struct topic_option *o)
+{
+    for (size_t i = 0; strcmp(o->name, TOPIC_TIERING) == 0 && i < c->configs.n; i++)
+        if (strcmp(c->configs.at[i].name, FILE_TIERING_ROW) == 0) return c->configs.at[i].value;
+    return o->preset;
+}
+
 static void apply_retention(const struct cluster *c, enum file_option which, int64_t *limit)
 {
     *limit = c->version == 0 ? -1 : cluster_option_in_force(c, which, *limit);
@@ -46,6 +53,8 @@ void cluster_defaults_update(struct cluster *c)
     c->defaults_of_files = c->defaults_local;
     apply_retention(c, FILE_RETENTION_MS, &c->defaults_of_files.retention_ms);
     apply_retention(c, FILE_RETENTION_BYTES, &c->defaults_of_files.retention_bytes);
+    const struct topic_option *tiering = topic_option_find(slice_of_text(TOPIC_TIERING));
+    c->defaults_of_files.is_tiered = strcmp(cluster_topic_preset(c, tiering), "true") == 0;
     c->defaults = c->defaults_of_files;
     for (size_t i = 0; i < topic_options_count(); i++) {
         const struct topic_option *o = topic_option(i);

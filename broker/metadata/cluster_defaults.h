@@ -10,6 +10,9 @@
 
 /* The first two layers. cluster_topic_defaults has all three. */
 const struct topic_config *cluster_file_defaults(const struct cluster *c);
+/* The built-in default, which for tiering depends on the cluster. It is reported as such, because
+ * tools that copy a topic to another cluster send every other value. */
+const char *cluster_topic_preset(const struct cluster *c, const struct topic_option *o);
 /* The cluster's value of an option for which this broker's file has `stated`. */
 int64_t cluster_option_in_force(const struct cluster *c, enum file_option which, int64_t stated);
 

@@ -79,6 +79,15 @@ cluster_restore_of_partition(const struct cluster *c, struct uuid topic_id, int3
     return NULL;
 }
 
+bool cluster_restores_progress(const struct cluster *c, struct uuid topic_id)
+{
+    const struct topic_restore_plan_array *all = &cluster_restore_plan(c)->topics;
+    for (uint32_t i = 0; i < all->n; i++)
+        if (uuid_equal(all->at[i].topic_id, topic_id))
+            return !all->at[i].is_done && all->at[i].progress_since_ms != 0;
+    return c->restore_id != 0;
+}
+
 bool cluster_can_be_restored(const struct cluster *c)
 {
     for (const struct cluster_topic *t = c->topics_by_id; t != NULL; t = t->by_id.next)

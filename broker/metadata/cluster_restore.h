@@ -15,6 +15,8 @@ const struct restore_plan *cluster_restore_plan(const struct cluster *c);
 /* NULL unless a restore of one topic runs and includes the partition. */
 const struct topic_restore_plan *
 cluster_restore_of_partition(const struct cluster *c, struct uuid topic_id, int32_t partition);
+/* Whether a restore, of the cluster or of this topic, may still bring back the progress of groups. */
+bool cluster_restores_progress(const struct cluster *c, struct uuid topic_id);
 /* The cluster has no topics but internal ones, and has not been restored. */
 bool cluster_can_be_restored(const struct cluster *c);
 

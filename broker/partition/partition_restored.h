@@ -7,6 +7,8 @@
 
 /* Only on a leader, after the restored state has committed. The next heartbeat reports it. */
 void partition_mark_restored(struct partition *p);
+/* Another restore has begun. */
+void partition_unmark_restored(struct partition *p);
 bool partition_is_restored(const struct partition *p);
 
 #endif

@@ -27,6 +27,8 @@ void offsets_uploader_report(struct offsets_uploader *u, const struct backup_job
 
 struct offsets_loader;
 struct offsets_loader *offsets_loader_new(struct coordinator *c);
+/* Call it before the next heartbeat tells of the new metadata. */
+void offsets_loader_on_metadata(struct offsets_loader *l);
 /* Cancels what can be canceled. Writes still end with the partitions. */
 void offsets_loader_end(struct offsets_loader *l);
 void offsets_loader_free(struct offsets_loader *l);

@@ -9,6 +9,10 @@
  * After a failure or a change of leader, the steps are repeated. Step 3 leaves alone what is stored
  * already, so even a leader with outdated metadata cannot undo a client's commit.
  *
+ * The restore of a deleted topic takes the same steps with this cluster's own backup, for all such
+ * topics at once. Step 2 then fails until they have their records. Each further restore withdraws
+ * the marks of step 4. A repetition moves a share group back, so its workers may repeat jobs.
+ *
  * Step 1 also reads every backup if __consumer_offsets is newer than the backup of the metadata,
  * and known only from the listing. */
 #include <stdlib.h>
@@ -17,6 +21,7 @@
 #include "broker/group/log_ranges.h"
 #include "broker/group/share_group.h"
 #include "broker/metadata/cluster_restore.h"
+#include "broker/partition/catalog.h"
 #include "broker/partition/partition_restored.h"
 #include "broker/recovery_point/held_offsets.h"
 #include "broker/recovery_point/offset_batch.h"
@@ -39,6 +44,7 @@ struct offsets_loader {
     struct coordinator *coordinator;
     struct env_timer timer;
     bool is_ended;
+    uint64_t restore_nonce; /* of the newest restore of a topic with its progress */
     /* The running load. */
     int32_t number;              /* of the coordinator partition */
     int32_t source, sources_end; /* the backups that are still to be read */
@@ -112,23 +118,58 @@ static void next_backup(struct offsets_loader *l)
 
 /* ---- 3 ---- */
 
+/* What the operator has chosen for the running restore of the cluster. Empty if there is none. */
+static const struct cluster_restore_plan *cluster_plan(const struct offsets_loader *l)
+{
+    static const struct cluster_restore_plan none = { .backup_ms = 0 };
+    const struct cluster *c = opts_of(l)->cluster;
+    return cluster_restore_id(c) != 0 ? &cluster_restore_plan(c)->cluster : &none;
+}
+
+/* The topic that is being restored from the offset's topic. */
+static const struct cluster_topic *successor_of(const struct cluster *c,
+                                                const struct offsets_backup_offset *o)
+{
+    const struct topic_restore_plan_array *all = &cluster_restore_plan(c)->topics;
+    for (uint32_t i = all->n; i-- > 0;) {
+        const struct topic_restore_plan *plan = &all->at[i];
+        if (plan->progress_since_ms != 0 && uuid_equal(plan->source_topic_id, o->topic_id) &&
+            (o->deleted_ms == 0 || o->deleted_ms >= plan->progress_since_ms) &&
+            cluster_restore_of_partition(c, plan->topic_id, o->partition) == plan)
+            return cluster_topic_by_id(c, plan->topic_id);
+    }
+    return NULL;
+}
+
 /* NULL unless the offset is valid and its partition has been restored. An older backup of the metadata
  * also brings back the offsets that were deleted after it. */
 static const struct cluster_topic *topic_of(const struct offsets_loader *l,
                                             const struct offsets_backup_offset *o)
 {
-    const struct cluster_topic *t = cluster_topic_by_id(opts_of(l)->cluster, o->topic_id);
-    int64_t backup_ms = cluster_restore_plan(opts_of(l)->cluster)->cluster.backup_ms;
-    if (o->deleted_ms != 0 && (backup_ms == 0 || o->deleted_ms < backup_ms)) return NULL;
-    return t != NULL && o->offset >= 0 && cluster_partition(t, o->partition) != NULL ? t : NULL;
+    const struct cluster *c = opts_of(l)->cluster;
+    const struct cluster_topic *t = NULL;
+    int64_t backup_ms = cluster_plan(l)->backup_ms;
+    if (cluster_restore_id(c) == 0)
+        t = successor_of(c, o);
+    else if (o->deleted_ms == 0 || (backup_ms != 0 && o->deleted_ms >= backup_ms))
+        t = cluster_topic_by_id(c, o->topic_id);
+    return t != NULL && !t->is_deleting && o->offset >= 0 &&
+                   cluster_partition(t, o->partition) != NULL
+               ? t
+               : NULL;
+}
+
+static struct offset_key key_of(const struct offsets_loader *l,
+                                const struct offsets_backup_offset *o)
+{
+    return (struct offset_key){ topic_of(l, o)->topic_id, o->partition };
 }
 
 static int64_t clamped(const struct offsets_loader *l, const struct offsets_backup_offset *o)
 {
-    struct log_range range =
-        log_ranges_get(&l->ranges, (struct offset_key){ o->topic_id, o->partition });
+    struct log_range range = log_ranges_get(&l->ranges, key_of(l, o));
     int64_t end = range.end_offset > 0 ? range.end_offset : 0;
-    bool uses_latest = cluster_restore_plan(opts_of(l)->cluster)->cluster.uses_latest_offsets;
+    bool uses_latest = cluster_plan(l)->uses_latest_offsets;
     int64_t offset = uses_latest && o->latest_offset >= 0 ? o->latest_offset : o->offset;
     /* Below the log start, a consumer would reset its position, by default to the end. */
     if (offset < range.start_offset) return range.start_offset;
@@ -139,8 +180,7 @@ static int64_t clamped(const struct offsets_loader *l, const struct offsets_back
 static struct slice clamped_finished(struct offsets_loader *l,
                                      const struct offsets_backup_offset *o, size_t bytes_max)
 {
-    int64_t end =
-        log_ranges_get(&l->ranges, (struct offset_key){ o->topic_id, o->partition }).end_offset;
+    int64_t end = log_ranges_get(&l->ranges, key_of(l, o)).end_offset;
     if (end <= 0 || cluster_feature_level(opts_of(l)->cluster) < FEATURE_LEVEL_6) return SLICE_NULL;
     struct offset_set all = offset_set_decode(o->finished);
     struct buf *bytes = offset_set_encode(&all, (uint64_t)end, bytes_max);
@@ -185,11 +225,12 @@ static void write_committed(struct offsets_loader *l, struct desk *d,
         const struct cluster_topic *t = topic_of(l, o);
         if (t == NULL) continue;
         struct slice topic = slice_of_text(t->name);
-        if (ledger_offset(ledger_group(d->ledger, g->group_id), topic, o->partition) != NULL)
-            continue;
+        const struct ledger_offset *stored =
+            ledger_offset(ledger_group(d->ledger, g->group_id), topic, o->partition);
+        /* An offset in the deleted topic of this name may not have been removed yet. */
+        if (stored != NULL && !cluster_is_deleted(opts_of(l)->cluster, stored->topic_id)) continue;
         offset_batch_add(&batch, g->group_id, topic, o->partition,
-                         offset_copy(opts_of(l), (struct offset_key){ o->topic_id, o->partition },
-                                     clamped(l, o), o->metadata));
+                         offset_copy(opts_of(l), key_of(l, o), clamped(l, o), o->metadata));
         if (batch.n < OFFSET_BATCH_MAX) continue;
         coordinator_write_start(d, &begin_write(l)->committed, batch.records, batch.n);
         batch.n = 0;
@@ -220,6 +261,15 @@ static void reset_share_group(struct offsets_loader *l, struct desk *d,
     if (change->n == 0 || error != KAFKA_NONE) write_done(l, error);
 }
 
+/* A share group outlives the deletion of one topic, and may have other topics. */
+static bool may_reset(const struct offsets_loader *l, struct desk *d, struct slice group_id)
+{
+    if (cluster_restore_id(opts_of(l)->cluster) == 0 && share_group_has_id(d, group_id))
+        return true;
+    return ledger_group(d->ledger, group_id) == NULL &&
+           !coordinator_writes_concern(&d->shard, group_id);
+}
+
 /* A group of the other type may have taken the id before the restore began, and then keeps it. */
 static void write_groups(struct log_ranges *ranges)
 {
@@ -229,8 +279,7 @@ static void write_groups(struct log_ranges *ranges)
     l->waiting = 1; /* this function */
     for (uint32_t i = 0; !l->has_failed && i < l->backup.groups.n; i++) {
         const struct offsets_backup_group *g = &l->backup.groups.at[i];
-        if (g->is_share && ledger_group(d->ledger, g->group_id) == NULL &&
-            !coordinator_writes_concern(&d->shard, g->group_id))
+        if (g->is_share && may_reset(l, d, g->group_id))
             reset_share_group(l, d, g);
         else if (!g->is_share && !share_group_has_id(d, g->group_id))
             write_committed(l, d, g);
@@ -243,8 +292,7 @@ static void write_groups(struct log_ranges *ranges)
 static void ask_end(struct offsets_loader *l, const struct offsets_backup_offset *o)
 {
     const struct cluster_topic *t = topic_of(l, o);
-    if (t != NULL && t->config.is_tiered)
-        log_ranges_ask(&l->ranges, (struct offset_key){ o->topic_id, o->partition });
+    if (t != NULL && t->config.is_tiered) log_ranges_ask(&l->ranges, key_of(l, o));
 }
 
 static int32_t local_partitions(const struct offsets_loader *l)
@@ -280,8 +328,7 @@ static bool decode(struct bucket_request *request, struct buf *file)
 /* The operator has been told that this backup cannot be read, so the restore does not wait for it. */
 static bool is_known_as_lost(const struct offsets_loader *l)
 {
-    const struct int32_array *lost =
-        &cluster_restore_plan(opts_of(l)->cluster)->cluster.lost_offsets_backups;
+    const struct int32_array *lost = &cluster_plan(l)->lost_offsets_backups;
     for (uint32_t i = 0; i < lost->n; i++)
         if (lost->at[i] == l->source) return true;
     return false;
@@ -296,7 +343,7 @@ static void on_downloaded(struct bucket_request *request, const struct bucket_re
         ask_ends(l);
         return;
     }
-    l->has_failed = !bucket_is_damage(result->outcome) && !is_known_as_lost(l);
+    l->has_failed |= !bucket_is_damage(result->outcome) && !is_known_as_lost(l);
     if (result->outcome == BUCKET_CORRUPT)
         TRACE_ERROR(opts_of(l)->env->trace,
                     "backup of offsets is corrupt, so its groups start without offsets key=%s",
@@ -316,12 +363,43 @@ static void download(struct offsets_loader *l)
                                      .is_intact = decode });
 }
 
+/* The number of backups that a running restore needs, or 0. */
+static int32_t backups_to_load(const struct offsets_loader *l)
+{
+    const struct cluster *c = opts_of(l)->cluster;
+    const struct topic_restore_plan_array *all = &cluster_restore_plan(c)->topics;
+    if (cluster_restore_id(c) != 0) return cluster_restore_offsets_partitions(c);
+    for (uint32_t i = 0; i < all->n; i++)
+        if (cluster_restores_progress(c, all->at[i].topic_id) &&
+            coordinator_topic_metadata(&l->coordinator->topic) != NULL)
+            return local_partitions(l);
+    return 0;
+}
+
+static void withdraw_mark(void *arg, struct partition *p)
+{
+    partition_unmark_restored(p);
+}
+
+void offsets_loader_on_metadata(struct offsets_loader *l)
+{
+    if (l == NULL) return;
+    const struct topic_restore_plan_array *all = &cluster_restore_plan(opts_of(l)->cluster)->topics;
+    const struct cluster_topic *offsets = coordinator_topic_metadata(&l->coordinator->topic);
+    uint32_t n = all->n;
+    while (n > 0 && all->at[n - 1].progress_since_ms == 0) n--;
+    if (n == 0 || all->at[n - 1].nonce == l->restore_nonce || offsets == NULL) return;
+    l->restore_nonce = all->at[n - 1].nonce;
+    l->has_failed = true; /* a running load has not covered that topic */
+    catalog_each_of_topic(opts_of(l)->catalog, offsets->topic_id, withdraw_mark, NULL);
+}
+
 static void on_look(struct env_timer *t)
 {
     struct offsets_loader *l = CONTAINER_OF(t, struct offsets_loader, timer);
-    int32_t backups = cluster_restore_offsets_partitions(opts_of(l)->cluster);
-    bool may_load = cluster_restore_id(opts_of(l)->cluster) != 0 &&
-                    bucket_confirm_ownership(opts_of(l)->bucket) && backups > 0;
+    int32_t backups = backups_to_load(l);
+    bool is_wanted = backups > 0 || cluster_restore_id(opts_of(l)->cluster) != 0;
+    bool may_load = is_wanted && bucket_confirm_ownership(opts_of(l)->bucket) && backups > 0;
     for (struct desk *d = NULL;
          may_load && (d = coordinator_next_desk(l->coordinator, d)) != NULL;) {
         if (partition_is_restored(d->shard.partition)) continue;

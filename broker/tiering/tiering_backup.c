@@ -72,6 +72,7 @@ static struct backup_progress known_progress(const struct tiered_partition *tp,
     p.partitions = 1;
     p.offsets = end_offset - facts->log_start_offset;
     p.waiting_offsets = facts->high_watermark > end_offset ? facts->high_watermark - end_offset : 0;
+    p.offloaded = status.local_start_offset > facts->log_start_offset;
     p.size_bytes = tp->manifest.chain.size_bytes;
     p.age_ms = janitor_unmarked_ms(tp->janitor);
     if (status.upload_lag_ms > (int64_t)p.age_ms) p.age_ms = (uint64_t)status.upload_lag_ms;

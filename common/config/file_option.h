@@ -20,6 +20,12 @@ enum file_option {
     FILE_OPTIONS,
 };
 
+/* Holds the default of remote.storage.enable, which ranks below the cluster's setting. It becomes "true"
+ * once all nodes have a bucket, unless an upgrade to feature level 8 has found topics and set it to
+ * "false". A restore takes it from the backup. */
+#define FILE_TIERING_ROW "_files.tiering"
+#define TOPIC_TIERING "remote.storage.enable"
+
 const char *file_option_name(enum file_option which);
 /* The name under which the value in force is stored. No client can set a setting of that name. */
 const char *file_option_row(enum file_option which);

@@ -33,6 +33,7 @@ void backup_progress_add(struct backup_progress *sum, const struct backup_progre
     sum->faults += part->faults;
     sum->offsets += part->offsets;
     sum->waiting_offsets += part->waiting_offsets;
+    sum->offloaded += part->offloaded;
     sum->groups += part->groups;
     sum->size_bytes += part->size_bytes;
     sum->read_bytes += part->read_bytes;

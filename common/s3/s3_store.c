@@ -31,7 +31,6 @@ enum {
     SLOWEST_RATE_BYTES = KIB(64),
     ERROR_BYTES_MAX = KIB(64),
     LISTING_BYTES_MAX = MIB(8),
-    EMPTY_PAGES_MAX = 100,
     TRANSFER_BUFFER_BYTES = KIB(256),
 };
 
@@ -251,27 +250,50 @@ static void drop_start_key(const struct object_attempt *a, struct s3_listing *pa
     page->objects_n--;
 }
 
-/* A versioned bucket returns empty pages while it skips deleted keys. */
+static enum bucket_outcome list_page(struct transfer *t, const char *token, struct s3_listing *page)
+{
+    enum bucket_outcome outcome = exchange(t, token);
+    if (outcome != BUCKET_OK) return outcome;
+    if (!s3_xml_parse_listing(slice_of(t->received.at, t->received.n), &t->attempt->arena, page)) {
+        snprintf(t->failure, sizeof t->failure, "the response is not an S3 listing");
+        return BUCKET_UNAVAILABLE;
+    }
+    drop_start_key(t->attempt, page);
+    return BUCKET_OK;
+}
+
+/* A versioned bucket returns any number of empty pages while it skips deleted keys. The listing goes
+ * on while the token changes. A cycle of tokens meets the one that was noted at a power of two. */
 static enum bucket_outcome list(struct transfer *t)
 {
     struct object_attempt *a = t->attempt;
     struct s3_listing page = { 0 };
-    for (int i = 0; i < EMPTY_PAGES_MAX && (i == 0 || page.continuation_token != NULL); i++) {
-        enum bucket_outcome outcome = exchange(t, page.continuation_token);
-        if (outcome != BUCKET_OK) return outcome;
-        if (!s3_xml_parse_listing(slice_of(t->received.at, t->received.n), &a->arena, &page)) {
-            snprintf(t->failure, sizeof t->failure, "the response is not an S3 listing");
-            return BUCKET_UNAVAILABLE;
+    char *token = NULL, *noted = NULL;
+    enum bucket_outcome outcome;
+    for (uint64_t i = 1; (outcome = list_page(t, token, &page)) == BUCKET_OK; i++) {
+        if (page.objects_n > 0 || !page.is_truncated) break;
+        const char *next = page.continuation_token;
+        if (next == NULL || (noted != NULL && strcmp(next, noted) == 0)) {
+            snprintf(t->failure, sizeof t->failure, "the store's listing has only empty pages");
+            outcome = BUCKET_UNAVAILABLE;
+            break;
         }
-        drop_start_key(a, &page);
-        if (page.objects_n == 0 && page.is_truncated) continue;
-        a->objects = page.objects;
-        a->objects_n = page.objects_n;
-        a->has_more = page.is_truncated;
-        return BUCKET_OK;
+        if (token != noted) free(token);
+        token = strdup(next);
+        ASSERT(token != NULL);
+        if ((i & (i - 1)) == 0) {
+            free(noted);
+            noted = token;
+        }
+        arena_close(&a->arena);
     }
-    snprintf(t->failure, sizeof t->failure, "the store's listing has only empty pages");
-    return BUCKET_UNAVAILABLE;
+    if (token != noted) free(token);
+    free(noted);
+    if (outcome != BUCKET_OK) return outcome;
+    a->objects = page.objects;
+    a->objects_n = page.objects_n;
+    a->has_more = page.is_truncated;
+    return BUCKET_OK;
 }
 
 /* A store without KMS may accept the headers, and keep the object unencrypted. */

@@ -306,6 +306,8 @@ void admission_on_check(void *owner, struct request *hello, struct hello_testimo
     struct outdated_node *node =
         outdated_nodes_note(&c->outdated, &theirs, hello->caller, env_now_ms(c->env));
     if (node == NULL) return;
+    node->is_clone |= node->heard_ms - node->first_heard_ms >= OUTDATED_NODE_CLONE_MS &&
+                      outdated_has_original(c, theirs.process);
     node->port = q->port;
     node->ran_until_ms = q->ran_until_ms;
     if (node->decision == HELLO_DECISION_ACCEPT &&

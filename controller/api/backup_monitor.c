@@ -123,7 +123,10 @@ static void on_surveyed(struct remote_survey *s)
         backup_monitor_conclude(m, &(struct backup_job){ .kind = BACKUP_JOB_KIND_NONE }, s);
     forget_health(m);
     if (h != NULL) {
-        h->topics.n = 0;
+        uint32_t n = 0;
+        for (uint32_t i = 0; i < h->topics.n; i++)
+            if (h->topics.at[i].progress.offloaded > 0) h->topics.at[n++] = h->topics.at[i];
+        h->topics.n = n;
         m->health = copy_of(h, &m->health_arena);
     }
     arena_close(&m->survey_arena);

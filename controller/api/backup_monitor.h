@@ -23,7 +23,8 @@ bool backup_monitor_prepare(struct backup_monitor *m, struct backup_job *job,
 struct backup_health *backup_monitor_conclude(struct backup_monitor *m,
                                               const struct backup_job *job,
                                               const struct remote_survey *s);
-/* Of the latest periodic survey, without its topics; NULL if there is none. */
+/* Of the latest periodic survey, with only the topics that have offloaded partitions; NULL if there is
+ * none. */
 const struct backup_health *backup_monitor_health(const struct backup_monitor *m);
 
 #endif

@@ -28,7 +28,8 @@ bool outdated_has_original(struct controller *c, struct process_id node)
 static bool is_outdated(struct controller *c, int32_t broker)
 {
     struct process_id node = { broker, PROCESS_BROKER };
-    return outdated_nodes_find(&c->outdated, node, NULL) != NULL && !outdated_has_original(c, node);
+    const struct outdated_node *copy = outdated_nodes_find(&c->outdated, node, NULL);
+    return copy != NULL && !copy->is_clone && !outdated_has_original(c, node);
 }
 
 struct subject {
@@ -187,7 +188,7 @@ static bool describe(struct controller *c, struct arena *arena, const struct out
     out->role = (enum node_role)node->process.role;
     out->node_id = node->process.node_id;
     out->address = slice_of_text(address);
-    out->is_clone = outdated_has_original(c, node->process) ||
+    out->is_clone = node->is_clone || outdated_has_original(c, node->process) ||
                     outdated_nodes_find(&c->outdated, node->process, NULL) != node;
     if (out->is_clone || node->process.role != PROCESS_BROKER) return true;
     const struct outdated_node *newer = outdated_dependents(c, out->node_id, all);

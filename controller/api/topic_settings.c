@@ -40,6 +40,8 @@ struct admin_outcome topic_settings_load(struct topic_settings *s, struct admin_
         const struct config_row *row = &cluster_rows.at[i];
         const struct topic_option *option = topic_option_of_broker(slice_of_text(row->name));
         if (option != NULL) *slot_of(s, SETTING_SOURCE_CLUSTER, option) = row->value;
+        if (strcmp(row->name, FILE_TIERING_ROW) == 0)
+            s->tiers_by_default = strcmp(row->value, "true") == 0;
         option = file_option_topic_option_of_row(row->name);
         if (option != NULL && strcmp(row->value, option->preset) != 0)
             s->files[index_of(option)] = row->value;
@@ -63,7 +65,9 @@ const char *topic_settings_value(const struct topic_settings *s, const struct to
         return s->topic[i];
     }
     *source = s->cluster[i] != NULL ? SETTING_SOURCE_CLUSTER : SETTING_SOURCE_DEFAULT;
-    return s->cluster[i] != NULL ? s->cluster[i] : option->preset;
+    if (s->cluster[i] != NULL) return s->cluster[i];
+    return s->tiers_by_default && strcmp(option->name, TOPIC_TIERING) == 0 ? "true"
+                                                                           : option->preset;
 }
 
 const char *topic_settings_effective(const struct topic_settings *s,
@@ -90,6 +94,7 @@ bool topic_settings_is_listed(const struct topic_settings *s, const struct topic
 struct topic_config topic_settings_config(const struct topic_settings *s)
 {
     struct topic_config config = topic_config_default();
+    config.is_tiered = s->tiers_by_default;
     for (size_t i = 0; i < topic_options_count(); i++) {
         const char *value = s->topic[i] != NULL ? s->topic[i] : s->cluster[i];
         if (value != NULL)

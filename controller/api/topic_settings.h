@@ -26,6 +26,7 @@ struct topic_settings {
     const char **topic, **cluster;
     const char **files; /* likewise: the retention in force by the brokers' files; only reported */
     bool is_stored;     /* the topic exists */
+    bool tiers_by_default;     /* FILE_TIERING_ROW */
     struct config_rows stored; /* its settings before this request */
 };
 

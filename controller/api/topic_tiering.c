@@ -3,8 +3,10 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "common/config/file_option.h"
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
+#include "controller/api/backup_monitor.h"
 #include "controller/api/remote_agreement.h"
 
 static bool sets_itself(const struct topic_settings *s, const char *name)
@@ -12,6 +14,14 @@ static bool sets_itself(const struct topic_settings *s, const char *name)
     enum setting_source source;
     topic_settings_value(s, topic_option_find(slice_of_text(name)), &source);
     return source == SETTING_SOURCE_TOPIC;
+}
+
+/* Whether the topic or the cluster sets remote.storage.enable. */
+static bool states_tiering(const struct topic_settings *s)
+{
+    enum setting_source source;
+    topic_settings_value(s, topic_option_find(slice_of_text(TOPIC_TIERING)), &source);
+    return source != SETTING_SOURCE_DEFAULT;
 }
 
 static struct admin_outcome check_local_limit(struct admin_call *c, const char *unit, int64_t local,
@@ -39,9 +49,23 @@ static struct admin_outcome check_local_limits(struct admin_call *c, const struc
         "retention. Set local.retention.ms and local.retention.bytes to -2.");
 }
 
-static struct admin_outcome check_change(struct admin_call *c, const struct topic_config *before,
+/* Whether the brokers have reported records that are only in the bucket. If they move some there just
+ * now, those stay readable, and compaction pauses. */
+static bool has_offloaded(const struct controller *c, struct slice name)
+{
+    const struct backup_health *h = backup_monitor_health(c->backups);
+    for (uint32_t i = 0; h != NULL && i < h->topics.n; i++)
+        if (slice_equal(h->topics.at[i].name, name)) return true;
+    return false;
+}
+
+/* A program that has never asked for tiering must not be refused a change because of it. */
+static struct admin_outcome check_change(struct admin_call *c, struct slice name, bool was_stated,
+                                         const struct topic_config *before,
                                          const struct topic_config *after)
 {
+    bool has_local_limit = before->local_retention_ms >= 0 || before->local_retention_bytes >= 0;
+    if (!was_stated && !has_local_limit && !has_offloaded(c->controller, name)) return admin_fine();
     if (before->is_tiered && !after->is_tiered && !after->deletes_on_disable)
         return admin_fail(c, KAFKA_INVALID_CONFIG,
                           "Turning remote.storage.enable off deletes the records that are only in "
@@ -81,14 +105,14 @@ static void use_topic_rows(struct topic_settings *s, const struct config_rows *r
 
 /* `stored` has the topic's settings and the defaults in force, and `changed` the new defaults. */
 static struct admin_outcome check_inheritor(const struct topic_settings *stored,
-                                            const struct topic_settings *changed)
+                                            const struct topic_settings *changed, struct slice name)
 {
     struct admin_call *c = stored->call;
     struct topic_settings next = *stored;
     next.cluster = changed->cluster;
     struct topic_config before = topic_settings_config(stored);
     struct topic_config after = topic_settings_config(&next);
-    struct admin_outcome o = check_change(c, &before, &after);
+    struct admin_outcome o = check_change(c, name, states_tiering(stored), &before, &after);
     if (o.code != 0 || !after.is_tiered) return o;
     /* Limits that already contradict each other do not block a change of the defaults. */
     if (before.is_tiered && check_local_limits(c, &before).code != 0) return admin_fine();
@@ -116,7 +140,7 @@ static struct admin_outcome check_inheritors(const struct topic_settings *change
         }
         use_topic_rows(&stored, &rows, changed);
         if (is_never_tiered(&stored, slice_of_text(t->name))) continue;
-        o = check_inheritor(&stored, changed);
+        o = check_inheritor(&stored, changed, slice_of_text(t->name));
         if (o.code != 0)
             o = admin_fail(c, o.code, "Topic '%s' inherits this default. %.*s", t->name,
                            (int)o.text.n, (const char *)o.text.at);
@@ -160,16 +184,20 @@ struct admin_outcome topic_tiering_check(const struct topic_settings *s,
             s->call, KAFKA_INVALID_CONFIG,
             "remote.storage.enable cannot be set for internal and staging topics. A staging topic is backed up if its target is tiered.");
     }
-    struct admin_outcome o = admin_fine();
+    struct topic_settings stored;
+    struct admin_outcome o = topic_settings_load(&stored, s->call, &s->stored);
+    if (o.code != 0) return o;
+    bool was_stated = states_tiering(&stored);
     if (before != NULL && is_topic) {
-        o = check_change(s->call, before, &after);
+        o = check_change(s->call, name, was_stated, before, &after);
         if (o.code == 0) o = check_consent(s, before, &after);
     } else if (before != NULL && differ_for_tiering(before, &after)) {
         o = check_inheritors(s);
     }
     if (o.code != 0 || !after.is_tiered) return o;
     struct err err;
-    if ((before == NULL || !before->is_tiered) && !remote_buckets_agree(s->call->controller, &err))
+    if ((before == NULL || !before->is_tiered || !was_stated) && states_tiering(s) &&
+        !remote_buckets_agree(s->call->controller, &err))
         return admin_fail(s->call, KAFKA_INVALID_CONFIG, "%s", err.text);
     return check_local_limits(s->call, &after);
 }

@@ -29,7 +29,8 @@ struct outdated_node *outdated_nodes_note(struct outdated_nodes *all, const stru
         o = &all->at[all->n++];
         *o = (struct outdated_node){ .process = node->process,
                                      .folder_id = node->folder_id,
-                                     .draw = node->draw };
+                                     .draw = node->draw,
+                                     .first_heard_ms = now_ms };
     }
     snprintf(o->ip, sizeof o->ip, "%.*s", (int)(strrchr(caller->address, ':') - caller->address),
              caller->address);

@@ -11,6 +11,8 @@ enum {
     /* Further nodes are listed when others have left. */
     OUTDATED_NODES_MAX = LIMIT_BROKERS + LIMIT_CONTROLLERS,
     OUTDATED_NODE_KEPT_MS = 8000,
+    /* For less than this, the link of a node that was replaced by its copy can seem to be up. */
+    OUTDATED_NODE_CLONE_MS = 20000,
 };
 
 struct outdated_node {
@@ -22,7 +24,8 @@ struct outdated_node {
     uint16_t port;                   /* of its control listener */
     char disputed_by[LIMIT_ADDRESS]; /* only for a node that is still a member */
     int64_t ran_until_ms;            /* wall clock when the copy was made; 0: unknown */
-    uint64_t heard_ms;
+    uint64_t first_heard_ms, heard_ms;
+    bool is_clone;    /* it has run beside its original, which may have stopped since */
     uint8_t decision; /* enum hello_decision, while the operator's command waits */
 };
 

@@ -38,6 +38,17 @@ struct schema_registry_request mirror_subjects_request(void)
                                              slice_of_text("") };
 }
 
+/* Any topic may use a subject that is named after a record type, and a type's name cannot be told from
+ * a topic's. */
+static bool may_be_needed(const struct mirror_selection *s, struct slice subject)
+{
+    struct slice topic = subject_topic(subject);
+    struct slice suffix = slice_of(subject.at + topic.n, subject.n - topic.n);
+    return mirror_selects_topic(s, topic) ||
+           (!slice_equal_text(suffix, "-key") && !slice_equal_text(suffix, "-value") &&
+            !mirror_excludes_topic(s, topic));
+}
+
 bool mirror_subjects_find(const struct mirror_selection *s,
                           const struct schema_registry_response *a, struct err *found)
 {
@@ -46,7 +57,7 @@ bool mirror_subjects_find(const struct mirror_selection *s,
     for (size_t i = 0; i < json_array_size(subjects) && !is_found; i++) {
         struct slice subject = slice_of_text(json_string_value(json_array_get(subjects, i)));
         char text[TRACE_ESCAPED_SIZE];
-        is_found = subject.n > 0 && mirror_selects_topic(s, subject_topic(subject));
+        is_found = subject.n > 0 && may_be_needed(s, subject);
         if (is_found) err_set(found, "the subject %s", trace_escape(subject, text));
     }
     json_decref(subjects);

@@ -19,7 +19,8 @@ struct api_versions_request mirror_features_request(void);
 bool mirror_features_have_registry(const struct api_versions_response *a);
 
 struct schema_registry_request mirror_subjects_request(void);
-/* Whether the response to that request has a subject of a selected topic. `found` then names it. */
+/* Whether the response to that request has a subject that a selected topic may use. `found` then
+ * names it. */
 bool mirror_subjects_find(const struct mirror_selection *s,
                           const struct schema_registry_response *a, struct err *found);
 

@@ -147,6 +147,12 @@ void staging_check_step(struct staging_check *c)
 
 /* ---- verdicts ---- */
 
+bool staging_check_is_needed(const struct mirror_watch *w, const struct kafka_topic *source)
+{
+    const char *target = is_uncopied(w, source) ? target_of(w, source) : NULL;
+    return target != NULL && mirror_selects_topic(&w->row.stored.selection, slice_of_text(target));
+}
+
 bool staging_check_list(const struct mirror_watch *w, const struct kafka_topic *source,
                         struct mirror_inventory *inv)
 {

@@ -11,6 +11,8 @@
 struct staging_check *staging_check_new(struct mirror_watch *w);
 void staging_check_free(struct staging_check *c);
 void staging_check_step(struct staging_check *c);
+/* Whether it is a staging topic without a copy, whose target is known and selected. */
+bool staging_check_is_needed(const struct mirror_watch *w, const struct kafka_topic *source);
 /* For a topic that is not selected. Adds an item if its messages may belong to a selected topic. */
 bool staging_check_list(const struct mirror_watch *w, const struct kafka_topic *source,
                         struct mirror_inventory *inv);

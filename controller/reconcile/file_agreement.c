@@ -8,6 +8,7 @@
 #include "controller/reconcile/broker_file.h"
 #include "controller/reconcile/reconciler_private.h"
 #include "controller/state/restore_state.h"
+#include "controller/state/topic_defaults.h"
 
 enum { RETRY_MS = 1000 };
 
@@ -81,11 +82,21 @@ static void on_stored(struct command_op *op, enum status result)
     reconciler_poke(r);
 }
 
+/* An empty cluster does not wait for its brokers, so its first topic is tiered from the start. */
+static bool begins_tiering(struct reconciler *r, struct store *store)
+{
+    if (r->opts.node->bucket == NULL || store_feature_level(store) < FEATURE_LEVEL_8 ||
+        tiering_default_of(store) != TIERING_DEFAULT_UNDECIDED)
+        return false;
+    return restore_topics_in_the_way(store) == 0 ||
+           (reconciler_awaited_brokers(r) == 0 && r->opts.has_common_bucket(r->opts.owner));
+}
+
 static void propose_changes(struct reconciler *r, struct store *store, struct arena *arena)
 {
     struct config_rows settings;
-    struct config_entry changes[FILE_OPTIONS];
-    const char *names[FILE_OPTIONS];
+    struct config_entry changes[FILE_OPTIONS + 1];
+    const char *names[FILE_OPTIONS + 1];
     uint32_t n = 0;
     if (query_cluster_configs(store, arena, &settings) != STATUS_OK) return;
     for (enum file_option i = 0; i < FILE_OPTIONS; i++) {
@@ -99,6 +110,11 @@ static void propose_changes(struct reconciler *r, struct store *store, struct ar
             .name = slice_of_text(file_option_row(i)),
             .value = slice_of_text(arena_printf(arena, "%" PRId64, *chosen)),
         };
+    }
+    if (begins_tiering(r, store)) {
+        names[n] = "log." TOPIC_TIERING;
+        changes[n++] = (struct config_entry){ .name = slice_of_text(FILE_TIERING_ROW),
+                                              .value = slice_of_text("true") };
     }
     if (n == 0 || restore_state_of(store).restore_id != 0) return;
     for (uint32_t i = 0; i < n; i++)

@@ -8,6 +8,8 @@
  *
  * One broker of three or more therefore neither endangers data nor fills the others' disks.
  *
+ * It also makes tiering the default once the files name a bucket (FILE_TIERING_ROW).
+ *
  * Part of struct reconciler, and used only by the leader on the event loop. */
 #ifndef FLOTILLA_CONTROLLER_RECONCILE_FILE_AGREEMENT_H
 #define FLOTILLA_CONTROLLER_RECONCILE_FILE_AGREEMENT_H

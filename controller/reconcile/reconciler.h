@@ -27,6 +27,8 @@ struct reconciler_opts {
     uint64_t session_timeout_ms;
     /* A comparison was made: who waits for something may look. */
     void (*on_compared)(void *owner);
+    /* Whether this controller and all connected brokers have the same bucket. */
+    bool (*has_common_bucket)(void *owner);
     void *owner;
 };
 

@@ -100,6 +100,8 @@ static void sum_topics(const struct backup_reports *reports, struct arena *arena
         return;
     }
     h->untiered_topics = newest->untiered_topics;
+    h->unstated_topics = newest->unstated_topics;
+    h->unstated_topic = newest->unstated_topic;
     h->topics.at = arena_array(arena, newest->topics.n, sizeof *h->topics.at);
     for (uint32_t i = 0; i < newest->topics.n; i++) {
         const struct backup_topic topic = sum_topic(reports, newest->topics.at[i], arena);

@@ -5,6 +5,7 @@
  * A failure in step 1 or 3 ends the reading. One topic needs only step 3. */
 #include "controller/restore/restore_source.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
@@ -17,6 +18,7 @@
 #include "common/remote/offsets_backup_file.h"
 #include "common/storage/durable.h"
 #include "controller/plan/placement.h"
+#include "controller/reconcile/file_agreement.h"
 #include "controller/state/backup_task.h"
 #include "controller/state/group_configs.h"
 #include "controller/state/query_mirrors.h"
@@ -24,6 +26,7 @@
 #include "controller/state/restore_state.h"
 #include "controller/state/schemas.h"
 #include "controller/state/stored_mode.h"
+#include "controller/state/topic_defaults.h"
 #include "proto/config_entries.h"
 #include "proto/gen/access_tables.h"
 
@@ -353,18 +356,48 @@ static struct config_entry_array entries_of(struct restore_source *s,
                                             const struct config_rows *rows)
 {
     struct config_entry_array entries;
-    bool fits = config_entry_array_init(&entries, &s->arena, (uint32_t)rows->n);
+    bool fits = config_entry_array_init(&entries, &s->arena, (uint32_t)rows->n + 1);
     ASSERT(fits);
     entries.n = 0;
     for (size_t i = 0; i < rows->n; i++) {
         /* The backup's mode could open the new cluster, or lock out its administrator. */
         if (stored_mode_owns_row(rows->at[i].name)) continue;
-        /* A restored cluster has its own brokers, whose files decide. */
+        /* A restored cluster has its own brokers. See read_defaults. */
         if (file_option_is_row(rows->at[i].name)) continue;
         entries.at[entries.n].name = slice_of_text(rows->at[i].name);
         entries.at[entries.n++].value = slice_of_text(rows->at[i].value);
     }
     return entries;
+}
+
+static void add_cluster_config(struct restore_source *s, const char *name, const char *value)
+{
+    s->cluster_configs.at[s->cluster_configs.n++] =
+        (struct config_entry){ .name = slice_of_text(name), .value = slice_of_text(value) };
+}
+
+/* Where the files of `store` have kept records for longer than this cluster's would, their value
+ * becomes a setting of the cluster. A backup that 0.7.0 has written does not have those values. */
+static void read_defaults(struct restore_source *s, struct store *store)
+{
+    struct config_rows theirs, ours = { 0 };
+    bool fits = query_cluster_configs(store, &s->arena, &theirs) == STATUS_OK &&
+                (s->opts.store == NULL ||
+                 query_cluster_configs(s->opts.store, &s->arena, &ours) == STATUS_OK);
+    ASSERT(fits);
+    s->cluster_configs = entries_of(s, &theirs);
+    s->tiers_by_default = tiering_default_of(store) == TIERING_DEFAULT_ON;
+    for (enum file_option i = FILE_RETENTION_MS; i <= FILE_RETENTION_BYTES; i++) {
+        int64_t original, local;
+        if (!file_agreement_stored(&theirs, i, &original) ||
+            !slice_is_null(config_entries_value(&s->cluster_configs, file_option_name(i))))
+            continue;
+        if (!file_agreement_stored(&ours, i, &local) || file_option_is_safer(i, original, local))
+            add_cluster_config(s, file_option_name(i),
+                               arena_printf(&s->arena, "%" PRId64, original));
+    }
+    if (s->opts.store != NULL && store_feature_level(s->opts.store) >= FEATURE_LEVEL_8)
+        add_cluster_config(s, FILE_TIERING_ROW, s->tiers_by_default ? "true" : "false");
 }
 
 static void apply_configs(struct topic_config *config, const struct config_entry_array *entries)
@@ -381,6 +414,7 @@ static void summarize(struct restore_source *s, struct source_topic *t)
 {
     struct topic_config config = topic_config_default();
     config.retention_ms = INT64_MIN; /* the default is in the brokers' configuration files */
+    config.is_tiered = s->tiers_by_default;
     apply_configs(&config, &s->cluster_configs);
     apply_configs(&config, &t->configs);
     bool has_default_retention =
@@ -435,14 +469,12 @@ static bool read_topics(struct restore_source *s, struct store *store)
 
 static void read_tables(struct restore_source *s, struct store *store)
 {
-    struct config_rows configs;
     struct mirror_rows mirrors;
-    bool fits = query_cluster_configs(store, &s->arena, &configs) == STATUS_OK;
-    s->cluster_configs = entries_of(s, &configs);
+    read_defaults(s, store);
     s->topic_restores = restore_plan_of(store, &s->arena).topics;
-    fits = fits && read_topics(s, store) &&
-           group_configs_all(store, &s->arena, &s->group_configs) == STATUS_OK &&
-           query_mirrors(store, &s->arena, &mirrors) == STATUS_OK;
+    bool fits = read_topics(s, store) &&
+                group_configs_all(store, &s->arena, &s->group_configs) == STATUS_OK &&
+                query_mirrors(store, &s->arena, &mirrors) == STATUS_OK;
     ASSERT(fits);
     struct remote_purge_row purge;
     for (bool is_found = query_next_remote_purge(store, NULL, &purge); is_found;
@@ -620,11 +652,8 @@ struct restore_source *restore_source_of_topic(const struct restore_source_opts 
                                                struct int32_array partitions)
 {
     struct restore_source *s = source_new(opts);
-    struct config_rows defaults;
     char id[UUID_TEXT_SIZE];
-    enum status status = query_cluster_configs(store, &s->arena, &defaults);
-    ASSERT(status == STATUS_OK);
-    s->cluster_configs = entries_of(s, &defaults);
+    read_defaults(s, store);
     s->partitions.at = arena_array(&s->arena, partitions.n, sizeof *partitions.at);
     for (; s->partitions.n < partitions.n; s->partitions.n++)
         s->partitions.at[s->partitions.n] = partitions.at[s->partitions.n];

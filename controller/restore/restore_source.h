@@ -68,6 +68,7 @@ struct restore_source {
     int64_t chosen_backup_ms; /* 0: the newest */
     /* private */
     int32_t feature_level; /* of the backup */
+    bool tiers_by_default;
     int32_t offsets_partition;
     int64_t forgotten_ms; /* offsets that were deleted up to then may be absent */
     struct topic_restore_plan_array topic_restores; /* of the backup */

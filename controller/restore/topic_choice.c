@@ -1,5 +1,6 @@
 #include "controller/restore/topic_choice.h"
 
+#include "common/config/file_option.h"
 #include "common/config/internal_topic.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/topic.h"
@@ -8,8 +9,6 @@
 #include "controller/state/query_mirrors.h"
 #include "controller/state/remote_purges.h"
 #include "proto/config_entries.h"
-
-#define TIERED_SETTING "remote.storage.enable"
 
 enum { NAMESAKES_MAX = 8 };
 
@@ -116,9 +115,11 @@ static enum status choose_copy(const struct choosing *c, struct slice target)
         d = guess_definition(c);
     else if (c->asked->partition >= d.partitions)
         return refuse(c, STATUS_NOT_FOUND, "the topic has no such partition");
-    set_config(c->arena, &d.configs, TIERED_SETTING, "true");
-    if (!slice_equal(target, c->asked->name)) rename_queue_group(c->arena, &d.configs, target);
-    hold_queue(c->arena, &d.configs);
+    set_config(c->arena, &d.configs, TOPIC_TIERING, "true");
+    bool is_renamed = !slice_equal(target, c->asked->name);
+    c->out->restores_progress = !is_renamed && store_feature_level(c->store) >= FEATURE_LEVEL_8;
+    if (is_renamed) rename_queue_group(c->arena, &d.configs, target);
+    if (!c->out->restores_progress) hold_queue(c->arena, &d.configs);
     c->out->kind = TOPIC_CHOICE_COPY;
     c->out->topic = (struct source_topic){ .row = { .topic_id = source_id,
                                                     .name = arena_text(c->arena, target),

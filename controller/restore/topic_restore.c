@@ -1,5 +1,6 @@
 #include "controller/restore/topic_restore.h"
 
+#include "common/config/internal_topic.h"
 #include "common/raft/host.h"
 #include "common/remote/bucket_node.h"
 #include "controller/restore/topic_choice.h"
@@ -19,6 +20,38 @@ void topic_restore_stop(struct topic_restore *r)
 
 /* ---- steps 3 and 4 ---- */
 
+/* A coordinator withdraws its mark when it learns of the restore, so an older report does not count. */
+static bool has_loaded_offsets(const struct cluster_restore_opts *o,
+                               const struct wanted_partition *p, uint64_t version)
+{
+    for (const struct wanted_replica *x = p->replicas; x < p->replicas + p->n; x++) {
+        struct replica_report report;
+        struct session_facts broker;
+        if (sessions_report(o->sessions, x->broker, p->raft_group, x->replica_id, &report) &&
+            report.is_restored && sessions_find(o->sessions, x->broker, &broker) &&
+            broker.image_version >= version)
+            return true;
+    }
+    return false;
+}
+
+static bool has_progress(const struct cluster_restore_opts *o, const struct topic_row *restored,
+                         struct arena *arena, struct err *detail)
+{
+    struct topic_row offsets;
+    if (query_topic_by_name(restore_store(o), arena, slice_of_text(CONSUMER_OFFSETS_TOPIC),
+                            &offsets) != STATUS_OK)
+        return true;
+    const struct wanted_partition *all =
+        reconciler_topic_partitions(o->reconciler, offsets.topic_id);
+    for (int32_t i = 0; i < offsets.partitions; i++) {
+        if (all != NULL && has_loaded_offsets(o, &all[i], restored->version)) continue;
+        err_set(detail, "restoring the groups' offsets: waiting for %s-%d", offsets.name, (int)i);
+        return false;
+    }
+    return true;
+}
+
 /* Sets `detail` unless the restore is complete or canceled. */
 static bool is_over(const struct topic_restore *r, const struct topic_restore_plan *plan,
                     struct arena *arena, struct err *detail)
@@ -37,7 +70,8 @@ static bool is_over(const struct topic_restore *r, const struct topic_restore_pl
         restore_progress_add(&progress, r->opts, &all[partition]);
     }
     if (progress.waiting != NULL) restore_progress_describe(&progress, r->opts, "records", detail);
-    return progress.waiting == NULL;
+    return progress.waiting == NULL &&
+           (plan->progress_since_ms == 0 || has_progress(r->opts, &row, arena, detail));
 }
 
 static void on_ended(struct command_op *op, enum status result)
@@ -131,6 +165,10 @@ static void set_command(const struct topic_restore *r, const struct topic_choice
     }
     env_random(r->opts->env, random, sizeof random);
     plan.topic_id = uuid_from_random(random);
+    /* A new leader of the controllers begins the grace period again. */
+    if (choice->restores_progress)
+        plan.progress_since_ms =
+            env_wall_ms(r->opts->env) - (2 * r->opts->config->remote.delete_after_ms);
     call->command = (struct metadata_command){
         .kind = METADATA_COMMAND_RESTORE_TOPIC,
         .restore_topic = { .plan = plan,

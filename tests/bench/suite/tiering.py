@@ -145,7 +145,8 @@ class Tiered(Tiering):
 
     def write_plain(self) -> Figures:
         """Its retention deletes as much from the disks as the tiered topic's local retention does."""
-        self.system.create_topic("plain", 1, {"retention.bytes": self.local_bytes, "segment.bytes": self.segment_bytes})
+        self.system.create_topic("plain", 1, {"retention.bytes": self.local_bytes, "segment.bytes": self.segment_bytes,
+                                              "remote.storage.enable": "false"})
         cpu_before_s = self.system.cpu_s()
         figures = self.fill("plain", self.scaled(self.REMOTE_BYTES))
         self.system.wait_until_quiet()

@@ -84,6 +84,13 @@ def assert_old_jobs_are_kept_until_done(cluster):
     assert work(cluster, 2) == ["a", "b"]
 
 
+def test_ending_the_hold_of_a_restored_queue_warns_of_its_deletions(start_cluster):
+    cluster = start_cluster(settings=SETTINGS)
+    create_queue(cluster, "cleanup.policy=")
+    done = cluster.run("topic", "config", "jobs", "--set", "cleanup.policy=delete", "--dry-run")
+    assert "the records that all groups have finished" in done.stderr
+
+
 def test_on_a_low_disk_workers_can_join_and_an_abandoned_group_can_be_removed(start_cluster):
     cluster = start_cluster(settings=SETTINGS)
     leave_two_old_jobs(cluster)
@@ -196,7 +203,7 @@ def test_old_jobs_and_dead_letters_survive_a_restore(tmp_path):
 
 def test_a_staging_topic_reports_the_tiering_of_its_target(tmp_path):
     with FakeStore(tmp_path / "store") as store, BucketCluster(tmp_path / "cluster", store, settings=SMALL) as cluster:
-        cluster.flotilla("topic", "create", "jobs")
+        cluster.flotilla("topic", "create", "jobs", "--config", f"{TIERED}=false")
         cluster.flotilla("topic", "create", "later", "--deliver-to", "jobs", "--wait")
         admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
 

@@ -18,6 +18,7 @@ from test_backup import restore, run_controller
 from test_manual import Page, lose_disks
 
 TIERED = ("--config", "remote.storage.enable=true")
+UNTIERED = ("--config", "remote.storage.enable=false")
 RECORDS = "".join(f"{number}\n" for number in range(50))
 PASSWORD = "a long password"
 PATIENCE_S = 180
@@ -51,7 +52,7 @@ class SecureBucketCluster(BucketCluster, SecureCluster):
 
 
 def fill_secure_cluster(lost):
-    for topic, settings in (("orders", [*TIERED, "--config", "retention.ms=86400000"]), ("scratch", [])):
+    for topic, settings in (("orders", [*TIERED, "--config", "retention.ms=86400000"]), ("scratch", UNTIERED)):
         lost.flotilla("topic", "create", topic, *settings, "--wait")
         lost.flotilla("produce", topic, stdin=RECORDS)
     lost.flotilla("user", "create", "billing-service", stdin=f"{PASSWORD}\n")
@@ -323,7 +324,7 @@ def test_after_kills_and_the_loss_of_every_disk_each_partition_is_a_prefix_and_g
                           "--config", "local.retention.ms=1000")
             lost.flotilla("topic", "create", "balances", "--partitions", 1, *tiered,
                           "--config", "cleanup.policy=compact")
-            lost.flotilla("topic", "create", "scratch", "--wait")
+            lost.flotilla("topic", "create", "scratch", *UNTIERED, "--wait")
             lost.flotilla("produce", "scratch", stdin=RECORDS)
             lost.flotilla("user", "create", "billing-service", stdin=f"{PASSWORD}\n")
             lost.flotilla("acl", "add", "billing-service", "--producer", "--topic", "orders")

@@ -94,7 +94,7 @@ def test_purge_removes_more_than_a_page_of_an_unknown_topic_and_refuses_an_exist
     audit = cluster.folder.parent / "audit.log"
     eventually("the purge is audited", lambda: "purge topic_id=AAAAAAAAAAAAAAAAAAAAAQ" in audit.read_text())
 
-    cluster.flotilla("topic", "create", "plain", "--wait")
+    cluster.flotilla("topic", "create", "plain", "--config", "remote.storage.enable=false", "--wait")
     assert "1 partition of plain" in cluster.flotilla("remote", "purge", "plain")
     for words, expected in (([f"--topic-id={cluster.topic('plain')['topic_id']}"], "which exists"),
                             (["plain", "--partition", 1], "no such partition"),
@@ -110,7 +110,7 @@ def test_the_pages_can_be_followed(cluster):
     with Page("connect-bucket", cluster) as page:
         page.run("remote check")
     with Page("tiered-storage", cluster) as page:
-        page.run("remote.storage.enable=true")
+        page.run("local.retention.ms=1d")
         eventually("an upload", lambda: cluster.ask("remote", "status", "orders")["topics"][0]["objects"], 120)
         page.run("remote status", repeats=True)
         page.run("remote.log.copy.disable=true")

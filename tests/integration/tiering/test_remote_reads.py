@@ -38,7 +38,7 @@ class Twins:
     def __init__(self, cluster):
         self.cluster = cluster
         self.first_ms = int(time.time() * 1000) + 600_000  # later than the markers, so that a search finds records
-        cluster.flotilla("topic", "create", "plain", "--wait")
+        cluster.flotilla("topic", "create", "plain", "--config", "remote.storage.enable=false", "--wait")
         cluster.flotilla("topic", "create", "tiered", "--wait", "--config", "remote.storage.enable=true",
                          "--config", "segment.bytes=1MiB", "--config", "local.retention.bytes=1MiB")
         short, spanning = self.producer("short"), self.producer("spanning")

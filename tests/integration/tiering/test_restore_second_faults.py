@@ -62,7 +62,7 @@ def test_an_earlier_copy_does_not_count_for_a_command_that_asks_for_more(cluster
 def test_a_deletion_prints_the_command_that_restores_the_topic(cluster: BucketCluster) -> None:
     fill(cluster, "deleted")
     (words,) = re.findall(r"flotilla topic restore .*(--topic-id .*)", output(cluster, 0, "topic", "delete", "deleted"))
-    assert "no group has offsets" in output(cluster, 0, "topic", "restore", *shlex.split(words))
+    assert "no group has offsets" not in output(cluster, 0, "topic", "restore", *shlex.split(words))
     assert cluster.flotilla("consume", "deleted") == RECORDS
 
 
@@ -140,7 +140,7 @@ def test_a_lost_partition_is_not_restored_under_a_group_that_would_skip(tmp_path
 def test_an_older_backup_keeps_the_first_groups_and_reports_a_topic_that_was_tiered_later(tmp_path: Path) -> None:
     with FakeStore(tmp_path / "store") as store:
         with start(tmp_path / "lost", store) as lost:
-            lost.flotilla("topic", "create", "late", "--wait")
+            lost.flotilla("topic", "create", "late", "--config", "remote.storage.enable=false", "--wait")
             fill(lost, "orders", "--partitions", 1)
             older_ms = lost.ask("cluster", "restore", "--dry-run")["backups"][-1]["time_ms"]
             lost.flotilla("topic", "config", "late", "--set", "remote.storage.enable=true")

@@ -68,6 +68,20 @@ def test_check_names_the_request_that_the_store_gets_wrong(cluster, method, resp
     assert failed_check(cluster).count(expected) == 2
 
 
+def test_a_listing_goes_on_through_empty_pages_while_the_token_changes(cluster, monkeypatch):
+    list_keys = cluster.store._list
+
+    def list_after_empty_pages(query):
+        page = int(query.pop("continuation-token", "0"))
+        if page == 120 or query.get("start-after"):
+            return list_keys(query)
+        return 200, {}, (f"<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>{page + 1}"
+                         "</NextContinuationToken></ListBucketResult>").encode()
+
+    monkeypatch.setattr(cluster.store, "_list", list_after_empty_pages)
+    cluster.flotilla("remote", "check", "--timeout", "120s")
+
+
 def test_redirect_is_reported_and_not_followed(cluster, bystander):
     cluster.store.intercept = lambda method, key: (307, {"Location": f"{bystander.endpoint}/records/{key}"}, b"")
     assert "redirects are not followed" in failed_check(cluster)

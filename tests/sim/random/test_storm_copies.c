@@ -754,6 +754,12 @@ TEST(machine_that_returns_after_its_replacement_stays_out)
     flotilla_run(w.f, 2 * CHECK_MS);
     WANT(w.f, !flotilla_is_member(w.f, FLOTILLA_CLONE) && is_listed(&w, PROBLEM_NODE_CLONED));
     read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    /* The original is not to be replaced because it has stopped. */
+    flotilla_run(w.f, 40000);
+    flotilla_stop(w.f, BROKER(3));
+    flotilla_run(w.f, 2 * CHECK_MS);
+    WANT(w.f, is_listed(&w, PROBLEM_NODE_CLONED) && is_listed(&w, PROBLEM_BROKER_OFFLINE) &&
+                  !is_listed(&w, PROBLEM_BROKER_OUTDATED));
     world_free(&w);
 }
 

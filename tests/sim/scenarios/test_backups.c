@@ -529,6 +529,9 @@ TEST(no_job_ends_and_the_age_grows_while_a_partition_has_no_leader)
 TEST(the_age_covers_records_from_before_their_topic_was_tiered)
 {
     begin_world(1, 1, "remote.upload_every=1s");
+    assert_int_equal(sysadmin_set(here.admin, SYSADMIN_BROKER, "", "log.remote.storage.enable",
+                                  "false"),
+                     0);
     create(here.client, "old", 1, 1);
     const struct record record = { .timestamp_ms = tiered_wall_ms(&world) - 3600000,
                                    .value = slice_of_text("v") };

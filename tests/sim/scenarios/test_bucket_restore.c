@@ -697,14 +697,14 @@ TEST(the_preview_counts_what_the_period_of_a_queue_will_delete)
     end_world();
 }
 
-TEST(the_preview_counts_what_the_default_retention_of_new_brokers_will_delete)
+TEST(a_shorter_default_retention_of_new_brokers_deletes_nothing)
 {
     fill_small_cluster();
     assert_int_equal(ask(RESTORE_CLUSTER_ACTION_PREVIEW).preview->topics.at->expired_offsets, 0);
     lose_cluster(1);
     start_cluster(2, 1, 1, "log.retention.ms=1000");
     flotilla_run(here.f, 60000); /* its clock begins where the lost cluster's did */
-    assert_int_equal(ask(RESTORE_CLUSTER_ACTION_PREVIEW).preview->topics.at->expired_offsets, 30);
+    assert_int_equal(ask(RESTORE_CLUSTER_ACTION_PREVIEW).preview->topics.at->expired_offsets, 0);
     end_world();
 }
 

@@ -307,7 +307,7 @@ TEST(incremental_images_have_the_result_of_a_full_one)
 TEST(tiering_a_topic_reaches_the_replicas_of_its_staging_topic)
 {
     begin(1, 1, sim_bucket_new(1));
-    assert_int_equal(create("jobs", NULL, NULL), 0);
+    assert_int_equal(create("jobs", "remote.storage.enable", "false"), 0);
     assert_int_equal(create("later", STAGING_DELIVER_TO, "jobs"), 0);
     flotilla_run(cluster.f, 10 * SETTLE_MS);
     assert_int_equal(set(CONFIG_RESOURCE_TOPIC, "jobs", "remote.storage.enable", "true"), 0);

@@ -367,6 +367,9 @@ TEST(records_behind_a_gap_never_return_once_their_offsets_are_used_again)
 TEST(a_topic_that_returned_empty_does_not_get_its_earlier_records_in_the_next_restore)
 {
     restore_story_begin(1, 1, 1);
+    assert_int_equal(sysadmin_set(HERE->admin, SYSADMIN_BROKER, "", "log.remote.storage.enable",
+                                  "false"),
+                     0);
     create(HERE->client, "events", 1, 1);
     flotilla_run(HERE->f, UPLOAD_MS);
     int64_t untiered_ms = env_wall_ms(flotilla_broker(HERE->f, 1)->env);

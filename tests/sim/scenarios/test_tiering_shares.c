@@ -247,6 +247,9 @@ TEST(an_untiered_dead_letter_topic_is_a_problem_with_a_remedy)
 {
     struct scene *s = *state;
     struct sim_operator op = { .f = s->f, .admin = sysadmin_new(s->f, "operator") };
+    assert_int_equal(sysadmin_set(op.admin, SYSADMIN_BROKER, "", "log.remote.storage.enable",
+                                  "false"),
+                     0);
     assert_int_equal(operator_runs(&op, "topic create dlq.t --wait"), 0);
     assert_int_equal(operator_runs(&op, "group config g --dead-letters dlq.t"), 0);
     assert_true(operator_awaits(&op, PROBLEM_DEAD_LETTERS_UNTIERED));

@@ -27,6 +27,10 @@ static void start(struct sim_bucket *bucket, int32_t feature_level)
     flotilla_settle(t.f, 20000);
     t.k = kafka_new(t.f, "client", (const int[]){ 1, 0 });
     t.admin = sysadmin_new(t.f, "operator");
+    if (bucket != NULL)
+        assert_int_equal(sysadmin_set(t.admin, SYSADMIN_BROKER, "", "log.remote.storage.enable",
+                                      "false"),
+                         0);
     create(t.k, TIERED_TOPIC, 1, 1);
     assert_int_equal(tiered_set(&t, "local.retention.ms", "1"), 0);
 }

@@ -429,6 +429,9 @@ TEST(turning_tiering_off_deletes_the_remote_records_and_it_can_begin_again)
     flotilla_run(t->f, 500);
     int64_t end_offset = await_upload(t, tiered_produce(t, 0, 2));
     assert_int_equal(tiered_set(t, "remote.storage.enable", "false"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(sysadmin_set(t->admin, SYSADMIN_BROKER, "", "log.remote.storage.enable",
+                                  "false"),
+                     0);
     assert_int_equal(tiered_set(t, "remote.storage.enable", NULL), KAFKA_INVALID_CONFIG);
     assert_int_equal(tiered_set(t, "remote.log.delete.on.disable", "true"), 0);
     assert_int_equal(tiered_set(t, "remote.storage.enable", "false"), 0);
@@ -462,7 +465,7 @@ TEST(a_default_passes_the_checks_of_the_topics_that_inherit_it)
     assert_int_equal(set_default(t, enable, "true"), 0);
     assert_int_equal(tiered_set(t, "remote.storage.enable", NULL), 0);
     assert_int_equal(set_default(t, enable, "false"), KAFKA_INVALID_CONFIG);
-    assert_int_equal(set_default(t, enable, NULL), KAFKA_INVALID_CONFIG);
+    assert_int_equal(set_default(t, enable, NULL), 0); /* the bucket makes it the default */
     assert_int_equal(set_default(t, "log.cleanup.policy", "compact"), KAFKA_INVALID_CONFIG);
     assert_int_equal(tiered_set(t, "local.retention.bytes", "2000000"), 0);
     assert_int_equal(set_default(t, "log.retention.bytes", "1000000"), KAFKA_INVALID_CONFIG);

@@ -271,11 +271,13 @@ TEST(restored_copy_of_a_queue_keeps_the_jobs_of_an_idle_group)
     require("group reset busy jobs --share --to beginning --yes");
     require("group reset idle jobs --share --to beginning --yes");
     upload_objects("jobs", 1);
+    flotilla_run(HERE->f, 3 * UPLOAD_MS);
     require("topic delete jobs --yes --wait");
     require("topic restore jobs --yes");
-    require("group reset busy jobs --share --to beginning --yes");
     share_consumer_join(&worker);
     assert_int_equal(share_consumer_accept(&worker, 10), 10);
     flotilla_run(HERE->f, 3 * UPLOAD_MS);
     assert_int_equal(blocking_log_start(HERE->client, "jobs", 0), 0);
+    require("group reset idle jobs --share --to 4 --yes");
+    EVENTUALLY(blocking_log_start(HERE->client, "jobs", 0) == 4);
 }

@@ -207,7 +207,8 @@ static const char *uncounted_loss(const struct topic_config *before,
 {
     if (after->is_compacted && !before->is_compacted) return "all but the last record of each key";
     if (before->is_tiered && !after->is_tiered) return "the records that only the bucket has";
-    if (after->has_queue_retention && !before->has_queue_retention)
+    if (after->has_queue_retention && after->is_deleted &&
+        !(before->has_queue_retention && before->is_deleted))
         return "the records that all groups have finished";
     return NULL;
 }

@@ -1,0 +1,230 @@
+/* Every five seconds, and when the mirror's other comparisons have settled:
+ *
+ * 1. Take the selected groups whose copied settings name an omitted dead-letter topic.
+ * 2. Ask the source, one group at a time, whether it has state in a selected topic. An SQS queue's
+ *    group is known by its name, even before it has any.
+ * 3. On a standby, commit a selection that has the needed topics.
+ *
+ * A group about which the source does not respond leaves its dead-letter topic as it was found last. */
+#include "controller/mirror/needed_topics.h"
+
+#include "common/base/assert.h"
+#include "common/base/queue_names.h"
+#include "controller/mirror/staging_check.h"
+#include "controller/state/group_configs.h"
+#include "proto/config_entries.h"
+#include "proto/gen/api.h"
+#include "proto/gen/describe_share_group_offsets.h"
+#include "proto/kafka_error.h"
+#include "proto/mirror_selection.h"
+
+struct needed_topics {
+    struct mirror_watch *watch;
+    struct text_list dead_letters; /* as the last round has found them */
+    uint64_t started_ms;
+    bool is_running, is_proposing;
+    /* Of the running round. */
+    struct arena arena;
+    struct cluster_image_group_array groups;
+    uint32_t next_group;
+    struct slice candidate; /* the dead-letter topic of the group that is asked about */
+    struct text_list found;
+    struct describe_share_group_offsets_group asked;
+    struct describe_share_group_offsets_request request;
+    struct kafka_call call;
+    struct command_op op;
+};
+
+static void ask_next(struct needed_topics *c);
+
+struct needed_topics *needed_topics_new(struct mirror_watch *w)
+{
+    struct needed_topics *c = calloc(1, sizeof *c);
+    ASSERT(c != NULL);
+    c->watch = w;
+    arena_init(&c->arena, SIZE_MAX); /* LIMIT_CONFIGURED_GROUPS bounds it */
+    return c;
+}
+
+void needed_topics_free(struct needed_topics *c)
+{
+    if (c->is_proposing) command_forget(&c->op);
+    text_list_clear(&c->dead_letters);
+    text_list_clear(&c->found);
+    arena_close(&c->arena);
+    free(c);
+}
+
+static bool has_text(const struct text_list *list, struct slice text)
+{
+    for (size_t i = 0; i < list->texts.n; i++)
+        if (slice_equal_text(text, list->texts.at[i])) return true;
+    return false;
+}
+
+static bool is_omitted(const struct mirror_watch *w, struct slice topic)
+{
+    const struct mirror_selection *s = &w->row.stored.selection;
+    return !mirror_selects_topic(s, topic) && !mirror_excludes_topic(s, topic);
+}
+
+static bool is_needed(const struct mirror_watch *w, const struct kafka_topic *source)
+{
+    struct slice name = slice_of_text(source->name);
+    return source->error_code == 0 && is_omitted(w, name) &&
+           (has_text(&w->needed_topics->dead_letters, name) || staging_check_is_needed(w, source));
+}
+
+static bool may_extend(const struct stored_mirror *m)
+{
+    return m->is_standby && m->phase == MIRROR_PHASE_MIRRORING && !m->is_paused &&
+           m->selection.topics.n > 0 && m->selection.topics.n < MIRROR_PATTERNS_MAX;
+}
+
+/* ---- 3 ---- */
+
+static void on_extended(struct command_op *op, enum status result)
+{
+    struct needed_topics *c = CONTAINER_OF(op, struct needed_topics, op);
+    c->is_proposing = false;
+    mirroring_step_soon(c->watch->all);
+}
+
+static void extend_selection(struct needed_topics *c)
+{
+    struct mirror_watch *w = c->watch;
+    const struct stored_mirror *m = &w->row.stored;
+    const struct kafka_metadata *metadata = kafka_client_metadata(w->client);
+    struct mirror_selection selection = m->selection;
+    struct string_array *topics = &selection.topics;
+    topics->at = arena_array(&c->arena, MIRROR_PATTERNS_MAX, sizeof *topics->at);
+    memcpy(topics->at, m->selection.topics.at, topics->n * sizeof *topics->at);
+    for (size_t i = 0; i < metadata->topics.n && topics->n < MIRROR_PATTERNS_MAX; i++) {
+        if (!is_needed(w, metadata->topics.at[i])) continue;
+        TRACE_INFO(w->env->trace, "adding a needed topic to the selection mirror=%s topic=%s",
+                   w->name, metadata->topics.at[i]->name);
+        topics->at[topics->n++] = slice_of_text(metadata->topics.at[i]->name);
+    }
+    if (topics->n == m->selection.topics.n) return;
+    struct metadata_command command = { .kind = METADATA_COMMAND_UPDATE_MIRROR };
+    metadata_command_update_mirror_init(&command.update_mirror);
+    command.update_mirror.name = m->name;
+    command.update_mirror.since_version = m->since_version;
+    command.update_mirror.selection = &selection;
+    c->is_proposing = true;
+    c->op = (struct command_op){ .cb = on_extended };
+    mirror_watch_propose(w, &c->op, &command);
+}
+
+static void finish(struct needed_topics *c)
+{
+    text_list_clear(&c->dead_letters);
+    c->dead_letters = c->found;
+    c->found = (struct text_list){ 0 };
+    if (!c->watch->is_closing && may_extend(&c->watch->row.stored)) extend_selection(c);
+    arena_close(&c->arena);
+    c->is_running = false;
+}
+
+/* ---- 2 ---- */
+
+static void add_candidate(struct needed_topics *c)
+{
+    text_list_add(&c->found, "%.*s", (int)c->candidate.n, (const char *)c->candidate.at);
+}
+
+static void on_described(struct kafka_call *call, enum status result, void *response)
+{
+    struct needed_topics *c = CONTAINER_OF(call, struct needed_topics, call);
+    const struct describe_share_group_offsets_response *a = response;
+    mirroring_load(c->watch->all);
+    bool is_known =
+        result == STATUS_OK && a->groups.n == 1 &&
+        (a->groups.at->error_code == 0 || a->groups.at->error_code == KAFKA_GROUP_ID_NOT_FOUND);
+    bool is_used = !is_known && has_text(&c->dead_letters, c->candidate);
+    for (uint32_t i = 0; is_known && i < a->groups.at->topics.n; i++)
+        is_used |=
+            mirror_selects_topic(&c->watch->row.stored.selection, a->groups.at->topics.at[i].name);
+    if (is_used) add_candidate(c);
+    ask_next(c);
+}
+
+static void ask(struct needed_topics *c, struct slice group_id)
+{
+    c->asked =
+        (struct describe_share_group_offsets_group){ .group_id = group_id, .topics.is_null = true };
+    c->request =
+        (struct describe_share_group_offsets_request){ .groups = { .at = &c->asked, .n = 1 } };
+    c->call = (struct kafka_call){ .api_key = API_DESCRIBE_SHARE_GROUP_OFFSETS,
+                                   .to = kafka_coordinator(group_id),
+                                   .request = &c->request,
+                                   .cb = on_described };
+    kafka_call_start(c->watch->client, &c->call);
+}
+
+static bool is_of_selected_queue(const struct mirror_watch *w, struct slice group_id)
+{
+    size_t n = strlen(SQS_GROUP_SUFFIX);
+    const struct mirror_topic_row *queue =
+        group_id.n > n ? mirror_watch_row(w, slice_of(group_id.at, group_id.n - n)) : NULL;
+    return queue != NULL && queue_name_is(group_id, queue->name, SQS_GROUP_SUFFIX);
+}
+
+static void ask_next(struct needed_topics *c)
+{
+    const struct mirror_watch *w = c->watch;
+    while (c->next_group < c->groups.n && !w->is_closing) {
+        const struct cluster_image_group *g = &c->groups.at[c->next_group++];
+        c->candidate = config_entries_value(&g->configs, "errors.deadletterqueue.topic.name");
+        if (c->candidate.n == 0 || !is_omitted(w, c->candidate) ||
+            has_text(&c->found, c->candidate) ||
+            !mirror_selects_group(&w->row.stored.selection, g->group_id))
+            continue;
+        if (!is_of_selected_queue(w, g->group_id)) {
+            ask(c, g->group_id);
+            return;
+        }
+        add_candidate(c);
+    }
+    finish(c);
+}
+
+/* ---- 1 ---- */
+
+void needed_topics_step(struct needed_topics *c)
+{
+    struct mirror_watch *w = c->watch;
+    const struct stored_mirror *m = &w->row.stored;
+    uint64_t now_ms = env_now_ms(w->env);
+    bool is_due = now_ms >= c->started_ms + TOPICS_EVERY_MS ||
+                  c->started_ms <= w->access_compared_ms || c->started_ms <= w->topics_compared_ms;
+    if (c->is_running || c->is_proposing || !is_due || m->is_paused || m->selection.topics.n == 0 ||
+        !mirror_phase_is_copying(m->phase))
+        return;
+    c->is_running = true;
+    c->started_ms = now_ms;
+    c->next_group = 0;
+    ASSERT(group_configs_all(mirror_watch_store(w), &c->arena, &c->groups) == STATUS_OK);
+    ask_next(c);
+}
+
+bool needed_topics_list(const struct mirror_watch *w, const struct kafka_topic *source,
+                        struct mirror_inventory *inv)
+{
+    const enum mirror_item_kind kind = MIRROR_ITEM_KIND_TOPIC;
+    struct slice name = slice_of_text(source->name);
+    if (!is_needed(w, source)) return false;
+    if (may_extend(&w->row.stored)) {
+        mirror_inventory_pending(inv, kind, name,
+                                 "a selected topic needs it, so it is being added");
+        return true;
+    }
+    if (staging_check_list(w, source, inv)) return true;
+    mirror_inventory_not_copied(
+        inv, kind, name, "topic_refused",
+        "it takes the dead letters of a selected topic, but is not "
+        "selected. Add it with `flotilla mirror update --topic`, or exclude it");
+    mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "mirror", "update", w->name,
+                            "--exclude-topic", source->name, NULL);
+    return true;
+}
