@@ -324,17 +324,6 @@ static enum status jump_to_source_start(struct copier *c)
     return s != STATUS_OK ? s : copier_skip_to(c, to);
 }
 
-/* A queue's jobs do not run again after a failover, so it gives them up only if the copying then resumes.
- * A staging topic never does: its messages may not even have reached their queue here. */
-static bool needs_room_at_once(struct copier *c)
-{
-    if (!replica_has_low_voter(partition_replica(c->partition)) ||
-        is_staging_topic(partition_spec(c->partition)->id.topic_id))
-        return false;
-    return !partition_spec(c->partition)->config.has_queue_retention ||
-           partition_queue_may_skip_barrier(c->partition, (uint64_t)c->source_start.latest.offset);
-}
-
 enum status copier_follow_log_start(struct copier *c)
 {
     int64_t start =
@@ -343,10 +332,9 @@ enum status copier_follow_log_start(struct copier *c)
     if (start >= 0)
         barrier_observe(&c->source_start,
                         (struct barrier_observation){ start, SLICE_NULL, now_ms, now_ms });
-    /* On a low disk the copy stops, so the barrier would never open. */
+    /* A copy that a low disk has stopped keeps its input too, because it lacks the results. */
     if (barrier_is_waiting(&c->source_start) &&
-        (needs_room_at_once(c) ||
-         cluster_feature_level(c->service->opts.cluster) < FEATURE_LEVEL_4))
+        cluster_feature_level(c->service->opts.cluster) < FEATURE_LEVEL_4)
         barrier_open(&c->source_start, INT64_MAX);
     start = c->source_start.safe.offset;
     if (start > end || start <= (int64_t)c->log_start_offset) return STATUS_OK;

@@ -117,7 +117,8 @@ uint64_t partition_queue_uploaded_offset(const struct partition *p)
     return waits ? remote->uploaded_end_offset(state) : UINT64_MAX;
 }
 
-uint64_t partition_queue_bytes_of(const struct partition *p, const struct offset_set *offsets)
+/* An estimate of the disk space that the records at these offsets take. */
+static uint64_t bytes_of(const struct partition *p, const struct offset_set *offsets)
 {
     if (offsets->n == 0 || !has_log(p)) return 0;
     size_t n;
@@ -132,16 +133,9 @@ uint64_t partition_queue_bytes_of(const struct partition *p, const struct offset
 bool partition_queue_is_worth_discarding(const struct partition *p,
                                          const struct offset_set *offsets)
 {
-    uint64_t bytes = partition_queue_bytes_of(p, offsets);
+    uint64_t bytes = bytes_of(p, offsets);
     return bytes > 0 &&
            bytes >= cleaning_queue_gain_min_bytes(&p->spec.config, partition_queue_has_low_disk(p));
-}
-
-bool partition_queue_may_skip_barrier(struct partition *p, uint64_t source_start)
-{
-    void *state;
-    const struct queue_readers *readers = readers_of(p, &state);
-    return readers->may_skip_barrier(state, source_start);
 }
 
 void partition_queue_follow_source(struct partition *p, struct slice safe, struct slice latest)

@@ -16,8 +16,6 @@ struct queue_readers {
     const struct offset_set *(*discarded)(const void *state);
     /* See partition_queue_follow_source. */
     void (*follow_source)(void *state, struct slice safe, struct slice latest);
-    /* See partition_queue_may_skip_barrier. */
-    bool (*may_skip_barrier)(void *state, uint64_t source_start);
     /* Nothing else needs the records below the offset. The extension may pass it, or a lower one,
      * to partition_retain_from, now or later. */
     void (*on_retention_check)(void *state, uint64_t deletable_offset);
@@ -64,17 +62,12 @@ void partition_queue_add_pinned(const struct partition *p, struct offset_set *ou
 bool partition_queue_has_low_disk(const struct partition *p);
 /* The records from this offset on wait for their upload; UINT64_MAX if none has to. */
 uint64_t partition_queue_uploaded_offset(const struct partition *p);
-/* An estimate of the disk space that the records at these offsets take. */
-uint64_t partition_queue_bytes_of(const struct partition *p, const struct offset_set *offsets);
 /* Whether the records at these offsets are large enough for a compaction. */
 bool partition_queue_is_worth_discarding(const struct partition *p,
                                          const struct offset_set *offsets);
 /* For a mirror's copy: the encoded offsets that its source has discarded, as last seen and as far as they
  * have passed the barrier. They are forgotten when leadership ends. */
 void partition_queue_follow_source(struct partition *p, struct slice safe, struct slice latest);
-/* For a mirror's copy: whether it may take this log start offset of its source ahead of the barrier,
- * because a low disk has stopped the copying and the freed space would let it resume. */
-bool partition_queue_may_skip_barrier(struct partition *p, uint64_t source_start);
 /* On every replica. Never NULL, and valid until the next entry is applied. */
 const struct offset_set *partition_discarded(const struct partition *p);
 /* On every replica: no compacted segment has these offsets any more. */

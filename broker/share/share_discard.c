@@ -19,8 +19,6 @@
  * addressed by Raft index, and a copy needs its receipts. */
 #include "broker/share/share_discard.h"
 
-#include "broker/partition/catalog.h"
-#include "broker/partition/low_disk.h"
 #include "broker/partition/partition_dedup.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
@@ -92,73 +90,12 @@ static bool is_copy(const struct share_partition *sp)
     return partition_check_writable(sp->partition) != STATUS_OK;
 }
 
-/* The size of the records that only this copy still has. */
-static uint64_t bytes_gone_at_source(const struct share_partition *sp)
-{
-    const struct share_discard *x = &sp->retention.discard;
-    struct offset_set kept = offset_set_complement(&x->source_latest, x->source_start, UINT64_MAX);
-    /* Discarded records count until they are erased, because compaction may wait for the others. */
-    offset_set_add_all(&kept, partition_erased(sp->partition));
-    partition_queue_add_pinned(sp->partition, &kept);
-    struct offset_set gone =
-        offset_set_complement(&kept, partition_next_log_start(sp->partition), UINT64_MAX);
-    uint64_t bytes = partition_queue_bytes_of(sp->partition, &gone);
-    offset_set_close(&gone);
-    offset_set_close(&kept);
-    return bytes;
-}
-
-/* A disk accepts writes again at a margin above low_disk. Another voter reports only that its disk is
- * low, so that margin is all that is known of its need. */
-static uint64_t missing_disk_bytes(const struct share_service *s)
-{
-    uint64_t low_bytes = (uint64_t)s->opts.config->low_disk_bytes, free_bytes, total_bytes;
-    catalog_disk(s->opts.catalog, &free_bytes, &total_bytes);
-    if (!catalog_disk_is_low(s->opts.catalog)) free_bytes = low_bytes;
-    uint64_t enough_bytes = low_disk_resume_bytes(low_bytes, total_bytes);
-    return enough_bytes - lower(free_bytes, enough_bytes);
-}
-
-/* A low disk stops the copying, so the barrier stays closed, and the copied groups finish nothing more.
- * Following the source at once gives up jobs whose results are not here yet. That is justified only if
- * the copies that this broker leads can together free enough for the copying to resume. */
-static bool would_end_low_disk(struct share_partition *sp)
-{
-    struct share_discard *x = &sp->retention.discard;
-    bool is_stopped = is_copy(sp) && partition_queue_has_low_disk(sp->partition);
-    x->gain_bytes = is_stopped ? bytes_gone_at_source(sp) : 0;
-    if (x->gain_bytes == 0) return false;
-    uint64_t gain_bytes = 0, missing_bytes = missing_disk_bytes(sp->service);
-    LIST_FOR_EACH(node, &sp->service->led)
-    {
-        gain_bytes +=
-            LIST_ENTRY(node, struct share_partition, led_node)->retention.discard.gain_bytes;
-        if (gain_bytes >= missing_bytes) return true;
-    }
-    return false;
-}
-
-bool share_discard_may_skip_barrier(void *share_partition, uint64_t source_start)
-{
-    struct share_partition *sp = share_partition;
-    if (!share_partition_leads(sp)) return false;
-    sp->retention.discard.source_start = source_start;
-    return would_end_low_disk(sp);
-}
-
-static bool is_stopped_copy(const struct share_partition *sp)
-{
-    return sp->retention.discard.skips_barrier && partition_queue_has_low_disk(sp->partition);
-}
-
 /* The local groups cannot tell what a copy may discard: a drill is undone, some of the source's groups may
  * be missing here, and a reset at the source brings back every record that it has not discarded. */
 static void add_kept_by_source(const struct share_partition *sp, struct offset_set *out)
 {
-    const struct share_discard *x = &sp->retention.discard;
     struct offset_set kept =
-        offset_set_complement(is_stopped_copy(sp) ? &x->source_latest : &x->source_safe, 0,
-                              UINT64_MAX);
+        offset_set_complement(&sp->retention.discard.source_safe, 0, UINT64_MAX);
     offset_set_add_all(out, &kept);
     offset_set_close(&kept);
 }
@@ -168,7 +105,7 @@ static void add_needed(const struct share_partition *sp, struct offset_set *out)
     struct partition_facts facts;
     partition_facts(sp->partition, &facts);
     if (is_copy(sp)) add_kept_by_source(sp, out);
-    if (!is_stopped_copy(sp)) share_discard_add_unfinished(sp, out);
+    share_discard_add_unfinished(sp, out);
     partition_queue_add_pinned(sp->partition, out);
     add_from(out, facts.last_stable_offset);
 }
@@ -198,7 +135,6 @@ static struct offset_set choose(const struct share_partition *sp, uint64_t end_o
 uint64_t share_discard_plan(struct share_partition *sp)
 {
     struct share_discard *x = &sp->retention.discard;
-    x->skips_barrier = would_end_low_disk(sp);
     if (cluster_feature_level(sp->service->opts.cluster) < FEATURE_LEVEL_6) return 0;
     offset_set_close(&x->kept);
     x->kept = x->needed;
@@ -244,7 +180,7 @@ void share_discard_below(struct share_partition *sp, uint64_t end_offset)
     struct offset_set chosen = choose(sp, lower(end_offset, x->end_offset));
     if (chosen.n > 0) {
         if (x->is_copy) assert_discarded_by_source(x, &chosen);
-        if (!is_stopped_copy(sp)) assert_finished(sp, &chosen);
+        assert_finished(sp, &chosen);
         share_writer_discard(&sp->writer, offset_set_encode(&chosen, UINT64_MAX, SIZE_MAX));
     }
     offset_set_close(&chosen);

@@ -16,14 +16,10 @@ struct share_discard {
     uint64_t end_offset;      /* of what the last check wants to discard; 0: nothing */
     bool is_copy;             /* the partition was a mirror's copy at the last check */
     struct offset_set source_safe, source_latest; /* see partition_queue_follow_source */
-    uint64_t source_start;                        /* see partition_queue_may_skip_barrier */
-    uint64_t gain_bytes; /* what a copy that a low disk has stopped frees by skipping the barrier */
-    bool skips_barrier;  /* the last check found that this would end the low disk */
 };
 
 void share_discard_close(struct share_discard *x);
 void share_discard_follow_source(void *share_partition, struct slice safe, struct slice latest);
-bool share_discard_may_skip_barrier(void *share_partition, uint64_t source_start);
 /* Adds the offsets that some group has not finished, which include all future ones. */
 void share_discard_add_unfinished(const struct share_partition *sp, struct offset_set *out);
 /* At each retention check. Returns the offset below which records should be discarded, or 0. */

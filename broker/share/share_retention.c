@@ -206,7 +206,8 @@ static void delete_if_final(struct share_partition *sp, uint64_t offset)
 {
     struct partition *p = sp->partition;
     /* A restore brings the groups back one by one, so the slowest may still be missing. */
-    if (cluster_restore_id(sp->service->opts.cluster) != 0) return;
+    if (cluster_restores_progress(sp->service->opts.cluster, partition_spec(p)->id.topic_id))
+        return;
     if (sp->retention.is_calling || offset <= partition_next_log_start(p)) return;
     sp->retention.deletable_offset = offset;
     sp->retention.skips_coordinators = partition_check_writable(p) != STATUS_OK;
@@ -433,7 +434,6 @@ const struct queue_readers share_queue_readers = {
     .add_unfinished = add_unfinished,
     .discarded = discarded,
     .follow_source = share_discard_follow_source,
-    .may_skip_barrier = share_discard_may_skip_barrier,
     .on_retention_check = on_retention_check,
     .on_enabled = mark_queue,
     .has_missed_setting = has_missed_setting,

@@ -292,7 +292,8 @@ static const struct row rows[] = {
       FIELD(deletes_on_disable) },
     { { "remote.storage.enable", TOPIC_OPTION_BOOLEAN, "false", "log.remote.storage.enable", TOPIC_OPTION_HONOURED,
         .help = "Copies committed records to the bucket, after which they may leave the disks. A "
-                "compacted topic is only backed up, and keeps all its records on the disks." },
+                "compacted topic is only backed up, and keeps all its records on the disks. "
+                "In a new cluster with a bucket, the default is true." },
       FIELD(is_tiered) },
     { { "retention.bytes", TOPIC_OPTION_LONG, "-1", "log.retention.bytes", TOPIC_OPTION_HONOURED,
         "Size of a partition above which its oldest segments are deleted. A negative value means no "

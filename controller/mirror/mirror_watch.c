@@ -7,6 +7,7 @@
 #include "common/config/staging_topic.h"
 #include "common/security/audit.h"
 #include "controller/mirror/kept_copies.h"
+#include "controller/mirror/needed_topics.h"
 #include "controller/mirror/registry_check.h"
 #include "controller/mirror/schema_sync.h"
 #include "controller/mirror/source_probe.h"
@@ -240,6 +241,7 @@ struct mirror_watch *mirror_watch_new(struct mirroring *m, const struct mirror_r
     w->schema_sync = schema_sync_new(w);
     w->source_ends = source_ends_new(w);
     w->staging_check = staging_check_new(w);
+    w->needed_topics = needed_topics_new(w);
     w->user_check = user_check_new(w);
     w->visibility_check = visibility_check_new(w);
     w->registry_check = registry_check_new(w);
@@ -260,6 +262,7 @@ void mirror_watch_free(struct mirror_watch *w)
     access_sync_free(w->access_sync);
     schema_sync_free(w->schema_sync);
     staging_check_free(w->staging_check);
+    needed_topics_free(w->needed_topics);
     user_check_free(w->user_check);
     visibility_check_free(w->visibility_check);
     registry_check_free(w->registry_check);

@@ -108,6 +108,7 @@ struct mirror_watch {
     struct schema_sync *schema_sync;
     struct source_ends *source_ends;
     struct staging_check *staging_check;
+    struct needed_topics *needed_topics;
     struct user_check *user_check;
     struct visibility_check *visibility_check;
     struct registry_check *registry_check;

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "controller/mirror/mirror_watch.h"
+#include "controller/mirror/needed_topics.h"
 #include "controller/mirror/recovery_point.h"
 #include "controller/mirror/registry_check.h"
 #include "controller/mirror/schema_checks.h"
@@ -155,6 +156,7 @@ static void on_timer(struct env_timer *t)
         topic_sync_step(w->topic_sync);
         access_sync_step(w->access_sync);
         staging_check_step(w->staging_check);
+        needed_topics_step(w->needed_topics);
         user_check_step(w->user_check);
         visibility_check_step(w->visibility_check);
         registry_check_step(w->registry_check);

@@ -1,5 +1,6 @@
 #include "controller/mirror/source_items.h"
 
+#include "controller/mirror/needed_topics.h"
 #include "controller/mirror/registry_check.h"
 #include "controller/mirror/staging_check.h"
 #include "controller/mirror/topic_plan.h"
@@ -20,7 +21,7 @@ static void list_other_topic(const struct mirror_watch *w, const struct kafka_to
         mirror_inventory_pending(inv, kind, name, "it is new at the source");
         break;
     case TOPIC_IS_LEFT_OUT:
-        if (!staging_check_list(w, source, inv))
+        if (!needed_topics_list(w, source, inv) && !staging_check_list(w, source, inv))
             mirror_inventory_add(inv, kind, name, MIRROR_ITEM_STATE_LEFT_OUT);
         break;
     case TOPIC_MAY_BE_LEFT_OUT:

@@ -90,7 +90,7 @@ def test_a_standby_frees_the_finished_jobs_and_is_promoted(tmp_path: Path) -> No
 
 
 @pytest.mark.full
-def test_a_standby_on_a_small_disk_outlasts_backlogs_that_fill_it(tmp_path: Path) -> None:
+def test_a_standby_that_a_backlog_has_filled_waits_for_room(tmp_path: Path) -> None:
     with (small_disk(tmp_path / "disk", "96m") as disk, SqsCluster(tmp_path / "east", 1, 1, SETTINGS) as east,
           SqsCluster(disk / "west", 1, 1, [*SETTINGS, "brokers:low_disk=56MiB"]) as west):
         sqs = east.sqs()
@@ -100,12 +100,16 @@ def test_a_standby_on_a_small_disk_outlasts_backlogs_that_fill_it(tmp_path: Path
         def is_low() -> bool:
             return "broker_disk_full" in [problem["code"] for problem in west.cluster_status()["problems"]]
 
-        for _ in range(2):
-            send_jobs(sqs, 450)
-            eventually("the standby's disk is low", is_low, 120)
-            send_jobs(sqs, 50)
-            finish_jobs(sqs, 500)
-            eventually("the standby has room again", lambda: log_bytes(west) < 3 * MIB and not is_low(), 180)
+        send_jobs(sqs, 450)
+        eventually("the standby's disk is low", is_low, 120)
+        send_jobs(sqs, 50)
+        finish_jobs(sqs, 500)
+        eventually("the primary frees the jobs", lambda: log_bytes(east) < 3 * MIB, 120)
+        assert is_low()
+        west["broker1"].stop()
+        west.change(settings=[*SETTINGS, "brokers:low_disk=8MiB"])
+        west["broker1"].start()
+        eventually("the standby frees them too", lambda: log_bytes(west) < 3 * MIB and not is_low(), 180)
         sqs.send_message(QueueUrl="jobs", MessageBody="last")
         sent = time.monotonic()
         # The check allows offsets that are some seconds old, and a failover repeats the jobs finished since.

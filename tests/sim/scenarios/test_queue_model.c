@@ -8,11 +8,10 @@
  * Q16  A message expires between one and two retention periods after its send, and is counted
  *      once.
  * Q17  Once a queue has settled, each replica of its standby holds at most a megabyte more than
- *      Q14 allows, also after its disk was low. The standby's check and mirror verify pass.
- * Q18  A standby discards no message that is unfinished or still kept at the primary. Unless
- *      removing them ends a low disk, it also keeps those ahead of the barrier, and those that
- *      its own groups need. After a switch or a return, the queue delivers exactly the
- *      unfinished messages.
+ *      Q14 allows, also once a low disk has been given room. The standby's check and mirror verify pass.
+ * Q18  A standby discards no message that is unfinished or still kept at the primary, ahead of
+ *      the barrier, or needed by its own groups. After a switch or a return, the queue delivers
+ *      exactly the unfinished messages.
  * Q19  A restore delivers every unfinished message in the bucket, and those whose results the
  *      bucket lacks. It repeats no other that was finished before the last uploads. */
 #include <stdio.h>
@@ -718,7 +717,7 @@ TEST(a_standby_keeps_what_its_own_consumer_group_needs)
     keep_for_own_group("group reset audit jobs --to beginning --yes");
 }
 
-TEST(a_standby_that_a_backlog_has_filled_copies_again_once_that_is_finished)
+TEST(a_standby_that_a_backlog_has_filled_copies_again_once_it_has_room)
 {
     begin_with_standby(1, CREATE_STANDBY);
     for (int i = 0; i < 300; i++) send_one();
@@ -729,6 +728,8 @@ TEST(a_standby_that_a_backlog_has_filled_copies_again_once_that_is_finished)
     flotilla_run(cluster.f, SETTLE_MS);
     assert_true(partition_high_watermark(replica_at(&standby, 1)) < (uint64_t)model.n);
     while (count(WAITING) > 0) delete_message(receive());
+    expect_nothing_discarded("it has not copied all earlier records");
+    for (int n = 1; n <= BROKERS; n++) leave_free_at(standby.f, n, MIB(64));
     flotilla_run(cluster.f, PATIENCE_MS);
     check_standby();
     require(&standby, "mirror failover m --yes --timeout 60s");
@@ -736,11 +737,11 @@ TEST(a_standby_that_a_backlog_has_filled_copies_again_once_that_is_finished)
     drain_and_end();
 }
 
-/* Other data keeps the disks low, so the results of the finished jobs never arrive. */
+/* Giving the jobs up would free enough space, but their results have not arrived. */
 static void finish_while_standby_stays_low(bool finishes_first_job)
 {
     begin_with_standby(1, CREATE_STANDBY);
-    for (int i = 0; i < 50; i++) send_one();
+    for (int i = 0; i < 300; i++) send_one();
     flotilla_run(cluster.f, SETTLE_MS);
     for (int n = 1; n <= BROKERS; n++) leave_free_at(standby.f, n, MIB(2));
     flotilla_run(cluster.f, SETTLE_MS);
@@ -761,60 +762,14 @@ static void finish_while_standby_stays_low(bool finishes_first_job)
     drain_and_end();
 }
 
-TEST(a_standby_discards_nothing_ahead_of_the_barrier_if_its_disks_would_stay_low)
+TEST(a_standby_discards_nothing_ahead_of_the_barrier_on_low_disks)
 {
     finish_while_standby_stays_low(false);
 }
 
-TEST(a_standby_trims_no_queue_ahead_of_the_barrier_if_its_disks_would_stay_low)
+TEST(a_standby_trims_no_queue_ahead_of_the_barrier_on_low_disks)
 {
     finish_while_standby_stays_low(true);
-}
-
-TEST(a_standby_that_a_backlog_has_filled_follows_the_log_start_offset_at_once)
-{
-    begin_with_standby(1, CREATE_STANDBY);
-    for (int i = 0; i < 300; i++) send_one();
-    flotilla_run(cluster.f, SETTLE_MS);
-    for (int n = 1; n <= BROKERS; n++) leave_free_at(standby.f, n, MIB(2));
-    flotilla_run(cluster.f, SETTLE_MS);
-    assert_int_equal(blocking_produce_values(cluster.client, "results", 0, 0, 1), 0);
-    flotilla_run(cluster.f, SETTLE_MS);
-    delete_message(model.at);
-    while (count(WAITING) > 0) delete_message(receive());
-    flotilla_run(cluster.f, PATIENCE_MS);
-    check_standby();
-    drain_and_end();
-}
-
-static int64_t waiting_at(const struct partition *leader)
-{
-    struct share_delivery *d = share_delivery_next(leader, NULL);
-    assert_non_null(d);
-    (void)share_survey_start(d, MIB(16), NULL);
-    flotilla_run(cluster.f, CHECK_MS);
-    return share_counts_of(d).waiting;
-}
-
-/* A paused topic keeps the barrier closed, so the copied group does not learn that they are finished.
- * Only the followers' disks are low, because a new leader would count again. */
-TEST(a_standby_stops_counting_the_jobs_that_it_has_removed_ahead_of_its_group)
-{
-    begin_with_standby(1, CREATE_STANDBY);
-    for (int i = 0; i < 300; i++) send_one();
-    flotilla_run(cluster.f, SETTLE_MS);
-    int leader = 1;
-    while (share_delivery_next(replica_at(&standby, leader), NULL) == NULL) leader++;
-    assert_int_equal(waiting_at(replica_at(&standby, leader)), 301);
-    require(&standby, "mirror pause m results");
-    assert_int_equal(blocking_produce_values(cluster.client, "results", 0, 0, 1), 0);
-    for (int n = 1; n <= BROKERS; n++)
-        if (n != leader) leave_free_at(standby.f, n, MIB(2));
-    flotilla_run(cluster.f, SETTLE_MS);
-    while (count(WAITING) > 0) delete_message(receive());
-    flotilla_run(cluster.f, PATIENCE_MS);
-    assert_int_equal(waiting_at(replica_at(&standby, leader)), 1);
-    drain_and_end();
 }
 
 /* A low disk compacts for a smaller gain, so only the standby removes the discarded records. */
