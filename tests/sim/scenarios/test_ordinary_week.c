@@ -243,6 +243,20 @@ static void work_a_day(void)
     scratch_topics_compare(&week.scratch, PRIMARY, STANDBY, changed_ms);
 }
 
+static const struct topic_config *config_of(struct served_cluster *c, const char *topic)
+{
+    const struct cluster *known = flotilla_broker(c->f, 1)->cluster;
+    EVENTUALLY(cluster_topic_by_name(known, slice_of_text(topic)) != NULL);
+    return &cluster_topic_by_name(known, slice_of_text(topic))->config;
+}
+
+static void add_a_topic_without_settings(void)
+{
+    fill(PRIMARY, "invoices", 1);
+    assert_true(config_of(PRIMARY, "invoices")->is_tiered);
+    assert_int_equal(config_of(STANDBY, "invoices")->retention_bytes, -1);
+}
+
 static void drill(void)
 {
     order_pipeline_drill(week.pipeline, STANDBY);
@@ -272,6 +286,7 @@ static void switch_and_return(void)
     release_a_schema();
     grow_a_topic();
     fill(STANDBY, "created-away", 1);
+    assert_int_equal(config_of(STANDBY, "created-away")->retention_bytes, -1);
     sqs_do(STANDBY, "CreateQueue", "ci");
     require(STANDBY, "topic delete survey --yes");
     sqs_do(STANDBY, "DeleteQueue", "exports");
@@ -303,10 +318,9 @@ static void start_primary(uint64_t seed)
     primary.bucket = week.bucket;
     primary.controller_sets[0] = primary.broker_sets[4] = UPLOAD_EVERY;
     standby.broker_sets[4] = "log.retention.ms=30d";
+    standby.broker_sets[5] = "log.retention.bytes=1GiB";
     mirror_story_begin(seed, &primary, &standby);
     scripted_registry_reset();
-    flotilla_run(PRIMARY->f, 2000); /* until the brokers have reported their bucket */
-    require(PRIMARY, "cluster config set log.remote.storage.enable true");
     for (size_t i = 0; i < sizeof plain / sizeof *plain; i++) fill(PRIMARY, plain[i], 1);
     require(PRIMARY,
             "topic create profiles --config cleanup.policy=compact --config segment.ms=30s --wait");
@@ -332,6 +346,7 @@ static void one_week(void *arg, uint64_t seed)
     restart_in_turn(PRIMARY);
     work_a_day();
     restart_in_turn(STANDBY);
+    add_a_topic_without_settings();
     work_a_day();
     drill();
     work_a_day();
