@@ -14,7 +14,7 @@ def test_a_tiered_topic_is_copied_whole_and_the_disks_are_not_called_large_enoug
             BucketCluster(tmp_path / "source", store, remote=FAST, settings=[*SMALL, *SETTINGS]) as source:
         eventually("the bucket works", lambda: source.run("remote", "check").returncode == 0, 120)
         fill_tiered(source, "archive")
-        fill(source, "local")
+        fill(source, "local", 10, "--config", "remote.storage.enable=false")
         result = target.ask("migrate", source.bootstrap, "--no-promote", seconds=240)
         warned = {row["subject"] for row in result["checks"]["findings"] if row["area"] == "disks"}
         assert (result["checks"]["disks"], warned) == ("unknown", {"archive"})

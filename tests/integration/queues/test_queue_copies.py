@@ -107,7 +107,7 @@ def test_a_standby_that_a_backlog_has_filled_waits_for_room(tmp_path: Path) -> N
         eventually("the primary frees the jobs", lambda: log_bytes(east) < 3 * MIB, 120)
         assert is_low()
         west["broker1"].stop()
-        west.change(settings=[*SETTINGS, "brokers:low_disk=8MiB"])
+        west.change(settings=[each.replace("low_disk=56MiB", "low_disk=8MiB") for each in west.settings])
         west["broker1"].start()
         eventually("the standby frees them too", lambda: log_bytes(west) < 3 * MIB and not is_low(), 180)
         sqs.send_message(QueueUrl="jobs", MessageBody="last")
