@@ -73,17 +73,17 @@ static void on_greeted(void *owner, const struct greeting *theirs, enum greeting
     quorum_poke(c->quorum);
 }
 
-/* The brokers' lock-outs depend on their reports, and on which of them are connected. */
-static void review_lockouts(void *owner)
+static void on_options_reported(void *owner)
 {
-    gate_review(service_gate(((struct controller *)owner)->node.service));
+    struct controller *c = owner;
+    if (!c->is_stopping && controller_leads(c) && mode_agreement_note_report(c->modes))
+        reconciler_poke(c->reconciler);
 }
 
 static void on_peer_up(void *owner, struct process_id p)
 {
     struct controller *c = owner;
     reconciler_on_peer_up(c->reconciler, p);
-    review_lockouts(c);
     quorum_poke(c->quorum);
 }
 
@@ -91,7 +91,6 @@ static void on_peer_down(void *owner, struct process_id p, bool proven_dead)
 {
     struct controller *c = owner;
     if (p.role == PROCESS_BROKER && proven_dead) sessions_end(c->sessions, p.node_id);
-    review_lockouts(c);
     quorum_poke(c->quorum);
 }
 
@@ -227,6 +226,7 @@ static void use_access(struct controller *c)
     uint64_t version = is_access_in_doubt(c, current) ? ACCESS_WITHHELD : access_version(current);
     if (current == c->access && version == c->access_version) return;
     c->access_version = version;
+    node_security_use_access(&c->node, current);
     /* The missed change may have raised the mode. A controller without logins knows no super user. */
     bool may_have_risen =
         c->node.identity.standing == STANDING_MEMBER && c->config->authentication != 0;
@@ -340,7 +340,7 @@ static enum status open_allow(struct controller *c, struct err *err)
 static void open_parts(struct controller *c)
 {
     use_access(c);
-    acquaintances_watch_options(c->node.known, review_lockouts, c);
+    acquaintances_watch_options(c->node.known, on_options_reported, c);
     c->broker_rules = broker_rules_new();
     c->sessions = sessions_new(&(struct sessions_opts){
         .env = c->env,

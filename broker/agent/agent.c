@@ -16,6 +16,7 @@
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 #include "common/node/directory_check.h"
+#include "common/node/node_security.h"
 #include "common/raft/commit_marks.h"
 #include "common/raft/host_restore.h"
 #include "common/raft/throttle.h"
@@ -69,6 +70,7 @@ static bool is_access_in_doubt(const struct agent *a)
 static void use_access(struct agent *a)
 {
     const struct access *access = cluster_access(a->opts.cluster);
+    if (access != NULL) node_security_use_access(a->opts.node, access);
     a->is_access_withheld = a->is_access_withheld && is_access_in_doubt(a);
     if (a->is_access_withheld) {
         /* The change that a peer has may have raised the mode. */
@@ -108,23 +110,25 @@ static void open_parts(struct agent *a)
     a->is_access_withheld = true;
     use_access(a);
     image_file_watch_access(a->image, on_access_written, a);
-    a->session = session_new(&(struct session_opts){ .env = a->env,
-                                                     .client = a->opts.client,
-                                                     .poll_client = a->opts.poll_client,
-                                                     .catalog = a->opts.catalog,
-                                                     .host = a->opts.node->host,
-                                                     .cluster = a->opts.cluster,
-                                                     .image = a->image,
-                                                     .fence = a->fence,
-                                                     .traffic = a->opts.traffic,
-                                                     .identity = &a->opts.node->identity,
-                                                     .config = a->opts.config,
-                                                     .on_registered = on_registered,
-                                                     .on_image = on_image,
-                                                     .before_report = before_report,
-                                                     .add_to_heartbeat = add_to_heartbeat,
-                                                     .on_erased = on_erased,
-                                                     .owner = a });
+    a->session = session_new(
+        &(struct session_opts){ .env = a->env,
+                                .super_users = &node_security_applied(a->opts.node)->super_users,
+                                .client = a->opts.client,
+                                .poll_client = a->opts.poll_client,
+                                .catalog = a->opts.catalog,
+                                .host = a->opts.node->host,
+                                .cluster = a->opts.cluster,
+                                .image = a->image,
+                                .fence = a->fence,
+                                .traffic = a->opts.traffic,
+                                .identity = &a->opts.node->identity,
+                                .config = a->opts.config,
+                                .on_registered = on_registered,
+                                .on_image = on_image,
+                                .before_report = before_report,
+                                .add_to_heartbeat = add_to_heartbeat,
+                                .on_erased = on_erased,
+                                .owner = a });
     a->leaders = leaders_new(&(struct leaders_opts){ .env = a->env,
                                                      .mesh = a->opts.node->mesh,
                                                      .cluster = a->opts.cluster,

@@ -507,7 +507,7 @@ static void put_access_rules(struct session *s, struct broker_heartbeat_request 
 {
     const struct config_security *security = &s->opts.config->security;
     q->authorization = (uint8_t)security->authorization;
-    put_principals(&s->arena, &security->super_users, &q->super_users);
+    put_principals(&s->arena, s->opts.super_users, &q->super_users);
     put_principals(&s->arena, &security->deny_principals, &q->deny_principals);
 }
 

@@ -36,6 +36,7 @@ struct session_opts {
     struct topic_traffic *traffic;
     struct identity *identity; /* learns the cluster's id at the first registration */
     const struct config_broker *config;
+    const struct config_principals *super_users; /* those of the file that are in force */
     void (*on_registered)(void *owner, uint32_t term);
     void (*on_image)(void *owner, const struct cluster_image *applied);
     void (*before_report)(void *owner); /* the last chance for session_note */

@@ -180,12 +180,12 @@ const struct config_option config_options[] = {
     { "super_users", CONFIG_PRINCIPALS, 0, CONFIG_PRINCIPAL_SIZE - 1, .preset = "",
       OF_BOTH(security.super_users),
       .help = "Principals that may do everything, in addition to the holders of administrator "
-              "certificates. Use the same list on all nodes." },
+              "certificates. An entry counts only while most brokers have it too." },
     { "deny_principals", CONFIG_PRINCIPALS, 0, CONFIG_PRINCIPAL_SIZE - 1, .preset = "",
       OF_BOTH(security.deny_principals),
       .help =
-          "Principals that this node rejects regardless of ACLs. Use it to lock out a user while "
-          "the controllers are down. SIGHUP reloads this option." },
+          "Principals that this node rejects regardless of ACLs, even while the controllers are "
+          "down. All nodes reject those that most brokers list. SIGHUP reloads this option." },
     { "audit_file", OPTIONAL_TEXT, OF_BOTH(security.audit_file),
       .help =
           "File that receives authentications, denials and administrative changes as JSON lines. "

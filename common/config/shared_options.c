@@ -25,7 +25,7 @@ static const struct {
     /* controller/reconcile/mode_agreement.h judges these by their strictness. */
     { "authorization", NOT_SHARED },
     { "tls.cluster", NOT_SHARED },
-    /* Paths on the node's own disk. */
+    /* Paths on the node's own disk. A report has the fingerprints of the CAs instead. */
     { "tls.ca", NOT_SHARED },
     { "tls.cert", NOT_SHARED },
     { "tls.key", NOT_SHARED },
@@ -61,9 +61,9 @@ static enum sharing sharing_of(const struct config_option *o)
     return SHARED_BY_ALL;
 }
 
-static bool is_about_tokens(const struct config_option *o)
+static bool is_about_tokens(const char *key)
 {
-    return strncmp(o->key, "oauth.", strlen("oauth.")) == 0;
+    return strncmp(key, "oauth.", strlen("oauth.")) == 0;
 }
 
 /* ---- reports ---- */
@@ -100,22 +100,27 @@ char *shared_options_report(const struct config_security *config)
     struct config_text out = { 0 };
     for (const struct config_option *o = config_options; o < config_options + config_options_count;
          o++)
-        if (sharing_of(o) != NOT_SHARED && (config->oauth.is_offered || !is_about_tokens(o)))
+        if (sharing_of(o) != NOT_SHARED && (config->oauth.is_offered || !is_about_tokens(o->key)))
             report_option(&out, o, (const char *)config + offset_of(o));
     if (config->requires_logins) config_text_add(&out, SHARED_OPTIONS_LOGINS "=required\n");
     return config_text_take(&out);
 }
 
+bool shared_options_next_line(struct slice *report, struct slice *line)
+{
+    const uint8_t *end = report->n > 0 ? memchr(report->at, '\n', report->n) : NULL;
+    if (end == NULL) return false;
+    *line = slice_of(report->at, (size_t)(end - report->at));
+    *report = slice_of(end + 1, report->n - line->n - 1);
+    return true;
+}
+
 bool shared_options_next(struct slice *report, const char *key, struct slice *value)
 {
     size_t key_n = strlen(key);
-    while (report->n > 0) {
-        const uint8_t *line = report->at, *end = memchr(line, '\n', report->n);
-        if (end == NULL) break;
-        size_t line_n = (size_t)(end - line);
-        *report = slice_of(end + 1, report->n - line_n - 1);
-        if (line_n > key_n && line[key_n] == '=' && memcmp(line, key, key_n) == 0) {
-            *value = slice_of(line + key_n + 1, line_n - key_n - 1);
+    for (struct slice line; shared_options_next_line(report, &line);) {
+        if (line.n > key_n && line.at[key_n] == '=' && memcmp(line.at, key, key_n) == 0) {
+            *value = slice_of(line.at + key_n + 1, line.n - key_n - 1);
             return true;
         }
     }
@@ -150,45 +155,55 @@ bool shared_options_have(struct slice report, const char *key, struct slice want
 static bool includes(struct slice whole, struct slice part, const char *key)
 {
     struct slice value;
+    if (slice_equal(whole, part)) return true;
     while (shared_options_next(&part, key, &value))
         if (!shared_options_have(whole, key, value)) return false;
     return true;
 }
 
-/* A node that accepts no tokens reports no issuer, and has no say in the options for tokens. */
-static bool applies(const struct config_option *o, const struct shared_report *node)
+/* Nodes that download their keys do so at different times, so only files are compared. */
+bool shared_options_apply(const char *key, struct slice report)
 {
-    struct slice report = node->text, issuer;
-    return !is_about_tokens(o) || shared_options_next(&report, "oauth.issuer", &issuer);
+    struct slice value;
+    if (strcmp(key, SHARED_OPTIONS_TOKEN_KEY) == 0)
+        return shared_options_have(report, "oauth.jwks", slice_of_text("file"));
+    if (strcmp(key, SHARED_OPTIONS_CA) == 0 || strcmp(key, SHARED_OPTIONS_CLIENT_CA) == 0)
+        return shared_options_next(&report, key, &value);
+    return !is_about_tokens(key) || shared_options_next(&report, "oauth.issuer", &value);
 }
 
-static const struct shared_report *first_of(enum process_role role, const struct config_option *o,
+static bool applies(const char *key, const struct shared_report *node)
+{
+    return !slice_is_null(node->text) && shared_options_apply(key, node->text);
+}
+
+static const struct shared_report *first_of(enum process_role role, const char *key,
                                             const struct shared_report *nodes, size_t n)
 {
     for (size_t i = 0; i < n; i++)
-        if (nodes[i].process.role == role && applies(o, &nodes[i])) return &nodes[i];
+        if (nodes[i].process.role == role && applies(key, &nodes[i])) return &nodes[i];
     return NULL;
 }
 
-static struct shared_difference compare_option(const struct config_option *o, enum sharing sharing,
-                                               const struct shared_report *nodes, size_t n)
+static struct shared_difference compare_key(const char *key, enum sharing sharing,
+                                            const struct shared_report *nodes, size_t n)
 {
-    const struct shared_report *broker = first_of(PROCESS_BROKER, o, nodes, n);
-    const struct shared_report *controller = first_of(PROCESS_CONTROLLER, o, nodes, n);
+    const struct shared_report *broker = first_of(PROCESS_BROKER, key, nodes, n);
+    const struct shared_report *controller = first_of(PROCESS_CONTROLLER, key, nodes, n);
     struct shared_difference d = { .key = NULL };
     size_t agreeing = 0, differing = 0;
     for (const struct shared_report *node = nodes; node < nodes + n; node++) {
-        if (!applies(o, node)) continue;
+        if (!applies(key, node)) continue;
         bool stands_apart = node->process.role == PROCESS_CONTROLLER &&
                             (broker == NULL || sharing == SHARED_BY_ROLE);
         const struct shared_report *model = stands_apart ? controller : broker;
         if (model == NULL) continue;
         bool may_omit = sharing == SHARED_BY_BROKERS && node->process.role != model->process.role;
-        if (includes(model->text, node->text, o->key) &&
-            (may_omit || includes(node->text, model->text, o->key)))
+        if (includes(model->text, node->text, key) &&
+            (may_omit || includes(node->text, model->text, key)))
             agreeing++;
         else if (differing++ == 0)
-            d = (struct shared_difference){ o->key, model->process, node->process };
+            d = (struct shared_difference){ key, model->process, node->process };
     }
     return differing > agreeing ? (struct shared_difference){ d.key, d.second, d.first } : d;
 }
@@ -198,9 +213,17 @@ struct shared_difference shared_options_compare(const struct shared_report *node
     struct shared_difference d = { .key = NULL };
     for (size_t i = 0; i < config_options_count && d.key == NULL; i++) {
         enum sharing sharing = sharing_of(&config_options[i]);
-        if (sharing != NOT_SHARED) d = compare_option(&config_options[i], sharing, nodes, n);
+        if (sharing != NOT_SHARED) d = compare_key(config_options[i].key, sharing, nodes, n);
     }
-    return d;
+    if (d.key == NULL) d = compare_key(SHARED_OPTIONS_CLIENT_CA, SHARED_BY_ROLE, nodes, n);
+    return d.key != NULL ? d : compare_key(SHARED_OPTIONS_TOKEN_KEY, SHARED_BY_BROKERS, nodes, n);
+}
+
+struct shared_difference shared_options_compare_entrances(const struct shared_report *nodes,
+                                                          size_t n)
+{
+    struct shared_difference d = compare_key(SHARED_OPTIONS_CA, SHARED_BY_ALL, nodes, n);
+    return d.key != NULL ? d : compare_key(SHARED_OPTIONS_LOGINS, SHARED_BY_ROLE, nodes, n);
 }
 
 /* The keys of a token's issuer and the console's proxy may have another address at each site. */
@@ -210,8 +233,7 @@ const char *shared_options_find_laxer(struct slice original, struct slice copy)
          o++) {
         enum sharing sharing = sharing_of(o);
         if (sharing == NOT_SHARED || sharing == SHARED_BY_ROLE ||
-            strcmp(o->key, "super_users") == 0 ||
-            !applies(o, &(struct shared_report){ .text = copy }))
+            strcmp(o->key, "super_users") == 0 || !shared_options_apply(o->key, copy))
             continue;
         bool adds = !includes(original, copy, o->key), omits = !includes(copy, original, o->key);
         if (strcmp(o->key, "deny_principals") == 0 ? omits

@@ -1,5 +1,7 @@
 #include "common/health/health.h"
 
+#include "common/base/feature_level.h"
+
 /* A rolling change opens a gap, and its restart loop waits for a healthy cluster. */
 enum { GAP_TOLERATED_MS = 24 * 3600 * 1000 };
 
@@ -40,6 +42,18 @@ void health_of_acls(struct problems *ps, const struct cluster_status_response *s
 {
     const struct cluster_status_group_rules *rules = s->group_rules;
     if (s->authorization_gap != NULL) add_gap(ps, s);
+    if (s->differing_options.n > 0 &&
+        problems_add(ps, PROBLEM_SECURITY_OPTIONS_DIFFER, "", "%s; %s",
+                     problems_copy(ps, s->differing_options),
+                     s->feature_level >= FEATURE_LEVEL_8
+                         ? "only what the majority states is in force"
+                         : "each node follows its own file until the upgrade is finalized"))
+        remedy_act(ps, REMEDY_RECONFIGURE, REMEDY_NO_NODE, "make that the same on all nodes");
+    if (s->super_user_deny.n > 0 && checks_acls(s) &&
+        problems_add(ps, PROBLEM_DENY_NAMES_SUPER_USER, "", "%s",
+                     problems_copy(ps, s->super_user_deny)))
+        remedy_run(ps, &(struct remedy_command){ .description = "find the user's Denies",
+                                                 .name = "acl list" });
     if (s->dead_deny.n > 0 && checks_acls(s) &&
         problems_add(ps, PROBLEM_DENY_NEVER_MATCHES, "", "%s", problems_copy(ps, s->dead_deny)))
         remedy_run(ps, &(struct remedy_command){

@@ -224,7 +224,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [PROBLEM_AUTHORIZATION_INCOMPLETE] = {
         "authorization_incomplete", PROBLEM_SEVERITY_WARNING, "cluster",
         .meaning = "Some node enforces ACLs, but a node is laxer or accepts nodes without TLS, or the "
-                   "nodes' options for identities and lock-outs differ.",
+                   "nodes differ in what no majority decides, such as `tls.ca`.",
         .remedy = "Finish the rolling change within a day.",
         .page = "operations/security.md",
     },
@@ -235,18 +235,30 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Reconfigure the node that the message names.",
         .page = "operations/security.md",
     },
+    [PROBLEM_SECURITY_OPTIONS_DIFFER] = {
+        "security_options_differ", PROBLEM_SEVERITY_WARNING, "cluster",
+        .meaning = "The nodes differ in options, CAs or keys that decide access.",
+        .remedy = "Finish the rolling change.",
+        .page = "operations/security.md",
+    },
     [PROBLEM_GROUP_DENY_DISARMED] = {
         "group_deny_disarmed", PROBLEM_SEVERITY_ERROR, "cluster",
         .feature_level = FEATURE_LEVEL_7,
-        .meaning = "A Deny ACL names a group of users, but no node reads groups from tokens, or some node accepts tokens without reading them, or nodes read different claims.",
+        .meaning = "A Deny ACL names a group of users, but no node reads groups from tokens, or some node accepts tokens without reading them.",
         .remedy = "Set the same `oauth.groups_claim` on every node that accepts tokens. Or deny each member, and delete the ACL.",
         .page = "operations/single-sign-on.md",
     },
     [PROBLEM_DENY_NEVER_MATCHES] = {
         "deny_never_matches", PROBLEM_SEVERITY_ERROR, "cluster",
         .feature_level = FEATURE_LEVEL_8,
-        .meaning = "A stored Deny can match no request, or names a super user.",
+        .meaning = "A stored Deny can match no request.",
         .remedy = "Replace it, and the others that `flotilla acl list` marks.",
+        .page = "reference/cli-input.md",
+    },
+    [PROBLEM_DENY_NAMES_SUPER_USER] = {
+        "deny_names_super_user", PROBLEM_SEVERITY_WARNING, "cluster",
+        .meaning = "A stored Deny names a super user.",
+        .remedy = "Delete it, or remove the user from `super_users`.",
         .page = "reference/cli-input.md",
     },
     /* It has no feature level, because a rolling upgrade must stop before it reaches the brokers. */

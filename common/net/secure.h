@@ -35,6 +35,9 @@ struct secure_peer {
     int32_t node_id;             /* of a broker or controller */
     char name[SECURE_NAME_SIZE]; /* of a user or administrator; has no control characters */
     uint8_t fingerprint[SECURE_FINGERPRINT_BYTES]; /* SHA-256 of the certificate in DER form */
+    /* The fingerprints of the trusted CA of its chain, and of the highest CA above that in the same file.
+     * They are 0 if that CA also issued this node's certificate, and was trusted as the cluster's. */
+    uint64_t ca, root_ca;
 };
 
 /* Never NULL. The result lives as long as the stream, so copy it to keep it. */
@@ -117,12 +120,22 @@ struct secure_ops {
     bool (*check_profile)(struct secure *s, const struct secure_profile *profile, struct err *err);
 };
 
+struct secure_cas {
+    const uint64_t *at; /* fingerprints, as in struct secure_peer */
+    size_t n;
+};
+
+enum secure_naming { SECURE_NAMING_OF_FILE, SECURE_NAMING_CN, SECURE_NAMING_DN };
+
 struct secure {
     const struct secure_ops *ops;
     enum secure_mode mode; /* can change at a reload */
     /* When the first of this process's certificates expires, in wall-clock time; 0 if it has none. */
     int64_t expires_ms;
     bool has_reload_failed; /* the latest reload failed, so older files are in use */
+    struct secure_cas cas,
+        client_cas;            /* loaded from tls.ca, and from all listeners' tls.client_ca */
+    enum secure_naming naming; /* the `tls.principal` in force; set by the node */
     /* Set by the broker or controller; may be NULL. Asked after each handshake, and periodically for
      * established connections. */
     bool (*is_revoked)(void *owner, const uint8_t fingerprint[SECURE_FINGERPRINT_BYTES]);

@@ -17,6 +17,7 @@
 #include "common/node/node_checks.h"
 #include "common/node/node_copies.h"
 #include "common/node/node_metrics.h"
+#include "common/node/node_security.h"
 #include "common/node/peer_certificates.h"
 #include "common/node/verdict.h"
 #include "common/node/witness.h"
@@ -436,6 +437,6 @@ void node_free(struct node *n)
     journal_free(n->journal);
     acquaintances_free(n->known);
     metrics_free(n->metrics);
-    free(n->identity.shared_options);
+    node_security_free(n);
     identity_close(&n->identity);
 }

@@ -21,10 +21,10 @@
 
 struct bucket;
 struct config_remote;
-struct config_security;
 struct directory_check;
 struct hello_testimony;
 struct node;
+struct node_security;
 struct witness;
 
 /* The program's part; `owner` is given back everywhere. */
@@ -104,7 +104,7 @@ struct node {
     struct directory_check *check;
     /* private */
     struct witness *witness;
-    const struct config_security *security_config;
+    struct node_security *security;
     const struct node_program *program;
     void *owner;
     uint64_t failed_checks[NODE_CHECKS]; /* of Hello requests */

@@ -1,15 +1,27 @@
 #include "common/node/node_security.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/array.h"
+#include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/trace.h"
-#include "common/config/shared_options.h"
-#include "common/node/broker_lockout.h"
+#include "common/config/options_in_force.h"
+#include "common/config/text.h"
 #include "common/oauth/oauth.h"
 #include "common/rpc/gate.h"
-#include "common/security/authorizer.h"
+#include "common/security/access.h"
 #include "common/security/deny_match.h"
+
+struct node_security {
+    const struct config_security *file;
+    struct config_security applied;
+    char *in_force;          /* for this node's role; NULL while the file decides */
+    ARRAY_OF(char *) denied; /* in force, but not in the file */
+    struct gate_settings gate;
+};
 
 static const char *const MODES[] = {
     [CONFIG_AUTHORIZATION_OFF] = "authorization=off",
@@ -35,7 +47,7 @@ unsigned node_auth_methods(unsigned authentication)
 
 bool node_security_lists_as_denied(const struct node *n, const struct principal *principal)
 {
-    const struct config_principals *denied = &n->security_config->deny_principals;
+    const struct config_principals *denied = &n->security->file->deny_principals;
     for (size_t i = 0; i < denied->count; i++) {
         if (deny_binds(denied->item[i], principal)) return true;
     }
@@ -45,70 +57,267 @@ bool node_security_lists_as_denied(const struct node *n, const struct principal 
 static bool is_denied(const void *owner, const struct principal *principal)
 {
     const struct node *n = owner;
-    return node_security_lists_as_denied(n, principal) ||
-           (n->identity.process.role == PROCESS_CONTROLLER && broker_lockout_binds(n, principal));
+    for (size_t i = 0; i < n->security->denied.n; i++)
+        if (deny_binds(n->security->denied.at[i], principal)) return true;
+    return node_security_lists_as_denied(n, principal);
 }
+
+/* ---- CAs and keys ---- */
+
+static bool is_in_force(const struct node_security *s, const char *key, struct slice value)
+{
+    return s->in_force == NULL || shared_options_have(slice_of_text(s->in_force), key, value);
+}
+
+static bool has_fingerprint(const struct node_security *s, const char *key, uint64_t fingerprint)
+{
+    char text[2 * sizeof fingerprint + 1];
+    snprintf(text, sizeof text, "%" PRIx64, fingerprint);
+    return is_in_force(s, key, slice_of_text(text));
+}
+
+static bool has_ca_in_force(const void *owner, const struct secure_peer *peer,
+                            enum listener_kind kind)
+{
+    const struct node_security *s = ((const struct node *)owner)->security;
+    const char *key = kind == LISTENER_KAFKA && peer->kind == SECURE_PEER_USER
+                          ? SHARED_OPTIONS_CLIENT_CA
+                          : SHARED_OPTIONS_CA;
+    return peer->ca == 0 || has_fingerprint(s, key, peer->ca) ||
+           has_fingerprint(s, key, peer->root_ca);
+}
+
+static bool is_key_in_force(const void *owner, uint32_t key_stamp)
+{
+    const struct node_security *s = ((const struct node *)owner)->security;
+    const char *jwks = s->file->oauth.jwks;
+    return (strstr(jwks, "://") != NULL && is_in_force(s, "oauth.jwks", slice_of_text(jwks))) ||
+           has_fingerprint(s, SHARED_OPTIONS_TOKEN_KEY, key_stamp);
+}
+
+static void report_cas(struct config_text *out, const char *key, struct secure_cas cas)
+{
+    for (size_t i = 0; i < cas.n; i++) config_text_add(out, "%s=%" PRIx64 "\n", key, cas.at[i]);
+}
+
+static void update_report(void *owner)
+{
+    struct node *n = owner;
+    const struct node_security *s = n->security;
+    const struct token_verifier *verifier = s->gate.authenticator.token_verifier;
+    struct config_text out = { 0 };
+    char *options = shared_options_report(s->file);
+    config_text_add(&out, "%s", options);
+    free(options);
+    if (n->env->secure != NULL) {
+        report_cas(&out, SHARED_OPTIONS_CA, n->env->secure->cas);
+        report_cas(&out, SHARED_OPTIONS_CLIENT_CA, n->env->secure->client_cas);
+    }
+    const struct jwks *keys = s->file->oauth.is_offered ? oauth_keys(verifier) : NULL;
+    for (size_t i = 0; i < jwks_count(keys); i++)
+        config_text_add(&out, SHARED_OPTIONS_TOKEN_KEY "=%" PRIx32 "\n", jwks_stamp(keys, i));
+    free(n->identity.shared_options);
+    n->identity.shared_options = config_text_take(&out);
+}
+
+/* ---- the options in force ---- */
+
+/* Leaves `value` as it is if none is in force. */
+static bool take_value(const struct node_security *s, const char *key, char value[CONFIG_TEXT_SIZE])
+{
+    struct slice rest = slice_of_text(s->in_force), stored;
+    return shared_options_next(&rest, key, &stored) &&
+           slice_to_text(stored, value, CONFIG_TEXT_SIZE);
+}
+
+static void add_audience(char list[CONFIG_TEXT_SIZE], struct slice item)
+{
+    size_t n = strlen(list);
+    if (n + item.n + 1 < CONFIG_TEXT_SIZE)
+        snprintf(list + n, CONFIG_TEXT_SIZE - n, "%s%.*s", n > 0 ? "," : "", (int)item.n,
+                 (const char *)item.at);
+}
+
+/* A node whose audiences have all been replaced keeps those in force, so that a rolling change refuses
+ * no token. An unchanged list keeps its spelling, because one audience may contain a comma. */
+static void narrow_audiences(const struct node_security *s, const char *key,
+                             char list[CONFIG_TEXT_SIZE])
+{
+    char kept[CONFIG_TEXT_SIZE] = "";
+    bool is_unchanged = true;
+    for (struct slice rest = slice_of_text(list), item; config_list_next(&rest, &item);) {
+        if (is_in_force(s, key, item))
+            add_audience(kept, item);
+        else
+            is_unchanged = false;
+    }
+    if (is_unchanged) return;
+    bool is_replaced = kept[0] == '\0';
+    for (struct slice rest = slice_of_text(s->in_force), item;
+         is_replaced && shared_options_next(&rest, key, &item);)
+        add_audience(kept, item);
+    memcpy(list, kept, sizeof kept);
+}
+
+static void apply_to_tokens(struct node *n)
+{
+    struct node_security *s = n->security;
+    struct config_oauth *oauth = &s->applied.oauth;
+    take_value(s, "oauth.issuer", oauth->issuer);
+    take_value(s, "oauth.principal_claim", oauth->principal_claim);
+    take_value(s, "oauth.groups_claim", oauth->groups_claim);
+    take_value(s, "oauth.groups_separator", oauth->groups_separator);
+    narrow_audiences(s, "oauth.audience", oauth->audience);
+    narrow_audiences(s, "oauth.console_audience", oauth->console_audience);
+    oauth->allow_missing_audience &=
+        is_in_force(s, "oauth.allow_missing_audience", slice_of_text("true"));
+    if (s->gate.authenticator.token_verifier != NULL)
+        oauth_set_policy(s->gate.authenticator.token_verifier,
+                         &(struct jwt_policy){ .issuer = oauth->issuer,
+                                               .audience = oauth->audience,
+                                               .console_audience = oauth->console_audience,
+                                               .principal_claim = oauth->principal_claim,
+                                               .allows_missing_audience =
+                                                   oauth->allow_missing_audience,
+                                               .groups_claim = oauth->groups_claim,
+                                               .groups_separator = oauth->groups_separator });
+    s->gate.authenticator.ignores_groups = oauth->groups_claim[0] == '\0';
+    if (!oauth->is_offered) return;
+    n->identity.security.token_use =
+        s->gate.authenticator.ignores_groups ? TOKEN_USE_WITHOUT_GROUPS : TOKEN_USE_WITH_GROUPS;
+    n->identity.security.groups_claim_crc =
+        crc32c(0, oauth->groups_claim, strlen(oauth->groups_claim));
+}
+
+static void apply_super_users(struct node *n)
+{
+    struct node_security *s = n->security;
+    const struct config_principals *stated = &s->file->super_users;
+    struct config_principals *applied = &s->applied.super_users;
+    authorizer_clear_super_users(service_authorizer(n->service));
+    applied->count = 0;
+    for (size_t i = 0; i < stated->count; i++) {
+        if (!is_in_force(s, "super_users", slice_of_text(stated->item[i]))) continue;
+        memcpy(applied->item[applied->count++], stated->item[i], sizeof stated->item[i]);
+        authorizer_add_super_user(service_authorizer(n->service), stated->item[i]);
+    }
+}
+
+static void forget_lockouts(struct node_security *s)
+{
+    while (s->denied.n > 0) free(s->denied.at[--s->denied.n]);
+}
+
+/* A controller ignores User:ANONYMOUS, because the operator of controllers without logins has that name. */
+static void apply_lockouts(struct node *n)
+{
+    struct node_security *s = n->security;
+    forget_lockouts(s);
+    for (struct slice rest = slice_of_text(s->in_force), entry;
+         shared_options_next(&rest, "deny_principals", &entry);) {
+        if (shared_options_have(slice_of_text(n->identity.shared_options), "deny_principals",
+                                entry) ||
+            (n->identity.process.role == PROCESS_CONTROLLER &&
+             slice_equal_text(entry, "User:ANONYMOUS")))
+            continue;
+        char *text = strndup((const char *)entry.at, entry.n);
+        ASSERT(text != NULL);
+        ARRAY_APPEND(&s->denied, text);
+    }
+}
+
+/* The caller reviews the sessions afterwards. */
+static void apply(struct node *n)
+{
+    struct node_security *s = n->security;
+    char naming[CONFIG_TEXT_SIZE];
+    s->applied = *s->file;
+    apply_to_tokens(n);
+    apply_super_users(n);
+    apply_lockouts(n);
+    if (n->env->secure != NULL)
+        n->env->secure->naming = !take_value(s, "tls.principal", naming) ? SECURE_NAMING_OF_FILE
+                                 : strcmp(naming, "dn") == 0             ? SECURE_NAMING_DN
+                                                                         : SECURE_NAMING_CN;
+    gate_configure(service_gate(n->service), &s->gate);
+}
+
+void node_security_use_access(struct node *n, const struct access *access)
+{
+    struct node_security *s = n->security;
+    struct slice stored = access_options_in_force(access);
+    if (stored.n == 0) return;
+    char *former = s->in_force;
+    s->in_force = options_in_force_for(stored, n->identity.process.role);
+    if (former == NULL || strcmp(former, s->in_force) != 0) apply(n);
+    free(former);
+}
+
+const struct config_security *node_security_applied(const struct node *n)
+{
+    return &n->security->applied;
+}
+
+/* ---- lifetime ---- */
 
 static void use_config(struct node *n, const struct config_security *config)
 {
-    n->security_config = config;
-    free(n->identity.shared_options);
-    n->identity.shared_options = shared_options_report(config);
+    n->security->file = config;
+    update_report(n);
+    apply(n);
     service_set_own_mode(n->service, (uint8_t)config->authorization);
 }
 
-static enum status open_oauth(struct node *n, const struct config_oauth *config,
-                              struct token_verifier **out, struct err *err)
+static enum status open_oauth(struct node *n, struct err *err)
 {
     struct oauth_opts opts = {
         .env = n->env,
         .metrics = n->metrics,
-        .jwks = config->jwks,
-        .jwks_ca = config->jwks_ca,
-        .policy = { .issuer = config->issuer,
-                    .audience = config->audience,
-                    .console_audience = config->console_audience,
-                    .principal_claim = config->principal_claim,
-                    .allows_missing_audience = config->allow_missing_audience,
-                    .groups_claim = config->groups_claim[0] != '\0' ? config->groups_claim : NULL,
-                    .groups_separator = config->groups_separator },
+        .jwks = n->security->file->oauth.jwks,
+        .jwks_ca = n->security->file->oauth.jwks_ca,
         .data_directory = n->identity.folder,
+        .is_key_in_force = is_key_in_force,
+        .on_loaded = update_report,
+        .owner = n,
     };
-    return oauth_open(&opts, out, err);
+    return oauth_open(&opts, &n->security->gate.authenticator.token_verifier, err);
 }
 
 enum status node_security_open(struct node *n, const struct config_security *config,
                                struct err *err)
 {
-    struct gate_settings settings = {
-        .authenticator = { .is_denied = is_denied, .owner = n },
-        .session_ms_max = config->max_reauth_ms,
-    };
     struct principal self;
     enum status s = STATUS_OK;
-    settings.authenticator.groups = authorizer_groups(service_authorizer(n->service));
-    settings.authenticator.ignores_groups = config->oauth.groups_claim[0] == '\0';
-    if (config->oauth.is_offered)
-        n->identity.security.token_use = !settings.authenticator.ignores_groups
-                                             ? TOKEN_USE_WITH_GROUPS
-                                             : TOKEN_USE_WITHOUT_GROUPS;
-    if (n->identity.security.token_use == TOKEN_USE_WITH_GROUPS)
-        n->identity.security.groups_claim_crc =
-            crc32c(0, config->oauth.groups_claim, strlen(config->oauth.groups_claim));
-    use_config(n, config);
-    for (size_t i = 0; i < config->super_users.count; i++)
-        authorizer_add_super_user(service_authorizer(n->service), config->super_users.item[i]);
+    n->security = calloc(1, sizeof *n->security);
+    ASSERT(n->security != NULL);
+    n->security->file = config;
+    n->security->gate = (struct gate_settings){
+        .authenticator = { .is_denied = is_denied,
+                           .owner = n,
+                           .groups = authorizer_groups(service_authorizer(n->service)) },
+        .session_ms_max = config->max_reauth_ms,
+        .has_ca_in_force = has_ca_in_force,
+    };
     principal_init_node(&self, n->identity.process);
     if (config->audit_file[0] != '\0')
         s = audit_open_file(service_audit(n->service), config->audit_file,
                             (const char *)principal_name(&self).at, err);
-    if (s == STATUS_OK && config->oauth.jwks[0] != '\0')
-        s = open_oauth(n, &config->oauth, &settings.authenticator.token_verifier, err);
+    if (s == STATUS_OK && config->oauth.jwks[0] != '\0') s = open_oauth(n, err);
     /* A controller replaces this by the level of its store. */
     authenticator_watch_level(gate_authenticator(service_gate(n->service)),
                               &n->identity.feature_level);
-    if (s == STATUS_OK) gate_configure(service_gate(n->service), &settings);
+    if (s == STATUS_OK) use_config(n, config);
     return s;
+}
+
+void node_security_free(struct node *n)
+{
+    free(n->identity.shared_options);
+    if (n->security == NULL) return;
+    forget_lockouts(n->security);
+    ARRAY_FREE(&n->security->denied);
+    free(n->security->in_force);
+    free(n->security);
 }
 
 void node_security_reload(struct node *n, const struct config_security *config)

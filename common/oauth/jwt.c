@@ -219,6 +219,12 @@ size_t jwks_count(const struct jwks *keys)
     return keys != NULL ? keys->n : 0;
 }
 
+uint32_t jwks_stamp(const struct jwks *keys, size_t i)
+{
+    ASSERT(i < jwks_count(keys));
+    return keys->keys[i].stamp;
+}
+
 bool jwks_has_key(const struct jwks *keys, uint32_t key_stamp)
 {
     for (size_t i = 0; i < jwks_count(keys); i++)
@@ -479,7 +485,7 @@ enum token_verdict jwt_verify(struct slice token, const struct jwks *keys,
     add_balancer_claims(parts[HEADER], policy, claims);
     out->reason = check_claims(claims, policy, wall_ms, out);
     json_decref(claims);
-    if (out->reason == NULL && policy->groups_claim != NULL)
+    if (out->reason == NULL && slice_of_text(policy->groups_claim).n > 0)
         out->reason = read_groups(parts[PAYLOAD], policy, &out->groups);
     return out->reason == NULL ? TOKEN_VALID : TOKEN_INVALID;
 }

@@ -14,6 +14,7 @@ struct jwks;
 /* Skips keys that are unsuitable for signatures that we accept. Fails if none is left. */
 enum status jwks_parse(struct slice json, struct jwks **out, struct err *err);
 size_t jwks_count(const struct jwks *keys);
+uint32_t jwks_stamp(const struct jwks *keys, size_t i);
 bool jwks_has_key(const struct jwks *keys, uint32_t key_stamp);
 /* Accepts NULL. */
 void jwks_free(struct jwks *keys);
@@ -23,7 +24,7 @@ struct jwt_policy {
     const char *audience; /* separated by commas; a token must name one of them */
     const char *principal_claim;
     bool allows_missing_audience;
-    const char *groups_claim;     /* NULL: tokens carry no groups */
+    const char *groups_claim;     /* NULL or empty: tokens carry no groups */
     const char *groups_separator; /* NULL or empty: a string is one group */
     const char *console_audience; /* of tokens that only the console accepts; may be NULL */
 };

@@ -25,6 +25,8 @@ enum {
     RETRY_WITHOUT_KEYS_MS = 5000,
     UNKNOWN_KEY_INTERVAL_MS = 5000, /* half of a login's deadline */
     FRESH_MS = 1000,
+    VOTE_MS =
+        15000, /* for an election, and for the vote on a key that all nodes have just loaded */
     PATH_SIZE = 1024,
 };
 
@@ -37,6 +39,7 @@ struct oauth {
     struct env_timer timer;
     uint64_t unknown_key_ms; /* from then on, an unknown key may cause a refresh again */
     uint64_t fresh_until_ms; /* until then, a key that is not in the set does not exist */
+    uint64_t loaded_ms;
     uint64_t *successes_total, *failures_total;
     bool is_refreshing, is_for_unknown_key;
     atomic_bool is_closing;
@@ -168,6 +171,8 @@ static void adopt_loaded(struct oauth *o)
     if (o->stored != STATUS_OK)
         TRACE_WARN(env->trace, "cannot store the OAuth key set file=%s reason=\"%s\"", o->copy_path,
                    env_failure_reason(env, o->stored));
+    o->loaded_ms = env_now_ms(env);
+    if (o->opts.on_loaded != NULL) o->opts.on_loaded(o->opts.owner);
     if (o->verifier.on_keys_loaded != NULL)
         o->verifier.on_keys_loaded(o->verifier.on_keys_loaded_arg);
 }
@@ -207,12 +212,22 @@ static void refresh(struct token_verifier *v)
     env_spawn(o->opts.env, &o->job, ENV_JOB_OTHER, load, on_loaded);
 }
 
+static bool is_in_force(const struct oauth *o, uint32_t key_stamp)
+{
+    return o->opts.is_key_in_force == NULL || o->opts.is_key_in_force(o->opts.owner, key_stamp);
+}
+
 static enum token_verdict verify(struct token_verifier *v, struct slice token,
                                  struct token_claims *out)
 {
     struct oauth *o = CONTAINER_OF(v, struct oauth, verifier);
     struct env *env = o->opts.env;
     enum token_verdict verdict = jwt_verify(token, o->keys, &o->opts.policy, env_wall_ms(env), out);
+    if (verdict == TOKEN_VALID && !is_in_force(o, out->key_stamp)) {
+        buf_unref(out->groups);
+        *out = (struct token_claims){ .reason = "most nodes do not have the token's signing key" };
+        return env_now_ms(env) - o->loaded_ms < VOTE_MS ? TOKEN_KEY_PENDING : TOKEN_INVALID;
+    }
     if (verdict != TOKEN_KEY_PENDING || o->keys == NULL || o->is_refreshing) return verdict;
     if (env_now_ms(env) < o->fresh_until_ms) return TOKEN_INVALID;
     if (env_now_ms(env) < o->unknown_key_ms) return TOKEN_KEY_PENDING;
@@ -223,7 +238,18 @@ static enum token_verdict verify(struct token_verifier *v, struct slice token,
 
 static bool has_key(const struct token_verifier *v, uint32_t key_stamp)
 {
-    return jwks_has_key(CONTAINER_OF(v, struct oauth, verifier)->keys, key_stamp);
+    const struct oauth *o = CONTAINER_OF(v, struct oauth, verifier);
+    return jwks_has_key(o->keys, key_stamp) && is_in_force(o, key_stamp);
+}
+
+void oauth_set_policy(struct token_verifier *v, const struct jwt_policy *policy)
+{
+    CONTAINER_OF(v, struct oauth, verifier)->opts.policy = *policy;
+}
+
+const struct jwks *oauth_keys(const struct token_verifier *v)
+{
+    return CONTAINER_OF(v, struct oauth, verifier)->keys;
 }
 
 static void oauth_close(struct token_verifier *v, void (*on_closed)(void *arg), void *arg)
@@ -272,6 +298,7 @@ enum status oauth_open(const struct oauth_opts *opts, struct token_verifier **ou
                                            .free = oauth_free,
                                            .has_key = has_key };
     o->opts = *opts;
+    o->loaded_ms = env_now_ms(opts->env);
     atomic_init(&o->is_closing, false);
     snprintf(o->copy_path, sizeof o->copy_path, "%s/jwks", opts->data_directory);
     enum status s = is_url(opts->jwks) ? https_open(&o->https, err)

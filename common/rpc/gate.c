@@ -37,6 +37,7 @@ static const char *const END_NAMES[SESSION_ENDS] = {
 };
 
 static const char ANONYMOUS_DENIED[] = "User:ANONYMOUS is in deny_principals";
+static const char CA_NOT_IN_FORCE[] = "most nodes do not trust the CA of the client's certificate";
 static const char NO_METADATA[] = "this broker has not received the users and ACLs in force yet";
 
 /* ---- the state of a session ---- */
@@ -292,6 +293,13 @@ static bool has_accepted_certificate(const struct gate_session *s)
            (kind == SECURE_PEER_USER || kind == SECURE_PEER_ADMIN);
 }
 
+static bool lacks_ca_in_force(const struct gate_session *s)
+{
+    const struct gate_settings *g = &s->gate->settings;
+    return has_accepted_certificate(s) && g->has_ca_in_force != NULL &&
+           !g->has_ca_in_force(g->authenticator.owner, &s->caller->secure, s->listener->kind);
+}
+
 /* A node's certificate opens the session, but only its Hello passes the other two checks and makes
  * it a Node principal. Any other TLS peer of a control listener is pending, also where it has no way
  * to log in. While a cluster moves to TLS, plaintext peers work as they did before. */
@@ -326,6 +334,8 @@ void gate_session_open(struct gate_listener *l, struct connection *c, struct cal
     if ((l->methods & AUTH_SASL_BITS) != 0) connection_hide_input(c);
     if (lacks_metadata(s))
         gate_session_end(s, SESSION_END_UNAVAILABLE, NO_METADATA);
+    else if (lacks_ca_in_force(s))
+        gate_session_end(s, SESSION_END_REVOKED, CA_NOT_IN_FORCE);
     else if (has_accepted_certificate(s))
         open_with_certificate(s);
     else if (!may_stay_anonymous(s))
@@ -424,6 +434,8 @@ static void review_sessions(struct gate *g)
         if (s->state == SESSION_ENDED) continue;
         if (lacks_metadata(s))
             gate_session_end(s, SESSION_END_UNAVAILABLE, NO_METADATA);
+        else if (lacks_ca_in_force(s))
+            gate_session_end(s, SESSION_END_REVOKED, CA_NOT_IN_FORCE);
         else if (!is_admitted(s))
             gate_session_end(s, SESSION_END_REVOKED,
                              "the user was deleted or is in deny_principals");
@@ -465,11 +477,6 @@ void gate_reload(struct gate *g)
     review_sessions(g);
 }
 
-void gate_review(struct gate *g)
-{
-    review_sessions(g);
-}
-
 static void on_keys_loaded(void *arg)
 {
     review_sessions(arg);
@@ -482,7 +489,7 @@ void gate_configure(struct gate *g, const struct gate_settings *settings)
         verifier->on_keys_loaded = on_keys_loaded;
         verifier->on_keys_loaded_arg = g;
     }
-    g->session_ms_max = settings->session_ms_max;
+    g->settings = *settings;
     authenticator_configure(g->authenticator, &settings->authenticator);
 }
 

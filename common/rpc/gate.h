@@ -28,16 +28,17 @@ struct gate_listener {
 struct gate_settings {
     struct authenticator_settings authenticator;
     int64_t session_ms_max; /* connections.max.reauth.ms; 0 = unlimited */
+    /* Whether the CA of a client's certificate is in force. It gets authenticator.owner. May be NULL. */
+    bool (*has_ca_in_force)(const void *owner, const struct secure_peer *peer,
+                            enum listener_kind kind);
 };
 
 struct gate *service_gate(const struct service *s);
 struct authenticator *gate_authenticator(const struct gate *g);
-/* Call it at most once. The gate takes over the token verifier. */
+/* The gate takes over the token verifier, which a later call must repeat. */
 void gate_configure(struct gate *g, const struct gate_settings *settings);
 /* Refreshes the token verifier, and closes the connections of principals that are now denied. */
 void gate_reload(struct gate *g);
-/* Ends the sessions whose principal is no longer admitted. */
-void gate_review(struct gate *g);
 /* Has the gate call back whenever the users, keys or denied principals may have changed. */
 void gate_watch(struct gate *g, void (*on_change)(void *arg), void *arg);
 /* Writes a login to the audit log, and remembers a failed one among the refusals. */

@@ -29,7 +29,7 @@ struct gate {
     struct audit *audit;
     struct refusals *refusals;
     struct authenticator *authenticator;
-    int64_t session_ms_max;
+    struct gate_settings settings;
     bool has_access;
     /* Of pending sessions. Clients cannot keep nodes and administrators from logging in. */
     struct account kafka_account, control_account;

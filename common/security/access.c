@@ -21,6 +21,7 @@ struct access {
     size_t refs;
     uint64_t version;
     enum authorizer_mode mode;
+    struct buf *options_in_force; /* NULL if none are stored */
     bool are_credentials_withheld, has_secret;
     uint8_t secret[ACCESS_SECRET_BYTES];
     struct row_set credential_rows, key_rows, acl_rows, quota_rows, revocation_rows;
@@ -331,6 +332,8 @@ enum status access_new(const struct access_tables *tables, struct access **out, 
     struct access *a = *out = access_new_empty();
     a->are_credentials_withheld = tables->are_credentials_withheld;
     a->mode = (enum authorizer_mode)tables->authorization;
+    if (tables->options_in_force.n > 0)
+        a->options_in_force = buf_copy(NULL, tables->options_in_force);
     put_rows(a, tables);
     index_quotas(a);
     return STATUS_OK;
@@ -361,6 +364,7 @@ void access_unref(struct access *a)
     if (a == NULL || --a->refs > 0) return;
     drop_listing(a->listing);
     free(a->listing);
+    buf_unref(a->options_in_force);
     row_set_close(&a->credential_rows);
     row_set_close(&a->key_rows);
     row_set_close(&a->acl_rows);
@@ -387,6 +391,11 @@ bool access_lacks_credentials(const struct access *a)
 enum authorizer_mode access_mode(const struct access *a)
 {
     return a->mode;
+}
+
+struct slice access_options_in_force(const struct access *a)
+{
+    return a->options_in_force != NULL ? buf_slice(a->options_in_force) : slice_of_text("");
 }
 
 struct access_totals access_totals(const struct access *a)
@@ -448,6 +457,7 @@ const struct access_tables *access_rows(const struct access *a)
     a->listing->has_rows = true;
     t->version = a->version;
     t->authorization = (uint8_t)a->mode;
+    t->options_in_force = access_options_in_force(a);
     t->are_credentials_withheld = a->are_credentials_withheld;
     t->secret = slice_of(a->secret, a->has_secret ? sizeof a->secret : 0);
     LIST_ROWS(t->credentials, &a->credential_rows);

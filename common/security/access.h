@@ -44,6 +44,8 @@ bool access_lacks_credentials(const struct access *a);
 
 /* The cluster's authorization mode. No node is laxer, whatever its file says. */
 enum authorizer_mode access_mode(const struct access *a);
+/* See common/config/options_in_force.h. Empty before the first vote. */
+struct slice access_options_in_force(const struct access *a);
 
 struct access_totals {
     uint64_t users, acls;

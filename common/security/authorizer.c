@@ -80,7 +80,7 @@ struct authorizer *authorizer_new(struct env *env, struct metrics *metrics, stru
 void authorizer_free(struct authorizer *a)
 {
     if (a == NULL) return;
-    for (size_t i = 0; i < a->super_users_n; i++) free(a->super_users[i]);
+    authorizer_clear_super_users(a);
     free(a->super_users);
     group_table_free(a->groups);
     free(a);
@@ -106,6 +106,12 @@ void authorizer_add_super_user(struct authorizer *a, const char *principal)
     ASSERT(all[a->super_users_n] != NULL);
     a->super_users = all;
     a->super_users_n++;
+    a->generation++;
+}
+
+void authorizer_clear_super_users(struct authorizer *a)
+{
+    while (a->super_users_n > 0) free(a->super_users[--a->super_users_n]);
     a->generation++;
 }
 

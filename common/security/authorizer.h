@@ -74,6 +74,7 @@ void authorizer_watch(struct authorizer *a, authorizer_denial_cb *on_denial, voi
 void authorizer_set_mode(struct authorizer *a, enum authorizer_mode mode);
 /* Copies a principal such as "User:root". */
 void authorizer_add_super_user(struct authorizer *a, const char *principal);
+void authorizer_clear_super_users(struct authorizer *a);
 /* Borrows the set until the next call. With NULL, only super users are granted anything. */
 void authorizer_set_acls(struct authorizer *a, const struct acl_set *acls);
 

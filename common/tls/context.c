@@ -20,6 +20,7 @@ struct chain_check {
     /* results */
     int64_t intermediates_expire_ms; /* INT64_MAX if there are none */
     struct tls_anchor anchor;
+    uint64_t ca, root_ca;
     uint8_t alternate_fingerprint[SECURE_FINGERPRINT_BYTES]; /* of the leaf */
 };
 
@@ -58,6 +59,8 @@ static bool note_chain(struct chain_check *check, STACK_OF(X509) * chain)
     }
     check->anchor =
         tls_anchor_of(sk_X509_value(chain, top), top > 0 ? TLS_ANCHOR_ISSUER : TLS_ANCHOR_PINNED);
+    check->ca = tls_ca_fingerprint(sk_X509_value(chain, top));
+    check->root_ca = tls_ca_fingerprint(tls_trust_root_of(check->trust, sk_X509_value(chain, top)));
     if (top > 0)
         return pem_alternate_fingerprint(leaf, sk_X509_value(chain, 1),
                                          check->alternate_fingerprint);
@@ -109,19 +112,20 @@ static const char *chain_error_text(int error)
     }
 }
 
-const char *tls_verify_node(const struct tls_trust *trust, X509 *leaf,
-                            STACK_OF(X509) * intermediates, int64_t now_ms, int64_t *ca_expires_ms)
+const char *tls_verify_node(struct tls_context *context, X509 *leaf, STACK_OF(X509) * intermediates,
+                            int64_t now_ms)
 {
     static const int purposes[] = { X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT };
-    struct chain_check check = { .trust = trust, .now_ms = now_ms };
+    struct chain_check check = { .trust = &context->trust, .now_ms = now_ms };
     for (size_t i = 0; i < sizeof purposes / sizeof *purposes; i++) {
         check.purpose = purposes[i];
         int error = check_chain(&check, leaf, intermediates);
         if (error != X509_V_OK) return chain_error_text(error);
     }
-    *ca_expires_ms = tls_trust_anchor_expires_ms(trust, &check.anchor);
-    if (check.intermediates_expire_ms < *ca_expires_ms)
-        *ca_expires_ms = check.intermediates_expire_ms;
+    context->own_ca = check.ca;
+    context->chain_expires_ms = tls_trust_anchor_expires_ms(check.trust, &check.anchor);
+    if (check.intermediates_expire_ms < context->chain_expires_ms)
+        context->chain_expires_ms = check.intermediates_expire_ms;
     return NULL;
 }
 
@@ -143,7 +147,10 @@ static const char *read_identity(struct tls_verification *v, const X509 *leaf)
         pem_fingerprint(leaf, v->peer.fingerprint);
         return NULL;
     }
-    const char *why = tls_identity_of(leaf, v->set->user_name, &v->peer);
+    enum tls_user_name user_name = v->set->user_name;
+    if (v->naming != SECURE_NAMING_OF_FILE)
+        user_name = v->naming == SECURE_NAMING_DN ? TLS_USER_NAME_DN : TLS_USER_NAME_CN;
+    const char *why = tls_identity_of(leaf, user_name, &v->peer);
     if (why != NULL) return why;
     if (v->role == TLS_PEER_KAFKA_CLIENT && secure_peer_is_node(&v->peer))
         return "Kafka listeners do not accept node certificates";
@@ -186,6 +193,10 @@ int tls_verify_peer(X509_STORE_CTX *presented, void *arg)
     if (check.intermediates_expire_ms < v->expires_ms)
         v->expires_ms = check.intermediates_expire_ms;
     v->anchor = check.anchor;
+    if (check.trust != &v->set->cluster.trust || check.ca != v->set->cluster.own_ca) {
+        v->peer.ca = check.ca;
+        v->peer.root_ca = check.root_ca;
+    }
     memcpy(v->alternate_fingerprint, check.alternate_fingerprint, sizeof v->alternate_fingerprint);
     return 1;
 }

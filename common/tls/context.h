@@ -20,6 +20,7 @@ struct tls_context {
     struct tls_trust trust;
     int64_t expires_ms;       /* of its own certificate; 0 if it has none */
     int64_t chain_expires_ms; /* of the known CAs above that certificate; 0 if there are none */
+    uint64_t own_ca;          /* of a node: the fingerprint of the CA of its own certificate */
     char listener[TLS_LISTENER_NAME_SIZE]; /* empty in the cluster's context */
     bool requires_certificate;
     struct err defects[TLS_DEFECTS]; /* empty texts if it has none */
@@ -68,6 +69,7 @@ struct tls_verification {
     char name[256];                 /* our listener (KAFKA_CLIENT) or the host (KAFKA_LISTENER) */
     const struct tls_contexts *set; /* during the handshake */
     int64_t now_ms;
+    enum secure_naming naming;
     /* results */
     struct secure_peer peer;
     int64_t expires_ms; /* of the chain below the anchor; 0 if the peer has no certificate */
@@ -85,9 +87,10 @@ int64_t tls_contexts_trust_until_ms(const struct tls_contexts *set,
 /* ---- for context_load.c ---- */
 
 int tls_verify_peer(X509_STORE_CTX *presented, void *arg);
-/* Verifies a node's own certificate. Returns NULL, or why other nodes will reject it. */
-const char *tls_verify_node(const struct tls_trust *trust, X509 *leaf,
-                            STACK_OF(X509) * intermediates, int64_t now_ms, int64_t *ca_expires_ms);
+/* Verifies a node's own certificate, and notes its CA in the context. Returns NULL, or why other nodes
+ * will reject it. */
+const char *tls_verify_node(struct tls_context *context, X509 *leaf, STACK_OF(X509) * intermediates,
+                            int64_t now_ms);
 bool tls_names_host(X509 *leaf, const char *host);
 
 #endif

@@ -86,8 +86,7 @@ static bool check_cluster_certificate(const struct loading *l, const struct pem_
     }
     if (!is_node) return true;
     if (!check_node_identity(l, own->leaf, err)) return false;
-    const char *why = tls_verify_node(&context->trust, own->leaf, own->intermediates, l->now_ms,
-                                      &context->chain_expires_ms);
+    const char *why = tls_verify_node(context, own->leaf, own->intermediates, l->now_ms);
     if (why != NULL)
         err_set(err, "the certificate in %s fails verification against %s: %s", files->cert,
                 files->ca, why);

@@ -297,6 +297,7 @@ static struct handshake *handshake_new(struct tls *t, struct secure_handshake *r
     h->stream->refs++;
     struct tls_verification *v = &h->stream->verification;
     v->role = role;
+    v->naming = t->secure.naming;
     v->set = h->contexts;
     snprintf(v->name, sizeof v->name, "%s", name != NULL ? name : "");
     request->backend = h;

@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_TLS_STATE_H
 #define FLOTILLA_TLS_STATE_H
 
+#include "common/base/array.h"
 #include "common/tls/stream.h"
 
 struct tls_reload;
@@ -11,6 +12,7 @@ struct tls {
     struct tls_opts opts;
     struct tls_settings settings; /* the latest that were asked for, even if they failed to load */
     struct tls_contexts *contexts;
+    ARRAY_OF(uint64_t) cas;    /* the storage of secure.cas and secure.client_cas */
     uint8_t files_digest[32];  /* of the files that `contexts` was loaded from */
     struct tls_reload *reload; /* running, or NULL */
     bool is_reload_wanted;

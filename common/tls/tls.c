@@ -137,11 +137,27 @@ static void log_defects(struct trace *trace, const struct tls_contexts *set,
                        c->listener[0] != '\0' ? c->listener : "control", c->defects[i].text);
 }
 
+static void list_cas(struct tls *t)
+{
+    const struct tls_context *c;
+    size_t cluster_n = 0;
+    t->cas.n = 0;
+    ARRAY_RESERVE(&t->cas, 1);
+    for (size_t i = 0; (c = context_at(t->contexts, i)) != NULL; i++) {
+        for (int j = 0; j < sk_X509_num(c->trust.certificates); j++)
+            ARRAY_APPEND(&t->cas, tls_ca_fingerprint(sk_X509_value(c->trust.certificates, j)));
+        if (i == 0) cluster_n = t->cas.n;
+    }
+    t->secure.cas = (struct secure_cas){ t->cas.at, cluster_n };
+    t->secure.client_cas = (struct secure_cas){ t->cas.at + cluster_n, t->cas.n - cluster_n };
+}
+
 static void install(struct tls *t, struct tls_contexts *take_contexts)
 {
     struct trace *trace = t->opts.env->trace;
     tls_contexts_unref(t->contexts);
     t->contexts = take_contexts;
+    list_cas(t);
     struct expiry first = expiries_of(t->contexts).first;
     t->secure.mode = t->contexts->mode;
     t->secure.expires_ms = first.expires_ms;
@@ -433,6 +449,7 @@ static void on_idle(struct env_deferred *d)
     t->opts.env->secure = NULL;
     tls_streams_close(&t->streams);
     tls_contexts_unref(t->contexts);
+    ARRAY_FREE(&t->cas);
     free(t);
     on_closed(arg);
 }

@@ -1,5 +1,7 @@
 #include "common/tls/trust.h"
 
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
@@ -21,6 +23,38 @@ struct tls_anchor tls_anchor_of(const X509 *certificate, enum tls_anchor_kind ki
         EVP_Digest(name_and_key, sizeof name_and_key, anchor.digest, NULL, sha256, NULL) != 1)
         pem_fingerprint(certificate, anchor.digest);
     return anchor;
+}
+
+uint64_t tls_ca_fingerprint(const X509 *certificate)
+{
+    struct tls_anchor anchor = tls_anchor_of(certificate, TLS_ANCHOR_ISSUER);
+    uint64_t fingerprint = 0;
+    for (size_t i = 0; i < sizeof fingerprint; i++)
+        fingerprint = fingerprint << 8 | anchor.digest[i];
+    return fingerprint | 1;
+}
+
+static X509 *issuer_in(const struct tls_trust *trust, X509 *certificate)
+{
+    if (X509_self_signed(certificate, 0) == 1) return NULL;
+    for (int i = 0; i < sk_X509_num(trust->certificates); i++) {
+        X509 *ca = sk_X509_value(trust->certificates, i);
+        if (X509_check_ca(ca) != 0 && X509_check_issued(ca, certificate) == X509_V_OK &&
+            X509_verify(certificate, X509_get0_pubkey(ca)) == 1)
+            return ca;
+    }
+    return NULL;
+}
+
+X509 *tls_trust_root_of(const struct tls_trust *trust, X509 *trusted)
+{
+    enum { DEPTH_MAX = 8 }; /* CAs that have signed each other form a loop */
+    ERR_set_mark();
+    X509 *issuer;
+    for (int i = 0; i < DEPTH_MAX && (issuer = issuer_in(trust, trusted)) != NULL; i++)
+        trusted = issuer;
+    ERR_pop_to_mark();
+    return trusted;
 }
 
 int64_t tls_trust_anchor_expires_ms(const struct tls_trust *trust, const struct tls_anchor *anchor)

@@ -34,6 +34,10 @@ struct tls_trust tls_trust_share(const struct tls_trust *trust);
 void tls_trust_close(struct tls_trust *trust);
 
 struct tls_anchor tls_anchor_of(const X509 *certificate, enum tls_anchor_kind kind);
+/* The fingerprint that nodes report and vote on. A renewal keeps it. */
+uint64_t tls_ca_fingerprint(const X509 *certificate);
+/* The highest CA of the file above a trusted certificate, or that certificate. */
+X509 *tls_trust_root_of(const struct tls_trust *trust, X509 *trusted);
 /* The time until which the file vouches for the anchor; 0 if it does not have it. */
 int64_t tls_trust_anchor_expires_ms(const struct tls_trust *trust, const struct tls_anchor *anchor);
 

@@ -32,11 +32,17 @@ static bool names_subject(struct store *store, const struct acl_binding *acl)
     return is_found;
 }
 
+static bool names_super_user(struct controller *c, const struct acl_binding *acl)
+{
+    return broker_rules_strictest(c->broker_rules, c->sessions, acl->principal)
+        .origin.is_super_user;
+}
+
 static bool is_dead(struct controller *c, const struct acl_binding *acl, struct err *why)
 {
     struct acl_binding unnamed = dead_rule_unnamed(acl);
     if (acl->permission != ACL_PERMISSION_DENY) return false;
-    if (broker_rules_strictest(c->broker_rules, c->sessions, acl->principal).origin.is_super_user) {
+    if (names_super_user(c, acl)) {
         err_set(why, "no ACL applies to the brokers' super_users; remove the user there first");
         return true;
     }
@@ -66,9 +72,11 @@ bool dead_denies_report(struct controller *c, struct arena *arena,
     struct err why;
     for (const struct acl_binding *acl; (acl = acl_cursor_next(&cursor)) != NULL;) {
         if (!dead_denies_judge(c, acl, &why)) continue;
-        a->dead_deny = arena_slice(arena, slice_of_text(why.text));
-        return !slice_is_null(a->dead_deny);
+        struct slice *verdict = names_super_user(c, acl) ? &a->super_user_deny : &a->dead_deny;
+        if (verdict->n == 0) *verdict = arena_slice(arena, slice_of_text(why.text));
+        if (verdict->n == 0 || verdict == &a->dead_deny) return verdict->n > 0;
     }
+    if (a->super_user_deny.n > 0) return true;
     c->live_denies_version = access_version(c->access);
     c->live_denies_until_ms = env_now_ms(c->env) + VERDICT_LIFETIME_MS;
     return true;

@@ -50,14 +50,20 @@ bool security_report_add_group_rules(struct controller *c, struct arena *arena,
     return !slice_is_null(rules->reason);
 }
 
-/* The controller of `flotilla dev` is meant to be open, also while its broker enforces ACLs. */
+/* The controller of `flotilla dev` has no logins, and is meant to be open, also while its broker enforces ACLs. */
 bool security_report_add_gap(struct controller *c, struct arena *arena,
                              struct cluster_status_response *a)
 {
     struct cluster_status_authorization_gap *gap = arena_alloc(arena, sizeof *gap);
     struct err why;
     if (gap == NULL) return false;
-    if (c->config->is_development || !mode_agreement_find_gap(c->modes, gap, &why)) return true;
+    if (mode_agreement_find_difference(c->modes, &why)) {
+        a->differing_options = arena_slice(arena, slice_of_text(why.text));
+        if (slice_is_null(a->differing_options)) return false;
+    }
+    if ((c->config->is_development && c->config->authentication == 0) ||
+        !mode_agreement_find_gap(c->modes, gap, &why))
+        return true;
     gap->reason = arena_slice(arena, slice_of_text(why.text));
     a->authorization_gap = gap;
     return !slice_is_null(gap->reason);

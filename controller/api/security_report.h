@@ -13,7 +13,8 @@ void security_report_add(struct controller *c, struct arena *arena,
 /* Says whether ACLs for groups can match. Returns false if the arena is full. */
 bool security_report_add_group_rules(struct controller *c, struct arena *arena,
                                      struct cluster_status_response *a);
-/* Adds a node through which enforced ACLs can be evaded, if there is one. False if the arena is full. */
+/* Adds a node through which enforced ACLs can be evaded, and a difference between the nodes' options,
+ * if there are any. Returns false if the arena is full. */
 bool security_report_add_gap(struct controller *c, struct arena *arena,
                              struct cluster_status_response *a);
 /* Adds a staging topic that a Deny stops, if there is one. False if the arena is full. */

@@ -11,21 +11,16 @@ struct census {
     const struct node *node;
     bool has_reader, has_unknown;
     struct process_id
-        ignoring; /* a node that accepts tokens without groups; the id -1 if none does */
-    struct process_id reader;    /* the first node that reads groups */
-    uint32_t claim_crc;          /* of that node */
-    struct process_id deviating; /* a node that reads another claim; the id -1 if none does */
+        ignoring;       /* a node that accepts tokens without groups; the id -1 if none does */
+    uint32_t claim_crc; /* of the first node that reads groups */
 };
 
 static void count(struct census *c, struct process_id process, const struct security_status *status)
 {
     if (status->token_use == TOKEN_USE_WITH_GROUPS && !c->has_reader) {
         c->has_reader = true;
-        c->reader = process;
         c->claim_crc = status->groups_claim_crc;
     }
-    if (status->token_use == TOKEN_USE_WITH_GROUPS && status->groups_claim_crc != c->claim_crc)
-        c->deviating = process;
     if (status->token_use == TOKEN_USE_WITHOUT_GROUPS && c->ignoring.node_id < 0)
         c->ignoring = process;
 }
@@ -41,7 +36,7 @@ static void count_peer(void *arg, struct process_id process, struct link *k)
 
 static struct census take_census(struct node *node)
 {
-    struct census c = { .node = node, .ignoring.node_id = -1, .deviating.node_id = -1 };
+    struct census c = { .node = node, .ignoring.node_id = -1 };
     count(&c, node->identity.process, &node->identity.security);
     mesh_each(node->mesh, count_peer, &c);
     return c;
@@ -67,10 +62,6 @@ struct cluster_status_group_rules group_rules_judge(struct node *node, int32_t f
         rules.node_id = c.ignoring.node_id;
         err_set(why, "%s %d accepts OAuth tokens without oauth.groups_claim", role_of(c.ignoring),
                 c.ignoring.node_id);
-    } else if (c.deviating.node_id >= 0) {
-        rules.state = CLUSTER_STATUS_GROUP_RULES_STATE_PARTIAL;
-        err_set(why, "%s %d and %s %d have different values of oauth.groups_claim",
-                role_of(c.reader), c.reader.node_id, role_of(c.deviating), c.deviating.node_id);
     } else if (c.has_reader) {
         rules.state = CLUSTER_STATUS_GROUP_RULES_STATE_ARMED;
         *why = (struct err){ "" };

@@ -9,7 +9,7 @@
 #include "proto/gen/cluster_status.h"
 
 /* A Deny is armed if the cluster is at feature level 7, some node accepts tokens, and every such node
- * has the same `oauth.groups_claim`. The result has no counts of ACLs, and its `reason` is in *why. */
+ * reads their groups. The result has no counts of ACLs, and its `reason` is in *why. */
 struct cluster_status_group_rules group_rules_judge(struct node *node, int32_t feature_level,
                                                     struct err *why);
 /* Whether a Deny is armed, and the nodes take groups from this claim. */

@@ -6,7 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
-#include "common/config/shared_options.h"
+#include "common/config/options_in_force.h"
 #include "common/security/access.h"
 #include "controller/state/restore_state.h"
 #include "controller/state/stored_mode.h"
@@ -96,25 +96,54 @@ struct reports {
     size_t n;
 };
 
-/* A program of an earlier release reports nothing. */
+/* A program of an earlier release reports nothing, so it counts as absent. */
 static void add_report(void *arg, struct process_id process, struct link *k)
 {
     struct reports *all = arg;
     const struct greeting *g = acquaintances_find(all->known, process);
-    if (link_is_up(k) && g != NULL && g->feature_level_max >= FEATURE_LEVEL_8 &&
-        all->n < sizeof all->at / sizeof *all->at)
+    bool has_report = link_is_up(k) && g != NULL && g->feature_level_max >= FEATURE_LEVEL_8;
+    if (all->n < sizeof all->at / sizeof *all->at)
         all->at[all->n++] =
-            (struct shared_report){ process, acquaintances_options(all->known, process) };
+            (struct shared_report){ process, has_report ? acquaintances_options(all->known, process)
+                                                        : SLICE_NULL };
 }
 
-static struct shared_difference compare_options(struct node *node)
+static struct reports reports_of(struct node *node)
 {
     const struct identity *self = &node->identity;
     struct reports all = { node->known,
                            { { self->process, slice_of_text(self->shared_options) } },
                            .n = 1 };
     mesh_each(node->mesh, add_report, &all);
-    return shared_options_compare(all.at, all.n);
+    return all;
+}
+
+static bool describe_difference(struct shared_difference d, struct err *why)
+{
+    if (d.key != NULL)
+        err_set(why, "%s %d and %s %d have different %s", process_role_name(d.first.role),
+                d.first.node_id, process_role_name(d.second.role), d.second.node_id, d.key);
+    return d.key != NULL;
+}
+
+bool mode_agreement_find_difference(const struct mode_agreement *a, struct err *why)
+{
+    struct reports all = reports_of(a->opts.node);
+    return describe_difference(shared_options_compare(all.at, all.n), why);
+}
+
+static struct slice options_in_force(const struct mode_agreement *a)
+{
+    return access_options_in_force(store_access(metadata_group_store(a->opts.metadata)));
+}
+
+/* The only controller keeps what it had at the first vote, although its file alone states that. */
+static bool has_own_option(const struct mode_agreement *a, const struct reports *all,
+                           struct shared_difference d)
+{
+    for (size_t i = 1; i < all->n; i++)
+        if (all->at[i].process.role == PROCESS_CONTROLLER) return false;
+    return d.key != NULL && options_in_force_set_apart(options_in_force(a), d.key);
 }
 
 bool mode_agreement_find_gap(const struct mode_agreement *a,
@@ -139,11 +168,16 @@ bool mode_agreement_find_gap(const struct mode_agreement *a,
                 process_role_name(c.plaintext.role), c.plaintext.node_id);
         return name_gap(out, c.plaintext, "move all nodes to tls.cluster: require");
     }
-    struct shared_difference d = compare_options(a->opts.node);
-    if (d.key == NULL) return false;
-    err_set(why, "%s %d and %s %d have different %s", process_role_name(d.first.role),
-            d.first.node_id, process_role_name(d.second.role), d.second.node_id, d.key);
-    return name_gap(out, d.second, "give that option the same value on all nodes");
+    struct reports all = reports_of(a->opts.node);
+    struct shared_difference d = shared_options_compare(all.at, all.n);
+    if (has_own_option(a, &all, d) && describe_difference(d, why))
+        return name_gap(out, all.at[0].process, "give that option the same value on all nodes");
+    d = shared_options_compare_entrances(all.at, all.n);
+    return describe_difference(d, why) &&
+           name_gap(out, d.second,
+                    strcmp(d.key, SHARED_OPTIONS_CA) == 0
+                        ? "install the same tls.ca on all nodes; each CA in it can issue a node"
+                        : "require a login on every Kafka listener of every broker");
 }
 
 /* ---- proposals ---- */
@@ -185,12 +219,11 @@ static void record_gap(struct mode_agreement *a, const struct mode_census *c)
     if (!has_gap && is_recorded && !c->is_incomplete) propose(a, STORED_MODE_GAP_ROW, NULL);
 }
 
-/* One broker stands for all, because a difference between them is a gap. */
+/* One broker stands for all, because the status reports a difference between them. */
 static void record_options(struct mode_agreement *a)
 {
-    struct reports all = { .known = a->opts.node->known };
+    struct reports all = reports_of(a->opts.node);
     const struct shared_report *first = NULL;
-    mesh_each(a->opts.node->mesh, add_report, &all);
     for (const struct shared_report *r = all.at; r < all.at + all.n; r++)
         if (r->process.role == PROCESS_BROKER && !slice_is_null(r->text) &&
             (first == NULL || r->process.node_id < first->process.node_id))
@@ -206,6 +239,21 @@ static void record_options(struct mode_agreement *a)
     arena_close(&arena);
 }
 
+/* The first vote waits for most brokers. A cluster without any security needs none. */
+static void vote(struct mode_agreement *a, const struct mode_census *c)
+{
+    struct slice stored = options_in_force(a);
+    struct reports all = reports_of(a->opts.node);
+    bool is_needed = c->strictest.mode != AUTHORIZER_OFF ||
+                     stored_mode(metadata_group_store(a->opts.metadata)) != AUTHORIZER_OFF;
+    for (size_t i = 0; i < all.n; i++) is_needed |= all.at[i].text.n > 0;
+    if (stored.n == 0 && (!is_needed || c->brokers <= c->absent_brokers || c->awaits_broker))
+        return;
+    char *result = options_in_force_vote(all.at, all.n, stored);
+    if (!slice_equal_text(stored, result)) propose(a, STORED_MODE_IN_FORCE_ROW, result);
+    free(result);
+}
+
 void mode_agreement_advance(struct mode_agreement *a)
 {
     struct store *store = metadata_group_store(a->opts.metadata);
@@ -213,13 +261,22 @@ void mode_agreement_advance(struct mode_agreement *a)
     if (store_feature_level(store) < FEATURE_LEVEL_8 || a->is_proposing || now_ms < a->due_ms)
         return;
     a->due_ms = now_ms + INTERVAL_MS;
+    /* A busy link is not pinged, so the report of a node that has reloaded its files would be late. */
+    if (options_in_force(a).n > 0) mesh_greet(a->opts.node->mesh);
     struct mode_census c = mode_agreement_census(a);
     if (c.laxest.mode > access_mode(store_access(store)) && c.brokers > c.absent_brokers &&
         !c.awaits_broker)
         propose(a, STORED_MODE_ROW, authorizer_mode_name(c.laxest.mode));
-    else
-        record_gap(a, &c);
+    if (!a->is_proposing) vote(a, &c);
+    if (!a->is_proposing) record_gap(a, &c);
     if (!a->is_proposing) record_options(a);
+}
+
+bool mode_agreement_note_report(struct mode_agreement *a)
+{
+    if (options_in_force(a).n == 0) return false;
+    a->due_ms = 0;
+    return true;
 }
 
 void mode_agreement_stop(struct mode_agreement *a)

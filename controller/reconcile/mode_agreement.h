@@ -6,9 +6,10 @@
  *    off, and gets its mode in this way.
  * 3. The mode never falls by itself; see controller/api/mode_change.h.
  *
- * While any node enforces ACLs, a *gap* is a node through which they can be evaded, or whose
- * shared options (common/config/shared_options.h) differ. The leader stores when the first one appeared,
- * so that no restart postpones the failure of the health check.
+ * The leader also stores the options in force (common/config/options_in_force.h).
+ *
+ * While any node enforces ACLs, a *gap* is a node through which they can be evaded. The leader stores
+ * when the first one appeared, so that no restart postpones the failure of the health check.
  *
  * Owned by struct controller and used only on the event loop. */
 #ifndef FLOTILLA_CONTROLLER_RECONCILE_MODE_AGREEMENT_H
@@ -31,8 +32,10 @@ struct mode_agreement_opts {
 struct mode_agreement *mode_agreement_new(const struct mode_agreement_opts *opts);
 /* Accepts NULL. */
 void mode_agreement_free(struct mode_agreement *a);
-/* For the leader: proposes a higher mode, or the beginning or end of the gaps. */
+/* For the leader: proposes a higher mode, other options, or the beginning or end of the gaps. */
 void mode_agreement_advance(struct mode_agreement *a);
+/* For the leader: a node's report has changed. Returns whether it should advance at once. */
+bool mode_agreement_note_report(struct mode_agreement *a);
 /* Abandons that proposal. */
 void mode_agreement_stop(struct mode_agreement *a);
 
@@ -54,5 +57,7 @@ struct mode_census mode_agreement_census(const struct mode_agreement *a);
 /* Returns false if there is no gap. Otherwise `out` has the worst one, with its reason in `why`. */
 bool mode_agreement_find_gap(const struct mode_agreement *a,
                              struct cluster_status_authorization_gap *out, struct err *why);
+/* Whether the files of two connected nodes differ in an option that is voted on. */
+bool mode_agreement_find_difference(const struct mode_agreement *a, struct err *why);
 
 #endif

@@ -133,6 +133,7 @@ static struct access *read_access(struct store *s)
     tables.secret = next_slice(&q, &arena);
     sql_end(&q);
     tables.authorization = (uint8_t)stored_mode(s);
+    tables.options_in_force = stored_mode_in_force(s, &arena);
     read_credentials(s, &arena, &tables.credentials);
     if (s->facts.feature_level >= FEATURE_LEVEL_5) read_keys(s, &arena, &tables.keys);
     read_acls(s, &arena, &tables.acls);

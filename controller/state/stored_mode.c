@@ -20,17 +20,28 @@ int64_t stored_mode_gap_since_ms(struct store *s)
                          " WHERE name = '" STORED_MODE_GAP_ROW "'");
 }
 
-struct slice stored_mode_options(struct store *s, struct arena *a)
+static struct slice read_row(struct store *s, const char *name, struct arena *a)
 {
-    struct sql q = sql_begin(s, "SELECT value FROM cluster_configs"
-                                " WHERE name = '" STORED_MODE_OPTIONS_ROW "'");
+    struct sql q = sql_begin(s, "SELECT value FROM cluster_configs WHERE name = ?");
+    sql_bind_text(&q, slice_of_text(name));
     struct slice report = sql_row(&q) ? arena_slice(a, sql_text(&q)) : slice_of_text("");
     sql_end(&q);
     return report;
 }
 
+struct slice stored_mode_options(struct store *s, struct arena *a)
+{
+    return read_row(s, STORED_MODE_OPTIONS_ROW, a);
+}
+
+struct slice stored_mode_in_force(struct store *s, struct arena *a)
+{
+    return read_row(s, STORED_MODE_IN_FORCE_ROW, a);
+}
+
 bool stored_mode_owns_row(const char *name)
 {
     return strcmp(name, STORED_MODE_ROW) == 0 || strcmp(name, STORED_MODE_GAP_ROW) == 0 ||
-           strcmp(name, STORED_MODE_OPTIONS_ROW) == 0;
+           strcmp(name, STORED_MODE_OPTIONS_ROW) == 0 ||
+           strcmp(name, STORED_MODE_IN_FORCE_ROW) == 0;
 }

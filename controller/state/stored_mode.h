@@ -14,6 +14,8 @@
 #define STORED_MODE_GAP_ROW "_authorization.gap.since.ms"
 /* A broker's shared options (common/config/shared_options.h), which a restore compares with its own. */
 #define STORED_MODE_OPTIONS_ROW "_authorization.options"
+/* The result of common/config/options_in_force.h. It travels with the ACLs, as the mode does. */
+#define STORED_MODE_IN_FORCE_ROW "_authorization.in.force"
 
 struct store;
 
@@ -22,6 +24,7 @@ enum authorizer_mode stored_mode(struct store *s);
 int64_t stored_mode_gap_since_ms(struct store *s);
 /* Empty without the row. The arena must have no limit. */
 struct slice stored_mode_options(struct store *s, struct arena *a);
+struct slice stored_mode_in_force(struct store *s, struct arena *a);
 bool stored_mode_owns_row(const char *name);
 
 #endif

@@ -265,7 +265,8 @@ def test_a_laxer_controller_that_has_heard_no_broker_holds_console_users_to_thei
 
 def test_a_controllers_lockout_holds_for_forwarded_requests(cluster):
     with configured(cluster, controller1=LOCKOUT):
-        assert ENTRANCES["broker, certificate"].allowed(cluster, "locked", ACTIONS) == {"read", "write"}
+        eventually("only the controller locks the user out",
+                   lambda: ENTRANCES["broker, certificate"].allowed(cluster, "locked", ACTIONS) == {"read", "write"})
 
 
 def test_locking_out_anonymous_closes_every_entrance(tmp_path):

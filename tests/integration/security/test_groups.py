@@ -226,6 +226,7 @@ def test_a_quota_for_a_group_is_refused(cluster):
     for force in ([], ["--force"]):
         done = cluster.run("quota", "set", "--for-user", "Group:staff", "producer_byte_rate=1000", *force)
         assert done.returncode != 0 and "quota cannot apply to a group" in done.stderr
+        assert "--force" not in done.stderr
 
 
 def test_a_stated_separator_splits_a_string_of_groups(tmp_path):

@@ -6,7 +6,6 @@
 
 #include "broker/broker.h"
 #include "common/base/rng.h"
-#include "common/rpc/gate.h"
 #include "common/security/access.h"
 #include "controller/controller.h"
 #include "controller/reconcile/mode_agreement.h"
@@ -283,7 +282,7 @@ static void expect_gap(const char *reason)
     if (reason != NULL && strstr(why.text, reason) == NULL) fail_msg("%s", why.text);
 }
 
-TEST(a_node_without_required_tls_or_with_other_principals_is_a_gap)
+TEST(a_node_without_required_tls_is_a_gap_but_one_with_other_principals_is_not)
 {
     for (int i = 0; i < 2 * NODES; i++) {
         struct process_id id = { i % NODES + 1, i < NODES ? PROCESS_CONTROLLER : PROCESS_BROKER };
@@ -296,69 +295,12 @@ TEST(a_node_without_required_tls_or_with_other_principals_is_a_gap)
     restart_with(BROKER(3), AUDIT);
     expect_gap(NULL);
     restart_with(BROKER(3), "super_users=User:intern");
-    expect_gap("different super_users");
-    restart_with(BROKER(3), "deny_principals=User:intern");
-    expect_gap("different deny_principals");
-    restart_with(BROKER(3), "tls.principal=dn");
-    expect_gap("broker 3 have different tls.principal");
-    restart_with(BROKER(3), NULL);
-    for (int n = 1; n <= NODES; n++) {
-        restart_with(CONTROLLER(n), "super_users=User:intern");
-        expect_gap("different super_users");
-        restart_with(CONTROLLER(n), NULL);
-        expect_gap(NULL);
-    }
-    for (int n = 1; n <= NODES; n++) restart_with(BROKER(n), "super_users=User:intern");
     expect_gap(NULL);
-    for (int n = 1; n <= NODES; n++) restart_with(BROKER(n), NULL);
     tls[BROKER(3)].secure.mode = SECURE_DIAL;
     restart_with(BROKER(3), NULL);
     expect_gap("broker 3 accepts nodes without TLS");
     tls[BROKER(3)].secure.mode = SECURE_REQUIRE;
     restart_with(BROKER(3), NULL);
     expect_gap(NULL);
-    end_scene();
-}
-
-static void expect_lockout_on_controllers(const char *name, bool is_expected)
-{
-    struct principal user;
-    assert_true(principal_parse(&user, slice_of_text(name)));
-    for (int n = 1; n <= NODES; n++) {
-        if (!flotilla_is_alive(f, CONTROLLER(n))) continue;
-        struct gate *gate = service_gate(flotilla_node(f, CONTROLLER(n))->service);
-        if (authenticator_denies(gate_authenticator(gate), &user) != is_expected)
-            fail_msg("controller %d %s %s", n, is_expected ? "admits" : "rejects", name);
-    }
-}
-
-TEST(every_controller_rejects_a_user_that_every_broker_locks_out)
-{
-    begin_with(1, (struct flotilla_opts){ 0 }, FEATURE_LEVEL_NEWEST);
-    for (int n = 1; n <= NODES; n++) {
-        expect_lockout_on_controllers("User:eve", false);
-        restart_with(BROKER(n), "deny_principals=User:eve,User:ANONYMOUS");
-    }
-    expect_lockout_on_controllers("User:eve", true);
-    expect_lockout_on_controllers("User:ann", false);
-    expect_lockout_on_controllers("User:ANONYMOUS", false);
-
-    restart_with(BROKER(2), NULL);
-    expect_lockout_on_controllers("User:eve", false);
-    kill_node(BROKER(2));
-    flotilla_run(f, WATCH_MS);
-    expect_lockout_on_controllers("User:eve", true);
-    restart_with(BROKER(2), "deny_principals=User:eve");
-
-    /* A restarted controller needs no leader, and remembers the lists when the brokers go down. */
-    kill_node(CONTROLLER(2));
-    kill_node(CONTROLLER(3));
-    flotilla_stop(f, CONTROLLER(1));
-    start_with(CONTROLLER(1), NULL);
-    flotilla_run(f, 4 * (uint64_t)WATCH_MS);
-    expect_lockout_on_controllers("User:eve", true);
-    for (int n = 1; n <= NODES; n++) kill_node(BROKER(n));
-    flotilla_run(f, WATCH_MS);
-    expect_lockout_on_controllers("User:eve", true);
     end_scene();
 }

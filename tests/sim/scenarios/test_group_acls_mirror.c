@@ -43,7 +43,7 @@ static void expect_armed(bool is_armed)
     assert_int_equal(is_marked("acl list Group:interns -o json"), !is_armed);
 }
 
-TEST(a_copied_deny_passes_the_check_only_while_every_node_reads_groups)
+TEST(a_copied_deny_passes_the_check_only_while_the_groups_claim_is_in_force)
 {
     mirror_story_begin(1, NULL,
                        &(struct flotilla_opts){ .controllers = 1,
@@ -64,13 +64,13 @@ TEST(a_copied_deny_passes_the_check_only_while_every_node_reads_groups)
     assert_true(is_marked("acl list Group:staff -o json"));
 
     restart_broker(1, READS_GROUPS);
-    restart_broker(2, READS_GROUPS);
     expect_armed(false);
-    assert_non_null(strstr(here.error, "broker 3 accepts OAuth tokens without"));
+    assert_non_null(strstr(here.error, "accepts OAuth tokens without"));
+    restart_broker(2, READS_GROUPS);
+    expect_armed(true);
     assert_false(is_marked("acl list Group:staff -o json"));
     restart_broker(3, "oauth.groups_claim=roles");
-    expect_armed(false);
-    assert_non_null(strstr(here.error, "different values of oauth.groups_claim"));
+    expect_armed(true);
     restart_broker(3, READS_GROUPS);
     expect_armed(true);
 
@@ -83,6 +83,8 @@ TEST(a_copied_deny_passes_the_check_only_while_every_node_reads_groups)
     flotilla_start(t.target.f, BROKER(3));
     flotilla_settle(t.target.f, 60000);
     restart_broker(2, NULL);
+    expect_armed(true);
+    restart_broker(3, NULL);
     expect_armed(false);
 }
 

@@ -96,6 +96,24 @@ TEST(orders_paths_and_a_controller_without_tokens_are_no_difference)
     assert_string_equal(difference(CONTROLLER_1, "authentication=mtls"), "");
 }
 
+static const char *entrance_difference(const char *controller, const char *first,
+                                       const char *second)
+{
+    struct shared_report nodes[] = { { { 1, PROCESS_CONTROLLER }, slice_of_text(controller) },
+                                     { { 1, PROCESS_BROKER }, slice_of_text(first) },
+                                     { { 2, PROCESS_BROKER }, slice_of_text(second) } };
+    const char *key = shared_options_compare_entrances(nodes, 3).key;
+    return key != NULL ? key : "";
+}
+
+TEST(one_broker_with_a_listener_without_logins_is_an_entrance)
+{
+    static const char closed[] = SHARED_OPTIONS_LOGINS "=required\n";
+    assert_string_equal(entrance_difference("", closed, ""), SHARED_OPTIONS_LOGINS);
+    assert_string_equal(entrance_difference("", closed, closed), "");
+    assert_string_equal(entrance_difference("", closed, NULL), "");
+}
+
 static char *report_with_keys(const char *jwks)
 {
     struct config_security config = { .oauth.is_offered = true };

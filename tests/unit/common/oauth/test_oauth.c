@@ -222,7 +222,8 @@ static void on_closed(void *arg)
 TEST(keys_refresh_hourly_and_for_unknown_ids)
 {
     struct sim_single s = sim_single_new(1, NULL, NULL);
-    struct oauth_opts opts = { s.env, metrics_new(), "jwks", "", SIGNER_POLICY, "." };
+    struct oauth_opts opts = { s.env, metrics_new(), "jwks",
+                               "",    SIGNER_POLICY, .data_directory = "." };
     struct token_verifier *v;
     struct err err;
     bool is_closed = false;
@@ -252,7 +253,8 @@ TEST(keys_refresh_hourly_and_for_unknown_ids)
 TEST(key_is_rejected_as_unknown_only_by_a_fresh_key_set)
 {
     struct sim_single s = sim_single_new(1, NULL, NULL);
-    struct oauth_opts opts = { s.env, metrics_new(), "jwks", "", SIGNER_POLICY, "." };
+    struct oauth_opts opts = { s.env, metrics_new(), "jwks",
+                               "",    SIGNER_POLICY, .data_directory = "." };
     struct token_verifier *v;
     write_key_set(s.env, SIGNER_JWKS("one"));
     assert_int_equal(oauth_open(&opts, &v, NULL), STATUS_OK);
