@@ -476,29 +476,35 @@ TEST(a_poll_of_a_deleted_topic_gets_nothing_of_its_successor)
     end(s.f, s.k);
 }
 
-static void deny_before_and_after_a_restart(const char *setting, int status)
+static void deny_before_and_after_a_restart(const char *setting, int32_t level, int status,
+                                            const char *reason)
 {
     struct flotilla *f =
         flotilla_new(1, &(struct flotilla_opts){
-                            .controllers = 1, .brokers = 1, .broker_sets = { setting } });
+                            .controllers = 3, .brokers = 1, .broker_sets = { setting } });
     struct sim_http_request request = { .broker = 1,
                                         .target = "/topics/t/partitions/0/records",
                                         .headers = "Authorization: Basic YTpi" };
     flotilla_start_all(f);
+    flotilla_controller(f, 3)->node.identity.feature_level_max = level;
     flotilla_settle(f, 20000);
     flotilla_run(f, 1000);
     expect(sim_http_start(f, &request), status, "user");
-    sim_process_pause(flotilla_process(f, CONTROLLER(1)));
+    for (int n = 1; n <= 3; n++) sim_process_pause(flotilla_process(f, CONTROLLER(n)));
     flotilla_kill(f, BROKER(1), SIM_KILL);
     flotilla_start(f, BROKER(1));
-    expect(sim_http_start(f, &request), 503, "does not accept the user");
+    expect(sim_http_start(f, &request), 503, reason);
     flotilla_free(f);
 }
 
 TEST(a_broker_with_incomplete_metadata_gives_no_final_denial)
 {
-    deny_before_and_after_a_restart("authorization=enforce", 403);
-    deny_before_and_after_a_restart("listeners.kafka.authentication=SCRAM-SHA-256", 401);
+    static const char logins[] = "listeners.kafka.authentication=SCRAM-SHA-256";
+    static const char denied[] = "does not accept the user";
+    deny_before_and_after_a_restart("authorization=enforce", FEATURE_LEVEL_NEWEST, 403, denied);
+    deny_before_and_after_a_restart(logins, FEATURE_LEVEL_7, 401, denied);
+    /* Its access tables now have the options in force, so it withholds them after the restart. */
+    deny_before_and_after_a_restart(logins, FEATURE_LEVEL_NEWEST, 401, "cannot be checked now");
 }
 
 TEST(a_broker_without_metadata_or_below_feature_level_5_says_so)
