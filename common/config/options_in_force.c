@@ -5,7 +5,6 @@
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 #include "common/config/text.h"
-#include "common/security/principal.h"
 
 #define CONTROLLERS_ONLY "controllers"
 
@@ -41,6 +40,14 @@ static int role_of(const struct shared_report *node)
     return node->process.role == PROCESS_BROKER ? BROKERS : CONTROLLERS;
 }
 
+static bool take_prefix(struct slice *line, const char *prefix)
+{
+    size_t n = strlen(prefix);
+    if (line->n < n || memcmp(line->at, prefix, n) != 0) return false;
+    *line = slice_of(line->at + n, line->n - n);
+    return true;
+}
+
 static bool has_key(struct slice report, const char *key)
 {
     return shared_options_next(&report, key, &(struct slice){ 0 });
@@ -57,7 +64,7 @@ static void copy_key(struct slice line, char key[CONFIG_TEXT_SIZE])
 static const char *single_value_of(struct slice line)
 {
     for (size_t i = 0; i < SINGLE_VALUES; i++)
-        if (principal_take_prefix(&line, empty_values[i])) return empty_values[i];
+        if (take_prefix(&line, empty_values[i])) return empty_values[i];
     return NULL;
 }
 
@@ -162,7 +169,7 @@ char *options_in_force_vote(const struct shared_report *nodes, size_t n, struct 
     struct election e = { .nodes = nodes, .n = n, .is_first = stored.n == 0 };
     struct config_text out = { 0 };
     for (struct slice line; shared_options_next_line(&stored, &line);) {
-        bool is_apart = principal_take_prefix(&line, CONTROLLERS_ONLY "=");
+        bool is_apart = take_prefix(&line, CONTROLLERS_ONLY "=");
         candidate_of(&e, line)->stored = is_apart ? SCOPE_CONTROLLERS : SCOPE_ALL;
     }
     for (size_t i = 0; i < n; i++) count(&e, &nodes[i]);
@@ -195,6 +202,6 @@ char *options_in_force_for(struct slice stored, enum process_role role)
 bool options_in_force_set_apart(struct slice stored, const char *key)
 {
     for (struct slice line; shared_options_next(&stored, CONTROLLERS_ONLY, &line);)
-        if (principal_take_prefix(&line, key) && principal_take_prefix(&line, "=")) return true;
+        if (take_prefix(&line, key) && take_prefix(&line, "=")) return true;
     return false;
 }
