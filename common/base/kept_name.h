@@ -1,10 +1,12 @@
-/* The name under which a standby keeps its copy of a deleted topic, once the source has created that
- * name again: __deleted.YYYYMMDD-HHMMSS.NAME. The time is that of the renaming, in UTC.
+/* The name under which a standby keeps its copy of a deleted topic: __deleted.YYYYMMDD-HHMMSS.NAME.
+ * The time is that of the renaming, in UTC.
  *
- * The name is all that is stored. It decides when the copy expires, and which ACLs apply to it. */
+ * The name alone makes a topic such a copy. It decides when the copy expires, hides it from
+ * subscriptions, and restricts it to administrators. */
 #ifndef FLOTILLA_BASE_KEPT_NAME_H
 #define FLOTILLA_BASE_KEPT_NAME_H
 
+#include "common/base/arena.h"
 #include "common/base/slice.h"
 
 #define KEPT_NAME_PREFIX "__deleted."
@@ -12,7 +14,10 @@
 #define KEPT_NAME_HEAD KEPT_NAME_PREFIX "00000000-000000."
 enum { KEPT_NAME_HEAD_BYTES = sizeof KEPT_NAME_HEAD - 1 };
 
-/* The original name. It is empty for any other topic. */
+/* Precedes the names of the settings that made the topic a queue, until it is undeleted. */
+#define KEPT_SETTING_PREFIX "_kept."
+
+/* What follows the head. It is empty for any other topic. */
 static inline struct slice kept_name_original(struct slice name)
 {
     if (name.n <= KEPT_NAME_HEAD_BYTES) return SLICE_NULL;
@@ -22,5 +27,14 @@ static inline struct slice kept_name_original(struct slice name)
     }
     return slice_of(name.at + KEPT_NAME_HEAD_BYTES, name.n - KEPT_NAME_HEAD_BYTES);
 }
+
+static inline bool kept_name_matches(const char *name)
+{
+    return kept_name_original(slice_of_text(name)).n > 0;
+}
+
+/* What follows the head in the copies of this topic. A name that is too long for that is shortened,
+ * and ends with its hash. Null if the arena is full. */
+struct slice kept_name_tail(struct slice original, struct arena *a);
 
 #endif

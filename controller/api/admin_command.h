@@ -45,6 +45,9 @@ void admin_topic_adopt(struct admin_command *take_c);
 /* admin_discard.c */
 void admin_topic_discard(struct admin_command *take_c);
 
+/* admin_undelete.c */
+void admin_topic_undelete(struct admin_command *take_c);
+
 /* admin_nodes.c */
 void admin_controller_add(struct admin_command *take_c);
 void admin_controller_remove(struct admin_command *take_c);

@@ -57,7 +57,7 @@ static void take_source(const struct taking *x)
 {
     const struct describe_mirrors_mirror *m = x->m;
     const enum mirror_item_kind kind = MIRROR_ITEM_KIND_SOURCE;
-    if (m->is_paused) {
+    if (m->is_paused && m->reason != MIRROR_REASON_SOURCE_DELETED) {
         mirror_inventory_not_copied(x->inv, kind, ALL, "paused", "the mirror is paused");
         mirror_inventory_advise(x->inv, REMEDY_KEEPS_DATA, "mirror", "resume", x->mirror, NULL);
     } else if (m->reason != MIRROR_REASON_NONE) {

@@ -104,16 +104,23 @@ static bool applies_only_to_promoted(const struct stored_mirror *mirror,
     return row->resource_type == ACL_RESOURCE_TOPIC && i > first;
 }
 
-bool access_plan_keeps_acl(const struct stored_mirror *mirror, const struct source_losses *l,
-                           const struct stored_acl *row)
+static bool withhold(const struct mirror_topic_rows *deleted, struct stored_acl_array *rows,
+                     enum acl_permission permission)
 {
-    if (!slice_equal(row->mirror, mirror->name) ||
-        !mirror_selects_acl(&mirror->selection, row->resource_type, row->pattern_type,
-                            row->resource_name))
-        return false;
-    return source_is_emptied(l) ||
-           (row->resource_type == ACL_RESOURCE_TOPIC && applies_to_any(row, &l->lost) &&
-            !applies_to_any(row, &l->present));
+    uint32_t before = rows->n;
+    rows->n = 0;
+    for (const struct stored_acl *row = rows->at; row < rows->at + before; row++)
+        if (row->permission != (int8_t)permission || row->resource_type != ACL_RESOURCE_TOPIC ||
+            !applies_to_any(row, deleted))
+            rows->at[rows->n++] = *row;
+    return rows->n < before;
+}
+
+bool access_plan_withhold(const struct mirror_topic_rows *deleted,
+                          struct metadata_command_alter_acls *x)
+{
+    bool has_withheld = withhold(deleted, &x->creations, ACL_PERMISSION_ALLOW);
+    return withhold(deleted, &x->deletions, ACL_PERMISSION_DENY) || has_withheld;
 }
 
 bool access_plan_allows_more(const struct mirror_topic_rows *topics,

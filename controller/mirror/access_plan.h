@@ -27,21 +27,10 @@ bool access_plan_quotas(const struct stored_mirror *mirror, int32_t feature_leve
                         const struct stored_quota_array *local, struct arena *a,
                         struct metadata_command_alter_quotas *out, size_t *overridden);
 
-/* A mirror's topics, by whether the source still has them. Both lists are ordered by name. */
-struct source_losses {
-    struct mirror_topic_rows lost, present;
-};
-
-/* A source that has none of its topics has lost its disks. That is a disaster, and no change to copy. */
-static inline bool source_is_emptied(const struct source_losses *l)
-{
-    return l->lost.n > 0 && l->present.n == 0;
-}
-
-/* Whether an ACL stays although the source lacks it: the copy of a lost topic stays too, and its
- * clients will need their permissions. */
-bool access_plan_keeps_acl(const struct stored_mirror *mirror, const struct source_losses *l,
-                           const struct stored_acl *row);
+/* Removes the changes that would open one of these copies further. They are about to give up their
+ * names, so those changes are meant for their successors. Returns whether there were any. */
+bool access_plan_withhold(const struct mirror_topic_rows *deleted,
+                          struct metadata_command_alter_acls *x);
 
 /* Whether a local ACL, which no mirror follows, grants access to `topics` that the source does not. */
 bool access_plan_allows_more(const struct mirror_topic_rows *topics,

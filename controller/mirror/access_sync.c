@@ -5,8 +5,8 @@
  * 2. Do the same for its group settings (group_settings_sync.h), and then for its quotas.
  * 3. If anything was changed, start again, because one command holds only so many changes.
  *
- * Before it deletes rules, it asks for the source's topics and plans again. Rules that have vanished
- * together with their topics stay (access_plan.h).
+ * Before it changes ACLs or deletes other rules, it asks for the source's topics. If they have all
+ * vanished, it changes nothing, because the mirror is about to pause.
  *
  * A listing that fails or is denied changes nothing and leaves a note. If the source did not respond,
  * the round is repeated after five seconds. */
@@ -20,7 +20,7 @@
 #include "common/security/mirror_access.h"
 #include "controller/mirror/access_plan.h"
 #include "controller/mirror/group_settings_sync.h"
-#include "controller/mirror/topic_plan.h"
+#include "controller/mirror/kept_copies.h"
 #include "proto/config_resource.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_configs.h"
@@ -32,7 +32,7 @@ struct access_sync {
     bool is_running, is_proposing;
     uint64_t started_ms, due_ms;
     /* Of the running round. */
-    bool has_changed, is_incomplete, has_kept_rules, has_found_emptied, needs_claim;
+    bool has_changed, is_incomplete, needs_claim;
     struct stored_acl_array acls; /* of the source */
     struct kafka_refresh refresh;
     struct text_list notes;
@@ -87,15 +87,10 @@ static void finish(struct access_sync *s)
                           : s->has_changed ? 0
                                            : SETTINGS_EVERY_MS);
     if (!s->is_incomplete) w->access_compared_ms = now_ms;
-    if (!s->is_incomplete) w->has_kept_rules = s->has_kept_rules;
     if (!s->is_incomplete && !s->has_changed) w->access_settled_ms = s->started_ms;
     if (w->access_settled_ms == s->started_ms && !w->are_acls_outdated && !w->are_quotas_outdated &&
         w->group_settings_failure.text[0] == '\0')
         w->access_current_ms = s->started_ms;
-    /* No rule has vanished with the topics, so later deletions are revocations. */
-    if (w->access_current_ms == s->started_ms && s->started_ms > w->emptied_ms &&
-        !s->has_found_emptied)
-        w->emptied_ms = 0;
     text_list_clear(&w->access_notes);
     w->access_notes = s->notes;
     s->notes = (struct text_list){ 0 };
@@ -180,37 +175,25 @@ static void refresh_topics(struct access_sync *s,
     kafka_refresh_start(s->watch->client, &s->refresh);
 }
 
-/* Returns false if the round cannot go on. The result is valid in this loop iteration.
- *
- * An ACL that applies only to lost topics stays, and if all topics are lost, every rule does.
- * Only the second case is a finding, acls_kept. Once a listing has lacked all copied topics,
- * newer topics do not count until a comparison finds that no rule was lost too. A new controller
- * leader does not know of that listing. */
-static bool find_losses(struct access_sync *s, enum status refreshed, struct source_losses *out)
+static bool may_change_rules(struct access_sync *s, enum status refreshed)
 {
-    struct mirror_watch *w = s->watch;
-    if (!should_copy(w) || refreshed != STATUS_OK) {
-        s->is_incomplete = true;
-        return false;
-    }
-    *out = (struct source_losses){
-        .lost.at = arena_array(&s->topics_arena, w->topics.n, sizeof *w->topics.at),
-        .present.at = arena_array(&s->topics_arena, w->topics.n, sizeof *w->topics.at),
-    };
-    for (size_t i = 0; i < w->topics.n; i++) {
-        const struct mirror_topic_row *row = &w->topics.at[i];
-        struct slice name = slice_of_text(row->name);
-        if (!mirror_selects_topic(&w->row.stored.selection, name)) continue;
-        enum source_presence presence =
-            topic_plan_presence(row, kafka_metadata_topic(kafka_client_metadata(w->client), name));
-        bool is_present = presence == SOURCE_HAS_TOPIC || presence == SOURCE_DENIES_TOPIC;
-        struct mirror_topic_rows *list = is_present ? &out->present : &out->lost;
-        list->at[list->n++] = *row;
-    }
-    /* Clients soon create topics at a source that has returned empty. */
-    if (w->emptied_ms != 0) out->present.n = 0;
-    s->has_found_emptied |= source_is_emptied(out);
-    return true;
+    bool may =
+        should_copy(s->watch) && refreshed == STATUS_OK && !kept_copies_source_is_emptied(s->watch);
+    s->is_incomplete |= !may;
+    return may;
+}
+
+/* The copies that are about to give up their names. The result is valid in this loop iteration. */
+static struct mirror_topic_rows find_deleted(struct access_sync *s)
+{
+    const struct mirror_watch *w = s->watch;
+    struct mirror_topic_rows deleted = { .at = arena_array(&s->topics_arena, w->topics.n,
+                                                           sizeof *deleted.at) };
+    for (size_t i = 0; i < w->topics.n; i++)
+        if (kept_copies_follows_deletion(w, &w->topics.at[i]) &&
+            mirror_watch_presence(w, &w->topics.at[i]) == SOURCE_LACKS_TOPIC)
+            deleted.at[deleted.n++] = w->topics.at[i];
+    return deleted;
 }
 
 /* Group settings and quotas name no topic, so any of them may be in use here by then. */
@@ -289,14 +272,7 @@ static bool plan_quotas(struct access_sync *s, const struct describe_client_quot
 static void on_topics_for_quotas(struct kafka_refresh *refresh, enum status result)
 {
     struct access_sync *s = CONTAINER_OF(refresh, struct access_sync, refresh);
-    struct metadata_command_alter_quotas *x = &s->command.alter_quotas;
-    struct source_losses losses;
-    bool is_known = find_losses(s, result, &losses);
-    if (is_known && source_is_emptied(&losses)) {
-        s->has_kept_rules = true;
-        x->deletions.n = 0;
-    }
-    if (is_known && x->deletions.n + x->upsertions.n > 0)
+    if (may_change_rules(s, result))
         propose(s, on_quotas_changed);
     else
         finish(s);
@@ -352,10 +328,8 @@ static void commit_groups(struct group_settings_sync *groups)
 static void on_topics_for_groups(struct kafka_refresh *refresh, enum status result)
 {
     struct access_sync *s = CONTAINER_OF(refresh, struct access_sync, refresh);
-    struct source_losses losses;
-    s->groups.is_incomplete = !find_losses(s, result, &losses);
-    if (!s->groups.is_incomplete && (source_is_emptied(&losses) || has_promoted_topic(s->watch)))
-        s->groups.removals.n = 0;
+    s->groups.is_incomplete = !may_change_rules(s, result);
+    if (has_promoted_topic(s->watch)) s->groups.removals.n = 0;
     commit_groups(&s->groups);
 }
 
@@ -485,34 +459,28 @@ static bool select_acls(struct access_sync *s, const struct describe_acls_respon
 }
 
 /* Returns whether anything is to be changed. */
-static bool plan_acls(struct access_sync *s, const struct stored_acl_array *local)
+static bool plan_acls(struct access_sync *s)
 {
     struct mirror_watch *w = s->watch;
     struct metadata_command_alter_acls *x = &s->command.alter_acls;
     s->command.kind = METADATA_COMMAND_ALTER_ACLS;
     if (!access_plan_acls(&w->row.stored, store_feature_level(mirror_watch_store(w)), &w->topics,
-                          &s->acls, local, &s->arena, x))
+                          &s->acls, &local_tables(s)->acls, &s->arena, x))
         return fail_for_size(s);
     return x->deletions.n + x->creations.n > 0;
-}
-
-static bool plan_acls_despite(struct access_sync *s, const struct source_losses *losses)
-{
-    const struct stored_acl_array *all = &local_tables(s)->acls;
-    struct stored_acl_array rest = { .at = arena_array(&s->topics_arena, all->n, sizeof *all->at) };
-    for (uint32_t i = 0; i < all->n; i++)
-        if (access_plan_has_acl(&s->acls, &all->at[i]) ||
-            !access_plan_keeps_acl(&s->watch->row.stored, losses, &all->at[i]))
-            rest.at[rest.n++] = all->at[i];
-    s->has_kept_rules |= rest.n < all->n && source_is_emptied(losses);
-    return plan_acls(s, &rest);
 }
 
 static void on_topics_for_acls(struct kafka_refresh *refresh, enum status result)
 {
     struct access_sync *s = CONTAINER_OF(refresh, struct access_sync, refresh);
-    struct source_losses losses;
-    if (find_losses(s, result, &losses) && plan_acls_despite(s, &losses))
+    struct metadata_command_alter_acls *x = &s->command.alter_acls;
+    if (!may_change_rules(s, result) || !plan_acls(s)) {
+        list_groups(s);
+        return;
+    }
+    struct mirror_topic_rows deleted = find_deleted(s);
+    s->is_incomplete |= access_plan_withhold(&deleted, x);
+    if (x->deletions.n + x->creations.n > 0)
         propose(s, on_acls_changed);
     else
         list_groups(s);
@@ -527,12 +495,10 @@ static void on_acls(struct kafka_call *call, enum status result, void *response)
             a == NULL || (a->error_code != 0 && a->error_code != KAFKA_SECURITY_DISABLED);
     if (!is_listed(s, "ACLs", result, a != NULL ? a->error_code : 0,
                    a != NULL ? a->error_message : SLICE_NULL) ||
-        !select_acls(s, a) || !plan_acls(s, &local_tables(s)->acls))
+        !select_acls(s, a) || !plan_acls(s))
         list_groups(s);
-    else if (s->command.alter_acls.deletions.n > 0)
-        refresh_topics(s, on_topics_for_acls);
     else
-        propose(s, on_acls_changed);
+        refresh_topics(s, on_topics_for_acls);
 }
 
 void access_sync_step(struct access_sync *s)
@@ -542,11 +508,11 @@ void access_sync_step(struct access_sync *s)
     uint64_t now_ms = env_now_ms(w->env);
     if (s->is_running || m->is_paused || !mirror_phase_is_copying(m->phase) ||
         w->topics_compared_ms == 0 || w->reason != MIRROR_REASON_NONE ||
-        (now_ms < s->due_ms && s->started_ms >= w->confirmed_ms))
+        (now_ms < s->due_ms && s->started_ms >= w->confirmed_ms &&
+         s->started_ms >= w->cut_short_ms))
         return;
     s->is_running = true;
-    s->has_changed = s->is_incomplete = s->has_kept_rules = s->has_found_emptied = false;
-    s->needs_claim = false;
+    s->has_changed = s->is_incomplete = s->needs_claim = false;
     s->started_ms = now_ms;
     if (m->skips_acls) {
         list_groups(s);

@@ -154,6 +154,12 @@ static bool describe_mirror(const struct mirror_watch *w, const struct describe_
     out->deleted_ids = m->deleted_ids;
     out->reason = w->reason;
     if (w->reason != MIRROR_REASON_NONE) out->detail = slice_of_text(w->detail.text);
+    if (m->is_paused && w->loss == SOURCE_LOSS_REPORTED) {
+        out->reason = MIRROR_REASON_SOURCE_DELETED;
+        out->detail = slice_of_text(
+            "it has none of the copied topics left, so the mirror has paused. If they were lost, "
+            "run `flotilla mirror failover`; to follow their deletion, run `flotilla mirror resume`");
+    }
     out->topics_compared_ms_ago = mirror_watch_age_ms(w, w->topics_compared_ms);
     out->access_compared_ms_ago = mirror_watch_age_ms(w, w->access_compared_ms);
     count_marked_rows(w, out);

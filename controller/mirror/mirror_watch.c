@@ -6,7 +6,6 @@
 #include "common/base/assert.h"
 #include "common/config/staging_topic.h"
 #include "common/security/audit.h"
-#include "controller/mirror/kept_copies.h"
 #include "controller/mirror/registry_check.h"
 #include "controller/mirror/schema_sync.h"
 #include "controller/mirror/source_probe.h"
@@ -61,6 +60,7 @@ struct watched_topic *mirror_watch_topic(struct mirror_watch *w, const char *nam
     t = calloc(1, sizeof *t + n + 1);
     ASSERT(t != NULL);
     memcpy(t->name, name, n + 1);
+    t->by_id = SOURCE_IS_UNSURE;
     HASH_ADD_KEYPTR(hh, w->watched, t->name, n, t);
     return t;
 }
@@ -97,6 +97,17 @@ const struct mirror_topic_row *mirror_watch_row(const struct mirror_watch *w, st
 {
     if (w->topics.n == 0) return NULL;
     return bsearch(&name, w->topics.at, w->topics.n, sizeof *w->topics.at, compare_name);
+}
+
+enum source_presence mirror_watch_presence(const struct mirror_watch *w,
+                                           const struct mirror_topic_row *row)
+{
+    struct slice name = slice_of_text(row->name);
+    enum source_presence by_id = mirror_watch_find(w, name)->by_id;
+    enum source_presence by_name =
+        topic_plan_presence(row, kafka_metadata_topic(kafka_client_metadata(w->client), name));
+    if (by_name == SOURCE_HAS_TOPIC || by_id == SOURCE_IS_UNSURE) return by_name;
+    return by_id == SOURCE_HAS_TOPIC ? SOURCE_IS_UNSURE : by_id;
 }
 
 bool mirror_watch_is_uncreated(const struct mirror_watch *w, const struct watched_topic *t)
@@ -148,7 +159,6 @@ bool mirror_watch_observe(const struct mirror_watch *w, const struct mirror_topi
         .is_excluded = !mirror_selects_topic(&w->row.stored.selection, name),
         .is_listed = w->reason == MIRROR_REASON_NONE && source != NULL && source->error_code == 0,
     };
-    out->awaits_renaming = kept_copies_will_rename(w, out);
     return true;
 }
 
@@ -195,6 +205,7 @@ bool mirror_watch_load(struct mirror_watch *w)
     arena_close(&w->rows_arena);
     w->rows_arena = arena;
     w->row = row;
+    if (row.stored.is_emptied) w->loss = SOURCE_LOSS_REPORTED;
     ASSERT(query_mirror_topics(store, &w->rows_arena, name, &w->topics) == STATUS_OK);
     memset(w->topics_in, 0, sizeof w->topics_in);
     w->paused_topics = w->staging_topics = 0;
@@ -234,6 +245,9 @@ struct mirror_watch *mirror_watch_new(struct mirroring *m, const struct mirror_r
     w->row.stored.source_version = row->stored.source_version;
     bool is_loaded = mirror_watch_load(w);
     ASSERT(is_loaded);
+    /* The previous leader may just have renamed a copy that lacks its last records. */
+    if (w->row.stored.is_standby && query_kept_copies(mirror_watch_store(w), &w->rows_arena).n > 0)
+        w->cut_short_ms = env_now_ms(w->env);
     w->client = connect_to_source(w);
     w->topic_sync = topic_sync_new(w);
     w->access_sync = access_sync_new(w);
@@ -256,6 +270,7 @@ void mirror_watch_close(struct mirror_watch *w, void (*on_closed)(void *watch))
 void mirror_watch_free(struct mirror_watch *w)
 {
     if (w->is_proposing_promotion) command_forget(&w->promotion_op);
+    command_forget(&w->renaming_op);
     topic_sync_free(w->topic_sync);
     access_sync_free(w->access_sync);
     schema_sync_free(w->schema_sync);

@@ -14,6 +14,7 @@
 #include "controller/inventory/mirror_inventory.h"
 #include "controller/mirror/broker_reports.h"
 #include "controller/mirror/mirroring.h"
+#include "controller/mirror/topic_plan.h"
 
 enum { TOPICS_EVERY_MS = 5000, SETTINGS_EVERY_MS = MIRROR_METADATA_EVERY_MS };
 enum { MIRROR_PARTS = 3 }; /* records, offsets and metadata */
@@ -30,6 +31,8 @@ struct mirroring {
     struct env_timer timer;
     uint64_t due_ms;
     uint64_t announced_ms; /* when it last worked out how far the records are copied */
+    struct command_op expiry_op;
+    uint64_t expiry_due_ms; /* UINT64_MAX while that runs */
     struct env_deferred closed;
     void (*on_closed)(void *arg);
     void *on_closed_arg;
@@ -45,12 +48,13 @@ struct watched_topic {
     enum mirror_reason reason; /* why it is not created, grown or configured as it should be */
     char *detail;
     struct text_list skipped_settings;
-    uint64_t described_ms;   /* when its settings were last requested; 0: never */
-    uint64_t round;          /* the last comparison that had it */
-    uint32_t missing_rounds; /* consecutive comparisons in which the source lacked it */
-    bool is_confirmed;       /* its promotion is known to be confirmed */
-    bool is_cut_short;       /* its failover, or its deletion at the source, has been noticed */
-    bool is_returned;        /* as in struct observed_topic */
+    uint64_t described_ms;      /* when its settings were last requested; 0: never */
+    uint64_t round;             /* the last comparison that had it */
+    uint32_t missing_rounds;    /* consecutive comparisons in which the source lacked it */
+    enum source_presence by_id; /* what the source has said about the copied id, if it was asked */
+    bool is_confirmed;          /* its promotion is known to be confirmed */
+    bool is_cut_short;          /* its failover, or its deletion at the source, has been noticed */
+    bool is_returned;           /* as in struct observed_topic */
     bool is_recreated; /* the source has another topic of this name than the one that was copied */
     struct uuid successor_id;
     ARRAY_OF(struct source_end) ends;
@@ -58,6 +62,13 @@ struct watched_topic {
     char *ends_error;
     UT_hash_handle hh;
     char name[];
+};
+
+/* Whether several topics, and all of them, have vanished from the source together. */
+enum source_loss {
+    SOURCE_LOSS_NONE,
+    SOURCE_LOSS_SUSPECTED,
+    SOURCE_LOSS_REPORTED, /* the mirror has paused itself; resuming it accepts the loss */
 };
 
 struct mirror_watch {
@@ -86,14 +97,11 @@ struct mirror_watch {
     char source_groups_claim[CONFIG_TEXT_SIZE];
     /* The last listing was denied, or could not be stored. */
     bool are_acls_outdated, are_quotas_outdated;
-    bool has_present_topic; /* the last listing had one of the topics that were copied */
-    bool has_kept_rules;    /* that the source has lost together with topics */
+    enum source_loss loss;
 
     /* All are times of env_now_ms, or 0. */
     uint64_t confirmed_ms; /* when the latest confirmation of a promotion was noticed */
-    uint64_t cut_short_ms; /* when is_cut_short was last set for a topic */
-    /* When a listing last lacked all copied topics. It is 0 again once no rule was lost with them. */
-    uint64_t emptied_ms;
+    uint64_t cut_short_ms; /* when a topic was last renamed, or got is_cut_short */
     uint64_t topics_compared_ms, access_compared_ms;
     uint64_t topics_listed_ms; /* when the last listing began whose topics are all watched */
     /* When the last comparison began that covered everything and found nothing to change. */
@@ -111,7 +119,7 @@ struct mirror_watch {
     struct visibility_check *visibility_check;
     struct registry_check *registry_check;
     char default_retention_ms[24]; /* of the source, as its topics inherit it; empty if none does */
-    struct command_op promotion_op;
+    struct command_op renaming_op, promotion_op;
     bool is_proposing_promotion;
 };
 
@@ -140,6 +148,9 @@ const struct mirror_topic_row *mirror_watch_row(const struct mirror_watch *w, st
 struct watched_topic *mirror_watch_find(const struct mirror_watch *w, struct slice name);
 struct watched_topic *mirror_watch_topic(struct mirror_watch *w, const char *name);
 void mirror_watch_forget(struct mirror_watch *w, struct watched_topic *take_t);
+/* By the latest metadata of the source. */
+enum source_presence mirror_watch_presence(const struct mirror_watch *w,
+                                           const struct mirror_topic_row *row);
 /* Whether the mirror wants the topic, and has no copy of it. */
 bool mirror_watch_is_uncreated(const struct mirror_watch *w, const struct watched_topic *t);
 /* Whether the source has a selected topic of this name, of which there is no copy. */

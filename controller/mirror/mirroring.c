@@ -1,8 +1,9 @@
-/* One timer drives all watches. It runs only on a leader that has mirrors: every 100 ms while a
+/* One timer drives all watches. It runs only on a leader with mirrors or kept copies: every 100 ms while a
  * promotion is under way, and otherwise every second or when something has happened. */
 #include "controller/mirror/mirroring.h"
 
 #include "common/base/assert.h"
+#include "controller/mirror/kept_copies.h"
 #include "controller/mirror/mirror_watch.h"
 #include "controller/mirror/recovery_point.h"
 #include "controller/mirror/registry_check.h"
@@ -146,6 +147,7 @@ static void on_timer(struct env_timer *t)
     bool is_busy = false;
     uint64_t reports_ms = IDLE_REPORTS_MS;
     mirroring_load(m);
+    if (kept_copies_expire(m)) step_within(m, IDLE_STEP_MS);
     if (m->watches.n == 0) {
         broker_reports_clear(m->reports);
         return;
@@ -236,6 +238,8 @@ void mirroring_follow(struct mirroring *m)
 {
     m->is_leading = false;
     env_timer_stop(m->opts.env, &m->timer);
+    command_forget(&m->expiry_op);
+    m->expiry_due_ms = 0;
     for (size_t i = 0; i < m->watches.n; i++) close_watch(m, m->watches.at[i]);
     ARRAY_FREE(&m->watches);
     schema_checks_clear(m);

@@ -75,12 +75,9 @@ enum status mirroring_plan_repair(struct mirroring *m, const struct alter_mirror
                                   struct arena *a, struct metadata_command *command,
                                   struct string_array *names, struct err *err);
 
-/* Whether a standby's promoted copy of a deleted topic has this name. */
-bool mirroring_may_free_name(struct mirroring *m, struct slice name);
-/* The command that renames that copy, with its staging topics. Propose it before returning to the loop.
- * False unless the latest reports show that none of them was written to. */
-bool mirroring_plan_renaming(struct mirroring *m, struct slice name, struct arena *a,
-                             struct metadata_command *command);
+/* Call it just before a failover is proposed, so that the topics whose deletion is still being
+ * confirmed do not become writable. */
+void mirroring_rename_missing(struct mirroring *m, struct slice name);
 
 /* False, with the topics in `err`, if by the latest reports this promotion needs allows_expiry. */
 bool mirroring_check_expiry(struct mirroring *m, const struct alter_mirror_request *q,

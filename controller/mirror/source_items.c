@@ -1,5 +1,6 @@
 #include "controller/mirror/source_items.h"
 
+#include "controller/mirror/kept_copies.h"
 #include "controller/mirror/registry_check.h"
 #include "controller/mirror/staging_check.h"
 #include "controller/mirror/topic_plan.h"
@@ -47,13 +48,7 @@ static void list_acls(const struct mirror_watch *w, struct mirror_inventory *inv
 {
     const enum mirror_item_kind kind = MIRROR_ITEM_KIND_ACL;
     struct err why;
-    if (w->has_kept_rules)
-        mirror_inventory_not_copied(
-            inv, kind, SLICE_NULL, "acls_kept",
-            "the source has lost its topics together with ACLs or quotas, "
-            "which stay in force here. After a disaster, fail the mirror "
-            "over; to let the deletions through, delete the topics' copies");
-    else if (w->row.stored.skips_acls)
+    if (w->row.stored.skips_acls)
         mirror_inventory_add(inv, kind, SLICE_NULL, MIRROR_ITEM_STATE_LEFT_OUT);
     else if (w->are_acls_outdated)
         mirror_inventory_not_copied(inv, kind, SLICE_NULL, "acls_not_copied",
@@ -119,9 +114,10 @@ bool source_items_describe(const struct mirror_watch *w, struct arena *a,
                            struct describe_mirrors_mirror *out)
 {
     struct mirror_inventory inv;
-    if (!mirror_phase_is_copying(w->row.stored.phase)) return true;
+    bool is_copying = mirror_phase_is_copying(w->row.stored.phase);
     mirror_inventory_init(&inv);
-    for (size_t i = 0; i < sizeof listers / sizeof *listers; i++) listers[i](w, &inv);
+    for (size_t i = 0; is_copying && i < sizeof listers / sizeof *listers; i++) listers[i](w, &inv);
+    kept_copies_list(w, &inv);
     bool fits = mirror_item_array_init(&out->items, a, (uint32_t)inv.items.n);
     for (size_t i = 0; fits && i < inv.items.n; i++) {
         struct mirror_item *item = &out->items.at[i];

@@ -80,7 +80,6 @@ int64_t status_plan_uncopied(const struct observed_topic *t, char *ranges, size_
     bool is_cut = false;
     ranges[0] = '\0';
     if (t->row->stored.phase != MIRROR_PHASE_ENDED || t->is_returned || t->is_excluded) return 0;
-    if (t->awaits_renaming) return 0; /* the ends are those of its successor */
     for (size_t i = 0; i < t->ends_n; i++) {
         /* A partition without an end entry was added to the source after the promotion. */
         int64_t from = directives_of(t->row, (int32_t)i).end_offset, to = source_end_of(t, i);
@@ -197,7 +196,6 @@ static enum describe_mirrors_at_source at_source_of(const struct observed_topic 
         return t->is_missing || reason == MIRROR_REASON_SOURCE_DELETED
                    ? DESCRIBE_MIRRORS_AT_SOURCE_MISSING
                    : DESCRIBE_MIRRORS_AT_SOURCE_PRESENT;
-    if (t->awaits_renaming) return DESCRIBE_MIRRORS_AT_SOURCE_MISSING;
     if (t->is_recreated) return DESCRIBE_MIRRORS_AT_SOURCE_RECREATED;
     return stored->is_source_deleted && !t->is_listed ? DESCRIBE_MIRRORS_AT_SOURCE_DELETED
                                                       : DESCRIBE_MIRRORS_AT_SOURCE_PRESENT;

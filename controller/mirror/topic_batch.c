@@ -163,7 +163,8 @@ static void plan_creation(struct planning *p, struct slice name, const struct ka
     struct mirror_watch *w = p->batch->watch;
     struct metadata_command_create_topic *x =
         &add_change(p, name, METADATA_COMMAND_CREATE_TOPIC)->create_topic;
-    const struct mirror_recopied_topic *before = former_topics_recopied(&w->row.stored, name);
+    const struct mirror_recopied_topic *before =
+        former_topics_predecessor(&w->row.stored, mirror_watch_store(w), &p->batch->arena, name);
     uint8_t random[16];
     env_random(w->env, random, sizeof random);
     metadata_command_create_topic_init(x);
@@ -324,10 +325,12 @@ static enum status plan_settings(struct planning *p, struct watched_topic *t,
     enum status status =
         topic_plan_settings(&wanted, &stored, &p->defaults,
                             store_feature_level(mirror_watch_store(p->batch->watch)), a, out, err);
-    const struct stored_mirror *m = &p->batch->watch->row.stored;
-    if (status == STATUS_OK && row == NULL)
-        topic_plan_inherit(&wanted, former_topics_recopied(m, slice_of_text(t->name)), out);
     const struct mirror_watch *w = p->batch->watch;
+    if (status == STATUS_OK && row == NULL)
+        topic_plan_inherit(&wanted,
+                           former_topics_predecessor(&w->row.stored, mirror_watch_store(w), a,
+                                                     slice_of_text(t->name)),
+                           out);
     if (status != STATUS_OK || !is_staging(w, t->name)) return status;
     return queue_plan_staging(store_feature_level(mirror_watch_store(w)), &r->configs, &stored, a,
                               out, err);

@@ -1,12 +1,13 @@
 /* Compares a source's topics with the tables, every five seconds:
  *
  * 1. List the source's topics.
- * 2. Ask by name for those that are copied but were not listed. A listing also omits denied topics.
+ * 2. Ask by name for those that are copied but were not listed, and then by id. A listing also omits
+ *    denied topics, and a name stays denied after its topic was deleted.
  * 3. Ask a source about its own mirrors: where one has ended, if a reverse mirror is to continue
  *    there, which promoted topics it has deleted, or whether one explains why the source has grown
  *    after a promotion.
- * 4. Compare, and commit which topics are attached, deleted at the source, or renamed or expired
- *    (kept_copies.h).
+ * 4. Compare, and commit which topics are attached, deleted at the source, or renamed
+ *    (kept_copies.h). If all have vanished together, pause the mirror instead.
  * 5. Create, grow and configure topics in batches (topic_batch.h).
  *
  * If the source does not respond, that becomes the mirror's reason, and nothing changes. A comparison
@@ -22,6 +23,8 @@
 #include "controller/mirror/topic_batch.h"
 #include "controller/mirror/topic_plan.h"
 #include "proto/gen/api.h"
+#include "proto/gen/metadata.h"
+#include "proto/kafka_error.h"
 #include "proto/mirror_selection.h"
 
 enum {
@@ -29,6 +32,8 @@ enum {
     LISTING_TIMEOUT_MS = 15000,
     /* One broker of the source may have outdated metadata, and each comparison asks another. */
     MISSING_ROUNDS = 3,
+    MISSING_ROUNDS_MAX = 15,
+    METADATA_BY_ID_VERSION = 12,
 };
 
 struct topic_sync {
@@ -38,7 +43,7 @@ struct topic_sync {
     uint64_t mirrors_version; /* at the start, to notice a new selection or a resumption */
     /* Of the running comparison. */
     struct arena arena;
-    bool has_changed, is_incomplete, has_lost_topic;
+    bool has_changed, is_incomplete;
     const char
         *promoted_here; /* a topic which shows that this cluster is the one in use, or NULL */
     ARRAY_OF(struct slice) unlisted;
@@ -48,6 +53,7 @@ struct topic_sync {
     const struct describe_mirrors_response *theirs; /* NULL unless step 3 has succeeded */
     struct err theirs_error;
     struct kafka_refresh refresh;
+    struct metadata_request ids_request;
     struct describe_mirrors_request theirs_request;
     struct kafka_call call;
     struct command_op op;
@@ -162,16 +168,6 @@ static void set_aside(struct watched_topic *t, enum mirror_reason reason, const 
     t->described_ms = 0;
 }
 
-static void add_change(struct topic_sync *s, const struct mirror_topic_row *row,
-                       enum command_mirror_change change)
-{
-    TRACE_WARN(s->watch->env->trace,
-               "mirror topic changed at the source mirror=%s topic=%s event=%s", s->watch->name,
-               row->name, command_mirror_change_text(change));
-    ARRAY_APPEND(&s->changes, (struct metadata_command_changed_topic){ .topic_id = row->topic_id,
-                                                                       .change = change });
-}
-
 static void compare_copy(struct topic_sync *s, const struct mirror_topic_row *row)
 {
     struct watched_topic *t = mirror_watch_topic(s->watch, row->name);
@@ -181,23 +177,20 @@ static void compare_copy(struct topic_sync *s, const struct mirror_topic_row *ro
     if (row->stored.phase == MIRROR_PHASE_ENDED && s->theirs != NULL)
         t->is_returned = (t->is_returned && !m->is_standby) ||
                          topic_plan_is_returned(m, &s->theirs->mirrors, row->name, row->topic_id);
-    enum source_presence presence = topic_plan_presence(row, source);
+    enum source_presence presence = mirror_watch_presence(s->watch, row);
     /* A source that copies the topic back may have deleted its own for that. */
-    t->is_recreated = presence == SOURCE_LACKS_TOPIC && source->error_code == 0 && !t->is_returned;
+    t->is_recreated = presence == SOURCE_LACKS_TOPIC && source != NULL && source->error_code == 0 &&
+                      !t->is_returned;
     /* A new topic may be listed with an error until it has leaders. */
     t->is_recreated |=
         row->stored.is_source_deleted && source != NULL && presence == SOURCE_IS_UNSURE;
     t->successor_id = t->is_recreated ? source->id : (struct uuid){ 0 };
-    s->watch->has_present_topic |= presence == SOURCE_HAS_TOPIC;
-    if (presence != SOURCE_LACKS_TOPIC) t->missing_rounds = 0;
+    bool is_missing = presence == SOURCE_LACKS_TOPIC && kept_copies_follows_deletion(s->watch, row);
+    t->missing_rounds = is_missing ? t->missing_rounds + 1 : 0;
     if (!mirror_phase_is_copying(row->stored.phase)) return;
     if (presence == SOURCE_LACKS_TOPIC) {
-        s->has_lost_topic = true;
         set_aside(t, MIRROR_REASON_SOURCE_UNREACHABLE, "the source does not list the topic");
-        if (row->stored.is_source_deleted) return;
-        topic_sync_hurry(s);
-        if (++t->missing_rounds >= MISSING_ROUNDS)
-            add_change(s, row, COMMAND_MIRROR_CHANGE_SOURCE_DELETED);
+        if (is_missing) topic_sync_hurry(s);
     } else if (presence == SOURCE_DENIES_TOPIC) {
         set_aside(t, MIRROR_REASON_SOURCE_DENIED, "the source denies Describe on the topic");
     } else if (presence == SOURCE_IS_UNSURE) {
@@ -205,7 +198,9 @@ static void compare_copy(struct topic_sync *s, const struct mirror_topic_row *ro
     } else {
         bool has_grown = source->partitions_n > (uint32_t)row->partitions;
         if (row->stored.is_source_deleted)
-            add_change(s, row, COMMAND_MIRROR_CHANGE_SOURCE_RETURNED);
+            ARRAY_APPEND(&s->changes, (struct metadata_command_changed_topic){
+                                          .topic_id = row->topic_id,
+                                          .change = COMMAND_MIRROR_CHANGE_SOURCE_RETURNED });
         else if (!row->stored.is_paused &&
                  (are_settings_due(s, t) || (has_grown && t->reason == MIRROR_REASON_NONE)))
             describe_later(s, row->name);
@@ -261,6 +256,7 @@ static void compare_new(struct topic_sync *s, const struct kafka_topic *source)
     struct topic_row local;
     t->round = s->round;
     t->missing_rounds = 0;
+    t->by_id = SOURCE_IS_UNSURE;
     t->is_recreated = false;
     arena_init(&scratch, SIZE_MAX);
     bool exists = query_topic_by_name(mirror_watch_store(s->watch), &scratch,
@@ -359,26 +355,23 @@ static void on_changed(struct command_op *op, enum status result)
     next_batch(s);
 }
 
-/* The new names are in the arena. */
-static void add_planned(struct topic_sync *s, struct metadata_command_changed_topic_array changes,
-                        struct arena *a)
+static void on_paused(struct command_op *op, enum status result)
 {
-    struct mirror_watch *w = s->watch;
-    for (uint32_t i = 0; i < changes.n; i++) {
-        struct topic_row topic;
-        ASSERT(query_topic_by_id(mirror_watch_store(w), a, changes.at[i].topic_id, &topic) ==
-               STATUS_OK);
-        if (changes.at[i].change == COMMAND_MIRROR_CHANGE_RENAME) {
-            TRACE_INFO(w->env->trace, "renaming a deleted topic's copy mirror=%s topic=%s to=%s",
-                       w->name, topic.name, arena_text(a, changes.at[i].new_name));
-            struct watched_topic *t = mirror_watch_find(w, slice_of_text(topic.name));
-            if (t != NULL) set_aside(t, MIRROR_REASON_NONE, NULL);
-        } else if (changes.at[i].change == COMMAND_MIRROR_CHANGE_EXPIRE) {
-            TRACE_INFO(w->env->trace, "deleting an expired copy mirror=%s topic=%s", w->name,
-                       topic.name);
-        }
-        ARRAY_APPEND(&s->changes, changes.at[i]);
+    struct mirror_watch *w = CONTAINER_OF(op, struct topic_sync, op)->watch;
+    if (result == STATUS_OK && op->applied.status == STATUS_OK) {
+        w->loss = SOURCE_LOSS_REPORTED;
+        TRACE_WARN(w->env->trace, "mirror paused: the source has lost all topics mirror=%s",
+                   w->name);
     }
+    on_changed(op, result);
+}
+
+static void propose(struct topic_sync *s, const struct metadata_command *command,
+                    void (*cb)(struct command_op *op, enum status result))
+{
+    s->is_proposing = true;
+    s->op = (struct command_op){ .cb = cb };
+    mirror_watch_propose(s->watch, &s->op, command);
 }
 
 static void propose_changes(struct topic_sync *s)
@@ -389,9 +382,59 @@ static void propose_changes(struct topic_sync *s)
                                   .checked_version = s->watch->row.version,
                                   .topics = { .at = s->changes.at, .n = (uint32_t)s->changes.n } },
     };
-    s->is_proposing = true;
-    s->op = (struct command_op){ .cb = on_changed };
-    mirror_watch_propose(s->watch, &s->op, &command);
+    propose(s, &command, on_changed);
+}
+
+static void propose_pause(struct topic_sync *s)
+{
+    struct metadata_command command = {
+        .kind = METADATA_COMMAND_STEER_MIRROR,
+        .steer_mirror = { .name = s->watch->row.stored.name,
+                          .step = COMMAND_MIRROR_STEP_PAUSE,
+                          .is_emptied = store_feature_level(mirror_watch_store(s->watch)) >=
+                                        FEATURE_LEVEL_8 },
+    };
+    propose(s, &command, on_paused);
+}
+
+/* While further topics vanish, the first ones wait for them, because a script may be deleting all. */
+static bool has_confirmed_deletion(const struct mirror_watch *w)
+{
+    uint32_t needed = MISSING_ROUNDS, longest = 0;
+    for (const struct watched_topic *t = w->watched; t != NULL; t = t->hh.next) {
+        if (t->missing_rounds > 0 && t->missing_rounds < MISSING_ROUNDS)
+            needed = MISSING_ROUNDS_MAX;
+        if (t->missing_rounds > longest) longest = t->missing_rounds;
+    }
+    return longest >= needed;
+}
+
+static void follow_deletions(struct topic_sync *s)
+{
+    struct mirror_watch *w = s->watch;
+    struct metadata_command_changed_topic_array planned = { .n = 0 };
+    struct arena scratch;
+    arena_init(&scratch, SIZE_MAX); /* the limits on topics and partitions bound it */
+    if (!kept_copies_source_is_emptied(w))
+        w->loss = SOURCE_LOSS_NONE;
+    else if (w->loss == SOURCE_LOSS_NONE)
+        w->loss = SOURCE_LOSS_SUSPECTED;
+    bool is_suspected = w->loss == SOURCE_LOSS_SUSPECTED;
+    /* Clients soon create topics at a source that has returned empty. A copy would hide the loss. */
+    if (is_suspected) s->to_describe.n = 0;
+    s->is_incomplete |= is_suspected;
+    bool is_confirmed = has_confirmed_deletion(w);
+    if (s->promoted_here == NULL) planned = kept_copies_plan_withdrawals(w, s->theirs, &scratch);
+    if (planned.n == 0 && !is_suspected)
+        planned = kept_copies_plan(w, is_confirmed ? MISSING_ROUNDS : MISSING_ROUNDS_MAX, &scratch);
+    for (uint32_t i = 0; i < planned.n; i++) ARRAY_APPEND(&s->changes, planned.at[i]);
+    if (s->changes.n > 0)
+        propose_changes(s);
+    else if (is_suspected && is_confirmed)
+        propose_pause(s);
+    else
+        next_batch(s);
+    arena_close(&scratch);
 }
 
 /* An idle topic has the same ends in both clusters, so it cannot show by itself which is in use. */
@@ -419,10 +462,7 @@ static void compare(struct topic_sync *s)
 {
     struct mirror_watch *w = s->watch;
     const struct kafka_metadata *metadata = kafka_client_metadata(w->client);
-    struct arena scratch;
-    w->has_present_topic = false;
     for (size_t i = 0; i < w->topics.n; i++) compare_copy(s, &w->topics.at[i]);
-    if (s->has_lost_topic && !w->has_present_topic) w->emptied_ms = env_now_ms(w->env);
     for (size_t i = 0; i < metadata->topics.n; i++)
         if (is_new(w, metadata->topics.at[i])) compare_new(s, metadata->topics.at[i]);
     struct watched_topic *t, *next;
@@ -434,15 +474,7 @@ static void compare(struct topic_sync *s)
     if (s->promoted_here != NULL) refuse_wrong_direction(s);
     note_unmatched_patterns(w);
     note_late_topics(s);
-    arena_init(&scratch, SIZE_MAX); /* the limits on topics and partitions bound it */
-    add_planned(s, kept_copies_plan(w, &scratch), &scratch);
-    if (s->promoted_here == NULL)
-        add_planned(s, kept_copies_plan_withdrawals(w, s->theirs, &scratch), &scratch);
-    if (s->changes.n > 0)
-        propose_changes(s);
-    else
-        next_batch(s);
-    arena_close(&scratch);
+    follow_deletions(s);
 }
 
 /* ---- 3 ---- */
@@ -550,10 +582,70 @@ static bool is_refreshed(struct topic_sync *s, enum status result)
     return result == STATUS_OK;
 }
 
+static int compare_ids(const void *left, const void *right)
+{
+    return memcmp(&((const struct metadata_topic_result *)left)->topic_id,
+                  &((const struct metadata_topic_result *)right)->topic_id, sizeof(struct uuid));
+}
+
+/* Only UNKNOWN_TOPIC_ID proves a deletion, or the name that a standby has given to its own copy. */
+static enum source_presence presence_by_id(const struct mirror_topic_row *row,
+                                           const struct metadata_topic_result_array *all)
+{
+    const struct metadata_topic_result key = { .topic_id = row->stored.source_topic_id };
+    const struct metadata_topic_result *r =
+        all->n > 0 ? bsearch(&key, all->at, all->n, sizeof key, compare_ids) : NULL;
+    if (r == NULL || uuid_is_zero(r->topic_id)) return SOURCE_IS_UNSURE;
+    if (r->error_code == KAFKA_UNKNOWN_TOPIC_ID) return SOURCE_LACKS_TOPIC;
+    if (r->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED) return SOURCE_DENIES_TOPIC;
+    if (r->error_code != 0) return SOURCE_IS_UNSURE;
+    return slice_equal_text(r->name, row->name) ? SOURCE_HAS_TOPIC : SOURCE_LACKS_TOPIC;
+}
+
+static void on_ids(struct kafka_call *call, enum status result, void *response)
+{
+    struct topic_sync *s = CONTAINER_OF(call, struct topic_sync, call);
+    struct mirror_watch *w = s->watch;
+    struct metadata_topic_result_array all = { .n = 0 };
+    if (!should_go_on(s)) return;
+    if (result == STATUS_OK) all = ((struct metadata_response *)response)->topics;
+    if (all.n > 0) qsort(all.at, all.n, sizeof *all.at, compare_ids);
+    for (size_t i = 0; i < w->topics.n; i++)
+        mirror_watch_topic(w, w->topics.at[i].name)->by_id = presence_by_id(&w->topics.at[i], &all);
+    compare_with_their_mirrors(s);
+}
+
+/* If the source does not tell, as before Kafka 3.1, its response for the name decides. */
+static void ask_by_id(struct topic_sync *s)
+{
+    struct mirror_watch *w = s->watch;
+    struct metadata_topic_array ids = { .at = arena_array(&s->arena, w->topics.n, sizeof *ids.at) };
+    bool can_ask = kafka_client_version(w->client, API_METADATA) >= METADATA_BY_ID_VERSION;
+    for (const struct mirror_topic_row *row = w->topics.at; row < w->topics.at + w->topics.n;
+         row++) {
+        mirror_watch_topic(w, row->name)->by_id = SOURCE_IS_UNSURE;
+        if (can_ask && ids.at != NULL && mirror_phase_is_copying(row->stored.phase) &&
+            !uuid_is_zero(row->stored.source_topic_id) &&
+            mirror_watch_presence(w, row) != SOURCE_HAS_TOPIC)
+            ids.at[ids.n++] = (struct metadata_topic){ row->stored.source_topic_id, SLICE_NULL };
+    }
+    if (ids.n == 0) {
+        compare_with_their_mirrors(s);
+        return;
+    }
+    s->ids_request = (struct metadata_request){ .topics = ids };
+    s->call = (struct kafka_call){ .api_key = API_METADATA,
+                                   .version_min = METADATA_BY_ID_VERSION,
+                                   .request = &s->ids_request,
+                                   .timeout_ms = LISTING_TIMEOUT_MS,
+                                   .cb = on_ids };
+    kafka_call_start(w->client, &s->call);
+}
+
 static void on_unlisted(struct kafka_refresh *refresh, enum status result)
 {
     struct topic_sync *s = CONTAINER_OF(refresh, struct topic_sync, refresh);
-    if (is_refreshed(s, result)) compare_with_their_mirrors(s);
+    if (is_refreshed(s, result)) ask_by_id(s);
 }
 
 static void on_listed(struct kafka_refresh *refresh, enum status result)
@@ -568,7 +660,7 @@ static void on_listed(struct kafka_refresh *refresh, enum status result)
         if (name != NULL) ARRAY_APPEND(&s->unlisted, slice_of_text(name));
     }
     if (s->unlisted.n == 0) {
-        compare_with_their_mirrors(s);
+        ask_by_id(s);
         return;
     }
     s->refresh = (struct kafka_refresh){ .topics = s->unlisted.at,
@@ -592,7 +684,7 @@ void topic_sync_step(struct topic_sync *s)
                   s->mirrors_version != mirrors_version;
     if (s->is_running || !is_due || w->row.stored.is_paused) return;
     s->is_running = true;
-    s->has_changed = s->is_incomplete = s->has_lost_topic = false;
+    s->has_changed = s->is_incomplete = false;
     s->described = 0;
     s->round++;
     s->started_ms = now_ms;

@@ -23,6 +23,7 @@ bool mirror_steer(struct stored_mirror *m, const struct metadata_command_steer_m
 {
     const struct stored_mirror before = *m;
     bool is_whole = x->topics.n == 0;
+    if (x->is_emptied && !mirror_phase_is_copying(m->phase)) return false;
     /* The mirror as a whole cannot be promoted once one of its topics is not. */
     if (is_whole || x->step == COMMAND_MIRROR_STEP_CANCEL ||
         x->step == COMMAND_MIRROR_STEP_WITHDRAW)
@@ -33,7 +34,9 @@ bool mirror_steer(struct stored_mirror *m, const struct metadata_command_steer_m
         m->are_groups_released = true;
         m->is_paused = false;
     }
+    m->is_emptied = m->is_paused && (m->is_emptied || x->is_emptied);
     return m->phase != before.phase || m->is_paused != before.is_paused ||
+           m->is_emptied != before.is_emptied ||
            m->are_groups_released != before.are_groups_released;
 }
 

@@ -36,6 +36,7 @@ static void dispatch(struct applying *a, const struct metadata_command *c)
     case METADATA_COMMAND_ADOPT_REPLICAS: apply_adopt_replicas(a, &c->adopt_replicas); return;
     case METADATA_COMMAND_DISCARD_REPLICAS: apply_discard_replicas(a, &c->discard_replicas); return;
     case METADATA_COMMAND_DELETE_TOPIC: apply_delete_topic(a, &c->delete_topic); return;
+    case METADATA_COMMAND_UNDELETE_TOPIC: apply_undelete_topic(a, &c->undelete_topic); return;
     case METADATA_COMMAND_FINISH_DELETE: apply_finish_delete(a, &c->finish_delete); return;
     case METADATA_COMMAND_CREATE_PARTITIONS:
         apply_create_partitions(a, &c->create_partitions);

@@ -83,6 +83,7 @@ void apply_adopt_topic(struct applying *a, const struct metadata_command_adopt_t
 void apply_adopt_replicas(struct applying *a, const struct metadata_command_adopt_replicas *x);
 void apply_discard_replicas(struct applying *a, const struct metadata_command_discard_replicas *x);
 void apply_delete_topic(struct applying *a, const struct metadata_command_delete_topic *x);
+void apply_undelete_topic(struct applying *a, const struct metadata_command_undelete_topic *x);
 void apply_finish_delete(struct applying *a, const struct metadata_command_finish_delete *x);
 void apply_create_partitions(struct applying *a,
                              const struct metadata_command_create_partitions *x);

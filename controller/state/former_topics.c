@@ -20,22 +20,27 @@ void former_topics_add_deleted(struct stored_mirror *m, struct arena *a, struct 
     list->at[list->n++] = (struct mirror_deleted_topic){ name, source_topic_id };
 }
 
-void former_topics_add_recopied(struct stored_mirror *m, struct store *s, struct arena *a,
-                                struct uuid topic_id)
+static void describe(struct store *s, struct arena *a, struct uuid topic_id,
+                     struct mirror_recopied_topic *t)
 {
-    struct mirror_recopied_topic_array *list = &m->recopied_topics;
     struct topic_row topic;
     struct config_rows configs;
     ASSERT(query_topic_by_id(s, a, topic_id, &topic) == STATUS_OK);
     ASSERT(query_topic_configs(s, a, topic_id, &configs) == STATUS_OK);
-    list->at = grown(a, list->at, list->n, sizeof *list->at);
-    struct mirror_recopied_topic *t = &list->at[list->n++];
     t->name = slice_of_text(topic.name);
     t->replication_wish = topic.replication_wish;
     ASSERT(mirror_kept_setting_array_init(&t->settings, a, (uint32_t)configs.n));
     for (size_t i = 0; i < configs.n; i++)
         t->settings.at[i] = (struct mirror_kept_setting){ slice_of_text(configs.at[i].name),
                                                           slice_of_text(configs.at[i].value) };
+}
+
+void former_topics_add_recopied(struct stored_mirror *m, struct store *s, struct arena *a,
+                                struct uuid topic_id)
+{
+    struct mirror_recopied_topic_array *list = &m->recopied_topics;
+    list->at = grown(a, list->at, list->n, sizeof *list->at);
+    describe(s, a, topic_id, &list->at[list->n++]);
 }
 
 static bool stays(const struct stored_mirror *m, struct slice name, struct slice forgotten)
@@ -68,10 +73,15 @@ struct uuid former_topics_deleted_id(const struct stored_mirror *m, struct slice
     return (struct uuid){ 0 };
 }
 
-const struct mirror_recopied_topic *former_topics_recopied(const struct stored_mirror *m,
-                                                           struct slice name)
+const struct mirror_recopied_topic *former_topics_predecessor(const struct stored_mirror *m,
+                                                              struct store *s, struct arena *a,
+                                                              struct slice name)
 {
     for (uint32_t i = 0; i < m->recopied_topics.n; i++)
         if (slice_equal(m->recopied_topics.at[i].name, name)) return &m->recopied_topics.at[i];
-    return NULL;
+    struct uuid kept_id = query_kept_copy(s, a, name);
+    if (uuid_is_zero(kept_id)) return NULL;
+    struct mirror_recopied_topic *kept = arena_alloc(a, sizeof *kept);
+    describe(s, a, kept_id, kept);
+    return kept;
 }

@@ -18,8 +18,9 @@ bool former_topics_forget(struct stored_mirror *m, struct slice name);
 
 /* Zero if it is unknown. */
 struct uuid former_topics_deleted_id(const struct stored_mirror *m, struct slice name);
-/* NULL if the topic is not being copied again. */
-const struct mirror_recopied_topic *former_topics_recopied(const struct stored_mirror *m,
-                                                           struct slice name);
+/* The topic that is being copied again, or else the newest renamed copy. NULL if there is neither. */
+const struct mirror_recopied_topic *former_topics_predecessor(const struct stored_mirror *m,
+                                                              struct store *s, struct arena *a,
+                                                              struct slice name);
 
 #endif

@@ -69,10 +69,22 @@ struct slice query_mirror_steered_name(struct store *s, const struct mirror_topi
 /* Whether the copy may be deleted without a promotion, because the source has deleted its topic. */
 bool mirror_topic_is_orphan(struct store *s, const struct stored_mirror_topic *t);
 
-/* The renamed copies (common/base/kept_name.h) whose names sort before `oldest_head`, or that are not
- * among the `newest` of their original name. Returns their number, which is at most `max`. */
-size_t query_expired_copies(struct store *s, const char *oldest_head, int32_t newest,
-                            struct uuid *out, size_t max);
+/* A renamed copy of a deleted topic (common/base/kept_name.h). */
+struct kept_copy_row {
+    struct uuid topic_id;
+    const char *name;
+    int64_t newer_copies; /* of the same original name */
+};
+
+struct kept_copy_rows {
+    struct kept_copy_row *at;
+    size_t n;
+};
+
+/* The arena must have no limit. */
+struct kept_copy_rows query_kept_copies(struct store *s, struct arena *a);
+/* The id of the newest copy that had this name; zero if there is none. */
+struct uuid query_kept_copy(struct store *s, struct arena *a, struct slice original);
 
 /* A standby's own ACLs and quotas may be from when it was in use, or from an earlier mirror. It marks
  * those that the source has too, and then follows their changes. */

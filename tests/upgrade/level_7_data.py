@@ -371,7 +371,8 @@ def assert_aged(cluster: TestCluster, source: TestCluster, manifest: dict[str, A
     assert _assert_arrival(cluster, "nightly", manifest)["is_over_limit"]
     eventually("the period has ended", lambda: not run(cluster, f"consume {TIMED}"), PATIENCE_S, 1)
     _follow(cluster, source)
-    eventually("the renamed copy has expired", lambda: not renamed_copies(cluster), PATIENCE_S, 1)
+    kept = {"north.again": ["old again"], "north.former": ["old former"]}
+    eventually("the release's copies are renamed, and stay", lambda: renamed_copies(cluster) == kept, PATIENCE_S, 1)
 
 
 def assert_checkpoint_is_read(cluster: TestCluster, manifest: dict[str, Any]) -> None:

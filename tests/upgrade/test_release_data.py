@@ -93,7 +93,7 @@ def test_ids_arrival_times_history_and_standby_of_the_release_continue_after_a_s
 
 
 @from_level_7
-def test_ids_messages_and_renamed_copies_of_the_release_expire_after_a_long_stop(tmp_path, release):
+def test_ids_and_messages_of_the_release_expire_after_a_long_stop_and_kept_copies_do_not(tmp_path, release):
     cluster, manifest = restore_at(tmp_path / "cluster", release, days_later=8)
     with cluster, release_data.restore_source(cluster) as source:
         level_7_data.assert_aged(cluster, source, manifest)

@@ -17,6 +17,7 @@
 
 #include "broker/group/consumer/modern_group_impl.h"
 #include "broker/group/core/topic_pattern.h"
+#include "common/base/kept_name.h"
 
 enum {
     /* In RE2 instructions visited in the worst case. Usual patterns need far fewer. */
@@ -178,7 +179,7 @@ static size_t scan_pattern(struct modern_group *g, struct modern_pattern *p, siz
     for (; p->scanned < snapshot->n && work < budget; p->scanned++) {
         const struct cluster_topic *t =
             cluster_topic_by_id(g->all->cluster, snapshot->at[p->scanned]);
-        if (t == NULL) continue; /* deleted since the snapshot */
+        if (t == NULL || kept_name_matches(t->name)) continue; /* it is deleted */
         struct slice name = slice_of_text(t->name);
         if (topic_pattern_matches(compiled, name)) ids_add(g, &p->found, t->topic_id);
         work += steps_per_byte * name.n;

@@ -14,7 +14,7 @@ def topics(cluster: TestCluster) -> list[str]:
     return [line.split()[0] for line in cluster.flotilla("topic", "list").splitlines()[1:] if line.strip()]
 
 
-def test_a_recreated_topic_is_copied_and_its_old_records_keep_their_acls(tmp_path: Path) -> None:
+def test_a_recreated_topic_is_copied_and_its_old_records_are_only_for_administrators(tmp_path: Path) -> None:
     with TestCluster(tmp_path / "east", 1, 1, [*SMALL, ACCEPTS_ACLS]) as east, \
             SecureCluster(tmp_path / "west", settings=[*SMALL, "authorization=enforce"]) as west:
         fill(east, "orders")
@@ -31,9 +31,11 @@ def test_a_recreated_topic_is_copied_and_its_old_records_keep_their_acls(tmp_pat
         west.flotilla("mirror", "verify", "east", *PATIENCE)
         (kept,) = (name for name in topics(west) if name.startswith("__deleted."))
         assert kept.endswith(".salaries") and records(west, kept) == old
-        assert len(west.flotilla("consume", kept, "--certs", west.issue_user("ann")).splitlines()) == len(old)
-        denied = west.run("consume", kept, "--certs", west.issue_user("bob"))
-        assert denied.returncode != 0 and denied.stdout == ""
+        for user in ("ann", "bob"):
+            denied = west.run("consume", kept, "--certs", west.issue_user(user))
+            assert denied.returncode != 0 and denied.stdout == ""
+        west.flotilla("topic", "undelete", "old-salaries", "--from", kept)
+        eventually("the copy has its new name", lambda: records(west, "old-salaries") == old, 120)
 
 
 def test_a_deleted_topic_stays_on_the_standby_through_a_return(tmp_path: Path) -> None:
@@ -43,10 +45,10 @@ def test_a_deleted_topic_stays_on_the_standby_through_a_return(tmp_path: Path) -
         west.flotilla("mirror", "create", "east", east.bootstrap, "--standby", "--wait", *PATIENCE)
         east.flotilla("topic", "delete", "former", "--wait")
         west.flotilla("mirror", "promote", "east", "--wait", *PATIENCE, seconds=120)
-        said = west.flotilla("mirror", "return", "east", "--to", east.controller_addresses,
-                             "--tails", tmp_path / "tails", "--yes", *PATIENCE, seconds=300)
-        assert "its copy stays on the standby" in said
-        assert "former" not in topics(east) and len(records(west, "former")) == 10
+        west.flotilla("mirror", "return", "east", "--to", east.controller_addresses,
+                      "--tails", tmp_path / "tails", "--yes", *PATIENCE, seconds=300)
+        assert "former" not in topics(east) + topics(west)
+        assert [len(records(west, name)) for name in topics(west) if name.endswith(".former")] == [10]
         fill(east, "former", 3)
         wait_copied(east, west, "former")
         eventually("the check passes", lambda: west.flotilla("mirror", "status", "east", "--check"), 120, pause=1)

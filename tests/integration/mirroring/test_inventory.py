@@ -41,13 +41,14 @@ def follow_advice(standby, words):
 def test_a_deleted_topic_with_its_acl_stops_no_check_and_no_promotion(source, standby):
     source.flotilla("topic", "delete", "scratch", "--wait")
     source.flotilla("acl", "delete", "ann", "--operation", "read", "--topic", "scratch")
-    standby.flotilla("mirror", "verify", "east")
+    standby.flotilla("mirror", "verify", "east", *PATIENCE)
     assert re.search(r"scratch +deleted", standby.flotilla("mirror", "status", "east", "--check"))
     eventually("no metric of a mirror has the topic",
                lambda: not re.search("mirror_(lag|.*blocked).*scratch", "\n".join(standby.metrics("broker1"))))
     standby.flotilla("mirror", "promote", "east", "--wait", *PATIENCE)
     standby.flotilla("mirror", "verify", "east")
-    assert len(records(standby, "scratch")) == 10
+    standby.flotilla("topic", "undelete", "scratch")
+    eventually("the topic is back", lambda: len(records(standby, "scratch")) == 10, 120)
 
 
 def test_the_advice_for_a_recreated_topic_and_a_missing_user_is_accepted(start_cluster, source):

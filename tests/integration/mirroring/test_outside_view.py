@@ -61,7 +61,7 @@ def change(cluster, name, step):
 
 
 def delete(cluster, name):
-    """A switch keeps a topic that one side has deleted, as the manual says, so those stay here."""
+    """Deletes what `add` has made, except the plain topics."""
     cluster.flotilla("group", "delete", f"{name}-readers")
     cluster.flotilla("group", "config", f"{name}-workers", "--unset", "share.delivery.count.limit")
     cluster.flotilla("topic", "config", f"{name}-log", "--unset", "retention.ms")
@@ -160,7 +160,6 @@ def test_a_switch_and_its_return_change_nothing_that_no_check_has_named(tmp_path
         west.flotilla("mirror", "promote", "east", "--wait", *PATIENCE)
         assert_equal_unless_named(expected, west, report)
 
-        west.flotilla("topic", "delete", "first-queue.sqs-delayed", "first-queue", "--wait")
         change(west, "kept", 2)
         delete(west, "second")
         add(west, "fourth")

@@ -109,14 +109,14 @@ def test_a_standby_says_that_the_switch_ends_a_running_drill(start_cluster: Call
 
 @pytest.mark.full
 def test_a_switch_names_a_staging_topic_that_the_source_has_deleted(start_cluster: Callable[..., TestCluster]) -> None:
-    source, standby = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    source, target = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
     fill(source, "jobs")
     source.flotilla("topic", "create", "later", "--deliver-to", "jobs", "--wait")
-    standby.flotilla("mirror", "create", "east", source.bootstrap, "--standby", "--wait", *PATIENCE)
+    target.flotilla("migrate", source.bootstrap, "--name", "east", "--no-promote", *PATIENCE)  # a standby renames it
     source.flotilla("topic", "delete", "later", "--wait")
     for command in ("failover", "promote"):
         eventually(f"{command} warns",
-                   lambda c=command: "topic delete later" in standby.run("mirror", c, "east", "-n").stderr, 120)
+                   lambda c=command: "topic delete later" in target.run("mirror", c, "east", "-n").stderr, 120)
 
 
 @pytest.mark.full

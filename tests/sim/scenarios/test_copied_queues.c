@@ -301,7 +301,7 @@ static void switch_after_a_deletion(const char *command)
 TEST(deleted_staging_topic_delivers_only_when_the_operator_asks)
 {
     switch_after_a_deletion("mirror failover m --yes --timeout 40s");
-    require("mirror return m --to " SOURCE_PREFIX "controller1:9190 --dry-run");
+    expect_failure("mirror return m --to " SOURCE_PREFIX "controller1:9190 --dry-run", "1 blocker");
     require("topic config later --unset " STAGING_DELIVER_PAUSED);
     expect_jobs_after(TARGET, 2000, "a");
     require("mirror return m --to " SOURCE_PREFIX "controller1:9190 --dry-run");
@@ -326,14 +326,17 @@ static void mirror_an_sqs_queue(void)
     assert_string_equal(local_topic("mail")->config.queue_group, "mail.sqs");
 }
 
-TEST(copy_of_a_deleted_sqs_queue_keeps_its_records_but_is_no_queue)
+TEST(deleted_sqs_queue_is_gone_after_a_promotion_until_it_is_undeleted)
 {
     mirror_an_sqs_queue();
     assert_int_equal(produce_one(SOURCE, "mail"), 0);
     await_end(TARGET, "mail", 1);
     require_at_source("topic delete mail --yes --wait");
     require("mirror promote m --wait --yes --timeout 60s");
-    assert_string_equal(local_topic("mail")->config.queue_group, "");
+    assert_null(local_topic("mail"));
+    require("topic undelete mail");
+    EVENTUALLY(local_topic("mail") != NULL);
+    assert_string_equal(local_topic("mail")->config.queue_group, "mail.sqs");
     assert_int_equal(blocking_log_end(TARGET->client, "mail", 0), 1);
 }
 
@@ -983,6 +986,7 @@ TEST(deleted_group_setting_goes_unless_the_source_has_lost_its_topics)
     struct incremental_alter_configs_response a;
     mirror_story_begin(1, NULL, NULL);
     fill(SOURCE, "jobs", 1);
+    fill(SOURCE, "done", 1);
     set_limit(SOURCE, "deleted", "2");
     set_limit(SOURCE, "lost", "2");
     start_mirror("", "");
@@ -990,9 +994,13 @@ TEST(deleted_group_setting_goes_unless_the_source_has_lost_its_topics)
     CALL(SOURCE, 1, API_INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs, 1, &q, &a);
     EVENTUALLY(cluster_group(flotilla_broker(TARGET->f, 1)->cluster, group.name) == NULL);
 
+    flotilla_kill(TARGET->f, CONTROLLER(1),
+                  SIM_KILL); /* a new leader compares everything at once */
     assert_int_equal(kafka_delete_topic(SOURCE->client, "jobs", PATIENCE_MS, NULL), 0);
+    assert_int_equal(kafka_delete_topic(SOURCE->client, "done", PATIENCE_MS, NULL), 0);
     group.name = slice_of_text("lost");
     CALL(SOURCE, 1, API_INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs, 1, &q, &a);
+    flotilla_start(TARGET->f, CONTROLLER(1));
     flotilla_run(TARGET->f, TWO_ROUNDS_MS);
     assert_true(has_setting(TARGET, "lost", LIMIT, "2"));
 }

@@ -211,8 +211,8 @@ TEST(source_that_returns_empty_erases_no_rule)
     copy_rules_of_two_topics();
     assert_int_equal(kafka_delete_topic(t.source.client, "t", PATIENCE_MS, NULL), 0);
     lose_topic_and_all_rules("u");
-    EVENTUALLY(contains(findings(), "acls_kept"));
-    expect_words(describe()->access_problem, "stay in force here");
+    EVENTUALLY(contains(findings(), "none of the copied topics"));
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
     steer(ALTER_MIRROR_ACTION_FAILOVER, "");
     assert_string_equal(rules(), "bob:** ann:t* here:t ann:u* ann=100* ");
 }
@@ -223,9 +223,8 @@ TEST(new_topic_at_a_source_that_returned_empty_erases_no_rule)
     copy_rules_of_two_topics();
     assert_int_equal(kafka_delete_topic(t.source.client, "t", PATIENCE_MS, NULL), 0);
     lose_topic_and_all_rules("u");
-    EVENTUALLY(contains(findings(), "acls_kept"));
+    EVENTUALLY(contains(findings(), "none of the copied topics"));
     fill(SOURCE, "canary", 1);
-    await_end(TARGET, "canary", 10);
     flotilla_run(t.target.f, TWO_COMPARISONS_MS);
     assert_string_equal(rules(), "bob:** ann:t* here:t ann:u* ann=100* ");
 }
@@ -234,7 +233,7 @@ TEST(loss_of_the_first_topic_alone_does_not_stop_other_revocations)
 {
     copy_rules_of_two_topics();
     lose_topic_and_all_rules("t");
-    await_rules("ann:t* here:t ");
+    await_rules("here:t ");
     flotilla_run(t.target.f, TWO_ROUNDS_MS);
     assert_int_equal(findings().n, 0);
 }
@@ -265,15 +264,15 @@ TEST(deletion_of_the_oldest_topic_does_not_stop_later_revocations)
     sim_for_seeds(1, 2, replace_the_first_topic, NULL);
 }
 
-TEST(lost_topic_keeps_its_acls_and_other_revocations_are_copied)
+TEST(revocation_on_a_deleted_topic_holds_after_a_failover)
 {
     copy_rules_of_two_topics();
     lose_topic_and_all_rules("u");
-    await_rules("here:t ann:u* ");
+    await_rules("here:t ");
     steer(ALTER_MIRROR_ACTION_FAILOVER, "u");
     reselect("", "u");
-    await_rules("here:t ann:u ");
     EVENTUALLY(findings().n == 0);
+    assert_string_equal(rules(), "here:t ");
 }
 
 static void delete_mirror_and_topics(void)

@@ -1,17 +1,19 @@
 /* A standby's copies of topics that the primary has deleted. The invariants are:
  *
  * K1  Such a copy keeps its records until it expires, also after another topic has taken its name.
- * K2  Its records never reach the primary, unless it was written to after a switch.
+ * K2  It has no live name, and only administrators can read it, until they undelete it.
  * K3  It holds up no check, offset, switch or return, unless all copied topics are gone.
  * K4  A topic that is deleted on the promoted standby does not come back with the return. */
 #include "tests/lib/c/test.h"
 
 #include "common/base/kept_name.h"
 #include "common/security/access.h"
+#include "common/security/authorizer.h"
 #include "common/storage/backup_file.h"
 #include "common/storage/durable.h"
+#include "controller/inventory/mirror_inventory.h"
 #include "controller/state/snapshot.h"
-#include "proto/gen/create_topics.h"
+#include "proto/gen/metadata.h"
 #include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/standby_story.h"
 
@@ -41,7 +43,7 @@ static void start_standby(void)
 static void delete_t(void)
 {
     require(PRIMARY, "topic delete t --yes --wait");
-    EVENTUALLY(local_topic("t")->mirror->is_source_deleted);
+    EVENTUALLY(local_topic("t") == NULL);
 }
 
 static void create_again(const char *topic, uint32_t records)
@@ -63,16 +65,280 @@ static void add_name(void *names, const struct cluster_topic *topic)
     *(const char **)names = TEXT("%s%s ", *(const char **)names, topic->name);
 }
 
+static struct string_array names_in(struct served_cluster *c)
+{
+    const char *all = "";
+    cluster_each_topic(flotilla_broker(c->f, 1)->cluster, add_name, (void *)&all);
+    return words_of(all);
+}
+
+static const char *first_kept_name(void)
+{
+    struct string_array names = names_in(STANDBY);
+    for (uint32_t i = 0; i < names.n; i++)
+        if (kept_name_original(names.at[i]).n > 0) return arena_text(&arena, names.at[i]);
+    fail_msg("the standby keeps no copy");
+    return "";
+}
+
+static void expect_failure(const char *command, const char *words)
+{
+    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
+    assert_int_not_equal(operator_runs(&op, "%s", command), 0);
+    expect_words(slice_of_text(op.error), words);
+}
+
+static void pass_days(int64_t days)
+{
+    sim_wall_jump(flotilla_sim(STANDBY->f), days * DAY_MS);
+    flotilla_run(STANDBY->f, 10000);
+}
+
+static void restart_controller(void)
+{
+    flotilla_stop(STANDBY->f, CONTROLLER(1));
+    flotilla_start(STANDBY->f, CONTROLLER(1));
+    flotilla_settle(STANDBY->f, PATIENCE_MS);
+}
+
+static bool has_acl_of(struct served_cluster *c, const char *principal)
+{
+    const struct stored_acl_array *acls =
+        &access_rows(cluster_access(flotilla_broker(c->f, 1)->cluster))->acls;
+    for (uint32_t i = 0; i < acls->n; i++)
+        if (slice_equal_text(acls->at[i].principal, principal)) return true;
+    return false;
+}
+
 /* The numbers of records in the renamed copies of a topic, oldest first, each followed by a space. */
 static const char *kept_sizes(struct served_cluster *c, const char *original)
 {
-    const char *all = "", *sizes = "";
-    cluster_each_topic(flotilla_broker(c->f, 1)->cluster, add_name, (void *)&all);
-    struct string_array names = words_of(all);
+    const char *sizes = "";
+    struct string_array names = names_in(c);
     for (uint32_t i = 0; i < names.n; i++)
         if (slice_equal_text(kept_name_original(names.at[i]), original))
             sizes = TEXT("%s%zu ", sizes, records_in(c, arena_text(&arena, names.at[i])));
     return sizes;
+}
+
+/* ---- the deletion ---- */
+
+static bool is_listed(const char *topic)
+{
+    struct metadata_request q = { .topics.is_null = true };
+    struct metadata_response a;
+    CALL(STANDBY, 1, API_METADATA, metadata, 12, &q, &a);
+    for (uint32_t i = 0; i < a.topics.n; i++)
+        if (slice_equal_text(a.topics.at[i].name, topic)) return true;
+    return false;
+}
+
+static int16_t error_of(struct metadata_topic topic)
+{
+    struct metadata_request q = { .topics = { .at = &topic, .n = 1 } };
+    struct metadata_response a;
+    CALL(STANDBY, 1, API_METADATA, metadata, 12, &q, &a);
+    return a.topics.at->error_code;
+}
+
+static void enforce_acls(struct served_cluster *c)
+{
+    authorizer_set_mode(service_authorizer(flotilla_broker(c->f, 1)->node.service),
+                        AUTHORIZER_ENFORCE);
+}
+
+TEST(renamed_copy_is_unlisted_read_only_and_closed_to_all_but_administrators)
+{
+    start_standby();
+    delete_t();
+    const char *kept = first_kept_name();
+    const struct metadata_topic by_name = { .name = slice_of_text(kept) };
+    assert_true(is_listed("orders") && !is_listed(kept));
+    assert_int_equal(records_in(STANDBY, kept), 10);
+    assert_int_equal(produce_one(STANDBY, kept), KAFKA_INVALID_TOPIC);
+    assert_int_equal(mirror_offsets_read(STANDBY, "g", "t", 0), -1);
+
+    require(STANDBY, "acl add User:ANONYMOUS --topic * --operation all");
+    flotilla_run(STANDBY->f, 2000);
+    enforce_acls(STANDBY);
+    assert_int_equal(records_in(STANDBY, "orders"), 10);
+    assert_int_equal(error_of(by_name), KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    assert_int_equal(error_of((struct metadata_topic){ .topic_id = local_topic(kept)->topic_id }),
+                     KAFKA_UNKNOWN_TOPIC_ID);
+}
+
+TEST(hidden_topic_keeps_its_name_until_its_id_proves_the_deletion)
+{
+    start_standby();
+    require(PRIMARY, "acl add User:ANONYMOUS --topic orders --operation all");
+    require(PRIMARY, "acl add User:ANONYMOUS --cluster --operation all");
+    enforce_acls(PRIMARY);
+    flotilla_run(STANDBY->f, TWO_ROUNDS_MS);
+    expect_words(findings(), "t source_denied");
+    assert_int_equal(records_in(STANDBY, "t"), 10);
+    delete_t();
+    assert_string_equal(kept_sizes(STANDBY, "t"), "10 ");
+}
+
+TEST(deleted_topic_that_is_selected_by_name_fails_no_verification)
+{
+    start_clusters();
+    require(STANDBY, CREATE_STANDBY " --topic t --topic orders");
+    delete_t();
+    require(STANDBY, "mirror verify m");
+    require(STANDBY, PROMOTE);
+    require(STANDBY, "mirror verify m");
+}
+
+TEST(only_queue_is_renamed_with_its_staging_topic_and_pauses_nothing)
+{
+    start_clusters();
+    sqs_do(PRIMARY, "CreateQueue", "ci");
+    require(STANDBY, CREATE_STANDBY " --topic ci*");
+    sqs_do(PRIMARY, "DeleteQueue", "ci");
+    EVENTUALLY(!has_topic(STANDBY, "ci") && !has_topic(STANDBY, "ci.sqs-delayed"));
+    await_passed_check();
+}
+
+TEST(copy_that_was_kept_under_its_name_is_renamed_and_never_expires)
+{
+    start_clusters();
+    start_mirror("", "");
+    await_end(STANDBY, "t", 10);
+    require(PRIMARY, "topic delete t --yes --wait");
+    EVENTUALLY(local_topic("t")->mirror->is_source_deleted);
+    require(STANDBY, "mirror update m --standby");
+    EVENTUALLY(local_topic("t") == NULL);
+    pass_days(8);
+    assert_string_equal(kept_sizes(STANDBY, "t"), "10 ");
+}
+
+TEST(renamed_copy_expires_after_its_mirror_is_gone)
+{
+    start_standby();
+    delete_t();
+    require(STANDBY, "mirror delete m --keep-topics --yes");
+    pass_days(6);
+    assert_string_equal(kept_sizes(STANDBY, "t"), "10 ");
+    pass_days(1);
+    assert_string_equal(kept_sizes(STANDBY, "t"), "");
+}
+
+/* ---- undeleting ---- */
+
+TEST(undeleted_topic_has_its_records_and_offsets_and_does_not_expire)
+{
+    start_clusters();
+    require(PRIMARY, "topic config t --set retention.ms=1d");
+    require(STANDBY, CREATE_STANDBY);
+    await_passed_check();
+    expect_failure("topic undelete t", "keeps no copy");
+    delete_t();
+    pass_days(3);
+    expect_failure(TEXT("topic undelete %s", first_kept_name()), "reserved");
+    expect_failure("topic undelete other --from orders", "not the copy");
+    expect_failure("topic undelete other --from missing", "does not exist");
+    require(STANDBY, "topic undelete t");
+    pass_days(8);
+    assert_int_equal(records_in(STANDBY, "t"), 10);
+    assert_int_equal(mirror_offsets_read(STANDBY, "g", "t", 0), 9);
+    assert_int_equal(produce_one(STANDBY, "t"), 0);
+    await_passed_check();
+}
+
+TEST(name_of_the_greatest_length_is_reused_twice_and_each_copy_is_undeleted)
+{
+    const char *name = TEXT("%0*d", LIMIT_TOPIC_NAME, 1), *first = NULL;
+    start_standby();
+    for (uint32_t records = 1; records <= 2; records++) {
+        create_again(name, records);
+        await_end(STANDBY, name, records);
+        require(PRIMARY, TEXT("topic delete %s --yes --wait", name));
+        EVENTUALLY(!has_topic(STANDBY, name));
+        if (first == NULL) first = first_kept_name();
+    }
+    require(STANDBY, TEXT("topic undelete %s", name));
+    expect_failure(TEXT("topic undelete %s", name), "already exists");
+    require(STANDBY, TEXT("topic undelete older --from %s", first));
+    EVENTUALLY(has_topic(STANDBY, "older"));
+    assert_int_equal(records_in(STANDBY, name), 2);
+    assert_int_equal(records_in(STANDBY, "older"), 1);
+}
+
+TEST(undeleted_queue_delivers_its_waiting_and_delayed_messages)
+{
+    start_clusters();
+    sqs_do(PRIMARY, "CreateQueue", "ci");
+    require(STANDBY, CREATE_STANDBY);
+    sqs_send(PRIMARY, "ci", "done");
+    assert_string_equal(sqs_work(PRIMARY, "ci", SQS_FINISHED), "done");
+    sqs_send(PRIMARY, "ci", "waiting");
+    json_decref(
+        sqs_ask(PRIMARY, "SendMessage", "ci", ",\"MessageBody\":\"late\",\"DelaySeconds\":60"));
+    flotilla_run(STANDBY->f, 30000);
+    sqs_do(PRIMARY, "DeleteQueue", "ci");
+    flotilla_run(STANDBY->f, TWO_ROUNDS_MS);
+    require(STANDBY, "mirror failover m --yes --timeout 60s");
+    assert_false(has_topic(STANDBY, "ci"));
+    require(STANDBY, "topic undelete ci");
+    flotilla_run(STANDBY->f, 10000);
+    assert_string_equal(sqs_work(STANDBY, "ci", SQS_FINISHED), "waiting");
+    assert_string_equal(sqs_work(STANDBY, "ci", SQS_FINISHED), "late");
+    assert_string_equal(sqs_work(STANDBY, "ci", SQS_FINISHED), "");
+}
+
+/* ---- all topics vanish ---- */
+
+/* A script deletes one after the other, and clients create a new one at once. */
+static void empty_the_primary(void)
+{
+    start_clusters();
+    require(PRIMARY, "acl add User:ann --topic t --operation read");
+    require(STANDBY, CREATE_STANDBY);
+    await_passed_check();
+    require(PRIMARY, "topic delete t --yes --wait");
+    EVENTUALLY(mirror_topic_is_gone(mirror_admin_topic(STANDBY, "t", &arena)));
+    require(PRIMARY, "topic delete orders --yes --wait");
+    require(PRIMARY, "acl delete User:ann --topic t --operation read --yes");
+    create_again("logs", 1);
+    create_again("t", 1);
+    flotilla_run(STANDBY->f, TWO_ROUNDS_MS);
+    expect_words(findings(), "none of the copied topics");
+    restart_controller();
+    flotilla_run(STANDBY->f, TWO_ROUNDS_MS);
+    expect_failure("mirror status m --check", "none of the copied topics");
+}
+
+TEST(failover_from_an_emptied_primary_brings_back_its_topics_and_acls)
+{
+    empty_the_primary();
+    require(STANDBY, "mirror failover m --yes --timeout 60s");
+    assert_int_equal(records_in(STANDBY, "t"), 10);
+    assert_int_equal(records_in(STANDBY, "orders"), 10);
+    assert_int_equal(mirror_offsets_read(STANDBY, "g", "t", 0), 9);
+    assert_true(has_acl_of(STANDBY, "User:ann"));
+}
+
+TEST(resuming_follows_an_emptied_primary_and_a_second_loss_pauses_again)
+{
+    empty_the_primary();
+    require(STANDBY, "mirror resume m");
+    await_passed_check();
+    assert_int_equal(records_in(STANDBY, "t"), 1);
+    assert_string_equal(kept_sizes(STANDBY, "orders"), "10 ");
+    assert_false(has_topic(STANDBY, "orders") || has_acl_of(STANDBY, "User:ann"));
+    require(PRIMARY, "topic delete t logs --yes --wait");
+    EVENTUALLY(describe()->is_paused);
+}
+
+TEST(end_of_an_operators_pause_does_not_accept_a_loss)
+{
+    start_standby();
+    require(STANDBY, "mirror pause m");
+    require(PRIMARY, "topic delete t orders --yes --wait");
+    require(STANDBY, "mirror resume m");
+    EVENTUALLY(describe()->is_paused);
+    assert_int_equal(records_in(STANDBY, "t"), 10);
 }
 
 /* ---- the name is created again ---- */
@@ -132,36 +398,42 @@ TEST(renamed_copies_outlast_retention_and_expire_by_number_and_by_age)
     assert_string_equal(kept_sizes(STANDBY, "t"), "");
 }
 
-TEST(primary_that_has_replaced_all_topics_fails_the_check_and_renames_nothing)
-{
-    start_standby();
-    require(PRIMARY, "topic delete t --yes --wait");
-    require(PRIMARY, "topic delete orders --yes --wait");
-    create_again("t", 1);
-    create_again("orders", 1);
-    flotilla_run(STANDBY->f, TWO_ROUNDS_MS);
-    expect_words(findings(), "none of the copied topics");
-    require(STANDBY, "mirror failover m --yes --timeout 60s");
-    assert_int_equal(records_in(STANDBY, "t"), 10);
-}
-
-TEST(standby_renames_nothing_until_its_upgrade_is_finalized)
+static void start_standby_at(int32_t feature_level)
 {
     struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
     arena_init(&arena, SIZE_MAX);
     t.source = served_cluster_start(
         flotilla_new_beside(f, SOURCE_PREFIX, &(struct flotilla_opts){ ONE_BROKER }));
     flotilla_start_all(f);
-    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_6;
+    flotilla_controller(f, 1)->node.identity.feature_level_max = feature_level;
     flotilla_settle(f, PATIENCE_MS);
     t.target = (struct served_cluster){ f, kafka_new(f, "client", (const int[]){ 1, 0 }),
                                         sysadmin_new(f, "admin") };
     fill(PRIMARY, "orders", 1);
     fill(PRIMARY, "t", 1);
     require(STANDBY, CREATE_STANDBY);
-    delete_t();
+}
+
+TEST(standby_renames_nothing_below_level_7)
+{
+    start_standby_at(FEATURE_LEVEL_6);
+    require(PRIMARY, "topic delete t --yes --wait");
     create_again("t", 3);
     EVENTUALLY(contains(findings(), "created again"));
+    assert_int_equal(records_in(STANDBY, "t"), 10);
+}
+
+TEST(copy_that_is_renamed_at_level_7_never_expires_and_is_undeleted_at_level_8)
+{
+    start_standby_at(FEATURE_LEVEL_7);
+    delete_t();
+    expect_failure("topic undelete t", "feature level 8");
+    pass_days(8);
+    restart_controller();
+    require(STANDBY, "cluster upgrade --finalize");
+    pass_days(8);
+    require(STANDBY, "topic undelete t");
+    EVENTUALLY(has_topic(STANDBY, "t"));
     assert_int_equal(records_in(STANDBY, "t"), 10);
 }
 
@@ -234,15 +506,14 @@ TEST(controllers_that_are_restored_from_before_a_renaming_keep_both_topics)
 
 /* ---- switches and returns ---- */
 
-TEST(copy_stays_on_the_standby_through_two_returns_and_then_gives_up_its_name)
+TEST(copy_stays_on_the_standby_through_two_returns)
 {
     start_standby();
     delete_t();
     for (int cycle = 0; cycle < 2; cycle++) {
         require(STANDBY, cycle == 0 ? PROMOTE : "mirror failover m --yes --timeout 60s");
         require(STANDBY, RETURN);
-        assert_false(has_topic(PRIMARY, "t"));
-        assert_int_equal(records_in(STANDBY, "t"), 10);
+        assert_false(has_topic(PRIMARY, "t") || has_topic(STANDBY, "t"));
         await_passed_check();
     }
     create_again("t", 3);
@@ -254,39 +525,18 @@ TEST(copy_stays_on_the_standby_through_two_returns_and_then_gives_up_its_name)
     assert_string_equal(kept_sizes(PRIMARY, "t"), "");
 }
 
-TEST(copy_that_is_written_to_after_the_switch_returns)
+TEST(copy_that_a_migration_has_kept_does_not_return_unless_it_is_written_to)
 {
-    start_standby();
-    delete_t();
-    require(STANDBY, PROMOTE);
-    require(STANDBY, RETURN " --no-promote");
+    start_clusters();
+    start_mirror("", "");
+    await_end(STANDBY, "t", 10);
+    require(PRIMARY, "topic delete t --yes --wait");
+    EVENTUALLY(local_topic("t")->mirror->is_source_deleted);
+    require(STANDBY, "mirror failover m --yes --timeout 60s");
+    expect_failure(RETURN, "1 blocker");
     assert_int_equal(produce_one(STANDBY, "t"), 0);
     require(STANDBY, RETURN);
     assert_int_equal(records_in(PRIMARY, "t"), 11);
-    assert_int_equal(produce_one(PRIMARY, "t"), 0);
-    await_end(STANDBY, "t", 12);
-}
-
-static void start_writing(void *writer)
-{
-    kafka_writer_go_on(writer);
-}
-
-TEST(write_to_a_copy_during_the_return_stops_the_switch_and_is_not_left_behind)
-{
-    start_standby();
-    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
-    delete_t();
-    require(STANDBY, PROMOTE);
-    struct kafka_writer *w =
-        kafka_writer_new(STANDBY->client, "w", "t", 0, (struct sim_range){ 1000, 1000 });
-    kafka_writer_stop(w);
-    sim_at(flotilla_sim(STANDBY->f), 3000, start_writing, w);
-    assert_int_equal(operator_runs(&op, RETURN), 1);
-    expect_words(slice_of_text(op.error), "after the plan had left it out");
-    kafka_writer_stop(w);
-    require(STANDBY, RETURN);
-    assert_in_range(records_in(PRIMARY, "t"), 11, 100);
 }
 
 TEST(copy_does_not_stop_a_return_to_a_primary_that_has_created_its_name_again)
@@ -331,30 +581,6 @@ TEST(deleted_queue_does_not_stop_the_return_and_stays_deleted)
     assert_false(has_topic(PRIMARY, "ci") || has_topic(PRIMARY, "ci.sqs-delayed"));
 }
 
-static bool has_acl_of(struct served_cluster *c, const char *principal)
-{
-    const struct stored_acl_array *acls =
-        &access_rows(cluster_access(flotilla_broker(c->f, 1)->cluster))->acls;
-    for (uint32_t i = 0; i < acls->n; i++)
-        if (slice_equal_text(acls->at[i].principal, principal)) return true;
-    return false;
-}
-
-TEST(revoked_acl_of_a_copy_does_not_pass_to_its_successor_after_a_return)
-{
-    start_clusters();
-    require(PRIMARY, "acl add User:old --topic t --operation read");
-    require(STANDBY, CREATE_STANDBY);
-    delete_t();
-    require(PRIMARY, "acl delete User:old --topic t --operation read --yes");
-    require(STANDBY, PROMOTE);
-    require(STANDBY, RETURN);
-    flotilla_run(STANDBY->f, TWO_ROUNDS_MS);
-    assert_true(has_acl_of(STANDBY, "User:old"));
-    create_again("t", 3);
-    EVENTUALLY(!has_acl_of(STANDBY, "User:old"));
-}
-
 TEST(return_replaces_the_only_topic_if_the_standby_has_created_it_again)
 {
     start_clusters();
@@ -397,7 +623,7 @@ TEST(topic_that_the_standby_deletes_while_the_primary_copies_it_moves_aside)
 
 /* ---- the promoted standby ---- */
 
-TEST(unwritten_copy_gives_up_its_name_to_a_topic_or_a_queue_after_a_switch)
+TEST(deleted_names_are_free_for_a_topic_and_a_queue_after_a_switch)
 {
     start_clusters();
     sqs_do(PRIMARY, "CreateQueue", "ci");
@@ -406,15 +632,6 @@ TEST(unwritten_copy_gives_up_its_name_to_a_topic_or_a_queue_after_a_switch)
     sqs_do(PRIMARY, "DeleteQueue", "ci");
     delete_t();
     require(STANDBY, PROMOTE);
-    struct create_topics_topic asked = { .name = slice_of_text("t"),
-                                         .num_partitions = 1,
-                                         .replication_factor = 1 };
-    struct create_topics_request trial = { .topics = { .at = &asked, .n = 1 },
-                                           .validate_only = true };
-    struct create_topics_response a;
-    CALL(STANDBY, VIA_CONTROLLER, API_CREATE_TOPICS, create_topics, 7, &trial, &a);
-    assert_int_equal(a.topics.at->error_code, 0);
-    assert_int_equal(records_in(STANDBY, "t"), 10);
     require(STANDBY, "topic create t --wait");
     EVENTUALLY(blocking_produce_values(STANDBY->client, "t", 0, 100, 3) == 0);
     sqs_do(STANDBY, "CreateQueue", "ci");
@@ -424,46 +641,4 @@ TEST(unwritten_copy_gives_up_its_name_to_a_topic_or_a_queue_after_a_switch)
     assert_string_equal(sqs_work(PRIMARY, "ci", SQS_FINISHED), "current");
     assert_string_equal(kept_sizes(STANDBY, "t"), "10 ");
     assert_string_equal(kept_sizes(STANDBY, "ci"), "1 ");
-}
-
-static void expect_taken_name(void)
-{
-    assert_int_equal(kafka_create_topic(STANDBY->client, "t", 1, 1, PATIENCE_MS, NULL),
-                     KAFKA_TOPIC_ALREADY_EXISTS);
-    assert_string_equal(kept_sizes(STANDBY, "t"), "");
-}
-
-TEST(copy_that_was_just_written_to_keeps_its_name)
-{
-    start_standby();
-    delete_t();
-    require(STANDBY, PROMOTE);
-    assert_int_equal(produce_one(STANDBY, "t"), 0);
-    expect_taken_name();
-}
-
-TEST(copies_keep_their_names_after_a_failover_from_a_primary_without_topics)
-{
-    start_standby();
-    require(PRIMARY, "topic delete orders --yes --wait");
-    delete_t();
-    require(STANDBY, "mirror failover m --yes --timeout 60s");
-    expect_taken_name();
-}
-
-TEST(retention_of_a_copy_begins_with_the_first_write_after_a_switch)
-{
-    start_clusters();
-    require(PRIMARY, "topic config t --set retention.ms=1d");
-    require(STANDBY, CREATE_STANDBY);
-    delete_t();
-    sim_wall_jump(flotilla_sim(STANDBY->f), 2 * (int64_t)DAY_MS);
-    require(STANDBY, PROMOTE);
-    flotilla_run(STANDBY->f, 10000);
-    assert_int_equal(records_in(STANDBY, "t"), 10);
-    assert_int_equal(produce_one(STANDBY, "t"), 0);
-    flotilla_run(STANDBY->f, 10000); /* until a retention check has noted its arrival */
-    sim_wall_jump(flotilla_sim(STANDBY->f), 2 * (int64_t)DAY_MS);
-    flotilla_run(STANDBY->f, 10000);
-    assert_int_equal(records_in(STANDBY, "t"), 0);
 }

@@ -122,6 +122,16 @@ TEST(pattern_keeps_its_topics_when_many_unrelated_topics_appear)
     assert_int_equal(a->uses_n, 3);
 }
 
+TEST(pattern_does_not_match_the_copy_of_a_deleted_topic)
+{
+    struct crowd *f = *state;
+    struct consumer *a = pattern_consumer(f, "a", ".*events");
+    crowd_topic(f, "payments.events", 200, 3);
+    crowd_topic(f, "__deleted.20270104-141804.payments.events", 201, 2);
+    join(f, a);
+    assert_int_equal(a->uses_n, 3);
+}
+
 static int run_alarms_until_assigned(struct crowd *f)
 {
     int steps = 0;
