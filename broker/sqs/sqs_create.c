@@ -235,30 +235,18 @@ static bool compare_attributes(struct sqs_request *r, const struct creation *x)
                "A queue already exists with the same name and different tags. Change them with TagQueue.");
 }
 
-/* The controllers rename a standby's promoted copy of a deleted topic in step 2, unless it was written to. */
-static bool may_replace_copy(struct sqs_request *r, const struct creation *x, uint64_t now_ms)
-{
-    const struct cluster_topic *t =
-        cluster_topic_by_id(exchange_cluster(r->exchange), r->queue.topic_id);
-    return t != NULL && t->mirror != NULL && t->mirror->is_source_deleted &&
-           !r->queue.is_mirrored && !r->queue.is_queue &&
-           (x->step == STEP_NONE || x->is_creator || now_ms < x->step_ms + REPEAT_MS);
-}
-
 static bool plan_step(struct sqs_request *r, void *arg)
 {
     struct creation *x = arg;
     uint64_t now_ms = exchange_now_ms(r->exchange);
     if (x->step == STEP_NONE) x->deadline_ms = now_ms + TIMEOUT_MS;
     if (!sqs_request_observe(r)) return false;
-    bool replaces_copy = may_replace_copy(r, x, now_ms);
-    if (!replaces_copy && !uuid_is_zero(r->queue.topic_id) && !r->queue.is_queue &&
-        r->queue.creating == 0)
+    if (!uuid_is_zero(r->queue.topic_id) && !r->queue.is_queue && r->queue.creating == 0)
         return sqs_fail(
             &r->error, SQS_QUEUE_EXISTS,
             "A topic with this name exists, and is not a queue. To make it one, set its " TOPIC_QUEUE_GROUP
             ".");
-    enum step step = replaces_copy ? STEP_CREATE_TOPIC : next_step(r, x);
+    enum step step = next_step(r, x);
     if (step == x->step && now_ms < x->step_ms + REPEAT_MS) return true;
     x->step = step;
     x->step_ms = now_ms;

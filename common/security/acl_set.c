@@ -914,10 +914,12 @@ struct acl_decision acl_memo_decide(struct acl_memo *memo, const struct acl_set 
                                     const struct acl_query *query)
 {
     struct acl_query q = *query;
-    /* The renamed copy of a deleted topic keeps that topic's ACLs. They let no client create one. */
-    struct slice original = kept_name_original(q.resource_name);
-    if (original.n > 0 && q.resource_type == ACL_RESOURCE_TOPIC && q.operation != ACL_OP_CREATE)
-        q.resource_name = original;
+    /* A deleted topic's copy is for administrators, who could grant themselves any permission. */
+    if (q.resource_type == ACL_RESOURCE_TOPIC && kept_name_original(q.resource_name).n > 0) {
+        q.operation = ACL_OP_ALTER;
+        q.resource_type = ACL_RESOURCE_CLUSTER;
+        q.resource_name = slice_of_text(ACL_CLUSTER_NAME);
+    }
     struct acl_decision decision = decide_by_name(memo, set, &q);
     q.resource_name = topic_behind(q.resource_type, q.resource_name);
     if (!decision.is_allowed || q.resource_name.n == 0) return decision;

@@ -264,7 +264,7 @@ groups:
         # client uses the wrong cluster.
         expr: >-
           max by (job, mirror, topic, kind) (mirror_findings{job=~"flotilla.*",
-          kind=~"topic_exists|topic_refused|source_deleted|records_lost|setting_not_copied|acl_refused|acls_not_copied|quotas_not_copied|users_not_copied|group_settings_not_copied|schemas_not_copied|acls_kept|source_written|group_diverged|group_not_copied|consumer_left_behind"})
+          kind=~"topic_exists|topic_refused|source_deleted|records_lost|setting_not_copied|acl_refused|acls_not_copied|quotas_not_copied|users_not_copied|group_settings_not_copied|schemas_not_copied|source_written|group_diverged|group_not_copied|consumer_left_behind"})
         for: 2m
         labels: {severity: ticket}
         annotations:

@@ -1,5 +1,6 @@
 #include "controller/state/stopped_paths.h"
 
+#include "common/base/kept_name.h"
 #include "common/base/queue_names.h"
 #include "common/security/copy_path.h"
 #include "controller/state/applying.h"
@@ -43,7 +44,8 @@ bool stopped_paths_find(struct store *s, const struct acl_set *acls, struct err 
         SQL_QUERY(s,
                   "SELECT t.name, target.value, owner.value FROM topic_configs owner"
                   " JOIN topics t USING (topic_id) JOIN topic_configs target USING (topic_id)"
-                  " WHERE owner.name = ?1 AND target.name = ?2",
+                  " WHERE owner.name = ?1 AND target.name = ?2"
+                  " AND t.name NOT GLOB '" KEPT_NAME_PREFIX "*'",
                   slice_of_text(type->owner_entry), slice_of_text(type->setting));
     bool is_found = false;
     while (!is_found && sql_row(&q)) {

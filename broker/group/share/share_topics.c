@@ -118,7 +118,7 @@ bool share_topics_check(struct share_topics *all, const struct cluster *c)
     HASH_ITER(by_id, all->by_id, t, next)
     {
         const struct cluster_topic *known = cluster_topic_by_id(c, t->topic_id);
-        /* A standby renames the copy of a deleted topic when another topic takes its name. */
+        /* A standby renames the copy of a deleted topic. */
         if (known == NULL || known->is_deleting || !slice_equal_text(t->name, known->name))
             topic_remove(all, t);
     }

@@ -256,11 +256,28 @@ json_t *mirror_view_summary(const struct describe_mirrors_mirror *m)
     return row;
 }
 
+/* A standby's renamed copy has left the mirror, so only the inventory has it. */
+static json_t *renamed_topic_tree(const struct mirror_item *item)
+{
+    json_t *row = topic_tree(
+        &(struct describe_mirrors_topic){ .name = item->name,
+                                          .state = DESCRIBE_MIRRORS_STATE_BLOCKED,
+                                          .at_source = DESCRIBE_MIRRORS_AT_SOURCE_DELETED,
+                                          .reason = MIRROR_REASON_SOURCE_DELETED,
+                                          .detail = item->detail });
+    set(row, "remedy", json_string("flotilla topic undelete TOPIC renames it back"));
+    return row;
+}
+
 json_t *mirror_view_tree(const struct describe_mirrors_mirror *m)
 {
     json_t *tree = mirror_view_summary(m), *topics = json_array(), *groups = json_array();
     for (uint32_t i = 0; i < m->topics.n; i++)
         json_array_append_new(topics, topic_tree(&m->topics.at[i]));
+    for (uint32_t i = 0; m->phase < MIRROR_PHASE_ENDING && i < m->items.n; i++)
+        if (m->items.at[i].kind == MIRROR_ITEM_KIND_TOPIC &&
+            m->items.at[i].state == MIRROR_ITEM_STATE_DELETED)
+            json_array_append_new(topics, renamed_topic_tree(&m->items.at[i]));
     for (uint32_t i = 0; i < m->groups.n; i++)
         json_array_append_new(groups, group_tree(&m->groups.at[i]));
     set(tree, "notes", mirror_view_strings(&m->notes));

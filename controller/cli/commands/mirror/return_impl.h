@@ -50,8 +50,7 @@ struct mirror_return {
     struct findings plan;
     struct topic_settings *staging; /* of the staging topics that the standby's mirror had copied */
     size_t staging_n;
-    bool *is_replaced;          /* for each topic of `forward`; may be NULL */
-    struct uuid_array kept_ids; /* of the topics that return_exclude_kept_copies has left out */
+    bool *is_replaced; /* for each topic of `forward`; may be NULL */
     struct running_redrive *redrives;
     json_t *saved_tails, *saved_repeats;
 };
@@ -66,6 +65,9 @@ int return_session(struct mirror_return *r, enum return_side side, return_step s
 
 /* ---- return_plan.c ---- */
 
+/* Whether the reverse mirror renames the primary's topic, if the standby has another of that name. */
+bool return_renames(const struct mirror_return *r, const struct remote *primary,
+                    struct slice topic);
 /* These two change nothing. Together they fill in `r`. */
 int return_inspect_standby(struct mirror_return *r, struct cli *cli);
 int return_inspect_primary(struct mirror_return *r, struct cli *cli);
@@ -102,16 +104,6 @@ void return_read_staging_topics(struct mirror_return *r, struct remote *standby)
 struct int64_array return_staged_ends(struct mirror_return *r, const char *target);
 /* Whether a broker has written the record for such a message. */
 bool return_is_repeated(const struct int64_array *staged_ends, const struct record *record);
-
-/* ---- return_kept.c ---- */
-
-/* Removes from r->forward.selection the copies that only keep a deleted topic's records. */
-int return_exclude_kept_copies(struct mirror_return *r, struct cli *cli);
-/* Fails if one of them was written to since. */
-int return_check_kept_copies(struct mirror_return *r, struct cli *cli);
-/* Whether the reverse mirror renames the primary's topic, if the standby has another of that name. */
-bool return_renames(const struct mirror_return *r, const struct remote *primary,
-                    struct slice topic);
 
 /* ---- return_queues.c ---- */
 

@@ -50,6 +50,13 @@ int64_t return_switch_offset(const struct describe_mirrors_mirror *m, struct sli
     return t->partitions.at[partition].end_offset > 0 ? t->partitions.at[partition].end_offset : 0;
 }
 
+bool return_renames(const struct mirror_return *r, const struct remote *primary, struct slice topic)
+{
+    const struct metadata_topic_result *ours = remote_topic(primary, topic);
+    return r->primary_feature_level >= FEATURE_LEVEL_7 && ours != NULL &&
+           mirror_has_deleted_copy(&r->forward, ours->topic_id);
+}
+
 /* ---- where the logs part ---- */
 
 /* Asks one leader of the primary where the last copied epochs end, and sets `starts` for its partitions. */
@@ -240,8 +247,6 @@ int return_inspect_standby(struct mirror_return *r, struct cli *cli)
                  "run this command against the standby, and name the primary with --to");
     if (result == CLI_DONE) result = open_cluster(cli, "the standby", &standby, &(int32_t){ 0 });
     if (result == CLI_DONE) result = check_restart(r, cli);
-    if (result == CLI_DONE && r->forward.phase == MIRROR_PHASE_ENDED)
-        result = return_exclude_kept_copies(r, cli);
     if (result == CLI_DONE && r->forward.phase == MIRROR_PHASE_ENDED)
         result = return_find_redrives(r, ON_STANDBY, &standby);
     if (result == CLI_DONE) {
@@ -520,6 +525,11 @@ static void plan_topic(struct planning *p, const struct metadata_topic_result *t
             &r->plan, FINDING_BLOCKER, "topics", name,
             "the primary had deleted this staging topic, and would deliver its messages. On the standby, drop them with flotilla topic delete %s, or deliver them with flotilla topic config %s --unset " STAGING_DELIVER_PAUSED,
             name, name);
+    else if (ours == NULL && copy != NULL && copy->kept != DESCRIBE_MIRRORS_KEPT_NO)
+        findings_add(&r->plan, return_blocker_unless_forced(r), "topics", name,
+                     "the primary had deleted it. Delete it on the standby with flotilla topic "
+                     "delete %s, or bring it back with --force",
+                     name);
     else if (ours == NULL)
         findings_add(&r->plan, FINDING_NOTE, "topics", name,
                      "only on the standby, and copied in full");

@@ -58,35 +58,6 @@ static void check_copied_count(struct verification *v, const char *area, int32_t
     v->may_yet_agree = true;
 }
 
-static bool applies_only_to_deleted(const struct verification *v, const struct stored_acl *row)
-{
-    bool applies = false;
-    for (uint32_t i = 0; row->resource_type == ACL_RESOURCE_TOPIC && i < v->mirror.topics.n; i++) {
-        const struct describe_mirrors_topic *t = &v->mirror.topics.at[i];
-        struct slice name = t->name;
-        if (row->pattern_type == ACL_PATTERN_PREFIXED && name.n > row->resource_name.n)
-            name.n = row->resource_name.n;
-        if (!slice_equal(name, row->resource_name)) continue;
-        if (!mirror_topic_is_deleted(t)) return false;
-        applies = true;
-    }
-    return applies;
-}
-
-/* The copy of a deleted topic keeps its ACLs, so they are not compared. Returns their number. */
-static int32_t drop_kept_acls(const struct verification *v, struct stored_acl_array acls[SIDES])
-{
-    const struct stored_acl_array all = acls[SIDE_LOCAL], source = acls[SIDE_SOURCE];
-    acls[SIDE_LOCAL].n = 0;
-    for (uint32_t i = 0; i < all.n; i++) {
-        bool is_at_source = source.n > 0 && bsearch(&all.at[i], source.at, source.n, sizeof *all.at,
-                                                    stored_acl_compare) != NULL;
-        if (is_at_source || !applies_only_to_deleted(v, &all.at[i]))
-            all.at[acls[SIDE_LOCAL].n++] = all.at[i];
-    }
-    return (int32_t)(all.n - acls[SIDE_LOCAL].n);
-}
-
 /* Returns whether all can match. */
 static bool check_group_denials(struct verification *v, const struct stored_acl_array *source)
 {
@@ -141,7 +112,6 @@ void verify_acls(struct verification *v)
     report_missing_acls(v, acls);
     if (check_group_denials(v, &acls[SIDE_SOURCE]) && refusals[SIDE_SOURCE].denials == 0)
         report_refused_acls(v);
-    int32_t kept = drop_kept_acls(v, acls);
     struct extra_acls_opts extra = {
         .source = v->remotes[SIDE_SOURCE],
         .selection = &v->mirror.selection,
@@ -151,7 +121,7 @@ void verify_acls(struct verification *v)
             v->mirror.phase == MIRROR_PHASE_ENDED ? FINDING_WARNING : FINDING_DIFFERENCE,
     };
     v->may_yet_agree |= extra_acls_report(&extra, v->findings) && v->mirror.acls > 0;
-    check_copied_count(v, "acls", v->mirror.acls - kept, acls[SIDE_SOURCE].n);
+    check_copied_count(v, "acls", v->mirror.acls, acls[SIDE_SOURCE].n);
 }
 
 static const char *entity_part(struct arena *a, const char *type, enum stored_match match,

@@ -81,6 +81,15 @@ static void report_inventory(struct verification *v, enum verify_area area)
     mirror_inventory_close(&inv);
 }
 
+static bool has_renamed_copy(const struct describe_mirrors_mirror *m, struct slice topic)
+{
+    for (uint32_t i = 0; i < m->items.n; i++)
+        if (m->items.at[i].state == MIRROR_ITEM_STATE_DELETED &&
+            slice_equal(m->items.at[i].name, topic))
+            return true;
+    return false;
+}
+
 void verify_topics(struct verification *v)
 {
     const struct mirror_selection *selection = &v->mirror.selection;
@@ -98,7 +107,8 @@ void verify_topics(struct verification *v)
     for (uint32_t i = 0; i < selection->topics.n; i++) {
         struct slice name = selection->topics.at[i];
         if (topic_name_is_valid(name) && mirror_selects_topic(selection, name) &&
-            remote_topic(source, name) == NULL && verification_topic(v, name) == NULL)
+            remote_topic(source, name) == NULL && verification_topic(v, name) == NULL &&
+            !has_renamed_copy(&v->mirror, name))
             findings_add(
                 v->findings, FINDING_UNCHECKED, "topics", arena_text(&v->arena, name),
                 "selected by name, but not at the source, or its user may not describe it");

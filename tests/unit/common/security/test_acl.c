@@ -45,16 +45,22 @@ TEST(deny_of_a_short_prefix_beats_a_literal_allow_and_is_named)
     acl_set_free(set);
 }
 
-TEST(renamed_copy_of_a_deleted_topic_has_the_acls_of_its_original_name)
+TEST(renamed_copy_of_a_deleted_topic_needs_alter_on_the_cluster)
 {
-    struct acl_set *set =
-        ACL_SET(ALLOW("User:alice", ALL, "orders"), ALLOW("User:alice", READ, "__+"),
-                DENY("User:alice", READ, "sal+"));
-    assert_true(alice_may(set, ACL_OP_DELETE, "__deleted.20270104-141804.orders"));
-    assert_false(alice_may(set, ACL_OP_CREATE, "__deleted.20270104-141804.orders"));
-    assert_false(alice_may(set, ACL_OP_READ, "__deleted.20270104-141804.salaries"));
-    assert_false(alice_may(set, ACL_OP_READ, "__deleted.20270104-141804.orders2"));
-    assert_false(alice_may(set, ACL_OP_DELETE, "__deleted.2027010x-141804.orders"));
+    const char *kept = "__deleted.20270104-141804.orders";
+    struct acl_set *set = ACL_SET(ALLOW("User:alice", ALL, "orders"),
+                                  ALLOW("User:alice", ALL, "__+"), ALLOW("User:alice", ALL, "*"),
+                                  ALLOW("User:alice", ALL, "__deleted.20270104-141804.orders"));
+    for (enum acl_operation operation = ACL_OP_READ; operation <= ACL_OP_DESCRIBE; operation++)
+        assert_false(alice_may(set, operation, kept));
+    assert_true(alice_may(set, ACL_OP_READ, "__deleted.2027010x-141804.orders"));
+    acl_set_free(set);
+
+    struct acl_binding administers = ALLOW("User:alice", ALTER, ACL_CLUSTER_NAME);
+    administers.resource_type = ACL_RESOURCE_CLUSTER;
+    set = acl_set_of(&administers, 1);
+    assert_true(alice_may(set, ACL_OP_READ, kept));
+    assert_false(alice_may(set, ACL_OP_READ, "orders"));
     acl_set_free(set);
 }
 
