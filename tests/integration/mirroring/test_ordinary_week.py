@@ -182,6 +182,7 @@ def switch_and_return(week: Week, tails: Path) -> None:
     send_job(west, "jobs", "saturday")
     assert do_jobs(west, "jobs", "saturday") == ["saturday"]
     fill(west, "created-in-the-west")
+    fill(west, "scratch", 2)
     registry_of(west).register("orders-value", record("Order", "note", "coupon"))
 
     with GroupMember(east.bootstrap, "log-shipper", "local-logs", []) as shipper:
@@ -200,7 +201,8 @@ def test_an_ordinary_week_meets_no_refusal_and_no_lasting_warning(week: Week, tm
 
     east = week.east
     assert sorted(week.billed) == sorted(week.ordered)
-    assert {"scratch", "staging-test"}.isdisjoint(row["topic"] for row in east.ask("topic", "list"))
+    assert "staging-test" not in [row["topic"] for row in east.ask("topic", "list")]
+    assert len(records(east, "scratch")) == 2
     assert len(records(east, "created-in-the-west")) == 10
     assert registry_of(east).get("/subjects/orders-value/versions") == [1, 2, 3]
     send_job(east, "jobs", "sunday")

@@ -57,7 +57,7 @@ static struct week {
     struct order_pipeline *pipeline;
     struct work_queue *queue;
     struct scratch_topics scratch;
-    int32_t schema_id, schemas, partitions;
+    int32_t schema_id, schemas, partitions, teams;
     uint64_t steps, looks;
     struct seen_problem problems[PROBLEMS_MAX];
     size_t problems_n;
@@ -216,6 +216,17 @@ static void rebuild_the_test_queue(void)
     assert_string_equal(sqs_work(week.at, "ci", SQS_FINISHED), "test");
 }
 
+/* The name passes to another team, at once or after a while. */
+static void reuse_a_topic_name(void)
+{
+    require(week.at, "topic delete handover --yes --wait");
+    require(week.at, TEXT("acl delete User:team-%d --all --yes", week.teams++));
+    if (dice(2) == 0) work_for(dice(15000));
+    require(week.at, TEXT("acl add User:team-%d --topic handover --operation read", week.teams));
+    create(week.at->client, "handover", 1, -1);
+    produce("handover", 0, NULL, 0);
+}
+
 static void restart_in_turn(struct served_cluster *c)
 {
     int controllers = flotilla_controllers(c->f);
@@ -235,11 +246,13 @@ static void work_a_day(void)
     scratch_topics_change(&week.scratch, PRIMARY);
     run_a_long_transaction();
     rebuild_the_test_queue();
+    reuse_a_topic_name();
     scratch_topics_change(&week.scratch, PRIMARY);
     int64_t changed_ms = (int64_t)now_ms();
     run_a_long_transaction();
     work_for(5 * STEP_MS);
     await_passed_check();
+    assert_int_equal(blocking_log_end(STANDBY->client, "handover", 0), 1);
     scratch_topics_compare(&week.scratch, PRIMARY, STANDBY, changed_ms);
 }
 
@@ -290,9 +303,8 @@ static void switch_and_return(void)
 
 static void start_primary(uint64_t seed)
 {
-    static const char *const plain[] = {
-        "events", "ledger", "typed", "logs", "campaign", "survey"
-    };
+    static const char *const plain[] = { "events",   "ledger", "typed",   "logs",
+                                         "campaign", "survey", "handover" };
     struct flotilla_opts standby = {
         .controllers = 1,
         .brokers = 3,
@@ -314,6 +326,7 @@ static void start_primary(uint64_t seed)
     week.pipeline = order_pipeline_new(PRIMARY);
     week.queue = work_queue_new(PRIMARY);
     work_queue_enable_queue_retention(week.queue);
+    require(PRIMARY, "acl add User:team-0 --topic handover --operation read");
     mirror_offsets_commit(PRIMARY, "auditor", "events", 0, 5);
     sqs_do(PRIMARY, "CreateQueue", "ci");
     sqs_do(PRIMARY, "CreateQueue", "imports");
