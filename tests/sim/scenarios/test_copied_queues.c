@@ -5,6 +5,7 @@
 #include "common/base/feature_level.h"
 #include "common/security/acl.h"
 #include "common/storage/durable.h"
+#include "controller/inventory/mirror_inventory.h"
 #include "proto/config_resource.h"
 #include "proto/gen/alter_share_group_offsets.h"
 #include "proto/gen/create_acls.h"
@@ -1000,7 +1001,6 @@ TEST(deleted_group_setting_goes_unless_the_source_has_lost_its_topics)
     assert_int_equal(kafka_delete_topic(SOURCE->client, "done", PATIENCE_MS, NULL), 0);
     group.name = slice_of_text("lost");
     CALL(SOURCE, 1, API_INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs, 1, &q, &a);
-    flotilla_start(TARGET->f, CONTROLLER(1));
     flotilla_run(TARGET->f, TWO_ROUNDS_MS);
     assert_true(has_setting(TARGET, "lost", LIMIT, "2"));
 }
