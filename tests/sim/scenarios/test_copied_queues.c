@@ -995,8 +995,8 @@ TEST(deleted_group_setting_goes_unless_the_source_has_lost_its_topics)
     CALL(SOURCE, 1, API_INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs, 1, &q, &a);
     EVENTUALLY(cluster_group(flotilla_broker(TARGET->f, 1)->cluster, group.name) == NULL);
 
-    flotilla_kill(TARGET->f, CONTROLLER(1),
-                  SIM_KILL); /* a new leader compares everything at once */
+    /* The next comparison of the settings then comes before the mirror has paused. */
+    EVENTUALLY(describe()->access_compared_ms_ago > MIRROR_METADATA_EVERY_MS - 1500);
     assert_int_equal(kafka_delete_topic(SOURCE->client, "jobs", PATIENCE_MS, NULL), 0);
     assert_int_equal(kafka_delete_topic(SOURCE->client, "done", PATIENCE_MS, NULL), 0);
     group.name = slice_of_text("lost");
