@@ -106,12 +106,13 @@ def test_a_dead_letter_topic_that_the_command_creates_keeps_its_jobs(cluster):
     assert setting(cluster, "dlq.named", KEEPS) == "true"
 
 
-def test_only_a_group_that_reads_a_queue_gets_a_dead_letter_topic_with_queue_retention(cluster):
+def test_every_new_dead_letter_topic_has_queue_retention_and_only_a_queue_needs_it(cluster):
     create(cluster, "read")
     cluster.flotilla("group", "reset", "reader", "read", "--share", "--to", "beginning")
-    for group, is_kept in (("reader", True), ("unrelated", False)):
+    for group in ("reader", "other"):
         cluster.flotilla("group", "config", group, "--dead-letters", f"dlq.{group}")
-        assert (KEEPS in cluster.flotilla("topic", "config", f"dlq.{group}")) == is_kept
+        assert KEEPS in cluster.flotilla("topic", "config", f"dlq.{group}")
+    cluster.flotilla("topic", "create", "dlq.unrelated", "--wait")
     done = cluster.run("group", "config", "reader", "--dead-letters", "dlq.unrelated")
     assert "warning: topic dlq.unrelated has ordinary retention" in done.stderr
     assert not cluster.run("group", "config", "reader", "--dead-letters", "dlq.reader").stderr
@@ -130,7 +131,7 @@ def test_a_trim_warns_of_the_unfinished_jobs_that_it_deletes(cluster):
         assert "up to 2 jobs that share group trimmer has not finished" in cluster.run(*trim, "end", option).stderr
 
 
-def test_a_replay_that_lacks_some_originals_fails_and_replays_none(cluster):
+def test_a_replay_needs_no_originals(cluster):
     create(cluster, "partial", jobs="gone\nleft\n")
     cluster.flotilla("group", "reset", "partial", "partial", "--share", "--to", "beginning")
     cluster.flotilla("group", "reset", "slow", "partial", "--share", "--offsets", "0=1")
@@ -138,10 +139,8 @@ def test_a_replay_that_lacks_some_originals_fails_and_replays_none(cluster):
     cluster.flotilla("consume", "partial", "--share", "partial", "--follow", "--count", 2, "--ack", "reject")
     eventually("one original is left", lambda: cluster.flotilla("consume", "partial").split() == ["left"], 60)
     eventually("both dead letters", lambda: cluster.ask("dlq", "list", "partial")["total"] == 2, 60)
-    for option in ("--dry-run", "--yes"):
-        done = cluster.run("dlq", "replay", "partial", option)
-        assert (done.returncode, "1 of 2 records" in done.stderr) == (1, True)
-    assert cluster.ask("group", "describe", "partial")["lag"] == 0
+    assert cluster.ask("dlq", "replay", "partial")["replayed"] == 2
+    assert cluster.ask("group", "describe", "partial")["lag"] == 2
 
 
 def test_a_reset_warns_of_skipped_jobs_and_cannot_be_undone_once_they_are_deleted(cluster):
