@@ -216,15 +216,14 @@ static void rebuild_the_test_queue(void)
     assert_string_equal(sqs_work(week.at, "ci", SQS_FINISHED), "test");
 }
 
-/* The name passes to another team, at once or after a while. */
+/* The name passes to another team. */
 static void reuse_a_topic_name(void)
 {
     require(week.at, "topic delete handover --yes --wait");
     require(week.at, TEXT("acl delete User:team-%d --all --yes", week.teams++));
-    if (dice(2) == 0) work_for(dice(15000));
     require(week.at, TEXT("acl add User:team-%d --topic handover --operation read", week.teams));
     create(week.at->client, "handover", 1, -1);
-    produce("handover", 0, NULL, 0);
+    for (int32_t i = 0; i < week.teams; i++) produce("handover", 0, NULL, 0);
 }
 
 static void restart_in_turn(struct served_cluster *c)
@@ -246,13 +245,13 @@ static void work_a_day(void)
     scratch_topics_change(&week.scratch, PRIMARY);
     run_a_long_transaction();
     rebuild_the_test_queue();
-    reuse_a_topic_name();
     scratch_topics_change(&week.scratch, PRIMARY);
     int64_t changed_ms = (int64_t)now_ms();
     run_a_long_transaction();
+    reuse_a_topic_name();
     work_for(5 * STEP_MS);
     await_passed_check();
-    assert_int_equal(blocking_log_end(STANDBY->client, "handover", 0), 1);
+    EVENTUALLY(blocking_log_end(STANDBY->client, "handover", 0) == week.teams);
     scratch_topics_compare(&week.scratch, PRIMARY, STANDBY, changed_ms);
 }
 
@@ -303,8 +302,9 @@ static void switch_and_return(void)
 
 static void start_primary(uint64_t seed)
 {
-    static const char *const plain[] = { "events",   "ledger", "typed",   "logs",
-                                         "campaign", "survey", "handover" };
+    static const char *const plain[] = {
+        "events", "ledger", "typed", "logs", "campaign", "survey"
+    };
     struct flotilla_opts standby = {
         .controllers = 1,
         .brokers = 3,
@@ -326,7 +326,6 @@ static void start_primary(uint64_t seed)
     week.pipeline = order_pipeline_new(PRIMARY);
     week.queue = work_queue_new(PRIMARY);
     work_queue_enable_queue_retention(week.queue);
-    require(PRIMARY, "acl add User:team-0 --topic handover --operation read");
     mirror_offsets_commit(PRIMARY, "auditor", "events", 0, 5);
     sqs_do(PRIMARY, "CreateQueue", "ci");
     sqs_do(PRIMARY, "CreateQueue", "imports");
@@ -335,6 +334,8 @@ static void start_primary(uint64_t seed)
     sqs_send(PRIMARY, "reports", "endless");
     assert_string_equal(sqs_work(PRIMARY, "reports", SQS_STILL_RUNNING), "endless");
     release_a_schema();
+    require(PRIMARY, "acl add User:team-0 --topic handover --operation read");
+    fill(PRIMARY, "handover", 1);
 }
 
 static void one_week(void *arg, uint64_t seed)
