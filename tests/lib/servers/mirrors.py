@@ -7,6 +7,7 @@ from cluster import eventually
 from confluent_kafka import Consumer, Producer
 
 SMALL = ["broker:offsets.topic.num.partitions=1", "broker:transaction.state.log.num.partitions=1"]
+AUDITING = [*SMALL, "authorization=audit"]  # for a target without logins whose source has ACLs
 PATIENCE = ("--timeout", "100s")
 
 
@@ -16,6 +17,11 @@ def topic_status(cluster: Any, mirror: str, topic: str) -> dict[str, Any]:
 
 def wait_topic(cluster: Any, mirror: str, topic: str, **expected: Any) -> None:
     eventually(f"{topic} has {expected}", lambda: expected.items() <= topic_status(cluster, mirror, topic).items(), 120)
+
+
+def start_migration(target: Any, mirror: str, source: Any, *options: Any) -> None:
+    """Creates a mirror that is no standby, so that consumers take their groups over."""
+    target.flotilla("migrate", source.bootstrap, "--name", mirror, "--no-promote", *options, *PATIENCE)
 
 
 def records(cluster: Any, topic: str) -> list[str]:
