@@ -333,8 +333,8 @@ static enum status plan_settings(struct planning *p, struct watched_topic *t,
                            out);
     if (status != STATUS_OK || !is_staging(w, t->name)) return status;
     return queue_plan_staging(store_feature_level(mirror_watch_store(w)),
-                              row != NULL ? row->stored.phase : m->phase, &r->configs, &stored, a,
-                              out, err);
+                              row != NULL ? row->stored.phase : w->row.stored.phase, &r->configs,
+                              &stored, a, out, err);
 }
 
 static void plan_topic(struct planning *p, struct slice name,
