@@ -13,7 +13,6 @@
 #include "common/oauth/oauth.h"
 #include "common/rpc/gate.h"
 #include "common/security/access.h"
-#include "common/security/deny_match.h"
 
 struct node_security {
     const struct config_security *file;
@@ -49,7 +48,8 @@ bool node_security_lists_as_denied(const struct node *n, const struct principal 
 {
     const struct config_principals *denied = &n->security->file->deny_principals;
     for (size_t i = 0; i < denied->count; i++) {
-        if (deny_binds(denied->item[i], principal)) return true;
+        if (authorizer_locks_out(service_authorizer(n->service), denied->item[i], principal))
+            return true;
     }
     return false;
 }
@@ -58,7 +58,9 @@ static bool is_denied(const void *owner, const struct principal *principal)
 {
     const struct node *n = owner;
     for (size_t i = 0; i < n->security->denied.n; i++)
-        if (deny_binds(n->security->denied.at[i], principal)) return true;
+        if (authorizer_locks_out(service_authorizer(n->service), n->security->denied.at[i],
+                                 principal))
+            return true;
     return node_security_lists_as_denied(n, principal);
 }
 
@@ -235,10 +237,12 @@ static void apply(struct node *n)
     apply_to_tokens(n);
     apply_super_users(n);
     apply_lockouts(n);
-    if (n->env->secure != NULL)
-        n->env->secure->naming = !take_value(s, "tls.principal", naming) ? SECURE_NAMING_OF_FILE
-                                 : strcmp(naming, "dn") == 0             ? SECURE_NAMING_DN
-                                                                         : SECURE_NAMING_CN;
+    if (take_value(s, "tls.principal", naming)) {
+        bool is_dn = strcmp(naming, "dn") == 0;
+        s->applied.tls.principal = is_dn ? CONFIG_TLS_PRINCIPAL_DN : CONFIG_TLS_PRINCIPAL_CN;
+        if (n->env->secure != NULL)
+            n->env->secure->naming = is_dn ? SECURE_NAMING_DN : SECURE_NAMING_CN;
+    }
     gate_configure(service_gate(n->service), &s->gate);
 }
 

@@ -27,7 +27,7 @@ enum status node_security_open(struct node *n, const struct config_security *con
 void node_security_reload(struct node *n, const struct config_security *config);
 /* Applies the options in force. Call it also with tables that may be outdated. */
 void node_security_use_access(struct node *n, const struct access *access);
-/* `super_users` and `oauth` as they apply now. They change in place. */
+/* `super_users`, `tls.principal` and `oauth` as they apply now. They change in place. */
 const struct config_security *node_security_applied(const struct node *n);
 /* Also if it was never opened. */
 void node_security_free(struct node *n);

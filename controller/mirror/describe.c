@@ -8,6 +8,7 @@
 #include "controller/mirror/schema_sync.h"
 #include "controller/mirror/source_items.h"
 #include "controller/mirror/status_plan.h"
+#include "proto/gen/api.h"
 #include "proto/mirror_selection.h"
 
 static bool add_texts(struct string_array *to, const struct text_list *from, struct arena *a)
@@ -146,6 +147,8 @@ static bool describe_mirror(const struct mirror_watch *w, const struct describe_
     out->is_paused = m->is_paused;
     out->is_reverse = m->is_reverse;
     out->is_standby = m->is_standby;
+    out->may_have_flotilla_source =
+        w->topics_listed_ms == 0 || kafka_client_version(w->client, API_DESCRIBE_MIRRORS) >= 0;
     out->skips_acls = m->skips_acls;
     out->skips_quotas = m->skips_quotas;
     out->phase = m->phase;
@@ -154,6 +157,12 @@ static bool describe_mirror(const struct mirror_watch *w, const struct describe_
     out->deleted_ids = m->deleted_ids;
     out->reason = w->reason;
     if (w->reason != MIRROR_REASON_NONE) out->detail = slice_of_text(w->detail.text);
+    if (m->is_paused && w->loss == SOURCE_LOSS_REPORTED) {
+        out->reason = MIRROR_REASON_SOURCE_DELETED;
+        out->detail = slice_of_text(
+            "it has none of the copied topics left, so the mirror has paused. If they were lost, "
+            "run `flotilla mirror failover`; to follow their deletion, run `flotilla mirror resume`");
+    }
     out->topics_compared_ms_ago = mirror_watch_age_ms(w, w->topics_compared_ms);
     out->access_compared_ms_ago = mirror_watch_age_ms(w, w->access_compared_ms);
     count_marked_rows(w, out);

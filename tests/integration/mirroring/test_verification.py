@@ -9,7 +9,7 @@ import pytest
 from cluster import ACCEPTS_ACLS, TestCluster, eventually
 from confluent_kafka import Producer
 from servers.kafka_proxy import KafkaProxy
-from servers.mirrors import AUDITING, PATIENCE, SMALL, fill, wait_topic
+from servers.mirrors import AUDITING, PATIENCE, SMALL, fill, start_migration, wait_topic
 from servers.secure_cluster import SecureCluster
 from test_mirror_commands import create, findings, verify
 from wire import Connection, batches
@@ -173,7 +173,7 @@ def test_a_group_that_a_drill_has_advanced_stops_the_migration(source, target):
     subject = ("groups", "drill-readers")
     fill(source, "drill")
     source.flotilla("group", "reset", "drill-readers", "drill", "--to", 2)
-    create(source, target, "drill")
+    start_migration(target, "drill", source, "--topic", "drill*", "--group", "drill*", "--skip", "users")
     target.flotilla("group", "reset", "drill-readers", "drill", "--to", 9)
     assert "skip" in findings(verify(target, "drill"), "warning")[subject]
     source.flotilla("group", "reset", "drill-readers", "drill", "--to", 3)
@@ -214,7 +214,8 @@ def test_many_groups_take_few_requests_and_an_offset_beyond_the_end_stops_nothin
             assert partitions(response)[0]["error_code"] == 0
     create(source, target, "many")
     report = verify(target, "many")
-    assert (report["is_equal"], set(findings(report, "warning"))) == (True, {("groups", "many-7")})
+    assert (report["is_equal"], [name for area, name in findings(report, "warning") if area == "groups"]) == (
+        True, ["many-7"])
     with KafkaProxy(source.bootstrap) as proxy:
         assert verify(target, "many", "--source", proxy.bootstrap)["compared"]["groups"] == 100
         assert dry_run(target, proxy.bootstrap, "--name", "many")["groups"] == 100

@@ -5,6 +5,7 @@
 #include "common/base/feature_level.h"
 #include "common/security/acl.h"
 #include "common/storage/durable.h"
+#include "controller/inventory/mirror_inventory.h"
 #include "proto/config_resource.h"
 #include "proto/gen/alter_share_group_offsets.h"
 #include "proto/gen/create_acls.h"
@@ -302,7 +303,7 @@ static void switch_after_a_deletion(const char *command)
 TEST(deleted_staging_topic_delivers_only_when_the_operator_asks)
 {
     switch_after_a_deletion("mirror failover m --yes --timeout 40s");
-    require("mirror return m --to " SOURCE_PREFIX "controller1:9190 --dry-run");
+    expect_failure("mirror return m --to " SOURCE_PREFIX "controller1:9190 --dry-run", "1 blocker");
     require("topic config later --unset " STAGING_DELIVER_PAUSED);
     expect_jobs_after(TARGET, 2000, "a");
     require("mirror return m --to " SOURCE_PREFIX "controller1:9190 --dry-run");
@@ -327,14 +328,17 @@ static void mirror_an_sqs_queue(void)
     assert_string_equal(local_topic("mail")->config.queue_group, "mail.sqs");
 }
 
-TEST(copy_of_a_deleted_sqs_queue_keeps_its_records_but_is_no_queue)
+TEST(deleted_sqs_queue_is_gone_after_a_promotion_until_it_is_undeleted)
 {
     mirror_an_sqs_queue();
     assert_int_equal(produce_one(SOURCE, "mail"), 0);
     await_end(TARGET, "mail", 1);
     require_at_source("topic delete mail --yes --wait");
     require("mirror promote m --wait --yes --timeout 60s");
-    assert_string_equal(local_topic("mail")->config.queue_group, "");
+    assert_null(local_topic("mail"));
+    require("topic undelete mail");
+    EVENTUALLY(local_topic("mail") != NULL);
+    assert_string_equal(local_topic("mail")->config.queue_group, "mail.sqs");
     assert_int_equal(blocking_log_end(TARGET->client, "mail", 0), 1);
 }
 
@@ -567,7 +571,7 @@ TEST(the_return_advises_a_cancellation_with_from_for_a_redrive_of_a_whole_topic)
 TEST(redrive_on_the_primary_stops_the_return_until_it_is_cancelled)
 {
     begin_with_dead_letters();
-    require("mirror promote m --wait --yes --timeout 60s");
+    require("mirror promote m --wait --yes --timeout 60s --leave-source-writable");
     require_at_source("queue redrive workers --rate 1 --no-wait");
     flotilla_run(SOURCE->f, 5000);
     expect_failure(RETURN " --dry-run", "2 blockers"); /* the redrive, and its writes */
@@ -581,7 +585,7 @@ TEST(promotion_waits_for_a_redrive_at_the_source_and_moves_each_job_once)
 {
     begin_with_dead_letters();
     require_at_source("queue redrive workers --rate 1 --no-wait");
-    require("mirror promote m --yes");
+    require("mirror promote m --yes --leave-source-writable");
     flotilla_run(TARGET->f, 40000);
     assert_int_equal(describe()->phase, MIRROR_PHASE_PROMOTING);
     require_at_source("queue redrive workers --cancel");
@@ -598,7 +602,7 @@ TEST(delayed_job_survives_a_return_although_the_primary_has_purged_it)
     create_staging(SOURCE);
     stage(SOURCE, "a", HEADER_DELAY_MS, "300000");
     await_copy();
-    require("mirror promote m --wait --yes --timeout 60s");
+    require("mirror promote m --wait --yes --timeout 60s --leave-source-writable");
     require_at_source("topic trim later --to end --yes");
     require(RETURN " --yes --timeout 90s");
     assert_int_equal(blocking_log_end(SOURCE->client, "jobs", 0), JOBS);
@@ -794,7 +798,7 @@ TEST(reverse_mirror_does_not_continue_a_log_that_was_purged_further)
     q.is_reverse = true;
     mirror_admin_require(SOURCE, &q);
     await_blocked(SOURCE, "purged", MIRROR_REASON_DIVERGED, "from offset 0");
-    await_end(SOURCE, "expired", 11);
+    await_end(SOURCE, "expired", blocking_log_end(TARGET->client, "expired", 0));
 }
 
 /* The first check can also precede the copy of the source's settings. */
@@ -812,7 +816,7 @@ TEST(promotion_of_a_continued_log_judges_its_purge_by_the_retention_of_the_sourc
     q.is_reverse = true;
     mirror_admin_require(SOURCE, &q);
     assert_int_equal(produce_one(TARGET, "kept"), 0);
-    await_end(SOURCE, "kept", 11);
+    await_end(SOURCE, "kept", blocking_log_end(TARGET->client, "kept", 0));
     share_admin_configure_topic(TARGET->client, "kept", SETTINGS("retention.ms", "-1"));
     q = mirror_admin_request(ALTER_MIRROR_ACTION_PROMOTE);
     mirror_admin_require(SOURCE, &q);
@@ -988,6 +992,7 @@ TEST(deleted_group_setting_goes_unless_the_source_has_lost_its_topics)
     struct incremental_alter_configs_response a;
     mirror_story_begin(1, NULL, NULL);
     fill(SOURCE, "jobs", 1);
+    fill(SOURCE, "done", 1);
     set_limit(SOURCE, "deleted", "2");
     set_limit(SOURCE, "lost", "2");
     start_mirror("", "");
@@ -995,7 +1000,10 @@ TEST(deleted_group_setting_goes_unless_the_source_has_lost_its_topics)
     CALL(SOURCE, 1, API_INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs, 1, &q, &a);
     EVENTUALLY(cluster_group(flotilla_broker(TARGET->f, 1)->cluster, group.name) == NULL);
 
+    /* The next comparison of the settings then comes before the mirror has paused. */
+    EVENTUALLY(describe()->access_compared_ms_ago > MIRROR_METADATA_EVERY_MS - 1500);
     assert_int_equal(kafka_delete_topic(SOURCE->client, "jobs", PATIENCE_MS, NULL), 0);
+    assert_int_equal(kafka_delete_topic(SOURCE->client, "done", PATIENCE_MS, NULL), 0);
     group.name = slice_of_text("lost");
     CALL(SOURCE, 1, API_INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs, 1, &q, &a);
     flotilla_run(TARGET->f, TWO_ROUNDS_MS);

@@ -11,6 +11,7 @@
 #include "controller/cli/commands/mirror/inventory.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/remote.h"
+#include "controller/cli/commands/mirror/topic_fence.h"
 #include "proto/record.h"
 
 /* How far earlier runs have come. */
@@ -36,10 +37,13 @@ struct mirror_return {
     struct arena arena;
     const char *name;         /* of the standby's mirror */
     const char *reverse_name; /* of the primary's temporary mirror */
+    const char *primary;      /* a profile or its controllers; NULL: the brokers of `forward` */
     const char *tails_directory;
     struct describe_mirrors_mirror forward; /* the standby's mirror, with its partitions */
     struct describe_mirrors_mirror reverse; /* likewise, once the primary is writable */
     struct slice standby_id;
+    struct topic_fence
+        fence; /* of the cluster that is left; without topics below feature level 8 */
     struct string_array paused_topics; /* staging topics of the standby that this run has paused */
     struct kafka_source *source;       /* how the primary reaches the standby */
     struct remote *standby;            /* reached that way, while the primary copies it */
@@ -50,8 +54,7 @@ struct mirror_return {
     struct findings plan;
     struct topic_settings *staging; /* of the staging topics that the standby's mirror had copied */
     size_t staging_n;
-    bool *is_replaced;          /* for each topic of `forward`; may be NULL */
-    struct uuid_array kept_ids; /* of the topics that return_exclude_kept_copies has left out */
+    bool *is_replaced; /* for each topic of `forward`; may be NULL */
     struct running_redrive *redrives;
     json_t *saved_tails, *saved_repeats;
 };
@@ -66,6 +69,9 @@ int return_session(struct mirror_return *r, enum return_side side, return_step s
 
 /* ---- return_plan.c ---- */
 
+/* Whether the reverse mirror renames the primary's topic, if the standby has another of that name. */
+bool return_renames(const struct mirror_return *r, const struct remote *primary,
+                    struct slice topic);
 /* These two change nothing. Together they fill in `r`. */
 int return_inspect_standby(struct mirror_return *r, struct cli *cli);
 int return_inspect_primary(struct mirror_return *r, struct cli *cli);
@@ -103,16 +109,6 @@ struct int64_array return_staged_ends(struct mirror_return *r, const char *targe
 /* Whether a broker has written the record for such a message. */
 bool return_is_repeated(const struct int64_array *staged_ends, const struct record *record);
 
-/* ---- return_kept.c ---- */
-
-/* Removes from r->forward.selection the copies that only keep a deleted topic's records. */
-int return_exclude_kept_copies(struct mirror_return *r, struct cli *cli);
-/* Fails if one of them was written to since. */
-int return_check_kept_copies(struct mirror_return *r, struct cli *cli);
-/* Whether the reverse mirror renames the primary's topic, if the standby has another of that name. */
-bool return_renames(const struct mirror_return *r, const struct remote *primary,
-                    struct slice topic);
-
 /* ---- return_queues.c ---- */
 
 bool return_has_queue_retention(const struct topic_settings *settings);
@@ -133,6 +129,10 @@ void return_plan_redrives(struct mirror_return *r);
 
 /* Adds a blocker for each application that still uses the primary. It can take a minute. */
 int return_plan_usage(struct mirror_return *r, struct remote *primary);
+enum writers { WRITERS_CLIENTS, WRITERS_ALL };
+/* Watches the topics for that long. *used is one that has been written to, or else empty. */
+int return_find_writer(struct remote *cluster, const struct string_array *topics,
+                       enum writers writers, uint64_t watch_ms, struct slice *used);
 
 /* ---- return_standby.c ---- */
 
@@ -147,9 +147,13 @@ void return_keep_active_groups(const struct mirror_return *r, struct remote *clu
                                enum new_groups new_groups, struct listed_groups *groups);
 /* Waits until no selected group has members. */
 int return_await_consumers(struct mirror_return *r, struct cli *cli);
-int return_pause_deliveries(struct mirror_return *r, struct cli *cli);
-/* Of the topics that this run has paused. */
-int return_resume_deliveries(struct mirror_return *r, struct cli *cli);
+/* Fills in r->fence. */
+void return_plan_fence(struct mirror_return *r, const struct remote *standby);
+/* These three are the functions of topic_fence.h as steps. A fence without topics only pauses the staging
+ * topics, and lifting it resumes those that this run has paused. */
+int return_check_fence(struct mirror_return *r, struct cli *cli);
+int return_raise_fence(struct mirror_return *r, struct cli *cli);
+int return_lift_fence(struct mirror_return *r, struct cli *cli);
 
 /* ---- return_tails.c ---- */
 

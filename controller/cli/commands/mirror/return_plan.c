@@ -50,6 +50,13 @@ int64_t return_switch_offset(const struct describe_mirrors_mirror *m, struct sli
     return t->partitions.at[partition].end_offset > 0 ? t->partitions.at[partition].end_offset : 0;
 }
 
+bool return_renames(const struct mirror_return *r, const struct remote *primary, struct slice topic)
+{
+    const struct metadata_topic_result *ours = remote_topic(primary, topic);
+    return r->primary_feature_level >= FEATURE_LEVEL_7 && ours != NULL &&
+           mirror_has_deleted_copy(&r->forward, ours->topic_id);
+}
+
 /* ---- where the logs part ---- */
 
 /* Asks one leader of the primary where the last copied epochs end, and sets `starts` for its partitions. */
@@ -234,14 +241,13 @@ static int describe_forward_mirror(struct mirror_return *r, struct cli *cli)
 int return_inspect_standby(struct mirror_return *r, struct cli *cli)
 {
     struct remote standby = { 0 };
+    int32_t feature_level = 0;
     int result = describe_forward_mirror(r, cli);
     if (result == CLI_NOT_FOUND)
         cli_fail(cli, CLI_NOT_FOUND,
                  "run this command against the standby, and name the primary with --to");
-    if (result == CLI_DONE) result = open_cluster(cli, "the standby", &standby, &(int32_t){ 0 });
+    if (result == CLI_DONE) result = open_cluster(cli, "the standby", &standby, &feature_level);
     if (result == CLI_DONE) result = check_restart(r, cli);
-    if (result == CLI_DONE && r->forward.phase == MIRROR_PHASE_ENDED)
-        result = return_exclude_kept_copies(r, cli);
     if (result == CLI_DONE && r->forward.phase == MIRROR_PHASE_ENDED)
         result = return_find_redrives(r, ON_STANDBY, &standby);
     if (result == CLI_DONE) {
@@ -249,6 +255,11 @@ int return_inspect_standby(struct mirror_return *r, struct cli *cli)
         r->source = source_options_read(cli, args_text(cli->args, "source", NULL),
                                         addresses_of(&standby, &r->arena));
         if (r->source == NULL) result = CLI_USAGE;
+    }
+    if (result == CLI_DONE && r->forward.phase == MIRROR_PHASE_ENDED &&
+        feature_level >= FEATURE_LEVEL_8) {
+        return_plan_fence(r, &standby);
+        result = return_check_fence(r, cli);
     }
     remote_close(&standby);
     return result;
@@ -520,6 +531,11 @@ static void plan_topic(struct planning *p, const struct metadata_topic_result *t
             &r->plan, FINDING_BLOCKER, "topics", name,
             "the primary had deleted this staging topic, and would deliver its messages. On the standby, drop them with flotilla topic delete %s, or deliver them with flotilla topic config %s --unset " STAGING_DELIVER_PAUSED,
             name, name);
+    else if (ours == NULL && copy != NULL && copy->kept != DESCRIBE_MIRRORS_KEPT_NO)
+        findings_add(&r->plan, return_blocker_unless_forced(r), "topics", name,
+                     "the primary had deleted it. Delete it on the standby with flotilla topic "
+                     "delete %s, or bring it back with --force",
+                     name);
     else if (ours == NULL)
         findings_add(&r->plan, FINDING_NOTE, "topics", name,
                      "only on the standby, and copied in full");
