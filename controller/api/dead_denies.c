@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "common/base/feature_level.h"
+#include "common/node/node_security.h"
 #include "common/rpc/service.h"
 #include "common/security/access.h"
 #include "common/security/dead_rule.h"
@@ -37,13 +38,18 @@ static bool names_subject(struct store *store, const struct acl_binding *acl)
     return is_found;
 }
 
+static bool names_super_user(struct controller *c, const struct acl_binding *acl)
+{
+    return broker_rules_strictest(c->broker_rules, c->sessions, service_authorizer(c->node.service),
+                                  acl->principal)
+        .origin.is_super_user;
+}
+
 static bool is_dead(struct controller *c, const struct acl_binding *acl, struct err *why)
 {
     struct acl_binding unnamed = dead_rule_unnamed(acl);
     if (acl->permission != ACL_PERMISSION_DENY) return false;
-    if (broker_rules_strictest(c->broker_rules, c->sessions, service_authorizer(c->node.service),
-                               acl->principal)
-            .origin.is_super_user) {
+    if (names_super_user(c, acl)) {
         err_set(why, "no ACL applies to the brokers' super_users; remove the user there first");
         return true;
     }
@@ -106,7 +112,7 @@ bool dead_denies_doubt(struct controller *c, const struct acl_binding *acl, stru
         acl_set_names(acls, acl->principal, NULL) || acl_set_has_password(acls, acl->principal);
     if (acl->permission != ACL_PERMISSION_DENY) return false;
     if (is_known) open.principal = slice_of_text(ACL_ANY_USER);
-    const struct config_security *config = c->node.security_config;
+    const struct config_security *config = node_security_applied(&c->node);
     bool drops_attributes = config->tls.principal != CONFIG_TLS_PRINCIPAL_DN;
     if (!dead_rule_doubts_deny(&open, why) &&
         !spells_super_user(&config->super_users, open.principal, why) &&
@@ -131,9 +137,11 @@ bool dead_denies_report(struct controller *c, struct arena *arena,
     struct err why;
     for (const struct acl_binding *acl; (acl = acl_cursor_next(&cursor)) != NULL;) {
         if (!dead_denies_judge(c, acl, &why)) continue;
-        a->dead_deny = arena_slice(arena, slice_of_text(why.text));
-        return !slice_is_null(a->dead_deny);
+        struct slice *verdict = names_super_user(c, acl) ? &a->super_user_deny : &a->dead_deny;
+        if (verdict->n == 0) *verdict = arena_slice(arena, slice_of_text(why.text));
+        if (verdict->n == 0 || verdict == &a->dead_deny) return verdict->n > 0;
     }
+    if (a->super_user_deny.n > 0) return true;
     c->live_denies_version = access_version(c->access);
     c->live_denies_until_ms = env_now_ms(c->env) + VERDICT_LIFETIME_MS;
     return true;
