@@ -57,7 +57,7 @@ static struct week {
     struct order_pipeline *pipeline;
     struct work_queue *queue;
     struct scratch_topics scratch;
-    int32_t schema_id, schemas, partitions;
+    int32_t schema_id, schemas, partitions, teams;
     uint64_t steps, looks;
     struct seen_problem problems[PROBLEMS_MAX];
     size_t problems_n;
@@ -216,6 +216,16 @@ static void rebuild_the_test_queue(void)
     assert_string_equal(sqs_work(week.at, "ci", SQS_FINISHED), "test");
 }
 
+/* The name passes to another team. */
+static void reuse_a_topic_name(void)
+{
+    require(week.at, "topic delete handover --yes --wait");
+    require(week.at, TEXT("acl delete User:team-%d --all --yes", week.teams++));
+    require(week.at, TEXT("acl add User:team-%d --topic handover --operation read", week.teams));
+    create(week.at->client, "handover", 1, -1);
+    for (int32_t i = 0; i < week.teams; i++) produce("handover", 0, NULL, 0);
+}
+
 static void restart_in_turn(struct served_cluster *c)
 {
     int controllers = flotilla_controllers(c->f);
@@ -238,8 +248,10 @@ static void work_a_day(void)
     scratch_topics_change(&week.scratch, PRIMARY);
     int64_t changed_ms = (int64_t)now_ms();
     run_a_long_transaction();
+    reuse_a_topic_name();
     work_for(5 * STEP_MS);
     await_passed_check();
+    EVENTUALLY(blocking_log_end(STANDBY->client, "handover", 0) == week.teams);
     scratch_topics_compare(&week.scratch, PRIMARY, STANDBY, changed_ms);
 }
 
@@ -335,6 +347,8 @@ static void start_primary(uint64_t seed)
     sqs_send(PRIMARY, "reports", "endless");
     assert_string_equal(sqs_work(PRIMARY, "reports", SQS_STILL_RUNNING), "endless");
     release_a_schema();
+    require(PRIMARY, "acl add User:team-0 --topic handover --operation read");
+    fill(PRIMARY, "handover", 1);
 }
 
 static void one_week(void *arg, uint64_t seed)
