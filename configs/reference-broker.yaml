@@ -163,12 +163,12 @@ tls.principal: cn
 authorization: off
 
 # Principals that may do everything, in addition to the holders of administrator certificates.
-# Use the same list on all nodes.
+# An entry counts only while most brokers have it too.
 # Allowed: up to 32 principals, as in User:alice, Admin:root.
 super_users: []
 
-# Principals that this node rejects regardless of ACLs. Use it to lock out a user while the
-# controllers are down. SIGHUP reloads this option.
+# Principals that this node rejects regardless of ACLs, even while the controllers are down. All
+# nodes reject those that most brokers list. SIGHUP reloads this option.
 # Allowed: up to 32 principals, as in User:alice, Admin:root.
 deny_principals: []
 
