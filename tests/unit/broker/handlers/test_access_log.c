@@ -20,7 +20,7 @@ struct scene {
 static void create_acls(struct scene *s, uint32_t n)
 {
     struct question x;
-    struct create_acls_request q;
+    struct create_acls_request q = { 0 };
     struct create_acls_response a;
     question_begin(&x, s->k, 0, API_CREATE_ACLS, 2);
     assert_true(create_acls_creation_array_init(&q.creations, &x.arena, n));
