@@ -25,9 +25,6 @@ static const char *check_directive(const struct admission *a, const struct direc
         return "A half message needs a topic for check requests. Set " STAGING_CHECK_TOPIC ".";
     if (directive_is_command(d->kind) && d->partition != a->partition)
         return "A command names a message of another partition. Send it to the partition in the id.";
-    if (d->kind == DIRECTIVE_COMMIT && !a->reports_each_command &&
-        staging_state_has_dropped(a->state, d->offset))
-        return "A commit names a half message that was canceled or has expired, so it is never delivered. Send the message again.";
     return NULL;
 }
 
@@ -47,6 +44,21 @@ static void reject_record(struct admission_verdict *v, int32_t index, const char
         v->faults[v->faults_n++] = (struct record_fault){ .index = index, .reason = reason };
 }
 
+/* A refusal fails every record of the batch, and the transaction if there is one. It is therefore only
+ * for a plain batch of late commits. Any other late commit gets a notice (staging_state.h). */
+static void check_late_commits(const struct admission *a, const struct record_batch *b,
+                               int32_t late_n, int32_t endangered_n, struct admission_verdict *v)
+{
+    if (v->result != STATUS_OK || a->reports_each_command || record_batch_is_transactional(b) ||
+        late_n + endangered_n < b->count)
+        return;
+    if (endangered_n > 0) reject(v, STATUS_BUSY, NULL);
+    for (int32_t index = 0; endangered_n == 0 && index < late_n; index++)
+        reject_record(
+            v, index,
+            "A commit names a half message that was canceled or has expired, so it is never delivered.");
+}
+
 /* Returns whether any record is a message. */
 static bool check_records(const struct admission *a, const struct record_batch *b,
                           struct admission_verdict *v)
@@ -57,6 +69,7 @@ static bool check_records(const struct admission *a, const struct record_batch *
     struct record_iterator it;
     struct record r;
     bool has_message = false;
+    int32_t late_n = 0, endangered_n = 0;
     record_iterator_init(&it, &at_zero, b->records);
     for (int32_t index = 0; record_next(&it, &r); index++) {
         struct directive d;
@@ -69,10 +82,18 @@ static bool check_records(const struct admission *a, const struct record_batch *
         if (fault != NULL) reject_record(v, index, fault);
         has_message |= !directive_is_command(d.kind);
         v->has_half |= d.kind == DIRECTIVE_HALF;
+        uint64_t bit = UINT64_C(1) << d.offset % STAGING_MESSAGE_BITS;
+        if (d.kind == DIRECTIVE_CANCEL) v->canceled_bits |= bit;
+        if (d.kind != DIRECTIVE_COMMIT) continue;
+        if (staging_state_has_dropped(a->state, d.offset))
+            late_n++;
+        else if ((a->endangered_bits & bit) != 0)
+            endangered_n++;
     }
     if (it.status != STATUS_OK)
         reject(v, STATUS_INVALID,
                "The records of the batch are malformed, or their number differs from its header.");
+    check_late_commits(a, b, late_n, endangered_n, v);
     return has_message;
 }
 

@@ -12,6 +12,8 @@ enum {
     STAGING_BATCH_RECORDS_MAX = 65536,
     /* Timers that are buffered or not yet committed. Beyond it, batches wait for a spill. */
     STAGING_BACKLOG_MAX = 4 * RUN_TIMERS_MAX,
+    /* A set of messages has one bit for all whose offsets are equal modulo this. */
+    STAGING_MESSAGE_BITS = 64,
 };
 
 struct admission {
@@ -22,6 +24,7 @@ struct admission {
     int64_t now_ms;
     uint64_t uncommitted_records;
     bool reports_each_command; /* the batch is from StagedMessages, whose response does that */
+    uint64_t endangered_bits;  /* the messages that an uncommitted entry may cancel or expire */
 };
 
 struct admission_verdict {
@@ -30,8 +33,9 @@ struct admission_verdict {
     const char *reason;          /* static */
     struct record_fault *faults; /* the caller frees them */
     uint32_t faults_n;
-    bool has_message; /* a record that is no command */
-    bool has_half;    /* a half message */
+    bool has_message;       /* a record that is no command */
+    bool has_half;          /* a half message */
+    uint64_t canceled_bits; /* the messages that its cancellations name */
 };
 
 /* The batch has passed batch_validate, so it is uncompressed. */

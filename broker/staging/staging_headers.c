@@ -98,6 +98,14 @@ const char *directive_parse(const struct record *r, int64_t append_ms, struct di
     return NULL;
 }
 
+bool commit_wants_notice(const struct record *r)
+{
+    struct reader headers = reader_of(r->headers);
+    for (struct record_header h; record_header_next(&headers, &h);)
+        if (slice_equal_text(h.key, HEADER_OUTCOME)) return false;
+    return true;
+}
+
 /* ---- probable mistakes ---- */
 
 /* Compares only letters and digits, in any case. */
@@ -187,9 +195,19 @@ bool staging_compose(struct forward_copy *copy)
     copy->value = copy->original->value;
     bool is_delivery = copy->item.kind == COPY_DELIVERY;
     struct reader headers = reader_of(copy->original->headers);
-    for (struct record_header h; record_header_next(&headers, &h);)
+    struct slice committed_id = SLICE_NULL;
+    for (struct record_header h; record_header_next(&headers, &h);) {
+        if (slice_equal_text(h.key, HEADER_COMMIT)) committed_id = h.value;
         if (!has_prefix(h.key) || (!is_delivery && slice_equal_text(h.key, HEADER_HALF)))
             forward_copy_add_header(copy, h.key, h.value);
+    }
+    if (!slice_is_null(committed_id)) {
+        /* The readers of a check topic expect a value. */
+        if (slice_is_null(copy->value)) copy->value = slice_of_text("");
+        forward_copy_add_header(copy, slice_of_text(HEADER_ID), committed_id);
+        add_text(copy, HEADER_OUTCOME, "canceled");
+        return copy->item.kind == COPY_NOTICE;
+    }
     char text[STAGED_ID_SIZE];
     add_text(copy, HEADER_ID, staged_id_text(copy->partition, copy->item.offset, text));
     if (is_delivery) return true;

@@ -32,11 +32,15 @@ const char *directive_parse(const struct record *r, int64_t append_ms, struct di
  * what the producer meant, or else NULL. Only Produce checks this, because logs hold such records. */
 const char *directive_find_mistake(const struct record *r);
 
+/* False for a commit with HEADER_OUTCOME, whose sender learns the outcome in another way. */
+bool commit_wants_notice(const struct record *r);
+
 /* The kind of a forward_item. These numbers are stored. */
 enum copy_kind {
     COPY_DELIVERY = 0, /* its count has the low 32 bits of the due time */
     COPY_CHECK = 1,    /* its count is the number of the check, from 1 */
     COPY_EXPIRY = 2,   /* its count is the number of checks that were sent */
+    COPY_NOTICE = 3,   /* of a late commit, whose offset it has */
 };
 
 /* The `compose` of struct forward_source. A message that DeleteRecords has purged has no copy. */

@@ -43,6 +43,7 @@ struct queue_leader {
     uint64_t steps_proposed; /* above staging_state.steps while an entry is in flight */
     uint64_t paused_until_ms;
     bool awaits_target;
+    uint64_t expiry_step; /* the steps_proposed of the newest intent that may expire a message */
     struct window_read *reading;
 };
 
@@ -55,6 +56,7 @@ struct staging_leader {
     struct staging_rules rules;                    /* likewise */
     bool has_baseline, has_endings;                /* likewise */
     uint64_t baseline_offset, baseline_end_offset; /* what is left of it; 0 before it begins */
+    uint64_t cancel_end_offsets[STAGING_MESSAGE_BITS]; /* of the newest batch with that bit */
     struct receipt_gate *gate;
     struct queue_leader queues[QUEUE_KINDS];
     struct env_deferred step;
@@ -203,11 +205,12 @@ static struct forward_item item_of(const struct queue_leader *q, const struct st
 {
     if (q->timers->kind == QUEUE_DELIVERY)
         return (struct forward_item){ t->offset, (uint32_t)t->due_ms, COPY_DELIVERY };
+    if (t->checks == NOTICE_CHECKS) return (struct forward_item){ t->offset, 0, COPY_NOTICE };
     int64_t check_max = q->leader->config.check_max;
     if (check_max >= 0 && t->checks >= check_max)
         return (struct forward_item){ t->offset, t->checks, COPY_EXPIRY };
-    /* A timer has 16 bits for the count, which therefore stops there. */
-    return (struct forward_item){ t->offset, t->checks + (t->checks < UINT16_MAX ? 1u : 0u),
+    /* A timer has 16 bits for the count, which therefore stops below NOTICE_CHECKS. */
+    return (struct forward_item){ t->offset, t->checks + (t->checks < NOTICE_CHECKS - 1 ? 1u : 0u),
                                   COPY_CHECK };
 }
 
@@ -232,6 +235,8 @@ static bool submit(struct queue_leader *q, struct slice target, const struct tim
                                      .n = pick->n };
     bool is_submitted = forwarder_submit(q->leader->x->partition, &intent);
     q->steps_proposed += is_submitted;
+    for (uint32_t i = 0; is_submitted && i < pick->n; i++)
+        if (items[i].kind == COPY_EXPIRY) q->expiry_step = q->steps_proposed;
     free(items);
     buf_unref(bytes);
     return is_submitted;
@@ -437,6 +442,19 @@ static enum status skip_lost_ids(const struct staging_partition *x)
     return s == STATUS_OK ? STATUS_BUSY : s;
 }
 
+/* Markers are not admitted here, so any uncommitted record may execute a transaction's cancellations. */
+static uint64_t endangered_bits(const struct staging_leader *l, const struct partition_facts *facts)
+{
+    const struct staging_state *s = &l->x->state;
+    if (l->queues[QUEUE_CHECK].expiry_step > s->steps[QUEUE_CHECK]) return UINT64_MAX;
+    if (facts->offset_end == facts->high_watermark) return 0;
+    if (s->open_cancellations > 0) return UINT64_MAX;
+    uint64_t bits = 0;
+    for (size_t i = 0; i < STAGING_MESSAGE_BITS; i++)
+        if (l->cancel_end_offsets[i] > facts->high_watermark) bits |= UINT64_C(1) << i;
+    return bits;
+}
+
 enum status staging_leader_admit(struct staging_partition *x, struct partition_append *a,
                                  const struct record_batch *b)
 {
@@ -454,13 +472,17 @@ enum status staging_leader_admit(struct staging_partition *x, struct partition_a
                                    .partition = partition_spec(x->partition)->id.partition,
                                    .now_ms = env_wall_ms(l->env),
                                    .uncommitted_records = facts.offset_end - facts.high_watermark,
-                                   .reports_each_command = !a->needs_validation };
+                                   .reports_each_command = !a->needs_validation,
+                                   .endangered_bits = endangered_bits(l, &facts) };
     struct admission_verdict v = staging_admit(&admission, b);
     a->reason = v.reason;
     a->faults = v.faults;
     a->faults_n = v.faults_n;
     if (v.result == STATUS_OK && v.has_message) v.result = partition_admit_staged(x->partition, a);
     if (v.result != STATUS_OK) return v.result;
+    for (size_t i = 0; i < STAGING_MESSAGE_BITS; i++)
+        if ((v.canceled_bits >> i & 1) != 0)
+            l->cancel_end_offsets[i] = facts.offset_end + (uint64_t)b->count;
     staged_query_note_offset(x, a, facts.offset_end);
     s = replicate_rules(l);
     return s == STATUS_OK && v.has_half ? replicate_settings(l) : s;

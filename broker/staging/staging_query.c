@@ -37,7 +37,7 @@ static uint64_t count_stalled(const struct staging_partition *x)
         if (o->intent.source != EXTENSION_STAGING || o->opened_ms > wall_ms - DELIVERY_STALLED_MS)
             continue;
         for (const struct forward_item *i = o->intent.items; i < o->intent.items + o->intent.n; i++)
-            n += i->kind != COPY_CHECK && i->kind != COPY_EXPIRY && i->offset >= start_offset;
+            n += i->kind == COPY_DELIVERY && i->offset >= start_offset;
     }
     return n;
 }
@@ -139,11 +139,13 @@ static struct buf *command_batch(const struct staging_partition *x,
     struct writer records, headers;
     writer_init(&records, NULL);
     for (uint32_t i = 0; i < request->offsets.n; i++) {
-        struct record r = { .headers_n = request->delay_ms != 0 ? 2 : 1 };
+        struct record r = { .headers_n = 1 + (request->delay_ms != 0) + is_commit };
         staged_id_text(partition, (uint64_t)request->offsets.at[i], id);
         writer_init(&headers, NULL);
         record_header_encode(&headers, slice_of_text(is_commit ? HEADER_COMMIT : HEADER_CANCEL),
                              slice_of_text(id));
+        if (is_commit) /* the response tells the outcome, so no notice is needed */
+            record_header_encode(&headers, slice_of_text(HEADER_OUTCOME), slice_of_text(""));
         if (request->delay_ms != 0)
             record_header_encode(&headers, slice_of_text(HEADER_DELAY_MS), slice_of_text(delay));
         struct buf *bytes = writer_finish_buf(&headers);

@@ -10,7 +10,7 @@
 
 struct staged_transaction {
     int64_t producer_id;
-    struct staging_snapshot_action_array actions; /* one for each of its records, in order */
+    struct staging_snapshot_action_array actions; /* in the order of its records */
     uint32_t capacity;
     UT_hash_handle hh;
 };
@@ -23,9 +23,13 @@ struct open_half {
     UT_hash_handle hh;
 };
 
+/* The kind of an action that follows a commit's, and has the offset of the commit's own record. */
+enum { ACTION_COMMIT_RECORD = DIRECTIVE_CANCEL + 1 };
+
 /* An array of actions doubles. */
 enum { ACTION_BYTES = 2 * sizeof(struct staging_snapshot_action) };
 static_assert(STAGING_RECORD_BYTES >= ACTION_BYTES + sizeof(struct open_half), "an upper bound");
+static_assert(STAGING_RECORD_BYTES >= 2 * ACTION_BYTES, "also for a commit");
 
 /* The timers that one entry starts. They are merged into the queues together. */
 struct new_timers {
@@ -116,13 +120,16 @@ static void transaction_add(struct staging_state *s, int64_t producer_id,
     }
     t->actions.at[t->actions.n++] = *action;
     s->transactions_bytes += ACTION_BYTES;
+    s->open_cancellations += action->kind == DIRECTIVE_CANCEL;
     if (action->kind == DIRECTIVE_HALF) open_half_add(s, t, t->actions.n - 1);
 }
 
 static void transaction_free(struct staging_state *s, struct staged_transaction *t)
 {
-    for (uint32_t i = 0; i < t->actions.n; i++)
+    for (uint32_t i = 0; i < t->actions.n; i++) {
         if (t->actions.at[i].kind == DIRECTIVE_HALF) open_half_remove(s, t->actions.at[i].offset);
+        s->open_cancellations -= t->actions.at[i].kind == DIRECTIVE_CANCEL;
+    }
     s->transactions_bytes -= sizeof *t + (size_t)t->actions.n * ACTION_BYTES;
     HASH_DEL(s->transactions, t);
     free(t->actions.at);
@@ -150,7 +157,20 @@ static void finish(struct staging_state *s, uint64_t offset, enum staging_outcom
 
 bool staging_state_has_dropped(const struct staging_state *s, uint64_t offset)
 {
-    return message_states_get(&s->endings, offset) == MESSAGE_HALF;
+    enum message_state ending = message_states_get(&s->endings, offset);
+    return ending == MESSAGE_HALF || ending == MESSAGE_DELAYED;
+}
+
+static void notify_if_late(struct staging_state *s, uint64_t message_offset, uint64_t commit_offset,
+                           int64_t time_ms, struct new_timers *timers)
+{
+    if (message_states_get(&s->endings, message_offset) != MESSAGE_HALF) return;
+    message_states_set(&s->endings, message_offset, MESSAGE_DELAYED);
+    message_states_set(&s->messages, commit_offset, MESSAGE_HALF);
+    struct staging_timer t = { .due_ms = time_ms,
+                               .offset = commit_offset,
+                               .checks = NOTICE_CHECKS };
+    new_timers_add(timers, QUEUE_CHECK, t);
 }
 
 /* A receipt that names an undecided message stands for its expiry. */
@@ -246,6 +266,9 @@ static void end_transaction(struct staging_state *s, struct staged_transaction *
     struct new_timers timers = { .capacity = t->actions.n };
     for (uint32_t i = 0; i < t->actions.n; i++) {
         const struct staging_snapshot_action *action = &t->actions.at[i];
+        if (action->kind == ACTION_COMMIT_RECORD && outcome == TXN_COMMIT)
+            notify_if_late(s, action[-1].offset, action->offset, time_ms, &timers);
+        if (action->kind == ACTION_COMMIT_RECORD) continue;
         if (outcome == TXN_COMMIT)
             execute(s, action, time_ms, &timers);
         else if (!directive_is_command((enum directive_kind)action->kind) &&
@@ -283,9 +306,13 @@ static bool apply_record(struct staging_state *s, const struct record_batch *b,
     if (directive_parse(r, b->max_timestamp_ms, &d) != NULL) return false;
     struct staging_snapshot_action action = { (int8_t)d.kind, d.offset, d.due_ms };
     bool is_command = directive_is_command(d.kind);
+    bool wants_notice =
+        d.kind == DIRECTIVE_COMMIT && s->ending_pages_max > 0 && commit_wants_notice(r);
     if (!is_command) message_states_set(&s->messages, d.offset, MESSAGE_DELAYED);
     if (record_batch_is_transactional(b)) {
         transaction_add(s, b->producer_id, &action);
+        action = (struct staging_snapshot_action){ ACTION_COMMIT_RECORD, (uint64_t)r->offset, 0 };
+        if (wants_notice) transaction_add(s, b->producer_id, &action);
         return true;
     }
     enum message_state met = message_states_get(&s->messages, d.offset);
@@ -293,6 +320,7 @@ static bool apply_record(struct staging_state *s, const struct record_batch *b,
         message_states_get(&s->endings, d.offset) == MESSAGE_COMMITTED)
         met = MESSAGE_COMMITTED;
     bool is_changed = execute(s, &action, b->max_timestamp_ms, timers);
+    if (wants_notice) notify_if_late(s, d.offset, (uint64_t)r->offset, b->max_timestamp_ms, timers);
     if (is_command && s->on_command != NULL) s->on_command(s, (uint64_t)r->offset, met, is_changed);
     return true;
 }
@@ -373,6 +401,10 @@ static void take_items(struct staging_state *s, struct forward_intent *intent, i
         struct staging_timer timer = { .offset = item.offset, .checks = (uint16_t)item.count };
         if (!timer_is_live(&s->queues[context->queue], &timer)) continue;
         intent->items[kept++] = item;
+        if (item.kind == COPY_NOTICE) {
+            message_states_set(&s->messages, item.offset, MESSAGE_FINISHED);
+            continue;
+        }
         if (item.kind != COPY_CHECK) {
             finish(s, item.offset, item.kind == COPY_EXPIRY ? OUTCOME_EXPIRED : OUTCOME_DELIVERED);
             continue;
@@ -466,7 +498,9 @@ struct buf *staging_state_save(const struct staging_state *s)
 static bool load_transaction(struct staging_state *s, const struct staging_snapshot_transaction *t)
 {
     for (uint32_t i = 0; i < t->actions.n; i++) {
-        if (t->actions.at[i].kind < DIRECTIVE_DELAY || t->actions.at[i].kind > DIRECTIVE_CANCEL)
+        bool follows_commit = i > 0 && t->actions.at[i - 1].kind == DIRECTIVE_COMMIT;
+        if (t->actions.at[i].kind < DIRECTIVE_DELAY ||
+            t->actions.at[i].kind > (follows_commit ? ACTION_COMMIT_RECORD : DIRECTIVE_CANCEL))
             return false;
         if (t->actions.at[i].kind == DIRECTIVE_HALF &&
             open_half_find(s, t->actions.at[i].offset) != NULL)

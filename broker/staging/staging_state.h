@@ -13,6 +13,9 @@
  * state of each finished half message: COMMITTED if it was delivered, and HALF if it never will be.
  * They are kept only for the newest pages, and only once an entry of feature level 8 has asked for it.
  *
+ * A commit that meets such a HALF ending is late. It then waits like a half message itself, until its
+ * copy, the notice, goes to the check topic. The ending becomes DELAYED, so a message gets one notice.
+ *
  * It is pure, and equal on all replicas at the same Raft index. It must not move in memory. */
 #ifndef FLOTILLA_BROKER_STAGING_STAGING_STATE_H
 #define FLOTILLA_BROKER_STAGING_STAGING_STATE_H
@@ -21,7 +24,8 @@
 #include "broker/staging/timer_queue.h"
 
 enum { CHECK_INTERVAL_FIRST_MS = 5000 };
-enum { ENDING_PAGES_MAX = 32 }; /* 512 KiB, for two million offsets */
+enum { ENDING_PAGES_MAX = 32 };      /* 512 KiB, for two million offsets */
+enum { NOTICE_CHECKS = UINT16_MAX }; /* the `checks` of a late commit's timer */
 /* How far a copy is assumed to have been behind its original, at most. */
 enum { STAGING_LOST_OFFSETS_MAX = 100000000 };
 
@@ -44,6 +48,7 @@ struct staging_state {
     struct staged_transaction *transactions; /* open ones, by producer id */
     struct open_half *open_halves;           /* their uncommitted half messages, by offset */
     size_t transactions_bytes;               /* of both tables */
+    size_t open_cancellations;               /* among their commands */
     struct staging_rules rules;
     struct staging_copying copying;
     struct message_states endings;

@@ -12,7 +12,7 @@ import sys
 from collections.abc import Iterator
 
 import client
-from confluent_kafka import Producer
+from confluent_kafka import KafkaError, KafkaException, Producer
 
 STAGING_TOPIC, CHECK_TOPIC, GROUP = "sales.outbox", "sales.checks", "shop"
 SCHEMA = """
@@ -61,14 +61,20 @@ def answer_checks(database: sqlite3.Connection, count: float) -> None:
     producer = client.new_producer()
     for request in client.read(GROUP, CHECK_TOPIC, count):
         message_id, item = client.header(request, "flotilla-id"), request.value().decode()
-        if client.header(request, "flotilla-outcome") == "expired":
-            print(f"{item}: expired without a decision")
+        if outcome := client.header(request, "flotilla-outcome"):
+            print(f"{item or message_id}: {outcome}, so it is never delivered")
             continue
         with database:
             database.execute("INSERT OR IGNORE INTO decisions VALUES (?, 'cancel')", (message_id,))
         (decision,) = database.execute("SELECT decision FROM decisions WHERE message_id = ?", (message_id,)).fetchone()
-        client.decide(producer, STAGING_TOPIC, decision, message_id)
-        print(f"{item}: {decision}")
+        try:
+            client.decide(producer, STAGING_TOPIC, decision, message_id)
+        except KafkaException as failure:
+            if failure.args[0].code() != KafkaError.INVALID_RECORD:
+                raise
+            print(f"{item}: canceled, so it is never delivered")  # for example by an operator
+        else:
+            print(f"{item}: {decision}")
 
 
 def main() -> None:

@@ -2,13 +2,14 @@
 
 import fcntl
 import json
+import os
 import re
 import shlex
 import subprocess
 from pathlib import Path
 
 import pytest
-from cluster import ROOT, WITH_PROXY, build_bin, free_ports, local_cluster
+from cluster import ROOT, WITH_PROXY, build_bin, eventually, free_ports, local_cluster
 from manual.doc_pages import code_blocks
 from manual.steps import Step, Steps, transcript_steps
 from servers.buckets import NO_SEAWEEDFS, find_weed
@@ -114,6 +115,24 @@ def python_bin():
             subprocess.run([WITH_PROXY, folder / "bin/pip", "install", "--quiet", "-r", requirements], check=True)
             installed.write_text(requirements.read_text())
     return folder / "bin"
+
+
+def test_the_outbox_example_goes_on_after_a_stored_order_was_canceled(start_cluster, python_bin, tmp_path):
+    cluster = start_cluster(settings=["broker:transaction.state.log.num.partitions=1"])
+
+    def outbox(*words):
+        command = [python_bin / "python", "-B", ROOT / "examples/queues/outbox.py", *words]
+        return subprocess.run(command, env=os.environ | {"FLOTILLA_BOOTSTRAP": cluster.bootstrap}, check=True,
+                              stdout=subprocess.PIPE, text=True, cwd=tmp_path, timeout=180).stdout.splitlines()
+
+    cluster.flotilla("topic", "create", "sales", "sales.checks", "--partitions", 1, "--wait")
+    cluster.flotilla("topic", "create", "sales.outbox", "--deliver-to", "sales", "--check-topic", "sales.checks",
+                     "--config", "flotilla.check.after.ms=50", "--wait")
+    outbox("place", "milk", "eggs", "--crash", "after-storing")
+    eventually("both checks", lambda: "eggs" in cluster.flotilla("consume", "sales.checks"), 60)
+    cluster.flotilla("staged", "cancel", "sales.outbox", "0-0")
+    assert outbox("answer-checks", "--count", "2") == ["milk: canceled, so it is never delivered", "eggs: commit"]
+    assert eventually("the delivery", lambda: cluster.flotilla("consume", "sales"), 60).split() == ["eggs"]
 
 
 def readme_and_getting_started():

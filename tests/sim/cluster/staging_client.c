@@ -65,8 +65,9 @@ static struct staged_copy copy_of(const struct record *r)
         if (slice_equal_text(h.key, HEADER_ID)) slice_to_text(h.value, c.id, sizeof c.id);
         if (slice_equal_text(h.key, HEADER_CHECK_COUNT))
             staging_number_parse(h.value, &c.check_count);
-        if (slice_equal_text(h.key, HEADER_OUTCOME))
-            c.is_expired = slice_equal_text(h.value, "expired");
+        if (!slice_equal_text(h.key, HEADER_OUTCOME)) continue;
+        c.is_expired = slice_equal_text(h.value, "expired");
+        c.is_notice = slice_equal_text(h.value, "canceled");
     }
     return c;
 }

@@ -23,7 +23,7 @@ struct staged_copy {
     char id[STAGED_ID_SIZE]; /* "" without the header */
     int64_t timestamp_ms;
     int64_t check_count; /* -1 without the header */
-    bool is_expired;
+    bool is_expired, is_notice;
     uint32_t headers_n;
 };
 

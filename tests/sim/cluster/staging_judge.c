@@ -5,7 +5,9 @@
  *      canceled first or its transaction aborted.
  * Q8   A half message is delivered exactly once if its first decision was a commit, and never
  *      otherwise. An undecided one gets each check once, and then expires.
- *      A commit is refused only if its message is never delivered.
+ *      A commit is refused only if its message is never delivered, and fails no other record. If a
+ *      lone commit is acknowledged, its message is delivered. After any other acknowledged commit, it
+ *      is delivered or gets one notice.
  * Q9   Replicas at one index have the same staging and forwarding state, and it stays small.
  * Q10  After the faults end, everything that is due is delivered, even without controllers.
  *
@@ -80,6 +82,8 @@ static uint32_t add_section(uint32_t hash, const struct partition *p, enum exten
 static void note_pending(struct staging_producer *producer, const struct partition *p)
 {
     uint64_t applied_end = partition_high_watermark(p);
+    if (producer->remembered_offset == 0 && state_of(p)->ending_pages_max > 0)
+        producer->remembered_offset = applied_end;
     for (uint32_t i = 0; i < producer->messages_n; i++) {
         struct staged_message *m = &producer->messages[i];
         if (m->decided_below != 0 && m->decided_below <= applied_end &&
@@ -171,7 +175,7 @@ void staging_workload_expect_drained(struct staging_workload *w)
 /* ---- Q7 and Q8 ---- */
 
 struct evidence {
-    uint32_t deliveries, checks, expiries;
+    uint32_t deliveries, checks, expiries, notices;
 };
 
 static uint32_t number_of(const struct staging_workload *w, const struct staged_copy *c,
@@ -215,6 +219,8 @@ static void read_checks(struct staging_workload *w, int32_t partition, struct ev
         int32_t source;
         struct evidence *e = &evidence[number_of(w, &copies[i], &source)];
         if (source != partition) continue;
+        e->notices += copies[i].is_notice;
+        if (copies[i].is_notice) continue;
         e->checks += !copies[i].is_expired;
         e->expiries += copies[i].is_expired;
         if (copies[i].check_count != e->checks || e->checks > STAGING_CHECKS_MAX ||
@@ -225,9 +231,16 @@ static void read_checks(struct staging_workload *w, int32_t partition, struct ev
     free(copies);
 }
 
+static bool is_producer_told(const struct staged_message *m, const struct evidence *e)
+{
+    if (m->has_lone_commit) return e->deliveries == 1;
+    return !m->has_acknowledged_commit || e->deliveries + e->notices == 1;
+}
+
 static bool is_right(const struct staged_message *m, const struct evidence *e)
 {
     if (m->has_refused_commit && e->deliveries > 0) return false;
+    if (e->deliveries + e->notices > 1) return false;
     if (m->fate == FATE_ABORTED) return e->deliveries + e->checks + e->expiries == 0;
     if (!m->is_half) {
         if (e->checks + e->expiries > 0) return false;
@@ -237,7 +250,7 @@ static bool is_right(const struct staged_message *m, const struct evidence *e)
     /* An expiry in the log before the producer's decision is the first decision. */
     if (e->expiries > 0 && m->has_outlived_decision) return false;
     if (m->fate == FATE_UNDECIDED || e->expiries > 0) return e->expiries == 1 && e->deliveries == 0;
-    return e->deliveries == (m->fate == FATE_COMMITTED);
+    return m->fate == FATE_UNKNOWN || e->deliveries == (m->fate == FATE_COMMITTED);
 }
 
 static void judge_partition(struct staging_workload *w, int32_t partition)
@@ -256,6 +269,11 @@ static void judge_partition(struct staging_workload *w, int32_t partition)
                        " checks and %" PRIu32 " expiries",
                        m->is_half ? "Q8: half" : "Q7: delayed", partition, m->offset, (int)m->fate,
                        e->deliveries, e->checks, e->expiries);
+        if (p->remembered_offset > 0 && (uint64_t)m->offset >= p->remembered_offset &&
+            !is_producer_told(m, e))
+            kafka_fail(w->k, "Q8: the commit of %d-%" PRId64 " is acknowledged and has no effect",
+                       partition, m->offset);
+        w->tally.notices += e->notices;
         w->tally.delivered += e->deliveries;
         w->tally.checks += e->checks;
         w->tally.expired += e->expiries;

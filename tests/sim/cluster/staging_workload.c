@@ -2,7 +2,7 @@
  * of its steps is their order in the log. It cancels delayed messages through StagedMessages shortly
  * before they are due, because that API says which side has won. After a transactional batch it waits
  * for the marker, which is where those steps take effect. Its decisions about a half message of that
- * batch may precede the marker. */
+ * batch may precede the marker. A rival sometimes cancels a half message just before its commit. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -111,6 +111,8 @@ static void finish_batch(struct staging_producer *p, bool is_aborted)
     for (uint32_t i = 0; i < p->steps_n; i++) {
         const struct staged_step *step = &p->steps[i];
         if (!is_aborted) take_effect(p, step);
+        if (!is_aborted && step->decides == FATE_COMMITTED)
+            p->messages[step->message].has_acknowledged_commit = true;
         if (step->decides != FATE_UNDECIDED) continue;
         if (is_aborted) p->messages[step->message].fate = FATE_ABORTED;
         p->messages[step->message].offset = p->base_offset + i;
@@ -160,6 +162,8 @@ static void acknowledge(struct staging_producer *p, const struct produce_partiti
         return;
     }
     p->sequence += (int32_t)p->steps_n;
+    if (p->steps_n == 1 && p->steps[0].decides == FATE_COMMITTED)
+        p->messages[p->steps[0].message].has_lone_commit = true;
     finish_batch(p, false);
     locate_decisions(p);
 }
@@ -172,7 +176,10 @@ static void take_refusals(struct staging_producer *p, const struct produce_parti
         struct staged_step *step = &steps[result->record_errors.at[i].batch_index];
         if (step->decides != FATE_COMMITTED)
             kafka_fail(p->w->k, "Q8: a record other than a commit is refused");
+        if (result->record_errors.n != p->steps_n || p->transaction.is_active)
+            kafka_fail(p->w->k, "Q8: a late commit fails other records");
         p->messages[step->message].has_refused_commit = true;
+        p->w->tally.refused_commits++;
         *step = (struct staged_step){ step->message, FATE_CANCELED, -1, -1 };
     }
 }
@@ -206,6 +213,22 @@ static void on_produced(struct kafka_request *r, enum status result, struct read
     arena_close(&arena);
 }
 
+static void produce(struct staging_producer *p, struct kafka_request *r, struct buf *take_batch,
+                    struct slice transactional_id,
+                    void (*cb)(struct kafka_request *r, enum status result, struct reader *body))
+{
+    struct piece piece = { take_batch, buf_slice(take_batch) };
+    struct produce_partition place = { .index = p->at.partition, .records = records_of(&piece) };
+    struct produce_topic t = { .topic_id = p->at.place.topic_id,
+                               .partitions = { .at = &place, .n = 1 } };
+    struct produce_request q = { transactional_id, -1, 3000, .topics = { .at = &t, .n = 1 } };
+    struct writer w;
+    kafka_begin(p->w->k, r, kafka_at(p->w->k, p->at.place.leader), API_PRODUCE, &w);
+    produce_request_encode(&w, r->version, &q);
+    buf_unref(take_batch);
+    kafka_send(r, &w, KAFKA_ANSWER_MS, cb);
+}
+
 static void send_batch(struct staging_producer *p)
 {
     struct staged_record records[STAGING_BATCH_MAX];
@@ -221,18 +244,27 @@ static void send_batch(struct staging_producer *p)
         options = (struct record_batch_options){ .producer_id = txn->producer_id,
                                                  .producer_epoch = txn->epoch,
                                                  .attributes = BATCH_TRANSACTIONAL };
-    struct buf *batch = staged_batch_new(records, n, options);
-    struct piece piece = { batch, buf_slice(batch) };
-    struct produce_partition place = { .index = p->at.partition, .records = records_of(&piece) };
-    struct produce_topic t = { .topic_id = p->at.place.topic_id,
-                               .partitions = { .at = &place, .n = 1 } };
-    struct produce_request q = { SLICE_NULL, -1, 3000, .topics = { .at = &t, .n = 1 } };
-    if (is_transactional) q.transactional_id = slice_of_text(txn->id);
-    struct writer w;
-    kafka_begin(p->w->k, &p->request, kafka_at(p->w->k, p->at.place.leader), API_PRODUCE, &w);
-    produce_request_encode(&w, p->request.version, &q);
-    buf_unref(batch);
-    kafka_send(&p->request, &w, KAFKA_ANSWER_MS, on_produced);
+    produce(p, &p->request, staged_batch_new(records, n, options),
+            is_transactional ? slice_of_text(txn->id) : SLICE_NULL, on_produced);
+}
+
+static void on_rival_produced(struct kafka_request *r, enum status result, struct reader *body)
+{
+}
+
+/* Sends the rival's cancellation, and draws a lone commit of the same message. */
+static void start_race(struct staging_producer *p)
+{
+    struct staged_step step = { recent_message(p), FATE_CANCELED, -1, -1 };
+    struct staged_message *m = &p->messages[step.message];
+    if (!m->is_half || m->fate != FATE_UNDECIDED || p->rival_request.is_running) return;
+    struct record_texts texts;
+    struct staged_record cancellation = record_of(p, &step, &texts);
+    m->fate = FATE_UNKNOWN;
+    produce(p, &p->rival_request, staged_batch_new(&cancellation, 1, RECORD_BATCH_PLAIN),
+            SLICE_NULL, on_rival_produced);
+    step.decides = FATE_COMMITTED;
+    p->steps[p->steps_n++] = step;
 }
 
 static void on_coordinator_response(struct kafka_request *r, enum status result,
@@ -314,6 +346,7 @@ static void on_step(struct env_timer *t)
         return;
     }
     if (p->steps_n == 0 && p->messages_n > 0 && dice(p, 2) == 0 && send_cancellation(p)) return;
+    if (p->steps_n == 0 && p->messages_n > 0 && dice(p, 2) == 0) start_race(p);
     if (p->steps_n == 0) draw_batch(p);
     if (p->transaction.is_active && p->transaction.phase != PHASE_PRODUCE && p->early_steps_n == 0)
         send_to_coordinator(p);
@@ -409,7 +442,9 @@ static bool producers_are_idle(void *arg)
 {
     const struct staging_workload *w = arg;
     for (int i = 0; i < STAGING_PARTITIONS; i++)
-        if (w->producers[i].steps_n > 0 || w->producers[i].request.is_running) return false;
+        if (w->producers[i].steps_n > 0 || w->producers[i].request.is_running ||
+            w->producers[i].rival_request.is_running)
+            return false;
     return true;
 }
 

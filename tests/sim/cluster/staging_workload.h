@@ -16,6 +16,7 @@ struct staging_workload;
 struct staging_tally {
     uint64_t delivered, canceled, late_cancellations, expired, checks;
     uint64_t transactions_committed, aborted; /* `aborted` counts messages */
+    uint64_t refused_commits, notices;
     uint64_t runs_seen; /* how often the inspection met a replica with a run of timers */
 };
 

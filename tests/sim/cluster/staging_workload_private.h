@@ -21,7 +21,7 @@ enum staged_fate {
     FATE_CANCELED,
     FATE_ABORTED,  /* with its transaction */
     FATE_TOO_LATE, /* a cancellation was reported as unchanged */
-    FATE_UNKNOWN,  /* the response to a cancellation was lost */
+    FATE_UNKNOWN,  /* the response to a cancellation was lost, or it raced with a commit */
 };
 
 /* Its value is its number in the producer's array. */
@@ -33,6 +33,8 @@ struct staged_message {
     uint64_t decided_below; /* a half message's decision is in effect at this offset; 0: unknown */
     bool has_outlived_decision; /* a replica beyond that offset still had it pending */
     bool has_refused_commit;
+    bool has_acknowledged_commit; /* outside a transaction, or in one that has committed */
+    bool has_lone_commit;         /* such a commit was the only record of a plain batch */
 };
 
 /* One record of the batch in flight. */
@@ -64,7 +66,7 @@ struct staged_transaction {
 struct staging_producer {
     struct staging_workload *w;
     struct kafka_finder at;
-    struct kafka_request request;
+    struct kafka_request request, rival_request;
     struct env_timer timer;
     int64_t producer_id;
     int32_t sequence;
@@ -77,7 +79,8 @@ struct staging_producer {
     uint32_t early_steps_n;
     int64_t base_offset, append_time_ms; /* of those steps, once Produce has succeeded */
     struct staged_transaction transaction;
-    uint32_t canceling; /* the message of the StagedMessages request in flight */
+    uint64_t remembered_offset; /* the endings of half messages are kept from here on; 0: unknown */
+    uint32_t canceling;         /* the message of the StagedMessages request in flight */
 };
 
 struct state_memo;

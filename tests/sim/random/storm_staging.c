@@ -24,6 +24,8 @@ static void judge(struct storm *s)
     tally_corner(s->tally, "staged messages delivered", tally.delivered);
     tally_corner(s->tally, "staged messages canceled", tally.canceled);
     tally_corner(s->tally, "cancellations that came too late", tally.late_cancellations);
+    tally_corner(s->tally, "late commits refused", tally.refused_commits);
+    tally_corner(s->tally, "notices of late commits", tally.notices);
     tally_corner(s->tally, "half messages expired", tally.expired);
     tally_corner(s->tally, "staged transactions committed", tally.transactions_committed);
     tally_corner(s->tally, "staged messages aborted", tally.aborted);

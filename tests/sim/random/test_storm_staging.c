@@ -78,6 +78,7 @@ static void failovers(void *arg, uint64_t seed)
     assert_true(tally.delivered > 0 && tally.canceled > 0 && tally.late_cancellations > 0);
     assert_true(tally.expired > 0 && tally.runs_seen > 0);
     assert_true(tally.transactions_committed > 0 && tally.aborted > 0);
+    assert_true(tally.refused_commits > 0 && tally.notices > 0);
     staging_workload_free(w);
     flotilla_free(f);
 }

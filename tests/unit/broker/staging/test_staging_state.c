@@ -314,6 +314,23 @@ TEST(aborted_and_canceled_half_messages_are_remembered_for_the_newest_pages)
     assert_true(staging_state_has_dropped(&m->s, 100000) && !staging_state_has_dropped(&m->s, 1));
 }
 
+TEST(a_commit_whose_transaction_ends_after_a_cancellation_gets_one_notice_also_after_a_restore)
+{
+    struct replica_model *m = *state;
+    m->s.ending_pages_max = 1;
+    put(m, HEADER_HALF, "shop");
+    put_in_transaction(m, HEADER_COMMIT, "0-0");
+    put(m, HEADER_CANCEL, "0-0");
+    restore(m);
+    end_transaction(m, TXN_COMMIT);
+    put(m, HEADER_COMMIT, "0-0");
+    struct timer_pick p;
+    pick(m, QUEUE_CHECK, NOW_MS, &p);
+    assert_true(p.n == 1 && p.timers[0].offset == 1 && p.timers[0].checks == NOTICE_CHECKS);
+    assert_true(staging_state_has_dropped(&m->s, 0));
+    timer_pick_close(&p);
+}
+
 static void put_random_delays(struct replica_model *m, struct rng *dice, uint32_t n,
                               uint64_t below_ms)
 {
@@ -397,7 +414,7 @@ static void door_init(struct door *d, const struct replica_model *m)
 {
     d->config = staging_config_default();
     d->target = topic_config_default();
-    d->admission = (struct admission){ &m->s, &d->config, &d->target, 3, NOW_MS, 0, false };
+    d->admission = (struct admission){ &m->s, &d->config, &d->target, 3, NOW_MS, 0, false, 0 };
 }
 
 /* The record follows a good one. `words` is part of the reason, if the record is at fault. */
