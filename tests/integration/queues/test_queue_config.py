@@ -53,6 +53,15 @@ def test_a_share_group_is_changed_and_looked_at_like_a_queue(cluster):
     assert settings(cluster, "mailers")[0] is None
 
 
+def test_peek_names_the_topics_of_a_group_that_reads_several(cluster):
+    for topic in ("north", "south"):
+        cluster.flotilla("topic", "create", topic, "--partitions", 1, "--wait")
+        cluster.flotilla("produce", topic, stdin="job\n")
+        cluster.flotilla("group", "reset", "both", topic, "--share", "--to", "beginning")
+    rows = [line.split()[:2] for line in cluster.flotilla("queue", "peek", "both").splitlines()[1:3]]
+    assert sorted(rows) == [["north", "0-0"], ["south", "0-0"]]
+
+
 def test_peek_lists_each_state_without_finished_messages_and_receives_none(cluster):
     sqs = cluster.sqs()
     cluster.flotilla("queue", "create", "scans", "--visibility-timeout", "1h")

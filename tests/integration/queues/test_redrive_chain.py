@@ -66,10 +66,12 @@ def test_deleting_the_first_message_of_a_fifo_group_lets_the_next_one_go(cluster
     cluster.flotilla("queue", "create", "stuck.fifo", "--deduplicate-by", "content", "--visibility-timeout", "1h")
     for body in ("poison", "unwanted", "next"):
         sqs.send_message(QueueUrl="stuck.fifo", MessageBody=body, MessageGroupId="g")
-    cluster.flotilla("queue", "delete-message", "stuck.fifo", "0-1")
+    cluster.flotilla("queue", "delete-message", "stuck.fifo", "0-1", "--state=waiting")
     eventually("it is received", lambda: "Messages" in sqs.receive_message(QueueUrl="stuck.fifo"), 60)
-    assert "(poison)" in cluster.flotilla("queue", "delete-message", "stuck.fifo", "0-0", "--dry-run")
-    cluster.flotilla("queue", "delete-message", "stuck.fifo", "0-0")
+    delete = ("queue", "delete-message", "stuck.fifo", "0-0")
+    assert "missing --state" in cluster.run(*delete).stderr
+    assert "(poison)" in cluster.flotilla(*delete, "--state=in-flight", "--dry-run")
+    assert "(poison)" in cluster.flotilla(*delete, "--state=in-flight")
     assert bodies(receive(sqs, "stuck.fifo")) == ["next"]
 
 

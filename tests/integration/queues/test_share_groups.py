@@ -86,6 +86,8 @@ def test_dead_letters_are_listed_replayed_and_republished(cluster):
     listed = eventually("both records are dead letters", both, 120, 0.3)
     assert listed["reasons"] == {"rejected": 1, "delivery_limit": 1}
     assert [(r["offset"], r["value"], r["attempts"]) for r in listed["records"]] == [(0, "bad", 1), (1, "stuck", 2)]
+    assert {record["id"] for record in cluster.ask("dlq", "list", "mail", *PATIENCE)["records"]} == {
+        message["id"] for message in cluster.ask("queue", "peek", "mail", "--state", "dead", *PATIENCE)["messages"]}
     assert "1 dead letter in mail.dead" in cluster.flotilla("dlq", "list", "mail", "--reason", "rejected", *PATIENCE)
     assert cluster.ask("dlq", "list", "mail", "--until", "-1h", *PATIENCE)["total"] == 0
     assert cluster.ask("dlq", "list", "mail", "--from", "-1h", *PATIENCE)["total"] == 2

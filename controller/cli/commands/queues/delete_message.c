@@ -48,7 +48,8 @@ static int on_dead_letter(void *arg, const struct dead_letter *d)
     struct deletion *x = arg;
     if (d->copy_partition != x->partition || d->copy.offset != x->offset) return CLI_DONE;
     x->topic_id = d->copy_topic_id;
-    (void)on_record(x, NULL, &d->copy);
+    const char *topic = args_text(x->cli->args, "topic", NULL);
+    if (topic == NULL || slice_equal_text(d->topic, topic)) (void)on_record(x, NULL, &d->copy);
     return IS_FOUND;
 }
 
@@ -63,11 +64,16 @@ static int read_message(struct deletion *x, struct offsets *topic)
                                                  : failed;
 }
 
+static const char *value_text(const struct deletion *x)
+{
+    return json_is_string(x->value) ? cli_name(x->cli, json_string_value(x->value)) : "";
+}
+
 /* False if the command ends here, with *result. */
 static bool is_confirmed(const struct deletion *x, int *result)
 {
     struct cli *cli = x->cli;
-    const char *value = json_is_string(x->value) ? cli_name(cli, json_string_value(x->value)) : "";
+    const char *value = value_text(x);
     if (x->value == NULL)
         *result = cli_fail(cli, CLI_NOT_FOUND, "there is no %s; see flotilla queue peek", x->what);
     else if (redrive_client_lacks_level(cli, x->brokers, FEATURE_LEVEL_8))
@@ -87,9 +93,9 @@ static bool is_confirmed(const struct deletion *x, int *result)
 static int report_deleted(const struct deletion *x)
 {
     return cli_done(x->cli,
-                    json_pack("{s:o, s:s}", "queue", show_text(slice_of_text(x->name)), "id",
-                              args_positional(x->cli->args, 1)),
-                    "deleted %s\n", x->what);
+                    json_pack("{s:o, s:s, s:O}", "queue", show_text(slice_of_text(x->name)), "id",
+                              args_positional(x->cli->args, 1), "value", x->value),
+                    "deleted %s (%s)\n", x->what, value_text(x));
 }
 
 static int delete_dead_letter(struct deletion *x)
@@ -198,6 +204,12 @@ int run_queue_delete_message(struct cli *cli, const struct args *args)
             cli, CLI_USAGE,
             "invalid ID '%s': expected one that flotilla queue peek has printed, such as 0-17",
             cli_name(cli, args_positional(args, 1)));
+    /* Looking for the id in the other states would not do: that message may have just left. */
+    if (!args_has(args, "state"))
+        return cli_fail(
+            cli, CLI_USAGE,
+            "missing --state: dead letters and delayed messages have ids of their own, so "
+            "give the state in which flotilla queue peek has listed the message");
     x.offset = (int64_t)offset;
     int result = queue_client_find(cli, &x.brokers, &x.row);
     if (result == CLI_DONE) result = queue_client_group(cli, x.brokers, x.row, &x.group);

@@ -39,6 +39,8 @@ static const struct column columns[] = {
     { "VALUE", "value", COLUMN_TEXT },
     { 0 },
 };
+/* Each topic of a share group has its own ids. */
+static const struct column topic_column = { "TOPIC", "topic", COLUMN_TEXT };
 
 struct peeked {
     int64_t offset, attempts;
@@ -79,6 +81,7 @@ static void list(struct peek *p, const char *topic, int32_t partition, const str
                       m.due_ms >= 0 ? show_time(m.due_ms) : json_null(), "key",
                       dead_letters_preview(shown.key), "value", dead_letters_preview(shown.value));
     }
+    json_object_set_new(row, "topic", json_string(topic));
     json_object_set_new(row, "id", json_string(id));
     json_object_set_new(row, "attempts", show_id(m.attempts));
     if (p->cli->is_json && p->listed > 0) fputc(',', p->json);
@@ -281,7 +284,10 @@ static int show(struct peek *p, const json_t *row, const char *json_text, bool i
                                    "messages", json_text);
     struct config_text text = { 0 };
     if (p->listed > 0) {
-        char *table = show_table(p->rows, columns);
+        struct column all[1 + sizeof columns / sizeof *columns] = { topic_column };
+        memcpy(all + 1, columns, sizeof columns);
+        bool has_several_topics = json_array_size(json_object_get(row, "topics")) > 1;
+        char *table = show_table(p->rows, has_several_topics && !p->is_sqs ? all : columns);
         config_text_add(&text, "%s\n", table);
         free(table);
     }
