@@ -258,7 +258,8 @@ void partition_retain(struct partition *p, int64_t wall_ms)
     if (p->is_retaining) return;
     if (p->spec.config.role.has_period && p->spec.config.is_deleted) expire_unfinished(p, wall_ms);
     uint64_t start = wanted_log_start(p, wall_ms);
-    if (p->spec.config.has_queue_retention || partition_extension(p, EXTENSION_SHARE) != NULL)
+    if (p->spec.config.has_queue_retention || p->spec.config.is_dead_letter_topic ||
+        partition_extension(p, EXTENSION_SHARE) != NULL)
         queue_on_retention_check(p, start);
     if (!partition_may_be_queue(p)) partition_retain_from(p, start);
 }

@@ -110,6 +110,8 @@ static void lead_if_due(struct partition *p, size_t kind)
 void extensions_follow_role(struct partition *p)
 {
     if (!may_lead(p)) resign_all(p);
+    /* The share extension reports dead letters that are about to expire. */
+    if (may_lead(p) && p->spec.config.is_dead_letter_topic) create_if_missing(p, EXTENSION_SHARE);
     for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) lead_if_due(p, kind);
 }
 

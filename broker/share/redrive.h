@@ -62,6 +62,8 @@ bool redrive_mover(struct slice encoded, struct slice *group_id, int64_t *genera
 /* `sp` may be NULL in both. */
 const struct offset_set *redrive_finished(const struct share_partition *sp);
 int64_t redrive_first_unfinished(const struct share_partition *sp, int64_t offset);
+/* Whether only that set finishes the partition's records. Its share groups may just be watching. */
+bool redrive_alone_finishes(const struct share_partition *sp);
 /* Whether the group stands for that set. */
 bool redrive_is_own_group(const struct share_service *s, const struct partition *p,
                           struct slice group_id);
@@ -77,8 +79,8 @@ struct offset_set redrive_keep_progress(struct share_partition *sp);
 
 /* ---- redrive_run.c: at the leader ---- */
 
-/* The group in which the dead letters finish: that of the queue, or the only one of a topic with queue
- * retention. NULL if there is none. */
+/* The group in which the dead letters finish, which is the topic's flotilla.queue.group. NULL if there
+ * is none. */
 struct share_delivery *redrive_keeper(const struct share_partition *sp);
 enum redrive_letter_state {
     REDRIVE_LETTER_WAITING,

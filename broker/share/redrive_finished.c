@@ -1,8 +1,8 @@
 /* The finished dead letters of a partition, which no redrive moves again.
  *
  * The set belongs to the partition, so it outlives the groups and the settings of the topic. It gains
- * every dead letter that a redrive has moved or an operator has deleted, and what the topic's groups
- * have finished whenever a group is about to be added or deleted.
+ * every dead letter that a redrive has moved or an operator has deleted, and what the group
+ * QUEUE.sqs of a former queue has finished whenever a group is about to be added or deleted.
  *
  * Coordinators see the set as the progress of the group TOPIC.redriven, so mirrors and backups copy it
  * like that of any share group. That group has no delivery state, and holds no record back. */
@@ -27,6 +27,12 @@ int64_t redrive_first_unfinished(const struct share_partition *sp, int64_t offse
     for (size_t i = 0; i < s->n && (int64_t)s->at[i].first <= offset; i++)
         if ((int64_t)s->at[i].end > offset) return (int64_t)s->at[i].end;
     return offset;
+}
+
+bool redrive_alone_finishes(const struct share_partition *sp)
+{
+    const struct topic_config *config = &partition_spec(sp->partition)->config;
+    return config->is_dead_letter_topic && config->queue_group[0] == '\0';
 }
 
 bool redrive_is_own_group(const struct share_service *s, const struct partition *p,
@@ -74,8 +80,7 @@ static bool may_keep_progress(const struct share_partition *sp)
     const struct partition_spec *spec = partition_spec(sp->partition);
     return cluster_feature_level(cluster) >= FEATURE_LEVEL_6 && cluster_restore_id(cluster) == 0 &&
            partition_check_writable(sp->partition) == STATUS_OK && spec->config.is_deleted &&
-           spec->config.has_queue_retention &&
-           (spec->config.queue_group[0] == '\0' || redrive_keeper(sp) == NULL) &&
+           spec->config.has_queue_retention && redrive_keeper(sp) == NULL &&
            cluster_gets_dead_letters(cluster, slice_of_text(spec->topic));
 }
 
@@ -84,7 +89,6 @@ struct offset_set redrive_keep_progress(struct share_partition *sp)
     const struct partition_spec *spec = partition_spec(sp->partition);
     struct offset_set unfinished = { 0 }, finished = { 0 };
     if (!may_keep_progress(sp)) return finished;
-    if (spec->config.queue_group[0] == '\0') share_discard_add_unfinished(sp, &unfinished);
     for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
         if (queue_name_is(d->state->group_id, spec->topic, SQS_GROUP_SUFFIX))
             share_discard_add_group(d, &unfinished);

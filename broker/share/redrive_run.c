@@ -102,9 +102,7 @@ static struct slice queue_group_of(const struct share_partition *sp)
 
 struct share_delivery *redrive_keeper(const struct share_partition *sp)
 {
-    if (queue_group_of(sp).n > 0) return share_partition_delivery(sp, queue_group_of(sp));
-    bool has_queue_retention = partition_spec(sp->partition)->config.has_queue_retention;
-    return has_queue_retention && HASH_COUNT(sp->deliveries) == 1 ? sp->deliveries : NULL;
+    return queue_group_of(sp).n > 0 ? share_partition_delivery(sp, queue_group_of(sp)) : NULL;
 }
 
 enum redrive_letter_state redrive_letter_state(const struct share_partition *sp, int64_t offset)
@@ -113,21 +111,16 @@ enum redrive_letter_state redrive_letter_state(const struct share_partition *sp,
         offset_set_has(redrive_finished(sp), (uint64_t)offset))
         return REDRIVE_LETTER_FINISHED;
     const struct share_delivery *keeper = redrive_keeper(sp);
-    /* Without a keeper, it is finished when queue retention may delete it. */
-    bool is_finished = queue_group_of(sp).n == 0 && sp->deliveries != NULL &&
-                       partition_spec(sp->partition)->config.has_queue_retention;
     bool is_held = false;
     for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
         const struct share_record *r = share_window_find(&d->window, offset);
         bool is_unfinished = r != NULL || offset >= d->window.end_offset;
-        is_finished &= !is_unfinished;
         is_held |= r != NULL && share_record_is_held(r);
         if (d != keeper) continue;
         if (!is_unfinished || (r != NULL && r->is_moving)) return REDRIVE_LETTER_FINISHED;
         if (r != NULL && r->phase == SHARE_WRITING) return REDRIVE_LETTER_IN_DOUBT;
         is_held |= r != NULL && r->phase == SHARE_ARCHIVING;
     }
-    if (is_finished) return REDRIVE_LETTER_FINISHED;
     return is_held ? REDRIVE_LETTER_HELD : REDRIVE_LETTER_WAITING;
 }
 

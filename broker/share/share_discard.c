@@ -74,14 +74,14 @@ void share_discard_add_group(const struct share_delivery *d, struct offset_set *
 void share_discard_add_unfinished(const struct share_partition *sp, struct offset_set *out)
 {
     struct share_holder holder = share_retention_holder(sp);
-    if (holder.group_id.n == 0) {
+    if (holder.group_id.n == 0 || redrive_alone_finishes(sp)) {
         struct offset_set unmoved =
             offset_set_complement(redrive_finished(sp), holder.offset, UINT64_MAX);
         offset_set_add_all(out, &unmoved);
         offset_set_close(&unmoved);
-    } else if (share_partition_delivery(sp, holder.group_id) == NULL) {
-        add_from(out, holder.offset);
     }
+    if (holder.group_id.n > 0 && share_partition_delivery(sp, holder.group_id) == NULL)
+        add_from(out, holder.offset);
     for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
         share_discard_add_group(d, out);
     add_from(out, share_writer_lowest_reset_offset(&sp->writer));

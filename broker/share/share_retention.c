@@ -62,8 +62,11 @@ struct share_holder share_retention_holder(const struct share_partition *sp)
         if (holder.group_id.n == 0 || offset < holder.offset)
             holder = (struct share_holder){ g->group_id, offset };
     }
-    if (holder.group_id.n == 0)
-        holder.offset = (uint64_t)redrive_first_unfinished(sp, (int64_t)start);
+    if (holder.group_id.n == 0 || redrive_alone_finishes(sp)) {
+        uint64_t offset = (uint64_t)redrive_first_unfinished(sp, (int64_t)start);
+        if (holder.group_id.n == 0 || offset <= holder.offset)
+            holder = (struct share_holder){ slice_of_text(""), offset };
+    }
     if (holder.offset < start) holder.offset = start;
     return holder;
 }

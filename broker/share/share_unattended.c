@@ -6,6 +6,7 @@
 
 #include "broker/group/core/name_counts.h"
 #include "broker/partition/arrivals.h"
+#include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 
 enum { DEFAULT_LIMIT_MS = 25 * 3600 * 1000 }; /* a nightly job has run by then */
@@ -32,13 +33,21 @@ static bool gets_dead_letters(struct scan *scan, const struct partition_spec *sp
     return name_counts_get(&scan->dead_letter_topics, slice_of_text(spec->topic)) > 0;
 }
 
-/* `d` is NULL if the group has no state in the partition yet. */
+/* `d` is NULL if the group has no state in the partition yet. An empty group stands for the topic's
+ * dead letters if it has any, and their limit is that of a group with the topic's name. */
 static struct wait_facts measure(const struct scan *scan, const struct partition *p,
                                  struct slice group, const struct share_delivery *d)
 {
     const struct partition_spec *spec = partition_spec(p);
     struct env *env = scan->service->opts.env;
     struct share_counts c = d != NULL ? share_counts_of(d) : share_counts_without_state(p);
+    int64_t first_offset = (int64_t)partition_high_watermark(p) - c.unfinished;
+    if (group.n == 0 && spec->config.is_dead_letter_topic) {
+        group = slice_of_text(spec->topic);
+        first_offset =
+            redrive_first_unfinished(partition_extension(p, EXTENSION_SHARE), first_offset);
+        c.unfinished = share_counts_dead_letters(p);
+    }
     struct wait_facts w;
     wait_facts_init(&w);
     w.limit_ms = group_lag_limit_ms(cluster_group_config(scan->service->opts.cluster, group),
@@ -46,8 +55,7 @@ static struct wait_facts measure(const struct scan *scan, const struct partition
     w.partition = spec->id.partition;
     w.waited_ms = w.records = 0;
     if (c.unfinished == 0) return w;
-    w.offset = d != NULL ? share_survey_oldest_offset(d)
-                         : (int64_t)partition_high_watermark(p) - c.unfinished;
+    w.offset = d != NULL ? share_survey_oldest_offset(d) : first_offset;
     struct arrival a = arrivals_find(scan->arrivals, p, w.offset);
     int64_t delay_ms = d != NULL ? share_delay_ms(d) : 0;
     if (delay_ms > 0) a.waited_ms = a.waited_ms > delay_ms ? a.waited_ms - delay_ms : 0;
@@ -132,6 +140,10 @@ static uint64_t scan_partitions(struct share_service *s, const struct arrivals *
         if (partition_check_writable(sp->partition) != STATUS_OK) continue; /* a mirror's copy */
         for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
             judge(&scan, sp, d->state->group_id, d);
+        if (redrive_alone_finishes(sp)) {
+            if (topic_config_expiry_ms(config) >= 0) judge(&scan, sp, own, NULL);
+            continue;
+        }
         if (own.n == 0 && config->has_queue_retention) own = share_retention_holder(sp).group_id;
         if (own.n > 0 ? share_partition_delivery(sp, own) == NULL : config->has_queue_retention)
             judge(&scan, sp, own, NULL);
@@ -142,9 +154,49 @@ static uint64_t scan_partitions(struct share_service *s, const struct arrivals *
     return n;
 }
 
-static void add_finding(const struct unattended_queue *q, struct problems *ps)
+static void add_expiring_dead_letters(const struct unattended_queue *q,
+                                      const struct topic_config *config, struct problems *ps)
+{
+    const char *topic = problems_text(ps, "%s", q->topic);
+    if (!problems_add(ps, FINDING_QUEUE_UNATTENDED, topic,
+                      "a dead letter in topic %s has waited %s, and will expire", topic,
+                      wait_measure_text(&q->wait).text))
+        return;
+    problems_set_topic(ps, topic);
+    problems_set_wait(ps, &q->wait);
+    bool has_period = config->has_queue_retention;
+    remedy_run(ps, &(struct remedy_command){
+                       "keep the dead letters", "topic config", .operands = { topic },
+                       .options = { has_period ? "--unset" : "--set",
+                                    has_period ? TOPIC_QUEUE_PERIOD : "retention.ms=-1" } });
+    remedy_run(ps, &(struct remedy_command){ "if they may expire, end this warning", "group config",
+                                             .operands = { topic },
+                                             .options = { "--lag-limit", "off" } });
+}
+
+static void remedy_stuck_message(const struct unattended_queue *q, const char *name,
+                                 struct problems *ps)
+{
+    remedy_act(
+        ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+        "add workers. If a message keeps failing, remove it with flotilla queue "
+        "delete-message, or set a dead-letter queue with flotilla queue config --dead-letters");
+    if (!q->is_queue_group && !q->is_group_exact) return;
+    remedy_run(ps, &(struct remedy_command){
+                       "look for such a message", "queue peek", .operands = { name },
+                       .options = { q->is_queue_group ? "--sqs" : "--share-group", "--state",
+                                    "in-flight" } });
+}
+
+static void add_finding(const struct share_service *s, const struct unattended_queue *q,
+                        struct problems *ps)
 {
     if (problems_omit_least_urgent(ps, FINDING_QUEUE_UNATTENDED, &q->wait)) return;
+    const struct cluster_topic *t = cluster_topic_by_name(s->opts.cluster, slice_of_text(q->topic));
+    if (q->group[0] == '\0' && t != NULL && t->config.is_dead_letter_topic) {
+        add_expiring_dead_letters(q, &t->config, ps);
+        return;
+    }
     const char *topic = problems_text(ps, "%s", q->topic),
                *group = problems_text(ps, "%s", q->group);
     const char *reader = q->is_queue_group || group[0] == '\0'
@@ -156,11 +208,10 @@ static void add_finding(const struct unattended_queue *q, struct problems *ps)
     problems_set_topic(ps, topic);
     if (group[0] != '\0') problems_set_group(ps, group);
     problems_set_wait(ps, &q->wait);
-    remedy_act(
-        ps, REMEDY_REPAIR, REMEDY_NO_NODE, "%s",
-        q->wait.cause == WAIT_NO_WORKER
-            ? "start its workers"
-            : "add workers, or look for a stuck message with flotilla queue peek --state in-flight");
+    if (q->wait.cause == WAIT_NO_WORKER)
+        remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "start its workers");
+    else
+        remedy_stuck_message(q, q->is_queue_group ? topic : group, ps);
     remedy_run(ps, &(struct remedy_command){ "see how many wait", .name = "queue list" });
     if (q->is_group_exact) remedy_raise_limit(ps, group, q->wait.waited_ms, q->limit_max_ms);
 }
@@ -176,7 +227,7 @@ struct wait_facts share_unattended_describe(struct share_service *s,
         q.wait = measure(&scan, p, group, d);
         q.wait.limit_ms = -1;
     } else if (examine(&scan, p, group, d, &q)) {
-        add_finding(&q, ps);
+        add_finding(s, &q, ps);
     }
     name_counts_close(&scan.dead_letter_topics);
     return q.wait;
@@ -197,6 +248,6 @@ bool share_unattended_add_findings(struct share_service *s, const struct arrival
          u->queues.n > 0 && q < u->queues.at + u->queues.n; q++)
         if (q == u->queues.at || strcmp(q->topic, q[-1].topic) != 0 ||
             strcmp(q->group, q[-1].group) != 0)
-            add_finding(q, ps);
+            add_finding(s, q, ps);
     return u->is_complete;
 }

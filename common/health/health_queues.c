@@ -23,7 +23,7 @@ static const char *reader_text(struct problems *ps, const struct queue *q)
 static const char *backlog_text(struct problems *ps, const struct queue *q)
 {
     if (q->group[0] == '\0')
-        return problems_text(ps, "no share group reads its %" PRId64 " record%s",
+        return problems_text(ps, "no share group finishes its %" PRId64 " record%s",
                              q->finding->records, q->finding->records == 1 ? "" : "s");
     if (q->sqs_name != NULL)
         return problems_text(ps, "%" PRId64 " message%s unfinished", q->finding->records,
@@ -34,10 +34,15 @@ static const char *backlog_text(struct problems *ps, const struct queue *q)
 
 static void remedy_workers(struct problems *ps, const struct queue *q)
 {
-    remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "start workers%s",
-               q->group[0] == '\0'
-                   ? ""
-                   : ", or look for a stuck record with flotilla queue peek --state in-flight");
+    if (q->group[0] == '\0')
+        remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+                   "start workers. Dead letters stay until you redrive or trim them, or set "
+                   "flotilla.queue.group to the share group that works them off");
+    else
+        remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+                   "start workers, or look for a stuck record with flotilla queue peek %s --state "
+                   "in-flight",
+                   q->sqs_name != NULL ? q->sqs_name : q->group);
 }
 
 static void remedy_give_up(struct problems *ps, const struct queue *q)

@@ -124,6 +124,12 @@ def test_a_half_message_is_checked_until_it_is_decided_or_expires(shared_cluster
     await_metric(shared_cluster, f'staged_lateness_seconds_count{{topic="{later}"}}', 1)
 
 
+def test_the_lag_limit_of_a_staging_topic_needs_no_group(shared_cluster):
+    later = create(shared_cluster, "limited")
+    assert not shared_cluster.run("group", "config", later, "--lag-limit", "2h").stderr
+    assert "does not exist" in shared_cluster.run("group", "config", "limited", "--lag-limit", "2h").stderr
+
+
 def test_only_committed_transactions_are_delivered(start_cluster):
     cluster = start_cluster(settings=["brokers:transaction.state.log.num.partitions=1"])
     later = create(cluster, "bills")

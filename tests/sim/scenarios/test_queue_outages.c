@@ -2,7 +2,7 @@
  * seed crashes brokers and fills disks. The invariants:
  *
  * Q30  A half message waits for its decision, and is listed once it has waited beyond the lag limit.
- * Q31  A commit is refused if its message was canceled, and succeeds again if it was committed.
+ * Q31  A lone commit is refused if its message was canceled, and succeeds again if it was committed.
  * Q32  A low disk deletes no record of a queue that a consumer group has not read.
  * Q33  Retention deletes no unfinished job before the lag limit has listed it. */
 #include "broker/findings.h"
@@ -67,6 +67,15 @@ static void let_pass(int64_t ms)
     flotilla_run(s->f, 1500);
 }
 
+static char peek_remedy[64]; /* of the latest finding: the operand of its `queue peek` */
+
+static void note_remedies(const struct problem *p)
+{
+    for (const struct remedy *r = p->remedies.at; r < p->remedies.at + p->remedies.n; r++)
+        if (r->command.n > 3 && slice_equal_text(r->command.at[2], "peek"))
+            slice_to_text(r->command.at[3], peek_remedy, sizeof peek_remedy);
+}
+
 static bool is_listed(const char *topic)
 {
     bool is_found = false;
@@ -75,9 +84,13 @@ static bool is_listed(const char *topic)
     for (int n = 1; n <= BROKERS; n++) {
         struct broker_heartbeat_request q = { 0 };
         findings_report(flotilla_broker(s->f, n), &a, &q);
-        for (const struct problem *p = q.findings.at; q.findings.n-- > 0; p++)
-            is_found |= problem_code_of(p->code) == FINDING_QUEUE_UNATTENDED &&
-                        slice_equal_text(p->object, topic);
+        for (const struct problem *p = q.findings.at; q.findings.n-- > 0; p++) {
+            if (problem_code_of(p->code) != FINDING_QUEUE_UNATTENDED ||
+                !slice_equal_text(p->object, topic))
+                continue;
+            is_found = true;
+            note_remedies(p);
+        }
     }
     arena_close(&a);
     return is_found;
@@ -189,6 +202,27 @@ TEST(a_late_commit_is_refused_unless_it_repeats_the_first_decision)
     sim_for_seeds(1, 1, commit_late, NULL);
 }
 
+TEST(a_late_commit_among_other_records_fails_none_and_gets_a_notice)
+{
+    const struct staged_record records[] = { { .headers = { { HEADER_COMMIT, "0-0" } } },
+                                             { .headers = { { HEADER_COMMIT, "0-1" } } },
+                                             { .headers = { { HEADER_COMMIT, "0-2" } } } };
+    begin(1);
+    stage_halves();
+    RUN("staged cancel outbox 0-1");
+    for (int repeat = 0; repeat < 2; repeat++) {
+        struct buf *batch = staged_batch_new(records, 3, RECORD_BATCH_PLAIN);
+        assert_int_equal(blocking_produce(s->k, "outbox", 0, batch, NULL), KAFKA_NONE);
+        flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    }
+    assert_int_equal(count_copies("sales"), 2);
+    size_t n;
+    struct staged_copy *notice = staged_copies_read(s->k, "checks", 0, &n);
+    assert_true(n == 1 && notice->is_notice && strcmp(notice->id, "0-1") == 0);
+    free(notice);
+    finish();
+}
+
 /* ---- jobs ---- */
 
 static void fill_beside_a_reader(void *arg, uint64_t seed)
@@ -239,6 +273,7 @@ TEST(a_waiting_or_retried_job_is_listed_before_a_short_retention_deletes_it)
         restart_leader("t");
         append(s, "a");
         expect_listing_before_expiry("t", workers);
+        if (workers == FAILING_WORKER) assert_string_equal(peek_remedy, "g");
         finish();
     }
 }
@@ -269,6 +304,23 @@ TEST(a_dead_letter_of_an_ordinary_topic_does_not_expire)
         assert_false(is_listed("dlq.t"));
         finish();
     }
+}
+
+TEST(a_dead_letter_is_listed_before_ordinary_retention_deletes_it_unless_the_limit_is_off)
+{
+    begin(1);
+    RUN("topic create dlq.t --partitions 1 --wait --config retention.ms=3600000 "
+        "--config errors.deadletterqueue.group.enable=true");
+    staged_send(s->k, "dlq.t", (struct staged_record){ .value = "a" });
+    flotilla_run(s->f, 36000);
+    let_pass(40 * (int64_t)MINUTE_MS);
+    assert_false(is_listed("dlq.t"));
+    let_pass(10 * (int64_t)MINUTE_MS);
+    assert_true(is_listed("dlq.t"));
+    assert_int_equal(log_start("dlq.t"), 0);
+    RUN("group config dlq.t --lag-limit off");
+    assert_false(is_listed("dlq.t"));
+    finish();
 }
 
 TEST(a_dead_letter_is_listed_before_the_period_of_its_queue_deletes_it)

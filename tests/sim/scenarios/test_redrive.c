@@ -373,7 +373,7 @@ TEST(a_low_disk_admits_a_redrive_only_to_a_topic_that_workers_empty)
 /* Leaves "ab" in the dead-letter queue, whose group is "d", and a redrive that waits for room in "t". */
 static void start_waiting_redrive(struct scene *s, struct share_member *m)
 {
-    create_dead_letter_queue(s, "");
+    create_dead_letter_queue(s, " --config " TOPIC_QUEUE_GROUP "=d");
     start_group(s, "d", "dlq.t");
     reject_new(s, m, 0, "ab");
     append(s, "c");
@@ -398,7 +398,7 @@ TEST(an_open_intent_whose_target_is_deleted_gives_its_dead_letters_back)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
-    create_dead_letter_queue(s, "");
+    create_dead_letter_queue(s, " --config " TOPIC_QUEUE_GROUP "=d");
     start_group(s, "d", "dlq.t");
     reject_new(s, &a, 0, "ab");
     RUN("topic create u --partitions 1 --wait");
@@ -506,16 +506,60 @@ TEST(moved_dead_letters_are_finished_also_behind_one_that_stays)
     offset_set_close(&kept);
 }
 
-TEST(dead_letters_that_several_groups_have_all_finished_do_not_count)
+/* Leaves two dead letters, which the group "d" has accepted. */
+static void accept_dead_letters(struct scene *s, struct share_member *m)
+{
+    create_dead_letter_queue(s, "");
+    start_group(s, "d", "dlq.t");
+    reject_new(s, m, 0, "ab");
+    struct scene of_letters = *s;
+    of_letters.topic_id = share_admin_topic_id(s->k, "dlq.t");
+    struct share_member d = member_of(&of_letters, "d");
+    d.group = "d";
+    fetch_send_to(&d, leader_of(s, "dlq.t", 0));
+    fetch_receive(&d);
+    assert_int_equal(ack_range(&d, 0, 1, "A"), KAFKA_NONE);
+}
+
+TEST(share_groups_that_watch_dead_letters_end_none_also_when_they_come_and_go)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
-    create_dead_letter_queue(s, " --config cleanup.policy=");
-    reject_new(s, &a, 0, "ab");
-    RUN("group reset d dlq.t --share --to end --yes");
+    accept_dead_letters(s, &a);
+    assert_int_equal(log_start_of(s, "dlq.t"), 0);
     RUN("group reset e dlq.t --share --to end --yes");
-    reject_new(s, &a, 2, "c");
-    assert_int_equal(share_counts_dead_letters(partition_at_leader(s, "dlq.t")), 1);
+    RUN("queue delete e --yes");
+    assert_int_equal(share_counts_dead_letters(partition_at_leader(s, "dlq.t")), 2);
+    RUN("queue redrive g --id 0-0");
+    assert_int_equal(log_start_of(s, "dlq.t"), 1);
+    RUN("dlq replay g --yes");
+    assert_int_equal(log_start_of(s, "dlq.t"), 2);
+    assert_string_equal(take(&a), "2-3x1");
+}
+
+TEST(the_group_that_a_dead_letter_topic_names_as_its_own_ends_the_dead_letters)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    accept_dead_letters(s, &a);
+    RUN("topic config dlq.t --set " TOPIC_QUEUE_GROUP "=d");
+    assert_int_equal(log_start_of(s, "dlq.t"), 2);
+}
+
+TEST(a_topic_with_other_records_takes_dead_letters_only_once_it_is_enabled)
+{
+    struct scene *s = *state;
+    RUN("group reset g t --share --to beginning --yes");
+    RUN("topic create u --partitions 1 --wait");
+    staged_send(s->k, "u", (struct staged_record){ .value = "a" });
+    assert_int_not_equal(operator_runs(&op, "queue config g --dead-letters u --dry-run"), 0);
+    assert_int_not_equal(operator_runs(&op, "group config g --dead-letters u"), 0);
+    assert_non_null(strstr(op.error, "other records"));
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    const struct topic_config *config = &partition_spec(partition_at_leader(s, "u"))->config;
+    assert_true(!config->is_dead_letter_topic && config->retention_ms > 0);
+    RUN("topic config u --set errors.deadletterqueue.group.enable=true");
+    RUN("group config g --dead-letters u");
 }
 
 static void stop_copying(struct scene *s)
@@ -679,15 +723,16 @@ TEST(a_job_that_is_purged_while_its_dead_letter_waits_gets_none)
     assert_values(s, "dlq.t", "ac");
 }
 
-/* A consumer group keeps the purged "a" in the log. */
+/* A consumer group keeps the purged "a" in the log, while the topic ceases to be an SQS queue. */
 static void expect_purge_to_outlast(struct scene *s, const char *command)
 {
     struct share_member a = member_of(s, "a");
-    create_dead_letter_queue(s, "");
+    create_dead_letter_queue(s, " --config " TOPIC_QUEUE_GROUP "=dlq.t.sqs");
     RUN("group reset audit dlq.t --to beginning --yes");
-    RUN("group reset d dlq.t --share --to beginning --yes");
+    RUN("group reset dlq.t.sqs dlq.t --share --to beginning --yes");
     reject_new(s, &a, 0, "a");
-    RUN("queue purge d --yes");
+    RUN("group reset dlq.t.sqs dlq.t --share --to end --yes");
+    RUN("topic config dlq.t --unset " TOPIC_QUEUE_GROUP);
     reject_new(s, &a, 1, "b");
     RUN("%s", command);
     kill_leader(s, "dlq.t");
@@ -700,7 +745,7 @@ static void expect_purge_to_outlast(struct scene *s, const char *command)
 
 TEST(purged_dead_letters_stay_finished_when_their_group_is_deleted)
 {
-    expect_purge_to_outlast(*state, "queue delete d --yes");
+    expect_purge_to_outlast(*state, "queue delete dlq.t.sqs --yes");
 }
 
 TEST(purged_dead_letters_stay_finished_when_a_group_is_added)
@@ -749,12 +794,13 @@ TEST(a_deleted_message_frees_its_key_and_spares_the_acknowledgements_of_its_hold
     append(s, "abca");
     assert_string_equal(take(&a), "0-2x1");
     append(s, "de");
-    RUN("queue delete-message g 0-0 --yes");
-    RUN("queue delete-message g 0-5 --yes");
+    RUN("queue delete-message g 0-0 --state in-flight --yes");
+    RUN("queue delete-message g 0-5 --state waiting --yes");
     assert_int_equal(ack_range(&a, 0, 2, "A"), KAFKA_NONE);
-    assert_int_equal(operator_runs(&op, "queue delete-message g 0-1 --yes"), 4);
-    assert_int_equal(operator_runs(&op, "queue delete-message g 0-6 --yes"), 4);
-    assert_int_equal(operator_runs(&op, "queue delete-message g 0-4 --timestamp 1 --yes"), 4);
+    assert_int_equal(operator_runs(&op, "queue delete-message g 0-1 --state waiting --yes"), 4);
+    assert_int_equal(operator_runs(&op, "queue delete-message g 0-6 --state waiting --yes"), 4);
+    assert_int_equal(
+        operator_runs(&op, "queue delete-message g 0-4 --state waiting --timestamp 1 --yes"), 4);
     kill_leader(s, "t");
     a = member_of(s, "b");
     assert_string_equal(take(&a), "3-4x1");
@@ -785,6 +831,8 @@ TEST(a_group_deletes_only_its_own_dead_letters_in_a_shared_topic)
     redrive_response_decode(&x.body, 0, &x.arena, &response);
     assert_int_equal(response.error_code, KAFKA_INVALID_RECORD_STATE);
     question_end(&x);
+    assert_int_equal(operator_runs(&op, "queue delete-message g 0-2 --state dead --topic u --yes"),
+                     4);
     RUN("queue delete-message g 0-2 --state dead --yes");
     assert_int_equal(operator_runs(&op, "queue delete-message g 0-2 --state dead --yes"), 4);
     kill_leader(s, "dlq.t");

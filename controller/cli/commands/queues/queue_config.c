@@ -324,8 +324,12 @@ static int change(struct cli *cli, struct brokers *b, const json_t *row, const c
         check_group_settings(cli, row, &rest) != CLI_DONE)
         return CLI_USAGE;
     if (!confirm_expiry(cli, row)) return CLI_FAILED;
-    if (args_is_dry_run(args))
-        return dry_run_done(cli, json_deep_copy(row), "change queue %s", name);
+    if (args_is_dry_run(args)) {
+        int refused = group_change_check(cli, b, &rest);
+        return refused != CLI_DONE
+                   ? refused
+                   : dry_run_done(cli, json_deep_copy(row), "change queue %s", name);
+    }
     int failed = rest.configs.n > 0 ? group_change_apply(cli, b, group, &rest) : CLI_DONE;
     if (failed == CLI_DONE && json_object_size(attributes) > 0)
         failed = write_attributes(cli, b, QUEUE_ADMIN_OPERATION_SET_QUEUE_ATTRIBUTES, attributes);
