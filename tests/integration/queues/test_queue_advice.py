@@ -86,7 +86,7 @@ def test_a_dead_letter_queue_that_has_become_a_plain_topic_is_refused_with_a_rep
     cluster.flotilla("queue", "config", "scans", "--dead-letters", "unread")
 
 
-def test_peek_omits_what_was_redriven_to_another_group_while_that_exists(cluster: SqsCluster) -> None:
+def test_peek_omits_what_was_redriven_to_another_group_also_after_its_deletion(cluster: SqsCluster) -> None:
     def waiting(group: str) -> list[str]:
         return [m["value"] for m in cluster.ask("queue", "peek", group)["messages"]]
 
@@ -100,7 +100,7 @@ def test_peek_omits_what_was_redriven_to_another_group_while_that_exists(cluster
     assert cluster.ask("queue", "redrive", "senders")["moved"] == 1
     assert waiting("senders") == waiting("auditors") == ["job"]
     cluster.flotilla("queue", "delete", "senders", "--yes")
-    eventually("the other group inherits it", lambda: waiting("auditors") == ["job", "job"])
+    assert waiting("auditors") == ["job"]
 
 
 def test_a_change_of_the_redrive_policy_keeps_the_region_and_account_of_its_arn(cluster: SqsCluster) -> None:
