@@ -557,7 +557,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [FINDING_QUEUE_UNATTENDED] = {
         "queue_unattended", PROBLEM_SEVERITY_WARNING, "topic",
         .is_finding = true,
-        .meaning = "A message of a queue or share group has waited beyond the lag limit, by default 25 hours, or a half message has no decision.",
+        .meaning = "A message of a queue or share group has waited beyond the lag limit, by default 25 hours, a half message has no decision, or a dead letter will expire.",
         .remedy = "Start or add workers, or set the limit with `flotilla group config --lag-limit`.",
     },
 
