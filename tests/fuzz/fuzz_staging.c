@@ -44,9 +44,12 @@ static void compose_all(const struct record_batch *b)
     struct record_iterator it;
     record_iterator_init(&it, b, b->records);
     for (struct record r; record_next(&it, &r);) {
-        struct forward_copy copy = { .item.kind = (uint8_t)(r.offset % 3), .original = &r };
+        struct forward_copy copy = { .item.kind = (uint8_t)(r.offset % 4), .original = &r };
+        struct directive d;
+        ASSERT(directive_parse(&r, NOW_MS, &d) == NULL);
         writer_init(&copy.headers, NULL);
-        ASSERT(staging_compose(&copy));
+        bool has_copy = d.kind != DIRECTIVE_COMMIT || copy.item.kind == COPY_NOTICE;
+        ASSERT(staging_compose(&copy) == has_copy);
         writer_close(&copy.headers);
     }
 }
