@@ -14,7 +14,7 @@ x-node: &node
   image: flotilla # built here, from the Dockerfile; no registry is asked for it
   pull_policy: never
   restart: unless-stopped
-  stop_grace_period: 30s
+  stop_grace_period: 2m
 
 # The image has no HTTP client; bash opens the socket itself.
 x-ready: &ready

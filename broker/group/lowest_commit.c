@@ -51,10 +51,11 @@ void lowest_commit_serve(void *coordinator, struct partition *p, struct slice bo
         leader_reply(caller, reader_ok(&r) ? LEADER_REPLY_RETRY : KAFKA_INVALID_REQUEST, NULL);
         return;
     }
-    struct lowest_commit_reply reply = { .offset = -1 };
+    struct lowest_commit_reply reply = { .offset = -1, .highest_offset = -1 };
     for (const struct ledger_group *g = NULL; (g = ledger_next_group(d->ledger, g)) != NULL;) {
         int64_t offset = offset_of(d, g, &q);
         if (offset >= 0 && (reply.offset < 0 || offset < reply.offset)) reply.offset = offset;
+        if (offset > reply.highest_offset) reply.highest_offset = offset;
     }
     struct writer w;
     writer_init(&w, NULL);

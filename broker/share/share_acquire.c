@@ -2,7 +2,8 @@
  * record that is ready for another delivery, or else the end of the window. The step archives the
  * offset, adds it to the window behind its key, or locks it.
  *
- * While both retries and first deliveries wait, each kind gets half of the deliveries.
+ * While both retries and first deliveries wait, each kind gets half of the deliveries. Retries that
+ * fail slowly also get only half of the time: see retries_resume_ms.
  *
  * Under ordering by key, the keys of the window are first linked again. A record is read for its
  * key only if share_keys.h does not have that.
@@ -92,6 +93,11 @@ int64_t share_delivery_work(const struct share_delivery *d)
     int64_t room = (int64_t)share_delivery_room(d);
     if (unreached < 0) unreached = 0;
     return ready + (unreached < room ? unreached : room);
+}
+
+int64_t share_delivery_locks(const struct share_delivery *d)
+{
+    return (int64_t)d->window.counts[SHARE_ACQUIRED];
 }
 
 bool share_delivery_has_work(const struct share_delivery *d)
@@ -214,6 +220,7 @@ static void deliver(struct acquisition *a, struct share_record *r, struct piece 
     if (is_lease(a)) r->failed_deliveries = count;
     add_offset(a->out, r->offset, count);
     a->delivery->delivered_ms = env_now_ms(share_env(a->delivery));
+    r->delivered_ms = (uint32_t)a->delivery->delivered_ms;
     a->budget->records--;
     a->budget->has_records = true;
     a->out->is_written |= share_hold_grant(a->delivery, r, a->hold);
@@ -225,9 +232,9 @@ static void deliver(struct acquisition *a, struct share_record *r, struct piece 
 static bool goes_alone(const struct acquisition *a, const struct share_record *r)
 {
     int16_t attempt = share_record_next_count(r);
-    return !is_lease(a) && attempt > 1 &&
-           (attempt >= SHARE_FIRST_ATTEMPT_ALONE ||
-            attempt == share_delivery_limit(a->delivery, a->config));
+    bool is_last = attempt > 1 && attempt == share_delivery_limit(a->delivery, a->config);
+    bool may_crash = attempt + r->closes >= SHARE_FIRST_ATTEMPT_ALONE && !r->was_released;
+    return !is_lease(a) && (is_last || may_crash);
 }
 
 static bool step_retry(struct acquisition *a, struct share_record *r)
@@ -253,6 +260,7 @@ static bool step_retry(struct acquisition *a, struct share_record *r)
     }
     deliver(a, r, batch);
     if (is_alone) a->budget->records = 0;
+    a->budget->is_closed = is_alone;
     return !is_alone;
 }
 
@@ -342,7 +350,11 @@ static int64_t retry_quota(const struct acquisition *a, int64_t fresh)
     if (excess > 1 && !is_lease(a)) return 0; /* a retry that goes alone takes the whole request */
     if (!is_lease(a) && locks < wanted) wanted = locks;
     int64_t half = excess > 1 ? 0 : (wanted + 1 - excess) / 2;
-    return wanted - fresh > half ? wanted - fresh : half;
+    int64_t quota = wanted - fresh > half ? wanted - fresh : half;
+    const struct share_delivery *d = a->delivery;
+    if (is_lease(a) || d->retries_max == 0) return quota;
+    if (env_now_ms(share_env(d)) < d->retries_resume_ms) return 0;
+    return quota < d->retries_max ? quota : d->retries_max;
 }
 
 /* Retries that can fail without end take turns, so that the first few do not keep the others waiting. */

@@ -1,7 +1,7 @@
 /* Serves the calls of the group coordinator and of ShareRecords at a partition's leader.
  *
  * 1. If the group is to start at a time, find that offset in the log. If it sets no start, find out
- *    whether another group has read the topic.
+ *    how far other groups have read.
  * 2. Write the change, and wait until it is applied.
  * 3. Reply with the group's state.
  *
@@ -306,13 +306,13 @@ static void on_found(struct partition_find *find, enum status result)
 static void on_readers(struct share_readers *readers, enum status result)
 {
     struct served_call *c = CONTAINER_OF(readers, struct served_call, readers);
-    if (result == STATUS_OK || result == STATUS_NOT_FOUND)
-        replace_state(c, result == STATUS_OK ? c->request.start_offset : 0);
+    if (result == STATUS_OK)
+        replace_state(c, share_readers_start_offset(readers));
     else
         call_end(c, LEADER_REPLY_RETRY);
 }
 
-static void start_at_beginning_if_unread(struct served_call *c)
+static void start_behind_history(struct served_call *c)
 {
     uint64_t end_offset = partition_high_watermark(c->partition);
     c->request.start_offset = (int64_t)end_offset;
@@ -320,7 +320,7 @@ static void start_at_beginning_if_unread(struct served_call *c)
                                          .partition = c->partition,
                                          .cb = on_readers };
     if (end_offset <= partition_next_log_start(c->partition) ||
-        partition_may_be_queue(c->partition) || share_readers_include_share_group(c->partition))
+        partition_may_be_queue(c->partition))
         replace_state(c, c->request.start_offset);
     else if (!share_readers_start(&c->readers))
         call_end(c, LEADER_REPLY_RETRY);
@@ -336,7 +336,7 @@ static void serve_replacement(struct served_call *c)
         replace_state(c,
                       0); /* a share consumer that comes first must not skip the queue's messages */
     } else if (timestamp_ms == TIMESTAMP_EARLIEST_IF_UNREAD) {
-        start_at_beginning_if_unread(c);
+        start_behind_history(c);
     } else if (timestamp_ms < 0 || c->request.action == SHARE_ACTION_DELETE) {
         replace_state(c, c->request.start_offset);
     } else {

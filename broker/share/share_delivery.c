@@ -193,10 +193,28 @@ static struct failure_time failure_time_now(const struct share_delivery *d)
                                   .wall_ms = wall_ms > 0 ? wall_ms : 0 };
 }
 
+/* Gives first deliveries as much time as this failed retry has taken, up to one lock duration. The
+ * retries of one response fail together, so their times do not add up. */
+static void pause_retries(struct share_delivery *d, const struct share_record *r,
+                          const struct failure_time *at)
+{
+    enum { SLOW_MS = 100 };
+    int64_t took_ms = (uint32_t)at->now_ms - r->delivered_ms;
+    int64_t lock_ms = at->config->record_lock_duration_ms;
+    if (r->failed_deliveries == 0 || r->is_durable || took_ms < SLOW_MS) return;
+    if (at->config->is_lock_duration_set) return;
+    uint64_t resume_ms = at->now_ms + (uint64_t)(took_ms < lock_ms ? took_ms : lock_ms);
+    if (resume_ms > d->retries_resume_ms) d->retries_resume_ms = resume_ms;
+    d->retries_max = 1;
+}
+
 /* The record was released, or its lock has expired, or its holder is gone. */
 static void fail_delivery(struct share_delivery *d, struct share_record *r,
                           const struct failure_time *at)
 {
+    pause_retries(d, r, at);
+    r->was_released = false;
+    r->closes = 0;
     int16_t count = share_record_next_count(r);
     if (count >= share_delivery_limit(d, at->config)) {
         share_delivery_archive(d, r, SHARE_OUTCOME_EXHAUSTED, count);
@@ -394,6 +412,27 @@ static bool is_held_by(const struct share_record *r, uint64_t holder_id)
     return r->phase == SHARE_ACQUIRED && r->holder_id == holder_id;
 }
 
+/* Java's consumer fetches from all brokers at once, so it closes with records that the application has
+ * never seen. Those must not become dead letters under a limit that the operator has not chosen. */
+static bool counts_close(const struct group_config *c)
+{
+    if (c->is_count_on_close_set) return c->counts_delivery_on_close;
+    return c->is_delivery_limit_set || c->delivery_count_limit < 0;
+}
+
+/* A record that makes its worker close must not come first each time. */
+static void return_after_close(struct share_delivery *d, struct share_record *r,
+                               const struct failure_time *at)
+{
+    enum { FIRST_WAIT_MS = 1000, DOUBLINGS_MAX = 6 };
+    if (!at->config->is_count_on_close_set) {
+        r->was_released = false;
+        if (r->closes > 0) r->due_ms += (uint64_t)FIRST_WAIT_MS << (r->closes - 1);
+        if (r->closes <= DOUBLINGS_MAX) r->closes++;
+    }
+    become_available(d, r, at->now_ms);
+}
+
 void share_delivery_release(struct share_delivery *d, uint64_t holder_id,
                             enum share_session_end how)
 {
@@ -409,12 +448,12 @@ void share_delivery_release(struct share_delivery *d, uint64_t holder_id,
         }
         if (how == SHARE_SESSION_REOPENED) continue;
         r->due_ms = now.now_ms;
-        if (how == SHARE_SESSION_LOST || now.config->counts_delivery_on_close)
+        if (how == SHARE_SESSION_LOST || counts_close(now.config))
             fail_delivery(d, r, &now);
         else if (r->is_durable)
             share_delivery_requeue(d, r);
         else
-            become_available(d, r, now.now_ms);
+            return_after_close(d, r, &now);
     }
     share_delivery_settle(d);
 }
@@ -501,8 +540,14 @@ static bool take_ack(struct share_delivery *d, struct share_record *r, enum shar
 {
     switch (type) {
     case SHARE_ACK_GAP:
-    case SHARE_ACK_ACCEPT: share_delivery_finish(d, r); return true;
-    case SHARE_ACK_RELEASE: fail_delivery(d, r, now); return true;
+    case SHARE_ACK_ACCEPT:
+        d->retries_max += d->retries_max > 0 && r->failed_deliveries > 0;
+        share_delivery_finish(d, r);
+        return true;
+    case SHARE_ACK_RELEASE:
+        fail_delivery(d, r, now);
+        r->was_released = true;
+        return true;
     case SHARE_ACK_REJECT:
         share_delivery_archive(d, r, SHARE_OUTCOME_REJECTED, share_record_next_count(r));
         return true;

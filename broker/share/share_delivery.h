@@ -16,8 +16,14 @@ struct share_delivery *share_delivery_find(const struct partition *p, struct sli
 /* Whether the group's next records are on their way from the bucket. */
 bool share_delivery_is_downloading(const struct share_delivery *d);
 
-/* Whether the group has first come to the partition within the last lock duration. */
+/* Whether a member that has shown no pace gets a whole response, as in Kafka. That holds for one lock
+ * duration after the group has come to the partition, unless it has started before a backlog that Kafka
+ * would have skipped. */
 bool share_delivery_is_new(const struct share_delivery *d);
+/* An upper bound of the records that can be delivered now. */
+int64_t share_delivery_work(const struct share_delivery *d);
+/* The records that members hold. */
+int64_t share_delivery_locks(const struct share_delivery *d);
 
 /* ---- acquiring ---- */
 
@@ -27,6 +33,7 @@ struct share_budget {
     int64_t excess_records; /* by which `records` may be exceeded to end at a batch */
     bool may_read_disk, may_download;
     bool has_records; /* the response is not empty */
+    bool is_closed;   /* it has a record that goes alone */
 };
 
 static inline bool share_budget_is_used(const struct share_budget *budget)

@@ -2,7 +2,8 @@
  * broker that delivered the record, so a job that is running at the change would run again.
  *
  * 1. Members get no more records. Leases and producers are not affected.
- * 2. The leader waits until every lock has ended, which share_pace.h makes a matter of seconds.
+ * 2. The leader waits until every lock has ended, which share_pace.h usually makes a matter of seconds.
+ *    It waits as long as a stop allows, unless the operator has chosen the locks' terms.
  * 3. It writes the locks that outlast the wait as durable ones, for at most one lock duration. The
  *    next leader gives those records to their holder only.
  *
@@ -11,8 +12,9 @@
 #include "common/base/feature_level.h"
 
 enum {
-    WAIT_MS = 15000,
-    WRITE_MS = 1000, /* for step 3, which fails if the partition has no quorum */
+    WAIT_MS = 100000, /* the service units and the chart allow a stop two minutes */
+    SHORT_WAIT_MS = 15000,
+    WRITE_MS = 5000, /* for step 3, which fails if the partition has no quorum */
     TRANSFER_MS = 5000,
 };
 
@@ -45,21 +47,30 @@ static void write_locks(struct share_delivery *d, uint64_t now_ms)
     }
 }
 
+static uint64_t wait_ms_of(const struct share_delivery *d)
+{
+    const struct group_config *config = share_config(d);
+    return config->is_lock_duration_set || config->has_durable_locks ? SHORT_WAIT_MS : WAIT_MS;
+}
+
 bool share_handover_step(void *state, enum handover_step step)
 {
     struct share_partition *sp = state;
     struct env *env = sp->service->opts.env;
     uint64_t now_ms = env_now_ms(env);
-    if (!share_handover_is_running(sp)) sp->handover_due_ms = now_ms + WAIT_MS;
+    if (!share_handover_is_running(sp)) sp->handover_began_ms = sp->handover_waited_ms = now_ms;
     env_timer_start(env, &sp->handover_timer, step == HANDOVER_CANCEL ? 0 : TRANSFER_MS,
                     on_abandoned);
     if (step == HANDOVER_CANCEL) return true;
     for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
         if (!awaits_acknowledgements(d)) continue;
-        if (now_ms < sp->handover_due_ms) return false;
+        if (now_ms - sp->handover_began_ms < wait_ms_of(d)) {
+            sp->handover_waited_ms = now_ms;
+            return false;
+        }
         write_locks(d, now_ms);
     }
-    return share_writer_is_flushed(&sp->writer) || now_ms >= sp->handover_due_ms + WRITE_MS;
+    return share_writer_is_flushed(&sp->writer) || now_ms >= sp->handover_waited_ms + WRITE_MS;
 }
 
 /* ---- a broker that stops ---- */

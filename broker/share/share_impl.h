@@ -63,8 +63,8 @@ struct share_partition {
     struct share_writer writer;
     struct share_rate sent;
     struct env_timer dead_letter_timer;
-    struct env_timer handover_timer; /* members get no records while it runs */
-    uint64_t handover_due_ms;
+    struct env_timer handover_timer;                /* members get no records while it runs */
+    uint64_t handover_began_ms, handover_waited_ms; /* the latter: when it last waited for a lock */
 };
 
 /* Finds a holder's detached records. A row may outlast its hold. */
@@ -109,6 +109,10 @@ struct share_delivery {
     int64_t next_retry_offset; /* where the next request looks for retries, if they take turns */
     int64_t retry_round_end;   /* later retries wait for the next round, so that this one ends */
     int64_t retry_excess;      /* retries beyond their half of the recent deliveries */
+    /* After retries have failed slowly, first deliveries get as much time. Retries then resume with one
+     * in a response, and each that succeeds allows another. */
+    uint64_t retries_resume_ms;
+    int64_t retries_max; /* 0: no limit */
     bool
         is_retry_turn; /* in a FIFO queue: the last group got first deliveries while retries waited */
     struct share_delay *delay; /* NULL unless it is a FIFO queue with a delay */
@@ -236,8 +240,6 @@ enum status share_acquire_with(struct share_delivery *d, const struct share_hold
                                struct share_budget *budget, struct share_acquired *out);
 /* Passes the transaction markers and aborted records at the window's end, as a fetch would. */
 void share_delivery_skip_markers(struct share_delivery *d);
-/* An upper bound of the records that can be leased now. */
-int64_t share_delivery_work(const struct share_delivery *d);
 /* False if share_acquire would certainly find nothing */
 bool share_delivery_has_work(const struct share_delivery *d);
 

@@ -1,13 +1,14 @@
 #include "broker/share/share_pace.h"
 
 enum {
-    /* Java's consumer works through one response of each broker before it acknowledges any. */
-    RESPONSE_MS = 3000,
+    /* A response of this duration makes its round trip negligible. */
+    RESPONSE_MS = 500,
+    PAUSE_MS = 1000,
     GROWTH = 4,
-    /* A member that is limited to one record gets two this often, to show whether it works in parallel. */
-    PROBE_EVERY = 32,
-    /* The clients' default max.poll.interval.ms, after which they count themselves as failed. */
-    POLL_INTERVAL_MS = 5 * 60 * 1000,
+    /* A failure is often quicker than the job, so failures alone raise a limit only this far. */
+    FAILING_RECORDS_MAX = 16,
+    /* The duration of fewer records is too uneven to justify more than doubling. */
+    EVEN_RECORDS = 8,
 };
 
 static int64_t lower(int64_t a, int64_t b)
@@ -20,17 +21,19 @@ static int64_t higher(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
-int64_t share_pace_limit(struct share_pace *p, const struct group_config *config, uint64_t now_ms)
+int64_t share_pace_limit(const struct share_pace *p, const struct group_config *config,
+                         int64_t first, uint64_t now_ms)
 {
-    if (config->is_lock_duration_set)
-        return p->limit != SHARE_PACE_UNKNOWN ? p->limit : SHARE_PACE_UNLIMITED;
-    /* The jobs that follow a pause can be of another kind. */
-    if (now_ms - p->active_ms > POLL_INTERVAL_MS) *p = (struct share_pace){ 0 };
-    return p->limit;
+    if (config->is_lock_duration_set) return p->limit > 0 ? p->limit : SHARE_PACE_UNLIMITED;
+    if (p->limit == 0) return first;
+    bool has_paused = now_ms - p->active_ms > PAUSE_MS;
+    return has_paused && p->last.took_ms <= RESPONSE_MS ? lower(first, p->limit) : p->limit;
 }
 
 void share_pace_deliver(struct share_pace *p, int64_t records, int64_t limit, uint64_t now_ms)
 {
+    /* Records that were never acknowledged have lost their locks by now. */
+    if (now_ms - p->active_ms > LIMIT_CONN_IDLE_MS) p->held = p->records = 0;
     p->limit = limit;
     p->held += records;
     p->active_ms = now_ms;
@@ -45,27 +48,58 @@ static int64_t records_within(const struct share_pace *p, int64_t allowed_ms, in
     return higher(1, allowed_ms * (p->acks.accepted > 0 ? p->acks.accepted : p->records) / took_ms);
 }
 
-/* No response can be quicker than one record. A member that needs little more for several works in
- * parallel, and smaller responses would only idle it. */
-static int64_t records_in_time(struct share_pace *p, int64_t took_ms)
+/* Whether each record of the larger response took at most three quarters of the time. If the whole
+ * response was much quicker, the jobs were of another kind. */
+static bool is_cheaper(struct share_pace_sample larger, struct share_pace_sample smaller)
 {
-    bool is_parallel = p->records > 1 && took_ms <= p->single_ms * 5 / 4;
-    if (p->records == 1 || took_ms < p->single_ms) p->single_ms = took_ms;
-    int64_t records = records_within(p, higher(RESPONSE_MS, p->single_ms * 5 / 4), took_ms);
-    bool probes = records == 1 && p->records == 1 && p->singles++ % PROBE_EVERY == 0;
-    return is_parallel || probes ? higher(records, 2 * p->records) : records;
+    return 4 * larger.took_ms * smaller.records <= 3 * smaller.took_ms * larger.records &&
+           2 * larger.took_ms >= smaller.took_ms;
+}
+
+static void compare_with_last(struct share_pace *p, struct share_pace_sample now)
+{
+    if (p->last.records == 0)
+        p->is_parallel = false;
+    else if (2 * now.records >= 3 * p->last.records)
+        p->is_parallel = is_cheaper(now, p->last);
+    else if (2 * p->last.records >= 3 * now.records)
+        p->is_parallel = is_cheaper(p->last, now);
+    else if (now.took_ms > 2 * p->last.took_ms)
+        p->is_parallel = false;
+    p->last = now;
+}
+
+static int64_t fitting_records(const struct share_pace *p, int64_t lock_ms, bool was_slow)
+{
+    int64_t records = p->last.records, took_ms = p->last.took_ms;
+    /* Jobs that run in parallel fit one lock together. */
+    if (took_ms > lock_ms)
+        return higher(1, lower(records / 2, records_within(p, lock_ms, took_ms)));
+    int64_t quick = records_within(p, RESPONSE_MS, took_ms);
+    if (p->is_parallel) {
+        bool is_certain = records >= EVEN_RECORDS && took_ms <= lock_ms / 2;
+        int64_t grown = records * (is_certain ? GROWTH : 2);
+        /* A slow parallel member keeps its limit while few jobs wait, because it is costly to regain. */
+        return higher(higher(quick, grown), was_slow && took_ms > RESPONSE_MS ? p->limit : 0);
+    }
+    /* Only a response of two can show that the member works in parallel. */
+    return higher(quick, records == 1 ? 2 : records / 2);
 }
 
 static void end_measurement(struct share_pace *p, const struct group_config *config,
                             int64_t took_ms)
 {
-    if (p->records == 1 && p->acks.accepted == 0) return; /* it may be a job that always fails */
-    int64_t fitting = config->is_lock_duration_set
-                          ? records_within(p, config->record_lock_duration_ms / 2, took_ms)
-                          : records_in_time(p, took_ms);
+    int64_t lock_ms = config->record_lock_duration_ms;
+    bool was_slow = p->last.took_ms > RESPONSE_MS;
+    compare_with_last(p, (struct share_pace_sample){ p->records, took_ms });
+    int64_t fitting = config->is_lock_duration_set ? records_within(p, lock_ms / 2, took_ms)
+                                                   : fitting_records(p, lock_ms, was_slow);
     bool may_fall = p->acks.is_late || !(config->is_lock_duration_set || p->acks.has_renewed);
+    if (p->records == 1 && p->acks.accepted == 0 && p->limit > 1) return; /* it may always fail */
+    bool is_unused = may_fall && took_ms <= RESPONSE_MS && GROWTH * p->records < p->limit;
+    int64_t earned = higher(GROWTH * p->acks.accepted, lower(2 * p->records, FAILING_RECORDS_MAX));
     if (!may_fall) fitting = higher(fitting, p->limit);
-    p->limit = lower(fitting, higher(p->limit, GROWTH * p->acks.accepted));
+    p->limit = lower(fitting, higher(is_unused ? p->limit / 2 : p->limit, earned));
 }
 
 void share_pace_acknowledge(struct share_pace *p, const struct group_config *config,
@@ -83,12 +117,14 @@ void share_pace_acknowledge(struct share_pace *p, const struct group_config *con
     p->records = 0;
 }
 
-/* The member may first work through two slow jobs from each of the other brokers. */
+/* The member may first work through two slow jobs from each of the other brokers. It may also exceed
+ * its max.poll.interval.ms, after which clients still acknowledge. A longer lock would be useless,
+ * because the member's idle connection is closed, and that ends its session. */
 int64_t share_pace_lock_ms(const struct share_pace *p, const struct group_config *config,
                            int64_t brokers)
 {
     if (config->is_lock_duration_set || config->has_durable_locks)
         return config->record_lock_duration_ms;
     int64_t jobs = p->held + 2 * higher(0, brokers - 1);
-    return lower(jobs * config->record_lock_duration_ms, POLL_INTERVAL_MS);
+    return lower(jobs * config->record_lock_duration_ms, LIMIT_CONN_IDLE_MS);
 }

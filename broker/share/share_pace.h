@@ -1,10 +1,17 @@
-/* Measures how fast a member of a share group works, and limits its next response to what it
- * finishes in a few seconds. Clients acknowledge only whole responses, and by default ask for 500
- * records, which slow jobs would not finish within a lock or a handover.
+/* Decides how many records a member of a share group gets in one response, and how long it may hold
+ * them. Clients acknowledge only whole responses, and by default ask for 500 records.
  *
- * A member starts with one record, and its limit grows with the records that it accepts. A failure
- * is often quicker than the job, so it raises no limit. If the group sets its lock duration, the
- * operator has chosen how long a response may take, and only an expired lock lowers the limit.
+ * The next jobs can always be slower than the last, so the locks do not depend on any measurement: a
+ * member has one lock duration for each record that it holds. The size of a response is a guess. It is
+ * kept as small as throughput allows, so that a wrong guess costs little:
+ *
+ * - A member starts with one record, and again after a pause, unless its last response was slow.
+ * - The limit grows with the records that it accepts, up to what it finishes in half a second.
+ * - Beyond that, it grows while a larger response takes less time for each record, because the member
+ *   then works in parallel. Otherwise it halves, and the same comparison undoes a useless reduction.
+ *
+ * If the group sets its lock duration, the operator has chosen how long a response may take, and only
+ * an expired lock lowers the limit.
  *
  * Part of struct share_session. Nothing here has effects. */
 #ifndef FLOTILLA_BROKER_SHARE_SHARE_PACE_H
@@ -12,7 +19,7 @@
 
 #include "common/config/group.h"
 
-enum { SHARE_PACE_UNKNOWN = 0, SHARE_PACE_UNLIMITED = INT32_MAX };
+enum { SHARE_PACE_UNLIMITED = INT32_MAX };
 
 /* What a member has said about its records. */
 struct share_pace_acks {
@@ -20,21 +27,27 @@ struct share_pace_acks {
     bool has_renewed, is_late;
 };
 
+struct share_pace_sample {
+    int64_t records, took_ms;
+};
+
 /* All zeros before the first delivery. */
 struct share_pace {
     /* private */
     int64_t limit, held;
     uint64_t active_ms;
-    int64_t single_ms; /* how long one record takes; 0 if that is not known */
-    unsigned singles;
+    struct share_pace_sample last; /* the last measurement */
+    bool is_parallel;              /* by the last two measurements of different sizes */
     /* The running measurement, which ends when as many records as one response had are acknowledged. */
     int64_t records; /* 0: none runs */
     uint64_t began_ms;
     struct share_pace_acks acks;
 };
 
-/* The most records that the next response may have, or SHARE_PACE_UNKNOWN. */
-int64_t share_pace_limit(struct share_pace *p, const struct group_config *config, uint64_t now_ms);
+/* The most records that the next response may have. `first` applies before the first delivery, and
+ * after a pause if that is less than the member had. */
+int64_t share_pace_limit(const struct share_pace *p, const struct group_config *config,
+                         int64_t first, uint64_t now_ms);
 /* The member gets a response that was filled under this limit. */
 void share_pace_deliver(struct share_pace *p, int64_t records, int64_t limit, uint64_t now_ms);
 void share_pace_acknowledge(struct share_pace *p, const struct group_config *config,

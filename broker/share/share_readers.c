@@ -3,15 +3,26 @@
 #include "common/config/internal_topic.h"
 #include "proto/gen/share_calls.h"
 
-enum { CALL_TIMEOUT_MS = 10000 };
+enum { CALL_TIMEOUT_MS = 10000, LOOK_RECORDS_MAX = 500 /* the clients' max.poll.records */ };
 
-bool share_readers_include_share_group(const struct partition *p)
+static void note_reader(struct share_readers *r, int64_t offset)
 {
-    const struct share_partition *sp = partition_extension(p, EXTENSION_SHARE);
-    for (const struct share_group_state *g = sp != NULL ? sp->state.groups : NULL; g != NULL;
-         g = g->hh.next)
-        if (g->frontier > 0) return true;
-    return false;
+    if (offset > r->read_offset) r->read_offset = offset;
+}
+
+static void note_share_groups(struct share_readers *r)
+{
+    const struct share_partition *sp = partition_extension(r->partition, EXTENSION_SHARE);
+    for (const struct share_delivery *d = sp != NULL ? sp->deliveries : NULL; d != NULL;
+         d = d->hh.next)
+        note_reader(r, d->window.end_offset);
+}
+
+int64_t share_readers_start_offset(const struct share_readers *r)
+{
+    int64_t first = (int64_t)partition_next_log_start(r->partition), read = r->read_offset - first;
+    int64_t records = (int64_t)partition_high_watermark(r->partition) - first;
+    return read <= LOOK_RECORDS_MAX && 2 * read < records ? first : r->read_offset;
 }
 
 static void on_reply(struct leader_call *call, enum kafka_error error, struct slice body);
@@ -44,17 +55,20 @@ static void on_reply(struct leader_call *call, enum kafka_error error, struct sl
     struct lowest_commit_reply reply;
     struct reader bytes = reader_of(body);
     lowest_commit_reply_decode(&bytes, 0, NULL, &reply);
-    enum status result = STATUS_UNREACHABLE;
-    if (error == KAFKA_NONE && reader_ok(&bytes) && partition_replica(p) != NULL)
-        result = reply.offset >= 0 ? STATUS_OK : STATUS_NOT_FOUND;
-    if (result == STATUS_NOT_FOUND && ask(r, call->partition + 1)) return;
+    bool is_answered = error == KAFKA_NONE && reader_ok(&bytes) && partition_replica(p) != NULL;
+    if (is_answered) {
+        note_reader(r, reply.offset);
+        note_reader(r, reply.highest_offset);
+        if (ask(r, call->partition + 1)) return;
+    }
     share_jobs_end(&r->service->jobs);
-    r->cb(r, result);
+    r->cb(r, is_answered ? STATUS_OK : STATUS_UNREACHABLE);
     partition_release(p);
 }
 
 bool share_readers_start(struct share_readers *r)
 {
+    note_share_groups(r);
     if (!ask(r, 0)) return false;
     share_jobs_begin(&r->service->jobs);
     partition_hold(r->partition);

@@ -1,5 +1,6 @@
-/* Finds out whether any group has read a partition's topic. A share group that sets no start skips
- * only the records of such a topic.
+/* Finds where a share group that sets no start begins in a partition: behind what the furthest existing
+ * group has read, because that is the topic's history. A group that has taken only a look, which is at
+ * most one poll and less than half of the records, makes no history.
  *
  * Owned by its starter and used only on the event loop, at the partition's leader. */
 #ifndef FLOTILLA_BROKER_SHARE_SHARE_READERS_H
@@ -10,16 +11,17 @@
 struct share_readers {
     struct share_service *service;
     struct partition *partition;
-    /* OK: a consumer group has committed in the topic. NOT_FOUND: none has. Otherwise it is unknown.
+    int64_t read_offset; /* of the furthest group so far */
+    /* OK: the coordinators have answered. Otherwise the start is unknown.
      * The partition is held until the callback returns. */
     void (*cb)(struct share_readers *r, enum status result);
     /* private */
     struct leader_call call;
 };
 
-/* Whether a share group, even one that was deleted lately, has passed a record of the partition. */
-bool share_readers_include_share_group(const struct partition *p);
 /* Asks each partition of __consumer_offsets in turn. False: this broker does not know that topic. */
 bool share_readers_start(struct share_readers *r);
+/* The result. */
+int64_t share_readers_start_offset(const struct share_readers *r);
 
 #endif

@@ -5,7 +5,14 @@
 #include "broker/share/share_limits.h"
 #include "common/base/siphash.h"
 
+/* Followed in memory by the group id. */
+struct share_session_group {
+    int64_t sessions;
+    UT_hash_handle hh;
+};
+
 struct share_sessions {
+    struct share_session_group *groups;
     struct share_session *by_member, *by_id, *by_holder;
     uint64_t last_id;
     size_t partitions_n; /* of all sessions */
@@ -29,8 +36,35 @@ struct share_sessions *share_sessions_new(share_session_ended *on_ended, void *o
     return t;
 }
 
+static struct share_session_group *group_join(struct share_sessions *t, struct slice id)
+{
+    struct share_session_group *g;
+    HASH_FIND(hh, t->groups, id.at, id.n, g);
+    if (g == NULL) {
+        g = calloc(1, sizeof *g + id.n);
+        ASSERT(g != NULL);
+        memcpy(g + 1, id.at, id.n);
+        HASH_ADD_KEYPTR(hh, t->groups, g + 1, id.n, g);
+    }
+    g->sessions++;
+    return g;
+}
+
+static void group_leave(struct share_sessions *t, struct share_session_group *g)
+{
+    if (--g->sessions > 0) return;
+    HASH_DEL(t->groups, g);
+    free(g);
+}
+
+int64_t share_session_members(const struct share_session *session)
+{
+    return session->group->sessions;
+}
+
 static void session_remove(struct share_sessions *t, struct share_session *take_session)
 {
+    group_leave(t, take_session->group);
     HASH_DELETE(by_member, t->by_member, take_session);
     HASH_DELETE(by_id, t->by_id, take_session);
     HASH_DELETE(by_holder, t->by_holder, take_session);
@@ -106,6 +140,7 @@ static struct share_session *find_or_open(struct share_sessions *t,
         return found;
     }
     session->id = ++t->last_id;
+    session->group = group_join(t, request->group_id);
     session->holder_id = holder_id_of(request->member_id);
     session->is_resumed = request->epoch != SHARE_EPOCH_OPEN;
     session->next_epoch = request->epoch;

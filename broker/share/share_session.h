@@ -35,6 +35,7 @@ struct share_session {
     uint64_t requests;      /* that have entered it */
     struct share_pace pace;
     /* private */
+    struct share_session_group *group;
     int32_t next_epoch;
     uint64_t connection; /* the serial number of the one that sent the last request */
     UT_hash_handle by_member, by_id, by_holder;
@@ -75,6 +76,9 @@ void share_sessions_end(struct share_sessions *t, struct share_session *take_ses
                         enum share_session_end how);
 /* Ends the sessions of a connection that is gone. */
 void share_sessions_disconnect(struct share_sessions *t, uint64_t connection);
+
+/* The sessions of its group on this broker, including itself. */
+int64_t share_session_members(const struct share_session *session);
 
 /* NULL if it has ended. */
 struct share_session *share_sessions_find(const struct share_sessions *t, uint64_t id);

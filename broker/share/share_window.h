@@ -36,12 +36,16 @@ struct share_record {
     uint64_t key_hash;
     int64_t previous_offset, next_offset;
     int16_t failed_deliveries; /* a lease counts from its start */
-    bool is_rejected;          /* why it is archiving; otherwise its deliveries are used up */
-    bool is_given_up; /* this leader saw it rejected while the group named no dead-letter topic */
-    bool is_durable, is_detached; /* while it is acquired or leased: see share_holds.c */
-    bool is_moving;               /* it is archiving, and an intent has it: see share_moves.c */
-    bool is_fresh;                /* private: it is counted in fresh_n */
-    enum share_phase phase;       /* changed only by share_window_move */
+    uint8_t closes;            /* that used up no attempt, since its last failure at this leader */
+    bool was_released : 1;     /* this leader saw a member release it at its last attempt */
+    bool is_rejected : 1;      /* why it is archiving; otherwise its deliveries are used up */
+    /* This leader saw it rejected while the group named no dead-letter topic. */
+    bool is_given_up : 1;
+    bool is_durable : 1, is_detached : 1; /* while it is acquired or leased: see share_holds.c */
+    bool is_moving : 1;     /* it is archiving, and an intent has it: see share_moves.c */
+    bool is_fresh : 1;      /* private: it is counted in fresh_n */
+    uint32_t delivered_ms;  /* while it is acquired: the low bits of the monotonic clock */
+    enum share_phase phase; /* changed only by share_window_move */
 };
 
 struct share_key;

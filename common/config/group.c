@@ -153,6 +153,7 @@ struct row {
 #define LOCK_DURATION "share.record.lock.duration.ms"
 #define OFFSET_RESET "share.auto.offset.reset"
 #define BACKOFF "share.retry.backoff.ms"
+#define COUNT_ON_CLOSE "share.delivery.count.on.close"
 #define FIELD(name) .position = offsetof(struct group_config, name)
 
 /* clang-format off */
@@ -185,9 +186,10 @@ static const struct row rows[] = {
         "How often a record is delivered before it becomes a dead letter. -1 means no limit. With a "
         "dead-letter topic, the default is 5.", -1, 1000 },
       FIELD(delivery_count_limit) },
-    { { "share.delivery.count.on.close", TOPIC_OPTION_BOOLEAN, "true", NULL,
+    { { COUNT_ON_CLOSE, TOPIC_OPTION_BOOLEAN, "true", NULL,
         .help = "Whether a delivery counts as failed if the member closes its consumer without acknowledging "
-                "the record, as in Kafka. With false, a record that makes its worker close is retried without end." },
+                "the record, as in Kafka. With false, a record that makes its worker close is retried without end. "
+                "If neither this nor the delivery limit is set, a close makes no record a dead letter." },
       FIELD(counts_delivery_on_close) },
     { { "share.heartbeat.interval.ms", TOPIC_OPTION_INT, "5000", "group.share.heartbeat.interval.ms",
         "How often members send heartbeats. It must be less than share.session.timeout.ms.", 100, MINUTE_MS },
@@ -209,7 +211,7 @@ static const struct row rows[] = {
       FIELD(has_durable_locks) },
     { { LOCK_DURATION, TOPIC_OPTION_INT, "30000", "group.share.record.lock.duration.ms",
         "How long a member holds a record before it is delivered again, unless the member renews the lock. "
-        "If it is not set, a connected member gets this time for each record that it holds, up to five minutes.",
+        "If it is not set, a connected member gets this time for each record that it holds, up to ten minutes.",
         SECOND_MS, INT64_C(12) * HOUR_MS },
       FIELD(record_lock_duration_ms) },
     { { "share.renew.acknowledge.enable", TOPIC_OPTION_BOOLEAN, "true", NULL,
@@ -219,7 +221,8 @@ static const struct row rows[] = {
         "Longest wait before a retry. It must be at least share.retry.backoff.ms.", 0, INT64_C(7) * DAY_MS },
       FIELD(retry_backoff_max_ms) },
     { { BACKOFF, TOPIC_OPTION_INT, "1000", NULL,
-        "How long a record waits after its first failed delivery. 0 retries at once.", 0, INT64_C(7) * DAY_MS },
+        "How long a record waits after its first failed delivery. 0 retries at once. With a dead-letter topic "
+        "and no set delivery limit, the default is 10000.", 0, INT64_C(7) * DAY_MS },
       FIELD(retry_backoff_ms) },
     { { "share.retry.backoff.multiplier", TOPIC_OPTION_DOUBLE, "2", NULL,
         .help = "Factor by which the wait grows with each further failed delivery." },
@@ -338,6 +341,7 @@ struct group_config group_config_default(void)
     c.streams.session_timeout_ms = c.streams.heartbeat_interval_ms = 0;
     c.is_delivery_limit_set = c.is_lock_duration_set = false;
     c.is_offset_reset_set = c.is_backoff_set = false;
+    c.is_count_on_close_set = false;
     return c;
 }
 
@@ -351,6 +355,7 @@ void group_config_apply(struct group_config *c, struct slice name, struct slice 
     c->is_lock_duration_set |= slice_equal_text(name, LOCK_DURATION);
     c->is_offset_reset_set |= slice_equal_text(name, OFFSET_RESET);
     c->is_backoff_set |= slice_equal_text(name, BACKOFF);
+    c->is_count_on_close_set |= slice_equal_text(name, COUNT_ON_CLOSE);
     if (row->set != NULL) {
         row->set(c, parsed.text);
     } else if (option->type == TOPIC_OPTION_BOOLEAN) {
@@ -362,6 +367,9 @@ void group_config_apply(struct group_config *c, struct slice name, struct slice 
     }
     if (!c->is_delivery_limit_set)
         c->delivery_count_limit = c->dead_letter_topic[0] != '\0' ? GROUP_DEAD_LETTER_ATTEMPTS : -1;
+    /* The default attempts then span 150 seconds, which outlasts a database's failover. */
+    bool has_default_limit = !c->is_delivery_limit_set && c->delivery_count_limit > 0;
+    if (!c->is_backoff_set) c->retry_backoff_ms = has_default_limit ? 10 * SECOND_MS : SECOND_MS;
 }
 
 static enum status check_heartbeat(const char *prefix, int64_t interval_ms, int64_t timeout_ms,

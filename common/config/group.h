@@ -55,7 +55,7 @@ struct group_config {
     bool is_ordered_by_key;
     bool copies_dead_letters; /* with the key, value and headers of the original */
     char dead_letter_topic[LIMIT_TOPIC_NAME + 1]; /* "": none */
-    bool is_offset_reset_set, is_backoff_set;
+    bool is_offset_reset_set, is_backoff_set, is_count_on_close_set;
 };
 
 struct group_option {

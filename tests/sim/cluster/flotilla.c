@@ -356,7 +356,7 @@ void flotilla_kill(struct flotilla *f, int node, enum sim_crash how)
     sim_process_crash(f->nodes[node].process, how);
 }
 
-enum { STOP_MS = 60000 }; /* a hung disk may take 40 s of it */
+enum { STOP_MS = 120000 }; /* running jobs may take 100 s of it, and a hung disk 40 s */
 
 static void on_stopped(void *arg)
 {

@@ -23,45 +23,94 @@ TEST(a_first_response_is_whole_and_its_locks_last_for_all_of_its_jobs)
     struct share_member a = member_of(s, "a"), b = member_of(s, "b");
     append_many(s, '.', 100);
     assert_string_equal(take(&a), "0-99x1");
-    flotilla_run(s->f, 50000);
+    flotilla_run(s->f, 480000);
     assert_string_equal(take(&b), "");
     assert_int_equal(ack_range(&a, 0, 99, "A"), KAFKA_NONE);
     append_many(s, '.', 100);
     a.acquire_mode = b.acquire_mode = 0;
-    assert_string_equal(take(&a), "100-104x1");
-    assert_string_equal(take(&b), "105x1"); /* it has shown nothing yet */
+    assert_string_equal(take(&a), "100-105x1");
+    assert_string_equal(take(&b), "106x1"); /* it has shown nothing yet */
 }
 
-TEST(a_long_lock_ends_with_its_connection_and_after_five_minutes)
+TEST(connected_members_get_equal_shares_of_a_first_backlog)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b"), c = member_of(s, "c");
+    assert_string_equal(take(&b), "");
+    assert_string_equal(take(&c), "");
+    append_many(s, '.', 100);
+    a.acquire_mode = 0;
+    assert_string_equal(take(&a), "0-33x1");
+    assert_string_equal(take(&b), "34-67x1");
+    assert_string_equal(take(&c), "68-99x1");
+}
+
+TEST(a_backlog_that_is_older_than_its_group_begins_with_one_record)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    assert_int_equal(set_state(s, SHARE_ACTION_DELETE, 11, -1), KAFKA_NONE);
+    append_many(s, '.', 100);
+    assert_int_equal(set_state(s, SHARE_ACTION_INITIALIZE, 12, -2), KAFKA_NONE);
+    assert_string_equal(take(&a), "0x1");
+}
+
+TEST(a_long_lock_ends_with_its_connection_and_after_ten_minutes)
 {
     struct scene *s = *state;
     struct share_member dead = member_of(s, "dead"), hung = patient_member(s, "hung");
-    dead.k = kafka_new(s->f, "other", (int[]){ 1, 2, 3, 0 });
     append_many(s, '.', 100);
+    dead.k = kafka_new(s->f, "other", (int[]){ 1, 2, 3, 0 });
     assert_string_equal(take(&dead), "0-99x1");
     kafka_free(dead.k);
+    flotilla_run(s->f, 1000);
     assert_string_equal(take(&hung), "0-99x2");
-    flotilla_run(s->f, 300000 + 3000);
+    flotilla_run(s->f, 300000);
+    assert_string_equal(take(&hung), "");
+    flotilla_run(s->f, 283000);
     assert_string_equal(take(&hung), "0x3");
 }
 
-TEST(from_the_fifth_attempt_jobs_go_alone_and_take_turns_with_new_ones)
+TEST(from_the_fifth_attempt_only_jobs_that_were_not_released_go_alone)
 {
     struct scene *s = *state;
     struct share_member a = patient_member(s, "a");
     append(s, "....");
     for (int attempt = 1; attempt <= 4; attempt++) {
         take(&a);
-        ack(&a, 0, "LLLL");
+        ack(&a, 0, attempt < 4 ? "LLLL" : "LL");
     }
+    close_session(&a);
     flotilla_run(s->f, 9000);
+    a = patient_member(s, "a");
+    assert_string_equal(take(&a), "0-1x5");
+    assert_string_equal(take(&a), "2x5");
+    assert_string_equal(take(&a), "3x5");
+}
+
+TEST(a_close_uses_up_no_default_attempt_and_lets_other_jobs_pass)
+{
+    static const char *const deliveries[] = { "0x1", "0x1", "1x1" };
+    struct scene *s = *state;
+    configure(s, SETTINGS("errors.deadletterqueue.topic.name", "dlq.t"));
     append(s, "..");
-    assert_string_equal(take(&a), "0x5");
-    assert_string_equal(take(&a), "1x5");
-    assert_string_equal(take(&a), "4-5x1");
-    ack(&a, 0, "L");
-    assert_pending(s, "0:backoff:5 1:acquired:5:a 2:available:4 3:available:4 4:acquired:1:a "
-                      "5:acquired:1:a");
+    for (size_t i = 0; i < sizeof deliveries / sizeof *deliveries; i++) {
+        struct share_member worker = member_of(s, "a");
+        worker.max_records = 1;
+        assert_string_equal(take(&worker), deliveries[i]);
+        close_session(&worker);
+    }
+}
+
+TEST(the_default_attempts_with_a_dead_letter_topic_outlast_an_outage_of_two_minutes)
+{
+    struct scene *s = *state;
+    struct share_member a = patient_member(s, "a");
+    configure(s, SETTINGS("errors.deadletterqueue.topic.name", "dlq.t"));
+    append(s, ".");
+    for (uint64_t end_ms = sim_now_ms(s->k->sim) + 120000; sim_now_ms(s->k->sim) < end_ms;)
+        if (take(&a)[0] != '\0') ack(&a, 0, "L");
+    assert_pending(s, "0:backoff:4");
 }
 
 TEST(a_closed_consumer_delays_only_a_job_that_it_had_alone)
@@ -115,7 +164,7 @@ TEST(a_transfer_delivers_nothing_and_waits_for_the_acknowledgement)
     append(s, "..");
     assert_string_equal(take(&a), "0x1");
     elect_preferred_leaders(s);
-    flotilla_run(s->f, 5000);
+    flotilla_run(s->f, 40000);
     assert_string_equal(take(&b), "");
     ack(&a, 0, "A");
     flotilla_run(s->f, 1000);

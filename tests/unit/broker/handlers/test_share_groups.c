@@ -296,7 +296,7 @@ TEST(a_deleted_group_leaves_no_state_and_its_successor_starts_afresh)
     assert_int_equal(describe(s).error_code, KAFKA_GROUP_ID_NOT_FOUND);
     assert_int_equal(delete_group(s), KAFKA_GROUP_ID_NOT_FOUND);
     assert_int_equal(join(s, "a", "t").partitions, ALL);
-    assert_true(start_offset(s, "t", 0) >= RECORDS);
+    assert_int_equal(start_offset(s, "t", 0), 0);
 }
 
 TEST(each_reset_replaces_the_one_before)
@@ -439,9 +439,9 @@ TEST(a_change_that_exceeds_a_batch_fails_and_leaves_the_group_working)
 
 /* ---- other kinds of group ---- */
 
-static int16_t commit_offset_of(struct scene *s, const char *group)
+static int16_t commit_offset_of(struct scene *s, const char *group, int64_t offset)
 {
-    struct offset_commit_partition p = { .committed_offset = 1 };
+    struct offset_commit_partition p = { .committed_offset = offset };
     struct offset_commit_topic t = { .name = slice_of_text("t"),
                                      .partitions = { .at = &p, .n = 1 } };
     struct offset_commit_request q;
@@ -458,11 +458,27 @@ TEST(a_default_group_skips_the_history_only_of_a_topic_that_a_group_has_read)
     struct scene *s = *state;
     assert_int_equal(kafka_create_topic(s->k, "unread", 1, 3, SETTLE_MS, NULL), 0);
     fill_partition(s, "unread", 0);
-    assert_int_equal(commit_offset_of(s, "readers"), 0);
+    assert_int_equal(commit_offset_of(s, "look", 1), 0);
+    assert_int_equal(commit_offset_of(s, "readers", RECORDS), 0);
     join(s, "a", "t");
     join(s, "b", "unread");
-    for (int32_t i = 0; i < PARTITIONS; i++) assert_true(start_offset(s, "t", i) >= RECORDS);
+    assert_int_equal(start_offset(s, "t", 0), RECORDS);
     assert_int_equal(start_offset(s, "unread", 0), 0);
+}
+
+TEST(a_look_or_a_deleted_group_does_not_make_a_default_group_skip_the_backlog)
+{
+    struct scene *s = *state;
+    struct share_call other = { .group_id = slice_of_text("other"),
+                                .start_offset = -1,
+                                .start_timestamp_ms = -1 };
+    assert_int_equal(share_admin_call(s->k, "t", 0, &other, NULL), KAFKA_NONE);
+    other.action = SHARE_ACTION_DELETE;
+    other.state_epoch++;
+    assert_int_equal(share_admin_call(s->k, "t", 0, &other, NULL), KAFKA_NONE);
+    assert_int_equal(commit_offset_of(s, "look", 1), 0);
+    join(s, "a", "t");
+    for (int32_t i = 0; i < PARTITIONS; i++) assert_int_equal(start_offset(s, "t", i), 0);
 }
 
 TEST(an_explicit_latest_skips_the_records_of_an_unread_topic)
@@ -519,7 +535,7 @@ TEST(an_id_belongs_either_to_a_share_group_or_to_a_consumer_group)
     struct scene *s = *state;
     struct list_groups_response listed;
     assert_int_equal(reset(s, "t", 0, 0), 0);
-    assert_int_equal(commit_offset_of(s, "g"), KAFKA_GROUP_ID_NOT_FOUND);
+    assert_int_equal(commit_offset_of(s, "g", 1), KAFKA_GROUP_ID_NOT_FOUND);
     assert_int_equal(join_as_consumer(s).error_code, KAFKA_GROUP_ID_NOT_FOUND);
     assert_int_equal(join_as_classic(s), KAFKA_INCONSISTENT_GROUP_PROTOCOL);
     assert_true(ask(s, "list_groups", 5, &(struct list_groups_request){ 0 }, &listed));
@@ -528,7 +544,7 @@ TEST(an_id_belongs_either_to_a_share_group_or_to_a_consumer_group)
     assert_true(slice_equal_text(listed.groups.at->group_state, "Empty"));
 
     assert_int_equal(delete_group(s), 0);
-    assert_int_equal(commit_offset_of(s, "g"), 0);
+    assert_int_equal(commit_offset_of(s, "g", 1), 0);
     assert_int_equal(heartbeat(s, &(struct consumer){ .id = "a" }, "t"), KAFKA_GROUP_ID_NOT_FOUND);
     assert_int_equal(reset(s, "t", 0, 0), KAFKA_GROUP_ID_NOT_FOUND);
 }

@@ -9,8 +9,7 @@ struct member {
 
 static int64_t limit_of(struct member *m)
 {
-    int64_t limit = share_pace_limit(&m->pace, &m->config, m->now_ms);
-    return limit != SHARE_PACE_UNKNOWN ? limit : 1;
+    return share_pace_limit(&m->pace, &m->config, 1, m->now_ms);
 }
 
 /* Takes a response of at most 500 records, and returns their number. */
@@ -32,18 +31,36 @@ static int64_t work(struct member *m, uint64_t fixed_ms, uint64_t each_ms, bool 
 TEST(a_quick_member_soon_gets_whole_responses_and_starts_again_after_a_pause)
 {
     struct member m = { .config = group_config_default() };
-    for (int64_t n = 1; n < 500; n *= 4) assert_int_equal(work(&m, 1, 1, true), n);
-    assert_int_equal(work(&m, 1, 1, true), 500);
-    m.now_ms += 3600000;
+    for (int64_t n = 1; n < 500; n *= 4) assert_int_equal(work(&m, 2, 0, true), n);
+    assert_int_equal(work(&m, 2, 0, true), 500);
+    m.now_ms += 2000;
     assert_int_equal(limit_of(&m), 1);
 }
 
-TEST(a_member_with_slow_jobs_gets_two_only_as_a_probe)
+TEST(a_member_with_slow_jobs_gets_at_most_two)
 {
     struct member m = { .config = group_config_default() };
-    int64_t records = 0;
-    for (int i = 0; i < 20; i++) records += work(&m, 0, 20000, true);
-    assert_int_equal(records, 21);
+    for (int i = 0; i < 20; i++) assert_in_range(work(&m, 0, i < 10 ? 4000 : 20000, true), 1, 2);
+}
+
+TEST(one_slow_job_after_many_quick_ones_is_no_sign_of_parallel_work)
+{
+    struct member m = { .config = group_config_default() };
+    for (int i = 0; i < 10; i++) work(&m, 0, 5, true);
+    share_pace_deliver(&m.pace, 1, limit_of(&m), m.now_ms);
+    m.now_ms += 4000;
+    share_pace_acknowledge(&m.pace, &m.config, (struct share_pace_acks){ .accepted = 1 }, m.now_ms);
+    assert_int_equal(limit_of(&m), 2);
+}
+
+TEST(a_reduction_that_does_not_shorten_the_response_is_undone)
+{
+    struct member m = { .config = group_config_default() };
+    for (int i = 0; i < 10; i++) work(&m, 10, 0, true);
+    assert_int_equal(work(&m, 6000, 0, true), 500);
+    assert_int_equal(work(&m, 5900, 0, true), 250);
+    m.now_ms += 3600000;
+    assert_int_equal(work(&m, 6000, 0, true), 500);
 }
 
 TEST(a_member_that_runs_slow_jobs_in_parallel_gets_whole_responses)
@@ -53,11 +70,11 @@ TEST(a_member_that_runs_slow_jobs_in_parallel_gets_whole_responses)
     assert_int_equal(work(&m, 20000, 0, true), 500);
 }
 
-TEST(quick_failures_raise_no_limit)
+TEST(quick_failures_raise_a_limit_only_to_sixteen)
 {
     struct member m = { .config = group_config_default() };
-    for (int i = 0; i < 5; i++) work(&m, 0, 500, true);
-    for (int i = 0; i < 5; i++) assert_int_equal(work(&m, 0, 1, false), 6);
+    for (int i = 0; i < 10; i++) work(&m, 0, 1, false);
+    assert_int_equal(limit_of(&m), 16);
 }
 
 TEST(with_a_set_lock_duration_only_an_expired_lock_lowers_the_limit)
