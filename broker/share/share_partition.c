@@ -120,7 +120,9 @@ void share_partition_apply(struct share_partition *sp, const struct share_change
     if (g != NULL && is_new) {
         d = share_partition_delivery(sp, g->group_id);
         const struct group_config *config = share_config(d);
-        if (config->is_offset_reset_set || share_delivery_work(d) == 0)
+        bool has_chosen_start =
+            config->is_offset_reset_set || change->kind == SHARE_CHANGE_KIND_RESET;
+        if (has_chosen_start || share_delivery_work(d) == 0)
             d->new_until_ms = env_now_ms(share_env(d)) + (uint64_t)config->record_lock_duration_ms;
     }
 }

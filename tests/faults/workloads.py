@@ -244,7 +244,8 @@ class ShareGroup(Workload):
     def prepare(self) -> None:
         self.make_topic(self.dead_letters)
         self.stage.flotilla("group", "config", self.name, "--dead-letters", self.dead_letters,
-                            "--set=share.auto.offset.reset=earliest", "--set=share.record.lock.duration.ms=5000")
+                            "--set=share.auto.offset.reset=earliest", "--set=share.record.lock.duration.ms=5000",
+                            "--set=share.retry.backoff.ms=1000")
         for journal in self.journals:
             journal.touch()
 

@@ -482,7 +482,8 @@ TEST(a_record_that_was_redriven_to_a_queue_reaches_the_next_group_of_that_queue)
     start_group(s, "other", "t");
     RUN("queue redrive g");
     share_admin_configure_topic(s->k, "t", SETTINGS(TOPIC_QUEUE_GROUP, "other"));
-    assert_string_equal(take(&b), "0-1x1");
+    assert_string_equal(take(&b), "0x1");
+    assert_string_equal(take(&b), "1x1");
 }
 
 TEST(moved_dead_letters_are_finished_also_behind_one_that_stays)
