@@ -3,7 +3,7 @@
  * offset, adds it to the window behind its key, or locks it.
  *
  * While both retries and first deliveries wait, each kind gets half of the deliveries. Retries that
- * fail slowly also get only half of the time: see retries_resume_ms.
+ * fail slowly also get only a part of the time: see retries_resume_ms.
  *
  * Under ordering by key, the keys of the window are first linked again. A record is read for its
  * key only if share_keys.h does not have that.
@@ -357,6 +357,14 @@ static int64_t retry_quota(const struct acquisition *a, int64_t fresh)
     return quota < d->retries_max ? quota : d->retries_max;
 }
 
+/* The jobs that wait may be in another partition, so a pause also holds while none waits in this one,
+ * unless the operator has chosen when to retry. */
+static bool withholds_retries(const struct acquisition *a)
+{
+    return !is_lease(a) && !a->config->is_backoff_set &&
+           env_now_ms(share_env(a->delivery)) < a->delivery->retries_resume_ms;
+}
+
 /* Retries that can fail without end take turns, so that the first few do not keep the others waiting. */
 static void deliver_fairly(struct acquisition *a)
 {
@@ -548,6 +556,9 @@ enum status share_acquire_with(struct share_delivery *d, const struct share_hold
     if (leases_groups(&a)) {
         lease_groups(&a);
         if (a.status == STATUS_OK && share_delay_is_searching(d)) return STATUS_BUSY;
+    } else if (withholds_retries(&a)) {
+        deliver_from(&a, 0, 0);
+        share_delivery_schedule(d, d->retries_resume_ms);
     } else if (share_window_ready(a.window) > share_window_fresh(a.window)) {
         deliver_fairly(&a);
     } else {

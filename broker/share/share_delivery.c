@@ -193,19 +193,27 @@ static struct failure_time failure_time_now(const struct share_delivery *d)
                                   .wall_ms = wall_ms > 0 ? wall_ms : 0 };
 }
 
-/* Gives first deliveries as much time as this failed retry has taken, up to one lock duration. The
- * retries of one response fail together, so their times do not add up. */
-static void pause_retries(struct share_delivery *d, const struct share_record *r,
+/* Gives first deliveries several times what this failed retry has taken, up to one lock duration. The
+ * workers also serve other partitions, so the pause holds for all that this broker leads, and its
+ * factor leaves room for the retries of other brokers. */
+static void pause_retries(const struct share_delivery *d, const struct share_record *r,
                           const struct failure_time *at)
 {
-    enum { SLOW_MS = 100 };
+    enum { SLOW_MS = 100, FACTOR = 6 };
     int64_t took_ms = (uint32_t)at->now_ms - r->delivered_ms;
-    int64_t lock_ms = at->config->record_lock_duration_ms;
-    if (r->failed_deliveries == 0 || r->is_durable || took_ms < SLOW_MS) return;
-    if (at->config->is_lock_duration_set) return;
-    uint64_t resume_ms = at->now_ms + (uint64_t)(took_ms < lock_ms ? took_ms : lock_ms);
-    if (resume_ms > d->retries_resume_ms) d->retries_resume_ms = resume_ms;
-    d->retries_max = 1;
+    int64_t pause_ms = FACTOR * took_ms, lock_ms = at->config->record_lock_duration_ms;
+    if (r->failed_deliveries == 0 || r->is_durable || at->is_closing || took_ms < SLOW_MS) return;
+    uint64_t resume_ms = at->now_ms + (uint64_t)(pause_ms < lock_ms ? pause_ms : lock_ms);
+    if (at->config->is_lock_duration_set || resume_ms <= d->retries_resume_ms) return;
+    LIST_FOR_EACH(node, &d->owner->service->led)
+    {
+        struct share_delivery *each =
+            share_partition_delivery(LIST_ENTRY(node, struct share_partition, led_node),
+                                     d->state->group_id);
+        if (each == NULL) continue;
+        each->retries_resume_ms = resume_ms;
+        each->retries_max = 1;
+    }
 }
 
 /* The record was released, or its lock has expired, or its holder is gone. */

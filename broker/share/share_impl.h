@@ -109,7 +109,7 @@ struct share_delivery {
     int64_t next_retry_offset; /* where the next request looks for retries, if they take turns */
     int64_t retry_round_end;   /* later retries wait for the next round, so that this one ends */
     int64_t retry_excess;      /* retries beyond their half of the recent deliveries */
-    /* After retries have failed slowly, first deliveries get as much time. Retries then resume with one
+    /* After retries have failed slowly, first deliveries go first until then. Retries then resume with one
      * in a response, and each that succeeds allows another. */
     uint64_t retries_resume_ms;
     int64_t retries_max; /* 0: no limit */

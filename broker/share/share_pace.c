@@ -26,14 +26,20 @@ int64_t share_pace_limit(const struct share_pace *p, const struct group_config *
 {
     if (config->is_lock_duration_set) return p->limit > 0 ? p->limit : SHARE_PACE_UNLIMITED;
     if (p->limit == 0) return first;
-    bool has_paused = now_ms - p->active_ms > PAUSE_MS;
+    bool has_paused = p->has_found_nothing && now_ms - p->active_ms > PAUSE_MS;
     return has_paused && p->last.took_ms <= RESPONSE_MS ? lower(first, p->limit) : p->limit;
+}
+
+void share_pace_find_nothing(struct share_pace *p)
+{
+    p->has_found_nothing = true;
 }
 
 void share_pace_deliver(struct share_pace *p, int64_t records, int64_t limit, uint64_t now_ms)
 {
     /* Records that were never acknowledged have lost their locks by now. */
     if (now_ms - p->active_ms > LIMIT_CONN_IDLE_MS) p->held = p->records = 0;
+    p->has_found_nothing = false;
     p->limit = limit;
     p->held += records;
     p->active_ms = now_ms;

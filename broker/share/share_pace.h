@@ -5,7 +5,8 @@
  * member has one lock duration for each record that it holds. The size of a response is a guess. It is
  * kept as small as throughput allows, so that a wrong guess costs little:
  *
- * - A member starts with one record, and again after a pause, unless its last response was slow.
+ * - A member starts with one record, and again after a pause without jobs, unless its last response
+ *   was slow.
  * - The limit grows with the records that it accepts, up to what it finishes in half a second.
  * - Beyond that, it grows while a larger response takes less time for each record, because the member
  *   then works in parallel. Otherwise it halves, and the same comparison undoes a useless reduction.
@@ -36,6 +37,7 @@ struct share_pace {
     /* private */
     int64_t limit, held;
     uint64_t active_ms;
+    bool has_found_nothing;        /* since its last delivery */
     struct share_pace_sample last; /* the last measurement */
     bool is_parallel;              /* by the last two measurements of different sizes */
     /* The running measurement, which ends when as many records as one response had are acknowledged. */
@@ -50,6 +52,8 @@ int64_t share_pace_limit(const struct share_pace *p, const struct group_config *
                          int64_t first, uint64_t now_ms);
 /* The member gets a response that was filled under this limit. */
 void share_pace_deliver(struct share_pace *p, int64_t records, int64_t limit, uint64_t now_ms);
+/* No record waits for the member. Without this, a pause may only be work for another broker. */
+void share_pace_find_nothing(struct share_pace *p);
 void share_pace_acknowledge(struct share_pace *p, const struct group_config *config,
                             struct share_pace_acks acks, uint64_t now_ms);
 /* How long the locks of the last response last. */

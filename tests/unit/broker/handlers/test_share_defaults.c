@@ -68,6 +68,7 @@ TEST(a_long_lock_ends_with_its_connection_and_after_ten_minutes)
     flotilla_run(s->f, 300000);
     assert_string_equal(take(&hung), "");
     flotilla_run(s->f, 283000);
+    assert_string_equal(take(&hung), ""); /* the slow failure has paused the retries */
     assert_string_equal(take(&hung), "0x3");
 }
 

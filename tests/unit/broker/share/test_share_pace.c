@@ -34,6 +34,8 @@ TEST(a_quick_member_soon_gets_whole_responses_and_starts_again_after_a_pause)
     for (int64_t n = 1; n < 500; n *= 4) assert_int_equal(work(&m, 2, 0, true), n);
     assert_int_equal(work(&m, 2, 0, true), 500);
     m.now_ms += 2000;
+    assert_true(limit_of(&m) >= 500); /* it may have worked for another broker */
+    share_pace_find_nothing(&m.pace);
     assert_int_equal(limit_of(&m), 1);
 }
 
@@ -59,6 +61,7 @@ TEST(a_reduction_that_does_not_shorten_the_response_is_undone)
     for (int i = 0; i < 10; i++) work(&m, 10, 0, true);
     assert_int_equal(work(&m, 6000, 0, true), 500);
     assert_int_equal(work(&m, 5900, 0, true), 250);
+    share_pace_find_nothing(&m.pace);
     m.now_ms += 3600000;
     assert_int_equal(work(&m, 6000, 0, true), 500);
 }
