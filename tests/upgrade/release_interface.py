@@ -28,7 +28,7 @@ import level_5_data
 import level_6_data
 import level_7_data
 import workload
-from cluster import ACCEPTS_ACLS, HOST, ROOT, TestCluster, eventually
+from cluster import HOST, ROOT, TestCluster, eventually
 from release import Release
 from release import binaries as binaries_of
 from release_data import cluster_for
@@ -552,7 +552,7 @@ def probes(cluster: TestCluster, release: Release) -> Iterator[tuple[str, Callab
 
 
 def new_cluster(directory: Path, release: Release, binaries: Path | None = None) -> TestCluster:
-    settings = (*workload.GROUP_SETTINGS, "brokers:transaction.state.log.num.partitions=2", ACCEPTS_ACLS)
+    settings = (*workload.GROUP_SETTINGS, "brokers:transaction.state.log.num.partitions=2", "authorization=audit")
     return cluster_for(release, directory, settings=settings, binaries=binaries)
 
 

@@ -8,9 +8,13 @@ from cluster import build_bin
 from release import RECORDED
 from release_interface import SERVERS, environment_variable, recorded, run_program
 
-# A release lacked the feature that this request names. It is still refused, but now for its missing attribute.
-CORRECTED = {'SQS CreateQueue {"QueueName": "ordered.fifo"}':
-             {"error AWS.SimpleQueueService.UnsupportedOperation;Sender"}}
+CORRECTED = {
+    # A release lacked the feature that this request names. It is still refused, but now for its missing attribute.
+    'SQS CreateQueue {"QueueName": "ordered.fifo"}': {"error AWS.SimpleQueueService.UnsupportedOperation;Sender"},
+    # The source has deleted this topic, so the standby's copy has another name now.
+    "metrics of a broker": {f"topic_{name}{{topic=north.former}}" for name in (
+        "fetched_bytes_total", "produced_bytes_total", "produced_records_total", "size_bytes")},
+}
 
 each_release = pytest.mark.parametrize("release", RECORDED, ids=str)
 
