@@ -155,6 +155,8 @@ def test_a_switch_and_its_return_change_nothing_that_no_check_has_named(tmp_path
         # The standby may have its own defaults, so those only get a warning.
         report += json.dumps([row for row in findings if row["area"] == "brokers"])
         assert "-log" not in report and "-queue" not in report, "only what needs the operator may differ"
+        assert "user delete first-user" in west.run("mirror", "promote", "east").stderr
+        west.flotilla("user", "delete", "first-user")
         west.flotilla("mirror", "promote", "east", "--wait", *PATIENCE)
         assert_equal_unless_named(expected, west, report)
 

@@ -349,7 +349,7 @@ def test_what_the_return_does_not_touch_neither_blocks_nor_warns(start_cluster, 
     (tmp_path / "payment.avsc").write_text(record("Payment"))
     register = ("schema", "register", tmp_path / "payment.avsc", "--subject", "com.example.Payment")
     east.flotilla(*register)
-    fail_over(east, west, "--topic", "app-*")
+    fail_over(east, west, "--topic", "app-*", "--exclude-topic", "com.example.Payment")
     west.flotilla(*register)
     east.flotilla("topic", "create", "app-empty-queue", "--config", "flotilla.queue.retention=true", "--wait")
     fill(east, "app-later")

@@ -199,7 +199,7 @@ def test_a_group_that_waits_for_a_long_transaction_gets_a_warning(source: TestCl
     source.flotilla("group", "reset", "slow-readers", "slow", "--to", 9)
     report = verify(target, "slow", "--catch-up", "60s")
     producer.abort_transaction(120)
-    assert report["is_equal"]
+    assert report["is_equal"], report["findings"]
     assert "stays at 2 here until an open transaction" in findings(report, "warning")["groups", "slow-readers"]
 
 
@@ -296,11 +296,13 @@ def test_hidden_topics_and_changed_passwords_are_found(start_cluster, tmp_path):
         assert set(findings(checks, "blocker")) == {("topics", "payroll")}
         assert ("topics", "bonuses") in findings(checks, "warning")
 
-        target.flotilla("mirror", "create", "m", source.bootstrap, *login, "--wait", *PATIENCE)
+        # A standby would fail its verification here, because it only audits the ACLs.
+        done = target.run("migrate", source.bootstrap, "--name", "m", "--no-promote", "--force", *login, *PATIENCE)
+        assert "not compared 1" in done.stderr
         assert set(findings(verify(target, "m", *login), "unchecked")) == {("topics", "payroll")}
         target.flotilla("mirror", "update", "m", "--exclude-topic", "payroll")
         report = verify(target, "m", *login)
-        assert report["is_equal"]
+        assert report["is_equal"], report["findings"]
         assert set(findings(report, "warning")) == {("topics", "bonuses"), ("users", "dismissed")}
         set_password_as_kafka_does(source, "ann", b"the second salt")
         eventually("the password differs",
