@@ -4,15 +4,18 @@ The copy of the job's output falls behind, while the job goes on committing and 
 """
 
 import contextlib
+import shutil
 
 from applications import JavaApplication
 from cluster import eventually
+from loads.streams_job import PARTITIONS, Process, Traffic
 from servers.buckets import BucketCluster, FakeStore, error
-from servers.mirrors import PATIENCE, SMALL
+from servers.mirrors import PATIENCE, SMALL, wait_topic
 
 RECORDS = 40_000
 MIDDLE = "job-middle-repartition"
 TIMEOUT_S = 300
+GAP = 10_000_000
 
 
 @contextlib.contextmanager
@@ -80,6 +83,52 @@ def test_the_job_loses_nothing_across_a_failover(start_cluster, tmp_path):
         source["broker1"].kill()
     standby.flotilla("mirror", "failover", "east", *PATIENCE)
     expect_every_result(tmp_path / "after", standby)
+
+
+@contextlib.contextmanager
+def word_count(directory, cluster):
+    job = Process(directory, cluster.bootstrap, "job",
+                  {"processing.guarantee": "exactly_once_v2", "commit.interval.ms": 300})
+    try:
+        yield job
+        job.stop()  # writes the checkpoints
+    finally:
+        job.kill()
+
+
+def notices_stale_store(stale, directory, cluster):
+    shutil.copytree(stale, directory, ignore=shutil.ignore_patterns("log"))
+    with word_count(directory, cluster) as job:
+        eventually("the job runs", lambda: "REBALANCING to RUNNING" in job.log.read_text(), TIMEOUT_S, pause=1)
+    return "out of range for partition job-counts-changelog" in job.log.read_text()
+
+
+def test_streams_notices_a_store_that_is_newer_than_its_changelog_after_a_failover(start_cluster, tmp_path):
+    """A gap in the changelog would make the store's checkpoint a valid offset."""
+    source, standby = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    for topic in ("in", "labels", "out"):
+        source.flotilla("topic", "create", f"job-{topic}", "--partitions", PARTITIONS, "--wait")
+    standby.flotilla("mirror", "create", "east", source.bootstrap, "--wait", *PATIENCE)
+    with word_count(tmp_path / "stale", source), contextlib.closing(Traffic(source.bootstrap, "job")) as traffic:
+        traffic.await_output()
+        traffic.expect_exact()
+        copied_rounds = traffic.rounds
+        eventually("everything is copied", lambda: standby.flotilla("mirror", "verify", "east"), TIMEOUT_S, pause=1)
+        standby.flotilla("mirror", "pause", "east")
+        wait_topic(standby, "east", "job-counts-changelog", state="paused")
+        traffic.is_writing = True
+        eventually("more input is written", lambda: traffic.rounds >= copied_rounds + 30, TIMEOUT_S)
+        traffic.expect_exact()
+    source["broker1"].kill()
+    standby.flotilla("mirror", "failover", "east", *PATIENCE)
+
+    # Streams 4.4 may end a store's restoration before OFFSET_OUT_OF_RANGE arrives, so the manual says to delete it.
+    assert any(notices_stale_store(tmp_path / "stale", tmp_path / f"attempt{n}", standby) for n in range(5))
+    with word_count(tmp_path / "empty", standby), \
+            contextlib.closing(Traffic(standby.bootstrap, "job", copied_rounds)) as traffic:
+        traffic.await_output()
+        traffic.expect_exact()
+    assert max(map(int, standby.flotilla("consume", "job-in", "--format", r"%o\n").split())) > GAP
 
 
 def test_the_job_loses_nothing_across_a_restore(tmp_path):
