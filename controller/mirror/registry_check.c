@@ -95,6 +95,6 @@ void registry_check_list(const struct mirror_watch *w, struct mirror_inventory *
     else if (c->omission.text[0] != '\0')
         mirror_inventory_not_copied(
             inv, kind, SLICE_NULL, "schemas_not_copied",
-            "the source's registry has %s. Copy its schemas with `flotilla mirror update %s --source-registry URL`, or leave them out with --no-source-registry",
+            "the source's registry has %s. Copy its schemas with `flotilla mirror update %s --source-registry URL`, leave that subject out with --exclude-topic, or all with --no-source-registry",
             c->omission.text, w->name);
 }

@@ -4,8 +4,9 @@ import re
 import shlex
 
 import pytest
-from cluster import ACCEPTS_ACLS, eventually
+from cluster import ACCEPTS_ACLS, TestCluster, eventually
 from confluent_kafka import Producer
+from servers.builtin_registry import record, registry_of, with_registry
 from servers.mirrors import PATIENCE, SMALL, fill, records, start_migration, topic_status, wait_copied, wait_topic
 
 pytestmark = pytest.mark.full
@@ -114,6 +115,24 @@ def test_schemas_that_nobody_has_excluded_fail_the_check_and_stop_a_return(sourc
     register(standby)
     done = standby.run("mirror", "return", "east", "--to", source.controller_addresses, "--dry-run")
     assert done.returncode == 1 and "--source-registry" in done.stdout
+
+
+def test_a_subject_named_after_a_type_comes_along_or_is_excluded_by_name(tmp_path):
+    east, west = (with_registry(TestCluster(tmp_path / name, 1, 1, SMALL)) for name in ("east", "west"))
+    with east, west:
+        fill(east, "orders")
+        registry_of(east).register("shop.Order", record("Order"))
+        registry_of(east).register("logs-value", record("Line"))
+        west.flotilla("mirror", "create", "east", east.bootstrap, "--topic", "orders")
+        eventually("the check names the subject", lambda: "shop.Order" in check(west).stderr, 120)
+        assert "--exclude-topic" in check(west).stderr
+        west.flotilla("mirror", "update", "east", "--exclude-topic", "shop.Order")
+        eventually("the check passes", lambda: check(west).returncode == 0, 120)
+
+        west.flotilla("mirror", "update", "east", "--exclude-topic", "", "--source-registry", registry_of(east).url)
+        path = "/subjects/shop.Order/versions/1"
+        eventually("the schema is copied", lambda: west.run("schema", "show", "shop.Order").returncode == 0, 120)
+        assert registry_of(west).get(path) == registry_of(east).get(path)
 
 
 def test_a_failover_by_name_says_that_the_groups_still_wait_for_the_source(start_cluster, source):

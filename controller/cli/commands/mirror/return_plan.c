@@ -678,7 +678,7 @@ static int plan_creation(struct mirror_return *r, struct remote *standby, struct
              source_registry_is_omitted(standby, q->selection, &subject))
         findings_add(
             &r->plan, FINDING_BLOCKER, "schemas", NULL,
-            "the standby's registry has %s. Give it with --source-registry, or leave the schemas out with flotilla mirror update %s --no-source-registry",
+            "the standby's registry has %s. Give it with --source-registry, or leave it out with flotilla mirror update %s --exclude-topic SUBJECT, or all with --no-source-registry",
             subject.text, r->name);
     if (r->has_reverse_mirror) return CLI_DONE;
     struct alter_mirror_request trial = *q;
