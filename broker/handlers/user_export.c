@@ -46,6 +46,21 @@ precedence_of(const struct stored_mirror *m, struct slice user, struct mirror_us
                : DESCRIBE_USER_SCRAM_CREDENTIALS_PRECEDENCE_RESPONDER;
 }
 
+/* The mirror's own login is needed only at its source, so its deletion here means nothing there. */
+static bool list_deleted_users(const struct stored_mirror *m, const struct access *access,
+                               struct arena *a, struct string_array *out)
+{
+    if (m == NULL || m->phase < MIRROR_PHASE_ENDING) return true;
+    out->at = arena_array(a, m->source_users.n + (size_t)1, sizeof *out->at);
+    for (uint32_t i = 0; out->at != NULL && i < m->source_users.n; i++) {
+        struct slice user = m->source_users.at[i];
+        if (user_stamps_stored(m, user).is_copy && !access_has_user(access, user) &&
+            !slice_equal(user, m->source.user))
+            out->at[out->n++] = user;
+    }
+    return out->at != NULL;
+}
+
 bool user_export_add(struct request *r, const struct access *access,
                      struct describe_user_scram_credentials_response *a)
 {
@@ -77,5 +92,5 @@ bool user_export_add(struct request *r, const struct access *access,
         u->passwords = user_credentials_of(access, u->user);
         u->keys = access_keys_of(access, u->user);
     }
-    return true;
+    return list_deleted_users(mirror, access, &r->arena, &a->deleted_users);
 }

@@ -75,6 +75,13 @@ enum status mirroring_plan_repair(struct mirroring *m, const struct alter_mirror
                                   struct arena *a, struct metadata_command *command,
                                   struct string_array *names, struct err *err);
 
+/* The same for `mirror resume --adopt-user`; see user_plan_adoption. `names` gets the users. */
+enum status mirroring_plan_adoption(struct mirroring *m, const struct alter_mirror_request *q,
+                                    struct arena *a, struct metadata_command *command,
+                                    struct string_array *names, struct err *err);
+/* Compares the mirror's users again without the usual pause. */
+void mirroring_hurry_users(struct mirroring *m, struct slice name);
+
 /* Call it just before a failover is proposed, so that the topics whose deletion is still being
  * confirmed do not become writable. */
 void mirroring_rename_missing(struct mirroring *m, struct slice name);

@@ -16,8 +16,8 @@
 #include "common/base/assert.h"
 #include "common/security/access.h"
 #include "common/security/mirror_access.h"
+#include "controller/mirror/kept_copies.h"
 #include "controller/mirror/source_probe.h"
-#include "controller/mirror/topic_plan.h"
 #include "controller/mirror/user_plan.h"
 #include "controller/state/copied_users.h"
 #include "controller/state/plaintext_peers.h"
@@ -143,17 +143,6 @@ static void commit_next(struct user_check *c)
     }
 }
 
-static bool has_lost_all_topics(const struct mirror_watch *w)
-{
-    const struct kafka_metadata *metadata = kafka_client_metadata(w->client);
-    for (const struct mirror_topic_row *t = w->topics.at; t < w->topics.at + w->topics.n; t++) {
-        enum source_presence presence =
-            topic_plan_presence(t, kafka_metadata_topic(metadata, slice_of_text(t->name)));
-        if (presence == SOURCE_HAS_TOPIC || presence == SOURCE_DENIES_TOPIC) return false;
-    }
-    return w->topics.n > 1;
-}
-
 static void begin_commits(struct user_check *c)
 {
     struct mirror_watch *w = c->watch;
@@ -168,7 +157,7 @@ static void begin_commits(struct user_check *c)
         topic_sync_hurry(w->topic_sync);
         return;
     }
-    if (c->commands.n > 0 && has_lost_all_topics(w)) c->commands.n = 0;
+    if (c->commands.n > 0 && kept_copies_source_is_emptied(w)) c->commands.n = 0;
     user_plan_copies(&plan, &c->commands_arena, &c->commands);
     commit_next(c);
 }
@@ -281,6 +270,34 @@ void user_check_step(struct user_check *c)
         list_users(c);
     else if (c->state == USERS_AWAITING_TOPICS && w->topics_listed_ms > c->answered_ms)
         begin_commits(c);
+}
+
+/* ---- mirror resume --adopt-user ---- */
+
+enum status mirroring_plan_adoption(struct mirroring *m, const struct alter_mirror_request *q,
+                                    struct arena *a, struct metadata_command *command,
+                                    struct string_array *names, struct err *err)
+{
+    mirroring_load(m);
+    const struct mirror_watch *w = mirroring_find(m, q->name);
+    if (w == NULL || !should_copy(w) || w->reason != MIRROR_REASON_NONE ||
+        w->user_check->listed_ms == 0) {
+        err_set(err, "The mirror is not reading its source's users. See its status.");
+        return STATUS_CONFLICT;
+    }
+    const struct user_plan plan = plan_of(w->user_check);
+    err_set(err, "The source has too many users for one request.");
+    if (!user_plan_adoption(&plan, &q->users, a, command, names)) return STATUS_NO_MEMORY;
+    err_set(err, "No matching user is this cluster's own and can be copied from the source. An "
+                 "administrator matches only its exact name. A standby copies users over TLS, with "
+                 "the permission ClusterAction at the source.");
+    return names->n > 0 ? STATUS_OK : STATUS_NOT_FOUND;
+}
+
+void mirroring_hurry_users(struct mirroring *m, struct slice name)
+{
+    struct mirror_watch *w = mirroring_find(m, name);
+    if (w != NULL) w->user_check->due_ms = 0;
 }
 
 /* ---- the inventory ---- */

@@ -42,6 +42,7 @@ struct source_users source_users_of(struct describe_user_scram_credentials_respo
     s.is_listed = true;
     s.lists_access_keys = a->lists_access_keys;
     s.users = a->results;
+    s.deleted_users = a->deleted_users;
     if (s.users.n > 0) qsort(s.users.at, s.users.n, sizeof *s.users.at, compare_names);
     for (struct describe_user_scram_credentials_result *u = s.users.at; u < s.users.at + s.users.n;
          u++)
@@ -72,6 +73,15 @@ static bool is_excluded(const struct user_plan *p, struct slice name)
 static bool is_copy(const struct user_plan *p, struct slice name)
 {
     return p->mirror->is_standby && copied_users_has(p->store, p->mirror->source_cluster_id, name);
+}
+
+/* For a user that the source does not list. */
+static bool follows_deletion(const struct user_plan *p, struct slice name)
+{
+    const struct string_array *deleted = &p->source->deleted_users;
+    return is_copy(p, name) ||
+           (p->mirror->is_standby && p->mirror->is_reverse && deleted->n > 0 &&
+            bsearch(&name, deleted->at, deleted->n, sizeof name, compare_names) != NULL);
 }
 
 /* Equal ids imply equal secrets. */
@@ -204,7 +214,7 @@ void user_plan_deletions(const struct user_plan *p, struct arena *a, struct user
 {
     const struct string_array names = local_names(p, a);
     for (uint32_t i = 0; i < names.n; i++)
-        if (!is_excluded(p, names.at[i]) && is_copy(p, names.at[i]))
+        if (!is_excluded(p, names.at[i]) && follows_deletion(p, names.at[i]))
             add_user(p, names.at[i], NULL, a, out);
     char text[COPIED_USERS_MARK_SIZE];
     struct slice mark = copied_users_mark(p->mirror->source_cluster_id, text);
@@ -228,6 +238,52 @@ void user_plan_copies(const struct user_plan *p, struct arena *a, struct user_co
         const struct describe_user_scram_credentials_result *u = &p->source->users.at[i];
         if (fate_of(p, u) == USER_NEEDS_COPY) add_user(p, u->user, u, a, out);
     }
+}
+
+static bool is_administrator(const struct user_plan *p, struct slice name)
+{
+    const struct stored_acl_array *acls = &access_rows(store_access(p->store))->acls;
+    for (uint32_t i = 0; i < acls->n; i++) {
+        const struct stored_acl *acl = &acls->at[i];
+        struct slice user = acl->principal;
+        if (acl->resource_type == ACL_RESOURCE_CLUSTER && acl->permission == ACL_PERMISSION_ALLOW &&
+            (acl->operation == ACL_OP_ALTER || acl->operation == ACL_OP_ALL) &&
+            principal_take_prefix(&user, "User:") && slice_equal(user, name))
+            return true;
+    }
+    return copy_guard_is_super_user(p->node, name);
+}
+
+static bool is_adoptable(const struct user_plan *p,
+                         const struct describe_user_scram_credentials_result *u)
+{
+    return u->passwords.n > 0 && !would_gain_rights(p, u) && fate_of(p, u) == USER_IS_COMPARED;
+}
+
+/* The rows stay as they are, and only get the mark. The next round copies the source's. */
+bool user_plan_adoption(const struct user_plan *p, const struct string_array *patterns,
+                        struct arena *a, struct metadata_command *out, struct string_array *names)
+{
+    const struct describe_user_scram_credentials_result_array *all = &p->source->users;
+    struct stored_credential_array *rows = &out->alter_credentials.upsertions;
+    out->kind = METADATA_COMMAND_ALTER_CREDENTIALS;
+    metadata_command_alter_credentials_init(&out->alter_credentials);
+    rows->at = arena_array(a, 2 * (size_t)all->n + 1, sizeof *rows->at);
+    *names = (struct string_array){ .at = arena_array(a, all->n + (size_t)1, sizeof *names->at) };
+    if (rows->at == NULL || names->at == NULL) return false;
+    for (uint32_t i = 0; i < all->n; i++) {
+        struct slice name = all->at[i].user;
+        bool is_named = false;
+        for (uint32_t k = 0; k < patterns->n; k++) is_named |= slice_equal(patterns->at[k], name);
+        if (!mirror_patterns_match(patterns, name) || !is_adoptable(p, &all->at[i]) ||
+            (!is_named && is_administrator(p, name)))
+            continue;
+        struct stored_credential_array own = user_credentials_of(store_access(p->store), name);
+        for (uint32_t k = 0; k < own.n; k++) rows->at[rows->n++] = own.at[k];
+        names->at[names->n] = arena_slice(a, name);
+        if (slice_is_null(names->at[names->n++])) return false;
+    }
+    return true;
 }
 
 static struct buf *encode(const struct metadata_command_update_mirror *x)
@@ -332,8 +388,7 @@ static const char *why_not_copied(const struct user_plan *p, const struct user_l
         return arena_printf(a, "passwords are %s", l->why_secrets_stay);
     if (u->password_stamp == USER_STAMP_ABSENT) return "passwords are not copied";
     if (would_gain_rights(p, u)) return "it is a super user only here";
-    if (u->passwords.n > 0)
-        return "this cluster has its own user of that name, which you can delete to get the source's";
+    if (u->passwords.n > 0) return "this cluster has its own user of that name";
     return u->is_super_user
                ? "it is a super user at the source, and the mirror's login is none"
                : "the mirror's login lacks the permission ClusterAction on the source's cluster";
@@ -345,6 +400,18 @@ static bool has_outdated_password(const struct user_plan *p,
     if (!p->mirror->is_standby || u->password_stamp == USER_STAMP_ABSENT) return false;
     const struct mirror_user_stamps next = next_stamps(p, u->user, u);
     return next.source != u->password_stamp;
+}
+
+/* False if the source's secrets cannot replace those of the user here. */
+static bool advise_adoption(const struct user_plan *p,
+                            const struct describe_user_scram_credentials_result *u,
+                            struct mirror_inventory *inv)
+{
+    if (!is_adoptable(p, u)) return false;
+    mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "mirror", "resume",
+                            mirror_inventory_text(inv, p->mirror->name), "--adopt-user",
+                            mirror_inventory_text(inv, u->user), NULL);
+    return true;
 }
 
 static void list_compared(const struct user_plan *p, const struct user_listing *l,
@@ -366,27 +433,29 @@ static void list_compared(const struct user_plan *p, const struct user_listing *
         mirror_inventory_not_copied(
             inv, kind, u->user, "laxer_than_source",
             "the source has changed its password, but the old one works here, because %s", why);
-        mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "user",
-                                u->passwords.n > 0 && !would_gain_rights(p, u) ? "delete"
-                                                                               : "password",
-                                name, NULL);
+        if (!advise_adoption(p, u, inv))
+            mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "user", "password", name, NULL);
     } else if (extra[0] != '\0') {
         mirror_inventory_not_copied(
             inv, kind, u->user, "laxer_than_source",
             "its access key %s works only here, so the source may have revoked it", extra);
-        mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "user", "key", "delete", extra, NULL);
+        if (!advise_adoption(p, u, inv))
+            mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "user", "key", "delete", extra,
+                                    NULL);
     } else if (!can_log_in_here(access, u) && slice_equal(u->user, own_login)) {
         mirror_inventory_add(inv, kind, u->user, MIRROR_ITEM_STATE_LEFT_OUT);
     } else if (!can_log_in_here(access, u)) {
         mirror_inventory_not_copied(inv, kind, u->user, "users_not_copied",
                                     "it cannot log in here, because %s", why);
-        mirror_inventory_advise(inv, REMEDY_KEEPS_DATA, "user", "create", name, NULL);
+        if (!advise_adoption(p, u, inv))
+            mirror_inventory_advise(inv, REMEDY_KEEPS_DATA, "user", "create", name, NULL);
     } else if (missing[0] != '\0') {
         mirror_inventory_not_copied(inv, kind, u->user, "users_not_copied",
                                     "its access key %s does not work here, because %s", missing,
                                     why);
-        mirror_inventory_advise(inv, REMEDY_KEEPS_DATA, "user", "key", "create", name, "--id",
-                                missing, NULL);
+        if (!advise_adoption(p, u, inv))
+            mirror_inventory_advise(inv, REMEDY_KEEPS_DATA, "user", "key", "create", name, "--id",
+                                    missing, NULL);
     } else {
         mirror_inventory_copied(inv, kind, u->user, l->age_ms);
     }
@@ -399,8 +468,9 @@ static void list_left_over(const struct user_plan *p, const struct user_listing 
     const struct string_array names = local_names(p, &inv->arena);
     for (const struct slice *name = names.at; name < names.at + names.n; name++) {
         if (is_excluded(p, *name) ||
-            (is_copy(p, *name) ? l->is_changing
-                               : user_stamps_stored(p->mirror, *name).source == USER_STAMP_ABSENT))
+            (follows_deletion(p, *name)
+                 ? l->is_changing
+                 : user_stamps_stored(p->mirror, *name).source == USER_STAMP_ABSENT))
             continue;
         mirror_inventory_not_copied(inv, MIRROR_ITEM_KIND_USER, *name, "laxer_than_source",
                                     "the source has deleted it, but it can still log in here");

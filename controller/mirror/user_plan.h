@@ -2,7 +2,7 @@
  *
  * Every mirror copies revocations. A standby also copies a user that it lacks, and follows its changes
  * and its deletion (controller/state/copied_users.h). It changes no user of its own, unless the source
- * has changed that user after a switch from this cluster, which is the way back.
+ * has changed or deleted that user after a switch from this cluster, which is the way back.
  *
  * Any other user is compared. A password cannot be compared with one that has another salt, so the check
  * fails once the source's has changed and the one here has not (common/security/user_stamp.h). */
@@ -19,8 +19,9 @@ struct source_users {
     enum source_kind kind;
     bool is_listed, lists_access_keys;
     struct describe_user_scram_credentials_result_array users; /* ordered by name */
-    struct slice revocations;                                  /* null if the source tells none */
-    struct mirror_access_options *options;                     /* likewise NULL */
+    struct string_array deleted_users;     /* since a switch from this cluster; ordered */
+    struct slice revocations;              /* null if the source tells none */
+    struct mirror_access_options *options; /* likewise NULL */
 };
 
 /* Borrows the response, which may be NULL. It drops secrets that are invalid or were not asked for. */
@@ -53,6 +54,12 @@ void user_plan_deletions(const struct user_plan *p, struct arena *a, struct user
 void user_plan_copies(const struct user_plan *p, struct arena *a, struct user_commands *out);
 /* The command that stores the names, stamps and options. False if the mirror has them already. */
 bool user_plan_record(const struct user_plan *p, struct arena *a, struct metadata_command *out);
+
+/* The command that turns this cluster's own users into copies, if it is committed with the mark of
+ * copied_users.h. It takes the matching users whose secrets the source sends, and an administrator only
+ * by its exact name. `out` borrows from the store. False if the arena is full. */
+bool user_plan_adoption(const struct user_plan *p, const struct string_array *patterns,
+                        struct arena *a, struct metadata_command *out, struct string_array *names);
 
 struct user_listing {
     int64_t age_ms;

@@ -8,10 +8,15 @@
 
 #include "controller/state/store.h"
 
+struct applying;
+
 enum { COPIED_USERS_MARK_SIZE = 128 };
 
 /* The principal, in `out`. */
 struct slice copied_users_mark(struct slice cluster_id, char out[COPIED_USERS_MARK_SIZE]);
 bool copied_users_has(struct store *s, struct slice cluster_id, struct slice user);
+/* Deletes the copies of an abandoned standby, because nothing would end them when the source does. The
+ * user who requests that stays, so that the command locks no operator out. */
+void copied_users_delete(struct applying *a, struct slice cluster_id);
 
 #endif

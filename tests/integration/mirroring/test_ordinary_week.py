@@ -3,6 +3,7 @@
 No command is refused, and every day ends without a warning about the mirror or the bucket. A new guard must pass this.
 """
 
+import re
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -129,7 +130,10 @@ def change_things(week: Week) -> None:
     send_job(east, "ci", "build")
     registry_of(east).register("orders-value", record("Order", "note"))
     east.flotilla("produce", "prices", "--key", "=", stdin="k1=cheaper\n")
-    wait_copied(east, week.west, "staging-test")
+    fill(east, "clicks")
+    for topic in ("staging-test", "clicks"):
+        wait_copied(east, week.west, topic)
+    assert re.search(r"remote.storage.enable +true", east.flotilla("topic", "config", "clicks"))
 
 
 def write_slowly(week: Week) -> None:
@@ -239,15 +243,19 @@ def test_a_secure_week_with_rotated_passwords_needs_no_second_list_of_users(tmp_
 
         east.flotilla("user", "password", "billing", stdin="tuesday's password\n")
         east.flotilla("user", "key", "create", "billing")
+        east.flotilla("user", "create", "intern", stdin="a summer's password\n")
+        east.flotilla("user", "key", "create", "intern")
         assert west.ask("mirror", "verify", "east", *source, *PATIENCE)["findings"] == []
         eventually("the check passes", lambda: west.flotilla("mirror", "status", "east", "--check"), 120, pause=1)
         west.flotilla("mirror", "failover", "east")
         assert (reads(west, "monday's password"), reads(west, "tuesday's password")) == (False, True)
 
         west.flotilla("user", "password", "billing", stdin="friday's password\n")
+        west.flotilla("user", "delete", "intern")
         east.flotilla("profile", "create", "home", "--controllers", east.controller_addresses, "--certs", east.admin)
         returned = west.ask("mirror", "return", "east", "--to", "home", "--tails", tmp_path / "tails", "--yes",
                             "--source-config", login(west, "mirror", "monday's password"), *PATIENCE, seconds=400)
         assert [row for row in returned["findings"] if row["kind"] != "note"] == []
         assert (reads(east, "tuesday's password"), reads(east, "friday's password")) == (False, True)
+        assert "intern" not in east.flotilla("user", "list")
         eventually("the check passes", lambda: west.flotilla("mirror", "status", "east", "--check"), 120, pause=1)

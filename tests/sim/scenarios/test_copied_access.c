@@ -336,6 +336,8 @@ static void fail_over_and_return(void *arg, uint64_t seed)
     grant_everything(SOURCE);
     set_password(SOURCE, "operator", "east");
     set_password(TARGET, "operator", "west");
+    set_password(SOURCE, "keeper", "east");
+    set_password(TARGET, "keeper", "west");
     set_password(TARGET, "local", "west");
     follow();
     for (int round = 0; round < 2; round++) {
@@ -351,6 +353,8 @@ static void fail_over_and_return(void *arg, uint64_t seed)
 
     change(TARGET, 0, NEW_PASSWORD);
     change(TARGET, 1, TOGGLE_KEY);
+    change(TARGET, 2, model[2].password != 0 ? DELETE_USER : NEW_PASSWORD);
+    must(TARGET, "user delete operator --yes"); /* the primary's namesake is another user */
     set_revoked(TARGET, USERS, true); /* outside the model, because no source can take it back */
     change(SOURCE, 3, model[3].password != 0 ? DELETE_USER : NEW_PASSWORD); /* it was not copied */
     struct alter_mirror_request back = standby_of(TARGET);
@@ -359,7 +363,7 @@ static void fail_over_and_return(void *arg, uint64_t seed)
     await_check(SOURCE);
     expect_model(SOURCE);
     assert_false(accepts_certificate(SOURCE, USERS));
-    must(SOURCE, "mirror promote m --wait --timeout 60s");
+    must(SOURCE, "mirror promote m --wait --timeout 60s --leave-source-writable");
     change(SOURCE, 0, NEW_PASSWORD);
     steer(ALTER_MIRROR_ACTION_RESTART, "");
     EVENTUALLY(run(TARGET, "mirror status m --check") == 0);
@@ -367,7 +371,8 @@ static void fail_over_and_return(void *arg, uint64_t seed)
     change_some(SOURCE);
     await_check(TARGET);
     expect_model(TARGET);
-    assert_true(logs_in(SOURCE, "operator", "east") && logs_in(TARGET, "operator", "west"));
+    assert_true(logs_in(SOURCE, "operator", "east") && !logs_in(SOURCE, "operator", "west"));
+    assert_true(logs_in(SOURCE, "keeper", "east") && logs_in(TARGET, "keeper", "west"));
     assert_true(logs_in(TARGET, "local", "west") && !logs_in(SOURCE, "local", "west"));
     mirror_story_end(NULL);
 }
@@ -393,10 +398,64 @@ TEST(new_mirror_of_the_same_source_goes_on_following_the_copied_users)
     begin_with_primary(2);
     grant_everything(SOURCE);
     follow();
-    must(TARGET, "mirror delete m --delete-topics --yes");
-    change_some(SOURCE);
+    must(TARGET, "mirror delete m --keep-topics --yes");
+    expect_model(TARGET);
+    must(TARGET, "topic delete t --yes --wait");
+    change(SOURCE, 0, NEW_PASSWORD);
+    change(SOURCE, 1, TOGGLE_KEY);
+    change(SOURCE, 2, DELETE_USER);
     follow();
     expect_model(TARGET);
+}
+
+TEST(abandoned_standby_loses_the_copied_users_and_keeps_its_own)
+{
+    struct access_key key = key_numbered(0, 0);
+    begin_with_primary(2);
+    set_password(SOURCE, "ann", "secret");
+    set_key(SOURCE, "ann", key, true);
+    set_password(TARGET, "local", "west");
+    follow();
+    assert_true(logs_in(TARGET, "ann", "secret"));
+    must(TARGET, "mirror delete m --delete-topics --yes");
+    EVENTUALLY(!logs_in(TARGET, "ann", "secret"));
+    assert_null(authenticator_access_key(authenticator_of(TARGET), slice_of_text(key.id)));
+    assert_true(logs_in(TARGET, "local", "west"));
+}
+
+TEST(second_list_of_users_is_adopted_and_administrators_only_by_name)
+{
+    static const char *const namesakes[] = { "admin", "excluded" };
+    begin_with_primary(3);
+    grant_everything(TARGET);
+    memset(model, 0, sizeof model);
+    for (int user = 0; user < USERS; user++) change(SOURCE, user, NEW_PASSWORD);
+    for (int user = 0; user < USERS; user++) change(SOURCE, user, TOGGLE_ACL);
+    for (size_t i = 0; i < sizeof namesakes / sizeof *namesakes; i++) {
+        set_password(SOURCE, namesakes[i], "east");
+        set_password(TARGET, namesakes[i], "west");
+    }
+    set_password(TARGET, "local", "west");
+    must(TARGET, "acl add admin --operation alter --cluster");
+    struct alter_mirror_request q = standby_of(SOURCE);
+    mirror_admin_require(TARGET, &q);
+    must(TARGET, "mirror update m --exclude-user excluded");
+    expect_failing_check("user u0: its access key");
+    expect_words(slice_of_text(last.error), "mirror resume m --adopt-user u0");
+    must(TARGET, "mirror resume m --adopt-user * --dry-run");
+    expect_failing_check("user u0: its access key");
+
+    must(TARGET, "mirror resume m --adopt-user * --yes");
+    flotilla_run(t.target.f, 3000);
+    expect_model(TARGET);
+    change_some(SOURCE);
+    await_check(TARGET);
+    expect_model(TARGET);
+    assert_int_not_equal(run(TARGET, "mirror resume m --adopt-user a*,local,excluded --yes"), 0);
+    assert_true(logs_in(TARGET, "admin", "west"));
+    must(TARGET, "mirror resume m --adopt-user admin --yes");
+    EVENTUALLY(logs_in(TARGET, "admin", "east"));
+    assert_true(logs_in(TARGET, "local", "west") && logs_in(TARGET, "excluded", "west"));
 }
 
 TEST(own_user_is_never_changed_and_fails_the_check_once_its_namesake_changes)

@@ -24,7 +24,11 @@ static void report(const struct access_keys_comparison *c, json_t *from, json_t 
     }
     json_object_foreach(to, id, user)
     {
-        if (lacks(c, from, id, user))
+        if (!lacks(c, from, id, user)) continue;
+        if (json_object_get(c->replaced_users, json_string_value(user)) != NULL)
+            findings_add(out, FINDING_NOTE, "users", json_string_value(user),
+                         "%s loses its access key %s", c->to->name, id);
+        else
             findings_add(
                 out, c->extra_kind, "users", json_string_value(user),
                 "only %s has its access key %s; if that was revoked, run flotilla user key delete",

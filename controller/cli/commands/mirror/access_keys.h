@@ -8,6 +8,8 @@
 struct access_keys_comparison {
     struct remote *from, *to; /* where the clients are, and where they will go */
     const struct string_array *user_excludes;
+    const json_t
+        *replaced_users; /* by name; a return gives `to` their keys of `from`. May be NULL. */
     enum finding_kind missing_kind, extra_kind; /* for a key that only `from`, or only `to`, has */
 };
 

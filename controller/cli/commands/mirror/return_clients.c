@@ -7,6 +7,8 @@
 #include "controller/cli/commands/mirror/group_offsets.h"
 #include "controller/cli/commands/mirror/return_impl.h"
 #include "controller/cli/commands/mirror/verify.h"
+#include "proto/gen/api.h"
+#include "proto/gen/describe_user_scram_credentials.h"
 #include "proto/mirror_selection.h"
 
 enum finding_kind return_blocker_unless_forced(const struct mirror_return *r)
@@ -197,21 +199,61 @@ static void report_missing_users(struct mirror_return *r, json_t *users, const j
     }
 }
 
+/* An object with the users whose state on the standby replaces the primary's, as the reverse mirror will
+ * learn it (broker/handlers/user_export.h). The value is false for a deleted user. */
+static json_t *read_replaced_users(struct mirror_return *r, struct remote *standby)
+{
+    struct describe_user_scram_credentials_request request = {
+        .users.is_null = true,
+        .wants_export = true,
+        .mirror_cluster_id = r->forward.source_cluster_id,
+    };
+    struct broker_request q = { API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, BROKERS_ANY,
+                                .request = &request };
+    json_t *users = json_object();
+    if (remote_ask(standby, &q, &r->arena) != STATUS_OK) return users;
+    const struct describe_user_scram_credentials_response *a = q.response;
+    for (uint32_t i = 0; i < a->deleted_users.n; i++)
+        json_object_set_new_nocheck(users, arena_text(&r->arena, a->deleted_users.at[i]),
+                                    json_false());
+    for (uint32_t i = 0; r->source->uses_tls && i < a->results.n; i++)
+        if (a->results.at[i].precedence == DESCRIBE_USER_SCRAM_CREDENTIALS_PRECEDENCE_RESPONDER)
+            json_object_set_new_nocheck(users, arena_text(&r->arena, a->results.at[i].user),
+                                        json_true());
+    return users;
+}
+
+/* Takes them out of the primary's users. */
+static void report_deleted_users(struct mirror_return *r, json_t *replaced, json_t *ours)
+{
+    for (void *i = json_object_iter(replaced); i != NULL; i = json_object_iter_next(replaced, i)) {
+        const char *user = json_object_iter_key(i);
+        if (json_is_false(json_object_iter_value(i)) &&
+            !mirror_patterns_match(&r->forward.selection.user_excludes, slice_of_text(user)) &&
+            json_object_del(ours, user) == 0)
+            findings_add(&r->plan, FINDING_NOTE, "users", user,
+                         "it was deleted on the standby, and will be deleted on the primary");
+    }
+}
+
 static void plan_users(struct mirror_return *r, struct remote *primary, struct remote *standby)
 {
     struct err err;
     json_t *ours = inventory_users(primary, &err);
     json_t *theirs = ours != NULL ? inventory_users(standby, &err) : NULL;
+    json_t *replaced = read_replaced_users(r, standby);
     const struct access_keys_comparison keys = {
         .from = standby,
         .to = primary,
         .user_excludes = &r->forward.selection.user_excludes,
+        .replaced_users = replaced,
         .missing_kind = r->source->uses_tls ? FINDING_NOTE : FINDING_WARNING,
         .extra_kind = return_blocker_unless_forced(r)
     };
     if (theirs == NULL || !access_keys_compare(&keys, &r->plan, &err)) {
         findings_add(&r->plan, return_blocker_unless_forced(r), "users", NULL, "%s", err.text);
     } else {
+        report_deleted_users(r, replaced, ours);
         report_missing_users(
             r, ours, theirs, return_blocker_unless_forced(r),
             "only the primary has it. If it was revoked, delete it there with flotilla user delete; otherwise create it on the standby, or use --force");
@@ -220,6 +262,7 @@ static void plan_users(struct mirror_return *r, struct remote *primary, struct r
                                  "it cannot log in to the primary, because users are copied only "
                                  "over TLS; create it there with flotilla user create");
     }
+    json_decref(replaced);
     json_decref(ours);
     json_decref(theirs);
 }
