@@ -4,6 +4,7 @@
 #include "broker/mirror/mirror_partition.h"
 #include "broker/partition/partition_extension.h"
 #include "proto/gen/mirror_report.h"
+#include "proto/mirror_fence.h"
 
 static const struct cluster_topic *topic_of(const struct mirror_service *m,
                                             const struct partition *p)
@@ -166,10 +167,11 @@ const char *mirror_refusal_text(const struct cluster_topic *topic, struct arena 
 {
     const char *text = NULL;
     if (fenced_by(topic) != NULL) {
+        struct slice owner = mirror_fence_owner(slice_of_text(fenced_by(topic)));
         text = arena_printf(a,
-                            "The topic is read-only, because it was switched to the cluster %s. "
+                            "The topic is read-only, because it was switched to the cluster %.*s. "
                             "Write to that, or run `flotilla mirror unfence`.",
-                            fenced_by(topic));
+                            (int)owner.n, (const char *)owner.at);
     } else if (topic != NULL && topic->mirror != NULL) {
         struct slice name = topic->mirror->mirror;
         text = arena_printf(a,

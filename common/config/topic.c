@@ -161,7 +161,7 @@ static const struct row rows[] = {
     { .option = { "file.delete.delay.ms", TOPIC_OPTION_LONG, "60000", "log.segment.delete.delay.ms", TOPIC_OPTION_NO_EFFECT,
         "An expired segment is deleted as soon as no read uses it.", 0, INT64_MAX } },
     { .option = { TOPIC_FENCED_BY, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
-        .help = "The id of the cluster that has taken the topic over in a planned switch. The topic is "
+        .help = "The id of the cluster that has taken the topic over in a planned switch, and the patterns of topics that may not be created. The topic is "
                 "read-only until `flotilla mirror unfence` or a return removes it." } },
     { { TOPIC_KEY_VALIDATION, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
         .help = "Whether each non-null key must name a schema of the subject TOPIC-key in "
@@ -608,8 +608,8 @@ static bool parse_text(const struct topic_option *o, struct topic_value *v, stru
         if (is_named(o, SQS_SETTING_REDRIVE_ARN)) return parse_arn_prefix(v, expected);
         if (is_named(o, SQS_SETTING_TAGS))
             return queue_tags_check(slice_of_text(v->text), expected);
-        if (topic_option_is_staging(o) || is_named(o, TOPIC_FENCED_BY))
-            return parse_topic_name(v, expected);
+        if (is_named(o, TOPIC_FENCED_BY)) return true;
+        if (topic_option_is_staging(o)) return parse_topic_name(v, expected);
         if (row_of(o)->choices == strategies && strategy_index(v->text) >= 0) return true;
         return parse_choice(row_of(o)->choices, v, expected);
     case TOPIC_OPTION_SHORT:

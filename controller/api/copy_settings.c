@@ -8,6 +8,7 @@
 #include "common/security/copy_path.h"
 #include "controller/state/group_configs.h"
 #include "controller/state/query.h"
+#include "proto/mirror_fence.h"
 
 struct review {
     struct admin_call *call;
@@ -240,6 +241,19 @@ static struct admin_outcome review_queue_group(const struct review *x)
                       (int)group.n, (const char *)group.at);
 }
 
+/* The owner of one topic must not be able to forbid the topics of others. */
+static struct admin_outcome review_fence(const struct review *x)
+{
+    struct slice value = value_of(&x->changes, TOPIC_FENCED_BY);
+    if (mirror_fence_owner(value).n == value.n ||
+        slice_equal(value, value_of(&x->stored, TOPIC_FENCED_BY)) ||
+        request_may_cluster(x->call->request, ACL_OP_ALTER_CONFIGS))
+        return admin_fine();
+    return admin_fail(
+        x->call, KAFKA_CLUSTER_AUTHORIZATION_FAILED,
+        "A fence that forbids new topics needs the AlterConfigs permission on the cluster.");
+}
+
 struct admin_outcome copy_settings_authorize(struct admin_call *c, const struct copy_settings *of,
                                              struct config_entry_array *changes)
 {
@@ -258,6 +272,7 @@ struct admin_outcome copy_settings_authorize(struct admin_call *c, const struct 
     }
     *changes = x.changes;
     struct admin_outcome o = review_new_queue(&x);
+    if (o.code == 0) o = review_fence(&x);
     return o.code != 0 ? o : review_queue_group(&x);
 }
 

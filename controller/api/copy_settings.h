@@ -1,5 +1,5 @@
 /* Authorizes changes of the settings that make a broker copy records, and records their owner
- * (common/security/copy_path.h). It also authorizes the choice of a queue's group. */
+ * (common/security/copy_path.h). It also authorizes the choice of a queue's group, and a fence. */
 #ifndef FLOTILLA_CONTROLLER_API_COPY_SETTINGS_H
 #define FLOTILLA_CONTROLLER_API_COPY_SETTINGS_H
 

@@ -4,11 +4,13 @@
 #include "common/security/access.h"
 #include "common/security/authorizer.h"
 #include "common/security/scram.h"
+#include "proto/config_resource.h"
 #include "proto/gen/alter_client_quotas.h"
 #include "proto/gen/alter_user_scram_credentials.h"
 #include "proto/gen/backup.h"
 #include "proto/gen/create_acls.h"
 #include "proto/gen/delete_acls.h"
+#include "proto/gen/incremental_alter_configs.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_story.h"
 #include "tests/sim/cluster/sim_operator.h"
@@ -441,6 +443,32 @@ TEST(changes_need_alter_and_the_status_needs_describe)
     add_acl(TARGET, allow(ANONYMOUS, ACL_OP_ALTER, NULL));
     set_controller_mode(AUTHORIZER_ENFORCE);
     steer(ALTER_MIRROR_ACTION_DELETE, "");
+}
+
+static int16_t set_fence(const char *value)
+{
+    struct incremental_alter_configs_config config = { .name = slice_of_text(TOPIC_FENCED_BY),
+                                                       .value = slice_of_text(value) };
+    struct incremental_alter_configs_resource topic = { CONFIG_RESOURCE_TOPIC,
+                                                        slice_of_text("t"),
+                                                        { .at = &config, .n = 1 } };
+    struct incremental_alter_configs_request q = { .resources = { .at = &topic, .n = 1 } };
+    struct incremental_alter_configs_response a;
+    CALL(SOURCE, 1, API_INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs, 1, &q, &a);
+    return a.responses.at->error_code;
+}
+
+TEST(fence_that_forbids_new_topics_needs_a_permission_on_the_cluster)
+{
+    begin_with_enforcing_source(8);
+    fill(SOURCE, "t", 1);
+    struct create_acls_creation denial = allow(ANONYMOUS, ACL_OP_ALTER_CONFIGS, NULL);
+    denial.permission = ACL_PERMISSION_DENY;
+    add_acl(SOURCE, denial);
+    assert_int_equal(set_fence("west"), 0);
+    assert_int_equal(set_fence("west *"), KAFKA_CLUSTER_AUTHORIZATION_FAILED);
+    assert_int_equal(delete_acls(SOURCE, ANONYMOUS, ACL_OP_ALTER_CONFIGS), 0);
+    assert_int_equal(set_fence("west *"), 0);
 }
 
 TEST(operators_and_the_mirrors_own_changes_are_audited)

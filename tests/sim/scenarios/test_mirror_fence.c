@@ -17,11 +17,16 @@ static void begin_with_topics(void)
     require(STANDBY, "mirror create m " SOURCE_PREFIX "broker1:9092 --wait --timeout 90s");
 }
 
-static void expect_failure(const char *command, const char *words)
+static void expect_failure_on(struct served_cluster *c, const char *command, const char *words)
 {
-    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
+    struct sim_operator op = { c->f, .admin = c->admin };
     assert_int_not_equal(operator_runs(&op, "%s", command), 0);
     expect_words(slice_of_text(op.error), words);
+}
+
+static void expect_failure(const char *command, const char *words)
+{
+    expect_failure_on(STANDBY, command, words);
 }
 
 static void expect_writable_only(struct served_cluster *c, const char *topic)
@@ -69,8 +74,47 @@ TEST(switch_by_name_fences_only_its_topics_until_they_are_unfenced)
     require(STANDBY, "mirror promote m --cancel");
     expect_writable_only(STANDBY, "t");
     expect_writable_only(PRIMARY, "other");
+    require(PRIMARY, "topic create new");
     require(PRIMARY, "mirror unfence --yes");
     EVENTUALLY(produce_one(PRIMARY, "t") == 0);
+}
+
+TEST(only_the_cluster_in_use_creates_selected_topics)
+{
+    begin_with_topics();
+    require(STANDBY, "mirror update m --exclude-topic local-*");
+    require(STANDBY, PROMOTE);
+    expect_failure_on(PRIMARY, "topic create new", "were switched to the cluster");
+    require(PRIMARY, "topic delete other --yes --wait");
+    expect_failure_on(PRIMARY, "topic create other", "were switched to the cluster");
+    fill(PRIMARY, "local-logs", 1);
+    fill(STANDBY, "new", 1);
+    require(STANDBY, RETURN);
+    expect_writable_only(PRIMARY, "new");
+    fill(PRIMARY, "after-return", 1);
+    require(STANDBY, "mirror failover m --yes");
+    fill(STANDBY, "after-failover", 1);
+}
+
+TEST(fenced_topic_that_stays_behind_forbids_no_new_topic_after_the_return)
+{
+    begin_with_topics();
+    require(STANDBY, PROMOTE);
+    require(STANDBY, "mirror update m --exclude-topic other");
+    require(STANDBY, RETURN);
+    assert_int_equal(produce_one(PRIMARY, "other"), KAFKA_POLICY_VIOLATION);
+    fill(PRIMARY, "new", 1);
+}
+
+TEST(topic_that_the_standby_has_not_seen_yet_is_fenced_too)
+{
+    begin_with_topics();
+    require(PRIMARY, "topic create new --wait");
+    assert_null(local_topic("new"));
+    require(STANDBY, PROMOTE);
+    expect_writable_only(STANDBY, "new");
+    require(PRIMARY, "mirror unfence --yes");
+    require(PRIMARY, "topic create newer");
 }
 
 TEST(drill_and_dry_run_leave_the_primary_writable)
@@ -105,6 +149,7 @@ TEST(failed_promotion_lifts_the_fence)
     begin_with_topics();
     expect_failure("mirror promote m --yes --timeout 5s", "was cancelled");
     expect_writable_only(PRIMARY, "t");
+    require(PRIMARY, "topic create new");
 }
 
 TEST(cancellation_lifts_the_fence_of_an_interrupted_switch)

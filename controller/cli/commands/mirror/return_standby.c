@@ -77,9 +77,12 @@ void return_plan_fence(struct mirror_return *r, const struct remote *standby)
 {
     const struct metadata_topic_result_array *all = &standby->metadata.topics;
     r->fence =
-        (struct topic_fence){ "the standby", r->standby_id, r->forward.source_cluster_id,
+        (struct topic_fence){ "the standby",
+                              r->standby_id,
+                              r->forward.source_cluster_id,
                               .topics.at = arena_array(&r->arena, all->n, sizeof(struct slice)),
-                              .awaits_producers = true };
+                              .awaits_producers = true,
+                              .selection = &r->forward.selection };
     for (uint32_t i = 0; i < all->n; i++)
         if (inventory_is_copied(&r->forward.selection, &all->at[i]))
             r->fence.topics.at[r->fence.topics.n++] = arena_slice(&r->arena, all->at[i].name);

@@ -5,7 +5,8 @@
  *    interrupted would lack its receipt, and the other cluster would repeat it.
  * 3. Change the setting, and wait until every broker that responds has it.
  * 4. End those pauses, also after a failure. The fence now holds the deliveries back, and the other
- *    cluster copies only a pause that the operator has set. */
+ *    cluster copies only a pause that the operator has set.
+ * 5. For a whole mirror, repeat this for the topics that were created before step 3 forbade that. */
 #include "controller/cli/commands/mirror/topic_fence.h"
 
 #include "common/config/staging_topic.h"
@@ -17,6 +18,7 @@
 #include "proto/gen/api.h"
 #include "proto/gen/describe_configs.h"
 #include "proto/gen/incremental_alter_configs.h"
+#include "proto/mirror_fence.h"
 #include "proto/mirror_selection.h"
 
 enum operation { OPERATION_SET, OPERATION_DELETE };
@@ -26,6 +28,7 @@ enum { TOPICS_PER_REQUEST = 500, QUIET_MS = 10000, DRAINED_MS = 2000 };
 /* The topics that a purpose changes, and the staging topics among them that are not paused. */
 struct choice {
     struct string_array topics, delivering;
+    struct slice value; /* of the setting; null to lift the fence */
 };
 
 /* ---- requests ---- */
@@ -141,7 +144,7 @@ static int raise_over(struct remote *cluster, const struct topic_fence *f, const
     if (result == CLI_DONE && c->delivering.n > 0)
         result = await_quiet(cluster, f, &c->topics, WRITERS_ALL);
     if (result == CLI_DONE)
-        result = topic_fence_set(cluster, &c->topics, TOPIC_FENCED_BY, f->owner_id);
+        result = topic_fence_set(cluster, &c->topics, TOPIC_FENCED_BY, c->value);
     if (result == CLI_DONE) result = await_brokers(cluster, c->topics.at[c->topics.n - 1]);
     int resumed = topic_fence_set(cluster, &c->delivering, STAGING_DELIVER_PAUSED, SLICE_NULL);
     return result != CLI_DONE ? result : resumed;
@@ -149,15 +152,29 @@ static int raise_over(struct remote *cluster, const struct topic_fence *f, const
 
 /* ---- one cluster ---- */
 
+static struct string_array covered_topics(const struct remote *cluster, const struct topic_fence *f,
+                                          struct arena *a)
+{
+    const struct metadata_topic_result_array *all = &cluster->metadata.topics;
+    if (f->selection == NULL) return f->topics;
+    struct string_array names = { .at = arena_array(a, all->n, sizeof *names.at) };
+    for (uint32_t i = 0; i < all->n; i++)
+        if (inventory_is_copied(f->selection, &all->at[i]) &&
+            !mirror_patterns_match(&f->spared, all->at[i].name))
+            names.at[names.n++] = arena_slice(a, all->at[i].name);
+    return names;
+}
+
 /* Without an owner, every fence is lifted. */
 static int choose_topics(struct remote *cluster, const struct topic_fence *f, enum purpose purpose,
                          struct arena *a, struct choice *out)
 {
     struct cli *cli = cluster->cli;
-    struct topic_settings *all = arena_array(a, f->topics.n, sizeof *all);
+    const struct string_array covered = covered_topics(cluster, f, a);
+    struct topic_settings *all = arena_array(a, covered.n, sizeof *all);
     size_t n = 0;
-    for (uint32_t i = 0; i < f->topics.n; i++)
-        if (remote_topic(cluster, f->topics.at[i]) != NULL) all[n++].topic = f->topics.at[i];
+    for (uint32_t i = 0; i < covered.n; i++)
+        if (remote_topic(cluster, covered.at[i]) != NULL) all[n++].topic = covered.at[i];
     inventory_settings(cluster, all, n, a);
     *out = (struct choice){ .topics.at = arena_array(a, n, sizeof(struct slice)),
                             .delivering.at = arena_array(a, n, sizeof(struct slice)) };
@@ -165,7 +182,7 @@ static int choose_topics(struct remote *cluster, const struct topic_fence *f, en
         const char *name = arena_text(a, s->topic);
         if (s->failure != NULL)
             return cli_fail(cli, CLI_FAILED, "cannot read topic %s: %s", name, s->failure);
-        struct slice owner = inventory_setting(s, TOPIC_FENCED_BY);
+        struct slice owner = mirror_fence_owner(inventory_setting(s, TOPIC_FENCED_BY));
         bool is_own = owner.n > 0 && (f->owner_id.n == 0 || slice_equal(owner, f->owner_id));
         if (purpose != PURPOSE_LIFT && owner.n > 0 && !is_own)
             return cli_fail(
@@ -188,10 +205,7 @@ static int choose_topics(struct remote *cluster, const struct topic_fence *f, en
 
 static int apply(struct cli *cli, const struct topic_fence *f, enum purpose purpose)
 {
-    const struct incremental_alter_configs_config config = {
-        .name = slice_of_text(TOPIC_FENCED_BY),
-        .value = purpose == PURPOSE_LIFT ? SLICE_NULL : f->owner_id,
-    };
+    bool is_complete = true;
     struct remote cluster;
     struct choice c = { 0 };
     struct arena arena;
@@ -203,6 +217,16 @@ static int apply(struct cli *cli, const struct topic_fence *f, enum purpose purp
                           f->role, arena_text(&arena, f->cluster_id),
                           arena_text(&arena, cluster.metadata.cluster_id));
     if (result == CLI_DONE) result = choose_topics(&cluster, f, purpose, &arena, &c);
+    if (purpose != PURPOSE_LIFT)
+        c.value = mirror_fence_value(f->owner_id, f->selection, TOPIC_VALUE_BYTES_MAX, &arena,
+                                     &is_complete);
+    if (!is_complete && purpose == PURPOSE_CHECK)
+        cli_warn(
+            cli,
+            "the mirror's selection exceeds %d bytes, so %s may still create topics that it selects",
+            TOPIC_VALUE_BYTES_MAX, f->role);
+    const struct incremental_alter_configs_config config = { .name = slice_of_text(TOPIC_FENCED_BY),
+                                                             .value = c.value };
     if (result == CLI_DONE && c.topics.n > 0)
         result = purpose == PURPOSE_RAISE ? raise_over(&cluster, f, &c)
                                           : alter(&cluster, &c.topics, config, purpose);
@@ -218,7 +242,8 @@ int topic_fence_check(struct cli *cli, const struct topic_fence *f)
 
 int topic_fence_raise(struct cli *cli, const struct topic_fence *f)
 {
-    return apply(cli, f, PURPOSE_RAISE);
+    int result = apply(cli, f, PURPOSE_RAISE);
+    return result == CLI_DONE && f->selection != NULL ? apply(cli, f, PURPOSE_RAISE) : result;
 }
 
 int topic_fence_lift(struct cli *cli, const struct topic_fence *f)

@@ -18,6 +18,10 @@ struct topic_fence {
     struct slice owner_id;      /* of the other cluster */
     struct string_array topics; /* those that the cluster lacks are ignored */
     bool awaits_producers;      /* otherwise a running producer is a failure */
+    /* Set for a whole mirror. The fence then covers all topics of the cluster that this selects, except
+     * the spared ones, and forbids creating more. */
+    const struct mirror_selection *selection;
+    struct string_array spared;
 };
 
 /* Changes nothing. It fails if the user or the feature level does not allow the fence, or if another

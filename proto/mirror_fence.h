@@ -1,0 +1,20 @@
+/* The value of a topic's setting flotilla.fenced.by. These functions are pure.
+ *
+ * It begins with the id of the cluster that has taken the topic over. After the switch of a whole mirror,
+ * that mirror's selection follows, as in "ID !local-* *". No topic that it covers can be created while
+ * any topic has that value, so the fence needs no other state. */
+#ifndef FLOTILLA_PROTO_MIRROR_FENCE_H
+#define FLOTILLA_PROTO_MIRROR_FENCE_H
+
+#include "proto/gen/mirror_tables.h"
+
+/* `selection` may be NULL. Patterns beyond `max_bytes` are dropped, which only narrows the fence and
+ * clears `is_complete`. The arena must have room for `max_bytes`. */
+struct slice mirror_fence_value(struct slice owner_id, const struct mirror_selection *selection,
+                                size_t max_bytes, struct arena *a, bool *is_complete);
+struct slice mirror_fence_owner(struct slice value);
+/* False if the arena is full. `out` borrows from the value. */
+bool mirror_fence_selection(struct slice value, struct arena *a, struct mirror_selection *out);
+bool mirror_fence_covers(const struct mirror_selection *fenced, struct slice topic);
+
+#endif
