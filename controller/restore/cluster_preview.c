@@ -86,7 +86,9 @@ static const char *obstacle_in_cluster(const struct cluster_preview *p, struct r
         plaintext_peers_exist(p->opts->env, target.store, p->opts->config->node_id, &call->arena))
         return "the backup has access keys, which need TLS between the controllers";
     if (!call->request->allows_laxer_access &&
-        copy_guard_finds_laxer(p->opts->node, target.store, &p->source->access_options, &why))
+        (copy_guard_finds_laxer(p->opts->node, target.store, &p->source->access_options, &why) ||
+         copy_guard_finds_laxer(p->opts->node, target.store, &p->source->newest_access_options,
+                                &why)))
         return arena_printf(&call->arena,
                             "%s. To accept that this cluster allows more, add --no-acls", why.text);
     if (topics > 0 && !call->request->deletes_topics)
@@ -182,6 +184,7 @@ static void set_command(const struct cluster_preview *p, struct restore_call *ca
     x->plan = arena_alloc(&call->arena, sizeof *x->plan);
     *x->plan = (struct cluster_restore_plan){
         .backup_ms = p->source->chosen_backup_ms,
+        .revives_access = q->revives_access,
         .skips_gaps = q->skips_gaps,
         .uses_latest_offsets = q->uses_latest_offsets,
         .owner_number =
@@ -198,9 +201,11 @@ static bool read_for(struct cluster_preview *p, const struct restore_cluster_req
     struct restore_source_opts wanted = restore_source_opts_of(p->opts, q->skips_gaps);
     uint64_t now_ms = env_now_ms(p->opts->env);
     wanted.backup_ms = q->backup_ms;
+    wanted.narrows_access = !q->revives_access;
     wanted.checks_offsets = true;
     if (p->source != NULL && (q->token != p->token || wanted.gaps != p->source->opts.gaps ||
-                              wanted.backup_ms != p->source->opts.backup_ms)) {
+                              wanted.backup_ms != p->source->opts.backup_ms ||
+                              wanted.narrows_access != p->source->opts.narrows_access)) {
         if (p->is_awaited && now_ms < p->asked_ms + CALLER_GONE_MS) return false;
         drop_source(p);
     }

@@ -99,6 +99,7 @@ static struct restore_source *open_source(const struct cluster_restore *r)
     const struct cluster_restore_plan plan = plan_of(r).cluster;
     struct restore_source_opts opts = restore_source_opts_of(&r->opts, plan.skips_gaps);
     opts.backup_ms = plan.backup_ms;
+    opts.narrows_access = !plan.revives_access;
     return restore_source_new(&opts);
 }
 

@@ -1,4 +1,5 @@
 /* 1. List the history of the backups. Download one, decrypt it, and read its tables into memory.
+ *    Before an older backup, read the access rules of the newest one that is intact.
  * 2. Download and decode each backup of the offsets.
  * 3. List the bucket. The keys of a partition are adjacent, so one partition is held at a time.
  *
@@ -19,6 +20,7 @@
 #include "common/storage/durable.h"
 #include "controller/plan/placement.h"
 #include "controller/reconcile/file_agreement.h"
+#include "controller/restore/restore_access.h"
 #include "controller/state/backup_task.h"
 #include "controller/state/group_configs.h"
 #include "controller/state/query_mirrors.h"
@@ -72,12 +74,14 @@ void restore_source_free(struct restore_source *s)
     if (s->schemas != NULL) close_backup(s, s->schemas);
     bucket_cancel(&s->request);
     bucket_cancel(&s->download.request);
+    env_defer_cancel(&s->next_download);
     restore_listing_close(&s->listing);
     history_listing_close(&s->history);
     expected_ends_close(&s->expected);
     ARRAY_FREE(&s->deleted_topics);
     ARRAY_FREE(&s->revived_topics);
     access_unref(s->access);
+    access_unref(s->newest_access);
     arena_close(&s->arena);
     free(s);
 }
@@ -484,8 +488,14 @@ static void read_tables(struct restore_source *s, struct store *store)
     s->feature_level = store_feature_level(store);
     classify_staging_topics(s);
     s->next_producer_id = restore_next_producer_id(store);
-    s->access = access_ref(store_access(store));
     s->access_options = copy_guard_read_backup(store, &s->arena);
+    if (s->newest_access != NULL) {
+        s->access =
+            restore_access_narrow(store_access(store), s->newest_access, &s->arena, &s->preview);
+    } else {
+        s->access = access_ref(store_access(store));
+        s->newest_access_options = s->access_options;
+    }
     const struct access_tables *tables = access_rows(s->access);
     const struct stored_credential *credentials = tables->credentials.at;
     for (uint32_t i = 0; i < tables->credentials.n; i++)
@@ -574,15 +584,35 @@ static void after_reading(struct restore_source *s, enum status status, const st
         begin_checking_offsets(s);
     } else {
         config_remote_location(&s->opts.config->remote, location);
-        err_set(&s->detail, "%s/%s: %s", location, s->download.key, err->text);
+        err_set(&s->detail, "%s/%s: %s%s", location, s->download.key, err->text,
+                s->is_reading_newest
+                    ? ". That backup tells which access has ended; --revive-access does without it"
+                    : "");
         s->state = SOURCE_FAILED;
     }
+}
+
+/* Until an intact backup has told its access, this goes back through the history. */
+static void on_next_download(struct env_deferred *d)
+{
+    struct restore_source *s = CONTAINER_OF(d, struct restore_source, next_download);
+    int64_t created_ms = s->newest_access != NULL ? s->chosen_backup_ms
+                                                  : s->history.times_ms.at[--s->untried_backups];
+    s->is_reading_newest = created_ms != s->chosen_backup_ms;
+    metadata_download_start(&s->download, created_ms);
 }
 
 static void on_loaded(void *arg, enum status status, struct store *take_backup,
                       const struct err *err)
 {
     struct restore_source *s = arg;
+    if (s->is_reading_newest && status == STATUS_OK) {
+        s->newest_access = access_ref(store_access(take_backup));
+        s->newest_access_options = copy_guard_read_backup(take_backup, &s->arena);
+        close_backup(s, take_backup);
+        env_defer(s->opts.env, &s->next_download, on_next_download);
+        return;
+    }
     if (status == STATUS_OK) {
         read_tables(s, take_backup);
         keep_schemas(s, take_backup);
@@ -616,6 +646,8 @@ static void on_downloaded(struct metadata_download *d, const struct bucket_resul
     struct restore_source *s = CONTAINER_OF(d, struct restore_source, download);
     if (result->outcome == BUCKET_OK)
         load_backup(s, d->file, &d->body);
+    else if (s->is_reading_newest && bucket_is_damage(result->outcome))
+        env_defer(s->opts.env, &s->next_download, on_next_download);
     else
         after_reading(s, STATUS_IO, &d->why);
 }
@@ -629,8 +661,10 @@ static void on_history_listed(struct history_listing *history)
             (struct int64_array){ .at = history->times_ms.at + (n - shown), .n = (uint32_t)shown };
     if (s->opts.backup_ms != 0)
         s->chosen_backup_ms = history_listing_choose(history, s->opts.backup_ms, &s->detail);
+    s->is_reading_newest = s->opts.narrows_access && s->chosen_backup_ms != 0;
+    s->untried_backups = n;
     if (s->opts.backup_ms == 0 || s->chosen_backup_ms != 0)
-        metadata_download_start(&s->download, s->chosen_backup_ms);
+        metadata_download_start(&s->download, s->is_reading_newest ? 0 : s->chosen_backup_ms);
     else
         s->state = SOURCE_FAILED;
 }

@@ -38,6 +38,7 @@ struct restore_source_opts {
     int64_t default_retention_ms; /* of this cluster's brokers; negative if they have no limit */
     enum restore_gaps gaps;
     int64_t backup_ms;   /* use the last backup of the history up to this time; 0: the newest */
+    bool narrows_access; /* of that backup by the newest one (restore_access.h) */
     bool checks_offsets; /* download the backups of the offsets, to find those that are lost */
     const char *scratch_name; /* of a temporary database in the data directory; NULL: the default */
     /* May be NULL. Gets each partition's chain, also if its topic then turns out to be deleted. */
@@ -58,7 +59,7 @@ struct restore_source {
     struct config_entry_array cluster_configs;
     struct cluster_image_group_array group_configs;
     struct access *access;
-    struct original_access access_options;
+    struct original_access access_options, newest_access_options;
     uint64_t next_producer_id;
     struct store *schemas;  /* the backup, which stays open; NULL if its registry was never used */
     int64_t next_schema_id; /* above those that the cluster may have used after the backup */
@@ -67,7 +68,10 @@ struct restore_source {
     ARRAY_OF(struct uuid) revived_topics;
     int64_t chosen_backup_ms; /* 0: the newest */
     /* private */
-    int32_t feature_level; /* of the backup */
+    int32_t feature_level;        /* of the backup */
+    bool is_reading_newest;       /* only for its access, before the chosen backup */
+    size_t untried_backups;       /* of the history, in case the newest is damaged */
+    struct access *newest_access; /* NULL unless it narrows `access` */
     bool tiers_by_default;
     int32_t offsets_partition;
     int64_t forgotten_ms; /* offsets that were deleted up to then may be absent */
@@ -78,6 +82,7 @@ struct restore_source {
     struct history_listing history;
     struct bucket_request request;
     struct metadata_download download;
+    struct env_deferred next_download;
     size_t keys;
     struct remote_partition listed; /* whose keys `listing` has */
     struct restore_listing listing;

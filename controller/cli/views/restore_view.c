@@ -91,7 +91,9 @@ json_t *restore_topic_tree(const struct restore_cluster_preview *p)
 json_t *restore_preview_tree(const struct restore_cluster_response *r)
 {
     const struct restore_cluster_preview *p = r->preview;
-    json_t *backups = json_array(), *unknown = json_array();
+    json_t *backups = json_array(), *unknown = json_array(), *changes = json_array();
+    for (uint32_t i = 0; i < p->access_change_texts.n; i++)
+        json_array_append_new(changes, show_text(p->access_change_texts.at[i]));
     for (uint32_t i = 0; i < r->backups_ms.n; i++)
         json_array_append_new(backups,
                               json_pack("{s:o, s:I}", "time", show_time(r->backups_ms.at[i]),
@@ -105,6 +107,8 @@ json_t *restore_preview_tree(const struct restore_cluster_response *r)
                   p->acls, "quotas", p->quotas, "mirrors", p->mirrors, "unknown_topics",
                   p->unknown_topics, "blocked_by", show_text(p->obstacle), "topics", topic_rows(p));
     json_object_set_new(tree, "backups", backups);
+    json_object_set_new(tree, "later_access_changes", json_integer(p->access_changes));
+    json_object_set_new(tree, "first_later_access_changes", changes);
     json_object_set_new(tree, "unknown_topic_ids", unknown);
     json_object_set_new(tree, "lost_offsets_backups", json_integer(p->lost_offsets_backups.n));
     json_object_set_new(tree, "needs_confirmation", json_boolean(p->needs_confirmation));
@@ -177,6 +181,20 @@ static void add_lost_offsets(struct config_text *text, const struct restore_clus
         config_text_add(text, "\nThe bucket has no offsets of groups.\n");
 }
 
+static void add_access_changes(struct config_text *text, const struct restore_cluster_preview *p)
+{
+    if (p->access_changes == 0) return;
+    config_text_add(
+        text,
+        "\nAccess that has ended since this backup does not return (changes: %d). If they were a mistake, add --revive-access, which undoes all of them.\n",
+        p->access_changes);
+    for (uint32_t i = 0; i < p->access_change_texts.n; i++) {
+        json_t *line = show_text(p->access_change_texts.at[i]);
+        config_text_add(text, "  %s\n", json_string_value(line));
+        json_decref(line);
+    }
+}
+
 static void add_unknown_topics(struct config_text *text, const struct restore_cluster_preview *p)
 {
     if (p->unknown_topics > 0)
@@ -209,6 +227,7 @@ char *restore_preview_text(const struct restore_cluster_preview *p)
     if (p->lacks_secrets)
         config_text_add(&text, "\nThe backup has no users, because remote.backup_key_file was not "
                                "set. If there were any, create them again.\n");
+    add_access_changes(&text, p);
     add_lost_offsets(&text, p);
     if (p->default_retention_topics > 0)
         config_text_add(

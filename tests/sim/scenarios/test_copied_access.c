@@ -4,6 +4,7 @@
  *     also after a failover, on the way back, and after a restore. The checker tries every password,
  *     access key and certificate that a user has ever had against each broker's own authenticator.
  * A10 The check fails while the copy's mode or options allow more than the original's. */
+#include "common/remote/backup_keys.h"
 #include "common/rpc/gate.h"
 #include "common/security/access_key.h"
 #include "common/security/access_rows.h"
@@ -612,6 +613,56 @@ static void lose_and_restore(void *arg, uint64_t seed)
 TEST(restored_cluster_admits_the_callers_of_a_few_seconds_before_the_loss)
 {
     sim_for_seeds(1, 3, lose_and_restore, NULL);
+}
+
+/* Seed 2 damages the newest backup, so that the restore needs its copy in the history. */
+static void go_back_in_time(void *arg, uint64_t seed)
+{
+    struct model_user earlier[USERS];
+    begin_with_bucket(seed);
+    set_revoked(HERE, 0, model[0].is_revoked = true);
+    change(HERE, 1, TOGGLE_ACL);
+    flotilla_run(HERE->f, ROUND_MS);
+    int64_t earlier_ms = env_wall_ms(flotilla_broker(HERE->f, 1)->env);
+    memcpy(earlier, model, sizeof model);
+    change_some(HERE);
+    flotilla_run(HERE->f, ROUND_MS);
+    lose_all_disks();
+    if (seed == 2) sim_bucket_store(bucket, BACKUP_METADATA_KEY, slice_of_text("corrupt"));
+    restore(HERE, REQUEST(START, .backup_ms = earlier_ms));
+    for (int user = 0; user < USERS; user++) {
+        model[user].is_revoked |= earlier[user].is_revoked;
+        model[user].may_read &= earlier[user].may_read;
+    }
+    expect_model(HERE);
+    restore_story_end(NULL);
+}
+
+TEST(older_backup_revives_no_access_that_a_newer_one_has_ended)
+{
+    sim_for_seeds(1, 3, go_back_in_time, NULL);
+}
+
+TEST(operator_is_told_what_stays_ended_and_can_undo_a_mistake)
+{
+    begin_with_bucket(1);
+    int64_t earlier_ms = env_wall_ms(flotilla_broker(HERE->f, 1)->env);
+    must(HERE, "user delete u0 --yes");
+    must(HERE, "acl delete --yes u1 --operation read --topic t");
+    must(HERE, "acl add --force u2 --deny --operation read --topic t");
+    flotilla_run(HERE->f, ROUND_MS);
+    lose_all_disks();
+    const struct restore_cluster_preview *p =
+        restore_admin_send(HERE, REQUEST(RESTORE_CLUSTER_ACTION_PREVIEW, .backup_ms = earlier_ms),
+                           &arena)
+            .preview;
+    assert_int_equal(p->access_changes, 3);
+    expect_words(p->access_change_texts.at[0], "u0 was deleted");
+    expect_words(p->access_change_texts.at[1], "Allow User:u1 Read");
+    expect_words(p->access_change_texts.at[2], "Deny User:u2 Read");
+    restore(HERE, REQUEST(START, .backup_ms = earlier_ms, .revives_access = true));
+    expect_model(HERE);
+    restore_story_end(NULL);
 }
 
 TEST(restore_into_a_laxer_cluster_is_refused_unless_the_operator_accepts_it)
