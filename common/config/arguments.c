@@ -39,7 +39,7 @@ static const struct word words[] = {
     { "--restore-from-brokers", true, ARGUMENTS_RECOVER, "--restore-from-brokers ID@HOST:PORT",
       "Like --restore, but without a backup: fill an empty data directory from the metadata that "
       "the running brokers have cached, and exit. Give the node id and the control listener of any "
-      "one broker." },
+      "one broker. The schemas come from the bucket, if that has a backup." },
     { "--verify-bucket", false, ARGUMENTS_RECOVER, "--verify-bucket",
       "Read everything that flotilla cluster restore would use from the bucket, print what would "
       "return, and exit: with 1 if anything is missing or corrupt. This needs no running node, and "

@@ -234,7 +234,8 @@ static int recover(struct running *r, const struct config *config)
     struct err err;
     r->is_recovering = true;
     enum status s = reloader_open(&r->command_line, &r->reloader, &err);
-    if (s == STATUS_OK && (arguments.is_backup_in_bucket || arguments.verifies_bucket))
+    if (s == STATUS_OK && (arguments.is_backup_in_bucket || arguments.verifies_bucket ||
+                           config_address_is_set(&arguments.restore_broker.address)))
         s = cloud_access_open_bucket(&r->cloud, &err);
     if (s != STATUS_OK) {
         fprintf(stderr, "%s: %s\n", config_program_name(r->program->which), err.text);

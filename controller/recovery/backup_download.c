@@ -18,6 +18,7 @@ struct backup_download {
     struct history_listing history;
     struct metadata_download download;
     struct buf *object;
+    bool is_missing;
     backup_download_cb cb;
     void *owner;
 };
@@ -32,6 +33,7 @@ static void on_downloaded(struct metadata_download *download, const struct bucke
 {
     struct backup_download *d = CONTAINER_OF(download, struct backup_download, download);
     if (result->outcome == BUCKET_OK) d->object = buf_ref(result->body);
+    d->is_missing = result->outcome == BUCKET_NOT_FOUND;
     bucket_close(d->bucket, on_closed, d);
 }
 
@@ -66,6 +68,11 @@ struct backup_download *backup_download_start(struct env *env, const struct conf
     else
         history_listing_start(&d->history, d->bucket, on_history_listed);
     return d;
+}
+
+bool backup_download_is_missing(const struct backup_download *d)
+{
+    return d->is_missing;
 }
 
 void backup_download_free(struct backup_download *d)

@@ -19,6 +19,8 @@ typedef void (*backup_download_cb)(void *owner, const char *key, struct buf *obj
 struct backup_download *backup_download_start(struct env *env, const struct config_remote *config,
                                               int64_t backup_ms, backup_download_cb cb,
                                               void *owner);
+/* From the callback on: whether the store has answered that it has no such backup. */
+bool backup_download_is_missing(const struct backup_download *d);
 /* Call it after the callback. Accepts NULL. */
 void backup_download_free(struct backup_download *d);
 

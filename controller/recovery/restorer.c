@@ -8,7 +8,8 @@
  * 5. Finish as --recover does: a new Raft group with a term and ids above all earlier ones.
  *
  * Without a backup, the staging database starts empty. Step 3 then comes before step 2, because only
- * the brokers know the cluster's id.
+ * the brokers know the cluster's id. If the bucket then has a backup of that cluster, it replaces the
+ * empty database before the merge, because brokers keep no schemas.
  *
  * After a failure or a crash before step 4, the restore can simply be repeated. From step 4 on, the
  * controller refuses a normal start, and a repeated restore continues the first one. */
@@ -76,7 +77,7 @@ static void on_failed(struct env_deferred *d)
 {
     struct restorer *r = CONTAINER_OF(d, struct restorer, next);
     char text[sizeof r->err.text + 192];
-    bool suggests_older = r->download != NULL && !r->has_opened_backup;
+    bool suggests_older = r->download != NULL && r->survey == NULL && !r->has_opened_backup;
     if (r->staging != NULL) {
         store_close(r->staging);
         r->staging = NULL;
@@ -268,6 +269,7 @@ static enum status recover_access_keys(struct restorer *r, const struct survey_r
 }
 
 static bool inquire(struct restorer *r, const struct cluster_image *image);
+static void download(struct restorer *r);
 
 static void use_survey(struct restorer *r)
 {
@@ -282,6 +284,9 @@ static void use_survey(struct restorer *r)
                 "Start the brokers, or add --force to accept that. Not reached: %.300s",
                 found->responded, found->brokers, found->silent.text);
         fail(r);
+    } else if (r->opts.path == NULL && r->download == NULL &&
+               config_remote_is_set(&r->opts.config->remote)) {
+        download(r);
     } else if (merge(r, found) != STATUS_OK || recover_secrets(r, found) != STATUS_OK ||
                recover_access_keys(r, found) != STATUS_OK || mark_directory(r) != STATUS_OK) {
         fail(r);
@@ -378,7 +383,7 @@ static enum status open_backup(struct restorer *r, struct buf *stored, struct bu
                                struct backup_body *body)
 {
     const char *key_file = r->opts.config->remote.backup_key_file;
-    enum status s = r->opts.is_backup_in_bucket
+    enum status s = r->download != NULL
                         ? backup_decrypt_object(r->env, key_file, stored, file, &r->err)
                         : backup_decrypt(r->env, key_file, stored, file, &r->err);
     if (s == STATUS_OK) s = backup_file_decode(buf_slice(*file), body, &r->err);
@@ -495,14 +500,46 @@ static void read_file(struct restorer *r)
     buf_unref(stored);
 }
 
+/* A backup of another cluster, or of another history of this one, is left out. */
+static void add_backup_to_survey(struct restorer *r, struct buf *stored, const char *why)
+{
+    const struct cluster_image *image = survey_result(r->survey)->newest;
+    struct buf *file = NULL;
+    struct backup_body body = { 0 };
+    bool is_readable = stored != NULL && open_backup(r, stored, &file, &body) == STATUS_OK;
+    bool fits = is_readable && uuid_equal(body.cluster_id, image->cluster_id) &&
+                (image->version <= body.version || image->version > body.applied_index);
+    enum status s = STATUS_OK;
+    if (fits) {
+        store_close(r->staging);
+        s = load(r, &body);
+    } else if (!is_readable && !backup_download_is_missing(r->download) && !r->opts.is_forced) {
+        s = STATUS_IO;
+        err_set(&r->err,
+                "only the bucket has the schemas, and its backup cannot be read: %.300s. Use "
+                "--restore-from-bucket with an older --backup, or add --force to lose them",
+                why);
+    } else {
+        r->opts.path = NULL;
+    }
+    buf_unref(file);
+    if (s == STATUS_OK)
+        use_survey(r);
+    else
+        fail(r);
+}
+
 static void on_downloaded(void *owner, const char *key, struct buf *stored, const char *why)
 {
     struct restorer *r = owner;
     char location[CONFIG_REMOTE_LOCATION_SIZE];
     config_remote_location(&r->opts.config->remote, location);
     r->opts.path = arena_printf(&r->arena, "%s/%s", location, key);
-    config_text_add(&r->report, "Read %s.\n", r->opts.path);
-    on_backup_read(r, stored, why);
+    if (stored != NULL) config_text_add(&r->report, "Read %s.\n", r->opts.path);
+    if (r->survey != NULL)
+        add_backup_to_survey(r, stored, why);
+    else
+        on_backup_read(r, stored, why);
 }
 
 static void download(struct restorer *r)

@@ -442,6 +442,8 @@ static void on_recovered(void *arg, bool is_done, const char *text)
 static void recovery_begin(void *arg)
 {
     struct recovery *x = arg;
+    if (x->node->f->opts.bucket != NULL)
+        sim_bucket_attach(x->node->f->opts.bucket, x->node->process);
     if (x->node->f->opts.before_open != NULL)
         x->node->f->opts.before_open(x->node->number, sim_process_env(x->node->process));
     if (x->backup_path != NULL || x->first_broker != 0) {

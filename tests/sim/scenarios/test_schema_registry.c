@@ -1,5 +1,6 @@
 /* The schema registry while controllers crash, are cut off, and are recovered or restored. The
  * invariants SR1 to SR4 are in registry_workload.h. */
+#include "common/remote/backup_keys.h"
 #include "controller/state/backup_task.h"
 #include "controller/state/schemas.h"
 #include "tests/lib/c/test.h"
@@ -262,11 +263,27 @@ TEST(restores_from_one_backup_file_and_from_the_brokers_give_out_different_ids)
             fail_msg("%s", text);
         start_alone(1);
         ids[round] = must_register(1, "a", arena_printf(&arena, "round %d", round));
-        assert_string_equal(registry_exchange_text(get_id(1, kept), "schema"),
-                            has_file ? "kept" : "");
+        assert_string_equal(registry_exchange_text(get_id(1, kept), "schema"), "kept");
         for (int i = 0; i < round; i++) assert_int_not_equal(ids[i], ids[round]);
     }
     buf_unref(backup);
+}
+
+TEST(a_restore_from_the_brokers_awaits_the_bucket_and_goes_on_if_that_has_no_backup)
+{
+    char text[2048];
+    begin_cluster(7, 1);
+    int32_t id = must_register(1, "a", "lost");
+    flotilla_run(HERE->f, 5000);
+    lose_controller(1);
+    intercept(reject_reads_of, BACKUP_METADATA_KEY);
+    assert_false(flotilla_restore_from_brokers(HERE->f, CONTROLLER(1), 1, text));
+    expect_words(slice_of_text(text), "add --force");
+    intercept(NULL, NULL);
+    sim_bucket_remove(bucket, BACKUP_METADATA_KEY);
+    if (!flotilla_restore_from_brokers(HERE->f, CONTROLLER(1), 1, text)) fail_msg("%s", text);
+    start_alone(1);
+    assert_int_equal(get_id(1, id)->status, 404);
 }
 
 /* ---- restores from the bucket ---- */
