@@ -98,7 +98,8 @@ static enum kafka_error copy_item(struct share_group *g, const struct cluster_to
     if (used->is_provisional)
         share_topics_set_source(&g->topics, used, item->partition,
                                 is_deletion ? 0 : item->start_offset, item->finished);
-    if (g->members.n > 0) return used->is_provisional ? KAFKA_NONE : KAFKA_NON_EMPTY_GROUP;
+    if (g->members.n > 0 && !cluster_restores_progress(cluster_of(g), t->topic_id))
+        return used->is_provisional ? KAFKA_NONE : KAFKA_NON_EMPTY_GROUP;
     if (is_deletion) {
         share_topics_delete(&g->topics, used);
         return KAFKA_NONE;

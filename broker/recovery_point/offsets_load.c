@@ -9,9 +9,9 @@
  * After a failure or a change of leader, the steps are repeated. Step 3 leaves alone what is stored
  * already, so even a leader with outdated metadata cannot undo a client's commit.
  *
- * The restore of a deleted topic takes the same steps with this cluster's own backup, for all such
- * topics at once. Step 2 then fails until they have their records. Each further restore withdraws
- * the marks of step 4. A repetition moves a share group back, so its workers may repeat jobs.
+ * Restores of single topics take steps 1 to 3 in turn, with this cluster's own backup. Step 2 then
+ * fails until the topic has its records. Each further restore withdraws the marks of step 4. Share
+ * groups get no records of the topic meanwhile, so they can be reset although they have members.
  *
  * Step 1 also reads every backup if __consumer_offsets is newer than the backup of the metadata,
  * and known only from the listing. */
@@ -28,6 +28,7 @@
 #include "broker/recovery_point/offsets_bucket.h"
 #include "common/base/assert.h"
 #include "common/base/offset_set.h"
+#include "common/base/queue_names.h"
 #include "common/remote/backup_keys.h"
 #include "common/remote/bucket_node.h"
 #include "common/remote/offsets_backup_file.h"
@@ -47,6 +48,7 @@ struct offsets_loader {
     uint64_t restore_nonce; /* of the newest restore of a topic with its progress */
     /* The running load. */
     int32_t number;              /* of the coordinator partition */
+    uint32_t plan_index;         /* among the restores of topics */
     int32_t source, sources_end; /* the backups that are still to be read */
     struct bucket_request get;
     struct buf *file;
@@ -59,6 +61,7 @@ struct offsets_loader {
 
 static void on_look(struct env_timer *t);
 static void download(struct offsets_loader *l);
+static bool find_source(struct offsets_loader *l);
 
 static const struct coordinator_opts *opts_of(const struct offsets_loader *l)
 {
@@ -106,9 +109,10 @@ static void next_backup(struct offsets_loader *l)
     if (l->is_ended) return;
     struct desk *d = coordinator_desk_numbered(l->coordinator, l->number);
     forget_backup(l);
+    l->source++;
     if (d == NULL || l->has_failed) {
         env_timer_start(opts_of(l)->env, &l->timer, LOOK_MS, on_look);
-    } else if (++l->source < l->sources_end) {
+    } else if (find_source(l)) {
         download(l);
     } else {
         partition_mark_restored(d->shard.partition);
@@ -126,19 +130,26 @@ static const struct cluster_restore_plan *cluster_plan(const struct offsets_load
     return cluster_restore_id(c) != 0 ? &cluster_restore_plan(c)->cluster : &none;
 }
 
+/* The restore of a topic that the running load is for. NULL if it has ended, or needs no progress. */
+static const struct topic_restore_plan *topic_plan(const struct offsets_loader *l)
+{
+    const struct cluster *c = opts_of(l)->cluster;
+    const struct topic_restore_plan_array *all = &cluster_restore_plan(c)->topics;
+    if (cluster_restore_id(c) != 0 || l->plan_index >= all->n) return NULL;
+    const struct topic_restore_plan *plan = &all->at[l->plan_index];
+    return !plan->is_done && plan->progress_since_ms != 0 ? plan : NULL;
+}
+
 /* The topic that is being restored from the offset's topic. */
-static const struct cluster_topic *successor_of(const struct cluster *c,
+static const struct cluster_topic *successor_of(const struct offsets_loader *l,
                                                 const struct offsets_backup_offset *o)
 {
-    const struct topic_restore_plan_array *all = &cluster_restore_plan(c)->topics;
-    for (uint32_t i = all->n; i-- > 0;) {
-        const struct topic_restore_plan *plan = &all->at[i];
-        if (plan->progress_since_ms != 0 && uuid_equal(plan->source_topic_id, o->topic_id) &&
-            (o->deleted_ms == 0 || o->deleted_ms >= plan->progress_since_ms) &&
-            cluster_restore_of_partition(c, plan->topic_id, o->partition) == plan)
-            return cluster_topic_by_id(c, plan->topic_id);
-    }
-    return NULL;
+    const struct cluster *c = opts_of(l)->cluster;
+    const struct topic_restore_plan *plan = topic_plan(l);
+    bool is_covered = plan != NULL && uuid_equal(plan->source_topic_id, o->topic_id) &&
+                      (o->deleted_ms == 0 || o->deleted_ms >= plan->progress_since_ms) &&
+                      cluster_restore_of_partition(c, plan->topic_id, o->partition) == plan;
+    return is_covered ? cluster_topic_by_id(c, plan->topic_id) : NULL;
 }
 
 /* NULL unless the offset is valid and its partition has been restored. An older backup of the metadata
@@ -150,7 +161,7 @@ static const struct cluster_topic *topic_of(const struct offsets_loader *l,
     const struct cluster_topic *t = NULL;
     int64_t backup_ms = cluster_plan(l)->backup_ms;
     if (cluster_restore_id(c) == 0)
-        t = successor_of(c, o);
+        t = successor_of(l, o);
     else if (o->deleted_ms == 0 || (backup_ms != 0 && o->deleted_ms >= backup_ms))
         t = cluster_topic_by_id(c, o->topic_id);
     return t != NULL && !t->is_deleting && o->offset >= 0 &&
@@ -266,6 +277,8 @@ static bool may_reset(const struct offsets_loader *l, struct desk *d, struct sli
 {
     if (cluster_restore_id(opts_of(l)->cluster) == 0 && share_group_has_id(d, group_id))
         return true;
+    const struct topic_restore_plan *plan = topic_plan(l);
+    if (plan != NULL && uuid_equal(plan->source_topic_id, plan->topic_id)) return false;
     return ledger_group(d->ledger, group_id) == NULL &&
            !coordinator_writes_concern(&d->shard, group_id);
 }
@@ -300,13 +313,41 @@ static int32_t local_partitions(const struct offsets_loader *l)
     return (int32_t)coordinator_topic_metadata(&l->coordinator->topic)->partitions_n;
 }
 
+/* The groups that are named after a topic follow it to a new name. */
+static const char *const own_group_suffixes[] = { SQS_GROUP_SUFFIX, REDRIVE_GROUP_SUFFIX };
+enum { OWN_GROUPS = sizeof own_group_suffixes / sizeof *own_group_suffixes };
+
+static struct slice own_group(struct offsets_loader *l, struct slice topic, size_t i)
+{
+    return slice_of_text(
+        arena_printf(&l->arena, "%s%s", arena_text(&l->arena, topic), own_group_suffixes[i]));
+}
+
+/* Gives the group its name here, and returns whether this coordinator partition restores it. A consumer
+ * group has kept its offsets in a source that still exists, and does not move to a copy. */
+static bool adopt_group(struct offsets_loader *l, struct offsets_backup_group *g)
+{
+    const struct topic_restore_plan *plan = topic_plan(l);
+    if (plan != NULL) {
+        const struct cluster *c = opts_of(l)->cluster;
+        const struct cluster_topic *source = cluster_topic_by_id(c, plan->source_topic_id);
+        const struct cluster_topic *target = cluster_topic_by_id(c, plan->topic_id);
+        if (target == NULL || (!g->is_share && source != NULL && !source->is_deleting))
+            return false;
+        for (size_t i = 0; g->is_share && i < OWN_GROUPS; i++)
+            if (slice_equal(queue_name_before(g->group_id, own_group_suffixes[i]),
+                            plan->source_name))
+                g->group_id = own_group(l, slice_of_text(target->name), i);
+    }
+    return coordinator_partition(g->group_id, local_partitions(l)) == l->number;
+}
+
 static void ask_ends(struct offsets_loader *l)
 {
     struct offsets_backup_group_array *groups = &l->backup.groups;
     uint32_t kept = 0;
     for (uint32_t i = 0; i < groups->n; i++)
-        if (coordinator_partition(groups->at[i].group_id, local_partitions(l)) == l->number)
-            groups->at[kept++] = groups->at[i];
+        if (adopt_group(l, &groups->at[i])) groups->at[kept++] = groups->at[i];
     groups->n = kept;
     l->ranges = (struct log_ranges){ opts_of(l)->channel, opts_of(l)->cluster, &l->arena,
                                      CALL_TIMEOUT_MS, .cb = write_groups };
@@ -363,6 +404,33 @@ static void download(struct offsets_loader *l)
                                      .is_intact = decode });
 }
 
+static bool needs_source(struct offsets_loader *l)
+{
+    const struct topic_restore_plan *plan = topic_plan(l);
+    if (cluster_restore_id(opts_of(l)->cluster) != 0)
+        return l->source == l->number || l->sources_end != local_partitions(l);
+    if (plan == NULL) return false;
+    const struct cluster_topic *target = cluster_topic_by_id(opts_of(l)->cluster, plan->topic_id);
+    for (size_t i = 0; target != NULL && i < OWN_GROUPS; i++)
+        if (coordinator_partition(own_group(l, slice_of_text(target->name), i), l->sources_end) ==
+                l->number &&
+            coordinator_partition(own_group(l, plan->source_name, i), l->sources_end) == l->source)
+            return true;
+    return l->source == l->number;
+}
+
+/* Skips the backups that have none of this partition's groups. False if none is left. */
+static bool find_source(struct offsets_loader *l)
+{
+    do {
+        for (; l->source < l->sources_end; l->source++)
+            if (needs_source(l)) return true;
+        l->source = 0;
+    } while (cluster_restore_id(opts_of(l)->cluster) == 0 &&
+             ++l->plan_index < cluster_restore_plan(opts_of(l)->cluster)->topics.n);
+    return false;
+}
+
 /* The number of backups that a running restore needs, or 0. */
 static int32_t backups_to_load(const struct offsets_loader *l)
 {
@@ -403,11 +471,13 @@ static void on_look(struct env_timer *t)
     for (struct desk *d = NULL;
          may_load && (d = coordinator_next_desk(l->coordinator, d)) != NULL;) {
         if (partition_is_restored(d->shard.partition)) continue;
-        bool has_own_backup = backups == local_partitions(l);
         l->number = d->shard.number;
-        l->source = has_own_backup ? l->number : 0;
-        l->sources_end = has_own_backup ? l->number + 1 : backups;
+        l->plan_index = 0;
+        l->source = 0;
+        l->sources_end = backups;
         l->has_failed = false;
+        bool has_source = find_source(l);
+        ASSERT(has_source);
         download(l);
         return;
     }

@@ -530,6 +530,7 @@ static void lease_groups(struct acquisition *a)
 enum status share_acquire_with(struct share_delivery *d, const struct share_hold *hold,
                                struct share_budget *budget, struct share_acquired *out)
 {
+    if (share_awaits_progress(d->owner->service, d->owner->partition)) return STATUS_BUSY;
     share_delivery_expire(d);
     share_delay_update(d);
     struct partition_facts facts;

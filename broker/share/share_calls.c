@@ -360,6 +360,11 @@ static void serve(struct served_call *c, const struct partition_facts *facts)
     case SHARE_ACTION_DELETE: serve_replacement(c); return;
     case SHARE_ACTION_REPLAY: call_end(c, KAFKA_INVALID_REQUEST); return;
     case SHARE_ACTION_DESCRIBE:
+        /* The backup of the offsets would take the missing state for a deletion. */
+        if (share_awaits_progress(c->service, c->partition)) {
+            call_end(c, LEADER_REPLY_RETRY);
+            return;
+        }
         if (redrive_is_own_group(c->service, c->partition, c->request.group_id))
             describe_redrives(c, facts);
         if (d == NULL) break;

@@ -284,4 +284,7 @@ void share_metrics_end(const struct share_partition *sp, struct slice group_id);
 const char *share_group_text(const struct share_delivery *d, char out[GROUP_ID_LABEL_SIZE]);
 void share_count(struct share_delivery *d, enum share_counter counter, uint64_t n);
 
+/* Whether a restore has yet to bring back the groups' progress in the partition. */
+bool share_awaits_progress(const struct share_service *s, const struct partition *p);
+
 #endif

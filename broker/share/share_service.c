@@ -1,5 +1,7 @@
 #include <stdlib.h>
 
+#include "broker/metadata/cluster_restore.h"
+#include "broker/partition/partition_remote.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 
@@ -66,4 +68,12 @@ struct share_sessions *share_service_sessions(const struct share_service *s)
 struct share_jobs *share_service_jobs(struct share_service *s)
 {
     return &s->jobs;
+}
+
+bool share_awaits_progress(const struct share_service *s, const struct partition *p)
+{
+    const struct rlog_id *id = &partition_spec(p)->id;
+    const struct topic_restore_plan *plan =
+        cluster_restore_of_partition(s->opts.cluster, id->topic_id, id->partition);
+    return partition_is_restoring(p) || (plan != NULL && plan->progress_since_ms != 0);
 }

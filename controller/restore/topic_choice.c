@@ -116,9 +116,8 @@ static enum status choose_copy(const struct choosing *c, struct slice target)
     else if (c->asked->partition >= d.partitions)
         return refuse(c, STATUS_NOT_FOUND, "the topic has no such partition");
     set_config(c->arena, &d.configs, TOPIC_TIERING, "true");
-    bool is_renamed = !slice_equal(target, c->asked->name);
-    c->out->restores_progress = !is_renamed && store_feature_level(c->store) >= FEATURE_LEVEL_8;
-    if (is_renamed) rename_queue_group(c->arena, &d.configs, target);
+    c->out->restores_progress = store_feature_level(c->store) >= FEATURE_LEVEL_8;
+    if (!slice_equal(target, c->asked->name)) rename_queue_group(c->arena, &d.configs, target);
     if (!c->out->restores_progress) hold_queue(c->arena, &d.configs);
     c->out->kind = TOPIC_CHOICE_COPY;
     c->out->topic = (struct source_topic){ .row = { .topic_id = source_id,
@@ -264,6 +263,8 @@ static enum status choose_in_place(const struct choosing *c, const struct topic_
     if (query_topic_definition(c->store, c->arena, row->topic_id, &d))
         c->out->topic.configs = d.configs;
     c->out->kind = TOPIC_CHOICE_IN_PLACE;
+    c->out->restores_progress =
+        !c->asked->ignores_groups && store_feature_level(c->store) >= FEATURE_LEVEL_8;
     return STATUS_OK;
 }
 

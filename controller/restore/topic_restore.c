@@ -140,6 +140,17 @@ static uint32_t term_above_lost_replicas(const struct cluster_restore_opts *o)
     return (reported > floor ? reported : floor) + 10 * REFOUND_TERMS_MISSED_MAX;
 }
 
+/* The offsets in a deleted topic were deleted with it. That was at most two grace periods ago, because
+ * a new leader of the controllers begins the period again. */
+static int64_t progress_since_ms(const struct cluster_restore_opts *o, struct uuid source_id,
+                                 struct arena *arena)
+{
+    struct topic_row row;
+    bool is_live = query_topic_by_id(restore_store(o), arena, source_id, &row) == STATUS_OK &&
+                   row.state == TOPIC_ACTIVE;
+    return env_wall_ms(o->env) - (is_live ? 0 : 2 * o->config->remote.delete_after_ms);
+}
+
 static void set_command(const struct topic_restore *r, const struct topic_choice *choice,
                         const struct restore_target *target, struct restore_call *call)
 {
@@ -151,7 +162,12 @@ static void set_command(const struct topic_restore *r, const struct topic_choice
                                        .skips_gaps = call->request->skips_gaps };
     uint8_t random[sizeof(struct uuid)];
     env_random(r->opts->env, &plan.nonce, sizeof plan.nonce);
+    if (choice->restores_progress)
+        plan.progress_since_ms = progress_since_ms(r->opts, row.topic_id, &call->arena);
     if (choice->kind == TOPIC_CHOICE_IN_PLACE) {
+        if (store_feature_level(restore_store(r->opts)) >= FEATURE_LEVEL_8)
+            plan.restores_in_place =
+                1 + (choice->earlier != NULL ? choice->earlier->restores_in_place : 0);
         row.partitions = (int32_t)choice->partitions.n;
         call->command = (struct metadata_command){
             .kind = METADATA_COMMAND_RESTORE_PARTITIONS,
@@ -165,10 +181,6 @@ static void set_command(const struct topic_restore *r, const struct topic_choice
     }
     env_random(r->opts->env, random, sizeof random);
     plan.topic_id = uuid_from_random(random);
-    /* A new leader of the controllers begins the grace period again. */
-    if (choice->restores_progress)
-        plan.progress_since_ms =
-            env_wall_ms(r->opts->env) - (2 * r->opts->config->remote.delete_after_ms);
     call->command = (struct metadata_command){
         .kind = METADATA_COMMAND_RESTORE_TOPIC,
         .restore_topic = { .plan = plan,

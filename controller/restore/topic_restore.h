@@ -2,8 +2,8 @@
  *
  * 1. Choose the source and the partitions (topic_choice.h), and list their objects for the preview.
  * 2. One command creates the empty replicas and adds the topic to the restore plan.
- * 3. The partitions' leaders restore them as in a restore of the cluster, and report that. If a
- *    deleted topic returns under its name, the coordinators then load the groups' progress in it.
+ * 3. The partitions' leaders restore them as in a restore of the cluster, and report that. The
+ *    coordinators then load the groups' progress in it.
  * 4. Commit the end, which releases the objects of a deleted source.
  *
  * Deleting the topic cancels its restore. Part of struct cluster_restore and used only on the event

@@ -5,7 +5,7 @@
 #include "tests/sim/cluster/restore_story.h"
 #include "tests/sim/cluster/share_admin.h"
 #include "tests/sim/cluster/share_consumer.h"
-#include "tests/sim/cluster/sim_operator.h"
+#include "tests/sim/cluster/standby_story.h"
 
 TEST_FIXTURE(NULL, restore_story_end)
 
@@ -233,32 +233,26 @@ TEST(a_partition_without_replicas_returns_under_a_running_producer)
     sim_for_seeds(1, 2, lose_replica_and_restore, NULL);
 }
 
-static void require(const char *command)
-{
-    struct sim_operator op = { HERE->f, .admin = HERE->admin };
-    if (operator_runs(&op, "%s", command) != 0) fail_msg("%s: %s", command, op.error);
-}
-
 TEST(restored_partition_of_a_queue_keeps_the_jobs_of_an_idle_group)
 {
     const struct share_consumer worker = { HERE, "busy", "jobs", .member = "worker" };
     restore_story_begin(1, 1, 3);
-    require("topic create jobs --replication 1 --wait --config remote.storage.enable=true "
-            "--config flotilla.queue.retention=true");
-    require("group reset busy jobs --share --to beginning --yes");
-    require("group reset idle jobs --share --to beginning --yes");
+    require(HERE, "topic create jobs --replication 1 --wait --config remote.storage.enable=true "
+                  "--config flotilla.queue.retention=true");
+    require(HERE, "group reset busy jobs --share --to beginning --yes");
+    require(HERE, "group reset idle jobs --share --to beginning --yes");
     upload_objects("jobs", 1);
     flotilla_kill(HERE->f, BROKER(flotilla_partition_leader(HERE->f, "jobs", 0)), SIM_POWER_LOSS);
     flotilla_run(HERE->f, PATIENCE_MS);
-    require("topic restore jobs --partition 0 --force --yes");
-    require("group reset busy jobs --share --to beginning --yes");
+    require(HERE, "topic restore jobs --partition 0 --force --yes --ignore-groups");
+    require(HERE, "group reset busy jobs --share --to beginning --yes");
     share_consumer_join(&worker);
     assert_int_equal(share_consumer_accept(&worker, 10), 10);
     flotilla_run(HERE->f, 3 * UPLOAD_MS);
     assert_int_equal(blocking_log_start(HERE->client, "jobs", 0), 0);
 
-    require("group reset idle jobs --share --to 4 --yes");
-    require("topic config jobs --set cleanup.policy=delete");
+    require(HERE, "group reset idle jobs --share --to 4 --yes");
+    require(HERE, "topic config jobs --set cleanup.policy=delete");
     EVENTUALLY(blocking_log_start(HERE->client, "jobs", 0) == 4);
 }
 
@@ -266,18 +260,90 @@ TEST(restored_copy_of_a_queue_keeps_the_jobs_of_an_idle_group)
 {
     const struct share_consumer worker = { HERE, "busy", "jobs", .member = "worker" };
     restore_story_begin(1, 1, 3);
-    require("topic create jobs --wait --config remote.storage.enable=true "
-            "--config flotilla.queue.retention=true");
-    require("group reset busy jobs --share --to beginning --yes");
-    require("group reset idle jobs --share --to beginning --yes");
+    require(HERE, "topic create jobs --wait --config remote.storage.enable=true "
+                  "--config flotilla.queue.retention=true");
+    require(HERE, "group reset busy jobs --share --to beginning --yes");
+    require(HERE, "group reset idle jobs --share --to beginning --yes");
     upload_objects("jobs", 1);
     flotilla_run(HERE->f, 3 * UPLOAD_MS);
-    require("topic delete jobs --yes --wait");
-    require("topic restore jobs --yes");
+    require(HERE, "topic delete jobs --yes --wait");
+    require(HERE, "topic restore jobs --yes");
     share_consumer_join(&worker);
     assert_int_equal(share_consumer_accept(&worker, 10), 10);
     flotilla_run(HERE->f, 3 * UPLOAD_MS);
     assert_int_equal(blocking_log_start(HERE->client, "jobs", 0), 0);
-    require("group reset idle jobs --share --to 4 --yes");
+    require(HERE, "group reset idle jobs --share --to 4 --yes");
     EVENTUALLY(blocking_log_start(HERE->client, "jobs", 0) == 4);
+}
+
+/* ---- the progress of share groups ---- */
+
+static const struct share_consumer jobs_worker = { HERE, "busy", "jobs", .member = "worker" };
+
+/* Of twenty jobs, the group "busy" has finished ten, and "idle" none. */
+static void begin_with_half_done_jobs(void)
+{
+    restore_story_begin(1, 1, 3);
+    require(HERE,
+            "topic create jobs --replication 1 --wait --config flotilla.queue.retention=true");
+    require(HERE, "group reset busy jobs --share --to beginning --yes");
+    require(HERE, "group reset idle jobs --share --to beginning --yes");
+    upload_objects("jobs", 1);
+    share_consumer_join(&jobs_worker);
+    assert_int_equal(share_consumer_accept(&jobs_worker, 10), 10);
+    upload_objects("jobs", 1);
+    flotilla_run(HERE->f, 5 * UPLOAD_MS);
+}
+
+static void expect_half_done_jobs(const char *topic)
+{
+    const struct share_consumer busy = { HERE, "busy", .topic = topic },
+                                idle = { HERE, "idle", .topic = topic };
+    assert_int_equal(share_consumer_start_offset(&busy), 10);
+    assert_int_equal(share_consumer_start_offset(&idle), 0);
+    flotilla_run(HERE->f, 3 * UPLOAD_MS);
+    assert_int_equal(blocking_log_start(HERE->client, topic, 0), 0);
+    require(HERE, TEXT("group reset idle %s --share --to 4 --yes", topic));
+    EVENTUALLY(blocking_log_start(HERE->client, topic, 0) == 4);
+}
+
+TEST(lost_partition_returns_with_the_progress_of_a_share_group_that_has_members)
+{
+    begin_with_half_done_jobs();
+    flotilla_kill(HERE->f, BROKER(flotilla_partition_leader(HERE->f, "jobs", 0)), SIM_POWER_LOSS);
+    flotilla_run(HERE->f, PATIENCE_MS);
+    share_consumer_join(&jobs_worker);
+    require(HERE, "topic restore jobs --partition 0 --force --yes --timeout 60s");
+    expect_half_done_jobs("jobs");
+}
+
+TEST(simultaneous_copies_of_a_live_topic_have_the_progress_of_only_its_share_groups)
+{
+    begin_with_half_done_jobs();
+    mirror_offsets_commit(HERE, "reader", "jobs", 0, 15);
+    flotilla_run(HERE->f, 5 * UPLOAD_MS);
+    intercept(hold_copies, NULL);
+    assert_int_equal(start(of_topic("jobs", "first")).state, RESTORE_CLUSTER_STATE_RUNNING);
+    assert_int_equal(start(of_topic("jobs", "second")).state, RESTORE_CLUSTER_STATE_RUNNING);
+    intercept(NULL, NULL);
+    restore_admin_finish_topic(HERE, of_topic("jobs", "first"));
+    restore_admin_finish_topic(HERE, of_topic("jobs", "second"));
+    assert_int_equal(mirror_offsets_read(HERE, "reader", "first", 0), -1);
+    share_consumer_leave(&jobs_worker);
+    expect_half_done_jobs("first");
+    expect_half_done_jobs("second");
+}
+
+TEST(sqs_queue_returns_under_another_name_without_its_deleted_messages)
+{
+    restore_story_begin(1, 1, 1);
+    sqs_do(HERE, "CreateQueue", "mail");
+    sqs_send(HERE, "mail", "running");
+    sqs_send(HERE, "mail", "finished");
+    assert_string_equal(sqs_work(HERE, "mail", SQS_STILL_RUNNING), "running");
+    assert_string_equal(sqs_work(HERE, "mail", SQS_FINISHED), "finished");
+    flotilla_run(HERE->f, 10 * UPLOAD_MS);
+    require(HERE, "topic restore mail --as post --yes --timeout 60s");
+    assert_string_equal(sqs_work(HERE, "post", SQS_FINISHED), "running");
+    assert_string_equal(sqs_work(HERE, "post", SQS_FINISHED), "");
 }

@@ -169,7 +169,8 @@ static void move_back(struct group_rewind *r, const struct group_move *m)
     scratch_end(r->cli, outer);
 }
 
-int group_rewind_all(struct cli *cli, const struct restore_cluster_preview *preview)
+int group_rewind_all(struct cli *cli, const struct restore_cluster_preview *preview,
+                     bool holds_queue)
 {
     static const char risk[] =
         "the offsets beyond the restored end can be used again, so a group that is not moved back may skip new records";
@@ -179,7 +180,7 @@ int group_rewind_all(struct cli *cli, const struct restore_cluster_preview *prev
     plan(&r);
     const struct string_array share_groups = { .at = r.share_groups.at,
                                                .n = (uint32_t)r.share_groups.n };
-    if (goes_on || !r.is_incomplete)
+    if (holds_queue && (goes_on || !r.is_incomplete))
         r.is_incomplete |= queue_hold_if_shared(cli, r.brokers, preview->topics.at->name,
                                                 r.is_incomplete ? NULL : &share_groups) != CLI_DONE;
     for (size_t i = 0; i < r.moves.n && (goes_on || !r.is_incomplete); i++)

@@ -9,6 +9,7 @@
 
 /* Prints each move; with --dry-run it only prints. Returns an enum cli_exit. Without --ignore-groups it
  * fails if a group has members or cannot be read, and then moves none. */
-int group_rewind_all(struct cli *cli, const struct restore_cluster_preview *preview);
+int group_rewind_all(struct cli *cli, const struct restore_cluster_preview *preview,
+                     bool holds_queue);
 
 #endif
