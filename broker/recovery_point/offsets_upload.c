@@ -170,9 +170,13 @@ static void end_barrier_if_passed(struct offsets_uploader *u)
     upload_barrier_poll(u->barrier, POLL_MIN_MS + (uint64_t)u->opts->remote->upload_every_ms /
                                                       POLLS_PER_INTERVAL);
     if (!upload_barrier_is_passed(u->barrier, u->backup_version, &u->delay)) return;
-    for (struct shard_backup *b = u->shards; b != NULL; b = b->hh.next)
+    for (struct shard_backup *b = u->shards; b != NULL; b = b->hh.next) {
         b->has_changed |=
             backup_table_open(&b->table, u->barrier_ms, upload_barrier_ends(u->barrier));
+        /* The next barrier begins at once, and would otherwise cover only a capture that is up to an
+         * interval old. */
+        if (b->table.is_waiting) u->round_ms = now_ms(u);
+    }
     tiering_open_log_starts(u->tiering, u->barrier_ms);
     upload_barrier_free(u->barrier);
     u->barrier = NULL;

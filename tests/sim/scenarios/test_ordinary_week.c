@@ -316,9 +316,8 @@ static void switch_and_return(void)
 
 static void start_primary(uint64_t seed)
 {
-    static const char *const plain[] = {
-        "events", "ledger", "typed", "logs", "campaign", "survey"
-    };
+    static const char *const plain[] = { "events",   "ledger", "typed",   "logs",
+                                         "campaign", "survey", "handover" };
     struct flotilla_opts standby = {
         .controllers = 1,
         .brokers = 3,
@@ -348,7 +347,6 @@ static void start_primary(uint64_t seed)
     assert_string_equal(sqs_work(PRIMARY, "reports", SQS_STILL_RUNNING), "endless");
     release_a_schema();
     require(PRIMARY, "acl add User:team-0 --topic handover --operation read");
-    fill(PRIMARY, "handover", 1);
 }
 
 static void one_week(void *arg, uint64_t seed)
@@ -378,5 +376,5 @@ static void one_week(void *arg, uint64_t seed)
 
 TEST(ordinary_week_meets_no_refusal_and_no_lasting_warning)
 {
-    sim_for_seeds(1, 2, one_week, NULL);
+    sim_for_seeds(3, 2, one_week, NULL);
 }
