@@ -256,6 +256,18 @@ static enum status import_arrivals(struct tiered_partition *tp)
     return partition_propose_arrivals(tp->partition, 0);
 }
 
+/* Each restore of the cluster has raised the number of the bucket's owner. Their gaps, and the records
+ * behind those, may not have been uploaded. */
+int32_t earlier_restores(const struct cluster *cluster, const struct rlog_id *id)
+{
+    enum { COUNTED_MAX = 100 }; /* the number comes from the bucket, and a gap costs fillers */
+    const struct topic_restore_plan *plan =
+        cluster_restore_of_partition(cluster, id->topic_id, id->partition);
+    uint64_t restores = cluster_restore_plan(cluster)->cluster.owner_number +
+                        (plan != NULL ? (uint64_t)plan->restores_in_place : 0);
+    return restores > COUNTED_MAX ? COUNTED_MAX : restores > 0 ? (int32_t)restores - 1 : 0;
+}
+
 static enum status plan_gap(struct tiered_partition *tp, uint64_t end_offset)
 {
     const struct object_chain *chain = &tp->manifest.chain;
@@ -270,9 +282,12 @@ static enum status plan_gap(struct tiered_partition *tp, uint64_t end_offset)
     }
     enum status s =
         partition_plan_gap(tp->partition,
-                           (struct lost_tail){ (int64_t)tp->manifest.restore.lost_end_offset -
-                                                   (int64_t)end_offset,
-                                               .arrivals = &arrivals });
+                           (struct lost_tail){
+                               (int64_t)tp->manifest.restore.lost_end_offset - (int64_t)end_offset,
+                               .arrivals = &arrivals,
+                               .earlier_restores =
+                                   earlier_restores(tp->service->opts.cluster,
+                                                    &partition_spec(tp->partition)->id) });
     arrival_series_close(&arrivals);
     return s;
 }

@@ -196,6 +196,7 @@ void partition_verifiers_stop(struct tiered_partition *tp);
 bool tiering_is_restoring(void *service, const struct partition *p);
 /* Starts the leader's restorer if the partition is to be restored. */
 void restorer_follow(struct tiered_partition *tp);
+int32_t earlier_restores(const struct cluster *cluster, const struct rlog_id *id);
 void restorer_stop(struct tiered_partition *tp);
 const char *restorer_error(const struct restorer *r);
 

@@ -361,7 +361,9 @@ enum status tiering_purge_preserved(struct tiering_service *s, struct partition 
 static void plan_untiered_gap(const struct tiering_service *s, struct partition *p)
 {
     if (cluster_restore_id(s->opts.cluster) != 0 && partition_import_end(p) == 0)
-        (void)partition_copy_gap(p, GAP_ESTIMATE_OFFSETS_MAX);
+        (void)partition_copy_gap(p,
+                                 (1 + earlier_restores(s->opts.cluster, &partition_spec(p)->id)) *
+                                     GAP_ESTIMATE_OFFSETS_MAX);
 }
 
 void tiering_service_on_leadership(struct tiering_service *s, struct partition *p)

@@ -173,6 +173,8 @@ TEST(offsets_have_their_retention_left_at_a_late_failover)
 
 /* ---- restores ---- */
 
+enum { BURST_RECORDS = 5000 }; /* more than the uploaded records let a restore expect */
+
 static enum sim_bucket_fault fail_records(void *arg, const struct sim_bucket_request *r)
 {
     return r->verb == BUCKET_PUT && strstr(r->key, "/0/") != NULL ? SIM_BUCKET_FAIL
@@ -205,6 +207,55 @@ TEST(restored_cluster_skips_the_offsets_that_were_not_uploaded)
     assert_int_equal(poll_inbox(HERE), 40); /* through the gap, which is now in the bucket */
 }
 
+TEST(each_further_restore_skips_the_offsets_that_the_last_one_gave_out)
+{
+    outrun_the_uploads();
+    for (int round = 0; round < 3; round++) {
+        lose_all_disks();
+        restore(HERE, REQUEST(START));
+        expect_new_records(HERE, BURST_RECORDS);
+    }
+}
+
+static void lose_leader_of_t(void)
+{
+    flotilla_kill(HERE->f, BROKER(flotilla_partition_leader(HERE->f, "t", 0)), SIM_POWER_LOSS);
+    flotilla_run(HERE->f, PATIENCE_MS);
+}
+
+TEST(second_restore_of_a_partition_skips_the_offsets_that_the_first_gave_out)
+{
+    restore_story_begin(1, 1, 3);
+    require(HERE, "topic create t -p 1 --replication 1 --wait");
+    upload_objects("t", 2);
+    assert_int_equal(poll_inbox(HERE), 20);
+    intercept(fail_records, NULL);
+    for (int round = 0; round < 2; round++) {
+        lose_leader_of_t();
+        require(HERE, "topic restore t --partition 0 --force --yes --timeout 60s");
+        expect_new_records(HERE, BURST_RECORDS);
+    }
+}
+
+TEST(recovered_partition_skips_the_offsets_that_its_survivor_lacks)
+{
+    restore_story_begin(1, 1, 3);
+    require(HERE, "topic create t -p 1 --wait --config remote.storage.enable=false");
+    expect_new_records(HERE, 10);
+    flotilla_run(HERE->f, 1000);
+    flotilla_kill(HERE->f, BROKER(1), SIM_POWER_LOSS);
+    expect_new_records(HERE, 30);
+    flotilla_kill(HERE->f, BROKER(2), SIM_POWER_LOSS);
+    flotilla_kill(HERE->f, BROKER(3), SIM_POWER_LOSS);
+    flotilla_start(HERE->f, BROKER(1));
+    flotilla_run(HERE->f, PATIENCE_MS);
+    require(HERE, "partition recover t-0 --from 1 --force");
+    await_end(HERE, "t", 10);
+    flotilla_stop(HERE->f, BROKER(1));
+    flotilla_start(HERE->f, BROKER(1));
+    expect_new_records(HERE, 50);
+}
+
 TEST(restored_topic_skips_the_offsets_that_were_not_uploaded)
 {
     outrun_the_uploads();
@@ -221,7 +272,9 @@ TEST(untiered_topic_of_a_restored_cluster_reuses_no_offset)
     require(HERE, "topic create t -p 1 --wait --config remote.storage.enable=false");
     expect_new_records(HERE, 10);
     upload_objects("other", 1);
-    lose_all_disks();
-    restore(HERE, REQUEST(START));
-    expect_new_records(HERE, 40);
+    for (int round = 0; round < 2; round++) {
+        lose_all_disks();
+        restore(HERE, REQUEST(START));
+        expect_new_records(HERE, 40);
+    }
 }
