@@ -135,6 +135,16 @@ void backup_table_end_capture(struct backup_table *t, int64_t asked_ms, int64_t 
     summarize(t);
 }
 
+void backup_table_await_latest(struct backup_table *t)
+{
+    for (struct backed_up_group *g = NULL; (g = next_group(t, g)) != NULL;) {
+        for (struct held_offset *h = g->offsets; h != NULL; h = h->hh.next) {
+            barrier_await_latest(&h->barrier);
+            barrier_await_latest(&h->finished);
+        }
+    }
+}
+
 bool backup_table_open(struct backup_table *t, int64_t uploaded_until_ms,
                        struct uploaded_end_array ends)
 {

@@ -38,6 +38,8 @@ void backup_table_observe(struct backup_table *t, struct backup_key key,
                           struct barrier_observation seen);
 /* Unless the capture is partial, an offset that was not observed since asked_ms has been deleted. */
 void backup_table_end_capture(struct backup_table *t, int64_t asked_ms, int64_t now_ms);
+/* Call it when an upload barrier begins. Later captures then cannot keep it from covering the last one. */
+void backup_table_await_latest(struct backup_table *t);
 /* Returns whether a safe offset has moved. With `ends`, a restore notices that a partition's newest
  * objects have vanished, which leaves no gap. */
 bool backup_table_open(struct backup_table *t, int64_t uploaded_until_ms,

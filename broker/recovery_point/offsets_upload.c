@@ -193,6 +193,8 @@ static void start_barrier_if_needed(struct offsets_uploader *u)
         is_needed |= b->table.is_waiting;
     }
     if (!is_needed) return;
+    for (struct shard_backup *b = u->shards; b != NULL; b = b->hh.next)
+        backup_table_await_latest(&b->table);
     u->barrier_ms = now_ms(u);
     u->barrier = upload_barrier_start(u->opts, AWAIT_ALL_TOPICS, wake, u);
 }

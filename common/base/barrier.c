@@ -46,3 +46,8 @@ bool barrier_open(struct barrier *b, int64_t copied_until_ms)
     assign(&b->awaited, &b->latest);
     return true;
 }
+
+void barrier_await_latest(struct barrier *b)
+{
+    assign(&b->awaited, &b->latest);
+}

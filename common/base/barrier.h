@@ -41,6 +41,8 @@ void barrier_close(struct barrier *b);
 void barrier_observe(struct barrier *b, struct barrier_observation o);
 /* The copy has all records that the source had before this time. Returns whether `safe` has moved. */
 bool barrier_open(struct barrier *b, int64_t copied_until_ms);
+/* For a copy that catches up in rounds: the next barrier_open will cover everything observed so far. */
+void barrier_await_latest(struct barrier *b);
 
 static inline bool barrier_is_waiting(const struct barrier *b)
 {

@@ -376,5 +376,5 @@ static void one_week(void *arg, uint64_t seed)
 
 TEST(ordinary_week_meets_no_refusal_and_no_lasting_warning)
 {
-    sim_for_seeds(3, 2, one_week, NULL);
+    sim_for_seeds(4, 2, one_week, NULL);
 }

@@ -72,6 +72,17 @@ static void expect_backup(const char *jobs)
     buf_unref(file);
 }
 
+TEST(barrier_covers_the_last_capture_before_it_although_others_surround_that)
+{
+    capture("x...");
+    capture("xx..");
+    backup_table_await_latest(&table);
+    int64_t began_ms = ++now_ms;
+    capture("xxx.");
+    backup_table_open(&table, began_ms, (struct uploaded_end_array){ .n = 0 });
+    expect_backup("xx..");
+}
+
 TEST(finished_offsets_wait_for_the_records_although_the_start_offset_stays)
 {
     capture(".xx...");
