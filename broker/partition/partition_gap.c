@@ -1,7 +1,6 @@
 /* A gap has these steps:
  *
- * 1. The leader proposes its end, before the entry that ends the import. A forced recovery appends
- *    it to the survivor's log instead (catalog_refound.c).
+ * 1. The leader proposes its end, before the entry that ends the import.
  * 2. Every replica stores that end, with the log's end as the first offset.
  * 3. Before the next append, the leader commits fillers up to that end. A new leader continues that.
  *
@@ -49,14 +48,6 @@ int64_t lost_tail_offsets(const struct lost_tail *tail, int64_t wall_ms)
            (1 + tail->earlier_restores) * unseen;
 }
 
-int64_t partition_recovery_gap_offsets(const struct partition *survivor, int64_t wall_ms)
-{
-    if (survivor == NULL) return GAP_BURST_OFFSETS;
-    const struct lost_tail tail = { survivor->gap.end_offset - (int64_t)survivor->high_watermark,
-                                    .arrivals = partition_own_arrivals(survivor) };
-    return lost_tail_offsets(&tail, wall_ms);
-}
-
 struct offset_gap partition_gap(const struct partition *p)
 {
     return p->gap;
@@ -72,18 +63,16 @@ bool partition_gap_awaits(const struct partition *p, int64_t offset)
 /* Kafka Streams notices a stale store only if its checkpoint is beyond the end of the compacted
  * changelog. A queue deletes what its share groups have finished, and its counts are differences
  * of offsets. A staging topic skips its lost ids by itself. */
-bool partition_gets_gaps(struct uuid topic_id, const struct topic_config *config,
-                         int32_t feature_level)
+static bool gets_gaps(const struct partition *p)
 {
-    return feature_level >= FEATURE_LEVEL_8 && !topic_config_may_compact(config) &&
-           !is_staging_topic(topic_id) && internal_topic_of(topic_id) == INTERNAL_TOPIC_NONE;
+    return shard_feature_level(p->shard) >= FEATURE_LEVEL_8 &&
+           !topic_config_may_compact(&p->spec.config) && !is_staging_topic(p->spec.id.topic_id) &&
+           internal_topic_of(p->spec.id.topic_id) == INTERNAL_TOPIC_NONE;
 }
 
 enum status partition_copy_gap(struct partition *p, int64_t end_offset)
 {
-    if (!partition_gets_gaps(p->spec.id.topic_id, &p->spec.config, shard_feature_level(p->shard)) ||
-        end_offset <= p->gap.end_offset)
-        return STATUS_OK;
+    if (!gets_gaps(p) || end_offset <= p->gap.end_offset) return STATUS_OK;
     if (!p->is_serving || p->is_ended || p->replica == NULL) return STATUS_NOT_LEADER;
     ASSERT((uint64_t)end_offset > partition_import_end(p));
     enum status s = internal_require_level_2(p); /* the state file needs its sections */

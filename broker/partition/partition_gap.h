@@ -1,4 +1,4 @@
-/* The offsets that a partition skips after a failover, a restore or a forced recovery.
+/* The offsets that a partition skips after a failover or a restore.
  *
  * The original log may have had records beyond the copy's end, and a consumer that stores its own
  * position may have read them. If new records took those offsets, it would miss them. The leader
@@ -28,8 +28,8 @@ struct lost_tail {
     int64_t known_offsets; /* that the original is known to have had */
     int64_t complete_ms;   /* the wall time until which none is lost; 0: that of the last arrival */
     const struct arrival_series *arrivals; /* NULL: this replica's own samples */
-    int32_t
-        earlier_restores; /* that may have left a gap, and lost records behind it, at the same end */
+    /* Each may have left a gap at the same end, and lost the records behind it. */
+    int32_t earlier_restores;
 };
 
 /* The number of offsets to skip. It has no effects, and needs tail->arrivals. */
@@ -38,11 +38,6 @@ int64_t lost_tail_offsets(const struct lost_tail *tail, int64_t wall_ms);
 struct offset_gap partition_gap(const struct partition *p);
 /* Whether a consumer at this offset is beyond the log's end, but will get its next record. */
 bool partition_gap_awaits(const struct partition *p, int64_t offset);
-
-/* The number of offsets that a forced recovery skips. `survivor` is NULL if that replica does not run. */
-int64_t partition_recovery_gap_offsets(const struct partition *survivor, int64_t wall_ms);
-bool partition_gets_gaps(struct uuid topic_id, const struct topic_config *config,
-                         int32_t feature_level);
 
 /* A leader calls these at the end of an import. They do nothing below feature level 8, or in a
  * topic that gets no gaps. The results are those of replica_propose. */

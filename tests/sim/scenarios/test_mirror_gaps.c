@@ -237,25 +237,6 @@ TEST(second_restore_of_a_partition_skips_the_offsets_that_the_first_gave_out)
     }
 }
 
-TEST(recovered_partition_skips_the_offsets_that_its_survivor_lacks)
-{
-    restore_story_begin(1, 1, 3);
-    require(HERE, "topic create t -p 1 --wait --config remote.storage.enable=false");
-    expect_new_records(HERE, 10);
-    flotilla_run(HERE->f, 1000);
-    flotilla_kill(HERE->f, BROKER(1), SIM_POWER_LOSS);
-    expect_new_records(HERE, 30);
-    flotilla_kill(HERE->f, BROKER(2), SIM_POWER_LOSS);
-    flotilla_kill(HERE->f, BROKER(3), SIM_POWER_LOSS);
-    flotilla_start(HERE->f, BROKER(1));
-    flotilla_run(HERE->f, PATIENCE_MS);
-    require(HERE, "partition recover t-0 --from 1 --force");
-    await_end(HERE, "t", 10);
-    flotilla_stop(HERE->f, BROKER(1));
-    flotilla_start(HERE->f, BROKER(1));
-    expect_new_records(HERE, 50);
-}
-
 TEST(restored_topic_skips_the_offsets_that_were_not_uploaded)
 {
     outrun_the_uploads();
