@@ -248,7 +248,7 @@ static void lose_and_restore(void *arg, uint64_t seed)
                 (const char *[]){ TIERED, "cleanup.policy", "compact", "segment.ms", "500",
                                   "max.compaction.lag.ms", "2000", "min.cleanable.dirty.ratio",
                                   "0.01", NULL });
-    create_with("plain", 1, (const char *[]){ NULL });
+    create_with("plain", 1, (const char *[]){ "remote.storage.enable", "false", NULL });
     struct kafka_writer *events = kafka_writer_new(here.client, "e", "events", 0, brisk);
     struct kafka_writer *table = kafka_writer_new(here.client, "t", "table", 0, brisk);
     kafka_writer_keys(table, KEYS);
