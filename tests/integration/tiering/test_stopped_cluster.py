@@ -85,3 +85,13 @@ def test_an_older_backup_replaces_a_corrupt_one(
         assert key in run(stopped, tmp_path, 0, "--restore-from-bucket", "--backup", time, "--force")
     finally:
         stopped["broker1"].kill()
+
+
+def test_a_restore_from_the_brokers_reads_the_backup_in_the_bucket(stopped: BucketCluster, tmp_path: Path) -> None:
+    broker = stopped["broker1"]
+    broker.start()
+    try:
+        report = run(stopped, tmp_path, 0, "--restore-from-brokers", f"1@{broker.address('control')}")
+        assert "backup/metadata" in report
+    finally:
+        broker.kill()
