@@ -35,6 +35,7 @@ enum leader_call_kind {
     LEADER_CALL_LOWEST_COMMIT = 12, /* struct lowest_commit_call. Feature level 5. */
     LEADER_CALL_REDRIVE = 13,       /* struct redrive_call. Feature level 6. */
     LEADER_CALL_LAG = 14,           /* struct lag_call. Feature level 6. */
+    LEADER_CALL_SHARE_SILENT = 15,  /* struct share_silent_call. Times out at older brokers. */
     LEADER_CALL_KINDS
 };
 

@@ -1,7 +1,11 @@
 /* How members join a share group, get their assignments, leave and expire. */
+#include <stdlib.h>
+
 #include "broker/group/core/subscription.h"
 #include "broker/group/share_group_impl.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
+#include "proto/gen/share_calls.h"
 
 enum {
     JOIN_EPOCH = 0,
@@ -12,6 +16,7 @@ enum {
     /* A group with more members computes at most one assignment in each pause. */
     SMALL_GROUP_MEMBERS = 32,
     ASSIGNMENT_PAUSE_MS = 1000,
+    SILENT_CALL_MS = 30000,
 };
 
 static const struct group_config *config_of(const struct share_group *g)
@@ -57,12 +62,56 @@ static void remove_member(struct share_group *g, struct share_member *m, enum mo
     share_members_remove(&g->members, m);
 }
 
+static void on_silence_reported(struct leader_call *take_call, enum kafka_error error,
+                                struct slice reply)
+{
+    free(take_call);
+}
+
+static void start_silent_call(const struct share_group *g, const struct share_member *m,
+                              struct uuid topic_id, int32_t partition)
+{
+    struct leader_call *call = malloc(sizeof *call);
+    ASSERT(call != NULL);
+    *call = (struct leader_call){ .kind = LEADER_CALL_SHARE_SILENT,
+                                  .topic_id = topic_id,
+                                  .partition = partition,
+                                  .timeout_ms = SILENT_CALL_MS,
+                                  .cb = on_silence_reported };
+    struct writer w;
+    writer_init(&w, NULL);
+    share_silent_call_encode(&w, 0, &(struct share_silent_call){ g->id, m->id });
+    leader_call_start(share_coordinator(g)->opts.channel, call, writer_finish_buf(&w));
+}
+
+/* Calls each broker that leads a partition of the group once. If a call is lost, the member's locks
+ * there last as long as those of a live member. */
+static void report_silence(const struct share_group *g, const struct share_member *m)
+{
+    ARRAY_OF(int32_t) called = { 0 };
+    for (const struct share_topic *used = NULL; (used = share_topics_next(&g->topics, used));) {
+        const struct cluster_topic *t =
+            cluster_topic_by_id(share_coordinator(g)->opts.cluster, used->topic_id);
+        for (size_t i = 0; t != NULL && i < t->partitions_n; i++) {
+            size_t at = 0;
+            while (at < called.n && called.at[at] != t->partitions[i].leader_broker) at++;
+            if (at < called.n) continue;
+            ARRAY_APPEND(&called, t->partitions[i].leader_broker);
+            start_silent_call(g, m, t->topic_id, (int32_t)i);
+        }
+    }
+    ARRAY_FREE(&called);
+}
+
+/* A member that leaves is not reported: clients also do that when a poll takes long, and work on. */
 void share_group_expire(struct share_group *g)
 {
     struct share_member *m;
     while ((m = share_members_first_to_expire(&g->members)) != NULL &&
-           m->session.at <= share_now_ms(g))
+           m->session.at <= share_now_ms(g)) {
+        report_silence(g, m);
         remove_member(g, m, MODERN_MEMBER_SILENT);
+    }
 }
 
 void share_group_evict(struct desk *d, struct slice group_id)

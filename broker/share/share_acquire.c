@@ -35,6 +35,7 @@ struct acquisition {
     struct share_acquired *out;
     int64_t log_start_offset, readable_end_offset, delayed_offset;
     bool is_fifo, is_ordered;
+    int64_t locks_max;                  /* of all members */
     size_t room;                        /* for more unfinished records */
     int64_t retries, last_retry_offset; /* of those that it has delivered */
     const struct share_chunk *chunk;
@@ -64,9 +65,23 @@ static int64_t readable_end_offset(const struct partition_facts *facts,
     return (int64_t)(config->is_read_committed ? facts->last_stable_offset : facts->high_watermark);
 }
 
-static bool has_free_lock(const struct share_window *w, const struct group_config *config)
+/* The default limit applies to each member, so that the locks of one cannot stop the others. The window
+ * is searched only if the others' locks matter. */
+static int64_t locks_max_for(const struct share_window *w, const struct group_config *config,
+                             const struct share_hold *hold)
 {
-    return (int64_t)w->counts[SHARE_ACQUIRED] < config->max_record_locks;
+    int64_t most = config->max_record_locks;
+    if (config->is_lock_limit_set || hold->kind == SHARE_HOLD_LEASE ||
+        (int64_t)w->counts[SHARE_ACQUIRED] <= most / 2)
+        return most;
+    for (const struct share_record *r = w->records; r < w->records + w->n; r++)
+        most += r->phase == SHARE_ACQUIRED && r->holder_id != hold->holder_id;
+    return most;
+}
+
+static int64_t free_locks(const struct acquisition *a)
+{
+    return a->locks_max - (int64_t)a->window->counts[SHARE_ACQUIRED];
 }
 
 static bool is_lease(const struct acquisition *a)
@@ -102,7 +117,9 @@ int64_t share_delivery_locks(const struct share_delivery *d)
 
 bool share_delivery_has_work(const struct share_delivery *d)
 {
-    return has_free_lock(&d->window, share_config(d)) && share_delivery_work(d) > 0;
+    const struct group_config *config = share_config(d);
+    return (!config->is_lock_limit_set || share_delivery_locks(d) < config->max_record_locks) &&
+           share_delivery_work(d) > 0;
 }
 
 /* ---- reading ---- */
@@ -319,7 +336,7 @@ static void deliver_from(struct acquisition *a, int64_t retry_offset, int64_t re
 {
     struct share_window *w = a->window;
     bool continues = true;
-    while (continues && (is_lease(a) || has_free_lock(w, a->config))) {
+    while (continues && (is_lease(a) || free_locks(a) > 0)) {
         if (share_window_ready(w) == 0) {
             continues = step_new(a);
             continue;
@@ -345,7 +362,7 @@ static int64_t fresh_work(const struct acquisition *a)
 static int64_t retry_quota(const struct acquisition *a, int64_t fresh)
 {
     int64_t wanted = a->budget->records, excess = a->delivery->retry_excess;
-    int64_t locks = a->config->max_record_locks - (int64_t)a->window->counts[SHARE_ACQUIRED];
+    int64_t locks = free_locks(a);
     if (fresh == 0) return INT64_MAX;
     if (excess > 1 && !is_lease(a)) return 0; /* a retry that goes alone takes the whole request */
     if (!is_lease(a) && locks < wanted) wanted = locks;
@@ -547,6 +564,7 @@ enum status share_acquire_with(struct share_delivery *d, const struct share_hold
         .readable_end_offset = readable_end_offset(&facts, config),
         .delayed_offset = share_delay_offset(d),
         .is_fifo = share_is_fifo(d),
+        .locks_max = locks_max_for(&d->window, config, hold),
         .room = share_delivery_room(d),
     };
     a.is_ordered = a.is_fifo || config->is_ordered_by_key;
@@ -572,7 +590,7 @@ enum status share_acquire_with(struct share_delivery *d, const struct share_hold
 enum status share_acquire(struct share_delivery *d, uint64_t holder_id, struct share_budget *budget,
                           struct share_acquired *out)
 {
-    if (share_handover_is_running(d->owner)) return STATUS_OK;
+    if (share_handover_withholds(d->owner, budget->expected_ms)) return STATUS_OK;
     struct share_hold lock = share_lock_now(d, holder_id);
     return share_acquire_with(d, &lock, budget, out);
 }

@@ -565,6 +565,34 @@ static bool take_ack(struct share_delivery *d, struct share_record *r, enum shar
     UNREACHABLE();
 }
 
+/* The holder has lost the record without releasing it, and no other member has got it since. */
+static bool has_lapsed(const struct share_record *r, uint64_t holder_id)
+{
+    return (r->phase == SHARE_AVAILABLE || r->phase == SHARE_BACKING_OFF) &&
+           r->holder_id == holder_id && !r->was_released;
+}
+
+/* Returns whether a transition was written. */
+static bool take_late_accepts(struct share_delivery *d, uint64_t holder_id, struct share_acks acks,
+                              struct share_commit *commit)
+{
+    struct share_window *w = &d->window;
+    uint64_t finished = 0;
+    for (const struct share_ack *ack = acks.at; ack < acks.at + acks.n; ack++) {
+        size_t at = share_window_search(w, ack->first_offset);
+        for (; at < w->n && w->records[at].offset <= ack->last_offset; at++) {
+            struct share_record *r = &w->records[at];
+            if (!has_lapsed(r, holder_id) || type_at(ack, r->offset) != SHARE_ACK_ACCEPT) continue;
+            share_delivery_finish(d, r);
+            finished++;
+        }
+    }
+    if (finished == 0) return false;
+    share_count(d, (enum share_counter)SHARE_ACK_ACCEPT, finished);
+    share_writer_wait(&d->owner->writer, commit);
+    return true;
+}
+
 struct share_ack_result share_acknowledge(struct share_delivery *d, uint64_t holder_id,
                                           struct share_acks acks, struct share_commit *commit)
 {
@@ -572,9 +600,13 @@ struct share_ack_result share_acknowledge(struct share_delivery *d, uint64_t hol
     struct failure_time now = failure_time_now(d);
     for (size_t i = 0; i < acks.n; i++) {
         const char *refusal = refusal_of(w, holder_id, &acks.at[i], now.config);
-        if (refusal != NULL)
-            return (struct share_ack_result){ .error = KAFKA_INVALID_RECORD_STATE,
-                                              .message = refusal };
+        if (refusal == NULL) continue;
+        return (struct share_ack_result){
+            .error = KAFKA_INVALID_RECORD_STATE,
+            .message = refusal,
+            .is_committing = share_pace_extends_locks(now.config) &&
+                             take_late_accepts(d, holder_id, acks, commit),
+        };
     }
     share_writer_begin_atomic(&d->owner->writer);
     struct share_hold renewal = share_lock_now(d, holder_id);

@@ -31,6 +31,7 @@ int64_t share_delivery_locks(const struct share_delivery *d);
 struct share_budget {
     int64_t records, bytes; /* the first batch of a response may exceed `bytes` */
     int64_t excess_records; /* by which `records` may be exceeded to end at a batch */
+    int64_t expected_ms;    /* how long the member took for its last response */
     bool may_read_disk, may_download;
     bool has_records; /* the response is not empty */
     bool is_closed;   /* it has a record that goes alone */
@@ -61,6 +62,9 @@ int64_t share_acquired_records(const struct share_acquired *a);
  * the same, and the log is being read. BUSY: try again soon. Otherwise the log cannot be read. */
 enum status share_acquire(struct share_delivery *d, uint64_t holder_id, struct share_budget *budget,
                           struct share_acquired *out);
+
+/* The most records in a response while a planned change of leader nears its deadline. */
+int64_t share_handover_records_max(const struct share_delivery *d);
 
 /* Gives the locks that share_acquire has just granted this duration, at this leader only. */
 void share_extend_locks(struct share_delivery *d, const struct share_acquired *acquired,
@@ -107,7 +111,8 @@ struct share_ack_result {
     bool is_committing;  /* the commit's callback follows */
 };
 
-/* Takes all of the well-formed acknowledgements or none. */
+/* Takes all of the well-formed acknowledgements or none. Under default locks, a refused request still
+ * finishes the accepted records whose lock has expired, unless another member has got them since. */
 struct share_ack_result share_acknowledge(struct share_delivery *d, uint64_t holder_id,
                                           struct share_acks acks, struct share_commit *commit);
 

@@ -86,6 +86,19 @@ void share_extend_locks(struct share_delivery *d, const struct share_acquired *a
     }
 }
 
+void share_shorten_locks(struct share_delivery *d, uint64_t holder_id, uint64_t active_ms)
+{
+    const struct group_config *config = share_config(d);
+    if (!share_pace_extends_locks(config)) return;
+    uint64_t due_ms = active_ms + (uint64_t)config->record_lock_duration_ms;
+    for (struct share_record *r = d->window.records; r < d->window.records + d->window.n; r++) {
+        if (r->phase != SHARE_ACQUIRED || r->holder_id != holder_id || r->due_ms <= due_ms)
+            continue;
+        r->due_ms = due_ms;
+        share_delivery_schedule(d, due_ms);
+    }
+}
+
 void share_hold_restore(struct share_delivery *d, const struct share_range *range)
 {
     bool is_lease = range->outcome == SHARE_OUTCOME_LEASED;

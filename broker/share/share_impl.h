@@ -63,8 +63,10 @@ struct share_partition {
     struct share_writer writer;
     struct share_rate sent;
     struct env_timer dead_letter_timer;
-    struct env_timer handover_timer;                /* members get no records while it runs */
-    uint64_t handover_began_ms, handover_waited_ms; /* the latter: when it last waited for a lock */
+    struct env_timer handover_timer; /* runs while a handover does */
+    uint64_t handover_began_ms, handover_deadline_ms;
+    uint64_t handover_waited_ms; /* when it last waited for a lock */
+    int64_t handover_slack_ms;   /* see share_handover.c */
 };
 
 /* Finds a holder's detached records. A row may outlast its hold. */
@@ -211,6 +213,8 @@ struct share_hold share_lock_now(const struct share_delivery *d, uint64_t holder
 /* Begins or renews a hold, and returns whether it was written. */
 bool share_hold_grant(struct share_delivery *d, struct share_record *r,
                       const struct share_hold *hold);
+/* Takes back share_extend_locks: the holder's locks end one lock duration after active_ms. */
+void share_shorten_locks(struct share_delivery *d, uint64_t holder_id, uint64_t active_ms);
 /* Appends the records that an earlier leader has handed out to the window. */
 void share_hold_restore(struct share_delivery *d, const struct share_range *range);
 void share_hold_detach(struct share_delivery *d, struct share_record *r);
@@ -225,10 +229,8 @@ void share_discard_add_group(const struct share_delivery *d, struct offset_set *
 
 /* share_handover.c: as `hand_over` in struct extension_type */
 bool share_handover_step(void *state, enum handover_step step);
-static inline bool share_handover_is_running(const struct share_partition *sp)
-{
-    return env_timer_is_running(&sp->handover_timer);
-}
+/* Whether a member that needs this long for a response gets no records now. */
+bool share_handover_withholds(const struct share_partition *sp, int64_t expected_ms);
 
 /* share_polls.c */
 void share_polls_offer(struct share_delivery *d);

@@ -9,6 +9,7 @@ enum {
     FAILING_RECORDS_MAX = 16,
     /* The duration of fewer records is too uneven to justify more than doubling. */
     EVEN_RECORDS = 8,
+    POLL_INTERVAL_MS = 300000, /* the clients' max.poll.interval.ms */
 };
 
 static int64_t lower(int64_t a, int64_t b)
@@ -25,9 +26,9 @@ int64_t share_pace_limit(const struct share_pace *p, const struct group_config *
                          int64_t first, uint64_t now_ms)
 {
     if (config->is_lock_duration_set) return p->limit > 0 ? p->limit : SHARE_PACE_UNLIMITED;
-    if (p->limit == 0) return first;
+    if (p->limit == 0 || p->limit == SHARE_PACE_UNLIMITED) return first;
     bool has_paused = p->has_found_nothing && now_ms - p->active_ms > PAUSE_MS;
-    return has_paused && p->last.took_ms <= RESPONSE_MS ? lower(first, p->limit) : p->limit;
+    return has_paused ? lower(first, p->limit) : p->limit;
 }
 
 void share_pace_find_nothing(struct share_pace *p)
@@ -101,7 +102,9 @@ static void end_measurement(struct share_pace *p, const struct group_config *con
     int64_t fitting = config->is_lock_duration_set ? records_within(p, lock_ms / 2, took_ms)
                                                    : fitting_records(p, lock_ms, was_slow);
     bool may_fall = p->acks.is_late || !(config->is_lock_duration_set || p->acks.has_renewed);
-    if (p->records == 1 && p->acks.accepted == 0 && p->limit > 1) return; /* it may always fail */
+    /* The job may always fail, and a limit under a set lock duration is slow to grow again. */
+    if (config->is_lock_duration_set && p->records == 1 && p->acks.accepted == 0 && p->limit > 1)
+        return;
     bool is_unused = may_fall && took_ms <= RESPONSE_MS && GROWTH * p->records < p->limit;
     int64_t earned = higher(GROWTH * p->acks.accepted, lower(2 * p->records, FAILING_RECORDS_MAX));
     if (!may_fall) fitting = higher(fitting, p->limit);
@@ -123,14 +126,17 @@ void share_pace_acknowledge(struct share_pace *p, const struct group_config *con
     p->records = 0;
 }
 
-/* The member may first work through two slow jobs from each of the other brokers. It may also exceed
- * its max.poll.interval.ms, after which clients still acknowledge. A longer lock would be useless,
- * because the member's idle connection is closed, and that ends its session. */
-int64_t share_pace_lock_ms(const struct share_pace *p, const struct group_config *config,
-                           int64_t brokers)
+bool share_pace_extends_locks(const struct group_config *config)
 {
-    if (config->is_lock_duration_set || config->has_durable_locks)
-        return config->record_lock_duration_ms;
-    int64_t jobs = p->held + 2 * higher(0, brokers - 1);
-    return lower(jobs * config->record_lock_duration_ms, LIMIT_CONN_IDLE_MS);
+    return !config->is_lock_duration_set && !config->has_durable_locks;
+}
+
+/* Even a single record may wait for a whole poll of other brokers' records. A member that exceeds its
+ * poll interval still acknowledges. A lock beyond the bound would be useless, because the member's idle
+ * connection is closed, and that ends its session. */
+int64_t share_pace_lock_ms(const struct share_pace *p, const struct group_config *config)
+{
+    int64_t lock_ms = config->record_lock_duration_ms;
+    if (!share_pace_extends_locks(config)) return lock_ms;
+    return lower(POLL_INTERVAL_MS + p->held * lock_ms, LIMIT_CONN_IDLE_MS);
 }

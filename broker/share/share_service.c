@@ -4,6 +4,7 @@
 #include "broker/partition/partition_remote.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
+#include "proto/gen/share_calls.h"
 
 /* A member keeps its records in a partition that its session has forgotten, so all are visited. */
 static void on_session_ended(void *owner, const struct share_session *session,
@@ -15,6 +16,28 @@ static void on_session_ended(void *owner, const struct share_session *session,
         struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
         struct share_delivery *d = share_partition_delivery(sp, session->group_id);
         if (d != NULL) share_delivery_release(d, session->holder_id, how);
+    }
+}
+
+/* A silent member keeps its locks for one lock duration after it last got or acknowledged records here.
+ * A late or repeated call therefore does little harm to a member that has come back. */
+static void serve_silent_call(void *service, struct partition *p, struct slice body,
+                              struct leader_caller caller)
+{
+    struct share_service *s = service;
+    struct share_silent_call q;
+    struct reader bytes = reader_of(body);
+    share_silent_call_decode(&bytes, 0, NULL, &q);
+    leader_reply(caller, reader_ok(&bytes) ? KAFKA_NONE : KAFKA_INVALID_REQUEST, NULL);
+    if (!reader_ok(&bytes)) return;
+    uint64_t holder_id = share_holder_id(q.member_id);
+    const struct share_session *session = share_sessions_find_holder(s->sessions, holder_id);
+    uint64_t active_ms = session != NULL ? session->pace.active_ms : env_now_ms(s->opts.env);
+    LIST_FOR_EACH(node, &s->led)
+    {
+        struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
+        struct share_delivery *d = share_partition_delivery(sp, q.group_id);
+        if (d != NULL) share_shorten_locks(d, holder_id, active_ms);
     }
 }
 
@@ -31,6 +54,7 @@ struct share_service *share_service_new(const struct share_service_opts *opts)
     leader_channel_serve(opts->channel, LEADER_CALL_SHARE, share_serve_call, s);
     leader_channel_serve(opts->channel, LEADER_CALL_SHARE_GROUPS, share_retention_serve_groups, s);
     leader_channel_serve(opts->channel, LEADER_CALL_REDRIVE, redrive_serve_call, s);
+    leader_channel_serve(opts->channel, LEADER_CALL_SHARE_SILENT, serve_silent_call, s);
     share_metrics_open(s);
     return s;
 }

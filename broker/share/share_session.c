@@ -91,10 +91,17 @@ struct share_session *share_sessions_find(const struct share_sessions *t, uint64
     return session;
 }
 
-struct slice share_sessions_member_id(const struct share_sessions *t, uint64_t holder_id)
+const struct share_session *share_sessions_find_holder(const struct share_sessions *t,
+                                                       uint64_t holder_id)
 {
     const struct share_session *session;
     HASH_FIND(by_holder, t->by_holder, &holder_id, sizeof holder_id, session);
+    return session;
+}
+
+struct slice share_sessions_member_id(const struct share_sessions *t, uint64_t holder_id)
+{
+    const struct share_session *session = share_sessions_find_holder(t, holder_id);
     return session != NULL ? session->member_id : SLICE_NULL;
 }
 
@@ -122,7 +129,7 @@ static bool may_resume(const struct share_session_request *request)
 }
 
 /* It is stored with durable locks, so the function and its key must never change. */
-static uint64_t holder_id_of(struct slice member_id)
+uint64_t share_holder_id(struct slice member_id)
 {
     return siphash13(&(struct siphash_secret){ 0 }, member_id) | 1;
 }
@@ -141,7 +148,7 @@ static struct share_session *find_or_open(struct share_sessions *t,
     }
     session->id = ++t->last_id;
     session->group = group_join(t, request->group_id);
-    session->holder_id = holder_id_of(request->member_id);
+    session->holder_id = share_holder_id(request->member_id);
     session->is_resumed = request->epoch != SHARE_EPOCH_OPEN;
     session->next_epoch = request->epoch;
     HASH_ADD(by_holder, t->by_holder, holder_id, sizeof session->holder_id, session);

@@ -82,6 +82,10 @@ int64_t share_session_members(const struct share_session *session);
 
 /* NULL if it has ended. */
 struct share_session *share_sessions_find(const struct share_sessions *t, uint64_t id);
+uint64_t share_holder_id(struct slice member_id);
+/* NULL if the member has none. */
+const struct share_session *share_sessions_find_holder(const struct share_sessions *t,
+                                                       uint64_t holder_id);
 /* A null slice if the session has ended. */
 struct slice share_sessions_member_id(const struct share_sessions *t, uint64_t holder_id);
 

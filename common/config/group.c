@@ -151,6 +151,7 @@ struct row {
 #define DELIVERY_LIMIT "share.delivery.count.limit"
 #define DURABLE_LOCKS "share.record.lock.durable"
 #define LOCK_DURATION "share.record.lock.duration.ms"
+#define LOCK_LIMIT "share.partition.max.record.locks"
 #define OFFSET_RESET "share.auto.offset.reset"
 #define BACKOFF "share.retry.backoff.ms"
 #define COUNT_ON_CLOSE "share.delivery.count.on.close"
@@ -202,8 +203,8 @@ static const struct row rows[] = {
         .help = "With key, a record is delivered only after all earlier records with its key in the "
                 "partition have finished. With none, records are delivered in any order." },
       .set = set_ordering, .expected = "none or key" },
-    { { "share.partition.max.record.locks", TOPIC_OPTION_INT, "2000", "group.share.partition.max.record.locks",
-        "Records of one partition that members can hold at a time.", 1, 65536 },
+    { { LOCK_LIMIT, TOPIC_OPTION_INT, "2000", "group.share.partition.max.record.locks",
+        "Records of one partition that members can hold at a time. If it is not set, each member can hold that many.", 1, 65536 },
       FIELD(max_record_locks) },
     { { DURABLE_LOCKS, TOPIC_OPTION_BOOLEAN, "false", NULL,
         .help = "Whether locks are replicated, so that they survive a change of leader and a lost connection. "
@@ -211,7 +212,7 @@ static const struct row rows[] = {
       FIELD(has_durable_locks) },
     { { LOCK_DURATION, TOPIC_OPTION_INT, "30000", "group.share.record.lock.duration.ms",
         "How long a member holds a record before it is delivered again, unless the member renews the lock. "
-        "If it is not set, a connected member gets this time for each record that it holds, up to ten minutes.",
+        "If it is not set, a member that is connected and has missed no heartbeats keeps it for five to ten minutes.",
         SECOND_MS, INT64_C(12) * HOUR_MS },
       FIELD(record_lock_duration_ms) },
     { { "share.renew.acknowledge.enable", TOPIC_OPTION_BOOLEAN, "true", NULL,
@@ -339,7 +340,7 @@ struct group_config group_config_default(void)
                            slice_of_text(rows[i].option.preset));
     c.consumer_session_timeout_ms = c.consumer_heartbeat_interval_ms = 0;
     c.streams.session_timeout_ms = c.streams.heartbeat_interval_ms = 0;
-    c.is_delivery_limit_set = c.is_lock_duration_set = false;
+    c.is_delivery_limit_set = c.is_lock_duration_set = c.is_lock_limit_set = false;
     c.is_offset_reset_set = c.is_backoff_set = false;
     c.is_count_on_close_set = false;
     return c;
@@ -353,6 +354,7 @@ void group_config_apply(struct group_config *c, struct slice name, struct slice 
     const struct row *row = row_of(option);
     c->is_delivery_limit_set |= slice_equal_text(name, DELIVERY_LIMIT);
     c->is_lock_duration_set |= slice_equal_text(name, LOCK_DURATION);
+    c->is_lock_limit_set |= slice_equal_text(name, LOCK_LIMIT);
     c->is_offset_reset_set |= slice_equal_text(name, OFFSET_RESET);
     c->is_backoff_set |= slice_equal_text(name, BACKOFF);
     c->is_count_on_close_set |= slice_equal_text(name, COUNT_ON_CLOSE);

@@ -50,7 +50,7 @@ struct group_config {
     bool is_read_committed;
     bool is_renew_enabled;
     bool has_durable_locks;
-    bool is_delivery_limit_set, is_lock_duration_set;
+    bool is_delivery_limit_set, is_lock_duration_set, is_lock_limit_set;
     bool counts_delivery_on_close;
     bool is_ordered_by_key;
     bool copies_dead_letters; /* with the key, value and headers of the original */

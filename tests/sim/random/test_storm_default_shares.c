@@ -5,6 +5,7 @@
  * Q23  Healthy workers finish any backlog and run each job once, if one job fits one lock. With jobs
  *      of a few seconds, that includes a rolling restart. The workers need little more time than the
  *      jobs do, whether those are uneven, run in parallel, or wait among jobs that fail slowly.
+ *      No healthy worker idles for long while jobs wait, whatever another worker holds.
  *
  * Like the real clients, a worker acknowledges only after the last job of a poll, and only to the
  * broker that delivered them. Every second worker polls all brokers at once, as Java's client does.
@@ -13,6 +14,7 @@
  *     SIM_SEEDS=100 build/release/tests/sim_storm_default_shares */
 #include <stdio.h>
 
+#include "proto/gen/share_group_heartbeat.h"
 #include "tests/lib/c/test.h"
 #include "tests/unit/broker/handlers/share_fixture.h"
 
@@ -29,11 +31,13 @@ struct worker {
     char id[16];
     bool polls_all_brokers;
     bool is_closing; /* a short-lived worker closes its sessions after each poll */
+    bool freezes;    /* with its next jobs; its connections stay open */
     size_t broker_at;
     struct session {
         int32_t epoch;
         struct job held[PARTITIONS * JOBS_MAX];
         size_t held_n;
+        uint64_t idle_since_ms; /* 0: its last fetch got jobs, or none waited */
     } sessions[BROKERS];
     bool has_worked; /* on what it holds, so it acknowledges next */
     struct kafka_request request;
@@ -54,6 +58,9 @@ struct run {
         int attempts, successes;
         uint64_t duration_ms;
     } fates[PARTITIONS][JOBS_MAX];
+    int64_t started[PARTITIONS]; /* jobs that have reached a healthy worker */
+    bool has_started[PARTITIONS][JOBS_MAX];
+    uint64_t idle_max_ms; /* 0: workers may idle */
     struct worker workers[WORKERS];
     size_t workers_n;
 };
@@ -130,6 +137,27 @@ static void turn_to_next_broker(struct worker *w)
     step_after(w, delay_ms);
 }
 
+/* The worker has asked a broker for jobs. */
+static void check_idleness(struct worker *w, struct session *session)
+{
+    struct run *r = w->run;
+    for (const struct job *job = session->held; job < session->held + session->held_n; job++) {
+        r->started[job->partition] += !r->has_started[job->partition][job->offset];
+        r->has_started[job->partition][job->offset] = true;
+    }
+    bool do_jobs_wait = false;
+    for (int32_t i = 0; i < PARTITIONS; i++)
+        do_jobs_wait |= r->started[i] < r->jobs &&
+                        flotilla_partition_leader(r->scene->f, "t", i) == (int)w->broker_at + 1;
+    uint64_t now_ms = sim_now_ms(w->k->sim);
+    if (session->held_n > 0 || !do_jobs_wait)
+        session->idle_since_ms = 0;
+    else if (session->idle_since_ms == 0)
+        session->idle_since_ms = now_ms;
+    else if (r->idle_max_ms > 0 && now_ms - session->idle_since_ms > r->idle_max_ms)
+        fail_msg("Q23: %s idles while jobs wait at broker %zu", w->id, w->broker_at + 1);
+}
+
 static void on_response(struct kafka_request *request, enum status result, struct reader *body)
 {
     struct worker *w = CONTAINER_OF(request, struct worker, request);
@@ -150,6 +178,8 @@ static void on_response(struct kafka_request *request, enum status result, struc
         }
     }
     arena_close(&arena);
+    if (w->freezes && session->held_n > 0) return;
+    if (!w->has_worked) check_idleness(w, session);
     turn_to_next_broker(w);
 }
 
@@ -177,6 +207,7 @@ static void on_step(struct env_timer *t)
     bool closes = w->is_closing && session->epoch > 0;
     if (session->held_n == 0 && !closes &&
         (w->has_worked || !leads_a_partition(w->run, (int)w->broker_at + 1))) {
+        if (!w->has_worked) w->sessions[w->broker_at].idle_since_ms = 0;
         turn_to_next_broker(w);
         return;
     }
@@ -233,8 +264,7 @@ static void add_backlog(struct run *r, int64_t jobs, struct sim_range job_ms)
     r->jobs += jobs;
 }
 
-/* The backlog arrives when the group is no longer new, because its first responses may run twice. */
-static struct run *run_new(uint64_t seed, enum habit habit, int64_t jobs, struct sim_range job_ms)
+static struct run *run_of_new_group(uint64_t seed, enum habit habit)
 {
     struct run *r = calloc(1, sizeof *r);
     void *scene;
@@ -244,6 +274,13 @@ static struct run *run_new(uint64_t seed, enum habit habit, int64_t jobs, struct
     struct share_call call = { .group_id = slice_of_text("g"), .start_timestamp_ms = -1 };
     for (int32_t i = 1; i < PARTITIONS; i++)
         assert_int_equal(share_admin_call(r->scene->k, "t", i, &call, NULL), KAFKA_NONE);
+    return r;
+}
+
+/* The backlog arrives when the group is no longer new, because its first responses may run twice. */
+static struct run *run_new(uint64_t seed, enum habit habit, int64_t jobs, struct sim_range job_ms)
+{
+    struct run *r = run_of_new_group(seed, habit);
     if (habit == SHORT_LIVED)
         configure(r->scene, SETTINGS("errors.deadletterqueue.topic.name", "dlq.t"));
     flotilla_run(r->scene->f, 30000);
@@ -359,6 +396,171 @@ static void change_the_kind_of_job(void *arg, uint64_t seed)
 TEST(slow_jobs_behind_quick_ones_run_once)
 {
     sim_for_seeds(1, 2, change_the_kind_of_job, NULL);
+}
+
+/* Every worker has had quick jobs, and then one that was slow. It may also have failed. */
+static void pause_after_a_slow_response(void *arg, uint64_t seed)
+{
+    struct run *r = run_new(seed, SEQUENTIAL, 400, (struct sim_range){ 1, 2 });
+    add_backlog(r, 2, (struct sim_range){ 600, 900 });
+    await_end(r);
+    flotilla_run(r->scene->f, 10000);
+    r->idle_max_ms = 30000;
+    add_backlog(r, 60, (struct sim_range){ 2000, 3000 });
+    await_end_within(r, r->work_ms / r->workers_n + 20000);
+    judge(r, 1);
+}
+
+TEST(a_burst_after_a_pause_is_shared_whatever_the_last_response_took)
+{
+    sim_for_seeds(1, 2, pause_after_a_slow_response, NULL);
+}
+
+/* The one worker's only jobs in the group's first seconds fail. Nothing divides its next response. */
+static void fail_the_first_job(void *arg, uint64_t seed)
+{
+    struct run *r = run_of_new_group(seed, SEQUENTIAL);
+    r->poison_below = 1;
+    add_backlog(r, 1, (struct sim_range){ 1000, 1000 });
+    add_worker(r);
+    flotilla_run(r->scene->f, dice(r, 35000, 45000));
+    add_backlog(r, 400, (struct sim_range){ 1900, 2100 });
+    flotilla_run(r->scene->f, 15000);
+    r->idle_max_ms = 30000;
+    while (r->workers_n < WORKERS) add_worker(r);
+    judge(r, 1);
+}
+
+TEST(a_first_job_that_fails_earns_no_whole_response)
+{
+    sim_for_seeds(1, 1, fail_the_first_job, NULL);
+}
+
+/* One heartbeat, with which the worker joins (epoch 0) or leaves (-1). */
+static void send_heartbeat(struct worker *w, int32_t epoch)
+{
+    struct scene *s = w->run->scene;
+    struct slice topic = slice_of_text("t");
+    struct share_group_heartbeat_request q = { .group_id = slice_of_text("g"),
+                                               .member_id = slice_of_text(w->id),
+                                               .member_epoch = epoch,
+                                               .subscribed_topic_names = { .at = &topic, .n = 1 } };
+    struct share_group_heartbeat_response a = { .error_code = KAFKA_NOT_COORDINATOR };
+    for (int tries = 0; a.error_code != KAFKA_NONE; tries++, flotilla_run(s->f, 100)) {
+        assert_true(tries < 100);
+        int coordinator = find_coordinator(s, 0, "g");
+        if (coordinator <= 0) continue;
+        struct question x;
+        question_begin(&x, s->k, (size_t)coordinator - 1, API_SHARE_GROUP_HEARTBEAT, 1);
+        share_group_heartbeat_request_encode(&x.w, 1, &q);
+        question_ask(&x);
+        share_group_heartbeat_response_decode(&x.body, 1, &x.arena, &a);
+        question_end(&x);
+    }
+}
+
+/* The jobs of the frozen worker wait for its session timeout of 45 s, and the others do not wait. */
+static void freeze_a_worker(void *arg, uint64_t seed)
+{
+    struct run *r = run_new(seed, SEQUENTIAL, 1, (struct sim_range){ 1, 2 });
+    struct worker *frozen = &r->workers[dice(r, 0, r->workers_n - 1)];
+    send_heartbeat(frozen, 0);
+    r->idle_max_ms = 50000;
+    add_backlog(r, 900, (struct sim_range){ 5, 15 });
+    flotilla_run(r->scene->f, dice(r, 0, 2000));
+    frozen->freezes = true;
+    await_end_within(r, 60000);
+    assert_true(jobs_held(frozen) > 0);
+    judge(r, 1);
+}
+
+TEST(a_frozen_worker_loses_its_jobs_with_its_membership)
+{
+    sim_for_seeds(1, 2, freeze_a_worker, NULL);
+}
+
+/* One broker's response takes four minutes, while single jobs from the others wait behind it. The
+ * worker leaves the group meanwhile, as a client does whose poll takes too long. */
+static void work_through_a_long_poll(void *arg, uint64_t seed)
+{
+    struct run *r = run_of_new_group(seed, SEQUENTIAL);
+    add_backlog(r, 1, (struct sim_range){ 1000, 2000 });
+    r->fates[dice(r, 0, PARTITIONS - 1)][0].duration_ms = 240000;
+    add_worker(r);
+    send_heartbeat(&r->workers[0], 0);
+    flotilla_run(r->scene->f, dice(r, 1000, 40000));
+    send_heartbeat(&r->workers[0], -1);
+    add_worker(r);
+    judge(r, 1);
+}
+
+TEST(a_live_worker_keeps_its_jobs_during_a_long_poll)
+{
+    sim_for_seeds(1, 1, work_through_a_long_poll, NULL);
+}
+
+/* A member of another group that renews the lock of the first job for as long as its session lasts. */
+struct renewer {
+    struct share_member member;
+    struct kafka_request request;
+    struct env_timer timer;
+    int renewals;
+};
+
+static void on_renewed(struct kafka_request *request, enum status result, struct reader *body)
+{
+    CONTAINER_OF(request, struct renewer, request)->renewals += result == STATUS_OK;
+}
+
+static void on_renewal_due(struct env_timer *t)
+{
+    struct renewer *n = CONTAINER_OF(t, struct renewer, timer);
+    struct share_member *m = &n->member;
+    int8_t type = SHARE_ACK_RENEW;
+    struct share_acknowledge_acknowledgement batch = { 0, 0, { .at = &type, .n = 1 } };
+    struct share_acknowledge_partition partition = { .acknowledgements = { .at = &batch, .n = 1 } };
+    struct share_acknowledge_topic topic = { m->scene->topic_id, { .at = &partition, .n = 1 } };
+    struct share_acknowledge_request q = { .group_id = slice_of_text(m->group),
+                                           .member_id = slice_of_text(m->id),
+                                           .session_epoch = m->epoch++,
+                                           .is_renew_ack = true,
+                                           .topics = { .at = &topic, .n = 1 } };
+    struct writer out;
+    kafka_begin_as(m->k, &n->request, (size_t)m->broker - 1, API_SHARE_ACKNOWLEDGE, SHARE_VERSION,
+                   &out);
+    share_acknowledge_request_encode(&out, SHARE_VERSION, &q);
+    kafka_send(&n->request, &out, ANSWER_MS, on_renewed);
+    env_timer_start(m->k->env, t, 10000, on_renewal_due);
+}
+
+/* The stop waits its whole time for the long job. The other group pauses only before the end. */
+static void restart_beside_a_long_job(void *arg, uint64_t seed)
+{
+    uint64_t longest_ms = seed % 2 == 0 ? 3000 : 400;
+    struct run *r = run_new(seed, SEQUENTIAL, (int64_t)(240000 / longest_ms),
+                            (struct sim_range){ longest_ms / 2, longest_ms });
+    struct scene *s = r->scene;
+    struct renewer n = { .member = member_of(s, "renewer") };
+    struct share_call call = { .group_id = slice_of_text(n.member.group = "long"),
+                               .start_offset = -2,
+                               .start_timestamp_ms = -1 };
+    assert_int_equal(share_admin_call(s->k, "t", 0, &call, NULL), KAFKA_NONE);
+    n.member.k = kafka_new(s->f, "renewer", (int[]){ 1, 2, 3, 0 });
+    assert_string_equal(take(&n.member), "0x1");
+    on_renewal_due(&n.timer);
+    flotilla_run(s->f, dice(r, 1000, 20000));
+    r->idle_max_ms = 7000 + 10 * longest_ms;
+    flotilla_stop(s->f, BROKER(n.member.broker));
+    assert_true(n.renewals >= 10 && r->started[0] < r->jobs);
+    env_timer_stop(n.member.k->env, &n.timer);
+    while (n.request.is_running) flotilla_run(s->f, 10);
+    kafka_free(n.member.k);
+    judge(r, 1);
+}
+
+TEST(a_long_job_stops_no_other_group_during_a_restart)
+{
+    sim_for_seeds(1, 2, restart_beside_a_long_job, NULL);
 }
 
 /* The limit needs a dozen responses to grow, and the backlog then fits a few. */

@@ -72,6 +72,37 @@ TEST(a_long_lock_ends_with_its_connection_and_after_ten_minutes)
     assert_string_equal(take(&hung), "0x3");
 }
 
+TEST(a_lone_job_that_hangs_returns_sooner_and_a_late_accept_still_finishes_it)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    append(s, "..");
+    a.max_records = b.max_records = 1;
+    assert_string_equal(take(&a), "0x1");
+    assert_string_equal(take(&b), "1x1");
+    flotilla_run(s->f, 335000);
+    assert_pending(s, "0:available:1 1:available:1");
+    assert_string_equal(take(&b), "0x2");
+    assert_int_equal(ack_range(&a, 0, 1, "A"), KAFKA_INVALID_RECORD_STATE);
+    assert_pending(s, "0:acquired:2:b 1:available:1");
+    assert_int_equal(ack_range(&b, 1, 1, "A"), KAFKA_INVALID_RECORD_STATE);
+    assert_pending(s, "0:acquired:2:b");
+}
+
+TEST(a_member_with_all_default_locks_stops_no_other_unless_the_limit_is_set)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    append_many(s, '.', 5000);
+    a.acquire_mode = 0;
+    assert_string_equal(take(&a), "0-1999x1");
+    assert_string_equal(take(&a), "");
+    struct share_member b = member_of(s, "b"), c = member_of(s, "c");
+    assert_string_equal(take(&b), "2000-2499x1");
+    configure(s, SETTINGS("share.partition.max.record.locks", "2000"));
+    assert_string_equal(take(&c), "");
+}
+
 TEST(from_the_fifth_attempt_only_jobs_that_were_not_released_go_alone)
 {
     struct scene *s = *state;
@@ -148,13 +179,13 @@ TEST(a_clean_stop_passes_on_the_locks_that_outlast_its_wait)
     append(s, "..");
     assert_string_equal(take(&a), "0-1x1");
     flotilla_stop(s->f, BROKER(a.broker));
-    flotilla_run(s->f, 25000);
+    flotilla_run(s->f, 255000); /* 100 s of their 360 have passed in the stop */
     assert_string_equal(take(&b), "");
-    flotilla_run(s->f, 10000); /* the holder may be dead, so they last only one lock duration */
+    flotilla_run(s->f, 10000);
     assert_string_equal(take(&b), "0x2");
 }
 
-TEST(a_transfer_delivers_nothing_and_waits_for_the_acknowledgement)
+TEST(a_transfer_waits_for_a_long_job_and_delivers_others_meanwhile)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a"), b = member_of(s, "b");
@@ -162,15 +193,17 @@ TEST(a_transfer_delivers_nothing_and_waits_for_the_acknowledgement)
     flotilla_start(s->f, BROKER(preferred));
     flotilla_settle(s->f, SETTLE_MS);
     flotilla_run(s->f, 10000); /* until the controller knows that it is in sync */
-    append(s, "..");
+    append(s, "...");
     assert_string_equal(take(&a), "0x1");
     elect_preferred_leaders(s);
-    flotilla_run(s->f, 40000);
-    assert_string_equal(take(&b), "");
+    assert_string_equal(take(&b), ""); /* the job may be about to end */
+    flotilla_run(s->f, 200000);
+    assert_string_equal(take(&b), "1x1");
+    ack(&b, 1, "A");
     ack(&a, 0, "A");
     flotilla_run(s->f, 1000);
     assert_int_equal(leader_of(s, "t", 0), preferred);
-    assert_string_equal(take(&b), "1x1");
+    assert_string_equal(take(&b), "2x1");
 }
 
 TEST_FIXTURE(setup, scene_teardown)

@@ -22,7 +22,7 @@ static int64_t work(struct member *m, uint64_t fixed_ms, uint64_t each_ms, bool 
     struct share_pace_acks acks = {
         .accepted = succeeds ? n : 0,
         .failed = succeeds ? 0 : n,
-        .is_late = (int64_t)took_ms > share_pace_lock_ms(&m->pace, &m->config, 1),
+        .is_late = (int64_t)took_ms > share_pace_lock_ms(&m->pace, &m->config),
     };
     share_pace_acknowledge(&m->pace, &m->config, acks, m->now_ms);
     return n;
@@ -61,9 +61,24 @@ TEST(a_reduction_that_does_not_shorten_the_response_is_undone)
     for (int i = 0; i < 10; i++) work(&m, 10, 0, true);
     assert_int_equal(work(&m, 6000, 0, true), 500);
     assert_int_equal(work(&m, 5900, 0, true), 250);
-    share_pace_find_nothing(&m.pace);
-    m.now_ms += 3600000;
     assert_int_equal(work(&m, 6000, 0, true), 500);
+}
+
+TEST(a_pause_after_a_slow_response_starts_again_with_one_record)
+{
+    struct member m = { .config = group_config_default() };
+    for (int i = 0; i < 10; i++) work(&m, 6000, 0, true);
+    assert_true(limit_of(&m) >= 500);
+    share_pace_find_nothing(&m.pace);
+    m.now_ms += 2000;
+    assert_int_equal(limit_of(&m), 1);
+}
+
+TEST(the_whole_responses_of_a_new_group_end_without_a_measurement)
+{
+    struct member m = { .config = group_config_default() };
+    share_pace_deliver(&m.pace, 1, SHARE_PACE_UNLIMITED, m.now_ms);
+    assert_int_equal(limit_of(&m), 1);
 }
 
 TEST(a_member_that_runs_slow_jobs_in_parallel_gets_whole_responses)
