@@ -168,6 +168,7 @@ static void on_commit_ended(struct share_commit *commit, enum status result)
 static void add_to_sum(struct share_acks acks, struct share_pace_acks *sum)
 {
     sum->accepted += share_acks_count(acks, SHARE_ACK_ACCEPT);
+    sum->released += share_acks_count(acks, SHARE_ACK_RELEASE);
     sum->failed +=
         share_acks_count(acks, SHARE_ACK_RELEASE) + share_acks_count(acks, SHARE_ACK_REJECT);
     sum->has_renewed |= share_acks_count(acks, SHARE_ACK_RENEW) > 0;
@@ -198,6 +199,7 @@ void share_request_acknowledge(struct share_request *sr, struct share_session *s
         if (part->acks.n > 0 && part->ack_error.code == KAFKA_NONE)
             acknowledge(part, session->holder_id, &sum);
     }
+    share_suspicion_acknowledge(&session->suspicion, sum.accepted, sum.released);
     if (sr->has_acks)
         share_pace_acknowledge(&session->pace,
                                cluster_group_config(sr->broker->cluster, sr->group_id), sum,

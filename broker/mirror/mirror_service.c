@@ -94,6 +94,11 @@ static const char *fenced_by(const struct cluster_topic *topic)
     return NULL;
 }
 
+bool mirror_is_fenced(const struct cluster_topic *topic)
+{
+    return fenced_by(topic) != NULL;
+}
+
 /* The log and the metadata can each be the first to know, so either of them refuses. */
 static enum status check_writable(void *owner, const struct partition *p)
 {

@@ -37,6 +37,8 @@ void mirror_service_note_copied(struct mirror_service *m,
 bool mirror_service_report(struct mirror_service *m, struct arena *a,
                            struct mirror_report_topic_array *out);
 
+/* Whether a planned switch has moved the topic to another cluster. */
+bool mirror_is_fenced(const struct cluster_topic *topic);
 /* The error message for a write that partition_check_writable has denied. `topic` may be NULL. */
 const char *mirror_refusal_text(const struct cluster_topic *topic, struct arena *a);
 

@@ -357,14 +357,6 @@ static int64_t retry_quota(const struct acquisition *a, int64_t fresh)
     return quota < d->retries_max ? quota : d->retries_max;
 }
 
-/* The jobs that wait may be in another partition, so a pause also holds while none waits in this one,
- * unless the operator has chosen when to retry. */
-static bool withholds_retries(const struct acquisition *a)
-{
-    return !is_lease(a) && !a->config->is_backoff_set &&
-           env_now_ms(share_env(a->delivery)) < a->delivery->retries_resume_ms;
-}
-
 /* Retries that can fail without end take turns, so that the first few do not keep the others waiting. */
 static void deliver_fairly(struct acquisition *a)
 {
@@ -557,9 +549,6 @@ enum status share_acquire_with(struct share_delivery *d, const struct share_hold
     if (leases_groups(&a)) {
         lease_groups(&a);
         if (a.status == STATUS_OK && share_delay_is_searching(d)) return STATUS_BUSY;
-    } else if (withholds_retries(&a)) {
-        deliver_from(&a, 0, 0);
-        share_delivery_schedule(d, d->retries_resume_ms);
     } else if (share_window_ready(a.window) > share_window_fresh(a.window)) {
         deliver_fairly(&a);
     } else {
@@ -567,6 +556,12 @@ enum status share_acquire_with(struct share_delivery *d, const struct share_hold
         if (out->ranges_n > 0) d->retry_excess = 0;
     }
     return a.status;
+}
+
+enum share_trust share_delivery_trust(struct share_delivery *d, const struct share_session *session)
+{
+    return share_suspicion_ask(&session->suspicion, session->holder_id, &d->reliable,
+                               env_now_ms(share_env(d)));
 }
 
 enum status share_acquire(struct share_delivery *d, uint64_t holder_id, struct share_budget *budget,

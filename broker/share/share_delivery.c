@@ -193,10 +193,8 @@ static struct failure_time failure_time_now(const struct share_delivery *d)
                                   .wall_ms = wall_ms > 0 ? wall_ms : 0 };
 }
 
-/* Gives first deliveries several times what this failed retry has taken, up to one lock duration. The
- * workers also serve other partitions, so the pause holds for all that this broker leads, and its
- * factor leaves room for the retries of other brokers. */
-static void pause_retries(const struct share_delivery *d, const struct share_record *r,
+/* Gives waiting first deliveries several times what this failed retry has taken, up to one lock duration. */
+static void pause_retries(struct share_delivery *d, const struct share_record *r,
                           const struct failure_time *at)
 {
     enum { SLOW_MS = 100, FACTOR = 6 };
@@ -205,15 +203,8 @@ static void pause_retries(const struct share_delivery *d, const struct share_rec
     if (r->failed_deliveries == 0 || r->is_durable || at->is_closing || took_ms < SLOW_MS) return;
     uint64_t resume_ms = at->now_ms + (uint64_t)(pause_ms < lock_ms ? pause_ms : lock_ms);
     if (at->config->is_lock_duration_set || resume_ms <= d->retries_resume_ms) return;
-    LIST_FOR_EACH(node, &d->owner->service->led)
-    {
-        struct share_delivery *each =
-            share_partition_delivery(LIST_ENTRY(node, struct share_partition, led_node),
-                                     d->state->group_id);
-        if (each == NULL) continue;
-        each->retries_resume_ms = resume_ms;
-        each->retries_max = 1;
-    }
+    d->retries_resume_ms = resume_ms;
+    d->retries_max = 1;
 }
 
 /* The record was released, or its lock has expired, or its holder is gone. */
@@ -444,6 +435,7 @@ static void return_after_close(struct share_delivery *d, struct share_record *r,
 void share_delivery_release(struct share_delivery *d, uint64_t holder_id,
                             enum share_session_end how)
 {
+    share_suspicion_forget(&d->reliable, holder_id);
     if (d->window.counts[SHARE_ACQUIRED] == 0) return;
     struct failure_time now = failure_time_now(d);
     now.is_closing = how == SHARE_SESSION_CLOSED;

@@ -5,6 +5,7 @@
 #ifndef FLOTILLA_BROKER_SHARE_SHARE_DELIVERY_H
 #define FLOTILLA_BROKER_SHARE_SHARE_DELIVERY_H
 
+#include "broker/share/share_session.h"
 #include "broker/share/share_writer.h"
 #include "proto/gen/share_fetch.h"
 #include "proto/kafka_error.h"
@@ -26,6 +27,10 @@ int64_t share_delivery_work(const struct share_delivery *d);
 int64_t share_delivery_locks(const struct share_delivery *d);
 
 /* ---- acquiring ---- */
+
+/* See share_suspicion.h. */
+enum share_trust share_delivery_trust(struct share_delivery *d,
+                                      const struct share_session *session);
 
 /* What is left for one response. Every share_acquire lowers it. */
 struct share_budget {

@@ -113,6 +113,7 @@ struct share_delivery {
      * in a response, and each that succeeds allows another. */
     uint64_t retries_resume_ms;
     int64_t retries_max; /* 0: no limit */
+    struct share_reliable_member reliable;
     bool
         is_retry_turn; /* in a FIFO queue: the last group got first deliveries while retries waited */
     struct share_delay *delay; /* NULL unless it is a FIFO queue with a delay */

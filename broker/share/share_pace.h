@@ -25,6 +25,7 @@ enum { SHARE_PACE_UNLIMITED = INT32_MAX };
 /* What a member has said about its records. */
 struct share_pace_acks {
     int64_t accepted, failed;
+    int64_t released; /* of the failed ones */
     bool has_renewed, is_late;
 };
 

@@ -7,6 +7,7 @@
 #define FLOTILLA_BROKER_SHARE_SHARE_SESSION_H
 
 #include "broker/share/share_pace.h"
+#include "broker/share/share_suspicion.h"
 #include "common/base/hash_table.h"
 #include "common/base/list.h"
 #include "common/base/uuid.h"
@@ -34,6 +35,7 @@ struct share_session {
     size_t first_partition; /* where the next fetch begins, so that all partitions get their turn */
     uint64_t requests;      /* that have entered it */
     struct share_pace pace;
+    struct share_suspicion suspicion;
     /* private */
     struct share_session_group *group;
     int32_t next_epoch;

@@ -50,6 +50,7 @@ struct run {
     int64_t poison_every;       /* 0: no job always fails */
     int64_t poison_below;       /* so do the jobs below this offset */
     bool is_database_down, is_ending;
+    const struct worker *broken; /* it fails each job at once */
     struct {
         int attempts, successes;
         uint64_t duration_ms;
@@ -87,6 +88,7 @@ static size_t jobs_held(const struct worker *w)
 static uint64_t time_for_poll(const struct worker *w)
 {
     uint64_t sum_ms = 0, longest_ms = 0;
+    if (w == w->run->broken) return 0;
     for (const struct session *s = w->sessions; s < w->sessions + BROKERS; s++) {
         for (const struct job *job = s->held; job < s->held + s->held_n; job++) {
             uint64_t ms = w->run->fates[job->partition][job->offset].duration_ms;
@@ -153,9 +155,10 @@ static void on_response(struct kafka_request *request, enum status result, struc
     turn_to_next_broker(w);
 }
 
-static int8_t outcome_of(struct run *r, struct job job)
+static int8_t outcome_of(const struct worker *w, struct job job)
 {
-    bool succeeds = !r->is_database_down && !is_poison(r, job.offset);
+    struct run *r = w->run;
+    bool succeeds = !r->is_database_down && w != r->broken && !is_poison(r, job.offset);
     r->fates[job.partition][job.offset].attempts++;
     r->fates[job.partition][job.offset].successes += succeeds;
     return succeeds ? SHARE_ACK_ACCEPT : SHARE_ACK_RELEASE;
@@ -185,7 +188,7 @@ static void on_step(struct env_timer *t)
         partitions[i] = (struct share_fetch_partition){ i, .acknowledgements.at = acks[i] };
     for (const struct job *job = session->held; job < session->held + session->held_n; job++) {
         uint32_t at = partitions[job->partition].acknowledgements.n++;
-        types[job->partition][at] = outcome_of(w->run, *job);
+        types[job->partition][at] = outcome_of(w, *job);
         acks[job->partition][at] = (struct share_fetch_acknowledgement){
             job->offset, job->offset, { .at = &types[job->partition][at], .n = 1 }
         };
@@ -399,6 +402,21 @@ static void fail_slowly(void *arg, uint64_t seed)
 TEST(jobs_that_fail_slowly_get_a_bounded_share_of_the_time)
 {
     sim_for_seeds(1, 1, fail_slowly, NULL);
+}
+
+/* The broken worker must not make the jobs back off while the healthy ones are idle. */
+static void break_one_worker(void *arg, uint64_t seed)
+{
+    uint64_t longest_ms = seed % 2 == 0 ? 700 : 6000;
+    struct run *r = run_new(seed, SEQUENTIAL, 60, (struct sim_range){ longest_ms / 2, longest_ms });
+    r->broken = &r->workers[dice(r, 0, r->workers_n - 1)];
+    await_end_within(r, r->work_ms / (r->workers_n - 1) + 6 * longest_ms + 5000);
+    judge(r, 1);
+}
+
+TEST(a_broken_worker_keeps_no_job_from_the_healthy_ones)
+{
+    sim_for_seeds(1, 2, break_one_worker, NULL);
 }
 
 /* The crash can repeat jobs that were running. */

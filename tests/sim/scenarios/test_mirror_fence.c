@@ -3,6 +3,7 @@
 
 #include "common/config/staging_topic.h"
 #include "tests/sim/cluster/consumed_log.h"
+#include "tests/sim/cluster/share_consumer.h"
 #include "tests/sim/cluster/staging_client.h"
 #include "tests/sim/cluster/standby_story.h"
 
@@ -65,6 +66,20 @@ TEST(one_cluster_is_writable_after_each_switch_and_return)
     require(STANDBY, "mirror failover m --yes");
     assert_int_equal(produce_one(STANDBY, "t"), 0);
     assert_int_equal(produce_one(PRIMARY, "t"), 0);
+}
+
+TEST(share_group_gets_no_job_from_a_fenced_topic)
+{
+    begin_with_topics();
+    const struct share_consumer forgotten = {
+        .at = PRIMARY, .group = "workers", .topic = "t", .member = "a"
+    };
+    require(PRIMARY, "group reset workers t --share --to 0 --yes");
+    require(STANDBY, "mirror promote m --yes");
+    share_consumer_join(&forgotten);
+    assert_int_equal(share_consumer_accept(&forgotten, 10), 0);
+    require(PRIMARY, "mirror unfence --yes");
+    EVENTUALLY(share_consumer_accept(&forgotten, 10) > 0);
 }
 
 TEST(switch_by_name_fences_only_its_topics_until_they_are_unfenced)

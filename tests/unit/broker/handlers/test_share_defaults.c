@@ -68,7 +68,6 @@ TEST(a_long_lock_ends_with_its_connection_and_after_ten_minutes)
     flotilla_run(s->f, 300000);
     assert_string_equal(take(&hung), "");
     flotilla_run(s->f, 283000);
-    assert_string_equal(take(&hung), ""); /* the slow failure has paused the retries */
     assert_string_equal(take(&hung), "0x3");
 }
 
@@ -87,6 +86,21 @@ TEST(from_the_fifth_attempt_only_jobs_that_were_not_released_go_alone)
     assert_string_equal(take(&a), "0-1x5");
     assert_string_equal(take(&a), "2x5");
     assert_string_equal(take(&a), "3x5");
+}
+
+TEST(slow_failures_delay_no_retry_while_no_new_job_waits)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    append(s, ".");
+    assert_string_equal(take(&a), "0x1");
+    assert_int_equal(ack_range(&a, 0, 0, "L"), KAFKA_NONE);
+    flotilla_run(s->f, 1100);
+    assert_string_equal(take(&a), "0x2");
+    flotilla_run(s->f, 5000);
+    assert_int_equal(ack_range(&a, 0, 0, "L"), KAFKA_NONE);
+    flotilla_run(s->f, 2100);
+    assert_string_equal(take(&a), "0x3");
 }
 
 TEST(a_close_uses_up_no_default_attempt_and_lets_other_jobs_pass)
