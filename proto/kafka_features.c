@@ -1,6 +1,7 @@
 #include "proto/kafka_features.h"
 
 #include "common/base/feature_level.h"
+#include "common/base/version.h"
 
 static const struct fixed_feature {
     const char *name;
@@ -37,7 +38,6 @@ static void add(struct api_versions_response *out, struct api_versions_supported
 bool kafka_features_describe(int32_t feature_level, struct arena *arena,
                              struct api_versions_response *out)
 {
-    if (feature_level == FEATURE_LEVEL_UNKNOWN) return true;
     uint32_t n = FIXED_FEATURES + 1;
     if (!api_versions_supported_feature_array_init(&out->supported_features, arena, n) ||
         !api_versions_finalized_feature_array_init(&out->finalized_features, arena, n))
@@ -46,6 +46,10 @@ bool kafka_features_describe(int32_t feature_level, struct arena *arena,
     struct api_versions_supported_feature own = { slice_of_text(FLOTILLA_FEATURE),
                                                   FEATURE_LEVEL_OLDEST, FEATURE_LEVEL_NEWEST };
     add(out, own, (int16_t)feature_level);
+    if (feature_level == FEATURE_LEVEL_UNKNOWN) { /* a mirror must still recognize the product */
+        out->finalized_features.n = 0;
+        return true;
+    }
     for (size_t i = 0; i < FIXED_FEATURES; i++) {
         const struct fixed_feature *f = &fixed_features[i];
         struct api_versions_supported_feature only = { slice_of_text(f->name), f->level, f->level };
@@ -53,4 +57,19 @@ bool kafka_features_describe(int32_t feature_level, struct arena *arena,
     }
     out->finalized_features_epoch = feature_level;
     return true;
+}
+
+struct api_versions_request kafka_features_request(void)
+{
+    return (struct api_versions_request){ .client_software_name = slice_of_text("flotilla"),
+                                          .client_software_version =
+                                              slice_of_text(FLOTILLA_VERSION),
+                                          .node_id = -1 };
+}
+
+bool kafka_features_are_flotillas(const struct api_versions_response *a)
+{
+    for (uint32_t i = 0; i < a->supported_features.n; i++)
+        if (slice_equal_text(a->supported_features.at[i].name, FLOTILLA_FEATURE)) return true;
+    return false;
 }

@@ -13,9 +13,14 @@
 
 /* The level of a feature in a cluster at `feature_level`. 0 if it is unknown or not enabled yet. */
 int16_t kafka_feature_level(struct slice name, int32_t feature_level);
-/* Fills in the supported and the finalized features; none while the feature level is unknown.
+/* Fills in the supported and the finalized features; none is finalized while the level is unknown.
  * Returns false if the arena is full. */
 bool kafka_features_describe(int32_t feature_level, struct arena *arena,
                              struct api_versions_response *out);
+
+/* ApiVersions reports features from this version on. */
+enum { KAFKA_FEATURES_API_VERSION = 3 };
+struct api_versions_request kafka_features_request(void);
+bool kafka_features_are_flotillas(const struct api_versions_response *a);
 
 #endif

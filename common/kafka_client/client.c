@@ -21,8 +21,8 @@ int16_t kafka_versions_choose(const struct kafka_versions *theirs, int16_t api_k
 {
     const struct api *ours = api_find(api_key);
     ASSERT(ours != NULL);
-    /* Flotilla does not advertise its own APIs. Another server closes the connection. */
-    if (api_key >= FLOTILLA_API_KEY_MIN) return ours->version_min;
+    /* Flotilla does not advertise its own APIs, and another server would close the connection. */
+    if (api_key >= FLOTILLA_API_KEY_MIN) return theirs->is_flotilla ? ours->version_min : -1;
     size_t row = (size_t)(ours - api_table);
     int16_t version = ours->version_max;
     if (theirs->of[row].max < version) version = theirs->of[row].max;

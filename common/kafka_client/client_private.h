@@ -11,6 +11,7 @@ struct kafka_versions {
     struct {
         int16_t min, max;
     } of[API_COUNT];
+    bool is_flotilla;
 };
 
 struct kafka_failure {

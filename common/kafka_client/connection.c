@@ -1,7 +1,7 @@
 /* A connection to one broker of the source is made when an attempt waits for it:
  *
  * 1. The link connects, with TLS if the source uses it.
- * 2. ApiVersions tells which versions the broker has.
+ * 2. ApiVersions tells which versions the broker has, and whether it is a Flotilla.
  * 3. The client logs in, if the source has a user or a token.
  * 4. Metadata tells the cluster id, because an address can pass to another cluster at any time.
  * 5. The link is up, and the waiting attempts are sent.
@@ -20,6 +20,7 @@
 #include "proto/gen/api_versions.h"
 #include "proto/gen/metadata.h"
 #include "proto/kafka_error.h"
+#include "proto/kafka_features.h"
 
 enum {
     BACKOFF_MIN_MS = 100,
@@ -186,6 +187,7 @@ static void log_in(struct kafka_connection *k)
 static void note_versions(struct kafka_connection *k, const struct api_versions_response *response)
 {
     for (size_t i = 0; i < API_COUNT; i++) k->versions.of[i].max = -1;
+    k->versions.is_flotilla = kafka_features_are_flotillas(response);
     for (uint32_t i = 0; i < response->api_keys.n; i++) {
         const struct api *ours = api_find(response->api_keys.at[i].key);
         if (ours == NULL) continue;
@@ -206,14 +208,21 @@ static void reject_versions(struct kafka_connection *k)
     reject(k, STATUS_UNSUPPORTED_VERSION, KAFKA_CLIENT_INCOMPATIBLE, why.text);
 }
 
+static void ask_for_versions(struct kafka_connection *k, int16_t version);
+
 static void on_versions(struct call *call, enum status result, struct reader *body)
 {
     struct kafka_connection *k = CONTAINER_OF(call, struct kafka_connection, hello);
     struct api_versions_response response;
     struct arena arena;
     if (!has_response(k, result)) return;
+    struct reader start = *body;
+    if (call->header.api_version > 0 && read_int16(&start) == KAFKA_UNSUPPORTED_VERSION) {
+        ask_for_versions(k, 0);
+        return;
+    }
     arena_init(&arena, HELLO_ARENA_BYTES);
-    api_versions_response_decode(body, 0, &arena, &response);
+    api_versions_response_decode(body, call->header.api_version, &arena, &response);
     if (reader_ok(body)) note_versions(k, &response);
     arena_close(&arena);
     if (!reader_ok(body) || response.error_code != KAFKA_NONE)
@@ -226,11 +235,12 @@ static void on_versions(struct call *call, enum status result, struct reader *bo
         ask_for_cluster_id(k);
 }
 
-/* Every server has version 0, and later ones add nothing that is needed here. */
-static void ask_for_versions(struct kafka_connection *k)
+static void ask_for_versions(struct kafka_connection *k, int16_t version)
 {
+    struct api_versions_request request = kafka_features_request();
     struct writer w;
-    call_begin(&k->hello, k->link, API_API_VERSIONS, 0, &w);
+    call_begin(&k->hello, k->link, API_API_VERSIONS, version, &w);
+    api_versions_request_encode(&w, version, &request);
     call_send_hello(&k->hello, &w, on_versions);
 }
 
@@ -241,7 +251,7 @@ static void on_connected(void *owner, struct link *link)
     struct kafka_connection *k = owner;
     k->is_secured = true;
     if (!k->client->is_direct)
-        ask_for_versions(k);
+        ask_for_versions(k, KAFKA_FEATURES_API_VERSION);
     else if (k->login != NULL)
         login_start(k->login, link);
     else

@@ -4,7 +4,6 @@
 
 #include "common/base/feature_level.h"
 #include "common/base/trace.h"
-#include "common/base/version.h"
 #include "common/security/subject_topic.h"
 #include "proto/kafka_features.h"
 #include "proto/mirror_selection.h"
@@ -12,14 +11,6 @@
 bool mirror_excludes_schemas(const struct mirror_selection *s)
 {
     return mirror_excludes_topic(s, slice_of_text(MIRROR_SCHEMAS_TOPIC));
-}
-
-struct api_versions_request mirror_features_request(void)
-{
-    return (struct api_versions_request){ .client_software_name = slice_of_text("flotilla"),
-                                          .client_software_version =
-                                              slice_of_text(FLOTILLA_VERSION),
-                                          .node_id = -1 };
 }
 
 bool mirror_features_have_registry(const struct api_versions_response *a)

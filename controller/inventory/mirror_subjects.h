@@ -14,8 +14,6 @@
 bool mirror_excludes_schemas(const struct mirror_selection *s);
 
 /* Another server closes the connection at a request for the subjects, so ask for its features first. */
-enum { MIRROR_FEATURES_VERSION = 3 }; /* of ApiVersions */
-struct api_versions_request mirror_features_request(void);
 bool mirror_features_have_registry(const struct api_versions_response *a);
 
 struct schema_registry_request mirror_subjects_request(void);

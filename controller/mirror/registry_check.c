@@ -8,6 +8,7 @@
 #include "common/base/assert.h"
 #include "controller/inventory/mirror_subjects.h"
 #include "proto/gen/api.h"
+#include "proto/kafka_features.h"
 
 struct registry_check {
     struct mirror_watch *watch;
@@ -24,7 +25,7 @@ struct registry_check *registry_check_new(struct mirror_watch *w)
     struct registry_check *c = calloc(1, sizeof *c);
     ASSERT(c != NULL);
     c->watch = w;
-    c->features = mirror_features_request();
+    c->features = kafka_features_request();
     c->request = mirror_subjects_request();
     return c;
 }
@@ -78,9 +79,9 @@ void registry_check_step(struct registry_check *c)
         w->reason != MIRROR_REASON_NONE || !is_needed(w))
         return;
     c->due_ms = UINT64_MAX;
-    c->call =
-        (struct kafka_call){ API_API_VERSIONS, MIRROR_FEATURES_VERSION, MIRROR_FEATURES_VERSION,
-                             .request = &c->features, .cb = on_features };
+    c->call = (struct kafka_call){ API_API_VERSIONS, KAFKA_FEATURES_API_VERSION,
+                                   KAFKA_FEATURES_API_VERSION, .request = &c->features,
+                                   .cb = on_features };
     kafka_call_start(w->client, &c->call);
 }
 

@@ -186,3 +186,14 @@ def test_a_source_that_is_no_flotilla_gets_none_of_flotillas_requests(source, ta
         target.flotilla("migrate", kafka.bootstrap, "--no-promote", *PATIENCE)
         eventually("the check passes", lambda: target.flotilla("mirror", "status", "migration", "--check"), 120)
     assert 0 < max(api_keys) < 1000
+
+
+def test_a_standby_of_kafka_is_promoted_without_a_fence(source, target):
+    def without_features(_request, response):
+        response.update(supported_features=[], finalized_features=[])
+
+    with HostedSource(source.bootstrap, ApiVersions=without_features) as kafka:
+        target.flotilla("mirror", "create", "m", kafka.bootstrap, "--wait", *PATIENCE)
+        target.flotilla("mirror", "promote", "m", "--yes", "--wait", *PATIENCE)
+    assert "flotilla.fenced.by" not in source.flotilla("topic", "config", "orders")
+    source.flotilla("produce", "orders", stdin="still writable\n")

@@ -9,6 +9,7 @@
 #include "controller/cli/commands/mirror/preflight_impl.h"
 #include "controller/inventory/mirror_subjects.h"
 #include "proto/gen/api.h"
+#include "proto/kafka_features.h"
 #include "proto/mirror_selection.h"
 
 enum { POLL_MS = 100, HTTP_OK = 200 };
@@ -125,8 +126,8 @@ bool source_registry_is_omitted(struct remote *source, const struct mirror_selec
 {
     struct schema_registry_request request = mirror_subjects_request();
     struct broker_request q = { API_SCHEMA_REGISTRY, 0, BROKERS_ANY, .request = &request };
-    struct api_versions_request features = mirror_features_request();
-    struct broker_request probe = { API_API_VERSIONS, MIRROR_FEATURES_VERSION, BROKERS_ANY,
+    struct api_versions_request features = kafka_features_request();
+    struct broker_request probe = { API_API_VERSIONS, KAFKA_FEATURES_API_VERSION, BROKERS_ANY,
                                     .request = &features };
     if (mirror_excludes_schemas(selection)) return false;
     remote_start(source, &probe, &source->cli->arena);

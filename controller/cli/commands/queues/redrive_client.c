@@ -15,8 +15,7 @@ static const struct exchange api_versions = EXCHANGE(API_API_VERSIONS, 3);
 
 bool redrive_client_lacks_level(struct cli *cli, struct brokers *b, int level)
 {
-    struct api_versions_request q = { .client_software_name = slice_of_text("flotilla"),
-                                      .client_software_version = slice_of_text("0") };
+    struct api_versions_request q = kafka_features_request();
     struct api_versions_response r;
     struct err err;
     if (brokers_ask(b, BROKERS_SAME, &api_versions, &q, REQUEST_MS, &cli->arena, &r, &err) !=
