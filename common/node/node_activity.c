@@ -76,6 +76,19 @@ static struct describe_node_traffic traffic_of(const struct listing *l,
     };
 }
 
+static bool is_searched(const struct listing *l, const struct activity_client *c)
+{
+    char address[IP_TEXT_SIZE];
+    struct slice part = l->q->search;
+    if (part.n == 0) return true;
+    const char *texts[] = { c->identity.principal, c->identity.client_id,
+                            ip_text(&c->identity.ip, address) };
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        if (texts[i] != NULL && memmem(texts[i], strlen(texts[i]), part.at, part.n) != NULL)
+            return true;
+    return false;
+}
+
 static uint32_t find_candidates(const struct listing *l, struct candidate *out)
 {
     const struct activity_client *c = NULL;
@@ -83,13 +96,15 @@ static uint32_t find_candidates(const struct listing *l, struct candidate *out)
     uint32_t n = 0;
     if (slice_is_null(l->q->topic)) {
         while ((c = older(l, &l->activity->clients, c)) != NULL)
-            out[n++] = (struct candidate){ c, activity_byte_rate(c->load.bytes, l->now_ms),
-                                           rate_meter_per_second(&c->requests, l->now_ms) };
+            if (is_searched(l, c))
+                out[n++] = (struct candidate){ c, activity_byte_rate(c->load.bytes, l->now_ms),
+                                               rate_meter_per_second(&c->requests, l->now_ms) };
         return n;
     }
     while ((use = older(l, &l->activity->uses, use)) != NULL) {
         c = recent_ref_get(use->client);
-        if (c == NULL || slice_is_null(listed_name(l, use->topic_id))) continue;
+        if (c == NULL || slice_is_null(listed_name(l, use->topic_id)) || !is_searched(l, c))
+            continue;
         ASSERT(n < recent_table_count(&l->activity->clients));
         out[n++] = (struct candidate){ c, .byte_rate = activity_byte_rate(use->bytes, l->now_ms) };
     }

@@ -13,6 +13,9 @@ int view_clients(struct cli *cli, const json_t *parameters)
                                     .clients_max = ACTIVITY_BUSIEST_CLIENTS,
                                     .timeout_ms = BROKER_TIMEOUT_MS };
     if (has_topic && query.topic == NULL) return CLI_USAGE;
+    query.search = view_name(cli, parameters, "search");
+    if (query.search != NULL && strlen(query.search) > INT16_MAX)
+        return cli_fail(cli, CLI_USAGE, "the search is longer than %d bytes", INT16_MAX);
     if (cli_brokers(cli, &exit) == NULL) return exit;
     json_t *tree = activity_ask(cli, &query, &err);
     if (tree == NULL) return cli_fail(cli, CLI_FAILED, "cannot list the clients: %s", err.text);

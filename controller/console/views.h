@@ -15,7 +15,7 @@ int view_visible_topics(struct cli *cli, const json_t *parameters);
 int view_partitions(struct cli *cli, const json_t *parameters);
 /* {topic?, first?, count?}: sizes and traffic counters by broker, topic and partition. */
 int view_stats(struct cli *cli, const json_t *parameters);
-/* {topic?}: the busiest clients and the refusals, and with a topic the rates of its partitions. */
+/* {topic?, search?}: the busiest clients and the refusals, and with a topic the rates of its partitions. */
 int view_clients(struct cli *cli, const json_t *parameters);
 /* {span_ms, until_ms?, topic?, broker?}: the traffic and the events of that time. */
 int view_history(struct cli *cli, const json_t *parameters);

@@ -93,7 +93,8 @@ json_t *activity_ask(struct cli *cli, const struct activity_query *query, struct
     struct round r = { cli, query, cli->brokers,
                        .request = { .part = DESCRIBE_NODE_PART_CONNECTIONS,
                                     .clients_max = query->clients_max,
-                                    .topic = slice_of_text(query->topic) } };
+                                    .topic = slice_of_text(query->topic),
+                                    .search = slice_of_text(query->search) } };
     arena_init(&r.arena, LIMIT_FRAME_BYTES + LIMIT_REQUEST_ARENA_BYTES);
     err_set(err, "no such broker is online");
     if (cli->brokers != NULL) {

@@ -14,6 +14,7 @@ struct activity_query {
     int32_t only_broker;  /* -1: all */
     uint32_t clients_max; /* of each broker */
     uint64_t timeout_ms;
+    const char *search; /* in the clients' principals, addresses and ids; NULL: all */
 };
 
 /* Returns the tree of activity_view.h, or NULL with the reason if the user may not see it or no broker
