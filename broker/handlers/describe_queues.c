@@ -111,7 +111,7 @@ static void add_share(struct description *x, struct describe_queues_topic *topic
     share.finished_per_second = counts.finished_per_second;
     share.has_state = d != NULL;
     if (d != NULL) share.full_window = share_findings_full_window(d);
-    if (share.full_window == QUEUE_FINDING_FULL_BEHIND_KEYS)
+    if (d != NULL && counts.blocked > 0)
         share.crowding_records = share_counts_longest_key(d, &share.crowding_offset);
     struct problems ps = { .arena = &x->request->arena,
                            .list = &share.findings,

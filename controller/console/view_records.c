@@ -12,18 +12,10 @@
 #include "controller/cli/client/decoding.h"
 #include "controller/cli/commands/records/decoded_tree.h"
 #include "controller/cli/commands/records/topic_position.h"
-#include "controller/cli/records/record_view.h"
 #include "controller/console/record_scan.h"
 #include "controller/console/views.h"
 
-enum {
-    CURSOR_PARTITIONS_MAX = 2000, /* so that a cursor fits into a request */
-    /* These two limit a key, a value, their decoded text, and all headers of a record. */
-    SHOWN_BYTES_MAX = DECODED_TREE_SHOWN_BYTES_MAX,
-    WHOLE_BYTES_MAX = 16 << 20,
-    HEADERS_MAX = 10000, /* each takes hundreds of bytes as a JSON object */
-    SHOWN_HEADERS_MAX = 100,
-};
+enum { CURSOR_PARTITIONS_MAX = 2000 }; /* so that a cursor fits into a request */
 
 struct page {
     struct cli *cli;
@@ -174,26 +166,9 @@ static int take_ranges(struct page *p, const json_t *ranges)
 
 /* ---- a record as JSON ---- */
 
-static struct slice shortened(const struct page *p, struct slice bytes, bool *is_shortened)
-{
-    return decoded_tree_shorten(bytes, p->showing.bytes_max, is_shortened);
-}
-
 static json_t *tree_of(const struct page *p, const struct scan_record *kept)
 {
-    const struct record *record = &kept->record;
-    struct record shown = *record;
-    bool is_shortened = shortened(p, record->headers, &(bool){ false }).n < record->headers.n ||
-                        record->headers_n > (p->is_whole ? HEADERS_MAX : SHOWN_HEADERS_MAX);
-    if (is_shortened) shown.headers.n = 0;
-    shown.key = shortened(p, record->key, &is_shortened);
-    shown.value = shortened(p, record->value, &is_shortened);
-    json_t *tree = record_tree(p->at.topic, kept->partition, &shown);
-    json_object_set_new(tree, "decoded",
-                        decoded_tree(&p->showing, p->at.topic, record, &is_shortened));
-    json_object_set_new(tree, "size_bytes",
-                        json_integer((json_int_t)record->key.n + (json_int_t)record->value.n));
-    json_object_set_new(tree, "is_shortened", json_boolean(is_shortened));
+    json_t *tree = decoded_tree(&p->showing, p->at.topic, kept->partition, &kept->record);
     if (kept->outcome != CONSUME_COMMITTED)
         json_object_set_new(tree, "transaction",
                             json_string(kept->outcome == CONSUME_ABORTED ? "aborted" : "pending"));
@@ -242,7 +217,7 @@ static json_t *result_of(struct page *p)
         .decoding = &p->decoding,
         .loop = &p->cli->loop,
         .until_ms = loop_now_ms(&p->cli->loop) + DECODED_TREE_PAGE_MS_MAX,
-        .bytes_max = p->is_whole ? WHOLE_BYTES_MAX : SHOWN_BYTES_MAX,
+        .is_whole = p->is_whole,
     };
     for (uint32_t i = 0; i < s->records_n; i++)
         json_array_append_new(records, tree_of(p, &s->records[i]));

@@ -34,6 +34,7 @@ struct reading {
     bool lacks_pages;            /* the cluster is below feature level 6 */
     const struct args *args;
     struct dead_letters_owner owner;
+    struct message_page *listing; /* NULL: the whole topic is read */
     dead_letter_cb *cb;
     void *arg;
     int result;
@@ -137,6 +138,8 @@ static bool is_finished(struct reading *r, int32_t partition, int64_t offset)
 static bool on_record(void *arg, struct consume_range *range, const struct record *record)
 {
     struct reading *r = arg;
+    struct message_place place = { NULL, range->partition, record->offset };
+    if (r->listing != NULL && !message_page_admit(r->listing, record, place)) return false;
     struct dead_letter letter = { .partition = -1, .offset = -1, .attempts = -1, .copy = *record };
     struct reader headers = reader_of(record->headers);
     struct slice group = SLICE_NULL;
@@ -170,30 +173,26 @@ static int read_topic(struct reading *r, struct offsets *at, const struct start_
 {
     uint32_t n = at->place.partitions_n;
     r->topic_id = at->place.id;
-    struct consume_range *ranges = calloc(n + 1, sizeof *ranges);
     r->pages = calloc(n + 1, sizeof *r->pages);
-    ASSERT(ranges != NULL && r->pages != NULL);
+    ASSERT(r->pages != NULL);
     struct topic_position start, stop = { 0 };
     int failed = topic_position_find(&start, at, from, COUNT_ALL);
     if (failed == CLI_DONE) failed = topic_position_find(&stop, at, until, COUNT_ALL);
-    for (uint32_t i = 0; failed == CLI_DONE && i < n; i++) {
-        struct consume_range *range = &ranges[i];
-        int64_t end;
-        range->partition = (int32_t)i;
-        range->skips_trimmed = true;
-        failed = offsets_begin_at(at, range->partition, topic_position_in(&start, range->partition),
-                                  &range->position, &end);
+    for (int32_t i = 0; failed == CLI_DONE && r->result == CLI_DONE && i < (int32_t)n; i++) {
+        if (r->listing != NULL && r->listing->is_spent) break;
+        struct consume_range range = { .partition = i, .skips_trimmed = true };
+        int64_t end = 0;
+        int64_t first = r->listing != NULL ? message_start_in(&r->listing->start, r->topic, i) : 0;
+        failed = offsets_begin_at(at, i, topic_position_in(&start, i), &range.position, &end);
         if (failed == CLI_DONE)
-            failed =
-                offsets_begin_at(at, range->partition, topic_position_in(&stop, range->partition),
-                                 &range->end, &end);
+            failed = offsets_begin_at(at, i, topic_position_in(&stop, i), &range.end, &end);
+        if (range.position < first) range.position = first;
+        if (failed == CLI_DONE) failed = consume_ranges(at, &range, 1, on_record, r);
     }
-    if (failed == CLI_DONE) failed = consume_ranges(at, ranges, n, on_record, r);
     topic_position_close(&start);
     topic_position_close(&stop);
     for (uint32_t i = 0; i < n; i++) buf_unref(r->pages[i].bits);
     free(r->pages);
-    free(ranges);
     return failed != CLI_DONE ? failed : r->result;
 }
 
@@ -229,12 +228,35 @@ static bool is_missing(struct cli *cli, struct brokers *b, const char *topic)
            place.partitions_n == 0 && !place.is_hidden;
 }
 
+void dead_letters_add_to_page(struct message_page *page, const struct dead_letter *d)
+{
+    char topic[LIMIT_TOPIC_NAME + 1];
+    struct record original = d->copy;
+    original.offset = d->offset;
+    slice_to_text(d->topic, topic, sizeof topic);
+    message_page_add(page, (struct message_place){ NULL, d->copy_partition, d->copy.offset }, topic,
+                     d->partition, &original,
+                     json_pack("{s:o, s:s, s:n}", "attempts", show_id(d->attempts), "reason",
+                               dead_letter_reason_name(d->reason), "due_ms"));
+}
+
 int dead_letters_read(struct cli *cli, struct brokers *b, struct dead_letters_owner owner,
                       dead_letter_cb *cb, void *arg, const char **topic_name)
 {
-    struct reading r = {
-        .cli = cli, .brokers = b, .args = cli->args, .owner = owner, .cb = cb, .arg = arg
-    };
+    return dead_letters_read_page(cli, b, owner, NULL, cb, arg, topic_name);
+}
+
+int dead_letters_read_page(struct cli *cli, struct brokers *b, struct dead_letters_owner owner,
+                           struct message_page *page, dead_letter_cb *cb, void *arg,
+                           const char **topic_name)
+{
+    struct reading r = { .cli = cli,
+                         .brokers = b,
+                         .args = cli->args,
+                         .owner = owner,
+                         .listing = page,
+                         .cb = cb,
+                         .arg = arg };
     struct start_at from = { .kind = START_AT_BEGINNING }, until = { .kind = START_AT_END };
     struct offsets at;
     if (args_has_option(cli->args, "until") &&

@@ -80,7 +80,7 @@ struct sqs_outcome queue_client_run(struct cli *cli, struct brokers *b,
 {
     struct int32_array all;
     if (brokers_all(b, loop_now_ms(&cli->loop) + cli->timeout_ms, &cli->arena, &all) != CLI_DONE)
-        return (struct sqs_outcome){ CLI_TIMED_OUT, "No broker responds." };
+        return (struct sqs_outcome){ CLI_TIMED_OUT, "The request was not sent." };
     size_t size_bytes = json_dumpb(parameters, NULL, 0, 0);
     char *text = arena_alloc(&cli->arena, size_bytes + 1);
     ASSERT(text != NULL);

@@ -79,6 +79,20 @@ static const struct column columns[] = {
     { 0 },
 };
 
+static void mark_shared_dead_letter_queues(json_t *rows)
+{
+    json_t *first_users = json_object();
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_t *row = json_array_get(rows, i);
+        const char *target = queue_text(row, "dead_letter_queue");
+        json_t *first = target != NULL ? json_object_get(first_users, target) : NULL;
+        json_object_set_new(row, "shares_dead_letter_queue", json_boolean(first != NULL));
+        if (first != NULL) json_object_set_new(first, "shares_dead_letter_queue", json_true());
+        if (first == NULL && target != NULL) json_object_set(first_users, target, row);
+    }
+    json_decref(first_users);
+}
+
 static void spell_out(struct cli *cli, json_t *row)
 {
     json_t *texts = json_object();
@@ -88,6 +102,9 @@ static void spell_out(struct cli *cli, json_t *row)
     json_object_set_new(texts, "oldest_age_ms", json_string(age_text(cli, row)));
     if (queue_is_fifo(row)) json_object_set_new(texts, "type", json_string("sqs-fifo"));
     if (lacks_dead_letter_queue(row)) json_object_set_new(texts, "dead_letters", json_null());
+    if (json_is_true(json_object_get(row, "shares_dead_letter_queue")))
+        json_object_set_new(texts, "dead_letters",
+                            json_sprintf("%s (shared)", count_text(cli, row, "dead_letters")));
     if (full_text(row) != NULL) json_object_set_new(texts, "full_of", json_string(full_text(row)));
     json_object_update_new(row, texts);
 }
@@ -100,6 +117,7 @@ int run_queue_list(struct cli *cli, const struct args *args)
     if (b == NULL) return exit;
     int failed = queue_rows_get(cli, b, NULL, &rows);
     if (failed != CLI_DONE) return failed;
+    mark_shared_dead_letter_queues(rows);
     for (size_t i = 0; !cli->is_json && i < json_array_size(rows); i++)
         spell_out(cli, json_array_get(rows, i));
     return cli_show(cli, rows, columns);
@@ -130,9 +148,11 @@ static const char *dead_letters_text(struct cli *cli, const json_t *row)
     if (target == NULL) return lacks_dead_letter_queue(row) ? "no dead-letter queue" : "unknown";
     const char *text =
         arena_printf(&cli->arena, "%s in %s", count_text(cli, row, "dead_letters"), target);
-    if (json_is_null(json_object_get(row, "max_attempts"))) return text;
-    return arena_printf(&cli->arena, "%s, after attempt %s", text,
-                        count_text(cli, row, "max_attempts"));
+    if (!json_is_null(json_object_get(row, "max_attempts")))
+        text = arena_printf(&cli->arena, "%s, after attempt %s", text,
+                            count_text(cli, row, "max_attempts"));
+    if (json_integer_value(json_object_get(row, "dead_letters")) == 0) return text;
+    return arena_printf(&cli->arena, "%s (from any queue; flotilla dlq list has its own)", text);
 }
 
 /* Sets "last_redrive" to the newest task that can have moved the queue's dead letters, or the messages of
@@ -181,16 +201,25 @@ static bool on_crowding_record(void *arg, struct consume_range *range, const str
 /* The group is the key of its messages, so the user reads it from one of them. Returns a line of text. */
 static const char *name_crowding_group(struct cli *cli, struct brokers *b, json_t *row)
 {
-    json_t *crowd = json_object_get(row, "held_up_by");
+    json_t *crowd = json_object_get(row, "longest_group");
     if (!json_is_object(crowd)) return "";
     int64_t offset = json_integer_value(json_object_get(crowd, "offset"));
     struct consume_range range = { 0, offset, offset + 1, .skips_trimmed = true };
     struct offsets topic;
+    /* It is no error that the user may count the messages, but not read them. */
+    const struct cli_opts *opts = cli->opts;
+    struct cli_opts quiet = *opts;
+    quiet.err = fmemopen(NULL, 1, "w+");
+    if (quiet.err != NULL) cli->opts = &quiet;
     if (offsets_open(&topic, cli, b, queue_text(row, "queue"), -1) == CLI_DONE)
         (void)consume_ranges(&topic, &range, 1, on_crowding_record, crowd);
     offsets_close(&topic);
+    cli->opts = opts;
+    if (quiet.err != NULL) fclose(quiet.err);
     const char *group = queue_text(crowd, "message_group");
-    return arena_printf(&cli->arena, "Held up by    message group %s, with at least %s messages\n",
+    return arena_printf(&cli->arena, "%-14smessage group %s, with at least %s messages\n",
+                        json_is_object(json_object_get(row, "held_up_by")) ? "Held up by"
+                                                                           : "Most blocked",
                         group != NULL ? cli_name(cli, group) : "(unknown)",
                         count_text(cli, crowd, "messages"));
 }

@@ -1,20 +1,14 @@
 /* flotilla queue peek lists a queue's messages in one state. It only reads logs and delivery state, so
  * no message is hidden or uses up an attempt. */
-#include <inttypes.h>
-#include <stdlib.h>
-
 #include "common/base/assert.h"
 #include "common/base/queue_names.h"
 #include "common/config/staging_topic.h"
-#include "common/config/text.h"
 #include "common/config/topic.h"
 #include "controller/cli/client/leader_question.h"
 #include "controller/cli/client/share_groups.h"
 #include "controller/cli/commands/queues/dead_letters.h"
 #include "controller/cli/commands/queues/queue_client.h"
 #include "controller/cli/commands/records/record_commands.h"
-#include "controller/cli/commands/records/record_printer.h"
-#include "controller/cli/records/record_view.h"
 #include "proto/forwarder_id.h"
 #include "proto/gen/api.h"
 #include "proto/gen/staged_messages.h"
@@ -24,8 +18,7 @@ enum {
     COUNT_DEFAULT = 20,
     PAGE_RECORDS = 10000,
     READ_GAP_MAX = 1000, /* more records between two messages are skipped with another Fetch */
-    LISTED_BYTES_MAX = 256 << 20,
-    LIST_IS_FULL = -1, /* ends a read like a failure */
+    LIST_IS_FULL = -1,   /* ends a read like a failure */
 };
 
 static const struct exchange staged_messages = EXCHANGE(API_STAGED_MESSAGES, 0);
@@ -51,45 +44,38 @@ struct peek {
     struct cli *cli;
     struct brokers *brokers;
     const char *group, *state;
-    struct record_printer printer;
-    json_t *rows; /* of the table */
-    FILE *json;   /* with -o json, the array of the messages so far */
-    size_t listed, count_max;
-    /* The partition that is being read. `wanted` has room for count_max, and is ascending. */
+    struct message_page page;
+    /* The partition that is being read. `wanted` has room for the page and the first of the next. */
     struct offsets topic;
     struct peeked *wanted;
-    size_t wanted_n, next;
-    bool is_sqs;
+    size_t wanted_n, next, run_end; /* the current read ends before wanted[run_end] */
+    int64_t first_offset;
+    bool is_sqs, has_several_topics;
 };
 
 static bool is_full(const struct peek *p)
 {
-    return p->listed == p->count_max || ftell(p->json) > LISTED_BYTES_MAX;
+    return p->page.next != NULL;
 }
 
-static void list(struct peek *p, const char *topic, int32_t partition, const struct record *record,
-                 struct peeked m, const char *id)
+static size_t room_of(const struct peek *p)
 {
-    json_t *row;
-    if (p->cli->is_json) {
-        row = record_tree(topic, partition, record);
-        json_object_set_new(row, "due_ms", show_id(m.due_ms));
-    } else {
-        struct record shown = record_printer_decode(&p->printer, topic, partition, record);
-        row =
-            json_pack("{s:o, s:o, s:o, s:o}", "time", show_time(shown.timestamp_ms), "due",
-                      m.due_ms >= 0 ? show_time(m.due_ms) : json_null(), "key",
-                      dead_letters_preview(shown.key), "value", dead_letters_preview(shown.value));
-    }
-    json_object_set_new(row, "topic", json_string(topic));
-    json_object_set_new(row, "id", json_string(id));
-    json_object_set_new(row, "attempts", show_id(m.attempts));
-    if (p->cli->is_json && p->listed > 0) fputc(',', p->json);
-    if (p->cli->is_json)
-        record_printer_print_tree(&p->printer, row, topic, record, p->json);
-    else
-        json_array_append_new(p->rows, row);
-    p->listed++;
+    return p->page.count_max - p->page.listed + 1;
+}
+
+static struct message_place place_of(const struct peek *p, int32_t partition, int64_t offset)
+{
+    return (struct message_place){ p->has_several_topics ? p->topic.topic : NULL, partition,
+                                   offset };
+}
+
+static void list(struct peek *p, int32_t partition, const struct record *record, struct peeked m)
+{
+    json_t *members =
+        json_pack("{s:o, s:o}", "attempts", show_id(m.attempts), "due_ms", show_id(m.due_ms));
+    if (!p->cli->is_json && m.due_ms >= 0) json_object_set_new(members, "due", show_time(m.due_ms));
+    message_page_add(&p->page, place_of(p, partition, m.offset), p->topic.topic, partition, record,
+                     members);
 }
 
 /* ---- reading the wanted messages ---- */
@@ -111,16 +97,14 @@ static bool is_for_another_group(const struct peek *p, const struct consume_rang
 static bool on_record(void *arg, struct consume_range *range, const struct record *record)
 {
     struct peek *p = arg;
-    char id[STAGED_ID_SIZE];
     struct peeked m = { record->offset, 0, -1 };
-    while (p->next < p->wanted_n && p->wanted[p->next].offset < record->offset) p->next++;
-    if (p->next < p->wanted_n)
-        m = p->wanted[p->next];
-    else if (is_for_another_group(p, range, record))
-        return true;
-    if (m.offset == record->offset)
-        list(p, p->topic.topic, range->partition, record, m,
-             staged_id_text(range->partition, (uint64_t)record->offset, id));
+    while (p->next < p->run_end && p->wanted[p->next].offset < record->offset) p->next++;
+    bool is_wanted = p->next < p->run_end;
+    if (is_wanted) m = p->wanted[p->next];
+    if (!message_page_admit(&p->page, record, place_of(p, range->partition, m.offset)))
+        return false;
+    if (is_wanted ? m.offset == record->offset : !is_for_another_group(p, range, record))
+        list(p, range->partition, record, m);
     return !is_full(p);
 }
 
@@ -135,13 +119,14 @@ static int read_wanted(struct peek *p, int32_t partition)
 {
     int failed = CLI_DONE;
     for (size_t first = 0, end = 1; failed == CLI_DONE && first < p->wanted_n; first = end++) {
-        while (end < p->wanted_n &&
+        while (end < p->wanted_n && p->wanted[end].offset > p->wanted[end - 1].offset &&
                p->wanted[end].offset - p->wanted[end - 1].offset <= READ_GAP_MAX)
             end++;
         p->next = first;
+        p->run_end = end;
         failed = read_range(p, partition, p->wanted[first].offset, p->wanted[end - 1].offset + 1);
     }
-    p->wanted_n = 0;
+    p->wanted_n = p->run_end = 0;
     return failed;
 }
 
@@ -162,12 +147,12 @@ static const char *state_of(const struct share_pending_record *r, int64_t delaye
 static int find_reached(struct peek *p, int32_t partition, int64_t *unreached, int64_t *delayed)
 {
     struct share_records_request q = { slice_of_text(p->group), slice_of_text(p->topic.topic),
-                                       partition, .max_records = PAGE_RECORDS };
+                                       partition, p->first_offset, .max_records = PAGE_RECORDS };
     struct share_reply page;
     if (share_groups_peek(p->cli, p->brokers, q.group_id, q.topic, partition, &page) ==
         KAFKA_GROUP_ID_NOT_FOUND)
         return offsets_find(&p->topic, partition, TIMESTAMP_EARLIEST, unreached);
-    size_t room = p->count_max - p->listed;
+    size_t room = room_of(p);
     while (q.from_offset >= 0 && p->wanted_n < room) {
         int failed = share_groups_records(p->cli, p->brokers, &q, &page);
         if (failed != CLI_DONE) return failed;
@@ -195,31 +180,40 @@ static int list_unfinished(struct peek *p, int32_t partition)
     if (failed != CLI_DONE || unreached < 0 || (!lists_delayed && strcmp(p->state, "waiting") != 0))
         return failed;
     failed = offsets_find(&p->topic, partition, TIMESTAMP_LATEST, &end);
+    if (unreached < p->first_offset) unreached = p->first_offset;
     if (lists_delayed && unreached < delayed) unreached = delayed;
     if (!lists_delayed && end > delayed) end = delayed;
     return failed == CLI_DONE ? read_range(p, partition, unreached, end) : failed;
 }
 
-static int by_offset(const void *left, const void *right)
-{
-    const struct peeked *a = left, *b = right;
-    return (a->offset > b->offset) - (a->offset < b->offset);
-}
-
+/* They are listed by their due time, so a page goes on at that of its first message. If that one has
+ * left, the page repeats the partition's earliest messages rather than skip any. */
 static int list_delayed(struct peek *p, int32_t partition)
 {
     struct staged_messages_request q = { slice_of_text(p->topic.topic), partition,
                                          .after_due_ms = -1, .after_offset = -1,
-                                         .max_messages = (int32_t)(p->count_max - p->listed) };
+                                         .offsets = { .at = &p->first_offset, .n = 1 } };
     struct staged_messages_response r = { 0 };
     struct leader_question question = { .partition = partition, &staged_messages, &q };
-    int failed = leader_question_ask(&p->topic, &question, &r);
-    if (failed != CLI_DONE) return failed;
-    for (uint32_t i = 0; i < r.messages.n && i < p->count_max; i++)
-        p->wanted[p->wanted_n++] =
-            (struct peeked){ r.messages.at[i].offset, 0, r.messages.at[i].due_ms };
-    qsort(p->wanted, p->wanted_n, sizeof *p->wanted, by_offset);
-    return read_wanted(p, partition);
+    bool has_start = args_has(p->cli->args, "start") && partition == p->page.start.partition;
+    int failed = has_start ? leader_question_ask(&p->topic, &question, &r) : CLI_DONE;
+    if (r.messages.n == 1 && r.messages.at->state != STAGED_MESSAGES_STAGED_STATE_FINISHED) {
+        q.after_due_ms = r.messages.at->due_ms;
+        q.after_offset = p->first_offset - 1;
+    }
+    q.offsets.n = 0;
+    while (failed == CLI_DONE && !is_full(p)) {
+        q.max_messages = (int32_t)(room_of(p) < STAGED_QUERY_MAX ? room_of(p) : STAGED_QUERY_MAX);
+        failed = leader_question_ask(&p->topic, &question, &r);
+        if (failed != CLI_DONE || r.messages.n == 0) break;
+        for (uint32_t i = 0; i < r.messages.n && i < room_of(p); i++) {
+            q.after_due_ms = r.messages.at[i].due_ms;
+            q.after_offset = r.messages.at[i].offset;
+            p->wanted[p->wanted_n++] = (struct peeked){ q.after_offset, 0, q.after_due_ms };
+        }
+        failed = read_wanted(p, partition);
+    }
+    return failed;
 }
 
 static int list_topic(struct peek *p, const char *topic,
@@ -227,8 +221,11 @@ static int list_topic(struct peek *p, const char *topic,
 {
     int failed = offsets_open(&p->topic, p->cli, p->brokers, topic, -1);
     p->topic.is_read_committed = true;
-    for (uint32_t i = 0; failed == CLI_DONE && i < p->topic.place.partitions_n && !is_full(p); i++)
-        failed = list_partition(p, (int32_t)i);
+    for (uint32_t i = 0; failed == CLI_DONE && i < p->topic.place.partitions_n && !is_full(p);
+         i++) {
+        p->first_offset = message_start_in(&p->page.start, topic, (int32_t)i);
+        if (p->first_offset < INT64_MAX) failed = list_partition(p, (int32_t)i);
+    }
     offsets_close(&p->topic);
     return failed;
 }
@@ -236,12 +233,7 @@ static int list_topic(struct peek *p, const char *topic,
 static int on_dead_letter(void *arg, const struct dead_letter *d)
 {
     struct peek *p = arg;
-    char id[STAGED_ID_SIZE];
-    struct record original = d->copy;
-    original.offset = d->offset;
-    list(p, arena_text(&p->cli->arena, d->topic), d->partition, &original,
-         (struct peeked){ d->offset, d->attempts, -1 },
-         staged_id_text(d->copy_partition, (uint64_t)d->copy.offset, id));
+    dead_letters_add_to_page(&p->page, d);
     return is_full(p) ? LIST_IS_FULL : CLI_DONE;
 }
 
@@ -252,12 +244,14 @@ static int list_queue(struct peek *p, const json_t *row)
                  *delayed = json_object_get(row, "delayed");
     int failed = CLI_DONE;
     p->is_sqs = queue_is_sqs(row);
+    p->has_several_topics = json_array_size(topics) > 1 && !p->is_sqs;
     if (strcmp(p->state, "dead") == 0) {
         if (queue_text(row, "dead_letter_queue") == NULL &&
             json_is_integer(json_object_get(row, "dead_letters")))
             return CLI_DONE;
         struct dead_letters_owner owner = { p->group, queue_is_sqs(row) ? name : NULL };
-        failed = dead_letters_read(p->cli, p->brokers, owner, on_dead_letter, p, &holder);
+        failed =
+            dead_letters_read_page(p->cli, p->brokers, owner, &p->page, on_dead_letter, p, &holder);
         return failed == LIST_IS_FULL ? CLI_DONE : failed;
     }
     if (strcmp(p->state, "delayed") == 0 && !queue_is_fifo(row)) {
@@ -274,52 +268,33 @@ static int list_queue(struct peek *p, const json_t *row)
     return failed;
 }
 
-static int show(struct peek *p, const json_t *row, const char *json_text, bool is_cut)
+static int show(struct peek *p, const json_t *row)
 {
     if (p->cli->is_json)
-        return record_printer_show(&p->printer,
-                                   json_pack("{s:O, s:s, s:b}", "queue",
-                                             json_object_get(row, "queue"), "state", p->state,
-                                             "may_have_more", is_cut),
-                                   "messages", json_text);
-    struct config_text text = { 0 };
-    if (p->listed > 0) {
-        struct column all[1 + sizeof columns / sizeof *columns] = { topic_column };
-        memcpy(all + 1, columns, sizeof columns);
-        bool has_several_topics = json_array_size(json_object_get(row, "topics")) > 1;
-        char *table = show_table(p->rows, has_several_topics && !p->is_sqs ? all : columns);
-        config_text_add(&text, "%s\n", table);
-        free(table);
-    }
-    config_text_add(&text, "%zu %s message%s%s\n", p->listed, p->state, p->listed == 1 ? "" : "s",
-                    is_cut ? "; --count lists more" : "");
-    return cli_print(p->cli, config_text_take(&text));
+        return message_page_show_json(&p->page,
+                                      json_pack("{s:O, s:s, s:b}", "queue",
+                                                json_object_get(row, "queue"), "state", p->state,
+                                                "may_have_more", is_full(p)),
+                                      "messages");
+    struct column all[1 + sizeof columns / sizeof *columns] = { topic_column };
+    memcpy(all + 1, columns, sizeof columns);
+    return message_page_show_table(&p->page, p->has_several_topics ? all : columns,
+                                   arena_printf(&p->cli->arena, "%zu %s message%s", p->page.listed,
+                                                p->state, p->page.listed == 1 ? "" : "s"));
 }
 
 int run_queue_peek(struct cli *cli, const struct args *args)
 {
-    char *json_text = NULL;
-    size_t json_bytes = 0;
     json_t *row = NULL;
-    struct peek p = { .cli = cli,
-                      .state = args_text(args, "state", "waiting"),
-                      .rows = json_array(),
-                      .json = open_memstream(&json_text, &json_bytes),
-                      .count_max = (size_t)args_number(args, "count", COUNT_DEFAULT) };
-    p.wanted = arena_array(&cli->arena, p.count_max, sizeof *p.wanted);
-    ASSERT(p.json != NULL && p.wanted != NULL);
-    fputc('[', p.json);
-    int result = record_printer_open_decoding(&p.printer, cli);
+    struct peek p = { .cli = cli, .state = args_text(args, "state", "waiting") };
+    int result = message_page_open(&p.page, cli, COUNT_DEFAULT);
+    p.wanted = arena_array(&cli->arena, room_of(&p), sizeof *p.wanted);
+    ASSERT(p.wanted != NULL);
     if (result == CLI_DONE) result = queue_client_find(cli, &p.brokers, &row);
     if (result == CLI_DONE) result = queue_client_group(cli, p.brokers, row, &p.group);
     if (result == CLI_DONE) result = list_queue(&p, row);
-    bool is_cut = is_full(&p);
-    fputc(']', p.json);
-    fclose(p.json);
-    if (result == CLI_DONE) result = show(&p, row, json_text, is_cut);
-    record_printer_close(&p.printer);
-    free(json_text);
-    json_decref(p.rows);
+    if (result == CLI_DONE) result = show(&p, row);
+    message_page_close(&p.page);
     json_decref(row);
     return result;
 }

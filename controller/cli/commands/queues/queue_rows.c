@@ -120,10 +120,10 @@ static json_t *row_of(struct census *c, struct slice name, bool is_sqs)
     for (size_t i = 0; i < sizeof figures / sizeof *figures; i++)
         json_object_set_new(row, figures[i],
                             strstr(figures[i], "_per_") != NULL ? json_real(0) : json_integer(0));
-    json_object_update_new(row,
-                           json_pack("{s:n, s:n, s:n, s:n, s:b, s:b, s:n}", "dead_letter_queue",
-                                     "dead_letters", "max_attempts", "full_of", "is_mirrored",
-                                     false, "is_fifo", false, "held_up_by"));
+    json_object_update_new(row, json_pack("{s:n, s:n, s:n, s:n, s:b, s:b, s:n, s:n}",
+                                          "dead_letter_queue", "dead_letters", "max_attempts",
+                                          "full_of", "is_mirrored", false, "is_fifo", false,
+                                          "held_up_by", "longest_group"));
     set_by(c->rows, slice_of(key, name.n + 1), row);
     return row;
 }
@@ -162,10 +162,12 @@ static void add_share(json_t *row, const struct describe_queues_share *s, struct
     add(row, "failed", s->failed);
     add(row, "delayed", s->delayed);
     if (s->crowding_records > 0)
-        json_object_set_new(row, "held_up_by",
+        json_object_set_new(row, "longest_group",
                             json_pack("{s:n, s:I, s:I}", "message_group", "messages",
                                       (json_int_t)s->crowding_records, "offset",
                                       (json_int_t)s->crowding_offset));
+    if (s->full_window == QUEUE_FINDING_FULL_BEHIND_KEYS)
+        json_object_set(row, "held_up_by", json_object_get(row, "longest_group"));
     add(row, "blocked", s->blocked);
     add(row, "backing_off", s->backing_off);
     add_rate(row, "sent_per_second", s->sent_per_second);

@@ -97,18 +97,16 @@ static void print_decoded_members(const char *name, const struct decoded *d, FIL
     print_string(slice_of_text(d->type), out);
 }
 
-static void add_console_members(struct record_printer *p, json_t *tree, const char *topic,
-                                const struct record *record)
+json_t *record_printer_tree(struct record_printer *p, const char *topic, int32_t partition,
+                            const struct record *record)
 {
-    bool is_shortened = false;
+    if (p->cli->opts->relay == NULL) return record_tree(topic, partition, record);
     if (p->page_until_ms == 0)
         p->page_until_ms = loop_now_ms(&p->cli->loop) + DECODED_TREE_PAGE_MS_MAX;
     struct decoded_tree_opts opts = { .decoding = &p->decoding,
                                       .loop = &p->cli->loop,
-                                      .until_ms = p->page_until_ms,
-                                      .bytes_max = DECODED_TREE_SHOWN_BYTES_MAX };
-    json_object_set_new(tree, "decoded", decoded_tree(&opts, topic, record, &is_shortened));
-    json_object_set_new(tree, "is_shortened", json_boolean(is_shortened));
+                                      .until_ms = p->page_until_ms };
+    return decoded_tree(&opts, topic, partition, record);
 }
 
 static void begin_object(json_t *take_tree, FILE *out)
@@ -122,7 +120,6 @@ void record_printer_print_tree(struct record_printer *p, json_t *take_tree, cons
                                const struct record *record, FILE *out)
 {
     bool is_console = p->cli->opts->relay != NULL;
-    if (is_console) add_console_members(p, take_tree, topic, record);
     begin_object(take_tree, out);
     for (enum record_part part = RECORD_KEY; p->is_decoding && !is_console && part <= RECORD_VALUE;
          part++) {

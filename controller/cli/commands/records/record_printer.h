@@ -33,6 +33,9 @@ int record_printer_open_decoding(struct record_printer *p, struct cli *cli);
 /* The record with its key and value as they are printed. Valid until the next call. */
 struct record record_printer_decode(struct record_printer *p, const char *topic, int32_t partition,
                                     const struct record *record);
+/* As record_tree, or in the console as decoded_tree. */
+json_t *record_printer_tree(struct record_printer *p, const char *topic, int32_t partition,
+                            const struct record *record);
 /* Prints one JSON object with the members of `take_tree`, and those that decoding the record adds. */
 void record_printer_print_tree(struct record_printer *p, json_t *take_tree, const char *topic,
                                const struct record *record, FILE *out);
