@@ -256,6 +256,20 @@ def test_each_format_is_detected_and_can_be_overridden(cluster, page):
         label == "Consumer offsets" and '"offset":3' in text for label, text in page.run(READ_CELLS, "Value")))
 
 
+def test_the_label_of_an_avro_key_leaves_room_for_the_key_on_its_line(cluster, page):
+    fill_topic(cluster, "keyed", [{"key": recorded_records()["avro_references"]["value"]}])
+    page.go("topics", "keyed")
+    page.wait_text(".record", "Oslo")
+    page.resize(1280, DESKTOP[1])
+    try:
+        assert page.run("""
+            const code = document.querySelector('.record [data-column=Key] code'), text = new Range();
+            text.selectNodeContents(code);
+            return text.getClientRects()[0].top - code.getClientRects()[0].top""") < 5
+    finally:
+        page.resize(*DESKTOP)
+
+
 def test_dead_letters_and_staged_messages_are_decoded(cluster, registry, page):
     record = recorded_records()["avro_references"]
     fill_topic(cluster, "jobs", [{"value": record["value"]}] * 2)

@@ -52,7 +52,7 @@ export const positionColumn = { title: "Measured from", cell: (/** @type {Waitin
 
 /** @param {TopicLag} topic */
 function forecast({ catches_up_in_ms: catchUp, loses_records_in_ms: loss }) {
-  if (loss !== null) return `May lose records in ${duration(loss)}`;
+  if (loss != null) return `May lose records in ${duration(loss)}`;
   return catchUp === 0 ? "Caught up" : text(catchUp && `Catches up in ${duration(catchUp)}`);
 }
 

@@ -1,17 +1,15 @@
 // The cards that only a share group has: its unfinished records and its dead letters.
 import { call } from "../lib/api.js";
-import { isGoneOrDenied } from "../lib/detailed-table.js";
 import { h, link } from "../lib/dom.js";
-import { dateTimeSeconds, duration, number, plural, sentence } from "../lib/format.js";
+import { dateTimeSeconds, duration, plural, sentence } from "../lib/format.js";
 import { openDialog } from "../lib/forms.js";
-import { actionsColumn, numberColumn, table, textColumn } from "../lib/table.js";
-import { badge, button, card, emptyState, toast } from "../lib/widgets.js";
+import { PAGE_ROWS, pagedTable } from "../lib/paged-table.js";
+import { actionsColumn, numberColumn, textColumn } from "../lib/table.js";
+import { badge, button, card, toast } from "../lib/widgets.js";
 import { preview, recordContent, shortenedNotice } from "../topic/record-row.js";
 import { replayMany } from "./replay.js";
 
-const PENDING_MAX = 500;
-const DEAD_LETTERS_MAX = 100;
-const DEAD_LETTERS_EVERY_MS = 10000; // a listing reads the whole dead-letter topic
+const DEAD_LETTERS_EVERY_MS = 10000; // a listing reads the dead-letter topic to count them
 const TONES = { acquired: "info", leased: "info", backing_off: "warn", archiving: "bad" };
 
 const words = (name) => sentence(name.replaceAll("_", " "));
@@ -24,24 +22,22 @@ const placeColumns = () => [
 ];
 
 function pendingCard(view, group) {
-  const remark = h("span.remark");
-  const records = table({
+  const records = pagedTable(view, {
     empty: "No record is at a worker or waits for a retry.",
-    pageSize: 10,
     columns: [
       ...placeColumns(),
       { ...textColumn("Status", "status"), cell: (row) => badge(words(row.status), TONES[row.status]) },
       numberColumn("Lock or retry in", "due_in_ms", duration),
       textColumn("Holder", "member_id"),
     ],
+    async load(load, start) {
+      const found = await load("group/pending", { args: [group], options: { count: PAGE_ROWS + 1, start } },
+        { isWarningShown: false });
+      const rows = found.map((row) => ({ ...row, id: `${row.partition}-${row.offset}` })), next = rows[PAGE_ROWS];
+      return { rows: rows.slice(0, PAGE_ROWS), next: next && `${next.topic}:${next.id}` };
+    },
   });
-  view.poll(async (load) => {
-    const rows = await load("group/pending", { args: [group], options: { count: PENDING_MAX } },
-      { isWarningShown: false });
-    remark.textContent = rows.length === PENDING_MAX ? `The first ${number(PENDING_MAX)}` : "";
-    records.update(rows);
-  });
-  return card("Pending records", records.node, remark);
+  return card("Pending records", records.node);
 }
 
 function replay(group, letter) {
@@ -65,38 +61,28 @@ function replay(group, letter) {
 // Other groups may share the topic, so the card says whose dead letters it counts.
 function deadLettersCard(view, group) {
   const remark = h("span.remark");
-  const failure = emptyState();
   const replayAll = view.permit(button("Replay many", () => replayMany(group)), "dlq/replay");
-  failure.hidden = replayAll.hidden = true;
-  const letters = table({
+  replayAll.hidden = true;
+  const letters = pagedTable(view, {
     empty: "This group has no dead letters.",
-    pageSize: 10,
+    everyMs: DEAD_LETTERS_EVERY_MS,
     columns: [
+      textColumn("ID", "id"),
       ...placeColumns(),
       { ...textColumn("Reason", "reason"), format: words },
       { ...textColumn("Failed at", "timestamp_ms"), format: dateTimeSeconds },
       { title: "Value", cell: (row) => h("div.clamped.letter", preview(row, "value")) },
       actionsColumn((row) => view.permit(button("Replay", () => replay(group, row), { kind: "quiet" }), "dlq/replay")),
     ],
+    async load(load, start) {
+      const list = await load("dlq/list", { args: [group], options: { count: PAGE_ROWS, start } });
+      remark.textContent = `${list.is_total_partial ? "At least " : ""}${plural(list.total, "dead letter")} of this group in ` +
+        `${list.dead_letter_topic}${start ? " from this page on" : ""}`;
+      replayAll.hidden = list.total === 0 && !start && !list.next;
+      return { rows: list.records.map((row) => ({ ...row, holder: list.dead_letter_topic })), next: list.next };
+    },
   });
-  view.poll(async (load) => {
-    try {
-      const list = await load("dlq/list", { args: [group], options: { count: DEAD_LETTERS_MAX } });
-      remark.textContent = `${plural(list.total, "dead letter")} of this group in ${list.dead_letter_topic}` +
-        (list.total > list.records.length ? `; the oldest ${list.records.length} are shown` : "");
-      letters.update(list.records);
-      failure.textContent = "";
-      replayAll.hidden = list.total === 0;
-    } catch (error) {
-      if (!isGoneOrDenied(error)) throw error;
-      remark.textContent = "";
-      failure.textContent = error.message;
-      replayAll.hidden = true;
-    }
-    failure.hidden = failure.textContent === "";
-    letters.node.hidden = !failure.hidden;
-  }, DEAD_LETTERS_EVERY_MS);
-  return card("Dead letters", [letters.node, failure], h("div.actions", remark, replayAll));
+  return card("Dead letters", letters.node, h("div.actions", remark, replayAll));
 }
 
 export function shareCards(view, group) {

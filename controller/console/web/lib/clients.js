@@ -15,6 +15,7 @@ import { card, someLinks } from "./widgets.js";
  */
 
 export const CLIENTS_EVERY_MS = 3000;
+const TRUNCATED = "The brokers have listed only their busiest clients. The filter finds the others by client id, user or address.";
 
 export const lastSeen = numberColumn("Last seen", "idle_ms", (/** @type {number} */ ms) =>
   (ms < 2000 ? "now" : `${duration(Math.round(ms / 1000) * 1000)} ago`));
@@ -44,8 +45,11 @@ const nameColumn = (title, value) => ({
   title, value, cell: (/** @type {Client} */ row) => h("span.name.plain-name", { title: value(row) }, text(value(row))),
 });
 
-/** @param {"all" | "topic" | "one"} scope */
-export function clientTable(scope) {
+/**
+ * @param {"all" | "topic" | "one"} scope
+ * @param {() => void} [onShow]
+ */
+export function clientTable(scope, onShow) {
   const who = [
     {
       ...textColumn("Client id", "client_id"),
@@ -59,6 +63,7 @@ export function clientTable(scope) {
   const list = table({
     empty: "No recent client is known.",
     key: identity,
+    onShow,
     search: scope !== "one" && {
       label: "Filter clients",
       text: (/** @type {Client} */ row) =>
@@ -105,13 +110,20 @@ export function refusalsCard() {
  * @param {import("./view.js").View} view
  * @param {string | undefined} topic
  * @param {(found: {clients: Client[], refusals: Refusal[]}) => void} onLoad
+ * @param {() => string} searched what to look for among the clients that the brokers have left out
  */
-export function pollClients(view, topic, onLoad) {
-  view.poll(async (/** @type {(action: string, parameters: object) => Promise<any>} */ call) => {
+export function pollClients(view, topic, onLoad, searched) {
+  return view.poll(async (/** @type {(action: string, parameters: object) => Promise<any>} */ call) => {
     const found = await call("clients", { topic });
+    const search = found.is_truncated && searched();
+    if (search) {
+      const more = await call("clients", { topic, search });
+      const all = new Map([...found.clients, ...more.clients].map((client) => [identity(client), client]));
+      Object.assign(found, { clients: [...all.values()], is_truncated: more.is_truncated });
+    }
     const unknown = found.unknown_brokers.join(", ");
     view.say("unknown clients", unknown && `The clients of these brokers are unknown: ${unknown}.`, "warn");
-    view.say("truncated clients", found.is_truncated && "The brokers have listed only their busiest clients.", "plain");
+    view.say("truncated clients", found.is_truncated && TRUNCATED, "plain");
     onLoad(found);
   }, CLIENTS_EVERY_MS);
 }
@@ -121,12 +133,12 @@ export function pollClients(view, topic, onLoad) {
  * @param {string} [topic]
  */
 export function clientsPanel(view, topic) {
-  const clients = clientTable(topic === undefined ? "all" : "topic");
+  const clients = clientTable(topic === undefined ? "all" : "topic", () => refresh());
   const refusals = refusalsCard();
-  pollClients(view, topic, (found) => {
+  const refresh = pollClients(view, topic, (found) => {
     clients.update(found.clients);
     refusals.update(found.refusals);
-  });
+  }, clients.filterText);
   return {
     node: h("div.stack", card("Recent clients", clients.node), refusals.node, h("p.remark",
       "The busiest clients come first. Rates cover the last 20 seconds, and errors the last hour. " +

@@ -87,7 +87,7 @@ export function unhealthyTable(pageSize) {
     remark.textContent = [
       total > 0 && status.partitions_leaderless === 0 && !status.brokers.some((b) => b.state === "unknown") &&
         "All have a leader and serve clients.",
-      total > listed.length && `These are the ${listed.length} most urgent of ${number(total)}.`,
+      total > listed.length && `These are the ${listed.length} most urgent of ${number(total)}. Each topic's page has all of its own.`,
     ].filter(Boolean).join(" ");
     rows.update(listed);
     return total;

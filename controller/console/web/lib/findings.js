@@ -123,7 +123,7 @@ export function findingsCard(view, { hasClients = false } = {}) {
   /** @type {(title: string, value: (finding: Finding) => string) => object} */
   const clipped = (title, value) => ({ title, cell: (/** @type {Finding} */ f) => h("span", { title: value(f) }, value(f)) });
   const list = table({
-    empty: "There are no findings.",
+    empty: "No finding is known.",
     pageSize: 100,
     search: hasClients && { label: "Filter findings", text: (/** @type {Finding} */ f) => `${kindOf(f)[0]} ${f.message}` },
     tools: [h("h2", "Findings"), expand, remark],
@@ -155,7 +155,7 @@ export function findingsCard(view, { hasClients = false } = {}) {
       const labels = all.map((finding) => kindOf(finding)[0].toLowerCase());
       remark.textContent = [
         ...all.length > ROWS_IN_VIEW ? [...new Set(labels)].map((l) => `${l} ${labels.filter((o) => o === l).length}`) : [],
-        omitted && `${number(omitted)} more are not listed`,
+        omitted && `${number(omitted)} more are only on the pages of their groups, queues and clients`,
         unknownBrokers.length && `Findings are unknown for these brokers: ${unknownBrokers.join(", ")}.`,
       ].filter(Boolean).join(" · ");
       expand.textContent = node.classList.contains("expanded") ? "Show fewer" : `Show all ${all.length}`;

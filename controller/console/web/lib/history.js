@@ -3,7 +3,7 @@ import { chart, startOf } from "./chart.js";
 import { h, patch } from "./dom.js";
 import { eventsTable } from "./events.js";
 import { byteRate, dateTimeSeconds, duration, plural, rate } from "./format.js";
-import { card } from "./widgets.js";
+import { button, card } from "./widgets.js";
 
 /** @typedef {import("./chart.js").Point} Point */
 
@@ -40,7 +40,7 @@ function continued(stored, live, skewMs) {
 
 /** @param {{omitted_events: number, dropped_before_ms: number}} history */
 function missingEvents({ omitted_events: omitted, dropped_before_ms: droppedMs }) {
-  if (omitted > 0) return `Zoom in to see ${plural(omitted, "earlier event")}`;
+  if (omitted > 0) return `${plural(omitted, "earlier event")} not listed`;
   return droppedMs > 0 ? `Events before ${dateTimeSeconds(droppedMs)} may be missing` : "";
 }
 
@@ -62,6 +62,9 @@ export function historyCharts(view, scope, live = [], kinds = TRAFFIC) {
   const ranges = h("div.ranges", { role: "group", "aria-label": "Time range" });
   const list = eventsTable(() => update());
   const remark = h("span.remark");
+  // Events of one millisecond may lie on both sides of the cut.
+  const earlier = button("Show earlier", () => choose({ ...wanted, until_ms: shown.events[0].time_ms + 1 }), { kind: "quiet" });
+  earlier.hidden = true;
   list.node.classList.add("events");
 
   /** @param {typeof wanted} range */
@@ -101,10 +104,11 @@ export function historyCharts(view, scope, live = [], kinds = TRAFFIC) {
     shown = { range, points: history.points, events: history.events, skewMs: history.wall_ms - Date.now() };
     list.update([...history.events].reverse());
     remark.textContent = missingEvents(history);
+    earlier.hidden = history.omitted_events === 0;
     update();
   }, EVERY_MS);
   update();
-  const events = kinds === TRAFFIC ? card("Events", list.node, remark) : remark;
+  const events = kinds === TRAFFIC ? card("Events", list.node, h("div.actions", remark, earlier)) : remark;
   return {
     node: h("div.stack", ranges, h(charts.length > 1 ? "div.columns.charts" : "div", charts.map((one) => one.node)), events),
     events, // a page may move it

@@ -6,7 +6,7 @@ import { badge, twoLines } from "./widgets.js";
 
 /**
  * @typedef {{topic: string, state: string, is_held: boolean, reason: ?string, detail: ?string,
- *   remedy: ?string, lost_offsets: number, uncopied_offsets: number, skipped_settings: string[]}} MirrorTopic
+ *   remedy: ?string, kept_as?: string, lost_offsets: number, uncopied_offsets: number, skipped_settings: string[]}} MirrorTopic
  * @typedef {{group: string, state: string, detail: ?string, conflict: ?string}} MirrorGroup
  * @typedef {{mirror: string, state: string, is_paused: boolean, is_held: boolean, problem: ?string,
  *   reason: ?string, source: {bootstrap: string, user: ?string, uses_tls: boolean},

@@ -59,9 +59,9 @@ export function pager(size, onMove) {
 // `onOpen(row)` is called after a click on a row, which then needs a button for the keyboard.
 /**
  * @param {{columns: any[], empty?: string, search?: any, tools?: any, sortBy?: string, pageSize?: number,
- *   onShow?: () => void, key?: (row: any) => unknown, onOpen?: (row: any) => void}} options
+ *   onShow?: () => void, key?: (row: any) => unknown, onOpen?: (row: any) => void, isSortable?: boolean}} options
  */
-export function table({ columns, empty, search, tools, sortBy, pageSize = 25, onShow, key, onOpen }) {
+export function table({ columns, empty, search, tools, sortBy, pageSize = 25, onShow, key, onOpen, isSortable = true }) {
   key ??= (row) => [columns[0].value?.(row), row.partition, row.offset].join();
   let rows = null;
   let order = sortBy && { column: columns.find((column) => column.title === sortBy) };
@@ -95,7 +95,7 @@ export function table({ columns, empty, search, tools, sortBy, pageSize = 25, on
     const direction = order?.isDescending ? "descending" : "ascending";
     return h(column.isNumber ? "th.number" : "th",
       { scope: "col", "aria-sort": order?.column === column && direction },
-      column.value
+      column.value && isSortable
         ? h("button", { type: "button", onclick: () => sort(column) }, column.title)
         : column.title);
   }
@@ -125,11 +125,13 @@ export function table({ columns, empty, search, tools, sortBy, pageSize = 25, on
 
   const self = {
     shown: [],
+    filterText: () => filter?.value.trim() ?? "",
     node: h("div.table",
       (filter || tools) && h("div.toolbar", filter, tools),
       scroller("Table", h("table.rows", h("thead", head), body)), nothing, pages.node),
-    update(newRows = rows) {
+    update(newRows = rows, newEmpty = empty) {
       rows = newRows;
+      empty = newEmpty;
       draw();
     },
   };

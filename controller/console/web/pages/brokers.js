@@ -1,6 +1,6 @@
 import { brokerBadge, diskColumn, STATUS_EVERY_MS } from "../lib/cluster.js";
 import { link } from "../lib/dom.js";
-import { bytes, sentence } from "../lib/format.js";
+import { bytes, sentence, text } from "../lib/format.js";
 import { numberColumn, table, textColumn } from "../lib/table.js";
 import { clusterTraffic, pollTraffic, rateColumn } from "../lib/traffic.js";
 import { badge, card, twoLines } from "../lib/widgets.js";
@@ -29,7 +29,7 @@ function render(view) {
       rateColumn("Out", "fetched_bytes"),
       numberColumn("Data", "disk_bytes", bytes),
       diskColumn,
-      textColumn("Version", "software_version"),
+      { ...textColumn("Version", "software_version"), format: (version) => twoLines(...text(version).split("+")) },
     ],
   });
   const controllers = table({
@@ -49,6 +49,7 @@ function render(view) {
     ],
   });
   const show = () => brokers.update(registered?.map((b) => ({ ...traffic.get(b.node_id), ...b })));
+  brokers.node.classList.add("dense");
   view.heading("Brokers");
   view.append(card(null, brokers.node), card("Controllers", controllers.node));
 

@@ -49,7 +49,7 @@ function render(view, { address, principal, id = "" }) {
     errors.update(own.flatMap((row) => row.errors).sort((a, b) => Number(b.is_rejection) - Number(a.is_rejection)));
     topics.update(own.flatMap((row) => row.topics ?? []));
     groups.update(own.flatMap((row) => row.groups));
-  });
+  }, () => id || address);
 }
 
 export default { path: "clients/:address/:principal/:id?", render };

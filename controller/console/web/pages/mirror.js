@@ -29,7 +29,7 @@ function topicsTable(subject) {
     empty: "The mirror has no topics yet.",
     search: { label: "Filter topics", text: (/** @type {MirrorTopic} */ t) => `${t.topic} ${t.state}` },
     columns: [
-      { ...textColumn("Topic", "topic"), cell: (/** @type {MirrorTopic} */ t) => link(t.topic, "topics", t.topic) },
+      { ...textColumn("Topic", "topic"), cell: (/** @type {MirrorTopic} */ t) => link(t.topic, "topics", t.kept_as ?? t.topic) },
       { ...textColumn("State", "state"), cell: stateBadge },
       ...LAG_COLUMNS,
       numberColumn("Size", "size_bytes", bytes),

@@ -11,6 +11,8 @@ import { badge, card, figures } from "../lib/widgets.js";
 const TOP_ROWS = 5;
 
 function healthBadge(status) {
+  const isDown = (broker) => !broker.is_connected && broker.state !== "unknown";
+  if (status.brokers.length > 0 && status.brokers.every(isDown)) return badge("Unavailable", "bad");
   if (status.is_healthy) return badge("Healthy", "good");
   const isCritical = status.problems.some((problem) => problem.severity === "critical");
   return isCritical ? badge("Partly unavailable", "bad") : badge("Degraded", "warn");

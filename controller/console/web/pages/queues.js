@@ -11,6 +11,8 @@ const PAGE_SIZE = 10;
 
 function deadLettersCell(queue) {
   if (hasNoDeadLetterQueue(queue)) return h("span.remark", "Not set up");
+  // Only the queue's page reads them, to count its own.
+  if (queue.dead_letters > 0 && queue.shares_dead_letter_queue) return link(`up to ${count(queue.dead_letters)}`, "queues", queue.type, queue.queue);
   return queue.dead_letters > 0 ? link(count(queue.dead_letters), "queues", queue.type, queue.queue) : count(queue.dead_letters);
 }
 

@@ -72,7 +72,6 @@ function renderTopic(view, name) {
   const summary = figures("Partitions", "Local", "Remote", "Upload lag");
   const partitions = table({
     empty: "The topic is not tiered.",
-    sortBy: "Partition",
     columns: [
       numberColumn("Partition", "partition"),
       numberColumn("Local start", "local_start_offset"),

@@ -1,17 +1,16 @@
 // A queue's messages in one state. Looking at them receives none.
 import { call } from "../lib/api.js";
-import { isGoneOrDenied } from "../lib/detailed-table.js";
 import { h } from "../lib/dom.js";
 import { dateTimeSeconds } from "../lib/format.js";
 import { openDialog, select, showDialog } from "../lib/forms.js";
-import { actionsColumn, numberColumn, table, textColumn } from "../lib/table.js";
-import { button, card, emptyState, toast } from "../lib/widgets.js";
+import { PAGE_ROWS, pagedTable } from "../lib/paged-table.js";
+import { actionsColumn, numberColumn, textColumn } from "../lib/table.js";
+import { button, card, toast } from "../lib/widgets.js";
 import { preview, recordContent, shortenedNotice } from "../topic/record-row.js";
 import { parametersOf } from "./figures.js";
 
 /** @typedef {import("./figures.js").Queue} Queue */
 
-const MESSAGES_MAX = 100;
 const MESSAGES_EVERY_MS = 10000; // a listing reads the messages from the log
 const STATES = [["waiting", "Waiting"], ["in-flight", "In flight"], ["delayed", "Delayed"], ["failed", "Failed"],
   ["dead", "Dead letters"]];
@@ -60,9 +59,8 @@ function deleteOne(queue, message, onDeleted) {
  * @param {() => void} onMoved
  */
 export function messagesCard(view, queue, isDeadLetterQueue, onMoved) {
-  const state = select({ name: "state", "aria-label": "State of the messages", onchange: () => refresh() }, STATES);
+  const state = select({ name: "state", "aria-label": "State of the messages", onchange: () => restart() }, STATES);
   state.value = queue.dead_letters && !queue.waiting ? "dead" : "waiting";
-  const remark = h("span.remark"), failure = emptyState("");
   /** @param {any} message */
   function redriveButton(message) {
     const isDead = message.state === "dead";
@@ -77,12 +75,14 @@ export function messagesCard(view, queue, isDeadLetterQueue, onMoved) {
     const start = () => deleteOne(queue, message, () => [refresh(), onMoved()]);
     return view.permit(button("Delete this", start, { kind: "quiet-danger" }), "queue/delete-message");
   }
-  const list = table({
+  const { node, refresh, restart } = pagedTable(view, {
     empty: "No message is in this state.",
-    pageSize: 10,
+    everyMs: MESSAGES_EVERY_MS,
+    key: (/** @type {any} */ row) => [row.state, row.topic, row.id].join(),
     columns: [
       textColumn("ID", "id"),
       queue.topics.length > 1 && textColumn("Topic", "topic"),
+      queue.is_fifo && { title: "Message group", cell: (/** @type {any} */ row) => h("div.clamped.group", preview(row, "key")) },
       { ...textColumn("Time", "timestamp_ms"), format: dateTimeSeconds },
       { ...textColumn("Due", "due_ms"), format: dateTimeSeconds },
       numberColumn("Attempts", "attempts"),
@@ -91,21 +91,11 @@ export function messagesCard(view, queue, isDeadLetterQueue, onMoved) {
         [button("Show", () => showDialog(`Message ${row.id}`, contentOf(row)), { kind: "quiet" }), redriveButton(row),
           deleteButton(row)]),
     ].filter(Boolean),
+    async load(load, start) {
+      const page = await load("queue/peek", parametersOf(queue, { state: state.value, count: PAGE_ROWS, start }));
+      const holder = page.state === "dead" ? queue.dead_letter_queue : null;
+      return { rows: page.messages.map((/** @type {object} */ message) => ({ ...message, state: page.state, holder })), next: page.next };
+    },
   });
-  failure.hidden = true;
-  const refresh = view.poll(async (/** @type {Function} */ load) => {
-    try {
-      const page = await load("queue/peek", parametersOf(queue, { state: state.value, count: MESSAGES_MAX }));
-      if (page.state !== state.value) return;
-      remark.textContent = page.may_have_more ? `The first ${page.messages.length}` : "";
-      list.update(page.messages.map((/** @type {object} */ message) => ({ ...message, state: page.state })));
-      failure.textContent = "";
-    } catch (error) {
-      if (!isGoneOrDenied(error)) throw error;
-      failure.textContent = /** @type {Error} */ (error).message;
-    }
-    failure.hidden = failure.textContent === "";
-    list.node.hidden = !failure.hidden;
-  }, MESSAGES_EVERY_MS);
-  return { node: card("Messages", [list.node, failure], h("div.actions", remark, state)), refresh };
+  return { node: card("Messages", node, h("div.actions", state)), refresh };
 }

@@ -21,29 +21,47 @@ const CHARTS = [
   ["Rates", [{ key: "sent_per_second", label: "In" }, { key: "finished_per_second", label: "Out" }], { format: rate }],
 ];
 
-/** @param {Queue} queue */
-function deadLetters(queue) {
+const RELATIONS_EVERY_MS = 10000;
+
+/**
+ * @param {Queue} queue
+ * @param {?string} own how many are this queue's, if others share the dead-letter queue
+ */
+function deadLetters(queue, own) {
   if (hasNoDeadLetterQueue(queue)) return ["Not set up", "no dead-letter queue"];
   const attempts = queue.max_attempts ? ` after ${plural(queue.max_attempts, "attempt")}` : "";
+  if (own) return [own, `of ${number(queue.dead_letters)} in ${queue.dead_letter_queue}, which is shared`];
   return [count(queue.dead_letters), queue.dead_letter_queue && `in ${queue.dead_letter_queue}${attempts}`];
 }
 
 /** @param {Queue} queue */
-const figuresOf = (queue) => ({
-  Waiting: [count(queue.waiting), queue.blocked ? `${number(queue.blocked)} behind their ${queue.is_fifo ? "group" : "key"}` : "for a worker"],
+function blockedText({ blocked, is_fifo: isFifo, longest_group: longest }) {
+  const most = longest?.message_group ? `, most in ${longest.message_group}` : "";
+  return blocked ? `${number(blocked)} behind their ${isFifo ? "group" : "key"}${most}` : "for a worker";
+}
+
+/** @type {(load: Function, name: string) => Promise<string>} */
+const countOwnDeadLetters = (load, name) => load("dlq/list", { args: [name], options: { count: 0 } }).then(
+  (/** @type {any} */ list) => `${list.is_total_partial ? "≥ " : ""}${number(list.total)}`, () => "Unknown");
+
+/** @type {(queue: Queue, ownDeadLetters: ?string) => object} */
+const figuresOf = (queue, ownDeadLetters) => ({
+  Waiting: [count(queue.waiting), blockedText(queue)],
   "In flight": [count(queue.in_flight), queue.backing_off ? `${number(queue.backing_off)} until a retry` : "at workers"],
   Delayed: [count(queue.delayed), queue.is_fifo ? "by the queue" : "by their senders"],
   Failed: [count(queue.failed), "not yet moved"],
   Oldest: [age(queue.oldest_age_ms), "unfinished message"],
-  "Dead letters": deadLetters(queue),
+  "Dead letters": deadLetters(queue, ownDeadLetters),
 });
 
 /** @type {(view: import("../lib/view.js").View, type: Queue["type"], name: string) => void} */
 export function renderQueue(view, type, name) {
   /** @type {?Queue} */
   let queue = null;
-  /** @type {?boolean} */
-  let isDeadLetterQueue = null;
+  let isDeadLetterQueue = false;
+  /** @type {?string} */
+  let ownDeadLetters = null;
+  let relationsAt = -Infinity;
   /** @type {?ReturnType<typeof messagesCard>} */
   let messages = null;
   /** @type {any[]} */
@@ -82,10 +100,15 @@ export function renderQueue(view, type, name) {
     if (row.type !== type) throw new Error(`There is no SQS queue ${name} that you may see.`);
     const [before, now] = [queue?.last_redrive, row.last_redrive];
     if (before?.status !== now?.status || before?.started_ms !== now?.started_ms) messages?.refresh();
+    const hasChanged = row.dead_letters !== queue?.dead_letters;
     queue = row;
     const hasTarget = row.dead_letter_queue !== null;
-    if (isSqs) {
-      isDeadLetterQueue ??= (await load("queue/list")).some((/** @type {Queue} */ other) => other.dead_letter_queue === name);
+    if (hasChanged || performance.now() - relationsAt > RELATIONS_EVERY_MS) {
+      const all = /** @type {Queue[]} */ (await load("queue/list"));
+      isDeadLetterQueue = isSqs && all.some((other) => other.dead_letter_queue === name);
+      const isShared = all.some((other) => other.queue === name && other.type === type && other.shares_dead_letter_queue);
+      ownDeadLetters = isShared && row.dead_letters ? await countOwnDeadLetters(load, name) : null;
+      relationsAt = performance.now();
     }
     giveBack.hidden = !(hasTarget && isDeadLetterQueue);
     if (!giveBack.hidden) view.permit(giveBack, "record/read");
@@ -94,10 +117,10 @@ export function renderQueue(view, type, name) {
     lastRedrive.update(row);
     patch(state, [badge(isDeadLetterQueue && !hasTarget ? deadLetterTypeText(row) : typeText(row)), fullBadge(row)].filter(Boolean));
     view.say(fullText, fullText(row), "warn");
-    summary.update(figuresOf(row));
+    summary.update(figuresOf(row, ownDeadLetters));
     remember(points, row);
     if (!charts) {
-      messages = messagesCard(view, row, () => Boolean(isDeadLetterQueue), () => refresh());
+      messages = messagesCard(view, row, () => isDeadLetterQueue, () => refresh());
       charts = historyCharts(view, { group: row.group ?? `${name}.sqs` }, points, CHARTS);
       view.append(messages.node, charts.node, settingsCard(view, row, () => refresh()));
     }

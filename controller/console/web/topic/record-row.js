@@ -38,9 +38,13 @@ export function transactionNotice(record) {
   return state && notice(state.meaning, state.tone);
 }
 
-/** @param {TopicRecord} record */
-export const shortenedNotice = (record) =>
-  record.is_shortened && notice("This record is large, so only a part of it is shown here.", "warn");
+/** A dead letter has the place of its original, and is kept at `id` in `holder`.
+ * @param {TopicRecord & {holder?: ?string, id?: string}} record */
+export function shortenedNotice(record) {
+  const href = record.holder && record.id ? address("topics", record.holder, "records", ...record.id.split("-")) : addressOf(record);
+  return record.is_shortened &&
+    notice(["This record is large, so only a part of it is shown here. ", h("a", { href }, "Show all of it")], "warn");
+}
 
 /** @type {(record: TopicRecord, context: Context, kind?: string) => HTMLElement[]} */
 export function recordActions(record, { view, formats, onProduced }, kind) {

@@ -16,9 +16,13 @@ import { recordHeadings, recordRow } from "./record-row.js";
 
 const TAIL_EVERY_MS = 1000;
 const ROWS_MAX = 2000;
+const TAIL_RECORDS_MAX = 500; // of one refresh
+const TAIL_BYTES_MAX = 16 << 20;
 const PARTIAL = "Not all partitions were read yet, because there are many or their records are large. " +
   "Load more, or choose a partition.";
 const NO_CURSOR = "This topic has too many partitions to follow them all. Choose a partition.";
+const SKIPPED = "More records arrived than the live tail can show, so it has left out the older ones. " +
+  "Search pages through all of them, and Export has the whole result.";
 const BAD_ADDRESS = "The search in this address is incomplete or invalid, so the newest records are shown.";
 const ABORTED = "Records of aborted transactions are hidden. More options can show them.";
 
@@ -57,6 +61,7 @@ export function recordsTab(view, topic) {
   let run = 0; // a step of an earlier run is dropped
   let isLive = false;
   let hasOverflowed = false;
+  let hasSkipped = false; // in a live tail
   /** @type {ReturnType<typeof recordRow>[]} */
   let rows = [];
   const live = button("Live tail", toggleLive);
@@ -67,7 +72,7 @@ export function recordsTab(view, topic) {
   const progress = h("progress.info", { max: 1, "aria-label": "Progress of the search" });
   const toggle = button("Stop", () => (state === "reading" ? stop() : view.load(readOn)));
   const exporter = button("Export", () => exportRecords(rows.map((row) => row.record), formats.parameters(),
-    reading.isDone && !hasOverflowed ? undefined : reading.query));
+    reading.isDone && !hasOverflowed && !hasSkipped ? undefined : reading.query));
   const more = button("Load more", () => state !== "reading" && view.load(readOn));
   const remarks = h("div.remarks");
   const body = h("tbody", { onclick: rememberOnLink });
@@ -82,6 +87,7 @@ export function recordsTab(view, topic) {
         `could not be decoded: ${reading.undecoded}`,
       reading.hidesAborted && ABORTED,
       reading.isThrottled && state === "reading" && "Your quota slows this down.",
+      hasSkipped && SKIPPED,
       hasOverflowed && `Only the ${number(ROWS_MAX)} records that were loaded last are kept.`,
     ].filter(Boolean);
     if (texts.join("") !== remarks.textContent) fill(remarks, texts.map((text) => notice(text, "plain")));
@@ -90,11 +96,11 @@ export function recordsTab(view, topic) {
   function show() {
     arrange(body, rows.flatMap((row) => row.elements));
     Object.assign(nothing, { hidden: rows.length > 0, textContent: emptyText(reading, state, isLive) });
-    status.textContent = statusText(reading, rows.length, state) + (isLive ? " · live" : "");
-    Object.assign(progress, { hidden: !reading.isSearch || reading.isDone, value: reading.progress });
+    status.textContent = (hasSkipped ? `The newest ${number(rows.length)}` : statusText(reading, rows.length, state)) + (isLive ? " · live" : "");
+    Object.assign(progress, { hidden: !reading.isSearch || reading.isDone || hasSkipped, value: reading.progress });
     Object.assign(toggle, { hidden: progress.hidden, textContent: state === "reading" ? "Stop" : "Continue" });
     exporter.disabled = rows.length === 0;
-    footer.hidden = reading.isDone || isLive || rows.length === 0;
+    footer.hidden = reading.isDone || isLive || hasSkipped || rows.length === 0;
     more.ariaDisabled = String(state === "reading");
     showRemarks();
   }
@@ -102,7 +108,8 @@ export function recordsTab(view, topic) {
   /** @type {(records: TopicRecord[], place: "first" | "last") => void} */
   function add(records, place) {
     const added = records.map((record) => recordRow(record, context));
-    hasOverflowed ||= !isLive && rows.length + added.length > ROWS_MAX;
+    hasOverflowed ||= place === "last" && rows.length + added.length > ROWS_MAX;
+    hasSkipped ||= place === "first" && rows.length + added.length > ROWS_MAX;
     rows = place === "first" ? [...added, ...rows].slice(0, ROWS_MAX) : [...rows, ...added].slice(-ROWS_MAX);
     // A search does not advance through all partitions at the same pace.
     if (reading.isSearch) rows.sort((a, b) => (reading.query.newest ? -1 : 1) * byTime(a.record, b.record));
@@ -129,15 +136,23 @@ export function recordsTab(view, topic) {
   /** @param {Call} call */
   async function readNews(call) {
     const followed = reading;
-    const news = new Reading({ ...followed.query, cursor: followed.cursor });
+    const news = new Reading({ ...followed.query, count: TAIL_RECORDS_MAX, cursor: followed.cursor });
     const isCancelled = () => reading !== followed || !isLive;
     /** @type {TopicRecord[]} */
     const found = [];
-    await news.readOn(call, (records) => found.push(...records), isCancelled);
+    const isFull = () => found.reduce((sum, record) => sum + record.size_bytes, 0) > TAIL_BYTES_MAX;
+    await news.readOn(call, (records) => found.push(...records), () => isCancelled() || isFull());
     if (isCancelled()) return;
     followed.cursor = news.cursor;
     followed.undecoded ??= news.undecoded;
     followed.undecodedRecords += news.undecodedRecords;
+    followed.hidesAborted ||= news.hidesAborted;
+    // The earlier rows go as well, so that the list never has a gap.
+    if (!news.isDone) {
+      hasSkipped = true;
+      rows = [];
+      stop();
+    }
     showRemarks();
     if (found.length > 0) add(found, "first");
   }
@@ -165,7 +180,7 @@ export function recordsTab(view, topic) {
     setLive(goesLive);
     reading = new Reading({ topic, ...form.parameters({ isLive }), ...formats.parameters() });
     rows = [];
-    hasOverflowed = false;
+    hasOverflowed = hasSkipped = false;
     view.load(readOn);
   }
 
@@ -182,7 +197,7 @@ export function recordsTab(view, topic) {
 
   /** @param {Event} event */
   function rememberOnLink(event) {
-    if (event.target instanceof HTMLAnchorElement && !isLive) {
+    if (event.target instanceof HTMLAnchorElement && !isLive && !hasSkipped) {
       leftBehind = { address: location.hash, reading, records: rows.map((row) => row.record) };
     }
   }
