@@ -41,9 +41,11 @@ int64_t lost_tail_offsets(const struct lost_tail *tail, int64_t wall_ms)
 {
     double estimate = RATE_MARGIN * estimate_offsets(tail, wall_ms);
     int64_t known = tail->known_offsets > 0 ? tail->known_offsets : 0;
-    return GAP_BURST_OFFSETS + (known < KNOWN_OFFSETS_MAX ? known : KNOWN_OFFSETS_MAX) +
-           (estimate < (double)GAP_ESTIMATE_OFFSETS_MAX ? (int64_t)estimate
-                                                        : GAP_ESTIMATE_OFFSETS_MAX);
+    int64_t unseen = GAP_BURST_OFFSETS + (estimate < (double)GAP_ESTIMATE_OFFSETS_MAX
+                                              ? (int64_t)estimate
+                                              : GAP_ESTIMATE_OFFSETS_MAX);
+    return (known < KNOWN_OFFSETS_MAX ? known : KNOWN_OFFSETS_MAX) +
+           (1 + tail->earlier_restores) * unseen;
 }
 
 struct offset_gap partition_gap(const struct partition *p)

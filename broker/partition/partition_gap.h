@@ -28,6 +28,8 @@ struct lost_tail {
     int64_t known_offsets; /* that the original is known to have had */
     int64_t complete_ms;   /* the wall time until which none is lost; 0: that of the last arrival */
     const struct arrival_series *arrivals; /* NULL: this replica's own samples */
+    /* Each may have left a gap at the same end, and lost the records behind it. */
+    int32_t earlier_restores;
 };
 
 /* The number of offsets to skip. It has no effects, and needs tail->arrivals. */
