@@ -324,3 +324,20 @@ def test_a_dead_letter_is_found_and_redriven_with_the_keyboard_alone(cluster, br
     press(Keys.ENTER)
     wait_figure(browser, "Dead letters", "20")
     assert [message["value"] for message in cluster.ask("queue", "peek", "typed")["messages"]] == values[20:]
+
+
+@pytest.mark.full
+def test_pending_records_are_paged(cluster, browser):
+    def wait_offsets(offsets):
+        browser.wait("the page", lambda: [int(row["Offset"]) for row in browser.rows() if "Status" in row] == offsets)
+
+    cluster.flotilla("topic", "create", "slow", "--partitions", 1, "--wait")
+    cluster.flotilla("produce", "slow", stdin=lines(range(23)))
+    cluster.flotilla("group", "config", "idlers", "--set=share.auto.offset.reset=earliest",
+                     "--set=share.retry.backoff.ms=1h", "--set=share.retry.backoff.max.ms=1h")
+    cluster.flotilla("consume", "slow", "--share", "idlers", "--follow", "--count", 23, "--ack", "release",
+                     "--timeout", "2m")
+    browser.go("groups", "idlers")
+    wait_offsets(list(range(20)))
+    browser.click_at("//div[@class='pager' and not(@hidden)][form]/button[@aria-label='Next page']")
+    wait_offsets([20, 21, 22])
