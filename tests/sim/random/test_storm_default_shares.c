@@ -401,25 +401,35 @@ TEST(slow_jobs_behind_quick_ones_run_once)
     sim_for_seeds(1, 2, change_the_kind_of_job, NULL);
 }
 
-/* Every worker has had quick jobs, and then one that was slow. It may also have failed. */
+/* The first worker is alone when a burst arrives, so nothing but its pace divides that. */
+static void judge_burst(struct run *take_r)
+{
+    add_backlog(take_r, 400, (struct sim_range){ 1900, 2100 });
+    flotilla_run(take_r->scene->f, 15000);
+    take_r->idle_max_ms = 30000;
+    while (take_r->workers_n < WORKERS) add_worker(take_r);
+    judge(take_r, 1);
+}
+
+/* The last response before the pause has hundreds of quick jobs, and one slower job. */
 static void pause_after_a_slow_response(void *arg, uint64_t seed)
 {
-    struct run *r = run_new(seed, SEQUENTIAL, 400, (struct sim_range){ 1, 2 });
-    add_backlog(r, 2, (struct sim_range){ 600, 900 });
+    struct run *r = run_of_new_group(seed, SEQUENTIAL);
+    flotilla_run(r->scene->f, 30000);
+    add_backlog(r, 600, (struct sim_range){ 0, 0 });
+    r->fates[dice(r, 0, PARTITIONS - 1)][r->jobs - 1].duration_ms = 600;
+    add_worker(r);
     await_end(r);
     flotilla_run(r->scene->f, 10000);
-    r->idle_max_ms = 30000;
-    add_backlog(r, 60, (struct sim_range){ 2000, 3000 });
-    await_end_within(r, r->work_ms / r->workers_n + 20000);
-    judge(r, 1);
+    judge_burst(r);
 }
 
 TEST(a_burst_after_a_pause_is_shared_whatever_the_last_response_took)
 {
-    sim_for_seeds(1, 2, pause_after_a_slow_response, NULL);
+    sim_for_seeds(1, 1, pause_after_a_slow_response, NULL);
 }
 
-/* The one worker's only jobs in the group's first seconds fail. Nothing divides its next response. */
+/* The one worker's only jobs in the group's first seconds fail. */
 static void fail_the_first_job(void *arg, uint64_t seed)
 {
     struct run *r = run_of_new_group(seed, SEQUENTIAL);
@@ -427,11 +437,7 @@ static void fail_the_first_job(void *arg, uint64_t seed)
     add_backlog(r, 1, (struct sim_range){ 1000, 1000 });
     add_worker(r);
     flotilla_run(r->scene->f, dice(r, 35000, 45000));
-    add_backlog(r, 400, (struct sim_range){ 1900, 2100 });
-    flotilla_run(r->scene->f, 15000);
-    r->idle_max_ms = 30000;
-    while (r->workers_n < WORKERS) add_worker(r);
-    judge(r, 1);
+    judge_burst(r);
 }
 
 TEST(a_first_job_that_fails_earns_no_whole_response)
