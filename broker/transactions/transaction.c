@@ -143,12 +143,22 @@ static enum transaction_action decide_first_init(struct step *s)
     return TRANSACTION_WRITE;
 }
 
+/* An operator's abort is decided again after its own write, and must then find what it aborted. */
+static bool misses_its_transaction(const struct step *s)
+{
+    const struct transaction_value *v = s->next;
+    if (s->event->abort_start_time_ms == 0) return false;
+    return v->start_time_ms != s->event->abort_start_time_ms ||
+           (v->state != TRANSACTION_ONGOING && v->ended_by != TRANSACTION_ENDED_BY_INIT);
+}
+
 static enum transaction_action decide_init(struct step *s)
 {
     struct transaction_value *v = s->next;
     bool is_new_producer = s->event->producer_id < 0, is_retry = is_from_previous(s);
     if (!is_new_producer && !is_retry && !is_from_current(s))
         return reject(s, KAFKA_PRODUCER_FENCED);
+    if (misses_its_transaction(s)) return reject(s, KAFKA_INVALID_TXN_STATE);
     if (transaction_is_prepared(v)) return TRANSACTION_WAIT;
     bool is_ongoing = v->state == TRANSACTION_ONGOING;
     if (is_ongoing)

@@ -47,6 +47,7 @@ struct transaction_event {
     int64_t producer_id; /* INIT: -1 from a new producer */
     int16_t producer_epoch;
     int32_t timeout_ms;                    /* INIT */
+    int64_t abort_start_time_ms;           /* INIT: 0, or the only transaction that it may abort */
     struct transaction_topic_array topics; /* ENROL, VERIFY: after transaction_topics_normalize */
     uint64_t metadata_version;             /* ENROL: by then, all of `topics` had been created */
     bool is_commit;                        /* END */

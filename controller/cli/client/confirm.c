@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
+#include "controller/cli/client/topic_status.h"
 #include "controller/cli/files/lines.h"
 #include "controller/cli/format/escape.h"
 
@@ -36,15 +37,13 @@ static bool read_yes(int fd)
     return has_word && (strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0);
 }
 
-bool confirm(struct cli *cli, const char *question_format, ...)
+__attribute__((format(printf, 2, 0))) static bool ask(struct cli *cli, const char *format,
+                                                      va_list list)
 {
     ASSERT(!args_is_dry_run(cli->args));
     if (!confirm_will_ask(cli)) return true;
     char *question = NULL;
-    va_list list;
-    va_start(list, question_format);
-    int n = vasprintf(&question, question_format, list);
-    va_end(list);
+    int n = vasprintf(&question, format, list);
     ASSERT(n >= 0);
     char *escaped = escape_line(slice_of_text(question));
     cli_progress(cli, NULL);
@@ -55,6 +54,42 @@ bool confirm(struct cli *cli, const char *question_format, ...)
     if (read_yes(cli->opts->in)) return true;
     cli_fail(cli, CLI_FAILED, "not confirmed; nothing was changed");
     return false;
+}
+
+bool confirm(struct cli *cli, const char *question_format, ...)
+{
+    va_list list;
+    va_start(list, question_format);
+    bool is_confirmed = ask(cli, question_format, list);
+    va_end(list);
+    return is_confirmed;
+}
+
+static bool still_has_id(struct cli *cli, const char *topic, struct uuid shown)
+{
+    struct uuid id;
+    if (topic_status_id(cli, topic, &id) != CLI_DONE) return false;
+    if (uuid_equal(id, shown)) return true;
+    cli_fail(cli, CLI_FAILED, "topic %s was %s during the question; nothing was changed", topic,
+             uuid_is_zero(id) ? "deleted" : "deleted and created again");
+    return false;
+}
+
+bool confirm_for_topics(struct cli *cli, const char *const *topics, size_t n,
+                        const char *question_format, ...)
+{
+    if (!confirm_will_ask(cli)) n = 0;
+    struct uuid *ids = arena_array(&cli->arena, n + 1, sizeof *ids);
+    ASSERT(ids != NULL);
+    for (size_t i = 0; i < n; i++)
+        if (topic_status_id(cli, topics[i], &ids[i]) != CLI_DONE) return false;
+    va_list list;
+    va_start(list, question_format);
+    bool is_confirmed = ask(cli, question_format, list);
+    va_end(list);
+    for (size_t i = 0; is_confirmed && i < n; i++)
+        is_confirmed = still_has_id(cli, topics[i], ids[i]);
+    return is_confirmed;
 }
 
 int dry_run_done(struct cli *cli, json_t *take_tree, const char *action_format, ...)

@@ -112,6 +112,24 @@ bool topic_status_is_restricted(const struct cli *cli)
     return cli->brokers != NULL && brokers_deny_cluster(cli->brokers);
 }
 
+int topic_status_id(struct cli *cli, const char *topic, struct uuid *out)
+{
+    struct slice name = slice_of_text(topic);
+    struct cluster_status_response r;
+    struct err err = { { 0 } };
+    enum status s = topic_status_of_broker(cli, topic, CONTROLLERS_MS, &cli->arena, &r, &err);
+    *out = (struct uuid){ { 0 } };
+    if (s == STATUS_DENIED) return CLI_DONE;
+    if (s != STATUS_OK && cli_controllers(cli) != NULL)
+        s = admin_cluster_status(cli_controllers(cli),
+                                 &(struct string_array){ .at = &name, .n = 1 }, cli->timeout_ms,
+                                 &cli->arena, &r, &err);
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    for (uint32_t i = 0; i < r.partitions.n; i++)
+        if (!r.partitions.at[i].is_deleting) *out = r.partitions.at[i].topic_id;
+    return CLI_DONE;
+}
+
 int topic_status_get(struct cli *cli, const char *topic, struct topic_status *out)
 {
     struct slice name = slice_of_text(topic);

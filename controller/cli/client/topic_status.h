@@ -26,6 +26,9 @@ int topic_status_get(struct cli *cli, const char *topic, struct topic_status *ou
 enum status topic_status_of_broker(struct cli *cli, const char *topic, uint64_t timeout_ms,
                                    struct arena *a, struct cluster_status_response *out,
                                    struct err *err);
+/* Sets *out to the id of the topic that has this name, or to zero if there is none or the user may not
+ * describe it. It asks a broker, or else the controllers. Returns an enum cli_exit. */
+int topic_status_id(struct cli *cli, const char *topic, struct uuid *out);
 /* Whether a broker has said that this user lacks Describe on the cluster. Asking the controllers
  * anyway would add a denial to their logs and metrics. Call cli_controllers first. */
 bool topic_status_is_restricted(const struct cli *cli);

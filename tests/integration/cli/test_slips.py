@@ -99,3 +99,21 @@ def test_dry_run_of_a_reset_warns_of_members(cluster):
     eventually("an assignment", lambda: consumer.poll(0.1) or consumer.assignment())
     assert "has members" in cluster.run("group", "reset", "busy", "archive", "--dry-run").stderr
     consumer.close()
+
+
+@pytest.mark.parametrize("line", ["topic delete {}", "topic config {} --set retention.bytes=1",
+                                  "group reset readers {} --to end"])
+def test_a_confirmation_does_not_apply_to_a_topic_that_was_created_during_the_question(cluster, line):
+    topic = "replaced-" + line.split()[1]
+    fill(cluster, topic)
+    with Terminal() as terminal, subprocess.Popen(command(cluster, line.format(topic)), stdin=terminal.device,
+                                                  stderr=terminal.device) as asking:
+        try:
+            terminal.wait_for("[y/N]")
+            cluster.flotilla("topic", "delete", topic, "--wait")
+            fill(cluster, topic)
+        finally:
+            terminal.type("y\n")
+        assert asking.wait() == 1
+        assert "deleted and created again" in terminal.screen()
+    assert len(cluster.flotilla("consume", topic).split()) == 300

@@ -29,6 +29,10 @@ int queue_client_find(struct cli *cli, struct brokers **b, json_t **out);
 /* The share group of that row. Fails if the user may not learn it. */
 int queue_client_group(struct cli *cli, struct brokers *b, const json_t *row, const char **out);
 
+/* Warns of the queues whose dead letters go to this one, and of the share groups that read its topic.
+ * Sets *out to their names. */
+int queue_client_dependents(struct cli *cli, struct brokers *b, const char *name, json_t **out);
+
 struct sqs_outcome {
     enum cli_exit exit;
     const char *message; /* of the error; with CLI_DONE, the JSON of the response */

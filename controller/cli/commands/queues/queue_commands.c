@@ -310,7 +310,9 @@ static int purge(struct cli *cli, struct brokers *b, const char *name, const jso
                  "purging a FIFO queue deletes all records of its topic, also those that other "
                  "consumer groups and share groups have not read");
     if (args_is_dry_run(cli->args)) return dry_run_done(cli, json_deep_copy(row), "purge %s", what);
-    if (!confirm(cli, "Purge %s?", what)) return CLI_FAILED;
+    if (!confirm_for_topics(cli, &name, queue_is_sqs(row),
+                            "Purge %s, and any that arrive before you answer?", what))
+        return CLI_FAILED;
     int failed = queue_is_sqs(row) ? run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_PURGE_QUEUE, name)
                                    : purge_group(cli, b, name, row);
     return failed != CLI_DONE ? failed : cli_done(cli, name_of(name), "purged %s\n", what);
@@ -326,51 +328,17 @@ int run_queue_purge(struct cli *cli, const struct args *args)
     return result;
 }
 
-static bool has_text(const json_t *array, const char *text)
-{
-    for (size_t i = 0; i < json_array_size(array); i++)
-        if (slice_equal_text(show_string(json_array_get(array, i)), text)) return true;
-    return false;
-}
-
-/* Warns of the queues whose dead letters go to this one, and of the share groups that read its topic.
- * Sets *out to their names. */
-static int find_dependents(struct cli *cli, struct brokers *b, const char *name, json_t **out)
-{
-    json_t *rows;
-    int failed = queue_rows_get(cli, b, NULL, &rows);
-    if (failed != CLI_DONE) return failed;
-    *out = json_array();
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const json_t *row = json_array_get(rows, i);
-        const char *other = cli_name(cli, queue_text(row, "queue"));
-        const char *target = queue_text(row, "dead_letter_queue");
-        if (target != NULL && strcmp(target, name) == 0)
-            cli_warn(cli,
-                     "%s is the dead-letter queue of %s, whose failed messages then cannot move; "
-                     "give it another one with flotilla queue config",
-                     name, other);
-        else if (!queue_is_sqs(row) && has_text(json_object_get(row, "topics"), name))
-            cli_warn(cli, "share group %s also reads %s, and loses its messages", other, name);
-        else
-            continue;
-        json_array_append(*out, json_object_get(row, "queue"));
-    }
-    json_decref(rows);
-    return CLI_DONE;
-}
-
 static int delete_queue(struct cli *cli, struct brokers *b, const char *name, json_t *row)
 {
     const char *what = arena_printf(&cli->arena, "queue %s with %s", name, messages_text(cli, row));
     json_t *dependents;
     if (check_not_mirrored(cli, name, row) != CLI_DONE) return CLI_FAILED;
-    int failed = find_dependents(cli, b, name, &dependents);
+    int failed = queue_client_dependents(cli, b, name, &dependents);
     if (failed != CLI_DONE) return failed;
     json_object_set_new(row, "dependents", dependents);
     if (args_is_dry_run(cli->args))
         return dry_run_done(cli, json_deep_copy(row), "delete %s", what);
-    if (!confirm(cli, "Delete %s?", what)) return CLI_FAILED;
+    if (!confirm_for_topics(cli, &name, 1, "Delete %s?", what)) return CLI_FAILED;
     failed = run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_DELETE_QUEUE, name);
     if (failed != CLI_DONE) return failed;
     json_t *tree = name_of(name);

@@ -260,7 +260,8 @@ static bool confirm_expiry(struct cli *cli, const json_t *row)
     if (age_ms <= period_ms) return true;
     cli_warn(cli, "the oldest message has waited %s; all that are older than %s expire",
              duration_of(age_ms).text, duration_of(period_ms).text);
-    return args_is_dry_run(cli->args) || confirm(cli, "Let them expire?");
+    return args_is_dry_run(cli->args) ||
+           confirm_for_topics(cli, cli->args->positionals, 1, "Let them expire?");
 }
 
 /* SetQueueAttributes accepts an unchanged target that is no queue, which would repair nothing. */

@@ -256,7 +256,7 @@ int run_queue_redrive(struct cli *cli, const struct args *args)
                                       (json_int_t)at_most),
                             "%s", what);
     }
-    if (!joins && !confirm(cli, "Really %s?", what)) return CLI_FAILED;
+    if (!joins && !confirm_for_topics(cli, &r.topic, 1, "Really %s?", what)) return CLI_FAILED;
     struct redrive_task task = { .moved = 0 };
     failed = ask_about(&r, action, &task);
     r.q.name = slice_of_text(r.topic); /* the queue may be deleted or changed meanwhile */

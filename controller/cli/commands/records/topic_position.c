@@ -137,3 +137,26 @@ int topic_position_limit(struct offsets *at, struct consume_range *ranges, uint3
     topic_position_close(&p);
     return failed;
 }
+
+static bool parse_listed_offset(struct slice item, int32_t *partition, int64_t *offset)
+{
+    char text[32], *end;
+    if (!slice_to_text(item, text, sizeof text) || text[strspn(text, "0123456789=")] != '\0')
+        return false;
+    long long number = strtoll(text, &end, 10);
+    if (end == text || *end != '=' || number > INT32_MAX) return false;
+    const char *digits = end + 1;
+    *partition = (int32_t)number;
+    *offset = strtoll(digits, &end, 10);
+    return end != digits && *end == '\0' && *offset < INT64_MAX;
+}
+
+int topic_position_parse_listed(struct offsets *at, struct slice item, int32_t *partition,
+                                int64_t *offset)
+{
+    if (!parse_listed_offset(item, partition, offset))
+        return cli_fail(at->cli, CLI_USAGE, "invalid --offsets '%.*s': expected PARTITION=OFFSET",
+                        (int)item.n, (const char *)item.at);
+    if ((uint32_t)*partition < at->place.partitions_n) return CLI_DONE;
+    return cli_fail(at->cli, CLI_NOT_FOUND, "topic %s has no partition %d", at->topic, *partition);
+}

@@ -25,6 +25,10 @@ void topic_position_close(struct topic_position *p);
 /* The position in one partition, with -N replaced by what it stands for there. */
 const struct start_at *topic_position_in(const struct topic_position *p, int32_t partition);
 
+/* Reads one PARTITION=OFFSET of --offsets, and checks that the topic has that partition. */
+int topic_position_parse_listed(struct offsets *at, struct slice item, int32_t *partition,
+                                int64_t *offset);
+
 /* Lowers the end of each range to `until`. A time stands for the first record at or after it. */
 int topic_position_limit(struct offsets *at, struct consume_range *ranges, uint32_t n,
                          const struct start_at *until, enum counted_records counted);

@@ -1,9 +1,12 @@
 #include "controller/cli/commands/topic/topic_dependents.h"
 
 #include "common/config/staging_topic.h"
+#include "common/config/topic.h"
 #include "controller/cli/client/admin.h"
+#include "controller/cli/client/confirm.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/topic_status.h"
+#include "controller/cli/commands/queues/queue_client.h"
 #include "controller/cli/commands/topic/topic_config.h"
 #include "proto/status_code.h"
 
@@ -30,6 +33,17 @@ static void warn_of_setting(struct cli *cli, const struct topic_set *deleted, co
     }
 }
 
+/* Only a preview asks the brokers, because the deletion itself needs none. */
+static void warn_of_queues(struct cli *cli, const char *topic)
+{
+    enum cli_exit exit;
+    json_t *names = NULL;
+    if (!args_is_dry_run(cli->args) && !confirm_will_ask(cli)) return;
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b != NULL) (void)queue_client_dependents(cli, b, topic, &names);
+    json_decref(names);
+}
+
 static int warn_of_topic(struct cli *cli, const struct topic_set *deleted, struct slice name)
 {
     struct describe_configs_config_array settings;
@@ -37,7 +51,13 @@ static int warn_of_topic(struct cli *cli, const struct topic_set *deleted, struc
     const char *topic = arena_text(&cli->arena, name);
     int failed = topic_config_own(cli, topic, &settings);
     for (uint32_t i = 0; i < settings.n; i++) warn_of_setting(cli, deleted, topic, &settings.at[i]);
+    bool may_hold_dead_letters = false;
+    for (uint32_t i = 0; i < settings.n; i++)
+        may_hold_dead_letters |= slice_equal_text(settings.at[i].name, DEAD_LETTER_TOPIC_ENABLE) ||
+                                 slice_equal_text(settings.at[i].name, TOPIC_QUEUE_GROUP);
     scratch_end(cli, outer);
+    if (may_hold_dead_letters && topic_set_has(deleted, name))
+        warn_of_queues(cli, arena_text(&cli->arena, name));
     return failed;
 }
 

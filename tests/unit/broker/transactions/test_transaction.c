@@ -338,3 +338,26 @@ TEST(new_producer_does_not_get_the_id_of_an_earlier_release)
 }
 
 TEST_FIXTURE(setup, teardown)
+
+static enum kafka_error abort_begun_at(struct machine *m, int64_t start_time_ms)
+{
+    return run(m, nobody,
+               (struct transaction_event){ .kind = TRANSACTION_EVENT_INIT,
+                                           .timeout_ms = TIMEOUT_MS,
+                                           .abort_start_time_ms = start_time_ms });
+}
+
+TEST(an_operators_abort_fences_only_the_transaction_that_it_names)
+{
+    struct machine *m = *state;
+    struct identity p = begin_at_epoch(m, 3);
+    int64_t first_ms = m->value.start_time_ms;
+    assert_int_equal(end(m, p, COMMIT), KAFKA_NONE);
+    assert_int_equal(abort_begun_at(m, first_ms), KAFKA_INVALID_TXN_STATE);
+    assert_int_equal(enrol(m, p, 0), KAFKA_NONE);
+    m->value.start_time_ms = first_ms + 1;
+    assert_int_equal(abort_begun_at(m, first_ms), KAFKA_INVALID_TXN_STATE);
+    assert_int_equal(verify(m, p, 0), KAFKA_NONE);
+    assert_int_equal(abort_begun_at(m, first_ms + 1), KAFKA_NONE);
+    assert_int_equal(verify(m, p, 0), KAFKA_PRODUCER_FENCED);
+}
