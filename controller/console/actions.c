@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "controller/cli/cli_main.h"
+#include "controller/console/pins.h"
 #include "controller/console/view_registry.h"
 #include "controller/console/view_schemas.h"
 #include "controller/console/views.h"
@@ -26,6 +27,7 @@ static const struct console_action actions[] = {
       .is_change = true },
     { "history", .view = view_history },
     { "permissions", .view = view_permissions },
+    { "pins", .view = view_pins },
     { "stats", .view = view_stats },
     { "clients", .view = view_clients },
     { "topic/list", .group = "topic", .command = "list" },
@@ -38,18 +40,20 @@ static const struct console_action actions[] = {
     { "topic/configure", .group = "topic", .command = "config", .options = "set unset dry-run",
       .is_change = true },
     { "topic/grow", .group = "topic", .command = "grow", .options = "dry-run", .is_change = true },
-    { "topic/trim", .group = "topic", .command = "trim", .options = "to partition dry-run",
+    { "topic/trim", .group = "topic", .command = "trim", .options = "to partition offsets dry-run",
       .is_change = true },
     { "topic/delete", .group = "topic", .command = "delete", .options = "dry-run",
       .is_change = true },
     { "record/read", .view = view_records },
-    { "record/produce", .view = view_produce, .is_change = true },
+    { "record/produce", .view = view_produce, .is_change = true, .is_never_repeated = true },
     { "group/list", .group = "group", .command = "list", .options = "no-lag no-queues" },
     { "group/describe", .group = "group", .command = "describe" },
-    { "group/reset", .group = "group", .command = "reset", .options = "to partition dry-run",
+    { "group/reset", .group = "group", .command = "reset",
+      .options = "to partition offsets dry-run", .is_change = true },
+    { "group/delete", .group = "group", .command = "delete", .options = "dry-run",
       .is_change = true },
-    { "group/delete", .group = "group", .command = "delete", .is_change = true },
     { "group/delete-offsets", .group = "group", .command = "delete-offsets", .is_change = true },
+    { "group/settings", .group = "group", .command = "config" },
     { "group/configure", .group = "group", .command = "config", .options = "lag-limit",
       .is_change = true },
     { "group/pending", .group = "group", .command = "pending", .options = "count" },
@@ -66,7 +70,7 @@ static const struct console_action actions[] = {
     { "queue/delete-message", .group = "queue", .command = "delete-message",
       .options = "sqs share-group state topic timestamp", .is_change = true },
     { "queue/purge", .group = "queue", .command = "purge", .options = "sqs share-group dry-run",
-      .is_change = true },
+      .is_change = true, .is_never_repeated = true },
     { "queue/delete", .group = "queue", .command = "delete", .options = "sqs share-group dry-run",
       .is_change = true },
     { "dlq/list", .group = "dlq", .command = "list", .options = "count" },
@@ -80,15 +84,17 @@ static const struct console_action actions[] = {
     { "staged/commit", .group = "staged", .command = "commit", .is_change = true },
     { "transaction/list", .group = "transaction", .command = "list", .options = "open" },
     { "transaction/describe", .group = "transaction", .command = "describe" },
-    { "transaction/abort", .group = "transaction", .command = "abort", .is_change = true },
+    { "transaction/abort", .group = "transaction", .command = "abort", .options = "start-time",
+      .is_change = true },
     { "mirror/list", .group = "mirror", .command = "list" },
-    { "mirror/status", .group = "mirror", .command = "status" },
+    { "mirror/status", .group = "mirror", .command = "status", .options = "partitions" },
     { "mirror/pause", .group = "mirror", .command = "pause", .is_change = true },
     { "mirror/resume", .group = "mirror", .command = "resume", .options = "keep recopy",
       .is_change = true },
     { "mirror/promote", .group = "mirror", .command = "promote",
       .options = "cancel leave-source-writable", .is_change = true },
-    { "mirror/failover", .group = "mirror", .command = "failover", .is_change = true },
+    { "mirror/failover", .group = "mirror", .command = "failover", .options = "dry-run",
+      .is_change = true },
     { "mirror/delete", .group = "mirror", .command = "delete", .is_change = true },
     { "remote/status", .group = "remote", .command = "status" },
     { "schema/subjects", .view = view_schema_subjects },
@@ -101,7 +107,8 @@ static const struct console_action actions[] = {
     { "user/list", .group = "user", .command = "list" },
     { "user/create", .view = view_user_create, .is_change = true },
     { "user/password", .view = view_user_password, .is_change = true },
-    { "user/delete", .group = "user", .command = "delete", .is_change = true },
+    { "user/delete", .group = "user", .command = "delete", .is_change = true,
+      .spares_own_user = true },
     { "acl/list", .group = "acl", .command = "list" },
     { "acl/add", .group = "acl", .command = "add", .options = ACL_OPTIONS, .is_change = true },
     { "acl/delete", .group = "acl", .command = "delete", .options = ACL_OPTIONS,
@@ -118,6 +125,12 @@ const struct console_action *console_action_find(const char *name)
     for (size_t i = 0; i < sizeof actions / sizeof *actions; i++)
         if (strcmp(actions[i].name, name) == 0) return &actions[i];
     return NULL;
+}
+
+bool console_action_changes(const struct console_action *action, const json_t *parameters)
+{
+    const json_t *dry_run = json_object_get(json_object_get(parameters, "options"), "dry-run");
+    return action->is_change && (action->view != NULL || !json_is_true(dry_run));
 }
 
 const struct console_action *console_action_at(size_t i)

@@ -12,11 +12,15 @@ struct console_action {
     /* Or a view, which prints its result with view_print and returns an enum cli_exit. */
     int (*view)(struct cli *cli, const json_t *parameters);
     bool is_change;         /* it gets more time */
+    bool is_never_repeated; /* a second run would double it */
+    bool spares_own_user;   /* its argument is a user, who must not be the one who is signed in */
     bool rejects_arguments; /* they would turn the command into another one */
 };
 
 /* NULL if there is none of that name. */
 const struct console_action *console_action_find(const char *name);
+/* Whether it is a change, and no dry run. */
+bool console_action_changes(const struct console_action *action, const json_t *parameters);
 /* For tests that check every action. NULL behind the last. */
 const struct console_action *console_action_at(size_t i);
 /* The command's option of that name, or NULL unless a page may set it. */

@@ -4,7 +4,9 @@
  * 2. A call of the API is a POST from our own origin, with a JSON object as its body.
  * 3. Except for `session` and `login`, it has the cookie and the CSRF token of a live session, whose
  *    user still exists and is not denied.
- * 4. The nodes that serve the action's requests apply that user's ACLs.
+ * 4. A change that has run before gets its first response (outcomes.h). Another one runs only while the
+ *    objects that its dialog has shown are still the same (pins.h).
+ * 5. The nodes that serve the action's requests apply that user's ACLs.
  *
  * Every call is a POST, also one that only reads, so that all of them get the same checks. */
 #include "controller/console/console.h"
@@ -17,6 +19,7 @@
 #include "common/base/assert.h"
 #include "controller/console/assets.h"
 #include "controller/console/origin.h"
+#include "controller/console/outcomes.h"
 #include "controller/console/runner.h"
 #include "controller/console/sign_in.h"
 #include "controller/console/view_records.h"
@@ -31,6 +34,7 @@ struct console {
     struct controller *controller;
     struct bridge *bridge;
     struct sign_in *sign_in;
+    struct outcomes outcomes;
     sem_t free_runs, free_searches;
     struct registry *registry; /* NULL if none is configured */
 };
@@ -74,6 +78,23 @@ static bool take_turn(struct console *c, sem_t *free_turns)
     return true;
 }
 
+/* After an unknown outcome, only an action that cannot take effect twice runs again. */
+static void run_once(struct console *c, const struct runner_opts *run,
+                     struct http_response *response)
+{
+    const char *id = json_string_value(json_object_get(run->parameters, "change_id"));
+    if (id == NULL || !run->action->is_change) {
+        runner_run(run, response);
+        return;
+    }
+    struct outcome *outcome = outcomes_begin(&c->outcomes, run->user, id, response);
+    if (outcome == NULL) return;
+    runner_run(run, response);
+    bool may_repeat = response->code == HTTP_UNAVAILABLE ||
+                      (response->code == HTTP_GATEWAY_TIMEOUT && !run->action->is_never_repeated);
+    outcomes_end(&c->outcomes, outcome, may_repeat ? NULL : response);
+}
+
 /* Returns false if the action did not get its turn in time. */
 static bool run_in_turn(struct console *c, const struct runner_opts *run,
                         struct http_response *response)
@@ -82,7 +103,7 @@ static bool run_in_turn(struct console *c, const struct runner_opts *run,
     if (is_search && !take_turn(c, &c->free_searches)) return false;
     bool has_turn = take_turn(c, &c->free_runs);
     if (has_turn) {
-        runner_run(run, response);
+        run_once(c, run, response);
         sem_post(&c->free_runs);
     }
     if (is_search) sem_post(&c->free_searches);
@@ -105,6 +126,9 @@ static void serve_action(struct console *c, const char *name, const struct http_
         sign_in_end(c->sign_in, request, response);
     } else if (run.action == NULL) {
         console_respond_error(response, HTTP_NOT_FOUND, "there is no such action");
+    } else if (console_action_changes(run.action, parameters) &&
+               http_request_header(request, "X-Read-Only") != NULL) {
+        console_respond_error(response, HTTP_BAD_REQUEST, "a page must confirm a change first");
     } else if (!run_in_turn(c, &run, response)) {
         console_respond_error(response, HTTP_UNAVAILABLE, "the console is busy; try again");
     }
@@ -210,6 +234,7 @@ struct console *console_new(struct controller *controller)
     c->bridge = bridge_new(controller->env);
     c->sign_in = sign_in_new(controller, c->bridge);
     c->registry = open_registry(controller);
+    outcomes_init(&c->outcomes);
     sem_init(&c->free_runs, 0, ACTIONS_RUNNING_MAX);
     sem_init(&c->free_searches, 0, SEARCHES_RUNNING_MAX);
     json_object_seed(0); /* before several threads use jansson */
@@ -231,6 +256,7 @@ void console_stop(struct console *c)
 void console_free(struct console *c)
 {
     if (c == NULL) return;
+    outcomes_close(&c->outcomes);
     sem_destroy(&c->free_runs);
     sem_destroy(&c->free_searches);
     registry_free(c->registry);

@@ -15,7 +15,7 @@ void login_secret_new(struct env *env, char out[LOGIN_SECRET_SIZE])
 static bool is_live(const struct login *login, uint64_t now_ms)
 {
     return login->cookie[0] != '\0' && now_ms < login->active_ms + LOGIN_IDLE_MS &&
-           now_ms < login->started_ms + LOGIN_LIFETIME_MS &&
+           now_ms < login->started_ms + LOGIN_LIFETIME_MS && !login->is_revoked &&
            (login->token_expires_ms == 0 || now_ms < login->token_expires_ms);
 }
 
@@ -47,6 +47,24 @@ struct login *logins_find(struct logins *all, const char *cookie, uint64_t now_m
     for (struct login *l = all->at; l < all->at + LOGINS_MAX; l++)
         if (is_live(l, now_ms) && http_secret_matches(l->cookie, cookie)) return l;
     return NULL;
+}
+
+const char *logins_why_ended(const struct logins *all, const char *cookie, uint64_t now_ms)
+{
+    for (const struct login *l = all->at; l < all->at + LOGINS_MAX; l++) {
+        if (!http_secret_matches(l->cookie, cookie)) continue;
+        if (l->is_revoked)
+            return "the session has ended, because its password or key was changed, or its user was "
+                   "deleted or locked out";
+        if (l->token_expires_ms != 0 && now_ms >= l->token_expires_ms)
+            return "the session has ended, because its token has expired";
+        return l->active_ms + LOGIN_IDLE_MS < l->started_ms + LOGIN_LIFETIME_MS
+                   ? "the session has ended after 30 minutes without a click"
+                   : "the session has ended after 12 hours";
+    }
+    return cookie == NULL
+               ? "the session has ended, because this browser has signed out"
+               : "the session has ended, because it has expired or the controller has restarted";
 }
 
 void login_end(struct login *login)

@@ -19,7 +19,8 @@ struct login {
     char cookie[LOGIN_SECRET_SIZE]; /* empty: the slot is free */
     char csrf_token[LOGIN_SECRET_SIZE];
     struct principal user;
-    uint32_t stamp; /* from users_check_password or users_check_token */
+    bool is_revoked; /* its user or its credential is no longer valid */
+    uint32_t stamp;  /* from users_check_password or users_check_token */
     uint64_t started_ms, active_ms;
     uint64_t token_expires_ms; /* of a proxy's token with which it began; 0 for other sessions */
 };
@@ -37,6 +38,8 @@ struct login *logins_add(struct logins *all, struct env *env, const struct princ
                          uint64_t now_ms);
 /* NULL if there is no such session or it has expired. `cookie` may be NULL. */
 struct login *logins_find(struct logins *all, const char *cookie, uint64_t now_ms);
+/* For the user, when logins_find has found no session. The text is static. */
+const char *logins_why_ended(const struct logins *all, const char *cookie, uint64_t now_ms);
 void login_end(struct login *login);
 
 #endif

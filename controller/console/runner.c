@@ -6,6 +6,7 @@
 #include "controller/api/relay.h"
 #include "controller/cli/client/relay.h"
 #include "controller/console/command_env.h"
+#include "controller/console/pins.h"
 #include "controller/console/users.h"
 
 enum { RUN_MS_MAX = 60000 };
@@ -20,6 +21,9 @@ struct run {
     struct cli_relay relay;
     uint64_t until_ms;
     size_t responses_bytes;
+    const struct command *command;
+    bool has_begun;     /* its checks have passed */
+    bool is_stale;      /* an object is no longer the one that the user has confirmed */
     struct err aborted; /* why no request of this run can succeed any more; empty until then */
 };
 
@@ -159,10 +163,20 @@ static void respond_with_output(struct http_response *response, const char *outp
 
 /* ---- the command ---- */
 
-static int run_view(struct cli *cli, const struct args *args)
+static int run_checked(struct cli *cli, const struct args *args)
 {
-    const struct runner_opts *o = CONTAINER_OF(cli->opts->relay, struct run, relay)->opts;
-    return o->action->view(cli, o->parameters);
+    struct run *run = CONTAINER_OF(cli->opts->relay, struct run, relay);
+    const struct runner_opts *o = run->opts;
+    /* The user who deletes another one remains, so the console cannot lose its last administrator. */
+    if (o->action->spares_own_user &&
+        slice_equal_text(principal_name(o->user), args_positional(args, 0)))
+        return cli_fail(cli, CLI_FAILED,
+                        "you cannot delete your own user; sign in as another administrator");
+    int failed = pins_check(cli, json_object_get(o->parameters, "pins"), &run->is_stale);
+    if (failed != CLI_DONE) return failed;
+    run->has_begun = true;
+    return o->action->view != NULL ? o->action->view(cli, o->parameters)
+                                   : run->command->run(cli, args);
 }
 
 bool runner_user_may(struct cli *cli, enum authorizer_mode mode, struct authorizer_action action)
@@ -179,10 +193,12 @@ static void ignore_stop(void *arg)
 {
 }
 
-static void run_command(const struct runner_opts *opts, const struct args *args,
+static void run_command(const struct runner_opts *opts, struct args *args,
                         struct http_response *response)
 {
+    struct command checked = *args->command;
     struct run run = { .opts = opts,
+                       .command = args->command,
                        .relay = { .send = send_request, .registry = opts->registry } };
     char *output = NULL, *messages = NULL;
     size_t output_bytes, messages_bytes;
@@ -197,12 +213,26 @@ static void run_command(const struct runner_opts *opts, const struct args *args,
                                  .in = -1,
                                  .relay = &run.relay };
     ASSERT(run.cli.out != NULL && run.cli.err != NULL);
+    checked.run = run_checked;
+    args->command = &checked;
     int exit = cli_run(&run.cli, args);
+    args->command = run.command;
     fclose(run.cli.out);
     fclose(run.cli.err);
     command_env_close(&run.env);
+    /* HTTP_GATEWAY_TIMEOUT tells a page that the outcome of its change is unknown. */
+    bool is_change = console_action_changes(opts->action, opts->parameters);
     if (run.aborted.text[0] != '\0')
-        console_respond_error(response, HTTP_UNAVAILABLE, run.aborted.text);
+        console_respond_error(response,
+                              is_change && run.has_begun ? HTTP_GATEWAY_TIMEOUT : HTTP_UNAVAILABLE,
+                              run.aborted.text);
+    else if (run.is_stale)
+        console_respond(response, HTTP_CONFLICT,
+                        json_pack("{s:o, s:b}", "error",
+                                  show_text(slice_of_text(plain_messages(messages))), "is_stale",
+                                  true));
+    else if (exit == CLI_TIMED_OUT && !run.has_begun)
+        console_respond_error(response, HTTP_UNAVAILABLE, plain_messages(messages));
     else if (exit != CLI_DONE)
         console_respond_error(response, code_of(exit), plain_messages(messages));
     else
@@ -216,17 +246,10 @@ void runner_run(const struct runner_opts *opts, struct http_response *response)
     struct arena arena;
     struct args args;
     struct err err;
-    struct command view;
     arena_init(&arena, MIB(1));
-    if (console_action_args(opts->action, opts->parameters, &arena, &args, &err) != STATUS_OK) {
+    if (console_action_args(opts->action, opts->parameters, &arena, &args, &err) != STATUS_OK)
         console_respond_error(response, HTTP_BAD_REQUEST, err.text);
-    } else {
-        if (opts->action->view != NULL) {
-            view = *args.command;
-            view.run = run_view;
-            args.command = &view;
-        }
+    else
         run_command(opts, &args, response);
-    }
     arena_close(&arena);
 }

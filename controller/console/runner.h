@@ -19,7 +19,8 @@ struct runner_opts {
     const json_t *parameters;
 };
 
-/* The response is {"result": ..., "warning": "..."} or {"error": "..."}. */
+/* The response is {"result": ..., "warning": "..."} or {"error": "..."}, which has "is_stale" if a pin
+ * (pins.h) has stopped the action. */
 void runner_run(const struct runner_opts *opts, struct http_response *response);
 
 /* For a view: whether this controller's ACLs allow its user an action, if they are applied at least

@@ -258,7 +258,10 @@ static enum http_code find_user(struct sign_in *s, const struct http_request *re
     enum user_verdict verdict =
         users_admit((struct users){ s->controller, s->bridge }, &proof->user,
                     proof->token_expires_ms != 0 ? AUTH_OAUTHBEARER : AUTH_PLAIN, proof->stamp);
-    if (verdict == USER_REJECTED) forget_login(s, request);
+    pthread_mutex_lock(&s->mutex);
+    login = verdict == USER_REJECTED ? login_of(s, request) : NULL;
+    if (login != NULL) login->is_revoked = true;
+    pthread_mutex_unlock(&s->mutex);
     if (verdict == USER_UNKNOWN_NOW) return HTTP_UNAVAILABLE;
     return verdict == USER_ACCEPTED ? HTTP_OK : HTTP_UNAUTHORIZED;
 }
@@ -271,6 +274,15 @@ void sign_in_describe(struct sign_in *s, const struct http_request *request,
     console_respond(response, HTTP_OK, session_tree(s, request, is_signed_in ? &proof : NULL));
 }
 
+static const char *why_ended(struct sign_in *s, const struct http_request *request)
+{
+    pthread_mutex_lock(&s->mutex);
+    const char *why =
+        logins_why_ended(&s->logins, http_request_cookie(request, s->cookie_name), now_ms(s));
+    pthread_mutex_unlock(&s->mutex);
+    return why;
+}
+
 bool sign_in_check(struct sign_in *s, const struct http_request *request, struct principal *user,
                    struct http_response *rejection)
 {
@@ -278,7 +290,7 @@ bool sign_in_check(struct sign_in *s, const struct http_request *request, struct
     enum http_code code = find_user(s, request, &proof);
     *user = proof.user;
     if (code == HTTP_UNAUTHORIZED)
-        console_respond_error(rejection, code, "the session has ended; sign in again");
+        console_respond_error(rejection, code, why_ended(s, request));
     else if (code == HTTP_FORBIDDEN)
         console_respond_error(rejection, code, "the CSRF token is wrong; reload the page");
     else if (code != HTTP_OK)

@@ -25,7 +25,7 @@ int view_records(struct cli *cli, const json_t *parameters);
 int view_produce(struct cli *cli, const json_t *parameters);
 /* {topic}: the groups that read it. */
 int view_topic_groups(struct cli *cli, const json_t *parameters);
-/* {topic?, group?, subject?}: for each action that would be denied, a permission that is missing. */
+/* {topic?, group?, subject?, transactional_id?}: for each action that would be denied, a permission that is missing. */
 int view_permissions(struct cli *cli, const json_t *parameters);
 /* {user, password}: both wipe the password in `parameters`. */
 int view_user_create(struct cli *cli, const json_t *parameters);

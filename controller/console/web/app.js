@@ -15,6 +15,17 @@ import {
   groupsLine, leaveForNewToken, maySignInUnasked, noteSignOut, renewSession, signInByProxy,
 } from "./single-sign-on.js";
 
+// After a change, whatever its outcome, all that the page shows is loaded again at once.
+class Page extends View {
+  refreshers = [];
+
+  poll(load, everyMs) {
+    const refresh = super.poll(load, everyMs);
+    this.refreshers.push(refresh);
+    return refresh;
+  }
+}
+
 let main = null;
 let view = null;
 let session = null;
@@ -66,7 +77,7 @@ function showPage() {
   const wasOnTab = document.activeElement?.closest(".tabs");
   const wasInPage = main.contains(document.activeElement);
   view?.close();
-  view = new View(main, permissionScope(page, parameters), { seesCluster });
+  view = new Page(main, permissionScope(page, parameters), { seesCluster });
   showMenu(false);
   for (const link of document.querySelectorAll("nav.sections a")) {
     link.ariaCurrent = link.hash === `#/${segments[0]}` ? "page" : null;
@@ -113,7 +124,8 @@ async function maySeeCluster() {
   return call("cluster/visible").then((result) => result.is_visible, () => true);
 }
 
-async function start() {
+// `reason` says why the session before has ended.
+async function start(reason) {
   view?.close();
   main = null;
   const previous = session;
@@ -134,18 +146,21 @@ async function start() {
       return { ...session, user: null, groups: undefined, has_proxy_token: true };
     });
   }
-  if (!session.user) session = await signIn(session, signInError);
+  const isOtherUser = previous && session.user && session.user !== previous.user;
+  if (!session.user) session = await signIn(session, signInError ?? reason);
   seesCluster = await maySeeCluster();
   if (location.hash === "#/overview") history.replaceState(null, "", `#/${home()}`);
   main = h("main", { tabindex: -1 });
   document.body.replaceChildren(h("div.frame", sidebar(), main));
   showPage();
+  if (isOtherUser) toast(`This browser is now signed in as ${session.user}. Any dialog of ${previous.user} was closed.`, "warn");
 }
 
 addEventListener("hashchange", () => {
   if (location.hash.startsWith("#token=")) location.reload();
   else showPage();
 });
+addEventListener("changed", () => view?.refreshers.forEach((refresh) => refresh()));
 onSessionEnded(() => renewSession(session));
-onSignedOut(() => main && start());
+onSignedOut((reason) => main && start(reason));
 start();

@@ -570,9 +570,11 @@ CONTROLS_OF_A_VIEWER = {
 }
 
 
-def test_controls_that_the_user_may_not_use_are_disabled_with_the_reason(browser):
+def test_controls_that_the_user_may_not_use_are_disabled_with_the_reason(cluster, browser):
     script = """return Object.fromEntries([...document.querySelectorAll('main button')].map((button) =>
         [button.textContent, button.disabled ? /needs the (\\w+) permission/.exec(button.title)?.[1] ?? '?' : null]))"""
+    cluster.flotilla("produce", "jobs", stdin="a dead letter, whatever the tests before have replayed\n")
+    work(cluster, "reject", 1)
     sign_in(browser, "viewer")
     for address, controls in CONTROLS_OF_A_VIEWER.items():
         browser.go(*address.split("/"))

@@ -1,13 +1,11 @@
 // The tab with the ACLs. Kafka cannot change an ACL, so an edit adds the new ones, and then deletes
 // the old one.
-import { call } from "../lib/api.js";
 import { fill, h } from "../lib/dom.js";
 import { plural, sentence } from "../lib/format.js";
-import { change, field, openDialog, select } from "../lib/forms.js";
+import { field, openDialog, select } from "../lib/forms.js";
 import { actionsColumn, textColumn } from "../lib/table.js";
-import { badge, button, toast } from "../lib/widgets.js";
+import { badge, button } from "../lib/widgets.js";
 import { presetFields, presetParameters } from "./acl-presets.js";
-import { rethrowForForm } from "./advice.js";
 
 /**
  * @typedef {{principal: string, permission: string, operation: string, resource_type: string,
@@ -105,33 +103,25 @@ function aclFields(old) {
   };
 }
 
-/**
- * @param {() => void} onChange
- * @param {Acl} [old]
- */
-function editAcl(onChange, old) {
+/** @param {Acl} [old] */
+function editAcl(old) {
   const fields = aclFields(old);
   openDialog({
     title: old ? "Edit ACL" : "Add ACLs",
     action: old ? "Save" : "Add",
     content: fields.nodes,
-    async submit(/** @type {Acl & Record<string, string>} */ typed) {
+    about: {},
+    async submit(/** @type {Acl & Record<string, string>} */ typed, change) {
       const operations = fields.chosen();
       if (!typed.preset && operations.length === 0) throw new Error("Choose at least one operation.");
-      let warning = "";
       /** @type {Acl[]} */
-      const added = await call("acl/add", typed.preset ? presetParameters(typed) : parametersOf(typed, operations),
-        { onWarning: (/** @type {string} */ text) => (warning = text) }).catch(rethrowForForm);
-      try {
-        if (old && !added.map(identity).includes(identity(old))) await call("acl/delete", parametersOf(old));
-      } catch (error) {
-        throw new Error(`The new ACL was added, but the old one was not deleted: ${/** @type {Error} */ (error).message}`,
-          { cause: error });
-      } finally {
-        onChange();
+      const added = await change("acl/add", typed.preset ? presetParameters(typed) : parametersOf(typed, operations));
+      if (old && !added.map(identity).includes(identity(old))) {
+        await change("acl/delete", parametersOf(old)).catch((error) => {
+          throw Object.assign(error, { message: `The new ACL was added. Deleting the old one failed: ${error.message}` });
+        });
       }
-      const done = old ? "Changed the ACL." : `Added ${plural(added.length, "ACL")}.`;
-      toast(warning ? `${done}\n${warning}` : done, warning ? "warn" : "good");
+      return old ? "Changed the ACL." : `Added ${plural(added.length, "ACL")}.`;
     },
   });
 }
@@ -145,11 +135,8 @@ function resource(acl) {
   ];
 }
 
-/**
- * @param {Acl} acl
- * @param {() => void} onChange
- */
-function deleteAcl(acl, onChange) {
+/** @param {Acl} acl */
+function deleteAcl(acl) {
   openDialog({
     title: "Delete ACL",
     action: "Delete",
@@ -158,17 +145,18 @@ function deleteAcl(acl, onChange) {
       ` the operation ${acl.operation} on the ${RESOURCES[acl.resource_type].label.toLowerCase()} `,
       isPrefixed(acl) && "names that begin with ", h("code", acl.resource_name),
       acl.host !== "*" && ` from ${acl.host}`, "."),
-    async submit() {
-      await change("acl/delete", parametersOf(acl), "Deleted the ACL.");
-      onChange();
+    about: {},
+    async submit(_, change) {
+      await change("acl/delete", parametersOf(acl));
+      return "Deleted the ACL.";
     },
   });
 }
 
 /** @type {import("../pages/access.js").Tab} */
-export const aclsTab = (view, onChange) => ({
+export const aclsTab = (view) => ({
   action: "acl/list",
-  creator: view.permit(button("Add ACLs", () => editAcl(onChange), { kind: "primary", iconName: "plus" }), "acl/add"),
+  creator: view.permit(button("Add ACLs", () => editAcl(), { kind: "primary", iconName: "plus" }), "acl/add"),
   empty: "There are no ACLs.",
   search: { label: "Filter ACLs", text: (/** @type {Acl} */ row) => Object.values(row).join(" ") },
   sortBy: "Principal",
@@ -185,8 +173,8 @@ export const aclsTab = (view, onChange) => ({
     { ...textColumn("Host", "host"), format: (/** @type {string} */ host) => (host === "*" ? "Any" : host) },
     // Kafka's API also stores ACLs for delegation tokens and users, which have no effect here.
     actionsColumn((/** @type {Acl} */ row) => Object.hasOwn(RESOURCES, row.resource_type) && [
-      view.permit(button("Edit", () => editAcl(onChange, row), { kind: "quiet" }), "acl/add"),
-      view.permit(button("Delete", () => deleteAcl(row, onChange), { kind: "quiet" }), "acl/delete"),
+      view.permit(button("Edit", () => editAcl(row), { kind: "quiet" }), "acl/add"),
+      view.permit(button("Delete", () => deleteAcl(row), { kind: "quiet" }), "acl/delete"),
     ]),
   ],
 });

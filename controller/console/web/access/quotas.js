@@ -1,10 +1,9 @@
 // The tab with the client quotas. A quota is for a user, a client id, both, or an IP address.
 import { fill, h } from "../lib/dom.js";
 import { byteRate } from "../lib/format.js";
-import { change, field, openDialog, select } from "../lib/forms.js";
+import { field, openDialog, select } from "../lib/forms.js";
 import { actionsColumn, textColumn } from "../lib/table.js";
 import { button } from "../lib/widgets.js";
-import { rethrowForForm } from "./advice.js";
 
 /**
  * @typedef {"user" | "client_id" | "ip"} PartKey
@@ -46,8 +45,7 @@ function clientsOf(quota) {
     [i > 0 && " with ", quota[key] === null ? `the default ${noun}` : [`${noun} `, h("code", quota[key])]]);
 }
 
-/** @param {() => void} onChange */
-function addQuota(onChange) {
+function addQuota() {
   const subject = select({ name: "subject", onchange: showSubject }, Object.keys(SUBJECTS).map((s) => [s, s]));
   const parts = PARTS.map((part) => {
     const input = h("input", { name: part.key, placeholder: "Default", autocomplete: "off", autocapitalize: "none" });
@@ -80,47 +78,42 @@ function addQuota(onChange) {
       h("div.fields", parts.map((part) => part.node)),
       h("div.fields", field("Quota", kind), field("Limit", limit, hint)),
     ],
-    async submit() {
+    about: {},
+    async submit(_, change) {
       const options = Object.fromEntries(parts.filter((part) => !part.node.hidden).map(({ input, named, byDefault }) =>
         (input.value === "" ? [byDefault, true] : [named, input.value])));
-      await change("quota/set", { args: [`${kind.value}=${limit.value.trim()}`], options }, "Set the quota.")
-        .catch(rethrowForForm);
-      onChange();
+      await change("quota/set", { args: [`${kind.value}=${limit.value.trim()}`], options });
+      return "Set the quota.";
     },
   });
 }
 
-/**
- * @param {Quota} quota
- * @param {() => void} onChange
- */
-function editQuota(quota, onChange) {
+/** @param {Quota} quota */
+function editQuota(quota) {
   const limit = h("input", { name: "limit", required: true, autocomplete: "off", value: quota.value });
   openDialog({
     title: quota.quota,
     action: "Save",
     content: [h("p", "For ", clientsOf(quota), "."), field("Limit", limit, QUOTAS[quota.quota]?.hint)],
-    async submit() {
-      await change("quota/set", { args: [`${quota.quota}=${limit.value.trim()}`], options: entityOf(quota) },
-        "Changed the quota.");
-      onChange();
+    about: {},
+    async submit(_, change) {
+      await change("quota/set", { args: [`${quota.quota}=${limit.value.trim()}`], options: entityOf(quota) });
+      return "Changed the quota.";
     },
   });
 }
 
-/**
- * @param {Quota} quota
- * @param {() => void} onChange
- */
-function deleteQuota(quota, onChange) {
+/** @param {Quota} quota */
+function deleteQuota(quota) {
   openDialog({
     title: "Delete quota",
     action: "Delete",
     kind: "danger",
     content: h("p", `This removes the ${quota.quota} of `, clientsOf(quota), "."),
-    async submit() {
-      await change("quota/delete", { args: [quota.quota], options: entityOf(quota) }, "Deleted the quota.");
-      onChange();
+    about: {},
+    async submit(_, change) {
+      await change("quota/delete", { args: [quota.quota], options: entityOf(quota) });
+      return "Deleted the quota.";
     },
   });
 }
@@ -134,9 +127,9 @@ function partColumn({ key, label }) {
 }
 
 /** @type {import("../pages/access.js").Tab} */
-export const quotasTab = (view, onChange) => ({
+export const quotasTab = (view) => ({
   action: "quota/list",
-  creator: view.permit(button("Set quota", () => addQuota(onChange), { kind: "primary", iconName: "plus" }),
+  creator: view.permit(button("Set quota", () => addQuota(), { kind: "primary", iconName: "plus" }),
     "quota/set"),
   empty: "There are no quotas.",
   search: {
@@ -156,8 +149,8 @@ export const quotasTab = (view, onChange) => ({
       cell: (/** @type {Quota} */ row) => (QUOTAS[row.quota]?.format ?? String)(row.value),
     },
     actionsColumn((/** @type {Quota} */ row) => [
-      view.permit(button("Edit", () => editQuota(row, onChange), { kind: "quiet" }), "quota/set"),
-      view.permit(button("Delete", () => deleteQuota(row, onChange), { kind: "quiet" }), "quota/delete"),
+      view.permit(button("Edit", () => editQuota(row), { kind: "quiet" }), "quota/set"),
+      view.permit(button("Delete", () => deleteQuota(row), { kind: "quiet" }), "quota/delete"),
     ]),
   ],
 });

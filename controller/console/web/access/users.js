@@ -1,6 +1,8 @@
 // The tab with the users that have a password.
+import { signedInUser } from "../lib/api.js";
 import { h } from "../lib/dom.js";
-import { change, confirmDeletion, field, openDialog } from "../lib/forms.js";
+import { confirmDeletion, field, openDialog } from "../lib/forms.js";
+import { obstruct } from "../lib/permissions.js";
 import { actionsColumn, textColumn } from "../lib/table.js";
 import { badge, button } from "../lib/widgets.js";
 
@@ -19,8 +21,7 @@ function passwordFields() {
   };
 }
 
-/** @param {() => void} onChange */
-function createUser(onChange) {
+function createUser() {
   const name = h("input", { name: "user", autocomplete: "off", autocapitalize: "none", required: true });
   const password = passwordFields();
   openDialog({
@@ -30,19 +31,17 @@ function createUser(onChange) {
       field("Name", name, "Where ACLs are enforced, a new user may do nothing until an ACL allows it."),
       password.node,
     ],
-    async submit() {
+    about: {},
+    async submit(_, change) {
       const user = name.value.trim();
-      await change("user/create", { user, password: password.value() }, `Created user ${user}.`);
-      onChange();
+      await change("user/create", { user, password: password.value() });
+      return `Created user ${user}.`;
     },
   });
 }
 
-/**
- * @param {string} user
- * @param {() => void} onChange
- */
-function changePassword(user, onChange) {
+/** @param {string} user */
+function changePassword(user) {
   const password = passwordFields();
   openDialog({
     title: "Change password",
@@ -52,33 +51,32 @@ function changePassword(user, onChange) {
         "console sessions end."),
       password.node,
     ],
-    async submit() {
-      await change("user/password", { user, password: password.value() }, `User ${user} has a new password.`);
-      onChange();
+    about: {},
+    async submit(_, change) {
+      await change("user/password", { user, password: password.value() });
+      return `User ${user} has a new password.`;
     },
   });
 }
 
-/**
- * @param {string} user
- * @param {() => void} onChange
- */
-function deleteUser(user, onChange) {
+/** @param {string} user */
+function deleteUser(user) {
   confirmDeletion({
     noun: "user",
     name: user,
     consequence: "Its connections are closed. Its ACLs and quotas remain, and apply to a later user of that name.",
-    async submit() {
-      await change("user/delete", { args: [user] }, `Deleted user ${user}.`);
-      onChange();
+    about: {},
+    async submit(_, change) {
+      await change("user/delete", { args: [user] });
+      return `Deleted user ${user}.`;
     },
   });
 }
 
 /** @type {import("../pages/access.js").Tab} */
-export const usersTab = (view, onChange) => ({
+export const usersTab = (view) => ({
   action: "user/list",
-  creator: view.permit(button("Create user", () => createUser(onChange), { kind: "primary", iconName: "plus" }),
+  creator: view.permit(button("Create user", () => createUser(), { kind: "primary", iconName: "plus" }),
     "user/create"),
   empty: "There are no users with a password.",
   search: { label: "Filter users", text: (/** @type {User} */ row) => row.user },
@@ -88,8 +86,9 @@ export const usersTab = (view, onChange) => ({
     { title: "Principal", cell: (/** @type {User} */ row) => h("code", `User:${row.user}`) },
     { title: "Mechanisms", cell: (/** @type {User} */ row) => h("div.chips", row.mechanisms.map((m) => badge(m))) },
     actionsColumn((/** @type {User} */ { user }) => [
-      view.permit(button("Change password", () => changePassword(user, onChange), { kind: "quiet" }), "user/password"),
-      view.permit(button("Delete", () => deleteUser(user, onChange), { kind: "quiet" }), "user/delete"),
+      view.permit(button("Change password", () => changePassword(user), { kind: "quiet" }), "user/password"),
+      view.permit(obstruct(button("Delete", () => deleteUser(user), { kind: "quiet" }),
+        user === signedInUser() ? "Only another administrator can delete your own user." : ""), "user/delete"),
     ]),
   ],
 });

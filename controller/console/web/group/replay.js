@@ -1,9 +1,7 @@
 // The dialog that replays all of a share group's dead letters, or those that match a filter.
-import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { number, plural } from "../lib/format.js";
 import { field, openDialog, select } from "../lib/forms.js";
-import { toast } from "../lib/widgets.js";
 
 /** @typedef {Record<"topic" | "reason" | "from" | "until", string>} Filter */
 
@@ -11,26 +9,26 @@ import { toast } from "../lib/widgets.js";
 const optionalTime = (local) => (local ? new Date(local).toISOString() : undefined);
 
 /** @param {{matched: number, replayed: number, expired: number}} result */
-function showResult({ matched, replayed, expired }) {
+function resultText({ matched, replayed, expired }) {
   const pending = matched - replayed - expired;
-  toast([
+  return [
     `Replayed ${plural(replayed, "record")}.`,
     pending > 0 && `Held or already back: ${number(pending)}.`,
     expired > 0 && `Removed by retention: ${number(expired)}.`,
-  ].filter(Boolean).join(" "), expired > 0 ? "warn" : "good");
+  ].filter(Boolean).join(" ");
 }
 
-/** @param {string} group */
-export function replayMany(group) {
-  /** @type {(filter: Filter, isDryRun: boolean) => Promise<any>} */
-  const replay = ({ topic, reason, from, until }, isDryRun) => call("dlq/replay", {
+/** @type {(group: string, deadLetterTopic?: string) => void} */
+export function replayMany(group, deadLetterTopic) {
+  /** @type {(filter: Filter, listedMs?: number) => object} */
+  const parametersOf = ({ topic, reason, from, until }, listedMs) => ({
     args: [group],
     options: {
       topic: topic.trim() || undefined,
       reason: reason || undefined,
       from: optionalTime(from),
-      until: optionalTime(until),
-      "dry-run": isDryRun,
+      // Letters that have arrived since the preview stay.
+      until: listedMs && !(Date.parse(until) < listedMs) ? `@${listedMs}` : optionalTime(until),
     },
   });
   const time = (/** @type {string} */ name) => h("input", { name, type: "datetime-local", step: 1 });
@@ -45,10 +43,11 @@ export function replayMany(group) {
           [["", "Any"], ["rejected", "Rejected"], ["delivery_limit", "Delivery limit"]]))),
       h("div.fields", field("Failed since (local)", time("from")), field("Failed before (local)", time("until"))),
     ],
-    preview: async (/** @type {Filter} */ filter) => {
-      const { matched, expired } = await replay(filter, true);
+    about: { topic: deadLetterTopic },
+    preview: async (filter, { dryRun }) => {
+      const { matched, expired } = await dryRun("dlq/replay", parametersOf(filter));
       return h("p", h("strong", plural(matched - expired, "record")), " would be replayed.");
     },
-    submit: async (/** @type {Filter} */ filter) => showResult(await replay(filter, false)),
+    submit: async (filter, change, plan) => resultText(await change("dlq/replay", parametersOf(filter, plan.listed_ms))),
   });
 }

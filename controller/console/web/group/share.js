@@ -1,11 +1,10 @@
 // The cards that only a share group has: its unfinished records and its dead letters.
-import { call } from "../lib/api.js";
 import { isGoneOrDenied } from "../lib/detailed-table.js";
 import { h, link } from "../lib/dom.js";
 import { dateTimeSeconds, duration, number, plural, sentence } from "../lib/format.js";
 import { openDialog } from "../lib/forms.js";
 import { actionsColumn, numberColumn, table, textColumn } from "../lib/table.js";
-import { badge, button, card, emptyState, toast } from "../lib/widgets.js";
+import { badge, button, card, emptyState } from "../lib/widgets.js";
 import { preview, recordContent, shortenedNotice } from "../topic/record-row.js";
 import { replayMany } from "./replay.js";
 
@@ -55,9 +54,10 @@ function replay(group, letter) {
       shortenedNotice(letter),
       recordContent(letter),
     ],
-    async submit() {
-      const result = await call("dlq/replay", { args: [group], options: { topic, partition, offset } });
-      toast(result.replayed > 0 ? "Replayed the record." : "The record is already back, or its dead letter was deleted.");
+    about: { topic },
+    async submit(_, change) {
+      const result = await change("dlq/replay", { args: [group], options: { topic, partition, offset } });
+      return result.replayed > 0 ? "Replayed the record." : "The record is already back, or its dead letter was deleted.";
     },
   });
 }
@@ -66,7 +66,7 @@ function replay(group, letter) {
 function deadLettersCard(view, group) {
   const remark = h("span.remark");
   const failure = emptyState();
-  const replayAll = view.permit(button("Replay many", () => replayMany(group)), "dlq/replay");
+  const replayAll = view.permit(button("Replay many", () => replayMany(group, replayAll.dataset.topic)), "dlq/replay");
   failure.hidden = replayAll.hidden = true;
   const letters = table({
     empty: "This group has no dead letters.",
@@ -87,6 +87,7 @@ function deadLettersCard(view, group) {
       letters.update(list.records);
       failure.textContent = "";
       replayAll.hidden = list.total === 0;
+      replayAll.dataset.topic = list.dead_letter_topic;
     } catch (error) {
       if (!isGoneOrDenied(error)) throw error;
       remark.textContent = "";

@@ -7,22 +7,29 @@ const CSRF_TOKEN = "csrf-token";
 const RESPONSE_MS_MAX = 75000;
 const REQUEST_BYTES_MAX = 65536;
 
+// This tab keeps its own copy, so that the controller rejects it once another tab has signed in.
+let csrfToken = localStorage.getItem(CSRF_TOKEN);
+let user = null;
 let signedOut = () => {};
 let renew = async () => false;
 let renewal = null; // shared by all calls that find the session ended
 
 export class ApiError extends Error {
-  constructor(message, status) {
+  // `answer` is the controller's own response. Without one, or after a timeout, a change may have taken effect.
+  constructor(message, status, answer) {
     super(message);
     this.status = status;
+    this.isStale = Boolean(answer?.is_stale);
+    this.isOutcomeUnknown = status === 0 || status === 504 || (status >= 500 && !answer);
   }
 }
 
-async function post(name, parameters, { signal, isRefresh } = {}) {
+async function post(name, parameters, { signal, isRefresh, isConfirmed, token = csrfToken } = {}) {
   const headers = {
     "Content-Type": "application/json",
-    "X-CSRF-Token": localStorage.getItem(CSRF_TOKEN) ?? "",
+    "X-CSRF-Token": token ?? "",
   };
+  if (!isConfirmed) headers["X-Read-Only"] = "1"; // only lib/confirmation.js makes changes
   if (isRefresh) headers["X-Background"] = "1"; // it does not count as the user's activity
   const body = new TextEncoder().encode(JSON.stringify(parameters));
   if (body.length > REQUEST_BYTES_MAX) {
@@ -48,22 +55,37 @@ async function post(name, parameters, { signal, isRefresh } = {}) {
     throw new ApiError(`A proxy responded instead of the controller, with status ${response.status}. Reload the page.`,
       response.status);
   }
-  if (!response.ok) throw new ApiError(answer.error, response.status);
+  if (!response.ok) throw new ApiError(answer.error, response.status, type === "application/json" ? answer : null);
   return answer;
 }
 
-// An action that got the status 401 has not run, so it can be repeated in a new session.
+// Takes over the session that another tab has begun, unless that is another user's.
+async function joinSession() {
+  const session = await post("session", {}, { token: localStorage.getItem(CSRF_TOKEN) });
+  if (session.user !== user) throw new ApiError("Another tab has signed in as another user.", 401);
+  csrfToken = localStorage.getItem(CSRF_TOKEN);
+}
+
+// An action that got the status 401 or 403 has not run, so it can be repeated in a new session of its user.
 async function postInSession(name, parameters, options) {
-  const csrfToken = localStorage.getItem(CSRF_TOKEN);
+  const sent = csrfToken;
   try {
     return await post(name, parameters, options);
   } catch (error) {
-    if (error.status !== 401) throw error;
-    if (renewal?.csrfToken !== csrfToken) renewal = { csrfToken, isRenewed: renew() };
-    if (!await renewal.isRenewed) throw error;
+    if (options.isRepeated) throw error; // a new session may not know the first attempt
+    if (error.status === 403 && sent !== localStorage.getItem(CSRF_TOKEN)) {
+      await joinSession();
+    } else {
+      if (error.status !== 401) throw error;
+      if (renewal?.sent !== sent) renewal = { sent, isRenewed: renew() };
+      if (!await renewal.isRenewed) throw error;
+    }
     return post(name, parameters, options);
   }
 }
+
+export const sessionToken = () => csrfToken;
+export const signedInUser = () => user;
 
 // Resolves to the action's result. `options.onWarning` gets what the command warned of, or "".
 export async function call(name, parameters = {}, options = {}) {
@@ -72,7 +94,7 @@ export async function call(name, parameters = {}, options = {}) {
     options.onWarning?.(answer.warning);
     return answer.result;
   } catch (error) {
-    if (error.status === 401) signedOut();
+    if (error.status === 401) signedOut(error.message);
     throw error;
   }
 }
@@ -86,13 +108,17 @@ export function onSessionEnded(handler) {
   renew = handler;
 }
 
-export function resumeSession() {
-  return post("session", {});
+export async function resumeSession() {
+  csrfToken = localStorage.getItem(CSRF_TOKEN);
+  const session = await post("session", {});
+  user = session.user;
+  return session;
 }
 
 export async function createSession(credentials) {
   const session = await post("login", credentials);
   localStorage.setItem(CSRF_TOKEN, session.csrf_token);
+  ({ user, csrf_token: csrfToken } = session);
   return session;
 }
 

@@ -1,7 +1,9 @@
 // Form fields and dialogs.
 import { call } from "./api.js";
+import { Confirmation, warningLines } from "./confirmation.js";
 import { fill, h } from "./dom.js";
-import { button, notice, toast } from "./widgets.js";
+import { inWordsOfForm } from "./form-errors.js";
+import { button, notice } from "./widgets.js";
 
 const PREVIEW_DELAY_MS = 300;
 
@@ -23,10 +25,18 @@ export function nonEmptyLines(text) {
   return text.split("\n").map((line) => line.trim()).filter(Boolean);
 }
 
-// Runs an action that changes something, and says so, with the command's warning if it has one.
-export async function change(action, parameters, done) {
-  const onWarning = (warning) => toast(warning ? `${done}\n${warning}` : done, warning ? "warn" : "good");
-  return call(action, parameters, { onWarning });
+// A duration as the command line takes it.
+export function durationText(ms) {
+  const units = [["d", 86400000], ["h", 3600000], ["m", 60000], ["s", 1000]];
+  const [letter, size] = Number(ms) === 0 ? units.at(-1) : units.find(([, unit]) => BigInt(ms) % BigInt(unit) === 0n) ?? ["ms", 1];
+  return `${BigInt(ms) / BigInt(size)}${letter}`;
+}
+
+// Returns NAME=VALUE. Kafka would take "7" as milliseconds, which is rarely meant, and may delete every record.
+export function settingWithUnit(label, setting) {
+  const number = /\.ms\s*=\s*\+?(0*[1-9]\d*)\s*$/.exec(setting)?.[1];
+  if (number) throw new Error(`"${label}" needs a unit, as in ${number}d, ${number}h or ${number}ms.`);
+  return setting;
 }
 
 // The field in which the user types the name of what an action destroys.
@@ -34,6 +44,7 @@ export function nameConfirmation(name) {
   const input = h("input", { name: "confirmation", autocomplete: "off", autocapitalize: "none", required: true });
   return {
     node: field(["Type ", h("code", name), " to confirm"], input),
+    clear: () => (input.value = ""),
     check() {
       // A text field cannot hold the line breaks that a group's name may have.
       if (input.value !== name.replace(/[\r\n]/g, "")) throw new Error("The name does not match.");
@@ -55,30 +66,44 @@ const valuesOf = (form) => Object.fromEntries(new FormData(form));
 // Keeps the result of `preview(values)` in `place`. The form can be submitted only while the preview of
 // its present values is shown, so that the user has seen what will happen.
 function watchPreview(form, confirm, place, preview) {
-  let previewed = null, timer;
+  let previewed = null, timer, turn = 0, plan;
   const inputs = () => JSON.stringify({ ...valuesOf(form), confirmation: null });
   const block = (reason) => Object.assign(confirm, { disabled: reason !== "", title: reason });
 
   async function load(asked) {
-    const [content, reason] = await preview(valuesOf(form))
-      .then((result) => [result, ""], (error) => [error.content ?? notice(error.message, "bad"), error.message]);
-    if (asked !== previewed) return;
-    fill(place, content);
+    const warnings = [];
+    let result;
+    const dryRun = async (action, parameters) => (result = await call(action,
+      { ...parameters, options: { ...parameters?.options, "dry-run": true } }, { onWarning: (text) => warnings.push(...warningLines(text)) }));
+    const keep = (shown) => (result = shown);
+    const [content, reason] = await preview(valuesOf(form), { dryRun, keep }).then((shown) => [shown, ""],
+      (error) => [error.content ?? notice(inWordsOfForm(form, error.message), "bad"), error.message]);
+    if (asked !== turn) return;
+    plan = result;
+    fill(place, warnings.length > 0 && notice(inWordsOfForm(form, warnings.join("\n")), "warn"), content);
     block(reason);
   }
 
   function update(delayMs) {
     if (inputs() === previewed) return;
     previewed = inputs();
+    turn++;
     clearTimeout(timer);
     const isComplete = [...form.elements].every((e) => e.name === "confirmation" || !e.willValidate || e.validity.valid);
     block(isComplete ? "The preview is not ready yet." : "Fill in the fields first.");
     if (!isComplete || !place.hasChildNodes()) fill(place, isComplete && h("p", "Preparing the preview…"));
-    if (isComplete) timer = setTimeout(load, delayMs, previewed);
+    if (isComplete) timer = setTimeout(load, delayMs, turn);
   }
 
   for (const type of ["input", "change"]) form.addEventListener(type, () => update(PREVIEW_DELAY_MS));
   update(0);
+  return {
+    plan: () => plan,
+    reload() {
+      previewed = null;
+      update(0);
+    },
+  };
 }
 
 function showModal(title, content, isWide) {
@@ -88,38 +113,75 @@ function showModal(title, content, isWide) {
   return dialog;
 }
 
-// Opens a modal form. It closes when `submit(values)` succeeds, and shows its failure otherwise.
 /**
- * @param {{title: string, content: any, action: string, submit: (values: any) => unknown, kind?: string,
- *   dismissal?: string, isWide?: boolean, preview?: (values: any) => Promise<any>,
- *   confirmation?: ReturnType<typeof nameConfirmation>}} options
+ * Opens a modal form, which closes when `submit` succeeds, and shows its failure otherwise.
+ *
+ * `submit` gets the function that makes changes, and resolves to a message that it has made from their results.
+ * It also gets the plan: what the shown preview has last got from `dryRun`, or has given to `keep`.
+ * `about` names the objects that must stay the same until then, and is required for a change. If one does not, a
+ * preview shows the new state. Without a preview the dialog stays refused, unless `fitsAnyState`.
+ * @typedef {import("./confirmation.js").About} About
+ * @typedef {import("./confirmation.js").Change} Change
+ * @param {{title: string, content: any, action: string, kind?: string, dismissal?: string, isWide?: boolean,
+ *   about?: About | ((values: any) => About), fitsAnyState?: boolean, confirmation?: ReturnType<typeof nameConfirmation>,
+ *   preview?: (values: any, tools: {dryRun: Change, keep: (plan: any) => any}) => Promise<any>,
+ *   submit: (values: any, change: Change, plan: any) => Promise<string | void>}} options
  */
 export function openDialog({
-  title, content, action, submit, kind = "primary", dismissal = "Cancel", isWide, preview, confirmation,
+  title, content, action, submit, kind = "primary", dismissal = "Cancel", isWide, about, fitsAnyState, preview, confirmation,
 }) {
   let isSubmitting = false;
+  const changes = new Confirmation();
+  const objects = (values) => (typeof about === "function" ? about(values) : about);
   const problem = h("div");
   const previewPlace = h("div.preview-place", { "aria-live": "polite" });
   const confirm = h(`button.${kind}`, { type: "submit" }, action);
+  const dismiss = button(dismissal, () => dialog.close());
+
+  function showFailure(error) {
+    const message = inWordsOfForm(form, error.message);
+    if (!dialog.open) return about && changes.report(`${title}: ${message}`, "bad");
+    const advice = error.isOutcomeUnknown && `You can choose ${action} again, which does not make the change twice.`;
+    fill(problem, notice([message, advice, ...changes.warnings].filter(Boolean).join("\n"), "bad")).scrollIntoView({ block: "nearest" });
+    if (changes.hasUnknownOutcome) dismiss.textContent = "Close";
+    if (error.isStale && (preview || fitsAnyState)) {
+      changes.unpin();
+      changes.pin(objects(valuesOf(form)));
+      confirmation?.clear();
+    }
+    if (error.status >= 400 && error.status < 500) previews?.reload();
+  }
+
   async function onsubmit(event) {
     event.preventDefault();
-    if (isSubmitting) return;
+    if (isSubmitting || confirm.disabled) return;
+    const values = valuesOf(form);
     // A disabled button would lose the keyboard focus.
     confirm.ariaDisabled = isSubmitting = true;
+    dismiss.disabled = Boolean(about); // it could not stop the change
     fill(problem);
     try {
       confirmation?.check();
-      await submit(valuesOf(form));
+      const message = await submit(values, about && ((name, parameters) => changes.change(objects(values), name, parameters)), previews?.plan());
+      if (about) changes.report(message);
       dialog.close();
     } catch (error) {
-      fill(problem, notice(error.message, "bad")).scrollIntoView({ block: "nearest" });
-      confirm.ariaDisabled = isSubmitting = false;
+      showFailure(error);
+      confirm.ariaDisabled = dismiss.disabled = isSubmitting = false;
     }
   }
-  const form = h("form", { onsubmit }, h("h2", title), content, previewPlace, confirmation?.node, problem,
-    h("footer", button(dismissal, () => dialog.close()), confirm));
+
+  const form = h("form", { onsubmit }, h("h2", title), content, previewPlace, confirmation?.node, problem, h("footer", dismiss, confirm));
   const dialog = showModal(title, form, isWide);
-  if (preview) watchPreview(form, confirm, previewPlace, preview);
+  dialog.addEventListener("cancel", (event) => dismiss.disabled && event.preventDefault());
+  if (typeof about === "object") {
+    dialog.ariaBusy = true;
+    changes.pin(about).catch(() => {}).then(() => (dialog.ariaBusy = false));
+  }
+  const previews = preview && watchPreview(form, confirm, previewPlace, async (values, tools) => {
+    await changes.pin(objects(values) ?? {});
+    return preview(values, tools);
+  });
   return form;
 }
 
@@ -128,16 +190,18 @@ export function showDialog(title, content) {
   showModal(title, h("form", { method: "dialog" }, h("h2", title), content, h("footer", h("button", "Close"))), true);
 }
 
-// Asks the user to type the name of what is deleted.
-export function confirmDeletion({ noun, name, consequence, submit, preview = undefined }) {
+/**
+ * Asks the user to type the name of what is deleted.
+ * @param {{noun: string, name: string, consequence: string} & Pick<Parameters<typeof openDialog>[0], "about" | "preview" | "submit">} options
+ */
+export function confirmDeletion({ noun, name, consequence, ...options }) {
   openDialog({
     title: `Delete ${noun}`,
     action: "Delete",
     kind: "danger",
     content: h("p", consequence),
     confirmation: nameConfirmation(name),
-    preview,
-    submit,
+    ...options,
   });
 }
 

@@ -20,6 +20,19 @@ function named(permissions) {
 /** @param {Permission} permission */
 export const denial = (permission) => `This needs ${named([permission])}, which you lack.`;
 
+/**
+ * Disables a control for another reason than a permission, or with "" enables it again.
+ * @type {(control: HTMLButtonElement, reason: string) => HTMLButtonElement}
+ */
+export function obstruct(control, reason) {
+  control.dataset.obstacle = reason;
+  const title = control.dataset.denial || reason;
+  control.disabled = title !== "";
+  if (title) control.title = title;
+  else control.removeAttribute("title");
+  return control;
+}
+
 export class Permissions {
   /** @type {Record<string, Permission>} */
   #denied = {};
@@ -29,9 +42,8 @@ export class Permissions {
   /** @param {HTMLButtonElement} control */
   #apply(control) {
     const missing = this.#denied[control.dataset.action ?? ""];
-    control.disabled = Boolean(missing);
-    if (missing) control.title = denial(missing);
-    else control.removeAttribute("title");
+    control.dataset.denial = missing ? denial(missing) : "";
+    obstruct(control, control.dataset.obstacle ?? "");
   }
 
   /**

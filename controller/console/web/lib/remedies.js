@@ -1,11 +1,13 @@
 // A finding's remedies, with a button for each command that the console can run or show.
 import { call } from "./api.js";
 import { address, h } from "./dom.js";
-import { change, field, openDialog } from "./forms.js";
-import { button, toast } from "./widgets.js";
+import { duration } from "./format.js";
+import { durationText, field, Objection, openDialog } from "./forms.js";
+import { button, notice, toast } from "./widgets.js";
 
 /** @typedef {{args: string[], options: Record<string, string | boolean>}} Parameters */
 
+export const LAG_LIMIT = "flotilla.lag.limit.ms";
 const FLAGS = ["cluster", "deny", "prefixed", "default-client-id", "open", "clients", "sqs"];
 /** @type {Record<string, [string, string]>} the label and the kind of the button that confirms */
 const CHANGES = {
@@ -38,44 +40,77 @@ function parametersOf([...words]) {
   return parsed;
 }
 
-/** @type {(name: string, suggestion?: string, isSqs?: boolean) => void} */
-export function setLagLimit(name, suggestion = "", isSqs = false) {
+/** The limit that is set, as the command line takes it. @type {(name: string, isSqs: boolean) => Promise<string>} */
+async function ownLagLimit(name, isSqs) {
+  const ms = isSqs ? (await call("queue/settings", { args: [name], options: { sqs: true } })).settings[LAG_LIMIT]
+    : (await call("group/settings", { args: [name] }))
+      .find((/** @type {{name: string, source: string}} */ row) => row.name === LAG_LIMIT && row.source === "group")?.value;
+  return ms === undefined ? "default" : Number(ms) < 0 ? "off" : durationText(ms);
+}
+
+/** @type {(name: string, suggestion?: string, isSqs?: boolean) => Promise<void>} */
+export async function setLagLimit(name, suggestion = "", isSqs = false) {
+  const value = suggestion || await ownLagLimit(name, isSqs).catch(() => "");
   openDialog({
     title: "Set the lag limit",
     action: "Set the limit",
     content: [
       h("p", isSqs ? "The queue " : "The group ", h("code", name), " is listed while its oldest unread record has waited longer than this. " +
         "Where records expire, the limit is at most 80 % of their retention."),
-      field("Limit", h("input", { name: "limit", value: suggestion, required: true, autocomplete: "off" }),
+      field("Limit", h("input", { name: "limit", value, required: true, autocomplete: "off" }),
         "A duration such as 30m or 25h, off, or default."),
     ],
-    submit: ({ limit }) => change(isSqs ? "queue/configure" : "group/configure",
-      { args: [name], options: { "lag-limit": limit.trim(), sqs: isSqs || undefined } }, "Set the lag limit."),
+    about: { topic: isSqs && name },
+    async submit({ limit }, change) {
+      await change(isSqs ? "queue/configure" : "group/configure", { args: [name], options: { "lag-limit": limit.trim(), sqs: isSqs || undefined } });
+      return "Set the lag limit.";
+    },
   });
 }
 
-/** @param {string} id */
-export function abortTransaction(id) {
+/** @type {(id: string, chosenStartMs?: number) => void} */
+export function abortTransaction(id, chosenStartMs) {
   openDialog({
     title: "Abort the transaction",
     action: "Abort",
     kind: "danger",
     content: h("p", "The records of the open transaction of ", h("code", id),
       " are discarded. Its producer is fenced, and must be restarted."),
-    submit: () => change("transaction/abort", { args: [id] }, "Aborted the transaction."),
+    about: {}, // the coordinator compares the start time
+    async preview(_, { keep }) {
+      const open = keep(await call("transaction/describe", { args: [id] }));
+      if (open.state !== "Ongoing") throw new Objection(`It has no transaction to abort. Its state is ${open.state}.`, "plain");
+      chosenStartMs ??= open.start_time_ms;
+      return [
+        open.start_time_ms !== chosenStartMs && notice("The transaction that you chose has ended. This is a later one.", "warn"),
+        h("p", `It has been open for ${duration(open.open_ms)}.`),
+      ];
+    },
+    async submit(_, change, open) {
+      await change("transaction/abort", { args: [id], options: { "start-time": open.start_time_ms } });
+      return "Aborted the transaction.";
+    },
   });
 }
 
-/** The status knows only the producer's number, so this looks up its id. @param {number} producerId */
-function transactionRow(producerId) {
+/**
+ * The status knows only the producer's number, so this looks up its id.
+ * @type {(view: import("./view.js").View, producerId: number) => HTMLElement}
+ */
+function transactionRow(view, producerId) {
   const name = h("code", `producer ${producerId}`);
   const find = async () => (await call("transaction/list", { options: { open: true } }))
     .find((/** @type {{producer_id: number}} */ row) => row.producer_id === producerId)?.transactional_id;
-  find().then((id) => id && name.replaceChildren(id), () => {});
   const abort = () => find().then(
     (id) => (id ? abortTransaction(id) : toast("That producer has no open transaction that you may see.", "warn")),
     (error) => toast(error.message, "bad"));
-  return h("li", h("div", "The open transaction belongs to ", name), button("Abort the transaction", abort, { kind: "quiet-danger" }));
+  const control = button("Abort the transaction", abort, { kind: "quiet-danger" });
+  find().then((id) => {
+    if (!id) return;
+    name.replaceChildren(id);
+    view.guardFor({ transactional_id: id })(control, "transaction/abort");
+  }, () => {});
+  return h("li", h("div", "The open transaction belongs to ", name), control);
 }
 
 /** @type {(remedy: import("./problems.js").Remedy, guard: (control: any, action: string) => any) => any} */
@@ -94,7 +129,8 @@ function remedyButton({ arguments: words, command, description }, guard) {
   return guard(button(label, () => openDialog({
     title: label, action: label, kind,
     content: [h("p", `Remedy: ${description}.`), h("p", h("code", command))],
-    submit: () => change(action, parameters, "Done. The finding ends when the brokers see the effect."),
+    about: { topic: action === "group/delete-offsets" && parameters.args[1] },
+    submit: (_, change) => change(action, parameters).then(() => "Done. The finding ends when the brokers see the effect."),
   })), action);
 }
 
@@ -102,7 +138,7 @@ function remedyButton({ arguments: words, command, description }, guard) {
 export function remedyList(view, { remedies, group, topic, wait }) {
   const guard = view.guardFor({ group: group ?? undefined, topic: topic ?? undefined });
   return h("ul.remedies", { "aria-label": "Remedies" },
-    wait?.cause === "transaction" && wait.producer_id != null && transactionRow(wait.producer_id),
+    wait?.cause === "transaction" && wait.producer_id != null && transactionRow(view, wait.producer_id),
     remedies.map((remedy) => h("li",
       h("div", remedy.description.replace(/^./, (first) => first.toUpperCase()), remedy.command && h("code", remedy.command)),
       remedyButton(remedy, guard))));

@@ -1,30 +1,16 @@
 // The buttons that change a mirror. Each is offered only in the states in which it can succeed.
 import { call } from "../lib/api.js";
+import { changeAtOnce } from "../lib/confirmation.js";
 import { address, h } from "../lib/dom.js";
-import { plural } from "../lib/format.js";
+import { duration, plural } from "../lib/format.js";
 import { confirmDeletion, field, nameConfirmation, openDialog, select } from "../lib/forms.js";
-import { button, toast } from "../lib/widgets.js";
+import { button } from "../lib/widgets.js";
 
 /**
  * @typedef {import("../lib/mirrors.js").Mirror} Mirror
  * @typedef {import("../lib/mirrors.js").MirrorTopic} MirrorTopic
- * @typedef {{view: import("../lib/view.js").View, name: string, latest: () => Mirror, onChange: () => void}} Subject
+ * @typedef {{view: import("../lib/view.js").View, name: string, latest: () => Mirror}} Subject
  */
-
-/**
- * @param {Subject} subject
- * @param {string} action
- * @param {string} done
- * @param {{topics?: string[], options?: object}} [more]
- */
-async function change(subject, action, done, { topics = [], options } = {}) {
-  await call(`mirror/${action}`, { args: [subject.name, ...topics], options });
-  toast(done);
-  subject.onChange();
-}
-
-/** @param {Error} error */
-const showFailure = (error) => toast(error.message, "bad");
 
 /** @param {Subject} subject */
 function promote(subject) {
@@ -35,22 +21,41 @@ function promote(subject) {
     content: [h("p", "Stop the source's producers. The topics become writable here once the source has stood " +
       "still for ten seconds and everything is copied. After that, the copying cannot be resumed."),
     h("label.check", drill, "Leave a Flotilla primary writable. Only the CLI can make it read-only.")],
-    submit: () => change(subject, "promote", "The promotion has begun.",
-      { options: drill.checked ? { "leave-source-writable": true } : {} }),
+    about: { mirror: subject.name },
+    submit: (_, change) => change("mirror/promote", { args: [subject.name], options: { "leave-source-writable": drill.checked } })
+      .then(() => "The promotion has begun."),
   });
 }
 
+/**
+ * A paused partition reports no lag in offsets. The controllers watch its end at the source, unless the
+ * whole mirror is paused. Then only the age of the copy is known.
+ * @param {{records_age_ms: ?number, topics: {state: string, partitions: Record<string, ?number>[]}[]}} mirror
+ */
+function lagText({ topics, records_age_ms: ageMs }) {
+  const lags = topics.filter(({ state }) => state !== "promoted").flatMap((topic) => topic.partitions)
+    .map(({ lag_offsets: lag, source_end_offset: source, end_offset: end }) =>
+      lag ?? (source === null || end === null ? null : Math.max(source - end, 0)));
+  const known = lags.filter((lag) => lag !== null);
+  if (known.length === 0 && lags.length > 0) return ageMs === null ? "unknown" : `up to ${duration(ageMs)}`;
+  return `${known.length < lags.length ? "at least " : ""}${plural(known.reduce((sum, lag) => sum + lag, 0), "offset")}`;
+}
+
 /** @param {Subject} subject */
-function failOver(subject) {
-  const lag = subject.latest().lag_offsets;
+function failOver({ name }) {
   openDialog({
     title: "Fail over",
     action: "Fail over",
     kind: "danger",
     content: h("p", "The topics become writable at once. Records that have not been copied stay at the source, " +
-      `and consumers may repeat some work. The last known lag is ${lag == null ? "unknown" : plural(lag, "offset")}.`),
-    confirmation: nameConfirmation(subject.name),
-    submit: () => change(subject, "failover", "The topics are writable."),
+      "and consumers may repeat some work."),
+    confirmation: nameConfirmation(name),
+    about: { mirror: name },
+    async preview(_, { dryRun }) {
+      await dryRun("mirror/failover", { args: [name] });
+      return h("p", `The last known lag is ${lagText(await call("mirror/status", { args: [name], options: { partitions: true } }))}.`);
+    },
+    submit: (_, change) => change("mirror/failover", { args: [name] }).then(() => "The topics are writable."),
   });
 }
 
@@ -60,10 +65,11 @@ function remove({ name }) {
     noun: "mirror",
     name,
     consequence: "Its topics remain. Group offsets are no longer copied, and the source is no longer watched.",
-    async submit() {
-      await call("mirror/delete", { args: [name] });
-      toast("Deleted the mirror.");
+    about: { mirror: name },
+    async submit(_, change) {
+      await change("mirror/delete", { args: [name] });
       location.hash = address("mirrors");
+      return "Deleted the mirror.";
     },
   });
 }
@@ -76,7 +82,7 @@ export function mirrorButtons(subject) {
     subject.view.permit(button(label, onclick, { kind }), `mirror/${action}`);
   /** @type {(label: string, action: string, done: string, options?: object) => Element} */
   const direct = (label, action, done, options) =>
-    control(label, action, () => change(subject, action, done, { options }).catch(showFailure));
+    control(label, action, () => changeAtOnce((change) => change(`mirror/${action}`, { args: [subject.name], options }).then(() => done)));
   if (mirror.state === "promoted") return [control("Delete", "delete", () => remove(subject), "quiet-danger")];
   const isPromoting = mirror.state === "promoting" || mirror.topics.some((t) => t.state === "promoting");
   const isPaused = mirror.is_paused || mirror.topics.some((t) => t.state === "paused");
@@ -104,7 +110,8 @@ export function repairButton(subject, { topic, state, reason }) {
       ["keep", "Keep the copy as it is, and go on"],
       ["recopy", "Delete the copy, and copy the topic again"],
     ])),
-    submit: (/** @type {{repair: string}} */ { repair }) =>
-      change(subject, "resume", `Resumed ${topic}.`, { topics: [topic], options: { [repair]: true } }),
+    about: { mirror: subject.name, topic },
+    submit: ({ repair }, change) =>
+      change("mirror/resume", { args: [subject.name, topic], options: { [repair]: true } }).then(() => `Resumed ${topic}.`),
   }), { kind: "quiet" }), "mirror/resume");
 }

@@ -1,8 +1,7 @@
 // The dialogs that start and cancel a rebalance or a decommission. Each start shows its plan first.
-import { call } from "../lib/api.js";
 import { address, h } from "../lib/dom.js";
 import { bytes, number, plural } from "../lib/format.js";
-import { change, field, openDialog, select } from "../lib/forms.js";
+import { field, openDialog, select } from "../lib/forms.js";
 import { previewTable } from "../lib/table.js";
 import { notice } from "../lib/widgets.js";
 
@@ -34,6 +33,9 @@ function changeColumn(title, key, format) {
   return { title, isNumber: true, cell };
 }
 
+/** A request that leaves nothing to do starts no operation. @type {(result: {operation: ?number, message: string}, started: string) => string} */
+const resultText = ({ operation, message }, started) => (operation === null && message ? message : started);
+
 /** @param {Plan} plan */
 function planContent(plan) {
   const more = plan.is_partial ? " More moves are planned as these finish." : "";
@@ -51,25 +53,19 @@ function planContent(plan) {
   ];
 }
 
-/** @param {() => void} onStarted */
-export function rebalance(onStarted) {
+export function rebalance() {
   openDialog({
     title: "Rebalance",
     action: "Start",
     content: h("p", "This evens out replicas and leaders among the brokers. Topics stay available."),
-    preview: async () => planContent(await call("cluster/rebalance", { options: { "dry-run": true } })),
-    async submit() {
-      await change("cluster/rebalance", {}, "Started the rebalance.");
-      onStarted();
-    },
+    about: {},
+    preview: async (_, { dryRun }) => planContent(await dryRun("cluster/rebalance")),
+    submit: async (_, change) => resultText(await change("cluster/rebalance"), "Started the rebalance."),
   });
 }
 
-/**
- * @param {number[]} brokers the node ids to choose from
- * @param {() => void} onStarted
- */
-export function decommission(brokers, onStarted) {
+/** @param {number[]} brokers the node ids to choose from */
+export function decommission(brokers) {
   const choices = brokers.map((id) => [id, `Broker ${id}`]);
   const broker = select({ name: "broker", required: true }, brokers.length > 1 ? [["", "Choose…"], ...choices] : choices);
   openDialog({
@@ -81,21 +77,18 @@ export function decommission(brokers, onStarted) {
         "Topics stay available. You can cancel until the broker is removed."),
       field("Broker", broker),
     ],
-    preview: async () =>
-      planContent(await call("broker/decommission", { args: [broker.value], options: { "dry-run": true } })),
-    async submit() {
-      await change("broker/decommission", { args: [broker.value] }, `Started to decommission broker ${broker.value}.`);
+    about: {},
+    preview: async (values, { dryRun }) => planContent(await dryRun("broker/decommission", { args: [values.broker] })),
+    async submit(values, change) {
+      const result = await change("broker/decommission", { args: [values.broker] });
       location.hash = address("operations");
-      onStarted();
+      return resultText(result, `Started to decommission broker ${values.broker}.`);
     },
   });
 }
 
-/**
- * @param {Operation} operation
- * @param {() => void} onCancelled
- */
-export function cancelOperation({ id, kind, description }, onCancelled) {
+/** @param {Operation} operation */
+export function cancelOperation({ id, kind, description }) {
   openDialog({
     title: `Cancel: ${description}`,
     action: "Cancel the operation",
@@ -103,9 +96,7 @@ export function cancelOperation({ id, kind, description }, onCancelled) {
     kind: "danger",
     content: h("p",
       EFFECTS_OF_CANCELLING[kind] ?? "Partitions that are still moving return to their original replicas."),
-    async submit() {
-      await change("cluster/cancel", { args: [String(id)] }, "Cancelled the operation.");
-      onCancelled();
-    },
+    about: {},
+    submit: async (_, change) => (await change("cluster/cancel", { args: [String(id)] })).message || "Cancelled the operation.",
   });
 }

@@ -27,12 +27,12 @@ function render(view, { broker: id }) {
   function decommissionButton(operations) {
     const running = operations.find((o) => o.kind === "decommission" && String(o.broker) === id && !hasEnded(o));
     return running
-      ? view.permit(button("Cancel decommission", () => cancelOperation(running, refresh)), "cluster/cancel")
-      : view.permit(button("Decommission", () => decommission([Number(id)], refresh), { kind: "quiet-danger" }),
+      ? view.permit(button("Cancel decommission", () => cancelOperation(running)), "cluster/cancel")
+      : view.permit(button("Decommission", () => decommission([Number(id)]), { kind: "quiet-danger" }),
         "broker/decommission");
   }
 
-  const refresh = view.poll(async (/** @type {Function} */ call) => {
+  view.poll(async (/** @type {Function} */ call) => {
     const status = await call("cluster");
     const broker = status.brokers.find((/** @type {{node_id: number}} */ b) => String(b.node_id) === id);
     if (!broker) throw new Error(`There is no broker ${id}.`);

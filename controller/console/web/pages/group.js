@@ -10,37 +10,31 @@ import {
 } from "../lib/forms.js";
 import { groupBadge, topicsOf } from "../lib/groups.js";
 import { historyCharts } from "../lib/history.js";
-import { denial } from "../lib/permissions.js";
+import { denial, obstruct } from "../lib/permissions.js";
 import { setLagLimit } from "../lib/remedies.js";
 import { numberColumn, previewTable, table, textColumn } from "../lib/table.js";
 import { limitText, recordLink, waitText } from "../lib/waits.js";
-import { button, card, figures, notice, toast } from "../lib/widgets.js";
+import { button, card, figures, notice } from "../lib/widgets.js";
 
-function offsetsPreview(group, rows) {
-  const committed = new Map(group.partitions.filter((p) => p.topic === rows[0]?.topic)
-    .map((p) => [p.partition, p.committed]));
-  const changes = rows.map((row) => ({ ...row, committed: committed.get(row.partition), lag: row.end - row.offset }));
+function offsetsPreview(rows) {
+  const changes = rows.map((row) => ({ ...row, lag: row.end - row.offset }));
   return previewTable(changes, [
     numberColumn("Partition", "partition"),
-    numberColumn("Committed", "committed"),
+    numberColumn("Committed", "previous_offset"),
     numberColumn("New offset", "offset"),
     numberColumn("New lag", "lag"),
   ]);
 }
 
-function resetOffsets(group, onReset) {
+function resetOffsets(group) {
   const topics = topicsOf(group);
   const position = positionFields(["beginning", "end", "offset", "time"]);
-  const reset = ({ topic, partition }, isDryRun) => call("group/reset", {
-    args: [group.group, topic],
-    options: { to: position.value(), partition: optionalNumber(partition), "dry-run": isDryRun },
-  });
+  const chosen = ({ topic, partition }) =>
+    ({ args: [group.group, topic], options: { to: position.value(), partition: optionalNumber(partition) } });
   openDialog({
     title: "Reset offsets",
     action: "Reset offsets",
     content: [
-      group.members.length > 0 &&
-        notice("Stop the group's consumers first. A group with members cannot be reset.", "warn"),
       h("div.fields",
         field("Topic", topics.length > 0
           ? select({ name: "topic" }, topics.map((topic) => [topic, topic]))
@@ -48,14 +42,18 @@ function resetOffsets(group, onReset) {
         field("Partition", h("input", { name: "partition", type: "number", min: 0, placeholder: "All" }))),
       h("div.fields", position.nodes),
     ],
-    async preview(values) {
+    about: ({ topic }) => ({ topic }),
+    async preview(values, { dryRun }) {
       const missing = (await call("permissions", { topic: values.topic }))["group/reset"];
       if (missing) throw new Error(denial(missing));
-      return offsetsPreview(group, await reset(values, true));
+      return offsetsPreview(await dryRun("group/reset", chosen(values)));
     },
-    async submit(values) {
-      toast(`Reset the offsets of ${plural((await reset(values, false)).length, "partition")}.`);
-      onReset();
+    async submit(values, change, rows) {
+      // The CLI refuses offsets of a queue below its removed jobs. Only a reset to the end could skip new ones.
+      const isBackwards = group.type === "share" && rows.every((row) => row.offset < row.end || values.position === "beginning");
+      const offsets = rows.map((row) => `${row.partition}=${row.offset}`).join();
+      const done = await change("group/reset", { ...chosen(values), ...!isBackwards && { options: { offsets } } });
+      return `Reset the offsets of ${plural(done.length, "partition")}.`;
     },
   });
 }
@@ -65,10 +63,12 @@ function deleteGroup(name) {
     noun: "consumer group",
     name,
     consequence: "Its committed offsets are lost. The group must have no members.",
-    async submit() {
-      await call("group/delete", { args: [name] });
-      toast("Deleted the consumer group.");
+    about: {},
+    preview: (_, { dryRun }) => dryRun("group/delete", { args: [name] }).then(() => null),
+    async submit(_, change) {
+      await change("group/delete", { args: [name] });
       location.hash = address("groups");
+      return "Deleted the consumer group.";
     },
   });
 }
@@ -129,20 +129,20 @@ function render(view, { group: name }) {
   const trends = trendTable();
   const trendCard = card("Topics", trends.node);
   trendCard.hidden = true;
+  const deleter = view.permit(button("Delete", () => deleteGroup(name), { kind: "quiet-danger" }), "group/delete");
+  const resetter = view.permit(button("Reset offsets", () => resetOffsets(group), { kind: "primary" }), "group/reset");
+  obstruct(resetter, "The group is not loaded yet.");
   view.heading(name, {
     parent: ["Consumer groups", "groups"],
     beside: state,
-    actions: [
-      view.permit(button("Delete", () => deleteGroup(name), { kind: "quiet-danger" }), "group/delete"),
-      view.permit(button("Set lag limit", () => setLagLimit(name)), "group/configure"),
-      view.permit(button("Reset offsets", () => group && resetOffsets(group, refresh), { kind: "primary" }),
-        "group/reset"),
-    ],
+    actions: [deleter, view.permit(button("Set lag limit", () => setLagLimit(name)), "group/configure"), resetter],
   });
   view.append(status, findings.node, summary.node, trendCard, lag.node, card("Members", members.node, rebalance));
 
-  const refresh = view.poll(async (load) => {
+  view.poll(async (load) => {
     group = await load("group/describe", { args: [name] });
+    const obstacle = group.members.length > 0 ? "Stop the group's members before you reset or delete it." : "";
+    for (const control of [deleter, resetter]) obstruct(control, obstacle);
     if (!offsets) {
       offsets = offsetsTable(group.type === "share");
       offsets.node.classList.add("dense");
@@ -169,7 +169,7 @@ function render(view, { group: name }) {
       Protocol: [sentence(group.type), group.protocol],
       Coordinator: `Broker ${group.coordinator}`,
     });
-    rebalance.textContent = group.last_rebalance ? `Last rebalance: ${group.last_rebalance}` : "";
+    rebalance.textContent = [obstacle, group.last_rebalance && `Last rebalance: ${group.last_rebalance}`].filter(Boolean).join(" ");
     remember(points, { lag: knownLag });
     lag.update();
     members.update(group.members);

@@ -83,7 +83,7 @@ const needsAttention = (topic) => Number(Boolean(topic.reason) || topic.uncopied
 function render(view, { mirror: name }) {
   /** @type {Mirror} */
   let mirror;
-  const subject = { view, name, latest: () => mirror, onChange: () => refresh() };
+  const subject = { view, name, latest: () => mirror };
   const state = h("div.line");
   const actions = h("div.actions");
   const source = h("span.remark");
@@ -105,7 +105,7 @@ function render(view, { mirror: name }) {
   view.append(summary.node, ages.node, card("Topics", topics.node, source),
     card("Groups", groups.node, groupsRemark), omittedCard);
 
-  const refresh = view.poll(async (/** @type {Function} */ call) => {
+  view.poll(async (/** @type {Function} */ call) => {
     mirror = await call("mirror/status", { args: [name] });
     const { topics_blocked: blocked, topics_promoted: promoted } = mirror;
     const noLag = mirror.state === "promoted" ? "the copying has ended" : "unknown for some topics";

@@ -33,23 +33,23 @@ function render(view) {
       numberColumn("Time left", "remaining_ms", duration),
       // Reassignments that belong to no operation have no id.
       actionsColumn((o) => o.id !== null &&
-        view.permit(button("Cancel", () => cancelOperation(o, refresh), { kind: "quiet" }), "cluster/cancel")),
+        view.permit(button("Cancel", () => cancelOperation(o), { kind: "quiet" }), "cluster/cancel")),
     ],
   });
   const ended = table({ empty: "No operation has ended yet.", columns: COLUMNS, pageSize: 10 });
   const partitions = unhealthyTable(10);
   view.heading("Operations", {
     actions: [
-      view.permit(button("Decommission a broker", () => brokers && decommission(brokers, refresh)),
+      view.permit(button("Decommission a broker", () => brokers && decommission(brokers)),
         "broker/decommission"),
-      view.permit(button("Rebalance", () => rebalance(refresh), { kind: "primary" }), "cluster/rebalance"),
+      view.permit(button("Rebalance", () => rebalance(), { kind: "primary" }), "cluster/rebalance"),
     ],
   });
   view.append(summary.node, card("In progress", running.node),
     card("Partitions that are changing or degraded", partitions.node, partitions.remark),
     card("Ended recently", ended.node));
 
-  const refresh = view.poll(async (call) => {
+  view.poll(async (call) => {
     const status = await call("cluster");
     const { operations } = status;
     brokers = status.brokers.filter((broker) => broker.state !== "removed").map((broker) => broker.node_id);

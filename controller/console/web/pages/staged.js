@@ -2,17 +2,14 @@
 import { call } from "../lib/api.js";
 import { address, h } from "../lib/dom.js";
 import { dateTime, dateTimeSeconds, number, sentence } from "../lib/format.js";
-import { openDialog, showDialog } from "../lib/forms.js";
+import { showDialog } from "../lib/forms.js";
 import { actionsColumn, numberColumn, table, textColumn } from "../lib/table.js";
 import { badge, button, card, figures, toast } from "../lib/widgets.js";
+import { decisionButton } from "../queue/staged-decision.js";
 import { recordContent, shortenedNotice } from "../topic/record-row.js";
 
 const LISTED_MAX = 500;
 const TONES = { delayed: "info", half: "warn", committed: "good" };
-const DECISIONS = {
-  commit: { label: "Commit", kind: "primary", done: "Committed", effect: "It will be delivered." },
-  cancel: { label: "Discard", kind: "danger", done: "Discarded", effect: "It will never be delivered." },
-};
 
 const content = (record) => [shortenedNotice(record), recordContent(record)];
 
@@ -24,30 +21,12 @@ async function read(topic, id) {
   ]);
 }
 
-async function decide(topic, id, name, onDecided) {
-  const decision = DECISIONS[name];
-  const { record } = await call("staged/show", { args: [topic, id] });
-  openDialog({
-    title: `${decision.label} message ${id}`,
-    action: decision.label,
-    kind: decision.kind,
-    isWide: true,
-    content: [h("p", `${decision.effect} This cannot be undone.`), record && content(record)],
-    async submit() {
-      await call(`staged/${name}`, { args: [topic, id] });
-      toast(`${decision.done} the message.`);
-      onDecided();
-    },
-  });
-}
-
 function render(view, { topic }) {
   const summary = figures("Delayed", "Half", "Next due");
   const remark = h("span.remark");
   const control = (label, action, open) => view.permit(
     button(label, () => open().catch((error) => toast(error.message, "bad")), { kind: "quiet" }), action);
-  const decider = (row, name) =>
-    control(DECISIONS[name].label, `staged/${name}`, () => decide(topic, row.id, name, refresh));
+  const decider = (row, name) => decisionButton(view, topic, row.id, name);
   const messages = table({
     empty: "No message is pending.",
     search: { label: "Filter by id", text: (row) => row.id },
@@ -69,7 +48,7 @@ function render(view, { topic }) {
   });
   view.append(summary.node, card("Pending messages", messages.node, remark));
 
-  const refresh = view.poll(async (load) => {
+  view.poll(async (load) => {
     const page = await load("staged/list", { args: [topic], options: { count: LISTED_MAX } });
     summary.update({
       Delayed: [number(page.delayed), "wait for their time"],

@@ -2,11 +2,13 @@
 import { detailedTable } from "../lib/detailed-table.js";
 import { h, link } from "../lib/dom.js";
 import { duration, number } from "../lib/format.js";
+import { denial, obstruct } from "../lib/permissions.js";
 import { abortTransaction } from "../lib/remedies.js";
 import { actionsColumn, numberColumn, textColumn } from "../lib/table.js";
 import { badge, button, card } from "../lib/widgets.js";
 
-/** @typedef {{transactional_id: string, state: string, partitions?: string[]}} Transaction */
+/** @typedef {{transactional_id: string, state: string, partitions?: string[], start_time_ms?: number,
+ *   missing?: import("../lib/permissions.js").Permission}} Transaction */
 
 const PARTITIONS_SHOWN = 4;
 /** @type {Record<string, string>} */
@@ -22,6 +24,11 @@ function partitionLinks({ partitions = [] }) {
 
 /** @param {Transaction} transaction */
 const stateBadge = ({ state }) => badge(STATES[state] ?? state, state === "Ongoing" ? "info" : "warn");
+
+/** @param {Transaction} transaction */
+function abortButton({ transactional_id: id, state, start_time_ms: startMs, missing }) {
+  return state === "Ongoing" && obstruct(button("Abort", () => abortTransaction(id, startMs), { kind: "quiet" }), missing ? denial(missing) : "");
+}
 
 /** @param {import("../lib/view.js").View} view */
 function render(view) {
@@ -41,13 +48,13 @@ function render(view) {
       { title: "Partitions", cell: partitionLinks },
       numberColumn("Producer id", "producer_id", String),
       numberColumn("Coordinator", "coordinator"),
-      actionsColumn((/** @type {Transaction} */ row) =>
-        row.state === "Ongoing" && button("Abort", () => abortTransaction(row.transactional_id), { kind: "quiet" })),
+      actionsColumn(abortButton),
     ],
     list: (call) => call("transaction/list", { options: { open: true } }),
     async describe(call, id) {
-      const { open_ms, timeout_ms, partitions } = await call("transaction/describe", { args: [id] });
-      return { open_ms, timeout_ms, partitions };
+      const { open_ms, timeout_ms, partitions, start_time_ms } = await call("transaction/describe", { args: [id] });
+      const missing = (await call("permissions", { transactional_id: id }))["transaction/abort"];
+      return { open_ms, timeout_ms, partitions, start_time_ms, missing };
     },
   });
   view.heading("Open transactions");

@@ -1,9 +1,7 @@
 // The dialogs that create, purge and delete a queue.
-import { call } from "../lib/api.js";
 import { address, h } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
 import { confirmDeletion, field, nameConfirmation, openDialog, optionalNumber, select } from "../lib/forms.js";
-import { notice, toast } from "../lib/widgets.js";
 import { parametersOf } from "./figures.js";
 
 /** @typedef {import("./figures.js").Queue} Queue */
@@ -37,8 +35,9 @@ export function createQueue() {
         field("Attempts", h("input", { name: "attempts", type: "number", min: 1, max: 1000, placeholder: "5" }),
           "Before a message moves there")),
     ],
-    async submit({ queue, visibility, target, attempts, duplicates: deduplicateBy }) {
-      await call("queue/create", {
+    about: {},
+    async submit({ queue, visibility, target, attempts, duplicates: deduplicateBy }, change) {
+      await change("queue/create", {
         args: [queue],
         options: {
           "visibility-timeout": visibility.trim() || undefined,
@@ -47,8 +46,8 @@ export function createQueue() {
           "deduplicate-by": queue.endsWith(".fifo") ? deduplicateBy : undefined,
         },
       });
-      toast(`Queue ${queue} is ready.`);
       location.hash = address("queues", "sqs", queue);
+      return `Queue ${queue} is ready.`;
     },
   });
 }
@@ -59,22 +58,16 @@ export function purgeQueue(queue, onPurged) {
     title: "Purge queue",
     action: "Purge",
     kind: "danger",
-    content: h("p", `This finishes ${messages(queue)} without running them. The dead letters stay.`,
-      queue.is_fifo ? " Purging a FIFO queue also deletes the records that other groups have not read." : ""),
+    content: h("p", "This finishes all messages that the queue has when you confirm, without running them. The dead letters stay."),
     confirmation: nameConfirmation(queue.queue),
-    async submit() {
-      await call("queue/purge", parametersOf(queue));
-      toast("Purged the queue.");
+    about: { topic: queue.topics },
+    preview: async (_, { dryRun }) => h("p", `It now has ${messages(await dryRun("queue/purge", parametersOf(queue)))}.`),
+    async submit(_, change) {
+      await change("queue/purge", parametersOf(queue));
       onPurged();
+      return "Purged the queue.";
     },
   });
-}
-
-/** @param {Queue} queue */
-async function dependents(queue) {
-  const plan = await call("queue/delete", parametersOf(queue, { "dry-run": true }), { onWarning() {} });
-  if (plan.dependents.length === 0) return h("p", "No other queue depends on it.");
-  return notice(`These queues send their dead letters to it or read it: ${plan.dependents.join(", ")}.`, "warn");
 }
 
 /** @param {Queue} queue */
@@ -83,13 +76,18 @@ export function deleteQueue(queue) {
     noun: "queue",
     name: queue.queue,
     consequence: queue.type === "sqs"
-      ? `The queue is deleted with ${messages(queue)}. Its dead-letter queue stays.`
+      ? "The queue is deleted with all of its messages. Its dead-letter queue stays."
       : "The share group forgets what it has finished. It must have no members, and its topics stay.",
-    preview: /** @type {any} */ (queue.type === "sqs" ? () => dependents(queue) : undefined),
-    async submit() {
-      await call("queue/delete", parametersOf(queue));
-      toast("Deleted the queue.");
+    about: { topic: queue.type === "sqs" && queue.queue },
+    async preview(_, { dryRun }) {
+      const plan = await dryRun("queue/delete", parametersOf(queue));
+      return queue.type === "sqs" && h("p", `It now has ${messages(plan)}. `, plan.dependents.length === 0
+        ? "No other queue depends on it." : `These queues send their dead letters to it or read it: ${plan.dependents.join(", ")}.`);
+    },
+    async submit(_, change) {
+      await change("queue/delete", parametersOf(queue));
       location.hash = address("queues");
+      return "Deleted the queue.";
     },
   });
 }

@@ -1,13 +1,13 @@
 // A queue's messages in one state. Looking at them receives none.
-import { call } from "../lib/api.js";
 import { isGoneOrDenied } from "../lib/detailed-table.js";
 import { h } from "../lib/dom.js";
 import { dateTimeSeconds } from "../lib/format.js";
 import { openDialog, select, showDialog } from "../lib/forms.js";
 import { actionsColumn, numberColumn, table, textColumn } from "../lib/table.js";
-import { button, card, emptyState, toast } from "../lib/widgets.js";
+import { button, card, emptyState } from "../lib/widgets.js";
 import { preview, recordContent, shortenedNotice } from "../topic/record-row.js";
 import { parametersOf } from "./figures.js";
+import { decisionButton } from "./staged-decision.js";
 
 /** @typedef {import("./figures.js").Queue} Queue */
 
@@ -19,17 +19,18 @@ const STATES = [["waiting", "Waiting"], ["in-flight", "In flight"], ["delayed", 
 /** @param {any} message */
 const contentOf = (message) => [shortenedNotice(message), recordContent(message)];
 
-/** @type {(parameters: {name?: string, options: object}, message: any, onMoved: () => void) => void} */
-function redriveOne(parameters, message, onMoved) {
+/** @type {(queue: Queue, parameters: {name?: string, options: object}, message: any, onMoved: () => void) => void} */
+function redriveOne(queue, parameters, message, onMoved) {
   openDialog({
     title: `Redrive message ${message.id}`,
     action: "Redrive",
     isWide: true,
     content: [h("p", "This moves only this message back to the queue in which it failed."), contentOf(message)],
-    async submit() {
-      await call("queue-redrive", { ...parameters, options: { ...parameters.options, id: message.id } });
-      toast("Moved the message back.");
+    about: { topic: message.state === "dead" ? queue.dead_letter_queue : queue.queue },
+    async submit(_, change) {
+      await change("queue-redrive", { ...parameters, options: { ...parameters.options, id: message.id } });
       onMoved();
+      return "Moved the message back.";
     },
   });
 }
@@ -45,10 +46,11 @@ function deleteOne(queue, message, onDeleted) {
     kind: "danger",
     isWide: true,
     content: [h("p", `No worker of ${queue.queue} gets this message again. That cannot be undone.`), contentOf(message)],
-    async submit() {
-      await call("queue/delete-message", { ...parametersOf(queue, { state, topic, timestamp }), args: [queue.queue, id] });
-      toast(`Deleted ${what}.`);
+    about: { topic: state === "dead" ? queue.dead_letter_queue : queue.topics },
+    async submit(_, change) {
+      await change("queue/delete-message", { ...parametersOf(queue, { state, topic, timestamp }), args: [queue.queue, id] });
       onDeleted();
+      return `Deleted ${what}.`;
     },
   });
 }
@@ -68,12 +70,12 @@ export function messagesCard(view, queue, isDeadLetterQueue, onMoved) {
     const isDead = message.state === "dead";
     if (!isDead && !(message.state === "waiting" && isDeadLetterQueue())) return null;
     const parameters = isDead ? { name: queue.queue, options: {} } : { options: { from: queue.queue } };
-    const start = () => redriveOne(parameters, message, () => [refresh(), onMoved()]);
+    const start = () => redriveOne(queue, parameters, message, () => [refresh(), onMoved()]);
     return view.permit(button("Redrive this", start, { kind: "quiet" }), isDead ? "queue-redrive" : "record/read");
   }
   /** @param {any} message */
   function deleteButton(message) {
-    if (message.state === "delayed" && !queue.is_fifo) return null; // it is still in a staging topic
+    if (message.state === "delayed" && !queue.is_fifo) return decisionButton(view, `${queue.queue}.sqs-delayed`, message.id, "cancel");
     const start = () => deleteOne(queue, message, () => [refresh(), onMoved()]);
     return view.permit(button("Delete this", start, { kind: "quiet-danger" }), "queue/delete-message");
   }

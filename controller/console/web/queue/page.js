@@ -67,7 +67,7 @@ export function renderQueue(view, type, name) {
       giveBack,
       redrive,
       menu("More actions", [
-        button("Set lag limit", () => queue && setLagLimit(name, "", isSqs)),
+        view.permit(button("Set lag limit", () => queue && setLagLimit(name, "", isSqs)), "group/configure"),
         view.permit(button("Purge", () => queue && purgeQueue(queue, refresh), { kind: "quiet-danger" }), "group/reset"),
         view.permit(button("Delete", () => queue && deleteQueue(queue), { kind: "quiet-danger" }),
           isSqs ? "topic/delete" : "group/delete"),

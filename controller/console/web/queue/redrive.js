@@ -3,7 +3,7 @@ import { call } from "../lib/api.js";
 import { h, patch } from "../lib/dom.js";
 import { dateTimeSeconds, number, plural, sentence } from "../lib/format.js";
 import { Objection, openDialog } from "../lib/forms.js";
-import { badge, button, card, notice, toast } from "../lib/widgets.js";
+import { badge, button, card, notice } from "../lib/widgets.js";
 
 /** @typedef {import("./figures.js").Queue} Queue */
 
@@ -11,20 +11,22 @@ import { badge, button, card, notice, toast } from "../lib/widgets.js";
 const TONES = { running: "info", cancelling: "warn", completed: "good", failed: "bad" };
 
 // With `isFrom`, the queue's own messages return to the queues in which they failed.
-/** @type {(queue: Queue, isFrom: boolean, options: object) => Promise<any>} */
-const redrive = (queue, isFrom, options) =>
-  call("queue-redrive", isFrom ? { options: { ...options, from: queue.queue } } : { name: queue.queue, options });
+/** @type {(queue: Queue, isFrom: boolean, options?: object) => object} */
+const parametersOf = (queue, isFrom, options) => (isFrom ? { options: { ...options, from: queue.queue } } : { name: queue.queue, options });
+
+/** @param {Queue} queue */
+const topicsOf = (queue) => ({ topic: [...queue.topics, queue.dead_letter_queue ?? ""] });
 
 // The plan counts the dead letters of all queues that share the topic. Only a listing tells them apart,
 // and that can time out on a long topic.
-/** @type {(queue: Queue, isFrom: boolean) => Promise<any>} */
-async function preview(queue, isFrom) {
-  const plan = await redrive(queue, isFrom, { "dry-run": true });
+/** @type {(queue: Queue, isFrom: boolean, dryRun: import("../lib/confirmation.js").Change) => Promise<any>} */
+async function preview(queue, isFrom, dryRun) {
+  const plan = await dryRun("queue-redrive", parametersOf(queue, isFrom));
   const own = isFrom ? plan.at_most
     : await call("dlq/list", { args: [queue.group], options: { count: 1 } }).then((list) => list.total, () => plan.at_most);
   if (plan.at_most === 0) throw new Objection("There is no dead letter to move.", "plain");
   if (own === 0) throw new Objection(`No dead letter in ${plan.dead_letter_topic} is from ${queue.queue}.`, "plain");
-  return h("p", "Up to ", h("strong", plural(own, "message")), " would be moved.");
+  return h("p", "Up to ", h("strong", plural(own, "message")), " would be moved, and any that arrive before you confirm.");
 }
 
 /** @type {(queue: Queue, isFrom: boolean, onStarted: () => void) => void} */
@@ -36,11 +38,12 @@ export function startRedrive(queue, isFrom, onStarted) {
     title: "Redrive dead letters",
     action: "Redrive",
     content: h("p", `This moves the unfinished ${what}, once each. It continues if you leave this page.`),
-    preview: () => preview(queue, isFrom),
-    async submit() {
-      await redrive(queue, isFrom, { "no-wait": true });
-      toast("The redrive has begun.");
+    about: topicsOf(queue),
+    preview: (_, { dryRun }) => preview(queue, isFrom, dryRun),
+    async submit(_, change) {
+      const task = await change("queue-redrive", parametersOf(queue, isFrom, { "no-wait": true }));
       onStarted();
+      return task.status === "running" ? "The redrive has begun." : `Moved ${plural(task.moved, "message")}.`;
     },
   });
 }
@@ -52,9 +55,11 @@ function cancelRedrive(queue, onCancelled) {
     action: "Cancel redrive",
     dismissal: "Keep running",
     content: h("p", "The dead letters that have moved stay moved. The others stay where they are."),
-    async submit() {
-      await redrive(queue, queue.dead_letter_queue === null, { cancel: true, "no-wait": true });
+    about: topicsOf(queue),
+    async submit(_, change) {
+      const task = await change("queue-redrive", parametersOf(queue, queue.dead_letter_queue === null, { cancel: true, "no-wait": true }));
       onCancelled();
+      return `The redrive is ${task.status}, and has moved ${plural(task.moved, "message")}.`;
     },
   });
 }

@@ -1,10 +1,10 @@
 // Shows and changes a queue's settings.
-import { call } from "../lib/api.js";
 import { isGoneOrDenied } from "../lib/detailed-table.js";
 import { h, patch } from "../lib/dom.js";
 import { duration, number } from "../lib/format.js";
-import { change, field, openDialog } from "../lib/forms.js";
-import { button, card, notice } from "../lib/widgets.js";
+import { durationText, field, openDialog } from "../lib/forms.js";
+import { LAG_LIMIT } from "../lib/remedies.js";
+import { button, card } from "../lib/widgets.js";
 import { parametersOf } from "./figures.js";
 
 /**
@@ -15,14 +15,10 @@ import { parametersOf } from "./figures.js";
  */
 
 const SETTINGS_EVERY_MS = 10000;
-const LAG_LIMIT = "flotilla.lag.limit.ms";
-
-/** As the command line takes it. @param {number} ms */
-function durationText(ms) {
-  const units = /** @type {[string, number][]} */ ([["d", 86400000], ["h", 3600000], ["m", 60000]]);
-  const [letter, size] = units.find(([, unit]) => ms > 0 && ms % unit === 0) ?? ["s", 1000];
-  return `${ms / size}${letter}`;
-}
+/** @type {Record<string, string>} what an empty field stands for */
+const DEFAULTS = {
+  "max-attempts": "5", "visibility-timeout": "30s", "delay": "0s", "retention": "never", "deduplicate-by": "id", "deduplication-scope": "queue",
+};
 
 /** @param {Settings} s @returns {[string, string, string, string][]} the option, the label, the value and a hint */
 function fieldsOf(s) {
@@ -54,7 +50,7 @@ function optionsOf(s, values) {
     if (value === before) continue;
     if (value) options[option] = value;
     else if (option === "dead-letters") options["no-dead-letters"] = true;
-    else if (option === "retention") options.retention = "never";
+    else if (option !== "max-attempts" || values["dead-letters"].trim() || !s.dead_letter_queue) options[option] = DEFAULTS[option];
   }
   return options;
 }
@@ -65,20 +61,19 @@ function edit(s, onChanged) {
     title: `Settings of ${s.queue}`,
     action: "Save",
     content: fieldsOf(s).map(([name, label, value, hint]) =>
-      field(label, h("input", { name, value, autocomplete: "off", autocapitalize: "none" }), hint)),
-    async preview(/** @type {Record<string, string>} */ values) {
+      field(label, h("input", { name, value, placeholder: DEFAULTS[name], autocomplete: "off", autocapitalize: "none" }), hint)),
+    about: { topic: s.type === "sqs" && s.queue },
+    async preview(values, { dryRun }) {
       const { retention } = optionsOf(s, values);
-      let warning = "";
-      if (retention) {
-        await call("queue/configure", parametersOf(s, { retention, "dry-run": true }),
-          { onWarning: (/** @type {string} */ text) => (warning = text) });
-      }
-      return warning ? notice(warning, "warn") : h("span");
+      if (retention) await dryRun("queue/configure", parametersOf(s, { retention }));
+      return h("span");
     },
-    async submit(/** @type {Record<string, string>} */ values) {
+    async submit(values, change) {
       const options = optionsOf(s, values);
-      if (Object.keys(options).length > 0) await change("queue/configure", parametersOf(s, options), "Saved the settings.");
+      if (Object.keys(options).length === 0) return "No setting was changed.";
+      await change("queue/configure", parametersOf(s, options));
       onChanged();
+      return "Saved the settings.";
     },
   });
 }
@@ -105,10 +100,10 @@ export function settingsCard(view, queue, onChanged) {
   /** @type {?Settings} */
   let settings = null;
   const facts = h("dl.facts.queue-settings");
-  const action = button("Edit settings", () => settings && edit(settings, () => [refresh(), onChanged()]));
+  const action = button("Edit settings", () => settings && edit(settings, onChanged));
   const node = card("Settings", facts, view.permit(action, queue.type === "sqs" ? "topic/configure" : "group/configure"));
   node.hidden = true;
-  const refresh = view.poll(async (/** @type {Function} */ load) => {
+  view.poll(async (/** @type {Function} */ load) => {
     settings = await load("queue/settings", parametersOf(queue)).catch((/** @type {Error} */ error) => {
       if (!isGoneOrDenied(error)) throw error;
       return null;

@@ -1,6 +1,6 @@
 // The dialog that deletes a version or a subject. What was deleted once can be deleted permanently.
 import { h } from "../lib/dom.js";
-import { change, nameConfirmation, openDialog } from "../lib/forms.js";
+import { nameConfirmation, openDialog } from "../lib/forms.js";
 
 const SOFT = "It is left out of listings and compatibility checks. Its ids still resolve, so existing records stay readable.";
 const PERMANENT = "Records that were written with it can never be decoded again, unless another version has the same id. " +
@@ -19,9 +19,11 @@ export function deleteSchema(target, onDeleted) {
     kind: "danger",
     content: h("p", isPermanent ? PERMANENT : SOFT),
     confirmation: nameConfirmation(subject),
-    async submit() {
-      await change("schema/delete", target, `Deleted ${what}.`);
+    about: { subject },
+    async submit(_, change) {
+      await change("schema/delete", target);
       onDeleted();
+      return `Deleted ${what}.`;
     },
   });
 }

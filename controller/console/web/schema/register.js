@@ -2,7 +2,7 @@
 import { call } from "../lib/api.js";
 import { fill, h } from "../lib/dom.js";
 import { field, nonEmptyLines, Objection, openDialog, select } from "../lib/forms.js";
-import { notice, toast } from "../lib/widgets.js";
+import { notice } from "../lib/widgets.js";
 import { schemaDiff } from "./diff.js";
 import { LEVELS, MODES } from "./settings.js";
 import { readableText, TYPES } from "./text.js";
@@ -116,12 +116,13 @@ export function registerSchema(onRegistered, model) {
           name: "references", rows: 2, spellcheck: "false", placeholder: "customer.proto=customers-value:1",
         }, references))),
     ],
+    about: ({ subject }) => ({ subject: subject.trim() }),
     preview,
-    async submit(values) {
+    async submit(values, change) {
       const submission = submissionOf(values);
-      const { response } = await call("schema/register", submission);
-      toast(`Registered the schema with id ${response.id}.`);
+      const { response } = await change("schema/register", submission);
       onRegistered(submission.subject);
+      return `Registered the schema with id ${response.id}.`;
     },
   });
 }

@@ -1,8 +1,6 @@
 // The compatibility level and the mode, of one subject or of the whole registry.
-import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { field, openDialog, select } from "../lib/forms.js";
-import { toast } from "../lib/widgets.js";
 
 /**
  * @typedef {{own: ?string, effective: string}} Setting
@@ -62,16 +60,17 @@ export function editSettings(subject, settings, onChanged) {
       settingField("compatibility", "Compatibility", LEVELS, settings.compatibility, Boolean(subject)),
       settingField("mode", "Mode", MODES, settings.mode, Boolean(subject)),
     ],
-    async submit(values) {
+    about: {},
+    async submit(values, change) {
       // The level cannot change while the mode is read-only.
       /** @type {(keyof Settings)[]} */
       const order = settings.mode.effective.startsWith("READONLY") ? ["mode", "compatibility"] : ["compatibility", "mode"];
       for (const setting of order.filter((name) => values[name] !== (settings[name].own ?? ""))) {
-        await call("schema/configure", { subject, setting, value: values[setting] });
+        await change("schema/configure", { subject, setting, value: values[setting] });
         settings[setting].own = values[setting] || null;
         onChanged();
       }
-      toast("Saved the settings.");
+      return "Saved the settings.";
     },
   });
 }

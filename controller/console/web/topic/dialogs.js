@@ -3,10 +3,9 @@ import { call } from "../lib/api.js";
 import { address, h } from "../lib/dom.js";
 import { number } from "../lib/format.js";
 import {
-  confirmDeletion, field, nonEmptyLines, openDialog, optionalNumber, select,
+  confirmDeletion, field, nonEmptyLines, openDialog, optionalNumber, select, settingWithUnit,
 } from "../lib/forms.js";
-import { notice, toast } from "../lib/widgets.js";
-import { dryRun } from "./dry-run.js";
+import { deleteQueue } from "../queue/dialogs.js";
 
 const PARTITIONS_MAX = 10000;
 
@@ -34,18 +33,19 @@ export function createTopic() {
         name: "settings", rows: 2, placeholder: "max.message.bytes=4MiB",
       }), "One NAME=VALUE per line"),
     ],
-    async submit({ topic, partitions, replication, policy, retention, settings }) {
-      const config = nonEmptyLines(settings);
+    about: {},
+    async submit({ topic, partitions, replication, policy, retention, settings }, change) {
+      const config = nonEmptyLines(settings).map((line) => settingWithUnit("Other settings", line));
       if (policy) config.push(`cleanup.policy=${policy}`);
-      if (retention) config.push(`retention.ms=${retention.trim()}`);
-      await call("topic/create", {
+      if (retention) config.push(settingWithUnit("Retention", `retention.ms=${retention.trim()}`));
+      const created = await change("topic/create", {
         args: [topic],
         options: {
           partitions: optionalNumber(partitions), replication: optionalNumber(replication), config,
         },
       });
-      toast(`Created topic ${topic}.`);
       location.hash = address("topics", topic);
+      return `Created topic ${created.topic}.`;
     },
   });
 }
@@ -62,19 +62,19 @@ export function growTopic(topic, partitions) {
         min: partitions + 1, max: PARTITIONS_MAX, value: partitions + 1,
       })),
     ],
-    async preview({ total }) {
-      const plan = await call("topic/grow", { args: [topic, total], options: { "dry-run": true } });
-      return plan.streams_groups.map((group) => notice(
-        `Streams group ${group} may stop, because its internal or joined topics must match these partitions.`, "warn"));
-    },
-    async submit({ total }) {
-      await call("topic/grow", { args: [topic, total] });
-      toast(`Topic ${topic} now has ${number(Number(total))} partitions.`);
+    about: { topic },
+    preview: ({ total }, { dryRun }) => dryRun("topic/grow", { args: [topic, total] }).then(() => null),
+    async submit({ total }, change) {
+      const grown = await change("topic/grow", { args: [topic, total] });
+      return `Topic ${topic} now has ${number(grown.partitions)} partitions.`;
     },
   });
 }
 
-export function deleteTopic(topic) {
+// An SQS queue is deleted as a whole, with the topic of its delayed messages.
+export async function deleteTopic(topic) {
+  const queue = await call("queue/describe", { args: [topic], options: { sqs: true } }).catch(() => null);
+  if (queue) return deleteQueue(queue);
   confirmDeletion({
     noun: "topic",
     name: topic,
@@ -82,11 +82,12 @@ export function deleteTopic(topic) {
       ? "This is an internal topic. Deleting it loses the state that the cluster keeps in it, " +
         "such as the offsets of all consumer groups."
       : "Clients lose access at once, and all of the topic's records are lost.",
-    preview: async () => (await dryRun("topic/delete", topic, {})).warning,
-    async submit() {
-      await call("topic/delete", { args: [topic] });
-      toast(`Deleted topic ${topic}.`);
+    about: { topic },
+    preview: (_, { dryRun }) => dryRun("topic/delete", { args: [topic] }).then(() => null),
+    async submit(_, change) {
+      await change("topic/delete", { args: [topic] });
       location.hash = address("topics");
+      return `Deleted topic ${topic}.`;
     },
   });
 }

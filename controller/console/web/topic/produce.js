@@ -218,16 +218,18 @@ export function produceRecord(topic, onProduced, original, shown = {}) {
       h("div.fields", field("Partition", partition,
         original && "The original stays in the topic. Editing the key clears this field, so that the new key decides.")),
     ],
-    async submit() {
-      const written = await call("record/produce", {
+    about: { topic },
+    fitsAnyState: true,
+    async submit(_, change) {
+      const written = await change("record/produce", {
         topic,
         partition: optionalNumber(partition.value),
         ...key.parameters(),
         ...value.parameters(),
         headers: headers.parameters(),
       });
-      toast(`Produced to partition ${written.partition} at offset ${number(written.offset)}.`);
       onProduced?.();
+      return `Produced to partition ${written.partition} at offset ${number(written.offset)}.`;
     },
   });
 }

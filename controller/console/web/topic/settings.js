@@ -1,11 +1,9 @@
 // The tab with a topic's settings.
-import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
-import { field, openDialog } from "../lib/forms.js";
+import { durationText, field, openDialog, settingWithUnit } from "../lib/forms.js";
 import { settingsTable } from "../lib/settings.js";
 import { actionsColumn } from "../lib/table.js";
-import { button, card, toast } from "../lib/widgets.js";
-import { dryRun } from "./dry-run.js";
+import { button, card } from "../lib/widgets.js";
 
 const EVERY_MS = 15000;
 // The brokers list these only where they are set.
@@ -18,22 +16,21 @@ function withUnlisted(rows) {
 }
 
 export function settingsTab(view, topic) {
-  async function change(options, done) {
-    await call("topic/configure", { args: [topic], options });
-    toast(done);
-    refresh();
-  }
+  // The parts of a dialog that sends `optionsOf(values)`.
+  const configuring = (optionsOf, done) => ({
+    about: { topic },
+    preview: (values, { dryRun }) => dryRun("topic/configure", { args: [topic], options: optionsOf(values) }).then(() => null),
+    submit: (values, change) => change("topic/configure", { args: [topic], options: optionsOf(values) }).then(() => done),
+  });
 
-  const preview = async (options) => (await dryRun("topic/configure", topic, options)).warning;
-
-  function edit({ name, value }) {
+  function edit({ name, value: plain }) {
+    const value = name.endsWith(".ms") && /^[1-9]\d*$/.test(plain) ? durationText(plain) : plain;
     openDialog({
       title: name,
       action: "Save",
       content: field("Value", h("input", { name: "value", value, autocomplete: "off" }),
         /\.(ms|bytes)$/.test(name) && "Units are accepted, as in 7d or 64MiB."),
-      preview: (values) => preview({ set: `${name}=${values.value.trim()}` }),
-      submit: (values) => change({ set: `${name}=${values.value.trim()}` }, `Changed ${name}.`),
+      ...configuring((values) => ({ set: settingWithUnit("Value", `${name}=${values.value.trim()}`) }), `Changed ${name}.`),
     });
   }
 
@@ -42,8 +39,7 @@ export function settingsTab(view, topic) {
       title: name,
       action: "Use the default",
       content: h("p", "This removes the topic's own value, which is ", h("code", value), "."),
-      preview: () => preview({ unset: name }),
-      submit: () => change({ unset: name }, `Restored the default of ${name}.`),
+      ...configuring(() => ({ unset: name }), `Restored the default of ${name}.`),
     });
   }
 
@@ -52,7 +48,7 @@ export function settingsTab(view, topic) {
   const list = settingsTable(isOwn, [
     actionsColumn((row) => [isOwn(row) && control("Use default", () => restore(row)), control("Edit", () => edit(row))]),
   ]);
-  const refresh = view.poll(async (load) => {
+  view.poll(async (load) => {
     list.update(withUnlisted(await load("topic/settings", { args: [topic] })));
   }, EVERY_MS);
   return { node: card(null, list.node) };

@@ -1,12 +1,9 @@
 // The dialog that deletes a topic's oldest records, after a preview.
-import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
 import { field, nameConfirmation, openDialog, optionalNumber, positionFields } from "../lib/forms.js";
 import { numberColumn, previewTable } from "../lib/table.js";
 import { sum } from "../lib/traffic.js";
-import { toast } from "../lib/widgets.js";
-import { dryRun } from "./dry-run.js";
 
 /** @typedef {{partition: number, previous_start: number, start: number, end: number}} Trim */
 
@@ -37,11 +34,11 @@ export function deleteRecords(topic, onDeleted) {
       h("div.fields", position.nodes, field("Partition", partition)),
     ],
     confirmation,
-    async preview() {
-      const { result: trims, warning } = await dryRun("topic/trim", topic, options());
+    about: { topic },
+    async preview(_, { dryRun }) {
+      const trims = await dryRun("topic/trim", { args: [topic], options: options() });
       return [
         h("p", `This deletes ${upTo(trims)}.`),
-        warning,
         previewTable(trims, [
           numberColumn("Partition", "partition"),
           numberColumn("Start offset", "previous_start"),
@@ -50,9 +47,11 @@ export function deleteRecords(topic, onDeleted) {
         ]),
       ];
     },
-    async submit() {
-      toast(`Deleted ${upTo(await call("topic/trim", { args: [topic], options: options() }))}.`);
+    async submit(_, change, /** @type {Trim[]} */ trims) {
+      const offsets = trims.filter((trim) => trim.start > trim.previous_start).map((trim) => `${trim.partition}=${trim.start}`).join();
+      const done = offsets ? await change("topic/trim", { args: [topic], options: { offsets } }) : [];
       onDeleted?.();
+      return `Deleted ${upTo(done)}.`;
     },
   });
 }

@@ -89,3 +89,17 @@ TEST(a_user_who_fills_the_table_ends_only_their_own_sessions)
 }
 
 TEST_FIXTURE(setup, teardown)
+
+TEST(an_ended_session_tells_its_reason)
+{
+    struct fixture *f = *state;
+    struct login *login = logins_add(&f->all, &f->env, &f->alice, 0);
+    assert_non_null(strstr(logins_why_ended(&f->all, login->cookie, LOGIN_IDLE_MS), "30 minutes"));
+    login->active_ms = LOGIN_LIFETIME_MS - 1;
+    assert_non_null(
+        strstr(logins_why_ended(&f->all, login->cookie, LOGIN_LIFETIME_MS), "12 hours"));
+    login->is_revoked = true;
+    assert_null(logins_find(&f->all, login->cookie, login->active_ms));
+    assert_non_null(strstr(logins_why_ended(&f->all, login->cookie, login->active_ms), "password"));
+    assert_non_null(strstr(logins_why_ended(&f->all, "unknown", 0), "restarted"));
+}

@@ -1,0 +1,86 @@
+// The only way in which a page changes something. The controller refuses a change that comes from `call`.
+//
+// 1. When a dialog opens, it pins the objects that it is about (controller/console/pins.h).
+// 2. Each change carries those pins, and an id. The controller runs it only if the objects are still the same.
+// 3. The outcome is done, not done, or unknown. A repeated change has the same id, so that the controller
+//    responds with the first outcome (controller/console/outcomes.h).
+// 4. The user gets the outcome and every warning, wherever they are by then.
+import { call, sessionToken } from "./api.js";
+import { toast } from "./widgets.js";
+
+/**
+ * @typedef {Partial<Record<"topic" | "mirror" | "subject", string | string[] | false | null>>} About
+ * @typedef {(action: string, parameters?: object) => Promise<any>} Change
+ */
+
+const UNKNOWN = "It is unknown whether the change was made.";
+
+/** The lines that a command has warned of, except that of a dry run. @param {string} text */
+export const warningLines = (text) =>
+  text.split("\n").filter((line) => line && !/dry run:/i.test(line)).map((line) => line.replace(/^warning: /, ""));
+
+export class Confirmation {
+  /** @type {Map<string, Promise<object[]>>} by their objects */
+  #pins = new Map();
+  /** @type {Map<string, {id: string, session: ?string}>} the changes that are done or may be, by their request */
+  #attempts = new Map();
+  /** @type {Set<string>} */
+  warnings = new Set();
+  hasUnknownOutcome = false;
+
+  /** Resolves to the objects' pins, as of the first call for them. @param {About} about */
+  pin(about) {
+    const objects = Object.entries(about).flatMap(([kind, names]) => [names].flat().filter(Boolean).map((name) => ({ kind, name })));
+    const key = JSON.stringify(objects);
+    const pins = this.#pins.get(key) ?? (objects.length > 0 ? call("pins", { objects }) : Promise.resolve([]));
+    this.#pins.set(key, pins);
+    pins.catch(() => this.#pins.delete(key));
+    return pins;
+  }
+
+  unpin() {
+    this.#pins.clear();
+  }
+
+  /** @type {(about: About, action: string, parameters?: object) => Promise<any>} */
+  async change(about, action, parameters = {}) {
+    const pins = await this.pin(about);
+    const request = JSON.stringify([action, parameters]);
+    const attempt = this.#attempts.get(request) ??
+      { id: crypto.getRandomValues(new Uint32Array(3)).join("-"), session: sessionToken() };
+    const isRepeated = this.#attempts.has(request);
+    // A controller that has restarted knows neither the session nor the change.
+    if (attempt.session !== sessionToken()) throw new Error(`${UNKNOWN} Close the dialog, and check before you repeat it.`);
+    this.#attempts.set(request, attempt);
+    try {
+      return await call(action, { ...parameters, pins, change_id: attempt.id }, {
+        isConfirmed: true,
+        isRepeated,
+        onWarning: (/** @type {string} */ text) => warningLines(text).forEach((line) => this.warnings.add(line)),
+      });
+    } catch (/** @type {any} */ error) {
+      if (error.isOutcomeUnknown) error.message = `${UNKNOWN}\n${error.message}`;
+      else if (this.hasUnknownOutcome) error.message += "\nThe earlier attempt may have taken effect.";
+      if (!error.isOutcomeUnknown && !(isRepeated && error.status === 503)) this.#attempts.delete(request);
+      this.hasUnknownOutcome ||= error.isOutcomeUnknown;
+      throw error;
+    } finally {
+      dispatchEvent(new Event("changed"));
+    }
+  }
+
+  /** @type {(message: string, tone?: string) => void} */
+  report(message, tone = this.warnings.size > 0 ? "warn" : "good") {
+    toast([message, ...this.warnings].join("\n"), tone);
+  }
+}
+
+/**
+ * For a button whose change needs no dialog, because another button undoes it.
+ * @type {(submit: (change: Change) => Promise<string>) => Promise<void>}
+ */
+export function changeAtOnce(submit) {
+  const confirmation = new Confirmation();
+  return submit((action, parameters) => confirmation.change({}, action, parameters))
+    .then((message) => confirmation.report(message), (error) => confirmation.report(error.message, "bad"));
+}
