@@ -143,6 +143,7 @@ def case(request):
     made.browser.go("nowhere")
     sign_in(made.browser, "operator")
     yield made
+    made.producer = None
     assert made.browser.script_errors() == []
 
 

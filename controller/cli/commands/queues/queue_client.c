@@ -2,7 +2,7 @@
 
 #include "common/base/assert.h"
 #include "controller/cli/client/group_queues.h"
-#include "controller/cli/commands/queues/queue_rows.h"
+#include "controller/cli/client/queue_rows.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
 
@@ -102,36 +102,4 @@ struct sqs_outcome queue_client_run(struct cli *cli, struct brokers *b,
         if (a.error_code == KAFKA_INVALID_REQUEST) o.exit = CLI_FAILED;
     }
     return o;
-}
-
-static bool has_text(const json_t *array, const char *text)
-{
-    for (size_t i = 0; i < json_array_size(array); i++)
-        if (slice_equal_text(show_string(json_array_get(array, i)), text)) return true;
-    return false;
-}
-
-int queue_client_dependents(struct cli *cli, struct brokers *b, const char *name, json_t **out)
-{
-    json_t *rows;
-    int failed = queue_rows_get(cli, b, NULL, &rows);
-    if (failed != CLI_DONE) return failed;
-    *out = json_array();
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const json_t *row = json_array_get(rows, i);
-        const char *other = cli_name(cli, queue_text(row, "queue"));
-        const char *target = queue_text(row, "dead_letter_queue");
-        if (target != NULL && strcmp(target, name) == 0)
-            cli_warn(cli,
-                     "%s is the dead-letter queue of %s, whose failed messages then cannot move; "
-                     "give it another one with flotilla queue config",
-                     name, other);
-        else if (!queue_is_sqs(row) && has_text(json_object_get(row, "topics"), name))
-            cli_warn(cli, "share group %s also reads %s, and loses its messages", other, name);
-        else
-            continue;
-        json_array_append(*out, json_object_get(row, "queue"));
-    }
-    json_decref(rows);
-    return CLI_DONE;
 }

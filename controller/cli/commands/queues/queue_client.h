@@ -3,24 +3,8 @@
 #ifndef FLOTILLA_CLI_QUEUE_CLIENT_H
 #define FLOTILLA_CLI_QUEUE_CLIENT_H
 
-#include "controller/cli/client/brokers.h"
+#include "controller/cli/client/queue_rows.h"
 #include "proto/gen/queue_admin.h"
-
-/* NULL unless the row has a string there. */
-static inline const char *queue_text(const json_t *row, const char *key)
-{
-    return json_string_value(json_object_get(row, key));
-}
-
-static inline bool queue_is_sqs(const json_t *row)
-{
-    return strcmp(queue_text(row, "type"), "sqs") == 0;
-}
-
-static inline bool queue_is_fifo(const json_t *row)
-{
-    return json_is_true(json_object_get(row, "is_fifo"));
-}
 
 /* The row (queue_rows.h) of the queue that the command's argument names. The caller frees *out.
  * Returns CLI_DONE or has reported what failed. */
@@ -28,10 +12,6 @@ int queue_client_find(struct cli *cli, struct brokers **b, json_t **out);
 
 /* The share group of that row. Fails if the user may not learn it. */
 int queue_client_group(struct cli *cli, struct brokers *b, const json_t *row, const char **out);
-
-/* Warns of the queues whose dead letters go to this one, and of the share groups that read its topic.
- * Sets *out to their names. */
-int queue_client_dependents(struct cli *cli, struct brokers *b, const char *name, json_t **out);
 
 struct sqs_outcome {
     enum cli_exit exit;

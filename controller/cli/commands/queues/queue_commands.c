@@ -3,9 +3,9 @@
 
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/leader_question.h"
+#include "controller/cli/client/queue_rows.h"
 #include "controller/cli/client/share_groups.h"
 #include "controller/cli/commands/queues/queue_client.h"
-#include "controller/cli/commands/queues/queue_rows.h"
 #include "controller/cli/commands/queues/redrive_client.h"
 #include "controller/cli/commands/records/record_commands.h"
 #include "proto/gen/api.h"
@@ -362,7 +362,7 @@ static int delete_queue(struct cli *cli, struct brokers *b, const char *name, js
     const char *what = arena_printf(&cli->arena, "queue %s with %s", name, messages_text(cli, row));
     json_t *dependents;
     if (check_not_mirrored(cli, name, row) != CLI_DONE) return CLI_FAILED;
-    int failed = queue_client_dependents(cli, b, name, &dependents);
+    int failed = queue_rows_dependents(cli, b, name, &dependents);
     if (failed != CLI_DONE) return failed;
     json_object_set_new(row, "dependents", dependents);
     if (args_is_dry_run(cli->args))

@@ -4,9 +4,9 @@
 #include "common/config/topic.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/confirm.h"
+#include "controller/cli/client/queue_rows.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/topic_status.h"
-#include "controller/cli/commands/queues/queue_client.h"
 #include "controller/cli/commands/topic/topic_config.h"
 #include "proto/status_code.h"
 
@@ -40,7 +40,7 @@ static void warn_of_queues(struct cli *cli, const char *topic)
     json_t *names = NULL;
     if (!args_is_dry_run(cli->args) && !confirm_will_ask(cli)) return;
     struct brokers *b = cli_brokers(cli, &exit);
-    if (b != NULL) (void)queue_client_dependents(cli, b, topic, &names);
+    if (b != NULL) (void)queue_rows_dependents(cli, b, topic, &names);
     json_decref(names);
 }
 

@@ -3,7 +3,7 @@
  *    cannot know that they matter unless it leads a partition in which the group has state.
  * 3. Add up each topic, and then each queue.
  * 4. Add the share groups that only their coordinators know. Before 0.6.0, those are all queues. */
-#include "controller/cli/commands/queues/queue_rows.h"
+#include "controller/cli/client/queue_rows.h"
 
 #include <stdlib.h>
 
@@ -411,4 +411,36 @@ int queue_rows_get(struct cli *cli, struct brokers *b, const char *name, json_t 
     if (has_all_groups || c.responses_n > 0 || json_array_size(*out) > 0) return CLI_DONE;
     json_decref(*out);
     return cli_fail(cli, CLI_TIMED_OUT, "cannot list the queues: %s", gap.text);
+}
+
+static bool has_text(const json_t *array, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(array); i++)
+        if (slice_equal_text(show_string(json_array_get(array, i)), text)) return true;
+    return false;
+}
+
+int queue_rows_dependents(struct cli *cli, struct brokers *b, const char *name, json_t **out)
+{
+    json_t *rows;
+    int failed = queue_rows_get(cli, b, NULL, &rows);
+    if (failed != CLI_DONE) return failed;
+    *out = json_array();
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *other = cli_name(cli, queue_text(row, "queue"));
+        const char *target = queue_text(row, "dead_letter_queue");
+        if (target != NULL && strcmp(target, name) == 0)
+            cli_warn(cli,
+                     "%s is the dead-letter queue of %s, whose failed messages then cannot move; "
+                     "give it another one with flotilla queue config",
+                     name, other);
+        else if (!queue_is_sqs(row) && has_text(json_object_get(row, "topics"), name))
+            cli_warn(cli, "share group %s also reads %s, and loses its messages", other, name);
+        else
+            continue;
+        json_array_append(*out, json_object_get(row, "queue"));
+    }
+    json_decref(rows);
+    return CLI_DONE;
 }
