@@ -26,7 +26,6 @@ def test_a_mirror_of_kafka_is_shown_read_and_promoted_by_clicking(tmp_path, star
         wait_row(Value="from Kafka")
         browser.go("mirrors", "old")
         browser.click("Promote")
-        browser.click_at("//dialog//input[@name='leave_source_writable']")
         browser.submit("Promote")
         wait_row(Topic="orders", State="Promoted")
         target.flotilla("produce", "orders", stdin="from Flotilla\n")

@@ -341,3 +341,19 @@ def test_pending_records_are_paged(cluster, browser):
     wait_offsets(list(range(20)))
     browser.click_at("//div[@class='pager' and not(@hidden)][form]/button[@aria-label='Next page']")
     wait_offsets([20, 21, 22])
+
+
+def test_every_staged_message_is_reached_by_paging_and_by_its_id(cluster, browser):
+    cluster.flotilla("topic", "create", "due", "--wait")
+    cluster.flotilla("topic", "create", "held", "--deliver-to", "due", "--partitions", 1, "--wait")
+    cluster.flotilla("produce", "held", "--delay", "1d", stdin=lines(range(600)))
+    browser.go("queues", "held")
+    wait_row(browser, Id="0-19")
+    browser.click_at("//div[@class='pager'][form]/button[@aria-label='Next page']")
+    wait_row(browser, Id="0-20")
+    browser.type("id", "0-577\n", within="main")
+    wait_row(browser, Id="0-577", State="Delayed")
+    browser.click_at("//div[@class='pager'][form]/button[@aria-label='Next page']")
+    wait_row(browser, Id="0-578")
+    browser.type("id", "0-999\n", within="main")
+    wait_text(browser, "main", "0-999 of held is not pending")

@@ -3,12 +3,12 @@ import { call } from "../lib/api.js";
 import { address, h } from "../lib/dom.js";
 import { dateTime, dateTimeSeconds, number, sentence } from "../lib/format.js";
 import { showDialog } from "../lib/forms.js";
-import { actionsColumn, numberColumn, table, textColumn } from "../lib/table.js";
+import { PAGE_ROWS, pagedTable } from "../lib/paged-table.js";
+import { actionsColumn, numberColumn, textColumn } from "../lib/table.js";
 import { badge, button, card, figures, toast } from "../lib/widgets.js";
 import { decisionButton } from "../queue/staged-decision.js";
 import { recordContent, shortenedNotice } from "../topic/record-row.js";
 
-const LISTED_MAX = 500;
 const TONES = { delayed: "info", half: "warn", committed: "good" };
 
 const content = (record) => [shortenedNotice(record), recordContent(record)];
@@ -23,13 +23,19 @@ async function read(topic, id) {
 
 function render(view, { topic }) {
   const summary = figures("Delayed", "Half", "Next due");
-  const remark = h("span.remark");
   const control = (label, action, open) => view.permit(
     button(label, () => open().catch((error) => toast(error.message, "bad")), { kind: "quiet" }), action);
   const decider = (row, name) => decisionButton(view, topic, row.id, name);
-  const messages = table({
+  const messages = pagedTable(view, {
     empty: "No message is pending.",
-    search: { label: "Filter by id", text: (row) => row.id },
+    async load(load, start) {
+      if (start && !start.includes(":")) {
+        const message = await load("staged/show", { args: [topic, start] });
+        return { rows: [message], next: message.due_ms === null ? null : `${message.due_ms}:${message.id}` };
+      }
+      const page = await load("staged/list", { args: [topic], options: { count: PAGE_ROWS, after: start } });
+      return { rows: page.messages, next: page.next };
+    },
     columns: [
       textColumn("Id", "id"),
       { ...textColumn("State", "state"), cell: (row) => badge(sentence(row.state), TONES[row.state]) },
@@ -46,17 +52,15 @@ function render(view, { topic }) {
     parent: ["Queues", "queues"],
     actions: button("Records and settings", () => (location.hash = address("topics", topic))),
   });
-  view.append(summary.node, card("Pending messages", messages.node, remark));
+  view.append(summary.node, card("Pending messages", messages.node));
 
   view.poll(async (load) => {
-    const page = await load("staged/list", { args: [topic], options: { count: LISTED_MAX } });
+    const page = await load("staged/list", { args: [topic], options: { count: 1 } });
     summary.update({
       Delayed: [number(page.delayed), "wait for their time"],
       Half: [number(page.half), "wait for a decision"],
-      "Next due": dateTimeSeconds(page.messages[0]?.due_ms),
+      "Next due": dateTimeSeconds(page.messages[0]?.due_ms).split(/ (.*)/, 2).reverse(),
     });
-    remark.textContent = page.next ? `The ${number(LISTED_MAX)} that are due first` : "";
-    messages.update(page.messages);
   });
 }
 
