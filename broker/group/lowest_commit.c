@@ -2,6 +2,7 @@
 
 #include "broker/group/coordinator_impl.h"
 #include "broker/group/group_expiry.h"
+#include "common/base/queue_names.h"
 #include "proto/gen/share_calls.h"
 
 static bool is_of_topic(const struct ledger_offset *o, struct uuid topic_id)
@@ -38,6 +39,12 @@ static int64_t offset_of(const struct desk *d, const struct ledger_group *g,
                : o->offset;
 }
 
+static bool is_from_cli(const struct ledger_group *g, const struct lowest_commit_call *q)
+{
+    const struct ledger_offset *o = ledger_offset(g, q->topic, q->partition);
+    return o != NULL && slice_equal_text(o->metadata, CLI_COMMIT_METADATA);
+}
+
 /* Leadership is not confirmed, because that would wake every sleeping coordinator partition. A
  * deposed coordinator has older offsets, and lacks only the commits of the last moments. */
 void lowest_commit_serve(void *coordinator, struct partition *p, struct slice body,
@@ -55,6 +62,7 @@ void lowest_commit_serve(void *coordinator, struct partition *p, struct slice bo
     for (const struct ledger_group *g = NULL; (g = ledger_next_group(d->ledger, g)) != NULL;) {
         int64_t offset = offset_of(d, g, &q);
         if (offset >= 0 && (reply.offset < 0 || offset < reply.offset)) reply.offset = offset;
+        if (offset > 0 && is_from_cli(g, &q)) offset = 0;
         if (offset > reply.highest_offset) reply.highest_offset = offset;
     }
     struct writer w;

@@ -25,6 +25,7 @@
 #include "broker/group/share_group_impl.h"
 #include "broker/metadata/cluster_mirrors.h"
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 
 enum {
     RELOAD_PAUSE_MS = 100,
@@ -243,6 +244,9 @@ const struct share_topic *share_group_use_topic(struct share_group *g,
 {
     const struct cluster *cluster = share_coordinator(g)->opts.cluster;
     const struct stored_mirror *standby = cluster_standby_of(cluster, t);
+    if (share_topics_awaits(&g->topics, slice_of_text(t->name)) &&
+        !cluster_group_config(cluster, g->id)->is_offset_reset_set)
+        share_topics_open_queue(&g->topics, cluster, t, 0);
     share_topics_initialize(&g->topics, cluster, t);
     const struct share_topic *used = share_topics_find(&g->topics, slice_of_text(t->name));
     if (standby == NULL) return used;
@@ -262,16 +266,11 @@ void share_group_refresh(struct share_group *g)
         return;
     if (!share_topics_check(&g->topics, cluster) || share_now_ms(g) < g->no_new_topics_until_ms)
         return;
-    /* A topic that appears under an unchanged subscription has no history to skip. */
-    bool starts_at_beginning =
-        !g->members.has_new_topic && !cluster_group_config(cluster, g->id)->is_offset_reset_set;
     for (const struct share_subscribed *s = NULL;
          (s = share_members_next_topic(&g->members, s)) != NULL;) {
         const struct cluster_topic *t = cluster_topic_by_name(cluster, s->name);
-        if (t == NULL || t->is_internal) continue;
-        if (starts_at_beginning && share_topics_find(&g->topics, s->name) == NULL)
-            share_topics_open_queue(&g->topics, cluster, t, 0);
-        share_group_use_topic(g, t);
+        if (t == NULL && !cluster_is_incomplete(cluster)) share_topics_await(&g->topics, s->name);
+        if (t != NULL && !t->is_internal) share_group_use_topic(g, t);
     }
     g->refreshed_metadata = cluster_version(cluster);
     g->refreshed_topics = g->topics.ready_version;
@@ -327,6 +326,8 @@ void share_group_write(struct share_group *g, enum share_write what, const struc
         (struct stored){ { COORDINATOR_KEY_SHARE_GROUP, .share_group = { g->id } }, &group };
     if (g->topics.is_dirty) {
         share_topics_store(&g->topics, &a, &topics);
+        if (cluster_feature_level(share_coordinator(g)->opts.cluster) < FEATURE_LEVEL_8)
+            topics.awaited.n = 0;
         records[n++] =
             (struct stored){ { COORDINATOR_KEY_SHARE_TOPICS, .share_topics = { g->id } }, &topics };
     }

@@ -1,7 +1,7 @@
 /* Serves the calls of the group coordinator and of ShareRecords at a partition's leader.
  *
  * 1. If the group is to start at a time, find that offset in the log. If it sets no start, find out
- *    how far other groups have read.
+ *    what other groups have finished.
  * 2. Write the change, and wait until it is applied.
  * 3. Reply with the group's state.
  *
@@ -30,6 +30,7 @@ struct served_call {
     struct share_reply reply;
     struct partition_find find;
     struct share_readers readers;
+    struct offset_set history; /* which a group without a setting leaves out */
     struct share_commit commit;
 };
 
@@ -39,6 +40,7 @@ static void call_end(struct served_call *take_c, enum kafka_error error)
     writer_init(&w, NULL);
     share_reply_encode(&w, 0, &take_c->reply);
     leader_reply(take_c->caller, error, writer_finish_buf(&w));
+    offset_set_close(&take_c->history);
     arena_close(&take_c->arena);
     buf_unref(take_c->body);
     free(take_c);
@@ -74,19 +76,13 @@ static void describe(struct served_call *c, const struct share_delivery *d)
 /* Only what has committed, and nothing from the first dead letter on that is not written yet. */
 static void list_finished(struct served_call *c, const struct share_delivery *d)
 {
-    const struct share_group_state *g = d->state;
-    struct offset_set unfinished = { 0 };
     if (c->request.finished_bytes_max <= 0) return;
-    for (const struct share_range *r = g->ranges.at; r < g->ranges.at + g->ranges.n; r++)
-        offset_set_append(&unfinished, (uint64_t)r->first_offset, (uint64_t)r->end_offset);
-    struct offset_set finished =
-        offset_set_complement(&unfinished, (uint64_t)c->reply.start_offset, (uint64_t)g->frontier);
+    struct offset_set finished = share_group_finished(d->state, (uint64_t)c->reply.start_offset);
     struct buf *bytes = offset_set_encode(&finished, share_first_unwritten_dead_letter(d),
                                           (size_t)c->request.finished_bytes_max);
     if (bytes != NULL) c->reply.finished = arena_slice(&c->arena, buf_slice(bytes));
     buf_unref(bytes);
     offset_set_close(&finished);
-    offset_set_close(&unfinished);
 }
 
 static void describe_redrives(struct served_call *c, const struct partition_facts *facts)
@@ -185,6 +181,8 @@ static struct offset_set finished_at_start(const struct served_call *c, uint64_t
     if (c->request.action == SHARE_ACTION_DELETE) return (struct offset_set){ 0 };
     struct offset_set named = offset_set_decode(c->request.finished);
     offset_set_add_all(&named, dead_letters);
+    if (cluster_feature_level(c->service->opts.cluster) >= FEATURE_LEVEL_6)
+        offset_set_add_all(&named, &c->history);
     uint64_t end = partition_high_watermark(c->partition);
     struct offset_set unfinished = offset_set_complement(&named, start_offset, end);
     uint64_t limit = offset_set_end_of_first(&unfinished, SHARE_UNFINISHED_MAX);
@@ -218,12 +216,19 @@ static void write_replacement(struct served_call *c, struct share_partition *sp,
                               const struct offset_set *finished)
 {
     struct share_ranges ranges = share_ranges_of_finished(finished);
+    bool has_level_8 = cluster_feature_level(c->service->opts.cluster) >= FEATURE_LEVEL_8;
+    bool is_skip = c->request.action == SHARE_ACTION_INITIALIZE &&
+                   c->request.start_timestamp_ms != TIMESTAMP_EARLIEST_IF_UNREAD &&
+                   (uint64_t)offset > partition_next_log_start(c->partition);
     share_writer_replace(&sp->writer, &(struct share_change){
                                           .kind = change_kind_of(c->request.action),
                                           .group_id = c->request.group_id,
                                           .epoch = c->request.state_epoch,
                                           .start_offset = offset,
                                           .ranges = { .at = ranges.at, .n = (uint32_t)ranges.n },
+                                          .is_skip = has_level_8 && is_skip,
+                                          .keeps_history = has_level_8 &&
+                                                           c->request.action == SHARE_ACTION_DELETE,
                                       });
     free(ranges.at);
     share_writer_wait(&sp->writer, &c->commit);
@@ -307,23 +312,44 @@ static void on_readers(struct share_readers *readers, enum status result)
 {
     struct served_call *c = CONTAINER_OF(readers, struct served_call, readers);
     if (result == STATUS_OK)
-        replace_state(c, share_readers_start_offset(readers));
+        replace_state(c, readers->read_offset);
     else
         call_end(c, LEADER_REPLY_RETRY);
 }
 
+/* A job that keeps failing holds its group's start offset back, so the new group also leaves out the
+ * finished records behind the first unfinished one, if the partition has room for that. */
+static void start_behind_share_groups(struct served_call *c, const struct share_partition *sp)
+{
+    uint64_t offset = partition_next_log_start(c->partition);
+    for (size_t i = 0; i < c->history.n && c->history.at[i].first <= offset; i++)
+        if (c->history.at[i].end > offset) offset = c->history.at[i].end;
+    if (!has_room_for(c, sp, offset, &c->history)) offset_set_close(&c->history);
+    replace_state(c, (int64_t)offset);
+}
+
 static void start_behind_history(struct served_call *c)
 {
-    uint64_t end_offset = partition_high_watermark(c->partition);
-    c->request.start_offset = (int64_t)end_offset;
+    const struct share_partition *sp = partition_extension_attach(c->partition, EXTENSION_SHARE);
     c->readers = (struct share_readers){ .service = c->service,
                                          .partition = c->partition,
                                          .cb = on_readers };
-    if (end_offset <= partition_next_log_start(c->partition) ||
-        partition_may_be_queue(c->partition))
-        replace_state(c, c->request.start_offset);
-    else if (!share_readers_start(&c->readers))
+    /* Below feature level 8, nothing else is left of a deleted group. */
+    int64_t deleted_offset = cluster_feature_level(c->service->opts.cluster) < FEATURE_LEVEL_8
+                                 ? share_state_deleted_offset(&sp->state, c->request.group_id)
+                                 : -1;
+    if (partition_high_watermark(c->partition) <= partition_next_log_start(c->partition)) {
+        replace_state(c, START_LATEST);
+    } else if (partition_may_be_queue(c->partition)) {
+        share_readers_add_queue_history(sp, &c->history);
+        replace_state(c, START_LATEST);
+    } else if (deleted_offset >= 0) {
+        replace_state(c, deleted_offset);
+    } else if (share_readers_add_history(sp, &c->history)) {
+        start_behind_share_groups(c, sp);
+    } else if (!share_readers_start(&c->readers)) {
         call_end(c, LEADER_REPLY_RETRY);
+    }
 }
 
 static void serve_replacement(struct served_call *c)

@@ -92,6 +92,9 @@ struct share_delivery {
     struct share_window window;
     struct share_reader reader;
     struct share_survey survey;
+    /* Where the group began, and until when others that start are its peers: see share_readers.h. */
+    int64_t first_offset;
+    uint64_t peers_until_ms;
     struct share_rate finished;
     uint64_t new_until_ms; /* see share_delivery_is_new */
     uint64_t delivered_ms; /* when this leader last gave a record to a worker, or 0 */

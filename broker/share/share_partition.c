@@ -4,6 +4,7 @@
 
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
+#include "broker/share/share_readers.h"
 
 /* ---- the leader's deliveries ---- */
 
@@ -117,6 +118,8 @@ void share_partition_apply(struct share_partition *sp, const struct share_change
     }
     const struct share_group_state *g = share_state_find(&sp->state, change->group_id);
     if (g != NULL) delivery_add(sp, g);
+    if (change->kind == SHARE_CHANGE_KIND_INITIALIZE)
+        share_readers_note_start(share_partition_delivery(sp, change->group_id), change);
     if (g != NULL && is_new) {
         d = share_partition_delivery(sp, g->group_id);
         const struct group_config *config = share_config(d);

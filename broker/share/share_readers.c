@@ -3,26 +3,50 @@
 #include "common/config/internal_topic.h"
 #include "proto/gen/share_calls.h"
 
-enum { CALL_TIMEOUT_MS = 10000, LOOK_RECORDS_MAX = 500 /* the clients' max.poll.records */ };
+enum { CALL_TIMEOUT_MS = 10000, PEERS_MS = 60000 };
 
-static void note_reader(struct share_readers *r, int64_t offset)
+void share_readers_note_start(struct share_delivery *d, const struct share_change *change)
 {
-    if (offset > r->read_offset) r->read_offset = offset;
+    d->first_offset = change->start_offset;
+    d->peers_until_ms = env_now_ms(share_env(d)) + PEERS_MS;
 }
 
-static void note_share_groups(struct share_readers *r)
+static bool is_peer(const struct share_delivery *d)
 {
-    const struct share_partition *sp = partition_extension(r->partition, EXTENSION_SHARE);
-    for (const struct share_delivery *d = sp != NULL ? sp->deliveries : NULL; d != NULL;
-         d = d->hh.next)
-        note_reader(r, d->window.end_offset);
+    return env_now_ms(share_env(d)) < d->peers_until_ms &&
+           share_sessions_has_group(d->owner->service->sessions, d->state->group_id);
 }
 
-int64_t share_readers_start_offset(const struct share_readers *r)
+bool share_readers_add_history(const struct share_partition *sp, struct offset_set *history)
 {
-    int64_t first = (int64_t)partition_next_log_start(r->partition), read = r->read_offset - first;
-    int64_t records = (int64_t)partition_high_watermark(r->partition) - first;
-    return read <= LOOK_RECORDS_MAX && 2 * read < records ? first : r->read_offset;
+    struct offset_set before_peers = { 0 };
+    bool is_used = sp->state.has_history;
+    for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
+        if (!is_peer(d)) {
+            is_used |= share_group_add_history(d->state, history);
+        } else if (d->state->skipped_offset == 0) {
+            is_used = true;
+            offset_set_append(&before_peers, 0, (uint64_t)d->first_offset);
+        }
+    }
+    offset_set_add_all(history, &sp->state.history);
+    offset_set_add_all(history, &before_peers);
+    offset_set_close(&before_peers);
+    return is_used;
+}
+
+void share_readers_add_queue_history(const struct share_partition *sp, struct offset_set *history)
+{
+    struct offset_set unfinished = { 0 };
+    /* The groups that read a dead letter do not finish it. */
+    if (partition_spec(sp->partition)->config.is_dead_letter_topic) return;
+    for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
+        share_discard_add_group(d, &unfinished);
+    struct offset_set finished = offset_set_complement(&unfinished, 0, offset_set_end(&unfinished));
+    offset_set_add_all(history, &finished);
+    offset_set_add_all(history, &sp->state.history);
+    offset_set_close(&finished);
+    offset_set_close(&unfinished);
 }
 
 static void on_reply(struct leader_call *call, enum kafka_error error, struct slice body);
@@ -57,8 +81,8 @@ static void on_reply(struct leader_call *call, enum kafka_error error, struct sl
     lowest_commit_reply_decode(&bytes, 0, NULL, &reply);
     bool is_answered = error == KAFKA_NONE && reader_ok(&bytes) && partition_replica(p) != NULL;
     if (is_answered) {
-        note_reader(r, reply.offset);
-        note_reader(r, reply.highest_offset);
+        int64_t offset = reply.highest_offset >= 0 ? reply.highest_offset : reply.offset;
+        if (offset > r->read_offset) r->read_offset = offset;
         if (ask(r, call->partition + 1)) return;
     }
     share_jobs_end(&r->service->jobs);
@@ -68,7 +92,6 @@ static void on_reply(struct leader_call *call, enum kafka_error error, struct sl
 
 bool share_readers_start(struct share_readers *r)
 {
-    note_share_groups(r);
     if (!ask(r, 0)) return false;
     share_jobs_begin(&r->service->jobs);
     partition_hold(r->partition);

@@ -84,6 +84,13 @@ size_t share_sessions_count(const struct share_sessions *t)
     return HASH_CNT(by_id, t->by_id);
 }
 
+bool share_sessions_has_group(const struct share_sessions *t, struct slice group_id)
+{
+    const struct share_session_group *g;
+    HASH_FIND(hh, t->groups, group_id.at, group_id.n, g);
+    return g != NULL;
+}
+
 struct share_session *share_sessions_find(const struct share_sessions *t, uint64_t id)
 {
     struct share_session *session;

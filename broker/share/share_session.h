@@ -54,6 +54,7 @@ struct share_sessions *share_sessions_new(share_session_ended *on_ended, void *o
 /* Calls nothing back. */
 void share_sessions_free(struct share_sessions *t);
 size_t share_sessions_count(const struct share_sessions *t);
+bool share_sessions_has_group(const struct share_sessions *t, struct slice group_id);
 
 struct share_session_request {
     struct slice group_id, member_id;

@@ -39,6 +39,12 @@ int64_t share_state_epoch(const struct share_state *s, struct slice group_id)
     return g != NULL ? g->state_epoch : -1;
 }
 
+int64_t share_state_deleted_offset(const struct share_state *s, struct slice group_id)
+{
+    const struct share_group_state *g = find(s, group_id);
+    return g != NULL && is_deleted(g) ? g->frontier : -1;
+}
+
 /* ---- the table of groups ---- */
 
 static bool has_room(const struct share_state *s, struct slice group_id)
@@ -70,6 +76,8 @@ void share_state_close(struct share_state *s)
     while (s->groups != NULL) group_remove(s, s->groups);
     s->metadata_version = s->queue_version = 0;
     offset_set_close(&s->discarded);
+    s->has_history = false;
+    offset_set_close(&s->history);
 }
 
 /* Forgets the deleted groups that are old, and younger ones if `newcomer` needs their room. */
@@ -103,6 +111,27 @@ const struct share_range *share_group_range_at(const struct share_group_state *g
 {
     size_t i = range_after(g, offset);
     return i < g->ranges.n && g->ranges.at[i].first_offset <= offset ? &g->ranges.at[i] : NULL;
+}
+
+struct offset_set share_group_finished(const struct share_group_state *g, uint64_t first_offset)
+{
+    struct offset_set unfinished = { 0 };
+    for (size_t i = 0; i < g->ranges.n; i++)
+        offset_set_append(&unfinished, (uint64_t)g->ranges.at[i].first_offset,
+                          (uint64_t)g->ranges.at[i].end_offset);
+    struct offset_set finished =
+        offset_set_complement(&unfinished, first_offset, (uint64_t)g->frontier);
+    offset_set_close(&unfinished);
+    return finished;
+}
+
+bool share_group_add_history(const struct share_group_state *g, struct offset_set *history)
+{
+    struct offset_set finished = share_group_finished(g, 0);
+    bool counts = g->skipped_offset == 0 || offset_set_end(&finished) > (uint64_t)g->skipped_offset;
+    if (counts) offset_set_add_all(history, &finished);
+    offset_set_close(&finished);
+    return counts;
 }
 
 /* Replaces the ranges [from, to) of the group. */
@@ -168,7 +197,7 @@ static void update(struct share_group_state *g, const struct share_range_array *
 
 enum status share_entry_read(struct slice payload, struct arena *arena, struct share_entry *out)
 {
-    if (payload.n == 0 || payload.at[0] > SHARE_FORMAT_DISCARDS) return STATUS_MALFORMED;
+    if (payload.n == 0 || payload.at[0] > SHARE_FORMAT_HISTORY) return STATUS_MALFORMED;
     struct reader r = reader_of(payload);
     share_entry_decode(&r, payload.at[0], arena, out);
     return reader_done(&r);
@@ -201,6 +230,7 @@ static void replace(struct share_group_state *g, const struct share_change *chan
     free(g->ranges.at);
     g->ranges = (struct share_ranges){ 0 };
     g->generation = change->epoch;
+    g->skipped_offset = change->is_skip ? change->start_offset : 0;
     g->frontier = change->start_offset;
     g->deleted_at_ms = change->kind == SHARE_CHANGE_KIND_DELETE ? time_ms : -1;
 }
@@ -244,6 +274,8 @@ enum share_effect share_state_apply(struct share_state *s, const struct share_ch
     if (time_ms < 0) time_ms = 0;
     if (g != NULL && change->epoch <= g->state_epoch) return SHARE_IGNORED;
     bool keeps_state = g != NULL && !is_deleted(g) && change->kind == SHARE_CHANGE_KIND_INITIALIZE;
+    if (change->keeps_history && g != NULL && !is_deleted(g))
+        s->has_history |= share_group_add_history(g, &s->history);
     if (g == NULL) {
         forget_deleted(s, change->group_id, time_ms);
         if (!has_room(s, change->group_id)) return SHARE_IGNORED;
@@ -261,6 +293,9 @@ enum share_effect share_state_apply(struct share_state *s, const struct share_ch
 
 static uint8_t format_of(const struct share_state *s)
 {
+    if (s->has_history) return SHARE_FORMAT_HISTORY;
+    for (const struct share_group_state *g = s->groups; g != NULL; g = g->hh.next)
+        if (g->skipped_offset > 0) return SHARE_FORMAT_HISTORY;
     if (s->discarded.n > 0) return SHARE_FORMAT_DISCARDS;
     if (s->queue_version != 0) return SHARE_FORMAT_HOLDS;
     for (const struct share_group_state *g = s->groups; g != NULL; g = g->hh.next) {
@@ -279,6 +314,9 @@ struct buf *share_state_save(const struct share_state *s)
     snapshot.queue_version = s->queue_version;
     struct buf *discarded = offset_set_encode(&s->discarded, UINT64_MAX, SIZE_MAX);
     if (discarded != NULL) snapshot.discarded = buf_slice(discarded);
+    struct buf *history = offset_set_encode(&s->history, UINT64_MAX, SIZE_MAX);
+    if (history != NULL) snapshot.history = buf_slice(history);
+    snapshot.has_history = s->has_history;
     snapshot.groups.at = calloc(HASH_COUNT(s->groups) + 1, sizeof *snapshot.groups.at);
     ASSERT(snapshot.groups.at != NULL);
     for (const struct share_group_state *g = s->groups; g != NULL; g = g->hh.next)
@@ -288,6 +326,7 @@ struct buf *share_state_save(const struct share_state *s)
             .generation = g->generation,
             .deleted_at_ms = g->deleted_at_ms,
             .frontier = g->frontier,
+            .skipped_offset = g->skipped_offset,
             .ranges = { .at = g->ranges.at, .n = (uint32_t)g->ranges.n },
         };
     struct writer w;
@@ -295,6 +334,7 @@ struct buf *share_state_save(const struct share_state *s)
     share_snapshot_encode(&w, snapshot.version, &snapshot);
     free(snapshot.groups.at);
     buf_unref(discarded);
+    buf_unref(history);
     struct buf *bytes = writer_finish_buf(&w);
     ASSERT(bytes != NULL);
     return bytes;
@@ -304,7 +344,7 @@ static bool saved_group_is_valid(const struct share_snapshot_group *saved)
 {
     const struct share_range_array *ranges = &saved->ranges;
     if (saved->group_id.n == 0 || saved->frontier < 0 || saved->deleted_at_ms < -1 ||
-        !share_ranges_are_valid(ranges))
+        saved->skipped_offset < 0 || !share_ranges_are_valid(ranges))
         return false;
     int64_t unfinished = 0;
     for (uint32_t i = 0; i < ranges->n; i++) {
@@ -324,16 +364,17 @@ static bool load_group(struct share_state *s, const struct share_snapshot_group 
     g->state_epoch = saved->state_epoch;
     g->generation = saved->generation;
     g->deleted_at_ms = saved->deleted_at_ms;
+    g->skipped_offset = saved->skipped_offset;
     g->frontier = saved->frontier;
     splice(g, 0, 0, &(struct share_ranges){ .at = saved->ranges.at, .n = saved->ranges.n });
     return true;
 }
 
 /* offset_set_decode skips what is malformed, so the set must encode to the same bytes again. */
-static bool load_discarded(struct share_state *s, struct slice saved)
+static bool load_offsets(struct offset_set *out, struct slice saved)
 {
-    share_state_discard(s, saved);
-    struct buf *again = offset_set_encode(&s->discarded, UINT64_MAX, SIZE_MAX);
+    *out = offset_set_decode(saved);
+    struct buf *again = offset_set_encode(out, UINT64_MAX, SIZE_MAX);
     bool is_intact = again == NULL ? saved.n == 0 : slice_equal(buf_slice(again), saved);
     buf_unref(again);
     return is_intact;
@@ -343,7 +384,7 @@ enum status share_state_load(struct share_state *s, struct slice bytes)
 {
     share_state_close(s);
     if (bytes.n == 0) return STATUS_OK;
-    if (bytes.at[0] > SHARE_FORMAT_DISCARDS) return STATUS_MALFORMED;
+    if (bytes.at[0] > SHARE_FORMAT_HISTORY) return STATUS_MALFORMED;
     struct arena arena;
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
     struct reader r = reader_of(bytes);
@@ -352,7 +393,10 @@ enum status share_state_load(struct share_state *s, struct slice bytes)
     bool is_valid = reader_done(&r) == STATUS_OK;
     s->metadata_version = snapshot.metadata_version;
     s->queue_version = snapshot.queue_version;
-    is_valid = is_valid && load_discarded(s, snapshot.discarded);
+    s->has_history = snapshot.has_history == 1;
+    is_valid = is_valid && snapshot.has_history <= 1 &&
+               load_offsets(&s->discarded, snapshot.discarded) &&
+               load_offsets(&s->history, snapshot.history);
     for (uint32_t i = 0; is_valid && i < snapshot.groups.n; i++)
         is_valid = load_group(s, &snapshot.groups.at[i]);
     is_valid = is_valid && snapshot.version == format_of(s);

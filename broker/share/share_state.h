@@ -23,6 +23,8 @@ struct share_group_state {
     /* -1 while the group exists. A deleted group stays for a while to fence delayed calls. */
     int64_t deleted_at_ms;
     int64_t frontier;
+    /* Its setting made the group begin here, above the log start; otherwise 0. */
+    int64_t skipped_offset;
     /* Ascending and never `finished`. Ranges that touch differ in their state. */
     struct share_ranges ranges;
     /* private */
@@ -41,6 +43,9 @@ struct share_state {
     /* Every group has finished these records, and no reset brings them back, because any
      * replica may have compacted them away. */
     struct offset_set discarded;
+    /* Groups have been deleted, and had finished these records. */
+    bool has_history;
+    struct offset_set history;
 };
 
 void share_state_close(struct share_state *s);
@@ -53,11 +58,17 @@ const struct share_group_state *share_state_next(const struct share_state *s,
                                                  const struct share_group_state *after);
 /* The group's state epoch, also if it was deleted lately; otherwise -1. */
 int64_t share_state_epoch(const struct share_state *s, struct slice group_id);
+/* The high watermark at which the group was deleted, if that was lately; otherwise -1. */
+int64_t share_state_deleted_offset(const struct share_state *s, struct slice group_id);
 bool share_ranges_are_valid(const struct share_range_array *ranges);
 /* The caller frees `at`. */
 struct share_ranges share_ranges_of_finished(const struct offset_set *offsets);
 /* The range that holds the offset; NULL if the record is finished or not below the frontier. */
 const struct share_range *share_group_range_at(const struct share_group_state *g, int64_t offset);
+/* The offsets from first_offset on that the group has finished. The caller closes the result. */
+struct offset_set share_group_finished(const struct share_group_state *g, uint64_t first_offset);
+/* Adds all of them, unless the group has only skipped records: then it returns false. */
+bool share_group_add_history(const struct share_group_state *g, struct offset_set *history);
 
 static inline bool share_outcome_is_archiving(enum share_outcome outcome)
 {
@@ -71,7 +82,7 @@ static inline bool share_outcome_is_hold(enum share_outcome outcome)
 
 /* Entries and snapshots without holds or a queue_version keep version 0, which is smaller and older
  * brokers can read. */
-enum { SHARE_FORMAT_HOLDS = 1, SHARE_FORMAT_DISCARDS = 2 };
+enum { SHARE_FORMAT_HOLDS = 1, SHARE_FORMAT_DISCARDS = 2, SHARE_FORMAT_HISTORY = 3 };
 
 /* Decodes the payload of an ENTRY_SHARE. */
 enum status share_entry_read(struct slice payload, struct arena *arena, struct share_entry *out);

@@ -120,6 +120,7 @@ void share_writer_replace(struct share_writer *w, const struct share_change *cha
     for (uint32_t i = 0; i < change->ranges.n; i++)
         share_ranges_append(&queued->ranges, change->ranges.at[i]);
     write->size_bytes += queued->ranges.n * RANGE_BYTES;
+    if (change->is_skip || change->keeps_history) write->format = SHARE_FORMAT_HISTORY;
 }
 
 void share_writer_mark_queue(struct share_writer *w)
@@ -153,7 +154,8 @@ void share_writer_update(struct share_writer *w, struct slice group_id, int64_t 
         last = add_change(write, &(struct share_change){ .kind = SHARE_CHANGE_KIND_UPDATE,
                                                          .group_id = group_id,
                                                          .epoch = generation });
-    if (share_outcome_is_hold(range.outcome)) write->format = SHARE_FORMAT_HOLDS;
+    if (share_outcome_is_hold(range.outcome) && write->format < SHARE_FORMAT_HOLDS)
+        write->format = SHARE_FORMAT_HOLDS;
     size_t ranges_n = last->ranges.n;
     share_ranges_append(&last->ranges, range);
     write->size_bytes += (last->ranges.n - ranges_n) * RANGE_BYTES;

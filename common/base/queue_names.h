@@ -9,6 +9,8 @@
 #define SQS_STAGING_SUFFIX ".sqs-delayed"
 /* After the name of a dead-letter topic: the group whose progress is that of its redrives. */
 #define REDRIVE_GROUP_SUFFIX ".redriven"
+/* The metadata of the commits of `flotilla consume`. It only prints records, so they finish no job. */
+#define CLI_COMMIT_METADATA "flotilla consume"
 
 /* The name without the suffix; empty if it does not end with that. */
 static inline struct slice queue_name_before(struct slice name, const char *suffix)

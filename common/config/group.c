@@ -180,7 +180,8 @@ static const struct row rows[] = {
     { { OFFSET_RESET, TOPIC_OPTION_STRING, "latest", NULL,
         .help = "Where the group starts in a partition that it has not read before: latest, earliest, or "
                 "by_duration:PnDTnHnMn.nS for the records of that last period. If it is not set, the group "
-                "skips only what an existing group has consumed, and nothing in a topic that is newer than the subscription." },
+                "skips what other share groups have finished, also deleted ones, or what consumer groups have committed "
+                "if no share group has used the topic. It skips nothing in a topic that is newer than its subscription." },
       .set = set_offset_reset, .expected = "latest, earliest or by_duration:PnDTnHnMn.nS" },
     { { DELIVERY_LIMIT, TOPIC_OPTION_INT, "-1", "group.share.delivery.count.limit",
         "How often a record is delivered before it becomes a dead letter. -1 means no limit. With a "

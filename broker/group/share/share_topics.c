@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/siphash.h"
 
 static struct share_topic *find_id(const struct share_topics *all, struct uuid topic_id)
 {
@@ -22,6 +23,48 @@ const struct share_topic *share_topics_next(const struct share_topics *all,
                                             const struct share_topic *after)
 {
     return after == NULL ? all->by_id : after->by_id.next;
+}
+
+/* ---- awaited topics ---- */
+
+/* It is stored, so the function and its key must never change. */
+static int64_t hash_of(struct slice name)
+{
+    return (int64_t)(siphash13(&(struct siphash_secret){ 0 }, name) >> 1);
+}
+
+static size_t find_awaited(const struct share_topics *all, int64_t hash)
+{
+    size_t i = 0;
+    while (i < all->awaited.n && all->awaited.at[i] != hash) i++;
+    return i;
+}
+
+static void remove_awaited(struct share_topics *all, size_t i)
+{
+    if (i == all->awaited.n) return;
+    memmove(&all->awaited.at[i], &all->awaited.at[i + 1],
+            (--all->awaited.n - i) * sizeof *all->awaited.at);
+    all->bytes -= sizeof *all->awaited.at;
+}
+
+static void add_awaited(struct share_topics *all, int64_t hash)
+{
+    if (find_awaited(all, hash) < all->awaited.n) return;
+    if (all->awaited.n == SHARE_AWAITED_TOPICS_MAX) remove_awaited(all, 0);
+    ARRAY_APPEND(&all->awaited, hash);
+    all->bytes += sizeof hash;
+    all->is_dirty = true;
+}
+
+void share_topics_await(struct share_topics *all, struct slice name)
+{
+    add_awaited(all, hash_of(name));
+}
+
+bool share_topics_awaits(const struct share_topics *all, struct slice name)
+{
+    return find_awaited(all, hash_of(name)) < all->awaited.n;
 }
 
 /* ---- topics and slots ---- */
@@ -106,6 +149,7 @@ void share_topics_close(struct share_topics *all)
     {
         topic_remove(all, t);
     }
+    ARRAY_FREE(&all->awaited);
     *all = (struct share_topics){ 0 };
 }
 
@@ -119,8 +163,10 @@ bool share_topics_check(struct share_topics *all, const struct cluster *c)
     {
         const struct cluster_topic *known = cluster_topic_by_id(c, t->topic_id);
         /* A standby renames the copy of a deleted topic. */
-        if (known == NULL || known->is_deleting || !slice_equal_text(t->name, known->name))
-            topic_remove(all, t);
+        if (known != NULL && !known->is_deleting && slice_equal_text(t->name, known->name))
+            continue;
+        if (!t->is_deleting) share_topics_await(all, t->name);
+        topic_remove(all, t);
     }
     return true;
 }
@@ -136,6 +182,7 @@ static struct share_topic *topic_of(struct share_topics *all, const struct clust
     if (t == NULL) {
         t = topic_add(all, topic->topic_id, slice_of_text(topic->name));
         all->metadata_version = cluster_version(c);
+        remove_awaited(all, find_awaited(all, hash_of(t->name)));
     }
     if (t->is_deleting) return t;
     uint32_t first = t->slots_n;
@@ -300,6 +347,7 @@ void share_topics_load(struct share_topics *all, const struct share_topics_value
     for (uint32_t i = 0; i < stored->initializing.n; i++)
         load_slots(all, &stored->initializing.at[i], SHARE_SLOT_PENDING);
     for (uint32_t i = 0; i < stored->deleting.n; i++) load_deleting(all, &stored->deleting.at[i]);
+    for (uint32_t i = 0; i < stored->awaited.n; i++) add_awaited(all, stored->awaited.at[i]);
     all->state_epoch = stored->state_epoch;
     all->metadata_version = stored->metadata_version;
     all->is_dirty = all->needs_epoch = false;
@@ -338,6 +386,7 @@ void share_topics_store(const struct share_topics *all, struct arena *a,
         .deleting.at = arena_array(a, n, sizeof *out->deleting.at),
         .state_epoch = all->state_epoch,
         .metadata_version = all->metadata_version,
+        .awaited = { .at = all->awaited.at, .n = (uint32_t)all->awaited.n },
     };
     for (const struct share_topic *t = all->by_id; t != NULL; t = t->by_id.next) {
         if (t->is_deleting) {

@@ -7,6 +7,7 @@
 #define FLOTILLA_BROKER_GROUP_SHARE_SHARE_TOPICS_H
 
 #include "broker/metadata/cluster.h"
+#include "common/base/array.h"
 #include "proto/gen/share_group_value.h"
 
 /* The values of start_offset that are not offsets. They are stored. */
@@ -15,6 +16,8 @@ enum {
     SHARE_START_DEFAULT = -2,      /* by share.auto.offset.reset, replacing any state */
     SHARE_START_QUEUE = -3, /* at the beginning, unless the partition has state. Feature level 5. */
 };
+
+enum { SHARE_AWAITED_TOPICS_MAX = 256 }; /* more: the oldest is forgotten */
 
 enum share_slot_state {
     SHARE_SLOT_ABSENT,  /* the leader has confirmed the deletion */
@@ -54,6 +57,7 @@ struct share_topics {
     bool needs_epoch; /* something new is pending, which the current epoch must not carry */
     /* private */
     struct share_topic *by_name, *by_id;
+    ARRAY_OF(int64_t) awaited; /* hashes of names, oldest first; stored from feature level 8 */
 };
 
 void share_topics_close(struct share_topics *all);
@@ -68,8 +72,14 @@ const struct share_topic *share_topics_find(const struct share_topics *all, stru
 const struct share_topic *share_topics_next(const struct share_topics *all,
                                             const struct share_topic *after);
 
-/* Forgets the topics that were deleted. Returns false if this broker's metadata is older than that
- * of an earlier coordinator. Only after it has returned true may a topic of `c` be passed below. */
+/* The group reads a topic of this name, but none exists. The next one will be newer than the
+ * subscription, so it has no history to skip. The group awaits it until it has state there. */
+void share_topics_await(struct share_topics *all, struct slice name);
+bool share_topics_awaits(const struct share_topics *all, struct slice name);
+
+/* Forgets the topics that were deleted, and awaits their names. Returns false if this broker's metadata
+ * is older than that of an earlier coordinator. Only after it has returned true may a topic of `c` be
+ * passed below. */
 bool share_topics_check(struct share_topics *all, const struct cluster *c);
 /* Makes the partitions pending that have no slot yet, unless the topic's state is being deleted. */
 void share_topics_initialize(struct share_topics *all, const struct cluster *c,

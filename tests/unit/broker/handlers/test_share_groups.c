@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "broker/share/share_limits.h"
+#include "common/base/queue_names.h"
 #include "controller/controller.h"
 #include "proto/config_resource.h"
 #include "proto/gen/api_versions.h"
@@ -287,7 +288,7 @@ TEST(offsets_of_an_empty_group_are_reset_described_and_deleted)
     assert_int_equal(delete_offsets(s, "t"), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
 }
 
-TEST(a_deleted_group_leaves_no_state_and_its_successor_starts_afresh)
+TEST(a_deleted_group_leaves_no_state_and_its_successor_starts_where_it_stopped)
 {
     struct scene *s = *state;
     assert_int_equal(reset(s, "t", 0, 3), 0);
@@ -296,7 +297,7 @@ TEST(a_deleted_group_leaves_no_state_and_its_successor_starts_afresh)
     assert_int_equal(describe(s).error_code, KAFKA_GROUP_ID_NOT_FOUND);
     assert_int_equal(delete_group(s), KAFKA_GROUP_ID_NOT_FOUND);
     assert_int_equal(join(s, "a", "t").partitions, ALL);
-    assert_int_equal(start_offset(s, "t", 0), 0);
+    assert_int_equal(start_offset(s, "t", 0), 3);
 }
 
 TEST(each_reset_replaces_the_one_before)
@@ -439,9 +440,12 @@ TEST(a_change_that_exceeds_a_batch_fails_and_leaves_the_group_working)
 
 /* ---- other kinds of group ---- */
 
+/* The group "look" commits as the CLI does. */
 static int16_t commit_offset_of(struct scene *s, const char *group, int64_t offset)
 {
-    struct offset_commit_partition p = { .committed_offset = offset };
+    const char *metadata = strcmp(group, "look") == 0 ? CLI_COMMIT_METADATA : "";
+    struct offset_commit_partition p = { .committed_offset = offset,
+                                         .committed_metadata = slice_of_text(metadata) };
     struct offset_commit_topic t = { .name = slice_of_text("t"),
                                      .partitions = { .at = &p, .n = 1 } };
     struct offset_commit_request q;
@@ -476,7 +480,7 @@ TEST(a_look_or_a_deleted_group_does_not_make_a_default_group_skip_the_backlog)
     other.action = SHARE_ACTION_DELETE;
     other.state_epoch++;
     assert_int_equal(share_admin_call(s->k, "t", 0, &other, NULL), KAFKA_NONE);
-    assert_int_equal(commit_offset_of(s, "look", 1), 0);
+    assert_int_equal(commit_offset_of(s, "look", RECORDS), 0);
     join(s, "a", "t");
     for (int32_t i = 0; i < PARTITIONS; i++) assert_int_equal(start_offset(s, "t", i), 0);
 }
@@ -501,6 +505,25 @@ TEST(a_topic_that_is_newer_than_the_subscription_starts_at_its_beginning)
     assert_int_equal(share_admin_call(s->k, "later", 0, &other, NULL), KAFKA_NONE);
     for (int i = 0; i < 2; i++, flotilla_run(s->f, 500)) beat(s, &m);
     assert_int_equal(start_offset(s, "later", 0), 0);
+}
+
+TEST(a_group_without_members_remembers_its_subscription_to_a_missing_topic)
+{
+    struct scene *s = *state;
+    struct share_call other = { .action = SHARE_ACTION_RESET,
+                                .group_id = slice_of_text("other"),
+                                .start_offset = RECORDS,
+                                .start_timestamp_ms = -1 };
+    struct consumer m = join(s, "a", "later");
+    assert_int_equal(leave(s, &m), 0);
+    assert_int_equal(kafka_create_topic(s->k, "later", 1, 3, SETTLE_MS, NULL), 0);
+    fill_partition(s, "later", 0);
+    assert_int_equal(share_admin_call(s->k, "later", 0, &other, NULL), KAFKA_NONE);
+    assert_int_equal(share_admin_call(s->k, "t", 0, &other, NULL), KAFKA_NONE);
+    join(s, "a", "later");
+    assert_int_equal(start_offset(s, "later", 0), 0);
+    join(s, "b", "t"); /* which is older than the subscription */
+    assert_int_equal(start_offset(s, "t", 0), RECORDS);
 }
 
 static struct consumer_group_heartbeat_response join_as_consumer(struct scene *s)

@@ -135,6 +135,38 @@ TEST(truncated_section_is_malformed_and_leaves_the_state_empty)
     buf_unref(saved);
 }
 
+static uint8_t reload(struct share_state *s)
+{
+    struct buf *saved = share_state_save(s);
+    uint8_t format = saved->bytes[0];
+    assert_int_equal(share_state_load(s, buf_slice(saved)), STATUS_OK);
+    buf_unref(saved);
+    return format;
+}
+
+TEST(history_of_a_deleted_group_outlasts_its_epoch_and_is_kept_only_on_request)
+{
+    struct share_state s = { 0 };
+    struct share_range accepted = { .first_offset = 4, .end_offset = 9 };
+    struct share_change deletion = { .kind = SHARE_CHANGE_KIND_DELETE,
+                                     .group_id = slice_of_text("g"),
+                                     .epoch = 4,
+                                     .keeps_history = true };
+    replace(&s, SHARE_CHANGE_KIND_INITIALIZE, "g", 1, 0);
+    update(&s, 1, &accepted, 1);
+    replace(&s, SHARE_CHANGE_KIND_DELETE, "g", 2, 0);
+    assert_int_equal(reload(&s), 0);
+    replace(&s, SHARE_CHANGE_KIND_INITIALIZE, "g", 3, 0);
+    update(&s, 3, &accepted, 1);
+    assert_int_equal(share_state_apply(&s, &deletion, 0), SHARE_REPLACED);
+    replace(&s, SHARE_CHANGE_KIND_INITIALIZE, "later", 1, HOUR_MS + 1);
+    assert_int_equal(share_state_epoch(&s, slice_of_text("g")), -1);
+    assert_int_equal(reload(&s), SHARE_FORMAT_HISTORY);
+    assert_int_equal(offset_set_count(&s.history, 0, 4), 0);
+    assert_int_equal(offset_set_count(&s.history, 4, OFFSETS), 5);
+    share_state_close(&s);
+}
+
 TEST(snapshot_without_groups_keeps_the_queue_version)
 {
     struct share_state s = { .queue_version = 7 };
