@@ -55,6 +55,16 @@ def test_each_record_goes_to_one_consumer_and_the_group_commands_follow(cluster)
     assert (describe(cluster, "jobs")["type"], describe(cluster, "jobs")["lag"]) == ("share", 3)
 
 
+def test_a_default_group_ignores_a_look_and_repeats_nothing_after_its_deletion(cluster):
+    cluster.flotilla("topic", "create", "looked", "--partitions", 1, "--wait", *PATIENCE)
+    cluster.flotilla("produce", "looked", *PATIENCE, stdin="a\nb\nc")
+    look = cluster.flotilla("consume", "looked", "--group", "debug", "--from", "beginning", *PATIENCE)
+    assert look.split() == ["a", "b", "c"]
+    assert cluster.flotilla("consume", "looked", "--share", "looked", "--count", 2, *PATIENCE).split() == ["a", "b"]
+    cluster.flotilla("queue", "delete", "looked", "--yes", *PATIENCE)
+    assert cluster.flotilla("consume", "looked", "--share", "looked", *PATIENCE).split() == ["c"]
+
+
 def test_pending_shows_holders_and_retries(cluster):
     queue(cluster, "slow", ["a:1", "b:2"], "share.retry.backoff.ms=1h", "share.retry.backoff.max.ms=2h")
     assert work(cluster, "slow", 1, "--ack", "release") == ["1"]
