@@ -164,7 +164,7 @@ static inline int16_t init(struct producer *p, int16_t version)
 {
     struct question x;
     struct init_producer_id_request q = { slice_of_text(p->id), p->timeout_ms, p->producer_id,
-                                          p->epoch };
+                                          .producer_epoch = p->epoch };
     struct init_producer_id_response a;
     begin_at(&x, p, coordinator_of(p->scene), API_INIT_PRODUCER_ID, version);
     init_producer_id_request_encode(&x.w, version, &q);
