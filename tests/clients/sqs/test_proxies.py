@@ -65,6 +65,27 @@ def test_writes_whose_broker_is_killed_are_stored_once(cluster, api):
     assert_stored_once(api, queue, statuses)
 
 
+def test_a_hanging_broker_fails_at_most_one_send(cluster, api):
+    queue = f"letters-{api.port}"
+    succeed(api, "CreateQueue", QueueName=queue)
+    _, followers = replicas_of(cluster, queue)
+
+    def send(body):
+        with closing(call(api, "SendMessage", QueueUrl=queue, MessageBody=body)) as connection:
+            connection.sock.settimeout(45)  # An SDK gives up after 60 s, and then the proxy learns nothing.
+            return Response.of(connection).status
+
+    for _ in range(6):  # The proxy then has a connection to each broker.
+        succeed(api, "SendMessage", QueueUrl=queue, MessageBody="before")
+    followers[0].pause()
+    try:
+        statuses = [send(f"letter-{n}") for n in range(12)]
+    finally:
+        followers[0].kill()
+        restart(cluster, followers[0])
+    assert statuses.count(200) >= 11, statuses
+
+
 def test_a_receive_whose_broker_is_killed_is_repeated(cluster, api):
     """Celery would stop polling after an error."""
     queue = f"jobs-{api.port}"
