@@ -26,7 +26,6 @@ def provider(tmp_path_factory):
 def cluster(tmp_path_factory, provider):
     made = OAuthCluster(tmp_path_factory.mktemp("secure") / "cluster", provider)
     made.extra_lines += "http_tls: true\ndeny_principals: [User:banned]\n"
-    made["broker1"].not_ready = lambda: None  # That probe does not speak HTTPS.
     with with_http_api(made):
         http_api_of(made, tls=made.ssl_context()).wait_ready()
         for topic in ("orders", "secret"):

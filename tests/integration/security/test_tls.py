@@ -277,6 +277,8 @@ def test_local_cluster_secure_writes_client_properties_that_kcat_can_use(tmp_pat
                 *script,
                 "up",
                 "--secure",
+                "--set",
+                "brokers:http_tls=true",
                 "--controllers",
                 "1",
                 "--brokers",
