@@ -1,5 +1,6 @@
-/* The rows are a ring. Each hash bucket chains its rows from the newest to the oldest, so dropping
- * the oldest row changes no link: a chain ends at the first number that has been dropped.
+/* The rows are in a ring of small chunks, so the memory follows their number and no row ever moves.
+ * Each hash bucket chains its rows from the newest to the oldest, so dropping the oldest row changes
+ * no link: a chain ends at the first number that has been dropped.
  *
  * A saved table has end_offset, omitted_ms and omitted_future_ms as int64, and a count as uint32. Each
  * row follows with its digest, its message id, its key hash, and as varlongs the differences of its
@@ -10,19 +11,18 @@
 
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
-#include "common/base/limits.h"
 #include "common/config/topic.h"
 #include "common/security/sha256.h"
 #include "proto/wire.h"
 
-enum { CAPACITY_MIN = 16, SAVED_ROW_BYTES_MIN = 42 };
+enum { CHUNK_ROWS = 64, ROWS_PER_BUCKET = 2, SAVED_ROW_BYTES_MIN = 42 };
 /* The clock of a later leader may be behind, so an id from the future matters this much earlier. */
 enum { CLOCK_MARGIN_MS = DEDUP_RETAINED_MS - DEDUP_WINDOW_MS };
 
 struct dedup_slot {
     struct dedup_row row;
-    uint32_t older;       /* the next row in the bucket of `row` */
-    uint32_t bucket_head; /* of the bucket with this slot's index; unrelated to `row` */
+    uint32_t older; /* the next row in the bucket */
+    uint32_t hash;  /* of the digest */
 };
 
 struct dedup_digest dedup_digest_of(struct slice id)
@@ -39,37 +39,52 @@ bool dedup_is_in_window(int64_t append_ms, int64_t now_ms)
     return append_ms >= now_ms - DEDUP_WINDOW_MS && append_ms <= now_ms + DEDUP_WINDOW_MS;
 }
 
+/* The oldest and the newest chunk can both be partly used, and the length must be a power of two. */
+static size_t ring_length(const struct dedup_table *t)
+{
+    return 2 * t->capacity / CHUNK_ROWS;
+}
+
+static struct dedup_slot **chunk_of(const struct dedup_table *t, uint64_t number)
+{
+    return &t->chunks[(number / CHUNK_ROWS) & (ring_length(t) - 1)];
+}
+
 static struct dedup_slot *slot_of(const struct dedup_table *t, uint64_t number)
 {
-    return &t->slots[number & (t->capacity - 1)];
+    return &(*chunk_of(t, number))[number % CHUNK_ROWS];
 }
 
-static uint32_t *bucket_of(const struct dedup_table *t, struct dedup_digest digest)
+static void free_chunk_of(struct dedup_table *t, uint64_t number)
 {
-    return &slot_of(t, hash_table_hash(&digest, sizeof digest))->bucket_head;
+    free(*chunk_of(t, number));
+    *chunk_of(t, number) = NULL;
 }
 
-static size_t count_of(const struct dedup_table *t)
+static uint32_t *bucket_of(const struct dedup_table *t, uint32_t hash)
+{
+    return &t->buckets[hash & (t->capacity / ROWS_PER_BUCKET - 1)];
+}
+
+size_t dedup_table_count(const struct dedup_table *t)
 {
     return (size_t)(t->added - t->dropped);
 }
 
 void dedup_table_close(struct dedup_table *t)
 {
-    free(t->slots);
+    for (size_t i = 0; i < ring_length(t); i++) free(t->chunks[i]);
+    free((void *)t->chunks);
+    free(t->buckets);
     *t = (struct dedup_table){ 0 };
-}
-
-size_t dedup_table_bytes(const struct dedup_table *t)
-{
-    return t->capacity * sizeof *t->slots;
 }
 
 const struct dedup_row *dedup_table_find(const struct dedup_table *t, struct dedup_digest digest,
                                          int64_t now_ms)
 {
     if (t->capacity == 0) return NULL;
-    for (uint64_t i = *bucket_of(t, digest); i > t->dropped; i = slot_of(t, i)->older) {
+    uint32_t hash = hash_table_hash(&digest, sizeof digest);
+    for (uint64_t i = *bucket_of(t, hash); i > t->dropped; i = slot_of(t, i)->older) {
         const struct dedup_row *row = &slot_of(t, i)->row;
         if (memcmp(&row->digest, &digest, sizeof digest) == 0 &&
             dedup_is_in_window(row->append_ms, now_ms))
@@ -92,6 +107,11 @@ static uint32_t number_below(const struct dedup_table *t, uint64_t offset)
     return low;
 }
 
+size_t dedup_table_count_from(const struct dedup_table *t, uint64_t offset)
+{
+    return t->added - number_below(t, offset);
+}
+
 const struct dedup_row *dedup_table_at(const struct dedup_table *t, uint64_t offset)
 {
     uint32_t number = number_below(t, offset + 1);
@@ -107,50 +127,60 @@ int64_t dedup_table_incomplete_ms(const struct dedup_table *t, int64_t now_ms)
     return t->omitted_ms >= oldest_ms ? t->omitted_ms - oldest_ms + 1 : 0;
 }
 
-static void link_row(struct dedup_table *t, const struct dedup_row *row)
+static void link_next_row(struct dedup_table *t)
 {
-    uint32_t *bucket = bucket_of(t, row->digest);
     struct dedup_slot *slot = slot_of(t, ++t->added);
-    slot->row = *row;
+    uint32_t *bucket = bucket_of(t, slot->hash);
     slot->older = *bucket;
     *bucket = t->added;
 }
 
 static size_t capacity_for(size_t rows)
 {
-    size_t capacity = CAPACITY_MIN;
+    size_t capacity = CHUNK_ROWS;
     while (capacity < rows) capacity *= 2;
     return capacity;
 }
 
-/* Numbers the rows from 1 again. */
-static void resize(struct dedup_table *t, size_t capacity)
+/* Builds a new index for the same chunks, and lowers the rows' numbers by whole chunks. */
+static void reindex(struct dedup_table *t, size_t capacity)
 {
     struct dedup_table old = *t;
-    t->slots = capacity > 0 ? calloc(capacity, sizeof *t->slots) : NULL;
-    ASSERT(capacity >= count_of(&old) && (t->slots != NULL || capacity == 0));
     t->capacity = capacity;
-    t->dropped = t->added = 0;
-    while (old.dropped < old.added) link_row(t, &slot_of(&old, ++old.dropped)->row);
-    free(old.slots);
+    t->dropped = t->added = old.dropped % CHUNK_ROWS;
+    t->chunks = NULL;
+    t->buckets = NULL;
+    if (capacity > 0) {
+        t->chunks = (struct dedup_slot **)calloc(ring_length(t), sizeof(struct dedup_slot *));
+        t->buckets = calloc(capacity / ROWS_PER_BUCKET, sizeof *t->buckets);
+        ASSERT(t->chunks != NULL && t->buckets != NULL);
+    }
+    ASSERT(capacity >= dedup_table_count(&old));
+    while (old.dropped < old.added) {
+        struct dedup_slot **chunk = chunk_of(&old, ++old.dropped);
+        if (*chunk != NULL) *chunk_of(t, t->added + 1) = *chunk;
+        *chunk = NULL;
+        link_next_row(t);
+    }
+    dedup_table_close(&old);
 }
 
 void dedup_table_add(struct dedup_table *t, const struct dedup_row *row)
 {
-    ASSERT(count_of(t) < t->capacity);
-    ASSERT(count_of(t) == 0 || slot_of(t, t->added)->row.offset < row->offset);
-    if (t->added == UINT32_MAX) resize(t, t->capacity);
-    link_row(t, row);
+    size_t n = dedup_table_count(t);
+    ASSERT(n == 0 || slot_of(t, t->added)->row.offset < row->offset);
+    if (n == t->capacity || t->added == UINT32_MAX) reindex(t, capacity_for(n + 1));
+    struct dedup_slot **chunk = chunk_of(t, t->added + 1);
+    if (*chunk == NULL) *chunk = malloc(CHUNK_ROWS * sizeof **chunk);
+    ASSERT(*chunk != NULL);
+    *slot_of(t, t->added + 1) =
+        (struct dedup_slot){ *row, .hash = hash_table_hash(&row->digest, sizeof row->digest) };
+    link_next_row(t);
 }
 
-bool dedup_table_reserve(struct dedup_table *t, size_t n, size_t spare_bytes)
+static void drop_oldest(struct dedup_table *t)
 {
-    size_t rows = count_of(t) + n;
-    if (rows > LIMIT_DEDUP_IDS) return false;
-    if (rows <= t->capacity) return true;
-    if ((capacity_for(rows) - t->capacity) * sizeof *t->slots > spare_bytes) return false;
-    resize(t, capacity_for(rows));
-    return true;
+    if (++t->dropped % CHUNK_ROWS == CHUNK_ROWS - 1) free_chunk_of(t, t->dropped);
 }
 
 void dedup_table_omit(struct dedup_table *t, int64_t append_ms, int64_t now_ms)
@@ -162,17 +192,11 @@ void dedup_table_omit(struct dedup_table *t, int64_t append_ms, int64_t now_ms)
     }
 }
 
-bool dedup_table_omit_oldest(struct dedup_table *t, int64_t now_ms)
+void dedup_table_omit_oldest(struct dedup_table *t, int64_t now_ms)
 {
-    if (count_of(t) == 0) return false;
-    dedup_table_omit(t, slot_of(t, ++t->dropped)->row.append_ms, now_ms);
-    return true;
-}
-
-void dedup_table_evict(struct dedup_table *t, int64_t now_ms)
-{
-    while (dedup_table_omit_oldest(t, now_ms)) continue;
-    resize(t, 0);
+    ASSERT(dedup_table_count(t) > 0);
+    dedup_table_omit(t, slot_of(t, t->dropped + 1)->row.append_ms, now_ms);
+    drop_oldest(t);
 }
 
 void dedup_table_truncate(struct dedup_table *t, uint64_t end_offset)
@@ -180,23 +204,24 @@ void dedup_table_truncate(struct dedup_table *t, uint64_t end_offset)
     if (end_offset < t->end_offset) t->end_offset = end_offset;
     for (uint32_t kept = number_below(t, end_offset); t->added > kept; t->added--) {
         const struct dedup_slot *newest = slot_of(t, t->added);
-        *bucket_of(t, newest->row.digest) = newest->older;
+        *bucket_of(t, newest->hash) = newest->older;
+        if (t->added % CHUNK_ROWS == 0) free_chunk_of(t, t->added);
     }
 }
 
 void dedup_table_expire(struct dedup_table *t, uint64_t log_start_offset, int64_t now_ms)
 {
-    while (count_of(t) > 0) {
+    while (dedup_table_count(t) > 0) {
         const struct dedup_row *oldest = &slot_of(t, t->dropped + 1)->row;
         if (oldest->offset < log_start_offset)
-            t->dropped++;
+            drop_oldest(t);
         else if (!dedup_is_in_window(oldest->append_ms, now_ms))
-            (void)dedup_table_omit_oldest(t, now_ms);
+            dedup_table_omit_oldest(t, now_ms);
         else
             break;
     }
-    size_t capacity = count_of(t) > 0 ? capacity_for(2 * count_of(t)) : 0;
-    if (capacity < t->capacity) resize(t, capacity);
+    size_t capacity = dedup_table_count(t) > 0 ? capacity_for(2 * dedup_table_count(t)) : 0;
+    if (capacity < t->capacity) reindex(t, capacity);
 }
 
 /* ---- the state file ---- */
@@ -243,8 +268,7 @@ enum status dedup_table_load(struct dedup_table *t, struct slice bytes, uint64_t
     t->omitted_ms = read_int64(&r);
     t->omitted_future_ms = read_int64(&r);
     uint32_t n = read_uint32(&r);
-    bool is_valid = t->end_offset <= end_offset_max && n <= reader_left(&r) / SAVED_ROW_BYTES_MIN &&
-                    dedup_table_reserve(t, n, SIZE_MAX);
+    bool is_valid = t->end_offset <= end_offset_max && n <= reader_left(&r) / SAVED_ROW_BYTES_MIN;
     struct dedup_row row = { 0 };
     for (uint64_t next_offset = 0; is_valid && n > 0; n--, next_offset = row.offset + 1) {
         read_row(&r, &row);

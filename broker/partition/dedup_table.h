@@ -21,6 +21,9 @@ struct dedup_row {
     uint64_t key_hash;
 };
 
+/* What a row costs with its part of the index. A table has up to 8 KiB of unused rows besides. */
+enum { DEDUP_ROW_BYTES = 72 };
+
 /* It has a row for each id between the log start offset and end_offset, except the omitted ones. */
 struct dedup_table {
     uint64_t end_offset;
@@ -28,8 +31,9 @@ struct dedup_table {
      * beyond the window. 0: there is none. */
     int64_t omitted_ms, omitted_future_ms;
     /* private: rows are numbered from 1, and those in (dropped, added] are present */
-    struct dedup_slot *slots;
-    size_t capacity; /* 0 or a power of two */
+    struct dedup_slot **chunks;
+    uint32_t *buckets;
+    size_t capacity; /* of those two arrays, in rows: 0 or a power of two */
     uint32_t dropped, added;
 };
 
@@ -39,7 +43,9 @@ struct dedup_digest dedup_digest_of(struct slice id);
 bool dedup_is_in_window(int64_t append_ms, int64_t now_ms);
 
 void dedup_table_close(struct dedup_table *t);
-size_t dedup_table_bytes(const struct dedup_table *t);
+size_t dedup_table_count(const struct dedup_table *t);
+/* The number of rows at or above the offset. */
+size_t dedup_table_count_from(const struct dedup_table *t, uint64_t offset);
 /* The latest row of the id that is within the window, or NULL. */
 const struct dedup_row *dedup_table_find(const struct dedup_table *t, struct dedup_digest digest,
                                          int64_t now_ms);
@@ -48,17 +54,12 @@ const struct dedup_row *dedup_table_at(const struct dedup_table *t, uint64_t off
 /* For how long an omitted id may still be within the window; 0 if the table is complete. */
 int64_t dedup_table_incomplete_ms(const struct dedup_table *t, int64_t now_ms);
 
-/* Makes room for n more rows. False: that would pass LIMIT_DEDUP_IDS, or take more than
- * `spare_bytes` of further memory. */
-bool dedup_table_reserve(struct dedup_table *t, size_t n, size_t spare_bytes);
-/* The row has room, and a higher offset than all others. */
+/* The row has a higher offset than all others. The caller limits their number. */
 void dedup_table_add(struct dedup_table *t, const struct dedup_row *row);
 /* Notes that an id with this append time has no row. */
 void dedup_table_omit(struct dedup_table *t, int64_t append_ms, int64_t now_ms);
-/* Omits the oldest row, which makes room for another. False: the table is empty. */
-bool dedup_table_omit_oldest(struct dedup_table *t, int64_t now_ms);
-/* Omits all rows, and frees their memory. */
-void dedup_table_evict(struct dedup_table *t, int64_t now_ms);
+/* The table must have a row. */
+void dedup_table_omit_oldest(struct dedup_table *t, int64_t now_ms);
 /* Drops the rows from this offset on. */
 void dedup_table_truncate(struct dedup_table *t, uint64_t end_offset);
 /* Drops the rows below the log start offset, and the oldest rows while they are outside the window. */

@@ -49,12 +49,6 @@ struct cached_entry {
 };
 enum { CACHED_ENTRIES_MAX = 64 };
 
-/* The tables of deduplication ids that share one limit; private to dedup_pool.c. Zeroed at first. */
-struct dedup_pool {
-    struct list members;
-    size_t members_n, size_bytes;
-};
-
 /* What partitions of one broker share. */
 struct partition_shard {
     struct env *env;
@@ -87,7 +81,10 @@ struct partition_shard {
     /* private to partition_aborted.c */
     struct cached_entry aborted_cache[CACHED_ENTRIES_MAX];
     size_t aborted_cache_next;
-    struct dedup_pool leaders_ids, followers_ids; /* private to partition_dedup.c */
+    /* private to partition_dedup.c: the replicas that deduplicate, and all their ids */
+    struct list dedup_replicas;
+    size_t dedup_replicas_n, dedup_ids_n;
+    uint64_t dedup_sweep_due_ms;
     /* private to partition_extension.c */
     struct {
         const struct extension_type *type;

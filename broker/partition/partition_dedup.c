@@ -1,6 +1,9 @@
 /* Every replica adds the ids of the batches that it applies to its table, and from feature level 8 on
  * saves the table in its state file. A follower never reads the log for its table. It omits the ids that
- * it lacks or has no memory for, and the table is complete again once those have left the window.
+ * it lacks, and the table is complete again once those have left the window.
+ *
+ * One budget counts the ids of all replicas on a broker, so a change of role needs no memory. It limits
+ * only new ids: a leader always has room for those that the log already has.
  *
  * An append to a topic that deduplicates:
  *
@@ -11,14 +14,13 @@
  *    name them and append nothing.
  * 4. Propose the batch, and add its ids to the table.
  *
- * If step 2 cannot read the log, or the table has no room, the waiting appends with ids fail
- * retriably. The next one resumes the scan. */
+ * If step 2 cannot read the log, the waiting appends with ids fail retriably, and the next one resumes
+ * the scan. Step 4 fails retriably if the budget has no room. */
 #include "broker/partition/partition_dedup.h"
 
 #include <stdlib.h>
 
 #include "broker/partition/dedup_headers.h"
-#include "broker/partition/dedup_pool.h"
 #include "broker/partition/dedup_scan.h"
 #include "broker/partition/key_hash.h"
 #include "broker/partition/partition_impl.h"
@@ -28,6 +30,11 @@ enum { PERIOD_MS = 15000, PERIODS = DEDUP_RETAINED_MS / PERIOD_MS + 2 };
 /* A table that will be complete this soon is awaited instead of read again. That is the usual case for a
  * queue at its limit of ids whose old leader's clock was a little ahead. */
 enum { AWAITED_MS = 1000 };
+/* The budget, in eighths of `memory`. Any leader admits ids while its broker holds less than COMMON.
+ * Beyond that, each can add its equal share of RESERVED. Followers keep all ids up to FOLLOWED, which
+ * only a broker that holds more ids or has less memory than their leaders can reach. */
+enum { COMMON_EIGHTHS = 5, RESERVED_EIGHTHS = 1, FOLLOWED_EIGHTHS = 7 };
+enum { SWEEP_INTERVAL_MS = 1000 };
 
 /* This replica had applied all records below end_offset at last_ms, by its monotonic clock. */
 struct period {
@@ -38,10 +45,14 @@ struct partition_dedup {
     struct period periods[PERIODS]; /* a ring; an unused one has end_offset 0 */
     size_t newest_period;
     struct partition *partition;
-    struct dedup_member ids;
+    struct dedup_table table;
+    bool is_counted; /* it is among the shard's dedup_replicas */
+    struct list node;
+    size_t counted_n; /* its part of the shard's dedup_ids_n */
 
     /* The rest is the leader's. */
-    bool is_verified; /* the table lacks no id below its end_offset that counts */
+    bool is_verified;      /* the table lacks no id below its end_offset that counts */
+    uint64_t share_offset; /* the ids from here on use its share of the reserve */
     struct dedup_scan scan;
     bool is_scanning;
     bool is_scan_outdated;    /* the role has changed or the table was dropped since it began */
@@ -99,6 +110,72 @@ uint64_t partition_dedup_kept_offset(const struct partition *p)
     return offset;
 }
 
+/* ---- the budget ---- */
+
+static size_t budget_ids(const struct partition_shard *shard, size_t eighths)
+{
+    return shard->account->limit_bytes / 8 * eighths / DEDUP_ROW_BYTES;
+}
+
+static size_t share_ids(const struct partition_shard *shard)
+{
+    ASSERT(shard->dedup_replicas_n > 0);
+    return budget_ids(shard, RESERVED_EIGHTHS) / shard->dedup_replicas_n;
+}
+
+static void recount(struct partition_dedup *d)
+{
+    struct partition_shard *shard = d->partition->shard;
+    if (!d->is_counted) {
+        if (shard->dedup_replicas_n++ == 0) list_init(&shard->dedup_replicas);
+        list_init(&d->node);
+        list_push_back(&shard->dedup_replicas, &d->node);
+        d->is_counted = true;
+    }
+    shard->dedup_ids_n -= d->counted_n;
+    d->counted_n = dedup_table_count(&d->table);
+    shard->dedup_ids_n += d->counted_n;
+}
+
+static void uncount(struct partition_dedup *d)
+{
+    if (!d->is_counted) return;
+    list_remove(&d->node);
+    d->partition->shard->dedup_replicas_n--;
+    d->partition->shard->dedup_ids_n -= d->counted_n;
+    d->is_counted = false;
+    d->counted_n = 0;
+}
+
+/* The ids from before the shortage, or from an earlier leader, do not use the share. Otherwise other
+ * queues could stop a busy one until most of its ids had expired. */
+static enum status reserve(struct partition_dedup *d, struct partition_append *a, size_t n)
+{
+    const struct partition_shard *shard = d->partition->shard;
+    if (dedup_table_count(&d->table) + n > LIMIT_DEDUP_IDS) {
+        a->reason =
+            "The queue is full: the partition has stored 1,048,576 deduplication ids within "
+            "five minutes. Send more slowly.";
+        return STATUS_DISK_FULL;
+    }
+    if (shard->dedup_ids_n + n <= budget_ids(shard, COMMON_EIGHTHS)) {
+        d->share_offset = d->table.end_offset + (uint64_t)a->view.count;
+    } else if (dedup_table_count_from(&d->table, d->share_offset) + n > share_ids(shard)) {
+        a->reason = "The queue is full: its deduplication ids of the last five minutes fill their "
+                    "share of the broker's `memory`. Send more slowly, or raise `memory`.";
+        return STATUS_DISK_FULL;
+    }
+    return STATUS_OK;
+}
+
+static bool follower_lacks_memory(const struct partition_dedup *d)
+{
+    const struct partition_shard *shard = d->partition->shard;
+    return d->partition->role != REPLICA_LEADER &&
+           shard->dedup_ids_n >= budget_ids(shard, FOLLOWED_EIGHTHS) &&
+           dedup_table_count(&d->table) > share_ids(shard);
+}
+
 /* ---- the table, on every replica ---- */
 
 static int64_t wall_ms_of(const struct partition_dedup *d)
@@ -106,62 +183,46 @@ static int64_t wall_ms_of(const struct partition_dedup *d)
     return env_wall_ms(d->partition->shard->env);
 }
 
-/* Leaders and followers have separate limits, so that no follower's table causes a refusal. */
-static struct dedup_budget budget_of(const struct partition_dedup *d)
+static void expire_table(struct partition_dedup *d)
 {
-    struct partition_shard *shard = d->partition->shard;
-    size_t limit_bytes = shard->account->limit_bytes / 2;
-    return d->partition->role == REPLICA_LEADER
-               ? (struct dedup_budget){ &shard->leaders_ids, limit_bytes, DEDUP_EXCEED_LIMIT }
-               : (struct dedup_budget){ &shard->followers_ids, limit_bytes, DEDUP_EVICT_LARGEST };
+    dedup_table_expire(&d->table, d->partition->log_start_offset, wall_ms_of(d));
+    recount(d);
 }
 
-static bool reserve(struct partition_dedup *d, size_t rows)
-{
-    struct dedup_budget budget = budget_of(d);
-    return dedup_pool_reserve(&budget, &d->ids, rows, wall_ms_of(d));
-}
-
+/* The expired ids of idle partitions would otherwise take room until their next retention check. */
 static void expire(struct partition_dedup *d)
 {
-    struct dedup_budget budget = budget_of(d);
-    dedup_table_expire(&d->ids.table, d->partition->log_start_offset, wall_ms_of(d));
-    dedup_pool_count(&budget, &d->ids, wall_ms_of(d));
-}
-
-/* False: the row counts, but there is no room for it. */
-static bool take_row(struct partition_dedup *d, const struct dedup_row *row, int64_t now_ms)
-{
-    if (!dedup_is_in_window(row->append_ms, now_ms))
-        dedup_table_omit(&d->ids.table, row->append_ms, now_ms);
-    else if (reserve(d, 1))
-        dedup_table_add(&d->ids.table, row);
-    else
-        return false;
-    return true;
-}
-
-/* Without room, the oldest ids give way, because they are the first to expire. */
-static void take_batch(struct partition_dedup *d, const struct record_batch *b, int64_t now_ms)
-{
-    struct dedup_table *table = &d->ids.table;
-    struct dedup_rows rows = { 0 };
-    dedup_rows_append(&rows, b, (uint64_t)b->base_offset);
-    for (size_t i = 0; i < rows.list.n; i++) {
-        if (take_row(d, &rows.list.at[i], now_ms)) continue;
-        d->is_verified = false;
-        if (dedup_table_omit_oldest(table, now_ms))
-            dedup_table_add(table, &rows.list.at[i]);
-        else
-            dedup_table_omit(table, b->max_timestamp_ms, now_ms);
+    struct partition_shard *shard = d->partition->shard;
+    uint64_t now_ms = env_now_ms(shard->env);
+    expire_table(d);
+    if (now_ms < shard->dedup_sweep_due_ms) return;
+    shard->dedup_sweep_due_ms = now_ms + SWEEP_INTERVAL_MS;
+    LIST_FOR_EACH(node, &shard->dedup_replicas)
+    {
+        expire_table(LIST_ENTRY(node, struct partition_dedup, node));
     }
-    ARRAY_FREE(&rows.list);
+}
+
+/* Without memory, the oldest ids give way, because they are the first to expire. */
+static void take_rows(struct partition_dedup *d, const struct dedup_rows *rows)
+{
+    int64_t now_ms = wall_ms_of(d);
+    for (size_t i = 0; i < rows->list.n; i++) {
+        const struct dedup_row *row = &rows->list.at[i];
+        if (!dedup_is_in_window(row->append_ms, now_ms)) {
+            dedup_table_omit(&d->table, row->append_ms, now_ms);
+            continue;
+        }
+        if (follower_lacks_memory(d)) dedup_table_omit_oldest(&d->table, now_ms);
+        dedup_table_add(&d->table, row);
+        recount(d);
+    }
 }
 
 void dedup_apply(struct partition *p, const struct record_batch *b)
 {
     struct partition_dedup *d = state_of(p);
-    struct dedup_table *table = &d->ids.table;
+    struct dedup_table *table = &d->table;
     note_progress(p);
     if (table->end_offset >= p->high_watermark) return; /* step 4 has added its ids */
     bool has_gap = higher(table->end_offset, p->log_start_offset) < (uint64_t)b->base_offset;
@@ -176,7 +237,10 @@ void dedup_apply(struct partition *p, const struct record_batch *b)
     }
     ASSERT(table->end_offset <= (uint64_t)b->base_offset);
     expire(d);
-    take_batch(d, b, now_ms);
+    struct dedup_rows rows = { 0 };
+    dedup_rows_append(&rows, b, (uint64_t)b->base_offset);
+    take_rows(d, &rows);
+    ARRAY_FREE(&rows.list);
     table->end_offset = p->high_watermark;
 }
 
@@ -196,26 +260,27 @@ void dedup_resign(struct partition *p)
 {
     if (p->dedup == NULL || p->is_freed) return;
     distrust(p->dedup);
-    dedup_table_truncate(&p->dedup->ids.table, p->high_watermark);
-    expire(p->dedup); /* which also moves the table to the pool of its new role */
+    dedup_table_truncate(&p->dedup->table, p->high_watermark);
+    expire(p->dedup);
 }
 
 void dedup_forget(struct partition *p)
 {
     if (p->dedup == NULL) return;
     distrust(p->dedup);
-    dedup_member_close(&p->dedup->ids);
+    dedup_table_close(&p->dedup->table);
+    uncount(p->dedup);
 }
 
 const struct dedup_table *partition_dedup_table(const struct partition *p)
 {
-    return p->dedup != NULL ? &p->dedup->ids.table : NULL;
+    return p->dedup != NULL ? &p->dedup->table : NULL;
 }
 
 struct buf *dedup_save(const struct partition *p)
 {
     if (p->dedup == NULL || shard_feature_level(p->shard) < FEATURE_LEVEL_8) return NULL;
-    return dedup_table_save(&p->dedup->ids.table, p->high_watermark);
+    return dedup_table_save(&p->dedup->table, p->high_watermark);
 }
 
 enum status dedup_load(struct partition *p, struct slice section, uint64_t high_watermark)
@@ -223,10 +288,9 @@ enum status dedup_load(struct partition *p, struct slice section, uint64_t high_
     dedup_forget(p);
     if (section.n == 0) return STATUS_OK;
     struct partition_dedup *d = state_of(p);
-    struct dedup_budget budget = budget_of(d);
-    enum status s = dedup_table_load(&d->ids.table, section, high_watermark);
-    dedup_table_expire(&d->ids.table, 0, wall_ms_of(d));
-    dedup_pool_count(&budget, &d->ids, wall_ms_of(d));
+    enum status s = dedup_table_load(&d->table, section, high_watermark);
+    dedup_table_expire(&d->table, 0, wall_ms_of(d));
+    recount(d);
     return s;
 }
 
@@ -237,7 +301,7 @@ static void on_scanned(struct dedup_scan *scan, enum status result);
 static void scan_next(struct partition_dedup *d, bool is_first)
 {
     struct partition *p = d->partition;
-    struct dedup_table *table = &d->ids.table;
+    struct dedup_table *table = &d->table;
     table->end_offset = higher(table->end_offset, p->log_start_offset);
     if (table->end_offset >= p->high_watermark) return;
     /* The search passes over older ids. */
@@ -250,17 +314,6 @@ static void scan_next(struct partition_dedup *d, bool is_first)
     dedup_scan_start(p, &d->scan);
 }
 
-static enum status take_rows(struct partition_dedup *d, const struct dedup_scan *scan)
-{
-    int64_t now_ms = wall_ms_of(d);
-    for (size_t i = 0; i < scan->rows.list.n; i++) {
-        d->ids.table.end_offset = scan->rows.list.at[i].offset;
-        if (!take_row(d, &scan->rows.list.at[i], now_ms)) return STATUS_DISK_FULL;
-    }
-    d->ids.table.end_offset = scan->end_offset;
-    return STATUS_OK;
-}
-
 static void on_scanned(struct dedup_scan *scan, enum status result)
 {
     struct partition_dedup *d = CONTAINER_OF(scan, struct partition_dedup, scan);
@@ -269,38 +322,34 @@ static void on_scanned(struct dedup_scan *scan, enum status result)
     if (p->is_freed) return;
     /* After a trim, the next append searches again. */
     if (!d->is_scan_outdated && result != STATUS_OUT_OF_RANGE) {
-        d->scan_failure = result == STATUS_OK ? take_rows(d, scan) : result;
-        if (d->scan_failure == STATUS_OK) scan_next(d, false);
+        d->scan_failure = result;
+        if (result == STATUS_OK) {
+            take_rows(d, &scan->rows);
+            d->table.end_offset = scan->end_offset;
+            scan_next(d, false);
+        }
     }
     appends_drain(p);
     d->scan_failure = STATUS_OK;
 }
 
-static enum status refuse_as_full(struct partition_append *a)
-{
-    a->reason =
-        "The queue is full: the partition has stored 1,048,576 deduplication ids within five "
-        "minutes, or its ids fill their share of the broker's `memory`. Send more slowly.";
-    return STATUS_DISK_FULL;
-}
-
 static enum status await_table(struct partition_dedup *d, struct partition_append *a)
 {
     if (d->scan_failure == STATUS_NOT_LEADER) return STATUS_NOT_LEADER;
-    if (d->scan_failure == STATUS_DISK_FULL) return refuse_as_full(a);
     if (d->scan_failure != STATUS_OK) {
         a->reason = "The leader cannot read the deduplication ids of the last five minutes.";
         return STATUS_UNREACHABLE;
     }
     if (!d->is_verified) {
-        int64_t incomplete_ms = dedup_table_incomplete_ms(&d->ids.table, wall_ms_of(d));
+        int64_t incomplete_ms = dedup_table_incomplete_ms(&d->table, wall_ms_of(d));
         if (incomplete_ms > 0 && incomplete_ms <= AWAITED_MS) return STATUS_BUSY;
         if (incomplete_ms > 0) dedup_forget(d->partition);
         d->is_verified = true;
+        d->share_offset = replica_offset_end(d->partition->replica);
     }
     expire(d);
     if (!d->is_scanning) scan_next(d, true);
-    bool is_complete = d->ids.table.end_offset == replica_offset_end(d->partition->replica);
+    bool is_complete = d->table.end_offset == replica_offset_end(d->partition->replica);
     return is_complete && !d->is_scanning ? STATUS_OK : STATUS_BUSY;
 }
 
@@ -362,7 +411,7 @@ static enum status find_duplicates(const struct partition_dedup *d, struct parti
     struct append_duplicate *found = NULL;
     uint32_t n = 0;
     for (const struct dedup_row *id = ids->rows; id < ids->rows + ids->n; id++) {
-        const struct dedup_row *original = dedup_table_find(&d->ids.table, id->digest, now_ms);
+        const struct dedup_row *original = dedup_table_find(&d->table, id->digest, now_ms);
         if (original == NULL) continue;
         if (original->offset >= p->high_watermark) { /* an election may still lose it */
             free(found);
@@ -387,20 +436,21 @@ static enum status admit(struct partition_dedup *d, struct partition_append *a,
     if (ids->n == 0) return STATUS_OK;
     enum status s = await_table(d, a);
     if (s == STATUS_OK) s = find_duplicates(d, a, ids);
-    return s == STATUS_OK && !reserve(d, ids->n) ? refuse_as_full(a) : s;
+    return s == STATUS_OK ? reserve(d, a, ids->n) : s;
 }
 
 static void remember(struct partition_dedup *d, const struct batch_ids *ids)
 {
     const struct inflight *f = LIST_ENTRY(d->partition->inflight.prev, struct inflight, node);
-    bool follows_table = !d->is_scanning && f->proposal.offset == d->ids.table.end_offset;
+    bool follows_table = !d->is_scanning && f->proposal.offset == d->table.end_offset;
     ASSERT(follows_table || ids->n == 0);
-    if (follows_table) d->ids.table.end_offset += f->proposal.count;
+    if (follows_table) d->table.end_offset += f->proposal.count;
     for (struct dedup_row *row = ids->rows; row < ids->rows + ids->n; row++) {
         row->offset += f->proposal.offset;
         row->append_ms = f->log_append_time_ms;
-        dedup_table_add(&d->ids.table, row);
+        dedup_table_add(&d->table, row);
     }
+    recount(d);
 }
 
 enum status dedup_append(struct partition *p, struct partition_append *a)

@@ -2,6 +2,9 @@
  * low disks, switches and limits. The invariants are D1 to D5 of cluster/dedup_workload.c. */
 #include "tests/lib/c/test.h"
 
+#include "broker/broker.h"
+#include "broker/partition/catalog.h"
+#include "broker/partition/partition_dedup.h"
 #include "common/config/sqs_queue.h"
 #include "controller/inventory/mirror_inventory.h"
 #include "proto/gen/produce.h"
@@ -376,13 +379,13 @@ TEST(fifo_messages_that_fit_only_one_by_one_keep_their_order)
     assert_string_equal(order, "012356789");
 }
 
-static void post_new_ids(const char *topic, int n)
+static void post_new_ids(const char *topic, int from, int end_id)
 {
     enum { BATCH = 4096 };
     char *records = arena_alloc(&arena, (size_t)BATCH * 64);
-    for (int first = 0; first < n; first += BATCH) {
+    for (int first = from; first < end_id; first += BATCH) {
         char *end = records;
-        for (int id = first; id < first + BATCH && id < n; id++)
+        for (int id = first; id < first + BATCH && id < end_id; id++)
             end += sprintf(end, "%s" RECORD("%d"), id > first ? "," : "", id);
         struct sim_http *h = start_post_to(topic, leader_of(topic), records);
         if (sim_http_wait(h) != 200) fail_msg("%s", result_of(h));
@@ -390,37 +393,97 @@ static void post_new_ids(const char *topic, int n)
     }
 }
 
-enum { ROWS = 131072 }; /* of 64 bytes, in half of 16 MiB */
+/* Five eighths, one eighth and seven eighths of 16 MiB, at 72 bytes for each id. */
+enum { COMMON_IDS = 145635, RESERVED_IDS = 29127, FOLLOWED_IDS = 203889 };
 
 TEST(full_table_refuses_new_ids_retriably_evicts_none_and_blocks_no_other_topic)
 {
     begin_topic("memory=16MiB");
-    post_new_ids("t", ROWS);
     require(SOURCE,
             arena_printf(&arena, "topic create quiet --place %d --wait" DEDUP, leader_of("t")));
+    post_new_ids("t", 0, COMMON_IDS);
     assert_string_equal(post_to("quiet", RECORD("a")), "0");
+    post_new_ids("t", COMMON_IDS, COMMON_IDS + RESERVED_IDS / 2);
+    expect_words(slice_of_text(post(RECORD("new"))), "503 The queue is full");
+    assert_string_equal(post_to("quiet", RECORD("b")), "1");
     for (int i = 0; i < 2; i++) {
-        expect_words(slice_of_text(post(RECORD("new"))), "503 The queue is full");
-        assert_string_equal(post(RECORD("0") "," RECORD("131071")), "0* 131071*");
+        assert_string_equal(post(RECORD("0") "," RECORD("160197")), "0* 160197*");
         crash_leader("t");
     }
     flotilla_run(SOURCE->f, 5 * MINUTE_MS);
-    assert_string_equal(post(RECORD("0")), "131072");
+    assert_string_equal(post(RECORD("0")), "160198");
 }
 
-/* Broker 2 follows both topics, and has room for the table of only one. */
-TEST(follower_that_was_short_of_memory_recognizes_every_id_as_a_leader)
+TEST(expired_ids_of_an_idle_topic_take_no_room_before_its_retention_check)
 {
+    const struct flotilla_opts one = {
+        .controllers = 1,
+        .brokers = 1,
+        .broker_sets = { "log.retention.check.interval.ms=1d", "memory=16MiB" },
+    };
+    mirror_story_begin(1, &one, NULL);
+    require(SOURCE, "topic create idle --place 1 --wait" DEDUP);
+    require(SOURCE, "topic create t --place 1 --wait" DEDUP);
+    post_new_ids("idle", 0, COMMON_IDS);
+    flotilla_run(SOURCE->f, 5 * MINUTE_MS + 1000);
+    post_new_ids("t", 0, RESERVED_IDS);
+    assert_string_equal(post(RECORD("new")), "29127");
+}
+
+static void count_ids(void *arg, struct partition *p)
+{
+    const struct dedup_table *table = partition_dedup_table(p);
+    for (uint64_t at = 0; table != NULL && at < table->end_offset; at++)
+        *(int *)arg += dedup_table_at(table, at) != NULL;
+}
+
+static int ids_on(int broker)
+{
+    int n = 0;
+    catalog_each(flotilla_broker(SOURCE->f, broker)->catalog, count_ids, &n);
+    return n;
+}
+
+/* With sixteen times the memory, which is the default, each busy topic would have 540,000 ids. */
+TEST(followers_hold_every_id_of_busy_topics_and_accept_more_after_a_failover)
+{
+    enum { IDS = 33750 };
     begin_with("memory=16MiB");
     require(SOURCE, "topic create t --place 1,2,3 --wait" DEDUP);
-    require(SOURCE, "topic create u --place 3,2,1 --wait" DEDUP);
-    EVENTUALLY(leader_of("t") == 1 && leader_of("u") == 3);
-    post_new_ids("t", ROWS / 2 + 1);
-    post_new_ids("u", 2);
-    flotilla_run(SOURCE->f, MINUTE_MS);
-    require(SOURCE, "partition reassign t-0 --brokers 2,1,3 --wait");
-    EVENTUALLY(leader_of("t") == 2);
-    assert_string_equal(post(RECORD("0") "," RECORD("65536") "," RECORD("new")), "0* 65536* 65537");
+    require(SOURCE, "topic create u --place 2,3,1 --wait" DEDUP);
+    require(SOURCE, "topic create v --place 3,1,2 --wait" DEDUP);
+    require(SOURCE, "topic create quiet --place 1,2,3 --wait" DEDUP);
+    EVENTUALLY(leader_of("t") == 1 && leader_of("u") == 2 && leader_of("v") == 3);
+    post_new_ids("quiet", 0, 1);
+    post_new_ids("u", 0, IDS);
+    post_new_ids("v", 0, IDS);
+    post_new_ids("t", 0, IDS);
+    flotilla_run(SOURCE->f, 5000);
+    for (int n = 1; n <= BROKERS; n++) assert_int_equal(ids_on(n), 3 * IDS + 1);
+    flotilla_kill(SOURCE->f, BROKER(1), SIM_POWER_LOSS);
+    EVENTUALLY(leader_of("t") != 1 && leader_of("quiet") != 1);
+    assert_string_equal(post(RECORD("0") "," RECORD("new")), "0* 33750");
+    assert_string_equal(post_to("quiet", RECORD("new")), "1");
+}
+
+/* Broker 3 follows all topics, so it has twice as many ids as either leader. */
+TEST(follower_stays_within_its_memory_and_as_a_leader_knows_every_id_and_accepts_more)
+{
+    enum { IDS = 110000 };
+    begin_with("memory=16MiB");
+    require(SOURCE, "topic create u --place 2,3 --wait" DEDUP);
+    require(SOURCE, "topic create t --place 1,3 --wait" DEDUP);
+    require(SOURCE, "topic create quiet --place 1,3 --wait" DEDUP);
+    EVENTUALLY(leader_of("t") == 1 && leader_of("u") == 2 && leader_of("quiet") == 1);
+    post_new_ids("u", 0, IDS);
+    post_new_ids("t", 0, IDS);
+    post_new_ids("quiet", 0, 10);
+    flotilla_run(SOURCE->f, 5000);
+    assert_int_equal(ids_on(3), FOLLOWED_IDS + 10);
+    require(SOURCE, "partition reassign t-0 --brokers 3,1 --wait");
+    EVENTUALLY(leader_of("t") == 3);
+    assert_string_equal(post(RECORD("0") "," RECORD("109999") "," RECORD("new")),
+                        "0* 109999* 110000");
 }
 
 /* ---- the controllers' rules ---- */

@@ -1,4 +1,4 @@
-#include "broker/partition/dedup_pool.h"
+#include "broker/partition/dedup_table.h"
 #include "broker/partition/key_hash.h"
 #include "broker/partition/retention.h"
 #include "common/base/limits.h"
@@ -18,7 +18,6 @@ static struct dedup_digest digest(uint64_t id)
 
 static void add(struct dedup_table *t, uint64_t id, uint64_t offset, int64_t append_ms)
 {
-    assert_true(dedup_table_reserve(t, 1, SIZE_MAX));
     dedup_table_add(t, &(struct dedup_row){ digest(id), .offset = offset, .append_ms = append_ms,
                                             .key_hash = id });
     t->end_offset = offset + 1;
@@ -50,20 +49,49 @@ TEST(row_counts_within_five_minutes_in_either_direction)
     dedup_table_close(&t);
 }
 
-TEST(table_at_its_limit_refuses_rows_and_returns_its_memory_after_a_trim)
+TEST(largest_table_finds_its_rows_and_returns_its_memory_after_a_trim)
 {
     struct dedup_table t = { 0 };
-    assert_false(dedup_table_reserve(&t, 1, 0));
     for (uint64_t i = 0; i < LIMIT_DEDUP_IDS; i++) add(&t, i, i, 0);
-    assert_false(dedup_table_reserve(&t, 1, SIZE_MAX));
-    assert_int_equal(dedup_table_bytes(&t), MIB(64));
+    assert_int_equal(t.capacity, LIMIT_DEDUP_IDS);
     assert_int_equal(offset_of(&t, 0, 0), 0);
     dedup_table_expire(&t, LIMIT_DEDUP_IDS - 5, 0);
-    assert_int_equal(dedup_table_bytes(&t), KIB(1));
+    assert_int_equal(t.capacity, 64);
     assert_int_equal(offset_of(&t, LIMIT_DEDUP_IDS - 6, 0), -1);
     assert_int_equal(offset_of(&t, LIMIT_DEDUP_IDS - 5, 0), LIMIT_DEDUP_IDS - 5);
     dedup_table_expire(&t, LIMIT_DEDUP_IDS, 0);
-    assert_int_equal(dedup_table_bytes(&t), 0);
+    assert_null(t.chunks);
+}
+
+TEST(growth_moves_no_row)
+{
+    struct dedup_table t = { 0 };
+    add(&t, 0, 0, 0);
+    const struct dedup_row *first = dedup_table_at(&t, 0);
+    for (uint64_t i = 1; i < 1000; i++) add(&t, i, i, 0);
+    assert_ptr_equal(dedup_table_at(&t, 0), first);
+    dedup_table_close(&t);
+}
+
+/* The steps are coprime to the chunks' size, so both ends meet every position in a chunk. */
+TEST(table_has_exactly_its_rows_through_growth_trims_and_truncations)
+{
+    struct dedup_table t = { 0 };
+    uint64_t start = 0, end = 0;
+    for (uint64_t step = 0; step < 2000; step++) {
+        for (uint64_t n = step * 37 % 301; n > 0; n--, end++) add(&t, end, end, 0);
+        end -= step * 13 % (end - start + 1) / 2;
+        dedup_table_truncate(&t, end);
+        start += step % 7 == 0 ? end - start : step * 29 % (end - start + 1) / 2;
+        if (step % 5 == 0)
+            while (dedup_table_count(&t) > end - start) dedup_table_omit_oldest(&t, 0);
+        else
+            dedup_table_expire(&t, start, 0);
+        assert_int_equal(dedup_table_count_from(&t, (start + end) / 2), end - (start + end) / 2);
+        for (uint64_t i = start > 70 ? start - 70 : 0; i < end + 70; i++)
+            assert_int_equal(offset_of(&t, i, 0), i >= start && i < end ? (int64_t)i : -1);
+    }
+    dedup_table_close(&t);
 }
 
 TEST(truncation_uncovers_an_older_row_of_the_same_id)
@@ -83,7 +111,8 @@ TEST(truncation_uncovers_an_older_row_of_the_same_id)
 TEST(row_numbers_start_again_before_they_overflow)
 {
     struct dedup_table t = { 0 };
-    assert_true(dedup_table_reserve(&t, 10, SIZE_MAX));
+    add(&t, 0, 0, 1000);
+    dedup_table_omit_oldest(&t, 1000);
     t.dropped = t.added = UINT32_MAX - 5;
     for (uint64_t i = 0; i < 10; i++) add(&t, i, i, 1000);
     for (uint64_t i = 0; i < 10; i++) assert_int_equal(offset_of(&t, i, 1000), i);
@@ -98,7 +127,7 @@ TEST(table_is_incomplete_while_an_omitted_id_could_count)
     assert_int_equal(dedup_table_incomplete_ms(&t, 1300001), 0);
     assert_int_equal(dedup_table_incomplete_ms(&t, 1299991), 10); /* the clock has stepped back */
     add(&t, 2, 1, 1400000);
-    dedup_table_evict(&t, 1400000);
+    dedup_table_omit_oldest(&t, 1400000);
     assert_int_equal(dedup_table_incomplete_ms(&t, 1700000), 1);
     assert_int_equal(dedup_table_incomplete_ms(&t, 1700001), 0);
     add(&t, 3, 2, 9000000);
@@ -130,43 +159,6 @@ TEST(stored_hash_of_a_key_never_changes)
 {
     assert_int_equal(key_hash_of(SLICE_NULL), 0);
     assert_int_equal(key_hash_of(slice_of_text("abc")), 0xc03bc3a0042630f2);
-}
-
-/* Returns how many rows it could add. */
-static size_t fill(const struct dedup_budget *b, struct dedup_member *m)
-{
-    size_t n = 0;
-    for (; dedup_pool_reserve(b, m, 1, 1000); n++) add(&m->table, n, n, 1000);
-    return n;
-}
-
-TEST(leader_grows_to_its_equal_share_although_others_fill_the_limit)
-{
-    struct dedup_pool pool = { 0 };
-    const struct dedup_budget b = { &pool, KIB(64), DEDUP_EXCEED_LIMIT };
-    struct dedup_member m[3] = { 0 };
-    assert_int_equal(fill(&b, &m[0]), 1024);
-    assert_int_equal(fill(&b, &m[1]), 512);
-    assert_int_equal(fill(&b, &m[2]), 512); /* a third, rounded up */
-    assert_int_equal(offset_of(&m[0].table, 0, 1000), 0);
-    for (size_t i = 0; i < 3; i++) dedup_member_close(&m[i]);
-    assert_int_equal(pool.size_bytes, 0);
-}
-
-TEST(follower_within_its_share_evicts_the_largest_table_and_the_limit_holds)
-{
-    struct dedup_pool pool = { 0 };
-    const struct dedup_budget b = { &pool, KIB(64), DEDUP_EVICT_LARGEST };
-    struct dedup_member large = { 0 }, small = { 0 };
-    assert_int_equal(fill(&b, &large), 1024);
-    assert_true(dedup_pool_reserve(&b, &small, 1, 1000));
-    assert_int_equal(pool.size_bytes, KIB(1));
-    assert_true(dedup_table_incomplete_ms(&large.table, 1000) > 0);
-    assert_int_equal(fill(&b, &large), 512);
-    assert_int_equal(fill(&b, &small), 512);
-    assert_int_equal(pool.size_bytes, KIB(64));
-    dedup_member_close(&large);
-    dedup_member_close(&small);
 }
 
 TEST(local_retention_keeps_the_segments_of_the_last_six_minutes)
