@@ -4,7 +4,8 @@
  * copies, deleting such a rule here gets POLICY_VIOLATION, because the rule would return.
  *
  * A rule loses its mark when an operator writes it, when its group or promoted topic is
- * excluded, and when the mirror is deleted. `mirror delete --delete-topics` deletes the marked
+ * excluded, and when the mirror is deleted. The next mirror of the same source inherits those of a
+ * deleted one (copied_users.h). `mirror delete --delete-topics` deletes the marked
  * rules instead. If some topics are promoted, it deletes only the ACLs on the others. */
 #include "controller/mirror/access_plan.h"
 
@@ -102,6 +103,16 @@ static bool applies_only_to_promoted(const struct stored_mirror *mirror,
             (mirror->is_standby && topics->at[i].stored.is_source_deleted))
             return false;
     return row->resource_type == ACL_RESOURCE_TOPIC && i > first;
+}
+
+bool access_plan_is_local_grant(const struct stored_mirror *mirror,
+                                const struct mirror_topic_rows *topics,
+                                const struct stored_acl_array *source, const struct stored_acl *row)
+{
+    return row->mirror.n == 0 && row->permission == ACL_PERMISSION_ALLOW &&
+           mirror_selects_acl(&mirror->selection, row->resource_type, row->pattern_type,
+                              row->resource_name) &&
+           !access_plan_has_acl(source, row) && !applies_only_to_promoted(mirror, row, topics);
 }
 
 static bool withhold(const struct mirror_topic_rows *deleted, struct stored_acl_array *rows,

@@ -36,6 +36,12 @@ bool access_plan_withhold(const struct mirror_topic_rows *deleted,
 bool access_plan_allows_more(const struct mirror_topic_rows *topics,
                              const struct stored_acl_array *source, const struct stored_acl *row);
 
+/* Whether an Allow on a selected resource of any kind exists only here, and no mirror follows it. */
+bool access_plan_is_local_grant(const struct stored_mirror *mirror,
+                                const struct mirror_topic_rows *topics,
+                                const struct stored_acl_array *source,
+                                const struct stored_acl *row);
+
 /* `rows` is in the order of the table. */
 bool access_plan_has_acl(const struct stored_acl_array *rows, const struct stored_acl *row);
 

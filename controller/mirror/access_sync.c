@@ -12,6 +12,7 @@
  * the round is repeated after five seconds. */
 #include "controller/mirror/mirror_watch.h"
 
+#include <jansson.h>
 #include <stdio.h>
 
 #include "common/base/assert.h"
@@ -31,6 +32,7 @@ struct access_sync {
     struct mirror_watch *watch;
     bool is_running, is_proposing;
     uint64_t started_ms, due_ms;
+    uint32_t local_acls; /* their number when the last round began */
     /* Of the running round. */
     bool has_changed, is_incomplete, needs_claim;
     struct stored_acl_array acls; /* of the source */
@@ -444,6 +446,30 @@ static void note_local_grants(struct access_sync *s)
                       found - SHOWN_MAX);
 }
 
+static void collect_local_grants(struct access_sync *s, const struct describe_acls_response *a)
+{
+    struct mirror_watch *w = s->watch;
+    const struct stored_acl_array *local = &local_tables(s)->acls;
+    json_decref(w->local_grants);
+    w->local_grants = json_object();
+    for (uint32_t i = 0; w->row.stored.is_standby && i < local->n; i++) {
+        const struct stored_acl *row = &local->at[i];
+        if (!access_plan_is_local_grant(&w->row.stored, &w->topics, &s->acls, row)) continue;
+        char text[ACL_BINDING_TEXT_SIZE];
+        struct acl_binding acl = access_acl_from_row(row);
+        acl_binding_text(&acl, text);
+        json_object_setn_new_nocheck(w->local_grants, (const char *)row->principal.at,
+                                     row->principal.n,
+                                     json_pack("{s:o}", "acl", json_string_nocheck(text)));
+    }
+    for (uint32_t i = 0; i < a->resources.n; i++)
+        for (uint32_t k = 0; k < a->resources.at[i].acls.n; k++) {
+            struct slice name = a->resources.at[i].acls.at[k].principal;
+            json_t *grant = json_object_getn(w->local_grants, (const char *)name.at, name.n);
+            if (grant != NULL) json_object_set_new(grant, "has_source_acls", json_true());
+        }
+}
+
 static bool select_acls(struct access_sync *s, const struct describe_acls_response *a)
 {
     struct mirror_refusals refusals;
@@ -451,6 +477,7 @@ static bool select_acls(struct access_sync *s, const struct describe_acls_respon
         return fail_for_size(s);
     note_refusals(s, "ACLs", &refusals);
     note_local_grants(s);
+    collect_local_grants(s, a);
     s->watch->refused_denials = refusals.denials;
     s->watch->group_denials = stored_acls_count_group_denials(&s->acls);
     s->needs_claim |= s->watch->group_denials > 0;
@@ -504,6 +531,14 @@ static void on_acls(struct kafka_call *call, enum status result, void *response)
         refresh_topics(s, on_topics_for_acls);
 }
 
+/* A standby's check notices soon that an operator has added or deleted an ACL here. */
+static uint64_t next_round_ms(struct access_sync *s)
+{
+    uint64_t soon_ms = s->started_ms + TOPICS_EVERY_MS;
+    bool is_edited = s->watch->row.stored.is_standby && local_tables(s)->acls.n != s->local_acls;
+    return is_edited && soon_ms < s->due_ms ? soon_ms : s->due_ms;
+}
+
 void access_sync_step(struct access_sync *s)
 {
     struct mirror_watch *w = s->watch;
@@ -511,12 +546,13 @@ void access_sync_step(struct access_sync *s)
     uint64_t now_ms = env_now_ms(w->env);
     if (s->is_running || m->is_paused || !mirror_phase_is_copying(m->phase) ||
         w->topics_compared_ms == 0 || w->reason != MIRROR_REASON_NONE ||
-        (now_ms < s->due_ms && s->started_ms >= w->confirmed_ms &&
+        (now_ms < next_round_ms(s) && s->started_ms >= w->confirmed_ms &&
          s->started_ms >= w->cut_short_ms))
         return;
     s->is_running = true;
     s->has_changed = s->is_incomplete = s->needs_claim = false;
     s->started_ms = now_ms;
+    s->local_acls = local_tables(s)->acls.n;
     if (m->skips_acls) {
         list_groups(s);
         return;

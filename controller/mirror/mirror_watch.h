@@ -91,6 +91,7 @@ struct mirror_watch {
     struct text_list topic_notes, access_notes;
     struct text_list late_topics; /* that the source has, and that came too late to be copied */
     struct err group_settings_failure; /* empty if the last comparison has copied them all */
+    struct json_t *local_grants;       /* see user_plan_list_grants; may be NULL */
     size_t refused_denials;
     size_t group_denials; /* copied ones, which match only if the nodes read groups */
     /* The source's oauth.groups_claim. Empty if that is unknown, or no copied ACL is for a group. */

@@ -1,5 +1,6 @@
 #include "controller/mirror/user_plan.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -240,7 +241,9 @@ void user_plan_copies(const struct user_plan *p, struct arena *a, struct user_co
     }
 }
 
-static bool is_administrator(const struct user_plan *p, struct slice name)
+enum acl_origin { ACL_ORIGIN_ANY, ACL_ORIGIN_SOURCE };
+
+static bool may_alter_cluster(const struct user_plan *p, struct slice name, enum acl_origin origin)
 {
     const struct stored_acl_array *acls = &access_rows(store_access(p->store))->acls;
     for (uint32_t i = 0; i < acls->n; i++) {
@@ -248,10 +251,16 @@ static bool is_administrator(const struct user_plan *p, struct slice name)
         struct slice user = acl->principal;
         if (acl->resource_type == ACL_RESOURCE_CLUSTER && acl->permission == ACL_PERMISSION_ALLOW &&
             (acl->operation == ACL_OP_ALTER || acl->operation == ACL_OP_ALL) &&
-            principal_take_prefix(&user, "User:") && slice_equal(user, name))
+            principal_take_prefix(&user, "User:") && slice_equal(user, name) &&
+            (origin == ACL_ORIGIN_ANY || slice_equal(acl->mirror, p->mirror->name)))
             return true;
     }
-    return copy_guard_is_super_user(p->node, name);
+    return false;
+}
+
+static bool is_administrator(const struct user_plan *p, struct slice name)
+{
+    return may_alter_cluster(p, name, ACL_ORIGIN_ANY) || copy_guard_is_super_user(p->node, name);
 }
 
 static bool is_adoptable(const struct user_plan *p,
@@ -506,4 +515,39 @@ void user_plan_list(const struct user_plan *p, const struct user_listing *l,
         }
     }
     list_left_over(p, l, inv);
+}
+
+/* An administrator of this cluster has a password of its own here, or administers the source too. */
+static bool may_have_local_grants(const struct user_plan *p, struct slice name, struct slice login)
+{
+    const struct describe_user_scram_credentials_result *u = find_user(p, name);
+    bool is_own = access_has_user(store_access(p->store), name) && !is_copy(p, name);
+    return slice_equal(name, login) || (u != NULL && u->is_super_user) ||
+           (is_excluded(p, name) && !user_plan_skips_users(p->mirror)) ||
+           copy_guard_is_super_user(p->node, name) ||
+           may_alter_cluster(p, name, is_own ? ACL_ORIGIN_ANY : ACL_ORIGIN_SOURCE);
+}
+
+void user_plan_list_grants(const struct user_plan *p, json_t *grants, struct mirror_inventory *inv)
+{
+    enum { SHOWN_MAX = 20 };
+    struct mirror_source source;
+    const char *principal;
+    json_t *grant;
+    size_t shown = 0;
+    ASSERT(query_mirror_source(p->store, &inv->arena, p->mirror->name, &source) == STATUS_OK);
+    json_object_foreach(grants, principal, grant)
+    {
+        struct slice name = slice_of_text(principal);
+        bool is_user = principal_take_prefix(&name, "User:");
+        bool is_of_source = json_object_get(grant, "has_source_acls") != NULL ||
+                            slice_equal_text(name, ACL_WILDCARD) ||
+                            (is_user && find_user(p, name) != NULL);
+        if (!is_of_source || (is_user && may_have_local_grants(p, name, source.user))) continue;
+        mirror_inventory_not_copied(
+            inv, MIRROR_ITEM_KIND_USER, SLICE_NULL, "laxer_than_source",
+            "only this cluster has the ACL %s. Delete it with flotilla acl delete, or add it at the source",
+            json_string_value(json_object_get(grant, "acl")));
+        if (++shown == SHOWN_MAX) return;
+    }
 }

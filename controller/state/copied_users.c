@@ -2,7 +2,9 @@
 
 #include <stdio.h>
 
+#include "common/security/acl.h"
 #include "controller/state/applying.h"
+#include "controller/state/query_mirrors.h"
 
 struct slice copied_users_mark(struct slice cluster_id, char out[COPIED_USERS_MARK_SIZE])
 {
@@ -29,4 +31,41 @@ void copied_users_delete(struct applying *a, struct slice cluster_id)
         return;
     SQL_RUN(a->s, "DELETE FROM access_keys WHERE user NOT IN (SELECT user FROM scram_credentials)");
     touch_access(a);
+}
+
+void copied_rules_release(struct applying *a, const struct stored_mirror *m)
+{
+    char text[COPIED_USERS_MARK_SIZE];
+    struct slice mark = copied_users_mark(m->source_cluster_id, text);
+    if (a->s->facts.feature_level >= FEATURE_LEVEL_8) {
+        SQL_RUN(a->s, "UPDATE acls SET changed_by = ? WHERE mirror = ?", mark, m->name);
+        SQL_RUN(a->s, "UPDATE quotas SET changed_by = ? WHERE mirror = ?", mark, m->name);
+    }
+    access_unmark(a, m->name);
+}
+
+/* The source no longer decides about what is in use here: the topics that have stayed, and any rule
+ * of a migration's earlier wave. On the way back, the operator decides (return_clients.c). */
+void copied_rules_inherit(struct applying *a, const struct stored_mirror *m)
+{
+    char text[COPIED_USERS_MARK_SIZE];
+    struct slice mark = copied_users_mark(m->source_cluster_id, text);
+    int changed = 0;
+    if (m->is_reverse ||
+        (!m->is_standby && SQL_NUMBER(a->s, "SELECT count(*) FROM mirror_topics WHERE mirror = ?",
+                                      MIRROR_DELETED) > 0))
+        return;
+    /* '~' follows every character of a topic's name. */
+    if (!m->skips_acls)
+        changed += SQL_RUN(a->s,
+                           "UPDATE acls SET mirror = ?1 WHERE mirror = '' AND changed_by = ?2"
+                           " AND NOT (resource_type = ?3 AND EXISTS (SELECT 1 FROM topics t"
+                           " WHERE t.state = 0 AND t.name >= resource_name"
+                           " AND t.name <= resource_name || iif(pattern_type = ?4, '~', '')))",
+                           m->name, mark, ACL_RESOURCE_TOPIC, ACL_PATTERN_PREFIXED);
+    if (!m->skips_quotas)
+        changed +=
+            SQL_RUN(a->s, "UPDATE quotas SET mirror = ? WHERE mirror = '' AND changed_by = ?",
+                    m->name, mark);
+    if (changed > 0) touch_access(a);
 }

@@ -2,13 +2,16 @@
  *
  * A mirror writes credentials and revocations as the principal Source:CLUSTER_ID, which the tables keep
  * in `changed_by`. The mark therefore outlives the mirror, and a later mirror of the same source goes on
- * following those rows. A password that an operator sets makes the user this cluster's own. */
+ * following those rows. A password that an operator sets makes the user this cluster's own.
+ *
+ * ACLs and quotas carry the name of their mirror, and get this mark when the mirror is deleted. */
 #ifndef FLOTILLA_CONTROLLER_STATE_COPIED_USERS_H
 #define FLOTILLA_CONTROLLER_STATE_COPIED_USERS_H
 
 #include "controller/state/store.h"
 
 struct applying;
+struct stored_mirror;
 
 enum { COPIED_USERS_MARK_SIZE = 128 };
 
@@ -18,5 +21,9 @@ bool copied_users_has(struct store *s, struct slice cluster_id, struct slice use
 /* Deletes the copies of an abandoned standby, because nothing would end them when the source does. The
  * user who requests that stays, so that the command locks no operator out. */
 void copied_users_delete(struct applying *a, struct slice cluster_id);
+
+/* Before the mirror is deleted, and after one is created. */
+void copied_rules_release(struct applying *a, const struct stored_mirror *m);
+void copied_rules_inherit(struct applying *a, const struct stored_mirror *m);
 
 #endif

@@ -615,6 +615,29 @@ TEST(laxer_mode_or_option_fails_the_check_also_after_a_restart_without_the_sourc
     expect_failing_check("the option deny_principals differs");
 }
 
+TEST(allow_that_the_source_lacks_fails_the_check_unless_its_user_belongs_to_the_standby)
+{
+    static const char *const grants[] = {
+        "bob --operation alter --cluster", "bob --operation read --group billing",
+        "certified --operation write --transactional-id billing"
+    };
+    begin_with_primary(2);
+    set_password(SOURCE, "bob", "east");
+    set_password(SOURCE, "operator", "east");
+    set_password(TARGET, "operator", "west");
+    set_password(TARGET, "local", "west");
+    must(SOURCE, "acl add certified --operation read --topic t");
+    must(TARGET, "acl add operator --operation alter --cluster");
+    must(TARGET, "acl add local --operation read --topic t");
+    follow();
+    for (size_t i = 0; i < sizeof grants / sizeof *grants; i++) {
+        must(TARGET, arena_printf(&arena, "acl add %s", grants[i]));
+        expect_failing_check("only this cluster has the ACL");
+        must(TARGET, arena_printf(&arena, "acl delete %s --yes", grants[i]));
+        await_check(TARGET);
+    }
+}
+
 TEST(listener_without_logins_fails_the_check_once_an_acl_allows_everybody)
 {
     begin_with_primary(10);

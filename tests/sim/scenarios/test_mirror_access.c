@@ -305,6 +305,60 @@ TEST(grant_that_the_source_lacks_is_listed)
     EVENTUALLY(has_text(&describe()->notes, "User:here"));
 }
 
+static void operate(const char *command)
+{
+    struct sim_operator op = { TARGET->f, .admin = TARGET->admin };
+    if (operator_runs(&op, "%s", command) != 0) fail_msg("%s: %s", command, op.error);
+}
+
+static void start_standby(void)
+{
+    struct alter_mirror_request q = creation_from(SOURCE);
+    q.is_standby = true;
+    mirror_admin_require(TARGET, &q);
+}
+
+/* Cat's ACL is taken over between the two mirrors. */
+static void revoke_between_two_mirrors(void)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(SOURCE, "t", 1);
+    add_acl(SOURCE, allow("User:ann", ACL_OP_READ, "t"));
+    add_acl(SOURCE, allow("User:bob", ACL_OP_ALTER, NULL));
+    add_acl(SOURCE, allow("User:cat", ACL_OP_READ, "t"));
+    assert_int_equal(set_quota(SOURCE, "ann", 100), 0);
+    start_standby();
+    await_rules("ann:t* cat:t* bob:kafka-cluster* ann=100* ");
+    await_state("t", DESCRIBE_MIRRORS_STATE_MIRRORING);
+    operate("mirror failover m --yes");
+    assert_int_equal(delete_acls(SOURCE, "User:ann", ACL_OP_ANY), 0);
+    assert_int_equal(delete_acls(SOURCE, "User:bob", ACL_OP_ANY), 0);
+    assert_int_equal(delete_acls(SOURCE, "User:cat", ACL_OP_ANY), 0);
+    assert_int_equal(set_quota(SOURCE, "ann", 0), 0);
+    operate("mirror delete m --yes");
+    add_acl(TARGET, allow("User:cat", ACL_OP_READ, "t"));
+}
+
+TEST(mirror_after_a_drill_deletes_what_was_revoked_meanwhile)
+{
+    revoke_between_two_mirrors();
+    operate("topic delete t --yes --wait");
+    start_standby();
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    if (strcmp(rules(), "cat:t ") != 0) fail_msg("A9: the standby has the rules %s", rules());
+}
+
+TEST(later_mirror_leaves_the_rules_of_a_topic_that_is_in_use_here)
+{
+    revoke_between_two_mirrors();
+    start_mirror("other", "");
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    assert_string_equal(rules(), "ann:t cat:t bob:kafka-cluster ann=100 ");
+    operate("mirror delete m --yes");
+    start_standby();
+    await_rules("ann:t cat:t ");
+}
+
 /* ---- a source that denies ---- */
 
 /* Only the broker enforces, so the test can change ACLs at the controller. */
