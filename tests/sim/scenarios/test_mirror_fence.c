@@ -1,7 +1,11 @@
 /* Which cluster is writable during and after a planned switch, and what becomes of paused deliveries. */
 #include "tests/lib/c/test.h"
 
+#include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
+#include "proto/config_resource.h"
+#include "proto/gen/alter_configs.h"
+#include "proto/gen/describe_configs.h"
 #include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/staging_client.h"
 #include "tests/sim/cluster/standby_story.h"
@@ -75,6 +79,45 @@ TEST(switch_by_name_fences_only_its_topics_until_they_are_unfenced)
     expect_writable_only(STANDBY, "t");
     expect_writable_only(PRIMARY, "other");
     require(PRIMARY, "topic create new");
+    require(PRIMARY, "mirror unfence --yes");
+    EVENTUALLY(produce_one(PRIMARY, "t") == 0);
+}
+
+/* What a tool takes for the topic's own settings, and removes unless it declares them. */
+static const char *own_settings(struct served_cluster *c, int via)
+{
+    struct describe_configs_resource topic = { CONFIG_RESOURCE_TOPIC, slice_of_text("t"),
+                                               .keys.is_null = true };
+    struct describe_configs_request q = { .resources = { .at = &topic, .n = 1 } };
+    struct describe_configs_response a;
+    const char *names = "";
+    CALL(c, via, API_DESCRIBE_CONFIGS, describe_configs, 4, &q, &a);
+    const struct describe_configs_config_array *all = &a.results.at->configs;
+    for (uint32_t i = 0; i < all->n; i++)
+        if (all->at[i].source == 1)
+            names = arena_printf(&arena, "%s%s ", names, arena_text(&arena, all->at[i].name));
+    return names;
+}
+
+TEST(tool_that_replaces_the_settings_neither_sees_nor_removes_the_fence)
+{
+    struct alter_configs_config declared = { slice_of_text("retention.ms"), slice_of_text("-1") };
+    struct alter_configs_resource topic = { CONFIG_RESOURCE_TOPIC,
+                                            slice_of_text("t"),
+                                            { .at = &declared, .n = 1 } };
+    struct alter_configs_request q = { .resources = { .at = &topic, .n = 1 } };
+    struct alter_configs_response a;
+    begin_with_topics();
+    require(PRIMARY, "topic config t --set " SQS_SETTING_MODIFIED "=7");
+    require(STANDBY, PROMOTE);
+    assert_false(has_text(&await_state("t", DESCRIBE_MIRRORS_STATE_PROMOTED)->skipped_settings,
+                          TOPIC_FENCED_BY));
+    CALL(PRIMARY, VIA_CONTROLLER, API_ALTER_CONFIGS, alter_configs, 2, &q, &a);
+    assert_int_equal(a.responses.at->error_code, 0);
+    flotilla_run(PRIMARY->f, 2000);
+    if (produce_one(PRIMARY, "t") == 0) fail_msg("both clusters are writable");
+    assert_string_equal(own_settings(PRIMARY, VIA_CONTROLLER), "retention.ms ");
+    assert_string_equal(own_settings(PRIMARY, 1), "retention.ms ");
     require(PRIMARY, "mirror unfence --yes");
     EVENTUALLY(produce_one(PRIMARY, "t") == 0);
 }
