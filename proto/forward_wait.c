@@ -25,6 +25,8 @@ static const struct {
     [FORWARD_WAIT_OWNER_DENIED] = { "owner_denied",
                                     "the user that chose the target may no longer read the source "
                                     "or write to the target; see `flotilla acl paths`" },
+    [FORWARD_WAIT_CHECK_TOPIC_MISSING] = { "check_topic_missing",
+                                           "the check topic does not exist" },
 };
 enum { ROWS = sizeof rows / sizeof *rows };
 

@@ -14,6 +14,7 @@ enum forward_wait {
     FORWARD_WAIT_SOURCE_UNREADABLE = 7,
     FORWARD_WAIT_TARGET_MISNAMED = 8,
     FORWARD_WAIT_OWNER_DENIED = 9,
+    FORWARD_WAIT_CHECK_TOPIC_MISSING = 10,
 };
 
 /* A word for JSON and logs, and a clause for people. Both accept the numbers of newer versions. */

@@ -253,6 +253,9 @@ static void forward_due(struct queue_leader *q, int64_t now_ms)
     struct slice target =
         slice_of_text(q->timers->kind == QUEUE_DELIVERY ? l->config.target : l->config.check_topic);
     q->awaits_target = !forwarder_is_ready(l->x->partition, EXTENSION_STAGING, target);
+    if (q->awaits_target && q->timers->kind == QUEUE_CHECK &&
+        cluster_topic_by_name(l->x->staging->opts.cluster, target) == NULL)
+        forwarder_report_wait(l->x->partition, target, FORWARD_WAIT_CHECK_TOPIC_MISSING);
     if (q->awaits_target) return;
     struct timer_pick pick;
     timer_queue_pick(q->timers, now_ms, FORWARD_ITEMS_MAX, &pick);

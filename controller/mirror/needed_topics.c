@@ -1,8 +1,10 @@
 /* Every five seconds, and when the mirror's other comparisons have settled:
  *
- * 1. Take the selected groups whose copied settings name an omitted dead-letter topic.
- * 2. Ask the source, one group at a time, whether it has state in a selected topic. An SQS queue's
- *    group is known by its name, even before it has any.
+ * 1. Take the omitted check topics of the copied staging topics. If the selection omits an internal
+ *    topic of Kafka Streams, ask the coordinators whether they copy its application's group.
+ * 2. Take the selected groups whose copied settings name an omitted dead-letter topic. Ask the source,
+ *    one group at a time, whether it has state in a selected topic. An SQS queue's group is known by
+ *    its name, even before it has any.
  * 3. On a standby, commit a selection that has the needed topics.
  *
  * A group about which the source does not respond leaves its dead-letter topic as it was found last. */
@@ -10,6 +12,8 @@
 
 #include "common/base/assert.h"
 #include "common/base/queue_names.h"
+#include "common/config/staging_topic.h"
+#include "controller/mirror/group_status.h"
 #include "controller/mirror/staging_check.h"
 #include "controller/state/group_configs.h"
 #include "proto/config_entries.h"
@@ -20,8 +24,9 @@
 
 struct needed_topics {
     struct mirror_watch *watch;
-    struct text_list dead_letters; /* as the last round has found them */
+    struct text_list needed; /* as the last round has found them */
     uint64_t started_ms;
+    uint64_t ticket; /* of the brokers' reports that the next round waits for; 0: none */
     bool is_running, is_proposing;
     /* Of the running round. */
     struct arena arena;
@@ -49,7 +54,7 @@ struct needed_topics *needed_topics_new(struct mirror_watch *w)
 void needed_topics_free(struct needed_topics *c)
 {
     if (c->is_proposing) command_forget(&c->op);
-    text_list_clear(&c->dead_letters);
+    text_list_clear(&c->needed);
     text_list_clear(&c->found);
     arena_close(&c->arena);
     free(c);
@@ -68,11 +73,43 @@ static bool is_omitted(const struct mirror_watch *w, struct slice topic)
     return !mirror_selects_topic(s, topic) && !mirror_excludes_topic(s, topic);
 }
 
+static bool is_omitted_of_streams(const struct mirror_watch *w, const struct kafka_topic *source)
+{
+    static const char *const suffixes[] = { "-changelog", "-repartition",
+                                            "-subscription-registration-topic",
+                                            "-subscription-response-topic" };
+    struct slice name = slice_of_text(source->name);
+    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++)
+        if (queue_name_before(name, suffixes[i]).n > 0) return is_omitted(w, name);
+    return false;
+}
+
+/* An application's id is its group's, and begins the names of its internal topics. The reports have
+ * all groups only after a request for them, which `mirror status` makes too. */
+static bool is_of_copied_application(const struct mirror_watch *w, const struct kafka_topic *source)
+{
+    size_t length = strlen(source->name);
+    if (!is_omitted_of_streams(w, source)) return false;
+    for (size_t i = 0; i < broker_reports_count(w->all->reports); i++) {
+        const struct mirror_report_coordinator *c = group_status_of_broker(w, i);
+        for (uint32_t k = 0; c != NULL && k < c->groups.n; k++) {
+            const struct mirror_group_report *g = &c->groups.at[k];
+            if (g->offsets > 0 && !g->is_share && g->group_id.n < length &&
+                source->name[g->group_id.n] == '-' &&
+                slice_equal(g->group_id, slice_of(source->name, g->group_id.n)) &&
+                mirror_selects_group(&w->row.stored.selection, g->group_id))
+                return true;
+        }
+    }
+    return false;
+}
+
 static bool is_needed(const struct mirror_watch *w, const struct kafka_topic *source)
 {
     struct slice name = slice_of_text(source->name);
     return source->error_code == 0 && is_omitted(w, name) &&
-           (has_text(&w->needed_topics->dead_letters, name) || staging_check_is_needed(w, source));
+           (has_text(&w->needed_topics->needed, name) || staging_check_is_needed(w, source) ||
+            is_of_copied_application(w, source));
 }
 
 static bool may_extend(const struct stored_mirror *m)
@@ -118,8 +155,8 @@ static void extend_selection(struct needed_topics *c)
 
 static void finish(struct needed_topics *c)
 {
-    text_list_clear(&c->dead_letters);
-    c->dead_letters = c->found;
+    text_list_clear(&c->needed);
+    c->needed = c->found;
     c->found = (struct text_list){ 0 };
     if (!c->watch->is_closing && may_extend(&c->watch->row.stored)) extend_selection(c);
     arena_close(&c->arena);
@@ -141,7 +178,7 @@ static void on_described(struct kafka_call *call, enum status result, void *resp
     bool is_known =
         result == STATUS_OK && a->groups.n == 1 &&
         (a->groups.at->error_code == 0 || a->groups.at->error_code == KAFKA_GROUP_ID_NOT_FOUND);
-    bool is_used = !is_known && has_text(&c->dead_letters, c->candidate);
+    bool is_used = !is_known && has_text(&c->needed, c->candidate);
     for (uint32_t i = 0; is_known && i < a->groups.at->topics.n; i++)
         is_used |=
             mirror_selects_topic(&c->watch->row.stored.selection, a->groups.at->topics.at[i].name);
@@ -191,6 +228,38 @@ static void ask_next(struct needed_topics *c)
 
 /* ---- 1 ---- */
 
+static void find_check_topics(struct needed_topics *c)
+{
+    const struct mirror_watch *w = c->watch;
+    for (const struct mirror_topic_row *t = w->topics.at; t < w->topics.at + w->topics.n; t++) {
+        struct config_rows settings;
+        if (!is_staging_topic(t->topic_id) || !mirror_phase_is_copying(t->stored.phase)) continue;
+        ASSERT(query_topic_configs(mirror_watch_store(w), &c->arena, t->topic_id, &settings) ==
+               STATUS_OK);
+        for (size_t i = 0; i < settings.n; i++)
+            if (strcmp(settings.at[i].name, STAGING_CHECK_TOPIC) == 0)
+                text_list_add(&c->found, "%s", settings.at[i].value);
+    }
+}
+
+static void find_streams_topics(struct needed_topics *c)
+{
+    const struct kafka_metadata *metadata = kafka_client_metadata(c->watch->client);
+    for (size_t i = 0; i < metadata->topics.n; i++)
+        if (is_of_copied_application(c->watch, metadata->topics.at[i]))
+            text_list_add(&c->found, "%s", metadata->topics.at[i]->name);
+}
+
+static bool awaits_groups(struct needed_topics *c)
+{
+    const struct mirror_watch *w = c->watch;
+    const struct kafka_metadata *metadata = kafka_client_metadata(w->client);
+    for (size_t i = 0; c->ticket == 0 && i < metadata->topics.n; i++)
+        if (is_omitted_of_streams(w, metadata->topics.at[i]))
+            c->ticket = broker_reports_request(w->all->reports, true);
+    return !broker_reports_has(w->all->reports, c->ticket);
+}
+
 void needed_topics_step(struct needed_topics *c)
 {
     struct mirror_watch *w = c->watch;
@@ -199,11 +268,14 @@ void needed_topics_step(struct needed_topics *c)
     bool is_due = now_ms >= c->started_ms + TOPICS_EVERY_MS ||
                   c->started_ms <= w->access_compared_ms || c->started_ms <= w->topics_compared_ms;
     if (c->is_running || c->is_proposing || !is_due || m->is_paused || m->selection.topics.n == 0 ||
-        !mirror_phase_is_copying(m->phase))
+        !mirror_phase_is_copying(m->phase) || awaits_groups(c))
         return;
     c->is_running = true;
+    c->ticket = 0;
     c->started_ms = now_ms;
     c->next_group = 0;
+    find_check_topics(c);
+    find_streams_topics(c);
     ASSERT(group_configs_all(mirror_watch_store(w), &c->arena, &c->groups) == STATUS_OK);
     ask_next(c);
 }
@@ -222,7 +294,7 @@ bool needed_topics_list(const struct mirror_watch *w, const struct kafka_topic *
     if (staging_check_list(w, source, inv)) return true;
     mirror_inventory_not_copied(
         inv, kind, name, "topic_refused",
-        "it takes the dead letters of a selected topic, but is not "
+        "it takes the dead letters or check requests of a selected topic, or the state of a copied Streams application, but is not "
         "selected. Add it with `flotilla mirror update --topic`, or exclude it");
     mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "mirror", "update", w->name,
                             "--exclude-topic", source->name, NULL);

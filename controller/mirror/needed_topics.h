@@ -1,7 +1,8 @@
 /* Finds the topics that a mirror's selection omits although a selected topic needs them: the dead-letter
- * topics of its share groups, and its staging topics. A standby adds them to its selection. A migration
- * only reports the dead-letter topics, because a promotion would also take them from the queues that
- * stay at the source. A topic that is excluded by name is left alone.
+ * topics of its share groups, its staging topics and their check topics, and the internal topics of the
+ * Streams applications that read it. A standby adds them to its selection. A migration only reports
+ * them, because a promotion would also take them from the applications that stay at the source.
+ * A topic that is excluded by name is left alone.
  *
  * Owned by struct mirror_watch and used only on the event loop. Free it after the client has closed. */
 #ifndef FLOTILLA_CONTROLLER_MIRROR_NEEDED_TOPICS_H

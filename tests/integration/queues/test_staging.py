@@ -193,6 +193,17 @@ def test_a_staging_topic_follows_its_target_and_keeps_its_settings(shared_cluste
     assert {record["partition"] for record in records(shared_cluster, "rules", 1)} == {2}
 
 
+def test_status_names_a_missing_check_topic(shared_cluster):
+    later = create(shared_cluster, "unchecked", "--check-topic", "unchecked.checks",
+                   "--config", "flotilla.check.after.ms=1s", "--config", "flotilla.check.interval.max.ms=1s")
+    shared_cluster.flotilla("produce", later, "--half", "shop", stdin="half\n")
+    shared_cluster.flotilla("topic", "delete", "unchecked.checks")
+
+    line = f"{later}-0: records wait to be forwarded, because the check topic does not exist"
+    eventually("cluster status says why", lambda: line in shared_cluster.flotilla("cluster", "status"), 120, 0.5)
+    shared_cluster.flotilla("topic", "delete", later, "--yes")
+
+
 def test_messages_wait_for_a_missing_target_and_status_says_so(shared_cluster):
     later = create(shared_cluster, "moved")
     shared_cluster.flotilla("topic", "delete", "moved")

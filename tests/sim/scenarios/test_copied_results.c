@@ -223,6 +223,41 @@ TEST(a_migration_fails_its_check_until_a_dead_letter_topic_is_selected_or_exclud
     EVENTUALLY(passes(TARGET, "mirror status m --check"));
 }
 
+static void begin_with_streams_and_half_messages(void)
+{
+    static const char *const topics[] = { "counter-store-changelog", "counter-key-repartition",
+                                          "counters-store-changelog", "checks" };
+    begin_with_dead_letters();
+    for (size_t i = 0; i < sizeof topics / sizeof *topics; i++) fill(SOURCE, topics[i], 1);
+    require(SOURCE, "topic create outbox --deliver-to jobs --check-topic checks --wait");
+    require(SOURCE, "group reset counter jobs --to end --yes");
+    require(SOURCE, "group reset counters other --to end --yes");
+}
+
+TEST(a_standby_adds_check_topics_and_the_state_of_a_copied_application)
+{
+    begin_with_streams_and_half_messages();
+    require(TARGET, "mirror create " FROM_SOURCE " --standby --topic jobs");
+    flotilla_run(TARGET->f, TWO_ROUNDS_MS);
+    if (local_topic("counter-store-changelog") == NULL)
+        fail_msg("C3: the standby has an application's progress without its state");
+    assert_non_null(local_topic("counter-key-repartition"));
+    assert_non_null(local_topic("checks"));
+    assert_null(local_topic("counters-store-changelog"));
+    require(TARGET, "mirror status m --check");
+}
+
+TEST(a_migration_fails_its_check_until_a_changelog_is_selected_or_excluded)
+{
+    begin_with_streams_and_half_messages();
+    start_mirror("jobs", "later outbox failed");
+    flotilla_run(TARGET->f, 20000);
+    expect_words(findings(), "Streams");
+    assert_false(passes(TARGET, "mirror status m --check"));
+    require(TARGET, "mirror update m --exclude-topic counter-* --yes");
+    EVENTUALLY(passes(TARGET, "mirror status m --check"));
+}
+
 TEST(a_topic_that_is_created_after_a_failover_keeps_what_the_primary_would)
 {
     const struct flotilla_opts standby = {
