@@ -174,10 +174,13 @@ TEST(primary_with_a_producer_is_never_fenced)
     begin_with_topics();
     struct kafka_writer *w =
         kafka_writer_new(PRIMARY->client, "w", "other", 0, (struct sim_range){ 3000, 3000 });
-    expect_failure(PROMOTE, "--leave-source-writable");
+    expect_failure(PROMOTE, "For a drill, use flotilla mirror failover");
     assert_int_equal(describe()->phase, MIRROR_PHASE_MIRRORING);
     expect_writable_only(PRIMARY, "t");
     assert_true(kafka_writer_written(w) > 0);
+    require(STANDBY, "mirror failover m --yes");
+    assert_int_equal(produce_one(STANDBY, "other"), 0);
+    assert_int_equal(produce_one(PRIMARY, "other"), 0);
 }
 
 TEST(wrong_primary_stops_the_promotion)

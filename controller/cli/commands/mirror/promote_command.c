@@ -130,11 +130,11 @@ static int switch_from_primary(struct mirror_return *r)
     if (result != CLI_DONE)
         return cli_fail(
             cli, CLI_FAILED,
-            "no promotion was started, because the primary cannot be fenced. Give its profile with --primary, or add --leave-source-writable, as for a drill");
+            "no promotion was started, because the primary cannot be fenced. Give its profile with --primary, or add --leave-source-writable. For a drill, use flotilla mirror failover");
     if (promotion_of(r)->request.validate_only) return on_standby(r, complete);
     if (!confirm(
             cli,
-            "Make the primary read-only, and end the copying permanently? For a drill, use --leave-source-writable instead."))
+            "Make the primary read-only, and end the copying permanently? For a drill, use flotilla mirror failover instead."))
         return CLI_FAILED;
     interrupt_notice_set(
         cli,
@@ -144,8 +144,9 @@ static int switch_from_primary(struct mirror_return *r)
             r->name));
     result = return_session(r, ON_PRIMARY, return_raise_fence);
     if (result != CLI_DONE)
-        cli_fail(cli, CLI_FAILED,
-                 "no promotion was started. For a drill, add --leave-source-writable");
+        cli_fail(
+            cli, CLI_FAILED,
+            "no promotion was started. For a drill, use flotilla mirror failover, which leaves the primary running");
     else
         result = on_standby(r, complete);
     if (result != CLI_DONE) lift_fence(r);
