@@ -188,6 +188,27 @@ static void list_offsets(struct remote *r, struct offset_query query,
     }
 }
 
+struct preloaded_topics {
+    struct topic_settings *settings; /* ordered by name */
+    struct partition_offset *starts, *ends;
+    size_t topics_n, partitions_n;
+};
+
+static bool take_preloaded_offsets(const struct preloaded_topics *p, enum offset_kind kind,
+                                   struct partition_offset *items, size_t n)
+{
+    if (p == NULL || (kind != OFFSET_START && kind != OFFSET_END)) return false;
+    for (struct partition_offset *item = items; item < items + n; item++) {
+        const struct partition_offset *known =
+            item_of(kind == OFFSET_START ? p->starts : p->ends, p->partitions_n, item->topic,
+                    item->partition);
+        if (known == NULL) return false;
+        item->offset = known->offset;
+        item->error_code = known->error_code;
+    }
+    return true;
+}
+
 void inventory_offsets(struct remote *r, enum offset_kind kind, struct partition_offset *items,
                        size_t n)
 {
@@ -201,6 +222,7 @@ void inventory_offsets(struct remote *r, enum offset_kind kind, struct partition
         [OFFSET_LOCAL_START] = { TIMESTAMP_OF_LOCAL_START, .version = LOCAL_START_VERSION },
         [OFFSET_NEWEST_RECORD] = { TIMESTAMP_OF_NEWEST, .version = NEWEST_VERSION },
     };
+    if (take_preloaded_offsets(r->preloaded, kind, items, n)) return;
     if (kind == OFFSET_NEWEST_RECORD &&
         brokers_version(r->brokers, API_LIST_OFFSETS) < NEWEST_VERSION)
         inventory_offsets_since(r, 0, items, n);
@@ -326,11 +348,47 @@ static void read_settings(struct remote *r, struct topic_settings *items, size_t
     arena_close(&scratch);
 }
 
+static int compare_settings(const void *left, const void *right)
+{
+    return slice_compare(((const struct topic_settings *)left)->topic,
+                         ((const struct topic_settings *)right)->topic);
+}
+
 void inventory_settings(struct remote *r, struct topic_settings *items, size_t n, struct arena *a)
 {
-    for (size_t first = 0; first < n; first += TOPICS_PER_REQUEST)
+    const struct preloaded_topics *p = r->preloaded;
+    const struct topic_settings *known =
+        p != NULL && n == 1
+            ? bsearch(items, p->settings, p->topics_n, sizeof *items, compare_settings)
+            : NULL;
+    if (known != NULL) *items = *known;
+    for (size_t first = 0; known == NULL && first < n; first += TOPICS_PER_REQUEST)
         read_settings(r, items + first,
                       n - first < TOPICS_PER_REQUEST ? n - first : TOPICS_PER_REQUEST, a);
+}
+
+void inventory_preload(struct remote *r, const struct mirror_selection *selection, struct arena *a)
+{
+    const struct metadata_topic_result_array *all = &r->metadata.topics;
+    struct preloaded_topics *p = allocate(a, 1, sizeof *p);
+    size_t capacity = 1;
+    for (uint32_t i = 0; i < all->n; i++) capacity += all->at[i].partitions.n;
+    *p =
+        (struct preloaded_topics){ .settings = allocate(a, all->n + (size_t)1, sizeof *p->settings),
+                                   .starts = allocate(a, capacity, sizeof *p->starts),
+                                   .ends = allocate(a, capacity, sizeof *p->ends) };
+    for (uint32_t i = 0; i < all->n; i++) {
+        if (!inventory_is_copied(selection, &all->at[i])) continue;
+        struct slice name = keep(a, all->at[i].name);
+        p->settings[p->topics_n++].topic = name;
+        for (uint32_t k = 0; k < all->at[i].partitions.n; k++, p->partitions_n++)
+            p->starts[p->partitions_n] = p->ends[p->partitions_n] =
+                (struct partition_offset){ name, .partition = (int32_t)k };
+    }
+    inventory_settings(r, p->settings, p->topics_n, a);
+    inventory_offsets(r, OFFSET_START, p->starts, p->partitions_n);
+    inventory_offsets(r, OFFSET_END, p->ends, p->partitions_n);
+    r->preloaded = p;
 }
 
 struct slice inventory_setting(const struct topic_settings *settings, const char *name)

@@ -72,6 +72,9 @@ struct topic_settings {
 };
 
 void inventory_settings(struct remote *r, struct topic_settings *items, size_t n, struct arena *a);
+/* Reads the settings and the start and end offsets of all selected topics with a few requests. Until
+ * r->preloaded is cleared, questions about these get the same results, without a request. */
+void inventory_preload(struct remote *r, const struct mirror_selection *selection, struct arena *a);
 /* A null slice if the topic has no such setting. */
 struct slice inventory_setting(const struct topic_settings *settings, const char *name);
 struct topic_config inventory_config(const struct topic_settings *settings);

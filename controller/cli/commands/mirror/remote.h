@@ -17,7 +17,8 @@ struct remote {
      * are in their order; partitions are in the order of their numbers. */
     struct metadata_response metadata;
     struct brokers *brokers;
-    struct kafka_source *source; /* NULL for this cluster */
+    struct kafka_source *source;              /* NULL for this cluster */
+    const struct preloaded_topics *preloaded; /* see inventory_preload; may be NULL */
     /* private */
     struct arena metadata_arena;
 };

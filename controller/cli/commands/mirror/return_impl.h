@@ -87,7 +87,7 @@ int64_t return_switch_offset(const struct describe_mirrors_mirror *m, struct sli
 int64_t *return_find_tail_starts(struct mirror_return *r, struct offsets *primary, struct err *err);
 /* Lowers those offsets to where the records of both clusters really part. *is_certain says whether a
  * reverse mirror is sure to notice that too, which it is not in a compacted topic, or if the difference
- * is hidden (log_fork.h). */
+ * is not evident (log_fork.h). */
 int return_compare_logs(struct remote *standby, struct offsets *primary, int64_t *starts,
                         bool *is_certain);
 

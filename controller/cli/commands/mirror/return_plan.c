@@ -151,12 +151,8 @@ int return_compare_logs(struct remote *standby, struct offsets *primary, int64_t
         result = cli_fail(primary->cli, CLI_FAILED,
                           "topic %s has fewer partitions on the standby; run this again",
                           primary->topic);
-    for (uint32_t i = 0; result == CLI_DONE && i < n; i++) {
-        int64_t assumed = starts[i];
-        bool is_hidden = false;
-        result = log_fork_find(&logs, (int32_t)i, &starts[i], &is_hidden);
-        *is_certain |= starts[i] < assumed && !is_sparse && !is_hidden;
-    }
+    if (result == CLI_DONE) result = log_fork_find(&logs, starts, n, is_certain);
+    *is_certain &= !is_sparse;
     offsets_close(&other);
     return result;
 }
@@ -707,11 +703,14 @@ static int plan_copy(struct planning *p, struct cli *cli)
         return cli_fail(cli, (enum cli_exit)result,
                         "the --source options must say how the primary reaches the standby");
     p->standby.name = "the standby";
+    inventory_preload(&p->primary, &p->r->forward.selection, &p->r->arena);
+    inventory_preload(&p->standby, &p->r->forward.selection, &p->r->arena);
     result = return_find_queues(p->r, &p->primary, &p->standby);
     if (result != CLI_DONE) return result;
     return_read_staging_topics(p->r, &p->standby);
     return_plan_redrives(p->r);
     plan_topics(p);
+    p->primary.preloaded = p->standby.preloaded = NULL;
     return_plan_groups(p->r, &p->primary, &p->standby,
                        &(struct string_array){ .at = p->recopied.at,
                                                .n = (uint32_t)p->recopied.n });

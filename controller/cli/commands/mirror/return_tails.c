@@ -23,8 +23,9 @@ struct tail_file {
     struct tail_output parts[TAIL_PARTS];
     struct int64_array staged_ends;
     bool is_complete;
-    int64_t copied_from,
-        copied_end;     /* the partition's offsets that came from the standby, which has them */
+    /* By partition: the offsets from its begin offset up to here came from the standby, which has them. */
+    const struct describe_mirrors_partition *partitions;
+    int64_t *copied_ends;
     json_t *outcomes;   /* of a staging topic's messages; otherwise NULL */
     enum status status; /* of the first operation that failed */
 };
@@ -59,10 +60,16 @@ static bool note_outcome(void *arg, struct consume_range *range, const struct re
     return true;
 }
 
+static bool is_copied(const struct tail_file *f, int32_t partition, int64_t offset)
+{
+    return offset >= f->partitions[partition].report->begin_offset &&
+           offset < f->copied_ends[partition];
+}
+
 static bool write_record(void *arg, struct consume_range *range, const struct record *record)
 {
     struct tail_file *f = arg;
-    if (record->offset >= f->copied_from && record->offset < f->copied_end) return true;
+    if (is_copied(f, range->partition, record->offset)) return true;
     json_t *tree = record_tree(f->topic, range->partition, record);
     if (f->outcomes != NULL && !staged_tail_rewrite(f->outcomes, tree)) {
         json_decref(tree);
@@ -85,14 +92,32 @@ static bool write_record(void *arg, struct consume_range *range, const struct re
 static int compare_logs(struct mirror_return *r, const struct describe_mirrors_topic *t,
                         struct offsets *at, int64_t *starts, int64_t *copied_ends)
 {
-    bool ignored;
+    bool ignored, has_copied = false;
     for (uint32_t i = 0; i < t->partitions.n; i++) {
         const struct mirror_partition_report *p = t->partitions.at[i].report;
         if (starts[i] > p->begin_offset) starts[i] = p->begin_offset;
-        copied_ends[i] = p->log_end_offset;
+        copied_ends[i] = p->log_end_offset > p->begin_offset ? p->log_end_offset : 0;
+        has_copied |= copied_ends[i] > 0;
     }
     int result = return_compare_logs(r->standby, at, starts, &ignored);
-    return result == CLI_DONE ? return_compare_logs(r->standby, at, copied_ends, &ignored) : result;
+    if (result != CLI_DONE || !has_copied) return result;
+    return return_compare_logs(r->standby, at, copied_ends, &ignored);
+}
+
+/* The outcomes of staged messages are known by offset, so those partitions are read one at a time. */
+static int write_ranges(struct offsets *at, struct consume_range *ranges, uint32_t n,
+                        struct tail_file *f)
+{
+    int result = CLI_DONE;
+    if (!is_staging_topic(at->place.id)) return consume_ranges(at, ranges, n, write_record, f);
+    for (uint32_t i = 0; result == CLI_DONE && i < n; i++) {
+        struct consume_range first_pass = ranges[i];
+        f->outcomes = json_object();
+        result = consume_ranges(at, &first_pass, 1, note_outcome, f);
+        if (result == CLI_DONE) result = consume_ranges(at, &ranges[i], 1, write_record, f);
+        json_decref(f->outcomes);
+    }
+    return result;
 }
 
 static int write_tails(struct mirror_return *r, struct cli *cli,
@@ -107,30 +132,26 @@ static int write_tails(struct mirror_return *r, struct cli *cli,
     int64_t *starts = result == CLI_DONE && at.place.partitions_n == t->partitions.n
                           ? return_find_tail_starts(r, &at, why)
                           : NULL;
-    int64_t *copied_ends = arena_array(&r->arena, t->partitions.n, sizeof *copied_ends);
-    if (starts != NULL) result = compare_logs(r, t, &at, starts, copied_ends);
+    struct consume_range *ranges = arena_array(&r->arena, t->partitions.n, sizeof *ranges);
+    uint32_t n = 0;
+    f->partitions = t->partitions.at;
+    f->copied_ends = arena_array(&r->arena, t->partitions.n, sizeof *f->copied_ends);
+    if (starts != NULL) result = compare_logs(r, t, &at, starts, f->copied_ends);
     for (uint32_t i = 0; starts != NULL && result == CLI_DONE && i < t->partitions.n; i++) {
         const struct mirror_partition_report *p = t->partitions.at[i].report;
-        struct consume_range range = {
-            .partition = p->partition,
-            .position = starts[i] > p->log_start_offset ? starts[i] : p->log_start_offset,
+        int64_t first = starts[i] > p->log_start_offset ? starts[i] : p->log_start_offset;
+        ranges[n++] = (struct consume_range){
+            .partition = (int32_t)i,
+            .position = is_copied(f, (int32_t)i, first) ? f->copied_ends[i] : first,
             .end = p->log_end_offset,
             .skips_trimmed = true,
         };
-        f->copied_from = p->begin_offset;
-        f->copied_end = copied_ends[i];
-        if (range.position >= f->copied_from && range.position < f->copied_end)
-            range.position = f->copied_end;
-        if (range.position >= range.end) continue;
-        struct consume_range first_pass = range;
-        f->outcomes = is_staging_topic(t->topic_id) ? json_object() : NULL;
-        if (f->outcomes != NULL) result = consume_ranges(&at, &first_pass, 1, note_outcome, f);
-        if (result == CLI_DONE) result = consume_ranges(&at, &range, 1, write_record, f);
-        if (range.has_skipped)
-            cli_warn(cli, "the primary has deleted records of %s-%d before they could be saved",
-                     f->topic, p->partition);
-        json_decref(f->outcomes);
     }
+    if (n > 0) result = write_ranges(&at, ranges, n, f);
+    for (uint32_t i = 0; i < n; i++)
+        if (ranges[i].has_skipped)
+            cli_warn(cli, "the primary has deleted records of %s-%u before they could be saved",
+                     f->topic, i);
     f->is_complete = starts != NULL && result == CLI_DONE;
     offsets_close(&at);
     return result;
