@@ -2,7 +2,7 @@
 
 #include "common/base/assert.h"
 #include "controller/cli/client/group_queues.h"
-#include "controller/cli/commands/queues/queue_rows.h"
+#include "controller/cli/client/queue_rows.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
 

@@ -3,24 +3,8 @@
 #ifndef FLOTILLA_CLI_QUEUE_CLIENT_H
 #define FLOTILLA_CLI_QUEUE_CLIENT_H
 
-#include "controller/cli/client/brokers.h"
+#include "controller/cli/client/queue_rows.h"
 #include "proto/gen/queue_admin.h"
-
-/* NULL unless the row has a string there. */
-static inline const char *queue_text(const json_t *row, const char *key)
-{
-    return json_string_value(json_object_get(row, key));
-}
-
-static inline bool queue_is_sqs(const json_t *row)
-{
-    return strcmp(queue_text(row, "type"), "sqs") == 0;
-}
-
-static inline bool queue_is_fifo(const json_t *row)
-{
-    return json_is_true(json_object_get(row, "is_fifo"));
-}
 
 /* The row (queue_rows.h) of the queue that the command's argument names. The caller frees *out.
  * Returns CLI_DONE or has reported what failed. */

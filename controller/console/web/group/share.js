@@ -1,11 +1,10 @@
 // The cards that only a share group has: its unfinished records and its dead letters.
-import { call } from "../lib/api.js";
 import { h, link } from "../lib/dom.js";
 import { dateTimeSeconds, duration, plural, sentence } from "../lib/format.js";
 import { openDialog } from "../lib/forms.js";
 import { PAGE_ROWS, pagedTable } from "../lib/paged-table.js";
 import { actionsColumn, numberColumn, textColumn } from "../lib/table.js";
-import { badge, button, card, toast } from "../lib/widgets.js";
+import { badge, button, card } from "../lib/widgets.js";
 import { preview, recordContent, shortenedNotice } from "../topic/record-row.js";
 import { replayMany } from "./replay.js";
 
@@ -51,9 +50,10 @@ function replay(group, letter) {
       shortenedNotice(letter),
       recordContent(letter),
     ],
-    async submit() {
-      const result = await call("dlq/replay", { args: [group], options: { topic, partition, offset } });
-      toast(result.replayed > 0 ? "Replayed the record." : "The record is already back, or its dead letter was deleted.");
+    about: { topic },
+    async submit(_, change) {
+      const result = await change("dlq/replay", { args: [group], options: { topic, partition, offset } });
+      return result.replayed > 0 ? "Replayed the record." : "The record is already back, or its dead letter was deleted.";
     },
   });
 }
@@ -61,7 +61,7 @@ function replay(group, letter) {
 // Other groups may share the topic, so the card says whose dead letters it counts.
 function deadLettersCard(view, group) {
   const remark = h("span.remark");
-  const replayAll = view.permit(button("Replay many", () => replayMany(group)), "dlq/replay");
+  const replayAll = view.permit(button("Replay many", () => replayMany(group, replayAll.dataset.topic)), "dlq/replay");
   replayAll.hidden = true;
   const letters = pagedTable(view, {
     empty: "This group has no dead letters.",
@@ -79,6 +79,7 @@ function deadLettersCard(view, group) {
       remark.textContent = `${list.is_total_partial ? "At least " : ""}${plural(list.total, "dead letter")} of this group in ` +
         `${list.dead_letter_topic}${start ? " from this page on" : ""}`;
       replayAll.hidden = list.total === 0 && !start && !list.next;
+      replayAll.dataset.topic = list.dead_letter_topic;
       return { rows: list.records.map((row) => ({ ...row, holder: list.dead_letter_topic })), next: list.next };
     },
   });
