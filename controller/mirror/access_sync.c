@@ -12,7 +12,6 @@
  * the round is repeated after five seconds. */
 #include "controller/mirror/mirror_watch.h"
 
-#include <jansson.h>
 #include <stdio.h>
 
 #include "common/base/assert.h"
@@ -22,6 +21,7 @@
 #include "controller/mirror/access_plan.h"
 #include "controller/mirror/group_settings_sync.h"
 #include "controller/mirror/kept_copies.h"
+#include "controller/mirror/user_plan.h"
 #include "proto/config_resource.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_configs.h"
@@ -33,6 +33,8 @@ struct access_sync {
     bool is_running, is_proposing;
     uint64_t started_ms, due_ms;
     uint32_t local_acls; /* their number when the last round began */
+    struct local_grants grants;
+    struct arena grants_arena; /* the limit on ACLs bounds it */
     /* Of the running round. */
     bool has_changed, is_incomplete, needs_claim;
     struct stored_acl_array acls; /* of the source */
@@ -70,6 +72,7 @@ void access_sync_free(struct access_sync *s)
     text_list_clear(&s->notes);
     arena_close(&s->arena);
     arena_close(&s->topics_arena);
+    arena_close(&s->grants_arena);
     free(s);
 }
 
@@ -446,28 +449,47 @@ static void note_local_grants(struct access_sync *s)
                       found - SHOWN_MAX);
 }
 
+static int compare_grants(const void *left, const void *right)
+{
+    return slice_compare(((const struct local_grant *)left)->principal,
+                         ((const struct local_grant *)right)->principal);
+}
+
 static void collect_local_grants(struct access_sync *s, const struct describe_acls_response *a)
 {
-    struct mirror_watch *w = s->watch;
+    const struct mirror_watch *w = s->watch;
     const struct stored_acl_array *local = &local_tables(s)->acls;
-    json_decref(w->local_grants);
-    w->local_grants = json_object();
+    struct local_grants *all = &s->grants;
+    struct arena *arena = &s->grants_arena;
+    arena_close(arena);
+    arena_init(arena, SIZE_MAX);
+    *all = (struct local_grants){ .at = arena_array(arena, local->n + (size_t)1, sizeof *all->at) };
     for (uint32_t i = 0; w->row.stored.is_standby && i < local->n; i++) {
         const struct stored_acl *row = &local->at[i];
         if (!access_plan_is_local_grant(&w->row.stored, &w->topics, &s->acls, row)) continue;
         char text[ACL_BINDING_TEXT_SIZE];
         struct acl_binding acl = access_acl_from_row(row);
         acl_binding_text(&acl, text);
-        json_object_setn_new_nocheck(w->local_grants, (const char *)row->principal.at,
-                                     row->principal.n,
-                                     json_pack("{s:o}", "acl", json_string_nocheck(text)));
+        all->at[all->n++] = (struct local_grant){ arena_slice(arena, row->principal),
+                                                  .acl = arena_text(arena, slice_of_text(text)) };
     }
-    for (uint32_t i = 0; i < a->resources.n; i++)
+    size_t found_n = all->n;
+    qsort(all->at, found_n, sizeof *all->at, compare_grants);
+    all->n = 0;
+    for (size_t i = 0; i < found_n; i++)
+        if (all->n == 0 || compare_grants(&all->at[all->n - 1], &all->at[i]) != 0)
+            all->at[all->n++] = all->at[i];
+    for (uint32_t i = 0; all->n > 0 && i < a->resources.n; i++)
         for (uint32_t k = 0; k < a->resources.at[i].acls.n; k++) {
-            struct slice name = a->resources.at[i].acls.at[k].principal;
-            json_t *grant = json_object_getn(w->local_grants, (const char *)name.at, name.n);
-            if (grant != NULL) json_object_set_new(grant, "has_source_acls", json_true());
+            const struct local_grant key = { .principal = a->resources.at[i].acls.at[k].principal };
+            struct local_grant *found = bsearch(&key, all->at, all->n, sizeof key, compare_grants);
+            if (found != NULL) found->has_source_acls = true;
         }
+}
+
+const struct local_grants *access_sync_local_grants(const struct access_sync *s)
+{
+    return &s->grants;
 }
 
 static bool select_acls(struct access_sync *s, const struct describe_acls_response *a)

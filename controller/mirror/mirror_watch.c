@@ -1,6 +1,5 @@
 #include "controller/mirror/mirror_watch.h"
 
-#include <jansson.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -292,7 +291,6 @@ void mirror_watch_free(struct mirror_watch *w)
     }
     text_list_clear(&w->topic_notes);
     text_list_clear(&w->access_notes);
-    json_decref(w->local_grants);
     text_list_clear(&w->late_topics);
     arena_close(&w->rows_arena);
     free(w);

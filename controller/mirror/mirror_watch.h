@@ -91,7 +91,6 @@ struct mirror_watch {
     struct text_list topic_notes, access_notes;
     struct text_list late_topics; /* that the source has, and that came too late to be copied */
     struct err group_settings_failure; /* empty if the last comparison has copied them all */
-    struct json_t *local_grants;       /* see user_plan_list_grants; may be NULL */
     size_t refused_denials;
     size_t group_denials; /* copied ones, which match only if the nodes read groups */
     /* The source's oauth.groups_claim. Empty if that is unknown, or no copied ACL is for a group. */
@@ -193,6 +192,8 @@ void topic_sync_free(struct topic_sync *s);
 
 struct access_sync *access_sync_new(struct mirror_watch *w);
 void access_sync_step(struct access_sync *s);
+/* As of the last listing. It is empty unless the mirror is a standby. */
+const struct local_grants *access_sync_local_grants(const struct access_sync *s);
 void access_sync_free(struct access_sync *s);
 
 struct source_ends *source_ends_new(struct mirror_watch *w);

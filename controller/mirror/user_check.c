@@ -345,7 +345,7 @@ void user_check_list(const struct mirror_watch *w, struct mirror_inventory *inv)
     const struct user_plan plan = plan_of(c);
     bool is_changing = c->state == USERS_AWAITING_TOPICS || c->next_command < c->commands.n;
     list_options(w, inv);
-    user_plan_list_grants(&plan, w->local_grants, inv);
+    user_plan_list_grants(&plan, access_sync_local_grants(w->access_sync), inv);
     if (c->failure.text[0] != '\0')
         mirror_inventory_not_copied(inv, kind, SLICE_NULL, "laxer_than_source",
                                     "a change of the source is rejected here: %s", c->failure.text);

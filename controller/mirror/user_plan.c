@@ -1,6 +1,5 @@
 #include "controller/mirror/user_plan.h"
 
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -528,26 +527,22 @@ static bool may_have_local_grants(const struct user_plan *p, struct slice name, 
            may_alter_cluster(p, name, is_own ? ACL_ORIGIN_ANY : ACL_ORIGIN_SOURCE);
 }
 
-void user_plan_list_grants(const struct user_plan *p, json_t *grants, struct mirror_inventory *inv)
+void user_plan_list_grants(const struct user_plan *p, const struct local_grants *grants,
+                           struct mirror_inventory *inv)
 {
     enum { SHOWN_MAX = 20 };
     struct mirror_source source;
-    const char *principal;
-    json_t *grant;
-    size_t shown = 0;
     ASSERT(query_mirror_source(p->store, &inv->arena, p->mirror->name, &source) == STATUS_OK);
-    json_object_foreach(grants, principal, grant)
-    {
-        struct slice name = slice_of_text(principal);
+    for (size_t i = 0, shown = 0; i < grants->n && shown < SHOWN_MAX; i++) {
+        struct slice name = grants->at[i].principal;
         bool is_user = principal_take_prefix(&name, "User:");
-        bool is_of_source = json_object_get(grant, "has_source_acls") != NULL ||
-                            slice_equal_text(name, ACL_WILDCARD) ||
+        bool is_of_source = grants->at[i].has_source_acls || slice_equal_text(name, ACL_WILDCARD) ||
                             (is_user && find_user(p, name) != NULL);
         if (!is_of_source || (is_user && may_have_local_grants(p, name, source.user))) continue;
         mirror_inventory_not_copied(
             inv, MIRROR_ITEM_KIND_USER, SLICE_NULL, "laxer_than_source",
             "only this cluster has the ACL %s. Delete it with flotilla acl delete, or add it at the source",
-            json_string_value(json_object_get(grant, "acl")));
-        if (++shown == SHOWN_MAX) return;
+            grants->at[i].acl);
+        shown++;
     }
 }

@@ -61,8 +61,6 @@ bool user_plan_record(const struct user_plan *p, struct arena *a, struct metadat
 bool user_plan_adoption(const struct user_plan *p, const struct string_array *patterns,
                         struct arena *a, struct metadata_command *out, struct string_array *names);
 
-struct json_t;
-
 struct user_listing {
     int64_t age_ms;
     const char *why_secrets_stay; /* completes "passwords are"; NULL if the mirror asks for them */
@@ -71,10 +69,20 @@ struct user_listing {
 
 void user_plan_list(const struct user_plan *p, const struct user_listing *l,
                     struct mirror_inventory *inv);
-/* Fails the check for each principal of the source that has an Allow only here. `grants` may be NULL. It
- * maps each principal with such an ACL to an object: "acl" is the text of one, and "has_source_acls"
- * is true if the source has any ACL for the principal. */
-void user_plan_list_grants(const struct user_plan *p, struct json_t *grants,
+/* A principal with an Allow that only this cluster has. */
+struct local_grant {
+    struct slice principal;
+    const char *acl; /* the text of one such ACL */
+    bool has_source_acls;
+};
+
+struct local_grants {
+    struct local_grant *at; /* ordered by principal */
+    size_t n;
+};
+
+/* Fails the check for each of them that is a principal of the source. */
+void user_plan_list_grants(const struct user_plan *p, const struct local_grants *grants,
                            struct mirror_inventory *inv);
 
 #endif
