@@ -21,6 +21,7 @@
 #include "controller/mirror/access_plan.h"
 #include "controller/mirror/group_settings_sync.h"
 #include "controller/mirror/kept_copies.h"
+#include "controller/mirror/user_plan.h"
 #include "proto/config_resource.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_configs.h"
@@ -31,6 +32,9 @@ struct access_sync {
     struct mirror_watch *watch;
     bool is_running, is_proposing;
     uint64_t started_ms, due_ms;
+    uint32_t local_acls; /* their number when the last round began */
+    struct local_grants grants;
+    struct arena grants_arena; /* the limit on ACLs bounds it */
     /* Of the running round. */
     bool has_changed, is_incomplete, needs_claim;
     struct stored_acl_array acls; /* of the source */
@@ -68,6 +72,7 @@ void access_sync_free(struct access_sync *s)
     text_list_clear(&s->notes);
     arena_close(&s->arena);
     arena_close(&s->topics_arena);
+    arena_close(&s->grants_arena);
     free(s);
 }
 
@@ -444,6 +449,49 @@ static void note_local_grants(struct access_sync *s)
                       found - SHOWN_MAX);
 }
 
+static int compare_grants(const void *left, const void *right)
+{
+    return slice_compare(((const struct local_grant *)left)->principal,
+                         ((const struct local_grant *)right)->principal);
+}
+
+static void collect_local_grants(struct access_sync *s, const struct describe_acls_response *a)
+{
+    const struct mirror_watch *w = s->watch;
+    const struct stored_acl_array *local = &local_tables(s)->acls;
+    struct local_grants *all = &s->grants;
+    struct arena *arena = &s->grants_arena;
+    arena_close(arena);
+    arena_init(arena, SIZE_MAX);
+    *all = (struct local_grants){ .at = arena_array(arena, local->n + (size_t)1, sizeof *all->at) };
+    for (uint32_t i = 0; w->row.stored.is_standby && i < local->n; i++) {
+        const struct stored_acl *row = &local->at[i];
+        if (!access_plan_is_local_grant(&w->row.stored, &w->topics, &s->acls, row)) continue;
+        char text[ACL_BINDING_TEXT_SIZE];
+        struct acl_binding acl = access_acl_from_row(row);
+        acl_binding_text(&acl, text);
+        all->at[all->n++] = (struct local_grant){ arena_slice(arena, row->principal),
+                                                  .acl = arena_text(arena, slice_of_text(text)) };
+    }
+    size_t found_n = all->n;
+    qsort(all->at, found_n, sizeof *all->at, compare_grants);
+    all->n = 0;
+    for (size_t i = 0; i < found_n; i++)
+        if (all->n == 0 || compare_grants(&all->at[all->n - 1], &all->at[i]) != 0)
+            all->at[all->n++] = all->at[i];
+    for (uint32_t i = 0; all->n > 0 && i < a->resources.n; i++)
+        for (uint32_t k = 0; k < a->resources.at[i].acls.n; k++) {
+            const struct local_grant key = { .principal = a->resources.at[i].acls.at[k].principal };
+            struct local_grant *found = bsearch(&key, all->at, all->n, sizeof key, compare_grants);
+            if (found != NULL) found->has_source_acls = true;
+        }
+}
+
+const struct local_grants *access_sync_local_grants(const struct access_sync *s)
+{
+    return &s->grants;
+}
+
 static bool select_acls(struct access_sync *s, const struct describe_acls_response *a)
 {
     struct mirror_refusals refusals;
@@ -451,6 +499,7 @@ static bool select_acls(struct access_sync *s, const struct describe_acls_respon
         return fail_for_size(s);
     note_refusals(s, "ACLs", &refusals);
     note_local_grants(s);
+    collect_local_grants(s, a);
     s->watch->refused_denials = refusals.denials;
     s->watch->group_denials = stored_acls_count_group_denials(&s->acls);
     s->needs_claim |= s->watch->group_denials > 0;
@@ -504,6 +553,14 @@ static void on_acls(struct kafka_call *call, enum status result, void *response)
         refresh_topics(s, on_topics_for_acls);
 }
 
+/* A standby's check notices soon that an operator has added or deleted an ACL here. */
+static uint64_t next_round_ms(struct access_sync *s)
+{
+    uint64_t soon_ms = s->started_ms + TOPICS_EVERY_MS;
+    bool is_edited = s->watch->row.stored.is_standby && local_tables(s)->acls.n != s->local_acls;
+    return is_edited && soon_ms < s->due_ms ? soon_ms : s->due_ms;
+}
+
 void access_sync_step(struct access_sync *s)
 {
     struct mirror_watch *w = s->watch;
@@ -511,12 +568,13 @@ void access_sync_step(struct access_sync *s)
     uint64_t now_ms = env_now_ms(w->env);
     if (s->is_running || m->is_paused || !mirror_phase_is_copying(m->phase) ||
         w->topics_compared_ms == 0 || w->reason != MIRROR_REASON_NONE ||
-        (now_ms < s->due_ms && s->started_ms >= w->confirmed_ms &&
+        (now_ms < next_round_ms(s) && s->started_ms >= w->confirmed_ms &&
          s->started_ms >= w->cut_short_ms))
         return;
     s->is_running = true;
     s->has_changed = s->is_incomplete = s->needs_claim = false;
     s->started_ms = now_ms;
+    s->local_acls = local_tables(s)->acls.n;
     if (m->skips_acls) {
         list_groups(s);
         return;

@@ -192,6 +192,8 @@ void topic_sync_free(struct topic_sync *s);
 
 struct access_sync *access_sync_new(struct mirror_watch *w);
 void access_sync_step(struct access_sync *s);
+/* As of the last listing. It is empty unless the mirror is a standby. */
+const struct local_grants *access_sync_local_grants(const struct access_sync *s);
 void access_sync_free(struct access_sync *s);
 
 struct source_ends *source_ends_new(struct mirror_watch *w);

@@ -69,5 +69,20 @@ struct user_listing {
 
 void user_plan_list(const struct user_plan *p, const struct user_listing *l,
                     struct mirror_inventory *inv);
+/* A principal with an Allow that only this cluster has. */
+struct local_grant {
+    struct slice principal;
+    const char *acl; /* the text of one such ACL */
+    bool has_source_acls;
+};
+
+struct local_grants {
+    struct local_grant *at; /* ordered by principal */
+    size_t n;
+};
+
+/* Fails the check for each of them that is a principal of the source. */
+void user_plan_list_grants(const struct user_plan *p, const struct local_grants *grants,
+                           struct mirror_inventory *inv);
 
 #endif
