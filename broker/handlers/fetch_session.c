@@ -554,7 +554,7 @@ void fetch_session_park(struct fetch_session_link *link, struct slice name, stru
     struct session *x = link->session;
     struct wanted *w = wanted_find(x, topic_of(x->by_id, &name, &topic_id), index);
     ASSERT(w != NULL && w->partition == NULL);
-    ASSERT(w->asked.fetch_offset == w->high_watermark);
+    ASSERT(w->asked.fetch_offset >= w->high_watermark); /* above it inside a planned gap */
     uint64_t until_ms = fetch_idle_until_ms(p);
     if (until_ms < x->parked_until_ms) x->parked_until_ms = until_ms;
     w->partition = p;

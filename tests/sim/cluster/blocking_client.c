@@ -117,19 +117,18 @@ int16_t blocking_fetch(struct kafka *k, const char *topic, int32_t partition, in
     return blocking_fetch_isolated(k, topic, partition, offset, ISOLATION_UNCOMMITTED, arena, out);
 }
 
-int16_t blocking_fetch_isolated(struct kafka *k, const char *topic, int32_t partition,
-                                int64_t offset, enum isolation isolation, struct arena *arena,
-                                struct fetch_partition_result *out)
+/* `fields` has the isolation level and the session. It gets the session id of the response. */
+static int16_t fetch_one(struct kafka *k, const char *topic, int32_t partition, int64_t offset,
+                         struct fetch_request *fields, struct arena *arena,
+                         struct fetch_partition_result *out)
 {
-    struct fetch_request request;
+    struct fetch_request request = *fields;
     struct fetch_response response;
     struct fetch_partition p;
     struct blocking_call call;
-    fetch_request_init(&request);
     fetch_partition_init(&p);
     p.index = partition;
     p.fetch_offset = offset;
-    request.isolation_level = (int8_t)isolation;
     p.max_bytes = request.max_bytes = MIB(1);
     struct fetch_topic t = { .name = slice_of_text(topic), .partitions = { .at = &p, .n = 1 } };
     request.topics = (struct fetch_topic_array){ .at = &t, .n = 1 };
@@ -140,8 +139,38 @@ int16_t blocking_fetch_isolated(struct kafka *k, const char *topic, int32_t part
     fetch_response_decode(&call.body, FETCH_VERSION, arena, &response);
     ASSERT(reader_done(&call.body) == STATUS_OK);
     if (response.error_code != 0) return response.error_code;
+    fields->session_id = response.session_id;
     *out = *response.topics.at->partitions.at;
     return out->error_code;
+}
+
+int16_t blocking_fetch_isolated(struct kafka *k, const char *topic, int32_t partition,
+                                int64_t offset, enum isolation isolation, struct arena *arena,
+                                struct fetch_partition_result *out)
+{
+    struct fetch_request request;
+    fetch_request_init(&request);
+    request.isolation_level = (int8_t)isolation;
+    return fetch_one(k, topic, partition, offset, &request, arena, out);
+}
+
+int16_t blocking_fetch_in_session(struct kafka *k, const char *topic, int32_t partition,
+                                  int64_t offset, struct arena *arena,
+                                  struct fetch_partition_result *out)
+{
+    struct fetch_request request;
+    fetch_request_init(&request);
+    request.session_epoch = 0;
+    int16_t error = fetch_one(k, topic, partition, offset, &request, arena, out);
+    if (error != 0 || request.session_id == 0) return error;
+    /* Only an incremental request parks its idle partitions. It omits those without news. */
+    struct blocking_call call;
+    request.session_epoch = 1;
+    fetch_request_encode(blocking_call_begin(&call, k, leader_of(k, topic, partition), API_FETCH,
+                                             FETCH_VERSION),
+                         FETCH_VERSION, &request);
+    (void)blocking_call_run(&call, arena);
+    return error;
 }
 
 static int64_t list_offset(struct kafka *k, const char *topic, int32_t partition, int64_t timestamp)

@@ -45,6 +45,10 @@ enum isolation { ISOLATION_UNCOMMITTED, ISOLATION_COMMITTED };
 int16_t blocking_fetch_isolated(struct kafka *k, const char *topic, int32_t partition,
                                 int64_t offset, enum isolation isolation, struct arena *arena,
                                 struct fetch_partition_result *out);
+/* The same as the first request of a fetch session, which an incremental request follows. */
+int16_t blocking_fetch_in_session(struct kafka *k, const char *topic, int32_t partition,
+                                  int64_t offset, struct arena *arena,
+                                  struct fetch_partition_result *out);
 /* The high watermark and the log start offset; -1 on any error. */
 int64_t blocking_log_end(struct kafka *k, const char *topic, int32_t partition);
 int64_t blocking_log_start(struct kafka *k, const char *topic, int32_t partition);

@@ -82,7 +82,8 @@ void consumed_log_resume(struct consumed_log *log, struct kafka *k, const char *
             kafka_fail(k, "%s-%d is unreadable at offset %" PRId64, topic, partition,
                        log->position);
         arena_init(&arena, SIZE_MAX);
-        int16_t error = blocking_fetch(k, topic, partition, log->position, &arena, &result);
+        int16_t error =
+            blocking_fetch_in_session(k, topic, partition, log->position, &arena, &result);
         if (error == 0) consumed_log_take(log, k, &result);
         is_at_end = error == 0 && log->position >= result.high_watermark;
         if (error == KAFKA_OFFSET_OUT_OF_RANGE)
