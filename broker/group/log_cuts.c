@@ -7,10 +7,7 @@
  * the partition and is shortened with its log. */
 #include "broker/group/log_cuts.h"
 
-#include "common/raft/host.h"
-
-/* The lost end of the log may have had terms of its own, which make the skip look shorter. */
-enum { SKIPPED_TERMS_MIN = REFOUND_TERMS_MISSED_MAX / 2 };
+#include "broker/partition/partition_gap.h"
 
 void log_cuts_write(struct writer *w, struct partition *p)
 {

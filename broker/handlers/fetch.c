@@ -341,8 +341,8 @@ static bool has_diverged(struct fetch_part *part, const struct target *t)
     /* its session may remember the epoch from a request of a later version */
     if (request_version(part->fetch->request) < 12) return false;
     if (part->q->last_fetched_epoch < 0 ||
-        !partition_epoch_end(part->partition, (uint32_t)part->q->last_fetched_epoch, &epoch,
-                             &end_offset))
+        !partition_position_epoch_end(part->partition, (uint32_t)part->q->last_fetched_epoch,
+                                      &epoch, &end_offset))
         return false;
     if (epoch == (uint32_t)part->q->last_fetched_epoch &&
         end_offset >= (uint64_t)part->q->fetch_offset)

@@ -11,7 +11,9 @@
 #include "broker/partition/partition_gap.h"
 
 #include "broker/partition/arrivals.h"
+#include "broker/partition/partition_extension.h"
 #include "broker/partition/partition_impl.h"
+#include "broker/partition/partition_remote.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
@@ -56,6 +58,29 @@ struct offset_gap partition_gap(const struct partition *p)
 bool partition_gap_awaits(const struct partition *p, int64_t offset)
 {
     return offset > (int64_t)p->high_watermark && offset <= p->gap.end_offset;
+}
+
+static bool is_copy(const struct partition *p)
+{
+    void *state = NULL;
+    const struct remote_log *remote = remote_log_of(p, &state);
+    return p->gap.end_offset > 0 || partition_extension(p, EXTENSION_MIRROR) != NULL ||
+           (remote != NULL && remote->restored_end_offset(state, 0) > 0);
+}
+
+/* Consumers read only committed records, so an election invalidates no position. A forced recovery
+ * or a restore in place can, unless a gap follows. Both skip thousands of terms. */
+bool partition_position_epoch_end(const struct partition *p, uint32_t epoch, uint32_t *found,
+                                  uint64_t *end_offset)
+{
+    bool is_known = partition_epoch_end(p, epoch, found, end_offset);
+    if (!is_copy(p)) return is_known;
+    if (is_known && epoch > 0 && partition_epoch_at(p, *end_offset) >= epoch + SKIPPED_TERMS_MIN &&
+        (p->gap.end_offset == 0 || (int64_t)*end_offset != p->gap.first_offset))
+        return true;
+    *found = epoch;
+    *end_offset = INT64_MAX;
+    return true;
 }
 
 /* ---- step 1 ---- */

@@ -11,11 +11,15 @@
 
 #include "broker/partition/arrival_series.h"
 #include "broker/partition/partition.h"
+#include "common/raft/host.h"
 
 /* Every gap has room for a burst of this many records of which the copy saw no sign. */
 #define GAP_BURST_OFFSETS INT64_C(10000000)
 /* The most that a gap allows for records that are only estimated. */
 #define GAP_ESTIMATE_OFFSETS_MAX (INT64_C(1) << 32)
+/* A log that skips so many terms may have lost its end there. The lost end may have had terms of its
+ * own, which make the skip look shorter. */
+enum { SKIPPED_TERMS_MIN = REFOUND_TERMS_MISSED_MAX / 2 };
 
 /* No record has one of these offsets. All zeros if there is no gap. It is open once the high
  * watermark has reached its end, and planned until then. */
@@ -38,6 +42,10 @@ int64_t lost_tail_offsets(const struct lost_tail *tail, int64_t wall_ms);
 struct offset_gap partition_gap(const struct partition *p);
 /* Whether a consumer at this offset is beyond the log's end, but will get its next record. */
 bool partition_gap_awaits(const struct partition *p, int64_t offset);
+/* As partition_epoch_end, for a consumer's position. On a mirrored or restored partition its epoch
+ * may be one of the original, so the end is INT64_MAX unless this log has reused offsets since. */
+bool partition_position_epoch_end(const struct partition *p, uint32_t epoch, uint32_t *found,
+                                  uint64_t *end_offset);
 
 /* A leader calls these at the end of an import. They do nothing below feature level 8, or in a
  * topic that gets no gaps. The results are those of replica_propose. */

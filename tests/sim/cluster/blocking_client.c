@@ -32,6 +32,15 @@ struct writer *blocking_call_begin(struct blocking_call *c, struct kafka *k, int
     return &c->writer;
 }
 
+struct writer *blocking_call_as_consumer(struct blocking_call *c)
+{
+    c->request.call.header.client_id = slice_of_text("consumer");
+    buf_unref(writer_finish_buf(&c->writer));
+    writer_init(&c->writer, NULL);
+    request_header_encode(&c->writer, &c->request.call.header);
+    return &c->writer;
+}
+
 static void on_response(struct kafka_request *r, enum status result, struct reader *body)
 {
     struct blocking_call *c = CONTAINER_OF(r, struct blocking_call, request);

@@ -26,6 +26,8 @@ struct blocking_call {
 /* `broker` is n of BROKER(n), which the client must know. */
 struct writer *blocking_call_begin(struct blocking_call *c, struct kafka *k, int broker,
                                    int16_t api_key, int16_t version);
+/* Replaces the client id of a call that has just begun. The default is the CLI's and a mirror's. */
+struct writer *blocking_call_as_consumer(struct blocking_call *c);
 bool blocking_call_run(struct blocking_call *c, struct arena *arena);
 
 /* The following wait up to ten seconds for the partition to have a leader, and then call it. */

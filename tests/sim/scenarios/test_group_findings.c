@@ -137,15 +137,6 @@ static void restart_member(struct world *w, enum role role, int index)
     beat(w, role, m);
 }
 
-/* The default client id is the CLI's, whose commits are resets. */
-static void name_as_consumer(struct blocking_call *c)
-{
-    c->request.call.header.client_id = slice_of_text("consumer");
-    buf_unref(writer_finish_buf(&c->writer));
-    writer_init(&c->writer, NULL);
-    request_header_encode(&c->writer, &c->request.call.header);
-}
-
 static bool try_commit(struct world *w, enum role role, int64_t offset)
 {
     const struct app_member *m = w->members[role];
@@ -160,7 +151,7 @@ static bool try_commit(struct world *w, enum role role, int64_t offset)
     struct blocking_call c;
     struct writer *out =
         blocking_call_begin(&c, w->s->k, coordinating_broker(w, role), API_OFFSET_COMMIT, 9);
-    name_as_consumer(&c);
+    blocking_call_as_consumer(&c);
     offset_commit_request_encode(out, 9, &q);
     struct offset_commit_response r;
     if (!blocking_call_run(&c, &w->arena)) return false;

@@ -3,6 +3,7 @@
 #include "tests/lib/c/test.h"
 
 #include "broker/partition/partition_gap.h"
+#include "proto/gen/offset_for_leader_epoch.h"
 #include "tests/sim/cluster/restore_story.h"
 #include "tests/sim/cluster/standby_story.h"
 
@@ -75,6 +76,33 @@ static json_int_t reported_lag(const char *group)
     return n;
 }
 
+/* Clients go back to this offset if their position is above it, and reset if it is negative. */
+static int64_t end_of_epoch(struct served_cluster *c, int32_t epoch)
+{
+    enum { VERSION = 4 };
+    struct offset_for_leader_epoch_partition asked = { .current_leader_epoch = -1,
+                                                       .leader_epoch = epoch };
+    struct offset_for_leader_epoch_topic topic = { slice_of_text("t"), { .at = &asked, .n = 1 } };
+    struct offset_for_leader_epoch_request request = { .replica_id = -1,
+                                                       .topics = { .at = &topic, .n = 1 } };
+    struct offset_for_leader_epoch_response response;
+    struct blocking_call call;
+    EVENTUALLY(blocking_log_end(c->client, "t", 0) >= 0);
+    blocking_call_begin(&call, c->client, flotilla_partition_leader(c->f, "t", 0),
+                        API_OFFSET_FOR_LEADER_EPOCH, VERSION);
+    offset_for_leader_epoch_request_encode(blocking_call_as_consumer(&call), VERSION, &request);
+    assert_true(blocking_call_run(&call, &arena));
+    offset_for_leader_epoch_response_decode(&call.body, VERSION, &arena, &response);
+    assert_int_equal(response.topics.at->partitions.at->error_code, 0);
+    return response.topics.at->partitions.at->end_offset;
+}
+
+static void expect_position_valid_in_any_epoch(struct served_cluster *c)
+{
+    for (int32_t epoch = 0; epoch < 10; epoch++)
+        assert_true(end_of_epoch(c, epoch) >= inbox.position);
+}
+
 /* ---- failovers ---- */
 
 TEST(idle_partition_keeps_its_end_and_skips_offsets_before_its_first_record)
@@ -87,6 +115,25 @@ TEST(idle_partition_keeps_its_end_and_skips_offsets_before_its_first_record)
     restart_broker(STANDBY);
     await_end(STANDBY, "t", 10);
     expect_new_records(STANDBY, 50);
+}
+
+TEST(position_with_an_epoch_of_the_original_is_valid_after_a_failover)
+{
+    begin_with_topics();
+    fail_over_after_an_unseen_burst();
+    expect_position_valid_in_any_epoch(STANDBY);
+    restart_broker(STANDBY);
+    expect_position_valid_in_any_epoch(STANDBY);
+    assert_int_equal(end_of_epoch(PRIMARY, 1), 0); /* It may be that of a deleted topic. */
+}
+
+TEST(position_with_an_epoch_of_the_original_is_valid_after_a_planned_switch)
+{
+    begin_with_topics();
+    assert_int_equal(poll_inbox(PRIMARY), 10);
+    require(STANDBY, CREATE_STANDBY);
+    require(STANDBY, PROMOTE);
+    expect_position_valid_in_any_epoch(STANDBY);
 }
 
 TEST(consumer_beyond_the_gap_is_out_of_range)
@@ -199,6 +246,7 @@ TEST(restored_cluster_skips_the_offsets_that_were_not_uploaded)
     intercept(NULL, NULL);
     restore(HERE, REQUEST(START));
     await_end(HERE, "t", 20);
+    expect_position_valid_in_any_epoch(HERE);
     expect_new_records(HERE, 40);
     flotilla_run(HERE->f, UPLOAD_MS);
     lose_all_disks();
