@@ -17,6 +17,7 @@
 #include "broker/mirror/mirror_impl.h"
 #include "broker/partition/partition_extension.h"
 #include "broker/partition/partition_import.h"
+#include "common/base/feature_level.h"
 
 /* A commit also repeats the attempt, but a leadership transfer or a low disk ends without one. */
 enum { REPEAT_BUSY_MS = 20, REPEAT_MS = 1000 };
@@ -147,10 +148,24 @@ static enum status begin(struct copier *c, const struct stored_mirror_topic *goa
                                                     .begin = { goal->since_version } });
 }
 
+/* A restart, a new leader or a pause forgets the source's end, but a failover's gap must cover it.
+ * The gap's room for a burst covers a smaller lag. A failure is repeated after the next response. */
+static void record_source_end(struct copier *c)
+{
+    int64_t source_end = c->lag.source.end_offset, step = GAP_BURST_OFFSETS / 100;
+    if (source_end > c->state.source_end_offset && source_end - c->state.source_end_offset > step &&
+        source_end - step > (int64_t)partition_import_end(c->partition) &&
+        cluster_feature_level(c->service->opts.cluster) >= FEATURE_LEVEL_8)
+        (void)copier_propose(c, (struct mirror_entry){ .kind = MIRROR_ENTRY_BEHIND,
+                                                       .behind = { source_end } });
+}
+
 static enum status plan_gap(struct copier *c)
 {
-    struct lost_tail tail = { .known_offsets = c->lag.source.end_offset -
-                                               (int64_t)partition_import_end(c->partition) };
+    int64_t source_end = c->lag.source.end_offset;
+    if (source_end < c->state.source_end_offset) source_end = c->state.source_end_offset;
+    struct lost_tail tail = { .known_offsets =
+                                  source_end - (int64_t)partition_import_end(c->partition) };
     if (c->age.caught_up_ms >= 0)
         tail.complete_ms =
             env_wall_ms(copier_env(c)) - (mirror_now_ms(c->service) - c->age.caught_up_ms);
@@ -250,6 +265,7 @@ static enum status follow_goal(struct copier *c)
     if (s != STATUS_OK || c->state.has_ended) return s;
     struct stored_mirror_partition directives = cluster_mirror_partition(topic, id->partition);
     if (goal->phase == MIRROR_PHASE_ENDING) return end(c, goal, directives.end_offset);
+    record_source_end(c);
     s = repair(c, &directives);
     return s != STATUS_OK ? s : copy(c, cluster_mirror(cluster, goal->mirror), goal);
 }

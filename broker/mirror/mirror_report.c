@@ -123,6 +123,9 @@ static void describe(const struct mirror_partition *mp, const struct stored_mirr
     out->source_start_offset = lag->source.start_offset;
     out->source_stable_offset = lag->source.stable_offset;
     out->source_end_offset = lag->source.end_offset;
+    if (mp->state.has_ended && lag->source.end_offset < 0 &&
+        mp->state.source_end_offset > (int64_t)mp->state.end_offset)
+        out->source_end_offset = mp->state.source_end_offset;
     if (lag->stable_since_ms >= 0) out->stable_still_ms = lag->seen_ms - lag->stable_since_ms;
     if (lag->caught_up_ms >= 0) out->lag_ms = now_ms - lag->caught_up_ms;
     if (mp->copier->age.caught_up_ms >= 0) out->age_ms = now_ms - mp->copier->age.caught_up_ms;

@@ -58,6 +58,7 @@ void mirror_state_apply(struct mirror_state *s, const struct mirror_entry *e, ui
         s->block_source_offset = e->block.source_offset;
         break;
     case MIRROR_ENTRY_RESUME: resume(s, &e->resume); break;
+    case MIRROR_ENTRY_BEHIND: s->source_end_offset = e->behind.source_end_offset; break;
     case MIRROR_ENTRY_END:
         s->has_ended = true;
         s->end_offset = offset;

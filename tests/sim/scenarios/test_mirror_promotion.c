@@ -2,6 +2,8 @@
 #include <stdlib.h>
 
 #include "broker/metadata/cluster_mirrors.h"
+#include "broker/partition/partition_gap.h"
+#include "broker/partition/partition_import.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/init_producer_id.h"
 #include "proto/mirror_selection.h"
@@ -96,7 +98,7 @@ static bool has_producer_id(struct init_producer_id_response *a)
     return a->error_code == 0;
 }
 
-TEST(open_transaction_holds_the_promotion_back_until_it_times_out)
+static void mirror_up_to_an_open_transaction(void)
 {
     struct init_producer_id_response id;
     struct record record = { .value = slice_of_text("undecided") };
@@ -112,6 +114,33 @@ TEST(open_transaction_holds_the_promotion_back_until_it_times_out)
                                             BATCH_TRANSACTIONAL };
     EVENTUALLY(blocking_produce_as(t.source.client, "x", "t", 0,
                                    record_batch_new(NULL, &record, 1, options), NULL) == 0);
+}
+
+TEST(gap_covers_a_lag_that_was_seen_before_a_restart)
+{
+    const int64_t source_end = 3 * GAP_BURST_OFFSETS;
+    mirror_up_to_an_open_transaction();
+    struct broker *b = flotilla_broker(t.source.f, 1);
+    struct partition *p =
+        catalog_find(b->catalog, cluster_topic_by_name(b->cluster, slice_of_text("t"))->topic_id, 0,
+                     CATALOG_ANY_RAFT_GROUP);
+    assert_int_equal(partition_import_fill(p, (uint64_t)source_end), STATUS_OK);
+    EVENTUALLY(describe()->topics.at->partitions.at->lag_offsets == source_end - 10);
+    clusters_cut(t.source.f, t.target.f);
+    flotilla_kill(t.target.f, BROKER(1), SIM_POWER_LOSS);
+    flotilla_start(t.target.f, BROKER(1));
+    flotilla_kill(t.target.f, CONTROLLER(1), SIM_POWER_LOSS);
+    flotilla_start(t.target.f, CONTROLLER(1));
+    flotilla_settle(t.target.f, PATIENCE_MS);
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "");
+    EVENTUALLY(produce_one(TARGET, "t") == 0);
+    assert_true(blocking_log_end(t.target.client, "t", 0) > source_end);
+    EVENTUALLY(describe()->topics.at->partitions.at->lag_offsets == source_end - 10);
+}
+
+TEST(open_transaction_holds_the_promotion_back_until_it_times_out)
+{
+    mirror_up_to_an_open_transaction();
     steer(ALTER_MIRROR_ACTION_PROMOTE, "");
     flotilla_run(t.target.f, 2 * STILL_MS);
     assert_true(topic_says("t", "open transaction at the source, from offset 10"));
