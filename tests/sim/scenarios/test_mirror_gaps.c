@@ -164,18 +164,48 @@ TEST(groups_do_not_count_the_gap_as_lag)
     EVENTUALLY(reported_lag("current") == 3 && reported_lag("behind") == 9);
 }
 
-TEST(checkpoint_beyond_a_compacted_log_stays_out_of_range)
+static int64_t add_keyed_record(struct served_cluster *c, const char *topic)
+{
+    struct record keyed = { .key = slice_of_text("k"), .value = slice_of_text("v") };
+    int64_t offset = -1;
+    EVENTUALLY(blocking_produce(c->client, topic, 0,
+                                record_batch_new(NULL, &keyed, 1, RECORD_BATCH_PLAIN),
+                                &offset) == 0);
+    return offset;
+}
+
+TEST(checkpoint_beyond_a_streams_changelog_stays_out_of_range)
 {
     struct fetch_partition_result result;
-    struct record keyed = { .key = slice_of_text("k"), .value = slice_of_text("v") };
     begin_with_topics();
-    create_compacted_table(PRIMARY, "changelog", "86400000");
+    create_compacted_table(PRIMARY, "app-store-changelog", "86400000");
     fail_over_after_an_unseen_burst();
-    assert_int_equal(blocking_produce(STANDBY->client, "changelog", 0,
-                                      record_batch_new(NULL, &keyed, 1, RECORD_BATCH_PLAIN), NULL),
-                     0);
-    assert_int_equal(blocking_fetch(STANDBY->client, "changelog", 0, 30, &arena, &result),
+    assert_int_equal(add_keyed_record(STANDBY, "app-store-changelog"), 0);
+    assert_int_equal(blocking_fetch(STANDBY->client, "app-store-changelog", 0, 30, &arena, &result),
                      KAFKA_OFFSET_OUT_OF_RANGE);
+}
+
+TEST(compacted_topic_gets_a_gap_that_is_no_lag_and_outlasts_compaction)
+{
+    mirror_story_begin(1, NULL, NULL);
+    create_compacted_table(PRIMARY, "t", "86400000");
+    add_keyed_record(PRIMARY, "t");
+    mirror_offsets_commit(PRIMARY, "current", "t", 0, 1);
+    require(STANDBY, CREATE_STANDBY);
+    clusters_cut(PRIMARY->f, STANDBY->f);
+    for (int i = 0; i < 5; i++) add_keyed_record(PRIMARY, "t");
+    poll_inbox(PRIMARY);
+    require(STANDBY, FAIL_OVER);
+    EVENTUALLY(reported_lag("current") == 0);
+    int64_t first = add_keyed_record(STANDBY, "t");
+    assert_int_equal(poll_inbox(STANDBY), 1);
+    assert_int_equal(mirror_offsets_read(STANDBY, "current", "t", 0), first);
+    EVENTUALLY(reported_lag("current") == 1);
+    flotilla_run(STANDBY->f, 1000); /* The segment ends, so compaction can remove offset 0. */
+    add_keyed_record(STANDBY, "t");
+    await_records(STANDBY, "t", 1);
+    inbox.position = 6;
+    assert_int_equal(poll_inbox(STANDBY), 1);
 }
 
 TEST(return_carries_the_gap_of_a_partition_that_has_stayed_idle)
