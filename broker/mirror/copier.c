@@ -258,6 +258,8 @@ static enum status follow_goal(struct copier *c)
         return is_mirroring ? STATUS_NOT_READY : STATUS_OK;
     }
     const struct stored_mirror_topic *goal = topic->mirror;
+    if (!is_mirroring && mirror_partition_needs_gap(c->partition, goal))
+        return partition_copy_gap(c->partition, GAP_BURST_OFFSETS);
     if (goal == NULL || goal->phase == MIRROR_PHASE_ENDED)
         return is_mirroring ? end(c, goal, -1) : STATUS_OK;
 

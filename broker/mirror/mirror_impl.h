@@ -255,6 +255,14 @@ bool copier_can_fetch(const struct copier *c);
 /* Records how current the copy is, if the last such entry is older than interval_min_ms. */
 enum status copier_record_sync(struct copier *c, int64_t interval_min_ms);
 
+/* A partition that was added after a failover may have existed at the source. `goal` may be NULL. */
+static inline bool mirror_partition_needs_gap(const struct partition *p,
+                                              const struct stored_mirror_topic *goal)
+{
+    return goal != NULL && goal->phase == MIRROR_PHASE_ENDED && goal->is_failover &&
+           partition_is_blank(p);
+}
+
 /* continued_log.c */
 /* OK: state.last_batch is ready for the first comparison. NOT_READY, BUSY: call again. */
 enum status continued_log_search(struct copier *c);

@@ -103,6 +103,12 @@ static bool gets_gaps(const struct partition *p)
            internal_topic_of(p->spec.id.topic_id) == INTERNAL_TOPIC_NONE;
 }
 
+bool partition_is_blank(const struct partition *p)
+{
+    return partition_import_end(p) == 0 && p->gap.end_offset == 0 && gets_gaps(p) &&
+           !partition_is_restoring(p);
+}
+
 enum status partition_copy_gap(struct partition *p, int64_t end_offset)
 {
     if (!gets_gaps(p) || end_offset <= p->gap.end_offset) return STATUS_OK;

@@ -46,6 +46,8 @@ bool partition_gap_awaits(const struct partition *p, int64_t offset);
  * may be one of the original, so the end is INT64_MAX unless this log has reused offsets since. */
 bool partition_position_epoch_end(const struct partition *p, uint32_t epoch, uint32_t *found,
                                   uint64_t *end_offset);
+/* Whether the partition has never had a record or a gap, and can get a gap. */
+bool partition_is_blank(const struct partition *p);
 
 /* A leader calls these at the end of an import. They do nothing below feature level 8, or in a
  * topic that gets no gaps. The results are those of replica_propose. */

@@ -208,6 +208,23 @@ TEST(compacted_topic_gets_a_gap_that_is_no_lag_and_outlasts_compaction)
     assert_int_equal(poll_inbox(STANDBY), 1);
 }
 
+TEST(partition_that_is_added_again_after_a_failover_reuses_no_offset)
+{
+    begin_with_topics();
+    require(STANDBY, CREATE_STANDBY);
+    clusters_cut(PRIMARY->f, STANDBY->f);
+    require(PRIMARY, "topic grow t 2 --yes --wait");
+    EVENTUALLY(blocking_produce_values(PRIMARY->client, "t", 1, 0, 30) == 0);
+    consumed_log_resume(&inbox, PRIMARY->client, "t", 1);
+    require(STANDBY, FAIL_OVER);
+    require(STANDBY, "topic grow t 2 --yes --wait");
+    EVENTUALLY(blocking_produce_values(STANDBY->client, "t", 1, 0, 50) == 0);
+    consumed_log_resume(&inbox, STANDBY->client, "t", 1);
+    assert_int_equal(inbox.records.n, 80);
+    fill(STANDBY, "new", 1);
+    await_end(STANDBY, "new", 10);
+}
+
 TEST(return_carries_the_gap_of_a_partition_that_has_stayed_idle)
 {
     begin_with_topics();
