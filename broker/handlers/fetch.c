@@ -68,6 +68,7 @@ struct fetch_part {
     struct uuid topic_id;
     enum kafka_error denial;     /* of its topic, by target_authorize */
     struct partition *partition; /* valid in this turn, and as long as it is read or watched */
+    int64_t offset;              /* to read from: the fetch offset, or the end of a trimmed gap */
     struct partition_read read;
     struct fetch_tally *tally; /* that `read` continues, in a counting pass */
     struct partition_watch watch;
@@ -531,7 +532,7 @@ static bool is_sent_to_leader(struct fetch_part *part, const struct target *t)
 
 static bool is_in_range(const struct fetch_part *part, const struct target *t)
 {
-    uint64_t offset = (uint64_t)part->q->fetch_offset;
+    uint64_t offset = (uint64_t)part->offset;
     return offset >= t->facts.log_start_offset && offset <= t->facts.offset_end;
 }
 
@@ -565,8 +566,7 @@ static bool part_count(struct fetch_part *part, const struct target *t)
     struct fetch *f = part->fetch;
     bool is_read_committed = f->q.isolation_level != 0;
     uint64_t end_offset = is_read_committed ? t->facts.last_stable_offset : t->facts.high_watermark;
-    struct fetch_position from = { t->topic->topic_id, part->q->index,
-                                   (uint64_t)part->q->fetch_offset };
+    struct fetch_position from = { t->topic->topic_id, part->q->index, (uint64_t)part->offset };
     bool may_wait =
         is_in_range(part, t) && partition_read_reaches(part->partition, from.offset, end_offset);
     part->tally = may_wait ? fetch_tallies_get(&f->tallies, from, &f->request->arena) : NULL;
@@ -659,8 +659,9 @@ static bool part_read(struct fetch_part *part)
     }
     tell_ends(part, t.facts.log_start_offset, t.facts.last_stable_offset, t.facts.high_watermark);
     tell_arrivals(part, part->q->fetch_offset);
-    reader_notes_fetch(lag_reader_notes(f->broker->lag), f->request, part->partition,
-                       part->q->fetch_offset, (int64_t)t.facts.log_start_offset);
+    part->offset = partition_gap_skip_trimmed(part->partition, part->q->fetch_offset);
+    reader_notes_fetch(lag_reader_notes(f->broker->lag), f->request, part->partition, part->offset,
+                       (int64_t)t.facts.log_start_offset);
     if (is_sent_on(part, &t) || has_diverged(part, &t)) return true;
     if (awaits_gap ||
         ((uint64_t)part->q->fetch_offset == t.facts.high_watermark && is_in_range(part, &t))) {
@@ -677,7 +678,7 @@ static bool part_read(struct fetch_part *part)
     struct fetch_budget budget = budget_of(f, 0);
     bool memory_only =
         f->misfits >= MISFITS_MAX || !fetch_budget_admits(&budget, f->bytes + part->refused_bytes);
-    part->read = (struct partition_read){ .offset = (uint64_t)part->q->fetch_offset,
+    part->read = (struct partition_read){ .offset = (uint64_t)part->offset,
                                           .bytes_max = room,
                                           .memory_only = memory_only,
                                           .is_read_committed = f->q.isolation_level != 0,

@@ -62,6 +62,13 @@ bool partition_gap_awaits(const struct partition *p, int64_t offset)
     return offset > (int64_t)p->high_watermark && offset <= p->gap.end_offset;
 }
 
+int64_t partition_gap_skip_trimmed(const struct partition *p, int64_t offset)
+{
+    int64_t start = (int64_t)p->log_start_offset;
+    return p->gap.first_offset <= offset && offset < start && start <= p->gap.end_offset ? start
+                                                                                         : offset;
+}
+
 static bool is_copy(const struct partition *p)
 {
     void *state = NULL;

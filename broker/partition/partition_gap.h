@@ -41,7 +41,12 @@ int64_t lost_tail_offsets(const struct lost_tail *tail, int64_t wall_ms);
 
 struct offset_gap partition_gap(const struct partition *p);
 /* Whether a consumer at this offset is beyond the log's end, but will get its next record. */
-bool partition_gap_awaits(const struct partition *p, int64_t offset);
+bool partition_gap_awaits(
+    const struct partition *p,
+    int64_t
+        offset); /* Where a consumer at this offset reads on: the log start if only the gap lies in between. */
+int64_t partition_gap_skip_trimmed(const struct partition *p, int64_t offset);
+
 /* As partition_epoch_end, for a consumer's position. On a mirrored or restored partition its epoch
  * may be one of the original, so the end is INT64_MAX unless this log has reused offsets since. */
 bool partition_position_epoch_end(const struct partition *p, uint32_t epoch, uint32_t *found,

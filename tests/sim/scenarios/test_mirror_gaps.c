@@ -225,6 +225,23 @@ TEST(partition_that_is_added_again_after_a_failover_reuses_no_offset)
     await_end(STANDBY, "new", 10);
 }
 
+TEST(trim_to_the_first_new_record_resets_no_consumer_inside_the_gap)
+{
+    struct fetch_partition_result result;
+    begin_with_topics();
+    fail_over_after_an_unseen_burst();
+    add_records(STANDBY, "t", 50);
+    require(STANDBY, "topic trim t --to -50 --yes");
+    assert_int_equal(poll_inbox(STANDBY), 50);
+    inbox.position = 10;
+    assert_int_equal(poll_inbox(STANDBY), 50);
+    assert_int_equal(blocking_fetch(STANDBY->client, "t", 0, 9, &arena, &result),
+                     KAFKA_OFFSET_OUT_OF_RANGE);
+    require(STANDBY, "topic trim t --to -49 --yes");
+    assert_int_equal(blocking_fetch(STANDBY->client, "t", 0, 40, &arena, &result),
+                     KAFKA_OFFSET_OUT_OF_RANGE);
+}
+
 TEST(return_carries_the_gap_of_a_partition_that_has_stayed_idle)
 {
     begin_with_topics();
