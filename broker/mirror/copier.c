@@ -267,6 +267,7 @@ static enum status follow_goal(struct copier *c)
     if (s != STATUS_OK || c->state.has_ended) return s;
     struct stored_mirror_partition directives = cluster_mirror_partition(topic, id->partition);
     if (goal->phase == MIRROR_PHASE_ENDING) return end(c, goal, directives.end_offset);
+    if (partition_pass_epoch(c->partition, c->state.source_epoch)) return STATUS_NOT_READY;
     record_source_end(c);
     s = repair(c, &directives);
     return s != STATUS_OK ? s : copy(c, cluster_mirror(cluster, goal->mirror), goal);

@@ -19,6 +19,7 @@
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
+#include "common/raft/host_restore.h"
 
 enum { RATE_MARGIN = 4, RATE_WINDOW_MIN_MS = 1000 };
 /* A mirror's source may claim any end, and each filler takes at most 2^28 offsets. */
@@ -108,6 +109,19 @@ static bool gets_gaps(const struct partition *p)
     return shard_feature_level(p->shard) >= FEATURE_LEVEL_8 && !is_streams_changelog(&p->spec) &&
            !p->spec.config.has_queue_retention && !is_staging_topic(p->spec.id.topic_id) &&
            internal_topic_of(p->spec.id.topic_id) == INTERNAL_TOPIC_NONE;
+}
+
+/* The margin covers elections that the copy has missed, and makes the next raise rare. A larger
+ * step would look like a lost end. A mirror's source may claim any epoch. */
+bool partition_pass_epoch(struct partition *p, int64_t original_epoch)
+{
+    enum { MARGIN = 1000, STEP_MAX = SKIPPED_TERMS_MIN / 2, EPOCH_MAX = 1 << 20 };
+    if (original_epoch <= p->term || original_epoch > EPOCH_MAX || p->replica == NULL ||
+        !gets_gaps(p))
+        return false;
+    int64_t step = original_epoch + MARGIN - p->term;
+    replica_raise_term(p->replica, p->term + (uint32_t)(step < STEP_MAX ? step : STEP_MAX));
+    return true;
 }
 
 bool partition_is_blank(const struct partition *p)

@@ -53,6 +53,9 @@ bool partition_position_epoch_end(const struct partition *p, uint32_t epoch, uin
                                   uint64_t *end_offset);
 /* Whether the partition has never had a record or a gap, and can get a gap. */
 bool partition_is_blank(const struct partition *p);
+/* The Java client ignores a leader whose epoch is below that of its position, so a copy's term must
+ * not stay below an epoch of the original. True: the leader resigns to raise it. */
+bool partition_pass_epoch(struct partition *p, int64_t original_epoch);
 
 /* A leader calls these at the end of an import. They do nothing below feature level 8, or in a
  * topic that gets no gaps. The results are those of replica_propose. */

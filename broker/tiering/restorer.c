@@ -296,7 +296,10 @@ static void finish(struct restorer *r, uint64_t end_offset, bool is_remote)
 {
     struct partition *p = r->tp->partition;
     uint64_t first_offset = r->tp->manifest.restore.first_offset;
-    enum status s = partition_import_fill(p, end_offset);
+    const struct object_chain *chain = &r->tp->manifest.chain;
+    bool resigns = chain->objects.n > 0 &&
+                   partition_pass_epoch(p, chain->objects.at[chain->objects.n - 1].term);
+    enum status s = resigns ? STATUS_NOT_LEADER : partition_import_fill(p, end_offset);
     if (s == STATUS_OK && first_offset > 0) s = partition_import_log_start(p, first_offset);
     if (s == STATUS_OK) s = import_arrivals(r->tp);
     if (s == STATUS_OK) s = plan_gap(r->tp, end_offset);

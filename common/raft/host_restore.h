@@ -14,4 +14,9 @@ void host_skip_terms(struct host *h);
 enum status host_receive_from(struct host *h, struct process_id from, uint64_t incarnation,
                               struct piece frame);
 
+struct replica;
+/* Reopens the replica in this term, unless it has reached it. A leader thus resigns, and the group
+ * elects one in a later term. The step must be one that the other replicas accept (guard.c). */
+void replica_raise_term(struct replica *r, uint32_t term);
+
 #endif

@@ -359,6 +359,13 @@ static bool skip_terms(struct replica *r)
     return true;
 }
 
+void replica_raise_term(struct replica *r, uint32_t term)
+{
+    if (term <= r->term) return;
+    r->least_term = term;
+    replica_reopen(r, REOPEN_NOW);
+}
+
 static void on_imported(struct state_import *op, enum status result)
 {
     struct replica_opening *o = CONTAINER_OF(op, struct replica_opening, import);
@@ -389,6 +396,11 @@ static void on_imported(struct state_import *op, enum status result)
     r->start_term = v.term > log.base_term ? v.term : log.base_term;
     r->start_vote = v.term >= log.base_term ? v.vote : 0;
     bool has_skipped = skip_terms(r);
+    if (r->start_term < r->least_term) {
+        r->start_term = r->least_term;
+        r->start_vote = 0;
+        has_skipped = true;
+    }
     r->start_term_is_new = is_lone_voter(r, log.last_index);
     if (r->start_term_is_new) { /* GUARD_SOLE_VOTER: it leads at once, so in a term of its own */
         r->start_term++;

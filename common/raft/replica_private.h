@@ -233,6 +233,7 @@ struct replica {
         uint64_t term, incarnation;
     } heard_leader;      /* the sender of the latest append */
     uint32_t first_term; /* when this process first opened it; 0 before */
+    uint32_t least_term; /* see replica_raise_term */
 
     struct sleep sleep;
     struct replica_tally tally;

@@ -97,6 +97,16 @@ static int64_t end_of_epoch(struct served_cluster *c, int32_t epoch)
     return response.topics.at->partitions.at->end_offset;
 }
 
+static int32_t last_epoch(struct served_cluster *c)
+{
+    struct fetch_partition_result result;
+    struct record_batch b;
+    EVENTUALLY(blocking_fetch(c->client, "t", 0, blocking_log_end(c->client, "t", 0) - 1, &arena,
+                              &result) == 0);
+    assert_int_equal(record_batch_view(records_piece(&result.records).slice, &b), STATUS_OK);
+    return b.leader_epoch;
+}
+
 static void expect_position_valid_in_any_epoch(struct served_cluster *c)
 {
     for (int32_t epoch = 0; epoch < 10; epoch++)
@@ -134,6 +144,23 @@ TEST(position_with_an_epoch_of_the_original_is_valid_after_a_planned_switch)
     require(STANDBY, CREATE_STANDBY);
     require(STANDBY, PROMOTE);
     expect_position_valid_in_any_epoch(STANDBY);
+}
+
+/* The Java client ignores a leader whose epoch is below one that it was given with a position. */
+TEST(leader_epoch_of_a_copy_passes_that_of_its_source)
+{
+    mirror_story_begin(1, NULL, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 });
+    fill(PRIMARY, "t", 1);
+    require(STANDBY, CREATE_STANDBY);
+    for (int i = 0; i < 3; i++) restart_broker(PRIMARY);
+    add_records(PRIMARY, "t", 1);
+    require(STANDBY, PROMOTE);
+    add_records(STANDBY, "t", 1);
+    int32_t epoch = last_epoch(STANDBY);
+    assert_true(epoch > last_epoch(PRIMARY));
+    require(STANDBY, RETURN);
+    add_records(PRIMARY, "t", 1);
+    assert_true(last_epoch(PRIMARY) > epoch);
 }
 
 TEST(consumer_beyond_the_gap_is_out_of_range)
@@ -317,6 +344,19 @@ TEST(restored_cluster_skips_the_offsets_that_were_not_uploaded)
     restore(HERE, REQUEST(START));
     inbox.position = 50;
     assert_int_equal(poll_inbox(HERE), 40); /* through the gap, which is now in the bucket */
+}
+
+TEST(leader_epoch_of_a_restored_partition_passes_the_uploaded_ones)
+{
+    restore_story_begin(1, 1, 1);
+    create_tiered("t", "delete");
+    for (int i = 0; i < 3; i++) restart_broker(HERE);
+    upload_objects("t", 2);
+    int32_t epoch = last_epoch(HERE);
+    lose_all_disks();
+    restore(HERE, REQUEST(START));
+    add_records(HERE, "t", 1);
+    assert_true(last_epoch(HERE) > epoch);
 }
 
 TEST(each_further_restore_skips_the_offsets_that_the_last_one_gave_out)
