@@ -115,7 +115,7 @@ static bool gets_gaps(const struct partition *p)
  * step would look like a lost end. A mirror's source may claim any epoch. */
 bool partition_pass_epoch(struct partition *p, int64_t original_epoch)
 {
-    enum { MARGIN = 1000, STEP_MAX = SKIPPED_TERMS_MIN / 2, EPOCH_MAX = 1 << 20 };
+    enum { MARGIN = 100, STEP_MAX = SKIPPED_TERMS_MIN / 2, EPOCH_MAX = 1 << 20 };
     if (original_epoch <= p->term || original_epoch > EPOCH_MAX || p->replica == NULL ||
         !gets_gaps(p))
         return false;

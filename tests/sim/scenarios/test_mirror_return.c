@@ -825,5 +825,6 @@ TEST(reverse_mirror_continues_an_old_compacted_log_also_after_a_restart)
     flotilla_start_all(PRIMARY->f);
     flotilla_settle(PRIMARY->f, PATIENCE_MS);
     put(STANDBY, "c", "later");
-    await_end(PRIMARY, "t", 3);
+    await_end(PRIMARY, "t", blocking_log_end(STANDBY->client, "t", 0));
+    await_records(PRIMARY, "t", 3);
 }
