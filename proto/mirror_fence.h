@@ -8,6 +8,10 @@
 
 #include "proto/gen/mirror_tables.h"
 
+/* `mirror unfence` sets this value before it removes the setting. The other cluster may have had more
+ * records, so each leader that sees it plans a gap (broker/partition/partition_gap.h). */
+#define MIRROR_FENCE_ABANDONED "(abandoned)"
+
 /* `selection` may be NULL. Patterns beyond `max_bytes` are dropped, which only narrows the fence and
  * clears `is_complete`. The arena must have room for `max_bytes`. */
 struct slice mirror_fence_value(struct slice owner_id, const struct mirror_selection *selection,

@@ -1,5 +1,6 @@
 #include <stdlib.h>
 
+#include "broker/metadata/cluster_changes.h"
 #include "broker/mirror/mirror_impl.h"
 #include "broker/mirror/mirror_partition.h"
 #include "broker/partition/partition_extension.h"
@@ -209,8 +210,19 @@ static void attach_if_mirrored(void *service, struct partition *p)
     if (topic != NULL && topic->mirror != NULL) partition_extension_attach(p, EXTENSION_MIRROR);
 }
 
+/* A repetition only widens the gap. */
+static void plan_gap_if_abandoned(void *service, struct partition *p)
+{
+    const char *fence = fenced_by(topic_of(service, p));
+    if (fence == NULL || strcmp(fence, MIRROR_FENCE_ABANDONED) != 0) return;
+    struct partition_facts facts;
+    partition_facts(p, &facts);
+    if (facts.is_serving) (void)partition_plan_gap(p, (struct lost_tail){ 0 });
+}
+
 void mirror_service_on_leadership(struct mirror_service *m, struct partition *p)
 {
+    plan_gap_if_abandoned(m, p);
     attach_if_mirrored(m, p);
 }
 
@@ -229,6 +241,10 @@ void mirror_service_note_copied(struct mirror_service *m, const struct mirror_re
 
 void mirror_service_on_metadata(struct mirror_service *m)
 {
+    const struct cluster_changes *changes = cluster_changes(m->opts.cluster);
+    if (changes->is_global) catalog_each(m->opts.catalog, plan_gap_if_abandoned, m);
+    for (size_t i = 0; i < changes->topics.n; i++)
+        catalog_each_of_topic(m->opts.catalog, changes->topics.at[i], plan_gap_if_abandoned, m);
     uint64_t version = cluster_mirrors_version(m->opts.cluster);
     if (version == m->mirrors_version) return;
     m->mirrors_version = version;

@@ -292,6 +292,19 @@ TEST(planned_switch_and_return_leave_no_gap)
     await_end(STANDBY, "t", 12);
 }
 
+TEST(unfenced_primary_skips_the_offsets_of_the_lost_site)
+{
+    mirror_story_begin(1, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 }, NULL);
+    fill(PRIMARY, "t", 1);
+    require(STANDBY, CREATE_STANDBY);
+    require(STANDBY, PROMOTE);
+    add_records(STANDBY, "t", 30);
+    assert_int_equal(poll_inbox(STANDBY), 40);
+    clusters_cut(PRIMARY->f, STANDBY->f);
+    require(PRIMARY, "mirror unfence --yes");
+    expect_new_records(PRIMARY, 50);
+}
+
 TEST(offsets_have_their_retention_left_at_a_late_failover)
 {
     const struct flotilla_opts standby = { ONE_BROKER,

@@ -76,7 +76,8 @@ int topic_fence_set(struct remote *cluster, const struct string_array *topics, c
 }
 
 /* A broker that has lost the controllers would go on accepting records. Returns its id, or -1. */
-static int32_t find_unaware_broker(struct remote *cluster, struct slice last_topic, struct arena *a)
+static int32_t find_unaware_broker(struct remote *cluster, struct slice last_topic,
+                                   struct slice value, struct arena *a)
 {
     struct slice key = slice_of_text(TOPIC_FENCED_BY);
     struct describe_configs_resource resource = { CONFIG_RESOURCE_TOPIC, last_topic,
@@ -87,26 +88,24 @@ static int32_t find_unaware_broker(struct remote *cluster, struct slice last_top
     for (uint32_t b = 0; b < cluster->metadata.brokers.n; b++) {
         const struct describe_configs_response *r = calls[b].response;
         if (calls[b].status == STATUS_OK && (r->results.n != 1 || r->results.at->configs.n != 1 ||
-                                             r->results.at->configs.at->value.n == 0))
+                                             !slice_equal(r->results.at->configs.at->value, value)))
             return cluster->metadata.brokers.at[b].node_id;
     }
     return -1;
 }
 
-/* Brokers apply the metadata in order, so the topic that was changed last stands for all. */
-static int await_brokers(struct remote *cluster, struct slice last_topic)
+/* Brokers apply the metadata in order, so the topic that was changed last stands for all. Returns the
+ * id of a broker that lacks the value after the timeout, or -1. */
+static int32_t await_brokers(struct remote *cluster, const struct string_array *topics,
+                             struct slice value)
 {
     enum { POLL_MS = 250 };
     struct cli *cli = cluster->cli;
     for (uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;;
          loop_sleep(&cli->loop, POLL_MS)) {
-        int32_t broker = find_unaware_broker(cluster, last_topic, &cli->arena);
-        if (broker < 0) return CLI_DONE;
-        if (loop_now_ms(&cli->loop) >= until_ms)
-            return cli_fail(
-                cli, CLI_TIMED_OUT,
-                "broker %d of %s has not learned of the fence; see flotilla cluster status there",
-                broker, cluster->name);
+        int32_t broker =
+            find_unaware_broker(cluster, topics->at[topics->n - 1], value, &cli->arena);
+        if (broker < 0 || loop_now_ms(&cli->loop) >= until_ms) return broker;
     }
 }
 
@@ -145,7 +144,12 @@ static int raise_over(struct remote *cluster, const struct topic_fence *f, const
         result = await_quiet(cluster, f, &c->topics, WRITERS_ALL);
     if (result == CLI_DONE)
         result = topic_fence_set(cluster, &c->topics, TOPIC_FENCED_BY, c->value);
-    if (result == CLI_DONE) result = await_brokers(cluster, c->topics.at[c->topics.n - 1]);
+    int32_t unaware = result == CLI_DONE ? await_brokers(cluster, &c->topics, c->value) : -1;
+    if (unaware >= 0)
+        result = cli_fail(
+            cluster->cli, CLI_TIMED_OUT,
+            "broker %d of %s has not learned of the fence; see flotilla cluster status there",
+            unaware, cluster->name);
     int resumed = topic_fence_set(cluster, &c->delivering, STAGING_DELIVER_PAUSED, SLICE_NULL);
     return result != CLI_DONE ? result : resumed;
 }
@@ -253,6 +257,23 @@ int topic_fence_lift(struct cli *cli, const struct topic_fence *f)
 
 /* ---- flotilla mirror unfence ---- */
 
+/* The pause lets the leaders commit their gaps, which a record that came first would cancel. */
+static int abandon_switch(struct remote *cluster, const struct string_array *topics)
+{
+    enum { COMMIT_MS = 1000 };
+    const struct slice value = slice_of_text(MIRROR_FENCE_ABANDONED);
+    int result = topic_fence_set(cluster, topics, TOPIC_FENCED_BY, value);
+    if (result != CLI_DONE) return result;
+    int32_t unaware = await_brokers(cluster, topics, value);
+    if (unaware >= 0)
+        cli_warn(
+            cluster->cli,
+            "broker %d has not learned of the change, so its partitions may reuse offsets of the other cluster",
+            unaware);
+    loop_sleep(&cluster->cli->loop, COMMIT_MS);
+    return topic_fence_set(cluster, topics, TOPIC_FENCED_BY, SLICE_NULL);
+}
+
 static int unfence(struct remote *cluster, struct arena *a)
 {
     struct cli *cli = cluster->cli;
@@ -274,7 +295,7 @@ static int unfence(struct remote *cluster, struct arena *a)
     if (!is_dry_run && fenced.n > 0 &&
         !confirm(cli, "Make %s writable, although the other cluster may be writable too?", count))
         return CLI_FAILED;
-    if (!is_dry_run) result = topic_fence_set(cluster, &fenced, TOPIC_FENCED_BY, SLICE_NULL);
+    if (!is_dry_run && fenced.n > 0) result = abandon_switch(cluster, &fenced);
     if (result != CLI_DONE) return result;
     json_t *tree = json_pack("{s:o}", "topics", mirror_view_strings(&fenced));
     return is_dry_run ? dry_run_done(cli, tree, "unfence %s", count)
