@@ -80,12 +80,14 @@ static void who_leads_was_elected_and_alone(struct promises *p, const struct see
 {
     const struct replica_facts *f = &x->facts;
     struct known_group *g = promises_group(p, f->id.raft_group);
-    ASSERT(f->term < TERMS_MAX);
-    if (f->role != REPLICA_LEADER || g->leaders[f->term] == f->id.replica_id) return;
-    if (g->leaders[f->term] != 0)
+    struct term_leader *seen = &g->leaders[f->term % TERMS_KEPT];
+    if (f->role != REPLICA_LEADER ||
+        (seen->term == f->term && seen->replica_id == f->id.replica_id))
+        return;
+    if (seen->term == f->term)
         BROKEN(p, "two leaders in one term: raft group %" PRIu64 ", term %u", f->id.raft_group,
                f->term);
-    g->leaders[f->term] = f->id.replica_id;
+    *seen = (struct term_leader){ f->term, f->id.replica_id };
     if (f->term < g->leader_term) return; /* its voters may have left since */
     g->leader_term = f->term;
     size_t voters = 0, votes = 0;

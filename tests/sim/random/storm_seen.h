@@ -10,7 +10,7 @@
 enum {
     LOOK_LONG_MS = 500,
     SEEN_MAX = 256, /* replicas of one process */
-    TERMS_MAX = 1024,
+    TERMS_KEPT = 1024,
 };
 
 /* What stands at (raft group, index, term), wherever that is. */
@@ -26,10 +26,13 @@ struct known_group {
     uint64_t raft_group;
     uint32_t *committed; /* term of each committed entry, by index; 0: not seen */
     uint64_t committed_end;
-    uint32_t leader_term;        /* the highest that somebody led in */
-    uint64_t leaders[TERMS_MAX]; /* by term; 0: none was seen */
-    uint64_t healed_end;         /* committed_end when the storm was over */
-    uint64_t led_ms;             /* since then: when it had a leader last, or could have none */
+    uint32_t leader_term; /* the highest that somebody led in */
+    struct term_leader {
+        uint32_t term;
+        uint64_t replica_id;
+    } leaders[TERMS_KEPT]; /* by term modulo that, because a mirror follows its source's leaps */
+    uint64_t healed_end;   /* committed_end when the storm was over */
+    uint64_t led_ms;       /* since then: when it had a leader last, or could have none */
     struct highest_watermark {
         uint64_t replica_id, offset;
     } watermarks[FLOTILLA_NODES + 1];
