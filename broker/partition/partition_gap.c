@@ -10,11 +10,16 @@
  * passes only a limited number of offsets in each batch. */
 #include "broker/partition/partition_gap.h"
 
+#include <string.h>
+
 #include "broker/partition/arrivals.h"
+#include "broker/partition/partition_extension.h"
 #include "broker/partition/partition_impl.h"
+#include "broker/partition/partition_remote.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
+#include "common/raft/host_restore.h"
 
 enum { RATE_MARGIN = 4, RATE_WINDOW_MIN_MS = 1000 };
 /* A mirror's source may claim any end, and each filler takes at most 2^28 offsets. */
@@ -58,16 +63,71 @@ bool partition_gap_awaits(const struct partition *p, int64_t offset)
     return offset > (int64_t)p->high_watermark && offset <= p->gap.end_offset;
 }
 
+int64_t partition_gap_skip_trimmed(const struct partition *p, int64_t offset)
+{
+    int64_t start = (int64_t)p->log_start_offset;
+    return p->gap.first_offset <= offset && offset < start && start <= p->gap.end_offset ? start
+                                                                                         : offset;
+}
+
+static bool is_copy(const struct partition *p)
+{
+    void *state = NULL;
+    const struct remote_log *remote = remote_log_of(p, &state);
+    return p->gap.end_offset > 0 || partition_extension(p, EXTENSION_MIRROR) != NULL ||
+           (remote != NULL && remote->restored_end_offset(state, 0) > 0);
+}
+
+/* Consumers read only committed records, so an election invalidates no position. A forced recovery
+ * or a restore in place can, unless a gap follows. Both skip thousands of terms. */
+bool partition_position_epoch_end(const struct partition *p, uint32_t epoch, uint32_t *found,
+                                  uint64_t *end_offset)
+{
+    bool is_known = partition_epoch_end(p, epoch, found, end_offset);
+    if (!is_copy(p)) return is_known;
+    if (is_known && epoch > 0 && partition_epoch_at(p, *end_offset) >= epoch + SKIPPED_TERMS_MIN &&
+        (p->gap.end_offset == 0 || (int64_t)*end_offset != p->gap.first_offset))
+        return true;
+    *found = epoch;
+    *end_offset = INT64_MAX;
+    return true;
+}
+
 /* ---- step 1 ---- */
 
-/* Kafka Streams notices a stale store only if its checkpoint is beyond the end of the compacted
- * changelog. A queue deletes what its share groups have finished, and its counts are differences
- * of offsets. A staging topic skips its lost ids by itself. */
+/* Kafka Streams notices a stale store only if its checkpoint is beyond the end of the changelog. */
+static bool is_streams_changelog(const struct partition_spec *spec)
+{
+    const char *suffix = strrchr(spec->topic, '-');
+    return spec->config.is_compacted && suffix != NULL && strcmp(suffix, "-changelog") == 0;
+}
+
+/* A queue deletes what its share groups have finished, and its counts are differences of offsets.
+ * A staging topic skips its lost ids by itself. */
 static bool gets_gaps(const struct partition *p)
 {
-    return shard_feature_level(p->shard) >= FEATURE_LEVEL_8 &&
-           !topic_config_may_compact(&p->spec.config) && !is_staging_topic(p->spec.id.topic_id) &&
+    return shard_feature_level(p->shard) >= FEATURE_LEVEL_8 && !is_streams_changelog(&p->spec) &&
+           !p->spec.config.has_queue_retention && !is_staging_topic(p->spec.id.topic_id) &&
            internal_topic_of(p->spec.id.topic_id) == INTERNAL_TOPIC_NONE;
+}
+
+/* The margin covers elections that the copy has missed, and makes the next raise rare. A larger
+ * step would look like a lost end. A mirror's source may claim any epoch. */
+bool partition_pass_epoch(struct partition *p, int64_t original_epoch)
+{
+    enum { MARGIN = 100, STEP_MAX = SKIPPED_TERMS_MIN / 2, EPOCH_MAX = 1 << 20 };
+    if (original_epoch <= p->term || original_epoch > EPOCH_MAX || p->replica == NULL ||
+        !gets_gaps(p))
+        return false;
+    int64_t step = original_epoch + MARGIN - p->term;
+    replica_raise_term(p->replica, p->term + (uint32_t)(step < STEP_MAX ? step : STEP_MAX));
+    return true;
+}
+
+bool partition_is_blank(const struct partition *p)
+{
+    return partition_import_end(p) == 0 && p->gap.end_offset == 0 && gets_gaps(p) &&
+           !partition_is_restoring(p);
 }
 
 enum status partition_copy_gap(struct partition *p, int64_t end_offset)

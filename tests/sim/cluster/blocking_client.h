@@ -26,6 +26,8 @@ struct blocking_call {
 /* `broker` is n of BROKER(n), which the client must know. */
 struct writer *blocking_call_begin(struct blocking_call *c, struct kafka *k, int broker,
                                    int16_t api_key, int16_t version);
+/* Replaces the client id of a call that has just begun. The default is the CLI's and a mirror's. */
+struct writer *blocking_call_as_consumer(struct blocking_call *c);
 bool blocking_call_run(struct blocking_call *c, struct arena *arena);
 
 /* The following wait up to ten seconds for the partition to have a leader, and then call it. */
@@ -45,6 +47,10 @@ enum isolation { ISOLATION_UNCOMMITTED, ISOLATION_COMMITTED };
 int16_t blocking_fetch_isolated(struct kafka *k, const char *topic, int32_t partition,
                                 int64_t offset, enum isolation isolation, struct arena *arena,
                                 struct fetch_partition_result *out);
+/* The same as the first request of a fetch session, which an incremental request follows. */
+int16_t blocking_fetch_in_session(struct kafka *k, const char *topic, int32_t partition,
+                                  int64_t offset, struct arena *arena,
+                                  struct fetch_partition_result *out);
 /* The high watermark and the log start offset; -1 on any error. */
 int64_t blocking_log_end(struct kafka *k, const char *topic, int32_t partition);
 int64_t blocking_log_start(struct kafka *k, const char *topic, int32_t partition);

@@ -3,6 +3,7 @@
 #include "tests/lib/c/test.h"
 
 #include "broker/partition/partition_gap.h"
+#include "proto/gen/offset_for_leader_epoch.h"
 #include "tests/sim/cluster/restore_story.h"
 #include "tests/sim/cluster/standby_story.h"
 
@@ -75,6 +76,43 @@ static json_int_t reported_lag(const char *group)
     return n;
 }
 
+/* Clients go back to this offset if their position is above it, and reset if it is negative. */
+static int64_t end_of_epoch(struct served_cluster *c, int32_t epoch)
+{
+    enum { VERSION = 4 };
+    struct offset_for_leader_epoch_partition asked = { .current_leader_epoch = -1,
+                                                       .leader_epoch = epoch };
+    struct offset_for_leader_epoch_topic topic = { slice_of_text("t"), { .at = &asked, .n = 1 } };
+    struct offset_for_leader_epoch_request request = { .replica_id = -1,
+                                                       .topics = { .at = &topic, .n = 1 } };
+    struct offset_for_leader_epoch_response response;
+    struct blocking_call call;
+    EVENTUALLY(blocking_log_end(c->client, "t", 0) >= 0);
+    blocking_call_begin(&call, c->client, flotilla_partition_leader(c->f, "t", 0),
+                        API_OFFSET_FOR_LEADER_EPOCH, VERSION);
+    offset_for_leader_epoch_request_encode(blocking_call_as_consumer(&call), VERSION, &request);
+    assert_true(blocking_call_run(&call, &arena));
+    offset_for_leader_epoch_response_decode(&call.body, VERSION, &arena, &response);
+    assert_int_equal(response.topics.at->partitions.at->error_code, 0);
+    return response.topics.at->partitions.at->end_offset;
+}
+
+static int32_t last_epoch(struct served_cluster *c)
+{
+    struct fetch_partition_result result;
+    struct record_batch b;
+    EVENTUALLY(blocking_fetch(c->client, "t", 0, blocking_log_end(c->client, "t", 0) - 1, &arena,
+                              &result) == 0);
+    assert_int_equal(record_batch_view(records_piece(&result.records).slice, &b), STATUS_OK);
+    return b.leader_epoch;
+}
+
+static void expect_position_valid_in_any_epoch(struct served_cluster *c)
+{
+    for (int32_t epoch = 0; epoch < 10; epoch++)
+        assert_true(end_of_epoch(c, epoch) >= inbox.position);
+}
+
 /* ---- failovers ---- */
 
 TEST(idle_partition_keeps_its_end_and_skips_offsets_before_its_first_record)
@@ -87,6 +125,42 @@ TEST(idle_partition_keeps_its_end_and_skips_offsets_before_its_first_record)
     restart_broker(STANDBY);
     await_end(STANDBY, "t", 10);
     expect_new_records(STANDBY, 50);
+}
+
+TEST(position_with_an_epoch_of_the_original_is_valid_after_a_failover)
+{
+    begin_with_topics();
+    fail_over_after_an_unseen_burst();
+    expect_position_valid_in_any_epoch(STANDBY);
+    restart_broker(STANDBY);
+    expect_position_valid_in_any_epoch(STANDBY);
+    assert_int_equal(end_of_epoch(PRIMARY, 1), 0); /* It may be that of a deleted topic. */
+}
+
+TEST(position_with_an_epoch_of_the_original_is_valid_after_a_planned_switch)
+{
+    begin_with_topics();
+    assert_int_equal(poll_inbox(PRIMARY), 10);
+    require(STANDBY, CREATE_STANDBY);
+    require(STANDBY, PROMOTE);
+    expect_position_valid_in_any_epoch(STANDBY);
+}
+
+/* The Java client ignores a leader whose epoch is below one that it was given with a position. */
+TEST(leader_epoch_of_a_copy_passes_that_of_its_source)
+{
+    mirror_story_begin(1, NULL, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 });
+    fill(PRIMARY, "t", 1);
+    require(STANDBY, CREATE_STANDBY);
+    for (int i = 0; i < 3; i++) restart_broker(PRIMARY);
+    add_records(PRIMARY, "t", 1);
+    require(STANDBY, PROMOTE);
+    add_records(STANDBY, "t", 1);
+    int32_t epoch = last_epoch(STANDBY);
+    assert_true(epoch > last_epoch(PRIMARY));
+    require(STANDBY, RETURN);
+    add_records(PRIMARY, "t", 1);
+    assert_true(last_epoch(PRIMARY) > epoch);
 }
 
 TEST(consumer_beyond_the_gap_is_out_of_range)
@@ -117,17 +191,81 @@ TEST(groups_do_not_count_the_gap_as_lag)
     EVENTUALLY(reported_lag("current") == 3 && reported_lag("behind") == 9);
 }
 
-TEST(checkpoint_beyond_a_compacted_log_stays_out_of_range)
+static int64_t add_keyed_record(struct served_cluster *c, const char *topic)
+{
+    struct record keyed = { .key = slice_of_text("k"), .value = slice_of_text("v") };
+    int64_t offset = -1;
+    EVENTUALLY(blocking_produce(c->client, topic, 0,
+                                record_batch_new(NULL, &keyed, 1, RECORD_BATCH_PLAIN),
+                                &offset) == 0);
+    return offset;
+}
+
+TEST(checkpoint_beyond_a_streams_changelog_stays_out_of_range)
 {
     struct fetch_partition_result result;
-    struct record keyed = { .key = slice_of_text("k"), .value = slice_of_text("v") };
     begin_with_topics();
-    create_compacted_table(PRIMARY, "changelog", "86400000");
+    create_compacted_table(PRIMARY, "app-store-changelog", "86400000");
     fail_over_after_an_unseen_burst();
-    assert_int_equal(blocking_produce(STANDBY->client, "changelog", 0,
-                                      record_batch_new(NULL, &keyed, 1, RECORD_BATCH_PLAIN), NULL),
-                     0);
-    assert_int_equal(blocking_fetch(STANDBY->client, "changelog", 0, 30, &arena, &result),
+    assert_int_equal(add_keyed_record(STANDBY, "app-store-changelog"), 0);
+    assert_int_equal(blocking_fetch(STANDBY->client, "app-store-changelog", 0, 30, &arena, &result),
+                     KAFKA_OFFSET_OUT_OF_RANGE);
+}
+
+TEST(compacted_topic_gets_a_gap_that_is_no_lag_and_outlasts_compaction)
+{
+    mirror_story_begin(1, NULL, NULL);
+    create_compacted_table(PRIMARY, "t", "86400000");
+    add_keyed_record(PRIMARY, "t");
+    mirror_offsets_commit(PRIMARY, "current", "t", 0, 1);
+    require(STANDBY, CREATE_STANDBY);
+    clusters_cut(PRIMARY->f, STANDBY->f);
+    for (int i = 0; i < 5; i++) add_keyed_record(PRIMARY, "t");
+    poll_inbox(PRIMARY);
+    require(STANDBY, FAIL_OVER);
+    EVENTUALLY(reported_lag("current") == 0);
+    int64_t first = add_keyed_record(STANDBY, "t");
+    assert_int_equal(poll_inbox(STANDBY), 1);
+    assert_int_equal(mirror_offsets_read(STANDBY, "current", "t", 0), first);
+    EVENTUALLY(reported_lag("current") == 1);
+    flotilla_run(STANDBY->f, 1000); /* The segment ends, so compaction can remove offset 0. */
+    add_keyed_record(STANDBY, "t");
+    await_records(STANDBY, "t", 1);
+    inbox.position = 6;
+    assert_int_equal(poll_inbox(STANDBY), 1);
+}
+
+TEST(partition_that_is_added_again_after_a_failover_reuses_no_offset)
+{
+    begin_with_topics();
+    require(STANDBY, CREATE_STANDBY);
+    clusters_cut(PRIMARY->f, STANDBY->f);
+    require(PRIMARY, "topic grow t 2 --yes --wait");
+    EVENTUALLY(blocking_produce_values(PRIMARY->client, "t", 1, 0, 30) == 0);
+    consumed_log_resume(&inbox, PRIMARY->client, "t", 1);
+    require(STANDBY, FAIL_OVER);
+    require(STANDBY, "topic grow t 2 --yes --wait");
+    EVENTUALLY(blocking_produce_values(STANDBY->client, "t", 1, 0, 50) == 0);
+    consumed_log_resume(&inbox, STANDBY->client, "t", 1);
+    assert_int_equal(inbox.records.n, 80);
+    fill(STANDBY, "new", 1);
+    await_end(STANDBY, "new", 10);
+}
+
+TEST(trim_to_the_first_new_record_resets_no_consumer_inside_the_gap)
+{
+    struct fetch_partition_result result;
+    begin_with_topics();
+    fail_over_after_an_unseen_burst();
+    add_records(STANDBY, "t", 50);
+    require(STANDBY, "topic trim t --to -50 --yes");
+    assert_int_equal(poll_inbox(STANDBY), 50);
+    inbox.position = 10;
+    assert_int_equal(poll_inbox(STANDBY), 50);
+    assert_int_equal(blocking_fetch(STANDBY->client, "t", 0, 9, &arena, &result),
+                     KAFKA_OFFSET_OUT_OF_RANGE);
+    require(STANDBY, "topic trim t --to -49 --yes");
+    assert_int_equal(blocking_fetch(STANDBY->client, "t", 0, 40, &arena, &result),
                      KAFKA_OFFSET_OUT_OF_RANGE);
 }
 
@@ -152,6 +290,19 @@ TEST(planned_switch_and_return_leave_no_gap)
     require(STANDBY, RETURN);
     add_records(PRIMARY, "t", 1);
     await_end(STANDBY, "t", 12);
+}
+
+TEST(unfenced_primary_skips_the_offsets_of_the_lost_site)
+{
+    mirror_story_begin(1, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 }, NULL);
+    fill(PRIMARY, "t", 1);
+    require(STANDBY, CREATE_STANDBY);
+    require(STANDBY, PROMOTE);
+    add_records(STANDBY, "t", 30);
+    assert_int_equal(poll_inbox(STANDBY), 40);
+    clusters_cut(PRIMARY->f, STANDBY->f);
+    require(PRIMARY, "mirror unfence --yes");
+    expect_new_records(PRIMARY, 50);
 }
 
 TEST(offsets_have_their_retention_left_at_a_late_failover)
@@ -199,12 +350,26 @@ TEST(restored_cluster_skips_the_offsets_that_were_not_uploaded)
     intercept(NULL, NULL);
     restore(HERE, REQUEST(START));
     await_end(HERE, "t", 20);
+    expect_position_valid_in_any_epoch(HERE);
     expect_new_records(HERE, 40);
     flotilla_run(HERE->f, UPLOAD_MS);
     lose_all_disks();
     restore(HERE, REQUEST(START));
     inbox.position = 50;
     assert_int_equal(poll_inbox(HERE), 40); /* through the gap, which is now in the bucket */
+}
+
+TEST(leader_epoch_of_a_restored_partition_passes_the_uploaded_ones)
+{
+    restore_story_begin(1, 1, 1);
+    create_tiered("t", "delete");
+    for (int i = 0; i < 3; i++) restart_broker(HERE);
+    upload_objects("t", 2);
+    int32_t epoch = last_epoch(HERE);
+    lose_all_disks();
+    restore(HERE, REQUEST(START));
+    add_records(HERE, "t", 1);
+    assert_true(last_epoch(HERE) > epoch);
 }
 
 TEST(each_further_restore_skips_the_offsets_that_the_last_one_gave_out)
