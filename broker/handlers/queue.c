@@ -308,6 +308,8 @@ static void purge(struct queue_call *c, const struct target *t, struct share_del
 {
     if (c->purge_end_offset < 0) {
         c->purge_end_offset = (int64_t)t->facts.high_watermark;
+        if (c->q.items.n > 0 && c->q.items.at->lease.offset < c->purge_end_offset)
+            c->purge_end_offset = c->q.items.at->lease.offset;
         audit(c, t, "purge");
     }
     proceed(c, t, d, share_queue_purge(d, c->purge_end_offset));
@@ -451,6 +453,8 @@ static bool is_valid(const struct queue_request *q)
     for (uint32_t i = 0; i < q->items.n; i++)
         if (!is_within(q->items.at[i].visibility_ms, 0, SHARE_LEASE_MS_MAX)) return false;
     if (q->action == QUEUE_ACTION_DELETE_MESSAGE && q->items.n != 1) return false;
+    bool purges = q->action == QUEUE_ACTION_PURGE || q->action == QUEUE_ACTION_PURGE_GROUP;
+    if (purges && q->items.n > 0 && q->items.at->lease.offset < 0) return false;
     return q->items.n <= SHARE_QUEUE_RECORDS_MAX &&
            is_within(q->max_records, wants_records ? 1 : 0, SHARE_QUEUE_RECORDS_MAX) &&
            is_within(q->visibility_ms, 0, SHARE_LEASE_MS_MAX) &&

@@ -152,6 +152,11 @@ static void note_ends(struct redrive_rounds *x)
     for (struct redrive_part *p = x->parts; p < x->parts + x->parts_n; p++) {
         p->end_offset = p->reply.end_offset;
         p->unfinished = p->reply.unfinished;
+        if (x->q.end_offsets.n > 0) {
+            int64_t bound =
+                p - x->parts < x->q.end_offsets.n ? x->q.end_offsets.at[p - x->parts] : 0;
+            if (bound < p->end_offset) p->end_offset = bound > 0 ? bound : 0;
+        }
         x->task.busy_partitions += p->unfinished > 0;
         for (uint32_t i = 0; i < p->reply.tasks.n; i++)
             if (p->reply.tasks.at[i].status == REDRIVE_STATUS_RUNNING &&

@@ -229,8 +229,7 @@ static bool plan_purge_delayed(struct sqs_request *r, void *arg)
 
 static bool plan_purge(struct sqs_request *r, void *arg)
 {
-    for (int32_t i = 0; i < r->queue.partitions; i++)
-        sqs_call_queue(r, (struct queue_request){ .action = QUEUE_ACTION_PURGE, .partition = i });
+    for (int32_t i = 0; i < r->queue.partitions; i++) sqs_call_purge(r, i);
     return true;
 }
 

@@ -105,11 +105,30 @@ void sqs_call_count_delayed(struct sqs_request *r, int32_t partition)
               r->queue.staging_id, partition);
 }
 
+/* The offset below which a purge works, or -1 for the high watermark. Only `flotilla queue purge`
+ * sends FlotillaEnds, which holds the offsets of its preview by topic and partition. */
+static int64_t purge_end(const struct sqs_request *r, const char *topic, int32_t partition)
+{
+    const json_t *ends = json_object_get(r->in, "FlotillaEnds");
+    int64_t end =
+        json_integer_value(json_array_get(json_object_get(ends, topic), (size_t)partition));
+    return ends == NULL ? -1 : end < 0 ? 0 : end;
+}
+
+void sqs_call_purge(struct sqs_request *r, int32_t partition)
+{
+    struct queue_item end = { .lease.offset = purge_end(r, r->name, partition) };
+    sqs_call_queue(r,
+                   (struct queue_request){ .action = QUEUE_ACTION_PURGE,
+                                           .partition = partition,
+                                           .items = { KEEP(r, end), .n = end.lease.offset >= 0 } });
+}
+
 static void trim_all(struct sqs_request *r, const char *action, const char *name,
                      struct uuid topic_id, int32_t partition)
 {
-    enum { HIGH_WATERMARK = -1 };
-    struct delete_records_partition all = { .index = partition, .offset = HIGH_WATERMARK };
+    struct delete_records_partition all = { .index = partition,
+                                            .offset = purge_end(r, name, partition) };
     struct delete_records_topic topic = { .name = slice_of_text(name),
                                           .partitions = { KEEP(r, all), .n = 1 } };
     struct delete_records_request request = { .topics = { KEEP(r, topic), .n = 1 },

@@ -42,6 +42,7 @@ struct sqs_call *sqs_call_produce(struct sqs_request *r, struct uuid topic_id, s
 /* The same for the queue's topic, with the response that dedup_batch_read needs. */
 struct sqs_call *sqs_call_produce_deduplicated(struct sqs_request *r, struct slice batch);
 void sqs_call_count_delayed(struct sqs_request *r, int32_t partition);
+void sqs_call_purge(struct sqs_request *r, int32_t partition);
 void sqs_call_purge_delayed(struct sqs_request *r, int32_t partition);
 void sqs_call_purge_ids(struct sqs_request *r, int32_t partition);
 void sqs_call_create_topic(struct sqs_request *r, const char *name, int32_t partitions,

@@ -1,70 +1,44 @@
 #include "controller/console/pins.h"
 
-#include "controller/cli/client/topic_status.h"
-#include "controller/cli/commands/mirror/mirror_client.h"
+#include "controller/cli/commands/mirror/mirror_change.h"
 #include "controller/console/view_registry.h"
 #include "controller/console/views.h"
 
-/* Each of these leaves *id NULL if there is no such object. */
-
-static int identify_topic(struct cli *cli, const char *name, json_t **id)
-{
-    struct uuid topic_id;
-    int failed = topic_status_id(cli, name, &topic_id);
-    if (!uuid_is_zero(topic_id)) *id = show_uuid(topic_id);
-    return failed;
-}
-
-static int identify_mirror(struct cli *cli, const char *name, json_t **id)
-{
-    struct describe_mirrors_mirror mirror;
-    int failed = mirror_describe(cli, name, 0, &cli->arena, &mirror);
-    if (failed == CLI_DONE) *id = json_integer(mirror.created_ms);
-    return failed;
-}
-
 /* A subject has no id. Its versions are what a deletion removes, and what a new schema is compared with. */
-static int identify_subject(struct cli *cli, const char *name, json_t **id)
+static int identify_subject(struct cli *cli, const struct pin *pin, json_t **id)
 {
     struct registry_reply reply;
-    int failed =
-        view_registry_get(cli,
-                          view_registry_target(cli, slice_of_text(name), "/versions?deleted=true"),
-                          &reply);
+    int failed = view_registry_get(
+        cli, view_registry_target(cli, slice_of_text(pin->name), "/versions?deleted=true"), &reply);
     *id = reply.body;
     return failed;
 }
 
-static const struct kind {
-    const char *name, *change;
-    int (*identify)(struct cli *cli, const char *name, json_t **id);
-} kinds[] = {
-    { "topic", "was deleted and created again", identify_topic },
-    { "mirror", "was deleted and created again", identify_mirror },
-    { "subject", "has got other versions", identify_subject },
-};
+static const struct pin_kind subject_kind = { "subject", "has got other versions",
+                                              identify_subject };
 
-/* The caller releases *id. */
-static int identify(struct cli *cli, const json_t *object, const struct kind **kind, json_t **id)
+static bool parse_pin(struct cli *cli, const json_t *object, struct pin *out)
 {
+    static const struct pin_kind *const kinds[] = { &topic_pin_kind, &mirror_pin_kind,
+                                                    &subject_kind, NULL };
     const char *name = view_name(cli, object, "name");
-    *id = NULL;
     if (name != NULL && name[0] != '\0' && strlen(name) <= INT16_MAX)
-        for (*kind = kinds; *kind < kinds + sizeof kinds / sizeof *kinds; ++*kind)
-            if (slice_equal_text(show_string(json_object_get(object, "kind")), (*kind)->name))
-                return (*kind)->identify(cli, name, id);
+        for (size_t i = 0; kinds[i] != NULL; i++) {
+            *out = (struct pin){ kinds[i], name };
+            if (slice_equal_text(show_string(json_object_get(object, "kind")), kinds[i]->name))
+                return true;
+        }
     cli_fail(cli, CLI_USAGE, "a pin needs a known kind and a name");
-    return CLI_USAGE;
+    return false;
 }
 
 int view_pins(struct cli *cli, const json_t *parameters)
 {
-    json_t *objects = json_object_get(parameters, "objects"), *object, *id;
-    const struct kind *kind;
-    size_t i;
-    json_array_foreach(objects, i, object)
-    {
-        int failed = identify(cli, object, &kind, &id);
+    json_t *objects = json_object_get(parameters, "objects");
+    for (size_t i = 0; i < json_array_size(objects); i++) {
+        json_t *object = json_array_get(objects, i), *id = NULL;
+        struct pin pin = { 0 };
+        int failed = parse_pin(cli, object, &pin) ? pin.kind->identify(cli, &pin, &id) : CLI_USAGE;
         if (failed != CLI_DONE) return failed;
         if (id != NULL) json_object_set_new(object, "id", id);
     }
@@ -74,20 +48,17 @@ int view_pins(struct cli *cli, const json_t *parameters)
 int pins_check(struct cli *cli, const json_t *pins, bool *is_stale)
 {
     for (size_t i = 0; i < json_array_size(pins); i++) {
-        const json_t *pin = json_array_get(pins, i), *shown = json_object_get(pin, "id");
-        const struct kind *kind;
-        json_t *id;
-        int failed = identify(cli, pin, &kind, &id);
+        const json_t *object = json_array_get(pins, i);
+        const char *change = NULL;
+        struct pin pin = { 0 };
+        if (!parse_pin(cli, object, &pin)) return CLI_USAGE;
+        int failed = pin_find_change(cli, &pin, json_object_get(object, "id"), &change);
         if (failed != CLI_DONE) return failed;
-        *is_stale = id != shown && !json_equal(id, shown);
-        const char *change = id == NULL      ? "was deleted, or hidden from you,"
-                             : shown == NULL ? "was created"
-                                             : kind->change;
-        json_decref(id);
+        *is_stale = change != NULL;
         if (*is_stale)
             return cli_fail(cli, CLI_EXISTS,
-                            "nothing was changed, because %s %s %s in the meantime", kind->name,
-                            view_name(cli, pin, "name"), change);
+                            "nothing was changed, because %s %s %s in the meantime", pin.kind->name,
+                            pin.name, change);
     }
     return CLI_DONE;
 }

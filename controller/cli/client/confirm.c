@@ -65,30 +65,76 @@ bool confirm(struct cli *cli, const char *question_format, ...)
     return is_confirmed;
 }
 
-static bool still_has_id(struct cli *cli, const char *topic, struct uuid shown)
+static int identify_topic(struct cli *cli, const struct pin *pin, json_t **id)
 {
-    struct uuid id;
-    if (topic_status_id(cli, topic, &id) != CLI_DONE) return false;
-    if (uuid_equal(id, shown)) return true;
-    cli_fail(cli, CLI_FAILED, "topic %s was %s during the question; nothing was changed", topic,
-             uuid_is_zero(id) ? "deleted" : "deleted and created again");
-    return false;
+    struct uuid topic_id;
+    int failed = topic_status_id(cli, pin->name, &topic_id);
+    if (failed == CLI_DONE && !uuid_is_zero(topic_id)) *id = show_uuid(topic_id);
+    return failed;
+}
+
+const struct pin_kind topic_pin_kind = { "topic", "was deleted and created again", identify_topic };
+
+int pin_find_change(struct cli *cli, const struct pin *pin, const json_t *shown,
+                    const char **change)
+{
+    json_t *id = NULL;
+    int failed = pin->kind->identify(cli, pin, &id);
+    *change = id == shown || json_equal(id, shown) ? NULL
+              : id == NULL                         ? "was deleted, or hidden from you,"
+              : shown == NULL                      ? "was created"
+                                                   : pin->kind->change;
+    json_decref(id);
+    return failed;
+}
+
+static bool is_unchanged(struct cli *cli, const struct pin *pin, const json_t *shown)
+{
+    const char *change = NULL;
+    if (pin_find_change(cli, pin, shown, &change) != CLI_DONE) return false;
+    if (change != NULL)
+        cli_fail(cli, CLI_FAILED, "%s %s %s during the question; nothing was changed",
+                 pin->kind->name, cli_name(cli, pin->name), change);
+    return change == NULL;
+}
+
+__attribute__((format(printf, 4, 0))) static bool
+ask_pinned(struct cli *cli, const struct pin *pins, size_t n, const char *format, va_list list)
+{
+    if (!confirm_will_ask(cli)) n = 0;
+    json_t **ids = calloc(n + 1, sizeof(json_t *));
+    ASSERT(ids != NULL);
+    bool is_confirmed = true;
+    for (size_t i = 0; is_confirmed && i < n; i++)
+        is_confirmed = pins[i].kind->identify(cli, &pins[i], &ids[i]) == CLI_DONE;
+    is_confirmed = is_confirmed && ask(cli, format, list);
+    for (size_t i = 0; i < n; i++) {
+        is_confirmed = is_confirmed && is_unchanged(cli, &pins[i], ids[i]);
+        json_decref(ids[i]);
+    }
+    free(ids);
+    return is_confirmed;
+}
+
+bool confirm_pinned(struct cli *cli, const struct pin *pin, const char *question_format, ...)
+{
+    va_list list;
+    va_start(list, question_format);
+    bool is_confirmed = ask_pinned(cli, pin, 1, question_format, list);
+    va_end(list);
+    return is_confirmed;
 }
 
 bool confirm_for_topics(struct cli *cli, const char *const *topics, size_t n,
                         const char *question_format, ...)
 {
-    if (!confirm_will_ask(cli)) n = 0;
-    struct uuid *ids = arena_array(&cli->arena, n + 1, sizeof *ids);
-    ASSERT(ids != NULL);
-    for (size_t i = 0; i < n; i++)
-        if (topic_status_id(cli, topics[i], &ids[i]) != CLI_DONE) return false;
+    struct pin *pins = arena_array(&cli->arena, n + 1, sizeof *pins);
+    ASSERT(pins != NULL);
+    for (size_t i = 0; i < n; i++) pins[i] = (struct pin){ &topic_pin_kind, topics[i] };
     va_list list;
     va_start(list, question_format);
-    bool is_confirmed = ask(cli, question_format, list);
+    bool is_confirmed = ask_pinned(cli, pins, n, question_format, list);
     va_end(list);
-    for (size_t i = 0; is_confirmed && i < n; i++)
-        is_confirmed = still_has_id(cli, topics[i], ids[i]);
     return is_confirmed;
 }
 

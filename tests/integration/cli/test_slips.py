@@ -6,6 +6,7 @@ import subprocess
 import pytest
 from cluster import TestCluster, build_bin, eventually
 from confluent_kafka import Consumer
+from questions import open_question
 from terminal import Terminal
 
 
@@ -117,3 +118,62 @@ def test_a_confirmation_does_not_apply_to_a_topic_that_was_created_during_the_qu
         assert asking.wait() == 1
         assert "deleted and created again" in terminal.screen()
     assert len(cluster.flotilla("consume", topic).split()) == 300
+
+
+def waiting(cluster, queue, state="waiting"):
+    return [message["value"] for message in cluster.ask("queue", "peek", queue, "--state", state)["messages"]]
+
+
+@pytest.mark.parametrize("queue", ["purged", "purged.fifo", "purged-share"])
+def test_a_purge_leaves_the_messages_that_arrive_during_the_question(cluster, queue):
+    def send(value):
+        cluster.flotilla("produce", queue, "--fixed-key", "k", stdin=value + "\n")
+        if queue == "purged":
+            cluster.flotilla("produce", "purged.sqs-delayed", "--delay", "10m", stdin=value + "\n")
+
+    if queue == "purged-share":
+        cluster.flotilla("topic", "create", queue, "--partitions", 2, "--wait")
+        cluster.flotilla("group", "reset", queue, queue, "--share")
+    else:
+        cluster.flotilla("queue", "create", queue, *(["--deduplicate-by", "content"] if "fifo" in queue else []))
+    send("shown")
+    with open_question(cluster, f"queue purge {queue}", 0):
+        send("later")
+    assert waiting(cluster, queue) == ["later"]
+    assert waiting(cluster, queue, "delayed") == (["later"] if queue == "purged" else [])
+
+
+def test_deleting_the_topic_of_a_queue_deletes_its_staging_topic(cluster):
+    cluster.flotilla("queue", "create", "doomed")
+    assert "doomed.sqs-delayed" in cluster.run("topic", "delete", "doomed", "--dry-run").stderr
+    assert "doomed.sqs-delayed" in cluster.flotilla("topic", "list")
+    assert cluster.ask("topic", "delete", "doomed")["topic"] == "doomed"
+    eventually("both are gone", lambda: "doomed" not in cluster.flotilla("topic", "list"))
+
+
+def test_a_subject_that_gets_a_version_during_the_question_is_not_deleted(cluster, tmp_path):
+    def register(symbols):
+        (tmp_path / "e.avsc").write_text(f'{{"type": "enum", "name": "E", "symbols": [{symbols}]}}')
+        cluster.flotilla("schema", "register", tmp_path / "e.avsc", "--subject", "colors")
+
+    register('"A"')
+    with open_question(cluster, "schema delete colors", 1):
+        register('"A", "B"')
+    assert "colors" in cluster.flotilla("schema", "list")
+    assert on_terminal(cluster, "schema delete colors", "y")[0] == 0
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("verb", ["failover", "promote"])
+def test_a_mirror_that_is_created_again_during_the_question_keeps_copying(cluster, tmp_path, verb):
+    with TestCluster(tmp_path / "source", 1, 1) as source:
+        def create():
+            cluster.flotilla("mirror", "create", verb, source.bootstrap, "--topic", "none", "--group", "none",
+                             "--no-acls", "--no-quotas")
+
+        create()
+        with open_question(cluster, f"mirror {verb} {verb}", 1):
+            cluster.flotilla("mirror", "delete", verb)
+            create()
+        assert not cluster.ask("mirror", "status", verb)["state"].startswith("promot")
+        cluster.flotilla("mirror", "delete", verb)

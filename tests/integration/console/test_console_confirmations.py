@@ -557,6 +557,77 @@ def test_a_replay_leaves_the_letters_that_arrived_after_its_preview(case):
     assert case.outcome()[1] == "Replayed 3 records."
 
 
+def test_messages_that_arrive_after_the_preview_survive_a_purge(case):
+    queue(case)
+    case.open("queues/sqs/NAME", "Purge", confirmation="NAME")
+    case.run("produce NAME", stdin="later\n")
+    case.browser.submit("Purge")
+    assert [message["value"] for message in case.ask("queue peek NAME")["messages"]] == ["later"]
+
+
+@pytest.mark.full
+def test_letters_that_arrive_after_the_preview_are_not_redriven(case):
+    dead_letters(case)
+    case.open("queues/share/NAME", "Redrive")
+    case.run("produce NAME", stdin="d\n")
+    case.run("consume NAME --share NAME --follow --count 1 --ack reject --timeout 2m")
+    eventually("the fourth", lambda: case.ask("dlq list NAME")["total"] == 4, 120)
+    case.browser.submit("Redrive")
+    eventually("the end", lambda: case.ask("queue describe NAME")["last_redrive"]["status"] == "completed", 120)
+    assert [letter["offset"] for letter in case.ask("dlq list NAME")["records"]] == [3]
+
+
+@pytest.mark.full
+def test_cancelling_a_redrive_that_has_ended_leaves_the_next_one_running(case):
+    topic(case)
+    case.run("produce NAME", stdin="x\n" * 297)
+    case.run(
+        "group config NAME --dead-letters=dlq.NAME --set=share.auto.offset.reset=earliest",
+        "consume NAME --share NAME --follow --count 300 --ack reject --timeout 2m",
+    )
+    eventually("the dead letters", lambda: case.ask("dlq list NAME")["total"] == 300, 120)
+    case.run("queue redrive NAME --rate 1 --no-wait")
+    case.open("queues/share/NAME", "Cancel redrive")
+    case.run("queue redrive NAME --cancel", "queue redrive NAME --rate 1 --no-wait")
+    case.confirm()
+    assert "another is running" in case.outcome()[1]
+    assert case.ask("queue describe NAME")["last_redrive"]["status"] == "running"
+    case.open("queues/share/NAME", "Cancel redrive")
+    case.browser.submit("Cancel redrive")
+    assert case.ask("queue describe NAME")["last_redrive"]["status"].startswith("cancel")
+
+
+@pytest.mark.full
+def test_a_listed_dead_letter_is_not_redriven_from_a_topic_that_was_created_again(case):
+    dead_letters(case)
+    case.open("queues/share/NAME")
+    case.browser.wait("the letters", lambda: "Redrive this" in case.browser.text("main"))
+    case.browser.run("Object.defineProperty(document, 'hidden', { value: true, configurable: true })")  # no refresh
+    new_dead_letter_topic(case)
+    case.browser.click("Redrive this")
+    case.browser.run("delete document.hidden")
+    wait_dialog(case.browser, "no longer has this message")
+    assert case.browser.text("dialog [type=submit]:disabled") == "Redrive"
+
+
+@pytest.mark.full
+def test_one_dead_letter_is_replayed_and_deleted_behind_more_than_a_command_may_read(case):
+    case.run(
+        "topic create NAME --partitions 1 --wait",
+        "group config NAME --dead-letters=dlq.NAME --set=share.auto.offset.reset=earliest",
+    )
+    case.run("produce dlq.NAME --partition 0", stdin=("x" * 500000 + "\n") * 280)
+    case.run("produce NAME", stdin="a\nb\n")
+    case.run("consume NAME --share NAME --follow --count 2 --ack reject --timeout 2m")
+    eventually("the dead letters", lambda: case.ask("dlq list NAME --start 0-280")["total"] == 2, 120)
+    first, second = (letter["id"] for letter in case.ask("dlq list NAME --start 0-280")["records"])
+    console = as_root(case)
+    assert console.call("dlq/replay", args=[case.name], options={"id": first})["replayed"] == 1
+    console.call("queue/delete-message", args=[case.name, second], options={"state": "dead"})
+    assert case.ask("dlq list NAME --start 0-280")["total"] == 0
+    case.run("topic delete dlq.NAME")
+
+
 @pytest.mark.full
 def test_a_refused_dialog_shows_the_new_state_and_can_then_be_confirmed(case):
     topic(case)
@@ -708,6 +779,30 @@ def test_controls_are_disabled_where_they_cannot_work(case):
     wait_disabled("access/quotas", "Set quota", "AlterConfigs")
     wait_disabled("queues/sqs/NAME-queue", "Set lag limit", "AlterConfigs")
     case.producer.abort_transaction(120)
+
+
+@pytest.mark.full
+def test_no_page_keeps_loading_for_a_user_who_may_describe_only_topics(case):
+    group(case)
+    schema(case)
+    user(case)
+    case.run(
+        "queue create NAME-q --dead-letters NAME-dead",
+        "group reset NAME-s NAME --share",
+        "acl add NAME --operation describe --topic *",
+    )
+    sign_in(case.browser, case.name)
+    addresses = (
+        "queues/sqs/NAME-q queues/share/NAME-s queues/NAME-q.sqs-delayed queues overview brokers brokers/1 topics "
+        "topics/NAME topics/NAME/partitions topics/NAME/groups topics/NAME/settings groups groups/NAME groups/NAME-s "
+        "transactions schemas schemas/NAME mirrors mirrors/NAME operations clients remote "
+        "access/users access/acls access/quotas"
+    )
+    for address in addresses.split():
+        case.open(address)
+        if address.startswith("queues/sqs"):  # its messages appear after the first response
+            case.browser.wait("the messages", lambda: "Dead letters" in case.browser.text("main select[name=state]"))
+            wait_loaded(case.browser)
 
 
 def test_a_user_cannot_delete_itself_and_learns_why_its_session_has_ended(case):

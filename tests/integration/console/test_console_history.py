@@ -128,3 +128,24 @@ def test_latency_and_errors_are_charted_and_a_filter_chooses_the_events(browser)
     browser.type("events", "broker 2", "main")
     browser.wait("two events", lambda: [row["Kind"] for row in browser.rows(".events")] == ["Problem ended", "Problem"])
     assert spans(browser, ".mark.info") == []
+
+
+@pytest.mark.full
+def test_show_earlier_reaches_the_events_that_one_response_leaves_out(tmp_path):
+    first_ms = int(time.time() * 1000) - 3600000
+    burst = (frame(first_ms + i * 1000, entry_class="health",
+                   event={"kind": "reload", "object": "broker 1", "message": f"burst {i}.", "permission": "describe"})
+             for i in range(1100))
+    with TestCluster(tmp_path / "cluster", 1, 1) as busy, Browser(tmp_path / "profile") as browser:
+        busy["controller1"].stop()
+        (busy["controller1"].data / "history").write_bytes(b"".join(burst))
+        busy.up()
+        browser.open(sign_in_link(busy["controller1"]))
+        browser.go("overview")
+        browser.wait("the remark", lambda: "earlier events not listed" in browser.text("main"))
+        browser.type("events", "burst 0.", "main")
+        browser.wait("no such event", lambda: browser.rows(".events") == [])
+        browser.click("Show earlier")
+        browser.wait("the first event", lambda: [row["What"] for row in browser.rows(".events")] == ["burst 0."])
+        assert "not listed" not in browser.text("main")
+        assert browser.script_errors() == []

@@ -340,9 +340,10 @@ def test_delays_outlive_the_queues_creator_and_dead_letters_wait_for_a_new_owner
 
 def test_a_topic_inherits_the_delayed_messages_of_a_deleted_queue_only_with_read_on_them(cluster, owner):
     owner.create_queue(QueueName="heir")
-    cluster.flotilla("topic", "delete", "heir", "--wait")
     cluster.user("all:heir", "all:heir.sqs", name="heir")
     admin = AdminClient(cluster.rdkafka(**cluster.sasl("heir", PASSWORD)))
+    admin.delete_topics(["heir"])["heir"].result()  # unlike the CLI, it leaves the staging topic
+    cluster.flotilla("topic", "delete", "heir", "--if-exists", "--force")
     with pytest.raises(KafkaException, match=r"Read permission on topic 'heir.sqs-delayed'"):
         admin.create_topics([NewTopic("heir", 1, 1, config={"flotilla.queue.group": "heir.sqs"})])["heir"].result()
     owner.create_queue(QueueName="heir")

@@ -4,6 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from cluster import eventually
+from confluent_kafka.admin import AdminClient
 from servers.http_api import create_topic, http_api_of
 from servers.sqs_clients import attributes, bodies, counts, error_of, receive, redrive_policy
 from servers.sqs_cluster import SqsCluster
@@ -75,7 +76,7 @@ def test_ordinary_topics_are_neither_taken_nor_deleted(cluster, sqs):
     assert topics(cluster, ("plain", "taken", "other")) == ["plain", "taken.sqs-delayed"]
 
 
-@pytest.mark.parametrize("way", ["sqs", "cli"])
+@pytest.mark.parametrize("way", ["sqs", "cli", "kafka"])
 def test_a_recreated_queue_has_nothing_of_the_old_one(cluster, sqs, way):
     name = f"again-{way}"
     sqs.create_queue(QueueName=name, Attributes={"VisibilityTimeout": "7", **redrive_policy("dead", 1)})
@@ -85,7 +86,10 @@ def test_a_recreated_queue_has_nothing_of_the_old_one(cluster, sqs, way):
     if way == "sqs":
         sqs.delete_queue(QueueUrl=name)
     else:
-        cluster.flotilla("topic", "delete", name, "--yes", "--wait")
+        if way == "kafka":  # this leaves the staging topic
+            admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
+            admin.delete_topics([name])[name].result()
+        cluster.flotilla("topic", "delete", name, *(["--wait"] if way == "cli" else ["--if-exists", "--force"]))
         eventually("the queue is gone", lambda: error_of(sqs.get_queue_url, QueueName=name))
 
     sqs.create_queue(QueueName=name)

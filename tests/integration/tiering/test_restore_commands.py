@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 from cluster import eventually
+from questions import open_question
 from servers.buckets import BucketCluster, FakeStore
 from test_cluster_restore import PATIENCE_S, RECORDS, TIERED, await_backup, start, upload_records
 from test_manual import Page, wait_healthy
@@ -99,3 +100,19 @@ def test_a_script_cannot_take_a_live_bucket_and_a_rehearsal_reports_lost_offsets
             assert "this cluster is a rehearsal" in second.run("cluster", "restore", "--yes").stderr
             eventually("the rehearsal is healthy", lambda: second.cluster_status()["remote_findings"] == [])
         assert "owner/2" not in store.objects
+
+
+@pytest.mark.full
+def test_a_restore_does_not_begin_from_a_backup_that_appeared_during_the_question(tmp_path: Path) -> None:
+    with FakeStore(tmp_path / "store") as store, start(tmp_path / "live", store) as live:
+        fill(live, 1)
+        with start(tmp_path / "second", store) as second:
+            with open_question(second, "cluster restore --rehearse", 1):
+                live.flotilla("topic", "create", "later", "--partitions", 1, "--wait")
+                eventually("a newer backup",
+                           lambda: "later" in second.run("cluster", "restore", "--rehearse", "--dry-run").stdout,
+                           PATIENCE_S)
+            assert "orders" not in second.flotilla("topic", "list")
+            with open_question(second, "cluster restore --rehearse", 0):
+                pass
+            assert second.flotilla("consume", "orders") == RECORDS

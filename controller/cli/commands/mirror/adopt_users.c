@@ -25,9 +25,10 @@ int adopt_users_run(struct cli *cli)
     q.validate_only = true;
     int result = mirror_alter(cli, &q, &users);
     if (result == CLI_DONE && !is_dry_run) {
-        if (!confirm(cli,
-                     "Replace the passwords and access keys of these users with the source's: %s?",
-                     list_of(cli, &users)))
+        if (!confirm_pinned(
+                cli, mirror_pin_given(cli),
+                "Replace the passwords and access keys of these users with the source's: %s?",
+                list_of(cli, &users)))
             return CLI_FAILED;
         q.validate_only = false;
         result = mirror_alter(cli, &q, &users);

@@ -1,11 +1,31 @@
 #include "controller/cli/commands/mirror/mirror_change.h"
 
+#include "common/base/assert.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/commands/mirror/mirror_view.h"
 
 const char *mirror_name_given(const struct cli *cli)
 {
     return args_positional(cli->args, 0);
+}
+
+static int identify_mirror(struct cli *cli, const struct pin *pin, json_t **id)
+{
+    struct describe_mirrors_mirror mirror;
+    int failed = mirror_describe(cli, pin->name, MIRROR_TOPICS, &cli->arena, &mirror);
+    if (failed == CLI_DONE) *id = json_integer(mirror.created_ms);
+    return failed;
+}
+
+const struct pin_kind mirror_pin_kind = { "mirror", "was deleted and created again",
+                                          identify_mirror };
+
+const struct pin *mirror_pin_given(struct cli *cli)
+{
+    struct pin *pin = arena_alloc(&cli->arena, sizeof *pin);
+    ASSERT(pin != NULL);
+    *pin = (struct pin){ &mirror_pin_kind, mirror_name_given(cli) };
+    return pin;
 }
 
 struct alter_mirror_request mirror_request_given(struct cli *cli, enum alter_mirror_action action)

@@ -3,9 +3,13 @@
 #ifndef FLOTILLA_CLI_MIRROR_CHANGE_H
 #define FLOTILLA_CLI_MIRROR_CHANGE_H
 
+#include "controller/cli/client/confirm.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 
 const char *mirror_name_given(const struct cli *cli);
+extern const struct pin_kind mirror_pin_kind;
+/* Of the mirror that the arguments name, in cli->arena. */
+const struct pin *mirror_pin_given(struct cli *cli);
 /* A request for the mirror and the topics that the arguments name. --dry-run makes it validate only. */
 struct alter_mirror_request mirror_request_given(struct cli *cli, enum alter_mirror_action action);
 

@@ -132,8 +132,8 @@ static int switch_from_primary(struct mirror_return *r)
             cli, CLI_FAILED,
             "no promotion was started, because the primary cannot be fenced. Give its profile with --primary, or add --leave-source-writable, as for a drill");
     if (promotion_of(r)->request.validate_only) return on_standby(r, complete);
-    if (!confirm(
-            cli,
+    if (!confirm_pinned(
+            cli, mirror_pin_given(cli),
             "Make the primary read-only, and end the copying permanently? For a drill, use --leave-source-writable instead."))
         return CLI_FAILED;
     interrupt_notice_set(
@@ -158,8 +158,9 @@ static int promote(struct mirror_return *r)
     if (result != CLI_DONE) return result;
     if (r->fence.topics.n > 0) return switch_from_primary(r);
     if (!promotion_of(r)->request.validate_only &&
-        !confirm(r->cli,
-                 "End the copying permanently, as soon as the source's producers have stopped?"))
+        !confirm_pinned(
+            r->cli, mirror_pin_given(r->cli),
+            "End the copying permanently, as soon as the source's producers have stopped?"))
         return CLI_FAILED;
     return on_standby(r, complete);
 }

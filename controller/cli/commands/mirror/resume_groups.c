@@ -1,6 +1,7 @@
 #include "controller/cli/commands/mirror/resume_groups.h"
 
 #include "controller/cli/client/confirm.h"
+#include "controller/cli/commands/mirror/mirror_change.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/mirror_view.h"
 #include "proto/mirror_selection.h"
@@ -83,7 +84,8 @@ int resume_groups_run(struct cli *cli, const char *mirror)
     if (result != CLI_DONE) return result;
     q.validate_only = args_has(cli->args, "dry-run");
     if (!q.validate_only &&
-        !confirm(cli, "Replace these groups' offsets here with those of the source?"))
+        !confirm_pinned(cli, mirror_pin_given(cli),
+                        "Replace these groups' offsets here with those of the source?"))
         return CLI_FAILED;
     result = mirror_alter(cli, &q, NULL);
     if (result == CLI_DONE && !q.validate_only) result = wait_until_copied(cli, mirror, &q.groups);

@@ -34,7 +34,8 @@ struct reading {
     bool lacks_pages;            /* the cluster is below feature level 6 */
     const struct args *args;
     struct dead_letters_owner owner;
-    struct message_page *listing; /* NULL: the whole topic is read */
+    struct message_page *listing;     /* NULL: the whole topic is read */
+    const struct message_place *only; /* NULL: all letters */
     dead_letter_cb *cb;
     void *arg;
     int result;
@@ -180,12 +181,15 @@ static int read_topic(struct reading *r, struct offsets *at, const struct start_
     if (failed == CLI_DONE) failed = topic_position_find(&stop, at, until, COUNT_ALL);
     for (int32_t i = 0; failed == CLI_DONE && r->result == CLI_DONE && i < (int32_t)n; i++) {
         if (r->listing != NULL && r->listing->is_spent) break;
+        if (r->only != NULL && r->only->partition != i) continue;
         struct consume_range range = { .partition = i, .skips_trimmed = true };
         int64_t end = 0;
         int64_t first = r->listing != NULL ? message_start_in(&r->listing->start, r->topic, i) : 0;
         failed = offsets_begin_at(at, i, topic_position_in(&start, i), &range.position, &end);
         if (failed == CLI_DONE)
             failed = offsets_begin_at(at, i, topic_position_in(&stop, i), &range.end, &end);
+        if (r->only != NULL) first = r->only->offset;
+        if (r->only != NULL && range.end > first) range.end = first + 1;
         if (range.position < first) range.position = first;
         if (failed == CLI_DONE) failed = consume_ranges(at, &range, 1, on_record, r);
     }
@@ -240,23 +244,11 @@ void dead_letters_add_to_page(struct message_page *page, const struct dead_lette
                                dead_letter_reason_name(d->reason), "due_ms"));
 }
 
-int dead_letters_read(struct cli *cli, struct brokers *b, struct dead_letters_owner owner,
-                      dead_letter_cb *cb, void *arg, const char **topic_name)
+static int read_letters(struct reading r, const char **topic_name)
 {
-    return dead_letters_read_page(cli, b, owner, NULL, cb, arg, topic_name);
-}
-
-int dead_letters_read_page(struct cli *cli, struct brokers *b, struct dead_letters_owner owner,
-                           struct message_page *page, dead_letter_cb *cb, void *arg,
-                           const char **topic_name)
-{
-    struct reading r = { .cli = cli,
-                         .brokers = b,
-                         .args = cli->args,
-                         .owner = owner,
-                         .listing = page,
-                         .cb = cb,
-                         .arg = arg };
+    struct cli *cli = r.cli;
+    struct brokers *b = r.brokers;
+    struct dead_letters_owner owner = r.owner;
     struct start_at from = { .kind = START_AT_BEGINNING }, until = { .kind = START_AT_END };
     struct offsets at;
     if (args_has_option(cli->args, "until") &&
@@ -275,4 +267,22 @@ int dead_letters_read_page(struct cli *cli, struct brokers *b, struct dead_lette
     if (failed == CLI_DONE) failed = read_topic(&r, &at, &from, &until);
     offsets_close(&at);
     return failed;
+}
+
+int dead_letters_read(struct cli *cli, struct brokers *b, struct dead_letters_owner owner,
+                      const struct message_place *only, dead_letter_cb *cb, void *arg,
+                      const char **topic_name)
+{
+    struct reading r = { cli,          b,        .args = cli->args, .owner = owner,
+                         .only = only, .cb = cb, .arg = arg };
+    return read_letters(r, topic_name);
+}
+
+int dead_letters_read_page(struct cli *cli, struct brokers *b, struct dead_letters_owner owner,
+                           struct message_page *page, dead_letter_cb *cb, void *arg,
+                           const char **topic_name)
+{
+    struct reading r = { cli,      b,         .args = cli->args, .owner = owner, .listing = page,
+                         .cb = cb, .arg = arg };
+    return read_letters(r, topic_name);
 }

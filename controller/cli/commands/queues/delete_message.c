@@ -46,7 +46,6 @@ static bool on_record(void *arg, struct consume_range *range, const struct recor
 static int on_dead_letter(void *arg, const struct dead_letter *d)
 {
     struct deletion *x = arg;
-    if (d->copy_partition != x->partition || d->copy.offset != x->offset) return CLI_DONE;
     x->topic_id = d->copy_topic_id;
     const char *topic = args_text(x->cli->args, "topic", NULL);
     if (topic == NULL || slice_equal_text(d->topic, topic)) (void)on_record(x, NULL, &d->copy);
@@ -103,7 +102,8 @@ static int delete_dead_letter(struct deletion *x)
     const char *topic;
     bool is_sqs = queue_is_sqs(x->row);
     struct dead_letters_owner owner = { x->group, is_sqs ? x->name : NULL };
-    int result = dead_letters_read(x->cli, x->brokers, owner, on_dead_letter, x, &topic);
+    struct message_place place = { NULL, x->partition, x->offset };
+    int result = dead_letters_read(x->cli, x->brokers, owner, &place, on_dead_letter, x, &topic);
     if ((result != CLI_DONE && result != IS_FOUND) || !is_confirmed(x, &result)) return result;
     struct redrive_request q = { .action = REDRIVE_ACTION_DELETE,
                                  .name = slice_of_text(x->name),

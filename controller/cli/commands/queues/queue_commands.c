@@ -1,10 +1,13 @@
 /* flotilla queue list, describe, purge and delete. */
 #include <inttypes.h>
 
+#include "common/base/assert.h"
+#include "common/base/queue_names.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/leader_question.h"
 #include "controller/cli/client/queue_rows.h"
 #include "controller/cli/client/share_groups.h"
+#include "controller/cli/commands/queues/previewed_ends.h"
 #include "controller/cli/commands/queues/queue_client.h"
 #include "controller/cli/commands/queues/redrive_client.h"
 #include "controller/cli/commands/records/record_commands.h"
@@ -251,9 +254,9 @@ int run_queue_describe(struct cli *cli, const struct args *args)
 /* ---- SQS's operations ---- */
 
 static int run_on_queue(struct cli *cli, struct brokers *b, enum queue_admin_operation operation,
-                        const char *name)
+                        const char *name, json_t *ends)
 {
-    json_t *parameters = json_pack("{s:s}", "QueueUrl", name);
+    json_t *parameters = json_pack("{s:s, s:O*}", "QueueUrl", name, "FlotillaEnds", ends);
     struct sqs_outcome o = queue_client_run(cli, b, operation, parameters);
     json_decref(parameters);
     return o.exit == CLI_DONE ? CLI_DONE : cli_fail(cli, o.exit, "queue %s: %s", name, o.message);
@@ -291,7 +294,8 @@ static struct slice message_of(const void *response)
     return ((const struct queue_response *)response)->error_message;
 }
 
-static int purge_partition(struct offsets *topic, const char *group, int32_t partition)
+static int purge_partition(struct offsets *topic, const char *group, int32_t partition,
+                           const json_t *ends)
 {
     struct share_reply state;
     if (share_groups_peek(topic->cli, topic->brokers, slice_of_text(group),
@@ -300,7 +304,9 @@ static int purge_partition(struct offsets *topic, const char *group, int32_t par
         return cli_fail(topic->cli, CLI_FAILED,
                         "the group has not begun to read %s-%d; use flotilla group reset --to end",
                         topic->topic, partition);
+    struct queue_item end = { .lease.offset = previewed_end(ends, topic->topic, partition) };
     struct queue_request q = { .action = QUEUE_ACTION_PURGE_GROUP,
+                               .items = { &end, .n = ends != NULL },
                                .topic_id = topic->place.id,
                                .partition = partition,
                                .group_id = slice_of_text(group) };
@@ -309,7 +315,8 @@ static int purge_partition(struct offsets *topic, const char *group, int32_t par
     return leader_question_ask(topic, &ask, &a);
 }
 
-static int purge_group(struct cli *cli, struct brokers *b, const char *group, const json_t *row)
+static int purge_group(struct cli *cli, struct brokers *b, const char *group, const json_t *row,
+                       const json_t *ends)
 {
     const json_t *topics = json_object_get(row, "topics");
     int failed = CLI_DONE;
@@ -317,17 +324,14 @@ static int purge_group(struct cli *cli, struct brokers *b, const char *group, co
         struct offsets topic;
         failed = offsets_open(&topic, cli, b, json_string_value(json_array_get(topics, i)), -1);
         for (uint32_t j = 0; failed == CLI_DONE && j < topic.place.partitions_n; j++)
-            failed = purge_partition(&topic, group, (int32_t)j);
+            failed = purge_partition(&topic, group, (int32_t)j, ends);
         offsets_close(&topic);
     }
     return failed;
 }
 
-static int purge(struct cli *cli, struct brokers *b, const char *name, const json_t *row)
+static int check_purge(struct cli *cli, const char *name, const json_t *row)
 {
-    const char *what =
-        arena_printf(&cli->arena, "%s of %s %s", messages_text(cli, row),
-                     queue_is_sqs(row) ? "queue" : "share group", cli_name(cli, name));
     if (!queue_is_sqs(row) && json_is_null(json_object_get(row, "waiting")))
         return cli_fail(cli, CLI_FAILED,
                         "share group %s may read topics that are offline, on an older broker, or "
@@ -338,21 +342,58 @@ static int purge(struct cli *cli, struct brokers *b, const char *name, const jso
         cli_warn(cli,
                  "purging a FIFO queue deletes all records of its topic, also those that other "
                  "consumer groups and share groups have not read");
+    return CLI_DONE;
+}
+
+/* With the staging topic of an SQS queue. */
+static const char **topics_of(struct cli *cli, const char *name, const json_t *row, size_t *n)
+{
+    const json_t *listed = json_object_get(row, "topics");
+    const char **topics = arena_array(&cli->arena, json_array_size(listed) + 1, sizeof *topics);
+    ASSERT(topics != NULL);
+    for (*n = 0; *n < json_array_size(listed); ++*n)
+        topics[*n] = arena_text(&cli->arena, show_string(json_array_get(listed, *n)));
+    if (queue_is_sqs(row))
+        topics[(*n)++] = arena_printf(&cli->arena, "%s" SQS_STAGING_SUFFIX, name);
+    return topics;
+}
+
+static int purge(struct cli *cli, struct brokers *b, const char *name, json_t *row, json_t *ends)
+{
+    const char *what =
+        arena_printf(&cli->arena, "%s%s of %s %s", args_has(cli->args, "ends") ? "up to " : "",
+                     messages_text(cli, row), queue_is_sqs(row) ? "queue" : "share group",
+                     cli_name(cli, name));
+    json_object_set(row, "ends", ends);
     if (args_is_dry_run(cli->args)) return dry_run_done(cli, json_deep_copy(row), "purge %s", what);
-    if (!confirm_for_topics(cli, &name, queue_is_sqs(row),
-                            "Purge %s, and any that arrive before you answer?", what))
-        return CLI_FAILED;
-    int failed = queue_is_sqs(row) ? run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_PURGE_QUEUE, name)
-                                   : purge_group(cli, b, name, row);
+    size_t n = 0;
+    const char **topics = topics_of(cli, name, row, &n);
+    if (!confirm_for_topics(cli, topics, n, "Purge %s?", what)) return CLI_FAILED;
+    int failed = queue_is_sqs(row)
+                     ? run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_PURGE_QUEUE, name, ends)
+                     : purge_group(cli, b, name, row, ends);
     return failed != CLI_DONE ? failed : cli_done(cli, name_of(name), "purged %s\n", what);
 }
 
 int run_queue_purge(struct cli *cli, const struct args *args)
 {
+    const char *name = args_positional(args, 0);
     struct brokers *b;
-    json_t *row;
+    json_t *row, *ends = NULL;
     int result = queue_client_find(cli, &b, &row);
-    if (result == CLI_DONE) result = purge(cli, b, args_positional(args, 0), row);
+    if (result == CLI_DONE) result = check_purge(cli, name, row);
+    if (result == CLI_DONE) {
+        size_t n = 0;
+        const char **topics = topics_of(cli, name, row, &n);
+        result = previewed_ends_get(cli, b, topics, n, &ends);
+    }
+    if (result == CLI_DONE &&
+        ends != NULL) { /* count again, to cover all messages below the ends */
+        json_decref(row);
+        result = queue_client_find(cli, &b, &row);
+    }
+    if (result == CLI_DONE) result = purge(cli, b, name, row, ends);
+    json_decref(ends);
     json_decref(row);
     return result;
 }
@@ -368,7 +409,7 @@ static int delete_queue(struct cli *cli, struct brokers *b, const char *name, js
     if (args_is_dry_run(cli->args))
         return dry_run_done(cli, json_deep_copy(row), "delete %s", what);
     if (!confirm_for_topics(cli, &name, 1, "Delete %s?", what)) return CLI_FAILED;
-    failed = run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_DELETE_QUEUE, name);
+    failed = run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_DELETE_QUEUE, name, NULL);
     if (failed != CLI_DONE) return failed;
     json_t *tree = name_of(name);
     json_object_set(tree, "dependents", dependents);

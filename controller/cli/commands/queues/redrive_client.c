@@ -11,6 +11,7 @@ enum { REQUEST_MS = 15000, PAUSE_MS = 100 };
 
 static const struct exchange redrive = EXCHANGE(API_REDRIVE, 0);
 static const struct exchange redrive_chosen = EXCHANGE(API_REDRIVE, 1);
+static const struct exchange redrive_bounded = EXCHANGE(API_REDRIVE, 2);
 static const struct exchange api_versions = EXCHANGE(API_API_VERSIONS, 3);
 
 bool redrive_client_lacks_level(struct cli *cli, struct brokers *b, int level)
@@ -32,7 +33,9 @@ int16_t redrive_client_ask(struct cli *cli, struct brokers *b, const struct redr
 {
     uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
     int level = q->chosen.n > 0 ? FEATURE_LEVEL_7 : FEATURE_LEVEL_6;
-    const struct exchange *x = q->chosen.n > 0 ? &redrive_chosen : &redrive;
+    const struct exchange *x = q->end_offsets.n > 0 ? &redrive_bounded
+                               : q->chosen.n > 0    ? &redrive_chosen
+                                                    : &redrive;
     for (;; loop_sleep(&cli->loop, PAUSE_MS)) {
         struct err err;
         if (brokers_ask(b, BROKERS_ANY, x, q, REQUEST_MS, &cli->arena, out, &err) != STATUS_OK) {

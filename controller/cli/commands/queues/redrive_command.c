@@ -6,6 +6,7 @@
 #include "common/config/topic.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/scratch.h"
+#include "controller/cli/commands/queues/previewed_ends.h"
 #include "controller/cli/commands/queues/redrive_client.h"
 #include "proto/redrive_failure.h"
 
@@ -207,7 +208,22 @@ static int parse_chosen(struct cli *cli, struct redrive_chosen_letter_array *out
     return CLI_DONE;
 }
 
-int run_queue_redrive(struct cli *cli, const struct args *args)
+/* Limits the redrive to the previewed dead letters. The caller releases *ends. */
+static int bound(struct redriving *r, json_t **ends)
+{
+    int failed = previewed_ends_get(r->cli, r->brokers, &r->topic, 1, ends);
+    if (failed != CLI_DONE || *ends == NULL) return failed;
+    struct int64_array *offsets = &r->q.end_offsets;
+    /* The extra 0 keeps the array from being empty, which would mean no bound. */
+    offsets->n = (uint32_t)json_array_size(json_object_get(*ends, r->topic)) + 1;
+    offsets->at = arena_array(&r->cli->arena, offsets->n, sizeof *offsets->at);
+    ASSERT(offsets->at != NULL);
+    for (uint32_t i = 0; i < offsets->n; i++)
+        offsets->at[i] = previewed_end(*ends, r->topic, (int32_t)i);
+    return CLI_DONE;
+}
+
+static int redrive(struct cli *cli, const struct args *args, json_t **ends)
 {
     const char *queue = args_positional(args, 0), *from = args_text(args, "from", NULL);
     if ((queue == NULL) == (from == NULL))
@@ -229,11 +245,21 @@ int run_queue_redrive(struct cli *cli, const struct args *args)
     int failed = redrive_client_require(cli, r.brokers, &r.q, &a);
     if (failed != CLI_DONE) return failed;
     r.topic = arena_text(&cli->arena, a.topic);
+    bool cancels = args_has(args, "cancel");
+    if (!cancels && r.q.chosen.n == 0) failed = bound(&r, ends);
+    /* Count again, to cover all dead letters below the ends. */
+    if (failed == CLI_DONE && *ends != NULL)
+        failed = redrive_client_require(cli, r.brokers, &r.q, &a);
+    if (failed != CLI_DONE) return failed;
     int64_t at_most = r.q.chosen.n > 0 && r.q.chosen.n < a.unfinished ? r.q.chosen.n : a.unfinished;
     const struct redrive_task *running = running_task(&a);
-    bool cancels = args_has(args, "cancel");
     if (cancels && running == NULL)
         return cli_fail(cli, CLI_NOT_FOUND, "no redrive of %s is running", r.topic);
+    if (cancels && args_number(args, "start-time", running->started_ms) != running->started_ms)
+        return cli_fail(
+            cli, CLI_FAILED,
+            "nothing was changed, because that redrive of %s has ended, and another is running",
+            r.topic);
     if (cancels && a.group_id.n > 0 && !slice_equal(running->group_id, a.group_id))
         return cli_fail(
             cli, CLI_FAILED,
@@ -252,8 +278,8 @@ int run_queue_redrive(struct cli *cli, const struct args *args)
         if (!cancels) failed = redrive_client_require(cli, r.brokers, &r.q, &a);
         if (failed != CLI_DONE) return failed;
         return dry_run_done(cli,
-                            json_pack("{s:s, s:I}", "dead_letter_topic", r.topic, "at_most",
-                                      (json_int_t)at_most),
+                            json_pack("{s:s, s:I, s:O*}", "dead_letter_topic", r.topic, "at_most",
+                                      (json_int_t)at_most, "ends", *ends),
                             "%s", what);
     }
     if (!joins && !confirm_for_topics(cli, &r.topic, 1, "Really %s?", what)) return CLI_FAILED;
@@ -263,4 +289,12 @@ int run_queue_redrive(struct cli *cli, const struct args *args)
     r.q.name_kind = REDRIVE_NAME_KIND_DEAD_LETTER_TOPIC;
     if (failed == CLI_DONE && !args_has(args, "no-wait")) failed = await_end(&r, &task);
     return failed == CLI_DONE ? report(&r, &task) : failed;
+}
+
+int run_queue_redrive(struct cli *cli, const struct args *args)
+{
+    json_t *ends = NULL;
+    int result = redrive(cli, args, &ends);
+    json_decref(ends);
+    return result;
 }

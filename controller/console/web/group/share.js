@@ -52,7 +52,7 @@ function replay(group, letter) {
     ],
     about: { topic },
     async submit(_, change) {
-      const result = await change("dlq/replay", { args: [group], options: { topic, partition, offset } });
+      const result = await change("dlq/replay", { args: [group], options: { id: letter.id, topic, partition, offset } });
       return result.replayed > 0 ? "Replayed the record." : "The record is already back, or its dead letter was deleted.";
     },
   });

@@ -66,6 +66,7 @@ export function pagedTable(view, { load, everyMs, ...options }) {
       failure.textContent = "";
     } catch (error) {
       if (!isGoneOrDenied(error)) throw error;
+      list.update([]);
       failure.textContent = /** @type {Error} */ (error).message;
       place.textContent = "";
     }

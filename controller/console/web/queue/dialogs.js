@@ -58,12 +58,12 @@ export function purgeQueue(queue, onPurged) {
     title: "Purge queue",
     action: "Purge",
     kind: "danger",
-    content: h("p", "This finishes all messages that the queue has when you confirm, without running them. The dead letters stay."),
+    content: h("p", "This finishes the queue's present messages without running them. Later messages and the dead letters stay."),
     confirmation: nameConfirmation(queue.queue),
     about: { topic: queue.topics },
     preview: async (_, { dryRun }) => h("p", `It now has ${messages(await dryRun("queue/purge", parametersOf(queue)))}.`),
-    async submit(_, change) {
-      await change("queue/purge", parametersOf(queue));
+    async submit(_, change, plan) {
+      await change("queue/purge", parametersOf(queue, { ends: JSON.stringify(plan.ends) }));
       onPurged();
       return "Purged the queue.";
     },

@@ -1,7 +1,8 @@
 // A queue's messages in one state. Looking at them receives none.
+import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { dateTimeSeconds } from "../lib/format.js";
-import { openDialog, select, showDialog } from "../lib/forms.js";
+import { Objection, openDialog, select, showDialog } from "../lib/forms.js";
 import { PAGE_ROWS, pagedTable } from "../lib/paged-table.js";
 import { actionsColumn, numberColumn, textColumn } from "../lib/table.js";
 import { button, card } from "../lib/widgets.js";
@@ -26,6 +27,13 @@ function redriveOne(queue, parameters, message, onMoved) {
     isWide: true,
     content: [h("p", "This moves only this message back to the queue in which it failed."), contentOf(message)],
     about: { topic: message.state === "dead" ? queue.dead_letter_queue : queue.queue },
+    // The pin dates from the dialog, and the topic may have been created again since the list was loaded.
+    async preview() {
+      const { messages: [now] } = await call("queue/peek", parametersOf(queue, { state: message.state, start: message.id, count: 1 }));
+      if (["id", "timestamp_ms", "value"].some((key) => now?.[key] !== message[key])) {
+        throw new Objection("The queue no longer has this message.", "bad");
+      }
+    },
     async submit(_, change) {
       await change("queue-redrive", { ...parameters, options: { ...parameters.options, id: message.id } });
       onMoved();

@@ -26,7 +26,7 @@ async function preview(queue, isFrom, dryRun) {
     : await call("dlq/list", { args: [queue.group], options: { count: 1 } }).then((list) => list.total, () => plan.at_most);
   if (plan.at_most === 0) throw new Objection("There is no dead letter to move.", "plain");
   if (own === 0) throw new Objection(`No dead letter in ${plan.dead_letter_topic} is from ${queue.queue}.`, "plain");
-  return h("p", "Up to ", h("strong", plural(own, "message")), " would be moved, and any that arrive before you confirm.");
+  return h("p", "Up to ", h("strong", plural(own, "message")), " would be moved.");
 }
 
 /** @type {(queue: Queue, isFrom: boolean, onStarted: () => void) => void} */
@@ -40,8 +40,8 @@ export function startRedrive(queue, isFrom, onStarted) {
     content: h("p", `This moves the unfinished ${what}, once each. It continues if you leave this page.`),
     about: topicsOf(queue),
     preview: (_, { dryRun }) => preview(queue, isFrom, dryRun),
-    async submit(_, change) {
-      const task = await change("queue-redrive", parametersOf(queue, isFrom, { "no-wait": true }));
+    async submit(_, change, plan) {
+      const task = await change("queue-redrive", parametersOf(queue, isFrom, { "no-wait": true, ends: JSON.stringify(plan.ends) }));
       onStarted();
       return task.status === "running" ? "The redrive has begun." : `Moved ${plural(task.moved, "message")}.`;
     },
@@ -57,7 +57,8 @@ function cancelRedrive(queue, onCancelled) {
     content: h("p", "The dead letters that have moved stay moved. The others stay where they are."),
     about: topicsOf(queue),
     async submit(_, change) {
-      const task = await change("queue-redrive", parametersOf(queue, queue.dead_letter_queue === null, { cancel: true, "no-wait": true }));
+      const options = { cancel: true, "start-time": queue.last_redrive?.started_ms, "no-wait": true };
+      const task = await change("queue-redrive", parametersOf(queue, queue.dead_letter_queue === null, options));
       onCancelled();
       return `The redrive is ${task.status}, and has moved ${plural(task.moved, "message")}.`;
     },

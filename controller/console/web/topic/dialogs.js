@@ -1,11 +1,9 @@
 // The dialogs that change a topic.
-import { call } from "../lib/api.js";
 import { address, h } from "../lib/dom.js";
 import { number } from "../lib/format.js";
 import {
   confirmDeletion, field, nonEmptyLines, openDialog, optionalNumber, select, settingWithUnit,
 } from "../lib/forms.js";
-import { deleteQueue } from "../queue/dialogs.js";
 
 const PARTITIONS_MAX = 10000;
 
@@ -71,10 +69,7 @@ export function growTopic(topic, partitions) {
   });
 }
 
-// An SQS queue is deleted as a whole, with the topic of its delayed messages.
-export async function deleteTopic(topic) {
-  const queue = await call("queue/describe", { args: [topic], options: { sqs: true } }).catch(() => null);
-  if (queue) return deleteQueue(queue);
+export function deleteTopic(topic) {
   confirmDeletion({
     noun: "topic",
     name: topic,
