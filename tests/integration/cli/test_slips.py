@@ -147,8 +147,9 @@ def test_deleting_the_topic_of_a_queue_deletes_its_staging_topic(cluster):
     cluster.flotilla("queue", "create", "doomed")
     assert "doomed.sqs-delayed" in cluster.run("topic", "delete", "doomed", "--dry-run").stderr
     assert "doomed.sqs-delayed" in cluster.flotilla("topic", "list")
-    assert cluster.ask("topic", "delete", "doomed")["topic"] == "doomed"
+    assert cluster.ask("topic", "delete", "doomed", "--wait")["topic"] == "doomed"
     eventually("both are gone", lambda: "doomed" not in cluster.flotilla("topic", "list"))
+    cluster.flotilla("queue", "create", "doomed")
 
 
 def test_a_subject_that_gets_a_version_during_the_question_is_not_deleted(cluster, tmp_path):

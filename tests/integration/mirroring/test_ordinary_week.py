@@ -170,7 +170,7 @@ def hold_a_drill(week: Week) -> None:
     west.flotilla("consume", "orders", "--group", "billing")
     west.flotilla("mirror", "delete", "east")
     for row in west.ask("topic", "list"):
-        west.flotilla("topic", "delete", row["topic"], "--yes", "--wait")
+        west.flotilla("topic", "delete", row["topic"], "--yes", "--wait", "--if-exists")
     week.follow()
     west.flotilla("mirror", "verify", "east", *PATIENCE)
 
