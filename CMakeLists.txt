@@ -4,7 +4,7 @@
 #
 # Sources are found by file list: a new .c file in a folder joins that folder's library, a new
 # tests/unit/**/test_*.c becomes a test. Nobody edits this file to add either.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 file(STRINGS common/base/version.h FLOTILLA_VERSION REGEX "^#define FLOTILLA_VERSION ")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS common/base/version.h)
 string(REGEX REPLACE ".*\"(.*)\"" "\\1" FLOTILLA_VERSION "${FLOTILLA_VERSION}")
@@ -28,9 +28,10 @@ option(FLOTILLA_QUICK "Build sooner: little debug information, and no optimizati
 # ---------------------------------------------------------------------------------------------
 # How everything is compiled
 # ---------------------------------------------------------------------------------------------
-set(CMAKE_C_STANDARD 11)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # the two C++ wrappers use none
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 check_pie_supported(LANGUAGES C)
@@ -90,13 +91,13 @@ include(configs/cmake/dependencies.cmake)
 # without our C warnings and sanitizers, and programs are still linked by the C compiler.
 set(CMAKE_CXX_LINKER_PREFERENCE_PROPAGATES OFF)
 add_library(re2_shim STATIC common/regex/re2_shim.cc)
-set_target_properties(re2_shim PROPERTIES CXX_STANDARD 17
+set_target_properties(re2_shim PROPERTIES CXX_STANDARD 23
                       COMPILE_OPTIONS "-O2;-Wall;-fstack-protector-strong")
 target_link_libraries(re2_shim PRIVATE ${RE2_LIBRARY})
 file(GLOB protobuf_sources CONFIGURE_DEPENDS controller/decode/helper/*.cc)
 add_library(protobuf_shim STATIC ${protobuf_sources})
 # Most of the time for each file would go to libprotobuf's headers, so they are compiled as one.
-set_target_properties(protobuf_shim PROPERTIES CXX_STANDARD 17 UNITY_BUILD ON
+set_target_properties(protobuf_shim PROPERTIES CXX_STANDARD 23 UNITY_BUILD ON
                       COMPILE_OPTIONS "-O1;-Wall;-fstack-protector-strong")
 target_link_libraries(protobuf_shim PRIVATE ${PROTOBUF_TARGET})
 if(FLOTILLA_QUICK) # libprotobuf itself does most of the work

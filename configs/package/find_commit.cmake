@@ -4,7 +4,7 @@
 #   cmake -DSOURCE=DIRECTORY -DOUTPUT=DIRECTORY [-DGIVEN=COMMIT] -P find_commit.cmake
 #
 # The commit is the given one, or git's, or the one that `git archive` wrote into archived-commit.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 if(NOT "${GIVEN}" STREQUAL "")
     if(NOT GIVEN MATCHES "^[0-9a-f]+$")
