@@ -1,6 +1,7 @@
 """Installs the libraries that the requirements.txt and package-lock.json of a directory of tests pin."""
 
 import shutil
+import sys
 from pathlib import Path
 
 from programs import built, run
@@ -13,7 +14,7 @@ def is_installed(directory: Path, pins: Path) -> bool:
 def python(tests: Path) -> Path:
     directory, pins = built(f"{tests.name}/python"), tests / "requirements.txt"
     if not is_installed(directory, pins):
-        run("/usr/bin/python3", "-m", "venv", directory)
+        run(sys.executable, "-m", "venv", directory)
         run(directory / "bin/pip", "install", "-q", "--no-compile", "-r", pins)
         shutil.copy(pins, directory / "done")
     return directory / "bin/python"

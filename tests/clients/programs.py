@@ -7,6 +7,7 @@ import json
 import re
 import shutil
 import subprocess
+import sys
 from dataclasses import dataclass, field
 from pathlib import Path
 from servers.apache_kafka import jars
@@ -60,7 +61,7 @@ def debian(package):
 
 
 def kcat():
-    return Client("kcat", "kcat", debian("kcat"), ["/usr/bin/python3", HERE / "python/kcat.py"])
+    return Client("kcat", "kcat", debian("kcat"), [sys.executable, HERE / "python/kcat.py"])
 
 
 def librdkafka():
@@ -79,7 +80,7 @@ def python(package, program, **environment):
         wanted = (HERE / "python/requirements.txt").read_text()
         folder = built("python")
         if not (folder / "done").exists() or (folder / "done").read_text() != wanted:
-            run("/usr/bin/python3", "-m", "venv", "--clear", folder)
+            run(sys.executable, "-m", "venv", "--clear", folder)
             run(folder / "bin/pip", "install", "-q", "-r", HERE / "python/requirements.txt")
             (folder / "done").write_text(wanted)
         version = re.search(rf"^{package}==(.*)$", wanted, re.M)[1]

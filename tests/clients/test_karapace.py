@@ -1,6 +1,6 @@
 """Follows docs/operations/external-schema-registry.md with a real Karapace, which no Debian or PyPI package provides.
 
-    KARAPACE=/path/to/karapace /usr/bin/python3 -m pytest -c tests/pytest.ini tests/clients/test_karapace.py
+    KARAPACE=/path/to/karapace tests/lib/python -m pytest -c tests/pytest.ini tests/clients/test_karapace.py
 
 The registry starts on a Flotilla cluster and moves to a second one. With SOURCE=HOST:PORT it starts on
 that Kafka cluster instead, which must be empty.

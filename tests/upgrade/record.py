@@ -1,4 +1,4 @@
-#!/usr/bin/python3 -B
+#!/usr/bin/env -S sh -c 'exec "$(dirname "$0")/../lib/python" "$0" "$@"'
 """Records a release's data and interface for the tests in this directory.
 
     tests/upgrade/record.py 0.2.0 data interface

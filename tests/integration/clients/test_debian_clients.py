@@ -3,7 +3,6 @@
 import itertools
 import os
 import subprocess
-import sys
 
 import answers
 import golden_wire
@@ -79,12 +78,12 @@ def test_librdkafka_reads_back_what_its_idempotent_producer_wrote(cluster, codec
 @pytest.mark.parametrize("codec", [*RDKAFKA_CODECS, "lz4"])
 def test_kafka_python_reads_back_what_it_wrote(cluster, codec):
     topic = create_topic(cluster, f"python-{codec}")
-    run(sys.executable, CLIENTS / "kafka_python.py", cluster.bootstrap, topic, codec, RECORDS)
+    run(CLIENTS / "kafka_python.py", cluster.bootstrap, topic, codec, RECORDS)
     assert_stored_with(cluster, topic, codec)
 
 
 def test_clients_read_a_compacted_topic(cluster):
-    run(sys.executable, CLIENTS / "compacted.py", cluster.bootstrap, "compacted", 3)
+    run(CLIENTS / "compacted.py", cluster.bootstrap, "compacted", 3)
 
 
 @pytest.mark.parametrize(("node", "listener", "least"), [("broker1", "kafka", 150), ("controller1", "control", 40)])

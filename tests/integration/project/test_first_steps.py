@@ -1,15 +1,15 @@
 """What a newcomer runs first: examples/quickstart, the README, the introductory pages and the sample configuration."""
 
-import fcntl
 import json
 import os
 import re
 import shlex
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
-from cluster import ROOT, WITH_PROXY, build_bin, eventually, free_ports, local_cluster
+from cluster import ROOT, build_bin, eventually, free_ports, local_cluster
 from manual.doc_pages import code_blocks
 from manual.steps import Step, Steps, transcript_steps
 from servers.buckets import NO_SEAWEEDFS, find_weed
@@ -103,25 +103,11 @@ def test_the_commands_of_the_readme_print_what_it_shows(run_isolated, tmp_path):
     assert not any((tmp_path / f"printed/{number}").read_text() for number, step in enumerate(steps) if not step.shown)
 
 
-@pytest.fixture
-def python_bin():
-    """Debian's confluent-kafka has no share consumer."""
-    requirements, folder = ROOT / "examples/queues/requirements.txt", build_bin().parents[1] / "queue-examples"
-    installed = folder / "requirements.txt"
-    with folder.with_suffix(".lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not installed.exists() or installed.read_text() != requirements.read_text():
-            subprocess.run(["/usr/bin/python3", "-m", "venv", "--clear", folder], check=True)
-            subprocess.run([WITH_PROXY, folder / "bin/pip", "install", "--quiet", "-r", requirements], check=True)
-            installed.write_text(requirements.read_text())
-    return folder / "bin"
-
-
-def test_the_outbox_example_goes_on_after_a_stored_order_was_canceled(start_cluster, python_bin, tmp_path):
+def test_the_outbox_example_goes_on_after_a_stored_order_was_canceled(start_cluster, tmp_path):
     cluster = start_cluster(settings=["broker:transaction.state.log.num.partitions=1"])
 
     def outbox(*words):
-        command = [python_bin / "python", "-B", ROOT / "examples/queues/outbox.py", *words]
+        command = [sys.executable, "-B", ROOT / "examples/queues/outbox.py", *words]
         return subprocess.run(command, env=os.environ | {"FLOTILLA_BOOTSTRAP": cluster.bootstrap}, check=True,
                               stdout=subprocess.PIPE, text=True, cwd=tmp_path, timeout=180).stdout.splitlines()
 
@@ -156,7 +142,7 @@ def queue_steps():
     return steps
 
 
-def test_the_readme_and_the_introductory_pages_work_in_their_order(run_isolated, python_bin, tmp_path):
+def test_the_readme_and_the_introductory_pages_work_in_their_order(run_isolated, tmp_path):
     """Getting started stops the quickstart's cluster. All later pages share the README's `flotilla dev`."""
     (tmp_path / "examples").symlink_to(ROOT / "examples")
     (tmp_path / "worker.py").write_text(*code_blocks("docs/queues/sqs.md", "python"))
@@ -164,7 +150,7 @@ def test_the_readme_and_the_introductory_pages_work_in_their_order(run_isolated,
     first_steps, steps = readme_and_getting_started(), queue_steps()
     output = run_isolated(
         *recording(first_steps, tmp_path / "first"),
-        f"cd '{tmp_path}'; PATH='{python_bin}':$PATH",
+        f"cd '{tmp_path}'; PATH='{Path(sys.executable).parent}':$PATH",
         *(f"export {name}={shlex.quote(value)}" for name, value in variables.items()),
         *recording(steps, tmp_path / "queues"),
         """sqs GetQueueAttributes '{"QueueUrl": "photos", "AttributeNames": ["All"]}' > photos.json""")
