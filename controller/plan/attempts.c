@@ -89,7 +89,7 @@ static void end(struct attempt *t, const char *error, uint64_t now_ms)
         return;
     }
     t->state = ATTEMPT_FAILED;
-    t->failures++;
+    if (t->failures++ == 0) t->first_failure_ms = now_ms;
     t->next_ms = now_ms + backoff_ms(t->failures);
     snprintf(t->error, sizeof t->error, "%s", error);
 }

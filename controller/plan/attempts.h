@@ -38,6 +38,7 @@ struct attempt {
     enum attempt_state state;
     uint64_t basis;    /* what the plan had seen: a success is believed while that is the same */
     uint32_t failures; /* in a row */
+    uint64_t first_failure_ms;
     uint64_t started_ms;
     uint64_t ended_ms;
     uint64_t next_ms; /* FAILED: not before */

@@ -128,7 +128,12 @@ static void note_next(struct planning *g, const struct action *action, uint64_t 
 static void tell_failure(struct planning *g, const struct action *action)
 {
     const struct attempt *t = attempts_find(g->a, action->key);
-    if (t != NULL && t->failures > 0)
+    if (t == NULL || t->failures == 0) return;
+    /* A leader first waits for its share consumers, whose locks last as long as an idle connection. */
+    if (action->kind == ACTION_TRANSFER && g->now_ms < t->first_failure_ms + LIMIT_CONN_IDLE_MS)
+        planning_waits(g, "wait for broker %d to transfer the leadership (%s)", (int)action->broker,
+                       t->error);
+    else
         planning_blocked(g, "%s on broker %d failed %u time%s: %s", action_name(action->kind),
                          (int)action->broker, t->failures, t->failures == 1 ? "" : "s", t->error);
 }

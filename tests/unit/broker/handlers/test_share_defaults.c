@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "tests/lib/c/test.h"
+#include "tests/sim/cluster/sim_operator.h"
 #include "tests/unit/broker/handlers/share_fixture.h"
 
 static int setup(void **state)
@@ -218,6 +219,25 @@ TEST(a_transfer_waits_for_a_long_job_and_delivers_others_meanwhile)
     flotilla_run(s->f, 1000);
     assert_int_equal(leader_of(s, "t", 0), preferred);
     assert_string_equal(take(&b), "2x1");
+}
+
+TEST(a_maintenance_that_waits_for_a_long_job_is_in_progress_and_not_blocked)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    struct sim_operator op = { .f = s->f, .admin = sysadmin_new(s->f, "admin") };
+    append(s, ".");
+    assert_string_equal(take(&a), "0x1");
+    int leader = leader_of(s, "t", 0);
+    assert_int_equal(operator_runs(&op, "broker maintenance %d", leader), 0);
+    flotilla_run(s->f, 100000);
+    assert_int_equal(leader_of(s, "t", 0), leader);
+    assert_int_not_equal(operator_runs(&op, "cluster status --check"), 0);
+    assert_non_null(strstr(op.error, "next: transfer leadership"));
+    ack(&a, 0, "A");
+    flotilla_run(s->f, 5000);
+    assert_int_not_equal(leader_of(s, "t", 0), leader);
+    sysadmin_free(op.admin);
 }
 
 TEST_FIXTURE(setup, scene_teardown)
