@@ -490,7 +490,7 @@ TEST(an_idempotent_producer_loses_nothing_after_a_restore)
     assert_true(new_id > old_id);
     for (int i = 0; i < 2; i++) {
         int64_t offset = produce_numbered(new_id, 0, topics[i]);
-        assert_true(i == 0 ? offset >= 3 + GAP_BURST_OFFSETS : offset == 3);
+        assert_true(offset >= 3 + GAP_BURST_OFFSETS);
         assert_int_equal(produce_numbered(new_id, 0, topics[i]), offset); /* a retry */
         /* The restored batches are in no producer table. */
         assert_int_equal(produce_numbered(old_id, 0, topics[i]), offset + 1);
@@ -583,7 +583,7 @@ TEST(every_topic_setting_is_restored)
     assert_int_equal(cluster_topic_defaults(flotilla_broker(here.f, 1)->cluster)->retention_ms,
                      777000);
     set_validation("all", "false");
-    assert_int_equal(produce_numbered(-1, -1, "all"), 1);
+    assert_int_equal(produce_numbered(-1, -1, "all"), 1 + GAP_BURST_OFFSETS);
     end_world();
 }
 

@@ -24,7 +24,7 @@ static void on_joined(struct classic_wait *w)
 /* It reads the topic "new"; what it says under a protocol ends with the protocol's name. */
 static struct join_group_protocol says(struct crowd *f, const char *protocol)
 {
-    static const char reads[15] = "\0\0\0\0\0\1\0\3new\xff\xff\xff\xff";
+    [[gnu::nonstring]] static const char reads[15] = "\0\0\0\0\0\1\0\3new\xff\xff\xff\xff";
     size_t n = strlen(protocol);
     uint8_t *text = arena_alloc(&f->images, sizeof reads + n);
     memcpy(text, reads, sizeof reads);
