@@ -23,7 +23,6 @@ MUTATION(NAME) last in its condition: simulation runs that never evaluate it are
 """
 
 import json
-import os
 import re
 import sys
 from dataclasses import dataclass
@@ -74,12 +73,16 @@ def sources(mutations: list[Definition]) -> list[str]:
     return sorted({pair.source for mutation in mutations for pair in mutation.pairs})
 
 
+def common_length(a: str, b: str) -> int:
+    return next((i for i, (x, y) in enumerate(zip(a, b, strict=False)) if x != y), min(len(a), len(b)))
+
+
 def narrow(text: str, name: str, pair: Pair) -> tuple[int, int, str]:
     """The smallest span of `text` that the pair changes, so that two mutations can share a line."""
     if (count := text.count(pair.search)) != 1:
         raise PairError(f"{DIRECTORY / name}.txt: {pair.source} has these lines {count} times:\n{pair.search}")
-    head = len(os.path.commonprefix([pair.search, pair.replace]))
-    tail = len(os.path.commonprefix([pair.search[head:][::-1], pair.replace[head:][::-1]]))
+    head = common_length(pair.search, pair.replace)
+    tail = common_length(pair.search[head:][::-1], pair.replace[head:][::-1])
     start = text.index(pair.search)
     return start + head, start + len(pair.search) - tail, pair.replace[head : len(pair.replace) - tail]
 

@@ -46,7 +46,7 @@ def consume(bootstrap: str, _quota: int, moved_bytes: Any) -> None:
 @contextlib.contextmanager
 def heavy_client(work: Callable[[str, int, Any], None], bootstrap: str, quota: int) -> Iterator[Any]:
     moved_bytes = multiprocessing.Value("q", 0, lock=False)
-    process = multiprocessing.Process(target=work, args=(bootstrap, quota, moved_bytes))
+    process = multiprocessing.get_context("fork").Process(target=work, args=(bootstrap, quota, moved_bytes))
     process.start()
     try:
         eventually("the burst is used up", lambda: moved_bytes.value > (BURST_SECONDS + 3) * quota, 60)

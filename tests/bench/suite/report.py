@@ -70,5 +70,5 @@ def show(rows: Table) -> None:
     rows = [[cell.replace("**", "") for cell in row] for row in rows]
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     for first, *rest in rows:
-        print(first.ljust(widths[0]), *map(str.rjust, rest, widths[1:]), sep="  ")
+        print(first.ljust(widths[0]), *map(str.rjust, rest, widths[1:], strict=False), sep="  ")
     print(flush=True)

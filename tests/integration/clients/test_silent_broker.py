@@ -77,7 +77,7 @@ class Writer:
         eventually("all partitions acknowledge", lambda: all(number in each for each in self.offsets), WAIT_S)
         return number
 
-    def __enter__(self) -> "Writer":
+    def __enter__(self) -> Writer:
         self.thread.start()
         return self
 

@@ -29,7 +29,7 @@ class Certificate:
     def __init__(
         self,
         subject: str,
-        issuer: "Certificate | None" = None,
+        issuer: Certificate | None = None,
         *,
         is_ca: bool = False,
         hosts: Sequence[str] = (),

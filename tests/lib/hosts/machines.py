@@ -32,7 +32,7 @@ def are_available() -> bool:
 
 
 class Machine:
-    def __init__(self, network: "Network", name: str, *namespaces: str) -> None:
+    def __init__(self, network: Network, name: str, *namespaces: str) -> None:
         self.name, self.root = name, network.directory / name
         self.home, self.etc = self.root / "home", self.root / "etc"
         for directory in ("home", "etc", "var-lib", "var-log"):
@@ -99,7 +99,7 @@ class Network:
         for name in STAND_INS:
             shutil.copy(ROOT / "tests/lib/hosts/stand-in", self.programs / name)
 
-    def __enter__(self) -> "Network":
+    def __enter__(self) -> Network:
         self.admin = Machine(self, "admin")  # it shares our processes, so that it can enter the other machines
         try:
             self.admin.run(f"ip link add lan up type bridge; ip address add {ADMIN_ADDRESS}/24 dev lan")

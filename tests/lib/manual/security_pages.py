@@ -19,7 +19,7 @@ class SecurityPage:
         self.uses_deployment = any("cluster/certs" in block for block in self.blocks)
         self.cluster, self.directory = cluster, directory
 
-    def __enter__(self) -> "SecurityPage":
+    def __enter__(self) -> SecurityPage:
         return self
 
     def __exit__(self, error_type: type | None, *_: object) -> None:

@@ -23,7 +23,7 @@ def with_registry(cluster: TestCluster) -> TestCluster:
     return cluster
 
 
-def registry_of(cluster: TestCluster, controller: int = 1, tls: ssl.SSLContext | None = None) -> "Registry":
+def registry_of(cluster: TestCluster, controller: int = 1, tls: ssl.SSLContext | None = None) -> Registry:
     return Registry(cluster.port + PORT_OFFSET + controller, tls)
 
 
@@ -48,10 +48,10 @@ class Registry:
     def url(self) -> str:
         return f"{'https' if self.tls else 'http'}://{HOST}:{self.port}"
 
-    def with_header(self, name: str, value: str) -> "Registry":
+    def with_header(self, name: str, value: str) -> Registry:
         return replace(self, headers={**self.headers, name: value})
 
-    def as_user(self, user: str, password: str) -> "Registry":
+    def as_user(self, user: str, password: str) -> Registry:
         return self.with_header("Authorization", "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode())
 
     def connect(self) -> http.client.HTTPConnection:

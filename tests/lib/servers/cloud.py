@@ -67,7 +67,7 @@ class _Server(http.server.ThreadingHTTPServer):
 
 
 class _IdentityHandler(http.server.BaseHTTPRequestHandler):
-    server: "IdentityService"
+    server: IdentityService
 
     def _handle(self) -> None:
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
@@ -171,7 +171,7 @@ class RoleStore(FakeStore):
 
 
 class _Tunnel(http.server.BaseHTTPRequestHandler):
-    server: "HttpProxy"
+    server: HttpProxy
 
     def do_CONNECT(self) -> None:
         port = int(self.path.removeprefix(f"{HOST}:"))
@@ -202,7 +202,7 @@ def decode_msk_token(token: str) -> tuple[str, dict[str, str]]:
 
 
 class _MskRelay(socketserver.StreamRequestHandler):
-    server: "FakeMsk"
+    server: FakeMsk
     disable_nagle_algorithm = True
     is_logged_in = False
 

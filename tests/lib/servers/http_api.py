@@ -27,7 +27,7 @@ def with_http_api(cluster: TestCluster) -> TestCluster:
     return cluster
 
 
-def http_api_of(cluster: TestCluster, broker: int = 1, tls: ssl.SSLContext | None = None) -> "HttpApi":
+def http_api_of(cluster: TestCluster, broker: int = 1, tls: ssl.SSLContext | None = None) -> HttpApi:
     return HttpApi(cluster.port + PORT_OFFSET + broker, tls)
 
 
@@ -48,7 +48,7 @@ class Response(NamedTuple):
     text: str
 
     @classmethod
-    def of(cls, connection: http.client.HTTPConnection) -> "Response":
+    def of(cls, connection: http.client.HTTPConnection) -> Response:
         response = connection.getresponse()
         return cls(response.status, response.headers, response.read().decode())
 
@@ -79,10 +79,10 @@ class HttpApi:
     def url(self) -> str:
         return f"{'https' if self.tls else 'http'}://{HOST}:{self.port}"
 
-    def with_header(self, name: str, value: str) -> "HttpApi":
+    def with_header(self, name: str, value: str) -> HttpApi:
         return replace(self, headers={**self.headers, name: value})
 
-    def as_user(self, user: str, password: str) -> "HttpApi":
+    def as_user(self, user: str, password: str) -> HttpApi:
         return self.with_header("Authorization", "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode())
 
     def send(self, method: str, target: str, body: Any = None) -> http.client.HTTPConnection:

@@ -50,7 +50,7 @@ def public_jwk(key: Any) -> dict[str, Any]:
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
-    server: "IdentityProvider"
+    server: IdentityProvider
 
     def do_GET(self) -> None:
         self.server.paths.append(self.path)

@@ -59,7 +59,7 @@ class Keycloak:
             urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=self.ca)))
 
     @contextlib.contextmanager
-    def running(self) -> Iterator["Keycloak"]:
+    def running(self) -> Iterator[Keycloak]:
         home = self.folder / "home"
         shutil.copytree(KEYCLOAK, home)  # It writes into its installation.
         (home / "data/import").mkdir(parents=True)

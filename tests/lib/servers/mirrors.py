@@ -71,7 +71,7 @@ class GroupMember:
                 self._consumer.commit(asynchronous=False)
         self._consumer.close()
 
-    def __enter__(self) -> "GroupMember":
+    def __enter__(self) -> GroupMember:
         return self
 
     def __exit__(self, *_: object) -> None:

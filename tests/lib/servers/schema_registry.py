@@ -43,7 +43,7 @@ def configure_controller(node: Any, **options: Any) -> None:
 
 
 class Handler(BaseHTTPRequestHandler):
-    server: "SchemaRegistry"
+    server: SchemaRegistry
 
     def do_GET(self) -> None:
         self.respond(None)
@@ -83,7 +83,7 @@ class SchemaRegistry(ThreadingHTTPServer):
             context.load_cert_chain(*certificate)
             self.socket = context.wrap_socket(self.socket, server_side=True)
 
-    def __enter__(self) -> "SchemaRegistry":
+    def __enter__(self) -> SchemaRegistry:
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
         return self
 

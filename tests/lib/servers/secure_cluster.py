@@ -109,7 +109,7 @@ class SteadyProducer:
         self._thread = threading.Thread(target=self._run, daemon=True)
         self._thread.start()
 
-    def __enter__(self) -> "SteadyProducer":
+    def __enter__(self) -> SteadyProducer:
         return self
 
     def __exit__(self, *_: object) -> None:

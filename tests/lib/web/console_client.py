@@ -53,7 +53,7 @@ class ConsoleClient:
         self.headers = {"Origin": f"{'https' if tls else 'http'}://{self.address}"}
 
     @classmethod
-    def with_token(cls, controller: Any) -> "ConsoleClient":
+    def with_token(cls, controller: Any) -> ConsoleClient:
         client = cls(controller)
         assert client.login(token=sign_in_token(controller)).status == 200
         return client
