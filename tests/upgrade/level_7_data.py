@@ -44,7 +44,7 @@ def configure(cluster: TestCluster) -> None:
 
 def _as_member(cluster: TestCluster, groups: list[str], action: str, **request: Any) -> Response:
     claims = {"iss": ISSUER, "aud": AUDIENCE, "sub": "ann", "exp": TOKEN_EXPIRY_S, "groups": groups}
-    token = jwt.encode(claims, TOKEN_KEY, "ES256", {"kid": "fixture"})
+    token = jwt.encode(claims, jwt.Key.load(TOKEN_KEY, "ES256"), "ES256", {"kid": "fixture"})
     api = http_api_of(cluster).with_header("Authorization", f"Bearer {token}")
     api = api.with_header("X-Amz-Target", f"AmazonSQS.{action}")
     api = api.with_header("Content-Type", "application/x-amz-json-1.0")

@@ -181,6 +181,8 @@ def fill_message(rng: Random, message: Any, depth: int) -> Any:
 
 
 def test_what_protobuf_wrote_is_encoded_again_from_our_json_and_from_its_own(helper: Helper, tmp_path: Path) -> None:
+    # The default implementation writes the entries of a map in another order than libprotobuf.
+    os.environ["PROTOCOL_BUFFERS_PYTHON_IMPLEMENTATION"] = "python"
     from google.protobuf import json_format
 
     (tmp_path / "m.proto").write_text(PROTO)

@@ -5,8 +5,8 @@ import subprocess
 
 import pytest
 from cluster import TestCluster, build_bin, eventually
+from confirmations import open_question
 from confluent_kafka import Consumer
-from questions import open_question
 from terminal import Terminal
 
 

@@ -116,7 +116,7 @@ def test_a_standby_copies_a_start_which_admin_tools_do_not_list(start_cluster):
     with Job(source, "orders") as job:
         job.commit_in_partition_0(source)
     admin = KafkaAdminClient(bootstrap_servers=source.bootstrap)
-    assert [p.partition for p in admin.list_consumer_group_offsets("billing")] == [0]
+    assert [p.partition for p in admin.list_group_offsets("billing")["billing"]] == [0]
     admin.close()
     standby.flotilla("mirror", "create", "east", source.bootstrap, "--standby", "--wait", "--timeout", "120s")
     standby.flotilla("mirror", "verify", "east")

@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -63,4 +64,4 @@ def test_pytest_passes_in_that_shell_without_the_runner(shell: dict[str, str], t
         link.parent.mkdir(exist_ok=True)
         link.symlink_to(build_bin().parent / directory)
     subprocess.run(["tests/lib/pytest", "tests/integration/security/test_tls_files.py"], cwd=ROOT, check=True,
-                   env=shell | {"TESTS_WORK": str(tmp_path)})
+                   env=shell | {"TESTS_WORK": str(tmp_path), "XDG_CACHE_HOME": str(Path(sys.prefix).parent)})

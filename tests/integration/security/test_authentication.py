@@ -16,6 +16,7 @@ import pytest
 from cluster import HOST, TestCluster, build_bin, eventually, let_http_cache_expire
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
+from kafka.net.sasl.oauth import AbstractTokenProvider
 from manual.doc_pages import code_blocks
 from servers.identity_provider import IdentityProvider, OAuthCluster, public_jwk
 from test_manual import Page
@@ -106,7 +107,7 @@ def test_librdkafka_produces_with_each_mechanism(cluster, provider, mechanism):
 
 @pytest.mark.parametrize("mechanism", MECHANISMS)
 def test_kafka_python_produces_with_bare_tokens(cluster, provider, mechanism):
-    tokens = type("Tokens", (), {"token": lambda _: provider.token("alice", "ec")})()
+    tokens = type("Tokens", (AbstractTokenProvider,), {"token": lambda _: provider.token("alice", "ec")})()
     producer = kafka.KafkaProducer(
         bootstrap_servers=cluster.bootstrap, security_protocol="SASL_SSL", ssl_context=cluster.ssl_context(),
         sasl_mechanism=mechanism, sasl_plain_username="alice", sasl_plain_password=PASSWORD,
@@ -154,7 +155,7 @@ def test_reserved_name_can_neither_log_in_with_a_token_nor_become_a_user(cluster
 def test_token_logs_in_with_each_algorithm(cluster, provider, algorithm):
     key_id = algorithm if algorithm in provider.keys else "rsa"
     claims = jwt.decode(provider.token("alice"), options={"verify_signature": False})
-    token = jwt.encode(claims, provider.keys[key_id], algorithm, {"kid": key_id})
+    token = jwt.encode(claims, jwt.Key.load(provider.keys[key_id], algorithm), algorithm, {"kid": key_id})
     assert outcome(cluster, *bearer(token)) == 0
 
 

@@ -52,7 +52,7 @@ def test_init_writes_node_certificates_with_identity_hosts_and_both_usages(certs
     usages = broker.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
     assert set(usages) == {ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH}
     assert broker.public_key().curve.name == "secp256r1"
-    assert (broker.not_valid_after - broker.not_valid_before).days == 730
+    assert (broker.not_valid_after_utc - broker.not_valid_before_utc).days == 730
     assert sorted(path.name for path in (certs / "broker-1").iterdir()) == ["ca.pem", "cert.pem", "key.pem", "tls.yaml"]
     assert {path.stat().st_mode & 0o777 for path in certs.rglob("*key.pem")} == {0o600}
     assert run("flotilla-broker", "--config", certs / "broker-1/tls.yaml", "--check-config").returncode == 0

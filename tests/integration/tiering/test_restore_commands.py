@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 from cluster import eventually
-from questions import open_question
+from confirmations import open_question
 from servers.buckets import BucketCluster, FakeStore
 from test_cluster_restore import PATIENCE_S, RECORDS, TIERED, await_backup, start, upload_records
 from test_manual import Page, wait_healthy

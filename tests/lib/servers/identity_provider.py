@@ -93,7 +93,7 @@ class IdentityProvider(http.server.ThreadingHTTPServer):
         key = key or self.keys[key_id]
         algorithm = "RS256" if isinstance(key, rsa.RSAPrivateKey) else "ES256"
         claims = {"iss": ISSUER, "aud": AUDIENCE, "sub": user, "exp": int(time.time()) + 3600, **claims}
-        return jwt.encode(claims, key, algorithm, {"kid": key_id, **(header or {})})
+        return jwt.encode(claims, jwt.Key.load(key, algorithm), algorithm, {"kid": key_id, **(header or {})})
 
 
 class OAuthCluster(SecureCluster):
