@@ -36,6 +36,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/nearest.h"
 #include "broker/handlers/silent_brokers.h"
+#include "broker/handlers/streams_clients.h"
 #include "broker/handlers/target.h"
 #include "broker/handlers/transfers.h"
 #include "broker/lag/lag.h"
@@ -415,6 +416,12 @@ static bool is_hidden(const struct fetch *f, const struct entry *e)
            !slice_equal_text(f->request->header.client_id, "flotilla");
 }
 
+/* Such a consumer must not step over lost records. */
+static bool fills_store(const struct fetch *f)
+{
+    return streams_client_fills_stores(f->request->header.client_id);
+}
+
 /* Batches without records are left out. Clients step over the gap when they see the next batch, but
  * kafka-go repeats records after an empty batch that ends a response, and fails on two in a row. */
 static struct taken take_batches(struct fetch_part *part)
@@ -442,14 +449,18 @@ static struct taken take_gap(struct fetch_part *part)
 {
     const struct rlog_read *read = &part->read.entries;
     const struct entry *last = &read->entries[read->n - 1];
-    part->gap_batch =
-        fetch_records_gap_batch(request_version(part->fetch->request), part->read.offset,
-                                entry_offset_end(last), last->term);
+    uint64_t end_offset = entry_offset_end(last);
+    uint64_t gap_offset = (uint64_t)partition_gap(part->partition).first_offset;
+    /* A position inside the partition's gap would make Streams discard a good store. */
+    if (part->read.offset < gap_offset && gap_offset < end_offset && fills_store(part->fetch))
+        end_offset = gap_offset;
+    part->gap_batch = fetch_records_gap_batch(request_version(part->fetch->request),
+                                              part->read.offset, end_offset, last->term);
     struct slice bytes = buf_slice(part->gap_batch);
     if (part->fetch->bytes > 0 && bytes.n > part->read.bytes_max)
         return (struct taken){ .is_cut_short = true };
     part->pieces[0] = (struct piece){ part->gap_batch, bytes };
-    return (struct taken){ .pieces_n = 1, .bytes = bytes.n, .end_offset = entry_offset_end(last) };
+    return (struct taken){ .pieces_n = 1, .bytes = bytes.n, .end_offset = end_offset };
 }
 
 /* Takes what was read into the answer; the first non-empty partition brings at least one batch with records
@@ -595,6 +606,27 @@ static bool part_count(struct fetch_part *part, const struct target *t)
     return true;
 }
 
+/* Streams 4.4 hangs, and keeps the store, if a global store is out of range while it is loaded. That
+ * consumer is therefore moved far beyond the log's end. The loading ends, and its next Fetch fails. */
+static void reject_stale_store(struct fetch_part *part, const struct target *t)
+{
+    struct fetch *f = part->fetch;
+    if (!streams_client_is_global(f->request->header.client_id)) {
+        part_fail(part, KAFKA_OFFSET_OUT_OF_RANGE, t);
+    } else if (f->is_counting) {
+        f->missing_bytes = 0;
+    } else {
+        uint64_t offset = (uint64_t)partition_gap(part->partition).end_offset + (UINT64_C(1) << 48);
+        tell_ends(part, t->facts.log_start_offset, t->facts.last_stable_offset,
+                  t->facts.high_watermark);
+        part->gap_batch =
+            fetch_records_gap_batch(request_version(f->request), offset, offset + 1, t->facts.term);
+        part->one = (struct piece){ part->gap_batch, buf_slice(part->gap_batch) };
+        part->result->records = (struct records){ .at = &part->one, .n = 1 };
+        f->bytes += part->one.slice.n;
+    }
+}
+
 /* True: done in this turn. */
 static bool part_read(struct fetch_part *part)
 {
@@ -639,6 +671,19 @@ static bool part_read(struct fetch_part *part)
     /* A reset would race with the first new record. A mirror must learn that its records are lost. */
     bool awaits_gap =
         !f->q.wants_arrivals && partition_gap_awaits(part->partition, part->q->fetch_offset);
+    part->offset = partition_gap_skip_trimmed(part->partition, part->q->fetch_offset);
+    struct offset_gap gap = partition_gap(part->partition);
+    int64_t offset = part->q->fetch_offset;
+    if (gap.first_offset <= offset && offset < gap.end_offset && fills_store(f)) {
+        if (offset != gap.first_offset && offset != (int64_t)t.facts.log_start_offset) {
+            f->served++;
+            reject_stale_store(part, &t);
+            return true;
+        }
+        /* This store lacks nothing, and crosses the gap in one step once all of it is open. */
+        awaits_gap = (int64_t)t.facts.high_watermark < gap.end_offset;
+        if (!awaits_gap && part->offset < gap.end_offset) part->offset = gap.end_offset - 1;
+    }
     /* A consumer that is told OFFSET_OUT_OF_RANGE resets its position, and this leader may be
      * deposed without knowing it. The consumer may then have read that far from its successor. */
     if (t.facts.is_serving && part->q->fetch_offset > (int64_t)t.facts.offset_end &&
@@ -659,7 +704,6 @@ static bool part_read(struct fetch_part *part)
     }
     tell_ends(part, t.facts.log_start_offset, t.facts.last_stable_offset, t.facts.high_watermark);
     tell_arrivals(part, part->q->fetch_offset);
-    part->offset = partition_gap_skip_trimmed(part->partition, part->q->fetch_offset);
     reader_notes_fetch(lag_reader_notes(f->broker->lag), f->request, part->partition, part->offset,
                        (int64_t)t.facts.log_start_offset);
     if (is_sent_on(part, &t) || has_diverged(part, &t)) return true;

@@ -10,8 +10,6 @@
  * passes only a limited number of offsets in each batch. */
 #include "broker/partition/partition_gap.h"
 
-#include <string.h>
-
 #include "broker/partition/arrivals.h"
 #include "broker/partition/partition_extension.h"
 #include "broker/partition/partition_impl.h"
@@ -95,18 +93,11 @@ bool partition_position_epoch_end(const struct partition *p, uint32_t epoch, uin
 
 /* ---- step 1 ---- */
 
-/* Kafka Streams notices a stale store only if its checkpoint is beyond the end of the changelog. */
-static bool is_streams_changelog(const struct partition_spec *spec)
-{
-    const char *suffix = strrchr(spec->topic, '-');
-    return spec->config.is_compacted && suffix != NULL && strcmp(suffix, "-changelog") == 0;
-}
-
 /* A queue deletes what its share groups have finished, and its counts are differences of offsets.
  * A staging topic skips its lost ids by itself. */
 static bool gets_gaps(const struct partition *p)
 {
-    return shard_feature_level(p->shard) >= FEATURE_LEVEL_8 && !is_streams_changelog(&p->spec) &&
+    return shard_feature_level(p->shard) >= FEATURE_LEVEL_8 &&
            !p->spec.config.has_queue_retention && !is_staging_topic(p->spec.id.topic_id) &&
            internal_topic_of(p->spec.id.topic_id) == INTERNAL_TOPIC_NONE;
 }
@@ -194,4 +185,9 @@ enum status gap_open(struct partition *p)
     if ((int64_t)p->high_watermark >= p->gap.end_offset) return STATUS_OK;
     enum status s = partition_import_fill(p, (uint64_t)p->gap.end_offset);
     return s == STATUS_OK ? STATUS_BUSY : s;
+}
+
+bool partition_open_gap(struct partition *p)
+{
+    return partition_check_writable(p) == STATUS_OK && gap_open(p) == STATUS_BUSY;
 }

@@ -62,5 +62,7 @@ bool partition_pass_epoch(struct partition *p, int64_t original_epoch);
 enum status partition_plan_gap(struct partition *p, struct lost_tail tail);
 /* Plans the gap that a mirror's source has planned. */
 enum status partition_copy_gap(struct partition *p, int64_t end_offset);
+/* Opens a planned gap without a record, if clients may write. True until its fillers are committed. */
+bool partition_open_gap(struct partition *p);
 
 #endif

@@ -221,7 +221,7 @@ class Reader(Application):
 def java_class_path():
     libraries, classes = jars("tools"), built("java/classes-migration")
     sources = [ROOT / "tests/clients/java" / name
-               for name in ("WordCount.java", "GroupReader.java", "TwoStages.java", "FileLines.java")]
+               for name in ("WordCount.java", "GroupReader.java", "TwoStages.java", "FileLines.java", "Tables.java")]
     flags = [f"-J{flag}" for flag in JVM]
     subprocess.run(["javac", *flags, "-nowarn", "-proc:none", "-d", classes, "-cp", libraries, *sources], check=True)
     return f"{classes}:{libraries}"

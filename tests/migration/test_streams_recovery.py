@@ -6,8 +6,10 @@ The copy of the job's output falls behind, while the job goes on committing and 
 import contextlib
 import shutil
 
+import pytest
 from applications import JavaApplication
 from cluster import eventually
+from confluent_kafka import Producer
 from loads.streams_job import PARTITIONS, Process, Traffic
 from servers.buckets import BucketCluster, FakeStore, error
 from servers.mirrors import PATIENCE, SMALL, wait_topic
@@ -104,7 +106,7 @@ def notices_stale_store(stale, directory, cluster):
 
 
 def test_streams_notices_a_store_that_is_newer_than_its_changelog_after_a_failover(start_cluster, tmp_path):
-    """A gap in the changelog would make the store's checkpoint a valid offset."""
+    """The store's checkpoint is inside the changelog's gap, where other consumers wait for new records."""
     source, standby = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
     for topic in ("in", "labels", "out"):
         source.flotilla("topic", "create", f"job-{topic}", "--partitions", PARTITIONS, "--wait")
@@ -122,13 +124,61 @@ def test_streams_notices_a_store_that_is_newer_than_its_changelog_after_a_failov
     source["broker1"].kill()
     standby.flotilla("mirror", "failover", "east", *PATIENCE)
 
-    # Streams 4.4 may end a store's restoration before OFFSET_OUT_OF_RANGE arrives, so the manual says to delete it.
-    assert any(notices_stale_store(tmp_path / "stale", tmp_path / f"attempt{n}", standby) for n in range(5))
+    assert notices_stale_store(tmp_path / "stale", tmp_path / "first", standby)
     with word_count(tmp_path / "empty", standby), \
             contextlib.closing(Traffic(standby.bootstrap, "job", copied_rounds)) as traffic:
         traffic.await_output()
         traffic.expect_exact()
-    assert max(map(int, standby.flotilla("consume", "job-in", "--format", r"%o\n").split())) > GAP
+    for topic in ("job-in", "job-counts-changelog"):
+        assert max(map(int, standby.flotilla("consume", topic, "--format", r"%o\n").split())) > GAP
+    assert notices_stale_store(tmp_path / "stale", tmp_path / "late", standby)  # after another instance has written
+
+
+def write_tables(cluster, value, key="k"):
+    producer = Producer({"bootstrap.servers": cluster.bootstrap})
+    for topic in ("prices", "rates"):
+        producer.produce(topic, value, key)
+    assert producer.flush(TIMEOUT_S) == 0
+
+
+def await_tables(directory, cluster, guarantee, value):
+    """Starts the job again if it exits, because Streams stops after it has discarded a global store."""
+    job = JavaApplication(directory, {
+        "application.id": "tables", "bootstrap.servers": cluster.bootstrap, "state.dir": directory.parent / "state",
+        "processing.guarantee": guarantee, "commit.interval.ms": 300, "consumer.session.timeout.ms": 10_000})
+    job.words = ["Tables", job.properties]
+
+    def has_value():
+        if job.process.poll() is not None:
+            job.start()
+        return f"{value} {value}" in (directory / "output").read_text()
+
+    job.start()
+    try:
+        eventually(f"both tables have the value {value}", has_value, TIMEOUT_S, pause=1)
+        job.stop()  # writes the checkpoints
+    finally:
+        job.abandon()
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(("guarantee", "is_written"), [("at_least_once", True), ("exactly_once_v2", False)])
+def test_tables_without_a_changelog_drop_a_lost_value(start_cluster, tmp_path, guarantee, is_written):
+    source, standby = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    for topic in ("prices", "rates"):
+        source.flotilla("topic", "create", topic, "--partitions", 1, "--wait", "--config", "cleanup.policy=compact")
+    write_tables(source, "copied")
+    standby.flotilla("mirror", "create", "east", source.bootstrap, "--wait", *PATIENCE)
+    standby.flotilla("mirror", "pause", "east")
+    for topic in ("prices", "rates"):
+        wait_topic(standby, "east", topic, state="paused")
+    write_tables(source, "lost")
+    await_tables(tmp_path / "before", source, guarantee, "lost")
+    source["broker1"].kill()
+    standby.flotilla("mirror", "failover", "east", *PATIENCE)
+    if is_written:
+        write_tables(standby, "opens the gap", key="other")
+    await_tables(tmp_path / "after", standby, guarantee, "copied")
 
 
 def test_the_job_loses_nothing_across_a_restore(tmp_path):

@@ -3,6 +3,7 @@
 #include "tests/lib/c/test.h"
 
 #include "broker/partition/partition_gap.h"
+#include "proto/gen/list_offsets.h"
 #include "proto/gen/offset_for_leader_epoch.h"
 #include "tests/sim/cluster/restore_story.h"
 #include "tests/sim/cluster/standby_story.h"
@@ -201,15 +202,100 @@ static int64_t add_keyed_record(struct served_cluster *c, const char *topic)
     return offset;
 }
 
-TEST(checkpoint_beyond_a_streams_changelog_stays_out_of_range)
+static struct writer *as_client(struct blocking_call *c, const char *client_id)
 {
-    struct fetch_partition_result result;
+    c->request.call.header.client_id = slice_of_text(client_id);
+    buf_unref(writer_finish_buf(&c->writer));
+    writer_init(&c->writer, NULL);
+    request_header_encode(&c->writer, &c->request.call.header);
+    return &c->writer;
+}
+
+/* Returns the error. Without one, `log` moves on by the response. */
+static int16_t fetch_as(struct served_cluster *c, const char *client_id, struct consumed_log *log)
+{
+    enum { VERSION = 12 };
+    struct fetch_partition p;
+    struct fetch_request request;
+    struct fetch_response response;
+    struct blocking_call call;
+    fetch_partition_init(&p);
+    fetch_request_init(&request);
+    p.fetch_offset = log->position;
+    p.max_bytes = request.max_bytes = 1; /* one batch */
+    struct fetch_topic topic = { .name = slice_of_text("t"), .partitions = { .at = &p, .n = 1 } };
+    request.topics = (struct fetch_topic_array){ .at = &topic, .n = 1 };
+    blocking_call_begin(&call, c->client, 1, API_FETCH, VERSION);
+    fetch_request_encode(as_client(&call, client_id), VERSION, &request);
+    assert_true(blocking_call_run(&call, &arena));
+    fetch_response_decode(&call.body, VERSION, &arena, &response);
+    const struct fetch_partition_result *result = response.topics.at->partitions.at;
+    if (result->error_code == 0) consumed_log_take(log, c->client, result);
+    return result->error_code;
+}
+
+static void expect_stores_checked(int64_t copied_end, int64_t stale_position)
+{
+    static const char *const ids[] = { "app-1-StateUpdater-1-restore-consumer",
+                                       "app-1-global-consumer" };
+    for (size_t i = 0; i < 2; i++) {
+        struct consumed_log stale = { .position = stale_position },
+                            current = { .position = copied_end };
+        if (strstr(ids[i], "global") != NULL) { /* It must get past its loading first. */
+            assert_int_equal(fetch_as(HERE, ids[i], &stale), 0);
+            assert_true(stale.position > blocking_log_end(HERE->client, "t", 0));
+        }
+        assert_int_equal(fetch_as(HERE, ids[i], &stale), KAFKA_OFFSET_OUT_OF_RANGE);
+        for (int n = 0; n < 5; n++) assert_int_equal(fetch_as(HERE, ids[i], &current), 0);
+        assert_int_equal(current.position, blocking_log_end(HERE->client, "t", 0));
+        consumed_log_close(&current);
+    }
+}
+
+TEST(streams_store_with_lost_records_is_out_of_range_before_and_after_the_gap_opens)
+{
     begin_with_topics();
-    create_compacted_table(PRIMARY, "app-store-changelog", "86400000");
     fail_over_after_an_unseen_burst();
-    assert_int_equal(add_keyed_record(STANDBY, "app-store-changelog"), 0);
-    assert_int_equal(blocking_fetch(STANDBY->client, "app-store-changelog", 0, 30, &arena, &result),
-                     KAFKA_OFFSET_OUT_OF_RANGE);
+    expect_stores_checked(10, 40);
+    assert_int_equal(fetch_as(STANDBY, "app-1-StreamThread-1-consumer", &inbox), 0);
+    expect_new_records(STANDBY, 50);
+    expect_stores_checked(10, 40);
+}
+
+/* -1 after an error. */
+static int64_t end_for(const char *client_id, const char *name)
+{
+    enum { VERSION = 7 };
+    struct list_offsets_partition asked = { .current_leader_epoch = -1, .timestamp = -1 };
+    struct list_offsets_topic topic = { .name = slice_of_text(name),
+                                        .partitions = { .at = &asked, .n = 1 } };
+    struct list_offsets_request request = { .replica_id = -1, .topics = { .at = &topic, .n = 1 } };
+    struct list_offsets_response response;
+    struct blocking_call call;
+    blocking_call_begin(&call, STANDBY->client, 1, API_LIST_OFFSETS, VERSION);
+    list_offsets_request_encode(as_client(&call, client_id), VERSION, &request);
+    assert_true(blocking_call_run(&call, &arena));
+    list_offsets_response_decode(&call.body, VERSION, &arena, &response);
+    return response.topics.at->partitions.at->offset;
+}
+
+TEST(streams_never_sees_the_end_of_a_compacted_topic_below_a_stale_checkpoint)
+{
+    begin_with_topics();
+    create_compacted_table(PRIMARY, "table", "86400000");
+    fail_over_after_an_unseen_burst();
+    assert_int_equal(end_for("adminclient-1", "table"), 0);
+    assert_int_equal(end_for("app-1-admin", "t"), 10);
+    assert_int_equal(end_for("app-1-admin", "table"), -1);
+    EVENTUALLY(end_for("app-1-admin", "table") >= GAP_BURST_OFFSETS);
+}
+
+TEST(compacted_topic_gets_a_gap_whatever_its_name)
+{
+    begin_with_topics();
+    create_compacted_table(PRIMARY, "customers-changelog", "86400000");
+    fail_over_after_an_unseen_burst();
+    assert_true(add_keyed_record(STANDBY, "customers-changelog") >= GAP_BURST_OFFSETS);
 }
 
 TEST(compacted_topic_gets_a_gap_that_is_no_lag_and_outlasts_compaction)
@@ -423,4 +509,16 @@ TEST(untiered_topic_of_a_restored_cluster_reuses_no_offset)
         restore(HERE, REQUEST(START));
         expect_new_records(HERE, 40);
     }
+}
+
+TEST(streams_store_crosses_a_gap_of_many_fillers_without_a_reset)
+{
+    restore_story_begin(1, 1, 1);
+    create_tiered("other", "delete");
+    require(HERE, "topic create t -p 1 --wait --config remote.storage.enable=false");
+    upload_objects("other", 1);
+    lose_all_disks();
+    restore(HERE, REQUEST(START));
+    add_records(HERE, "t", 1);
+    expect_stores_checked(0, 10);
 }
