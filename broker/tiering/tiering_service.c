@@ -227,6 +227,17 @@ static struct rlog_segment_facts segment_from(struct rlog_segment_facts s, uint6
     return s;
 }
 
+/* A backup's retention time may be outdated, and the bucket has the only copy. The operator gets time
+ * to correct it. A restore begins a generation, whose number is the wall time. */
+static bool is_just_restored(const struct tiered_partition *tp, const struct remote_object *o)
+{
+    enum { DELETION_DELAYS = 6 }; /* an hour by default */
+    const struct manifest *m = &tp->manifest;
+    return o->first_offset < m->restore.end_offset && o->generation < m->chain.generation &&
+           env_wall_ms(tiered_env(tp)) - (int64_t)m->chain.generation <
+               DELETION_DELAYS * tp->service->opts.config->delete_after_ms;
+}
+
 static void add_objects(const void *state, struct rlog_segment_facts **segments, size_t *n)
 {
     const struct object_chain *chain = &((const struct tiered_partition *)state)->manifest.chain;
@@ -235,9 +246,10 @@ static void add_objects(const void *state, struct rlog_segment_facts **segments,
     uint64_t rest_bytes = chain->size_bytes;
     for (size_t i = 0; i < chain->objects.n && i < RETENTION_OBJECTS_MAX; i++) {
         const struct remote_object *o = &chain->objects.at[i];
+        int64_t newest_ms = is_just_restored(state, o) ? INT64_MAX : o->max_timestamp_ms;
         ARRAY_APPEND(&all, (struct rlog_segment_facts){ .offset_end = chain_object_end(chain, i),
                                                         .size_bytes = o->size_bytes,
-                                                        .timestamp_max_ms = o->max_timestamp_ms });
+                                                        .timestamp_max_ms = newest_ms });
         rest_bytes -= o->size_bytes;
     }
     if (chain->objects.n > RETENTION_OBJECTS_MAX)

@@ -10,16 +10,19 @@
 #include "common/remote/backup_keys.h"
 
 enum { HOUR_MS = 3600 * 1000, DAY_MS = 24 * HOUR_MS, RETRY_MS = 5000, LISTED_MAX = 1000000 };
+/* A burst of changes must not displace the backups from just before it. */
+enum { PERIOD_MS = 5 * 60 * 1000, KEPT_PERIODS = 12 };
 
 size_t metadata_history_expire(int64_t *times_ms, size_t n)
 {
-    size_t hours = 0, days = 0, first_expired = n;
+    size_t periods = 0, hours = 0, days = 0, first_expired = n;
     int64_t newer_ms = INT64_MAX;
     for (size_t i = n; i-- > 0;) {
         int64_t time_ms = times_ms[i];
+        bool ends_period = time_ms / PERIOD_MS != newer_ms / PERIOD_MS && ++periods <= KEPT_PERIODS;
         bool ends_hour = time_ms / HOUR_MS != newer_ms / HOUR_MS && ++hours <= HISTORY_KEPT_HOURS;
         bool ends_day = time_ms / DAY_MS != newer_ms / DAY_MS && ++days <= HISTORY_KEPT_DAYS;
-        if (n - i > HISTORY_KEPT_LATEST && !ends_hour && !ends_day)
+        if (n - i > HISTORY_KEPT_LATEST && !ends_period && !ends_hour && !ends_day)
             times_ms[--first_expired] = time_ms;
         newer_ms = time_ms;
     }

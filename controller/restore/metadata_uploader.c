@@ -1,7 +1,7 @@
 /* Uploads the backups of the metadata to the bucket.
  *
- * A change of the schemas or the access rules starts a backup within about a second. Such backups
- * are one second apart for each megabyte of the database. */
+ * Every change that is not routine starts a backup within about a second. Such backups are one second
+ * apart for each megabyte of the database, and after a burst of 60 also ten seconds apart. */
 #include "controller/restore/metadata_uploader.h"
 
 #include <stdlib.h>
@@ -10,7 +10,6 @@
 #include "common/remote/backup_keys.h"
 #include "common/remote/backup_object.h"
 #include "common/remote/bucket_node.h"
-#include "common/security/access.h"
 #include "common/security/backup_cipher.h"
 #include "controller/restore/history_check.h"
 #include "controller/restore/metadata_history.h"
@@ -23,6 +22,9 @@ enum {
     RETRY_MS = 30000,
     /* Backups that cannot wait are spaced so that they upload at most about 1 MB/s. */
     URGENT_BACKUP_BYTES_PER_MS = 1000,
+    /* Stores charge for each request. */
+    URGENT_BACKUP_EVERY_MS = 10 * 1000,
+    URGENT_BACKUP_BURST_MS = 60 * URGENT_BACKUP_EVERY_MS,
     /* After a restore, a former owner that still runs can overwrite the backup for so long. */
     FORMER_OWNER_MS = 3 * 60 * 1000,
 };
@@ -51,7 +53,8 @@ struct metadata_uploader {
     bool has_new_key;
     bool is_contested; /* a restore has ended within FORMER_OWNER_MS */
     uint64_t due_ms, made_ms;
-    uint64_t schemas_revision, access_version; /* when the last backup was begun */
+    uint64_t begun_version; /* of the metadata when the last backup was begun */
+    uint64_t paid_until_ms; /* each urgent backup adds URGENT_BACKUP_EVERY_MS */
     uint64_t changed_ms; /* when a change that is not uploaded was first seen; 0: there is none */
     struct backup_jobs jobs;
     uint64_t job_serial, job_version; /* of the newest job */
@@ -119,8 +122,10 @@ static void make_backup(struct metadata_uploader *u)
     struct store *store = store_of(u);
     struct buf *file = NULL;
     if (backup_task_is_running(store, BACKUP_FOR_BUCKET)) return;
-    u->schemas_revision = schemas_state(store).revision;
-    u->access_version = access_version(store_access(store));
+    uint64_t now_ms = env_now_ms(u->env);
+    if (u->paid_until_ms < now_ms) u->paid_until_ms = now_ms;
+    if (now_ms < u->due_ms) u->paid_until_ms += URGENT_BACKUP_EVERY_MS;
+    u->begun_version = store_facts(store)->version;
     if (backup_size_bytes(store) > BACKUP_INLINE_BYTES_MAX) {
         backup_task_make(store, BACKUP_FOR_BUCKET, u->config->data, secrets, send_backup, u);
         return;
@@ -160,15 +165,14 @@ static bool is_needed(const struct metadata_uploader *u)
             schemas_state(store_of(u)).versions > 0);
 }
 
-/* Full objects are uploaded at once, and their records are unreadable without their schema. A backup
- * with older access rules would revive a credential or a permission. */
+/* An outdated backup would lack a schema, revive a credential, or delete records by an old retention. */
 static bool has_urgent_change(const struct metadata_uploader *u)
 {
     struct store *store = store_of(u);
-    return (schemas_state(store).revision != u->schemas_revision ||
-            access_version(store_access(store)) != u->access_version) &&
-           env_now_ms(u->env) >=
-               u->made_ms + (backup_size_bytes(store) / URGENT_BACKUP_BYTES_PER_MS);
+    uint64_t now_ms = env_now_ms(u->env);
+    return backup_task_urgent_version(store) > u->begun_version &&
+           now_ms + URGENT_BACKUP_BURST_MS > u->paid_until_ms &&
+           now_ms >= u->made_ms + (backup_size_bytes(store) / URGENT_BACKUP_BYTES_PER_MS);
 }
 
 /* A backup is not replaced on its way to the bucket, or a slow store would never finish one. */

@@ -1,5 +1,5 @@
 /* Uploads a backup of the metadata from the leading controller when it has changed, at most once in
- * remote.upload_every, and at once after a change of the schemas or the access rules. Nothing is uploaded
+ * remote.upload_every, and at once after a change by an operator or an application. Nothing is uploaded
  * during a restore, or by a cluster that has had no topic, so that the backup of a lost cluster cannot be
  * replaced by an empty one.
  *

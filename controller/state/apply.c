@@ -127,6 +127,23 @@ static void forget_results(struct applying *a)
     *out = bare;
 }
 
+/* The cluster makes these changes by itself, and a restore from the bucket does not need them. */
+static bool is_routine(const struct metadata_command *c)
+{
+    switch (c->kind) {
+    case METADATA_COMMAND_REGISTER_BROKER:
+    case METADATA_COMMAND_ASSIGN_PARTITION:
+    case METADATA_COMMAND_MOVE_PARTITIONS:
+    case METADATA_COMMAND_RECORD_REPLICAS:
+    case METADATA_COMMAND_REPLACE_REPLICA:
+    case METADATA_COMMAND_TOMBSTONE_REPLICAS:
+    case METADATA_COMMAND_ERASED_REPLICAS:
+    case METADATA_COMMAND_ALLOCATE_PRODUCER_IDS:
+    case METADATA_COMMAND_RECORD_CONTROLLERS: return true;
+    default: return false;
+    }
+}
+
 static enum status apply_decoded(struct store *s, uint64_t index, uint32_t term,
                                  const struct metadata_entry *entry, struct apply_result *out)
 {
@@ -141,6 +158,7 @@ static enum status apply_decoded(struct store *s, uint64_t index, uint32_t term,
     }
     enum status status = store_commit(s, index, term);
     if (status == STATUS_OK && has_access_delta) access_deltas_record(s, &entry->command);
+    if (s->facts.version == index && !is_routine(&entry->command)) s->urgent_version = index;
     out->version = s->facts.version;
     return status;
 }

@@ -155,3 +155,8 @@ int backup_tasks_await(struct store *s, void (*on_ended)(void *arg), void *arg)
     }
     return n;
 }
+
+uint64_t backup_task_urgent_version(const struct store *s)
+{
+    return s->urgent_version;
+}

@@ -30,5 +30,7 @@ void backup_task_load(struct store *s, struct buf *file, const struct backup_bod
 void backup_tasks_abandon(struct store *s, const void *arg);
 /* Calls back once at the end of each running task, and returns their number. */
 int backup_tasks_await(struct store *s, void (*on_ended)(void *arg), void *arg);
+/* The version of the last change that the bucket should get at once; 0 if there was none since the start. */
+uint64_t backup_task_urgent_version(const struct store *s);
 
 #endif

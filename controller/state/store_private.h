@@ -31,6 +31,7 @@ struct store {
     struct access *access;            /* see store_access; NULL until it is first needed */
     struct kept_delta *access_deltas; /* the newest first; see access_deltas.h */
     uint64_t access_checked_version;  /* the metadata version at which it was last up to date */
+    uint64_t urgent_version;          /* see backup_task_urgent_version */
     struct list backup_tasks;         /* see backup_task.h */
 };
 

@@ -663,6 +663,14 @@ TEST(the_latest_metadata_backups_are_kept_and_older_ones_are_deleted)
     end_world();
 }
 
+TEST(a_burst_of_metadata_backups_leaves_one_from_minutes_before_it)
+{
+    int64_t times_ms[30] = { 0 };
+    for (int64_t i = 1; i < 30; i++) times_ms[i] = (10 * 60 * 1000) + i;
+    assert_int_equal(metadata_history_expire(times_ms, 30), 30 - HISTORY_KEPT_LATEST - 1);
+    assert_int_not_equal(times_ms[0], 0);
+}
+
 TEST(a_month_of_metadata_backups_leaves_the_last_of_each_recent_hour_and_day)
 {
     enum { PER_HOUR = 12, N = 30 * 24 * PER_HOUR };

@@ -666,6 +666,74 @@ TEST(a_former_owner_that_still_runs_is_fenced_and_its_last_backup_is_replaced)
     end_world();
 }
 
+static void begin_with_rare_uploads(void)
+{
+    arena_init(&arena, SIZE_MAX);
+    bucket = sim_bucket_new(1);
+    here = served_cluster_start(
+        flotilla_new(1, &(struct flotilla_opts){ ONE_BROKER, .bucket = bucket }));
+    flotilla_run(here.f, 2000);
+    create_with("events", 1, (const char *[]){ TIERED, "retention.ms", "100000", NULL });
+    flotilla_run(here.f, 20000);
+}
+
+TEST(a_changed_setting_is_backed_up_long_before_the_next_upload)
+{
+    begin_with_rare_uploads();
+    assert_int_equal(sysadmin_set(here.admin, SYSADMIN_TOPIC, "events", "retention.ms", "-1"), 0);
+    flotilla_run(here.f, 3000);
+    const char *settings = stored_settings("events");
+    restore_small_cluster();
+    assert_string_equal(stored_settings("events"), settings);
+    end_world();
+}
+
+static enum sim_bucket_fault count_backups(void *count, const struct sim_bucket_request *request)
+{
+    *(int *)count += request->verb == BUCKET_PUT && strcmp(request->key, BACKUP_METADATA_KEY) == 0;
+    return SIM_BUCKET_NO_FAULT;
+}
+
+TEST(routine_changes_start_no_backup_and_constant_changes_few)
+{
+    int backups = 0;
+    begin_with_rare_uploads();
+    sim_bucket_options(bucket)->on_request = count_backups;
+    sim_bucket_options(bucket)->arg = &backups;
+    flotilla_kill(here.f, BROKER(1), SIM_POWER_LOSS);
+    flotilla_start(here.f, BROKER(1));
+    flotilla_settle(here.f, RESTORE_WAIT_MS);
+    flotilla_run(here.f, 3000);
+    assert_int_equal(backups, 0);
+    for (int i = 0; i < 150; i++) {
+        assert_int_equal(sysadmin_set(here.admin, SYSADMIN_TOPIC, "events", "retention.ms",
+                                      i % 2 == 0 ? "-1" : "100000"),
+                         0);
+        flotilla_run(here.f, 1000);
+    }
+    assert_in_range(backups, 60, 80);
+    end_world();
+}
+
+TEST(restored_records_outlast_their_retention_time_for_a_while)
+{
+    fill_small_cluster();
+    assert_int_equal(sysadmin_set(here.admin, SYSADMIN_TOPIC, "events", "retention.ms", "60000"),
+                     0);
+    flotilla_run(here.f, 3000);
+    flotilla_kill(here.f, BROKER(1), SIM_POWER_LOSS);
+    lose_cluster(1);
+    start_cluster(2, 1, 1, "log.retention.check.interval.ms=500ms");
+    flotilla_run(here.f, 120000);
+    restore_admin_start(&here);
+    await_restore(0);
+    flotilla_run(here.f, 5000);
+    assert_int_equal(blocking_log_start(here.client, "events", 0), 0);
+    flotilla_run(here.f, 20000);
+    assert_int_equal(blocking_log_start(here.client, "events", 0), 30);
+    end_world();
+}
+
 TEST(the_preview_counts_what_retention_will_delete)
 {
     fill_small_cluster();
