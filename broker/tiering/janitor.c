@@ -1,6 +1,7 @@
 /* The leader's housekeeping in the bucket. It sends one request at a time, apart from the uploads:
  *
- * 1. Write the marker, which tells a restore the log start offset, and the empty objects of holes.
+ * 1. Write the marker, which tells a restore the log start offset, and the empty objects of holes
+ *    and of a gap that the uploads have not passed (partition_gap.h).
  *    A new log start waits until the bucket has the records that all topics had by then.
  * 2. Delete what has left the manifest, once a later marker exists and remote.delete_after has
  *    passed. That time is for the reads and restores that still use it.
@@ -25,10 +26,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/partition/partition_gap.h"
 #include "broker/tiering/tiering_backup.h"
 #include "broker/tiering/tiering_impl.h"
 #include "common/base/barrier.h"
 #include "common/base/feature_level.h"
+#include "common/remote/bucket_node.h"
 
 enum {
     REQUESTS_MAX = 4,          /* of all partitions */
@@ -39,7 +42,15 @@ enum {
 
 #define NEVER UINT64_MAX
 
-enum task { TASK_MARK, TASK_MARK_EARLIER, TASK_MARK_HOLE, TASK_LIST, TASK_DELETE, TASKS };
+enum task {
+    TASK_MARK,
+    TASK_MARK_EARLIER,
+    TASK_MARK_GAP,
+    TASK_MARK_HOLE,
+    TASK_LIST,
+    TASK_DELETE,
+    TASKS
+};
 
 struct garbage {
     struct remote_key key;
@@ -77,6 +88,7 @@ struct janitor {
     ARRAY_OF(struct garbage) garbage; /* oldest first, from garbage_first on */
     size_t garbage_first;
     uint64_t holes_marked_offset, holes_marking_offset; /* the holes below it have their objects */
+    uint64_t gap_marked_offset, gap_marking_offset;     /* the end of the gap */
     uint64_t job_serial, job_start_offset;              /* of the newest upload job */
     struct listing *listing;                            /* NULL unless one is running */
     uint64_t listing_due_ms;
@@ -109,6 +121,7 @@ static bool end_request(struct janitor *j, enum task task, const struct bucket_r
     static const char *const failures[TASKS] = {
         [TASK_MARK] = "cannot write the start marker",
         [TASK_MARK_EARLIER] = "cannot replace a missing start marker",
+        [TASK_MARK_GAP] = "cannot record the gap before new records",
         [TASK_MARK_HOLE] = "cannot record the offsets that a restore left out",
         [TASK_LIST] = "cannot list the objects",
         [TASK_DELETE] = "cannot delete an object"
@@ -190,6 +203,17 @@ static uint64_t marker_due_ms(const struct janitor *j)
                                                                              : c->delete_after_ms);
 }
 
+/* Records behind the gap may be read before they are uploaded, so a restore must skip further. */
+static bool has_unmarked_gap(const struct janitor *j)
+{
+    const struct object_chain *chain = &j->tp->manifest.chain;
+    uint64_t end_offset = (uint64_t)partition_gap(j->tp->partition).end_offset;
+    return chain->generation != 0 && end_offset > chain->end_offset &&
+           end_offset > j->gap_marked_offset &&
+           partition_spec(j->tp->partition)->config.is_tiered &&
+           j->tp->service->opts.bucket != NULL && !bucket_is_rehearsal(j->tp->service->opts.bucket);
+}
+
 bool janitor_has_marked(const struct janitor *j)
 {
     uint64_t generation = j->tp->manifest.chain.generation;
@@ -205,7 +229,7 @@ bool janitor_mark_now(struct janitor *j, uint64_t serial)
         janitor_wake(j);
     }
     return j->tp->manifest.chain.generation == 0 ||
-           j->marked.log_start_offset >= j->job_start_offset;
+           (j->marked.log_start_offset >= j->job_start_offset && !has_unmarked_gap(j));
 }
 
 uint64_t janitor_unmarked_ms(const struct janitor *j)
@@ -229,6 +253,15 @@ static void discard_marker(struct janitor *j)
     j->marked.generation = 0;
 }
 
+static void put_empty(struct janitor *j, struct remote_key key,
+                      void (*cb)(struct bucket_request *, const struct bucket_result *))
+{
+    struct remote_key_text text = remote_key_text(tiered_id(j->tp), &key);
+    j->request.cb = cb;
+    bucket_put(j->tp->service->opts.bucket, &j->request,
+               &(struct bucket_put){ .key = text.text, .is_marker = true });
+}
+
 static void on_marked(struct bucket_request *request, const struct bucket_result *result)
 {
     struct janitor *j = CONTAINER_OF(request, struct janitor, request);
@@ -245,12 +278,7 @@ static void write_marker(struct janitor *j)
     j->marking = wanted_marker(j);
     j->marking_ms = now_ms(j);
     j->covering_ms = j->log_start.safe.confirmed_ms;
-    struct remote_key_text key =
-        remote_key_text(tiered_id(j->tp),
-                        &(struct remote_key){ .kind = REMOTE_KEY_MARKER, .marker = j->marking });
-    j->request.cb = on_marked;
-    bucket_put(j->tp->service->opts.bucket, &j->request,
-               &(struct bucket_put){ .key = key.text, .is_marker = true });
+    put_empty(j, (struct remote_key){ .kind = REMOTE_KEY_MARKER, .marker = j->marking }, on_marked);
 }
 
 static void on_earlier_marked(struct bucket_request *request, const struct bucket_result *result)
@@ -261,12 +289,8 @@ static void on_earlier_marked(struct bucket_request *request, const struct bucke
 
 static void mark_earlier(struct janitor *j)
 {
-    struct remote_key_text key =
-        remote_key_text(tiered_id(j->tp),
-                        &(struct remote_key){ .kind = REMOTE_KEY_MARKER, .marker = j->missing });
-    j->request.cb = on_earlier_marked;
-    bucket_put(j->tp->service->opts.bucket, &j->request,
-               &(struct bucket_put){ .key = key.text, .is_marker = true });
+    put_empty(j, (struct remote_key){ .kind = REMOTE_KEY_MARKER, .marker = j->missing },
+              on_earlier_marked);
 }
 
 /* NULL if there is none. */
@@ -290,11 +314,21 @@ static void mark_hole(struct janitor *j)
 {
     const struct remote_object *hole = next_unmarked_hole(j);
     ASSERT(hole != NULL);
-    const struct remote_key_text key = remote_object_key(tiered_id(j->tp), hole);
     j->holes_marking_offset = hole->end_offset;
-    j->request.cb = on_hole_marked;
-    bucket_put(j->tp->service->opts.bucket, &j->request,
-               &(struct bucket_put){ .key = key.text, .is_marker = true });
+    put_empty(j, (struct remote_key){ .kind = REMOTE_KEY_OBJECT, .object = *hole }, on_hole_marked);
+}
+
+static void on_gap_marked(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct janitor *j = CONTAINER_OF(request, struct janitor, request);
+    if (end_request(j, TASK_MARK_GAP, result)) j->gap_marked_offset = j->gap_marking_offset;
+}
+
+static void mark_gap(struct janitor *j)
+{
+    j->gap_marking_offset = (uint64_t)partition_gap(j->tp->partition).end_offset;
+    put_empty(j, (struct remote_key){ REMOTE_KEY_GAP, .gap_end_offset = j->gap_marking_offset },
+              on_gap_marked);
 }
 
 /* ---- step 2 ---- */
@@ -412,6 +446,20 @@ static bool is_marker_garbage(struct janitor *j, const struct remote_marker *mar
            (marker->generation != j->listing->kept_generation || hides_chain(&m->chain, marker));
 }
 
+static bool is_key_garbage(struct janitor *j, const struct remote_key *key, uint64_t size_bytes)
+{
+    const struct object_chain *chain = &j->tp->manifest.chain;
+    switch (key->kind) {
+    case REMOTE_KEY_OBJECT: return is_object_garbage(j, &key->object, size_bytes);
+    case REMOTE_KEY_MARKER: return is_marker_garbage(j, &key->marker);
+    case REMOTE_KEY_PROBE: return true;
+    case REMOTE_KEY_GAP:
+        return key->gap_end_offset <= chain->end_offset ||
+               !partition_spec(j->tp->partition)->config.is_tiered;
+    }
+    UNREACHABLE();
+}
+
 /* Keys that Flotilla has not written are left alone. */
 static void judge(struct janitor *j, const struct bucket_object *listed)
 {
@@ -419,10 +467,7 @@ static void judge(struct janitor *j, const struct bucket_object *listed)
     if (!remote_key_parse(tiered_id(j->tp), listed->key, &key)) return;
     j->listing->has_own_keys = true;
     j->listing->has_lost_uploads |= tiering_leader_has_lost(j->tp->leader, &key);
-    bool is_orphan =
-        key.kind == REMOTE_KEY_PROBE ||
-        (key.kind == REMOTE_KEY_MARKER ? is_marker_garbage(j, &key.marker)
-                                       : is_object_garbage(j, &key.object, listed->size_bytes));
+    bool is_orphan = is_key_garbage(j, &key, listed->size_bytes);
     if (is_orphan && j->listing->orphans.n < GARBAGE_MAX) ARRAY_APPEND(&j->listing->orphans, key);
 }
 
@@ -442,7 +487,8 @@ static bool have_all_voters_followed(const struct janitor *j)
 static bool overlaps_damage(const struct tiered_partition *tp, const struct remote_key *key)
 {
     const struct object_chain *chain = &tp->manifest.chain;
-    if (key->kind == REMOTE_KEY_PROBE || tp->damaged == NULL) return false;
+    if (key->kind == REMOTE_KEY_PROBE || key->kind == REMOTE_KEY_GAP || tp->damaged == NULL)
+        return false;
     if (key->kind == REMOTE_KEY_MARKER) return hides_chain(chain, &key->marker);
     for (size_t i = chain_find(chain, key->object.first_offset);
          i < chain->objects.n && chain->objects.at[i].first_offset < key->object.end_offset; i++)
@@ -618,6 +664,7 @@ static enum task due_task(struct janitor *j)
     if (j->tp->manifest.chain.generation == 0) discard_marker(j);
     uint64_t due_ms[TASKS] = { [TASK_MARK] = marker_due_ms(j),
                                [TASK_MARK_EARLIER] = j->missing.generation != 0 ? 0 : NEVER,
+                               [TASK_MARK_GAP] = has_unmarked_gap(j) ? 0 : NEVER,
                                [TASK_MARK_HOLE] = next_unmarked_hole(j) != NULL ? 0 : NEVER,
                                [TASK_LIST] = listing_due_ms(j),
                                [TASK_DELETE] = deletion_due_ms(j) };
@@ -665,6 +712,8 @@ static void advance(struct janitor *j)
         write_marker(j);
     else if (task == TASK_MARK_EARLIER)
         mark_earlier(j);
+    else if (task == TASK_MARK_GAP)
+        mark_gap(j);
     else if (task == TASK_MARK_HOLE)
         mark_hole(j);
     else if (task == TASK_LIST)

@@ -9,7 +9,8 @@ bool lost_uploads_include(const struct lost_uploads *u, const struct remote_key 
 {
     const struct manifest *m = &u->tp->manifest;
     struct partition_facts facts;
-    if (u->state == LOST_UPLOADS_NONE || m->chain.generation == 0 || key->kind == REMOTE_KEY_PROBE)
+    if (u->state == LOST_UPLOADS_NONE || m->chain.generation == 0 ||
+        key->kind == REMOTE_KEY_PROBE || key->kind == REMOTE_KEY_GAP)
         return false;
     partition_facts(u->tp->partition, &facts);
     bool is_marker = key->kind == REMOTE_KEY_MARKER;

@@ -8,8 +8,9 @@
  * 4. Commit the log start offset, the objects' arrival times, a gap for the records that were not
  *    uploaded (partition_gap.h) and the entry that ends the restore, and tell the controllers.
  *
- * A new leader starts again at step 1 until step 2 is complete, and later continues at the log's
- * end. Failed requests are repeated. An object that stays unreadable ends the log there, or becomes
+ * A new leader starts again at step 1 until step 2 is complete, and later lists the keys for their
+ * gap and continues at the log's end.
+ * Failed requests are repeated. An object that stays unreadable ends the log there, or becomes
  * a hole.
  *
  * A gap before the first listed object is always bridged. An object that must be downloaded is
@@ -55,6 +56,7 @@ struct restorer {
     struct object_copy *copy;       /* NULL unless the source is still to be copied */
     struct restore_listing listing;
     char after[BUCKET_KEY_SIZE];
+    uint64_t gap_end_offset; /* the highest that the lost cluster has recorded */
     bool is_listed, has_begun;
     /* A policy can refuse the partition's prefix, and still allow the listing of all keys that the
      * controller has just made. The two forms therefore take turns after a refusal. */
@@ -121,7 +123,9 @@ static void on_copy_changed(void *arg)
 static void end_listing(struct restorer *r)
 {
     r->is_listed = uuid_equal(r->listed.topic_id, r->source_topic_id);
-    if (!r->is_listed) {
+    if (r->tp->manifest.restore.phase == RESTORE_PHASE_IMPORTING) {
+        r->listed.topic_id = r->source_topic_id;
+    } else if (!r->is_listed) {
         r->copy = object_copy_new(r->tp, r->source_topic_id, on_copy_changed, r);
         object_copy_note_present(r->copy, &r->listing);
         r->listed.topic_id = r->source_topic_id;
@@ -158,6 +162,14 @@ static bool is_past_partition(const struct restorer *r, const char *key)
     return strncmp(key, prefix.text, strlen(prefix.text)) > 0;
 }
 
+static void note_gap(struct restorer *r, const char *text)
+{
+    struct remote_key key;
+    if (remote_key_parse(r->listed, text, &key) && key.kind == REMOTE_KEY_GAP &&
+        key.gap_end_offset > r->gap_end_offset)
+        r->gap_end_offset = key.gap_end_offset;
+}
+
 static void on_listed(struct bucket_request *request, const struct bucket_result *result)
 {
     struct restorer *r = CONTAINER_OF(request, struct restorer, request);
@@ -172,8 +184,10 @@ static void on_listed(struct bucket_request *request, const struct bucket_result
                      result->message);
         return;
     }
-    for (size_t i = 0; i < result->objects_n && has_room; i++)
+    for (size_t i = 0; i < result->objects_n && has_room; i++) {
         has_room = restore_listing_add(&r->listing, r->listed, &result->objects[i]);
+        note_gap(r, result->objects[i].key);
+    }
     if (!has_room) {
         restore_listing_close(&r->listing);
         r->after[0] = '\0';
@@ -268,8 +282,11 @@ int32_t earlier_restores(const struct cluster *cluster, const struct rlog_id *id
     return restores > COUNTED_MAX ? COUNTED_MAX : restores > 0 ? (int32_t)restores - 1 : 0;
 }
 
-static enum status plan_gap(struct tiered_partition *tp, uint64_t end_offset)
+static enum status plan_gap(const struct restorer *r, uint64_t end_offset)
 {
+    struct tiered_partition *tp = r->tp;
+    uint64_t known_end_offset = tp->manifest.restore.lost_end_offset;
+    if (known_end_offset < r->gap_end_offset) known_end_offset = r->gap_end_offset;
     const struct object_chain *chain = &tp->manifest.chain;
     struct arrival_series arrivals = { 0 };
     for (size_t i = 0; i < chain->objects.n; i++) {
@@ -280,14 +297,12 @@ static enum status plan_gap(struct tiered_partition *tp, uint64_t end_offset)
                                      (struct arrival_sample){ (int64_t)chain_object_end(chain, i),
                                                               .wall_ms = wall_ms });
     }
-    enum status s =
-        partition_plan_gap(tp->partition,
-                           (struct lost_tail){
-                               (int64_t)tp->manifest.restore.lost_end_offset - (int64_t)end_offset,
-                               .arrivals = &arrivals,
-                               .earlier_restores =
-                                   earlier_restores(tp->service->opts.cluster,
-                                                    &partition_spec(tp->partition)->id) });
+    enum status s = partition_plan_gap(
+        tp->partition,
+        (struct lost_tail){
+            (int64_t)known_end_offset - (int64_t)end_offset, .arrivals = &arrivals,
+            .earlier_restores =
+                earlier_restores(tp->service->opts.cluster, &partition_spec(tp->partition)->id) });
     arrival_series_close(&arrivals);
     return s;
 }
@@ -302,7 +317,7 @@ static void finish(struct restorer *r, uint64_t end_offset, bool is_remote)
     enum status s = resigns ? STATUS_NOT_LEADER : partition_import_fill(p, end_offset);
     if (s == STATUS_OK && first_offset > 0) s = partition_import_log_start(p, first_offset);
     if (s == STATUS_OK) s = import_arrivals(r->tp);
-    if (s == STATUS_OK) s = plan_gap(r->tp, end_offset);
+    if (s == STATUS_OK) s = plan_gap(r, end_offset);
     if (s != STATUS_OK) {
         wait_a_moment(r);
         return;
@@ -450,14 +465,14 @@ static void advance(struct restorer *r)
         restorer_follow(tp);
         tiering_leader_wake(tp->leader);
         janitor_wake(tp->janitor);
+    } else if (!r->is_listed) {
+        list_page(r);
     } else if (m->restore.phase == RESTORE_PHASE_IMPORTING) {
         restore_chain_close(&r->chain);
         if (partition_spec(tp->partition)->config.is_compacted || is_staging(tp->partition))
             import_next(r);
         else
             finish(r, m->chain.end_offset, true);
-    } else if (!r->is_listed) {
-        list_page(r);
     } else if (r->copy != NULL) {
         copy_next(r);
     } else if (!r->has_begun) {

@@ -15,6 +15,7 @@
 
 #include "broker/metadata/cluster_restore.h"
 #include "broker/partition/partition_arrivals.h"
+#include "broker/partition/partition_gap.h"
 #include "broker/partition/partition_import.h"
 #include "broker/partition/partition_queue.h"
 #include "broker/partition/retention.h"
@@ -65,6 +66,7 @@ struct tiering_leader {
     /* What waits for its upload. */
     uint64_t waiting_bytes, unplanned_bytes;
     uint64_t committed_offset, stable_offset, inherited_end_offset;
+    int64_t gap_end_offset; /* when the last entry was applied */
     uint64_t hurried_end_offset, job_serial, job_end_offset;
     struct lag_mark marks[LAG_MARKS_MAX];
     size_t marks_n;
@@ -200,6 +202,11 @@ void tiering_leader_on_applied(struct tiering_leader *l)
         const struct manifest *m = &l->tp->manifest;
         has_news |= l->stable_offset <= m->chain.end_offset || m->rebuild.generation != 0;
         l->stable_offset = facts.last_stable_offset;
+    }
+    if (partition_gap(l->tp->partition).end_offset != l->gap_end_offset) {
+        l->gap_end_offset = partition_gap(l->tp->partition).end_offset;
+        has_news = true;
+        janitor_wake(l->tp->janitor);
     }
     if (has_news && l->state == LEADER_IDLE) tiering_leader_wake(l);
 }
@@ -458,7 +465,9 @@ static struct tiering_view view_of(struct tiering_leader *l, const struct rlog *
         .has_inherited_backlog = tiering_leader_has_backlog(l),
         .is_hurried = uploaded_end_offset(l) < l->hurried_end_offset,
         .has_bucket = s->opts.bucket != NULL,
-        .was_restored = cluster_restore_plan(s->opts.cluster)->was_restored,
+        /* The gap of an empty log needs a generation too, or the janitor would not record it. */
+        .was_restored = cluster_restore_plan(s->opts.cluster)->was_restored ||
+                        partition_gap(tp->partition).end_offset > 0,
         .is_backing_off = (uint64_t)now_ms(l) < l->failure.until_ms,
         .is_failing = l->failure.text != NULL || outage != NULL,
         .failing_ms = wall_ms > failing_since_ms ? (uint64_t)(wall_ms - failing_since_ms) : 0,

@@ -140,9 +140,27 @@ static bool is_importing(const void *state)
            RESTORE_PHASE_IMPORTING;
 }
 
+/* A restore brings an untiered partition back empty, and a partition that is added to a restored topic
+ * may have existed after the backup. Nothing tells where they had ended. */
+static bool needs_gap(const struct tiering_service *s, const struct partition *p)
+{
+    const struct cluster *cluster = s->opts.cluster;
+    if (!partition_is_blank(p)) return false;
+    if (cluster_restore_id(cluster) != 0) return !partition_spec(p)->config.is_tiered;
+    const struct cluster_topic *t = cluster_topic_by_id(cluster, partition_spec(p)->id.topic_id);
+    return t != NULL && t->partitions_n > 0 &&
+           t->partitions[0].raft_group <= cluster_restore_plan(cluster)->cluster.last_raft_group &&
+           t->mirror == NULL;
+}
+
+static void follow_settings_soon(struct tiering_service *s);
+
 static enum status check_writable(void *service, const struct partition *p)
 {
-    return tiering_is_restoring(service, p) ? STATUS_UNREACHABLE : STATUS_OK;
+    if (!needs_gap(service, p))
+        return tiering_is_restoring(service, p) ? STATUS_UNREACHABLE : STATUS_OK;
+    follow_settings_soon(service); /* in case the proposal of the gap has failed */
+    return STATUS_UNREACHABLE;
 }
 
 static enum status apply_batch(void *state, const struct record_batch *b)
@@ -369,21 +387,18 @@ enum status tiering_purge_preserved(struct tiering_service *s, struct partition 
 
 /* ---- events ---- */
 
-/* A restore brings an untiered partition back empty, and nothing tells where it had ended. */
-static void plan_untiered_gap(const struct tiering_service *s, struct partition *p)
+static void plan_missing_gap(const struct tiering_service *s, struct partition *p)
 {
-    if (cluster_restore_id(s->opts.cluster) != 0 && partition_import_end(p) == 0)
-        (void)partition_copy_gap(p,
-                                 (1 + earlier_restores(s->opts.cluster, &partition_spec(p)->id)) *
-                                     GAP_ESTIMATE_OFFSETS_MAX);
+    const struct partition_spec *spec = partition_spec(p);
+    if (!needs_gap(s, p)) return;
+    int64_t offsets = spec->config.is_tiered ? GAP_BURST_OFFSETS : GAP_ESTIMATE_OFFSETS_MAX;
+    (void)partition_copy_gap(p, (1 + earlier_restores(s->opts.cluster, &spec->id)) * offsets);
 }
 
 void tiering_service_on_leadership(struct tiering_service *s, struct partition *p)
 {
-    if (!partition_spec(p)->config.is_tiered) {
-        plan_untiered_gap(s, p);
-        return;
-    }
+    plan_missing_gap(s, p);
+    if (!partition_spec(p)->config.is_tiered) return;
     struct partition_facts facts;
     partition_facts(p, &facts);
     if (facts.role == REPLICA_LEADER) partition_extension_attach(p, EXTENSION_TIERING);
@@ -405,6 +420,12 @@ static void on_metadata_timer(struct env_timer *t)
     catalog_each(s->opts.catalog, follow_settings, s);
 }
 
+static void follow_settings_soon(struct tiering_service *s)
+{
+    if (s->on_closed == NULL && !env_timer_is_running(&s->metadata_timer))
+        env_timer_start(s->opts.env, &s->metadata_timer, METADATA_DELAY_MS, on_metadata_timer);
+}
+
 void tiering_service_on_metadata(struct tiering_service *s)
 {
     bool is_in_use = s->opts.bucket != NULL || !list_is_empty(&s->leaders);
@@ -412,8 +433,7 @@ void tiering_service_on_metadata(struct tiering_service *s)
     const struct cluster_changes *changes = cluster_changes(s->opts.cluster);
     for (size_t i = 0; i < changes->topics.n; i++)
         catalog_each_of_topic(s->opts.catalog, changes->topics.at[i], follow_settings, s);
-    if (changes->is_global && !env_timer_is_running(&s->metadata_timer))
-        env_timer_start(s->opts.env, &s->metadata_timer, METADATA_DELAY_MS, on_metadata_timer);
+    if (changes->is_global) follow_settings_soon(s);
 }
 
 /* ---- lifetime ---- */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #define MARKER_NAME "start-"
+#define GAP_NAME "gap-"
 #define PROBE_NAME "probe"
 
 struct remote_key_text remote_key_prefix(struct remote_partition p)
@@ -38,6 +39,7 @@ struct remote_key_text remote_key_text(struct remote_partition p, const struct r
                  m->generation, m->log_start_offset, m->first_offset);
         break;
     case REMOTE_KEY_PROBE: snprintf(at, room, PROBE_NAME); break;
+    case REMOTE_KEY_GAP: snprintf(at, room, GAP_NAME "%020" PRIu64, key->gap_end_offset); break;
     }
     return out;
 }
@@ -61,6 +63,10 @@ static struct remote_key read_name(const char *at)
 {
     struct remote_key key = { .kind = REMOTE_KEY_PROBE };
     if (strcmp(at, PROBE_NAME) == 0) return key;
+    if (strncmp(at, GAP_NAME, strlen(GAP_NAME)) == 0) {
+        at += strlen(GAP_NAME);
+        return (struct remote_key){ REMOTE_KEY_GAP, .gap_end_offset = take_number(&at, 10) };
+    }
     uint64_t generation = take_number(&at, 10);
     if (strncmp(at, MARKER_NAME, strlen(MARKER_NAME)) == 0) {
         at += strlen(MARKER_NAME);
@@ -88,6 +94,7 @@ static bool has_valid_numbers(const struct remote_key *key)
     if (key->kind == REMOTE_KEY_MARKER)
         return m->generation != 0 && m->log_start_offset <= INT64_MAX &&
                m->first_offset <= INT64_MAX;
+    if (key->kind == REMOTE_KEY_GAP) return key->gap_end_offset <= INT64_MAX;
     return key->kind == REMOTE_KEY_PROBE ||
            (o->generation != 0 && o->first_offset < o->end_offset && o->end_offset <= INT64_MAX &&
             o->max_timestamp_ms >= 0 && o->arrived_ms >= 0);
@@ -119,7 +126,8 @@ static struct key_numbers numbers_of(const struct remote_key *key)
     if (key->kind == REMOTE_KEY_MARKER)
         return (struct key_numbers){ { key->kind, m->generation, m->log_start_offset,
                                        m->first_offset } };
-    return (struct key_numbers){ { key->kind } };
+    return (
+        struct key_numbers){ { key->kind, key->kind == REMOTE_KEY_GAP ? key->gap_end_offset : 0 } };
 }
 
 int remote_key_compare(const struct remote_key *a, const struct remote_key *b)

@@ -2,6 +2,7 @@
  *
  *     <topic id>/<partition>/<generation>/<first>-<end>-<term>-<max timestamp>-<nonce>[-<arrival>]
  *     <topic id>/<partition>/<generation>/start-<log start offset>-<first offset of the generation>
+ *     <topic id>/<partition>/gap-<end offset>
  *     <topic id>/<partition>/probe
  *
  * Generations and offsets have leading zeros, so a listing is ordered by generation and then by
@@ -31,6 +32,7 @@ enum remote_key_kind {
     REMOTE_KEY_OBJECT,
     REMOTE_KEY_MARKER,
     REMOTE_KEY_PROBE, /* an empty object that tests whether the bucket takes writes */
+    REMOTE_KEY_GAP,   /* an empty object that says where new records begin. Feature level 8. */
 };
 
 struct remote_key {
@@ -38,6 +40,7 @@ struct remote_key {
     union {
         struct remote_object object;
         struct remote_marker marker;
+        uint64_t gap_end_offset;
     };
 };
 

@@ -25,6 +25,7 @@ struct applying;
 
 void restore_plan_replace(struct applying *a, struct slice encoded);
 void restore_plan_begin_cluster(struct applying *a, const struct cluster_restore_plan *cluster);
+void restore_plan_end_cluster(struct applying *a);
 void apply_restore_topic(struct applying *a, const struct metadata_command_restore_topic *x);
 void apply_restore_partitions(struct applying *a,
                               const struct metadata_command_restore_partitions *x);

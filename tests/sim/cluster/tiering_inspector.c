@@ -150,6 +150,7 @@ static bool is_needed(const struct partition *p, const struct remote_key *key)
     struct partition_facts facts;
     partition_facts(p, &facts);
     if (key->kind == REMOTE_KEY_PROBE) return false;
+    if (key->kind == REMOTE_KEY_GAP) return key->gap_end_offset > m->chain.end_offset;
     uint64_t generation =
         key->kind == REMOTE_KEY_MARKER ? key->marker.generation : key->object.generation;
     const struct tiering_fence *fence = &m->fences[m->fences_n - 1];

@@ -290,6 +290,25 @@ TEST(streams_never_sees_the_end_of_a_compacted_topic_below_a_stale_checkpoint)
     EVENTUALLY(end_for("app-1-admin", "table") >= GAP_BURST_OFFSETS);
 }
 
+TEST(failover_warns_that_an_unfinalized_upgrade_leaves_no_gap)
+{
+    arena_init(&arena, SIZE_MAX);
+    struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
+    *PRIMARY = served_cluster_start(
+        flotilla_new_beside(f, SOURCE_PREFIX, &(struct flotilla_opts){ ONE_BROKER }));
+    flotilla_start_all(f);
+    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_7;
+    flotilla_settle(f, PATIENCE_MS);
+    *STANDBY = (struct served_cluster){ f, kafka_new(f, "client", (int[]){ 1, 0 }),
+                                        sysadmin_new(f, "admin") };
+    fill(PRIMARY, "t", 1);
+    require(STANDBY, CREATE_STANDBY);
+    flotilla_kill(f, BROKER(1), SIM_POWER_LOSS); /* Only a failed command's messages are kept. */
+    struct sim_operator op = { f, .admin = STANDBY->admin };
+    assert_int_not_equal(operator_runs(&op, "mirror failover m --yes --timeout 5s"), 0);
+    expect_words(slice_of_text(op.error), "upgrade is not finalized");
+}
+
 TEST(compacted_topic_gets_a_gap_whatever_its_name)
 {
     begin_with_topics();
@@ -511,6 +530,31 @@ TEST(untiered_topic_of_a_restored_cluster_reuses_no_offset)
     }
 }
 
+static enum sim_bucket_fault fail_uploads(void *arg, const struct sim_bucket_request *r)
+{
+    return r->verb == BUCKET_PUT ? SIM_BUCKET_FAIL : SIM_BUCKET_NO_FAULT;
+}
+
+TEST(partition_that_is_added_again_after_a_restore_reuses_no_offset)
+{
+    restore_story_begin(1, 1, 1);
+    create_tiered("t", "delete");
+    upload_objects("t", 1);
+    intercept(fail_uploads, NULL);
+    require(HERE, "topic grow t 2 --yes --wait");
+    EVENTUALLY(blocking_produce_values(HERE->client, "t", 1, 0, 30) == 0);
+    consumed_log_resume(&inbox, HERE->client, "t", 1);
+    lose_all_disks();
+    intercept(NULL, NULL);
+    restore(HERE, REQUEST(START));
+    require(HERE, "topic grow t 2 --yes --wait");
+    EVENTUALLY(blocking_produce_values(HERE->client, "t", 1, 0, 50) == 0);
+    consumed_log_resume(&inbox, HERE->client, "t", 1);
+    assert_int_equal(inbox.records.n, 80);
+    fill(HERE, "new", 1);
+    await_end(HERE, "new", 10);
+}
+
 TEST(streams_store_crosses_a_gap_of_many_fillers_without_a_reset)
 {
     restore_story_begin(1, 1, 1);
@@ -521,4 +565,79 @@ TEST(streams_store_crosses_a_gap_of_many_fillers_without_a_reset)
     restore(HERE, REQUEST(START));
     add_records(HERE, "t", 1);
     expect_stores_checked(0, 10);
+}
+
+/* ---- any sequence ---- */
+
+enum { DRAWN_TOPICS = 3 };
+static const char *const drawn_topics[DRAWN_TOPICS] = { "t", "table", "empty" };
+static int64_t given_offsets[DRAWN_TOPICS]; /* a consumer may have stored any offset below these */
+
+/* Invariant: no offset that a consumer may have stored is given to another record. */
+static void write_some_topics(struct served_cluster *c)
+{
+    for (size_t i = 0; i < DRAWN_TOPICS; i++) {
+        if (draw(2) == 0) continue; /* it stays idle */
+        int64_t offset = add_keyed_record(c, drawn_topics[i]);
+        if (offset < given_offsets[i])
+            fail_msg("%s gave out the offset %lld after %lld", drawn_topics[i], (long long)offset,
+                     (long long)given_offsets[i] - 1);
+        given_offsets[i] = offset + 1;
+    }
+}
+
+static void live_a_while(struct served_cluster *c)
+{
+    if (draw(3) == 0) restart_broker(c);
+    write_some_topics(c);
+    flotilla_run(c->f, 3000);
+    if (c == STANDBY && draw(3) == 0) require(c, "remote upload --timeout 60s");
+    write_some_topics(c);
+}
+
+/* Only the standby has a bucket, and its records wait five minutes for their upload. */
+static void begin_drawn_story(uint64_t seed)
+{
+    bucket = sim_bucket_new(seed);
+    mirror_story_begin(seed, NULL, &(struct flotilla_opts){ ONE_BROKER, .bucket = bucket });
+    memset(given_offsets, 0, sizeof given_offsets);
+    fill(PRIMARY, "t", 1);
+    create_compacted_table(PRIMARY, "table", "86400000");
+    require(PRIMARY, "topic create empty -p 1 --wait");
+    require(STANDBY, CREATE_STANDBY);
+}
+
+static void run_drawn_story(void *arg, uint64_t seed)
+{
+    begin_drawn_story(seed);
+    for (uint64_t returns = draw(3);; returns--) {
+        live_a_while(PRIMARY);
+        clusters_cut(PRIMARY->f, STANDBY->f);
+        write_some_topics(PRIMARY);
+        require(STANDBY, FAIL_OVER);
+        clusters_heal(PRIMARY->f, STANDBY->f);
+        live_a_while(STANDBY);
+        if (returns == 0) break;
+        require(STANDBY, arena_printf(&arena, "%s --tails /tails%d",
+                                      "mirror return m --to " SOURCE_PREFIX
+                                      "controller1:9190 --yes --timeout 90s",
+                                      (int)returns));
+    }
+    for (uint64_t restores = 1 + draw(3); restores > 0; restores--) {
+        if (draw(3) == 0) {
+            const char *id = prefix_of("t");
+            assert_int_equal(kafka_delete_topic(HERE->client, "t", PATIENCE_MS, NULL), 0);
+            require(HERE, TEXT("topic restore t --topic-id=%s --yes --timeout 60s", id));
+        } else {
+            lose_all_disks();
+            restore(HERE, REQUEST(START));
+        }
+        live_a_while(HERE);
+    }
+    end_story(NULL);
+}
+
+TEST(no_sequence_of_failovers_returns_and_restores_gives_an_offset_out_twice)
+{
+    sim_for_seeds(1, 6, run_drawn_story, NULL);
 }

@@ -1,5 +1,6 @@
 #include "controller/cli/commands/mirror/failover_warnings.h"
 
+#include "common/base/feature_level.h"
 #include "common/config/staging_topic.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/inventory/mirror_inventory.h"
@@ -97,6 +98,12 @@ void failover_warnings_print(struct cli *cli, const char *mirror)
         warn_of_groups(cli, found.at, &arena);
     if (result == CLI_DONE) warn_of_deleted_staging_topics(cli, found.at, &arena);
     if (result == CLI_DONE) warn_of_expiry(cli, found.at, &arena);
+    if (result == CLI_DONE && mirror_is_below_level(cli, FEATURE_LEVEL_8))
+        cli_warn(
+            cli,
+            "this cluster's upgrade is not finalized, so new records reuse the lost offsets, and a "
+            "consumer that stores its own offsets can miss them; `flotilla cluster upgrade --finalize` before the "
+            "failover prevents that");
     arena_close(&arena);
 }
 

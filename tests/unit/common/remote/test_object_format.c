@@ -141,6 +141,8 @@ TEST(keys_compare_as_equal_only_if_their_texts_are_equal)
         { .kind = REMOTE_KEY_MARKER, .marker.log_start_offset = 1 },
         { .kind = REMOTE_KEY_MARKER, .marker.first_offset = 1 },
         { .kind = REMOTE_KEY_PROBE },
+        { .kind = REMOTE_KEY_GAP },
+        { .kind = REMOTE_KEY_GAP, .gap_end_offset = 1 },
     };
     const struct remote_key *end = keys + sizeof keys / sizeof *keys;
     for (const struct remote_key *a = keys; a < end; a++) {
