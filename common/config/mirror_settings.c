@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/config/file_option.h"
 #include "common/config/queue_tags.h"
 
 /* Before Kafka 3.6, this one setting limited timestamps in both directions. */
@@ -36,6 +37,7 @@ struct planning {
     const struct source_setting *source;
     size_t n;
     const struct topic_config *defaults;
+    struct settings_source from;
     struct arena *arena;
     struct mirror_settings *out;
     bool is_full;
@@ -208,12 +210,30 @@ static bool is_met_by_majority(const struct source_setting *s)
                              (slice_equal_text(s->value, "1") || slice_equal_text(s->value, "2")));
 }
 
+/* Kafka's value is no decision about backups: there, false is the default and tiering is no backup. */
+static void plan_tiering(struct planning *p, const struct topic_option *option,
+                         const struct source_setting *s)
+{
+    struct topic_value value;
+    if (s->is_default) return;
+    if (!p->from.is_flotilla)
+        skip(p, s, why_left_out(option));
+    else if (s->is_inherited)
+        skip(p, s, "it is the source's default, and this cluster's applies");
+    else if (parse(p, option, s, &value))
+        p->out->tiering = keep(p, &value);
+}
+
 static void plan_option(struct planning *p, const struct topic_option *option)
 {
     const struct source_setting *s = find_by_any_name(p, option);
     if (s == NULL && has_prefix(option, "message.timestamp.") && option->type == TOPIC_OPTION_LONG)
         s = find(p, TIMESTAMP_DIFFERENCE);
     if (s == NULL) return;
+    if (has_prefix(option, TOPIC_TIERING)) {
+        plan_tiering(p, option, s);
+        return;
+    }
     if (has_prefix(option, MIN_INSYNC)) {
         if (is_met_by_majority(s)) return;
         p->out->copies_min_insync = true;
@@ -250,13 +270,13 @@ static void plan_option(struct planning *p, const struct topic_option *option)
 }
 
 bool mirror_settings_plan(const struct source_setting *source, size_t n,
-                          const struct topic_config *local_defaults, bool copies_schemas,
+                          const struct topic_config *local_defaults, struct settings_source from,
                           struct arena *a, struct mirror_settings *out)
 {
-    struct planning p = { source, n, local_defaults, a, out, .is_full = false };
+    struct planning p = { source, n, local_defaults, from, a, out, .is_full = false };
     *out = (struct mirror_settings){
         .copied = arena_array(a, topic_options_count(), sizeof *out->copied),
-        .copies_schemas = copies_schemas,
+        .copies_schemas = from.copies_schemas,
     };
     if (out->copied == NULL) return false;
     for (size_t i = 0; i < topic_options_count(); i++) plan_option(&p, topic_option(i));

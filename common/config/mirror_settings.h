@@ -29,13 +29,24 @@ struct mirror_setting {
 
 enum { MIRROR_SETTINGS_SKIPPED_MAX = 32 };
 
+/* Holds the source's remote.storage.enable as it was last copied, from feature level 8 on. A setting
+ * that differs from it is the operator's. No client can set a setting of that name. */
+#define COPIED_TIERING_ROW "_copied.tiering"
+
+struct settings_source {
+    bool is_flotilla;
+    bool copies_schemas; /* without them, a validated topic would reject every record */
+};
+
 struct mirror_settings {
     struct mirror_setting *copied; /* what the mirror topic sets, in the order of topic_option */
     size_t copied_n;
     /* "name=value: why", for those that are left out or changed. Printable ASCII. */
     const char *skipped[MIRROR_SETTINGS_SKIPPED_MAX];
     size_t skipped_n;
-    bool copies_schemas;    /* without them, a validated topic would reject every record */
+    /* "true" or "false" if the topic of a Flotilla sets remote.storage.enable itself, or else NULL. */
+    const char *tiering;
+    bool copies_schemas;
     bool copies_min_insync; /* the source sets it; otherwise it is left to the operator */
 };
 
@@ -43,7 +54,7 @@ struct mirror_settings {
  * default cleanup policy, and defaults that a broker's own file can change. The results are in the
  * arena; returns false if that is full. */
 bool mirror_settings_plan(const struct source_setting *source, size_t n,
-                          const struct topic_config *local_defaults, bool copies_schemas,
+                          const struct topic_config *local_defaults, struct settings_source from,
                           struct arena *a, struct mirror_settings *out);
 
 /* Whether the source decides this setting of a mirror topic. The operator may change the others. */

@@ -3,6 +3,7 @@
 #include "controller/api/default_replication.h"
 #include "controller/api/mirror_requests.h"
 
+#include "common/config/file_option.h"
 #include "common/config/mirror_settings.h"
 #include "common/security/copy_path.h"
 #include "controller/api/new_partitions.h"
@@ -50,11 +51,15 @@ static bool is_change(const struct config_rows *stored, const struct config_entr
 }
 
 static bool is_decided_by_source(struct admin_call *c, struct uuid topic_id,
+                                 const struct config_rows *stored,
                                  const struct topic_option *option)
 {
     struct store *store = metadata_group_store(c->controller->metadata);
     struct stored_mirror_topic *t;
     struct mirror_row m;
+    const struct config_entry kept_out = { slice_of_text(COPIED_TIERING_ROW),
+                                           slice_of_text("false") };
+    if (strcmp(option->name, TOPIC_TIERING) == 0) return !is_change(stored, &kept_out);
     if (topic_option_is_staging(option)) return true;
     if (!topic_option_is_validation(option)) return mirror_setting_is_copied(option);
     return query_mirror_topic(store, c->arena, topic_id, &t) == STATUS_OK && t != NULL &&
@@ -68,7 +73,7 @@ struct admin_outcome mirror_check_settings(struct admin_call *c, struct uuid top
 {
     for (uint32_t i = 0; i < changes->n; i++) {
         const struct topic_option *option = topic_option_find(changes->at[i].name);
-        if (option == NULL || !is_decided_by_source(c, topic_id, option) ||
+        if (option == NULL || !is_decided_by_source(c, topic_id, stored, option) ||
             !is_change(stored, &changes->at[i]))
             continue;
         struct err refused;

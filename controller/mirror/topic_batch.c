@@ -13,6 +13,7 @@
 #include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
 #include "controller/mirror/queue_plan.h"
+#include "controller/mirror/source_probe.h"
 #include "controller/mirror/topic_plan.h"
 #include "controller/state/former_topics.h"
 #include "proto/config_resource.h"
@@ -310,8 +311,10 @@ static enum status plan_settings(struct planning *p, struct watched_topic *t,
         if (slice_equal_text(c->name, "retention.ms") && slice_is_null(source[i].default_value))
             source[i].default_value = slice_of_text(p->batch->watch->default_retention_ms);
     }
-    bool copies_schemas = p->batch->watch->row.stored.first_copied_id != 0;
-    ASSERT(mirror_settings_plan(source, r->configs.n, &p->defaults, copies_schemas, a, &wanted));
+    const struct mirror_watch *w = p->batch->watch;
+    struct settings_source from = { .is_flotilla = source_kind_of(w->client) == SOURCE_IS_FLOTILLA,
+                                    .copies_schemas = w->row.stored.first_copied_id != 0 };
+    ASSERT(mirror_settings_plan(source, r->configs.n, &p->defaults, from, a, &wanted));
     if (p->batch->watch->row.stored.is_reverse && row != NULL &&
         row->stored.phase == MIRROR_PHASE_PROMOTING)
         release_defaults(p->batch->watch, &wanted);
@@ -325,16 +328,24 @@ static enum status plan_settings(struct planning *p, struct watched_topic *t,
     enum status status =
         topic_plan_settings(&wanted, &stored, &p->defaults,
                             store_feature_level(mirror_watch_store(p->batch->watch)), a, out, err);
-    const struct mirror_watch *w = p->batch->watch;
-    if (status == STATUS_OK && row == NULL)
+    if (status != STATUS_OK) return status;
+    if (row == NULL)
         topic_plan_inherit(&wanted,
                            former_topics_predecessor(&w->row.stored, mirror_watch_store(w), a,
                                                      slice_of_text(t->name)),
                            out);
-    if (status != STATUS_OK || !is_staging(w, t->name)) return status;
-    return queue_plan_staging(store_feature_level(mirror_watch_store(w)),
-                              row != NULL ? row->stored.phase : w->row.stored.phase, &r->configs,
-                              &stored, a, out, err);
+    int32_t level = store_feature_level(mirror_watch_store(w));
+    if (is_staging(w, t->name))
+        return queue_plan_staging(level, row != NULL ? row->stored.phase : w->row.stored.phase,
+                                  &r->configs, &stored, a, out, err);
+    struct tiering_copy tiering = { .stated = wanted.tiering,
+                                    .has_bucket = w->all->opts.node->bucket != NULL,
+                                    .is_reverse = w->row.stored.is_reverse,
+                                    .feature_level = level };
+    if (!topic_plan_tiering(tiering, &stored, out))
+        text_list_add(&t->skipped_settings,
+                      "remote.storage.enable=true: the copy sets it to false");
+    return STATUS_OK;
 }
 
 static void plan_topic(struct planning *p, struct slice name,

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
+#include "common/config/file_option.h"
 #include "controller/state/former_topics.h"
 #include "proto/kafka_error.h"
 #include "proto/mirror_selection.h"
@@ -60,13 +61,18 @@ static struct mirror_setting wanted_of(const struct mirror_settings *wanted,
     return (struct mirror_setting){ .option = option };
 }
 
+static const char *stored_value(const struct config_rows *stored, const char *name)
+{
+    for (size_t i = 0; i < stored->n; i++)
+        if (strcmp(stored->at[i].name, name) == 0) return stored->at[i].value;
+    return NULL;
+}
+
 /* A NULL value removes the row. */
 static void plan_row(const struct config_rows *stored, const char *name, const char *value,
                      struct config_entry_array *out)
 {
-    const char *before = NULL;
-    for (size_t i = 0; i < stored->n; i++)
-        if (strcmp(stored->at[i].name, name) == 0) before = stored->at[i].value;
+    const char *before = stored_value(stored, name);
     if (before != value && (before == NULL || value == NULL || strcmp(before, value) != 0))
         out->at[out->n++] = (struct config_entry){ slice_of_text(name), slice_of_text(value) };
 }
@@ -100,12 +106,60 @@ void topic_plan_inherit(const struct mirror_settings *wanted,
     for (uint32_t i = 0; before != NULL && i < before->settings.n; i++) {
         const struct mirror_kept_setting *s = &before->settings.at[i];
         const struct topic_option *option = topic_option_find(s->name);
-        if (option == NULL || topic_option_is_staging(option) ||
-            mirror_settings_decide(wanted, option))
-            continue;
+        bool is_local = option != NULL ? !topic_option_is_staging(option) &&
+                                             !mirror_settings_decide(wanted, option)
+                                       : slice_equal_text(s->name, COPIED_TIERING_ROW);
+        if (!is_local) continue;
         ASSERT(out->n < 2 * topic_options_count());
         out->at[out->n++] = (struct config_entry){ s->name, s->value };
     }
+}
+
+enum stated { STATED_NOTHING, STATED_FALSE, STATED_TRUE };
+
+static enum stated stated_by(struct slice value)
+{
+    if (slice_is_null(value)) return STATED_NOTHING;
+    return slice_equal_text(value, "true") ? STATED_TRUE : STATED_FALSE;
+}
+
+/* Returns the row's value, and removes from `out` the entry with which a new topic inherits it. */
+static enum stated take_row(const struct config_rows *stored, const char *name,
+                            struct config_entry_array *out)
+{
+    for (uint32_t i = 0; i < out->n; i++) {
+        if (!slice_equal_text(out->at[i].name, name)) continue;
+        enum stated inherited = stated_by(out->at[i].value);
+        out->at[i] = out->at[--out->n];
+        return inherited;
+    }
+    return stated_by(slice_of_text(stored_value(stored, name)));
+}
+
+bool topic_plan_tiering(struct tiering_copy copy, const struct config_rows *stored,
+                        struct config_entry_array *out)
+{
+    static const char *const texts[] = { [STATED_FALSE] = "false", [STATED_TRUE] = "true" };
+    static const char consent[] = "remote.log.delete.on.disable";
+    enum stated source = stated_by(slice_of_text(copy.stated));
+    enum stated own = take_row(stored, TOPIC_TIERING, out);
+    enum stated copied = take_row(stored, COPIED_TIERING_ROW, out);
+    bool is_finalized = copy.feature_level >= FEATURE_LEVEL_8;
+    bool follows = own == copied || own == STATED_NOTHING || own == source ||
+                   source == STATED_FALSE || (source == STATED_TRUE && copy.is_reverse);
+    /* The source of a reverse mirror may have left true out for lack of a bucket. */
+    if (copy.is_reverse && source == STATED_NOTHING && own == STATED_TRUE) follows = false;
+    /* Without a bucket, true would only raise alarms. */
+    if (source == STATED_TRUE && own != STATED_TRUE && !(copy.has_bucket && is_finalized))
+        source = STATED_NOTHING;
+    /* The operator's earlier consent must not let the source delete records in this bucket. */
+    if (follows && own != source && source != STATED_TRUE) {
+        take_row(stored, consent, out);
+        plan_row(stored, consent, NULL, out);
+    }
+    plan_row(stored, TOPIC_TIERING, texts[follows ? source : own], out);
+    plan_row(stored, COPIED_TIERING_ROW, follows && is_finalized ? texts[source] : NULL, out);
+    return follows || copy.stated == NULL;
 }
 
 /* ---- the way back ---- */

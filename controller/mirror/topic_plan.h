@@ -48,6 +48,18 @@ enum status topic_plan_settings(const struct mirror_settings *wanted,
 void topic_plan_inherit(const struct mirror_settings *wanted,
                         const struct mirror_recopied_topic *before, struct config_entry_array *out);
 
+struct tiering_copy {
+    const char *stated; /* struct mirror_settings.tiering */
+    bool has_bucket, is_reverse;
+    int32_t feature_level;
+};
+
+/* Adds the entries for remote.storage.enable to the result of the two functions above. The source's
+ * false always applies. Its true applies if there is a bucket, unless the operator has set false on
+ * the copy of a mirror that is not reverse. Returns false in that last case. */
+bool topic_plan_tiering(struct tiering_copy copy, const struct config_rows *stored,
+                        struct config_entry_array *out);
+
 /* Whether one of the source's mirrors, which `theirs` describes, copies this topic back from `m`. */
 bool topic_plan_is_returned(const struct stored_mirror *m,
                             const struct describe_mirrors_mirror_array *theirs, const char *name,

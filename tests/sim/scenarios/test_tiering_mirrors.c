@@ -4,7 +4,7 @@
 #include "broker/tiering/tiering_status.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/consumed_log.h"
-#include "tests/sim/cluster/mirror_story.h"
+#include "tests/sim/cluster/standby_story.h"
 #include "tests/sim/cluster/tiering_inspector.h"
 
 static struct sim_bucket *bucket;
@@ -116,6 +116,46 @@ TEST(a_tiered_copy_follows_its_source_and_takes_writes_after_the_promotion)
     EVENTUALLY(produce_one(TARGET, "t") == 0);
     EVENTUALLY(status_in(TARGET).local_start_offset == (uint64_t)end_offset + 1);
     expect_equal_copy(700, end_offset);
+}
+
+static bool is_tiered_in(struct served_cluster *c, const char *name)
+{
+    const struct cluster_topic *topic =
+        cluster_topic_by_name(flotilla_broker(c->f, 1)->cluster, slice_of_text(name));
+    assert_non_null(topic);
+    return topic->config.is_tiered;
+}
+
+#define START_STANDBY "mirror create m " SOURCE_PREFIX "broker1:9092 --wait --timeout 90s"
+
+TEST(standby_never_uploads_a_topic_that_its_source_keeps_out_of_the_bucket)
+{
+    begin_with_bucket(STANDBY);
+    fill(PRIMARY, "t", 1);
+    fill(PRIMARY, "unstated", 1);
+    require(PRIMARY, "topic config t --set remote.storage.enable=false --yes");
+    require(STANDBY, START_STANDBY);
+    if (is_tiered_in(STANDBY, "t")) fail_msg("the standby uploads a topic that forbids it");
+    assert_true(is_tiered_in(STANDBY, "unstated"));
+    assert_int_not_equal(sysadmin_set(t.target.admin, SYSADMIN_TOPIC, "t", "remote.storage.enable",
+                                      "true"),
+                         0);
+    require(PRIMARY, "topic config t --unset remote.storage.enable --yes");
+    EVENTUALLY(is_tiered_in(STANDBY, "t"));
+}
+
+TEST(stated_tiering_returns_to_a_primary_from_a_standby_without_a_bucket)
+{
+    begin_with_bucket(PRIMARY);
+    require(PRIMARY, "topic create t -p 1 --wait --config remote.storage.enable=true");
+    require(STANDBY, START_STANDBY);
+    assert_false(is_tiered_in(STANDBY, "t"));
+    await_passed_check();
+    require(STANDBY, PROMOTE);
+    require(STANDBY, "topic create cards -p 1 --wait --config remote.storage.enable=false");
+    require(STANDBY, RETURN);
+    assert_true(is_tiered_in(PRIMARY, "t"));
+    assert_false(is_tiered_in(PRIMARY, "cards"));
 }
 
 TEST_FIXTURE(NULL, tear_down)

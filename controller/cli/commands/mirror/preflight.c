@@ -119,8 +119,9 @@ static void check_settings(struct inspection *x)
                          t->failure);
             continue;
         }
-        bool fits = mirror_settings_plan(t->at, t->n, &defaults, preflight_copies_schemas(x),
-                                         &x->arena, &plan);
+        struct settings_source from = { remote_is_flotilla(x->source),
+                                        preflight_copies_schemas(x) };
+        bool fits = mirror_settings_plan(t->at, t->n, &defaults, from, &x->arena, &plan);
         ASSERT(fits);
         if (plan.copies_schemas) check_strategies(x, t);
         for (size_t i = 0; i < plan.skipped_n; i++)

@@ -177,3 +177,8 @@ void remote_close(struct remote *r)
     arena_close(&r->metadata_arena);
     *r = (struct remote){ 0 };
 }
+
+bool remote_is_flotilla(const struct remote *r)
+{
+    return brokers_version(r->brokers, API_DESCRIBE_MIRRORS) >= 0;
+}

@@ -37,6 +37,9 @@ enum status remote_refresh(struct remote *r, struct err *err);
 const struct metadata_topic_result *remote_topic(const struct remote *r, struct slice name);
 int32_t remote_leader(const struct remote *r, struct slice topic, int32_t partition); /* or -1 */
 
+/* For an open source. */
+bool remote_is_flotilla(const struct remote *r);
+
 /* Whether the authorized operations of a Metadata response rule this one out. False is no permission,
  * because Redpanda does not report them. */
 static inline bool remote_denies(int32_t operations, enum acl_operation operation)

@@ -154,8 +154,9 @@ static void compare_settings(struct verification *v, const struct topic_settings
         return;
     }
     /* With the copy's own settings as the defaults, the plan holds every value that may differ. */
-    bool fits = mirror_settings_plan(source->at, source->n, &config, v->mirror.registry_url.n > 0,
-                                     &v->arena, &plan);
+    struct settings_source from = { v->mirror.may_have_flotilla_source,
+                                    v->mirror.registry_url.n > 0 };
+    bool fits = mirror_settings_plan(source->at, source->n, &config, from, &v->arena, &plan);
     ASSERT(fits);
     v->compared[VERIFY_SETTINGS] += (int64_t)source->n;
     const struct slice *period = skipped_period(verification_topic(v, source->topic));
@@ -169,6 +170,11 @@ static void compare_settings(struct verification *v, const struct topic_settings
         findings_add(v->findings, FINDING_DIFFERENCE, "settings", topic,
                      "%s is %s at the source, but %s here", s->option->name, s->value,
                      slice_is_null(value) ? "not set" : arena_text(&v->arena, value));
+        v->may_yet_agree |= verification_is_copying(verification_topic(v, source->topic));
+    }
+    if (plan.tiering != NULL && config.is_tiered && strcmp(plan.tiering, "false") == 0) {
+        findings_add(v->findings, FINDING_DIFFERENCE, "settings", topic,
+                     "remote.storage.enable is false at the source, but true here");
         v->may_yet_agree |= verification_is_copying(verification_topic(v, source->topic));
     }
     for (size_t i = 0; i < plan.skipped_n; i++)

@@ -20,7 +20,9 @@ TEST(validation_is_translated_unless_its_strategy_is_unknown)
     struct mirror_settings plan;
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
-    assert_true(mirror_settings_plan(source, 4, &copy, true, &arena, &plan));
+    assert_true(mirror_settings_plan(source, 4, &copy,
+                                     (struct settings_source){ .copies_schemas = true }, &arena,
+                                     &plan));
     for (size_t i = 0; i < plan.copied_n; i++) {
         assert_false(topic_option_has_confluent_name(plan.copied[i].option));
         topic_config_apply(&copy, slice_of_text(plan.copied[i].option->name),

@@ -204,7 +204,8 @@ static struct planned_settings plan_settings(const char *const given[][2], size_
     for (size_t i = 0; i < n; i++)
         source[i] = (struct source_setting){ slice_of_text(given[i][0]), slice_of_text(given[i][1]),
                                              .is_default = false };
-    assert_true(mirror_settings_plan(source, n, &defaults, false, &arena, &plan));
+    assert_true(
+        mirror_settings_plan(source, n, &defaults, (struct settings_source){ 0 }, &arena, &plan));
     struct planned_settings out = { "", "", plan.skipped_n };
     for (size_t i = 0; i < plan.copied_n; i++)
         out.copied = arena_printf(&arena, "%s%s=%s ", out.copied, plan.copied[i].option->name,
@@ -212,6 +213,43 @@ static struct planned_settings plan_settings(const char *const given[][2], size_
     for (size_t i = 0; i < plan.skipped_n; i++)
         out.skipped = arena_printf(&arena, "%s%s\n", out.skipped, plan.skipped[i]);
     return out;
+}
+
+/* Returns the changes as "name=value ", where a removal has no value. */
+static const char *tiering_changes(struct tiering_copy copy, const char *own, const char *copied)
+{
+    struct config_row rows[3] = { { "remote.log.delete.on.disable", "true" } };
+    struct config_rows stored = { .at = rows, .n = 1 };
+    struct config_entry entries[3];
+    struct config_entry_array out = { .at = entries };
+    const char *text = "";
+    if (own != NULL) rows[stored.n++] = (struct config_row){ "remote.storage.enable", own };
+    if (copied != NULL) rows[stored.n++] = (struct config_row){ COPIED_TIERING_ROW, copied };
+    topic_plan_tiering(copy, &stored, &out);
+    for (uint32_t i = 0; i < out.n; i++)
+        text = arena_printf(&arena, "%s%s=%s ", text, arena_text(&arena, entries[i].name),
+                            entries[i].value.n > 0 ? arena_text(&arena, entries[i].value) : "");
+    return text;
+}
+
+TEST(stated_tiering_is_copied_but_never_against_an_operators_false)
+{
+    static const char enables[] = "remote.storage.enable=true _copied.tiering=true ";
+    struct tiering_copy copy = { .stated = "true", .has_bucket = true, .feature_level = 7 };
+    assert_null(strstr(tiering_changes(copy, NULL, NULL), "true"));
+    copy.feature_level = 8;
+    assert_string_equal(tiering_changes(copy, NULL, NULL), enables);
+    assert_string_equal(tiering_changes(copy, "false", "false"), enables);
+    assert_string_equal(tiering_changes(copy, "false", NULL), "");
+    copy.is_reverse = true;
+    assert_string_equal(tiering_changes(copy, "false", NULL), enables);
+    copy.stated = NULL;
+    assert_string_equal(tiering_changes(copy, "true", NULL), "");
+    assert_string_equal(tiering_changes(copy, "true", "true"), "_copied.tiering= ");
+    copy.stated = "false";
+    assert_string_equal(
+        tiering_changes(copy, "true", NULL),
+        "remote.log.delete.on.disable= remote.storage.enable=false _copied.tiering=false ");
 }
 
 TEST(settings_of_other_systems_are_translated_clamped_or_listed)
@@ -259,7 +297,8 @@ static const char *rows_for(struct source_setting source, int32_t feature_level)
     struct mirror_settings plan;
     struct config_entry_array rows;
     const char *text = "";
-    assert_true(mirror_settings_plan(&source, 1, &defaults, false, &arena, &plan));
+    assert_true(
+        mirror_settings_plan(&source, 1, &defaults, (struct settings_source){ 0 }, &arena, &plan));
     assert_int_equal(topic_plan_settings(&plan, &(struct config_rows){ .n = 0 }, &defaults,
                                          feature_level, &arena, &rows, NULL),
                      STATUS_OK);
