@@ -65,6 +65,7 @@ static enum status start(struct mirroring *m, const struct mirror_watch *w,
         .source = source.registry,
         .first_copied_id = is_known ? w->row.stored.first_copied_id
                                     : mirrored_registry_first_id(store, is_reverse),
+        .is_reverse = is_reverse,
         .cb = on_compared,
         .arg = check,
     };

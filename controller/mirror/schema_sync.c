@@ -86,6 +86,7 @@ static void start_round(struct schema_sync *s)
     struct copy_round_opts opts = { .purpose = s->purpose,
                                     .source = source.registry,
                                     .first_copied_id = m->first_copied_id,
+                                    .is_reverse = m->is_reverse,
                                     .principal = s->principal,
                                     .source_version = m->source_version,
                                     .take_previous = s->is_hurried ? NULL : s->listing,

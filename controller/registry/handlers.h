@@ -17,6 +17,7 @@ json_t *rest_version_json(const struct stored_version *v, const struct stored_sc
 /* listings.c */
 rest_step rest_list_schemas, rest_list_subjects, rest_list_versions, rest_list_referrers;
 rest_step rest_list_subjects_of_id, rest_list_versions_of_id, rest_get_next_id;
+rest_step rest_list_deleted_subjects;
 
 /* submissions.c */
 rest_step rest_look_up, rest_register, rest_test_compatibility;

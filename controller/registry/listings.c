@@ -177,6 +177,23 @@ void rest_get_next_id(struct rest_call *c)
         rest_fail(c, REST_NO_LEADER, "Only the controller leader knows the next id. Try again.");
 }
 
+/* A subject's row outlives its versions, because their numbers are not used again. */
+static void next_deleted_subject(struct rest_call *c)
+{
+    struct stored_subject row = { .subject = c->at.version.subject };
+    bool has_row = schemas_next_subject(c->store, &c->arena, &row);
+    c->at.version.subject = row.subject;
+    if (has_row && row.highest_version > 0 && !rest_has_versions(c, row.subject, VERSIONS_ALL) &&
+        rest_can_read(c, row.subject) && count_row(c))
+        print_string(&c->out, row.subject);
+    go_on(c, has_row);
+}
+
+void rest_list_deleted_subjects(struct rest_call *c)
+{
+    begin_listing(c, (struct stored_version){ .subject = SLICE_NULL }, next_deleted_subject);
+}
+
 /* ---- one subject ---- */
 
 static void next_version(struct rest_call *c)

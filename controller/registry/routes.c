@@ -16,6 +16,7 @@ enum {
 static const struct rest_route routes[] = {
     { "GET", "", REST_IMMUTABLE, .serve = rest_get_root },
     { "GET", "/contexts", REST_IMMUTABLE, .serve = rest_get_contexts },
+    { "GET", "/flotilla/deleted-subjects", REST_READ, .serve = rest_list_deleted_subjects },
     { "GET", "/flotilla/next-id", REST_READ, .serve = rest_get_next_id },
     { "GET", "/flotilla/deletable/{subject}", REST_CHANGE, .serve = rest_delete_subject,
       .is_dry_run = true },

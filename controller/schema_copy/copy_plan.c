@@ -140,15 +140,28 @@ static bool has_had_id(const struct copy_plan *p, int32_t id)
     return has_id(p, id) || (schemas_next_retired(p->store, &retired) && retired.id == id);
 }
 
+/* For a version that this registry lacks. */
+static bool was_deleted_here(const struct copy_plan *p, const struct stored_version *v)
+{
+    return v->version <= schemas_subject(p->store, v->subject).highest_version &&
+           has_had_id(p, v->id);
+}
+
+/* A standby keeps what its source has deleted permanently as a soft-deleted version. That does not
+ * return, unless another schema may need it. */
+static bool stays_deleted(const struct copy_plan *p, const struct listed_version *v)
+{
+    return p->is_reverse && v->row.is_deleted && was_deleted_here(p, &v->row) &&
+           !source_listing_subject(p->source, v->row.subject)->is_referenced;
+}
+
 /* A version that was copied may have been deleted here since. */
 static void watch_version(const struct copy_plan *p, const struct listed_version *v)
 {
     struct stored_version local;
-    bool was_copied =
-        schemas_version(p->store, v->row.subject, v->row.version, &local)
-            ? local.id == v->row.id
-            : v->row.version <= schemas_subject(p->store, v->row.subject).highest_version &&
-                  has_had_id(p, v->row.id);
+    bool was_copied = schemas_version(p->store, v->row.subject, v->row.version, &local)
+                          ? local.id == v->row.id
+                          : was_deleted_here(p, &v->row);
     if (v->row.id == 0) return; /* the source has not shown it, which is a blocker already */
     if (!was_copied || (v->schema != NULL && schemas_id_conflicts(p->store, &v->schema->row)))
         copy_report_add(
@@ -176,6 +189,7 @@ void copy_plan_version(struct copy_plan *p, struct listed_version *v)
     if (p->purpose == COPY_TO_WATCH) watch_version(p, v);
     if (p->purpose == COPY_TO_WATCH || v->is_refused) return;
     bool exists = schemas_version(p->store, v->row.subject, v->row.version, &local);
+    if (!exists && stays_deleted(p, v)) return;
     const struct stored_version *rival = exists && local.id != v->row.id ? &local : NULL;
     v->is_refused = is_blocked(p, v, rival, &why);
     if (!v->is_refused && p->purpose == COPY_TO_STORE) add_fingerprints(p, &v->schema->row);
@@ -305,7 +319,8 @@ static void note_inherited_level(const struct copy_plan *p, const struct stored_
 }
 
 /* A subject that the source does not list may only be hidden, or lost in the very disaster against
- * which the mirror protects. It therefore stays as it is. */
+ * which the mirror protects. It therefore stays, unless the source says that it has deleted it. The
+ * deletion here is soft, because the records of a renamed copy still name the id. */
 void copy_plan_local_version(struct copy_plan *p, struct stored_version local)
 {
     const struct listed_subject *s = source_listing_subject(p->source, local.subject);
@@ -318,7 +333,7 @@ void copy_plan_local_version(struct copy_plan *p, struct stored_version local)
                         local.id);
     if (local.is_deleted) return;
     if (s == NULL && p->purpose == COPY_TO_COMPARE) note_inherited_level(p, &local);
-    if (s == NULL || s->versions == NULL || local.id < p->first_copied_id ||
+    if (s == NULL || (s->versions == NULL && !s->is_deleted) || local.id < p->first_copied_id ||
         schemas_next_referrer(p->store, &local, VERSIONS_LIVE, 0) != 0) {
         copy_report_add(p->report, SCHEMA_FINDING_KIND_NOTE, local.subject, local.version,
                         "it stays here, although the source does not list it");
@@ -388,7 +403,7 @@ void copy_plan_finish(const struct copy_plan *p)
     report_subject_limits(p);
     bool had_schemas = p->purpose != COPY_TO_WATCH &&
                        schemas_next_id(p->store, (int32_t)(p->first_copied_id - 1)) != 0;
-    if (p->source->order.n == 0)
+    if (p->source->order.n == 0 && !p->source->has_deleted_subjects)
         copy_report_add(
             p->report, had_schemas ? SCHEMA_FINDING_KIND_BLOCKER : SCHEMA_FINDING_KIND_NOTE,
             SLICE_NULL, 0,

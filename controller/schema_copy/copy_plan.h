@@ -21,6 +21,7 @@ struct copy_plan {
     struct store *store;
     const struct source_listing *source;
     int64_t first_copied_id; /* as in struct stored_mirror */
+    bool is_reverse;         /* likewise */
     struct copy_report *report;
     /* What the source has, and this registry lacks. */
     int64_t missing_versions, missing_bytes;

@@ -250,6 +250,7 @@ struct copy_round *copy_round_start(struct copy_host *host, const struct copy_ro
                  r->reader.own_cluster_id);
     r->plan = (struct copy_plan){ .purpose = opts->purpose,
                                   .first_copied_id = opts->first_copied_id,
+                                  .is_reverse = opts->is_reverse,
                                   .report = &r->result.report };
     host->jobs++;
     env_spawn(host->env, &r->job, ENV_JOB_REMOTE, read_source, on_read);

@@ -31,6 +31,7 @@ struct copy_round_opts {
     enum copy_purpose purpose;
     const struct mirror_registry *source; /* is copied */
     int64_t first_copied_id;
+    bool is_reverse;
     /* For COPY_TO_STORE. The commands fail once this mirror has stopped copying from this source. */
     const char *principal; /* valid until the callback or the cancellation */
     uint64_t source_version;

@@ -43,6 +43,7 @@ struct listed_subject {
     bool has_findings;               /* so its settings are read every time */
     bool is_doubtful;                /* the two lists of /schemas contradict each other about it */
     bool is_incomplete;              /* the source has refused to show some of its versions */
+    bool is_deleted;                 /* the source says that it has deleted it permanently */
     struct listed_version *versions; /* by number */
     UT_hash_handle hh;
 };
@@ -53,6 +54,7 @@ struct source_listing {
     ARRAY_OF(struct listed_version *) order; /* each version follows those that it refers to */
     int32_t highest_id;
     bool is_flotilla;
+    bool has_deleted_subjects;
     bool restricts_registration;
     size_t settings_from; /* the position of the subject whose settings are refreshed next */
     struct arena arena;

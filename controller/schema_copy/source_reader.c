@@ -3,7 +3,7 @@
  * 1. List the subjects, and the contexts.
  * 2. List all versions with /schemas, and then the live ones. The difference is soft-deleted.
  * 3. Read version by version each subject that step 2 has not settled. Redpanda has no /schemas.
- * 4. Check that no live subject has been missed.
+ * 4. Check that no live subject has been missed. Ask a Flotilla which ones it has deleted.
  * 5. Read the settings. An alias without versions is known only from the rows of step 2.
  *
  * The first failure ends the reading, so that no outage is taken for a deletion. What concerns only
@@ -471,6 +471,21 @@ static void read_all_versions(const struct source_reader *r)
         read_missing_references(r, &s->row);
 }
 
+/* Absence proves no deletion: the source may hide a subject, or have lost it. The source of a reverse
+ * mirror may never have had it. Releases before 0.8.0 lack this list. */
+static void read_deleted_subjects(const struct source_reader *r)
+{
+    if (!r->listing->is_flotilla) return;
+    json_t *names = get(r, "/flotilla/deleted-subjects", JSON_ARRAY).body;
+    for (size_t i = 0; i < json_array_size(names) && may_go_on(r); i++) {
+        struct slice name = text_of(json_array_get(names, i));
+        if (subject_name_problem(name) != NULL) continue;
+        source_listing_add_subject(r->listing, name)->is_deleted = true;
+        r->listing->has_deleted_subjects = true;
+    }
+    json_decref(names);
+}
+
 /* ---- settings ---- */
 
 static void take_config(const struct source_reader *r, struct listed_subject *s,
@@ -622,6 +637,7 @@ void source_reader_run(const struct source_reader *r)
     read_contexts(r);
     read_next_id(r);
     read_all_versions(r);
+    read_deleted_subjects(r);
     read_all_settings(r);
     read_implied_normalization(r);
     read_release_features(r);

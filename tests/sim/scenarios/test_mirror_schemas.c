@@ -462,6 +462,8 @@ static void publish(struct served_cluster *c)
     scripted_registry_respond("/config", arena_text(&arena, rest_get(c, "/config")));
     scripted_registry_respond("/flotilla/next-id",
                               arena_text(&arena, rest_get(c, "/flotilla/next-id")));
+    scripted_registry_respond("/flotilla/deleted-subjects",
+                              arena_text(&arena, rest_get(c, "/flotilla/deleted-subjects")));
 }
 
 static void register_some(int side, int n)
@@ -545,6 +547,56 @@ static void run_switches(void *arg, uint64_t seed)
 TEST(acknowledged_id_keeps_its_meaning_through_failovers_and_the_way_back)
 {
     sim_for_seeds(1, 5, run_switches, NULL);
+}
+
+static void delete_permanently(struct served_cluster *c, const char *subject)
+{
+    assert_int_equal(rest(c, "DELETE", TEXT("/subjects/%s", subject), "").http_status, 200);
+    assert_int_equal(
+        rest(c, "DELETE", TEXT("/subjects/%s?permanent=true", subject), "").http_status, 200);
+}
+
+static bool lists(struct served_cluster *c, const char *target, const char *subjects)
+{
+    return slice_equal_text(rest_get(c, target), subjects);
+}
+
+TEST(permanently_deleted_subject_is_deleted_on_the_standby_and_does_not_return)
+{
+    begin_with(22, 1);
+    int32_t id = must_register(SOURCE, "gone", "secret");
+    must_register(SOURCE, "later", "deleted on the standby");
+    publish(SOURCE);
+    start_copying();
+    delete_permanently(SOURCE, "gone");
+    publish(SOURCE);
+    flotilla_run(t.target.f, 65000);
+    if (!lists(TARGET, "/subjects", "[\"later\"]")) fail_msg("a deleted subject lives on");
+    assert_true(resolves(TARGET, id, "secret"));
+
+    must_register(SOURCE, "uncopied", "registered just before the disaster");
+    require(TARGET, mirror_admin_request(ALTER_MIRROR_ACTION_FAILOVER));
+    EVENTUALLY(has_ended(TARGET));
+    delete_permanently(TARGET, "later");
+    publish(TARGET);
+    struct alter_mirror_request back = creation_with_registry(TARGET);
+    back.is_reverse = true;
+    require(SOURCE, back);
+    EVENTUALLY(lists(SOURCE, "/subjects", "[\"uncopied\"]"));
+    assert_true(lists(SOURCE, "/subjects?deleted=true", "[\"later\",\"uncopied\"]"));
+    assert_false(resolves(SOURCE, id, "secret"));
+}
+
+TEST(deletion_of_the_last_subject_is_copied_and_is_no_blocker)
+{
+    begin_with(23, 1);
+    must_register(SOURCE, "only", "text");
+    publish(SOURCE);
+    start_copying();
+    delete_permanently(SOURCE, "only");
+    publish(SOURCE);
+    EVENTUALLY(lists(TARGET, "/subjects", "[]"));
+    assert_false(contains(compare(), "blocker"));
 }
 
 /* After a failover, producers register again what the standby had not copied. */
