@@ -54,9 +54,17 @@ static struct slice first_word(struct slice text)
     return space != NULL ? slice_of(text.at, (size_t)(space - text.at)) : text;
 }
 
+bool mirror_fence_is_draining(struct slice value)
+{
+    struct slice id = first_word(value), suffix = slice_of_text(MIRROR_FENCE_DRAINING);
+    return id.n > suffix.n && slice_equal(slice_of(id.at + id.n - suffix.n, suffix.n), suffix);
+}
+
 struct slice mirror_fence_owner(struct slice value)
 {
-    return first_word(value);
+    struct slice id = first_word(value);
+    if (mirror_fence_is_draining(value)) id.n -= strlen(MIRROR_FENCE_DRAINING);
+    return id;
 }
 
 bool mirror_fence_selection(struct slice value, struct arena *a, struct mirror_selection *out)

@@ -89,9 +89,12 @@ static void applied(void *state)
 /* NULL unless a planned switch has made the topic read-only. `topic` may be NULL. */
 static const char *fenced_by(const struct cluster_topic *topic)
 {
-    for (size_t i = 0; topic != NULL && i < topic->configs_n; i++)
-        if (strcmp(topic->configs[i].name, TOPIC_FENCED_BY) == 0)
-            return topic->configs[i].value[0] != '\0' ? topic->configs[i].value : NULL;
+    for (size_t i = 0; topic != NULL && i < topic->configs_n; i++) {
+        const char *value = topic->configs[i].value;
+        if (strcmp(topic->configs[i].name, TOPIC_FENCED_BY) == 0 && value[0] != '\0' &&
+            !mirror_fence_is_draining(slice_of_text(value)))
+            return value;
+    }
     return NULL;
 }
 

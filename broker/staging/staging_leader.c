@@ -78,6 +78,10 @@ static bool refresh_config(struct staging_leader *l)
         l->config = staging_config_default();
         for (size_t i = 0; i < t->configs_n; i++)
             staging_config_apply(&l->config, t->configs[i].name, t->configs[i].value);
+        /* Any fence holds deliveries back, also one that still lets their receipts be written. */
+        for (size_t i = 0; i < t->configs_n; i++)
+            l->config.is_paused |=
+                strcmp(t->configs[i].name, TOPIC_FENCED_BY) == 0 && t->configs[i].value[0] != '\0';
         /* The partition is writable a moment before the metadata lets the forwarder use its target. */
         l->config.is_paused |= t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED;
     }

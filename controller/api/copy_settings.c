@@ -8,7 +8,6 @@
 #include "common/security/copy_path.h"
 #include "controller/state/group_configs.h"
 #include "controller/state/query.h"
-#include "proto/mirror_fence.h"
 
 struct review {
     struct admin_call *call;
@@ -245,7 +244,7 @@ static struct admin_outcome review_queue_group(const struct review *x)
 static struct admin_outcome review_fence(const struct review *x)
 {
     struct slice value = value_of(&x->changes, TOPIC_FENCED_BY);
-    if (mirror_fence_owner(value).n == value.n ||
+    if (value.n == 0 || memchr(value.at, ' ', value.n) == NULL ||
         slice_equal(value, value_of(&x->stored, TOPIC_FENCED_BY)) ||
         request_may_cluster(x->call->request, ACL_OP_ALTER_CONFIGS))
         return admin_fine();

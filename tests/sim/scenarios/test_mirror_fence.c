@@ -6,6 +6,7 @@
 #include "proto/config_resource.h"
 #include "proto/gen/alter_configs.h"
 #include "proto/gen/describe_configs.h"
+#include "proto/mirror_fence.h"
 #include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/share_consumer.h"
 #include "tests/sim/cluster/staging_client.h"
@@ -226,6 +227,38 @@ TEST(cancellation_lifts_the_fence_of_an_interrupted_switch)
     expect_writable_only(PRIMARY, "t");
     assert_int_equal(produce_one(PRIMARY, "other"), KAFKA_POLICY_VIOLATION);
     expect_failure(PROMOTE, "cannot be fenced");
+}
+
+/* Leaves what a switch leaves if it is interrupted while it waits for the deliveries under way. */
+static void interrupt_draining(void)
+{
+    char id[UUID_TEXT_SIZE];
+    uuid_to_text(cluster_id(flotilla_broker(STANDBY->f, 1)->cluster), id);
+    require(PRIMARY,
+            arena_printf(&arena,
+                         "topic config later --set " TOPIC_FENCED_BY "=%s" MIRROR_FENCE_DRAINING,
+                         id));
+    flotilla_run(PRIMARY->f, 2000);
+    delay(PRIMARY, 0);
+    if (records_after(PRIMARY, 5000) != 10) fail_msg("a draining staging topic delivers");
+}
+
+TEST(cancellation_resumes_the_deliveries_of_an_interrupted_fence)
+{
+    begin_with_topics();
+    interrupt_draining();
+    require(STANDBY, "mirror promote m --cancel");
+    assert_int_equal(records_after(PRIMARY, 5000), 11);
+}
+
+TEST(repeated_switch_completes_an_interrupted_fence_and_the_standby_delivers)
+{
+    begin_with_topics();
+    interrupt_draining();
+    require(STANDBY, PROMOTE);
+    assert_int_equal(records_after(STANDBY, 5000), 11);
+    assert_int_equal(records_after(PRIMARY, 0), 10);
+    assert_int_equal(produce_one(PRIMARY, "later"), KAFKA_POLICY_VIOLATION);
 }
 
 TEST(switch_during_deliveries_delivers_each_message_once)

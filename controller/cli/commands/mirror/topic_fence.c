@@ -1,12 +1,12 @@
 /* A fence is raised in these steps:
  *
  * 1. Watch the topics until no client has written for ten seconds.
- * 2. Pause the staging topics, and wait until all logs stand still. A delivery that the fence
- *    interrupted would lack its receipt, and the other cluster would repeat it.
- * 3. Change the setting, and wait until every broker that responds has it.
- * 4. End those pauses, also after a failure. The fence now holds the deliveries back, and the other
- *    cluster copies only a pause that the operator has set.
- * 5. For a whole mirror, repeat this for the topics that were created before step 3 forbade that. */
+ * 2. Give the staging topics a draining fence, and wait until all logs stand still. A delivery that
+ *    step 3 interrupted would lack its receipt, and the other cluster would repeat it.
+ * 3. Give all topics the full fence, and wait until every broker that responds has it.
+ * 4. For a whole mirror, repeat this for the topics that were created before step 3 forbade that.
+ *
+ * The setting is the only state, so any process can complete or lift an interrupted fence. */
 #include "controller/cli/commands/mirror/topic_fence.h"
 
 #include "common/config/staging_topic.h"
@@ -25,7 +25,7 @@ enum operation { OPERATION_SET, OPERATION_DELETE };
 enum purpose { PURPOSE_CHECK, PURPOSE_RAISE, PURPOSE_LIFT };
 enum { TOPICS_PER_REQUEST = 500, QUIET_MS = 10000, DRAINED_MS = 2000 };
 
-/* The topics that a purpose changes, and the staging topics among them that are not paused. */
+/* The topics that a purpose changes, and the staging topics among them. */
 struct choice {
     struct string_array topics, delivering;
     struct slice value; /* of the setting; null to lift the fence */
@@ -138,8 +138,9 @@ static int raise_over(struct remote *cluster, const struct topic_fence *f, const
                 arena_printf(&cluster->cli->arena, "waiting for ten quiet seconds on %s", f->role));
     int result = await_quiet(cluster, f, &c->topics, WRITERS_CLIENTS);
     if (result != CLI_DONE) return result;
-    result =
-        topic_fence_set(cluster, &c->delivering, STAGING_DELIVER_PAUSED, slice_of_text("true"));
+    const char *draining = arena_printf(&cluster->cli->arena, "%.*s" MIRROR_FENCE_DRAINING,
+                                        (int)f->owner_id.n, (const char *)f->owner_id.at);
+    result = topic_fence_set(cluster, &c->delivering, TOPIC_FENCED_BY, slice_of_text(draining));
     if (result == CLI_DONE && c->delivering.n > 0)
         result = await_quiet(cluster, f, &c->topics, WRITERS_ALL);
     if (result == CLI_DONE)
@@ -150,8 +151,7 @@ static int raise_over(struct remote *cluster, const struct topic_fence *f, const
             cluster->cli, CLI_TIMED_OUT,
             "broker %d of %s has not learned of the fence; see flotilla cluster status there",
             unaware, cluster->name);
-    int resumed = topic_fence_set(cluster, &c->delivering, STAGING_DELIVER_PAUSED, SLICE_NULL);
-    return result != CLI_DONE ? result : resumed;
+    return result;
 }
 
 /* ---- one cluster ---- */
@@ -186,7 +186,8 @@ static int choose_topics(struct remote *cluster, const struct topic_fence *f, en
         const char *name = arena_text(a, s->topic);
         if (s->failure != NULL)
             return cli_fail(cli, CLI_FAILED, "cannot read topic %s: %s", name, s->failure);
-        struct slice owner = mirror_fence_owner(inventory_setting(s, TOPIC_FENCED_BY));
+        struct slice value = inventory_setting(s, TOPIC_FENCED_BY);
+        struct slice owner = mirror_fence_owner(value);
         bool is_own = owner.n > 0 && (f->owner_id.n == 0 || slice_equal(owner, f->owner_id));
         if (purpose != PURPOSE_LIFT && owner.n > 0 && !is_own)
             return cli_fail(
@@ -194,8 +195,9 @@ static int choose_topics(struct remote *cluster, const struct topic_fence *f, en
                 "topic %s of %s was already switched to the cluster %s; if that is not in use, run flotilla mirror unfence on %s",
                 name, f->role, arena_text(a, owner), f->role);
         bool is_paused = slice_equal_text(inventory_setting(s, STAGING_DELIVER_PAUSED), "true");
-        if (is_own == (purpose == PURPOSE_LIFT)) out->topics.at[out->topics.n++] = s->topic;
-        if (!is_own && !is_paused && is_staging_topic(remote_topic(cluster, s->topic)->topic_id))
+        bool is_open = !is_own || mirror_fence_is_draining(value);
+        if (purpose == PURPOSE_LIFT ? is_own : is_open) out->topics.at[out->topics.n++] = s->topic;
+        if (is_open && is_staging_topic(remote_topic(cluster, s->topic)->topic_id))
             out->delivering.at[out->delivering.n++] = s->topic;
         if (purpose == PURPOSE_CHECK && is_paused)
             cli_warn(
