@@ -3,8 +3,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "common/security/subject_topic.h"
 #include "controller/state/mirrored_registry.h"
 #include "controller/state/restore_state.h"
+#include "controller/state/topic_fences.h"
+#include "proto/mirror_fence.h"
 
 enum { MESSAGE_SIZE = 4096 };
 
@@ -139,6 +142,9 @@ bool rest_need_version(struct rest_call *c, enum version_filter filter)
 bool rest_may_change(struct rest_call *c)
 {
     struct err why;
+    struct slice fence = c->subject.n > 0
+                             ? topic_fences_value(c->store, &c->arena, subject_topic(c->subject))
+                             : SLICE_NULL;
     if (c->op->authority != REST_AS_LEADER)
         rest_fail(
             c, REST_NO_LEADER,
@@ -149,6 +155,12 @@ bool rest_may_change(struct rest_call *c)
             "Schemas cannot change while the cluster is restored from its bucket. Try again.");
     else if (mirrored_registry_source(c->store, &why) != 0)
         rest_fail(c, REST_NOT_PERMITTED, "%s", why.text);
+    else if (fence.n > 0)
+        rest_fail(
+            c, REST_NOT_PERMITTED,
+            "Subject '%s' is read-only, because its topic was switched to the cluster %s. Use "
+            "that cluster's registry, or run `flotilla mirror unfence`.",
+            c->in.subject, arena_text(&c->arena, mirror_fence_owner(fence)));
     return c->status == 0;
 }
 

@@ -33,6 +33,19 @@ const struct fenced_selection *topic_fences_find(const struct fenced_selection *
     return all;
 }
 
+struct slice topic_fences_value(struct store *s, struct arena *a, struct slice topic)
+{
+    struct sql q =
+        SQL_QUERY(s,
+                  "SELECT value FROM topics t CROSS JOIN topic_configs c USING (topic_id)"
+                  " WHERE t.name = ? AND t.state = 0 AND value != ''"
+                  " AND c.name = '" TOPIC_FENCED_BY "'",
+                  topic);
+    struct slice value = sql_row(&q) ? arena_slice(a, sql_text(&q)) : SLICE_NULL;
+    sql_end(&q);
+    return value;
+}
+
 void topic_fences_allow_new_topics(struct applying *a, struct slice owner_id)
 {
     struct sql q = SQL_QUERY(a->s,

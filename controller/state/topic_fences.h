@@ -1,4 +1,4 @@
-/* The fences of planned switches that also forbid new topics (proto/mirror_fence.h). */
+/* The fences of planned switches, which may also forbid new topics (proto/mirror_fence.h). */
 #ifndef FLOTILLA_CONTROLLER_STATE_TOPIC_FENCES_H
 #define FLOTILLA_CONTROLLER_STATE_TOPIC_FENCES_H
 
@@ -18,6 +18,9 @@ bool topic_fences_read(struct store *s, struct arena *a, const struct fenced_sel
 /* NULL if the name is free. */
 const struct fenced_selection *topic_fences_find(const struct fenced_selection *all,
                                                  struct slice topic);
+
+/* The value of the topic's fence. Null if it has none, or if the arena is full. */
+struct slice topic_fences_value(struct store *s, struct arena *a, struct slice topic);
 
 /* For a cluster that begins to mirror the owner of a fence. A topic that the mirror never continues
  * stays read-only, and would otherwise forbid new topics after the return. */

@@ -99,6 +99,20 @@ TEST(switch_by_name_fences_only_its_topics_until_they_are_unfenced)
     EVENTUALLY(produce_one(PRIMARY, "t") == 0);
 }
 
+TEST(subjects_of_a_fenced_topic_are_read_only)
+{
+    begin_with_topics();
+    allow_any_change(PRIMARY);
+    int32_t id = must_register(PRIMARY, "t-value", "first");
+    require(STANDBY, "mirror promote m t --yes");
+    if (try_register(PRIMARY, "t-value", "second") != 0) fail_msg("both registries are writable");
+    expect_words(rest(PRIMARY, "DELETE", "/subjects/t-value", "").body, "was switched to");
+    assert_int_equal(must_register(PRIMARY, "t-value", "first"), id);
+    must_register(PRIMARY, "other-value", "second");
+    require(PRIMARY, "mirror unfence --yes");
+    must_register(PRIMARY, "t-value", "second");
+}
+
 /* What a tool takes for the topic's own settings, and removes unless it declares them. */
 static const char *own_settings(struct served_cluster *c, int via)
 {
