@@ -10,6 +10,7 @@
 #include "common/base/slow_reason.h"
 #include "common/config/staging_topic.h"
 #include "common/health/health.h"
+#include "controller/cli/format/escape.h"
 #include "controller/cli/views/mirror_findings.h"
 #include "controller/cli/views/operation_view.h"
 #include "controller/cli/views/outsider_view.h"
@@ -17,6 +18,7 @@
 #include "controller/cli/views/remote_view.h"
 #include "controller/cli/views/security_view.h"
 #include "proto/forward_wait.h"
+#include "proto/mirror_fence.h"
 
 static void put(json_t *object, const char *key, json_t *take_value)
 {
@@ -456,6 +458,34 @@ const struct column status_topic_columns[] = {
     { 0 },
 };
 
+static json_t *fence_owner_of(const struct cluster_status_partition *p)
+{
+    return p->fence.n > 0 ? show_text(mirror_fence_owner(p->fence)) : json_null();
+}
+
+void status_add_fences(const struct cluster_status_response *s, const struct uuid *topic_id,
+                       struct config_text *text)
+{
+    const struct cluster_status_partition *first = NULL;
+    size_t n = 0;
+    for (uint32_t i = 0; i < s->partitions.n; i++) {
+        const struct cluster_status_partition *p = &s->partitions.at[i];
+        if (p->fence.n > 0 && is_of(p, topic_id) && status_is_first_of_topic(s, i) && n++ == 0)
+            first = p;
+    }
+    if (first == NULL) return;
+    char *owner = escape_line(mirror_fence_owner(first->fence));
+    config_text_add(text, "\nTopic %.*s ", (int)first->topic.n, (const char *)first->topic.at);
+    if (n > 1) config_text_add(text, "and %zu more ", n - 1);
+    config_text_add(text,
+                    "%s fenced: %s to the cluster %s.\nflotilla mirror unfence undoes that.\n",
+                    n > 1 ? "are" : "is",
+                    mirror_fence_is_draining(first->fence) ? "deliveries wait for a switch"
+                                                           : "read-only since a switch",
+                    owner);
+    free(owner);
+}
+
 json_t *status_topics(const struct cluster_status_response *s)
 {
     json_t *topics = json_array(), *partitions = NULL;
@@ -468,6 +498,7 @@ json_t *status_topics(const struct cluster_status_response *s)
             put(o, "is_deleting", json_boolean(p->is_deleting));
             put(o, "shares_machine", json_boolean(p->shares_machine));
             put(o, "is_staging", json_boolean(is_staging_topic(p->topic_id)));
+            put(o, "fenced_by", fence_owner_of(p));
             put(o, "partitions", partitions = json_array());
             append(topics, o);
         }
@@ -509,6 +540,7 @@ json_t *status_topic_rows(const struct cluster_status_response *s)
         put(o, "topic", show_text(p->topic));
         put(o, "topic_id", show_uuid(p->topic_id));
         put(o, "partitions", json_integer((json_int_t)c.partitions));
+        put(o, "fenced_by", fence_owner_of(p));
         put(o, "replication", json_integer(r.max));
         put(o, "replication_min", json_integer(r.min));
         put(o, "replication_range",

@@ -15,6 +15,9 @@ json_t *status_brokers(const struct cluster_status_response *s);
 /* [{"topic": ..., "topic_id": ..., "partitions": [...]}], by name; a topic that is being deleted and
  * its successor of the same name are two. */
 json_t *status_topics(const struct cluster_status_response *s);
+/* A note on the fenced topics, or with `topic_id` on that one. A fence is no problem. */
+void status_add_fences(const struct cluster_status_response *s, const struct uuid *topic_id,
+                       struct config_text *text);
 
 /* The brokers that the partition is assigned to, the preferred one first. */
 json_t *status_assignment(const struct cluster_status_partition *p);

@@ -113,6 +113,20 @@ TEST(subjects_of_a_fenced_topic_are_read_only)
     must_register(PRIMARY, "t-value", "second");
 }
 
+TEST(fenced_topic_is_shown_but_is_no_problem)
+{
+    begin_with_topics();
+    struct sim_operator op = { t.source.f, .admin = t.source.admin };
+    require(STANDBY, "mirror promote m t --yes");
+    json_t *fenced = operator_reads(&op, "topic list t -o json"),
+           *open = operator_reads(&op, "topic list other -o json");
+    assert_true(json_is_string(json_object_get(json_array_get(fenced, 0), "fenced_by")));
+    assert_true(json_is_null(json_object_get(json_array_get(open, 0), "fenced_by")));
+    json_decref(fenced);
+    json_decref(open);
+    require(PRIMARY, "cluster status --check");
+}
+
 /* What a tool takes for the topic's own settings, and removes unless it declares them. */
 static const char *own_settings(struct served_cluster *c, int via)
 {
