@@ -153,6 +153,11 @@ static void take_mirrored_topic(const struct taking *x, const struct describe_mi
         mirror_inventory_not_copied(x->inv, kind, t->name, "paused", "it is paused");
         mirror_inventory_advise(x->inv, REMEDY_KEEPS_DATA, "mirror", "resume", x->mirror,
                                 text_of(x, t->name), NULL);
+    } else if (t->is_disk_low) {
+        mirror_inventory_not_copied(
+            x->inv, kind, t->name, "low_disk",
+            "its brokers are low on disk space. Grow their volumes, or delete "
+            "renamed copies (__deleted.*); see `flotilla cluster disk`");
     } else if (t->has_unaccepted_loss) {
         mirror_inventory_not_copied(x->inv, kind, t->name, "records_lost",
                                     "the source's retention removed %" PRId64

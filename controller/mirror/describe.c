@@ -58,7 +58,8 @@ static bool describe_copy(const struct mirror_watch *w, const struct mirror_topi
     struct err why;
     if (!mirror_watch_observe(w, row, a, &t) || !status_plan_topic(&w->row.stored, &t, a, out))
         return false;
-    if (out->reason == MIRROR_REASON_NONE) out->detail = describe_wait(w, &t, held_back, a);
+    if (out->reason == MIRROR_REASON_NONE && !out->is_disk_low)
+        out->detail = describe_wait(w, &t, held_back, a);
     if (out->reason == MIRROR_REASON_NONE && out->phase == MIRROR_PHASE_PROMOTING)
         out->obstacle = promotion_plan_obstacle(&t, w->confirmed_ms, &why);
     if (out->obstacle != DESCRIBE_MIRRORS_OBSTACLE_NONE)

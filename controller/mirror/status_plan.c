@@ -164,6 +164,13 @@ static bool find_reason(const struct observed_topic *t, struct arena *a,
         out->reason = r->reason;
         worst = r;
     }
+    /* A low disk is the only failure of a copier that has a detail and no reason. */
+    for (int32_t i = 0;
+         out->reason == MIRROR_REASON_NONE && !out->is_disk_low && i < t->row->partitions; i++) {
+        const struct mirror_partition_report *r = t->partitions[i].report;
+        out->is_disk_low = r != NULL && r->detail.n > 0;
+        if (out->is_disk_low) worst = r;
+    }
     if (worst == NULL) return true;
     const char *all = list_blocked(t, out->reason, a);
     if (all == NULL) return false;

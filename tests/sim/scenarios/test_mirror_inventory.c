@@ -4,6 +4,7 @@
 #include "common/base/rng.h"
 #include "common/health/problems.h"
 #include "controller/inventory/mirror_inventory.h"
+#include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/mirror_story.h"
 #include "tests/sim/cluster/sim_operator.h"
 
@@ -217,4 +218,22 @@ TEST(check_passes_only_with_the_records_of_the_current_topic)
         passes++;
     }
     assert_true(passes > 0);
+}
+
+TEST(low_disk_is_a_finding_until_there_is_space_again)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(SOURCE, "t", 1);
+    start_mirror("t", "");
+    await_end(TARGET, "t", 10);
+    leave_little_room(t.target.f, 1);
+    flotilla_run(t.target.f, 5000);
+    assert_int_equal(produce_one(SOURCE, "t"), 0);
+    for (int i = 0; i < 20; i++) { /* through several attempts of the copier */
+        flotilla_run(t.target.f, i == 0 ? 10000 : 700);
+        expect_words(findings(), "t low_disk");
+    }
+    expect_words(mirror_admin_topic(TARGET, "t", &arena)->detail, "low on disk space");
+    sim_disk_set_others(flotilla_disk(t.target.f, BROKER(1)), 0);
+    EVENTUALLY(!contains(findings(), "low_disk"));
 }
