@@ -40,8 +40,9 @@ static void advise(struct problems *ps, enum problem_code code, const char *mirr
     if (code == PROBLEM_MIRROR_BEHIND)
         remedy_wait(ps);
     else if (code == PROBLEM_MIRROR_SOURCE_USED)
-        remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
-                   "move the source's clients here; flotilla mirror return saves its records");
+        remedy_act(
+            ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+            "move the source's clients here; if it is a Flotilla, flotilla mirror return saves its records");
     else
         remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
                    "remove the cause; flotilla mirror status %s has the details", mirror);

@@ -462,7 +462,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [PROBLEM_MIRROR_SOURCE_USED] = {
         "mirror_source_used", PROBLEM_SEVERITY_WARNING, "mirror",
         .meaning = "After a switch, the source has records or consumers that this cluster lacks.",
-        .remedy = "Move its clients here. `flotilla mirror return` saves the records.",
+        .remedy = "Move its clients here. `flotilla mirror return` saves a Flotilla's records.",
         .page = "operations/disaster-recovery.md",
     },
 

@@ -84,7 +84,7 @@ static bool awaits_return(const struct taking *x)
 
 static const char *return_advice(const struct taking *x)
 {
-    return x->m->is_standby && !x->is_copying
+    return x->m->is_standby && !x->is_copying && x->m->may_have_flotilla_source
                ? "; this standby copies nothing until `flotilla mirror return` has finished"
                : "";
 }

@@ -84,6 +84,8 @@ int mirror_wait(struct cli *cli, const char *name, enum mirror_goal goal, struct
         if (rest_ms > REST_MS_MAX) rest_ms = REST_MS_MAX;
         loop_sleep(&cli->loop, rest_ms > POLL_MS ? rest_ms : POLL_MS);
     }
+    /* A log keeps the earlier lines, and would end with one that is outdated. */
+    if (goal == MIRROR_PROMOTED && ticker.has_shown) cli_progress(cli, line.text);
     cli_progress(cli, NULL);
     return CLI_DONE;
 }
