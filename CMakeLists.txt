@@ -4,6 +4,11 @@
 #
 # Sources are found by file list: a new .c file in a folder joins that folder's library, a new
 # tests/unit/**/test_*.c becomes a test. Nobody edits this file to add either.
+string(CONCAT tools_advice "Install it, or run tests/lib/deps, which gets it from conda-forge with micromamba. "
+                           "Then run `. tests/lib/toolchain`, and configure again with `cmake --fresh`.")
+if(CMAKE_VERSION VERSION_LESS 4.4)
+    message(FATAL_ERROR "Flotilla needs CMake 4.4 or later, but this is ${CMAKE_VERSION}. ${tools_advice}")
+endif()
 cmake_minimum_required(VERSION 4.4)
 file(STRINGS common/base/version.h FLOTILLA_VERSION REGEX "^#define FLOTILLA_VERSION ")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS common/base/version.h)
@@ -15,7 +20,18 @@ project(flotilla VERSION ${version_number} LANGUAGES C CXX
 include(CheckPIESupported)
 include(GNUInstallDirs)
 find_package(PkgConfig REQUIRED)
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
+if(NOT Python3_FOUND)
+    message(FATAL_ERROR "Flotilla needs Python 3.15 or later to generate code. ${tools_advice}")
+endif()
+set(oldest_GNU 16)
+set(oldest_Clang 19) # the first with C23's constexpr and #embed
+foreach(compiler CMAKE_C_COMPILER CMAKE_CXX_COMPILER)
+    if(${compiler}_VERSION VERSION_LESS "${oldest_${${compiler}_ID}}")
+        message(FATAL_ERROR "Flotilla needs GCC ${oldest_GNU} or later (or Clang ${oldest_Clang}), but ${${compiler}} "
+                            "is version ${${compiler}_VERSION}. ${tools_advice}")
+    endif()
+endforeach()
 
 option(FLOTILLA_WERROR "Warnings are errors" OFF)
 option(FLOTILLA_TESTS "Build the tests and the examples" ON)

@@ -9,9 +9,11 @@
 
 FROM debian:trixie-slim AS build
 WORKDIR /src
-# The packages first: they change seldom.
-COPY tests/lib/deps tests/lib/deps
-RUN bash tests/lib/deps
+# The packages first: they change seldom. micromamba installs the tools that are newer than Debian's.
+COPY --from=docker.io/mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+COPY tests/lib/deps tests/lib/install-tools tests/lib/toolchain tests/lib/
+RUN bash tests/lib/deps --only ca-certificates && bash tests/lib/deps
+ENV PATH=/root/.cache/flotilla-tools/bin:$PATH
 COPY . .
 ARG COMMIT
 RUN cmake --preset release -B /build -DFLOTILLA_COMMIT="$COMMIT" \

@@ -40,6 +40,11 @@ jobs:
           path: ~/.cache
           key: test-${{ matrix.debian }}-${{ github.sha }}
           restore-keys: test-${{ matrix.debian }}-
+      - name: Install micromamba, with which tests/lib/deps installs what Debian lacks
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: .ci/run
       - if: failure()
         uses: actions/upload-artifact@v4

@@ -27,7 +27,7 @@ jobs:
       - name: Install git, without which the checkout has no history
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends git ca-certificates
+          apt-get install -y --no-install-recommends git ca-certificates curl
           git config --system --add safe.directory '*'
       - uses: actions/checkout@v5
         with:
@@ -38,11 +38,26 @@ jobs:
           path: ~/.cache
           key: full-${{ github.run_id }}
           restore-keys: full-
-      - name: Install micromamba, with which the tests install SeaweedFS
+      - name: Install micromamba, with which tests/lib/deps installs what Debian lacks
         uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: tests/clients/go/go.mod
+          cache: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+      - name: Install Maven
+        env:
+          VERSION: 3.10.3
+        run: |
+          curl -fsS "https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/$VERSION/apache-maven-$VERSION-bin.tar.gz" |
+            tar -xz -C /opt
+          echo "/opt/apache-maven-$VERSION/bin" >> "$GITHUB_PATH"
       - name: Run the full tier
         env:
           # The zeros keep the seeds of two runs apart.
@@ -75,6 +90,11 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - name: Install micromamba, with which tests/lib/deps installs what Debian lacks
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - name: Build the images of this commit and of 0.3.0
         run: |
           docker build --tag flotilla:nightly --build-arg COMMIT="$GITHUB_SHA" .
@@ -87,7 +107,7 @@ jobs:
           exec docker run --rm --user "$(id -u)" --volume "$PWD:$PWD" --workdir "$PWD" flotilla:nightly flotilla "$@"
           END
           chmod +x build/release/bin/flotilla
-          tests/lib/deps --only pytest python3-confluent-kafka helm
+          tests/lib/deps --only python helm
       - name: Start a cluster with three workers
         run: |
           kind create cluster --name flotilla --kubeconfig "$TESTS_KUBERNETES_CONFIG" --wait 5m --config - <<'END'

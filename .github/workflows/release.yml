@@ -42,9 +42,15 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - name: Install micromamba, with which tests/lib/deps installs what Debian lacks
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - name: Build the Debian package
         run: |
           tests/lib/deps --packages
+          . tests/lib/toolchain
           cmake --preset release -DFLOTILLA_TESTS=OFF
           cmake --build --preset release
           cpack --preset release -G DEB
@@ -89,6 +95,11 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - name: Install micromamba, with which tests/lib/deps installs what Debian lacks
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - name: Package the Helm chart, which must have the tag's version
         run: |
           tests/lib/deps --only helm

@@ -17,13 +17,18 @@ jobs:
     timeout-minutes: 20
     container: debian:trixie
     steps:
-      - name: Install git and Python
+      - name: Install git
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends git ca-certificates python3
+          apt-get install -y --no-install-recommends git ca-certificates
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - name: Install micromamba, with which tests/lib/deps installs what Debian lacks
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - name: Build the site, and check its links
         run: TESTS_WORK=build tests/lint/07-site
       - uses: actions/upload-pages-artifact@v4

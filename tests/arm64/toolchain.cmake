@@ -1,9 +1,12 @@
-# Cross-compiles for arm64 with Debian's toolchain. The libraries are in arm64-sysroot beside the build
-# directory, where tests/parts/61-arm64 has tests/arm64/sysroot unpack them. ctest runs under qemu-user.
+# Cross-compiles for arm64 with Clang, because Debian's cross GCC is too old. The libraries are in arm64-sysroot
+# beside the build directory, where tests/parts/61-arm64 has tests/arm64/sysroot unpack them.
+# ctest runs under qemu-user.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
-set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
-set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
+set(CMAKE_C_COMPILER clang-22)
+set(CMAKE_CXX_COMPILER clang++-22)
+set(CMAKE_C_COMPILER_TARGET aarch64-linux-gnu)
+set(CMAKE_CXX_COMPILER_TARGET aarch64-linux-gnu)
 
 # CMake reads this file again for its compiler checks, which have other build directories.
 get_filename_component(FLOTILLA_SYSROOT ${CMAKE_BINARY_DIR}/../arm64-sysroot ABSOLUTE CACHE)

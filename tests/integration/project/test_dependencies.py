@@ -1,10 +1,11 @@
-"""CMake refuses the libraries with which Flotilla cannot work. Stand-in .pc files report their versions."""
+"""CMake refuses the tools and libraries with which Flotilla cannot work. Stand-in .pc files report their versions."""
 
 import os
 import re
 import subprocess
 
-from cluster import ROOT
+import pytest
+from cluster import ROOT, build_bin
 
 # The last release that is too old, and the first that is suitable.
 BOUNDARIES = {"raft": ("0.22.0", "0.22.1"), "sqlite3": ("3.36.0", "3.37.0"), "jansson": ("2.13.1", "2.14"),
@@ -38,3 +39,24 @@ def test_missing_libraries_and_headers_and_a_later_libraft_are_named(tmp_path):
     assert configure(tmp_path, {"raft": "0.22.2", "cjose": None, "snappy": None}, *without_headers) == {
         "raft": "found version 0.22.2", "cjose": "not found", "snappy": "not found", "uthash.h": "not found",
         "google/protobuf/compiler/parser.h": "not found"}
+
+
+@pytest.mark.parametrize(("option", "needed"), [("-DCMAKE_C_FLAGS=-U__GNUC__ -D__GNUC__=15", "GCC 16"),
+                                                ("-DPython3_EXECUTABLE=/bin/false", "Python 3.15")])
+def test_unsuitable_tool_is_refused_with_a_remedy(tmp_path, option, needed):
+    done = subprocess.run(["cmake", "-S", ROOT, "-B", tmp_path, "-GNinja", "-DFLOTILLA_TESTS=OFF", option],
+                          capture_output=True, text=True, check=False)
+    assert done.returncode != 0
+    assert re.search(f"needs {needed} or later.* run tests/lib/deps", " ".join(done.stderr.split()))
+
+
+@pytest.mark.parametrize("program", ["flotilla", "flotilla-broker", "flotilla-controller", "flotilla-schema-helper"])
+def test_program_needs_only_the_libstdcxx_of_debian_bookworm(program):
+    """The compiler's own, newer libstdc++ may be installed on this machine, but not where the program will run."""
+    listing = subprocess.check_output(["readelf", "--dynamic", "--version-info", build_bin() / program], text=True)
+    if re.search(r"lib(a|t|ub)san", listing):
+        pytest.skip("a sanitized program loads the compiler's libraries")
+    newest = {"GLIBCXX": [3, 4, 30], "CXXABI": [1, 3, 13]}
+    needs = re.findall(r"Name: (GLIBCXX|CXXABI)_(\S+)", listing)
+    assert needs
+    assert [(name, version) for name, version in needs if [*map(int, version.split("."))] > newest[name]] == []

@@ -2,12 +2,13 @@
 
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 from cluster import ROOT
 
-SHELL_TOOLS = ("awk bash cat cut dirname echo env find flock grep head mkdir mkfifo mktemp python3 realpath rm rmdir "
+SHELL_TOOLS = ("awk bash cat chmod cut dirname echo env find flock grep head ln mkdir mkfifo mktemp realpath rm rmdir "
                "sed sh sha256sum sleep sort tail tee timeout touch tr true uname xargs")
 NO_LIBRARY = 'echo "CMake Error: libisal is missing"; exit 1'
 # It configures as far as tests/lib/build looks: each -DNAME=VALUE goes to the cache.
@@ -29,11 +30,15 @@ class System:
         self.directory = directory
         for name in SHELL_TOOLS.split():
             (directory / name).symlink_to(shutil.which(name, path="/usr/bin:/bin"))
-        self.add({"id": "echo 1234", "nproc": "echo 1"})
+        for name in ("python3", "python3.15"):
+            (directory / name).symlink_to(sys.executable)
+        self.add({"id": "echo 1234", "nproc": "echo 1", "cc": "echo 16.1.0", "c++": "echo 16.1.0"})
 
     def add(self, scripts: dict[str, str]) -> None:
         for name, script in scripts.items():
-            (self.directory / name).write_text(f'#!/bin/sh\necho "{name} $*" >> "{self.directory}/calls"\n{script}\n')
+            record = f'echo "{name} $*" >> "{self.directory}/calls"'
+            version = '[ "$1" != --version ] || exec echo cmake version 4.4.0' if name == "cmake" else ""
+            (self.directory / name).write_text(f"#!/bin/sh\n{record}\n{version}\n{script}\n")
             (self.directory / name).chmod(0o755)
 
     def run(self, command: str, status: int) -> str:
@@ -88,6 +93,23 @@ def test_system_without_apt_that_has_the_libraries_builds_natively(system, comma
     assert len(system.calls("cmake --build")) == 1 and system.calls("docker") == []
 
 
+@COMMANDS
+def test_debian_with_old_tools_and_no_micromamba_names_them_and_uses_a_container(system, command):
+    system.add(DEBIAN | {"cc": "echo 12", "docker": ENGINE.format(info="")})
+    output = system.run(command, 42)
+    assert "lacks GCC 16, CMake 4.4. " in output and "install micromamba" in output
+    assert system.calls("sudo") == []
+
+
+def test_only_missing_tools_come_from_conda_forge_and_only_once(system):
+    create = 'mkdir -p "$5/bin"; printf "#!/bin/sh\\necho v26.1.0" > "$5/bin/node"; chmod +x "$5/bin/node"'
+    system.add({"micromamba": create, "node": "echo v18.19.0"})
+    assert system.run("tests/lib/deps --only gcc python node && . tests/lib/toolchain && node", 0).endswith("v26.1.0\n")
+    (call,) = system.calls("micromamba")
+    assert call.endswith("--override-channels -c conda-forge nodejs=26")
+    assert system.run("tests/lib/deps --only node", 0) == "" and system.calls("micromamba") == []
+
+
 def test_output_of_apt_is_shown_only_after_a_failure_but_that_of_sudo_always(system):
     apt = 'case "$*" in *update) echo lists ;; *) echo unmet dependencies; exit 100 ;; esac'
     system.add(DEBIAN | {"apt-get": apt, "sudo": '[ $1 = true ] || echo Password: >&2; exec "$@"'})
@@ -96,9 +118,10 @@ def test_output_of_apt_is_shown_only_after_a_failure_but_that_of_sudo_always(sys
 
 
 @pytest.mark.parametrize(("version", "status"), [("0.22.0-1", 1), ("0.22.1-1", 0), ("0.22.10-1", 0), ("0.23.1-1", 1)])
-def test_lone_deps_installs_only_with_a_usable_libraft(system, version, status):
-    shutil.copy(ROOT / "tests/lib/deps", system.directory)
-    system.add(DEBIAN | {"apt-cache": f"echo 'libraft-dev | {version} | suite'",
+def test_deps_outside_the_tree_installs_only_with_a_usable_libraft(system, version, status):
+    for name in ("deps", "install-tools", "toolchain"):
+        shutil.copy(ROOT / "tests/lib" / name, system.directory)
+    system.add(DEBIAN | {"cmake": "true", "apt-cache": f"echo 'libraft-dev | {version} | suite'",
                          "apt-get": '[ "$2" != "Origin: Debian" ] || echo main'})
     system.run("deps", status)
     assert any(" install " in call for call in system.calls("apt-get")) == (status == 0)

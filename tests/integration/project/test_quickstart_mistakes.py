@@ -71,10 +71,10 @@ def test_mistakes_are_named(tmp_path: Path) -> None:
 
 
 def test_package_on_hold_counts_as_installed(tmp_path: Path) -> None:
-    for name, script in {"dpkg-query": "echo 'hi  cmake'", "apt-get": "exit 100", "sudo": "exit 1"}.items():
+    for name, script in {"dpkg-query": "echo 'hi  jq'", "apt-get": "exit 100", "sudo": "exit 1"}.items():
         (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
         (tmp_path / name).chmod(0o755)
-    assert run("tests/lib/deps", "--only", "cmake", PATH=f"{tmp_path}:{os.environ['PATH']}") == ""
+    assert run("tests/lib/deps", "--only", "jq", PATH=f"{tmp_path}:{os.environ['PATH']}") == ""
 
 
 @pytest.mark.parametrize(("offered", "reason"), [("0.15.0-1", "no suite"), ("0.22.1-1", "could not be installed")])
