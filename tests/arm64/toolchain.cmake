@@ -5,15 +5,17 @@ set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
 set(CMAKE_C_COMPILER clang-22)
 set(CMAKE_CXX_COMPILER clang++-22)
-set(CMAKE_C_COMPILER_TARGET aarch64-linux-gnu)
-set(CMAKE_CXX_COMPILER_TARGET aarch64-linux-gnu)
+foreach(language C CXX)
+    set(CMAKE_${language}_COMPILER_TARGET aarch64-linux-gnu)
+    set(CMAKE_${language}_COMPILER_EXTERNAL_TOOLCHAIN /usr) # libgcc and libstdc++ of that GCC
+endforeach()
 
 # CMake reads this file again for its compiler checks, which have other build directories.
 get_filename_component(FLOTILLA_SYSROOT ${CMAKE_BINARY_DIR}/../arm64-sysroot ABSOLUTE CACHE)
 list(APPEND CMAKE_TRY_COMPILE_PLATFORM_VARIABLES FLOTILLA_SYSROOT)
 set(CMAKE_SYSROOT ${FLOTILLA_SYSROOT})
-# The compiler has an older copy of libc's headers, which it searches first. All of them must come
-# from the sysroot, because updates of libc change the layout of types such as pthread_cond_t.
+# Debian's cross toolchain has an older copy of libc's headers. All of them must come from the
+# sysroot, because updates of libc change the layout of types such as pthread_cond_t.
 set(CMAKE_C_FLAGS_INIT
     "-isystem ${CMAKE_SYSROOT}/usr/include/aarch64-linux-gnu -isystem ${CMAKE_SYSROOT}/usr/include")
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)

@@ -61,7 +61,10 @@ def _build(commit: str, directory: Path, build_type: str, with_package: bool) ->
     except ReleaseError as error:
         raise ReleaseError(f"{error}\nFetch the full git history, or put the programs into {directory}/bin.") from None
     _run("tar", "-xf", work / "source.tar", "-C", work / "source")
-    _run("cmake", "-S", work / "source", "-B", work / "build", "-G", "Ninja", f"-DCMAKE_BUILD_TYPE={build_type}")
+    # Built with this compiler, an old schema helper needs a newer libstdc++ than Debian's.
+    libstdcxx = Path(subprocess.check_output(["c++", "-print-file-name=libstdc++.so.6"], text=True).strip()).resolve()
+    _run("cmake", "-S", work / "source", "-B", work / "build", "-G", "Ninja", f"-DCMAKE_BUILD_TYPE={build_type}",
+         f"-DCMAKE_BUILD_RPATH={libstdcxx.parent}")
     _run("cmake", "--build", work / "build", "-j", os.environ.get("TESTS_JOBS", "2"), "--target", *PROGRAMS)
     if with_package:
         _run("cpack", "--config", work / "build/CPackConfig.cmake", "-G", "DEB")

@@ -6,7 +6,7 @@
   <!-- Versions of everything that tests run on a JVM, one profile a set of jars. tests/clients/programs.py
        fetches a set:  mvn -P SET dependency:copy-dependencies -DoutputDirectory=... -->
   <dependencies>
-    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version></dependency>
+    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>2.0.20</version></dependency>
   </dependencies>
   <profiles>
     <profile>
@@ -36,7 +36,7 @@
     <profile>
       <id>server-3.9</id> <!-- an older source of a migration -->
       <dependencies>
-        <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>3.9.1</version></dependency>
+        <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>3.9.2</version></dependency>
       </dependencies>
     </profile>
     <profile>
@@ -48,11 +48,11 @@
     <profile>
       <id>tools</id> <!-- command line tools, Streams, Connect, MirrorMaker -->
       <dependencies>
-        <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>4.3.2</version></dependency>
-        <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>4.3.2</version></dependency>
-        <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams</artifactId><version>4.3.2</version></dependency>
-        <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-runtime</artifactId><version>4.3.2</version></dependency>
-        <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-mirror</artifactId><version>4.3.2</version></dependency>
+        <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>4.4.0</version></dependency>
+        <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>4.4.0</version></dependency>
+        <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams</artifactId><version>4.4.0</version></dependency>
+        <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-runtime</artifactId><version>4.4.0</version></dependency>
+        <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-mirror</artifactId><version>4.4.0</version></dependency>
       </dependencies>
     </profile>
     <profile>
@@ -62,7 +62,7 @@
       </dependencies>
     </profile>
     <profile>
-      <id>flink</id> <!-- a local Flink cluster and its Kafka sink -->
+      <id>flink</id> <!-- a local Flink cluster and its Kafka sink, which exists for no later Flink -->
       <dependencies>
         <dependency><groupId>org.apache.flink</groupId><artifactId>flink-streaming-java</artifactId><version>2.2.1</version></dependency>
         <dependency><groupId>org.apache.flink</groupId><artifactId>flink-clients</artifactId><version>2.2.1</version></dependency>
@@ -81,17 +81,17 @@
     <profile>
       <id>avro</id> <!-- the oracle for the compatibility of Avro schemas -->
       <dependencies>
-        <dependency><groupId>org.apache.avro</groupId><artifactId>avro</artifactId><version>1.12.1</version></dependency>
+        <dependency><groupId>org.apache.avro</groupId><artifactId>avro</artifactId><version>1.12.2</version></dependency>
       </dependencies>
     </profile>
     <profile>
       <id>spring-sqs</id> <!-- Spring Cloud AWS, which pins Amazon's SDK -->
       <dependencies>
         <dependency><groupId>io.awspring.cloud</groupId><artifactId>spring-cloud-aws-starter-sqs</artifactId><version>4.1.0</version></dependency>
-        <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-jackson</artifactId><version>4.0.7</version></dependency>
-        <!-- Spring Boot brings Logback, which needs SLF4J 2 and no second logger. -->
-        <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId><version>2.0.18</version></dependency>
-        <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version><scope>test</scope></dependency>
+        <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-jackson</artifactId><version>4.2.1</version></dependency>
+        <!-- Spring Boot brings Logback, which tolerates no second logger. -->
+        <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId><version>2.0.20</version></dependency>
+        <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>2.0.20</version><scope>test</scope></dependency>
       </dependencies>
     </profile>
   </profiles>

@@ -12,6 +12,7 @@ the versions in tests/clients/java/pom.xml; so it is never part of tests/run.
 """
 import fcntl
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -23,21 +24,24 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 from cluster import HOST, ROOT, WITH_PROXY, ClusterError, build_bin, eventually, free_ports  # noqa: E402
 from wire import Connection, WireError  # noqa: E402
 
+POM = ROOT / "tests/clients/java/pom.xml"
 CLUSTER_ID = "RmxvdGlsbGEtdGVzdHM0Mg"  # any 16 bytes, in base64
 CONTROLLER_PORTS = 50  # behind those of the brokers
 JVM = ["-Xmx320m", "-Xms64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto"]
 
 
 def jars(profile):
-    """The class path of one profile of tests/clients/java/pom.xml, fetched once."""
+    """The class path of one profile of tests/clients/java/pom.xml, fetched again when that file changes."""
     folder = build_bin().parent.parent / "clients/java" / profile
     folder.parent.mkdir(parents=True, exist_ok=True)
     # Parts that run side by side want the same jars, and Maven does not lock its local repository.
     with open(folder.parent / "lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
+        if folder.exists() and folder.stat().st_mtime < POM.stat().st_mtime:
+            shutil.rmtree(folder)
         if not folder.exists():
             new = folder.with_suffix(".new")
-            subprocess.run([WITH_PROXY, "mvn", "-q", "-B", "-f", str(ROOT / "tests/clients/java/pom.xml"), "-P", profile,
+            subprocess.run([WITH_PROXY, "mvn", "-q", "-B", "-f", str(POM), "-P", profile,
                             "dependency:copy-dependencies", "-DincludeScope=runtime", f"-DoutputDirectory={new}"],
                            check=True)
             new.rename(folder)
