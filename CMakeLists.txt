@@ -17,6 +17,7 @@ string(REGEX MATCH "^[0-9.]+" version_number ${FLOTILLA_VERSION})
 project(flotilla VERSION ${version_number} LANGUAGES C CXX
         DESCRIPTION "A durable replicated log that speaks the Kafka protocol")
 
+include(CheckLinkerFlag)
 include(CheckPIESupported)
 include(GNUInstallDirs)
 find_package(PkgConfig REQUIRED)
@@ -89,7 +90,10 @@ else()
 endif()
 find_program(MOLD mold) # links several times faster
 if(MOLD AND CMAKE_C_COMPILER_ID STREQUAL GNU AND NOT CMAKE_CROSSCOMPILING AND NOT FLOTILLA_SANITIZE MATCHES thread)
-    add_link_options(-fuse-ld=mold)
+    check_linker_flag(C -fuse-ld=mold MOLD_WORKS) # that of Debian trixie cannot read GCC 16's linker scripts
+    if(MOLD_WORKS)
+        add_link_options(-fuse-ld=mold)
+    endif()
 endif()
 if(FLOTILLA_FUZZ)
     if(NOT CMAKE_C_COMPILER_ID MATCHES Clang)
