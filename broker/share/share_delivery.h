@@ -39,7 +39,7 @@ struct share_budget {
     int64_t expected_ms;    /* how long the member took for its last response */
     bool may_read_disk, may_download;
     bool has_records; /* the response is not empty */
-    bool is_closed;   /* it has a record that goes alone */
+    bool is_closed;   /* it may get no further record */
 };
 
 static inline bool share_budget_is_used(const struct share_budget *budget)

@@ -29,6 +29,7 @@ struct share_member {
     /* Of the next ShareFetch. */
     int32_t max_records, max_wait_ms;
     int8_t acquire_mode;
+    bool wants_no_bytes;
     struct share_fetch_acknowledgement_array acks;
     /* Of the last response. */
     int16_t error, partition_error, ack_error;
@@ -250,7 +251,7 @@ static inline void fetch_send_to(struct share_member *m, int broker)
         .member_id = slice_of_text(m->id),
         .session_epoch = m->epoch,
         .max_wait_ms = m->max_wait_ms,
-        .max_bytes = INT32_MAX,
+        .max_bytes = m->wants_no_bytes ? 0 : INT32_MAX,
         .max_records = m->max_records,
         .acquire_mode = m->acquire_mode,
         .topics = { .at = &topic, .n = m->epoch == 0 || m->acks.n > 0 },

@@ -135,6 +135,17 @@ TEST(slow_failures_delay_no_retry_while_no_new_job_waits)
     assert_string_equal(take(&a), "0x3");
 }
 
+TEST(a_fetch_of_zero_bytes_acquires_nothing)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    append(s, ".");
+    a.wants_no_bytes = true;
+    assert_string_equal(take(&a), "");
+    a.wants_no_bytes = false;
+    assert_string_equal(take(&a), "0x1");
+}
+
 TEST(a_close_uses_up_no_default_attempt_and_lets_other_jobs_pass)
 {
     static const char *const deliveries[] = { "0x1", "0x1", "1x1" };
