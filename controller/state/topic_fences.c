@@ -1,17 +1,19 @@
 #include "controller/state/topic_fences.h"
 
+#include "common/base/feature_level.h"
 #include "common/config/topic.h"
 #include "controller/state/applying.h"
 #include "proto/mirror_fence.h"
 
 bool topic_fences_read(struct store *s, struct arena *a, const struct fenced_selection **out)
 {
-    struct sql q =
-        sql_begin(s,
-                  "SELECT DISTINCT value FROM topic_configs c CROSS JOIN topics t USING (topic_id)"
-                  " WHERE c.name = '" TOPIC_FENCED_BY "' AND value GLOB '* *' AND t.state = 0");
-    bool has_room = true;
     *out = NULL;
+    if (store_feature_level(s) < FEATURE_LEVEL_8) return true;
+    struct sql q =
+        sql_begin(s, "SELECT DISTINCT value FROM topic_configs c INDEXED BY topic_configs_by_fence"
+                     " CROSS JOIN topics t USING (topic_id)"
+                     " WHERE c.name = '" TOPIC_FENCED_BY "' AND value GLOB '* *' AND t.state = 0");
+    bool has_room = true;
     while (has_room && sql_row(&q)) {
         struct fenced_selection *f = arena_alloc(a, sizeof *f);
         struct slice value = arena_slice(a, sql_text(&q));

@@ -13,7 +13,7 @@ struct fenced_selection {
     const struct fenced_selection *next;
 };
 
-/* Reads the settings of all topics, so call it once for a request. False if the arena is full. */
+/* Reads all fences, so call it once for a request. False if the arena is full. */
 bool topic_fences_read(struct store *s, struct arena *a, const struct fenced_selection **out);
 /* NULL if the name is free. */
 const struct fenced_selection *topic_fences_find(const struct fenced_selection *all,
