@@ -8,6 +8,7 @@
 #include "common/rpc/authorize.h"
 #include "common/security/access_responses.h"
 #include "common/security/access_rows.h"
+#include "common/security/mirror_access.h"
 #include "common/security/user_stamp.h"
 
 /* Loopback does not count, because it may be the end of a tunnel. The audit mode grants nothing. */
@@ -46,19 +47,39 @@ precedence_of(const struct stored_mirror *m, struct slice user, struct mirror_us
                : DESCRIBE_USER_SCRAM_CREDENTIALS_PRECEDENCE_RESPONDER;
 }
 
-/* The mirror's own login is needed only at its source, so its deletion here means nothing there. */
-static bool list_deleted_users(const struct stored_mirror *m, const struct access *access,
-                               struct arena *a, struct string_array *out)
+/* A user that only this cluster had at the switch is not the caller's, whatever has changed since. */
+static bool describe_changes(const struct stored_mirror *m, const struct access *access,
+                             struct arena *a, struct describe_user_scram_credentials_result *u)
 {
-    if (m == NULL || m->phase < MIRROR_PHASE_ENDING) return true;
-    out->at = arena_array(a, m->source_users.n + (size_t)1, sizeof *out->at);
-    for (uint32_t i = 0; out->at != NULL && i < m->source_users.n; i++) {
-        struct slice user = m->source_users.at[i];
-        if (user_stamps_stored(m, user).is_copy && !access_has_user(access, user) &&
-            !slice_equal(user, m->source.user))
-            out->at[out->n++] = user;
+    struct mirror_user_stamps stored = user_stamps_stored(m, u->user);
+    struct stored_access_key_array keys = access_keys_of(access, u->user);
+    bool is_own = stored.source == USER_STAMP_ABSENT && stored.local != USER_STAMP_ABSENT;
+    u->base_stamp = is_own ? USER_STAMP_UNKNOWN : stored.source;
+    u->has_new_password = stored.local != u->password_stamp;
+    u->new_key_ids.at = arena_array(a, keys.n + (size_t)1, sizeof *u->new_key_ids.at);
+    for (uint32_t i = 0; u->new_key_ids.at != NULL && i < keys.n; i++)
+        if (!user_stamps_have_key(m, keys.at[i].key_id))
+            u->new_key_ids.at[u->new_key_ids.n++] = keys.at[i].key_id;
+    return u->new_key_ids.at != NULL;
+}
+
+/* The mirror's own login is needed only at its source, so its deletion here means nothing there. */
+static bool list_deletions(const struct stored_mirror *m, const struct access *access,
+                           struct arena *a, struct describe_user_scram_credentials_response *out)
+{
+    struct string_array *users = &out->deleted_users, *keys = &out->deleted_key_ids;
+    users->at = arena_array(a, m->source_users.n, sizeof *users->at);
+    keys->at = arena_array(a, m->source_users.n, sizeof *keys->at);
+    if (users->at == NULL || keys->at == NULL) return false;
+    for (uint32_t i = 0; i < m->source_users.n; i++) {
+        struct slice name = m->source_users.at[i], key_id = user_stamps_key_of(name);
+        if (key_id.n > 0 && access_find_key(access, key_id) == NULL)
+            keys->at[keys->n++] = key_id;
+        else if (user_stamps_stored(m, name).is_copy && !access_has_user(access, name) &&
+                 !slice_equal(name, m->source.user))
+            users->at[users->n++] = name;
     }
-    return out->at != NULL;
+    return true;
 }
 
 bool user_export_add(struct request *r, const struct access *access,
@@ -76,6 +97,7 @@ bool user_export_add(struct request *r, const struct access *access,
     free(summary);
     if (slice_is_null(a->options->report)) return false;
     const struct stored_mirror *mirror = find_mirror_of_caller(r);
+    a->has_switched = mirror != NULL && mirror->phase >= MIRROR_PHASE_ENDING;
     bool has_secrets = may_have_secrets(r);
     for (uint32_t i = 0; i < a->results.n; i++) {
         struct describe_user_scram_credentials_result *u = &a->results.at[i];
@@ -84,6 +106,7 @@ bool user_export_add(struct request *r, const struct access *access,
         struct mirror_user_stamps stamps = user_stamps_of(access, u->user);
         u->password_stamp = stamps.local;
         u->precedence = precedence_of(mirror, u->user, stamps);
+        if (a->has_switched && !describe_changes(mirror, access, &r->arena, u)) return false;
         u->is_super_user = authorizer_is_super_user(authorizer, &user);
         /* Alter on the cluster can grant any ACL, and must not lead to a super user's keys. */
         if (!has_secrets ||
@@ -92,5 +115,36 @@ bool user_export_add(struct request *r, const struct access *access,
         u->passwords = user_credentials_of(access, u->user);
         u->keys = access_keys_of(access, u->user);
     }
-    return list_deleted_users(mirror, access, &r->arena, &a->deleted_users);
+    return !a->has_switched || list_deletions(mirror, access, &r->arena, a);
+}
+
+static bool is_copied_from(const struct request *r, const struct stored_acl *row, struct slice id)
+{
+    const struct stored_mirror_array *all = cluster_mirrors(broker_of(r)->cluster);
+    for (const struct stored_mirror *m = all->at; m < all->at + all->n; m++)
+        if (slice_equal(m->name, row->mirror)) return slice_equal(m->source_cluster_id, id);
+    return false;
+}
+
+void user_export_mark_acls(const struct request *r, const struct access *access,
+                           struct describe_acls_response *a)
+{
+    struct slice id = REQUEST_DECODED(r, describe_acls)->mirror_cluster_id;
+    const struct stored_acl_array *rows = &access_rows(access)->acls;
+    for (uint32_t i = 0; id.n > 0 && i < a->resources.n; i++) {
+        const struct describe_acls_resource *resource = &a->resources.at[i];
+        for (uint32_t k = 0; k < resource->acls.n; k++) {
+            struct describe_acls_entry *e = &resource->acls.at[k];
+            const struct stored_acl key = { .resource_type = resource->type,
+                                            .resource_name = resource->name,
+                                            .pattern_type = resource->pattern_type,
+                                            .principal = e->principal,
+                                            .host = e->host,
+                                            .operation = e->operation,
+                                            .permission = e->permission };
+            const struct stored_acl *row =
+                bsearch(&key, rows->at, rows->n, sizeof key, stored_acl_compare);
+            e->is_copy = row != NULL && is_copied_from(r, row, id);
+        }
+    }
 }

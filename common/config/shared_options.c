@@ -137,6 +137,11 @@ char *shared_options_summary(struct slice report)
                 config_text_add(&out, "%s=%.*s\n", o->key, (int)value.n, (const char *)value.at);
             else
                 config_text_add(&out, "%s=%08x\n", o->key, crc32c(0, value.at, value.n));
+    if (shared_options_apply(SHARED_OPTIONS_TOKEN_KEY, report))
+        for (struct slice rest = report, key;
+             shared_options_next(&rest, SHARED_OPTIONS_TOKEN_KEY, &key);)
+            config_text_add(&out, SHARED_OPTIONS_TOKEN_KEY "=%.*s\n", (int)key.n,
+                            (const char *)key.at);
     if (shared_options_next(&report, SHARED_OPTIONS_LOGINS, &(struct slice){ 0 }))
         config_text_add(&out, SHARED_OPTIONS_LOGINS "=required\n");
     return config_text_take(&out);
@@ -240,5 +245,9 @@ const char *shared_options_find_laxer(struct slice original, struct slice copy)
                                                    : adds || (omits && sharing == SHARED_BY_ALL))
             return o->key;
     }
-    return NULL;
+    /* A copy that still lacks a new key is only stricter. */
+    struct slice rest = original;
+    bool has_key_file = shared_options_next(&rest, SHARED_OPTIONS_TOKEN_KEY, &(struct slice){ 0 });
+    return has_key_file && !includes(original, copy, SHARED_OPTIONS_TOKEN_KEY) ? "oauth.jwks"
+                                                                               : NULL;
 }

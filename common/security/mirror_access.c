@@ -90,7 +90,8 @@ static void add_acl(const struct describe_acls_resource *r, const struct describ
     };
     struct err err;
     if (acl_binding_check(&acl, &err) == STATUS_OK && !is_disarmed(&acl, &err)) {
-        rows->at[rows->n++] = access_acl_to_row(&acl);
+        rows->at[rows->n] = access_acl_to_row(&acl);
+        rows->at[rows->n++].mirror = slice_of_text(e->is_copy ? "source" : "");
         return;
     }
     char text[ACL_BINDING_TEXT_SIZE];

@@ -24,7 +24,7 @@ bool mirror_selects_acl(const struct mirror_selection *s, int8_t resource_type, 
                         struct slice name);
 
 /* For both functions, the rows are ordered, without repeats, and borrow from the response. They
- * return false if the arena is full. */
+ * return false if the arena is full. An ACL's `mirror` is empty unless the source has copied it from the caller. */
 bool mirror_acls_plan(const struct mirror_selection *selection,
                       const struct describe_acls_response *source, struct arena *a,
                       struct stored_acl_array *rows, struct mirror_refusals *refusals);

@@ -164,8 +164,10 @@ static void plan_acl_pass(const struct acl_planning *p, enum acl_permission crea
     struct stored_acl_array *creations = &p->out->creations, *deletions = &p->out->deletions;
     for (uint32_t i = 0; i < p->source->n && has_room(deletions->n, creations->n); i++) {
         struct stored_acl row = p->source->at[i];
-        row.mirror = p->mirror->name;
         const struct stored_acl *before = find_acl(p->local, &row);
+        /* The source has only kept its copy of an Allow that was revoked here. */
+        if (before == NULL && row.mirror.n > 0 && row.permission == ACL_PERMISSION_ALLOW) continue;
+        row.mirror = p->mirror->name;
         bool is_new = before == NULL || (before->mirror.n == 0 && p->adopts);
         if (row.permission == (int8_t)created && is_new) creations->at[creations->n++] = row;
     }

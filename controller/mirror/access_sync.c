@@ -42,6 +42,7 @@ struct access_sync {
     struct text_list notes;
     struct arena arena;
     struct arena topics_arena; /* the limits on topics and ACLs bound it */
+    char own_cluster_id[UUID_TEXT_SIZE];
     struct describe_acls_request acls_request;
     struct describe_client_quotas_request quotas_request;
     struct describe_configs_request claim_request;
@@ -583,5 +584,7 @@ void access_sync_step(struct access_sync *s)
                                                       .pattern_type = ACL_PATTERN_ANY,
                                                       .operation = ACL_OP_ANY,
                                                       .permission = ACL_PERMISSION_ANY };
+    uuid_to_text(store_facts(mirror_watch_store(w))->cluster_id, s->own_cluster_id);
+    s->acls_request.mirror_cluster_id = slice_of_text(m->is_reverse ? s->own_cluster_id : "");
     start_listing(s, API_DESCRIBE_ACLS, &s->acls_request, on_acls);
 }

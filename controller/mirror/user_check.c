@@ -5,6 +5,7 @@
  * 2. If something is to be deleted here, wait for the next listing of the source's topics. A source that
  *    has lost all of them may have lost its users too, so nothing is deleted then.
  * 3. Commit one command for each revocation and user that differs, so that none can block the others.
+ *    Step 4 also comes before them, so that no switch can take a copy for a change of this cluster.
  * 4. On a standby, store the users' stamps and the source's options, so that a restart forgets nothing.
  *
  * A listing that fails changes nothing. If the source did not respond, the round is repeated after five
@@ -115,11 +116,11 @@ static void on_committed(struct command_op *op, enum status result)
         c->due_ms = c->started_ms + TOPICS_EVERY_MS;
         return;
     }
-    if (op->applied.status == STATUS_OK)
+    if (done->action != NULL && op->applied.status == STATUS_OK)
         mirror_watch_audit(c->watch, is_user ? "AlterUserScramCredentials" : "RevokeCertificate",
                            is_user ? ACL_RESOURCE_USER : ACL_RESOURCE_CLUSTER, done->name,
                            done->action);
-    else
+    else if (done->action != NULL)
         err_set(&c->new_failure, "%.*s: %s: %s", (int)done->name.n, (const char *)done->name.at,
                 done->action, op->applied.text);
     mirroring_load(c->watch->all);

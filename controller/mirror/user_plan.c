@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/base/assert.h"
 #include "common/security/access_rows.h"
@@ -42,7 +43,9 @@ struct source_users source_users_of(struct describe_user_scram_credentials_respo
     s.is_listed = true;
     s.lists_access_keys = a->lists_access_keys;
     s.users = a->results;
+    s.has_switched = a->has_switched;
     s.deleted_users = a->deleted_users;
+    s.deleted_key_ids = a->deleted_key_ids;
     if (s.users.n > 0) qsort(s.users.at, s.users.n, sizeof *s.users.at, compare_names);
     for (struct describe_user_scram_credentials_result *u = s.users.at; u < s.users.at + s.users.n;
          u++)
@@ -75,28 +78,119 @@ static bool is_copy(const struct user_plan *p, struct slice name)
     return p->mirror->is_standby && copied_users_has(p->store, p->mirror->source_cluster_id, name);
 }
 
+enum acl_origin { ACL_ORIGIN_ANY, ACL_ORIGIN_SOURCE };
+
+static bool may_alter_cluster(const struct user_plan *p, struct slice name, enum acl_origin origin)
+{
+    const struct stored_acl_array *acls = &access_rows(store_access(p->store))->acls;
+    for (uint32_t i = 0; i < acls->n; i++) {
+        const struct stored_acl *acl = &acls->at[i];
+        struct slice user = acl->principal;
+        if (acl->resource_type == ACL_RESOURCE_CLUSTER && acl->permission == ACL_PERMISSION_ALLOW &&
+            (acl->operation == ACL_OP_ALTER || acl->operation == ACL_OP_ALL) &&
+            principal_take_prefix(&user, "User:") && slice_equal(user, name) &&
+            (origin == ACL_ORIGIN_ANY || slice_equal(acl->mirror, p->mirror->name)))
+            return true;
+    }
+    return false;
+}
+
+static bool is_administrator(const struct user_plan *p, struct slice name)
+{
+    return may_alter_cluster(p, name, ACL_ORIGIN_ANY) || copy_guard_is_super_user(p->node, name);
+}
+
+static bool is_own_administrator(const struct user_plan *p, struct slice name)
+{
+    return !is_copy(p, name) && access_has_user(store_access(p->store), name) &&
+           is_administrator(p, name);
+}
+
+static bool is_way_back(const struct user_plan *p)
+{
+    return p->mirror->is_standby && p->mirror->is_reverse && p->source->has_switched;
+}
+
+static bool is_in_sorted(const struct string_array *all, struct slice name)
+{
+    return all->n > 0 && bsearch(&name, all->at, all->n, sizeof name, compare_names) != NULL;
+}
+
+static bool is_among(const struct string_array *all, struct slice id)
+{
+    for (uint32_t i = 0; i < all->n; i++)
+        if (slice_equal(all->at[i], id)) return true;
+    return false;
+}
+
 /* For a user that the source does not list. */
 static bool follows_deletion(const struct user_plan *p, struct slice name)
 {
-    const struct string_array *deleted = &p->source->deleted_users;
-    return is_copy(p, name) ||
-           (p->mirror->is_standby && p->mirror->is_reverse && deleted->n > 0 &&
-            bsearch(&name, deleted->at, deleted->n, sizeof name, compare_names) != NULL);
+    return is_copy(p, name) || (is_way_back(p) && is_in_sorted(&p->source->deleted_users, name));
 }
 
-/* Equal ids imply equal secrets. */
-static bool has_same_secrets(const struct access *access,
-                             const struct describe_user_scram_credentials_result *u)
+static bool has_same_password(const struct user_plan *p,
+                              const struct describe_user_scram_credentials_result *u)
 {
-    struct stored_credential_array rows = user_credentials_of(access, u->user);
-    struct stored_access_key_array keys = access_keys_of(access, u->user);
-    bool is_same = rows.n == u->passwords.n && keys.n == u->keys.n;
+    struct stored_credential_array rows = user_credentials_of(store_access(p->store), u->user);
+    bool is_same = rows.n > 0 && rows.n == u->passwords.n;
     for (uint32_t i = 0; is_same && i < rows.n; i++)
         is_same = slice_equal(rows.at[i].stored_key, u->passwords.at[i].stored_key) &&
                   rows.at[i].is_superseded == u->passwords.at[i].is_superseded;
-    for (uint32_t i = 0; is_same && i < keys.n; i++)
-        is_same = slice_equal(keys.at[i].key_id, u->keys.at[i].key_id);
     return is_same;
+}
+
+/* Whether the password here is the one that the source had accepted when it switched, or neither exists. */
+static bool is_as_at_switch(const struct user_plan *p,
+                            const struct describe_user_scram_credentials_result *u)
+{
+    return p->source->has_switched &&
+           user_stamps_of(store_access(p->store), u->user).local == u->base_stamp;
+}
+
+static bool is_as_copied(const struct user_plan *p, struct slice name)
+{
+    const struct mirror_user_stamps stored = user_stamps_stored(p->mirror, name);
+    return stored.is_copy && stored.local == user_stamps_of(store_access(p->store), name).local;
+}
+
+/* These three are for a user that follows the source. */
+static bool takes_password(const struct user_plan *p,
+                           const struct describe_user_scram_credentials_result *u)
+{
+    return !is_way_back(p) || has_same_password(p, u) || is_as_copied(p, u->user) ||
+           (is_as_at_switch(p, u) && (u->has_new_password || is_copy(p, u->user)));
+}
+
+static bool takes_key(const struct user_plan *p,
+                      const struct describe_user_scram_credentials_result *u, struct slice id)
+{
+    const struct access *access = store_access(p->store);
+    const struct stored_access_key *held = access_find_key(access, id);
+    if (held != NULL && slice_equal(held->user, u->user)) return false;
+    return !is_way_back(p) || (is_among(&u->new_key_ids, id) &&
+                               (access_has_user(access, u->user) || takes_password(p, u)));
+}
+
+/* Equal ids imply equal secrets. The mirror's own record covers a key that the source has created
+ * and deleted since its switch. */
+static bool drops_key(const struct user_plan *p,
+                      const struct describe_user_scram_credentials_result *u, struct slice id)
+{
+    if (is_among(&u->access_key_ids, id)) return false;
+    return !is_way_back(p) || is_in_sorted(&p->source->deleted_key_ids, id) ||
+           (user_stamps_have_key(p->mirror, id) && !is_own_administrator(p, u->user));
+}
+
+static bool changes_keys(const struct user_plan *p,
+                         const struct describe_user_scram_credentials_result *u)
+{
+    struct stored_access_key_array held = access_keys_of(store_access(p->store), u->user);
+    for (uint32_t i = 0; i < held.n; i++)
+        if (drops_key(p, u, held.at[i].key_id)) return true;
+    for (uint32_t i = 0; i < u->keys.n; i++)
+        if (takes_key(p, u, u->keys.at[i].key_id)) return true;
+    return false;
 }
 
 /* An administrator of the source must not be able to make itself a super user here. */
@@ -116,11 +210,13 @@ static enum user_fate fate_of(const struct user_plan *p,
     bool is_ours = u->precedence == DESCRIBE_USER_SCRAM_CREDENTIALS_PRECEDENCE_CALLER;
     if (is_excluded(p, u->user)) return USER_LEFT_OUT;
     if (u->passwords.n == 0) return is_ours ? USER_LEFT_OUT : USER_IS_COMPARED;
-    bool is_same = has_same_secrets(access, u), follows = is_copy(p, u->user);
+    bool is_same = has_same_password(p, u) && !changes_keys(p, u), follows = is_copy(p, u->user);
     if (follows && is_same) return USER_IS_CURRENT;
-    if (is_ours && !follows && !(is_same && p->mirror->is_reverse)) return USER_LEFT_OUT;
-    follows |= is_same || !access_has_user(access, u->user) ||
-               u->precedence == DESCRIBE_USER_SCRAM_CREDENTIALS_PRECEDENCE_RESPONDER;
+    if (is_way_back(p) ? !takes_password(p, u) && !changes_keys(p, u)
+                       : is_ours && !follows && !p->source->has_switched)
+        return USER_LEFT_OUT;
+    follows |= is_same || is_way_back(p) || !access_has_user(access, u->user) ||
+               (u->has_new_password && is_as_at_switch(p, u));
     return follows && !would_gain_rights(p, u) ? USER_NEEDS_COPY : USER_IS_COMPARED;
 }
 
@@ -129,19 +225,22 @@ static enum user_fate fate_of(const struct user_plan *p,
 static struct mirror_user_stamps next_stamps(const struct user_plan *p, struct slice name,
                                              const struct describe_user_scram_credentials_result *u)
 {
+    if (user_stamps_key_of(name).n > 0)
+        return (struct mirror_user_stamps){ .source = USER_STAMP_UNKNOWN };
     const struct mirror_user_stamps stored = user_stamps_stored(p->mirror, name);
     struct mirror_user_stamps next = user_stamps_of(store_access(p->store), name);
-    next.is_copy = is_copy(p, name);
+    next.is_copy = is_as_copied(p, name);
     next.source = stored.source;
     if (u == NULL) return next;
     enum user_fate fate = fate_of(p, u);
-    bool is_known = stored.source > USER_STAMP_UNKNOWN;
-    if (next.local == USER_STAMP_ABSENT || fate == USER_IS_CURRENT)
+    bool is_known = stored.source > USER_STAMP_UNKNOWN, is_same = has_same_password(p, u);
+    next.is_copy |= is_same && (fate == USER_IS_CURRENT || fate == USER_NEEDS_COPY);
+    if (next.local == USER_STAMP_ABSENT || is_same ||
+        (is_way_back(p) && u->passwords.n > 0 && fate != USER_IS_COMPARED))
         next.source = u->password_stamp;
-    else if (!is_known && fate == USER_IS_COMPARED &&
-             u->precedence == DESCRIBE_USER_SCRAM_CREDENTIALS_PRECEDENCE_RESPONDER)
+    else if (!is_known && fate == USER_IS_COMPARED && u->has_new_password)
         next.source = USER_STAMP_OUTDATED;
-    else if (!is_known || stored.local != next.local)
+    else if (fate != USER_NEEDS_COPY && (!is_known || stored.local != next.local))
         next.source = u->password_stamp;
     if (next.source == USER_STAMP_ABSENT) next.source = USER_STAMP_UNKNOWN;
     return next;
@@ -179,7 +278,7 @@ static void add_revocation(struct slice fingerprint, bool is_restored, int64_t n
                                             hex) });
 }
 
-/* The command replaces all secrets of the user by those of `u`, which may be NULL. */
+/* `u` is NULL for a deletion, which takes the user's keys with it. */
 static void add_user(const struct user_plan *p, struct slice name,
                      const struct describe_user_scram_credentials_result *u, struct arena *a,
                      struct user_commands *out)
@@ -197,11 +296,20 @@ static void add_user(const struct user_plan *p, struct slice name,
     x->deletions.at[0].user = x->deletions.at[1].user = name;
     x->deletions.at[0].mechanism = SCRAM_SHA_256;
     x->deletions.at[1].mechanism = SCRAM_SHA_512;
-    x->key_deletions.at = arena_array(a, keys.n + (size_t)1, sizeof *x->key_deletions.at);
-    for (uint32_t i = 0; i < keys.n; i++)
-        x->key_deletions.at[x->key_deletions.n++] = arena_slice(a, keys.at[i].key_id);
-    if (u != NULL) x->upsertions = u->passwords;
-    if (u != NULL) x->key_creations = u->keys;
+    if (u != NULL) {
+        if (takes_password(p, u))
+            x->upsertions = u->passwords;
+        else
+            x->deletions.n = 0;
+        x->key_deletions.at = arena_array(a, keys.n + (size_t)1, sizeof *x->key_deletions.at);
+        x->key_creations.at = arena_array(a, u->keys.n + (size_t)1, sizeof *x->key_creations.at);
+        for (uint32_t i = 0; i < keys.n; i++)
+            if (drops_key(p, u, keys.at[i].key_id))
+                x->key_deletions.at[x->key_deletions.n++] = arena_slice(a, keys.at[i].key_id);
+        for (uint32_t i = 0; i < u->keys.n; i++)
+            if (takes_key(p, u, u->keys.at[i].key_id))
+                x->key_creations.at[x->key_creations.n++] = u->keys.at[i];
+    }
     ARRAY_APPEND(out, c);
 }
 
@@ -238,28 +346,11 @@ void user_plan_copies(const struct user_plan *p, struct arena *a, struct user_co
         const struct describe_user_scram_credentials_result *u = &p->source->users.at[i];
         if (fate_of(p, u) == USER_NEEDS_COPY) add_user(p, u->user, u, a, out);
     }
-}
-
-enum acl_origin { ACL_ORIGIN_ANY, ACL_ORIGIN_SOURCE };
-
-static bool may_alter_cluster(const struct user_plan *p, struct slice name, enum acl_origin origin)
-{
-    const struct stored_acl_array *acls = &access_rows(store_access(p->store))->acls;
-    for (uint32_t i = 0; i < acls->n; i++) {
-        const struct stored_acl *acl = &acls->at[i];
-        struct slice user = acl->principal;
-        if (acl->resource_type == ACL_RESOURCE_CLUSTER && acl->permission == ACL_PERMISSION_ALLOW &&
-            (acl->operation == ACL_OP_ALTER || acl->operation == ACL_OP_ALL) &&
-            principal_take_prefix(&user, "User:") && slice_equal(user, name) &&
-            (origin == ACL_ORIGIN_ANY || slice_equal(acl->mirror, p->mirror->name)))
-            return true;
-    }
-    return false;
-}
-
-static bool is_administrator(const struct user_plan *p, struct slice name)
-{
-    return may_alter_cluster(p, name, ACL_ORIGIN_ANY) || copy_guard_is_super_user(p->node, name);
+    struct user_command record = { .action = NULL };
+    if (out->n == 0 || !user_plan_record(p, a, &record.command)) return;
+    ARRAY_APPEND(out, record);
+    memmove(out->at + 1, out->at, (out->n - 1) * sizeof record);
+    out->at[0] = record;
 }
 
 static bool is_adoptable(const struct user_plan *p,
@@ -294,6 +385,8 @@ bool user_plan_adoption(const struct user_plan *p, const struct string_array *pa
     return true;
 }
 
+enum { STORED_NAMES_MAX = LIMIT_USERS + 2 * LIMIT_ACCESS_KEYS };
+
 static struct buf *encode(const struct metadata_command_update_mirror *x)
 {
     struct writer w;
@@ -304,6 +397,31 @@ static struct buf *encode(const struct metadata_command_update_mirror *x)
     return encoded;
 }
 
+static void add_key_name(struct slice id, struct arena *a, struct string_array *names)
+{
+    if (names->n < STORED_NAMES_MAX && id.n < PRINCIPAL_NAME_MAX)
+        names->at[names->n++] =
+            slice_of_text(arena_printf(a, USER_STAMP_KEY_PREFIX "%s", arena_text(a, id)));
+}
+
+/* The keys that are here or about to arrive. On the way back, one that the source never had is left out,
+ * so that the source takes it for a new one after the switch. */
+static void collect_keys(const struct user_plan *p, struct arena *a, struct string_array *names)
+{
+    const struct access *access = store_access(p->store);
+    for (uint32_t i = 0, users_n = names->n; i < users_n; i++) {
+        const struct describe_user_scram_credentials_result *u = find_user(p, names->at[i]);
+        struct stored_access_key_array held = access_keys_of(access, names->at[i]);
+        for (const struct stored_access_key *k = held.at; k < held.at + held.n; k++)
+            if (!is_way_back(p) || user_stamps_have_key(p->mirror, k->key_id) ||
+                (u != NULL && is_among(&u->access_key_ids, k->key_id)))
+                add_key_name(k->key_id, a, names);
+        if (u == NULL || fate_of(p, u) != USER_NEEDS_COPY) continue;
+        for (uint32_t k = 0; k < u->keys.n; k++)
+            if (takes_key(p, u, u->keys.at[k].key_id)) add_key_name(u->keys.at[k].key_id, a, names);
+    }
+}
+
 /* A name is dropped once neither cluster has the user. Before feature level 8, only the names of the
  * source's users are stored. */
 static void collect_stamps(const struct user_plan *p, struct arena *a,
@@ -312,13 +430,14 @@ static void collect_stamps(const struct user_plan *p, struct arena *a,
     bool has_stamps = store_feature_level(p->store) >= FEATURE_LEVEL_8;
     const struct string_array local = local_names(p, a);
     struct string_array *names = &x->source_users;
-    *names = (struct string_array){ .at = arena_array(a, LIMIT_USERS, sizeof *names->at) };
+    *names = (struct string_array){ .at = arena_array(a, STORED_NAMES_MAX, sizeof *names->at) };
     for (uint32_t i = 0; i < local.n && names->n < LIMIT_USERS; i++)
         if (has_stamps || user_stamps_stored(p->mirror, local.at[i]).source != USER_STAMP_ABSENT)
             names->at[names->n++] = local.at[i];
     for (uint32_t i = 0; i < p->source->users.n && names->n < LIMIT_USERS; i++)
         if (p->source->users.at[i].user.n <= PRINCIPAL_NAME_MAX)
             names->at[names->n++] = p->source->users.at[i].user;
+    if (has_stamps) collect_keys(p, a, names);
     qsort(names->at, names->n, sizeof *names->at, compare_names);
     ASSERT(mirror_user_stamps_array_init(&x->user_stamps, a, has_stamps ? names->n : 0));
     for (uint32_t i = 0; i < x->user_stamps.n; i++)
@@ -388,18 +507,29 @@ static struct slice extra_key(const struct access *access, struct slice user,
     return SLICE_NULL;
 }
 
+static bool lacks_permission(const struct user_listing *l,
+                             const struct describe_user_scram_credentials_result *u)
+{
+    return l->why_secrets_stay == NULL && u->password_stamp != USER_STAMP_ABSENT &&
+           u->passwords.n == 0 && !u->is_super_user;
+}
+
 static const char *why_not_copied(const struct user_plan *p, const struct user_listing *l,
                                   const struct describe_user_scram_credentials_result *u,
-                                  struct arena *a)
+                                  struct slice login, struct arena *a)
 {
     if (l->why_secrets_stay != NULL)
         return arena_printf(a, "passwords are %s", l->why_secrets_stay);
     if (u->password_stamp == USER_STAMP_ABSENT) return "passwords are not copied";
+    if (lacks_permission(l, u))
+        return arena_printf(
+            a,
+            "the mirror's login lacks the permission ClusterAction. At the source, run "
+            "flotilla acl add %s --operation cluster-action --cluster",
+            login.n > 0 ? arena_text(a, login) : "LOGIN");
     if (would_gain_rights(p, u)) return "it is a super user only here";
-    if (u->passwords.n > 0) return "this cluster has its own user of that name";
-    return u->is_super_user
-               ? "it is a super user at the source, and the mirror's login is none"
-               : "the mirror's login lacks the permission ClusterAction on the source's cluster";
+    return u->passwords.n > 0 ? "this cluster has its own user of that name"
+                              : "it is a super user at the source, and the mirror's login is none";
 }
 
 static bool has_outdated_password(const struct user_plan *p,
@@ -410,16 +540,23 @@ static bool has_outdated_password(const struct user_plan *p,
     return next.source != u->password_stamp;
 }
 
-/* False if the source's secrets cannot replace those of the user here. */
-static bool advise_adoption(const struct user_plan *p,
-                            const struct describe_user_scram_credentials_result *u,
-                            struct mirror_inventory *inv)
+/* With the source's secrets at hand, the user differs, or it would have become a copy. */
+static void list_namesake(const struct user_plan *p,
+                          const struct describe_user_scram_credentials_result *u,
+                          struct slice own_login, struct mirror_inventory *inv)
 {
-    if (!is_adoptable(p, u)) return false;
+    const enum mirror_item_kind kind = MIRROR_ITEM_KIND_USER;
+    if (slice_equal(u->user, own_login) || is_own_administrator(p, u->user)) {
+        mirror_inventory_add(inv, kind, u->user, MIRROR_ITEM_STATE_LEFT_OUT);
+        return;
+    }
+    mirror_inventory_not_copied(
+        inv, kind, u->user, "laxer_than_source",
+        "this cluster has its own user of that name, whose password or keys "
+        "are not the source's. Adopt it, or accept it with --exclude-user");
     mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "mirror", "resume",
                             mirror_inventory_text(inv, p->mirror->name), "--adopt-user",
                             mirror_inventory_text(inv, u->user), NULL);
-    return true;
 }
 
 static void list_compared(const struct user_plan *p, const struct user_listing *l,
@@ -429,39 +566,43 @@ static void list_compared(const struct user_plan *p, const struct user_listing *
     const enum mirror_item_kind kind = MIRROR_ITEM_KIND_USER;
     const struct access *access = store_access(p->store);
     const char *name = mirror_inventory_text(inv, u->user), *extra = "", *missing = "";
-    const char *why = why_not_copied(p, l, u, &inv->arena);
+    const char *why = why_not_copied(p, l, u, own_login, &inv->arena);
+    bool exists = access_has_user(access, u->user);
+    /* A user that is made here instead would never become a copy. */
+    bool advises = !lacks_permission(l, u);
     if (p->source->lists_access_keys) {
+        const struct string_array *wanted = is_way_back(p) ? &u->new_key_ids : &u->access_key_ids;
         extra = mirror_inventory_text(inv, extra_key(access, u->user, &u->access_key_ids));
-        missing = mirror_inventory_text(inv, missing_key(access, u->user, &u->access_key_ids));
+        missing = mirror_inventory_text(inv, missing_key(access, u->user, wanted));
     }
     if (is_copy(p, u->user)) {
         mirror_inventory_not_copied(inv, kind, u->user, "laxer_than_source",
                                     "its copy no longer follows the source, because %s", why);
+    } else if (exists && u->passwords.n > 0 && !is_way_back(p)) {
+        list_namesake(p, u, own_login, inv);
     } else if (has_outdated_password(p, u)) {
         mirror_inventory_not_copied(
             inv, kind, u->user, "laxer_than_source",
             "the source has changed its password, but the old one works here, because %s", why);
-        if (!advise_adoption(p, u, inv))
+        if (advises)
             mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "user", "password", name, NULL);
     } else if (extra[0] != '\0') {
         mirror_inventory_not_copied(
             inv, kind, u->user, "laxer_than_source",
             "its access key %s works only here, so the source may have revoked it", extra);
-        if (!advise_adoption(p, u, inv))
-            mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "user", "key", "delete", extra,
-                                    NULL);
-    } else if (!can_log_in_here(access, u) && slice_equal(u->user, own_login)) {
+        mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "user", "key", "delete", extra, NULL);
+    } else if ((!can_log_in_here(access, u) && slice_equal(u->user, own_login)) ||
+               (!exists && is_way_back(p) && !is_as_at_switch(p, u))) {
         mirror_inventory_add(inv, kind, u->user, MIRROR_ITEM_STATE_LEFT_OUT);
     } else if (!can_log_in_here(access, u)) {
         mirror_inventory_not_copied(inv, kind, u->user, "users_not_copied",
                                     "it cannot log in here, because %s", why);
-        if (!advise_adoption(p, u, inv))
-            mirror_inventory_advise(inv, REMEDY_KEEPS_DATA, "user", "create", name, NULL);
+        if (advises) mirror_inventory_advise(inv, REMEDY_KEEPS_DATA, "user", "create", name, NULL);
     } else if (missing[0] != '\0') {
         mirror_inventory_not_copied(inv, kind, u->user, "users_not_copied",
                                     "its access key %s does not work here, because %s", missing,
                                     why);
-        if (!advise_adoption(p, u, inv))
+        if (advises)
             mirror_inventory_advise(inv, REMEDY_KEEPS_DATA, "user", "key", "create", name, "--id",
                                     missing, NULL);
     } else {
@@ -469,19 +610,38 @@ static void list_compared(const struct user_plan *p, const struct user_listing *
     }
 }
 
-/* A switch would let these users in again. */
+static bool has_copied_allow(const struct user_plan *p, struct slice name)
+{
+    const struct stored_acl_array *acls = &access_rows(store_access(p->store))->acls;
+    for (const struct stored_acl *acl = acls->at; acl < acls->at + acls->n; acl++) {
+        struct slice user = acl->principal;
+        if (acl->permission == ACL_PERMISSION_ALLOW && slice_equal(acl->mirror, p->mirror->name) &&
+            principal_take_prefix(&user, "User:") &&
+            (slice_equal(user, name) || slice_equal_text(user, ACL_WILDCARD)))
+            return true;
+    }
+    return false;
+}
+
+/* A switch would let these users in again. A mirror that is newer than the deletion has no record of it,
+ * so the source's Allows must not serve a user that the source lacks either. */
 static void list_left_over(const struct user_plan *p, const struct user_listing *l,
-                           struct mirror_inventory *inv)
+                           struct slice own_login, struct mirror_inventory *inv)
 {
     const struct string_array names = local_names(p, &inv->arena);
     for (const struct slice *name = names.at; name < names.at + names.n; name++) {
-        if (is_excluded(p, *name) ||
-            (follows_deletion(p, *name)
-                 ? l->is_changing
-                 : user_stamps_stored(p->mirror, *name).source == USER_STAMP_ABSENT))
+        bool follows = follows_deletion(p, *name);
+        if (is_excluded(p, *name) || (follows && l->is_changing)) continue;
+        if (follows || user_stamps_stored(p->mirror, *name).source != USER_STAMP_ABSENT)
+            mirror_inventory_not_copied(inv, MIRROR_ITEM_KIND_USER, *name, "laxer_than_source",
+                                        "the source has deleted it, but it can still log in here");
+        else if (l->why_secrets_stay == NULL && !is_way_back(p) && !slice_equal(*name, own_login) &&
+                 has_copied_allow(p, *name) && !is_administrator(p, *name))
+            mirror_inventory_not_copied(inv, MIRROR_ITEM_KIND_USER, *name, "laxer_than_source",
+                                        "the source has no such user, but its ACLs let it in here. "
+                                        "Delete it, or accept it with --exclude-user");
+        else
             continue;
-        mirror_inventory_not_copied(inv, MIRROR_ITEM_KIND_USER, *name, "laxer_than_source",
-                                    "the source has deleted it, but it can still log in here");
         mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "user", "delete",
                                 mirror_inventory_text(inv, *name), NULL);
     }
@@ -513,7 +673,7 @@ void user_plan_list(const struct user_plan *p, const struct user_listing *l,
         case USER_IS_COMPARED: list_compared(p, l, u, source.user, inv); break;
         }
     }
-    list_left_over(p, l, inv);
+    list_left_over(p, l, source.user, inv);
 }
 
 /* An administrator of this cluster has a password of its own here, or administers the source too. */

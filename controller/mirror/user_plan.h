@@ -1,11 +1,15 @@
 /* Decides what a mirror does with its source's users and revoked certificates. It changes nothing.
  *
  * Every mirror copies revocations. A standby also copies a user that it lacks, and follows its changes
- * and its deletion (controller/state/copied_users.h). It changes no user of its own, unless the source
- * has changed or deleted that user after a switch from this cluster, which is the way back.
+ * and its deletion (controller/state/copied_users.h). It changes no user of its own.
  *
- * Any other user is compared. A password cannot be compared with one that has another salt, so the check
- * fails once the source's has changed and the one here has not (common/security/user_stamp.h). */
+ * If the source sends its secrets, a namesake with others fails the check, which needs no history.
+ * Otherwise the check fails once the source's password has changed and the one here has not
+ * (common/security/user_stamp.h).
+ *
+ * On the way back, the source tells what it has changed since its switch from this cluster. Each password
+ * and each key is merged on its own. A deletion by either cluster stands, and so does this cluster's
+ * password if both have changed it. */
 #ifndef FLOTILLA_CONTROLLER_MIRROR_USER_PLAN_H
 #define FLOTILLA_CONTROLLER_MIRROR_USER_PLAN_H
 
@@ -17,9 +21,10 @@
 /* One listing of a source. */
 struct source_users {
     enum source_kind kind;
-    bool is_listed, lists_access_keys;
+    bool is_listed, lists_access_keys, has_switched;
     struct describe_user_scram_credentials_result_array users; /* ordered by name */
     struct string_array deleted_users;     /* since a switch from this cluster; ordered */
+    struct string_array deleted_key_ids;   /* likewise */
     struct slice revocations;              /* null if the source tells none */
     struct mirror_access_options *options; /* likewise NULL */
 };
@@ -38,7 +43,7 @@ struct user_plan {
 struct user_command {
     struct metadata_command command;
     struct slice name;  /* of the user or the cluster, for the audit log */
-    const char *action; /* likewise */
+    const char *action; /* likewise; NULL if the command is not audited */
 };
 
 struct user_commands {

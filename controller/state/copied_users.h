@@ -2,7 +2,8 @@
  *
  * A mirror writes credentials and revocations as the principal Source:CLUSTER_ID, which the tables keep
  * in `changed_by`. The mark therefore outlives the mirror, and a later mirror of the same source goes on
- * following those rows. A password that an operator sets makes the user this cluster's own.
+ * following those rows. A user keeps the mark until it is deleted, so that mirror also replaces a
+ * password that was set in a drill.
  *
  * ACLs and quotas carry the name of their mirror, and get this mark when the mirror is deleted. */
 #ifndef FLOTILLA_CONTROLLER_STATE_COPIED_USERS_H

@@ -3,6 +3,7 @@
  * A9  A copy whose check passes admits exactly the callers that a plain model of the original admits,
  *     also after a failover, on the way back, and after a restore. The checker tries every password,
  *     access key and certificate that a user has ever had against each broker's own authenticator.
+ *     A return undoes no revocation of either cluster, and keeps what only one of them has changed.
  * A10 The check fails while the copy's mode or options allow more than the original's. */
 #include "common/remote/backup_keys.h"
 #include "common/rpc/gate.h"
@@ -113,7 +114,8 @@ static bool logs_in(struct served_cluster *c, const char *name, const char *pass
 
 static struct access_key key_numbered(int user, int number)
 {
-    const uint8_t random[ACCESS_KEY_SECRET_LENGTH] = { (uint8_t)user, (uint8_t)number };
+    const uint8_t random[ACCESS_KEY_SECRET_LENGTH] = { (uint8_t)user, (uint8_t)(number % 16),
+                                                       (uint8_t)(number / 16) };
     struct access_key key;
     access_key_generate(random, &key);
     return key;
@@ -232,13 +234,13 @@ static void change_some(struct served_cluster *c)
     for (int i = 0; i < 2 * CHANGES; i++) change(c, (int)draw(USERS), (enum change)(i % CHANGES));
 }
 
-static bool may_read(struct served_cluster *c, const char *name)
+static bool may_read(struct served_cluster *c, const char *name, const char *topic)
 {
     struct principal principal;
     assert_true(principal_init(&principal, PRINCIPAL_USER, slice_of_text(name)));
     struct authorizer_client client = { .principal = &principal, .ip = &(struct env_ip){ { 0 } } };
     struct authorizer_action read = { ACL_OP_READ, ACL_RESOURCE_TOPIC,
-                                      .resource_name = slice_of_text("t") };
+                                      .resource_name = slice_of_text(topic) };
     return authorizer_decide(service_authorizer(flotilla_broker(c->f, 1)->node.service), &client,
                              &read)
                .verdict != AUTHORIZER_DENIED;
@@ -269,7 +271,7 @@ static void expect_model(struct served_cluster *c)
                           u->has_key[i]);
         }
         expect_effect(c, user, "the certificate", accepts_certificate(c, user), !u->is_revoked);
-        expect_effect(c, user, "a Fetch", may_read(c, name_of(user)), u->may_read);
+        expect_effect(c, user, "a Fetch", may_read(c, name_of(user), "t"), u->may_read);
     }
 }
 
@@ -340,6 +342,9 @@ static void fail_over_and_return(void *arg, uint64_t seed)
     set_password(SOURCE, "keeper", "east");
     set_password(TARGET, "keeper", "west");
     set_password(TARGET, "local", "west");
+    must(TARGET, "acl add operator --operation alter --cluster");
+    must(SOURCE, "acl add keeper --operation alter --cluster");
+    must(SOURCE, "acl add operator --operation alter --cluster");
     follow();
     for (int round = 0; round < 2; round++) {
         change_some(SOURCE);
@@ -441,10 +446,10 @@ TEST(second_list_of_users_is_adopted_and_administrators_only_by_name)
     struct alter_mirror_request q = standby_of(SOURCE);
     mirror_admin_require(TARGET, &q);
     must(TARGET, "mirror update m --exclude-user excluded");
-    expect_failing_check("user u0: its access key");
+    expect_failing_check("user u0: this cluster has its own user");
     expect_words(slice_of_text(last.error), "mirror resume m --adopt-user u0");
     must(TARGET, "mirror resume m --adopt-user * --dry-run");
-    expect_failing_check("user u0: its access key");
+    expect_failing_check("user u0: this cluster has its own user");
 
     must(TARGET, "mirror resume m --adopt-user * --yes");
     flotilla_run(t.target.f, 3000);
@@ -459,16 +464,16 @@ TEST(second_list_of_users_is_adopted_and_administrators_only_by_name)
     assert_true(logs_in(TARGET, "local", "west") && logs_in(TARGET, "excluded", "west"));
 }
 
-TEST(own_user_is_never_changed_and_fails_the_check_once_its_namesake_changes)
+TEST(own_user_is_never_changed_and_fails_the_check_while_it_differs_from_its_namesake)
 {
     begin_with_primary(3);
     set_password(SOURCE, "ann", "leaked");
     set_password(TARGET, "ann", "leaked");
-    follow();
-    flotilla_stop(t.target.f, CONTROLLER(1));
+    set_password(TARGET, "mover", "for the way back");
     set_password(SOURCE, "ann", "new");
-    flotilla_start(t.target.f, CONTROLLER(1));
-    expect_failing_check("user ann: the source has changed its password");
+    struct alter_mirror_request q = standby_of(SOURCE);
+    mirror_admin_require(TARGET, &q);
+    expect_failing_check("user ann: this cluster has its own user");
     assert_true(logs_in(TARGET, "ann", "leaked"));
     assert_int_not_equal(run(TARGET, "mirror promote m"), 0);
     must(TARGET, "user delete ann --yes");
@@ -489,6 +494,12 @@ TEST(standby_without_the_permission_names_it_and_still_copies_revocations)
                          "ClusterAction");
     assert_false(accepts_certificate(TARGET, 0));
     set_password(TARGET, "ann", "new");
+    await_check(TARGET);
+    set_password(SOURCE, "bob", "secret");
+    expect_failing_check("run flotilla acl add mover --operation cluster-action --cluster");
+    assert_false(contains(slice_of_text(last.error), "user create"));
+    must(SOURCE, "acl add " COPY_PERMISSION);
+    must(TARGET, "user delete ann --yes");
     await_check(TARGET);
 }
 
@@ -569,6 +580,269 @@ TEST(no_user_is_deleted_while_the_mirror_is_paused_or_the_source_has_lost_all_to
     steer(ALTER_MIRROR_ACTION_RESUME, "");
     flotilla_run(t.target.f, ROUND_MS);
     assert_true(logs_in(TARGET, "ann", "secret"));
+}
+
+/* ---- random histories ---- */
+
+enum grant_kind { GRANT_PASSWORD, GRANT_KEY, GRANT_ALLOW, GRANT_KINDS };
+enum { GRANTS_MAX = 250, EPISODES = 5 };
+
+/* Each is made only once, and its index is its secret, its key or its topic. */
+static struct grant {
+    enum grant_kind kind;
+    int user;
+    bool is_ended; /* by the primary, or by the standby in a real failover */
+} given[GRANTS_MAX];
+static int given_n;
+
+static const char *acl_of(int i)
+{
+    return arena_printf(&arena, "%s --operation read --topic x%d", name_of(given[i].user), i);
+}
+
+static bool works(struct served_cluster *c, int i)
+{
+    const char *name = name_of(given[i].user);
+    struct access_key key = key_numbered(given[i].user, i);
+    if (given[i].kind == GRANT_PASSWORD) return logs_in(c, name, password_numbered(i));
+    if (given[i].kind == GRANT_ALLOW) return may_read(c, name, arena_printf(&arena, "x%d", i));
+    return authenticator_access_key(authenticator_of(c), slice_of_text(key.id)) != NULL;
+}
+
+/* The oldest one that works, or -1. */
+static int find_grant(struct served_cluster *c, int user, enum grant_kind kind)
+{
+    for (int i = 0; i < given_n; i++)
+        if (given[i].user == user && given[i].kind == kind && works(c, i)) return i;
+    return -1;
+}
+
+static bool exists(struct served_cluster *c, int user)
+{
+    return authenticator_credential(authenticator_of(c), slice_of_text(name_of(user)),
+                                    AUTH_SCRAM_SHA_256) != NULL;
+}
+
+static const char *text_of(int i)
+{
+    static const char *const kinds[] = { "password", "access key", "Allow" };
+    return arena_printf(&arena, "%s %d", kinds[given[i].kind], i);
+}
+
+static void trace_grant(struct served_cluster *c, const char *verb, int i)
+{
+    TRACE_INFO(c->client->env->trace, "event: %s %s %s of u%d", c == SOURCE ? "primary" : "standby",
+               verb, text_of(i), given[i].user);
+}
+
+static void give(struct served_cluster *c, int user, enum grant_kind kind)
+{
+    int i = given_n++;
+    assert_true(given_n <= GRANTS_MAX);
+    given[i] = (struct grant){ .kind = kind, .user = user };
+    trace_grant(c, "gives", i);
+    if (kind == GRANT_PASSWORD) set_password(c, name_of(user), password_numbered(i));
+    if (kind == GRANT_KEY) set_key(c, name_of(user), key_numbered(user, i), true);
+    if (kind == GRANT_ALLOW) must(c, arena_printf(&arena, "acl add --force %s", acl_of(i)));
+    flotilla_run(c->f, 300);
+}
+
+static void take(struct served_cluster *c, int i)
+{
+    const char *name = name_of(given[i].user);
+    trace_grant(c, "takes", i);
+    if (given[i].kind == GRANT_KEY)
+        set_key(c, name, key_numbered(given[i].user, i), false);
+    else if (given[i].kind == GRANT_ALLOW)
+        must(c, arena_printf(&arena, "acl delete --yes %s", acl_of(i)));
+    else
+        must(c, arena_printf(&arena, "user delete %s --yes", name));
+    flotilla_run(c->f, 300);
+}
+
+struct working {
+    bool at[GRANTS_MAX];
+};
+
+static struct working working_on(struct served_cluster *c)
+{
+    struct working w = { 0 };
+    for (int i = 0; i < given_n; i++) w.at[i] = works(c, i);
+    return w;
+}
+
+enum purpose { FOR_A_TRIAL, FOR_GOOD };
+
+static void change_at_random(struct served_cluster *c, enum purpose purpose)
+{
+    flotilla_run(c->f, 1000); /* until the broker has the last change */
+    const struct working before = working_on(c);
+    int first_new = given_n;
+    for (int n = 0; n < 7; n++) {
+        int user = (int)draw(USERS);
+        enum grant_kind kind =
+            exists(c, user) ? (enum grant_kind)draw(GRANT_KINDS) : GRANT_PASSWORD;
+        int held = find_grant(c, user, kind);
+        if (held >= 0 && draw(3) < (kind == GRANT_PASSWORD ? 1 : 2))
+            take(c, held);
+        else
+            give(c, user, kind);
+    }
+    for (int i = 0; purpose == FOR_GOOD && i < given_n; i++)
+        given[i].is_ended |= (before.at[i] || i >= first_new) && !works(c, i);
+}
+
+static void expect_grant(struct served_cluster *c, int i, bool should_work)
+{
+    expect_effect(c, given[i].user, text_of(i), works(c, i), should_work);
+}
+
+/* The operator repairs the standby only if its check fails. */
+static void expect_truthful_check(void)
+{
+    flotilla_run(t.target.f, ROUND_MS);
+    if (run(TARGET, "mirror status m --check") != 0) {
+        for (int i = 0; i < given_n; i++)
+            if (works(TARGET, i) &&
+                (given[i].kind == GRANT_ALLOW ? !works(SOURCE, i) : !exists(SOURCE, given[i].user)))
+                take(TARGET, i);
+        run(TARGET, "mirror resume m --adopt-user * --yes"); /* fails if there is no namesake */
+        await_check(TARGET);
+    }
+    for (int i = 0; i < given_n; i++) expect_grant(TARGET, i, works(SOURCE, i));
+}
+
+static void create_standby(void)
+{
+    struct alter_mirror_request q = standby_of(SOURCE);
+    mirror_admin_require(TARGET, &q);
+}
+
+static void fail_over(void)
+{
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "");
+    await_state("t", DESCRIBE_MIRRORS_STATE_PROMOTED);
+}
+
+static void hold_drill(void)
+{
+    fail_over();
+    change_at_random(TARGET, FOR_A_TRIAL);
+    change_at_random(SOURCE, FOR_GOOD);
+    must(TARGET, "mirror delete m --yes");
+    must(TARGET, "topic delete t --yes --wait");
+    create_standby();
+}
+
+static void create_mirror_again(void)
+{
+    change_at_random(SOURCE, FOR_GOOD);
+    must(TARGET, "mirror delete m --delete-topics --yes");
+    change_at_random(TARGET, FOR_A_TRIAL);
+    EVENTUALLY(run(TARGET, "topic describe t") != 0);
+    create_standby();
+}
+
+/* `common` is what both clusters had when the standby last copied. */
+static void expect_merge(const struct working *common, const struct working *primary,
+                         const struct working *standby)
+{
+    for (int i = 0; i < given_n; i++) {
+        const struct grant *g = &given[i];
+        bool had_user = false, has_kept_password = false, has_user[2] = { false, false };
+        for (int k = 0; k < given_n; k++) {
+            if (given[k].kind != GRANT_PASSWORD || given[k].user != g->user) continue;
+            had_user |= common->at[k];
+            has_kept_password |= common->at[k] && primary->at[k];
+            has_user[0] |= primary->at[k];
+            has_user[1] |= standby->at[k];
+        }
+        bool is_deleted = g->kind != GRANT_ALLOW && had_user && !(has_user[0] && has_user[1]);
+        bool loses = g->kind == GRANT_PASSWORD && has_user[0] && !has_kept_password;
+        expect_grant(SOURCE, i,
+                     !g->is_ended && !is_deleted && (primary->at[i] || (standby->at[i] && !loses)));
+    }
+}
+
+static void lose_primary_and_return(void)
+{
+    const struct working common = working_on(SOURCE);
+    steer(ALTER_MIRROR_ACTION_PAUSE, "");
+    change_at_random(SOURCE, FOR_GOOD);
+    fail_over();
+    change_at_random(TARGET, FOR_GOOD);
+    const struct working primary = working_on(SOURCE), standby = working_on(TARGET);
+    /* These are blockers in the plan of `mirror return`. */
+    for (int i = 0; i < given_n; i++)
+        if (given[i].kind == GRANT_ALLOW && given[i].is_ended && primary.at[i]) take(SOURCE, i);
+    struct alter_mirror_request back = standby_of(TARGET);
+    back.is_reverse = true;
+    mirror_admin_require(SOURCE, &back);
+    flotilla_run(t.target.f, ROUND_MS);
+    expect_merge(&common, &primary, &standby);
+    for (int i = 0; i < given_n; i++)
+        if (given[i].kind == GRANT_ALLOW && !standby.at[i] && works(SOURCE, i)) take(SOURCE, i);
+    /* The applications go on at the standby while the primary copies it. */
+    for (int i = given_n - 1; i >= 0; i--) {
+        if (!standby.at[i] || !works(SOURCE, i) || primary.at[i] || draw(2) == 0) continue;
+        if (given[i].kind == GRANT_PASSWORD)
+            give(TARGET, given[i].user, GRANT_PASSWORD);
+        else
+            take(TARGET, i);
+        given[i].is_ended = true;
+    }
+    await_check(SOURCE);
+    must(SOURCE, "mirror promote m --wait --timeout 60s --leave-source-writable");
+    steer(ALTER_MIRROR_ACTION_RESTART, "");
+    flotilla_run(t.target.f, 10000);
+    must(SOURCE, "mirror delete m");
+    for (int i = 0; i < given_n; i++)
+        if (given[i].is_ended) expect_grant(SOURCE, i, false);
+}
+
+static void live_through_episodes(void *arg, uint64_t seed)
+{
+    begin_with_primary(seed);
+    given_n = 0;
+    for (int user = 0; user < USERS; user++) {
+        must(SOURCE, arena_printf(&arena, "acl add --force u%d --operation read --topic t", user));
+        for (int kind = 0; kind < GRANT_KINDS; kind++) give(SOURCE, user, (enum grant_kind)kind);
+    }
+    create_standby();
+    expect_truthful_check();
+    for (int episode = 0; episode < EPISODES; episode++) {
+        switch (draw(4)) {
+        case 0: hold_drill(); break;
+        case 1: create_mirror_again(); break;
+        default: lose_primary_and_return(); break;
+        }
+        expect_truthful_check();
+    }
+    mirror_story_end(NULL);
+}
+
+TEST(no_history_of_drills_new_mirrors_and_returns_revives_ended_access)
+{
+    sim_for_seeds(1, 4, live_through_episodes, NULL);
+}
+
+TEST(
+    new_mirror_replaces_a_password_of_the_drill_and_reports_an_own_user_that_the_source_has_deleted)
+{
+    begin_with_primary(1);
+    set_password(SOURCE, "tester", "real");
+    must(SOURCE, "acl add leaver --operation read --topic t");
+    follow();
+    fail_over();
+    set_password(TARGET, "tester", "drill");
+    set_password(TARGET, "leaver", "ended");
+    must(TARGET, "mirror delete m --yes");
+    must(TARGET, "topic delete t --yes --wait");
+    create_standby();
+    expect_failing_check("user leaver: the source has no such user");
+    assert_true(logs_in(TARGET, "tester", "real"));
+    must(TARGET, "mirror update m --exclude-user leaver");
+    await_check(TARGET);
 }
 
 /* ---- modes and options ---- */

@@ -17,17 +17,26 @@ static void report(const struct access_keys_comparison *c, json_t *from, json_t 
     const json_t *user;
     json_object_foreach(from, id, user)
     {
-        if (lacks(c, to, id, user))
-            findings_add(out, c->missing_kind, "users", json_string_value(user),
-                         "%s lacks its access key %s; add it with flotilla user key create --id",
-                         c->to->name, id);
+        if (!lacks(c, to, id, user)) continue;
+        if (c->changed_keys != NULL && !json_is_true(json_object_get(c->changed_keys, id)))
+            findings_add(
+                out, FINDING_NOTE, "users", json_string_value(user),
+                "its access key %s does not return, because %s has ended it or never had it", id,
+                c->to->name);
+        else if (!c->are_keys_copied)
+            findings_add(
+                out, c->missing_kind, "users", json_string_value(user),
+                "%s lacks its access key %s; unless it was revoked there, add it with flotilla user key create --id",
+                c->to->name, id);
     }
     json_object_foreach(to, id, user)
     {
         if (!lacks(c, from, id, user)) continue;
-        if (json_object_get(c->replaced_users, json_string_value(user)) != NULL)
+        if (c->are_keys_copied)
             findings_add(out, FINDING_NOTE, "users", json_string_value(user),
-                         "%s loses its access key %s", c->to->name, id);
+                         "%s %s its access key %s", c->to->name,
+                         json_is_false(json_object_get(c->changed_keys, id)) ? "loses" : "keeps",
+                         id);
         else
             findings_add(
                 out, c->extra_kind, "users", json_string_value(user),

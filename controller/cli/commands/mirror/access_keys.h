@@ -8,8 +8,10 @@
 struct access_keys_comparison {
     struct remote *from, *to; /* where the clients are, and where they will go */
     const struct string_array *user_excludes;
-    const json_t
-        *replaced_users; /* by name; a return gives `to` their keys of `from`. May be NULL. */
+    /* For a return; may be NULL. By id, true for a key that `from` has created since its switch, and false
+     * for one that it has deleted. */
+    const json_t *changed_keys;
+    bool are_keys_copied;
     enum finding_kind missing_kind, extra_kind; /* for a key that only `from`, or only `to`, has */
 };
 

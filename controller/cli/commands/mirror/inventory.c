@@ -493,7 +493,14 @@ const struct listed_group *inventory_group(const struct listed_groups *groups, s
 bool inventory_acls(struct remote *r, struct arena *a, struct describe_acls_response *out,
                     struct err *err)
 {
-    struct describe_acls_request request = { .resource_type = ACL_RESOURCE_ANY,
+    return inventory_marked_acls(r, slice_of_text(""), a, out, err);
+}
+
+bool inventory_marked_acls(struct remote *r, struct slice cluster_id, struct arena *a,
+                           struct describe_acls_response *out, struct err *err)
+{
+    struct describe_acls_request request = { .mirror_cluster_id = cluster_id,
+                                             .resource_type = ACL_RESOURCE_ANY,
                                              .pattern_type = ACL_PATTERN_ANY,
                                              .operation = ACL_OP_ANY,
                                              .permission = ACL_PERMISSION_ANY };

@@ -103,6 +103,9 @@ const struct listed_group *inventory_group(const struct listed_groups *groups, s
 /* A cluster without an authorizer has no ACLs, and the error code SECURITY_DISABLED. */
 bool inventory_acls(struct remote *r, struct arena *a, struct describe_acls_response *out,
                     struct err *err);
+/* A Flotilla also says which of them it has copied from that cluster. */
+bool inventory_marked_acls(struct remote *r, struct slice cluster_id, struct arena *a,
+                           struct describe_acls_response *out, struct err *err);
 /* True only if the cluster has shown that the user has Describe on it, and so sees every group. */
 bool inventory_may_describe_cluster(struct remote *r);
 /* A cluster that is too old to list them: false, and `err` says so. */

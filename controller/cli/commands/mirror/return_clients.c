@@ -3,6 +3,7 @@
 #include "common/base/queue_names.h"
 #include "common/security/access_rows.h"
 #include "common/security/mirror_access.h"
+#include "common/security/user_stamp.h"
 #include "controller/cli/commands/mirror/access_keys.h"
 #include "controller/cli/commands/mirror/group_offsets.h"
 #include "controller/cli/commands/mirror/return_impl.h"
@@ -113,7 +114,7 @@ static bool read_acls(struct mirror_return *r, struct remote *cluster, struct st
     struct describe_acls_response response;
     struct mirror_refusals refusals;
     struct err err;
-    if (inventory_acls(cluster, &r->arena, &response, &err))
+    if (inventory_marked_acls(cluster, r->forward.source_cluster_id, &r->arena, &response, &err))
         return mirror_acls_plan(&r->forward.selection, &response, &r->arena, out, &refusals);
     findings_add(&r->plan, FINDING_BLOCKER, "acls", NULL, "%s", err.text);
     return false;
@@ -145,8 +146,10 @@ static void plan_acls(struct mirror_return *r, struct remote *primary, struct re
             continue;
         acl_binding_text(&acl, text);
         findings_add(
-            &r->plan, FINDING_WARNING, "acls", text,
-            "the primary gets it. If the primary had revoked it, first delete it on the standby");
+            &r->plan, FINDING_WARNING, "acls", text, "%s",
+            theirs.at[i].mirror.n > 0
+                ? "the primary has revoked it, so it does not return"
+                : "the primary gets it. If the primary had revoked it, first delete it on the standby");
     }
 }
 
@@ -199,9 +202,9 @@ static void report_missing_users(struct mirror_return *r, json_t *users, const j
     }
 }
 
-/* An object with the users whose state on the standby replaces the primary's, as the reverse mirror will
- * learn it (broker/handlers/user_export.h). The value is false for a deleted user. */
-static json_t *read_replaced_users(struct mirror_return *r, struct remote *standby)
+/* What the reverse mirror will learn (broker/handlers/user_export.h). It is empty if the request fails. */
+static struct describe_user_scram_credentials_response read_export(struct mirror_return *r,
+                                                                   struct remote *cluster)
 {
     struct describe_user_scram_credentials_request request = {
         .users.is_null = true,
@@ -210,30 +213,74 @@ static json_t *read_replaced_users(struct mirror_return *r, struct remote *stand
     };
     struct broker_request q = { API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, BROKERS_ANY,
                                 .request = &request };
-    json_t *users = json_object();
-    if (remote_ask(standby, &q, &r->arena) != STATUS_OK) return users;
-    const struct describe_user_scram_credentials_response *a = q.response;
-    for (uint32_t i = 0; i < a->deleted_users.n; i++)
-        json_object_set_new_nocheck(users, arena_text(&r->arena, a->deleted_users.at[i]),
-                                    json_false());
-    for (uint32_t i = 0; r->source->uses_tls && i < a->results.n; i++)
-        if (a->results.at[i].precedence == DESCRIBE_USER_SCRAM_CREDENTIALS_PRECEDENCE_RESPONDER)
-            json_object_set_new_nocheck(users, arena_text(&r->arena, a->results.at[i].user),
-                                        json_true());
-    return users;
+    if (remote_ask(cluster, &q, &r->arena) != STATUS_OK)
+        return (struct describe_user_scram_credentials_response){ 0 };
+    return *(const struct describe_user_scram_credentials_response *)q.response;
 }
 
-/* Takes them out of the primary's users. */
-static void report_deleted_users(struct mirror_return *r, json_t *replaced, json_t *ours)
+static void set_each(struct mirror_return *r, json_t *object, const struct string_array *keys,
+                     json_t *value)
 {
-    for (void *i = json_object_iter(replaced); i != NULL; i = json_object_iter_next(replaced, i)) {
-        const char *user = json_object_iter_key(i);
-        if (json_is_false(json_object_iter_value(i)) &&
-            !mirror_patterns_match(&r->forward.selection.user_excludes, slice_of_text(user)) &&
+    for (uint32_t i = 0; i < keys->n; i++)
+        json_object_set_nocheck(object, arena_text(&r->arena, keys->at[i]), value);
+}
+
+static json_t *changed_keys_of(struct mirror_return *r,
+                               const struct describe_user_scram_credentials_response *standby)
+{
+    if (!standby->has_switched) return NULL;
+    json_t *keys = json_object();
+    set_each(r, keys, &standby->deleted_key_ids, json_false());
+    for (uint32_t i = 0; i < standby->results.n; i++)
+        set_each(r, keys, &standby->results.at[i].new_key_ids, json_true());
+    return keys;
+}
+
+/* Takes the users that either cluster has deleted out of the other's. */
+static void report_deleted_users(struct mirror_return *r,
+                                 const struct describe_user_scram_credentials_response *standby,
+                                 json_t *ours, json_t *theirs)
+{
+    const struct string_array *excludes = &r->forward.selection.user_excludes;
+    for (uint32_t i = 0; i < standby->results.n; i++) {
+        const struct describe_user_scram_credentials_result *u = &standby->results.at[i];
+        const char *user = arena_text(&r->arena, u->user);
+        if (u->base_stamp > USER_STAMP_UNKNOWN && json_object_get(ours, user) == NULL &&
+            !mirror_patterns_match(excludes, u->user) && json_object_del(theirs, user) == 0)
+            findings_add(&r->plan, FINDING_WARNING, "users", user,
+                         "the primary has deleted it, so it does not return");
+    }
+    for (uint32_t i = 0; i < standby->deleted_users.n; i++) {
+        const char *user = arena_text(&r->arena, standby->deleted_users.at[i]);
+        if (!mirror_patterns_match(excludes, slice_of_text(user)) &&
             json_object_del(ours, user) == 0)
             findings_add(&r->plan, FINDING_NOTE, "users", user,
                          "it was deleted on the standby, and will be deleted on the primary");
     }
+}
+
+/* Once the return has begun, the primary's new passwords may be the standby's. */
+static void report_conflicts(struct mirror_return *r, struct remote *primary,
+                             const struct describe_user_scram_credentials_response *standby)
+{
+    if (r->stage != RETURN_NOT_BEGUN) return;
+    const struct describe_user_scram_credentials_result_array ours =
+        read_export(r, primary).results;
+    json_t *stamps = json_object();
+    for (uint32_t i = 0; i < ours.n; i++)
+        json_object_set_new_nocheck(stamps, arena_text(&r->arena, ours.at[i].user),
+                                    json_integer((json_int_t)ours.at[i].password_stamp));
+    for (uint32_t i = 0; i < standby->results.n; i++) {
+        const struct describe_user_scram_credentials_result *u = &standby->results.at[i];
+        const char *user = arena_text(&r->arena, u->user);
+        const json_t *stamp = json_object_get(stamps, user);
+        if (u->has_new_password && stamp != NULL &&
+            (uint64_t)json_integer_value(stamp) != u->base_stamp &&
+            !mirror_patterns_match(&r->forward.selection.user_excludes, u->user))
+            findings_add(&r->plan, FINDING_WARNING, "users", user,
+                         "both clusters have set its password, and the primary keeps its own");
+    }
+    json_decref(stamps);
 }
 
 static void plan_users(struct mirror_return *r, struct remote *primary, struct remote *standby)
@@ -241,19 +288,22 @@ static void plan_users(struct mirror_return *r, struct remote *primary, struct r
     struct err err;
     json_t *ours = inventory_users(primary, &err);
     json_t *theirs = ours != NULL ? inventory_users(standby, &err) : NULL;
-    json_t *replaced = read_replaced_users(r, standby);
+    const struct describe_user_scram_credentials_response changes = read_export(r, standby);
+    json_t *changed_keys = changed_keys_of(r, &changes);
     const struct access_keys_comparison keys = {
         .from = standby,
         .to = primary,
         .user_excludes = &r->forward.selection.user_excludes,
-        .replaced_users = replaced,
+        .changed_keys = changed_keys,
+        .are_keys_copied = changes.has_switched && r->source->uses_tls,
         .missing_kind = r->source->uses_tls ? FINDING_NOTE : FINDING_WARNING,
         .extra_kind = return_blocker_unless_forced(r)
     };
     if (theirs == NULL || !access_keys_compare(&keys, &r->plan, &err)) {
         findings_add(&r->plan, return_blocker_unless_forced(r), "users", NULL, "%s", err.text);
     } else {
-        report_deleted_users(r, replaced, ours);
+        report_deleted_users(r, &changes, ours, theirs);
+        report_conflicts(r, primary, &changes);
         report_missing_users(
             r, ours, theirs, return_blocker_unless_forced(r),
             "only the primary has it. If it was revoked, delete it there with flotilla user delete; otherwise create it on the standby, or use --force");
@@ -262,7 +312,7 @@ static void plan_users(struct mirror_return *r, struct remote *primary, struct r
                                  "it cannot log in to the primary, because users are copied only "
                                  "over TLS; create it there with flotilla user create");
     }
-    json_decref(replaced);
+    json_decref(changed_keys);
     json_decref(ours);
     json_decref(theirs);
 }

@@ -129,3 +129,28 @@ TEST(a_key_set_is_reported_by_its_url_but_not_by_its_path)
     free(url);
     free(path);
 }
+
+#define KEY(stamp) SHARED_OPTIONS_TOKEN_KEY "=" stamp "\n"
+
+static const char *laxer_option(const char *original, const char *copy)
+{
+    char *first = shared_options_summary(slice_of_text(original)),
+         *second = shared_options_summary(slice_of_text(copy));
+    const char *key = shared_options_find_laxer(slice_of_text(first), slice_of_text(second));
+    free(first);
+    free(second);
+    return key != NULL ? key : "";
+}
+
+TEST(a_copy_is_laxer_only_while_its_key_file_has_a_key_that_the_original_lacks)
+{
+    static const char old[] = "oauth.jwks=file\n" KEY("a1"), new[] = "oauth.jwks=file\n" KEY("b2"),
+                      both[] = "oauth.jwks=file\n" KEY("a1") KEY("b2"),
+                      downloaded[] = "oauth.jwks=https://idp/keys\n" KEY("c3");
+    assert_string_equal(laxer_option(both, old), "");
+    assert_string_equal(laxer_option(both, both), "");
+    assert_string_equal(laxer_option(new, both), "oauth.jwks");
+    assert_string_equal(laxer_option(new, new), "");
+    assert_string_equal(laxer_option(new, downloaded), "");
+    assert_string_equal(laxer_option(downloaded, new), "");
+}

@@ -364,8 +364,10 @@ TEST(excluded_prefix_keeps_its_acl_only_if_it_covers_a_promoted_topic)
 TEST(deny_acl_that_cannot_be_stored_is_counted)
 {
     struct describe_acls_entry entries[] = {
-        { slice_of_text("User:ann"), slice_of_text("*"), ACL_OP_READ, ACL_PERMISSION_ALLOW },
-        { slice_of_text("no-type"), slice_of_text("*"), ACL_OP_READ, ACL_PERMISSION_DENY },
+        { slice_of_text("User:ann"), slice_of_text("*"), ACL_OP_READ,
+          .permission = ACL_PERMISSION_ALLOW },
+        { slice_of_text("no-type"), slice_of_text("*"), ACL_OP_READ,
+          .permission = ACL_PERMISSION_DENY },
     };
     struct describe_acls_resource resource = { .type = ACL_RESOURCE_TOPIC,
                                                .name = slice_of_text("t"),
