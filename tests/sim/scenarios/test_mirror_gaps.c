@@ -3,6 +3,7 @@
 #include "tests/lib/c/test.h"
 
 #include "broker/partition/partition_gap.h"
+#include "proto/gen/list_offsets.h"
 #include "proto/gen/offset_for_leader_epoch.h"
 #include "tests/sim/cluster/restore_story.h"
 #include "tests/sim/cluster/standby_story.h"
@@ -201,15 +202,119 @@ static int64_t add_keyed_record(struct served_cluster *c, const char *topic)
     return offset;
 }
 
-TEST(checkpoint_beyond_a_streams_changelog_stays_out_of_range)
+static struct writer *as_client(struct blocking_call *c, const char *client_id)
 {
-    struct fetch_partition_result result;
+    c->request.call.header.client_id = slice_of_text(client_id);
+    buf_unref(writer_finish_buf(&c->writer));
+    writer_init(&c->writer, NULL);
+    request_header_encode(&c->writer, &c->request.call.header);
+    return &c->writer;
+}
+
+/* Returns the error. Without one, `log` moves on by the response. */
+static int16_t fetch_as(struct served_cluster *c, const char *client_id, struct consumed_log *log)
+{
+    enum { VERSION = 12 };
+    struct fetch_partition p;
+    struct fetch_request request;
+    struct fetch_response response;
+    struct blocking_call call;
+    fetch_partition_init(&p);
+    fetch_request_init(&request);
+    p.fetch_offset = log->position;
+    p.max_bytes = request.max_bytes = 1; /* one batch */
+    struct fetch_topic topic = { .name = slice_of_text("t"), .partitions = { .at = &p, .n = 1 } };
+    request.topics = (struct fetch_topic_array){ .at = &topic, .n = 1 };
+    blocking_call_begin(&call, c->client, 1, API_FETCH, VERSION);
+    fetch_request_encode(as_client(&call, client_id), VERSION, &request);
+    assert_true(blocking_call_run(&call, &arena));
+    fetch_response_decode(&call.body, VERSION, &arena, &response);
+    const struct fetch_partition_result *result = response.topics.at->partitions.at;
+    if (result->error_code == 0) consumed_log_take(log, c->client, result);
+    return result->error_code;
+}
+
+static void expect_stores_checked(int64_t copied_end, int64_t stale_position)
+{
+    static const char *const ids[] = { "app-1-StateUpdater-1-restore-consumer",
+                                       "app-1-global-consumer" };
+    for (size_t i = 0; i < 2; i++) {
+        struct consumed_log stale = { .position = stale_position },
+                            current = { .position = copied_end };
+        if (strstr(ids[i], "global") != NULL) { /* It must get past its loading first. */
+            assert_int_equal(fetch_as(HERE, ids[i], &stale), 0);
+            assert_true(stale.position > blocking_log_end(HERE->client, "t", 0));
+        }
+        assert_int_equal(fetch_as(HERE, ids[i], &stale), KAFKA_OFFSET_OUT_OF_RANGE);
+        for (int n = 0; n < 5; n++) assert_int_equal(fetch_as(HERE, ids[i], &current), 0);
+        assert_int_equal(current.position, blocking_log_end(HERE->client, "t", 0));
+        consumed_log_close(&current);
+    }
+}
+
+TEST(streams_store_with_lost_records_is_out_of_range_before_and_after_the_gap_opens)
+{
     begin_with_topics();
-    create_compacted_table(PRIMARY, "app-store-changelog", "86400000");
     fail_over_after_an_unseen_burst();
-    assert_int_equal(add_keyed_record(STANDBY, "app-store-changelog"), 0);
-    assert_int_equal(blocking_fetch(STANDBY->client, "app-store-changelog", 0, 30, &arena, &result),
-                     KAFKA_OFFSET_OUT_OF_RANGE);
+    expect_stores_checked(10, 40);
+    assert_int_equal(fetch_as(STANDBY, "app-1-StreamThread-1-consumer", &inbox), 0);
+    expect_new_records(STANDBY, 50);
+    expect_stores_checked(10, 40);
+}
+
+/* -1 after an error. */
+static int64_t end_for(const char *client_id, const char *name)
+{
+    enum { VERSION = 7 };
+    struct list_offsets_partition asked = { .current_leader_epoch = -1, .timestamp = -1 };
+    struct list_offsets_topic topic = { .name = slice_of_text(name),
+                                        .partitions = { .at = &asked, .n = 1 } };
+    struct list_offsets_request request = { .replica_id = -1, .topics = { .at = &topic, .n = 1 } };
+    struct list_offsets_response response;
+    struct blocking_call call;
+    blocking_call_begin(&call, STANDBY->client, 1, API_LIST_OFFSETS, VERSION);
+    list_offsets_request_encode(as_client(&call, client_id), VERSION, &request);
+    assert_true(blocking_call_run(&call, &arena));
+    list_offsets_response_decode(&call.body, VERSION, &arena, &response);
+    return response.topics.at->partitions.at->offset;
+}
+
+TEST(streams_never_sees_the_end_of_a_compacted_topic_below_a_stale_checkpoint)
+{
+    begin_with_topics();
+    create_compacted_table(PRIMARY, "table", "86400000");
+    fail_over_after_an_unseen_burst();
+    assert_int_equal(end_for("adminclient-1", "table"), 0);
+    assert_int_equal(end_for("app-1-admin", "t"), 10);
+    assert_int_equal(end_for("app-1-admin", "table"), -1);
+    EVENTUALLY(end_for("app-1-admin", "table") >= GAP_BURST_OFFSETS);
+}
+
+TEST(failover_warns_that_an_unfinalized_upgrade_leaves_no_gap)
+{
+    arena_init(&arena, SIZE_MAX);
+    struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
+    *PRIMARY = served_cluster_start(
+        flotilla_new_beside(f, SOURCE_PREFIX, &(struct flotilla_opts){ ONE_BROKER }));
+    flotilla_start_all(f);
+    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_7;
+    flotilla_settle(f, PATIENCE_MS);
+    *STANDBY = (struct served_cluster){ f, kafka_new(f, "client", (int[]){ 1, 0 }),
+                                        sysadmin_new(f, "admin") };
+    fill(PRIMARY, "t", 1);
+    require(STANDBY, CREATE_STANDBY);
+    flotilla_kill(f, BROKER(1), SIM_POWER_LOSS); /* Only a failed command's messages are kept. */
+    struct sim_operator op = { f, .admin = STANDBY->admin };
+    assert_int_not_equal(operator_runs(&op, "mirror failover m --yes --timeout 5s"), 0);
+    expect_words(slice_of_text(op.error), "upgrade is not finalized");
+}
+
+TEST(compacted_topic_gets_a_gap_whatever_its_name)
+{
+    begin_with_topics();
+    create_compacted_table(PRIMARY, "customers-changelog", "86400000");
+    fail_over_after_an_unseen_burst();
+    assert_true(add_keyed_record(STANDBY, "customers-changelog") >= GAP_BURST_OFFSETS);
 }
 
 TEST(compacted_topic_gets_a_gap_that_is_no_lag_and_outlasts_compaction)
@@ -423,4 +528,116 @@ TEST(untiered_topic_of_a_restored_cluster_reuses_no_offset)
         restore(HERE, REQUEST(START));
         expect_new_records(HERE, 40);
     }
+}
+
+static enum sim_bucket_fault fail_uploads(void *arg, const struct sim_bucket_request *r)
+{
+    return r->verb == BUCKET_PUT ? SIM_BUCKET_FAIL : SIM_BUCKET_NO_FAULT;
+}
+
+TEST(partition_that_is_added_again_after_a_restore_reuses_no_offset)
+{
+    restore_story_begin(1, 1, 1);
+    create_tiered("t", "delete");
+    upload_objects("t", 1);
+    intercept(fail_uploads, NULL);
+    require(HERE, "topic grow t 2 --yes --wait");
+    EVENTUALLY(blocking_produce_values(HERE->client, "t", 1, 0, 30) == 0);
+    consumed_log_resume(&inbox, HERE->client, "t", 1);
+    lose_all_disks();
+    intercept(NULL, NULL);
+    restore(HERE, REQUEST(START));
+    require(HERE, "topic grow t 2 --yes --wait");
+    EVENTUALLY(blocking_produce_values(HERE->client, "t", 1, 0, 50) == 0);
+    consumed_log_resume(&inbox, HERE->client, "t", 1);
+    assert_int_equal(inbox.records.n, 80);
+    fill(HERE, "new", 1);
+    await_end(HERE, "new", 10);
+}
+
+TEST(streams_store_crosses_a_gap_of_many_fillers_without_a_reset)
+{
+    restore_story_begin(1, 1, 1);
+    create_tiered("other", "delete");
+    require(HERE, "topic create t -p 1 --wait --config remote.storage.enable=false");
+    upload_objects("other", 1);
+    lose_all_disks();
+    restore(HERE, REQUEST(START));
+    add_records(HERE, "t", 1);
+    expect_stores_checked(0, 10);
+}
+
+/* ---- any sequence ---- */
+
+enum { DRAWN_TOPICS = 3 };
+static const char *const drawn_topics[DRAWN_TOPICS] = { "t", "table", "empty" };
+static int64_t given_offsets[DRAWN_TOPICS]; /* a consumer may have stored any offset below these */
+
+/* Invariant: no offset that a consumer may have stored is given to another record. */
+static void write_some_topics(struct served_cluster *c)
+{
+    for (size_t i = 0; i < DRAWN_TOPICS; i++) {
+        if (draw(2) == 0) continue; /* it stays idle */
+        int64_t offset = add_keyed_record(c, drawn_topics[i]);
+        if (offset < given_offsets[i])
+            fail_msg("%s gave out the offset %lld after %lld", drawn_topics[i], (long long)offset,
+                     (long long)given_offsets[i] - 1);
+        given_offsets[i] = offset + 1;
+    }
+}
+
+static void live_a_while(struct served_cluster *c)
+{
+    if (draw(3) == 0) restart_broker(c);
+    write_some_topics(c);
+    flotilla_run(c->f, 3000);
+    if (c == STANDBY && draw(3) == 0) require(c, "remote upload --timeout 60s");
+    write_some_topics(c);
+}
+
+/* Only the standby has a bucket, and its records wait five minutes for their upload. */
+static void begin_drawn_story(uint64_t seed)
+{
+    bucket = sim_bucket_new(seed);
+    mirror_story_begin(seed, NULL, &(struct flotilla_opts){ ONE_BROKER, .bucket = bucket });
+    memset(given_offsets, 0, sizeof given_offsets);
+    fill(PRIMARY, "t", 1);
+    create_compacted_table(PRIMARY, "table", "86400000");
+    require(PRIMARY, "topic create empty -p 1 --wait");
+    require(STANDBY, CREATE_STANDBY);
+}
+
+static void run_drawn_story(void *arg, uint64_t seed)
+{
+    begin_drawn_story(seed);
+    for (uint64_t returns = draw(3);; returns--) {
+        live_a_while(PRIMARY);
+        clusters_cut(PRIMARY->f, STANDBY->f);
+        write_some_topics(PRIMARY);
+        require(STANDBY, FAIL_OVER);
+        clusters_heal(PRIMARY->f, STANDBY->f);
+        live_a_while(STANDBY);
+        if (returns == 0) break;
+        require(STANDBY, arena_printf(&arena, "%s --tails /tails%d",
+                                      "mirror return m --to " SOURCE_PREFIX
+                                      "controller1:9190 --yes --timeout 90s",
+                                      (int)returns));
+    }
+    for (uint64_t restores = 1 + draw(3); restores > 0; restores--) {
+        if (draw(3) == 0) {
+            const char *id = prefix_of("t");
+            assert_int_equal(kafka_delete_topic(HERE->client, "t", PATIENCE_MS, NULL), 0);
+            require(HERE, TEXT("topic restore t --topic-id=%s --yes --timeout 60s", id));
+        } else {
+            lose_all_disks();
+            restore(HERE, REQUEST(START));
+        }
+        live_a_while(HERE);
+    }
+    end_story(NULL);
+}
+
+TEST(no_sequence_of_failovers_returns_and_restores_gives_an_offset_out_twice)
+{
+    sim_for_seeds(1, 6, run_drawn_story, NULL);
 }
