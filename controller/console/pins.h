@@ -1,7 +1,7 @@
 /* A pin records which object a name stood for when a dialog showed it: {kind, name, id}. The dialog
  * sends its pins back with the change, which runs only while every name still has its id.
  *
- * The kinds are "topic", "mirror" and "subject". The functions run on an HTTP thread, as views do. */
+ * The kinds are "topic", "mirror", "subject" and "user". The functions run on an HTTP thread, as views do. */
 #ifndef FLOTILLA_CONTROLLER_CONSOLE_PINS_H
 #define FLOTILLA_CONTROLLER_CONSOLE_PINS_H
 

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "controller/api/relay.h"
 #include "controller/cli/client/relay.h"
+#include "controller/cli/client/stakes.h"
 #include "controller/console/command_env.h"
 #include "controller/console/pins.h"
 #include "controller/console/users.h"
@@ -24,6 +25,7 @@ struct run {
     const struct command *command;
     bool has_begun;     /* its checks have passed */
     bool is_stale;      /* an object is no longer the one that the user has confirmed */
+    json_t *stakes;     /* of a dry run, or those that have stopped a change; may be NULL */
     struct err aborted; /* why no request of this run can succeed any more; empty until then */
 };
 
@@ -148,13 +150,16 @@ static const char *plain_messages(char *text)
 
 /* `output` is JSON already, and may be large, so it is not parsed again. */
 static void respond_with_output(struct http_response *response, const char *output,
-                                const char *messages)
+                                const char *messages, const json_t *stakes)
 {
     json_t *warning = show_text(slice_of_text(messages));
     char *quoted = json_dumps(warning, JSON_ENCODE_ANY), *body = NULL;
+    char *noted = json_dumps(stakes, JSON_COMPACT);
     ASSERT(quoted != NULL);
-    int n = asprintf(&body, "{\"result\":%s,\"warning\":%s}", output[0] != '\0' ? output : "null",
-                     quoted);
+    int n =
+        asprintf(&body, "{\"result\":%s,\"warning\":%s%s%s}", output[0] != '\0' ? output : "null",
+                 quoted, noted != NULL ? ",\"stakes\":" : "", noted != NULL ? noted : "");
+    free(noted);
     ASSERT(n > 0);
     http_respond_owned(response, HTTP_OK, json_content_type, body, (size_t)n);
     free(quoted);
@@ -162,6 +167,19 @@ static void respond_with_output(struct http_response *response, const char *outp
 }
 
 /* ---- the command ---- */
+
+static int check_stakes(struct cli *cli, const struct args *args, struct run *run)
+{
+    const json_t *shown = json_object_get(run->opts->parameters, "stakes");
+    if (!run->opts->action->has_stakes) return CLI_DONE;
+    if (args_is_dry_run(args)) stakes_begin();
+    if (args_is_dry_run(args) || !json_is_object(shown)) return CLI_DONE;
+    struct args unchecked = *args;
+    unchecked.command = run->command;
+    int failed = stakes_check(cli, &unchecked, shown, &run->stakes);
+    run->is_stale = run->stakes != NULL;
+    return failed;
+}
 
 static int run_checked(struct cli *cli, const struct args *args)
 {
@@ -173,6 +191,7 @@ static int run_checked(struct cli *cli, const struct args *args)
         return cli_fail(cli, CLI_FAILED,
                         "you cannot delete your own user; sign in as another administrator");
     int failed = pins_check(cli, json_object_get(o->parameters, "pins"), &run->is_stale);
+    if (failed == CLI_DONE) failed = check_stakes(cli, args, run);
     if (failed != CLI_DONE) return failed;
     run->has_begun = true;
     return o->action->view != NULL ? o->action->view(cli, o->parameters)
@@ -186,6 +205,12 @@ bool runner_user_may(struct cli *cli, enum authorizer_mode mode, struct authoriz
                                         .ip = &o->request->ip,
                                         .origin.mode = mode };
     return users_may((struct users){ o->controller, o->bridge }, &client, &action);
+}
+
+uint32_t runner_salt_stamp(struct cli *cli, const char *user)
+{
+    const struct runner_opts *o = CONTAINER_OF(cli->opts->relay, struct run, relay)->opts;
+    return users_salt_stamp((struct users){ o->controller, o->bridge }, slice_of_text(user));
 }
 
 /* command_env_step returns by itself. */
@@ -217,6 +242,7 @@ static void run_command(const struct runner_opts *opts, struct args *args,
     args->command = &checked;
     int exit = cli_run(&run.cli, args);
     args->command = run.command;
+    if (run.stakes == NULL) run.stakes = stakes_take();
     fclose(run.cli.out);
     fclose(run.cli.err);
     command_env_close(&run.env);
@@ -228,15 +254,16 @@ static void run_command(const struct runner_opts *opts, struct args *args,
                               run.aborted.text);
     else if (run.is_stale)
         console_respond(response, HTTP_CONFLICT,
-                        json_pack("{s:o, s:b}", "error",
+                        json_pack("{s:o, s:b, s:O*}", "error",
                                   show_text(slice_of_text(plain_messages(messages))), "is_stale",
-                                  true));
+                                  true, "stakes", run.stakes));
     else if (exit == CLI_TIMED_OUT && !run.has_begun)
         console_respond_error(response, HTTP_UNAVAILABLE, plain_messages(messages));
     else if (exit != CLI_DONE)
         console_respond_error(response, code_of(exit), plain_messages(messages));
     else
-        respond_with_output(response, output, plain_messages(messages));
+        respond_with_output(response, output, plain_messages(messages), run.stakes);
+    json_decref(run.stakes);
     free(output);
     free(messages);
 }

@@ -20,12 +20,16 @@ struct runner_opts {
 };
 
 /* The response is {"result": ..., "warning": "..."} or {"error": "..."}, which has "is_stale" if a pin
- * (pins.h) has stopped the action. */
+ * (pins.h) or a new stake has stopped the action. A dry run and a stale change may have "stakes", which
+ * the page sends back with its change. */
 void runner_run(const struct runner_opts *opts, struct http_response *response);
 
 /* For a view: whether this controller's ACLs allow its user an action, if they are applied at least
  * as strictly as `mode` says. It is only advice, because the handlers decide. */
 bool runner_user_may(struct cli *cli, enum authorizer_mode mode, struct authorizer_action action);
+
+/* For a view: users_salt_stamp. */
+uint32_t runner_salt_stamp(struct cli *cli, const char *user);
 
 /* Responds with JSON. */
 void console_respond(struct http_response *response, enum http_code code, json_t *take_tree);

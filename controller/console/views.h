@@ -27,6 +27,8 @@ int view_produce(struct cli *cli, const json_t *parameters);
 int view_topic_groups(struct cli *cli, const json_t *parameters);
 /* {topic?, group?, subject?, transactional_id?}: for each action that would be denied, a permission that is missing. */
 int view_permissions(struct cli *cli, const json_t *parameters);
+/* {topic}: for each action that the topic's state rules out, the reason. */
+int view_topic_restrictions(struct cli *cli, const json_t *parameters);
 /* {user, password}: both wipe the password in `parameters`. */
 int view_user_create(struct cli *cli, const json_t *parameters);
 int view_user_password(struct cli *cli, const json_t *parameters);

@@ -10,14 +10,16 @@ from terminal import Terminal
 
 
 @contextlib.contextmanager
-def open_question(cluster: TestCluster, line: str, status: int) -> Iterator[None]:
-    """Runs the body while the command waits for its answer, which is then yes."""
+def open_question(cluster: TestCluster, line: str, status: int) -> Iterator[list[str]]:
+    """Runs the body while the command waits for its answer, which is then yes. The list gets the last screen."""
+    screen: list[str] = []
     words = [os.path.join(build_bin(), "flotilla"), *line.split(), "--bootstrap", cluster.bootstrap]
     with Terminal() as terminal, subprocess.Popen(words, stdin=terminal.device, stderr=terminal.device) as asking:
         try:
             terminal.wait_for("[y/N]")
-            yield
+            yield screen
         finally:
             terminal.type("y\n")
         assert asking.wait() == status, terminal.screen()
+        screen.append(terminal.screen())
         assert ("during the question" in terminal.screen()) == (status != 0)

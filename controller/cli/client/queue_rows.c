@@ -10,6 +10,7 @@
 #include "common/base/assert.h"
 #include "common/base/queue_names.h"
 #include "controller/cli/client/groups.h"
+#include "controller/cli/client/stakes.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_queues.h"
 #include "proto/kafka_error.h"
@@ -440,6 +441,8 @@ int queue_rows_dependents(struct cli *cli, struct brokers *b, const char *name, 
         else
             continue;
         json_array_append(*out, json_object_get(row, "queue"));
+        stakes_note(cli, arena_printf(&cli->arena, "dependent %s %s", name, other),
+                    "%s depended on it", other);
     }
     json_decref(rows);
     return CLI_DONE;

@@ -120,6 +120,30 @@ def test_a_confirmation_does_not_apply_to_a_topic_that_was_created_during_the_qu
     assert len(cluster.flotilla("consume", topic).split()) == 300
 
 
+@pytest.mark.parametrize("noun", ["topic", "queue"])
+def test_a_deletion_is_refused_for_records_where_none_were_shown_but_not_for_more_of_them(cluster, noun):
+    name = f"filling-{noun}"
+    cluster.flotilla(noun, "create", name)
+    with open_question(cluster, f"{noun} delete {name}", 1):
+        cluster.flotilla("produce", name, stdin="a\n")
+    with open_question(cluster, f"{noun} delete {name}", 0) as screen:
+        cluster.flotilla("produce", name, stdin="b\n")
+    assert {"topic": "had up to 2 records", "queue": "had 2 messages"}[noun] in screen[0]
+
+
+def test_a_group_that_is_created_again_during_the_question_is_not_deleted(cluster):
+    cluster.flotilla("group", "reset", "reborn", "orders", "--to", 1)
+    with open_question(cluster, "group delete reborn", 1):
+        cluster.flotilla("group", "delete", "reborn")
+        cluster.flotilla("group", "reset", "reborn", "archive", "--to", 1)
+    assert on_terminal(cluster, "group delete reborn", "y")[0] == 0
+
+
+def test_the_preview_of_a_trim_fails_for_a_compacted_topic(cluster):
+    result = cluster.run("topic", "trim", "table", "--to", "end", "--dry-run")
+    assert result.returncode == 1 and "cleanup.policy does not include delete" in result.stderr
+
+
 def waiting(cluster, queue, state="waiting"):
     return [message["value"] for message in cluster.ask("queue", "peek", queue, "--state", state)["messages"]]
 

@@ -243,6 +243,13 @@ def new_mirror(*afterwards):
     return replace
 
 
+def promotion(c):
+    c.open("mirrors/NAME")
+    c.browser.click("Promote")
+    c.browser.click_at("//dialog//input")
+    c.wait_ready()
+
+
 def as_root(c):
     console = ConsoleClient(c.cluster["controller1"])
     console.login(user="root", password=PASSWORD)
@@ -456,9 +463,13 @@ TABLE = {
         user,
         opens("access/users", "Change password", "NAME", password="another", repeated="another"),
         lambda c: c.name not in [u["user"] for u in c.ask("user list") if 4096 in u["iterations"]],
+        again(user, "user delete NAME"),
     ),
     "user/delete": Action(
-        user, opens("access/users", "Delete", "NAME", confirmation="NAME"), lambda c: not c.lists("user list")
+        user,
+        opens("access/users", "Delete", "NAME", confirmation="NAME"),
+        lambda c: not c.lists("user list"),
+        again(user, "user delete NAME"),
     ),
     "acl/add": Action(
         None,
@@ -492,7 +503,7 @@ TABLE = {
     ),
     "mirror/promote": Action(
         mirror(),
-        lambda c: (c.open("mirrors/NAME", "Promote"), c.browser.click_at("//dialog//input")),
+        promotion,
         lambda c: c.ask("mirror status NAME")["state"].startswith("promot"),
         new_mirror(),
     ),

@@ -1,6 +1,7 @@
 #include "controller/cli/commands/mirror/failover_warnings.h"
 
 #include "common/config/staging_topic.h"
+#include "controller/cli/client/stakes.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/inventory/mirror_inventory.h"
 
@@ -86,6 +87,29 @@ static void warn_of_deleted_staging_topics(struct cli *cli, const struct describ
     }
 }
 
+/* The copy of a busy topic is always a moment behind, which counts as no lag. */
+static void note_stakes(struct cli *cli, const struct describe_mirrors_mirror *m)
+{
+    enum { MOMENT_MS = 1000 };
+    bool has_stopped = m->is_paused || m->reason != MIRROR_REASON_NONE, is_behind = false;
+    uint64_t lag_offsets = 0;
+    for (uint32_t i = 0; i < m->topics.n; i++) {
+        const struct describe_mirrors_topic *t = &m->topics.at[i];
+        if (t->phase >= MIRROR_PHASE_ENDING || mirror_topic_is_deleted(t)) continue;
+        has_stopped |=
+            t->state == DESCRIBE_MIRRORS_STATE_PAUSED || t->state == DESCRIBE_MIRRORS_STATE_BLOCKED;
+        is_behind |= t->lag_offsets != 0 && (t->lag_ms < 0 || t->lag_ms >= MOMENT_MS);
+        if (t->lag_offsets > 0) lag_offsets += (uint64_t)t->lag_offsets;
+    }
+    if (is_behind && lag_offsets > 0)
+        stakes_note(cli, "lag", "the copy lacked at least %llu offsets",
+                    (unsigned long long)lag_offsets);
+    else if (is_behind || has_stopped)
+        stakes_note(cli, "lag", "the lag was unknown");
+    if (has_stopped)
+        stakes_note(cli, "stopped", "the copying was paused, blocked or cut off from the source");
+}
+
 void failover_warnings_print(struct cli *cli, const char *mirror)
 {
     struct describe_mirrors_mirror_array found;
@@ -97,6 +121,7 @@ void failover_warnings_print(struct cli *cli, const char *mirror)
         warn_of_groups(cli, found.at, &arena);
     if (result == CLI_DONE) warn_of_deleted_staging_topics(cli, found.at, &arena);
     if (result == CLI_DONE) warn_of_expiry(cli, found.at, &arena);
+    if (result == CLI_DONE) note_stakes(cli, found.at);
     arena_close(&arena);
 }
 

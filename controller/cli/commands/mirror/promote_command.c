@@ -72,10 +72,10 @@ static int plan_lifting(struct mirror_return *r, struct cli *cli)
 /* Only the standby knows which promotions have ended or go on, so it is asked first. */
 static void lift_fence(struct mirror_return *r)
 {
-    if (r->cli->opts->relay != NULL) return;
     int result = on_standby(r, plan_lifting);
     if (result == CLI_DONE && r->fence.topics.n > 0)
-        result = return_session(r, ON_PRIMARY, return_lift_fence);
+        result = r->cli->opts->relay != NULL ? CLI_FAILED
+                                             : return_session(r, ON_PRIMARY, return_lift_fence);
     if (result != CLI_DONE)
         cli_warn(
             r->cli,

@@ -7,6 +7,7 @@
 #include "controller/cli/client/leader_question.h"
 #include "controller/cli/client/queue_rows.h"
 #include "controller/cli/client/share_groups.h"
+#include "controller/cli/client/stakes.h"
 #include "controller/cli/commands/queues/previewed_ends.h"
 #include "controller/cli/commands/queues/queue_client.h"
 #include "controller/cli/commands/queues/redrive_client.h"
@@ -400,15 +401,27 @@ int run_queue_purge(struct cli *cli, const struct args *args)
 
 static int delete_queue(struct cli *cli, struct brokers *b, const char *name, json_t *row)
 {
-    const char *what = arena_printf(&cli->arena, "queue %s with %s", name, messages_text(cli, row));
+    const char *messages = messages_text(cli, row);
+    const char *what = arena_printf(&cli->arena, "queue %s with %s", name, messages);
     json_t *dependents;
+    if (strcmp(messages, "0 messages") != 0)
+        stakes_note(cli, name, "queue %s had %s", name, messages);
     if (check_not_mirrored(cli, name, row) != CLI_DONE) return CLI_FAILED;
     int failed = queue_rows_dependents(cli, b, name, &dependents);
     if (failed != CLI_DONE) return failed;
     json_object_set_new(row, "dependents", dependents);
     if (args_is_dry_run(cli->args))
         return dry_run_done(cli, json_deep_copy(row), "delete %s", what);
-    if (!confirm_for_topics(cli, &name, 1, "Delete %s?", what)) return CLI_FAILED;
+    if (!confirm_for_topics(cli, &name, 1, "Delete %s?", what) || !stakes_hold(cli, NULL))
+        return CLI_FAILED;
+    if (confirm_will_ask(cli)) { /* the count is as old as the question */
+        json_t *present = NULL;
+        failed = queue_client_find(cli, &b, &present);
+        if (failed == CLI_DONE)
+            what = arena_printf(&cli->arena, "queue %s with %s", name, messages_text(cli, present));
+        json_decref(present);
+        if (failed != CLI_DONE) return failed;
+    }
     failed = run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_DELETE_QUEUE, name, NULL);
     if (failed != CLI_DONE) return failed;
     json_t *tree = name_of(name);

@@ -9,6 +9,7 @@
 #include "common/health/duration.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/group_queues.h"
+#include "controller/cli/client/stakes.h"
 #include "controller/cli/commands/group/group_config.h"
 #include "controller/cli/commands/queues/queue_client.h"
 
@@ -260,6 +261,7 @@ static bool confirm_expiry(struct cli *cli, const json_t *row)
     if (age_ms <= period_ms) return true;
     cli_warn(cli, "the oldest message has waited %s; all that are older than %s expire",
              duration_of(age_ms).text, duration_of(period_ms).text);
+    stakes_note(cli, "expiry", "the queue had messages that this retention expires");
     return args_is_dry_run(cli->args) ||
            confirm_for_topics(cli, cli->args->positionals, 1, "Let them expire?");
 }

@@ -14,5 +14,6 @@ struct user_change {
 
 int user_create(struct cli *cli, const struct user_change *change);
 int user_change_password(struct cli *cli, const struct user_change *change);
+int user_exists(struct cli *cli, const char *name, bool *exists);
 
 #endif

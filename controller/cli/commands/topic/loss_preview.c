@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/config/topic_role.h"
 #include "controller/cli/client/scratch.h"
+#include "controller/cli/client/stakes.h"
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/commands/topic/trim_jobs.h"
 #include "proto/config_resource.h"
@@ -73,6 +74,7 @@ static bool plan_partition(struct offsets *o, struct retention kept, int64_t now
 
 static bool warn_of_unknown(struct cli *cli, const char *topic)
 {
+    stakes_note(cli, topic, "the records of topic %s could not be counted", topic);
     cli_warn(cli, "cannot tell which records of topic %s this deletes", cli_name(cli, topic));
     return true;
 }
@@ -98,6 +100,7 @@ static bool warn_of_records(struct cli *cli, struct brokers *b, const char *topi
     if (is_known && deleted > 0) {
         cli_warn(cli, "this deletes %s %" PRId64 " of the %" PRId64 " records in topic %s",
                  kept.bytes > 0 && deleted < total ? "about" : "up to", deleted, total, topic);
+        stakes_note(cli, topic, "topic %s had up to %" PRId64 " records to delete", topic, deleted);
         trim_jobs_warn(&o, trims, n);
     }
     offsets_close(&o);
@@ -219,7 +222,11 @@ static bool warn_of_topic(struct cli *cli, struct brokers *b, const char *topic,
     struct topic_config before, after;
     if (!read_configs(cli, b, topic, change, &before, &after)) return warn_of_unknown(cli, topic);
     const char *uncounted = uncounted_loss(&before, &after);
-    if (uncounted != NULL) cli_warn(cli, "in topic %s, this deletes %s", topic, uncounted);
+    if (uncounted != NULL) {
+        cli_warn(cli, "in topic %s, this deletes %s", topic, uncounted);
+        stakes_note(cli, arena_printf(&cli->arena, "%s %s", topic, uncounted),
+                    "topic %s was to lose %s", topic, uncounted);
+    }
     struct retention old = retention_of(&before), kept = retention_of(&after);
     kept.ms = if_tighter(kept.ms, old.ms);
     kept.bytes = if_tighter(kept.bytes, old.bytes);

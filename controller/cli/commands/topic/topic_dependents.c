@@ -6,6 +6,7 @@
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/queue_rows.h"
 #include "controller/cli/client/scratch.h"
+#include "controller/cli/client/stakes.h"
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/commands/topic/topic_config.h"
 #include "proto/status_code.h"
@@ -30,6 +31,8 @@ static void warn_of_setting(struct cli *cli, const struct topic_set *deleted, co
                  (int)setting->value.n, (const char *)setting->value.at,
                  is_target ? "target" : "check topic", topic,
                  is_target ? "messages" : "check requests");
+        stakes_note(cli, arena_printf(&cli->arena, "staging %s", topic),
+                    "staging topic %s depended on it", topic);
     }
 }
 

@@ -1,10 +1,11 @@
 // The tab with the ACLs. Kafka cannot change an ACL, so an edit adds the new ones, and then deletes
 // the old one.
+import { call, signedInUser } from "../lib/api.js";
 import { fill, h } from "../lib/dom.js";
 import { plural, sentence } from "../lib/format.js";
 import { field, openDialog, select } from "../lib/forms.js";
 import { actionsColumn, textColumn } from "../lib/table.js";
-import { badge, button } from "../lib/widgets.js";
+import { badge, button, notice } from "../lib/widgets.js";
 import { presetFields, presetParameters } from "./acl-presets.js";
 
 /**
@@ -59,6 +60,18 @@ function parametersOf(acl, operations = [acl.operation]) {
   };
 }
 
+/** @param {Acl} acl */
+const letsMeAdminister = (acl) => !denies(acl) && acl.resource_type === "Cluster" && ["Alter", "All"].includes(acl.operation) &&
+  [signedInUser(), "*"].includes(acl.principal.replace(/^User:/, ""));
+
+/** @param {Acl} removed */
+async function lockoutNotice(removed) {
+  const isLast = letsMeAdminister(removed) &&
+    !(await call("acl/list")).some((/** @type {Acl} */ other) => letsMeAdminister(other) && identity(other) !== identity(removed));
+  return isLast && notice("This is the last ACL that gives your user Alter on the cluster. Without it you cannot change ACLs or users, " +
+    "and cannot undo this, unless you are a super user or have it through a group.", "warn");
+}
+
 /** @param {Acl} [old] */
 function aclFields(old) {
   const input = (/** @type {string} */ name, /** @type {object} */ more) =>
@@ -111,6 +124,7 @@ function editAcl(old) {
     action: old ? "Save" : "Add",
     content: fields.nodes,
     about: {},
+    preview: old && letsMeAdminister(old) ? () => lockoutNotice(old) : undefined,
     async submit(/** @type {Acl & Record<string, string>} */ typed, change) {
       const operations = fields.chosen();
       if (!typed.preset && operations.length === 0) throw new Error("Choose at least one operation.");
@@ -146,6 +160,7 @@ function deleteAcl(acl) {
       isPrefixed(acl) && "names that begin with ", h("code", acl.resource_name),
       acl.host !== "*" && ` from ${acl.host}`, "."),
     about: {},
+    preview: (_, { dryRun }) => dryRun("acl/delete", parametersOf(acl)).then(() => lockoutNotice(acl)),
     async submit(_, change) {
       await change("acl/delete", parametersOf(acl));
       return "Deleted the ACL.";

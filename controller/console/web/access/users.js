@@ -51,7 +51,7 @@ function changePassword(user) {
         "console sessions end."),
       password.node,
     ],
-    about: {},
+    about: { user },
     async submit(_, change) {
       await change("user/password", { user, password: password.value() });
       return `User ${user} has a new password.`;
@@ -65,7 +65,7 @@ function deleteUser(user) {
     noun: "user",
     name: user,
     consequence: "Its connections are closed. Its ACLs and quotas remain, and apply to a later user of that name.",
-    about: {},
+    about: { user },
     async submit(_, change) {
       await change("user/delete", { args: [user] });
       return `Deleted user ${user}.`;

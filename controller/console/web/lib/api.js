@@ -20,6 +20,7 @@ export class ApiError extends Error {
     super(message);
     this.status = status;
     this.isStale = Boolean(answer?.is_stale);
+    this.stakes = answer?.stakes;
     this.isOutcomeUnknown = status === 0 || status === 504 || (status >= 500 && !answer);
   }
 }
@@ -92,6 +93,7 @@ export async function call(name, parameters = {}, options = {}) {
   try {
     const answer = await postInSession(name, parameters, options);
     options.onWarning?.(answer.warning);
+    options.onStakes?.(answer.stakes);
     return answer.result;
   } catch (error) {
     if (error.status === 401) signedOut(error.message);

@@ -1,7 +1,8 @@
 // The only way in which a page changes something. The controller refuses a change that comes from `call`.
 //
 // 1. When a dialog opens, it pins the objects that it is about (controller/console/pins.h).
-// 2. Each change carries those pins, and an id. The controller runs it only if the objects are still the same.
+// 2. Each change carries those pins, and an id. The controller runs it only if the objects are still the same,
+//    and it would destroy nothing of a kind that the preview has not shown (controller/cli/client/stakes.h).
 // 3. The outcome is done, not done, or unknown. A repeated change has the same id, so that the controller
 //    responds with the first outcome (controller/console/outcomes.h).
 // 4. The user gets the outcome and every warning, wherever they are by then.
@@ -9,7 +10,7 @@ import { call, sessionToken } from "./api.js";
 import { toast } from "./widgets.js";
 
 /**
- * @typedef {Partial<Record<"topic" | "mirror" | "subject", string | string[] | false | null>>} About
+ * @typedef {Partial<Record<"topic" | "mirror" | "subject" | "user", string | string[] | false | null>>} About
  * @typedef {(action: string, parameters?: object) => Promise<any>} Change
  */
 
@@ -27,6 +28,10 @@ export class Confirmation {
   /** @type {Set<string>} */
   warnings = new Set();
   hasUnknownOutcome = false;
+  /** @type {Record<string, object | undefined>} those of the shown preview, by its actions */
+  stakes = {};
+  /** @type {object | undefined} */
+  #refusedStakes;
 
   /** Resolves to the objects' pins, as of the first call for them. @param {About} about */
   pin(about) {
@@ -38,8 +43,18 @@ export class Confirmation {
     return pins;
   }
 
-  unpin() {
+  /**
+   * The stakes that a refusal has named count as shown, or a queue that is empty now and then might never be deleted.
+   * @param {object} [refusedStakes]
+   */
+  unpin(refusedStakes) {
     this.#pins.clear();
+    this.#refusedStakes = refusedStakes;
+  }
+
+  /** @param {string} action */
+  #shownStakes(action) {
+    return this.stakes[action] && { ...this.#refusedStakes, ...this.stakes[action] };
   }
 
   /** @type {(about: About, action: string, parameters?: object) => Promise<any>} */
@@ -53,7 +68,7 @@ export class Confirmation {
     if (attempt.session !== sessionToken()) throw new Error(`${UNKNOWN} Close the dialog, and check before you repeat it.`);
     this.#attempts.set(request, attempt);
     try {
-      return await call(action, { ...parameters, pins, change_id: attempt.id }, {
+      return await call(action, { stakes: this.#shownStakes(action), ...parameters, pins, change_id: attempt.id }, {
         isConfirmed: true,
         isRepeated,
         onWarning: (/** @type {string} */ text) => warningLines(text).forEach((line) => this.warnings.add(line)),

@@ -6,6 +6,8 @@ import { inWordsOfForm } from "./form-errors.js";
 import { button, notice } from "./widgets.js";
 
 const PREVIEW_DELAY_MS = 300;
+// As in common/config/quantity.c. "M" could mean months.
+const TIME_UNIT = /^(?!M$)([dhmsw]|ms|msec|(day|hr|hour|min|minute|sec|second|millisecond|week)s?)$/i;
 
 export function field(label, control, hint) {
   return h("label.field", h("span", label), control, hint && h("small", hint));
@@ -36,6 +38,11 @@ export function durationText(ms) {
 export function settingWithUnit(label, setting) {
   const number = /\.ms\s*=\s*\+?(0*[1-9]\d*)\s*$/.exec(setting)?.[1];
   if (number) throw new Error(`"${label}" needs a unit, as in ${number}d, ${number}h or ${number}ms.`);
+  if (/^\s*retention\.ms\s*=\s*\+?0+\s*$/.test(setting)) {
+    throw new Error(`"${label}" of 0 keeps no records. Write -1 for unlimited, or 0ms if you mean it.`);
+  }
+  const unit = /\.ms\s*=\s*[\d.]+\s*([a-zA-Z]+)\s*$/.exec(setting)?.[1];
+  if (unit && !TIME_UNIT.test(unit)) throw new Error(`"${label}" has the unknown unit ${unit}. Use ms, s, m (minutes), h, d or w, as in 30d.`);
   return setting;
 }
 
@@ -65,21 +72,23 @@ const valuesOf = (form) => Object.fromEntries(new FormData(form));
 
 // Keeps the result of `preview(values)` in `place`. The form can be submitted only while the preview of
 // its present values is shown, so that the user has seen what will happen.
-function watchPreview(form, confirm, place, preview) {
+function watchPreview(form, confirm, place, changes, preview) {
   let previewed = null, timer, turn = 0, plan;
   const inputs = () => JSON.stringify({ ...valuesOf(form), confirmation: null });
   const block = (reason) => Object.assign(confirm, { disabled: reason !== "", title: reason });
 
   async function load(asked) {
-    const warnings = [];
+    const warnings = [], stakes = {};
     let result;
     const dryRun = async (action, parameters) => (result = await call(action,
-      { ...parameters, options: { ...parameters?.options, "dry-run": true } }, { onWarning: (text) => warnings.push(...warningLines(text)) }));
+      { ...parameters, options: { ...parameters?.options, "dry-run": true } },
+      { onWarning: (text) => warnings.push(...warningLines(text)), onStakes: (noted) => (stakes[action] = noted) }));
     const keep = (shown) => (result = shown);
     const [content, reason] = await preview(valuesOf(form), { dryRun, keep }).then((shown) => [shown, ""],
       (error) => [error.content ?? notice(inWordsOfForm(form, error.message), "bad"), error.message]);
     if (asked !== turn) return;
     plan = result;
+    changes.stakes = stakes;
     fill(place, warnings.length > 0 && notice(inWordsOfForm(form, warnings.join("\n")), "warn"), content);
     block(reason);
   }
@@ -145,7 +154,7 @@ export function openDialog({
     fill(problem, notice([message, advice, ...changes.warnings].filter(Boolean).join("\n"), "bad")).scrollIntoView({ block: "nearest" });
     if (changes.hasUnknownOutcome) dismiss.textContent = "Close";
     if (error.isStale && (preview || fitsAnyState)) {
-      changes.unpin();
+      changes.unpin(error.stakes);
       changes.pin(objects(valuesOf(form)));
       confirmation?.clear();
     }
@@ -178,7 +187,7 @@ export function openDialog({
     dialog.ariaBusy = true;
     changes.pin(about).catch(() => {}).then(() => (dialog.ariaBusy = false));
   }
-  const previews = preview && watchPreview(form, confirm, previewPlace, async (values, tools) => {
+  const previews = preview && watchPreview(form, confirm, previewPlace, changes, async (values, tools) => {
     await changes.pin(objects(values) ?? {});
     return preview(values, tools);
   });

@@ -130,6 +130,7 @@ function remedyButton({ arguments: words, command, description }, guard) {
     title: label, action: label, kind,
     content: [h("p", `Remedy: ${description}.`), h("p", h("code", command))],
     about: { topic: action === "group/delete-offsets" && parameters.args[1] },
+    preview: kind === "danger" ? (_, { dryRun }) => dryRun(action, parameters).then(() => null) : undefined,
     submit: (_, change) => change(action, parameters).then(() => "Done. The finding ends when the brokers see the effect."),
   })), action);
 }

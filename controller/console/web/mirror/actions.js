@@ -15,6 +15,7 @@ import { button } from "../lib/widgets.js";
 /** @param {Subject} subject */
 function promote(subject) {
   const drill = /** @type {HTMLInputElement} */ (h("input", { type: "checkbox", name: "leave_source_writable" }));
+  const parameters = () => ({ args: [subject.name], options: { "leave-source-writable": drill.checked } });
   openDialog({
     title: "Promote the topics",
     action: "Promote",
@@ -22,8 +23,22 @@ function promote(subject) {
       "still for ten seconds and everything is copied. After that, the copying cannot be resumed."),
     h("label.check", drill, "Leave a Flotilla primary writable. Only the CLI can make it read-only.")],
     about: { mirror: subject.name },
-    submit: (_, change) => change("mirror/promote", { args: [subject.name], options: { "leave-source-writable": drill.checked } })
-      .then(() => "The promotion has begun."),
+    preview: (_, { dryRun }) => dryRun("mirror/promote", parameters()).then(() => null),
+    submit: (_, change) => change("mirror/promote", parameters()).then(() => "The promotion has begun."),
+  });
+}
+
+/** @param {Subject} subject */
+function followLoss({ name }) {
+  openDialog({
+    title: "Resume without the source's topics",
+    action: "Resume",
+    kind: "danger",
+    content: null,
+    confirmation: nameConfirmation(name),
+    about: { mirror: name },
+    preview: (_, { dryRun }) => dryRun("mirror/resume", { args: [name] }).then(() => null),
+    submit: (_, change) => change("mirror/resume", { args: [name] }).then(() => "Resumed the mirror."),
   });
 }
 
@@ -53,7 +68,8 @@ function failOver({ name }) {
     about: { mirror: name },
     async preview(_, { dryRun }) {
       await dryRun("mirror/failover", { args: [name] });
-      return h("p", `The last known lag is ${lagText(await call("mirror/status", { args: [name], options: { partitions: true } }))}.`);
+      const mirror = await call("mirror/status", { args: [name], options: { partitions: true } });
+      return h("p", `The last known lag is ${lagText(mirror)}.`, mirror.is_paused && " The mirror is paused, so it may be larger now.");
     },
     submit: (_, change) => change("mirror/failover", { args: [name] }).then(() => "The topics are writable."),
   });
@@ -81,15 +97,18 @@ export function mirrorButtons(subject) {
   const control = (label, action, onclick, kind) =>
     subject.view.permit(button(label, onclick, { kind }), `mirror/${action}`);
   /** @type {(label: string, action: string, done: string, options?: object) => Element} */
-  const direct = (label, action, done, options) =>
-    control(label, action, () => changeAtOnce((change) => change(`mirror/${action}`, { args: [subject.name], options }).then(() => done)));
+  const direct = (label, action, done, options) => control(label, action, () => changeAtOnce(
+    // No loss was shown, so the controller refuses the change if there is one.
+    (change) => change(`mirror/${action}`, { args: [subject.name], options, stakes: {} }).then(() => done)));
   if (mirror.state === "promoted") return [control("Delete", "delete", () => remove(subject), "quiet-danger")];
   const isPromoting = mirror.state === "promoting" || mirror.topics.some((t) => t.state === "promoting");
   const isPaused = mirror.is_paused || mirror.topics.some((t) => t.state === "paused");
+  const hasLostAll = mirror.is_paused && mirror.reason === "source_deleted";
   return [
     control("Fail over", "failover", () => failOver(subject), "quiet-danger"),
     isPromoting && direct("Cancel promotion", "promote", "Cancelled the promotion.", { cancel: true }),
-    isPaused && direct("Resume", "resume", "Resumed the mirror."),
+    isPaused && !hasLostAll && direct("Resume", "resume", "Resumed the mirror."),
+    hasLostAll && control("Resume anyway", "resume", () => followLoss(subject), "quiet-danger"),
     !mirror.is_paused && !isPromoting && direct("Pause", "pause", "Paused the mirror."),
     !isPaused && mirror.state !== "blocked" && (mirror.state !== "promoting" || mirror.is_held) &&
       control("Promote", "promote", () => promote(subject), "primary"),

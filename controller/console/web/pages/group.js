@@ -64,7 +64,11 @@ function deleteGroup(name) {
     name,
     consequence: "Its committed offsets are lost. The group must have no members.",
     about: {},
-    preview: (_, { dryRun }) => dryRun("group/delete", { args: [name] }).then(() => null),
+    async preview(_, { dryRun }) {
+      await dryRun("group/delete", { args: [name] });
+      const topics = topicsOf(await call("group/describe", { args: [name] }));
+      return h("p", topics.length > 0 ? `It has offsets in ${topics.join(", ")}.` : "It has no offsets.");
+    },
     async submit(_, change) {
       await change("group/delete", { args: [name] });
       location.hash = address("groups");

@@ -17,6 +17,8 @@ import { schemaText, TYPES } from "../schema/text.js";
  * @typedef {import("../schema/text.js").Version & {subject: string}} Version
  */
 
+const EVERY_MS = 5000;
+
 /**
  * Choices of [number, label], the newest first.
  * @type {(shown: Version, prefix: string) => string[][]}
@@ -122,19 +124,21 @@ function actionsOf(view, shown, settings, reload) {
 function render(view, { subject, version, base }) {
   const parent = ["Schemas", "schemas"];
   const content = h("div.stack");
-  let loads = 0;
+  let drawn = "";
 
   /** @param {Function} call */
   async function load(call) {
-    const turn = ++loads;
     /** @type {(n?: string) => Promise<Version>} */
     const read = async (n) => ({ subject, ...await call("schema/version", { subject, version: Number(n ?? -1) }) });
     const shown = await read(version);
     const other = base ? await read(base) : undefined;
     const settings = shown.is_builtin && await call("schema/settings", { subject });
-    if (turn !== loads) return;
+    // Drawing again would close the menu, and clear the selection.
+    const state = JSON.stringify([shown, other, settings]);
+    if (state === drawn) return;
+    drawn = state;
     view.heading(subject, {
-      parent, beside: versionBadge(shown), actions: settings && actionsOf(view, shown, settings, () => view.load(load)),
+      parent, beside: versionBadge(shown), actions: settings && actionsOf(view, shown, settings, () => refresh()),
     });
     fill(content, summaryOf(shown, settings),
       shown.references.length > 0 && card("References", referenceTable(shown.references)), schemaCard(shown, other));
@@ -142,7 +146,7 @@ function render(view, { subject, version, base }) {
 
   view.heading(subject, { parent });
   view.append(content);
-  view.load(load);
+  const refresh = view.poll(load, EVERY_MS);
 }
 
 export default { path: "schemas/:subject/:version?/:base?", render };

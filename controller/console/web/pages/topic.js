@@ -3,6 +3,7 @@ import { STATUS_EVERY_MS, topicBadge } from "../lib/cluster.js";
 import { fill, h, patch } from "../lib/dom.js";
 import { byteRate, bytes, number } from "../lib/format.js";
 import { menu } from "../lib/menu.js";
+import { obstruct } from "../lib/permissions.js";
 import { pollTraffic, topicTraffic } from "../lib/traffic.js";
 import { button, figures, tabs } from "../lib/widgets.js";
 import { deleteTopic, growTopic } from "../topic/dialogs.js";
@@ -25,6 +26,8 @@ const LABELS = {
   records: "Records", partitions: "Traffic and partitions", clients: "Clients", groups: "Groups", settings: "Settings",
 };
 
+const RESTRICTIONS_EVERY_MS = 10000;
+
 function render(view, { topic, tab: wanted }) {
   const name = Object.hasOwn(TABS, wanted) ? wanted : "records";
   let partitions = 0;
@@ -36,21 +39,27 @@ function render(view, { topic, tab: wanted }) {
   if (name === "records") view.explainPermissions = (text) => fill(lacking, text);
   const tab = TABS[name](view, topic, () => refreshers.forEach((refresh) => refresh()));
   const parameters = () => ({ topic, ...(tab.range?.() ?? { count: 0 }) });
+  const controls = {
+    "record/produce": button("Produce record", () => produceRecord(topic, tab.onProduced), { iconName: "plus" }),
+    "topic/grow": button("Add partitions", () => growTopic(topic, partitions)),
+    "topic/trim": button("Delete records", () => deleteRecords(topic, tab.onProduced), { kind: "quiet-danger" }),
+    "topic/delete": button("Delete topic", () => deleteTopic(topic), { kind: "quiet-danger" }),
+  };
+  const [produce, ...others] = Object.entries(controls).map(([action, control]) => view.permit(control, action));
+  const restricted = h("p.remark");
   view.heading(topic, {
     parent: ["Topics", "topics"],
     beside: health,
-    actions: [
-      view.permit(button("Produce record", () => produceRecord(topic, tab.onProduced), { iconName: "plus" }),
-        "record/produce"),
-      menu("More actions", [
-        view.permit(button("Add partitions", () => growTopic(topic, partitions)), "topic/grow"),
-        view.permit(button("Delete records", () => deleteRecords(topic, tab.onProduced), { kind: "quiet-danger" }),
-          "topic/trim"),
-        view.permit(button("Delete topic", () => deleteTopic(topic), { kind: "quiet-danger" }), "topic/delete"),
-        lacking,
-      ]),
-    ],
+    actions: [produce, menu("More actions", [...others, restricted, lacking])],
   });
+  // A failure leaves the controls as they are. The page's other requests report its cause.
+  view.poll(async (call) => {
+    const reasons = await call("topic/restrictions", { topic }).catch(() => null);
+    if (!reasons) return;
+    const inWords = (reason) => (reason ? `${reason.replace(/^t/, "T")}.` : "");
+    for (const [action, control] of Object.entries(controls)) obstruct(control, inWords(reasons[action]));
+    restricted.textContent = inWords(reasons["topic/trim"]);
+  }, RESTRICTIONS_EVERY_MS);
   const labels = { ...LABELS };
   if (!view.seesCluster) for (const hidden of ["partitions", "clients"]) delete labels[hidden];
   view.append(summary.node, tabs(labels, name, "topics", topic), tab.node);

@@ -8,7 +8,7 @@ import { badge } from "../lib/widgets.js";
  *   in_flight: ?number, delayed: ?number, failed: ?number, blocked: ?number, backing_off: ?number,
  *   oldest_age_ms: ?number, sent_per_second: ?number, finished_per_second: ?number,
  *   dead_letter_queue: ?string, dead_letters: ?number, max_attempts: ?number, full_of: ?string,
- *   is_fifo: boolean, held_up_by: ?{message_group: ?string, messages: number},
+ *   is_fifo: boolean, is_mirrored: boolean, held_up_by: ?{message_group: ?string, messages: number},
  *   longest_group?: Queue["held_up_by"], shares_dead_letter_queue?: boolean,
  *   last_redrive?: ?Redrive}} Queue
  * @typedef {{status: string, started_ms: number, moved: number, left: number, failure: ?string}} Redrive

@@ -5,6 +5,7 @@ import { queueFindingsCard } from "../lib/findings.js";
 import { compact, number, plural, rate } from "../lib/format.js";
 import { historyCharts } from "../lib/history.js";
 import { menu } from "../lib/menu.js";
+import { obstruct } from "../lib/permissions.js";
 import { setLagLimit } from "../lib/remedies.js";
 import { badge, button, figures } from "../lib/widgets.js";
 import { deleteQueue, purgeQueue } from "./dialogs.js";
@@ -74,7 +75,9 @@ export function renderQueue(view, type, name) {
   const redrive = button("Redrive", () => queue && startRedrive(queue, queue.dead_letter_queue === null, refresh), { kind: "primary" });
   // A queue in a chain has dead letters of its own, and holds those of other queues.
   const giveBack = button("Return messages", () => queue && startRedrive(queue, true, refresh));
-  const lastRedrive = redriveCard(() => refresh());
+  const purge = button("Purge", () => queue && purgeQueue(queue, refresh), { kind: "quiet-danger" });
+  const deleter = button("Delete", () => queue && deleteQueue(queue), { kind: "quiet-danger" });
+  const lastRedrive = redriveCard(view, () => refresh());
   redrive.hidden = giveBack.hidden = true;
   view.heading(name, {
     parent: ["Queues", "queues"],
@@ -86,9 +89,8 @@ export function renderQueue(view, type, name) {
       redrive,
       menu("More actions", [
         view.permit(button("Set lag limit", () => queue && setLagLimit(name, "", isSqs)), "group/configure"),
-        view.permit(button("Purge", () => queue && purgeQueue(queue, refresh), { kind: "quiet-danger" }), "group/reset"),
-        view.permit(button("Delete", () => queue && deleteQueue(queue), { kind: "quiet-danger" }),
-          isSqs ? "topic/delete" : "group/delete"),
+        view.permit(purge, isSqs ? "queue/purge" : "group/reset"),
+        view.permit(deleter, isSqs ? "topic/delete" : "group/delete"),
       ]),
     ],
   });
@@ -114,6 +116,9 @@ export function renderQueue(view, type, name) {
     if (!giveBack.hidden) view.permit(giveBack, "record/read");
     redrive.hidden = !(hasTarget || isDeadLetterQueue) || now?.status === "running";
     if (!redrive.hidden) view.permit(redrive, hasTarget ? "queue-redrive" : "record/read");
+    for (const control of [redrive, giveBack, purge, ...isSqs ? [deleter] : []]) {
+      obstruct(control, row.is_mirrored ? "The queue is a mirror's copy. Change it at the source, or promote it first." : "");
+    }
     lastRedrive.update(row);
     patch(state, [badge(isDeadLetterQueue && !hasTarget ? deadLetterTypeText(row) : typeText(row)), fullBadge(row)].filter(Boolean));
     view.say(fullText, fullText(row), "warn");

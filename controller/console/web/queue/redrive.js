@@ -66,8 +66,8 @@ function cancelRedrive(queue, onCancelled) {
 }
 
 // The card appears with the first redrive.
-/** @param {() => void} onCancelled */
-export function redriveCard(onCancelled) {
+/** @param {import("../lib/view.js").View} view @param {() => void} onCancelled */
+export function redriveCard(view, onCancelled) {
   const content = h("div.redrive"), actions = h("div.actions");
   const node = card("Last redrive", content, actions);
   node.hidden = true;
@@ -85,7 +85,8 @@ export function redriveCard(onCancelled) {
     ].filter(Boolean));
     patch(actions, [
       h("span.remark", `Started at ${dateTimeSeconds(task.started_ms)}`),
-      isRunning && button("Cancel redrive", () => cancelRedrive(queue, onCancelled)),
+      isRunning && view.permit(button("Cancel redrive", () => cancelRedrive(queue, onCancelled)),
+        queue.dead_letter_queue === null ? "record/read" : "queue-redrive"),
     ].filter(Boolean));
   }
   return { node, update };

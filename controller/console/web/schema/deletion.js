@@ -1,5 +1,7 @@
 // The dialog that deletes a version or a subject. What was deleted once can be deleted permanently.
+import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
+import { plural } from "../lib/format.js";
 import { nameConfirmation, openDialog } from "../lib/forms.js";
 
 const SOFT = "It is left out of listings and compatibility checks. Its ids still resolve, so existing records stay readable.";
@@ -20,6 +22,11 @@ export function deleteSchema(target, onDeleted) {
     content: h("p", isPermanent ? PERMANENT : SOFT),
     confirmation: nameConfirmation(subject),
     about: { subject },
+    async preview() {
+      const { versions, all_versions: all = versions } = await call("schema/version", { subject, version: version ?? -1 });
+      const shown = isPermanent ? all : versions;
+      return h("p", `The subject now has ${plural(shown.length, "version")}: ${shown.join(", ")}.`);
+    },
     async submit(_, change) {
       await change("schema/delete", target);
       onDeleted();

@@ -1,4 +1,5 @@
 // The tab with a topic's settings.
+import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { durationText, field, openDialog, settingWithUnit } from "../lib/forms.js";
 import { settingsTable } from "../lib/settings.js";
@@ -16,10 +17,14 @@ function withUnlisted(rows) {
 }
 
 export function settingsTab(view, topic) {
-  // The parts of a dialog that sends `optionsOf(values)`.
-  const configuring = (optionsOf, done) => ({
+  // The parts of a dialog that sends `optionsOf(values)`. The table's value may be outdated, so the preview reads it.
+  const configuring = (name, optionsOf, done) => ({
     about: { topic },
-    preview: (values, { dryRun }) => dryRun("topic/configure", { args: [topic], options: optionsOf(values) }).then(() => null),
+    async preview(values, { dryRun }) {
+      await dryRun("topic/configure", { args: [topic], options: optionsOf(values) });
+      const own = (await call("topic/settings", { args: [topic] })).find((row) => row.name === name && isOwn(row));
+      return own ? h("p", "This replaces the topic's own value, which is ", h("code", own.value), ".") : h("p", "The topic has no value of its own.");
+    },
     submit: (values, change) => change("topic/configure", { args: [topic], options: optionsOf(values) }).then(() => done),
   });
 
@@ -30,16 +35,16 @@ export function settingsTab(view, topic) {
       action: "Save",
       content: field("Value", h("input", { name: "value", value, autocomplete: "off" }),
         /\.(ms|bytes)$/.test(name) && "Units are accepted, as in 7d or 64MiB."),
-      ...configuring((values) => ({ set: settingWithUnit("Value", `${name}=${values.value.trim()}`) }), `Changed ${name}.`),
+      ...configuring(name, (values) => ({ set: settingWithUnit("Value", `${name}=${values.value.trim()}`) }), `Changed ${name}.`),
     });
   }
 
-  function restore({ name, value }) {
+  function restore({ name }) {
     openDialog({
       title: name,
       action: "Use the default",
-      content: h("p", "This removes the topic's own value, which is ", h("code", value), "."),
-      ...configuring(() => ({ unset: name }), `Restored the default of ${name}.`),
+      content: null,
+      ...configuring(name, () => ({ unset: name }), `Restored the default of ${name}.`),
     });
   }
 
