@@ -116,7 +116,7 @@ def test_a_fenced_topic_offers_no_produce_and_a_worker_no_purge(case):
     case.open("topics/NAME-fenced")
     wait_disabled(case, "Produce record", "fenced")
     user(case)
-    case.run("acl add NAME --operation read --operation write --topic * --group *")
+    case.run("acl add NAME --operation read --topic * --group *", "acl add NAME --operation write --topic *")
     sign_in(case.browser, case.name)
     case.open("queues/sqs/NAME")
     wait_disabled(case, "Purge", "Delete")
