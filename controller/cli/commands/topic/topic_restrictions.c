@@ -2,9 +2,14 @@
 
 #include "common/config/topic.h"
 #include "controller/cli/client/topic_set.h"
-#include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/topic/topic_config.h"
-#include "controller/inventory/mirror_inventory.h"
+#include "proto/gen/api.h"
+#include "proto/gen/describe_mirrors.h"
+
+static const struct exchange describe_mirrors = {
+    .api_key = API_DESCRIBE_MIRRORS,
+    .is_idempotent = true,
+};
 
 static void add_settings(struct cli *cli, const char *topic, struct topic_restrictions *r)
 {
@@ -21,21 +26,23 @@ static void add_settings(struct cli *cli, const char *topic, struct topic_restri
 
 static void add_mirrors(struct cli *cli, const char *topic, struct topic_restrictions *r)
 {
-    struct describe_mirrors_mirror_array mirrors = { 0 };
+    struct describe_mirrors_request q = { .name = SLICE_NULL };
+    struct describe_mirrors_response all = { 0 };
     struct arena arena;
     struct err ignored;
-    arena_init(&arena, MIRROR_ARENA_BYTES);
-    int failed = mirrors_describe_quietly(cli, NULL, MIRROR_TOPICS, &arena, &mirrors, &ignored);
-    for (uint32_t i = 0; failed == CLI_DONE && i < mirrors.n; i++)
-        for (uint32_t j = 0; j < mirrors.at[i].topics.n; j++) {
-            const struct describe_mirrors_topic *t = &mirrors.at[i].topics.at[j];
+    arena_init(&arena, cli->arena.limit_bytes);
+    enum status s = controllers_ask(cli_controllers(cli), &describe_mirrors, &q, cli->timeout_ms,
+                                    &arena, &all, &ignored);
+    for (uint32_t i = 0; s == STATUS_OK && i < all.mirrors.n; i++)
+        for (uint32_t j = 0; j < all.mirrors.at[i].topics.n; j++) {
+            const struct describe_mirrors_topic *t = &all.mirrors.at[i].topics.at[j];
             /* Without an id, the name belongs to a local topic that is in the mirror's way. */
             if (!slice_equal_text(t->name, topic) || uuid_is_zero(t->topic_id) ||
                 t->phase >= MIRROR_PHASE_ENDING)
                 continue;
             r->produce = r->trim = r->grow =
                 "the topic is a mirror's copy; change it at the source, or promote it first";
-            if (!mirror_topic_is_gone(t)) r->deletion = r->grow;
+            if (t->at_source == DESCRIBE_MIRRORS_AT_SOURCE_PRESENT) r->deletion = r->grow;
         }
     arena_close(&arena);
 }
