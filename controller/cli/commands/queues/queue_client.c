@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "controller/cli/client/group_queues.h"
+#include "controller/cli/client/leader_question.h"
 #include "controller/cli/client/queue_rows.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
@@ -9,6 +10,7 @@
 enum { ADMIN_REQUEST_MS = 45000 };
 
 static const struct exchange queue_admin = EXCHANGE(API_QUEUE_ADMIN, 0);
+static const struct exchange queue_api = EXCHANGE(API_QUEUE, 0);
 
 int queue_client_find(struct cli *cli, struct brokers **b, json_t **out)
 {
@@ -57,6 +59,18 @@ int queue_client_group(struct cli *cli, struct brokers *b, const json_t *row, co
     return cli_fail(cli, CLI_FAILED,
                     "queue %s has no leader, or you lack the Describe permission on its group",
                     name);
+}
+
+static struct slice message_of(const void *response)
+{
+    return ((const struct queue_response *)response)->error_message;
+}
+
+int queue_client_ask_leader(struct offsets *topic, struct queue_request *q,
+                            struct queue_response *out)
+{
+    struct leader_question ask = { q->partition, &queue_api, q, .message_of = message_of };
+    return leader_question_ask(topic, &ask, out);
 }
 
 static struct sqs_outcome outcome_of(struct cli *cli, const struct queue_admin_response *a)

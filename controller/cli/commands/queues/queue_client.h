@@ -3,7 +3,9 @@
 #ifndef FLOTILLA_CLI_QUEUE_CLIENT_H
 #define FLOTILLA_CLI_QUEUE_CLIENT_H
 
+#include "controller/cli/client/offsets.h"
 #include "controller/cli/client/queue_rows.h"
+#include "proto/gen/queue.h"
 #include "proto/gen/queue_admin.h"
 
 /* The row (queue_rows.h) of the queue that the command's argument names. The caller frees *out.
@@ -21,5 +23,9 @@ struct sqs_outcome {
 /* It reports nothing. */
 struct sqs_outcome queue_client_run(struct cli *cli, struct brokers *b,
                                     enum queue_admin_operation operation, const json_t *parameters);
+
+/* Sends a Queue request to the leader of its partition, and reports a failure. */
+int queue_client_ask_leader(struct offsets *topic, struct queue_request *q,
+                            struct queue_response *out);
 
 #endif

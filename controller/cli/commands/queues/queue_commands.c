@@ -4,19 +4,16 @@
 #include "common/base/assert.h"
 #include "common/base/queue_names.h"
 #include "controller/cli/client/confirm.h"
-#include "controller/cli/client/leader_question.h"
 #include "controller/cli/client/queue_rows.h"
 #include "controller/cli/client/share_groups.h"
+#include "controller/cli/commands/queues/due_messages.h"
 #include "controller/cli/commands/queues/previewed_ends.h"
 #include "controller/cli/commands/queues/queue_client.h"
 #include "controller/cli/commands/queues/redrive_client.h"
 #include "controller/cli/commands/records/record_commands.h"
-#include "proto/gen/api.h"
 #include "proto/gen/queue.h"
 #include "proto/kafka_error.h"
 #include "proto/redrive_failure.h"
-
-static const struct exchange queue_api = EXCHANGE(API_QUEUE, 0);
 
 /* ---- figures as text ---- */
 
@@ -289,11 +286,6 @@ static int check_not_mirrored(struct cli *cli, const char *name, const json_t *r
                     cli_name(cli, name), queue_is_sqs(row) ? "is" : "reads");
 }
 
-static struct slice message_of(const void *response)
-{
-    return ((const struct queue_response *)response)->error_message;
-}
-
 static int purge_partition(struct offsets *topic, const char *group, int32_t partition,
                            const json_t *ends)
 {
@@ -311,8 +303,7 @@ static int purge_partition(struct offsets *topic, const char *group, int32_t par
                                .partition = partition,
                                .group_id = slice_of_text(group) };
     struct queue_response a;
-    struct leader_question ask = { partition, &queue_api, &q, .message_of = message_of };
-    return leader_question_ask(topic, &ask, &a);
+    return queue_client_ask_leader(topic, &q, &a);
 }
 
 static int purge_group(struct cli *cli, struct brokers *b, const char *group, const json_t *row,
@@ -372,6 +363,7 @@ static int purge(struct cli *cli, struct brokers *b, const char *name, json_t *r
     int failed = queue_is_sqs(row)
                      ? run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_PURGE_QUEUE, name, ends)
                      : purge_group(cli, b, name, row, ends);
+    if (failed == CLI_DONE && queue_is_sqs(row)) failed = due_messages_purge(cli, b, name, ends);
     return failed != CLI_DONE ? failed : cli_done(cli, name_of(name), "purged %s\n", what);
 }
 
