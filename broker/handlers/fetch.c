@@ -43,6 +43,7 @@
 #include "broker/partition/partition_arrivals.h"
 #include "broker/partition/partition_gap.h"
 #include "broker/partition/partition_remote.h"
+#include "common/base/client_ids.h"
 #include "common/rpc/gate.h"
 #include "common/rpc/long_poll.h"
 #include "common/rpc/throttle.h"
@@ -408,11 +409,11 @@ struct taken {
     bool is_cut_short;   /* a batch that was read did not fit */
 };
 
-/* A redrive reaches only its share group. Mirrors and the CLI's tools must see the log as it is. */
+/* A redrive reaches only its share group. Mirrors, the CLI and the console must see the log as it is. */
 static bool is_hidden(const struct fetch *f, const struct entry *e)
 {
     return forwarded_batch_is_addressed(e->piece.slice) &&
-           !slice_equal_text(f->request->header.client_id, "flotilla");
+           !client_id_is_own(f->request->header.client_id);
 }
 
 /* Batches without records are left out. Clients step over the gap when they see the next batch, but

@@ -7,6 +7,7 @@
 
 #include "broker/context/context.h"
 #include "broker/lag/lag.h"
+#include "common/base/client_ids.h"
 #include "common/config/text.h"
 #include "common/rpc/authorize.h"
 #include "proto/gen/coordinator_value.h"
@@ -17,8 +18,7 @@ static bool is_admin_tool(struct slice client_id)
 {
     char text[128];
     slice_to_text(client_id, text, sizeof text);
-    return strcmp(text, "flotilla") == 0 || strcmp(text, "flotilla-console") == 0 ||
-           strcasestr(text, "adminclient") != NULL;
+    return client_id_is_own(client_id) || strcasestr(text, "adminclient") != NULL;
 }
 
 static const struct ledger_offset *previous(const struct commit *c, const struct ledger_group *g,
