@@ -28,6 +28,9 @@
 
 /* A search keeps a core busy, and is repeated at once. The other actions must still get their turn. */
 enum { ACTIONS_RUNNING_MAX = 8, SEARCHES_RUNNING_MAX = 2, ACTION_WAIT_S = 10 };
+/* A command may list an offset for each partition of a topic, which takes up to 25 bytes. */
+enum { COMMAND_BYTES_MAX = 512 << 10 };
+static_assert(LIMIT_PARTITIONS_PER_TOPIC * 25 < COMMAND_BYTES_MAX);
 
 struct console {
     struct http_site site;
@@ -78,7 +81,6 @@ static bool take_turn(struct console *c, sem_t *free_turns)
     return true;
 }
 
-/* After an unknown outcome, only an action that cannot take effect twice runs again. */
 static void run_once(struct console *c, const struct runner_opts *run,
                      struct http_response *response)
 {
@@ -90,9 +92,8 @@ static void run_once(struct console *c, const struct runner_opts *run,
     struct outcome *outcome = outcomes_begin(&c->outcomes, run->user, id, response);
     if (outcome == NULL) return;
     runner_run(run, response);
-    bool may_repeat = response->code == HTTP_UNAVAILABLE ||
-                      (response->code == HTTP_GATEWAY_TIMEOUT && !run->action->is_never_repeated);
-    outcomes_end(&c->outcomes, outcome, may_repeat ? NULL : response);
+    outcomes_end(&c->outcomes, outcome,
+                 runner_is_final(run->action, response->code) ? response : NULL);
 }
 
 /* Returns false if the action did not get its turn in time. */
@@ -134,6 +135,21 @@ static void serve_action(struct console *c, const char *name, const struct http_
     }
 }
 
+/* Parsing multiplies the size, so only a user who is signed in may send a large body. */
+static bool accept_size(struct console *c, const char *name, const struct http_request *request,
+                        struct http_response *response)
+{
+    const struct console_action *action = console_action_find(name);
+    struct principal user;
+    if (request->body.n <= HTTP_BODY_BYTES_MAX) return true;
+    if (action != NULL && action->view == NULL)
+        return sign_in_check(c->sign_in, request, &user, response);
+    console_respond_error(
+        response, HTTP_CONTENT_TOO_LARGE,
+        "This is more than the 64 KiB that the console can send. Use the flotilla command.");
+    return false;
+}
+
 static void serve_api(struct console *c, const char *name, const struct http_request *request,
                       struct http_response *response)
 {
@@ -149,6 +165,7 @@ static void serve_api(struct console *c, const char *name, const struct http_req
                               "does not match its Host header");
         return;
     }
+    if (!accept_size(c, name, request, response)) return;
     json_t *parameters = json_loadb((const char *)request->body.at, request->body.n, 0, NULL);
     if (!json_is_object(parameters))
         console_respond_error(response, HTTP_BAD_REQUEST,
@@ -227,9 +244,11 @@ struct console *console_new(struct controller *controller)
     }
     struct console *c = calloc(1, sizeof *c);
     ASSERT(c != NULL);
-    c->site = (struct http_site){
-        .prefix = "/console/", .headers = protections, .serve = serve, .stop = stop
-    };
+    c->site = (struct http_site){ .prefix = "/console/",
+                                  .headers = protections,
+                                  .body_bytes_max = COMMAND_BYTES_MAX,
+                                  .serve = serve,
+                                  .stop = stop };
     c->controller = controller;
     c->bridge = bridge_new(controller->env);
     c->sign_in = sign_in_new(controller, c->bridge);

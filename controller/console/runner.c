@@ -8,6 +8,7 @@
 #include "controller/console/command_env.h"
 #include "controller/console/pins.h"
 #include "controller/console/users.h"
+#include "proto/gen/api.h"
 
 enum { RUN_MS_MAX = 60000 };
 #define RESPONSES_BYTES_MAX MIB(128)
@@ -93,7 +94,8 @@ static enum status send_request(struct cli_relay *relay, struct relay_request *q
     } else if (s.result == STATUS_UNSUPPORTED_VERSION) {
         run->aborted = *err;
     } else if (s.result == STATUS_OK) {
-        run->responses_bytes += s.response->size_bytes;
+        /* A command releases the records of one Fetch before it sends the next. */
+        if (q->api_key != API_FETCH) run->responses_bytes += s.response->size_bytes;
         *response = arena_slice(a, buf_slice(s.response));
         buf_unref(s.response);
         if (slice_is_null(*response) || run->responses_bytes > RESPONSES_BYTES_MAX)
@@ -161,6 +163,36 @@ static void respond_with_output(struct http_response *response, const char *outp
     json_decref(warning);
 }
 
+bool runner_is_final(const struct console_action *action, enum http_code code)
+{
+    return code != HTTP_UNAVAILABLE && (code != HTTP_GATEWAY_TIMEOUT || action->is_never_repeated);
+}
+
+/* HTTP_GATEWAY_TIMEOUT tells a page that the outcome of its change is unknown. */
+static void respond_with_failure(struct http_response *response, const struct run *run, int exit,
+                                 const char *output, const char *messages)
+{
+    const struct runner_opts *o = run->opts;
+    bool is_change = console_action_changes(o->action, o->parameters);
+    bool may_have_changed = is_change && run->has_begun;
+    enum http_code code = code_of(exit);
+    if (run->aborted.text[0] != '\0') {
+        code = may_have_changed ? HTTP_GATEWAY_TIMEOUT : HTTP_UNAVAILABLE;
+        if (!may_have_changed || strstr(messages, run->aborted.text) == NULL)
+            messages = run->aborted.text;
+    } else if (run->is_stale) {
+        code = HTTP_CONFLICT;
+    } else if (exit == CLI_TIMED_OUT && !run->has_begun) {
+        code = HTTP_UNAVAILABLE;
+    }
+    json_t *tree = json_pack("{s:o, s:o*}", "error", show_text(slice_of_text(messages)), "result",
+                             may_have_changed ? json_loads(output, 0, NULL) : NULL);
+    if (run->is_stale) json_object_set_new(tree, "is_stale", json_true());
+    if (is_change && runner_is_final(o->action, code))
+        json_object_set_new(tree, "is_final", json_true());
+    console_respond(response, code, tree);
+}
+
 /* ---- the command ---- */
 
 static int run_checked(struct cli *cli, const struct args *args)
@@ -220,23 +252,10 @@ static void run_command(const struct runner_opts *opts, struct args *args,
     fclose(run.cli.out);
     fclose(run.cli.err);
     command_env_close(&run.env);
-    /* HTTP_GATEWAY_TIMEOUT tells a page that the outcome of its change is unknown. */
-    bool is_change = console_action_changes(opts->action, opts->parameters);
-    if (run.aborted.text[0] != '\0')
-        console_respond_error(response,
-                              is_change && run.has_begun ? HTTP_GATEWAY_TIMEOUT : HTTP_UNAVAILABLE,
-                              run.aborted.text);
-    else if (run.is_stale)
-        console_respond(response, HTTP_CONFLICT,
-                        json_pack("{s:o, s:b}", "error",
-                                  show_text(slice_of_text(plain_messages(messages))), "is_stale",
-                                  true));
-    else if (exit == CLI_TIMED_OUT && !run.has_begun)
-        console_respond_error(response, HTTP_UNAVAILABLE, plain_messages(messages));
-    else if (exit != CLI_DONE)
-        console_respond_error(response, code_of(exit), plain_messages(messages));
-    else
+    if (exit == CLI_DONE && run.aborted.text[0] == '\0')
         respond_with_output(response, output, plain_messages(messages));
+    else
+        respond_with_failure(response, &run, exit, output, plain_messages(messages));
     free(output);
     free(messages);
 }
@@ -246,7 +265,7 @@ void runner_run(const struct runner_opts *opts, struct http_response *response)
     struct arena arena;
     struct args args;
     struct err err;
-    arena_init(&arena, MIB(1));
+    arena_init(&arena, MIB(4));
     if (console_action_args(opts->action, opts->parameters, &arena, &args, &err) != STATUS_OK)
         console_respond_error(response, HTTP_BAD_REQUEST, err.text);
     else

@@ -19,9 +19,13 @@ struct runner_opts {
     const json_t *parameters;
 };
 
-/* The response is {"result": ..., "warning": "..."} or {"error": "..."}, which has "is_stale" if a pin
- * (pins.h) has stopped the action. */
+/* The response is {"result": ..., "warning": "..."} or {"error": "..."}. An error may also have:
+ *   "is_stale"  a pin (pins.h) has stopped the action
+ *   "is_final"  a change with the same id gets this response again (runner_is_final)
+ *   "result"    what a change has printed of the part that it has made */
 void runner_run(const struct runner_opts *opts, struct http_response *response);
+/* After an unknown outcome, only an action that cannot take effect twice runs again. */
+bool runner_is_final(const struct console_action *action, enum http_code code);
 
 /* For a view: whether this controller's ACLs allow its user an action, if they are applied at least
  * as strictly as `mode` says. It is only advice, because the handlers decide. */

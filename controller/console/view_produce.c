@@ -188,6 +188,7 @@ int view_produce(struct cli *cli, const json_t *parameters)
                            &place);
     if (failed == CLI_DONE)
         failed = view_check_partition(cli, topic, partition, place.partitions_n);
+    if (failed == CLI_TIMED_OUT) return CLI_FAILED; /* the outcome is known: nothing was sent */
     if (failed != CLI_DONE) return failed;
     if (partition < 0) partition = choose_partition(cli, record.key, place.partitions_n);
     struct buf *batch = batch_of(&record);

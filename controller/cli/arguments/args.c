@@ -76,6 +76,12 @@ static bool refuse_duration(struct parsing *p, const struct option *o, const cha
     return refuse(p, "--%s: %s is not in the range %s to %s", o->name, text, min, max);
 }
 
+/* These have a number for each partition, and are never sent as a string. */
+static bool lists_offsets(const struct option *o)
+{
+    return strcmp(o->name, "offsets") == 0 || strcmp(o->name, "ends") == 0;
+}
+
 static bool take_value(struct parsing *p, const struct option *o, const char *text)
 {
     struct args *a = p->args;
@@ -83,7 +89,7 @@ static bool take_value(struct parsing *p, const struct option *o, const char *te
     const char *rest = "";
     if (!o->is_repeatable && args_has(a, o->name)) return refuse(p, "--%s is given twice", o->name);
     if (a->options_n == ARGS_OPTIONS_MAX) return refuse(p, "too many options");
-    if (strlen(text) > ARGUMENT_BYTES_MAX)
+    if (strlen(text) > ARGUMENT_BYTES_MAX && !lists_offsets(o))
         return refuse(p, "--%s: the value is longer than %d bytes", o->name, ARGUMENT_BYTES_MAX);
     switch (o->kind) {
     case OPTION_FLAG:

@@ -7,9 +7,10 @@
 //   render    (view, parameters); see lib/view.js
 import pages from "./pages.js";
 import { call, onSessionEnded, onSignedOut, resumeSession, signOut } from "./lib/api.js";
+import { reportUnknownOutcome } from "./lib/confirmation.js";
 import { h, icon } from "./lib/dom.js";
 import { View } from "./lib/view.js";
-import { emptyState, notice, toast } from "./lib/widgets.js";
+import { emptyState, notice, showScreen, toast } from "./lib/widgets.js";
 import { signIn, signInFromAddress } from "./sign-in.js";
 import {
   groupsLine, leaveForNewToken, maySignInUnasked, noteSignOut, renewSession, signInByProxy,
@@ -77,6 +78,7 @@ function showPage() {
   const wasOnTab = document.activeElement?.closest(".tabs");
   const wasInPage = main.contains(document.activeElement);
   view?.close();
+  reportUnknownOutcome();
   view = new Page(main, permissionScope(page, parameters), { seesCluster });
   showMenu(false);
   for (const link of document.querySelectorAll("nav.sections a")) {
@@ -124,8 +126,9 @@ async function maySeeCluster() {
   return call("cluster/visible").then((result) => result.is_visible, () => true);
 }
 
-// `reason` says why the session before has ended.
-async function start(reason) {
+// `reason` says why the session before has ended. After the user's own change of password, that session may
+// last a moment longer.
+async function start(reason, { hasNewPassword = false } = {}) {
   view?.close();
   main = null;
   const previous = session;
@@ -135,7 +138,7 @@ async function start(reason) {
   } catch (error) {
     // The proxy's own session has ended. It can send only a page, and not a call, to the provider.
     if (previous && error.status === 401) location.reload();
-    document.body.replaceChildren(h("main.sign-in", notice(error.message, "bad")));
+    showScreen(h("main.sign-in", notice(error.message, "bad")));
     return;
   }
   // A newly loaded page takes the proxy's present token, which may have other groups or another user.
@@ -147,11 +150,11 @@ async function start(reason) {
     });
   }
   const isOtherUser = previous && session.user && session.user !== previous.user;
-  if (!session.user) session = await signIn(session, signInError ?? reason);
+  if (!session.user || hasNewPassword) session = await signIn(session, signInError ?? reason, hasNewPassword ? "good" : "bad");
   seesCluster = await maySeeCluster();
   if (location.hash === "#/overview") history.replaceState(null, "", `#/${home()}`);
   main = h("main", { tabindex: -1 });
-  document.body.replaceChildren(h("div.frame", sidebar(), main));
+  showScreen(h("div.frame", sidebar(), main));
   showPage();
   if (isOtherUser) toast(`This browser is now signed in as ${session.user}. Any dialog of ${previous.user} was closed.`, "warn");
 }
@@ -161,6 +164,8 @@ addEventListener("hashchange", () => {
   else showPage();
 });
 addEventListener("changed", () => view?.refreshers.forEach((refresh) => refresh()));
+addEventListener("own-password-changed", () => main && !session.groups &&
+  start("Your password has changed. Sign in with the new one.", { hasNewPassword: true }));
 onSessionEnded(() => renewSession(session));
 onSignedOut((reason) => main && start(reason));
 start();

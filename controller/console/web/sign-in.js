@@ -2,7 +2,7 @@
 import { createSession } from "./lib/api.js";
 import { h } from "./lib/dom.js";
 import { field } from "./lib/forms.js";
-import { button, notice } from "./lib/widgets.js";
+import { button, notice, showScreen } from "./lib/widgets.js";
 import { leaveForNewToken, signInByProxy } from "./single-sign-on.js";
 
 // The token is in the fragment, which browsers send to no server. Returns why it failed, if it did.
@@ -31,9 +31,9 @@ function tokenFields() {
 }
 
 // Resolves to the new session.
-export function signIn(server, firstError) {
+export function signIn(server, message, tone) {
   return new Promise((resolve) => {
-    const problem = h("div", firstError && notice(firstError, "bad"));
+    const problem = h("div", message && notice(message, tone));
     const submit = h("button.primary", { type: "submit" }, "Sign in");
     async function onsubmit(event) {
       event.preventDefault();
@@ -58,7 +58,7 @@ export function signIn(server, firstError) {
       server.sign_in === "password" ? passwordFields() : tokenFields(),
       problem, submit);
     document.title = "Sign in · Flotilla";
-    document.body.replaceChildren(h("main.sign-in", form));
+    showScreen(h("main.sign-in", form));
     form.querySelector("input").focus();
   });
 }

@@ -105,7 +105,10 @@ def test_bad_input_gets_an_error_that_names_the_cause(controller, console):
     ]:
         reply = console.post(action, body or (b"" if isinstance(body, bytes) else {}))
         assert (reply.status, cause in reply.json()["error"]) == (status, True), (action, reply.text)
-    for header, status in (("Content-Length: 65537", b"413"), ("Transfer-Encoding: chunked", b"411")):
+    large = {"args": ["x" * 65536]}
+    assert [console.post(action, large).status for action in ("login", "record/produce")] == [413, 413]
+    assert console.post("topic/list", b"[" * 65537, {"Cookie": None}).status == 401
+    for header, status in (("Content-Length: 524289", b"413"), ("Transfer-Encoding: chunked", b"411")):
         with socket.create_connection((HOST, controller.port("http")), timeout=90) as sock:
             sock.sendall(f"POST /console/api/login HTTP/1.1\r\nHost: localhost\r\n{header}\r\n\r\n".encode())
             assert sock.recv(100).split()[1] == status

@@ -31,6 +31,22 @@ INTERCEPT = """const [how] = arguments, real = window.fetch;
       if (how === "lose") throw new TypeError("lost");
       return response;
     };"""
+# The next change gets this response, and does not reach the controller.
+REFUSE = """const [status, body] = arguments, real = window.fetch;
+    window.fetch = async (url, options) => {
+      if (!new TextDecoder().decode(options.body).includes('"change_id"')) return real(url, options);
+      window.fetch = real;
+      return Response.json(body, { status });
+    };"""
+# The next preview lists its first partition many times, which is cheaper than a topic with that many.
+WIDEN = """const [partitions, changes] = arguments, real = window.fetch;
+    window.fetch = async (url, options) => {
+      const request = new TextDecoder().decode(options.body);
+      if (!request.includes('"dry-run"') || !request.includes('"end"')) return real(url, options);
+      window.fetch = real;
+      const { result: [row] } = await (await real(url, options)).json();
+      return Response.json({ result: Array(partitions).fill({ ...row, ...changes }), warning: "" });
+    };"""
 SIGN_IN_ELSEWHERE = """const [user, password, done] = arguments;
     fetch("api/login", { method: "POST", body: JSON.stringify({ user, password }) }).then((response) => response.json())
       .then((session) => done(localStorage.setItem("csrf-token", session.csrf_token)));"""
@@ -565,6 +581,80 @@ def test_messages_that_arrive_after_the_preview_survive_a_purge(case):
     assert [message["value"] for message in case.ask("queue peek NAME")["messages"]] == ["later"]
 
 
+def become_due_during_a_purge(c, previewed, sent_first, delayed_later):
+    c.run("queue create NAME --delay 15m", "topic config NAME.sqs-delayed --set flotilla.deliver.paused=true")
+    c.run("produce NAME.sqs-delayed --delay 1ms", stdin="previewed\n" * previewed)
+    c.open("queues/sqs/NAME", "Purge", confirmation="NAME")
+    assert f"has {previewed:,} messages" in c.browser.text("dialog")
+    for line, values in (("produce NAME", sent_first), ("produce NAME.sqs-delayed --delay 1ms", delayed_later)):
+        if values:
+            c.run(line, stdin="\n".join(values))
+    c.run("topic config NAME.sqs-delayed --set flotilla.deliver.paused=false")
+    total = previewed + len(sent_first) + len(delayed_later)
+    eventually("all are due", lambda: c.ask("queue describe NAME")["waiting"] == total, 120)
+    c.browser.submit("Purge")
+    return [message["value"] for message in c.ask("queue peek NAME")["messages"]]
+
+
+@pytest.mark.parametrize("sent_first", [["direct"], pytest.param([], marks=pytest.mark.full)], ids=["mixed", "leading"])
+def test_a_purge_removes_the_previewed_messages_that_became_due_and_no_others(case, sent_first):
+    assert become_due_during_a_purge(case, 3, sent_first, ["delayed"]) == [*sent_first, "delayed"]
+    assert case.outcome() == ["good", "Purged the queue."]
+
+
+@pytest.mark.full
+def test_a_purge_of_very_many_due_messages_says_what_else_it_removed(case):
+    assert become_due_during_a_purge(case, 5001, ["direct"], ["delayed"]) == ["delayed"]
+    assert "also covers up to 1 message that arrived after the preview" in case.outcome()[1]
+
+
+@pytest.mark.full
+def test_a_reset_sends_the_previewed_offsets_of_the_widest_topic(case):
+    group(case)
+    case.open("groups/NAME", "Reset offsets")
+    case.browser.run(WIDEN, 10000, {"offset": 10**15})
+    case.fill(position="end")
+    case.browser.submit("Reset offsets")
+    assert case.outcome()[1].startswith("Reset the offsets of 10,000 partitions.")
+    assert case.ask("group describe NAME")["partitions"][0]["committed"] == 10**15
+
+
+@pytest.mark.full
+def test_a_wide_trim_that_fails_midway_says_what_it_has_deleted(case):
+    topic(case)
+    case.open("topics/NAME", "Delete records", position="offset", offset="0")
+    case.browser.run(WIDEN, 100000, {})
+    case.fill(position="end", confirmation="NAME")
+    case.confirm()
+    eventually("the first deletion", lambda: case.run("consume NAME") == "", 120)
+    case.run("topic config NAME --set cleanup.policy=compact")
+    assert re.search(r"cannot trim .*\nBefore that, it deleted up to [\d,]+ records", case.outcome()[1])
+
+
+@pytest.mark.full
+def test_large_dead_letters_are_counted_replayed_and_then_listed(case):
+    case.run(
+        "topic create NAME --partitions 1 --wait",
+        "group config NAME --dead-letters=dlq.NAME --set=share.auto.offset.reset=earliest",
+    )
+    case.run("produce dlq.NAME --partition 0", stdin=("x" * 500000 + "\n") * 280)
+    case.run("produce NAME", stdin="a\nb\n")
+    case.run("consume NAME --share NAME --follow --count 2 --ack reject --timeout 2m")
+    eventually("the dead letters", lambda: case.ask("dlq list NAME --start 0-280")["total"] == 2, 120)
+    case.open("queues/share/NAME", "Redrive")
+    assert "Up to 282 messages" in case.browser.text("dialog")
+    case.open("groups/NAME", "Replay many")
+    case.browser.submit("Replay")
+    assert case.outcome()[1] == "Replayed 2 records."
+    case.run("topic delete dlq.NAME")
+
+
+def test_redriven_messages_are_listed(case):
+    dead_letters(case)
+    case.run("queue redrive NAME")
+    assert [m["value"] for m in as_root(case).call("queue/peek", args=[case.name])["messages"]] == ["a", "b", "c"]
+
+
 @pytest.mark.full
 def test_letters_that_arrive_after_the_preview_are_not_redriven(case):
     dead_letters(case)
@@ -675,6 +765,85 @@ def test_a_saving_dialog_cannot_be_cancelled_and_its_failure_outlives_it(case):
     case.browser.run("release()")
     tone, text = case.outcome()
     assert tone == "bad" and text.startswith("Create topic: ")
+
+
+@pytest.mark.full
+def test_a_saving_dialog_ignores_escape_and_does_not_close_a_later_one(case):
+    topic(case)
+    case.open("topics", "Create topic", topic="NAME-new")
+    case.browser.run(INTERCEPT, "hold")
+    case.confirm()
+    for _ in range(3):
+        case.browser.driver.switch_to.active_element.send_keys("\ue00c")
+    assert case.browser.text("dialog[open]")
+    case.open("topics/NAME", "Produce record", value="kept")
+    case.browser.run("release()")
+    assert case.outcome()[1].startswith("Created topic")
+    assert case.browser.run("return location.hash") == f"#/topics/{case.name}"
+
+
+def lose_a_produce(c):
+    topic(c)
+    c.open("topics/NAME", "Produce record", value="d")
+    c.browser.run(INTERCEPT, "lose")
+    c.confirm()
+    assert "It is unknown whether" in c.outcome()[1]
+
+
+def test_a_produce_is_not_doubled_after_a_proxy_has_refused_its_repeat(case):
+    lose_a_produce(case)
+    case.browser.run(REFUSE, 429, {"error": "too many requests"})
+    case.confirm()
+    wait_dialog(case.browser, "too many requests")
+    case.browser.submit("Produce")
+    assert case.run("consume NAME") == "a\nb\nc\nd\n"
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("ending", ["session", "reload"])
+def test_an_unknown_outcome_outlives_its_page(case, ending):
+    lose_a_produce(case)
+    if ending == "reload":
+        case.browser.driver.refresh()
+    else:
+        case.run("user password operator --iterations 4096", stdin=PASSWORD)
+        case.browser.wait("the sign-in form", lambda: case.browser.text(".sign-in"))
+        sign_in(case.browser, "operator")
+    case.browser.wait("the toast", lambda: "Produce record: It is unknown whether" in case.browser.text(".toast"))
+    case.browser.click("Dismiss", within="//div[@class='toast']")
+    assert not case.browser.text(".toast")
+
+
+@pytest.mark.full
+def test_a_produce_that_timed_out_can_be_sent_anyway(case):
+    topic(case)
+    case.open("topics/NAME", "Produce record", value="d")
+    case.browser.run(REFUSE, 504, {"error": "timed out", "is_final": True})
+    case.confirm()
+    assert '"Produce anyway" may make the change twice' in case.outcome()[1]
+    case.browser.submit("Produce anyway")
+    assert "earlier attempt may have taken effect" in case.outcome()[1]
+    assert case.run("consume NAME") == "a\nb\nc\nd\n"
+
+
+def test_a_toast_keeps_an_earlier_warning_and_an_error_has_no_prefix(case):
+    case.open("nowhere")
+    assert case.browser.driver.execute_async_script(
+        """const [done] = arguments;
+        Promise.all([import("./lib/widgets.js"), import("./lib/api.js")]).then(([{ toast }, { ApiError }]) => {
+          toast(new ApiError("warning: a\\nb", 422).message, "warn");
+          for (const message of ["c", "d"]) toast(message);
+          done([...document.querySelectorAll(".toast .notice")].map((notice) => notice.textContent));
+        });"""
+    ) == ["d", "a\nb"]
+
+
+@pytest.mark.full
+def test_a_user_who_changes_its_own_password_is_told_to_sign_in_with_it(case):
+    case.open("access/users", "Change password", "operator", password=PASSWORD, repeated=PASSWORD)
+    case.confirm()
+    case.browser.wait("the sign-in form", lambda: case.browser.text(".sign-in"))
+    case.browser.wait("the toast", lambda: "has a new password" in case.browser.text(".toast"))
 
 
 def test_a_duration_needs_a_unit_and_a_warning_reaches_the_user(case):

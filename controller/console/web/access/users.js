@@ -54,6 +54,7 @@ function changePassword(user) {
     about: {},
     async submit(_, change) {
       await change("user/password", { user, password: password.value() });
+      if (user === signedInUser()) dispatchEvent(new Event("own-password-changed"));
       return `User ${user} has a new password.`;
     },
   });

@@ -5,7 +5,8 @@ const CSRF_TOKEN = "csrf-token";
 
 // The controller gives up on an action after 70 s at the latest, unless it is frozen or cut off.
 const RESPONSE_MS_MAX = 75000;
-const REQUEST_BYTES_MAX = 65536;
+// Beyond this, the controller closes the connection without reading the request.
+const REQUEST_BYTES_MAX = 512 * 1024;
 
 // This tab keeps its own copy, so that the controller rejects it once another tab has signed in.
 let csrfToken = localStorage.getItem(CSRF_TOKEN);
@@ -17,9 +18,11 @@ let renewal = null; // shared by all calls that find the session ended
 export class ApiError extends Error {
   // `answer` is the controller's own response. Without one, or after a timeout, a change may have taken effect.
   constructor(message, status, answer) {
-    super(message);
+    super(message?.replace(/^warning: /gm, ""));
     this.status = status;
     this.isStale = Boolean(answer?.is_stale);
+    this.isFinal = Boolean(answer?.is_final); // a change with the same id would only get this response again
+    this.result = answer?.result; // of the part of a change that was made
     this.isOutcomeUnknown = status === 0 || status === 504 || (status >= 500 && !answer);
   }
 }
@@ -33,7 +36,7 @@ async function post(name, parameters, { signal, isRefresh, isConfirmed, token = 
   if (isRefresh) headers["X-Background"] = "1"; // it does not count as the user's activity
   const body = new TextEncoder().encode(JSON.stringify(parameters));
   if (body.length > REQUEST_BYTES_MAX) {
-    throw new ApiError("This is more than the 64 KiB that the console can send. Use the flotilla command.", 413);
+    throw new ApiError("This is more than the console can send. Use the flotilla command.", 413);
   }
   const limits = [AbortSignal.timeout(RESPONSE_MS_MAX), signal].filter(Boolean);
   let response, text;

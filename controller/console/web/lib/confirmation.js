@@ -4,7 +4,8 @@
 // 2. Each change carries those pins, and an id. The controller runs it only if the objects are still the same.
 // 3. The outcome is done, not done, or unknown. A repeated change has the same id, so that the controller
 //    responds with the first outcome (controller/console/outcomes.h).
-// 4. The user gets the outcome and every warning, wherever they are by then.
+// 4. The user gets the outcome and every warning, wherever they are by then. An unknown outcome is also
+//    reported after a new sign-in or a reload, unless the user has closed its dialog.
 import { call, sessionToken } from "./api.js";
 import { toast } from "./widgets.js";
 
@@ -14,6 +15,21 @@ import { toast } from "./widgets.js";
  */
 
 const UNKNOWN = "It is unknown whether the change was made.";
+const EARLIER = "The earlier attempt may have taken effect.";
+const UNKNOWN_CHANGE = "unknown-change"; // in the tab's storage: the title of the open dialog
+
+/** @param {?string} title of the open dialog whose outcome is unknown, or null once the user has closed it */
+export function noteUnknownOutcome(title) {
+  if (title === null) sessionStorage.removeItem(UNKNOWN_CHANGE);
+  else sessionStorage.setItem(UNKNOWN_CHANGE, title);
+}
+
+// Reports the unknown outcome of a dialog that has gone with its page.
+export function reportUnknownOutcome() {
+  const title = sessionStorage.getItem(UNKNOWN_CHANGE);
+  noteUnknownOutcome(null);
+  if (title !== null) toast(`${title}: ${UNKNOWN} Check before you repeat it.`, "bad", { staysUntilClosed: true });
+}
 
 /** The lines that a command has warned of, except that of a dry run. @param {string} text */
 export const warningLines = (text) =>
@@ -53,15 +69,18 @@ export class Confirmation {
     if (attempt.session !== sessionToken()) throw new Error(`${UNKNOWN} Close the dialog, and check before you repeat it.`);
     this.#attempts.set(request, attempt);
     try {
-      return await call(action, { ...parameters, pins, change_id: attempt.id }, {
+      const result = await call(action, { ...parameters, pins, change_id: attempt.id }, {
         isConfirmed: true,
         isRepeated,
         onWarning: (/** @type {string} */ text) => warningLines(text).forEach((line) => this.warnings.add(line)),
       });
+      if (this.hasUnknownOutcome && !isRepeated) this.warnings.add(EARLIER);
+      return result;
     } catch (/** @type {any} */ error) {
       if (error.isOutcomeUnknown) error.message = `${UNKNOWN}\n${error.message}`;
-      else if (this.hasUnknownOutcome) error.message += "\nThe earlier attempt may have taken effect.";
-      if (!error.isOutcomeUnknown && !(isRepeated && error.status === 503)) this.#attempts.delete(request);
+      else if (this.hasUnknownOutcome) error.message += `\n${EARLIER}`;
+      // The refusal of a repeat, as by a proxy, says nothing about the first attempt.
+      if (error.isFinal || !(isRepeated || error.isOutcomeUnknown)) this.#attempts.delete(request);
       this.hasUnknownOutcome ||= error.isOutcomeUnknown;
       throw error;
     } finally {
@@ -71,7 +90,7 @@ export class Confirmation {
 
   /** @type {(message: string, tone?: string) => void} */
   report(message, tone = this.warnings.size > 0 ? "warn" : "good") {
-    toast([message, ...this.warnings].join("\n"), tone);
+    toast([message, ...this.warnings].join("\n"), tone, { staysUntilClosed: tone === "bad" && this.hasUnknownOutcome });
   }
 }
 

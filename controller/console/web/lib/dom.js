@@ -91,6 +91,11 @@ export function address(...segments) {
   return `#/${segments.map(encodeURIComponent).join("/")}`;
 }
 
+// Shows the page that follows a dialog's change, unless the user has left that dialog while it was saving.
+export function leaveDialogFor(...segments) {
+  if (document.querySelector("dialog[open] [type=submit][aria-disabled=true]")) location.hash = address(...segments);
+}
+
 const NAME_END_LENGTH = 14;
 
 // A name that lacks room loses its middle, because generated names differ at their ends.

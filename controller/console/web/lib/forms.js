@@ -1,6 +1,6 @@
 // Form fields and dialogs.
 import { call } from "./api.js";
-import { Confirmation, warningLines } from "./confirmation.js";
+import { Confirmation, noteUnknownOutcome, warningLines } from "./confirmation.js";
 import { fill, h } from "./dom.js";
 import { inWordsOfForm } from "./form-errors.js";
 import { button, notice } from "./widgets.js";
@@ -136,12 +136,28 @@ export function openDialog({
   const problem = h("div");
   const previewPlace = h("div.preview-place", { "aria-live": "polite" });
   const confirm = h(`button.${kind}`, { type: "submit" }, action);
-  const dismiss = button(dismissal, () => dialog.close());
+  const dismiss = button(dismissal, close);
+
+  function close() {
+    if (dialog.open) noteUnknownOutcome(null);
+    dialog.close();
+  }
+
+  // A browser ignores a prevented "cancel" event if Escape is pressed repeatedly.
+  function allowDismissal(isAllowed) {
+    dismiss.disabled = !isAllowed;
+    dialog.setAttribute("closedby", isAllowed ? "closerequest" : "none");
+  }
 
   function showFailure(error) {
     const message = inWordsOfForm(form, error.message);
     if (!dialog.open) return about && changes.report(`${title}: ${message}`, "bad");
-    const advice = error.isOutcomeUnknown && `You can choose ${action} again, which does not make the change twice.`;
+    const mayDouble = error.isOutcomeUnknown && error.isFinal;
+    const advice = error.isOutcomeUnknown && (mayDouble
+      ? `Check that first, because "${action} anyway" may make the change twice.`
+      : `You can choose ${action} again, which does not make the change twice.`);
+    if (error.isOutcomeUnknown) confirm.textContent = mayDouble ? `${action} anyway` : action;
+    if (changes.hasUnknownOutcome) noteUnknownOutcome(title);
     fill(problem, notice([message, advice, ...changes.warnings].filter(Boolean).join("\n"), "bad")).scrollIntoView({ block: "nearest" });
     if (changes.hasUnknownOutcome) dismiss.textContent = "Close";
     if (error.isStale && (preview || fitsAnyState)) {
@@ -158,22 +174,23 @@ export function openDialog({
     const values = valuesOf(form);
     // A disabled button would lose the keyboard focus.
     confirm.ariaDisabled = isSubmitting = true;
-    dismiss.disabled = Boolean(about); // it could not stop the change
+    allowDismissal(!about); // it could not stop the change
     fill(problem);
     try {
       confirmation?.check();
       const message = await submit(values, about && ((name, parameters) => changes.change(objects(values), name, parameters)), previews?.plan());
       if (about) changes.report(message);
-      dialog.close();
+      close();
     } catch (error) {
       showFailure(error);
-      confirm.ariaDisabled = dismiss.disabled = isSubmitting = false;
+      confirm.ariaDisabled = isSubmitting = false;
+      allowDismissal(true);
     }
   }
 
   const form = h("form", { onsubmit }, h("h2", title), content, previewPlace, confirmation?.node, problem, h("footer", dismiss, confirm));
   const dialog = showModal(title, form, isWide);
-  dialog.addEventListener("cancel", (event) => dismiss.disabled && event.preventDefault());
+  dialog.addEventListener("cancel", (event) => (dismiss.disabled ? event.preventDefault() : noteUnknownOutcome(null)));
   if (typeof about === "object") {
     dialog.ariaBusy = true;
     changes.pin(about).catch(() => {}).then(() => (dialog.ariaBusy = false));

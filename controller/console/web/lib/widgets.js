@@ -14,11 +14,23 @@ export function notice(message, tone) {
     icon(tone === "good" ? "check" : "alert"), h("span", message));
 }
 
-export function toast(message, tone = "good") {
-  const element = h("div.toast", notice(message, tone));
-  document.querySelector(".toast")?.remove();
-  document.body.append(element);
-  setTimeout(() => element.remove(), tone === "good" ? TOAST_MS : 3 * TOAST_MS);
+// The newest message is on top. It replaces only a message of success, or one with the same text.
+export function toast(message, tone = "good", { staysUntilClosed = false } = {}) {
+  const stack = document.querySelector(".toast") ?? document.body.appendChild(h("div.toast"));
+  const element = notice(message, tone);
+  function remove() {
+    element.remove();
+    if (!stack.hasChildNodes()) stack.remove();
+  }
+  for (const older of [...stack.children]) if (older.matches(".good") || older.textContent === message) older.remove();
+  if (tone !== "good") element.append(h("button.icon-button", { "aria-label": "Dismiss", onclick: remove }, icon("cross")));
+  stack.prepend(element);
+  if (!staysUntilClosed) setTimeout(remove, tone === "good" ? TOAST_MS : 3 * TOAST_MS);
+}
+
+// Replaces all that the window shows, except the toasts.
+export function showScreen(screen) {
+  document.body.replaceChildren(screen, ...document.querySelectorAll(".toast"));
 }
 
 export function card(title, content, beside) {

@@ -1,7 +1,7 @@
 // The buttons that change a mirror. Each is offered only in the states in which it can succeed.
 import { call } from "../lib/api.js";
 import { changeAtOnce } from "../lib/confirmation.js";
-import { address, h } from "../lib/dom.js";
+import { h, leaveDialogFor } from "../lib/dom.js";
 import { duration, plural } from "../lib/format.js";
 import { confirmDeletion, field, nameConfirmation, openDialog, select } from "../lib/forms.js";
 import { button } from "../lib/widgets.js";
@@ -68,7 +68,7 @@ function remove({ name }) {
     about: { mirror: name },
     async submit(_, change) {
       await change("mirror/delete", { args: [name] });
-      location.hash = address("mirrors");
+      leaveDialogFor("mirrors");
       return "Deleted the mirror.";
     },
   });

@@ -1,5 +1,5 @@
 // The dialogs that start and cancel a rebalance or a decommission. Each start shows its plan first.
-import { address, h } from "../lib/dom.js";
+import { h, leaveDialogFor } from "../lib/dom.js";
 import { bytes, number, plural } from "../lib/format.js";
 import { field, openDialog, select } from "../lib/forms.js";
 import { previewTable } from "../lib/table.js";
@@ -81,7 +81,7 @@ export function decommission(brokers) {
     preview: async (values, { dryRun }) => planContent(await dryRun("broker/decommission", { args: [values.broker] })),
     async submit(values, change) {
       const result = await change("broker/decommission", { args: [values.broker] });
-      location.hash = address("operations");
+      leaveDialogFor("operations");
       return resultText(result, `Started to decommission broker ${values.broker}.`);
     },
   });

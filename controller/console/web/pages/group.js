@@ -2,7 +2,7 @@ import { causeColumn, findingBadges, positionColumn, trendTable, waitColumn } fr
 import { shareCards } from "../group/share.js";
 import { call } from "../lib/api.js";
 import { remember } from "../lib/chart.js";
-import { address, h, link, patch, shortName } from "../lib/dom.js";
+import { h, leaveDialogFor, link, patch, shortName } from "../lib/dom.js";
 import { findingsCard } from "../lib/findings.js";
 import { compact, number, plural, sentence, text } from "../lib/format.js";
 import {
@@ -67,7 +67,7 @@ function deleteGroup(name) {
     preview: (_, { dryRun }) => dryRun("group/delete", { args: [name] }).then(() => null),
     async submit(_, change) {
       await change("group/delete", { args: [name] });
-      location.hash = address("groups");
+      leaveDialogFor("groups");
       return "Deleted the consumer group.";
     },
   });

@@ -1,4 +1,4 @@
-import { address, h, link } from "../lib/dom.js";
+import { h, leaveDialogFor, link } from "../lib/dom.js";
 import { number } from "../lib/format.js";
 import { table } from "../lib/table.js";
 import { badge, button, card, figures } from "../lib/widgets.js";
@@ -15,7 +15,7 @@ const ONLY_OWN = "You see only the subjects of topics that you may read or write
 
 /** @param {string} subject */
 function open(subject) {
-  location.hash = address("schemas", subject);
+  leaveDialogFor("schemas", subject);
 }
 
 /** @param {import("../lib/view.js").View} view */

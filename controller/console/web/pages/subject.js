@@ -1,5 +1,5 @@
 // One version of a subject of the schema registry, or its difference from another version.
-import { address, fill, h, link } from "../lib/dom.js";
+import { address, fill, h, leaveDialogFor, link } from "../lib/dom.js";
 import { select } from "../lib/forms.js";
 import { menu } from "../lib/menu.js";
 import { table } from "../lib/table.js";
@@ -94,10 +94,10 @@ function schemaCard(shown, other) {
 function actionsOf(view, shown, settings, reload) {
   const { subject, version, versions } = shown;
   const lacking = h("p.remark");
-  const showList = () => { location.hash = address("schemas"); };
+  const showList = () => leaveDialogFor("schemas");
   function showLatest() {
     if (location.hash === address("schemas", subject)) reload();
-    else location.hash = address("schemas", subject);
+    else leaveDialogFor("schemas", subject);
   }
   /** @type {(label: string, target: {version?: number, is_permanent: boolean}, then: () => void) => HTMLElement} */
   const deleter = (label, target, then) => view.permit(button(target.is_permanent ? `${label} permanently` : label,

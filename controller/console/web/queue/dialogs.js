@@ -1,5 +1,5 @@
 // The dialogs that create, purge and delete a queue.
-import { address, h } from "../lib/dom.js";
+import { h, leaveDialogFor } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
 import { confirmDeletion, field, nameConfirmation, openDialog, optionalNumber, select } from "../lib/forms.js";
 import { parametersOf } from "./figures.js";
@@ -46,7 +46,7 @@ export function createQueue() {
           "deduplicate-by": queue.endsWith(".fifo") ? deduplicateBy : undefined,
         },
       });
-      location.hash = address("queues", "sqs", queue);
+      leaveDialogFor("queues", "sqs", queue);
       return `Queue ${queue} is ready.`;
     },
   });
@@ -86,7 +86,7 @@ export function deleteQueue(queue) {
     },
     async submit(_, change) {
       await change("queue/delete", parametersOf(queue));
-      location.hash = address("queues");
+      leaveDialogFor("queues");
       return "Deleted the queue.";
     },
   });

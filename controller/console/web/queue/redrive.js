@@ -18,12 +18,12 @@ const parametersOf = (queue, isFrom, options) => (isFrom ? { options: { ...optio
 const topicsOf = (queue) => ({ topic: [...queue.topics, queue.dead_letter_queue ?? ""] });
 
 // The plan counts the dead letters of all queues that share the topic. Only a listing tells them apart,
-// and that can time out on a long topic.
+// and on a long topic that counts only a part, or times out.
 /** @type {(queue: Queue, isFrom: boolean, dryRun: import("../lib/confirmation.js").Change) => Promise<any>} */
 async function preview(queue, isFrom, dryRun) {
   const plan = await dryRun("queue-redrive", parametersOf(queue, isFrom));
-  const own = isFrom ? plan.at_most
-    : await call("dlq/list", { args: [queue.group], options: { count: 1 } }).then((list) => list.total, () => plan.at_most);
+  const list = isFrom ? null : await call("dlq/list", { args: [queue.group], options: { count: 1 } }).catch(() => null);
+  const own = list && !list.is_total_partial ? list.total : plan.at_most;
   if (plan.at_most === 0) throw new Objection("There is no dead letter to move.", "plain");
   if (own === 0) throw new Objection(`No dead letter in ${plan.dead_letter_topic} is from ${queue.queue}.`, "plain");
   return h("p", "Up to ", h("strong", plural(own, "message")), " would be moved.");

@@ -1,5 +1,5 @@
 // The dialogs that change a topic.
-import { address, h } from "../lib/dom.js";
+import { h, leaveDialogFor } from "../lib/dom.js";
 import { number } from "../lib/format.js";
 import {
   confirmDeletion, field, nonEmptyLines, openDialog, optionalNumber, select, settingWithUnit,
@@ -42,7 +42,7 @@ export function createTopic() {
           partitions: optionalNumber(partitions), replication: optionalNumber(replication), config,
         },
       });
-      location.hash = address("topics", topic);
+      leaveDialogFor("topics", topic);
       return `Created topic ${created.topic}.`;
     },
   });
@@ -81,7 +81,7 @@ export function deleteTopic(topic) {
     preview: (_, { dryRun }) => dryRun("topic/delete", { args: [topic] }).then(() => null),
     async submit(_, change) {
       await change("topic/delete", { args: [topic] });
-      location.hash = address("topics");
+      leaveDialogFor("topics");
       return `Deleted topic ${topic}.`;
     },
   });

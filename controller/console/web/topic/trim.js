@@ -17,6 +17,15 @@ function upTo(trims) {
 }
 
 /**
+ * @param {Error & {result?: Trim[]}} error
+ * @returns {never}
+ */
+function failPartly(error) {
+  if (error.result) error.message += `\nBefore that, it deleted ${upTo(error.result)} of ${plural(error.result.length, "partition")}.`;
+  throw error;
+}
+
+/**
  * @param {string} topic
  * @param {() => void} [onDeleted]
  */
@@ -49,7 +58,7 @@ export function deleteRecords(topic, onDeleted) {
     },
     async submit(_, change, /** @type {Trim[]} */ trims) {
       const offsets = trims.filter((trim) => trim.start > trim.previous_start).map((trim) => `${trim.partition}=${trim.start}`).join();
-      const done = offsets ? await change("topic/trim", { args: [topic], options: { offsets } }) : [];
+      const done = offsets ? await change("topic/trim", { args: [topic], options: { offsets } }).catch(failPartly) : [];
       onDeleted?.();
       return `Deleted ${upTo(done)}.`;
     },
