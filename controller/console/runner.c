@@ -5,9 +5,11 @@
 #include "common/base/assert.h"
 #include "controller/api/relay.h"
 #include "controller/cli/client/relay.h"
+#include "controller/cli/client/stakes.h"
 #include "controller/console/command_env.h"
 #include "controller/console/pins.h"
 #include "controller/console/users.h"
+#include "proto/gen/api.h"
 
 enum { RUN_MS_MAX = 60000 };
 #define RESPONSES_BYTES_MAX MIB(128)
@@ -24,6 +26,7 @@ struct run {
     const struct command *command;
     bool has_begun;     /* its checks have passed */
     bool is_stale;      /* an object is no longer the one that the user has confirmed */
+    json_t *stakes;     /* of a dry run, or those that have stopped a change; may be NULL */
     struct err aborted; /* why no request of this run can succeed any more; empty until then */
 };
 
@@ -93,7 +96,8 @@ static enum status send_request(struct cli_relay *relay, struct relay_request *q
     } else if (s.result == STATUS_UNSUPPORTED_VERSION) {
         run->aborted = *err;
     } else if (s.result == STATUS_OK) {
-        run->responses_bytes += s.response->size_bytes;
+        /* A command releases the records of one Fetch before it sends the next. */
+        if (q->api_key != API_FETCH) run->responses_bytes += s.response->size_bytes;
         *response = arena_slice(a, buf_slice(s.response));
         buf_unref(s.response);
         if (slice_is_null(*response) || run->responses_bytes > RESPONSES_BYTES_MAX)
@@ -148,20 +152,67 @@ static const char *plain_messages(char *text)
 
 /* `output` is JSON already, and may be large, so it is not parsed again. */
 static void respond_with_output(struct http_response *response, const char *output,
-                                const char *messages)
+                                const char *messages, const json_t *stakes)
 {
     json_t *warning = show_text(slice_of_text(messages));
     char *quoted = json_dumps(warning, JSON_ENCODE_ANY), *body = NULL;
+    char *noted = json_dumps(stakes, JSON_COMPACT);
     ASSERT(quoted != NULL);
-    int n = asprintf(&body, "{\"result\":%s,\"warning\":%s}", output[0] != '\0' ? output : "null",
-                     quoted);
+    int n =
+        asprintf(&body, "{\"result\":%s,\"warning\":%s%s%s}", output[0] != '\0' ? output : "null",
+                 quoted, noted != NULL ? ",\"stakes\":" : "", noted != NULL ? noted : "");
+    free(noted);
     ASSERT(n > 0);
     http_respond_owned(response, HTTP_OK, json_content_type, body, (size_t)n);
     free(quoted);
     json_decref(warning);
 }
 
+bool runner_is_final(const struct console_action *action, enum http_code code)
+{
+    return code != HTTP_UNAVAILABLE && (code != HTTP_GATEWAY_TIMEOUT || action->is_never_repeated);
+}
+
+/* HTTP_GATEWAY_TIMEOUT tells a page that the outcome of its change is unknown. */
+static void respond_with_failure(struct http_response *response, const struct run *run, int exit,
+                                 const char *output, const char *messages)
+{
+    const struct runner_opts *o = run->opts;
+    bool is_change = console_action_changes(o->action, o->parameters);
+    bool may_have_changed = is_change && run->has_begun;
+    enum http_code code = code_of(exit);
+    if (run->aborted.text[0] != '\0') {
+        code = may_have_changed ? HTTP_GATEWAY_TIMEOUT : HTTP_UNAVAILABLE;
+        if (!may_have_changed || strstr(messages, run->aborted.text) == NULL)
+            messages = run->aborted.text;
+    } else if (run->is_stale) {
+        code = HTTP_CONFLICT;
+    } else if (exit == CLI_TIMED_OUT && !run->has_begun) {
+        code = HTTP_UNAVAILABLE;
+    }
+    json_t *tree = json_pack("{s:o, s:o*}", "error", show_text(slice_of_text(messages)), "result",
+                             may_have_changed ? json_loads(output, 0, NULL) : NULL);
+    if (run->is_stale) json_object_set_new(tree, "is_stale", json_true());
+    if (run->is_stale && run->stakes != NULL) json_object_set(tree, "stakes", run->stakes);
+    if (is_change && runner_is_final(o->action, code))
+        json_object_set_new(tree, "is_final", json_true());
+    console_respond(response, code, tree);
+}
+
 /* ---- the command ---- */
+
+static int check_stakes(struct cli *cli, const struct args *args, struct run *run)
+{
+    const json_t *shown = json_object_get(run->opts->parameters, "stakes");
+    if (!run->opts->action->has_stakes) return CLI_DONE;
+    if (args_is_dry_run(args)) stakes_begin();
+    if (args_is_dry_run(args) || !json_is_object(shown)) return CLI_DONE;
+    struct args unchecked = *args;
+    unchecked.command = run->command;
+    int failed = stakes_check(cli, &unchecked, shown, &run->stakes);
+    run->is_stale = run->stakes != NULL;
+    return failed;
+}
 
 static int run_checked(struct cli *cli, const struct args *args)
 {
@@ -173,6 +224,7 @@ static int run_checked(struct cli *cli, const struct args *args)
         return cli_fail(cli, CLI_FAILED,
                         "you cannot delete your own user; sign in as another administrator");
     int failed = pins_check(cli, json_object_get(o->parameters, "pins"), &run->is_stale);
+    if (failed == CLI_DONE) failed = check_stakes(cli, args, run);
     if (failed != CLI_DONE) return failed;
     run->has_begun = true;
     return o->action->view != NULL ? o->action->view(cli, o->parameters)
@@ -186,6 +238,12 @@ bool runner_user_may(struct cli *cli, enum authorizer_mode mode, struct authoriz
                                         .ip = &o->request->ip,
                                         .origin.mode = mode };
     return users_may((struct users){ o->controller, o->bridge }, &client, &action);
+}
+
+uint32_t runner_salt_stamp(struct cli *cli, const char *user)
+{
+    const struct runner_opts *o = CONTAINER_OF(cli->opts->relay, struct run, relay)->opts;
+    return users_salt_stamp((struct users){ o->controller, o->bridge }, slice_of_text(user));
 }
 
 /* command_env_step returns by itself. */
@@ -217,26 +275,15 @@ static void run_command(const struct runner_opts *opts, struct args *args,
     args->command = &checked;
     int exit = cli_run(&run.cli, args);
     args->command = run.command;
+    if (run.stakes == NULL) run.stakes = stakes_take();
     fclose(run.cli.out);
     fclose(run.cli.err);
     command_env_close(&run.env);
-    /* HTTP_GATEWAY_TIMEOUT tells a page that the outcome of its change is unknown. */
-    bool is_change = console_action_changes(opts->action, opts->parameters);
-    if (run.aborted.text[0] != '\0')
-        console_respond_error(response,
-                              is_change && run.has_begun ? HTTP_GATEWAY_TIMEOUT : HTTP_UNAVAILABLE,
-                              run.aborted.text);
-    else if (run.is_stale)
-        console_respond(response, HTTP_CONFLICT,
-                        json_pack("{s:o, s:b}", "error",
-                                  show_text(slice_of_text(plain_messages(messages))), "is_stale",
-                                  true));
-    else if (exit == CLI_TIMED_OUT && !run.has_begun)
-        console_respond_error(response, HTTP_UNAVAILABLE, plain_messages(messages));
-    else if (exit != CLI_DONE)
-        console_respond_error(response, code_of(exit), plain_messages(messages));
+    if (exit == CLI_DONE && run.aborted.text[0] == '\0')
+        respond_with_output(response, output, plain_messages(messages), run.stakes);
     else
-        respond_with_output(response, output, plain_messages(messages));
+        respond_with_failure(response, &run, exit, output, plain_messages(messages));
+    json_decref(run.stakes);
     free(output);
     free(messages);
 }
@@ -246,7 +293,7 @@ void runner_run(const struct runner_opts *opts, struct http_response *response)
     struct arena arena;
     struct args args;
     struct err err;
-    arena_init(&arena, MIB(1));
+    arena_init(&arena, MIB(4));
     if (console_action_args(opts->action, opts->parameters, &arena, &args, &err) != STATUS_OK)
         console_respond_error(response, HTTP_BAD_REQUEST, err.text);
     else

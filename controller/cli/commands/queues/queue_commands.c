@@ -4,19 +4,17 @@
 #include "common/base/assert.h"
 #include "common/base/queue_names.h"
 #include "controller/cli/client/confirm.h"
-#include "controller/cli/client/leader_question.h"
 #include "controller/cli/client/queue_rows.h"
 #include "controller/cli/client/share_groups.h"
+#include "controller/cli/client/stakes.h"
+#include "controller/cli/commands/queues/due_messages.h"
 #include "controller/cli/commands/queues/previewed_ends.h"
 #include "controller/cli/commands/queues/queue_client.h"
 #include "controller/cli/commands/queues/redrive_client.h"
 #include "controller/cli/commands/records/record_commands.h"
-#include "proto/gen/api.h"
 #include "proto/gen/queue.h"
 #include "proto/kafka_error.h"
 #include "proto/redrive_failure.h"
-
-static const struct exchange queue_api = EXCHANGE(API_QUEUE, 0);
 
 /* ---- figures as text ---- */
 
@@ -289,11 +287,6 @@ static int check_not_mirrored(struct cli *cli, const char *name, const json_t *r
                     cli_name(cli, name), queue_is_sqs(row) ? "is" : "reads");
 }
 
-static struct slice message_of(const void *response)
-{
-    return ((const struct queue_response *)response)->error_message;
-}
-
 static int purge_partition(struct offsets *topic, const char *group, int32_t partition,
                            const json_t *ends)
 {
@@ -311,8 +304,7 @@ static int purge_partition(struct offsets *topic, const char *group, int32_t par
                                .partition = partition,
                                .group_id = slice_of_text(group) };
     struct queue_response a;
-    struct leader_question ask = { partition, &queue_api, &q, .message_of = message_of };
-    return leader_question_ask(topic, &ask, &a);
+    return queue_client_ask_leader(topic, &q, &a);
 }
 
 static int purge_group(struct cli *cli, struct brokers *b, const char *group, const json_t *row,
@@ -372,6 +364,7 @@ static int purge(struct cli *cli, struct brokers *b, const char *name, json_t *r
     int failed = queue_is_sqs(row)
                      ? run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_PURGE_QUEUE, name, ends)
                      : purge_group(cli, b, name, row, ends);
+    if (failed == CLI_DONE && queue_is_sqs(row)) failed = due_messages_purge(cli, b, name, ends);
     return failed != CLI_DONE ? failed : cli_done(cli, name_of(name), "purged %s\n", what);
 }
 
@@ -400,15 +393,27 @@ int run_queue_purge(struct cli *cli, const struct args *args)
 
 static int delete_queue(struct cli *cli, struct brokers *b, const char *name, json_t *row)
 {
-    const char *what = arena_printf(&cli->arena, "queue %s with %s", name, messages_text(cli, row));
+    const char *messages = messages_text(cli, row);
+    const char *what = arena_printf(&cli->arena, "queue %s with %s", name, messages);
     json_t *dependents;
+    if (strcmp(messages, "0 messages") != 0)
+        stakes_note(cli, name, "queue %s had %s", name, messages);
     if (check_not_mirrored(cli, name, row) != CLI_DONE) return CLI_FAILED;
     int failed = queue_rows_dependents(cli, b, name, &dependents);
     if (failed != CLI_DONE) return failed;
     json_object_set_new(row, "dependents", dependents);
     if (args_is_dry_run(cli->args))
         return dry_run_done(cli, json_deep_copy(row), "delete %s", what);
-    if (!confirm_for_topics(cli, &name, 1, "Delete %s?", what)) return CLI_FAILED;
+    if (!confirm_for_topics(cli, &name, 1, "Delete %s?", what) || !stakes_hold(cli, NULL))
+        return CLI_FAILED;
+    if (confirm_will_ask(cli)) { /* the count is as old as the question */
+        json_t *present = NULL;
+        failed = queue_client_find(cli, &b, &present);
+        if (failed == CLI_DONE)
+            what = arena_printf(&cli->arena, "queue %s with %s", name, messages_text(cli, present));
+        json_decref(present);
+        if (failed != CLI_DONE) return failed;
+    }
     failed = run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_DELETE_QUEUE, name, NULL);
     if (failed != CLI_DONE) return failed;
     json_t *tree = name_of(name);

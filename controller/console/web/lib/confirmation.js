@@ -1,19 +1,36 @@
 // The only way in which a page changes something. The controller refuses a change that comes from `call`.
 //
 // 1. When a dialog opens, it pins the objects that it is about (controller/console/pins.h).
-// 2. Each change carries those pins, and an id. The controller runs it only if the objects are still the same.
+// 2. Each change carries those pins, and an id. The controller runs it only if the objects are still the same,
+//    and it would destroy nothing of a kind that the preview has not shown (controller/cli/client/stakes.h).
 // 3. The outcome is done, not done, or unknown. A repeated change has the same id, so that the controller
 //    responds with the first outcome (controller/console/outcomes.h).
-// 4. The user gets the outcome and every warning, wherever they are by then.
+// 4. The user gets the outcome and every warning, wherever they are by then. An unknown outcome is also
+//    reported after a new sign-in or a reload, unless the user has closed its dialog.
 import { call, sessionToken } from "./api.js";
 import { toast } from "./widgets.js";
 
 /**
- * @typedef {Partial<Record<"topic" | "mirror" | "subject", string | string[] | false | null>>} About
+ * @typedef {Partial<Record<"topic" | "mirror" | "subject" | "user", string | string[] | false | null>>} About
  * @typedef {(action: string, parameters?: object) => Promise<any>} Change
  */
 
 const UNKNOWN = "It is unknown whether the change was made.";
+const EARLIER = "The earlier attempt may have taken effect.";
+const UNKNOWN_CHANGE = "unknown-change"; // in the tab's storage: the title of the open dialog
+
+/** @param {?string} title of the open dialog whose outcome is unknown, or null once the user has closed it */
+export function noteUnknownOutcome(title) {
+  if (title === null) sessionStorage.removeItem(UNKNOWN_CHANGE);
+  else sessionStorage.setItem(UNKNOWN_CHANGE, title);
+}
+
+// Reports the unknown outcome of a dialog that has gone with its page.
+export function reportUnknownOutcome() {
+  const title = sessionStorage.getItem(UNKNOWN_CHANGE);
+  noteUnknownOutcome(null);
+  if (title !== null) toast(`${title}: ${UNKNOWN} Check before you repeat it.`, "bad", { staysUntilClosed: true });
+}
 
 /** The lines that a command has warned of, except that of a dry run. @param {string} text */
 export const warningLines = (text) =>
@@ -27,6 +44,10 @@ export class Confirmation {
   /** @type {Set<string>} */
   warnings = new Set();
   hasUnknownOutcome = false;
+  /** @type {Record<string, object | undefined>} those of the shown preview, by its actions */
+  stakes = {};
+  /** @type {object | undefined} */
+  #refusedStakes;
 
   /** Resolves to the objects' pins, as of the first call for them. @param {About} about */
   pin(about) {
@@ -38,8 +59,18 @@ export class Confirmation {
     return pins;
   }
 
-  unpin() {
+  /**
+   * The stakes that a refusal has named count as shown, or a queue that is empty now and then might never be deleted.
+   * @param {object} [refusedStakes]
+   */
+  unpin(refusedStakes) {
     this.#pins.clear();
+    this.#refusedStakes = refusedStakes;
+  }
+
+  /** @param {string} action */
+  #shownStakes(action) {
+    return this.stakes[action] && { ...this.#refusedStakes, ...this.stakes[action] };
   }
 
   /** @type {(about: About, action: string, parameters?: object) => Promise<any>} */
@@ -53,15 +84,18 @@ export class Confirmation {
     if (attempt.session !== sessionToken()) throw new Error(`${UNKNOWN} Close the dialog, and check before you repeat it.`);
     this.#attempts.set(request, attempt);
     try {
-      return await call(action, { ...parameters, pins, change_id: attempt.id }, {
+      const result = await call(action, { stakes: this.#shownStakes(action), ...parameters, pins, change_id: attempt.id }, {
         isConfirmed: true,
         isRepeated,
         onWarning: (/** @type {string} */ text) => warningLines(text).forEach((line) => this.warnings.add(line)),
       });
+      if (this.hasUnknownOutcome && !isRepeated) this.warnings.add(EARLIER);
+      return result;
     } catch (/** @type {any} */ error) {
       if (error.isOutcomeUnknown) error.message = `${UNKNOWN}\n${error.message}`;
-      else if (this.hasUnknownOutcome) error.message += "\nThe earlier attempt may have taken effect.";
-      if (!error.isOutcomeUnknown && !(isRepeated && error.status === 503)) this.#attempts.delete(request);
+      else if (this.hasUnknownOutcome) error.message += `\n${EARLIER}`;
+      // The refusal of a repeat, as by a proxy, says nothing about the first attempt.
+      if (error.isFinal || !(isRepeated || error.isOutcomeUnknown)) this.#attempts.delete(request);
       this.hasUnknownOutcome ||= error.isOutcomeUnknown;
       throw error;
     } finally {
@@ -71,7 +105,7 @@ export class Confirmation {
 
   /** @type {(message: string, tone?: string) => void} */
   report(message, tone = this.warnings.size > 0 ? "warn" : "good") {
-    toast([message, ...this.warnings].join("\n"), tone);
+    toast([message, ...this.warnings].join("\n"), tone, { staysUntilClosed: tone === "bad" && this.hasUnknownOutcome });
   }
 }
 

@@ -1,11 +1,13 @@
 // Form fields and dialogs.
 import { call } from "./api.js";
-import { Confirmation, warningLines } from "./confirmation.js";
+import { Confirmation, noteUnknownOutcome, warningLines } from "./confirmation.js";
 import { fill, h } from "./dom.js";
 import { inWordsOfForm } from "./form-errors.js";
 import { button, notice } from "./widgets.js";
 
 const PREVIEW_DELAY_MS = 300;
+// As in common/config/quantity.c. "M" could mean months.
+const TIME_UNIT = /^(?!M$)([dhmsw]|ms|msec|(day|hr|hour|min|minute|sec|second|millisecond|week)s?)$/i;
 
 export function field(label, control, hint) {
   return h("label.field", h("span", label), control, hint && h("small", hint));
@@ -36,6 +38,11 @@ export function durationText(ms) {
 export function settingWithUnit(label, setting) {
   const number = /\.ms\s*=\s*\+?(0*[1-9]\d*)\s*$/.exec(setting)?.[1];
   if (number) throw new Error(`"${label}" needs a unit, as in ${number}d, ${number}h or ${number}ms.`);
+  if (/^\s*retention\.ms\s*=\s*\+?0+\s*$/.test(setting)) {
+    throw new Error(`"${label}" of 0 keeps no records. Write -1 for unlimited, or 0ms if you mean it.`);
+  }
+  const unit = /\.ms\s*=\s*[\d.]+\s*([a-zA-Z]+)\s*$/.exec(setting)?.[1];
+  if (unit && !TIME_UNIT.test(unit)) throw new Error(`"${label}" has the unknown unit ${unit}. Use ms, s, m (minutes), h, d or w, as in 30d.`);
   return setting;
 }
 
@@ -65,21 +72,23 @@ const valuesOf = (form) => Object.fromEntries(new FormData(form));
 
 // Keeps the result of `preview(values)` in `place`. The form can be submitted only while the preview of
 // its present values is shown, so that the user has seen what will happen.
-function watchPreview(form, confirm, place, preview) {
+function watchPreview(form, confirm, place, changes, preview) {
   let previewed = null, timer, turn = 0, plan;
   const inputs = () => JSON.stringify({ ...valuesOf(form), confirmation: null });
   const block = (reason) => Object.assign(confirm, { disabled: reason !== "", title: reason });
 
   async function load(asked) {
-    const warnings = [];
+    const warnings = [], stakes = {};
     let result;
     const dryRun = async (action, parameters) => (result = await call(action,
-      { ...parameters, options: { ...parameters?.options, "dry-run": true } }, { onWarning: (text) => warnings.push(...warningLines(text)) }));
+      { ...parameters, options: { ...parameters?.options, "dry-run": true } },
+      { onWarning: (text) => warnings.push(...warningLines(text)), onStakes: (noted) => (stakes[action] = noted) }));
     const keep = (shown) => (result = shown);
     const [content, reason] = await preview(valuesOf(form), { dryRun, keep }).then((shown) => [shown, ""],
       (error) => [error.content ?? notice(inWordsOfForm(form, error.message), "bad"), error.message]);
     if (asked !== turn) return;
     plan = result;
+    changes.stakes = stakes;
     fill(place, warnings.length > 0 && notice(inWordsOfForm(form, warnings.join("\n")), "warn"), content);
     block(reason);
   }
@@ -136,16 +145,32 @@ export function openDialog({
   const problem = h("div");
   const previewPlace = h("div.preview-place", { "aria-live": "polite" });
   const confirm = h(`button.${kind}`, { type: "submit" }, action);
-  const dismiss = button(dismissal, () => dialog.close());
+  const dismiss = button(dismissal, close);
+
+  function close() {
+    if (dialog.open) noteUnknownOutcome(null);
+    dialog.close();
+  }
+
+  // A browser ignores a prevented "cancel" event if Escape is pressed repeatedly.
+  function allowDismissal(isAllowed) {
+    dismiss.disabled = !isAllowed;
+    dialog.setAttribute("closedby", isAllowed ? "closerequest" : "none");
+  }
 
   function showFailure(error) {
     const message = inWordsOfForm(form, error.message);
     if (!dialog.open) return about && changes.report(`${title}: ${message}`, "bad");
-    const advice = error.isOutcomeUnknown && `You can choose ${action} again, which does not make the change twice.`;
+    const mayDouble = error.isOutcomeUnknown && error.isFinal;
+    const advice = error.isOutcomeUnknown && (mayDouble
+      ? `Check that first, because "${action} anyway" may make the change twice.`
+      : `You can choose ${action} again, which does not make the change twice.`);
+    if (error.isOutcomeUnknown) confirm.textContent = mayDouble ? `${action} anyway` : action;
+    if (changes.hasUnknownOutcome) noteUnknownOutcome(title);
     fill(problem, notice([message, advice, ...changes.warnings].filter(Boolean).join("\n"), "bad")).scrollIntoView({ block: "nearest" });
     if (changes.hasUnknownOutcome) dismiss.textContent = "Close";
     if (error.isStale && (preview || fitsAnyState)) {
-      changes.unpin();
+      changes.unpin(error.stakes);
       changes.pin(objects(valuesOf(form)));
       confirmation?.clear();
     }
@@ -158,27 +183,28 @@ export function openDialog({
     const values = valuesOf(form);
     // A disabled button would lose the keyboard focus.
     confirm.ariaDisabled = isSubmitting = true;
-    dismiss.disabled = Boolean(about); // it could not stop the change
+    allowDismissal(!about); // it could not stop the change
     fill(problem);
     try {
       confirmation?.check();
       const message = await submit(values, about && ((name, parameters) => changes.change(objects(values), name, parameters)), previews?.plan());
       if (about) changes.report(message);
-      dialog.close();
+      close();
     } catch (error) {
       showFailure(error);
-      confirm.ariaDisabled = dismiss.disabled = isSubmitting = false;
+      confirm.ariaDisabled = isSubmitting = false;
+      allowDismissal(true);
     }
   }
 
   const form = h("form", { onsubmit }, h("h2", title), content, previewPlace, confirmation?.node, problem, h("footer", dismiss, confirm));
   const dialog = showModal(title, form, isWide);
-  dialog.addEventListener("cancel", (event) => dismiss.disabled && event.preventDefault());
+  dialog.addEventListener("cancel", (event) => (dismiss.disabled ? event.preventDefault() : noteUnknownOutcome(null)));
   if (typeof about === "object") {
     dialog.ariaBusy = true;
     changes.pin(about).catch(() => {}).then(() => (dialog.ariaBusy = false));
   }
-  const previews = preview && watchPreview(form, confirm, previewPlace, async (values, tools) => {
+  const previews = preview && watchPreview(form, confirm, previewPlace, changes, async (values, tools) => {
     await changes.pin(objects(values) ?? {});
     return preview(values, tools);
   });

@@ -2,7 +2,7 @@ import { causeColumn, findingBadges, positionColumn, trendTable, waitColumn } fr
 import { shareCards } from "../group/share.js";
 import { call } from "../lib/api.js";
 import { remember } from "../lib/chart.js";
-import { address, h, link, patch, shortName } from "../lib/dom.js";
+import { h, leaveDialogFor, link, patch, shortName } from "../lib/dom.js";
 import { findingsCard } from "../lib/findings.js";
 import { compact, number, plural, sentence, text } from "../lib/format.js";
 import {
@@ -64,10 +64,14 @@ function deleteGroup(name) {
     name,
     consequence: "Its committed offsets are lost. The group must have no members.",
     about: {},
-    preview: (_, { dryRun }) => dryRun("group/delete", { args: [name] }).then(() => null),
+    async preview(_, { dryRun }) {
+      await dryRun("group/delete", { args: [name] });
+      const topics = topicsOf(await call("group/describe", { args: [name] }));
+      return h("p", topics.length > 0 ? `It has offsets in ${topics.join(", ")}.` : "It has no offsets.");
+    },
     async submit(_, change) {
       await change("group/delete", { args: [name] });
-      location.hash = address("groups");
+      leaveDialogFor("groups");
       return "Deleted the consumer group.";
     },
   });

@@ -1,5 +1,5 @@
 // One version of a subject of the schema registry, or its difference from another version.
-import { address, fill, h, link } from "../lib/dom.js";
+import { address, fill, h, leaveDialogFor, link } from "../lib/dom.js";
 import { select } from "../lib/forms.js";
 import { menu } from "../lib/menu.js";
 import { table } from "../lib/table.js";
@@ -16,6 +16,8 @@ import { schemaText, TYPES } from "../schema/text.js";
  * @typedef {import("../schema/text.js").Reference} Reference
  * @typedef {import("../schema/text.js").Version & {subject: string}} Version
  */
+
+const EVERY_MS = 5000;
 
 /**
  * Choices of [number, label], the newest first.
@@ -94,10 +96,10 @@ function schemaCard(shown, other) {
 function actionsOf(view, shown, settings, reload) {
   const { subject, version, versions } = shown;
   const lacking = h("p.remark");
-  const showList = () => { location.hash = address("schemas"); };
+  const showList = () => leaveDialogFor("schemas");
   function showLatest() {
     if (location.hash === address("schemas", subject)) reload();
-    else location.hash = address("schemas", subject);
+    else leaveDialogFor("schemas", subject);
   }
   /** @type {(label: string, target: {version?: number, is_permanent: boolean}, then: () => void) => HTMLElement} */
   const deleter = (label, target, then) => view.permit(button(target.is_permanent ? `${label} permanently` : label,
@@ -122,19 +124,21 @@ function actionsOf(view, shown, settings, reload) {
 function render(view, { subject, version, base }) {
   const parent = ["Schemas", "schemas"];
   const content = h("div.stack");
-  let loads = 0;
+  let drawn = "";
 
   /** @param {Function} call */
   async function load(call) {
-    const turn = ++loads;
     /** @type {(n?: string) => Promise<Version>} */
     const read = async (n) => ({ subject, ...await call("schema/version", { subject, version: Number(n ?? -1) }) });
     const shown = await read(version);
     const other = base ? await read(base) : undefined;
     const settings = shown.is_builtin && await call("schema/settings", { subject });
-    if (turn !== loads) return;
+    // Drawing again would close the menu, and clear the selection.
+    const state = JSON.stringify([shown, other, settings]);
+    if (state === drawn) return;
+    drawn = state;
     view.heading(subject, {
-      parent, beside: versionBadge(shown), actions: settings && actionsOf(view, shown, settings, () => view.load(load)),
+      parent, beside: versionBadge(shown), actions: settings && actionsOf(view, shown, settings, () => refresh()),
     });
     fill(content, summaryOf(shown, settings),
       shown.references.length > 0 && card("References", referenceTable(shown.references)), schemaCard(shown, other));
@@ -142,7 +146,7 @@ function render(view, { subject, version, base }) {
 
   view.heading(subject, { parent });
   view.append(content);
-  view.load(load);
+  const refresh = view.poll(load, EVERY_MS);
 }
 
 export default { path: "schemas/:subject/:version?/:base?", render };
