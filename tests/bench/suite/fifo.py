@@ -11,7 +11,7 @@ from typing import Any
 
 from cluster import ClusterError, eventually
 
-from suite import java_defaults, topics, traffic
+from suite import java_defaults, systems, topics, traffic
 from suite.generators import Figures
 from suite.jobs import QueueLoad
 from suite.workload import Metric, prefixed
@@ -21,6 +21,7 @@ class Fifo(QueueLoad):
     """16 senders and 16 workers send, receive and delete batches of ten messages of 1 KiB, in 100 groups."""
 
     name = "fifo"
+    runs_on = systems.FLOTILLAS
     metrics = (
         Metric("fifo_records_per_s", "FIFO queue: messages/s", higher_is_better=True),
         Metric("standard_records_per_s", "Standard queue: messages/s", higher_is_better=True),
