@@ -517,6 +517,8 @@ TEST(members_that_are_too_much_together_leave_the_others_in_peace)
     modern_begin(s, &last, "last");
     make_batches_small(s, a.k, "500000");
     assert_int_equal(beat(s, &a, 0), KAFKA_NONE);
+    for (int n = 1; n <= BROKERS; n++) /* so that the first store lasts */
+        if (n != s->coordinator) sim_process_stall(flotilla_process(s->f, BROKER(n)), 100);
     for (int i = 0; i < CROWD; i++) {
         modern_begin(s, &many[i], ids[i]);
         many[i].names = 980;
