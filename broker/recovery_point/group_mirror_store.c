@@ -305,6 +305,11 @@ static void plan_offset(struct group_store *s, struct desk *d, struct destinatio
         s->group->is_dirty = true;
         return;
     }
+    /* No mirror fills a promoted log again after it has lost its end, so its cuts go on applying. */
+    if (to.stored != NULL && to.topic->mirror != NULL &&
+        to.topic->mirror->phase == MIRROR_PHASE_ENDED &&
+        log_cuts_may_follow(to.stored, v.partition_term))
+        v.partition_term = to.stored->partition_term;
     standby_keep_commit(group_mirror_goal(s->pass->mirror), d, id, to.stored, &v);
     if (!is_current(to.stored, &v)) offset_batch_add(batch, id, topic, h->key.partition, v);
 }

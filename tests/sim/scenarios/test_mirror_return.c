@@ -400,6 +400,9 @@ TEST(copied_offset_is_limited_to_where_the_promoted_log_lost_its_end)
     EVENTUALLY(mirror_offsets_read(STANDBY, "idle", "t", 0) == 20);
     promote();
     recover_from_broker_1(STANDBY, 30);
+    /* The returning brokers run the abandoned replicas until they get current metadata. */
+    EVENTUALLY(mirror_offsets_read(STANDBY, "idle", "t", 0) == 10);
+    flotilla_run(STANDBY->f, 60000); /* the mirror still copies the group */
     assert_int_equal(mirror_offsets_read(STANDBY, "idle", "t", 0), 10);
 }
 
