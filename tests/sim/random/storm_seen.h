@@ -26,7 +26,7 @@ struct known_group {
     uint64_t raft_group;
     uint32_t *committed; /* term of each committed entry, by index; 0: not seen */
     uint64_t committed_end;
-    uint32_t leader_term; /* the highest that somebody led in */
+    uint32_t leader_term; /* the highest that had a leader */
     struct term_leader {
         uint32_t term;
         uint64_t replica_id;

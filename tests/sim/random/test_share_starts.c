@@ -1,5 +1,5 @@
 /* Share groups without settings replace each other on one topic, while other groups look at it, the
- * topic is created again, and brokers restart. Each group stops for good when the next one starts.
+ * topic is created again, and brokers restart. Each group stops permanently when the next one starts.
  *
  * SG1  Every job is finished by at least one group.
  * SG2  A group that replaces another one, under any name, repeats no finished job.

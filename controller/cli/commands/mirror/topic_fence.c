@@ -1,7 +1,7 @@
 /* A fence is raised in these steps:
  *
  * 1. Watch the topics until no client has written for ten seconds.
- * 2. Give the staging topics a draining fence, and wait until all logs stand still. A delivery that
+ * 2. Give the staging topics a draining fence, and wait until no log grows any more. A delivery that
  *    step 3 interrupted would lack its receipt, and the other cluster would repeat it.
  * 3. Give all topics the full fence, and wait until every broker that responds has it.
  * 4. For a whole mirror, repeat this for the topics that were created before step 3 forbade that.
