@@ -343,6 +343,12 @@ void forward_sender_cancel(struct forward_sender *take_s)
     sender_free(take_s);
 }
 
+bool forward_sender_is_sending_below(const struct forward_sender *s, uint64_t offset)
+{
+    return s->state != SENDER_PAUSED && s->open->offset_min < offset &&
+           s->originals.log_start_offset < offset;
+}
+
 /* That is back-pressure and no fault of the cluster. The target reports queue_full or its low disk. */
 static bool waits_for_full_queue(const struct forward_sender *s)
 {

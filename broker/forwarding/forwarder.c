@@ -444,6 +444,18 @@ uint64_t forwarder_first_open_offset(const struct partition *p)
     return x != NULL ? first_needed_offset(x) : UINT64_MAX;
 }
 
+bool forwarder_is_sending_below(const struct partition *p, uint64_t offset)
+{
+    struct forwarding *x = partition_extension(p, EXTENSION_FORWARD);
+    if (x == NULL) return false;
+    LIST_FOR_EACH(node, &x->lanes)
+    {
+        const struct forward_sender *s = LIST_ENTRY(node, struct lane, node)->sender;
+        if (s != NULL && forward_sender_is_sending_below(s, offset)) return true;
+    }
+    return false;
+}
+
 int64_t forwarder_producer_id(const struct partition *p)
 {
     const struct forwarding *x = partition_extension(p, EXTENSION_FORWARD);

@@ -132,6 +132,9 @@ void forwarder_report_wait(struct partition *p, struct slice target, enum forwar
 bool forwarder_submit(struct partition *p, const struct forward_intent *intent);
 /* The lowest offset in the open intents that pin the log; UINT64_MAX if there is none. */
 uint64_t forwarder_first_open_offset(const struct partition *p);
+/* Whether the leader is building or sending copies that it began before its log start offset reached
+ * `offset`, and that may be of records below it. That ends with the call's timeout at the latest. */
+bool forwarder_is_sending_below(const struct partition *p, uint64_t offset);
 /* The producer id of the partition's copies, or 0. No other partition of the same name has it. */
 int64_t forwarder_producer_id(const struct partition *p);
 /* Iterates over the open intents (forward_state.h). NULL begins and ends. */

@@ -42,6 +42,7 @@ struct forward_sender *forward_sender_start(struct forwarder *f, struct partitio
                                             void *arg);
 /* The callback will not run. */
 void forward_sender_cancel(struct forward_sender *take_s);
+bool forward_sender_is_sending_below(const struct forward_sender *s, uint64_t offset);
 /* Why it has made no progress for a while; FORWARD_WAIT_NONE if it has. */
 enum forward_wait forward_sender_wait(const struct forward_sender *s);
 

@@ -3,6 +3,7 @@
 
 #include "broker/context/context.h"
 #include "tests/lib/c/test.h"
+#include "tests/sim/cluster/blocking_client.h"
 #include "tests/sim/cluster/sim_http.h"
 #include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/cluster/staging_client.h"
@@ -307,6 +308,39 @@ TEST(a_backlog_limit_also_limits_the_delayed_messages_until_they_are_delivered)
     }
     assert_in_range(send_until_full("{" JOBS ",'MessageBody':'job','DelaySeconds':900}"), 5, 20);
     succeed("SendMessage", "{" JOBS ",'MessageBody':'job'}");
+    served_cluster_free(&cluster);
+}
+
+static struct sim_process *broker_process(int broker)
+{
+    return flotilla_process(cluster.f, BROKER(broker));
+}
+
+TEST(a_purge_covers_a_delayed_message_that_is_on_its_way_to_the_queue)
+{
+    begin(1);
+    succeed("CreateQueue", PLAIN);
+    flotilla_run(cluster.f, SETTLE_MS);
+    int from = flotilla_partition_leader(cluster.f, STAGING, 0), to = from % BROKERS + 1;
+    struct sim_operator op = { cluster.f, .admin = cluster.admin };
+    int other = to % BROKERS + 1;
+    if (operator_runs(&op, "partition reassign jobs-0 --brokers %d,%d,%d --wait", to, other,
+                      from) != 0 ||
+        operator_runs(&op, "partition elect jobs-0 --wait") != 0)
+        fail_msg("%s", op.error);
+    flotilla_run(cluster.f, 1000);
+    assert_int_equal(flotilla_partition_leader(cluster.f, STAGING, 0), from);
+    succeed("SendMessage", "{" JOBS ",'MessageBody':'job','DelaySeconds':1}");
+    flotilla_run(cluster.f, 900);
+    sim_cut(broker_process(from), broker_process(to), SIM_ONE_WAY);
+    flotilla_run(cluster.f, 200);
+    struct sim_http *purge = start(other, "PurgeQueue", "{" JOBS "}");
+    for (int i = 0; i < 200 && sim_http_poll(purge) == 0; i++) flotilla_run(cluster.f, 1);
+    sim_heal_all(flotilla_sim(cluster.f));
+    assert_int_equal(finish(purge), 200);
+    succeed("ReceiveMessage", "{" JOBS ",'WaitTimeSeconds':5}");
+    assert_false(says("'Body'"));
+    assert_int_equal(blocking_log_end(cluster.client, "jobs", 0), 1);
     served_cluster_free(&cluster);
 }
 
