@@ -69,16 +69,17 @@ static bool list_deletions(const struct stored_mirror *m, const struct access *a
 {
     struct string_array *users = &out->deleted_users, *keys = &out->deleted_key_ids;
     users->at = arena_array(a, m->source_users.n, sizeof *users->at);
-    keys->at = arena_array(a, m->source_users.n, sizeof *keys->at);
+    keys->at = arena_array(a, m->user_key_ids.n + (size_t)1, sizeof *keys->at);
     if (users->at == NULL || keys->at == NULL) return false;
     for (uint32_t i = 0; i < m->source_users.n; i++) {
-        struct slice name = m->source_users.at[i], key_id = user_stamps_key_of(name);
-        if (key_id.n > 0 && access_find_key(access, key_id) == NULL)
-            keys->at[keys->n++] = key_id;
-        else if (user_stamps_stored(m, name).is_copy && !access_has_user(access, name) &&
-                 !slice_equal(name, m->source.user))
+        struct slice name = m->source_users.at[i];
+        if (user_stamps_stored(m, name).is_copy && !access_has_user(access, name) &&
+            !slice_equal(name, m->source.user))
             users->at[users->n++] = name;
     }
+    for (uint32_t i = 0; i < m->user_key_ids.n; i++)
+        if (access_find_key(access, m->user_key_ids.at[i]) == NULL)
+            keys->at[keys->n++] = m->user_key_ids.at[i];
     return true;
 }
 

@@ -97,6 +97,7 @@ struct topic_config {
     bool is_tiered;                /* remote.storage.enable */
     bool is_upload_disabled;       /* remote.log.copy.disable */
     bool deletes_on_disable;       /* remote.log.delete.on.disable */
+    bool is_retention_paused;      /* for the whole cluster, by RETENTION_PAUSED_ROW */
     bool validates_keys, validates_values;
     enum subject_strategy key_strategy, value_strategy;
     char queue_group[TOPIC_QUEUE_GROUP_BYTES_MAX + 1]; /* "": SQS clients cannot use it */
@@ -148,6 +149,9 @@ const struct topic_option *topic_option_of_broker(struct slice broker_option);
  * applying a topic's rows in order gives that ranking. Feature level 5. */
 #define TOPIC_INHERITED_PREFIX "_inherited."
 const struct topic_option *topic_option_of_inherited(struct slice row_name);
+/* A recovery of the controllers that most brokers have missed adds this to the cluster's settings,
+ * because it may have undone a longer retention. Clients can only delete it. */
+#define RETENTION_PAUSED_ROW "retention.paused"
 /* Such a setting is reported only where it is set or requested by name, because tools that copy a
  * topic to Kafka send every reported setting. */
 bool topic_option_is_unlisted(const struct topic_option *option);

@@ -56,12 +56,6 @@ struct mirror_user_stamps user_stamps_stored(const struct stored_mirror *m, stru
 
 bool user_stamps_have_key(const struct stored_mirror *m, struct slice key_id)
 {
-    char name[PRINCIPAL_NAME_MAX + 1] = USER_STAMP_KEY_PREFIX;
-    return slice_to_text(key_id, name + 1, sizeof name - 1) &&
-           user_stamps_stored(m, slice_of_text(name)).source != USER_STAMP_ABSENT;
-}
-
-struct slice user_stamps_key_of(struct slice name)
-{
-    return principal_take_prefix(&name, USER_STAMP_KEY_PREFIX) ? name : SLICE_NULL;
+    const struct string_array *ids = &m->user_key_ids;
+    return ids->n > 0 && bsearch(&key_id, ids->at, ids->n, sizeof key_id, compare_names) != NULL;
 }

@@ -22,11 +22,6 @@ struct stored_credential_array user_credentials_of(const struct access *access, 
 struct mirror_user_stamps user_stamps_of(const struct access *access, struct slice user);
 /* What the mirror has stored of the user; all zeros if it does not know the name. */
 struct mirror_user_stamps user_stamps_stored(const struct stored_mirror *m, struct slice user);
-
-/* A mirror stores the ids of access keys among the names of the users, behind a prefix that no name can have. */
-#define USER_STAMP_KEY_PREFIX "\n"
 bool user_stamps_have_key(const struct stored_mirror *m, struct slice key_id);
-/* A null slice if the name is that of a user. */
-struct slice user_stamps_key_of(struct slice name);
 
 #endif

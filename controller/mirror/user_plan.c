@@ -225,8 +225,6 @@ static enum user_fate fate_of(const struct user_plan *p,
 static struct mirror_user_stamps next_stamps(const struct user_plan *p, struct slice name,
                                              const struct describe_user_scram_credentials_result *u)
 {
-    if (user_stamps_key_of(name).n > 0)
-        return (struct mirror_user_stamps){ .source = USER_STAMP_UNKNOWN };
     const struct mirror_user_stamps stored = user_stamps_stored(p->mirror, name);
     struct mirror_user_stamps next = user_stamps_of(store_access(p->store), name);
     next.is_copy = is_as_copied(p, name);
@@ -385,7 +383,7 @@ bool user_plan_adoption(const struct user_plan *p, const struct string_array *pa
     return true;
 }
 
-enum { STORED_NAMES_MAX = LIMIT_USERS + 2 * LIMIT_ACCESS_KEYS };
+enum { STORED_KEYS_MAX = 2 * LIMIT_ACCESS_KEYS };
 
 static struct buf *encode(const struct metadata_command_update_mirror *x)
 {
@@ -397,29 +395,32 @@ static struct buf *encode(const struct metadata_command_update_mirror *x)
     return encoded;
 }
 
-static void add_key_name(struct slice id, struct arena *a, struct string_array *names)
+static void add_key_id(struct slice id, struct arena *a, struct string_array *ids)
 {
-    if (names->n < STORED_NAMES_MAX && id.n < PRINCIPAL_NAME_MAX)
-        names->at[names->n++] =
-            slice_of_text(arena_printf(a, USER_STAMP_KEY_PREFIX "%s", arena_text(a, id)));
+    if (ids->n < STORED_KEYS_MAX && id.n < PRINCIPAL_NAME_MAX)
+        ids->at[ids->n++] = arena_slice(a, id);
 }
 
 /* The keys that are here or about to arrive. On the way back, one that the source never had is left out,
  * so that the source takes it for a new one after the switch. */
-static void collect_keys(const struct user_plan *p, struct arena *a, struct string_array *names)
+static struct string_array collect_keys(const struct user_plan *p, const struct string_array *names,
+                                        struct arena *a)
 {
+    struct string_array ids = { .at = arena_array(a, STORED_KEYS_MAX, sizeof *ids.at) };
     const struct access *access = store_access(p->store);
-    for (uint32_t i = 0, users_n = names->n; i < users_n; i++) {
+    for (uint32_t i = 0; i < names->n; i++) {
         const struct describe_user_scram_credentials_result *u = find_user(p, names->at[i]);
         struct stored_access_key_array held = access_keys_of(access, names->at[i]);
         for (const struct stored_access_key *k = held.at; k < held.at + held.n; k++)
             if (!is_way_back(p) || user_stamps_have_key(p->mirror, k->key_id) ||
                 (u != NULL && is_among(&u->access_key_ids, k->key_id)))
-                add_key_name(k->key_id, a, names);
+                add_key_id(k->key_id, a, &ids);
         if (u == NULL || fate_of(p, u) != USER_NEEDS_COPY) continue;
         for (uint32_t k = 0; k < u->keys.n; k++)
-            if (takes_key(p, u, u->keys.at[k].key_id)) add_key_name(u->keys.at[k].key_id, a, names);
+            if (takes_key(p, u, u->keys.at[k].key_id)) add_key_id(u->keys.at[k].key_id, a, &ids);
     }
+    qsort(ids.at, ids.n, sizeof *ids.at, compare_names);
+    return ids;
 }
 
 /* A name is dropped once neither cluster has the user. Before feature level 8, only the names of the
@@ -430,14 +431,14 @@ static void collect_stamps(const struct user_plan *p, struct arena *a,
     bool has_stamps = store_feature_level(p->store) >= FEATURE_LEVEL_8;
     const struct string_array local = local_names(p, a);
     struct string_array *names = &x->source_users;
-    *names = (struct string_array){ .at = arena_array(a, STORED_NAMES_MAX, sizeof *names->at) };
+    *names = (struct string_array){ .at = arena_array(a, LIMIT_USERS, sizeof *names->at) };
     for (uint32_t i = 0; i < local.n && names->n < LIMIT_USERS; i++)
         if (has_stamps || user_stamps_stored(p->mirror, local.at[i]).source != USER_STAMP_ABSENT)
             names->at[names->n++] = local.at[i];
     for (uint32_t i = 0; i < p->source->users.n && names->n < LIMIT_USERS; i++)
         if (p->source->users.at[i].user.n <= PRINCIPAL_NAME_MAX)
             names->at[names->n++] = p->source->users.at[i].user;
-    if (has_stamps) collect_keys(p, a, names);
+    if (has_stamps) x->user_key_ids = collect_keys(p, names, a);
     qsort(names->at, names->n, sizeof *names->at, compare_names);
     ASSERT(mirror_user_stamps_array_init(&x->user_stamps, a, has_stamps ? names->n : 0));
     for (uint32_t i = 0; i < x->user_stamps.n; i++)
@@ -457,6 +458,7 @@ bool user_plan_record(const struct user_plan *p, struct arena *a, struct metadat
     x->sets_source_users = true;
     x->source_users = m->source_users;
     x->user_stamps = m->user_stamps;
+    x->user_key_ids = m->user_key_ids;
     x->source_options = m->source_options;
     struct buf *before = encode(x);
     if (p->source->is_listed && !user_plan_skips_users(m)) collect_stamps(p, a, x);
