@@ -16,6 +16,7 @@ enum kafka_error kafka_error_of(enum status s, bool appended)
     case STATUS_TIMED_OUT:
     case STATUS_BUSY:
     case STATUS_UNREACHABLE:
+    case STATUS_UNAVAILABLE:
     case STATUS_REFUSED: return KAFKA_REQUEST_TIMED_OUT;
     case STATUS_MALFORMED:
     case STATUS_INVALID: return KAFKA_INVALID_REQUEST;
@@ -27,6 +28,7 @@ enum kafka_error kafka_error_of(enum status s, bool appended)
     case STATUS_EXISTS: return KAFKA_TOPIC_ALREADY_EXISTS;
     case STATUS_DENIED: return KAFKA_CLUSTER_AUTHORIZATION_FAILED;
     case STATUS_DISK_FULL:
+    case STATUS_QUEUE_FULL:
     case STATUS_IO:
     case STATUS_FAULTY: return KAFKA_STORAGE_ERROR;
     case STATUS_OUT_OF_RANGE: return KAFKA_OFFSET_OUT_OF_RANGE;

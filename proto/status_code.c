@@ -35,6 +35,8 @@ static const int16_t codes[] = {
     [STATUS_OUT_OF_ORDER] = 26,
     [STATUS_PRODUCER_FENCED] = 27,
     [STATUS_BAD_TIMESTAMP] = 28,
+    [STATUS_QUEUE_FULL] = 29,
+    [STATUS_UNAVAILABLE] = 30,
 };
 
 static_assert(sizeof codes / sizeof codes[0] == STATUS_COUNT, "every status has a number");

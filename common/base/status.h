@@ -33,7 +33,9 @@
     X(NO_MEMORY, "the memory budget is exceeded")                                                  \
     X(OUT_OF_ORDER, "the producer's sequence numbers have a gap")                                  \
     X(PRODUCER_FENCED, "the producer is fenced by a newer epoch")                                  \
-    X(BAD_TIMESTAMP, "the record's timestamp is too far from the broker's clock")
+    X(BAD_TIMESTAMP, "the record's timestamp is too far from the broker's clock")                  \
+    X(QUEUE_FULL, "the queue is full")                                                             \
+    X(UNAVAILABLE, "it is unavailable at the moment; try again")
 
 enum status {
 #define STATUS_ENUM(name, text) STATUS_##name,

@@ -131,6 +131,7 @@ struct kafka_call {
     int16_t version;
     int32_t node_id; /* of the broker that was tried last; -1 for a bootstrap address */
     struct err err;
+    bool needs_tls; /* of a direct client; see link_needs_tls */
     /* private */
     struct kafka_attempt *attempt;
 };

@@ -164,6 +164,7 @@ static void start_dial(struct link *k)
     k->next_dial_us = 0;
     k->is_dial_wanted = false;
     k->tls_problem[0] = '\0';
+    k->needs_tls = false;
     k->is_dialing = true;
     k->dial = (struct env_dial){
         .to = k->opts.to,
@@ -434,6 +435,7 @@ static void trace_malformed(struct link *k, struct slice bytes)
 {
     char escaped[TRACE_ESCAPED_SIZE];
     if (bytes.n >= 2 && memcmp(bytes.at, "\x15\x03", 2) == 0) { /* a TLS alert */
+        k->needs_tls = true;
         note_tls_problem(k, "the peer requires TLS, but this connection is plaintext");
         return;
     }
@@ -617,6 +619,11 @@ enum status link_last_failure(const struct link *k)
 const char *link_tls_problem(const struct link *k)
 {
     return k->tls_problem[0] != '\0' ? k->tls_problem : NULL;
+}
+
+bool link_needs_tls(const struct link *k)
+{
+    return k->needs_tls;
 }
 
 const struct secure_peer *link_secure_peer(const struct link *k)

@@ -118,6 +118,8 @@ const struct env_address *link_address(const struct link *k);
 enum status link_last_failure(const struct link *k); /* OK = none since it was last up */
 /* Explains the last failure if TLS, or the lack of it, was the cause. Otherwise NULL. */
 const char *link_tls_problem(const struct link *k);
+/* That problem is a peer which has answered plaintext with a TLS alert. */
+bool link_needs_tls(const struct link *k);
 /* Of the current connection, or else of the last one. */
 const struct secure_peer *link_secure_peer(const struct link *k);
 uint64_t link_next_dial_us(const struct link *k); /* env time; 0 = none planned */

@@ -28,6 +28,7 @@ struct link {
     bool is_securing; /* DIALING: the TLS handshake runs */
     struct secure_peer secure_peer;
     char tls_problem[SECURE_REASON_SIZE], traced_problem[SECURE_REASON_SIZE];
+    bool needs_tls;
     struct env_timer upgrade; /* of a plaintext connection */
     unsigned upgrade_postponements;
 

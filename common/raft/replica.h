@@ -151,6 +151,7 @@ struct replica_facts {
     /* FAULTY: file and position; FULL: why, if not for room; RUNNING: damage that does not mend
      * itself, where nobody needed those bytes yet; else NULL. */
     const char *problem;
+    enum replica_fault fault;
 };
 void replica_facts(const struct replica *r, struct replica_facts *out);
 /* Two of those facts, for the paths that every Fetch takes for every partition. */

@@ -46,6 +46,7 @@ struct bucket_health {
     const char *message;         /* valid until the next event-loop iteration; "" if OK */
     uint64_t failing_ms;         /* since the first of the consecutive failures */
     bool is_known;               /* false until a first attempt has ended */
+    bool needs_claim;            /* the failure is that of the owner check, which a claim ends */
 };
 struct bucket_health bucket_health(const struct bucket *b);
 

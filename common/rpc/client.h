@@ -65,6 +65,7 @@ struct ask {
      * CANCELED, LEADERSHIP_LOST (it may have been executed; not repeated). */
     void (*cb)(struct ask *a, enum status result, struct reader *body);
     struct err err;
+    bool needs_tls; /* see link_needs_tls */
     /* private */
     struct client *client;
     struct list node;

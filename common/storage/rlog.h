@@ -21,6 +21,7 @@
 #include "common/storage/entry.h"
 #include "common/storage/group_commit.h"
 #include "common/storage/hard_state.h"
+#include "proto/replica_problem.h"
 
 struct journal;
 struct offset_set;
@@ -175,6 +176,7 @@ struct rlog_open {
      * NOT_FOUND: no folder. DENIED: no permission or descriptor; err says which, later again. */
     void (*cb)(struct rlog_open *op, enum status result, struct rlog *take_log);
     struct err err;
+    enum replica_fault fault; /* after a failure */
     struct rlog_range damage; /* FAULTY: where rlog_mending may help */
     uint64_t marked_index;    /* OK: as rlog_mark_damage has left it */
     /* private */

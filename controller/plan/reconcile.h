@@ -29,6 +29,7 @@
 #include "controller/plan/membership.h"
 #include "controller/plan/placement.h"
 #include "controller/plan/rebalance.h"
+#include "proto/replica_problem.h"
 
 /* ---- wanted: plain copies of the tables (filled by controller/state/query_wanted) ---- */
 
@@ -117,7 +118,8 @@ struct seen_replica {
     bool closing_committed; /* knows that the closing batch is committed */
     uint64_t last_index;    /* of its log; 0: it has none */
     const char *problem;    /* FAULTY, DAMAGED, FULL: file and position; else "" */
-    struct uuid topic_id;   /* as its folder says */
+    enum replica_fault fault;
+    struct uuid topic_id; /* as its folder says */
     int32_t partition;
     uint64_t size_bytes;
     uint32_t term;

@@ -106,6 +106,7 @@ struct replica_report {
     int8_t forward_wait; /* enum forward_wait */
     bool is_restored;
     const char *problem;
+    enum replica_fault fault;
 };
 bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_group,
                      uint64_t replica_id, struct replica_report *out);

@@ -214,6 +214,7 @@ static enum cli_exit exit_of(enum status status)
     case STATUS_NOT_READY:
     case STATUS_LEADERSHIP_LOST:
     case STATUS_UNREACHABLE:
+    case STATUS_UNAVAILABLE:
     case STATUS_REFUSED:
     case STATUS_CLOSED:
     case STATUS_CANCELED: return CLI_TIMED_OUT;
@@ -225,6 +226,7 @@ static enum cli_exit exit_of(enum status status)
     case STATUS_DENIED:
     case STATUS_BUSY:
     case STATUS_DISK_FULL:
+    case STATUS_QUEUE_FULL:
     case STATUS_IO:
     case STATUS_FAULTY:
     case STATUS_OUT_OF_RANGE:
