@@ -105,8 +105,9 @@ static void update_bucket_role(struct broker *b)
 {
     bucket_set_role(b->node.bucket,
                     (struct bucket_role){
-                        .has_heartbeat = cluster_feature_level(b->cluster) >= FEATURE_LEVEL_4 &&
-                                         cluster_topics(b->cluster) > 0,
+                        .has_heartbeat =
+                            cluster_feature_level(b->cluster) >= FEATURE_LEVEL_PREVIOUS &&
+                            cluster_topics(b->cluster) > 0,
                         .lacks_controllers = lacks_controllers,
                         .arg = b,
                         .rehearsed_owner =
@@ -213,6 +214,16 @@ static void on_older(void *owner)
     client_greet(((struct broker *)owner)->client);
 }
 
+/* The cached image is written with a delay, and the identity file not at all on a full disk. */
+static int32_t highest_known_level(void *owner)
+{
+    const struct broker *b = owner;
+    const struct identity *self = &b->node.identity;
+    int32_t cached = cluster_feature_level(b->cluster);
+    if (uuid_is_zero(self->cluster_id)) return FEATURE_LEVEL_UNKNOWN;
+    return cached > self->feature_level ? cached : self->feature_level;
+}
+
 static const struct node_program node_program = {
     .rows = broker_api_table,
     .authorize = broker_authorize,
@@ -221,6 +232,7 @@ static const struct node_program node_program = {
     .may_greet = broker_check_hello,
     .list_witnesses = broker_list_witnesses,
     .on_admitted = on_admitted,
+    .feature_level = highest_known_level,
     .on_check = on_check,
     .prepare_accept = prepare_accept,
     .on_older = on_older,

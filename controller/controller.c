@@ -109,6 +109,17 @@ static void on_admitted(void *owner)
     founder_begin(((struct controller *)owner)->founder);
 }
 
+/* A controller that catches up may pass through levels that the cluster has left long ago. */
+static int32_t feature_level(void *owner)
+{
+    struct controller *c = owner;
+    const struct store_facts *facts = store_facts(metadata_group_store(c->metadata));
+    bool is_known =
+        c->node.identity.standing != STANDING_MEMBER || metadata_group_is_current(c->metadata);
+    return is_known && !uuid_is_zero(facts->cluster_id) ? facts->feature_level
+                                                        : FEATURE_LEVEL_UNKNOWN;
+}
+
 static const struct node_program node_program = {
     .rows = controller_api_table,
     .authorize = admission_authorize,
@@ -118,6 +129,7 @@ static const struct node_program node_program = {
     .check_new_broker_run = admission_check_new_broker_run,
     .list_witnesses = admission_list_witnesses,
     .on_admitted = on_admitted,
+    .feature_level = feature_level,
     .on_check = admission_on_check,
     .on_greeted = on_greeted,
     .on_peer_up = on_peer_up,
@@ -594,6 +606,9 @@ bool controller_is_ready(const struct controller *c, char reason[256])
             reason, 256,
             "no leader is known: a majority of the controllers is unreachable, or this one was removed "
             "(see `flotilla controller discover`)");
+    else if (metadata_group_is_below_served(c->metadata))
+        snprintf(reason, 256, "waiting for the leader to raise the feature level to %d",
+                 c->node.identity.feature_level_min);
     else
         return true;
     return false;

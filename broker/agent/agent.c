@@ -122,6 +122,7 @@ static void open_parts(struct agent *a)
                                 .fence = a->fence,
                                 .traffic = a->opts.traffic,
                                 .identity = &a->opts.node->identity,
+                                .known = a->opts.node->known,
                                 .config = a->opts.config,
                                 .on_registered = on_registered,
                                 .on_image = on_image,
@@ -304,9 +305,20 @@ void agent_start(struct agent *a)
     cluster_set_freshness(a->opts.cluster, CLUSTER_BEHIND);
 }
 
+/* Open replicas write formats of FEATURE_LEVEL_PREVIOUS. The cluster must have reached it, and the
+ * identity file must keep older programs out. A new directory has no replicas yet. */
+static void open_replicas(struct agent *a)
+{
+    const struct identity *self = &a->opts.node->identity;
+    a->awaits_level = !uuid_is_zero(self->cluster_id) &&
+                      (identity_is_below_served(self, self->feature_level) ||
+                       identity_is_below_served(self, cluster_feature_level(a->opts.cluster)));
+    if (!a->awaits_level) catalog_open_all(a->opts.catalog, on_folders_known, a);
+}
+
 void agent_join(struct agent *a)
 {
-    catalog_open_all(a->opts.catalog, on_folders_known, a);
+    open_replicas(a);
     env_timer_start(a->env, &a->doubt, DOUBT_MS, on_doubt);
     a->cached_term = cluster_term(a->opts.cluster);
     session_start(a->session);
@@ -353,6 +365,7 @@ static void on_image(void *owner, const struct cluster_image *applied)
         use_access(a);
     image_file_applied(a->image, applied, IMAGE_DELAY_MS);
     commit_marks_persist(a->opts.node->host, a->opts.node->identity.feature_level);
+    if (a->awaits_level) open_replicas(a);
 }
 
 static void before_report(void *owner)
@@ -409,7 +422,10 @@ bool agent_is_ready(const struct agent *a, char reason[256])
     const char *refusal = session_refusal(a->session);
     size_t loading = catalog_loading(a->opts.catalog);
     if (!directory_check_has_passed(a->opts.node->check, reason)) return false;
-    if (!catalog_is_open(a->opts.catalog))
+    if (a->awaits_level)
+        snprintf(reason, 256, "waiting for metadata of feature level %d: %s",
+                 a->opts.node->identity.feature_level_min, session_waits_for(a->session));
+    else if (!catalog_is_open(a->opts.catalog))
         snprintf(reason, 256, "scanning the data directory");
     else if (cluster_version(a->opts.cluster) == 0)
         snprintf(reason, 256, "no metadata yet: %s", session_waits_for(a->session));

@@ -24,6 +24,7 @@ struct agent {
     struct caught_up caught_up;
     struct peer_metadata peer_metadata;
     bool has_joined;         /* the data directory has passed its check */
+    bool awaits_level;       /* it has joined, but the replicas stay closed; see open_replicas */
     bool is_access_withheld; /* the service has no access tables, because they may be outdated */
     int32_t *wanted;         /* brokers that the mesh keeps links to for us */
     size_t wanted_n;

@@ -27,6 +27,7 @@
 #include "broker/agent/report.h"
 #include "broker/agent/traffic_report.h"
 #include "common/base/assert.h"
+#include "common/node/old_release.h"
 #include "common/raft/health.h"
 #include "common/raft/lag.h"
 #include "common/security/access.h"
@@ -101,7 +102,6 @@ struct session {
     size_t look_at;
     uint32_t term_heard; /* the newest that one of them leads in */
     bool is_registering;
-    int32_t registered_level; /* the feature level of the last registration */
     struct traffic_report traffic;
     struct env_deferred closed;
     void (*on_closed)(void *arg);
@@ -319,7 +319,7 @@ static void register_encode(struct ask *a, struct writer *w)
     char version[64];
     snprintf(version, sizeof version, FLOTILLA_VERSION "+%s", version_commit());
     q.software_version = slice_of_text(version);
-    q.feature_level_min = FEATURE_LEVEL_OLDEST;
+    q.feature_level_min = s->opts.identity->feature_level_min;
     q.feature_level_max = q.me.feature_level_max;
     q.known_term = newest_known(s).term;
     q.known_index = newest_known(s).applied_index;
@@ -374,7 +374,6 @@ static void take_registration(struct session *s, const struct broker_register_re
                                                                 : (uint64_t)answer->heartbeat_ms;
     s->is_held = answer->is_held;
     report_name_topics(s->report, answer->wants_topic_names);
-    s->registered_level = answer->feature_level;
     s->version_heard = answer->version;
     update_freshness(s);
     char cluster[UUID_TEXT_SIZE];
@@ -387,6 +386,18 @@ static void take_registration(struct session *s, const struct broker_register_re
     env_timer_start(s->env, &s->heartbeat_due, 0, on_heartbeat_due);
     if (!s->is_polling && !env_timer_is_running(&s->poll_again)) poll_start(s);
     s->opts.on_registered(s->opts.owner, answer->term);
+}
+
+/* A leader of an earlier release cannot have a level that is too high for this program, so it has
+ * rejected the registration because the level is too low. */
+static void check_release(const struct session *s, int32_t leader_id)
+{
+    const struct identity *self = s->opts.identity;
+    const struct greeting *leader =
+        acquaintances_find(s->opts.known, (struct process_id){ leader_id, PROCESS_CONTROLLER });
+    if (leader != NULL && leader->feature_level_max < self->feature_level_max &&
+        identity_is_below_served(self, self->feature_level))
+        old_release_exit(s->env, self, "the controller leader");
 }
 
 static void on_registered(struct ask *a, enum status result, struct reader *body)
@@ -413,6 +424,7 @@ static void on_registered(struct ask *a, enum status result, struct reader *body
         return;
     }
     enum status why = status_of_code(answer.error_code);
+    if (why == STATUS_UNSUPPORTED_VERSION) check_release(s, answer.leader_id);
     slice_to_text(answer.error_message, text, sizeof text);
     bool is_passing = why == STATUS_NOT_READY || why == STATUS_BUSY;
     wait_for(s, is_passing ? no_controller : refused, text[0] != '\0' ? text : status_text(why));
@@ -447,21 +459,12 @@ void session_hurry(struct session *s)
     }
 }
 
-/* The controllers store the option `machine` only from feature level 3. */
-static bool has_unstored_machine(const struct session *s)
-{
-    return s->opts.config->machine[0] != '\0' && s->registered_level < FEATURE_LEVEL_3 &&
-           cluster_feature_level(s->opts.cluster) >= FEATURE_LEVEL_3;
-}
-
 static void on_heartbeat_due(struct env_timer *t)
 {
     struct session *s = CONTAINER_OF(t, struct session, heartbeat_due);
     ASSERT(!s->is_calling);
     s->is_again_due = false;
-    if (has_unstored_machine(s))
-        register_later(s, REGISTER_AGAIN_MS);
-    else if (catalog_is_open(s->opts.catalog))
+    if (catalog_is_open(s->opts.catalog))
         heartbeat_start(s);
     else /* what a full report leaves out counts as lost */
         env_timer_start(s->env, &s->heartbeat_due, NOT_OPEN_MS, on_heartbeat_due);
@@ -696,6 +699,7 @@ static void look_at_self(struct session *s)
 
 enum status session_apply(struct session *s, const struct cluster_image *image, struct err *err)
 {
+    if (identity_is_below_served(s->opts.identity, image->feature_level)) return STATUS_FENCED;
     enum status result = cluster_apply(s->opts.cluster, image, err);
     if (result != STATUS_OK) return result;
     record_feature_level(s, image->feature_level);

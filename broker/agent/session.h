@@ -35,6 +35,7 @@ struct session_opts {
     const struct fence_post *fence;
     struct topic_traffic *traffic;
     struct identity *identity; /* learns the cluster's id at the first registration */
+    const struct acquaintances *known;
     const struct config_broker *config;
     const struct config_principals *super_users; /* those of the file that are in force */
     void (*on_registered)(void *owner, uint32_t term);

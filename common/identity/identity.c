@@ -283,12 +283,33 @@ enum status identity_check(struct env *env, const char *folder, struct process_i
                : STATUS_OK;
 }
 
+int32_t identity_peek_level(struct env *env, const char *folder, struct process_id process)
+{
+    struct identity id = { .env = env, .process = process };
+    struct err ignored;
+    bool is_known = set_folder(&id, folder, &ignored) &&
+                    identity_read(&id, &ignored) == STATUS_OK && !uuid_is_zero(id.cluster_id);
+    return is_known ? id.feature_level : FEATURE_LEVEL_UNKNOWN;
+}
+
+bool identity_is_in_use(struct env *env, const char *folder)
+{
+    char path[256];
+    struct env_file *lock = NULL;
+    snprintf(path, sizeof path, "%s/lock", folder);
+    enum status s = env_file_open(env, path, ENV_OPEN_WRITE, &lock);
+    if (s == STATUS_OK) s = env_file_lock(lock);
+    env_file_close(lock);
+    return s == STATUS_BUSY;
+}
+
 enum status identity_open(struct env *env, const char *folder, struct process_id process,
                           struct identity *out, struct err *err)
 {
     *out = (struct identity){ .env = env,
                               .process = process,
                               .feature_level = FEATURE_LEVEL_OLDEST,
+                              .feature_level_min = FEATURE_LEVEL_PREVIOUS,
                               .feature_level_max = FEATURE_LEVEL_NEWEST };
     if (!set_folder(out, folder, err)) return STATUS_INVALID;
     enum status s = lock_folder(out, err);
@@ -333,6 +354,11 @@ enum status identity_raise_feature_level(struct identity *id, int32_t level, str
     err_set(err, "cannot record feature level %d in %s/identity: %s", (int)level, id->folder,
             status_text(s));
     return s;
+}
+
+bool identity_is_below_served(const struct identity *id, int32_t level)
+{
+    return level != FEATURE_LEVEL_UNKNOWN && level < id->feature_level_min;
 }
 
 enum status identity_set_cluster(struct identity *id, struct uuid cluster_id, struct err *err)

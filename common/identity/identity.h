@@ -38,6 +38,7 @@ struct identity {
     char host[256]; /* where others reach the control listener: the program sets it; "" = unset */
     uint16_t port;
     int32_t feature_level;           /* the highest that the cluster is known to have reached */
+    int32_t feature_level_min;       /* the lowest at which this program serves */
     int32_t feature_level_max;       /* the highest that this program supports */
     struct security_status security; /* kept up to date by the node */
     int32_t default_replication;     /* a controller sets it to that of its file */
@@ -52,6 +53,11 @@ struct identity {
  * another node or role. CORRUPT, UNSUPPORTED_VERSION, IO: said which file. */
 enum status identity_open(struct env *env, const char *folder, struct process_id process,
                           struct identity *out, struct err *err);
+/* Reads the level that the directory records, without a lock. FEATURE_LEVEL_UNKNOWN means that it is
+ * unreadable, or belongs to no cluster yet. */
+int32_t identity_peek_level(struct env *env, const char *folder, struct process_id process);
+/* Whether a process holds the directory's lock. */
+bool identity_is_in_use(struct env *env, const char *folder);
 /* Fails if the path is too long, or if the directory is another node's or a later release's, or has
  * files but no intact identity. It takes no lock, so the node may be running. A directory that is
  * missing or unreadable passes. */
@@ -64,6 +70,8 @@ enum status identity_set_cluster(struct identity *id, struct uuid cluster_id, st
  * format version of the identity file, so an older program refuses to open the data directory from
  * then on. Blocking; durable when it returns OK. */
 enum status identity_raise_feature_level(struct identity *id, int32_t level, struct err *err);
+/* Whether `level` is known, and too low for this program to serve at. */
+bool identity_is_below_served(const struct identity *id, int32_t level);
 /* Gives an emptied directory the identity of a new one. Blocking; durable when it returns OK. */
 enum status identity_renew(struct identity *id, struct err *err);
 /* Raises the start counter. Blocking; durable when it returns OK. */

@@ -34,6 +34,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
+#include "common/node/old_release.h"
 #include "common/node/verdict.h"
 #include "common/node/witness.h"
 #include "proto/gen/api.h"
@@ -359,7 +360,9 @@ static void on_response(struct call *call, enum status result, struct reader *bo
         struct arena arena;
         arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
         hello_response_decode(body, 0, &arena, &a);
-        if (reader_done(body) == STATUS_OK && a.testimony != NULL) weigh(w, a.testimony);
+        bool is_decoded = reader_done(body) == STATUS_OK;
+        if (is_decoded) old_release_check_peer(c->node, link_name(w->link), a.me.feature_level_max);
+        if (is_decoded && a.testimony != NULL) weigh(w, a.testimony);
         arena_close(&arena);
     }
     if (c->awaited == 0) end_round(c);

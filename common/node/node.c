@@ -18,6 +18,7 @@
 #include "common/node/node_copies.h"
 #include "common/node/node_metrics.h"
 #include "common/node/node_security.h"
+#include "common/node/old_release.h"
 #include "common/node/peer_certificates.h"
 #include "common/node/verdict.h"
 #include "common/node/witness.h"
@@ -261,6 +262,7 @@ static void on_older(struct env_timer *t)
     env_timer_start(n->env, t, TELL_AGE_MS, on_older);
     n->identity.age = host_age(n->host);
     node_checks_refresh(n);
+    old_release_check_links(n);
     mesh_greet(n->mesh);
     if (n->program->on_older != NULL) n->program->on_older(n->owner);
     witness_save(n->witness);
@@ -271,6 +273,7 @@ static void on_older(struct env_timer *t)
 static void on_peer_up(void *owner, struct process_id p, const struct greeting *theirs)
 {
     struct node *n = owner;
+    old_release_check_peer(n, link_name(mesh_link(n->mesh, p)), theirs->feature_level_max);
     /* What an earlier run sent may still be on its way. With another folder boots are counted anew, and the
      * host would take those frames for the newer ones. */
     service_cut_callers(n->service, theirs);

@@ -54,6 +54,9 @@ struct node_program {
      * including this one. */
     void (*list_witnesses)(void *owner);
     void (*on_admitted)(void *owner);
+    /* The cluster's level as far as this node knows it, or FEATURE_LEVEL_UNKNOWN (old_release.h).
+     * NULL in a recovery, which raises no level. */
+    int32_t (*feature_level)(void *owner);
     /* A peer checks its data directory. The program may add to the testimony. May be NULL. */
     void (*on_check)(void *owner, struct request *hello, struct hello_testimony *out);
     /* The operator has accepted this outdated directory. Blocking, and before the decision is stored,

@@ -49,6 +49,7 @@ struct witness {
     uint64_t is_in_doubt_until_ms;
     uint64_t age;    /* of this node's own directory, */
     int64_t aged_ms; /* and the wall clock when it reached that age; 0: unknown */
+    int64_t program_since_ms;
     bool needs_last_save;
     struct env_deferred closed;
     void (*on_closed)(void *arg);
@@ -74,6 +75,8 @@ static enum status load(struct witness *w)
         acquaintances_learn(w->node->known, &run);
     }
     if (s == STATUS_OK) peer_certificates_load(&w->certificates, &file.certificates);
+    if (s == STATUS_OK && file.program_level == w->node->identity.feature_level_max)
+        w->program_since_ms = file.program_since_ms;
     if (s == STATUS_OK && file.aged_ms > 0) {
         uint64_t unsaved_s = w->age > file.age ? w->age - file.age : 0;
         if (unsaved_s > UNSAVED_AGE_MAX_S) unsaved_s = UNSAVED_AGE_MAX_S;
@@ -89,6 +92,7 @@ struct witness *witness_new(struct node *n)
     ASSERT(w != NULL);
     w->node = n;
     w->age = n->identity.age;
+    w->program_since_ms = env_wall_ms(n->env);
     path_join(w->path, n->identity.folder, "peers");
     enum status s = load(w);
     if (s != STATUS_OK && s != STATUS_NOT_FOUND)
@@ -125,7 +129,9 @@ static struct buf *encode(const struct witness *w)
     writer_init(&out, NULL);
     struct hello_peers_file content = { .runs = all_runs(w, &arena),
                                         .age = w->age,
-                                        .aged_ms = w->aged_ms };
+                                        .aged_ms = w->aged_ms,
+                                        .program_level = w->node->identity.feature_level_max,
+                                        .program_since_ms = w->program_since_ms };
     peer_certificates_store(&w->certificates, &arena, &content.certificates);
     hello_peers_file_encode(&out, 0, &content);
     struct buf *body = writer_finish_buf(&out),
@@ -169,6 +175,11 @@ struct peer_certificates *peer_certificates_of(const struct node *n)
 int64_t witness_ran_until_ms(const struct witness *w)
 {
     return w->aged_ms;
+}
+
+int64_t witness_program_since_ms(const struct node *n)
+{
+    return n->witness->program_since_ms;
 }
 
 void witness_save(struct witness *w)
@@ -260,6 +271,7 @@ void witness_respond(struct witness *w, struct request *take_r)
     hello_response_init(&a);
     hello_testimony_init(&testimony);
     a.testimony = &testimony;
+    a.me.feature_level_max = self->feature_level_max; /* 0.7.0 and earlier leave it at 1 */
     bool is_self = theirs.draw == self->draw;
     w->has_heard_itself |= is_self;
     /* A clone's address is rarely admitted here, and this tells it nothing that it could misuse. */

@@ -15,6 +15,8 @@ void witness_save(struct witness *w);
 /* The wall clock, to about a second, when this node's directory last aged. For a snapshot, that is
  * when it was taken. 0 if it is unknown. */
 int64_t witness_ran_until_ms(const struct witness *w);
+/* The wall clock when this release first ran on the directory. A rollback resets it. */
+int64_t witness_program_since_ms(const struct node *n);
 /* Saves for the last time. */
 void witness_close(struct witness *w, void (*on_closed)(void *arg), void *arg);
 void witness_free(struct witness *w);

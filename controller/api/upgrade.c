@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "common/config/text.h"
+#include "common/node/witness.h"
 #include "controller/api/admin_command.h"
 
 enum {
@@ -96,6 +97,12 @@ struct cluster_status_upgrade *upgrade_describe(struct controller *c, struct are
     cluster_status_upgrade_init(out);
     bool fits = list_processes(c, arena, &out->processes) && list_history(c, arena, &out->history);
     return fits ? out : NULL;
+}
+
+int64_t upgrade_pending_since_ms(struct controller *c)
+{
+    int32_t level = store_feature_level(metadata_group_store(c->metadata));
+    return level < c->node.identity.feature_level_max ? witness_program_since_ms(&c->node) : 0;
 }
 
 /* ---- raising the level ---- */

@@ -258,6 +258,11 @@ static void propose(struct founder *f)
     next.cluster = uuid_from_random(random);
     next.created_ms = env_wall_ms(f->opts.env);
     next.feature_level = common_feature_level(f);
+    if (next.feature_level < f->opts.node->identity.feature_level_min) {
+        say(f, "another controller runs a release that is too old to bootstrap a cluster with this "
+               "one; upgrade its program");
+        return;
+    }
     for (size_t i = 0; i < list->count; i++)
         add_member(&next, list->item[i].node_id, &list->item[i].address,
                    folder_of(f, list->item[i].node_id));

@@ -6,18 +6,23 @@
  * 4 on_done          the callback, in a turn's end
  *
  * Confirming leadership: questions gather while a barrier is under way; the next barrier, proposed
- * after they came, answers all of them. */
+ * after they came, answers all of them.
+ *
+ * A Raft leader below the lowest served feature level proposes that level, and nothing else. It waits
+ * for no broker, because a lost one could then never be removed. It tries again after a failure, and
+ * so does the next leader; a repeated command changes nothing. */
 #include "controller/state/metadata_group.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/node/old_release.h"
 #include "controller/state/snapshot.h"
 #include "proto/internal_batch.h"
 #include "proto/kafka_error.h"
 
-enum { SEGMENT_BYTES = 16 << 20 };
+enum { SEGMENT_BYTES = 16 << 20, RAISE_AGAIN_MS = 200 };
 
 struct metadata_group {
     command_guard *guard; /* may be NULL */
@@ -50,6 +55,9 @@ struct metadata_group {
     bool is_confirming;
     struct env_deferred confirm;
     enum status confirmed;
+    struct command_op raise; /* of the feature level */
+    bool is_raising;
+    struct env_timer raise_again;
 };
 
 static void on_role_changed(void *owner, enum replica_role role, uint32_t term, uint64_t leader);
@@ -95,11 +103,7 @@ enum status metadata_group_open(const struct metadata_group_opts *opts, struct m
     list_init(&g->waiting);
     snprintf(g->folder, sizeof g->folder, "%s/metadata", opts->data_folder);
     snprintf(path, sizeof path, "%s/metadata.db", opts->data_folder);
-    enum status s = store_open(g->env, path, &g->store, err);
-    if (s == STATUS_CORRUPT && err != NULL && strstr(err->text, STORE_WAL_IS_OLDER) == NULL) {
-        struct err cause = *err;
-        err_set(err, "%s. To recover: " STORE_DAMAGE_ADVICE, cause.text);
-    }
+    enum status s = store_open_with_advice(g->env, path, &g->store, err);
     if (s != STATUS_OK) {
         free(g);
         return s;
@@ -113,8 +117,10 @@ enum status metadata_group_open(const struct metadata_group_opts *opts, struct m
 void metadata_group_free(struct metadata_group *g)
 {
     if (g == NULL) return;
+    command_forget(&g->raise);
     ASSERT(list_is_empty(&g->commands));
     ASSERT(list_is_empty(&g->held));
+    env_timer_stop(g->env, &g->raise_again);
     env_defer_cancel(&g->go_on);
     env_defer_cancel(&g->tell);
     env_defer_cancel(&g->confirm);
@@ -201,9 +207,16 @@ uint64_t metadata_group_replica_id(const struct metadata_group *g)
     return g->replica_id;
 }
 
+bool metadata_group_is_below_served(const struct metadata_group *g)
+{
+    const struct store_facts *facts = store_facts(g->store);
+    return !uuid_is_zero(facts->cluster_id) &&
+           identity_is_below_served(&g->node->identity, facts->feature_level);
+}
+
 bool metadata_group_leads(const struct metadata_group *g)
 {
-    return g->serving_term != 0;
+    return g->serving_term != 0 && !metadata_group_is_below_served(g);
 }
 
 bool metadata_group_may_answer(const struct metadata_group *g)
@@ -214,7 +227,7 @@ bool metadata_group_may_answer(const struct metadata_group *g)
 bool metadata_group_is_current(const struct metadata_group *g)
 {
     struct replica_facts f;
-    if (metadata_group_leads(g)) return true;
+    if (g->serving_term != 0) return true;
     if (g->replica == NULL || !replica_keeps_up(g->replica)) return false;
     replica_facts(g->replica, &f);
     return store_facts(g->store)->applied_index >= f.commit_index; /* none waits for room */
@@ -301,11 +314,40 @@ static void on_no_room(void *owner)
     if (g->replica != NULL) replica_step_aside(g->replica);
 }
 
+static void on_raise_again(struct env_timer *t)
+{
+    struct metadata_group *g = CONTAINER_OF(t, struct metadata_group, raise_again);
+    g->is_raising = false;
+    tell_later(g);
+}
+
+static void on_raised(struct command_op *op, enum status result)
+{
+    struct metadata_group *g = CONTAINER_OF(op, struct metadata_group, raise);
+    env_timer_start(g->env, &g->raise_again, RAISE_AGAIN_MS, on_raise_again);
+}
+
+static void raise_level(struct metadata_group *g)
+{
+    if (g->serving_term == 0 || g->is_raising || !metadata_group_is_below_served(g)) return;
+    old_release_check_links(g->node);
+    struct metadata_command c = { .kind = METADATA_COMMAND_SET_FEATURE_LEVEL };
+    metadata_command_set_feature_level_init(&c.set_feature_level);
+    c.set_feature_level.level = g->node->identity.feature_level_min;
+    c.set_feature_level.since_ms = env_wall_ms(g->env);
+    TRACE_INFO(g->env->trace, "raising the feature level before serving from=%d to=%d",
+               store_feature_level(g->store), c.set_feature_level.level);
+    g->is_raising = true;
+    g->raise.cb = on_raised;
+    command_start(g, &g->raise, &c);
+}
+
 static void tell_leadership(struct metadata_group *g)
 {
-    if (g->told_term == g->serving_term) return;
+    uint32_t term = metadata_group_leads(g) ? g->serving_term : 0;
+    if (g->told_term == term) return;
     bool led = g->told_term != 0;
-    g->told_term = g->serving_term;
+    g->told_term = term;
     if (led) g->events->on_following(g->owner);
     if (g->told_term != 0) g->events->on_leading(g->owner, g->told_term);
 }
@@ -313,6 +355,7 @@ static void tell_leadership(struct metadata_group *g)
 static void on_tell(struct env_deferred *d)
 {
     struct metadata_group *g = CONTAINER_OF(d, struct metadata_group, tell);
+    raise_level(g);
     tell_leadership(g);
     int32_t leader = metadata_group_leader(g);
     uint64_t version = store_facts(g->store)->version;
@@ -337,7 +380,7 @@ static struct buf *encode(struct metadata_group *g, const struct metadata_comman
     struct metadata_entry entry;
     metadata_entry_init(&entry);
     entry.command = *command;
-    if (store_feature_level(g->store) >= FEATURE_LEVEL_2) entry.principal = principal;
+    entry.principal = principal;
     writer_init(&w, &g->node->account);
     metadata_entry_encode(&w, 1, &entry);
     struct buf *payload = writer_finish_buf(&w);
@@ -354,7 +397,7 @@ static struct buf *encode(struct metadata_group *g, const struct metadata_comman
 
 static enum status propose(struct metadata_group *g, struct command_op *op)
 {
-    if (!metadata_group_leads(g)) return STATUS_NOT_LEADER;
+    if (op == &g->raise ? g->serving_term == 0 : !metadata_group_leads(g)) return STATUS_NOT_LEADER;
     if (op->batch == NULL) return STATUS_TOO_BIG;
     op->proposal = (struct proposal){
         .type = ENTRY_COMMAND,

@@ -59,6 +59,9 @@ bool metadata_group_is_started(const struct metadata_group *g);
 /* NULL before it is started. */
 struct replica *metadata_group_replica(struct metadata_group *g);
 uint64_t metadata_group_replica_id(const struct metadata_group *g); /* 0 = not started */
+/* The store's feature level is too low to serve at. The Raft leader then raises it by itself, and
+ * counts as leading only afterwards. */
+bool metadata_group_is_below_served(const struct metadata_group *g);
 /* Leads, with an own-term entry applied. */
 bool metadata_group_leads(const struct metadata_group *g);
 /* Leads, and a majority was heard within the election timeout: what it answers is true. */

@@ -25,8 +25,6 @@
 #define STORE_DAMAGE_ADVICE                                                                        \
     "if other controllers are running, restart this one with an empty data "                       \
     "directory; otherwise move metadata.db* away and run it once with --recover"
-/* Part of an error that has its own advice. */
-#define STORE_WAL_IS_OLDER "is older than the database"
 
 struct access;
 struct store;
@@ -45,6 +43,12 @@ struct store_facts {
 /* Opens or makes the file (its folder exists), checks it (quick_check; the tables' format).
  * CORRUPT: err says what; UNSUPPORTED_VERSION; DISK_FULL. Blocking. */
 enum status store_open(struct env *env, const char *path, struct store **out, struct err *err);
+/* The same, and the error says how to recover a controller's corrupt database. */
+enum status store_open_with_advice(struct env *env, const char *path, struct store **out,
+                                   struct err *err);
+/* The level in the database of a running controller, which is only read. FEATURE_LEVEL_UNKNOWN means
+ * that it is unreadable, or belongs to no cluster yet. Blocking, and on the real file system. */
+int32_t store_peek_level(const char *path);
 /* Checkpoints and closes. */
 void store_close(struct store *s);
 /* The env has ended (a power loss in the simulator): from now on nothing is read or written, so that

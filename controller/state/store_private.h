@@ -14,6 +14,7 @@
 enum { STATEMENTS_MAX = 384, STORE_PATH_SIZE = 320 };
 
 struct store {
+    bool has_older_wal; /* why it is corrupt; that error has its own advice */
     struct env *env;
     struct vfs *vfs;
     sqlite3 *db;

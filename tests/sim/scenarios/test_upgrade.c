@@ -1,5 +1,5 @@
 /* Raising the feature level under faults. A node plays an older program by announcing a lower level as
- * its highest; tests/upgrade runs the real releases. The tests run once for each older level. */
+ * its highest, and by serving at any level. tests/upgrade has the real releases. */
 #include <stdlib.h>
 
 #include "broker/broker.h"
@@ -16,7 +16,8 @@
 
 enum { CONTROLLERS = 3, SETTLE_MS = 30000 };
 
-static int32_t old_level;
+/* The level of a rolling upgrade, and one from which the cluster must be stopped. */
+enum { OLD_LEVEL = FEATURE_LEVEL_PREVIOUS, UNSERVED_LEVEL = FEATURE_LEVEL_PREVIOUS - 1 };
 
 /* Three controllers, broker 1 with a topic that is being written, and broker 2, not started yet. */
 struct scenario {
@@ -43,6 +44,8 @@ static void restart(struct scenario *s, int node, int32_t feature_level_max)
     if (flotilla_is_alive(s->f, node)) flotilla_kill(s->f, node, SIM_KILL);
     flotilla_start(s->f, node);
     identity_of(s, node)->feature_level_max = feature_level_max;
+    if (feature_level_max < FEATURE_LEVEL_NEWEST)
+        identity_of(s, node)->feature_level_min = FEATURE_LEVEL_OLDEST;
 }
 
 /* Long enough for the brokers to find the leader, and for the leader to stop waiting for them. */
@@ -61,7 +64,7 @@ static void bootstrap(struct scenario *s, uint64_t seed, int old_controller)
                                                          .may_die = true }),
     };
     for (int n = 1; n <= CONTROLLERS; n++)
-        restart(s, CONTROLLER(n), n == old_controller ? old_level : FEATURE_LEVEL_NEWEST);
+        restart(s, CONTROLLER(n), n == old_controller ? OLD_LEVEL : FEATURE_LEVEL_NEWEST);
     flotilla_start(s->f, BROKER(1));
     flotilla_settle(s->f, SETTLE_MS);
     s->kafka = kafka_new(s->f, "client", (const int[]){ 1, 0 });
@@ -76,7 +79,7 @@ static void begin_upgraded(struct scenario *s, uint64_t seed)
     bootstrap(s, seed, 3);
     restart(s, CONTROLLER(3), FEATURE_LEVEL_NEWEST);
     settle(s);
-    assert_int_equal(store_feature_level(store_of(s, 1)), old_level);
+    assert_int_equal(store_feature_level(store_of(s, 1)), OLD_LEVEL);
 }
 
 static void finish(struct scenario *s)
@@ -95,20 +98,11 @@ static enum status finalize(struct scenario *s)
     return code < 0 ? STATUS_TIMED_OUT : status_of_code((int16_t)code);
 }
 
-/* The text with the old level in place of each '#'. It is valid until the next call. */
-static const char *with_old_level(const char *text)
-{
-    static char out[128];
-    snprintf(out, sizeof out, "%s", text);
-    for (char *at = out; (at = strchr(at, '#')) != NULL;) *at = (char)('0' + old_level);
-    return out;
-}
-
 static void assert_rejected(struct scenario *s, const char *reason)
 {
     assert_int_equal(finalize(s), STATUS_UNSUPPORTED_VERSION);
     if (strstr(s->text, reason) == NULL) fail_msg("'%s' lacks '%s'", s->text, reason);
-    assert_int_equal(store_feature_level(store_of(s, flotilla_leader(s->f))), old_level);
+    assert_int_equal(store_feature_level(store_of(s, flotilla_leader(s->f))), OLD_LEVEL);
 }
 
 static bool is_at_newest_level(void *arg)
@@ -153,7 +147,7 @@ TEST(a_new_cluster_starts_at_the_highest_level_of_all_its_controllers)
         struct scenario s;
         bootstrap(&s, 1, old);
         assert_int_equal(store_feature_level(store_of(&s, flotilla_leader(s.f))),
-                         old == 0 ? FEATURE_LEVEL_NEWEST : old_level);
+                         old == 0 ? FEATURE_LEVEL_NEWEST : OLD_LEVEL);
         finish(&s);
     }
 }
@@ -164,10 +158,9 @@ TEST(finalizing_names_each_process_that_is_too_old_or_down)
 {
     struct scenario s;
     bootstrap(&s, 1, 2);
-    restart(&s, BROKER(2), old_level);
+    restart(&s, BROKER(2), OLD_LEVEL);
     settle(&s);
-    assert_rejected(&s, with_old_level(
-                            "controller 2 supports only level #, broker 2 supports only level #"));
+    assert_rejected(&s, "controller 2 supports only level 7, broker 2 supports only level 7");
 
     restart(&s, CONTROLLER(2), FEATURE_LEVEL_NEWEST);
     restart(&s, BROKER(2), FEATURE_LEVEL_NEWEST);
@@ -207,14 +200,14 @@ TEST(an_older_broker_that_registers_during_the_check_stops_the_upgrade)
     struct scenario s;
     begin_upgraded(&s, 1);
     uint64_t before = leaders_last_index(&s);
-    restart(&s, BROKER(2), old_level);
+    restart(&s, BROKER(2), OLD_LEVEL);
     while (leaders_last_index(&s) == before) sim_step(flotilla_sim(s.f));
     /* The registration is in the leader's log, and stays uncommitted during the check. */
     for (int n = 1; n <= CONTROLLERS; n++)
         if (n != flotilla_leader(s.f)) sim_process_stall(flotilla_process(s.f, CONTROLLER(n)), 300);
     assert_int_equal(finalize(&s), STATUS_NOT_READY);
     settle(&s);
-    assert_rejected(&s, with_old_level("broker 2 supports only level #"));
+    assert_rejected(&s, "broker 2 supports only level 7");
     finish(&s);
 }
 
@@ -223,19 +216,18 @@ TEST(an_older_broker_is_rejected_after_finalizing)
     struct scenario s;
     begin_upgraded(&s, 1);
     assert_int_equal(finalize(&s), STATUS_OK);
-    restart(&s, BROKER(2), old_level);
+    restart(&s, BROKER(2), OLD_LEVEL);
     flotilla_run(s.f, 3000);
     assert_false(flotilla_node_is_ready(s.f, BROKER(2)));
-    assert_true(a_node_says(s.f, with_old_level("broker 2 supports feature levels 1 to #")));
+    assert_true(a_node_says(s.f, "broker 2 supports feature levels 1 to 7"));
     restart(&s, BROKER(2), FEATURE_LEVEL_NEWEST);
     settle(&s);
 
     /* Now it knows broker 1 from its metadata cache, and connects without the controllers. */
-    restart(&s, BROKER(2), old_level);
+    restart(&s, BROKER(2), OLD_LEVEL);
     flotilla_run(s.f, 3000);
-    assert_non_null(
-        sim_process_trace_find(flotilla_process(s.f, BROKER(1)),
-                               with_old_level("broker 2 supports feature levels up to #")));
+    assert_non_null(sim_process_trace_find(flotilla_process(s.f, BROKER(1)),
+                                           "broker 2 supports feature levels up to 7"));
     finish(&s);
 }
 
@@ -302,7 +294,7 @@ static int finalize_without_a_follower(struct scenario *s)
     int follower = a_follower(s);
     sim_process_pause(flotilla_process(s->f, CONTROLLER(follower)));
     assert_int_equal(finalize(s), STATUS_OK);
-    assert_int_equal(store_feature_level(store_of(s, follower)), old_level);
+    assert_int_equal(store_feature_level(store_of(s, follower)), OLD_LEVEL);
     flotilla_kill(s->f, CONTROLLER(follower), SIM_KILL);
     return follower;
 }
@@ -366,7 +358,7 @@ TEST(a_lagging_controller_installs_a_snapshot_of_the_new_level)
     int follower = finalize_without_a_follower(&s);
     truncate_metadata_log(&s);
     flotilla_start(s.f, CONTROLLER(follower));
-    assert_int_equal(store_feature_level(store_of(&s, follower)), old_level);
+    assert_int_equal(store_feature_level(store_of(&s, follower)), OLD_LEVEL);
     assert_migrated_once_everywhere(&s);
 
     struct rlog_facts facts;
@@ -395,7 +387,7 @@ TEST(forced_recovery_keeps_the_level)
 {
     struct scenario s;
     begin_upgraded(&s, 1);
-    assert_int_equal(level_after_recovery(&s), old_level);
+    assert_int_equal(level_after_recovery(&s), OLD_LEVEL);
     finish(&s);
 
     begin_upgraded(&s, 2);
@@ -434,12 +426,12 @@ TEST(update_features_raises_the_level_and_never_lowers_it)
     assert_int_equal(update_features(&s, FEATURE_LEVEL_NEWEST + 1, UPDATE_APPLY),
                      KAFKA_INVALID_UPDATE_VERSION);
     assert_int_equal(update_features(&s, FEATURE_LEVEL_NEWEST, UPDATE_VALIDATE), KAFKA_NONE);
-    assert_int_equal(store_feature_level(store_of(&s, flotilla_leader(s.f))), old_level);
+    assert_int_equal(store_feature_level(store_of(&s, flotilla_leader(s.f))), OLD_LEVEL);
 
     assert_int_equal(update_features(&s, FEATURE_LEVEL_NEWEST, UPDATE_APPLY), KAFKA_NONE);
     assert_int_equal(cluster_feature_level(flotilla_broker(s.f, 1)->cluster), FEATURE_LEVEL_NEWEST);
     assert_int_equal(update_features(&s, FEATURE_LEVEL_NEWEST, UPDATE_APPLY), KAFKA_NONE);
-    assert_int_equal(update_features(&s, old_level, UPDATE_APPLY), KAFKA_INVALID_UPDATE_VERSION);
+    assert_int_equal(update_features(&s, OLD_LEVEL, UPDATE_APPLY), KAFKA_INVALID_UPDATE_VERSION);
     assert_non_null(strstr(s.text, "cannot be downgraded"));
     assert_migrated_once_everywhere(&s);
     finish(&s);
@@ -458,16 +450,241 @@ TEST(update_features_names_a_stopped_broker)
                          KAFKA_INVALID_UPDATE_VERSION);
         assert_non_null(strstr(s.text, "broker 2 is not connected"));
     }
-    assert_int_equal(store_feature_level(store_of(&s, flotilla_leader(s.f))), old_level);
+    assert_int_equal(store_feature_level(store_of(&s, flotilla_leader(s.f))), OLD_LEVEL);
     finish(&s);
 }
 
-int main(int argc, char **argv)
+/* ---- from a level that this release does not serve at ---- */
+
+enum { BROKERS = 3, LOST_BROKER = 3 };
+
+static const int all_nodes[] = { CONTROLLER(1), CONTROLLER(2), CONTROLLER(3),
+                                 BROKER(1),     BROKER(2),     BROKER(3) };
+
+/* Every node runs an old program, and a topic with three replicas is being written. */
+static void begin_unserved(struct scenario *s, uint64_t seed)
 {
-    int failed = 0;
-    for (old_level = FEATURE_LEVEL_OLDEST; old_level < FEATURE_LEVEL_NEWEST; old_level++) {
-        print_error("%s\n", with_old_level("from level #"));
-        failed += test_main(argc, argv);
+    *s = (struct scenario){
+        .f = flotilla_new(seed, &(struct flotilla_opts){ .controllers = CONTROLLERS,
+                                                         .brokers = BROKERS + 1,
+                                                         .may_die = true }),
+    };
+    for (size_t i = 0; i < sizeof all_nodes / sizeof *all_nodes; i++)
+        restart(s, all_nodes[i], UNSERVED_LEVEL);
+    flotilla_settle(s->f, SETTLE_MS);
+    s->kafka = kafka_new(s->f, "client", (const int[]){ 1, 2, 0 });
+    s->admin = sysadmin_new(s->f, "operator");
+    create(s->kafka, "orders", 1, BROKERS);
+    s->writer = kafka_writer_new(s->kafka, "writer", "orders", 0, (struct sim_range){ 100, 300 });
+    WANT(s->f, kafka_writer_run(s->writer, 5, SETTLE_MS));
+    flotilla_run(s->f, 1000); /* the brokers store their metadata */
+    assert_int_equal(store_feature_level(store_of(s, 1)), UNSERVED_LEVEL);
+}
+
+static void kill_all(struct scenario *s)
+{
+    for (size_t i = 0; i < sizeof all_nodes / sizeof *all_nodes; i++)
+        if (flotilla_is_alive(s->f, all_nodes[i]))
+            flotilla_kill(s->f, all_nodes[i], SIM_POWER_LOSS);
+}
+
+static void start_surviving_brokers(struct scenario *s)
+{
+    for (int n = 1; n < LOST_BROKER; n++) flotilla_start(s->f, BROKER(n));
+}
+
+static void assert_raised_once_everywhere(struct scenario *s)
+{
+    flotilla_settle(s->f, SETTLE_MS);
+    WANT(s->f, flotilla_run_until(s->f, is_even, s->f, SETTLE_MS));
+    for (int n = 1; n <= CONTROLLERS; n++) {
+        if (!flotilla_is_alive(s->f, CONTROLLER(n))) continue;
+        struct feature_level_history history;
+        query_feature_level_history(store_of(s, n), &history);
+        assert_int_equal(history.n, 2);
+        assert_int_equal(store_feature_level(store_of(s, n)), FEATURE_LEVEL_PREVIOUS);
     }
-    return failed;
+    assert_int_equal(identity_of(s, BROKER(1))->feature_level, FEATURE_LEVEL_PREVIOUS);
+}
+
+static bool has_leader(void *f)
+{
+    return flotilla_leader(f) != 0;
+}
+
+TEST(a_stopped_cluster_raises_its_level_despite_a_lagging_controller_and_a_lost_broker)
+{
+    struct scenario s;
+    begin_unserved(&s, 1);
+    flotilla_kill(s.f, CONTROLLER(a_follower(&s)), SIM_POWER_LOSS);
+    create(s.kafka, "later", 1, 1);
+    kill_all(&s);
+    start_surviving_brokers(&s);
+    for (int n = 1; n <= CONTROLLERS; n++) flotilla_start(s.f, CONTROLLER(n));
+    WANT(s.f, sim_run_until(flotilla_sim(s.f), has_leader, s.f, SETTLE_MS));
+    assert_int_equal(store_feature_level(store_of(&s, flotilla_leader(s.f))),
+                     FEATURE_LEVEL_PREVIOUS);
+    assert_raised_once_everywhere(&s);
+    assert_non_null(
+        cluster_topic_by_name(flotilla_broker(s.f, 1)->cluster, slice_of_text("later")));
+
+    settle(&s);
+    assert_rejected(&s, ": broker 3 is not connected.");
+    flotilla_wipe(s.f, BROKER(LOST_BROKER));
+    flotilla_start(s.f, BROKER(LOST_BROKER));
+    flotilla_run(s.f, 3000);
+    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_BROKER_REPLACE);
+    q.broker_id = LOST_BROKER;
+    assert_int_equal(sysadmin_command(s.admin, &q, SETTLE_MS, s.text), 0);
+    settle(&s);
+    assert_int_equal(finalize(&s), STATUS_OK);
+    assert_int_equal(flotilla_deaths(s.f), 0);
+    finish(&s);
+}
+
+struct raising {
+    struct flotilla *f;
+    int victim;
+};
+
+static bool has_crashed_or_raised(void *arg)
+{
+    const struct raising *x = arg;
+    return !flotilla_is_alive(x->f, x->victim) || flotilla_node_is_ready(x->f, x->victim);
+}
+
+/* Only two controllers run, so both must store the entry, and one of them leads. Returns false if the
+ * victim needs fewer than `nth` disk operations. */
+static bool crash_while_raising(int victim, uint64_t nth)
+{
+    struct scenario s;
+    begin_unserved(&s, 1);
+    kill_all(&s);
+    start_surviving_brokers(&s);
+    for (int n = 1; n < CONTROLLERS; n++) flotilla_start(s.f, CONTROLLER(n));
+    sim_disk_crash_at(flotilla_disk(s.f, victim), nth, SIM_POWER_LOSS);
+    WANT(s.f, flotilla_run_until(s.f, has_crashed_or_raised, &(struct raising){ s.f, victim },
+                                 SETTLE_MS));
+    sim_disk_crash_at(flotilla_disk(s.f, victim), 0, SIM_POWER_LOSS);
+    bool has_crashed = !flotilla_is_alive(s.f, victim);
+    if (has_crashed) flotilla_start(s.f, victim);
+    flotilla_start(s.f, CONTROLLER(CONTROLLERS));
+    assert_raised_once_everywhere(&s);
+    assert_int_equal(flotilla_deaths(s.f), has_crashed);
+    finish(&s);
+    return has_crashed;
+}
+
+TEST(a_node_that_loses_power_at_any_point_of_raising_the_level_recovers)
+{
+    static const int victims[] = { CONTROLLER(1), CONTROLLER(2), BROKER(1) };
+    for (size_t i = 0; i < sizeof victims / sizeof *victims; i++) {
+        uint64_t nth = 1;
+        while (crash_while_raising(victims[i], nth)) nth++;
+        assert_true(nth > 5);
+    }
+}
+
+TEST(brokers_open_no_replica_below_the_served_level_but_give_their_metadata_to_a_recovery)
+{
+    struct scenario s;
+    char text[2048];
+    begin_unserved(&s, 1);
+    kill_all(&s);
+    start_surviving_brokers(&s);
+    flotilla_run(s.f, 20000);
+    for (int n = 1; n < LOST_BROKER; n++)
+        assert_false(catalog_is_open(flotilla_broker(s.f, n)->catalog));
+    assert_true(a_node_says(s.f, "waiting for metadata of feature level 7"));
+
+    flotilla_wipe(s.f, CONTROLLER(1));
+    if (!flotilla_restore_from_brokers(s.f, CONTROLLER(1), 1, text)) fail_msg("%s", text);
+    flotilla_start(s.f, CONTROLLER(1));
+    assert_raised_once_everywhere(&s);
+    finish(&s);
+}
+
+TEST(a_recovered_controller_raises_the_level)
+{
+    struct scenario s;
+    char text[2048];
+    begin_unserved(&s, 1);
+    kill_all(&s);
+    start_surviving_brokers(&s);
+    flotilla_run(s.f, 3000);
+    if (!flotilla_recover(s.f, CONTROLLER(1), text)) fail_msg("%s", text);
+    flotilla_start(s.f, CONTROLLER(1));
+    assert_raised_once_everywhere(&s);
+    finish(&s);
+}
+
+/* ---- a mistaken rolling upgrade ---- */
+
+static void assert_exits(struct scenario *s, int node, uint64_t within_ms)
+{
+    flotilla_run(s->f, within_ms);
+    assert_false(flotilla_is_alive(s->f, node));
+    assert_non_null(sim_process_trace_find(flotilla_process(s->f, node), FEATURE_LEVEL_ADVICE));
+}
+
+static void roll_back_and_finish(struct scenario *s)
+{
+    for (size_t i = 0; i < sizeof all_nodes / sizeof *all_nodes; i++)
+        restart(s, all_nodes[i], UNSERVED_LEVEL);
+    settle(s);
+    for (int n = 1; n <= CONTROLLERS; n++)
+        assert_int_equal(store_feature_level(store_of(s, n)), UNSERVED_LEVEL);
+    finish(s);
+}
+
+TEST(a_new_program_exits_in_its_directory_check_while_an_old_one_runs)
+{
+    struct scenario s;
+    begin_unserved(&s, 1);
+    for (int n = 1; n <= CONTROLLERS; n++) flotilla_kill(s.f, CONTROLLER(n), SIM_KILL);
+    flotilla_start(s.f, CONTROLLER(1));
+    assert_exits(&s, CONTROLLER(1), 1000);
+    for (int n = 1; n <= CONTROLLERS; n++) restart(&s, CONTROLLER(n), UNSERVED_LEVEL);
+    for (int n = 1; n <= BROKERS; n++) flotilla_kill(s.f, BROKER(n), SIM_KILL);
+    flotilla_start(s.f, BROKER(1));
+    assert_exits(&s, BROKER(1), 1000);
+    roll_back_and_finish(&s);
+}
+
+TEST(a_new_program_exits_when_it_meets_an_old_one_that_started_later)
+{
+    struct scenario s;
+    begin_unserved(&s, 1);
+    kill_all(&s);
+    flotilla_start(s.f, CONTROLLER(1));
+    flotilla_start(s.f, BROKER(1));
+    flotilla_run(s.f, 5000);
+    assert_int_equal(flotilla_deaths(s.f), 0);
+    for (int n = 2; n <= CONTROLLERS; n++) restart(&s, CONTROLLER(n), UNSERVED_LEVEL);
+    assert_exits(&s, CONTROLLER(1), 15000);
+    assert_exits(&s, BROKER(1), 0);
+    roll_back_and_finish(&s);
+}
+
+TEST(an_empty_new_broker_exits_instead_of_joining_an_old_cluster)
+{
+    struct scenario s;
+    begin_unserved(&s, 1);
+    flotilla_start(s.f, BROKER(BROKERS + 1));
+    assert_exits(&s, BROKER(BROKERS + 1), 5000);
+    roll_back_and_finish(&s);
+}
+
+TEST(a_new_controller_bootstraps_no_cluster_with_one_that_is_too_old)
+{
+    for (int old = 1; old <= 2; old++) {
+        struct scenario s = { .f = flotilla_new(1, &(struct flotilla_opts){ .controllers =
+                                                                                CONTROLLERS }) };
+        for (int n = 1; n <= CONTROLLERS; n++)
+            restart(&s, CONTROLLER(n), n == old ? UNSERVED_LEVEL : FEATURE_LEVEL_NEWEST);
+        flotilla_run(s.f, 10000);
+        for (int n = 1; n <= CONTROLLERS; n++)
+            assert_true(uuid_is_zero(identity_of(&s, CONTROLLER(n))->cluster_id));
+        flotilla_free(s.f);
+    }
 }

@@ -92,6 +92,7 @@ static inline void handle_register(struct request *take_r)
     a.error_message = slice_of_text("because the test says so");
     a.cluster_id = x->cluster;
     a.term = 3;
+    a.feature_level = FEATURE_LEVEL_PREVIOUS;
     a.heartbeat_ms = HEARTBEAT_MS;
     a.session_timeout_ms = 6 * HEARTBEAT_MS;
     a.is_held = x->is_held;

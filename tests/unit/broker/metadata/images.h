@@ -4,6 +4,7 @@
 
 #include <assert.h>
 
+#include "common/base/feature_level.h"
 #include "proto/gen/cluster_image.h"
 
 static inline struct uuid images_uuid(uint8_t n)
@@ -22,7 +23,7 @@ static inline struct cluster_image images_full(struct arena *a, uint64_t version
     x.version = version;
     x.term = 3;
     x.is_full = x.are_brokers_full = true;
-    x.feature_level = 1;
+    x.feature_level = FEATURE_LEVEL_PREVIOUS;
     cluster_image_broker_array_init(&x.brokers, a, 3);
     for (int i = 0; i < 3; i++) {
         struct cluster_image_broker *b = &x.brokers.at[i];
@@ -58,7 +59,7 @@ static inline struct cluster_image images_delta(uint64_t version)
     x.cluster_id = images_uuid(0xc1);
     x.version = version;
     x.term = 3;
-    x.feature_level = 1;
+    x.feature_level = FEATURE_LEVEL_PREVIOUS;
     return x;
 }
 
