@@ -78,6 +78,12 @@ static struct diagnostics *diagnostics_of(void *self)
     return &((struct broker *)self)->node.diagnostics;
 }
 
+static int32_t running_level(struct env *env, const struct config *config)
+{
+    const struct config_broker *c = config_broker(config);
+    return identity_peek_level(env, c->data, (struct process_id){ c->node_id, PROCESS_BROKER });
+}
+
 int main(int argc, char **argv)
 {
     static const struct program program = {
@@ -91,6 +97,7 @@ int main(int argc, char **argv)
         .diagnostics = diagnostics_of,
         .http_limit = http_limit_of,
         .reload = reload,
+        .running_level = running_level,
     };
     return program_main(&program, argc, argv, environ);
 }

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/config/point_in_time.h"
 #include "common/program/program.h"
+#include "common/storage/durable.h"
 #include "controller/console/console.h"
 #include "controller/controller.h"
 #include "controller/recovery/bucket_verifier.h"
@@ -71,6 +72,13 @@ static struct listener_limit *http_limit_of(void *self)
 static struct metrics *metrics_of(void *self)
 {
     return ((struct controller *)self)->node.metrics;
+}
+
+static int32_t running_level(struct env *env, const struct config *config)
+{
+    char path[STORAGE_PATH_SIZE];
+    path_join(path, config_controller(config)->data, "metadata.db");
+    return store_peek_level(path);
 }
 
 /* One of these runs. */
@@ -141,6 +149,7 @@ int main(int argc, char **argv)
         .diagnostics = diagnostics_of,
         .http_limit = http_limit_of,
         .reload = reload,
+        .running_level = running_level,
         .recover = recover,
         .recover_free = free_recovery,
     };

@@ -147,8 +147,25 @@ static enum status check_machine(struct env *env, enum config_program program,
     return s == STATUS_OK && audit_file[0] != '\0' ? check_audit_file(audit_file, data, err) : s;
 }
 
-bool check_files(enum config_program program, const struct config *config)
+/* The data of a stopped node passes at any level, because the whole cluster may have been stopped. */
+static enum status check_rolling_upgrade(struct env *env, const struct program *program,
+                                         const struct config *config, struct err *err)
 {
+    const char *data = program->which == CONFIG_BROKER ? config_broker(config)->data
+                                                       : config_controller(config)->data;
+    if (!identity_is_in_use(env, data)) return STATUS_OK;
+    int32_t level = program->running_level(env, config);
+    if (level == FEATURE_LEVEL_UNKNOWN || level >= FEATURE_LEVEL_PREVIOUS) return STATUS_OK;
+    err_set(err,
+            "the node that runs on %s is at feature level %d, but a rolling upgrade needs level "
+            "%d. " FEATURE_LEVEL_ADVICE,
+            data, level, FEATURE_LEVEL_PREVIOUS);
+    return STATUS_UNSUPPORTED_VERSION;
+}
+
+bool check_files(const struct program *of, const struct config *config)
+{
+    enum config_program program = of->which;
     const struct config_security *security = config_security(config);
     struct env_uv *uv = env_uv_new(&(struct env_uv_opts){ .trace_level_min = TRACE_ERROR });
     struct env *env = env_uv_env(uv);
@@ -162,6 +179,7 @@ bool check_files(enum config_program program, const struct config *config)
     const char *key_file = config_remote(config)->backup_key_file;
     if (s == STATUS_OK && program == CONFIG_CONTROLLER && key_file[0] != '\0')
         s = backup_key_check(env, key_file, &err);
+    if (s == STATUS_OK) s = check_rolling_upgrade(env, of, config, &err);
     env_uv_free(uv);
     if (s != STATUS_OK) fprintf(stderr, "%s: %s\n", config_program_name(program), err.text);
     return s == STATUS_OK;

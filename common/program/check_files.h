@@ -3,9 +3,9 @@
 #ifndef FLOTILLA_PROGRAM_CHECK_FILES_H
 #define FLOTILLA_PROGRAM_CHECK_FILES_H
 
-#include "common/config/config.h"
+#include "common/program/program.h"
 
 /* Prints warnings, and the first error, to standard error. Returns false after an error. */
-bool check_files(enum config_program program, const struct config *config);
+bool check_files(const struct program *of, const struct config *config);
 
 #endif

@@ -259,16 +259,17 @@ static unsigned io_threads_of(enum config_program which, const struct config *co
 }
 
 /* For --help, --version, --check-config and --print-config. The first two have no configuration. */
-static int answer(enum config_program which, int argc, char *const *argv,
+static int answer(const struct program *program, int argc, char *const *argv,
                   struct config *take_config, char *take_text)
 {
+    enum config_program which = program->which;
     struct arguments arguments;
     enum status parsed = arguments_parse(argc, argv, &arguments, NULL);
     ASSERT(parsed == STATUS_OK); /* config_start has accepted them */
     for (size_t i = 0; take_config != NULL && config_warning(take_config, i) != NULL; i++)
         fprintf(stderr, "%s: warning: %s\n", config_program_name(which),
                 config_warning(take_config, i));
-    bool ok = arguments.action != ARGUMENTS_CHECK_CONFIG || check_files(which, take_config);
+    bool ok = arguments.action != ARGUMENTS_CHECK_CONFIG || check_files(program, take_config);
     if (ok) fputs(take_text, stdout);
     config_free(take_config);
     free(take_text);
@@ -285,7 +286,7 @@ int program_main(const struct program *program, int argc, char *const *argv,
     switch (start) {
     case CONFIG_START_RUN:
     case CONFIG_START_RECOVER: break;
-    case CONFIG_START_DONE: return answer(program->which, argc, argv, config, text);
+    case CONFIG_START_DONE: return answer(program, argc, argv, config, text);
     case CONFIG_START_REFUSED:
         fputs(text, stderr);
         free(text);

@@ -35,6 +35,9 @@ struct program {
      * certificates have changed. It is also called if the new configuration was rejected, so that log
      * files are reopened. */
     void (*reload)(void *self);
+    /* For --check-config: the feature level of the node that runs on the configured data directory,
+     * or FEATURE_LEVEL_UNKNOWN. */
+    int32_t (*running_level)(struct env *env, const struct config *config);
     /* --recover and --restore; NULL in a broker. on_done comes once, never from inside; then free. */
     void *(*recover)(struct env *env, const struct config *config,
                      const struct arguments *arguments,

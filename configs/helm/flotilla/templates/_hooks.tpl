@@ -166,8 +166,19 @@ flotilla cluster scale --brokers {{ $count }} --shrink-only --timeout {{ $.Value
 {{- end }}
 {{- end }}
 
+{{/* A stopped cluster passes at any level. The number is FEATURE_LEVEL_PREVIOUS. */}}
+{{- define "flotilla.requireLevel" -}}
+if [ "${INSTALLED_PODS-}" != {{ include "flotilla.podsChecksum" . }} ]; then
+    level=$(flotilla cluster upgrade --output json 2> /dev/null | grep '^  "feature_level":' | tr -dc 0-9)
+    [ "${level:-7}" -ge 7 ] ||
+        fail "The cluster is at feature level $level, but a rolling upgrade needs level 7. No pod was changed." \
+            "First upgrade to 0.7.0, and run flotilla cluster upgrade --finalize."
+fi
+{{- end }}
+
 {{- define "flotilla.changesScript" -}}
 {{ include "flotilla.fixedValuesScript" . }}
+{{ include "flotilla.requireLevel" . }}
 {{ include "flotilla.shrinkScript" (list . (include "flotilla.requireSpare" .)) }}
 {{- end }}
 
