@@ -224,7 +224,7 @@ add_custom_command(OUTPUT ${cli_gen}/commands.h ${cli_gen}/commands.c ${cli_gen}
 # ---------------------------------------------------------------------------------------------
 # Which way things may point. A library may include what stands in its LIBS, and nothing else.
 # ---------------------------------------------------------------------------------------------
-flotilla_library(base     DIR common/base SOURCES ${mutation_runtime}  LIBS PkgConfig::ISAL)
+flotilla_library(base     DIR common/base SOURCES ${mutation_runtime}  LIBS PkgConfig::ISAL PkgConfig::CRYPTO ${UNISTRING_LIBRARY})
 flotilla_library(compress DIR common/compress                          LIBS base PkgConfig::LZ4 PkgConfig::ZSTD PkgConfig::SNAPPY PkgConfig::ZLIB)
 flotilla_library(config   DIR common/config                            LIBS base PkgConfig::YAML)
 flotilla_library(proto    DIR proto SOURCES ${generated}               LIBS base)

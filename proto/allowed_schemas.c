@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/limits.h"
+#include "common/base/order.h"
 #include "proto/bytes.h"
 #include "proto/gen/cluster_image.h"
 
@@ -21,11 +22,6 @@ static int compare_ids(const void *left, const void *right)
 {
     int32_t a = *(const int32_t *)left, b = *(const int32_t *)right;
     return (a > b) - (a < b);
-}
-
-static int compare_guids(const void *left, const void *right)
-{
-    return memcmp(left, right, sizeof(struct uuid));
 }
 
 static void *sorted_copy(const void *from, size_t n, size_t element_bytes,
@@ -46,7 +42,7 @@ static void copy_part(struct allowed_schemas *s, enum record_part part,
     s->validates[part] = true;
     *to = *from;
     to->ids.at = sorted_copy(from->ids.at, from->ids.n, sizeof(int32_t), compare_ids);
-    to->guids.at = sorted_copy(from->guids.at, from->guids.n, sizeof(struct uuid), compare_guids);
+    to->guids.at = sorted_copy(from->guids.at, from->guids.n, sizeof(struct uuid), order_uuids);
 }
 
 struct allowed_schemas *allowed_schemas_new(const struct cluster_image_topic *topic,
@@ -130,7 +126,7 @@ static bool has_id(const struct subject_schemas *s, int32_t id)
 
 static bool has_guid(const struct subject_schemas *s, const uint8_t *guid)
 {
-    return bsearch(guid, s->guids.at, s->guids.n, sizeof(struct uuid), compare_guids) != NULL;
+    return bsearch(guid, s->guids.at, s->guids.n, sizeof(struct uuid), order_uuids) != NULL;
 }
 
 bool allowed_schemas_has(const struct allowed_schemas *s, enum record_part part,

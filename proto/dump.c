@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 
 void dump_init(struct dump *d)
@@ -21,11 +22,7 @@ void dump_close_text(struct dump *d)
 
 static void put(struct dump *d, const char *text, size_t n)
 {
-    if (d->capacity - d->n < n + 1) {
-        d->capacity = 2 * (d->n + n + 1);
-        d->text = realloc(d->text, d->capacity);
-        ASSERT(d->text != NULL);
-    }
+    ARRAY_GROW(d->text, d->capacity, d->n + n + 1);
     memcpy(d->text + d->n, text, n);
     d->n += n;
     d->text[d->n] = '\0';

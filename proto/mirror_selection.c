@@ -3,11 +3,6 @@
 #include "common/base/kept_name.h"
 #include "common/base/queue_names.h"
 
-static bool starts_with(struct slice text, struct slice prefix)
-{
-    return text.n >= prefix.n && slice_equal(slice_of(text.at, prefix.n), prefix);
-}
-
 static bool is_prefix_pattern(struct slice pattern)
 {
     return pattern.n > 0 && pattern.at[pattern.n - 1] == '*';
@@ -58,7 +53,7 @@ enum status mirror_selection_check(const struct mirror_selection *s, struct err 
 
 bool mirror_pattern_matches(struct slice pattern, struct slice name)
 {
-    return is_prefix_pattern(pattern) ? starts_with(name, stem_of(pattern))
+    return is_prefix_pattern(pattern) ? slice_starts_with(name, stem_of(pattern))
                                       : slice_equal(pattern, name);
 }
 
@@ -78,7 +73,7 @@ bool mirror_topic_is_internal(struct slice name, bool is_internal)
     };
     if (kept_name_original(name).n > 0) return true;
     /* ksqlDB is an application, and its state is in such topics. */
-    if (starts_with(name, slice_of_text("_confluent-ksql-"))) return is_internal;
+    if (slice_starts_with(name, slice_of_text("_confluent-ksql-"))) return is_internal;
     for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
         if (mirror_pattern_matches(slice_of_text(patterns[i]), name)) return true;
     return is_internal && !slice_equal_text(name, "_schemas");
@@ -171,7 +166,7 @@ bool mirror_selects_prefix(const struct mirror_selection *s, const struct string
         covers_prefix(includes == &s->topics ? &s->topic_excludes : &s->group_excludes, prefix))
         return false;
     for (uint32_t i = 0; i < includes->n; i++)
-        if (starts_with(stem_of(includes->at[i]), prefix) ||
+        if (slice_starts_with(stem_of(includes->at[i]), prefix) ||
             mirror_pattern_matches(includes->at[i], prefix))
             return true;
     return includes->n == 0;

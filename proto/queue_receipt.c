@@ -1,6 +1,7 @@
 #include "proto/queue_receipt.h"
 
 #include "common/base/crc32c.h"
+#include "common/base/hex.h"
 #include "proto/bytes.h"
 
 /* The positions of the fields. The first byte is the version, 0. */
@@ -16,8 +17,6 @@ enum {
 };
 _Static_assert(QUEUE_RECEIPT_TEXT_SIZE == 2 * RECEIPT_BYTES + 1, "two digits for each byte");
 
-static const char DIGITS[] = "0123456789abcdef";
-
 void queue_receipt_format(const struct queue_receipt *receipt, char out[QUEUE_RECEIPT_TEXT_SIZE])
 {
     uint8_t bytes[RECEIPT_BYTES] = { 0 };
@@ -28,22 +27,13 @@ void queue_receipt_format(const struct queue_receipt *receipt, char out[QUEUE_RE
     bytes_put_u32(bytes + LEADER_EPOCH, (uint32_t)receipt->lease.leader_epoch);
     bytes_put_u16(bytes + DELIVERY_COUNT, (uint16_t)receipt->lease.delivery_count);
     bytes_put_u32(bytes + CHECKSUM, crc32c(0, bytes, CHECKSUM));
-    for (size_t i = 0; i < RECEIPT_BYTES; i++) {
-        *out++ = DIGITS[bytes[i] >> 4];
-        *out++ = DIGITS[bytes[i] & 0xf];
-    }
-    *out = '\0';
+    hex_encode(slice_of(bytes, sizeof bytes), out);
 }
 
 bool queue_receipt_parse(struct slice text, struct queue_receipt *out)
 {
     uint8_t bytes[RECEIPT_BYTES] = { 0 };
-    if (text.n != QUEUE_RECEIPT_TEXT_SIZE - 1) return false;
-    for (size_t i = 0; i < text.n; i++) {
-        const char *digit = memchr(DIGITS, text.at[i], sizeof DIGITS - 1);
-        if (digit == NULL) return false;
-        bytes[i / 2] = (uint8_t)(bytes[i / 2] << 4 | (digit - DIGITS));
-    }
+    if (text.n != QUEUE_RECEIPT_TEXT_SIZE - 1 || !hex_decode(text, bytes)) return false;
     if (bytes[0] != 0 || bytes_get_u32(bytes + CHECKSUM) != crc32c(0, bytes, CHECKSUM))
         return false;
     *out = (struct queue_receipt){

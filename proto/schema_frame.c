@@ -32,14 +32,6 @@ enum schema_frame_result schema_frame_parse(const struct record *record, enum re
     return SCHEMA_FRAME_FOUND;
 }
 
-static void print_guid(struct uuid guid, char *out)
-{
-    for (size_t i = 0; i < sizeof guid.bytes; i++) {
-        if (i == 4 || i == 6 || i == 8 || i == 10) *out++ = '-';
-        out += snprintf(out, 3, "%02x", guid.bytes[i]);
-    }
-}
-
 enum schema_frame_result schema_frame_find(const struct record *record, enum record_part part,
                                            struct schema_frame *out)
 {
@@ -48,6 +40,6 @@ enum schema_frame_result schema_frame_find(const struct record *record, enum rec
     if (out->number > 0)
         snprintf(out->id, sizeof out->id, "%d", out->number);
     else
-        print_guid(out->guid, out->id);
+        uuid_to_hex(out->guid.bytes, out->id);
     return result;
 }

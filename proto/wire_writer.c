@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/limits.h"
 #include "proto/bytes.h"
@@ -69,8 +70,7 @@ static void chunk_add(struct writer *w, struct buf *take_buf, struct slice bytes
     struct message *m = &w->message;
     if (m->n == w->capacity) {
         w->capacity = w->capacity == 0 ? 4 : 2 * w->capacity;
-        m->at = realloc(m->at, w->capacity * sizeof *m->at);
-        ASSERT(m->at != NULL);
+        ARRAY_RESIZE(m->at, w->capacity);
     }
     m->at[m->n++] = (struct piece){ .buf = take_buf, .slice = bytes };
     m->size_bytes += bytes.n;

@@ -13,6 +13,7 @@
 #include "broker/agent/offline_brokers.h"
 #include "broker/metadata/cluster_changes.h"
 #include "broker/metadata/transfer_rate.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 #include "common/node/directory_check.h"
@@ -187,8 +188,7 @@ static void want(void *arg, const struct cluster_broker *b)
     mesh_want(a->opts.node->mesh, (struct process_id){ b->node_id, PROCESS_BROKER }, &at);
     for (size_t i = 0; i < a->wanted_n; i++)
         if (a->wanted[i] == b->node_id) return;
-    a->wanted = realloc(a->wanted, (a->wanted_n + 1) * sizeof *a->wanted);
-    ASSERT(a->wanted != NULL);
+    ARRAY_RESIZE(a->wanted, a->wanted_n + 1);
     a->wanted[a->wanted_n++] = b->node_id;
 }
 

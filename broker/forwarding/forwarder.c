@@ -12,6 +12,7 @@
 #include "broker/forwarding/forwarder_impl.h"
 #include "common/base/assert.h"
 #include "common/base/metrics.h"
+#include "common/base/order.h"
 
 /* For the batch maps of all partitions. It is enough for about 10 GiB of full batches. */
 #define BATCH_MAPS_BYTES_MAX MIB(32)
@@ -415,12 +416,6 @@ static uint64_t first_needed_offset(const void *state)
     return first;
 }
 
-static int by_offset(const void *left, const void *right)
-{
-    uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
-    return (a > b) - (a < b);
-}
-
 static void add_needed_offsets(const void *state, struct offset_set *out)
 {
     const struct forwarding *x = state;
@@ -429,7 +424,7 @@ static void add_needed_offsets(const void *state, struct offset_set *out)
         uint64_t *offsets = calloc(o->intent.n + 1, sizeof *offsets);
         ASSERT(offsets != NULL);
         for (uint32_t i = 0; i < o->intent.n; i++) offsets[i] = o->intent.items[i].offset;
-        qsort(offsets, o->intent.n, sizeof *offsets, by_offset);
+        qsort(offsets, o->intent.n, sizeof *offsets, order_u64);
         for (uint32_t i = 0; i < o->intent.n; i++)
             offset_set_append(&items, offsets[i], offsets[i] + 1);
         offset_set_add_all(out, &items);

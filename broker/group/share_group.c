@@ -26,6 +26,7 @@
 #include "broker/metadata/cluster_mirrors.h"
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
+#include "common/base/order.h"
 
 enum {
     RELOAD_PAUSE_MS = 100,
@@ -517,19 +518,14 @@ static void update_calls(struct share_group *g)
 
 /* ---- settling ---- */
 
-static uint64_t earlier(uint64_t a_ms, uint64_t b_ms)
-{
-    return a_ms < b_ms ? a_ms : b_ms;
-}
-
 static uint64_t next_deadline_ms(const struct share_group *g)
 {
     if (g->is_outdated) return g->reload_at_ms;
     const struct share_member *first = share_members_first_to_expire(&g->members);
-    uint64_t at_ms = earlier(g->call_again_at_ms, first != NULL ? first->session.at : UINT64_MAX);
+    uint64_t at_ms = min_u64(g->call_again_at_ms, first != NULL ? first->session.at : UINT64_MAX);
     LIST_FOR_EACH(node, &g->awaiting_topics)
     {
-        at_ms = earlier(at_ms, LIST_ENTRY(node, struct share_wait, node)->until_ms);
+        at_ms = min_u64(at_ms, LIST_ENTRY(node, struct share_wait, node)->until_ms);
     }
     return at_ms;
 }

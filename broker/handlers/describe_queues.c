@@ -19,6 +19,7 @@
 #include "broker/share/share_survey.h"
 #include "broker/share/share_unattended.h"
 #include "broker/staging/staging_query.h"
+#include "common/base/order.h"
 
 enum { RECHECK_MS = 20, LISTING_SURVEY_BYTES = 1 << 20 };
 
@@ -51,11 +52,6 @@ static void *grown(struct description *x, void *at, uint32_t n, size_t size_byte
         (array).at = grown(x, (array).at, (array).n, sizeof *(array).at);                          \
         if (!(x)->is_too_large) (array).at[(array).n++] = (element);                               \
     } while (0)
-
-static int by_name(const void *left, const void *right)
-{
-    return slice_compare(*(const struct slice *)left, *(const struct slice *)right);
-}
 
 static bool may(const struct description *x, enum acl_operation operation,
                 enum acl_resource_type type, struct slice name)
@@ -158,8 +154,8 @@ static void visit_topic(void *arg, const struct cluster_topic *t)
                                            .is_fifo = t->config.role.is_fifo };
     topic.is_mirrored = t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED;
     bool is_visible = may(x, ACL_OP_DESCRIBE, ACL_RESOURCE_TOPIC, name);
-    bool is_listed = x->q.topics.n > 0 &&
-                     bsearch(&name, x->q.topics.at, x->q.topics.n, sizeof name, by_name) != NULL;
+    bool is_listed = x->q.topics.n > 0 && bsearch(&name, x->q.topics.at, x->q.topics.n, sizeof name,
+                                                  order_slices) != NULL;
     bool is_wanted = is_listed || (topic.is_queue && is_named(x, name));
     x->response.has_offline_topic |= is_visible && has_lost_all_leaders(t);
     for (size_t i = 0; i < t->partitions_n; i++) {
@@ -199,7 +195,7 @@ static void visit_staging_topic(void *arg, const struct cluster_topic *t)
     if (t->staging_target == NULL) return;
     struct slice name = slice_of_text(t->staging_target);
     struct describe_queues_topic *target =
-        bsearch(&name, x->response.topics.at, x->response.topics.n, sizeof *target, by_name);
+        bsearch(&name, x->response.topics.at, x->response.topics.n, sizeof *target, order_slices);
     if (target == NULL) return;
     target->staging_partitions += (int32_t)t->partitions_n;
     struct staged_messages_request count = { .topic = slice_of_text(t->name) };
@@ -226,7 +222,7 @@ static void respond(struct description *take_x)
     take_x->step = STEP_RESPOND;
     cluster_each_topic(take_x->broker->cluster, visit_topic, take_x);
     if (a->topics.n > 0) {
-        qsort(a->topics.at, a->topics.n, sizeof *a->topics.at, by_name);
+        qsort(a->topics.at, a->topics.n, sizeof *a->topics.at, order_slices);
         cluster_each_topic(take_x->broker->cluster, visit_staging_topic, take_x);
     }
     if (take_x->is_too_large)
@@ -272,7 +268,8 @@ void handle_describe_queues(struct request *take_r)
         REQUEST_RESPOND(take_r, describe_queues, &x->response);
         return;
     }
-    if (x->q.topics.n > 0) qsort(x->q.topics.at, x->q.topics.n, sizeof *x->q.topics.at, by_name);
+    if (x->q.topics.n > 0)
+        qsort(x->q.topics.at, x->q.topics.n, sizeof *x->q.topics.at, order_slices);
     take_r->user = x;
     take_r->on_gone = on_gone;
     proceed(&x->timer);

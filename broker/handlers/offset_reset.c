@@ -8,7 +8,7 @@
 #include "broker/context/context.h"
 #include "broker/lag/lag.h"
 #include "common/base/client_ids.h"
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "common/rpc/authorize.h"
 #include "proto/gen/coordinator_value.h"
 
@@ -65,24 +65,24 @@ const struct offset_move *offset_reset_find(const struct commit *c, const struct
 static void report_topic(const struct request *r, struct slice group_id,
                          const struct offset_move *moves, size_t n)
 {
-    struct config_text text = { 0 };
+    struct text text = { 0 };
     uint64_t forward = 0, back = 0;
     size_t moved = 0;
-    config_text_add(&text, "topic %.*s:", (int)moves->topic.n, (const char *)moves->topic.at);
+    text_add(&text, "topic %.*s:", (int)moves->topic.n, (const char *)moves->topic.at);
     for (const struct offset_move *m = moves; m < moves + n; m++) {
         if (m->from == m->to) continue;
         if (m->from >= 0 && m->to > m->from) forward += (uint64_t)(m->to - m->from);
         if (m->to >= 0 && m->to < m->from) back += (uint64_t)(m->from - m->to);
         if (++moved > LISTED_PARTITIONS_MAX) continue;
-        config_text_add(&text, "%s partition %d", moved > 1 ? "," : "", m->partition);
-        if (m->from >= 0) config_text_add(&text, " from %" PRId64, m->from);
-        config_text_add(&text, " to %" PRId64, m->to);
+        text_add(&text, "%s partition %d", moved > 1 ? "," : "", m->partition);
+        if (m->from >= 0) text_add(&text, " from %" PRId64, m->from);
+        text_add(&text, " to %" PRId64, m->to);
     }
     if (moved > LISTED_PARTITIONS_MAX)
-        config_text_add(&text, ", and %zu more", moved - LISTED_PARTITIONS_MAX);
-    if (forward > 0) config_text_add(&text, "; skips %" PRIu64, forward);
-    if (back > 0) config_text_add(&text, "; repeats %" PRIu64, back);
-    char *detail = config_text_take(&text);
+        text_add(&text, ", and %zu more", moved - LISTED_PARTITIONS_MAX);
+    if (forward > 0) text_add(&text, "; skips %" PRIu64, forward);
+    if (back > 0) text_add(&text, "; repeats %" PRIu64, back);
+    char *detail = text_take(&text);
     if (moved > 0) {
         char group[TRACE_ESCAPED_SIZE], principal[TRACE_ESCAPED_SIZE];
         TRACE_INFO(broker_of(r)->env->trace, "offsets reset group=%s principal=%s detail=\"%s\"",

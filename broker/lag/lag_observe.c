@@ -9,6 +9,7 @@
 #include "broker/group/standby_offset.h"
 #include "broker/group/streams/task_set.h"
 #include "broker/lag/reader_notes.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/rpc/authorize.h"
 #include "proto/gen/consumer_assignment.h"
@@ -55,12 +56,7 @@ static void add_claim(struct observation *o, struct claim claim)
     if (o->is_full || claim.topic == NULL || claim.topic->is_deleting ||
         cluster_partition(claim.topic, claim.partition) == NULL)
         return;
-    if (o->claims_n == o->capacity) {
-        o->capacity = 2 * o->capacity + 16;
-        struct claim *grown = realloc(o->claims, o->capacity * sizeof claim);
-        ASSERT(grown != NULL);
-        o->claims = grown;
-    }
+    ARRAY_GROW(o->claims, o->capacity, o->claims_n + 1);
     o->claims[o->claims_n++] = claim;
 }
 

@@ -1,6 +1,7 @@
 #include "broker/lag/lag_verdict.h"
 
 #include "common/base/assert.h"
+#include "common/base/order.h"
 
 enum {
     /* A longer gap between observations means that this broker stalled, not the consumer. */
@@ -18,26 +19,16 @@ enum {
 static const double RATE_TOLERANCE = 0.05;
 static const double FORECAST_MAX_MS = 365 * 24 * 3600e3;
 
-static int64_t larger(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
-static int64_t smaller(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Of two forecasts, where -1 means never. */
 static int64_t sooner(int64_t a_ms, int64_t b_ms)
 {
-    return a_ms < 0 || b_ms < 0 ? larger(a_ms, b_ms) : smaller(a_ms, b_ms);
+    return a_ms < 0 || b_ms < 0 ? max_i64(a_ms, b_ms) : min_i64(a_ms, b_ms);
 }
 
 /* The offsets of a mirrored topic can be arbitrarily high. */
 static int64_t saturated_sum(int64_t a, int64_t b)
 {
-    return a + smaller(b, INT64_MAX - a);
+    return a + min_i64(b, INT64_MAX - a);
 }
 
 static double rate_sum(double a, double b)
@@ -47,16 +38,17 @@ static double rate_sum(double a, double b)
 
 void lag_summary_add(struct lag_summary *sum, const struct lag_summary *part)
 {
-    int64_t age_ms = larger(sum->age_ms, part->age_ms);
+    int64_t age_ms = max_i64(sum->age_ms, part->age_ms);
     bool catches_up = sum->catches_up_in_ms >= 0 && part->catches_up_in_ms >= 0;
     sum->records = saturated_sum(sum->records, part->records);
     sum->is_complete &= part->is_complete;
-    sum->age_ms = age_ms > 0 ? age_ms : smaller(sum->age_ms, part->age_ms);
+    sum->age_ms = age_ms > 0 ? age_ms : min_i64(sum->age_ms, part->age_ms);
     sum->missed_records = saturated_sum(sum->missed_records, part->missed_records);
     if (part->trend > sum->trend) sum->trend = part->trend;
     sum->written_per_second = rate_sum(sum->written_per_second, part->written_per_second);
     sum->read_per_second = rate_sum(sum->read_per_second, part->read_per_second);
-    sum->catches_up_in_ms = catches_up ? larger(sum->catches_up_in_ms, part->catches_up_in_ms) : -1;
+    sum->catches_up_in_ms =
+        catches_up ? max_i64(sum->catches_up_in_ms, part->catches_up_in_ms) : -1;
     sum->loses_records_in_ms = sooner(sum->loses_records_in_ms, part->loses_records_in_ms);
 }
 
@@ -65,7 +57,7 @@ void lag_summary_add(struct lag_summary *sum, const struct lag_summary *part)
 /* What the offset would be if a failover or a restore had left no gap. */
 static int64_t without_gap(const struct lag_log *log, int64_t offset)
 {
-    return offset - larger(smaller(offset, log->gap_end_offset) - log->gap_first_offset, 0);
+    return offset - max_i64(min_i64(offset, log->gap_end_offset) - log->gap_first_offset, 0);
 }
 
 /* -1 until the leader has replied about a partition without a commit. */
@@ -102,10 +94,10 @@ static int64_t locate(struct lag_partition *p)
     struct lag_reading *r = &p->reading;
     if (p->committed_offset < 0 && r->fetches > 0 && !r->is_fetch_old) {
         note_first_fetch(p);
-        if (!p->awaits_commit) return smaller(r->fetch_offset, p->log->end_offset);
+        if (!p->awaits_commit) return min_i64(r->fetch_offset, p->log->end_offset);
     }
     if (p->awaits_commit && p->history.is_fetched) {
-        int64_t position = smaller(p->history.first_position, p->log->end_offset);
+        int64_t position = min_i64(p->history.first_position, p->log->end_offset);
         if (position != known_position(p)) r->next_offset = -1; /* the search began elsewhere */
         return position;
     }
@@ -129,7 +121,7 @@ static void note_skipped(struct lag_partition *p, int64_t position)
     if (r->skipped_to > 0 && r->skipped_from >= h->position && r->skipped_to <= position)
         skipped = r->skipped_to - r->skipped_from > 1 ? r->skipped_to - r->skipped_from : skipped;
     else if (skipped > 0 && r->first_offset <= position)
-        skipped = larger(skipped, count_missed(p, r->first_offset));
+        skipped = max_i64(skipped, count_missed(p, r->first_offset));
     if (skipped == 0) return;
     h->skipped_records = saturated_sum(h->skipped_records, skipped);
     h->skipped_ago_ms = 0;
@@ -156,7 +148,7 @@ static void follow_position(const struct lag_group *g, struct lag_partition *p)
     struct lag_partition_history *h = &p->history;
     int64_t position = locate(p);
     if (h->is_set && p->committed_offset > h->position)
-        note_skipped(p, smaller(position, p->log->end_offset));
+        note_skipped(p, min_i64(position, p->log->end_offset));
     if (!h->is_set || position != h->position) {
         bool is_dated_by_commit = !h->is_set && p->committed_offset >= 0;
         h->moved_wall_ms = is_dated_by_commit ? p->commit_wall_ms : g->wall_ms;
@@ -194,17 +186,17 @@ static void measure(const struct lag_group *g, struct lag_partition *p)
     struct wait_facts *w = &p->wait;
     bool is_overtaken = h->next_offset < log->start_offset;
     int64_t offset =
-        larger(is_overtaken ? p->reading.next_offset : h->next_offset, log->start_offset);
+        max_i64(is_overtaken ? p->reading.next_offset : h->next_offset, log->start_offset);
     w->position =
         h->is_fetched && !p->awaits_commit ? WAIT_POSITION_FETCH : WAIT_POSITION_SUBSCRIPTION;
     if (p->committed_offset >= 0) w->position = WAIT_POSITION_COMMIT;
     /* A group without any commit may be stuck behind its prefetching, or may never commit. Until that
      * is known, the fetched records count as unread, but raise no finding. */
     bool is_unproven = w->position == WAIT_POSITION_FETCH && !g->history.never_commits;
-    int64_t unread = is_unproven ? smaller(h->first_position, h->position) : h->position;
-    w->records = larger(without_gap(log, log->end_offset) -
-                            without_gap(log, larger(unread, log->start_offset)),
-                        0);
+    int64_t unread = is_unproven ? min_i64(h->first_position, h->position) : h->position;
+    w->records = max_i64(without_gap(log, log->end_offset) -
+                             without_gap(log, max_i64(unread, log->start_offset)),
+                         0);
     if (without_gap(log, offset) >= without_gap(log, log->end_offset)) {
         w->waited_ms = 0;
         return;
@@ -214,7 +206,7 @@ static void measure(const struct lag_group *g, struct lag_partition *p)
         return; /* the leader's search has not ended */
     date_record(g, p, offset);
     w->offset = offset;
-    w->waited_ms = larger(g->wall_ms - h->sampled_wall_ms, 1);
+    w->waited_ms = max_i64(g->wall_ms - h->sampled_wall_ms, 1);
     w->since_ms = g->wall_ms - w->waited_ms;
     w->is_at_least = h->is_at_least;
 }
@@ -225,7 +217,7 @@ static void judge_loss(const struct lag_group *g, struct lag_partition *p, int64
     const struct lag_reading *r = &p->reading;
     bool has_skipped = r->skipped_to > 0 && r->skipped_from == h->position;
     int64_t missing =
-        count_missed(p, larger(p->log->start_offset, has_skipped ? r->skipped_to : 0));
+        count_missed(p, max_i64(p->log->start_offset, has_skipped ? r->skipped_to : 0));
     h->overtaken_ms = missing > 0 ? h->overtaken_ms + step_ms : 0;
     if (p->owner == NULL || has_skipped || h->overtaken_ms >= OVERTAKEN_MS)
         h->missing_records = missing;
@@ -242,7 +234,7 @@ static void judge_loss(const struct lag_group *g, struct lag_partition *p, int64
 /* Whether a consumer that is no member has made the latest commit. */
 static bool has_outside_commit(const struct lag_group *g, const struct lag_partition *p)
 {
-    return p->commit_wall_ms > larger(g->history.emptied_wall_ms, g->history.reset_wall_ms);
+    return p->commit_wall_ms > max_i64(g->history.emptied_wall_ms, g->history.reset_wall_ms);
 }
 
 /* A group that assigns its own partitions has no members, and shows only by its commits. */
@@ -272,7 +264,7 @@ static enum wait_cause find_cause(const struct lag_group *g, const struct lag_to
         return has_outside_commit(g, p) ? WAIT_NO_COMMIT : WAIT_NO_MEMBER;
     }
     if (p->wait.producer_id >= 0) {
-        *since_ms = smaller(g->wall_ms - p->log->transaction_age_ms, p->wait.since_ms);
+        *since_ms = min_i64(g->wall_ms - p->log->transaction_age_ms, p->wait.since_ms);
         return WAIT_TRANSACTION;
     }
     if (g->is_paused || (g->rebalances.awaited != NULL && p->owner == NULL) ||
@@ -302,7 +294,7 @@ static void judge_wait(const struct lag_group *g, const struct lag_topic *t,
 
 static int64_t time_to_cover_ms(int64_t distance, double per_second)
 {
-    double ms = 1000 * (double)larger(distance, 0) / per_second;
+    double ms = 1000 * (double)max_i64(distance, 0) / per_second;
     return ms < FORECAST_MAX_MS ? (int64_t)ms : -1;
 }
 
@@ -333,7 +325,7 @@ static void forecast(const struct lag_group *g, struct lag_topic *t)
     struct lag_sample now = { .at_ms = g->now_ms, .partitions_n = t->partitions_n };
     for (const struct lag_partition *p = t->partitions; p < t->partitions + t->partitions_n; p++) {
         now.written += (double)without_gap(p->log, p->log->end_offset);
-        now.read += (double)without_gap(p->log, smaller(p->history.position, p->log->end_offset));
+        now.read += (double)without_gap(p->log, min_i64(p->history.position, p->log->end_offset));
     }
     if (now.partitions_n != h->newer.partitions_n || now.read < h->newer.read ||
         now.written < h->newer.written)
@@ -361,7 +353,7 @@ static void add_partition(struct lag_topic *t, const struct lag_partition *p)
 {
     struct lag_summary part;
     lag_summary_init(&part);
-    part.records = larger(p->wait.records, 0);
+    part.records = max_i64(p->wait.records, 0);
     part.is_complete = p->wait.records >= 0;
     part.age_ms = p->wait.waited_ms;
     part.missed_records = saturated_sum(p->history.missing_records, p->history.skipped_records);
@@ -424,7 +416,7 @@ void lag_verdict(struct lag_group *g)
 {
     struct lag_group_history *h = &g->history;
     ASSERT(g->now_ms >= h->at_ms);
-    int64_t step_ms = h->at_ms > 0 ? smaller(g->now_ms - h->at_ms, STEP_MAX_MS) : 0;
+    int64_t step_ms = h->at_ms > 0 ? min_i64(g->now_ms - h->at_ms, STEP_MAX_MS) : 0;
     h->at_ms = g->now_ms;
     if (g->has_members || h->had_members) h->emptied_wall_ms = g->has_members ? 0 : g->wall_ms;
     h->had_members = g->has_members;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/metadata/cluster_impl.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 
 void cluster_set_stopping(struct cluster *c, int32_t node_id, bool is_stopping)
@@ -39,10 +40,8 @@ void cluster_announce_partition(struct cluster *c, struct uuid topic_id, int32_t
     if (t == NULL || (size_t)count <= t->partitions_n) return;
     size_t missed_n = (size_t)count - t->partitions_n;
     if (missed_n > t->missed_n) {
-        uint64_t *groups = realloc(t->missed_groups, missed_n * sizeof *groups);
-        ASSERT(groups != NULL);
-        while (t->missed_n < missed_n) groups[t->missed_n++] = 0;
-        t->missed_groups = groups;
+        ARRAY_RESIZE(t->missed_groups, missed_n);
+        while (t->missed_n < missed_n) t->missed_groups[t->missed_n++] = 0;
     }
     if ((size_t)partition >= t->partitions_n)
         t->missed_groups[(size_t)partition - t->partitions_n] = raft_group;

@@ -4,6 +4,7 @@
 
 #include "broker/metadata/cluster_impl.h"
 #include "common/base/feature_level.h"
+#include "common/base/order.h"
 
 /* ---- indexes ---- */
 
@@ -109,16 +110,11 @@ static void inherit_tiering(const struct cluster *c, struct cluster_topic *t)
     t->config.deletes_on_disable = target != NULL && target->config.deletes_on_disable;
 }
 
-static int id_order(const void *a, const void *b)
-{
-    return memcmp(a, b, sizeof(struct uuid));
-}
-
 static void drop_repeated_topics(struct cluster_changes *changes)
 {
     struct uuid *ids = changes->topics.at;
     size_t kept = 0;
-    if (changes->topics.n > 1) qsort(ids, changes->topics.n, sizeof *ids, id_order);
+    if (changes->topics.n > 1) qsort(ids, changes->topics.n, sizeof *ids, order_uuids);
     for (size_t i = 0; i < changes->topics.n; i++)
         if (kept == 0 || !uuid_equal(ids[kept - 1], ids[i])) ids[kept++] = ids[i];
     changes->topics.n = kept;

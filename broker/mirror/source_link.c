@@ -11,6 +11,7 @@
 
 #include "broker/mirror/mirror_impl.h"
 #include "broker/mirror/mirror_source.h"
+#include "common/base/order.h"
 #include "proto/kafka_error.h"
 
 enum {
@@ -176,11 +177,6 @@ static void on_refreshed(struct kafka_refresh *refresh, enum status result)
     mirror_service_wake(link->service);
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 static void refresh_start(struct source_link *link)
 {
     struct arena *a = &link->refresh_arena;
@@ -194,7 +190,7 @@ static void refresh_start(struct source_link *link)
     }
     link->is_survey_due = link->has_left_broker = false;
     if (names.n == 0) return;
-    qsort(names.at, names.n, sizeof *names.at, compare_names);
+    qsort(names.at, names.n, sizeof *names.at, order_slices);
     arena_init(a, SIZE_MAX);
     struct slice *topics = arena_array(a, names.n, sizeof *topics);
     size_t n = 0;

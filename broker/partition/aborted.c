@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "proto/wire.h"
 
@@ -50,24 +51,15 @@ size_t aborted_index_memory_bytes(const struct aborted_index *ix)
 
 /* ---- rows and parts ---- */
 
-static void *with_space_for_one(void *array, size_t n, size_t *capacity, size_t element_bytes)
-{
-    if (n < *capacity) return array;
-    *capacity = n == 0 ? 8 : 2 * n;
-    void *grown = realloc(array, *capacity * element_bytes);
-    ASSERT(grown != NULL);
-    return grown;
-}
-
 static void rows_add(struct aborted_rows *rows, struct aborted_txn row)
 {
-    rows->at = with_space_for_one(rows->at, rows->n, &rows->capacity, sizeof row);
+    ARRAY_GROW(rows->at, rows->capacity, rows->n + 1);
     rows->at[rows->n++] = row;
 }
 
 static void parts_add(struct aborted_index *ix, struct aborted_part part)
 {
-    ix->parts = with_space_for_one(ix->parts, ix->parts_n, &ix->parts_capacity, sizeof part);
+    ARRAY_GROW(ix->parts, ix->parts_capacity, ix->parts_n + 1);
     ix->parts[ix->parts_n++] = part;
 }
 

@@ -5,6 +5,7 @@
 #include "broker/partition/batch_scan.h"
 #include "broker/partition/dedup_headers.h"
 #include "broker/partition/schema_validator.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/compress/recompress.h"
 #include "proto/allowed_schemas.h"
@@ -70,9 +71,7 @@ static void reject_record(struct batch_verdict *v, int32_t index, enum status re
     if (v->faults_n == RECORD_FAULTS_MAX) return;
     if ((v->faults_n & (v->faults_n - 1)) == 0) { /* full at 0 and at each power of two */
         size_t capacity = v->faults_n == 0 ? 1 : (size_t)v->faults_n * 2;
-        struct record_fault *faults = realloc(v->faults, capacity * sizeof *faults);
-        ASSERT(faults != NULL);
-        v->faults = faults;
+        ARRAY_RESIZE(v->faults, capacity);
     }
     v->faults[v->faults_n++] = (struct record_fault){ .index = index, .reason = reason };
 }

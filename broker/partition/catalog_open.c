@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/catalog_impl.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 
 enum { IDENTIFY_JOBS = 8, IDENTIFIED_PER_JOB = 32 };
@@ -60,8 +61,7 @@ static void judge_all(struct opening *o);
 
 void strangers_add(struct catalog *c, const char *name)
 {
-    c->strangers = realloc(c->strangers, (c->strangers_n + 1) * sizeof *c->strangers);
-    ASSERT(c->strangers != NULL);
+    ARRAY_RESIZE(c->strangers, c->strangers_n + 1);
     c->strangers[c->strangers_n] = strdup(name);
     ASSERT(c->strangers[c->strangers_n] != NULL);
     c->strangers_n++;
@@ -96,11 +96,7 @@ static void quarantine(struct catalog *c, const char *name, const char *why)
 static void names_add(void *arg, const char *name, bool is_folder)
 {
     struct names *names = arg;
-    if (names->n == names->capacity) {
-        names->capacity = names->capacity * 2 + 16;
-        names->at = realloc(names->at, names->capacity * sizeof *names->at);
-        ASSERT(names->at != NULL);
-    }
+    ARRAY_GROW(names->at, names->capacity, names->n + 1);
     names->at[names->n] = strdup(name);
     ASSERT(names->at[names->n] != NULL);
     names->n++;

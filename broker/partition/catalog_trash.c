@@ -21,6 +21,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/catalog_impl.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "proto/replica_problem.h"
 
@@ -139,11 +140,7 @@ static void rename_work(struct env_job *job)
 static void erased_add(struct catalog *c, const struct rlog_id *id)
 {
     if (id->raft_group == 0) return; /* its folder no longer said whose it was */
-    if (c->erased_n == c->erased_capacity) {
-        c->erased_capacity = c->erased_capacity * 2 + 16;
-        c->erased = realloc(c->erased, c->erased_capacity * sizeof *c->erased);
-        ASSERT(c->erased != NULL);
-    }
+    ARRAY_GROW(c->erased, c->erased_capacity, c->erased_n + 1);
     c->erased[c->erased_n++] = (struct catalog_erased){ id->raft_group, id->replica_id };
 }
 

@@ -7,6 +7,7 @@
 #include "broker/partition/partition_dedup.h"
 #include "broker/partition/partition_impl.h"
 #include "broker/partition/partition_queue.h"
+#include "common/base/array.h"
 
 static struct rlog *log_of(const struct partition *p)
 {
@@ -186,8 +187,7 @@ uint64_t partition_offsets_beyond_retention(const struct partition *p,
     if (log == NULL || (limits->retention_ms < 0 && limits->retention_bytes < 0)) return 0;
     size_t n;
     struct rlog_segment_facts *present = partition_retained_segments(p, &n);
-    struct rlog_segment_facts *rolled = realloc(present, (n + 1) * sizeof *rolled);
-    ASSERT(rolled != NULL);
+    struct rlog_segment_facts *rolled = ARRAY_RESIZE(present, n + 1);
     rolled[n] = (struct rlog_segment_facts){ .size_bytes = 0 };
     uint64_t start = retention_log_start(rolled, n + 1, limits, p->log_start_offset, UINT64_MAX,
                                          partition_retention_age(p, limits->retention_ms, wall_ms));

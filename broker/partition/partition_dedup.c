@@ -25,6 +25,7 @@
 #include "broker/partition/key_hash.h"
 #include "broker/partition/partition_impl.h"
 #include "common/base/assert.h"
+#include "common/base/order.h"
 
 enum { PERIOD_MS = 15000, PERIODS = DEDUP_RETAINED_MS / PERIOD_MS + 2 };
 /* A table that will be complete this soon is awaited instead of read again. That is the usual case for a
@@ -69,11 +70,6 @@ static struct partition_dedup *state_of(struct partition *p)
     return p->dedup;
 }
 
-static uint64_t higher(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 /* ---- what retention keeps ---- */
 
 static void note_progress(struct partition *p)
@@ -102,11 +98,11 @@ uint64_t partition_dedup_kept_offset(const struct partition *p)
     int64_t old_ms = env_wall_ms(p->shard->env) - DEDUP_RETAINED_MS;
     struct rlog_segment_facts *segments = partition_retained_segments(p, &n);
     for (size_t i = 0; i < n && segments[i].timestamp_max_ms < old_ms; i++)
-        offset = higher(offset, segments[i].offset_end);
+        offset = max_u64(offset, segments[i].offset_end);
     free(segments);
     for (size_t i = 0; p->dedup != NULL && i < PERIODS; i++)
         if (now_ms - p->dedup->periods[i].last_ms >= DEDUP_RETAINED_MS)
-            offset = higher(offset, p->dedup->periods[i].end_offset);
+            offset = max_u64(offset, p->dedup->periods[i].end_offset);
     return offset;
 }
 
@@ -225,7 +221,7 @@ void dedup_apply(struct partition *p, const struct record_batch *b)
     struct dedup_table *table = &d->table;
     note_progress(p);
     if (table->end_offset >= p->high_watermark) return; /* step 4 has added its ids */
-    bool has_gap = higher(table->end_offset, p->log_start_offset) < (uint64_t)b->base_offset;
+    bool has_gap = max_u64(table->end_offset, p->log_start_offset) < (uint64_t)b->base_offset;
     if (d->is_verified && (has_gap || d->is_scanning)) return; /* step 2 will read it */
     int64_t now_ms = wall_ms_of(d);
     /* A gap means that the state file had no table. A batch without records may stand for those that a
@@ -302,7 +298,7 @@ static void scan_next(struct partition_dedup *d, bool is_first)
 {
     struct partition *p = d->partition;
     struct dedup_table *table = &d->table;
-    table->end_offset = higher(table->end_offset, p->log_start_offset);
+    table->end_offset = max_u64(table->end_offset, p->log_start_offset);
     if (table->end_offset >= p->high_watermark) return;
     /* The search passes over older ids. */
     if (is_first) dedup_table_omit(table, wall_ms_of(d) - DEDUP_WINDOW_MS - 1, wall_ms_of(d));

@@ -9,7 +9,6 @@
  *
  * After a failure the round copies what it can, reports the error and concludes nothing. */
 #include <stdlib.h>
-#include <strings.h>
 
 #include "broker/recovery_point/group_mirror_impl.h"
 #include "common/base/assert.h"
@@ -111,11 +110,6 @@ static void listing_fail(struct listing *l, const char *why)
     mirror_round_fail(l->mirror, why);
 }
 
-static bool is_word(struct slice text, const char *word)
-{
-    return text.n == strlen(word) && strncasecmp((const char *)text.at, word, text.n) == 0;
-}
-
 /* Returns the group if it is to be copied or watched. */
 static struct mirrored_group *note_group(struct listing *l, const struct stored_mirror *goal,
                                          const struct list_groups_group *row)
@@ -132,10 +126,10 @@ static struct mirrored_group *note_group(struct listing *l, const struct stored_
         g->observed_ms = g->current_ms = m->covered_start_ms; /* the group did not exist then */
     g->listed_ms = m->round_start_ms;
     g->absent_listings = 0;
-    bool is_share = is_word(row->group_type, SHARE_PROTOCOL_TYPE) ||
-                    is_word(row->protocol_type, SHARE_PROTOCOL_TYPE);
-    bool is_active = row->group_state.n > 0 && !is_word(row->group_state, "Empty") &&
-                     !is_word(row->group_state, "Dead");
+    bool is_share = slice_equal_any_case(row->group_type, SHARE_PROTOCOL_TYPE) ||
+                    slice_equal_any_case(row->protocol_type, SHARE_PROTOCOL_TYPE);
+    bool is_active = row->group_state.n > 0 && !slice_equal_any_case(row->group_state, "Empty") &&
+                     !slice_equal_any_case(row->group_state, "Dead");
     if (is_share != g->is_share) held_offsets_clear(&g->offsets);
     g->is_share = is_share;
     g->presence = is_active ? SOURCE_ACTIVE : SOURCE_IDLE;

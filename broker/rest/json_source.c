@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/security/utf8.h"
+#include "common/base/utf8.h"
 
 /* ---- checking ---- */
 

@@ -1,24 +1,17 @@
 /* Finds the route of a request, and reads its path and query. */
 #include "broker/rest/rest.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 
 #include "broker/rest/routes.h"
+#include "common/base/percent.h"
 
 enum { SEGMENTS_MAX = 5, TIMEOUT_MS_MAX = 30000, READ_BYTES_DEFAULT = MIB(1) };
 
-/* Decodes in place. An escaped NUL or a malformed escape stays as it is. */
-static char *percent_decode(char *text)
+/* A text with an escaped NUL stays as it is, since the NUL would cut it short. */
+static char *decode_in_place(char *text)
 {
-    char *to = text;
-    for (const char *at = text; *at != '\0'; to++) {
-        bool is_escape = at[0] == '%' && isxdigit((uint8_t)at[1]) && isxdigit((uint8_t)at[2]);
-        long byte = is_escape ? strtol((char[]){ at[1], at[2], '\0' }, NULL, 16) : 0;
-        *to = (char)(byte != 0 ? byte : *at);
-        at += byte != 0 ? 3 : 1;
-    }
-    *to = '\0';
+    if (strstr(text, "%00") == NULL) percent_decode(slice_of_text(text), PERCENT_SEGMENT, text);
     return text;
 }
 
@@ -34,8 +27,8 @@ static bool parse_number(struct exchange *x, const char *name, const char *text,
 
 static bool parse_parameter(struct exchange *x, char *pair, struct route_read *out)
 {
-    const char *name = percent_decode(strsep(&pair, "="));
-    const char *value = pair != NULL ? percent_decode(pair) : "";
+    const char *name = decode_in_place(strsep(&pair, "="));
+    const char *value = pair != NULL ? decode_in_place(pair) : "";
     if (strcmp(name, "offset") == 0) return parse_number(x, name, value, &out->offset);
     if (strcmp(name, "timeout") == 0) return parse_number(x, name, value, &out->timeout_ms);
     if (strcmp(name, "max_bytes") == 0) return parse_number(x, name, value, &out->max_bytes);
@@ -74,7 +67,7 @@ static size_t split_path(char *path, const char *out[SEGMENTS_MAX])
     for (char *segment; (segment = strsep(&path, "/")) != NULL;) {
         if (*segment == '\0') continue;
         if (n == SEGMENTS_MAX) return n + 1;
-        out[n++] = percent_decode(segment);
+        out[n++] = decode_in_place(segment);
     }
     return n;
 }

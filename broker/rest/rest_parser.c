@@ -2,12 +2,12 @@
  * otherwise write a tombstone. */
 #include "broker/rest/record_json.h"
 
-#include <openssl/evp.h>
 #include <stdlib.h>
 
 #include "broker/rest/json_source.h"
 #include "broker/rest/routes.h"
 #include "common/base/assert.h"
+#include "common/base/base64.h"
 
 struct parser {
     struct exchange *exchange;
@@ -73,16 +73,9 @@ static struct slice string_of(const struct parser *p, struct slice source)
     return text;
 }
 
-/* `text` is followed by a NUL or a quote. OpenSSL alone would accept padding in the middle. */
 static struct slice from_base64(struct exchange *x, struct slice text)
 {
-    const char *at = (const char *)text.at;
-    size_t digits = strspn(at, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/");
-    size_t padding = strspn(at + digits, "=");
-    if (digits + padding != text.n || text.n % 4 != 0 || padding > 2) return SLICE_NULL;
-    uint8_t *bytes = allocate(x, text.n / 4 * 3);
-    if (EVP_DecodeBlock(bytes, text.at, (int)text.n) < 0) return SLICE_NULL;
-    return slice_of(bytes, text.n / 4 * 3 - padding);
+    return text.n % 4 == 0 ? base64_decode(text, allocate(x, text.n / 4 * 3)) : SLICE_NULL;
 }
 
 static bool decode(const struct parser *p, const char *name, struct slice source,

@@ -2,13 +2,14 @@
  * the response names, so that one odd record cannot stop a reader. */
 #include "broker/rest/record_json.h"
 
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "broker/rest/json_source.h"
 #include "broker/rest/routes.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
+#include "common/base/base64.h"
 
 enum { TEXT_BYTES_MAX = MIB(4) }; /* escapes can make a text six times as long */
 
@@ -19,9 +20,7 @@ static char *extend(struct rest_printer *p, size_t n)
         size_t capacity = p->size_bytes + n + p->capacity / 2 + KIB(1);
         p->has_failed = !exchange_reserve(p->exchange, capacity - p->capacity);
         if (p->has_failed) return NULL;
-        char *larger = realloc(p->text, capacity);
-        ASSERT(larger != NULL);
-        p->text = larger;
+        ARRAY_RESIZE(p->text, capacity);
         p->capacity = capacity;
     }
     if (p->has_failed) return NULL;
@@ -65,8 +64,8 @@ static bool print_text(struct rest_printer *p, struct slice bytes)
 static void print_base64(struct rest_printer *p, struct slice bytes)
 {
     print(p, "\"");
-    char *room = extend(p, (bytes.n + 2) / 3 * 4);
-    if (room != NULL) EVP_EncodeBlock((uint8_t *)room, bytes.at, (int)bytes.n);
+    char *room = extend(p, BASE64_SIZE(bytes.n) - 1);
+    if (room != NULL) base64_encode(bytes, room);
     print(p, "\"");
 }
 

@@ -106,14 +106,6 @@ static void copy_original(struct forward_copy *copy)
         if (!is_error_header(h.key)) forward_copy_add_header(copy, h.key, h.value);
 }
 
-static bool strip_prefix(struct slice *text, const char *prefix)
-{
-    size_t n = strlen(prefix);
-    if (text->n < n || memcmp(text->at, prefix, n) != 0) return false;
-    *text = slice_of(text->at + n, text->n - n);
-    return true;
-}
-
 static void add_renamed(struct forward_copy *copy, const char *prefix, struct slice rest,
                         struct slice value)
 {
@@ -129,10 +121,10 @@ static void keep_earlier_origins(struct forward_copy *copy)
     if (!copy->is_original_forwarded || !dead_letter_origin_of(copy->original).is_genuine) return;
     struct reader headers = reader_of(copy->original->headers);
     for (struct record_header h; record_header_next(&headers, &h);) {
-        if (!strip_prefix(&h.key, ERROR_HEADER_PREFIX)) continue;
+        if (!slice_take_prefix(&h.key, ERROR_HEADER_PREFIX)) continue;
         struct slice field = h.key;
         int origins = 1;
-        while (strip_prefix(&field, EARLIER)) origins++;
+        while (slice_take_prefix(&field, EARLIER)) origins++;
         if (origins <= EARLIER_ORIGINS_MAX && !slice_equal_text(field, "delivery.count") &&
             !slice_equal_text(field, "path") && !slice_equal_text(field, "redriven"))
             add_renamed(copy, ERROR_HEADER_PREFIX EARLIER, h.key, h.value);
@@ -200,7 +192,7 @@ static void restore_earlier_origins(struct forward_copy *copy)
     if (!copy->is_original_forwarded || !dead_letter_origin_of(copy->original).is_genuine) return;
     struct reader headers = reader_of(copy->original->headers);
     for (struct record_header h; record_header_next(&headers, &h);)
-        if (strip_prefix(&h.key, ERROR_HEADER_PREFIX EARLIER))
+        if (slice_take_prefix(&h.key, ERROR_HEADER_PREFIX EARLIER))
             add_renamed(copy, ERROR_HEADER_PREFIX, h.key, h.value);
 }
 

@@ -36,6 +36,7 @@
 #include "broker/share/share_delete.h"
 #include "common/base/array.h"
 #include "common/base/feature_level.h"
+#include "common/base/order.h"
 #include "proto/gen/redrive_calls.h"
 
 enum {
@@ -272,12 +273,6 @@ struct selection {
     struct writer originals; /* of the letters without a copy */
 };
 
-static int by_value(const void *left, const void *right)
-{
-    uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
-    return (a > b) - (a < b);
-}
-
 static void supersede(struct selection *s, struct redrive_letter *l)
 {
     offset_set_append(&s->superseded, (uint64_t)l->offset, (uint64_t)l->offset + 1);
@@ -290,7 +285,7 @@ static bool skip_twin(const struct redrive_run *run, struct selection *s, struct
     if (l->job_hash == 0) return false;
     if (run->moved_jobs.n > 0 && redrive_can_reach(run->owner->owner, l->offset) &&
         bsearch(&l->job_hash, run->moved_jobs.at, run->moved_jobs.n, sizeof l->job_hash,
-                by_value) != NULL) {
+                order_u64) != NULL) {
         supersede(s, l);
         return true;
     }
@@ -303,7 +298,7 @@ static void note_moved_jobs(struct redrive_run *run, const struct selection *s)
 {
     if (run->moved_jobs.n >= MOVED_JOBS_MAX) return;
     for (uint32_t i = 0; i < s->n; i++) ARRAY_APPEND(&run->moved_jobs, s->letters[i]->job_hash);
-    qsort(run->moved_jobs.at, run->moved_jobs.n, sizeof *run->moved_jobs.at, by_value);
+    qsort(run->moved_jobs.at, run->moved_jobs.n, sizeof *run->moved_jobs.at, order_u64);
 }
 
 static void select_letters(struct redrive_run *run, const struct redrive_task *task, uint32_t max,
@@ -430,7 +425,7 @@ static void name_originals(const struct selection *s, struct writer *w)
     for (uint32_t i = 0; i < s->n; i++)
         if (s->letters[i]->origin.offset >= 0)
             offsets[n++] = (uint64_t)s->letters[i]->origin.offset;
-    qsort(offsets, n, sizeof *offsets, by_value);
+    qsort(offsets, n, sizeof *offsets, order_u64);
     struct offset_set set = { 0 };
     for (size_t i = 0; i < n; i++) offset_set_append(&set, offsets[i], offsets[i] + 1);
     struct buf *bytes = offset_set_encode(&set, UINT64_MAX, SIZE_MAX);

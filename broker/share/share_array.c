@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 
 enum { CAPACITY_MIN = 8 };
@@ -11,9 +12,7 @@ void *share_array_fit(void *at, size_t *capacity, size_t n, size_t element_bytes
     bool is_oversized = *capacity > 4 * n + CAPACITY_MIN;
     if (at != NULL && n <= *capacity && !is_oversized) return at;
     *capacity = n + n / 2 + CAPACITY_MIN;
-    void *moved = realloc(at, *capacity * element_bytes);
-    ASSERT(moved != NULL);
-    return moved;
+    return array_resize(at, *capacity, element_bytes);
 }
 
 static bool have_one_state(const struct share_range *a, const struct share_range *b)

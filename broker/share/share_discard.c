@@ -23,11 +23,7 @@
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 #include "common/base/feature_level.h"
-
-static uint64_t lower(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
+#include "common/base/order.h"
 
 void share_discard_close(struct share_discard *x)
 {
@@ -115,7 +111,7 @@ static void add_needed(const struct share_partition *sp, struct offset_set *out)
 static struct offset_set choose(const struct share_partition *sp, uint64_t end_offset)
 {
     const struct offset_set *kept = &sp->retention.discard.kept;
-    end_offset = lower(end_offset, offset_set_end_of_first(kept, SHARE_UNFINISHED_MAX));
+    end_offset = min_u64(end_offset, offset_set_end_of_first(kept, SHARE_UNFINISHED_MAX));
     struct offset_set chosen = offset_set_complement(kept, 0, end_offset);
     struct offset_set old = { 0 };
     offset_set_add_all(&old, kept);
@@ -145,7 +141,7 @@ uint64_t share_discard_plan(struct share_partition *sp)
     add_needed(sp, &x->needed);
     offset_set_add_all(&x->kept, &x->needed);
     uint64_t end_offset = partition_queue_uploaded_offset(sp->partition);
-    if (!x->is_copy) end_offset = lower(end_offset, partition_dedup_kept_offset(sp->partition));
+    if (!x->is_copy) end_offset = min_u64(end_offset, partition_dedup_kept_offset(sp->partition));
     struct offset_set chosen = choose(sp, end_offset);
     x->end_offset = offset_set_end(&chosen);
     offset_set_close(&chosen);
@@ -177,7 +173,7 @@ void share_discard_below(struct share_partition *sp, uint64_t end_offset)
     if (x->end_offset == 0 || x->is_copy != is_copy(sp) || share_writer_is_discarding(&sp->writer))
         return;
     add_needed(sp, &x->kept); /* a group may have been created or rewound since the check */
-    struct offset_set chosen = choose(sp, lower(end_offset, x->end_offset));
+    struct offset_set chosen = choose(sp, min_u64(end_offset, x->end_offset));
     if (chosen.n > 0) {
         if (x->is_copy) assert_discarded_by_source(x, &chosen);
         assert_finished(sp, &chosen);

@@ -13,6 +13,7 @@
  * If the leadership stays here, members get records again once the caller has stopped asking. */
 #include "broker/share/share_impl.h"
 #include "common/base/feature_level.h"
+#include "common/base/order.h"
 
 enum {
     STOP_WAIT_MS = 100000, /* the service units and the chart allow a stop two minutes */
@@ -29,11 +30,6 @@ enum {
 static bool is_running(const struct share_partition *sp)
 {
     return env_timer_is_running(&sp->handover_timer);
-}
-
-static int64_t lower(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
 }
 
 bool share_handover_withholds(const struct share_partition *sp, int64_t expected_ms)
@@ -73,11 +69,11 @@ static bool awaits_locks(const struct share_delivery *d, uint64_t now_ms)
         if (r->phase != SHARE_ACQUIRED || r->is_detached) continue;
         int64_t age_ms = (uint32_t)now_ms - r->delivered_ms;
         int64_t left_ms = (int64_t)sp->handover_deadline_ms - (int64_t)now_ms;
-        if (!is_default) left_ms = lower(left_ms, SET_LOCK_WAIT_MS - lower(age_ms, waited_ms));
+        if (!is_default) left_ms = min_i64(left_ms, SET_LOCK_WAIT_MS - min_i64(age_ms, waited_ms));
         waits |= left_ms > 0;
         /* New locks with set terms would otherwise prolong their short wait again and again. */
-        if ((is_default || age_ms >= waited_ms) && lower(age_ms, left_ms) > sp->handover_slack_ms)
-            sp->handover_slack_ms = lower(age_ms, left_ms);
+        if ((is_default || age_ms >= waited_ms) && min_i64(age_ms, left_ms) > sp->handover_slack_ms)
+            sp->handover_slack_ms = min_i64(age_ms, left_ms);
     }
     return waits;
 }

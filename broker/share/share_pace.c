@@ -1,5 +1,7 @@
 #include "broker/share/share_pace.h"
 
+#include "common/base/order.h"
+
 enum {
     /* A response of this duration makes its round trip negligible. */
     RESPONSE_MS = 500,
@@ -12,23 +14,13 @@ enum {
     POLL_INTERVAL_MS = 300000, /* the clients' max.poll.interval.ms */
 };
 
-static int64_t lower(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t higher(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 int64_t share_pace_limit(const struct share_pace *p, const struct group_config *config,
                          int64_t first, uint64_t now_ms)
 {
     if (config->is_lock_duration_set) return p->limit > 0 ? p->limit : SHARE_PACE_UNLIMITED;
     if (p->limit == 0 || p->limit == SHARE_PACE_UNLIMITED) return first;
     bool has_paused = p->has_found_nothing && now_ms - p->active_ms > PAUSE_MS;
-    return has_paused ? lower(first, p->limit) : p->limit;
+    return has_paused ? min_i64(first, p->limit) : p->limit;
 }
 
 void share_pace_find_nothing(struct share_pace *p)
@@ -52,7 +44,8 @@ void share_pace_deliver(struct share_pace *p, int64_t records, int64_t limit, ui
 
 static int64_t records_within(const struct share_pace *p, int64_t allowed_ms, int64_t took_ms)
 {
-    return higher(1, allowed_ms * (p->acks.accepted > 0 ? p->acks.accepted : p->records) / took_ms);
+    return max_i64(1,
+                   allowed_ms * (p->acks.accepted > 0 ? p->acks.accepted : p->records) / took_ms);
 }
 
 /* Whether each record of the larger response took at most three quarters of the time. If the whole
@@ -81,16 +74,16 @@ static int64_t fitting_records(const struct share_pace *p, int64_t lock_ms, bool
     int64_t records = p->last.records, took_ms = p->last.took_ms;
     /* Jobs that run in parallel fit one lock together. */
     if (took_ms > lock_ms)
-        return higher(1, lower(records / 2, records_within(p, lock_ms, took_ms)));
+        return max_i64(1, min_i64(records / 2, records_within(p, lock_ms, took_ms)));
     int64_t quick = records_within(p, RESPONSE_MS, took_ms);
     if (p->is_parallel) {
         bool is_certain = records >= EVEN_RECORDS && took_ms <= lock_ms / 2;
         int64_t grown = records * (is_certain ? GROWTH : 2);
         /* A slow parallel member keeps its limit while few jobs wait, because it is costly to regain. */
-        return higher(higher(quick, grown), was_slow && took_ms > RESPONSE_MS ? p->limit : 0);
+        return max_i64(max_i64(quick, grown), was_slow && took_ms > RESPONSE_MS ? p->limit : 0);
     }
     /* Only a response of two can show that the member works in parallel. */
-    return higher(quick, records == 1 ? 2 : records / 2);
+    return max_i64(quick, records == 1 ? 2 : records / 2);
 }
 
 static void end_measurement(struct share_pace *p, const struct group_config *config,
@@ -106,23 +99,24 @@ static void end_measurement(struct share_pace *p, const struct group_config *con
     if (config->is_lock_duration_set && p->records == 1 && p->acks.accepted == 0 && p->limit > 1)
         return;
     bool is_unused = may_fall && took_ms <= RESPONSE_MS && GROWTH * p->records < p->limit;
-    int64_t earned = higher(GROWTH * p->acks.accepted, lower(2 * p->records, FAILING_RECORDS_MAX));
-    if (!may_fall) fitting = higher(fitting, p->limit);
-    p->limit = lower(fitting, higher(is_unused ? p->limit / 2 : p->limit, earned));
+    int64_t earned =
+        max_i64(GROWTH * p->acks.accepted, min_i64(2 * p->records, FAILING_RECORDS_MAX));
+    if (!may_fall) fitting = max_i64(fitting, p->limit);
+    p->limit = min_i64(fitting, max_i64(is_unused ? p->limit / 2 : p->limit, earned));
 }
 
 void share_pace_acknowledge(struct share_pace *p, const struct group_config *config,
                             struct share_pace_acks acks, uint64_t now_ms)
 {
-    p->held = higher(0, p->held - acks.accepted - acks.failed);
+    p->held = max_i64(0, p->held - acks.accepted - acks.failed);
     p->active_ms = now_ms;
     if (p->records == 0) return;
-    p->acks.accepted = lower(p->records, p->acks.accepted + acks.accepted);
+    p->acks.accepted = min_i64(p->records, p->acks.accepted + acks.accepted);
     p->acks.failed += acks.failed;
     p->acks.has_renewed |= acks.has_renewed;
     p->acks.is_late |= acks.is_late;
     if (p->acks.accepted + p->acks.failed < p->records) return;
-    end_measurement(p, config, higher(1, (int64_t)(now_ms - p->began_ms)));
+    end_measurement(p, config, max_i64(1, (int64_t)(now_ms - p->began_ms)));
     p->records = 0;
 }
 
@@ -138,5 +132,5 @@ int64_t share_pace_lock_ms(const struct share_pace *p, const struct group_config
 {
     int64_t lock_ms = config->record_lock_duration_ms;
     if (!share_pace_extends_locks(config)) return lock_ms;
-    return lower(POLL_INTERVAL_MS + p->held * lock_ms, LIMIT_CONN_IDLE_MS);
+    return min_i64(POLL_INTERVAL_MS + p->held * lock_ms, LIMIT_CONN_IDLE_MS);
 }

@@ -32,16 +32,12 @@
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 #include "common/base/feature_level.h"
+#include "common/base/order.h"
 #include "common/base/queue_names.h"
 #include "common/config/internal_topic.h"
 #include "proto/gen/share_calls.h"
 
 enum { CALL_TIMEOUT_MS = 10000, ABSENT_GROUP_POLL_MS = 5000 };
-
-static uint64_t lower(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 static bool is_absent(const struct share_partition *sp, struct slice group_id)
 {
@@ -83,10 +79,10 @@ static void delete_below(struct share_partition *sp, uint64_t offset)
 {
     const struct topic_config *config = &partition_spec(sp->partition)->config;
     uint64_t discard_end_offset = offset;
-    offset = lower(offset, sp->retention.start_offset_max);
-    offset = lower(offset, first_unfinished_offset(sp));
-    offset = lower(offset, share_writer_lowest_offset(&sp->writer));
-    offset = lower(offset, forwarder_first_open_offset(sp->partition));
+    offset = min_u64(offset, sp->retention.start_offset_max);
+    offset = min_u64(offset, first_unfinished_offset(sp));
+    offset = min_u64(offset, share_writer_lowest_offset(&sp->writer));
+    offset = min_u64(offset, forwarder_first_open_offset(sp->partition));
     if (!config->has_queue_retention || !config->is_deleted) return;
     if (sp->retention.skips_coordinators && partition_check_writable(sp->partition) == STATUS_OK)
         return;
@@ -112,7 +108,8 @@ static void on_lowest_commit(struct leader_call *call, enum kafka_error error, s
     r->is_calling = false;
     if (error == KAFKA_NONE) lowest_commit_reply_decode(&bytes, 0, NULL, &reply);
     if (!reader_ok(&bytes)) reply.offset = 0;
-    if (reply.offset >= 0) r->deletable_offset = lower(r->deletable_offset, (uint64_t)reply.offset);
+    if (reply.offset >= 0)
+        r->deletable_offset = min_u64(r->deletable_offset, (uint64_t)reply.offset);
     ask_for_commits(sp, call->partition + 1);
 }
 
@@ -147,7 +144,7 @@ static void ask_for_commits(struct share_partition *sp, int32_t offsets_partitio
 static void delete_if_read(struct share_partition *sp)
 {
     struct share_retention *r = &sp->retention;
-    r->expired_offset = lower(r->deletable_offset, partition_queue_expired_offset(sp->partition));
+    r->expired_offset = min_u64(r->deletable_offset, partition_queue_expired_offset(sp->partition));
     if (partition_spec(sp->partition)->config.role.keeps_finished)
         r->deletable_offset = r->expired_offset;
     ask_for_commits(sp, 0);

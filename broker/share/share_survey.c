@@ -11,13 +11,9 @@
 #include <stdlib.h>
 
 #include "broker/share/share_impl.h"
+#include "common/base/order.h"
 
 enum { READ_BYTES = 64 << 10 };
-
-static int64_t higher(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 static struct partition_facts facts_of(const struct share_delivery *d)
 {
@@ -28,7 +24,7 @@ static struct partition_facts facts_of(const struct share_delivery *d)
 
 static int64_t first_unreached_offset(const struct share_delivery *d)
 {
-    return higher(d->window.end_offset, (int64_t)facts_of(d).log_start_offset);
+    return max_i64(d->window.end_offset, (int64_t)facts_of(d).log_start_offset);
 }
 
 /* The messages from the window's end up to an offset that no hole lies behind. */
@@ -37,8 +33,8 @@ static int64_t messages_below(const struct share_delivery *d, int64_t end_offset
     const struct share_survey *s = &d->survey;
     int64_t from = first_unreached_offset(d), n = end_offset - from;
     for (size_t i = s->holes_n; i > 0 && s->holes[i - 1].end_offset > from; i--)
-        n -= s->holes[i - 1].end_offset - higher(s->holes[i - 1].first_offset, from);
-    return higher(n, 0);
+        n -= s->holes[i - 1].end_offset - max_i64(s->holes[i - 1].first_offset, from);
+    return max_i64(n, 0);
 }
 
 int64_t share_survey_unreached(const struct share_delivery *d)
@@ -54,21 +50,21 @@ int64_t share_survey_oldest_offset(const struct share_delivery *d)
     if (r != NULL) return r->offset;
     int64_t offset = first_unreached_offset(d);
     for (size_t i = 0; i < s->holes_n && s->holes[i].first_offset <= offset; i++)
-        offset = higher(offset, s->holes[i].end_offset);
+        offset = max_i64(offset, s->holes[i].end_offset);
     return offset;
 }
 
 bool share_survey_knows_oldest(const struct share_delivery *d)
 {
     int64_t offset = share_survey_oldest_offset(d);
-    return offset < higher(d->window.end_offset, d->survey.end_offset) ||
+    return offset < max_i64(d->window.end_offset, d->survey.end_offset) ||
            !share_survey_is_running(d);
 }
 
 /* A producer's clock may be ahead. */
 static int64_t age_of(const struct share_delivery *d, int64_t timestamp_ms)
 {
-    return timestamp_ms < 0 ? -1 : higher(env_wall_ms(share_env(d)) - timestamp_ms, 0);
+    return timestamp_ms < 0 ? -1 : max_i64(env_wall_ms(share_env(d)) - timestamp_ms, 0);
 }
 
 /* A message that has finished since the survey must not go on ageing. */
@@ -99,7 +95,7 @@ static void forget_outdated_holes(struct share_delivery *d)
     while (passed < s->holes_n && s->holes[passed].end_offset <= from) passed++;
     s->holes_n -= passed;
     if (passed > 0) memmove(s->holes, s->holes + passed, s->holes_n * sizeof *s->holes);
-    s->end_offset = higher(s->end_offset, from);
+    s->end_offset = max_i64(s->end_offset, from);
 }
 
 static void add_hole(struct share_survey *s, int64_t end_offset)
@@ -220,7 +216,7 @@ bool share_survey_start(struct share_delivery *d, int64_t bytes_max, struct part
 {
     struct share_survey *s = &d->survey;
     share_delay_update(d);
-    s->bytes_left = higher(s->bytes_left, bytes_max);
+    s->bytes_left = max_i64(s->bytes_left, bytes_max);
     /* A survey that is in step 2 has not seen the latest records, so it starts again. */
     if (watch != NULL) s->dating_offset = -1;
     if (!share_reader_is_loading(&s->reader) && proceed(d)) return true;

@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include <strings.h>
 
 #include "broker/sqs/sqs_json.h"
 #include "broker/sqs/sqs_limits.h"
@@ -251,18 +250,13 @@ static void load_flags(const struct cluster_topic *topic, bool out[SQS_FLAGS])
                                   flags[i].on);
 }
 
-/* Python's clients send True. */
-static bool spells(struct slice text, const char *value)
-{
-    return text.n == strlen(value) && strncasecmp((const char *)text.at, value, text.n) == 0;
-}
-
 static bool parse_flag(const struct flag *row, struct slice text, struct sqs_attributes *out,
                        struct sqs_error *e)
 {
     out->has_flag[row - flags] = text.n > 0;
-    out->flags[row - flags] = spells(text, row->on);
-    return text.n == 0 || spells(text, row->on) || spells(text, row->off) ||
+    out->flags[row - flags] = slice_equal_any_case(text, row->on);
+    return text.n == 0 || slice_equal_any_case(text, row->on) ||
+           slice_equal_any_case(text, row->off) ||
            sqs_fail(e, SQS_INVALID_ATTRIBUTE_VALUE,
                     "Invalid value for the parameter %s. It must be %s or %s.", row->name, row->off,
                     row->on);

@@ -5,12 +5,12 @@
  * 2. Turn those objects into JSON's arrays and maps. */
 #include "broker/sqs/sqs_form.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "broker/sqs/sqs_json.h"
 #include "broker/sqs/sqs_text.h"
+#include "common/base/percent.h"
 #include "common/config/staging_topic.h"
 
 #define VALUE "Value"
@@ -76,18 +76,8 @@ static bool fail_parameter(const struct parameter *p, const char *fault)
 /* Null if a percent sign lacks its two digits. */
 static struct slice decode(struct slice text, struct arena *a)
 {
-    uint8_t *decoded = arena_alloc(a, text.n + 1);
-    size_t n = 0;
-    for (size_t i = 0; i < text.n; i++, n++) {
-        decoded[n] = text.at[i] == '+' ? ' ' : text.at[i];
-        if (text.at[i] != '%') continue;
-        if (text.n - i < 3 || !isxdigit(text.at[i + 1]) || !isxdigit(text.at[i + 2]))
-            return SLICE_NULL;
-        decoded[n] =
-            (uint8_t)strtol((char[]){ (char)text.at[i + 1], (char)text.at[i + 2], 0 }, NULL, 16);
-        i += 2;
-    }
-    return slice_of(decoded, n);
+    if (!percent_is_valid(text)) return SLICE_NULL;
+    return percent_decode(text, PERCENT_FORM, arena_alloc(a, text.n + 1));
 }
 
 /* A malformed number stays a string, which the operation rejects as it does in JSON. */

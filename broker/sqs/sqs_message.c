@@ -3,7 +3,6 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
-#include <strings.h>
 
 #include "broker/sqs/sqs_json.h"
 #include "broker/sqs/sqs_text.h"
@@ -20,12 +19,6 @@ static bool has_type(const struct sqs_attribute *x, const char *base)
 {
     struct slice label = x->type;
     return sqs_text_strip_prefix(&label, base) && (label.n == 0 || label.at[0] == '.');
-}
-
-static bool begins_in_any_case(struct slice text, const char *prefix)
-{
-    size_t n = strlen(prefix);
-    return text.n >= n && strncasecmp((const char *)text.at, prefix, n) == 0;
 }
 
 /* Amazon accepts the letters of all scripts. Beyond ASCII, only the signs from U+0080 to U+00BF are
@@ -57,7 +50,7 @@ bool sqs_attribute_check(const struct sqs_attribute *x, struct sqs_error *e)
         return fail_attribute(e, x,
                               "have a name of 1 to 256 letters, digits, hyphens and underscores, "
                               "with single periods only between them");
-    if (begins_in_any_case(x->name, "aws.") || begins_in_any_case(x->name, "amazon."))
+    if (slice_has_prefix_any_case(x->name, "aws.") || slice_has_prefix_any_case(x->name, "amazon."))
         return fail_attribute(e, x, "not begin with the reserved prefixes 'AWS.' and 'Amazon.'");
     if (!(has_type(x, "String") || has_type(x, "Number") || has_type(x, "Binary")) ||
         x->type.n > SQS_ATTRIBUTE_NAME_MAX || !sqs_text_is_valid(x->type))

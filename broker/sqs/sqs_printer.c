@@ -5,28 +5,11 @@
 
 #include "broker/sqs/sqs_text.h"
 #include "common/base/assert.h"
-
-struct printer {
-    char *text;
-    size_t n, capacity;
-};
-
-static void put(struct printer *p, const char *bytes, size_t n)
-{
-    if (p->n + n >= p->capacity) {
-        p->capacity = 512 + (p->n + n) * 3 / 2;
-        char *larger = realloc(p->text, p->capacity);
-        ASSERT(larger != NULL);
-        p->text = larger;
-    }
-    memcpy(p->text + p->n, bytes, n);
-    p->n += n;
-    p->text[p->n] = '\0';
-}
+#include "common/base/text.h"
 
 /* ---- JSON ---- */
 
-static void put_escape(struct printer *p, char c)
+static void put_escape(struct text *p, char c)
 {
     static const char named[] = "\"\\\b\f\n\r\t", names[] = "\"\\bfnrt";
     const char *found = memchr(named, c, sizeof named - 1);
@@ -35,59 +18,59 @@ static void put_escape(struct printer *p, char c)
         escape[1] = names[found - named];
     else
         snprintf(escape, sizeof escape, "\\u%04X", (uint8_t)c);
-    put(p, escape, strlen(escape));
+    text_append(p, escape, strlen(escape));
 }
 
-static void put_string(struct printer *p, const char *text, size_t n)
+static void put_string(struct text *p, const char *text, size_t n)
 {
     size_t start = 0;
-    put(p, "\"", 1);
+    text_append(p, "\"", 1);
     for (size_t i = 0; i < n; i++) {
         if ((uint8_t)text[i] >= ' ' && text[i] != '"' && text[i] != '\\') continue;
-        put(p, text + start, i - start);
+        text_append(p, text + start, i - start);
         put_escape(p, text[i]);
         start = i + 1;
     }
-    put(p, text + start, n - start);
-    put(p, "\"", 1);
+    text_append(p, text + start, n - start);
+    text_append(p, "\"", 1);
 }
 
 static int put_dumped(const char *bytes, size_t n, void *printer)
 {
-    put(printer, bytes, n);
+    text_append(printer, bytes, n);
     return 0;
 }
 
-static void put_value(struct printer *p, const json_t *value);
+static void put_value(struct text *p, const json_t *value);
 
-static void put_object(struct printer *p, const json_t *object)
+static void put_object(struct text *p, const json_t *object)
 {
     const char *name;
     const json_t *member;
     size_t printed = 0;
-    put(p, "{", 1);
+    text_append(p, "{", 1);
     json_object_foreach((json_t *)object, name, member)
     {
-        if (printed++ > 0) put(p, ",", 1);
+        if (printed++ > 0) text_append(p, ",", 1);
         put_string(p, name, strlen(name));
-        put(p, ":", 1);
+        text_append(p, ":", 1);
         put_value(p, member);
     }
-    put(p, "}", 1);
+    text_append(p, "}", 1);
 }
 
-static void put_array(struct printer *p, const json_t *array)
+static void put_array(struct text *p, const json_t *array)
 {
-    put(p, "[", 1);
+    text_append(p, "[", 1);
     for (size_t i = 0; i < json_array_size(array); i++) {
-        if (i > 0) put(p, ",", 1);
+        if (i > 0) text_append(p, ",", 1);
         put_value(p, json_array_get(array, i));
     }
-    put(p, "]", 1);
+    text_append(p, "]", 1);
 }
 
 /* The protocol fixes the depth of a response. */
-static void put_value(struct printer *p, const json_t *value)
+static void put_value(struct text *p, const json_t *value)
 {
     switch (json_typeof(value)) {
     case JSON_OBJECT: put_object(p, value); break;
@@ -99,10 +82,10 @@ static void put_value(struct printer *p, const json_t *value)
 
 char *sqs_print(const json_t *value, size_t *size_bytes)
 {
-    struct printer p = { 0 };
+    struct text p = { 0 };
     put_value(&p, value);
     *size_bytes = p.n;
-    return p.text;
+    return p.at;
 }
 
 /* ---- XML ---- */
@@ -130,16 +113,11 @@ static const struct flattened *find_flattened(const char *member)
     return NULL;
 }
 
-static void put_text(struct printer *p, const char *text)
+static void put_tag(struct text *p, const char *opening, const char *name)
 {
-    put(p, text, strlen(text));
-}
-
-static void put_tag(struct printer *p, const char *opening, const char *name)
-{
-    put_text(p, opening);
-    put_text(p, name);
-    put(p, ">", 1);
+    text_put(p, opening);
+    text_put(p, name);
+    text_append(p, ">", 1);
 }
 
 static const char *entity_of(uint8_t c)
@@ -154,30 +132,30 @@ static const char *entity_of(uint8_t c)
 }
 
 /* Messages have only characters of XML. In any other text, U+FFFD replaces each byte that is not one. */
-static void put_characters(struct printer *p, struct slice text)
+static void put_characters(struct text *p, struct slice text)
 {
     while (text.n > 0) {
         size_t valid = sqs_text_valid_bytes(text), start = 0;
         for (size_t i = 0; i < valid; i++) {
             const char *entity = entity_of(text.at[i]);
             if (entity == NULL) continue;
-            put(p, (const char *)text.at + start, i - start);
-            put_text(p, entity);
+            text_append(p, (const char *)text.at + start, i - start);
+            text_put(p, entity);
             start = i + 1;
         }
-        put(p, (const char *)text.at + start, valid - start);
+        text_append(p, (const char *)text.at + start, valid - start);
         if (valid == text.n) return;
-        put_text(p, "\xef\xbf\xbd");
+        text_put(p, "\xef\xbf\xbd");
         text = slice_of(text.at + valid + 1, text.n - valid - 1);
     }
 }
 
-static void put_members(struct printer *p, const json_t *object, const char *entry);
+static void put_members(struct text *p, const json_t *object, const char *entry);
 
-static void put_element(struct printer *p, const char *name, const json_t *value, const char *entry)
+static void put_element(struct text *p, const char *name, const json_t *value, const char *entry)
 {
     if (json_is_object(value) && json_object_size(value) == 0) {
-        put_text(p, "<");
+        text_put(p, "<");
         put_tag(p, name, "/");
         return;
     }
@@ -191,7 +169,7 @@ static void put_element(struct printer *p, const char *name, const json_t *value
     put_tag(p, "</", name);
 }
 
-static void put_map(struct printer *p, const struct flattened *f, const json_t *map)
+static void put_map(struct text *p, const struct flattened *f, const json_t *map)
 {
     const char *key;
     const json_t *value;
@@ -207,7 +185,7 @@ static void put_map(struct printer *p, const struct flattened *f, const json_t *
 }
 
 /* `entry` names the items of the lists that are not in the table. Only the keys of maps come from users. */
-static void put_members(struct printer *p, const json_t *object, const char *entry)
+static void put_members(struct text *p, const json_t *object, const char *entry)
 {
     const char *name;
     const json_t *member;
@@ -227,14 +205,14 @@ static void put_members(struct printer *p, const json_t *object, const char *ent
 char *sqs_print_xml(const char *root, const char *operation, const json_t *object,
                     size_t *size_bytes)
 {
-    struct printer p = { 0 };
+    struct text p = { 0 };
     char entry[64];
     snprintf(entry, sizeof entry, "%sResultEntry", operation);
-    put_text(&p, "<?xml version=\"1.0\"?><");
-    put_text(&p, root);
-    put_text(&p, " xmlns=\"http://queue.amazonaws.com/doc/2012-11-05/\">");
+    text_put(&p, "<?xml version=\"1.0\"?><");
+    text_put(&p, root);
+    text_put(&p, " xmlns=\"http://queue.amazonaws.com/doc/2012-11-05/\">");
     put_members(&p, object, entry);
     put_tag(&p, "</", root);
     *size_bytes = p.n;
-    return p.text;
+    return p.at;
 }

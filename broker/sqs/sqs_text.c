@@ -5,18 +5,18 @@
 
 #include "broker/sqs/sqs_limits.h"
 #include "common/base/assert.h"
-#include "common/security/sasl_message.h"
-#include "common/security/utf8.h"
+#include "common/base/base64.h"
+#include "common/base/hex.h"
+#include "common/base/utf8.h"
 
 /* The length of the first character, or 0 if it is not allowed. */
 static size_t character_bytes(struct slice text)
 {
     const uint8_t *c = text.at;
     if (c[0] < 0x80) return c[0] >= ' ' || c[0] == '\t' || c[0] == '\n' || c[0] == '\r';
-    bool is_c1_control = text.n >= 2 && c[0] == 0xc2 && (c[1] & 0xe0) == 0x80;
-    if (is_c1_control) return 2;
-    bool is_fffe_or_ffff = text.n >= 3 && c[0] == 0xef && c[1] == 0xbf && c[2] >= 0xbe;
-    return is_fffe_or_ffff ? 0 : utf8_printable_bytes(text);
+    uint32_t code_point;
+    size_t n = utf8_decode(text, &code_point);
+    return code_point == 0xfffe || code_point == 0xffff ? 0 : n;
 }
 
 size_t sqs_text_valid_bytes(struct slice text)
@@ -100,19 +100,13 @@ struct slice sqs_text_last_part(struct slice text, char separator)
 
 struct slice sqs_text_to_base64(struct arena *a, struct slice bytes)
 {
-    return slice_of_text(sasl_base64(bytes, arena_alloc(a, BASE64_SIZE(bytes.n))));
+    return slice_of_text(base64_encode_in(a, bytes));
 }
 
-/* OpenSSL's decoder is lenient, so the result is encoded again and compared. */
 struct slice sqs_text_from_base64(struct arena *a, struct slice text)
 {
     if (text.n == 0) return text;
-    uint8_t *bytes = arena_alloc(a, text.n);
-    int padded_n = EVP_DecodeBlock(bytes, text.at, (int)text.n);
-    if (padded_n < 3) return SLICE_NULL;
-    size_t n = (size_t)padded_n - (text.at[text.n - 1] == '=') - (text.at[text.n - 2] == '=');
-    struct slice decoded = slice_of(bytes, n);
-    return slice_equal(sqs_text_to_base64(a, decoded), text) ? decoded : SLICE_NULL;
+    return text.n % 4 == 0 ? base64_decode_in(a, text) : SLICE_NULL;
 }
 
 struct uuid sqs_text_md5(struct slice bytes)
@@ -124,34 +118,26 @@ struct uuid sqs_text_md5(struct slice bytes)
     return sum;
 }
 
-static const char *hex(struct arena *a, struct uuid id)
+static struct slice hex(struct arena *a, struct slice bytes)
 {
-    static const char digits[] = "0123456789abcdef";
-    char *text = arena_alloc(a, 2 * sizeof id.bytes + 1);
-    ASSERT(text != NULL);
-    for (size_t i = 0; i < sizeof id.bytes; i++) {
-        text[2 * i] = digits[id.bytes[i] >> 4];
-        text[2 * i + 1] = digits[id.bytes[i] & 15];
-    }
-    return text;
+    return slice_of_text(hex_encode(bytes, arena_alloc(a, 2 * bytes.n + 1)));
 }
 
 struct slice sqs_text_md5_hex(struct arena *a, struct slice bytes)
 {
-    return slice_of_text(hex(a, sqs_text_md5(bytes)));
+    struct uuid digest = sqs_text_md5(bytes);
+    return hex(a, slice_of(&digest, sizeof digest));
 }
 
 struct slice sqs_text_sha256_hex(struct arena *a, struct slice bytes)
 {
-    struct uuid halves[2];
-    int is_done = EVP_Q_digest(NULL, "SHA256", NULL, bytes.at, bytes.n, (uint8_t *)halves, NULL);
+    uint8_t digest[32];
+    int is_done = EVP_Q_digest(NULL, "SHA256", NULL, bytes.at, bytes.n, digest, NULL);
     ASSERT(is_done);
-    return slice_of_text(arena_printf(a, "%s%s", hex(a, halves[0]), hex(a, halves[1])));
+    return hex(a, slice_of(digest, sizeof digest));
 }
 
 struct slice sqs_text_of_uuid(struct arena *a, struct uuid id)
 {
-    const char *x = hex(a, id);
-    return slice_of_text(
-        arena_printf(a, "%.8s-%.4s-%.4s-%.4s-%s", x, x + 8, x + 12, x + 16, x + 20));
+    return slice_of_text(uuid_to_hex(id.bytes, arena_alloc(a, UUID_HEX_SIZE)));
 }

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 
 enum { WORD_SLOTS = 32 };
@@ -27,12 +28,11 @@ static size_t position_of(const struct message_states *m, uint64_t number)
 
 static struct state_page *insert_page(struct message_states *m, size_t at, uint64_t number)
 {
-    struct state_page *pages = realloc(m->pages, (m->pages_n + 1) * sizeof *pages);
+    struct state_page *pages = ARRAY_RESIZE(m->pages, m->pages_n + 1);
     uint8_t *bits = calloc(STATE_PAGE_BYTES, 1);
-    ASSERT(pages != NULL && bits != NULL);
+    ASSERT(bits != NULL);
     memmove(pages + at + 1, pages + at, (m->pages_n++ - at) * sizeof *pages);
     pages[at] = (struct state_page){ .number = number, .bits = bits };
-    m->pages = pages;
     return &pages[at];
 }
 

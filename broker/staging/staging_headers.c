@@ -3,7 +3,6 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <strings.h>
 
 #include "common/config/staging_topic.h"
 #include "common/config/unix_time.h"
@@ -19,11 +18,6 @@ static const char *const producer_headers[] = {
     [COMMIT] = HEADER_COMMIT,     [CANCEL] = HEADER_CANCEL,
 };
 
-static bool has_prefix(struct slice key)
-{
-    return key.n >= strlen(PREFIX) && memcmp(key.at, PREFIX, strlen(PREFIX)) == 0;
-}
-
 /* An application that stages a delivered record again often copies its headers. */
 static bool is_added_by_broker(struct slice key)
 {
@@ -38,7 +32,7 @@ static const char *collect(const struct record *r, struct slice values[PRODUCER_
 {
     struct reader headers = reader_of(r->headers);
     for (struct record_header h; record_header_next(&headers, &h);) {
-        if (!has_prefix(h.key) || is_added_by_broker(h.key)) continue;
+        if (!slice_has_prefix(h.key, PREFIX) || is_added_by_broker(h.key)) continue;
         size_t i = 0;
         while (i < PRODUCER_HEADERS && !slice_equal_text(h.key, producer_headers[i])) i++;
         if (i == PRODUCER_HEADERS) /* a misspelt header must not cause a delivery at once */
@@ -120,20 +114,14 @@ static bool is_spelling_of(struct slice key, const char *name)
     return *name == '\0';
 }
 
-static bool begins_in_any_case(struct slice key, const char *prefix)
-{
-    size_t n = strlen(prefix);
-    return key.n >= n && strncasecmp((const char *)key.at, prefix, n) == 0;
-}
-
 /* HTTP gateways and other frameworks change the case and the separators of names, or put X- first. */
 static bool is_respelled(struct slice key)
 {
-    if (has_prefix(key)) return false;
-    if (begins_in_any_case(key, PREFIX))
+    if (slice_has_prefix(key, PREFIX)) return false;
+    if (slice_has_prefix_any_case(key, PREFIX))
         return !is_spelling_of(key, HEADER_ID) && !is_spelling_of(key, HEADER_CHECK_COUNT) &&
                !is_spelling_of(key, HEADER_OUTCOME);
-    if (begins_in_any_case(key, "x")) key = slice_of(key.at + 1, key.n - 1);
+    if (slice_has_prefix_any_case(key, "x")) key = slice_of(key.at + 1, key.n - 1);
     for (size_t i = 0; i < PRODUCER_HEADERS; i++)
         if (is_spelling_of(key, producer_headers[i])) return true;
     return false;
@@ -198,7 +186,8 @@ bool staging_compose(struct forward_copy *copy)
     struct slice committed_id = SLICE_NULL;
     for (struct record_header h; record_header_next(&headers, &h);) {
         if (slice_equal_text(h.key, HEADER_COMMIT)) committed_id = h.value;
-        if (!has_prefix(h.key) || (!is_delivery && slice_equal_text(h.key, HEADER_HALF)))
+        if (!slice_has_prefix(h.key, PREFIX) ||
+            (!is_delivery && slice_equal_text(h.key, HEADER_HALF)))
             forward_copy_add_header(copy, h.key, h.value);
     }
     if (!slice_is_null(committed_id)) {

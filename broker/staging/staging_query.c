@@ -13,6 +13,7 @@
 #include "broker/partition/partition_queue.h"
 #include "broker/staging/staging_impl.h"
 #include "common/base/assert.h"
+#include "common/base/order.h"
 
 enum { COMMAND_TIMEOUT_MS = 10000, DELIVERY_STALLED_MS = 2000 };
 
@@ -198,12 +199,6 @@ struct listing {
 
 static void continue_listing(struct listing *l);
 
-static int compare_offsets(const void *a, const void *b)
-{
-    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-    return (x > y) - (x < y);
-}
-
 static int compare_timer_offsets(const void *a, const void *b)
 {
     const struct staging_timer *x = a, *y = b;
@@ -215,8 +210,7 @@ static bool is_wanted(const struct listing *l, const struct staging_timer *t)
     const struct staged_messages_request *request = l->query->request;
     int64_t offset = (int64_t)t->offset;
     if (request->offsets.n > 0)
-        return bsearch(&offset, l->offsets, request->offsets.n, sizeof offset, compare_offsets) !=
-               NULL;
+        return bsearch(&offset, l->offsets, request->offsets.n, sizeof offset, order_i64) != NULL;
     return t->due_ms > request->after_due_ms ||
            (t->due_ms == request->after_due_ms && offset > request->after_offset);
 }
@@ -344,7 +338,7 @@ static void start_listing(const struct staging_partition *x, struct staged_query
     l->offsets = calloc(offsets->n + 1, sizeof *l->offsets);
     ASSERT(l->found != NULL && l->offsets != NULL);
     for (uint32_t i = 0; i < offsets->n; i++) l->offsets[i] = offsets->at[i];
-    qsort(l->offsets, offsets->n, sizeof *l->offsets, compare_offsets);
+    qsort(l->offsets, offsets->n, sizeof *l->offsets, order_i64);
     l->read.cb = on_run_read;
     partition_hold(x->partition);
     env_defer(x->staging->opts.env, &l->begin, on_begin);

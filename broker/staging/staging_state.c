@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/staging/receipts.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 #include "common/config/staging_topic.h"
@@ -114,9 +115,7 @@ static void transaction_add(struct staging_state *s, int64_t producer_id,
     }
     if (t->actions.n == t->capacity) {
         t->capacity = t->capacity > 0 ? 2 * t->capacity : 1;
-        struct staging_snapshot_action *at = realloc(t->actions.at, t->capacity * sizeof *at);
-        ASSERT(at != NULL);
-        t->actions.at = at;
+        ARRAY_RESIZE(t->actions.at, t->capacity);
     }
     t->actions.at[t->actions.n++] = *action;
     s->transactions_bytes += ACTION_BYTES;

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 
 /* The window of the one run whose timers come before those of all others. */
@@ -56,9 +57,7 @@ static void fit_buffer(struct timer_queue *q, size_t n)
         (q->buffer_capacity <= CAPACITY_MIN || n >= q->buffer_capacity / 4))
         return;
     q->buffer_capacity = n + n / 2 > CAPACITY_MIN ? n + n / 2 : CAPACITY_MIN;
-    struct staging_timer *buffer = realloc(q->buffer, q->buffer_capacity * sizeof *buffer);
-    ASSERT(buffer != NULL);
-    q->buffer = buffer;
+    ARRAY_RESIZE(q->buffer, q->buffer_capacity);
 }
 
 /* How many of the first n timers come before t. */
@@ -122,9 +121,7 @@ static bool add_run(struct timer_queue *q, const struct staging_snapshot_run *su
     if (summary->index == 0 || summary->position >= summary->count ||
         summary->count > RUN_TIMERS_MAX || timer_queue_run_from(q, summary->index) != NULL)
         return false;
-    struct timer_run *runs = realloc(q->runs, (q->runs_n + 1) * sizeof *runs);
-    ASSERT(runs != NULL);
-    q->runs = runs;
+    struct timer_run *runs = ARRAY_RESIZE(q->runs, q->runs_n + 1);
     runs[q->runs_n++] = (struct timer_run){ .summary = *summary };
     q->runs_bytes += run_bytes(summary);
     return true;

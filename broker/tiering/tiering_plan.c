@@ -1,6 +1,7 @@
 #include "broker/tiering/tiering_plan.h"
 
 #include "broker/partition/retention.h"
+#include "common/base/order.h"
 #include "common/raft/host.h"
 
 /* The small objects at the chain's end that one object may still replace. */
@@ -9,16 +10,6 @@ struct small_run {
     uint64_t first_offset, size_bytes;
     int64_t span_ms;
 };
-
-static uint64_t min_of(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t max_of(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
 
 static struct tiering_step propose(struct tiering_entry entry)
 {
@@ -36,7 +27,7 @@ static const struct tiering_step nothing = { .kind = TIERING_WAIT };
 
 static uint64_t local_start_offset(const struct tiering_view *v)
 {
-    return max_of(v->manifest->local_start_offset, v->log_start_offset);
+    return max_u64(v->manifest->local_start_offset, v->log_start_offset);
 }
 
 static bool has_remote_records(const struct tiering_view *v)
@@ -61,7 +52,7 @@ static bool may_upload_now(const struct tiering_view *v)
 
 static uint64_t next_generation(const struct tiering_view *v)
 {
-    return max_of(v->wall_ms > 0 ? (uint64_t)v->wall_ms : 0, v->manifest->newest_generation + 1);
+    return max_u64(v->wall_ms > 0 ? (uint64_t)v->wall_ms : 0, v->manifest->newest_generation + 1);
 }
 
 /* Uploading a range again is safe only while the log holds it as it was written. */
@@ -74,7 +65,7 @@ static bool can_upload_again(const struct tiering_view *v, uint64_t first_offset
 /* Where the local part of the damaged object begins. */
 static uint64_t repair_offset(const struct tiering_view *v)
 {
-    return max_of(v->damaged->first_offset, local_start_offset(v));
+    return max_u64(v->damaged->first_offset, local_start_offset(v));
 }
 
 static struct small_run find_small_run(const struct tiering_view *v)
@@ -84,7 +75,7 @@ static struct small_run find_small_run(const struct tiering_view *v)
     int64_t span_max_ms = retention_period_ms(v->config), newest_ms = 0, oldest_ms = INT64_MAX;
     for (size_t i = chain->objects.n; i-- > 0 && run.n < TIERING_MERGE_OBJECTS_MAX;) {
         const struct remote_object *o = &chain->objects.at[i];
-        uint64_t first_offset = max_of(o->first_offset, v->log_start_offset);
+        uint64_t first_offset = max_u64(o->first_offset, v->log_start_offset);
         if (o->max_timestamp_ms > newest_ms) newest_ms = o->max_timestamp_ms;
         if (o->max_timestamp_ms < oldest_ms) oldest_ms = o->max_timestamp_ms;
         if (o->is_final || o->generation != chain->generation ||
@@ -153,7 +144,7 @@ static struct tiering_step plan_end_of_generation(const struct tiering_view *v)
         return propose((struct tiering_entry){ .kind = TIERING_ENTRY_DISABLE,
                                                .disable.metadata_version = v->metadata_version });
     if (is_rebuilding && m->rebuild_term == v->term &&
-        m->rebuild.end_offset >= max_of(m->rebuild_end_offset, m->chain.end_offset))
+        m->rebuild.end_offset >= max_u64(m->rebuild_end_offset, m->chain.end_offset))
         return propose((struct tiering_entry){ .kind = TIERING_ENTRY_COMPLETE,
                                                .complete.generation = m->rebuild.generation });
     bool closes = must_close_chain(v);
@@ -169,7 +160,7 @@ static struct tiering_step plan_end_of_generation(const struct tiering_view *v)
 static bool has_many_small_objects(const struct tiering_view *v)
 {
     const struct manifest *m = v->manifest;
-    uint64_t bytes_per_object = min_of(TIERING_REBUILD_BYTES_PER_OBJECT, v->object_bytes / 4);
+    uint64_t bytes_per_object = min_u64(TIERING_REBUILD_BYTES_PER_OBJECT, v->object_bytes / 4);
     return m->chain.objects.n - chain_find(&m->chain, m->rebuild_end_offset) >
            TIERING_REBUILD_OBJECTS_MIN + v->local_bytes / bytes_per_object;
 }
@@ -297,8 +288,8 @@ static struct tiering_step plan_local_start(const struct tiering_view *v)
         m->rebuild.generation != 0)
         return nothing;
     uint64_t offset = v->is_disk_low ? m->chain.end_offset : v->expired_offset;
-    offset = min_of(min_of(offset, m->chain.end_offset), v->needed_offset);
-    if (v->damaged != NULL) offset = min_of(offset, v->damaged->first_offset);
+    offset = min_u64(min_u64(offset, m->chain.end_offset), v->needed_offset);
+    if (v->damaged != NULL) offset = min_u64(offset, v->damaged->first_offset);
     if (offset <= local_start_offset(v)) return nothing;
     struct small_run run = find_small_run(v);
     if (run.n > 1 && offset > run.first_offset && !v->is_disk_low && may_upload_now(v))

@@ -9,6 +9,7 @@
 #include "broker/tiering/tiering_backup.h"
 #include "broker/tiering/tiering_impl.h"
 #include "common/base/feature_level.h"
+#include "common/base/order.h"
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
 #include "common/remote/bucket_node.h"
@@ -438,20 +439,15 @@ void tiering_service_on_metadata(struct tiering_service *s)
 
 /* ---- lifetime ---- */
 
-static size_t at_most(size_t value, size_t limit)
-{
-    return value < limit ? value : limit;
-}
-
 struct tiering_service *tiering_service_new(const struct tiering_service_opts *opts)
 {
     struct tiering_service *s = calloc(1, sizeof *s);
     ASSERT(s != NULL);
     s->opts = *opts;
     size_t memory_bytes = (size_t)opts->config->memory_bytes;
-    s->object_bytes = at_most((size_t)opts->config->object_bytes, memory_bytes / 4);
-    s->block_bytes = at_most(BLOCK_BYTES, s->object_bytes / BLOCKS_PER_OBJECT_MIN);
-    s->upload_bytes_max = at_most(UPLOADS_RUNNING_MAX * s->object_bytes, memory_bytes / 2);
+    s->object_bytes = min_u64((size_t)opts->config->object_bytes, memory_bytes / 4);
+    s->block_bytes = min_u64(BLOCK_BYTES, s->object_bytes / BLOCKS_PER_OBJECT_MIN);
+    s->upload_bytes_max = min_u64(UPLOADS_RUNNING_MAX * s->object_bytes, memory_bytes / 2);
     s->cache_bytes_max = memory_bytes - s->upload_bytes_max;
     list_init(&s->leaders);
     list_init(&s->uploads_waiting);

@@ -32,6 +32,19 @@
 #define ARRAY_FREE(array)                                                                          \
     (free((void *)(array)->at), (array)->at = NULL, (void)((array)->n = (array)->capacity = 0))
 
+/* For an array whose pointer and capacity are fields of another struct. */
+#define ARRAY_GROW(at, capacity, total)                                                            \
+    do {                                                                                           \
+        size_t grown_ = (capacity);                                                                \
+        if ((total) <= grown_) break;                                                              \
+        (at) = array_reserve((at), &grown_, (total), sizeof(typeof(*(at))));                       \
+        (capacity) = (typeof(capacity))grown_;                                                     \
+    } while (false)
+
+/* Gives an array exactly `total` elements, which must be more than none. */
+#define ARRAY_RESIZE(at, total) ((at) = array_resize((at), (total), sizeof(typeof(*(at)))))
+
+void *array_resize(void *at, size_t total, size_t element_bytes);
 /* Returns `at`, or a larger allocation with the same elements, that has room for `total` elements.
  * The capacity at least doubles, so appending takes amortized constant time. */
 void *array_reserve(void *at, size_t *capacity, size_t total, size_t element_bytes);

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 
 void deadlines_init(struct deadlines *d)
@@ -55,9 +56,7 @@ static void add_last(struct deadlines *d, struct deadline *node)
 {
     if (d->n == d->capacity) {
         size_t capacity = d->capacity == 0 ? 16 : 2 * d->capacity;
-        struct deadline_slot *heap = realloc(d->heap, capacity * sizeof *heap);
-        ASSERT(heap != NULL);
-        d->heap = heap;
+        ARRAY_RESIZE(d->heap, capacity);
         d->capacity = capacity;
     }
     put(d, d->n++, (struct deadline_slot){ .node = node });

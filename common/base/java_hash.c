@@ -1,19 +1,12 @@
 #include "common/base/java_hash.h"
 
+#include "common/base/utf8.h"
+
 uint32_t java_next_character(struct slice text, size_t *at)
 {
-    static const uint32_t smallest[] = { 0, 0, 0x80, 0x800, 0x10000 };
-    uint8_t first = text.at[(*at)++];
-    size_t n = first < 0x80 ? 1 : first < 0xc2 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-    if (n == 1) return first;
-    if (n == 0 || first > 0xf4 || text.n - *at < n - 1) return 0xfffd;
-    uint32_t c = first & (0x7fu >> n);
-    for (size_t i = 0; i < n - 1; i++) {
-        if ((text.at[*at + i] & 0xc0) != 0x80) return 0xfffd;
-        c = c << 6 | (text.at[*at + i] & 0x3fu);
-    }
-    if (c < smallest[n] || c > 0x10ffff || (c >= 0xd800 && c < 0xe000)) return 0xfffd;
-    *at += n - 1;
+    uint32_t c;
+    size_t n = utf8_decode(slice_after(text, *at), &c);
+    *at += n > 0 ? n : 1;
     return c;
 }
 

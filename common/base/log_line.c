@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "common/base/assert.h"
+#include "common/base/utf8.h"
 
 enum { FIELDS_MAX = 32 };
 
@@ -52,27 +53,12 @@ static void add_text_line(struct output *o, const struct log_line *line)
     if (line->dropped_lines > 0) add(o, " dropped_lines=%" PRIu64, line->dropped_lines);
 }
 
-/* The size of the valid UTF-8 sequence of several bytes at the start of `at`, or 0. */
-static size_t multibyte_size(const uint8_t *at, size_t n)
-{
-    static const uint32_t lowest[] = { [2] = 0x80, [3] = 0x800, [4] = 0x10000 };
-    size_t size = at[0] >= 0xf0 ? 4 : at[0] >= 0xe0 ? 3 : 2;
-    if (at[0] < 0xc0 || at[0] > 0xf4 || size > n) return 0;
-    uint32_t code = at[0] & (0x7fU >> size);
-    for (size_t i = 1; i < size; i++) {
-        if ((at[i] & 0xc0) != 0x80) return 0;
-        code = code << 6 | (at[i] & 0x3fU);
-    }
-    bool is_surrogate = code >= 0xd800 && code <= 0xdfff;
-    return code >= lowest[size] && code <= 0x10ffff && !is_surrogate ? size : 0;
-}
-
 static void add_string(struct output *o, struct slice text)
 {
     o->at[o->n++] = '"';
     for (size_t i = 0; i < text.n; i++) {
         uint8_t c = text.at[i];
-        size_t size = multibyte_size(text.at + i, text.n - i);
+        size_t size = c < 0x80 ? 0 : utf8_char_bytes(slice_after(text, i));
         if (size > 0) {
             add(o, "%.*s", (int)size, (const char *)text.at + i);
             i += size - 1;

@@ -40,64 +40,23 @@ struct metrics {
 
 struct metrics_reading {
     const struct metric_family *family;
-    struct metrics_text *out;
+    struct text *out;
     size_t emitted;
 };
 
 /* ---- text ---- */
 
-static void text_reserve(struct metrics_text *t, size_t more)
-{
-    if (t->n + more + 1 <= t->capacity) return;
-    size_t capacity = t->capacity == 0 ? 4096 : t->capacity;
-    while (t->n + more + 1 > capacity) capacity *= 2;
-    t->at = realloc(t->at, capacity);
-    ASSERT(t->at != NULL);
-    t->capacity = capacity;
-}
-
-static void text_add(struct metrics_text *t, const char *bytes, size_t n)
-{
-    text_reserve(t, n);
-    memcpy(t->at + t->n, bytes, n);
-    t->n += n;
-    t->at[t->n] = '\0';
-}
-
-static void text_put(struct metrics_text *t, const char *text)
-{
-    text_add(t, text, strlen(text));
-}
-
-__attribute__((format(printf, 2, 3))) static void text_printf(struct metrics_text *t,
-                                                              const char *format, ...)
-{
-    char small[128];
-    va_list args;
-    va_start(args, format);
-    int n = vsnprintf(small, sizeof small, format, args);
-    va_end(args);
-    ASSERT(n >= 0 && (size_t)n < sizeof small); /* numbers only */
-    text_add(t, small, (size_t)n);
-}
-
 /* Backslash, quote and newline, as the format wants it (help texts have no quotes to escape). */
-static void text_escaped(struct metrics_text *t, const char *text)
+static void text_escaped(struct text *t, const char *text)
 {
     for (; *text != '\0'; text++) {
         switch (*text) {
         case '\\': text_put(t, "\\\\"); break;
         case '"': text_put(t, "\\\""); break;
         case '\n': text_put(t, "\\n"); break;
-        default: text_add(t, text, 1); break;
+        default: text_append(t, text, 1); break;
         }
     }
-}
-
-void metrics_text_free(struct metrics_text *t)
-{
-    free(t->at);
-    *t = (struct metrics_text){ 0 };
 }
 
 /* ---- families ---- */
@@ -266,7 +225,7 @@ void metrics_gauge(struct metrics *m, const char *name, const char *help,
 /* ---- exposition ---- */
 
 /* {name="value",...,le="0.5"}; nothing without labels. */
-static void put_labels(struct metrics_text *out, const struct metric_family *f,
+static void put_labels(struct text *out, const struct metric_family *f,
                        const char *const *label_values, const char *le)
 {
     if (f->label_count == 0 && le == NULL) return;
@@ -286,7 +245,7 @@ static void put_labels(struct metrics_text *out, const struct metric_family *f,
     text_put(out, "}");
 }
 
-static void put_name(struct metrics_text *out, const struct metric_family *f, const char *suffix,
+static void put_name(struct text *out, const struct metric_family *f, const char *suffix,
                      const char *const *label_values, const char *le)
 {
     text_put(out, f->name);
@@ -294,7 +253,7 @@ static void put_name(struct metrics_text *out, const struct metric_family *f, co
     put_labels(out, f, label_values, le);
 }
 
-static void put_histogram(struct metrics_text *out, const struct metric_family *f,
+static void put_histogram(struct text *out, const struct metric_family *f,
                           const char *const *label_values, const struct histogram *h)
 {
     const struct histogram_bounds *bounds = h->bounds;
@@ -305,12 +264,12 @@ static void put_histogram(struct metrics_text *out, const struct metric_family *
             snprintf(le, sizeof le, "%.12g", (double)bounds->upper[i] * bounds->scale);
         below += h->in[i];
         put_name(out, f, "_bucket", label_values, le);
-        text_printf(out, " %" PRIu64 "\n", below);
+        text_add(out, " %" PRIu64 "\n", below);
     }
     put_name(out, f, "_sum", label_values, NULL);
-    text_printf(out, " %.15g\n", (double)h->sum * bounds->scale);
+    text_add(out, " %.15g\n", (double)h->sum * bounds->scale);
     put_name(out, f, "_count", label_values, NULL);
-    text_printf(out, " %" PRIu64 "\n", h->count);
+    text_add(out, " %" PRIu64 "\n", h->count);
 }
 
 void metrics_emit(struct metrics_reading *into, const char *const *label_values, double value)
@@ -318,24 +277,23 @@ void metrics_emit(struct metrics_reading *into, const char *const *label_values,
     ASSERT(into->family->kind != METRIC_HISTOGRAM);
     if (into->emitted++ >= METRICS_EMITTED_MAX) return;
     put_name(into->out, into->family, "", label_values, NULL);
-    text_printf(into->out, " %.15g\n", value);
+    text_add(into->out, " %.15g\n", value);
 }
 
-static void put_series(struct metrics_text *out, const struct metric_family *f,
-                       const struct series *s)
+static void put_series(struct text *out, const struct metric_family *f, const struct series *s)
 {
     const char *const *labels = (const char *const *)s->labels;
     switch (f->kind) {
     case METRIC_COUNTER:
         put_name(out, f, "", labels, NULL);
-        text_printf(out, " %" PRIu64 "\n", s->value.counter);
+        text_add(out, " %" PRIu64 "\n", s->value.counter);
         break;
     case METRIC_GAUGE: UNREACHABLE(); /* always read */
     case METRIC_HISTOGRAM: put_histogram(out, f, labels, &s->value.histogram); break;
     }
 }
 
-static void put_family(struct metrics_text *out, const struct metric_family *f)
+static void put_family(struct text *out, const struct metric_family *f)
 {
     static const char *const kinds[] = {
         [METRIC_COUNTER] = "counter",
@@ -359,13 +317,13 @@ static void put_family(struct metrics_text *out, const struct metric_family *f)
     put_series(out, f, LIST_ENTRY(it, struct series, node));
 }
 
-void metrics_render(struct metrics *m, struct metrics_text *out)
+void metrics_render(struct metrics *m, struct text *out)
 {
     LIST_FOR_EACH(it, &m->families)
     put_family(out, LIST_ENTRY(it, struct metric_family, node));
 }
 
-void metrics_render_family(const struct metrics *m, const char *name, struct metrics_text *out)
+void metrics_render_family(const struct metrics *m, const char *name, struct text *out)
 {
     const struct metric_family *f = family_find(m, name);
     if (f != NULL) put_family(out, f);

@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "common/base/histogram.h"
+#include "common/base/text.h"
 
 enum {
     METRICS_LABELS_MAX = 4,
@@ -22,12 +23,6 @@ enum {
 
 struct metrics;
 struct metric_family;
-
-/* A growing NUL-terminated text. */
-struct metrics_text {
-    char *at;
-    size_t n, capacity;
-};
 
 struct metrics *metrics_new(void);
 void metrics_free(struct metrics *m);
@@ -58,9 +53,8 @@ void metrics_gauge(struct metrics *m, const char *name, const char *help,
                    double (*value)(void *arg), void *arg);
 
 /* Appends the exposition. */
-void metrics_render(struct metrics *m, struct metrics_text *out);
+void metrics_render(struct metrics *m, struct text *out);
 /* That of one family alone; nothing if there is none of that name. */
-void metrics_render_family(const struct metrics *m, const char *name, struct metrics_text *out);
-void metrics_text_free(struct metrics_text *t);
+void metrics_render_family(const struct metrics *m, const char *name, struct text *out);
 
 #endif

@@ -2,15 +2,12 @@
 
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
+#include "common/base/order.h"
 
 enum { NUMBER_BYTES_MAX = 10, RANGE_BYTES_MAX = 2 * NUMBER_BYTES_MAX };
 #define DECODED_END_MAX (UINT64_C(1) << 62)
-
-static uint64_t lower(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 void offset_set_close(struct offset_set *s)
 {
@@ -26,12 +23,7 @@ void offset_set_append(struct offset_set *s, uint64_t first, uint64_t end)
         if (end > s->at[s->n - 1].end) s->at[s->n - 1].end = end;
         return;
     }
-    if (s->n == s->capacity) {
-        s->capacity = 2 * s->capacity + 4;
-        struct offset_set_range *moved = realloc(s->at, s->capacity * sizeof *s->at);
-        ASSERT(moved != NULL);
-        s->at = moved;
-    }
+    ARRAY_GROW(s->at, s->capacity, s->n + 1);
     s->at[s->n++] = (struct offset_set_range){ first, end };
 }
 
@@ -76,7 +68,7 @@ uint64_t offset_set_count(const struct offset_set *s, uint64_t from, uint64_t en
 {
     uint64_t count = 0;
     for (size_t i = range_after(s, from); from < end && i < s->n && s->at[i].first < end; i++)
-        count += lower(s->at[i].end, end) - (s->at[i].first > from ? s->at[i].first : from);
+        count += min_u64(s->at[i].end, end) - (s->at[i].first > from ? s->at[i].first : from);
     return count;
 }
 
@@ -117,7 +109,7 @@ struct buf *offset_set_encode(const struct offset_set *s, uint64_t end, size_t b
     size_t n = 0;
     for (size_t i = 0; i < s->n && s->at[i].first < end; i++) {
         size_t next = n + put_number(bytes + n, s->at[i].first - (i > 0 ? s->at[i - 1].end : 0));
-        next += put_number(bytes + next, lower(s->at[i].end, end) - s->at[i].first);
+        next += put_number(bytes + next, min_u64(s->at[i].end, end) - s->at[i].first);
         if (next > bytes_max) break;
         n = next;
     }

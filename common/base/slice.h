@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <strings.h>
 
 struct slice {
     const uint8_t *at;
@@ -46,6 +47,70 @@ static inline int slice_compare(struct slice a, struct slice b)
     size_t n = a.n < b.n ? a.n : b.n;
     int order = n == 0 ? 0 : memcmp(a.at, b.at, n);
     return order != 0 ? order : (a.n > b.n) - (a.n < b.n);
+}
+
+/* What follows the first `n` bytes, which must exist. */
+static inline struct slice slice_after(struct slice s, size_t n)
+{
+    return n == 0 ? s : slice_of(s.at + n, s.n - n);
+}
+
+/* Takes the first `n` bytes, which must exist, off *s. */
+static inline struct slice slice_take(struct slice *s, size_t n)
+{
+    struct slice head = slice_of(s->at, n);
+    *s = slice_after(*s, n);
+    return head;
+}
+
+static inline bool slice_contains(struct slice s, char c)
+{
+    return s.n > 0 && memchr(s.at, c, s.n) != NULL;
+}
+
+static inline bool slice_starts_with(struct slice s, struct slice prefix)
+{
+    return s.n >= prefix.n && slice_equal(slice_of(s.at, prefix.n), prefix);
+}
+
+static inline bool slice_has_prefix(struct slice s, const char *prefix)
+{
+    return slice_starts_with(s, slice_of_text(prefix));
+}
+
+static inline bool slice_has_suffix(struct slice s, const char *suffix)
+{
+    size_t n = strlen(suffix);
+    return s.n >= n && slice_equal_text(slice_after(s, s.n - n), suffix);
+}
+
+/* Takes the prefix off *s, if it is there. */
+static inline bool slice_take_prefix(struct slice *s, const char *prefix)
+{
+    if (!slice_has_prefix(*s, prefix)) return false;
+    *s = slice_after(*s, strlen(prefix));
+    return true;
+}
+
+/* These two ignore the case of ASCII letters. */
+static inline bool slice_has_prefix_any_case(struct slice s, const char *prefix)
+{
+    size_t n = strlen(prefix);
+    return s.n >= n && (n == 0 || strncasecmp((const char *)s.at, prefix, n) == 0);
+}
+
+static inline bool slice_equal_any_case(struct slice s, const char *text)
+{
+    return s.n == strlen(text) && slice_has_prefix_any_case(s, text);
+}
+
+/* Without the ASCII white space at both ends. */
+static inline struct slice slice_trim(struct slice s)
+{
+    struct slice spaces = slice_of_text(" \t\n\v\f\r");
+    while (s.n > 0 && slice_contains(spaces, (char)s.at[0])) s = slice_after(s, 1);
+    while (s.n > 0 && slice_contains(spaces, (char)s.at[s.n - 1])) s.n--;
+    return s;
 }
 
 /* Copies as a NUL-terminated text, cut at size - 1; returns whether all of it fitted. */

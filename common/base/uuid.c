@@ -1,35 +1,44 @@
 #include "common/base/uuid.h"
 
-static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+#include <stdio.h>
+
+#include "common/base/base64.h"
+#include "common/base/hex.h"
 
 void uuid_to_text(struct uuid u, char out[UUID_TEXT_SIZE])
 {
-    uint32_t bits = 0;
-    unsigned held = 0;
-    size_t n = 0;
-    for (size_t i = 0; i < sizeof u.bytes; i++) {
-        bits = (bits << 8) | u.bytes[i];
-        for (held += 8; held >= 6; held -= 6) out[n++] = alphabet[(bits >> (held - 6)) & 63];
-    }
-    out[n++] = alphabet[(bits << (6 - held)) & 63];
-    out[n] = '\0';
+    char padded[BASE64_SIZE(sizeof u.bytes)];
+    base64_encode(slice_of(u.bytes, sizeof u.bytes), padded);
+    slice_to_text(slice_of(padded, UUID_TEXT_SIZE - 1), out, UUID_TEXT_SIZE);
+    base64_swap_alphabet(out);
 }
 
 bool uuid_from_text(const char *text, struct uuid *out)
 {
+    char standard[UUID_TEXT_SIZE];
     if (strlen(text) != UUID_TEXT_SIZE - 1) return false;
-    uint32_t bits = 0;
-    unsigned held = 0;
-    size_t n = 0;
-    for (; *text != '\0'; text++) {
-        const char *at = strchr(alphabet, *text);
-        if (at == NULL) return false;
-        bits = (bits << 6) | (uint32_t)(at - alphabet);
-        held += 6;
-        if (held >= 8) {
-            held -= 8;
-            out->bytes[n++] = (uint8_t)(bits >> held);
-        }
+    memcpy(standard, text, sizeof standard);
+    base64_swap_alphabet(standard);
+    return base64_decode(slice_of_text(standard), out->bytes).n == sizeof out->bytes;
+}
+
+char *uuid_to_hex(const uint8_t bytes[16], char out[UUID_HEX_SIZE])
+{
+    char x[2 * sizeof(struct uuid) + 1];
+    hex_encode(slice_of(bytes, sizeof(struct uuid)), x);
+    snprintf(out, UUID_HEX_SIZE, "%.8s-%.4s-%.4s-%.4s-%.12s", x, x + 8, x + 12, x + 16, x + 20);
+    return out;
+}
+
+bool uuid_from_hex(struct slice text, uint8_t out[16])
+{
+    static const size_t group_digits[] = { 8, 4, 4, 4, 12 };
+    if (text.n == 2 * sizeof(struct uuid)) return hex_decode(text, out);
+    if (text.n != UUID_HEX_SIZE - 1) return false;
+    for (size_t i = 0; i < sizeof group_digits / sizeof *group_digits; i++) {
+        if (i > 0 && !slice_take_prefix(&text, "-")) return false;
+        if (!hex_decode(slice_take(&text, group_digits[i]), out)) return false;
+        out += group_digits[i] / 2;
     }
-    return n == sizeof out->bytes && (bits & ((1u << held) - 1)) == 0;
+    return true;
 }

@@ -3,16 +3,14 @@
 #ifndef FLOTILLA_BASE_UUID_H
 #define FLOTILLA_BASE_UUID_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
+#include "common/base/slice.h"
 
 struct uuid {
     uint8_t bytes[16];
 };
 
 #define UUID_TEXT_SIZE 23 /* with the NUL */
+#define UUID_HEX_SIZE 37
 
 static inline bool uuid_equal(struct uuid a, struct uuid b)
 {
@@ -37,5 +35,10 @@ static inline struct uuid uuid_from_random(const uint8_t random[16])
 void uuid_to_text(struct uuid u, char out[UUID_TEXT_SIZE]);
 /* False unless `text` is exactly 22 characters of the alphabet. */
 bool uuid_from_text(const char *text, struct uuid *out);
+
+/* The form of RFC 9562, as in 123e4567-e89b-12d3-a456-426614174000. Returns `out`. */
+char *uuid_to_hex(const uint8_t bytes[16], char out[UUID_HEX_SIZE]);
+/* Accepts either case, with all four hyphens or none. */
+bool uuid_from_hex(struct slice text, uint8_t out[16]);
 
 #endif

@@ -4,18 +4,6 @@
 
 #include "common/cloud/redact.h"
 
-static bool is_blank(uint8_t c)
-{
-    return c == ' ' || c == '\t' || c == '\r';
-}
-
-static struct slice trim(struct slice s)
-{
-    while (s.n > 0 && is_blank(s.at[0])) s = slice_of(s.at + 1, s.n - 1);
-    while (s.n > 0 && is_blank(s.at[s.n - 1])) s.n--;
-    return s;
-}
-
 /* Returns what precedes the separator, and leaves what follows it. */
 static struct slice take_until(struct slice *rest, char separator)
 {
@@ -23,14 +11,14 @@ static struct slice take_until(struct slice *rest, char separator)
     struct slice head = slice_of(rest->at, end != NULL ? (size_t)(end - rest->at) : rest->n);
     size_t used = head.n + (end != NULL);
     *rest = slice_of(rest->at + used, rest->n - used);
-    return trim(head);
+    return slice_trim(head);
 }
 
 static bool is_name(struct slice name, const char *wanted)
 {
     static const char shell[] = "export ";
     if (name.n > strlen(shell) && memcmp(name.at, shell, strlen(shell)) == 0)
-        name = trim(slice_of(name.at + strlen(shell), name.n - strlen(shell)));
+        name = slice_trim(slice_of(name.at + strlen(shell), name.n - strlen(shell)));
     return name.n == strlen(wanted) && strncasecmp((const char *)name.at, wanted, name.n) == 0;
 }
 
@@ -58,7 +46,7 @@ static bool read_assignment(struct slice line, struct aws_credentials *c, struct
     struct slice name = take_until(&line, '=');
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
         if (!is_name(name, fields[i].name) ||
-            set_value(trim(line), fields[i].value, fields[i].size))
+            set_value(slice_trim(line), fields[i].value, fields[i].size))
             continue;
         err_set(err, "%s must be at most %zu printable ASCII characters, without spaces",
                 fields[i].name, fields[i].size - 1);

@@ -1,8 +1,6 @@
 #include "common/cloud/identity_exchange.h"
 
-#include <ctype.h>
-#include <openssl/evp.h>
-
+#include "common/base/base64.h"
 #include "common/cloud/identity_response.h"
 #include "common/cloud/redact.h"
 #include "common/cloud/sigv4.h"
@@ -22,14 +20,6 @@ enum {
 
 static const char FORM[] = "Content-Type: application/x-www-form-urlencoded";
 static const char ACCEPT_JSON[] = "Accept: application/json";
-
-char *identity_base64(struct arena *arena, const char *text)
-{
-    size_t n = strlen(text);
-    char *encoded = arena_alloc(arena, (n + 2) / 3 * 4 + 1);
-    EVP_EncodeBlock((uint8_t *)encoded, (const uint8_t *)text, (int)n);
-    return encoded;
-}
 
 /* The path of ECS's endpoint ends with an id that is enough to get the task's credentials. */
 static const char *secret_of_url(const struct cloud_identity *id)
@@ -57,13 +47,6 @@ static const char *field(struct identity_exchange *x, const char *name, const ch
     if (value[0] == '\0') return "";
     return arena_printf(&x->arena, "&%s=%s", name,
                         sigv4_encode(&x->arena, value, SIGV4_QUERY_VALUE));
-}
-
-static struct slice trimmed(struct slice text)
-{
-    while (text.n > 0 && isspace(text.at[0])) text = slice_of(text.at + 1, text.n - 1);
-    while (text.n > 0 && isspace(text.at[text.n - 1])) text.n--;
-    return text;
 }
 
 /* ---- AWS ---- */
@@ -117,7 +100,7 @@ static enum identity_result begin_container(struct identity_exchange *x)
 static enum identity_result on_instance_role(struct identity_exchange *x, struct slice body,
                                              int64_t wall_ms)
 {
-    struct slice name = trimmed(body);
+    struct slice name = slice_trim(body);
     const char *role = identity_is_token(name) ? arena_text(&x->arena, name) : NULL;
     if (role == NULL || strpbrk(role, "/?#%\\<") != NULL)
         return fail(x, IDENTITY_REJECTED, "the response does not name exactly one role");
@@ -129,9 +112,9 @@ static enum identity_result on_instance_role(struct identity_exchange *x, struct
 static enum identity_result on_instance_token(struct identity_exchange *x, struct slice body,
                                               int64_t wall_ms)
 {
-    if (!identity_is_token(trimmed(body)))
+    if (!identity_is_token(slice_trim(body)))
         return fail(x, IDENTITY_REJECTED, "the response is not an IMDSv2 token");
-    x->secret = arena_text(&x->arena, trimmed(body));
+    x->secret = arena_text(&x->arena, slice_trim(body));
     x->request.method = "GET";
     x->request.url =
         arena_printf(&x->arena, "%s/latest/meta-data/iam/security-credentials/", x->identity->url);
@@ -176,7 +159,8 @@ static enum identity_result begin_oauth(struct identity_exchange *x)
 {
     const struct cloud_identity *id = x->identity;
     x->basic_login =
-        identity_base64(&x->arena, arena_printf(&x->arena, "%s:%s", id->client_id, x->secret));
+        base64_encode_in(&x->arena,
+                         slice_of_text(arena_printf(&x->arena, "%s:%s", id->client_id, x->secret)));
     x->request.method = "POST";
     x->request.headers[0] = FORM;
     x->request.headers[1] = ACCEPT_JSON;
@@ -224,7 +208,7 @@ enum identity_result identity_exchange_begin(struct identity_exchange *x,
     memset(x, 0, sizeof *x);
     arena_init(&x->arena, SIZE_MAX);
     x->identity = identity;
-    x->secret = arena_text(&x->arena, trimmed(slice_of_text(secret)));
+    x->secret = arena_text(&x->arena, slice_trim(slice_of_text(secret)));
     x->request =
         (struct http_call_request){ .url = identity->url,
                                     .proxy = config_url_proxy_for(identity->url, identity->proxy),

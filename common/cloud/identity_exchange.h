@@ -37,7 +37,4 @@ enum identity_result identity_exchange_receive(struct identity_exchange *x,
 /* Accepts a zeroed struct, and leaves one. */
 void identity_exchange_close(struct identity_exchange *x);
 
-/* With padding. */
-char *identity_base64(struct arena *arena, const char *text);
-
 #endif

@@ -2,10 +2,10 @@
 
 #include <ctype.h>
 #include <jansson.h>
-#include <openssl/evp.h>
 #include <stdlib.h>
 #include <time.h>
 
+#include "common/base/base64.h"
 #include "common/cloud/xml_walk.h"
 
 enum {
@@ -157,12 +157,10 @@ double identity_token_expiry_s(const char *token)
     if (dot == NULL) return 0;
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
-    int n = (int)strcspn(dot + 1, ".=");
-    char *base64 = arena_printf(&arena, "%.*s%.*s", n, dot + 1, (4 - n % 4) % 4, "===");
-    for (char *at = base64; (at = strpbrk(at, "-_")) != NULL;) *at = *at == '-' ? '+' : '/';
-    uint8_t *decoded = arena_alloc(&arena, strlen(base64) + 1);
-    bool is_base64 = EVP_DecodeBlock(decoded, (const uint8_t *)base64, (int)strlen(base64)) > 0;
-    json_t *claims = is_base64 ? load_json(slice_of(decoded, (size_t)n * 3 / 4)) : NULL;
+    char *base64 = arena_text(&arena, slice_of(dot + 1, strcspn(dot + 1, ".")));
+    base64_swap_alphabet(base64);
+    struct slice decoded = base64_decode_in(&arena, slice_of_text(base64));
+    json_t *claims = decoded.n > 0 ? load_json(decoded) : NULL;
     double expiry_s = json_number_value(json_object_get(claims, "exp"));
     json_decref(claims);
     arena_close(&arena);

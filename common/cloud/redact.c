@@ -1,20 +1,16 @@
 #include "common/cloud/redact.h"
 
 #include <stdint.h>
-#include <stdio.h>
 #include <string.h>
-#include <strings.h>
+
+#include "common/base/hex.h"
 
 enum { REDACTED_MIN = 8 }; /* so many consecutive characters count as the credential */
 
 /* The length of `c` at the start of the text, plain or percent-encoded, or 0. */
 static size_t spelling_length(char c, const char *text)
 {
-    char escape[4];
-    if (text[0] == '%') {
-        snprintf(escape, sizeof escape, "%%%02X", (uint8_t)c);
-        if (strncasecmp(text, escape, 3) == 0) return 3;
-    }
+    if (text[0] == '%' && hex_byte(text + 1) == (uint8_t)c) return 3;
     return text[0] == c;
 }
 

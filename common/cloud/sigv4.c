@@ -5,30 +5,16 @@
 #include <time.h>
 
 #include "common/base/assert.h"
+#include "common/base/hex.h"
+#include "common/base/percent.h"
 
 enum { HASH_BYTES = 32 };
 
-void sigv4_hex(const uint8_t hash[32], char out[SIGV4_HASH_TEXT_SIZE])
-{
-    static const char digits[] = "0123456789abcdef";
-    for (size_t i = 0; i < HASH_BYTES; i++) {
-        *out++ = digits[hash[i] >> 4];
-        *out++ = digits[hash[i] & 15];
-    }
-    *out = '\0';
-}
-
 const char *sigv4_encode(struct arena *arena, const char *text, enum sigv4_part part)
 {
-    static const char unreserved[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~";
-    char *encoded = arena_alloc(arena, 3 * strlen(text) + 1), *at = encoded;
-    for (; *text != '\0'; text++) {
-        if (strchr(unreserved, *text) != NULL || (*text == '/' && part == SIGV4_PATH))
-            *at++ = *text;
-        else
-            at += snprintf(at, 4, "%%%02X", (unsigned)(uint8_t)*text);
-    }
+    char *encoded = arena_alloc(arena, PERCENT_SIZE(strlen(text)));
+    percent_encode(slice_of_text(text), part == SIGV4_PATH ? PERCENT_PATH : PERCENT_SEGMENT,
+                   encoded);
     return encoded;
 }
 
@@ -60,7 +46,7 @@ void sigv4_hash(struct slice bytes, char out[SIGV4_HASH_TEXT_SIZE])
     uint8_t hash[HASH_BYTES];
     int is_hashed = EVP_Digest(bytes.at, bytes.n, hash, NULL, EVP_sha256(), NULL);
     ASSERT(is_hashed);
-    sigv4_hex(hash, out);
+    hex_encode(slice_of(hash, SIGV4_HASH_TEXT_SIZE / 2), out);
 }
 
 static const char *scope_text(struct arena *arena, const struct sigv4_scope *s)
@@ -144,7 +130,7 @@ void sigv4_sign_with(EVP_MAC_CTX *key, const struct sigv4_scope *scope, const ch
          (const char *const[]){ "AWS4-HMAC-SHA256\n", scope->time, "\n", date, "/", scope->region,
                                 "/", scope->service, "/aws4_request\n", request_hash, NULL },
          signature);
-    sigv4_hex(signature, out);
+    hex_encode(slice_of(signature, SIGV4_HASH_TEXT_SIZE / 2), out);
 }
 
 void sigv4_sign(const struct sigv4_scope *scope, struct slice secret, const char *request_hash,

@@ -59,6 +59,5 @@ enum sigv4_part { SIGV4_PATH, SIGV4_QUERY_VALUE };
 const char *sigv4_encode(struct arena *arena, const char *text, enum sigv4_part part);
 
 void sigv4_hash(struct slice bytes, char out[SIGV4_HASH_TEXT_SIZE]);
-void sigv4_hex(const uint8_t hash[32], char out[SIGV4_HASH_TEXT_SIZE]);
 
 #endif

@@ -1,11 +1,11 @@
 #include "common/cloud/sigv4_claim.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
 #include "common/base/assert.h"
+#include "common/base/percent.h"
 
 #define SCHEME "AWS4-HMAC-SHA256 "
 #define SERVICE "sqs"
@@ -29,13 +29,6 @@ static struct slice take_field(struct slice *rest, char separator)
     return field;
 }
 
-static struct slice trim(struct slice text)
-{
-    while (text.n > 0 && text.at[0] == ' ') text = slice_of(text.at + 1, text.n - 1);
-    while (text.n > 0 && text.at[text.n - 1] == ' ') text.n--;
-    return text;
-}
-
 /* ---- the parts of a request; each function returns NULL, or what is wrong ---- */
 
 static const char *parse_authorization(const char *header, struct authorization *out)
@@ -45,7 +38,7 @@ static const char *parse_authorization(const char *header, struct authorization 
     if (header == NULL || strncmp(header, SCHEME, strlen(SCHEME)) != 0)
         return "The signature's algorithm must be AWS4-HMAC-SHA256.";
     for (struct slice rest = slice_of_text(header + strlen(SCHEME)); !slice_is_null(rest);) {
-        struct slice value = trim(take_field(&rest, ','));
+        struct slice value = slice_trim(take_field(&rest, ','));
         struct slice name = take_field(&value, '=');
         struct slice *field = slice_equal_text(name, "Credential")      ? &out->credential
                               : slice_equal_text(name, "SignedHeaders") ? &out->signed_headers
@@ -131,19 +124,9 @@ static const char *collect_headers(struct arena *arena, const struct sigv4_recei
 /* Spells a name or a value as a signer does. As in a form, a plus sign is a space. */
 static const char *canonical_part(struct arena *arena, struct slice text)
 {
-    char *canonical = arena_alloc(arena, 3 * text.n + 1), *at = canonical;
-    for (size_t i = 0; i < text.n; i++) {
-        uint8_t c = text.at[i] == '+' ? ' ' : text.at[i];
-        if (c == '%' && text.n - i >= 3 && isxdigit(text.at[i + 1]) && isxdigit(text.at[i + 2])) {
-            c = (uint8_t)strtol((char[]){ (char)text.at[i + 1], (char)text.at[i + 2], 0 }, NULL,
-                                16);
-            i += 2;
-        }
-        if (isalnum(c) || c == '-' || c == '.' || c == '_' || c == '~')
-            *at++ = (char)c;
-        else
-            at += snprintf(at, 4, "%%%02X", c);
-    }
+    char *canonical = arena_alloc(arena, PERCENT_SIZE(text.n));
+    struct slice bytes = percent_decode(text, PERCENT_FORM, arena_alloc(arena, text.n + 1));
+    percent_encode(bytes, PERCENT_FORM, canonical);
     return canonical;
 }
 

@@ -4,13 +4,14 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "common/base/base64.h"
 #include "common/cloud/cloud.h"
 #include "common/cloud/identity_exchange.h"
 #include "common/cloud/identity_response.h"
 #include "common/cloud/redact.h"
 #include "common/cloud/sigv4.h"
+#include "common/config/list.h"
 #include "common/config/remote.h"
-#include "common/config/text.h"
 #include "common/config/url.h"
 
 #define SEPARATOR "\x01"
@@ -190,9 +191,10 @@ static const char *msk_token(const struct token_login *t, const struct aws_crede
         return NULL;
     }
     char *token =
-        identity_base64(arena, sigv4_presign_msk(arena, credentials, region, env_wall_ms(t->env)));
+        base64_encode_in(arena, slice_of_text(sigv4_presign_msk(arena, credentials, region,
+                                                                env_wall_ms(t->env))));
     token[strcspn(token, "=")] = '\0';
-    for (char *at = token; (at = strpbrk(at, "+/")) != NULL;) *at = *at == '+' ? '-' : '_';
+    base64_swap_alphabet(token);
     return token;
 }
 

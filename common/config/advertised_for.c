@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "common/config/text.h"
+#include "common/config/list.h"
 
 static bool parse_entry(struct slice entry, struct config_network *network,
                         struct config_address *address, const char **why)

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/text.h"
 #include "common/config/kafka_names.h"
 #include "common/config/option.h"
 #include "common/config/point_in_time.h"
-#include "common/config/text.h"
 #include "common/config/value.h"
 
 /* ---- the command line ----------------------------------------------------------------------- */
@@ -211,39 +211,38 @@ static const char *const examples[CONFIG_PROGRAMS] = {
     "  FLOTILLA_NODE_ID=2 flotilla-controller --config controller.yaml --print-config\n",
 };
 
-static void help_words(enum config_program program, struct config_text *t)
+static void help_words(enum config_program program, struct text *t)
 {
     for (size_t i = 0; i < WORDS; i++) {
         bool is_foreign = words[i].action == ARGUMENTS_RECOVER && program != CONFIG_CONTROLLER;
         if (words[i].usage == NULL || is_foreign) continue;
-        config_text_add(t, "  %s\n", words[i].usage);
-        config_text_wrap(t, "      ", HELP_WIDTH, words[i].help);
+        text_add(t, "  %s\n", words[i].usage);
+        text_wrap(t, "      ", HELP_WIDTH, words[i].help);
     }
 }
 
-static void help_aliases(const struct config_option *o, struct config_text *t)
+static void help_aliases(const struct config_option *o, struct text *t)
 {
     size_t count = 0;
     for (size_t i = 0; i < config_aliases_count; i++)
         if (strcmp(config_aliases[i].option_key, o->key) == 0)
-            config_text_add(t, "%s%s", count++ == 0 ? "      Also accepted: " : ", ",
-                            config_aliases[i].key);
-    if (count > 0) config_text_add(t, ".\n");
+            text_add(t, "%s%s", count++ == 0 ? "      Also accepted: " : ", ",
+                     config_aliases[i].key);
+    if (count > 0) text_add(t, ".\n");
 }
 
-static void help_options(enum config_program program, struct config_text *t)
+static void help_options(enum config_program program, struct text *t)
 {
     for (size_t i = 0; i < config_options_count; i++) {
         const struct config_option *o = &config_options[i];
         const char *preset = o->preset != NULL ? o->preset : o->preset_help;
         char allowed[160];
         if (!config_option_is_of(o, program)) continue;
-        config_text_add(t, "\n  %s", o->key);
-        if (preset != NULL && preset[0] != '\0') config_text_add(t, " (default: %s)", preset);
-        config_text_add(t, "\n");
-        config_text_wrap(t, "      ", HELP_WIDTH, o->help);
-        config_text_add(t, "      Allowed: %s.\n",
-                        config_value_allowed(o, allowed, sizeof allowed));
+        text_add(t, "\n  %s", o->key);
+        if (preset != NULL && preset[0] != '\0') text_add(t, " (default: %s)", preset);
+        text_add(t, "\n");
+        text_wrap(t, "      ", HELP_WIDTH, o->help);
+        text_add(t, "      Allowed: %s.\n", config_value_allowed(o, allowed, sizeof allowed));
         help_aliases(o, t);
     }
 }
@@ -251,12 +250,12 @@ static void help_options(enum config_program program, struct config_text *t)
 char *arguments_help(enum config_program program)
 {
     const char *name = config_program_name(program);
-    struct config_text t = { 0 };
-    config_text_add(&t, "Usage: %s [--config FILE] [--set KEY=VALUE]...\n\n", name);
-    config_text_wrap(&t, "", HELP_WIDTH, abouts[program]);
-    config_text_add(&t, "\n");
+    struct text t = { 0 };
+    text_add(&t, "Usage: %s [--config FILE] [--set KEY=VALUE]...\n\n", name);
+    text_wrap(&t, "", HELP_WIDTH, abouts[program]);
+    text_add(&t, "\n");
     help_words(program, &t);
-    config_text_add(
+    text_add(
         &t,
         "\n"
         "Options are read from the defaults, the file, the environment and --set, in that order, and\n"
@@ -270,5 +269,5 @@ char *arguments_help(enum config_program program)
         "Options\n",
         examples[program]);
     help_options(program, &t);
-    return config_text_take(&t);
+    return text_take(&t);
 }

@@ -2,8 +2,8 @@
  * checked at start-up, by common/cloud/identity.c. No message quotes a value. */
 #include <stdio.h>
 
+#include "common/config/list.h"
 #include "common/config/state.h"
-#include "common/config/text.h"
 #include "common/config/url.h"
 
 /* `remote` or `mirror`. */

@@ -39,16 +39,11 @@ static bool consists_of(const char *text, const char *characters)
     return text[strspn(text, characters)] == '\0';
 }
 
-static bool ends_with(const char *text, const char *end)
-{
-    size_t n = strlen(text), end_n = strlen(end);
-    return n >= end_n && strcmp(text + n - end_n, end) == 0;
-}
-
 /* Keeps the bytes after the text zero, because configurations are compared byte by byte. */
 static void remove_suffix(char *text, const char *suffix)
 {
-    while (ends_with(text, suffix)) memset(text + strlen(text) - strlen(suffix), 0, strlen(suffix));
+    while (slice_has_suffix(slice_of_text(text), suffix))
+        memset(text + strlen(text) - strlen(suffix), 0, strlen(suffix));
 }
 
 /* The messages do not repeat the value, which may hold a password. */
@@ -65,7 +60,8 @@ static bool complete_endpoint(struct config *c, struct config_remote *r,
     remove_suffix(authority, is_https ? ":443" : ":80");
     char with_port[CONFIG_TEXT_SIZE + 8];
     const char *why;
-    bool has_port = strchr(authority, ':') != NULL && !ends_with(authority, "]");
+    bool has_port =
+        strchr(authority, ':') != NULL && !slice_has_suffix(slice_of_text(authority), "]");
     snprintf(with_port, sizeof with_port, "%s%s", authority, has_port ? "" : ":1");
     if (!consists_of(authority, ALPHANUMERIC ".-_:[]") ||
         !config_address_parse(slice_of_text(with_port), host, &why))
@@ -155,6 +151,7 @@ bool config_complete_remote(struct config *c, struct err *err)
         return false;
     /* Amazon's wildcard certificate does not cover a name with a dot. */
     if (config_slot_named(c, "remote.path_style").origin->source == CONFIG_FROM_DEFAULT)
-        r->path_style = !ends_with(host.host, ".amazonaws.com") || strchr(r->bucket, '.') != NULL;
+        r->path_style = !slice_has_suffix(slice_of_text(host.host), ".amazonaws.com") ||
+                        strchr(r->bucket, '.') != NULL;
     return true;
 }

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/config/list.h"
 #include "common/config/state.h"
 #include "common/config/value.h"
 

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/text.h"
 #include "common/config/state.h"
-#include "common/config/text.h"
 #include "common/config/value.h"
 
 static const char create_it[] = "If this is the literal name, create the directory first";
@@ -45,14 +45,14 @@ static bool exists(const struct config_sources *from, const char *path)
     return from->is_directory != NULL && from->is_directory(path);
 }
 
-static bool add_variable(const struct config_sources *from, struct slice name,
-                         struct config_text *out, struct err *why)
+static bool add_variable(const struct config_sources *from, struct slice name, struct text *out,
+                         struct err *why)
 {
     for (char *const *entry = from->environment; entry != NULL && *entry != NULL; entry++) {
         if (strncmp(*entry, (const char *)name.at, name.n) != 0 || (*entry)[name.n] != '=')
             continue;
         if ((*entry)[name.n + 1] == '\0') break;
-        config_text_add(out, "%s", *entry + name.n + 1);
+        text_add(out, "%s", *entry + name.n + 1);
         return true;
     }
     err_set(why, "needs the environment variable %.*s, which is empty or not set", (int)name.n,
@@ -60,7 +60,7 @@ static bool add_variable(const struct config_sources *from, struct slice name,
     return false;
 }
 
-static bool expand(const struct config_sources *from, const char *at, struct config_text *out,
+static bool expand(const struct config_sources *from, const char *at, struct text *out,
                    struct err *why)
 {
     if (at[0] == '~' && at[1] != '/' && at[1] != '\0') {
@@ -70,7 +70,7 @@ static bool expand(const struct config_sources *from, const char *at, struct con
     if (at[0] == '~' && !add_variable(from, slice_of_text("HOME"), out, why)) return false;
     for (at += at[0] == '~'; *at != '\0';) {
         if (!begins_variable(at)) {
-            config_text_add(out, "%c", *at++);
+            text_add(out, "%c", *at++);
             continue;
         }
         bool has_braces = at[1] == '{';
@@ -89,11 +89,11 @@ static bool expand(const struct config_sources *from, const char *at, struct con
 static bool expand_slot(struct config *c, const struct config_sources *from,
                         const struct config_slot *slot, struct err *err)
 {
-    struct config_text text = { 0 };
+    struct text text = { 0 };
     struct err why;
     const char *invalid;
     bool ok = expand(from, slot->field, &text, &why);
-    char *expanded = config_text_take(&text);
+    char *expanded = text_take(&text);
     if (ok && !config_value_parse(slot->option, slice_of_text(expanded), slot->field, &invalid)) {
         err_set(&why, "expands to a path that %s", invalid);
         ok = false;

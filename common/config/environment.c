@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "common/config/file_option.h"
+#include "common/config/list.h"
 #include "common/config/misspelled_variable.h"
 #include "common/config/quantity.h"
 #include "common/config/state.h"

@@ -2,7 +2,7 @@
 
 #include <strings.h>
 
-#include "common/config/text.h"
+#include "common/config/list.h"
 
 /* The name in "name", "name:port", "[::1]" or "[::1]:port"; null for anything else. */
 static struct slice name_of(const char *host)

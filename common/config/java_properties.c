@@ -13,23 +13,16 @@ static bool begins_with_one_of(struct slice text, const char *set)
     return text.n > 0 && text.at[0] != '\0' && strchr(set, text.at[0]) != NULL;
 }
 
-static struct slice take(struct slice *text, size_t n)
-{
-    struct slice head = slice_of(text->at, n);
-    if (n > 0) *text = slice_of(text->at + n, text->n - n);
-    return head;
-}
-
 static void skip(struct slice *text, const char *set)
 {
-    while (begins_with_one_of(*text, set)) take(text, 1);
+    while (begins_with_one_of(*text, set)) slice_take(text, 1);
 }
 
 static struct slice take_until(struct slice *text, const char *set)
 {
     struct slice rest = *text;
-    while (rest.n > 0 && !begins_with_one_of(rest, set)) take(&rest, 1);
-    return take(text, text->n - rest.n);
+    while (rest.n > 0 && !begins_with_one_of(rest, set)) slice_take(&rest, 1);
+    return slice_take(text, text->n - rest.n);
 }
 
 bool java_properties_take_key(struct slice *text, struct slice *key)
@@ -39,7 +32,7 @@ bool java_properties_take_key(struct slice *text, struct slice *key)
     if (text->n == 0) return false;
     *key = take_until(text, "=: \t\f\r\n");
     skip(text, blanks);
-    if (begins_with_one_of(*text, "=:")) take(text, 1);
+    if (begins_with_one_of(*text, "=:")) slice_take(text, 1);
     skip(text, blanks);
     return true;
 }
@@ -68,7 +61,7 @@ static bool take_unit(struct slice *text, uint8_t out[2])
     unsigned long unit = strtoul(hex, NULL, 16);
     out[0] = (uint8_t)(unit >> 8);
     out[1] = (uint8_t)unit;
-    take(text, 6);
+    slice_take(text, 6);
     return unit != 0;
 }
 
@@ -91,10 +84,10 @@ static size_t take_character(struct slice *text, char *out)
     bool is_utf8 = n <= text->n && (lead < 0x80 || (lead >= 0xc2 && lead <= 0xf4));
     for (size_t i = 1; is_utf8 && i < n; i++) is_utf8 = (text->at[i] & 0xc0) == 0x80;
     if (is_utf8) {
-        memcpy(out, take(text, n).at, n);
+        memcpy(out, slice_take(text, n).at, n);
         return n;
     }
-    take(text, 1);
+    slice_take(text, 1);
     out[0] = (char)(0xc0 | lead >> 6);
     out[1] = (char)(0x80 | (lead & 0x3f));
     return 2;
@@ -110,12 +103,12 @@ static bool take_escaped(struct slice *text, char *out, size_t *n)
         } else if (text->at[0] != '\\') {
             *n += take_character(text, out + *n);
         } else if (text->n == 1 || text->at[1] >= 0x80) {
-            take(text, 1);
+            slice_take(text, 1);
         } else if (text->at[1] == '\n') {
-            take(text, 2);
+            slice_take(text, 2);
             skip(text, blanks);
         } else {
-            out[(*n)++] = unescaped((char)take(text, 2).at[1]);
+            out[(*n)++] = unescaped((char)slice_take(text, 2).at[1]);
         }
     }
     return true;
@@ -182,11 +175,6 @@ static char *take_quoted_escape(char **from, char *to)
     return to + take_character(&(struct slice){ &(uint8_t){ (uint8_t)code }, 1 }, to);
 }
 
-static bool is_word(struct slice word, const char *wanted)
-{
-    return word.n == strlen(wanted) && strncasecmp((const char *)word.at, wanted, word.n) == 0;
-}
-
 /* *at points to an equals sign, which the value overwrites, so that there is room for its NUL.
  * Returns NULL if a quote is not closed. */
 static char *take_option_value(char **at)
@@ -219,8 +207,8 @@ const char *jaas_entry_parse(char *text, struct jaas_entry *out)
     *out = (struct jaas_entry){ .options = all };
     (void)take_word(&text); /* the module follows from the mechanism */
     struct slice flag = take_word(&text);
-    if (!is_word(flag, "required") && !is_word(flag, "requisite") && !is_word(flag, "sufficient") &&
-        !is_word(flag, "optional"))
+    if (!slice_equal_any_case(flag, "required") && !slice_equal_any_case(flag, "requisite") &&
+        !slice_equal_any_case(flag, "sufficient") && !slice_equal_any_case(flag, "optional"))
         return expected;
     for (struct slice option; (option = take_word(&text)).n > 0;) {
         if (*text != '=') return expected;
@@ -228,9 +216,9 @@ const char *jaas_entry_parse(char *text, struct jaas_entry *out)
         if (value == NULL) return "a quote is not closed";
         if (all != NULL && all->n == JAAS_OPTIONS_MAX) return "it has more than 32 options";
         if (all != NULL) all->at[all->n++] = (struct jaas_option){ option, value };
-        if (is_word(option, "username")) out->user = value;
-        if (is_word(option, "password")) out->password = value;
-        if (is_word(option, "tokenauth"))
+        if (slice_equal_any_case(option, "username")) out->user = value;
+        if (slice_equal_any_case(option, "password")) out->password = value;
+        if (slice_equal_any_case(option, "tokenauth"))
             out->uses_delegation_token = strcasecmp(value, "true") == 0;
     }
     out->has_semicolon = *text == ';';

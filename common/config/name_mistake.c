@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "common/config/text.h"
+#include "common/base/text.h"
 
 enum { USER_NAME_BYTES_MAX = 255 };
 
@@ -14,19 +14,9 @@ enum { USER_NAME_BYTES_MAX = 255 };
 static const char *const spaces[] = { " ", "\t", "\r", "\n", "\u00a0", "\u200b", "\ufeff" };
 static const char *const quotes[][2] = { { "\"", "\"" }, { "'", "'" }, { "“", "”" }, { "‘", "’" } };
 
-static struct slice after(struct slice text, size_t n)
-{
-    return slice_of(text.at + n, text.n - n);
-}
-
 static bool begins_with_word(struct slice text, const char *word)
 {
     return text.n >= strlen(word) && strncasecmp((const char *)text.at, word, strlen(word)) == 0;
-}
-
-static bool has(struct slice text, char c)
-{
-    return text.n > 0 && memchr(text.at, c, text.n) != NULL;
 }
 
 /* Removes `open` and `close` if the name has both. In a DN, a backslash protects the last character. */
@@ -88,7 +78,8 @@ static bool is_pattern(struct slice name)
 static bool has_second_principal(struct slice name)
 {
     for (size_t i = 0; i < name.n; i++)
-        if (has(slice_of_text(",; "), (char)name.at[i]) && type_prefix(after(name, i + 1)) > 0)
+        if (slice_contains(slice_of_text(",; "), (char)name.at[i]) &&
+            type_prefix(slice_after(name, i + 1)) > 0)
             return true;
     return false;
 }
@@ -98,37 +89,37 @@ static bool is_distinguished_name(struct slice name)
     static const char *const attributes[] = { "CN", "OU", "O", "C", "ST", "L", "DC", "UID" };
     for (size_t i = 0; i < sizeof attributes / sizeof *attributes; i++) {
         if (!begins_with_word(name, attributes[i])) continue;
-        struct slice rest = after(name, strlen(attributes[i]));
+        struct slice rest = slice_after(name, strlen(attributes[i]));
         if (begins_with_word(rest, "=") || begins_with_word(rest, " =")) return true;
     }
     return false;
 }
 
 /* Appends "cn = alice" as "CN=alice". */
-static void add_component(struct config_text *out, struct slice component)
+static void add_component(struct text *out, struct slice component)
 {
     const uint8_t *equals = component.n > 0 ? memchr(component.at, '=', component.n) : NULL;
     size_t type_n = equals != NULL ? (size_t)(equals - component.at) : 0;
     struct slice type = name_without_strays(slice_of(component.at, type_n));
     for (size_t i = 0; i < type.n; i++)
-        config_text_add(out, "%c", type.n <= strlen("STREET") ? toupper(type.at[i]) : type.at[i]);
-    if (equals != NULL) component = name_without_strays(after(component, type_n + 1));
-    config_text_add(out, "%s%.*s", equals != NULL ? "=" : "", SHOWN(component));
+        text_add(out, "%c", type.n <= strlen("STREET") ? toupper(type.at[i]) : type.at[i]);
+    if (equals != NULL) component = name_without_strays(slice_after(component, type_n + 1));
+    text_add(out, "%s%.*s", equals != NULL ? "=" : "", SHOWN(component));
 }
 
 static bool differs_from_rfc2253(struct slice name, struct err *why)
 {
-    struct config_text text = { 0 };
+    struct text text = { 0 };
     for (size_t begin = 0, i = 0; i <= name.n; i++) {
         if (i + 1 < name.n && name.at[i] == '\\') {
             i++;
         } else if (i == name.n || name.at[i] == ',') {
-            if (begin > 0) config_text_add(&text, ",");
+            if (begin > 0) text_add(&text, ",");
             add_component(&text, slice_of(name.at + begin, i - begin));
             begin = i + 1;
         }
     }
-    char *spelled = config_text_take(&text);
+    char *spelled = text_take(&text);
     bool differs = !slice_equal_text(name, spelled);
     err_set(why, "the subject of a certificate is spelled as in RFC 2253; write %s", spelled);
     free(spelled);
@@ -140,7 +131,7 @@ static bool is_mistaken(struct slice name, struct err *why)
     if (name_has_stray_characters(name, why)) return true;
     if (type_prefix(name) > 0)
         err_set(why, "the name itself begins with %.*s; write %.*s", (int)type_prefix(name),
-                (const char *)name.at, SHOWN(after(name, type_prefix(name))));
+                (const char *)name.at, SHOWN(slice_after(name, type_prefix(name))));
     else if (has_second_principal(name))
         err_set(why, "the name contains a second principal; name each on its own");
     else if (is_pattern(name))
@@ -155,13 +146,13 @@ static bool is_mistaken(struct slice name, struct err *why)
 static bool is_doubtful(struct slice name, struct err *why)
 {
     if (is_distinguished_name(name)) return differs_from_rfc2253(name, why);
-    if (begins_with_word(name, "/") && is_distinguished_name(after(name, 1)))
+    if (begins_with_word(name, "/") && is_distinguished_name(slice_after(name, 1)))
         err_set(why, "the subject of a certificate is spelled as in RFC 2253; print it with "
                      "openssl x509 -noout -subject -nameopt RFC2253");
     else if (name.n == strlen("ANONYMOUS") && begins_with_word(name, "ANONYMOUS") &&
              !slice_equal_text(name, "ANONYMOUS"))
         err_set(why, "names are case-sensitive; a client without a login is ANONYMOUS");
-    else if (!has(name, '=') && (has(name, ',') || has(name, ';')))
+    else if (!slice_contains(name, '=') && (slice_contains(name, ',') || slice_contains(name, ';')))
         err_set(why, "this is one name, not a list; name each user on its own");
     else
         return false;

@@ -4,7 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
-#include "common/config/text.h"
+#include "common/base/text.h"
 
 #define CONTROLLERS_ONLY "controllers"
 
@@ -40,14 +40,6 @@ static int role_of(const struct shared_report *node)
     return node->process.role == PROCESS_BROKER ? BROKERS : CONTROLLERS;
 }
 
-static bool take_prefix(struct slice *line, const char *prefix)
-{
-    size_t n = strlen(prefix);
-    if (line->n < n || memcmp(line->at, prefix, n) != 0) return false;
-    *line = slice_of(line->at + n, line->n - n);
-    return true;
-}
-
 static bool has_key(struct slice report, const char *key)
 {
     return shared_options_next(&report, key, &(struct slice){ 0 });
@@ -64,7 +56,7 @@ static void copy_key(struct slice line, char key[CONFIG_TEXT_SIZE])
 static const char *single_value_of(struct slice line)
 {
     for (size_t i = 0; i < SINGLE_VALUES; i++)
-        if (take_prefix(&line, empty_values[i])) return empty_values[i];
+        if (slice_take_prefix(&line, empty_values[i])) return empty_values[i];
     return NULL;
 }
 
@@ -154,9 +146,9 @@ static bool lacks_successor(const struct candidate *all, const struct candidate 
     return option != NULL;
 }
 
-static void add_line(struct config_text *out, const char *prefix, struct slice line)
+static void add_line(struct text *out, const char *prefix, struct slice line)
 {
-    config_text_add(out, "%s%.*s\n", prefix, (int)line.n, (const char *)line.at);
+    text_add(out, "%s%.*s\n", prefix, (int)line.n, (const char *)line.at);
 }
 
 static int compare_lines(const struct candidate *a, const struct candidate *b)
@@ -167,9 +159,9 @@ static int compare_lines(const struct candidate *a, const struct candidate *b)
 char *options_in_force_vote(const struct shared_report *nodes, size_t n, struct slice stored)
 {
     struct election e = { .nodes = nodes, .n = n, .is_first = stored.n == 0 };
-    struct config_text out = { 0 };
+    struct text out = { 0 };
     for (struct slice line; shared_options_next_line(&stored, &line);) {
-        bool is_apart = take_prefix(&line, CONTROLLERS_ONLY "=");
+        bool is_apart = slice_take_prefix(&line, CONTROLLERS_ONLY "=");
         candidate_of(&e, line)->stored = is_apart ? SCOPE_CONTROLLERS : SCOPE_ALL;
     }
     for (size_t i = 0; i < n; i++) count(&e, &nodes[i]);
@@ -186,22 +178,22 @@ char *options_in_force_vote(const struct shared_report *nodes, size_t n, struct 
         next = first->hh.next;
         free(first);
     }
-    return config_text_take(&out);
+    return text_take(&out);
 }
 
 char *options_in_force_for(struct slice stored, enum process_role role)
 {
-    struct config_text out = { 0 };
+    struct text out = { 0 };
     for (struct slice rest = stored, line;
          role == PROCESS_CONTROLLER && shared_options_next(&rest, CONTROLLERS_ONLY, &line);)
         add_line(&out, "", line);
-    config_text_add(&out, "%.*s", (int)stored.n, (const char *)stored.at);
-    return config_text_take(&out);
+    text_add(&out, "%.*s", (int)stored.n, (const char *)stored.at);
+    return text_take(&out);
 }
 
 bool options_in_force_set_apart(struct slice stored, const char *key)
 {
     for (struct slice line; shared_options_next(&stored, CONTROLLERS_ONLY, &line);)
-        if (take_prefix(&line, key) && take_prefix(&line, "=")) return true;
+        if (slice_take_prefix(&line, key) && slice_take_prefix(&line, "=")) return true;
     return false;
 }

@@ -43,18 +43,11 @@ static bool refuse(const char **why, const char *text)
     return false;
 }
 
-static struct slice take(struct slice *text, size_t n)
-{
-    struct slice head = slice_of(text->at, n);
-    if (n > 0) *text = slice_of(text->at + n, text->n - n);
-    return head;
-}
-
 static struct slice take_while(struct slice *text, int (*belongs)(int))
 {
     size_t n = 0;
     while (n < text->n && belongs(text->at[n])) n++;
-    return take(text, n);
+    return slice_take(text, n);
 }
 
 static bool digits_value(struct slice digits, int64_t *out)
@@ -105,7 +98,7 @@ static bool take_term(enum quantity_kind kind, struct slice *text, int64_t *out,
     if (whole.n == 0) return refuse(why, "does not begin with a number");
     if (whole.n > 1 && whole.at[0] == '0') return refuse(why, "has a leading zero");
     if (text->n > 1 && text->at[0] == '.' && isdigit(text->at[1])) {
-        take(text, 1);
+        slice_take(text, 1);
         fraction = take_while(text, isdigit);
     }
     if (text->n > 1 && strchr(",._' ", text->at[0]) != NULL && isdigit(text->at[1]))

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <strings.h>
 
+#include "common/base/utf8.h"
 #include "common/config/sqs_queue.h"
 
 bool queue_tags_is_setting(const struct topic_option *option)
@@ -13,13 +14,11 @@ bool queue_tags_is_setting(const struct topic_option *option)
 /* Amazon accepts the letters of all scripts, so every character beyond ASCII counts as one. */
 static bool is_tag_text(struct slice text, size_t characters_max)
 {
-    size_t characters = 0;
     for (size_t i = 0; i < text.n; i++) {
         uint8_t c = text.at[i];
         if (c < 0x80 && !isalnum(c) && (c == '\0' || strchr(" _.:/=+-@", c) == NULL)) return false;
-        characters += (c & 0xc0) != 0x80;
     }
-    return characters <= characters_max;
+    return utf8_length(text) <= characters_max;
 }
 
 bool queue_tag_check(struct queue_tag tag, struct err *err)

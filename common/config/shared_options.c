@@ -1,6 +1,7 @@
 #include "common/config/shared_options.h"
 
 #include "common/base/crc32c.h"
+#include "common/config/list.h"
 #include "common/config/value.h"
 
 enum sharing {
@@ -68,19 +69,19 @@ static bool is_about_tokens(const char *key)
 
 /* ---- reports ---- */
 
-static void report_text(struct config_text *out, const char *key, const char *text)
+static void report_text(struct text *out, const char *key, const char *text)
 {
     struct slice list = slice_of_text(text), item;
     if (strcmp(key, "oauth.audience") == 0 || strcmp(key, "oauth.console_audience") == 0) {
         while (config_list_next(&list, &item))
-            config_text_add(out, "%s=%.*s\n", key, (int)item.n, (const char *)item.at);
+            text_add(out, "%s=%.*s\n", key, (int)item.n, (const char *)item.at);
     } else if (text[0] != '\0') {
         bool is_path = strcmp(key, "oauth.jwks") == 0 && strstr(text, "://") == NULL;
-        config_text_add(out, "%s=%s\n", key, is_path ? "file" : text);
+        text_add(out, "%s=%s\n", key, is_path ? "file" : text);
     }
 }
 
-static void report_option(struct config_text *out, const struct config_option *o, const void *field)
+static void report_option(struct text *out, const struct config_option *o, const void *field)
 {
     static const int64_t zero;
     if (o->type == CONFIG_PRINCIPALS) {
@@ -89,21 +90,21 @@ static void report_option(struct config_text *out, const struct config_option *o
     } else if (o->type == CONFIG_TEXT) {
         report_text(out, o->key, field);
     } else if (o->size_bytes > sizeof zero || memcmp(field, &zero, o->size_bytes) != 0) {
-        config_text_add(out, "%s=", o->key);
+        text_add(out, "%s=", o->key);
         config_value_print(o, field, out);
-        config_text_add(out, "\n");
+        text_add(out, "\n");
     }
 }
 
 char *shared_options_report(const struct config_security *config)
 {
-    struct config_text out = { 0 };
+    struct text out = { 0 };
     for (const struct config_option *o = config_options; o < config_options + config_options_count;
          o++)
         if (sharing_of(o) != NOT_SHARED && (config->oauth.is_offered || !is_about_tokens(o->key)))
             report_option(&out, o, (const char *)config + offset_of(o));
-    if (config->requires_logins) config_text_add(&out, SHARED_OPTIONS_LOGINS "=required\n");
-    return config_text_take(&out);
+    if (config->requires_logins) text_add(&out, SHARED_OPTIONS_LOGINS "=required\n");
+    return text_take(&out);
 }
 
 bool shared_options_next_line(struct slice *report, struct slice *line)
@@ -129,22 +130,21 @@ bool shared_options_next(struct slice *report, const char *key, struct slice *va
 
 char *shared_options_summary(struct slice report)
 {
-    struct config_text out = { 0 };
+    struct text out = { 0 };
     for (const struct config_option *o = config_options; o < config_options + config_options_count;
          o++)
         for (struct slice rest = report, value; shared_options_next(&rest, o->key, &value);)
             if (o->type == CONFIG_PRINCIPALS)
-                config_text_add(&out, "%s=%.*s\n", o->key, (int)value.n, (const char *)value.at);
+                text_add(&out, "%s=%.*s\n", o->key, (int)value.n, (const char *)value.at);
             else
-                config_text_add(&out, "%s=%08x\n", o->key, crc32c(0, value.at, value.n));
+                text_add(&out, "%s=%08x\n", o->key, crc32c(0, value.at, value.n));
     if (shared_options_apply(SHARED_OPTIONS_TOKEN_KEY, report))
         for (struct slice rest = report, key;
              shared_options_next(&rest, SHARED_OPTIONS_TOKEN_KEY, &key);)
-            config_text_add(&out, SHARED_OPTIONS_TOKEN_KEY "=%.*s\n", (int)key.n,
-                            (const char *)key.at);
+            text_add(&out, SHARED_OPTIONS_TOKEN_KEY "=%.*s\n", (int)key.n, (const char *)key.at);
     if (shared_options_next(&report, SHARED_OPTIONS_LOGINS, &(struct slice){ 0 }))
-        config_text_add(&out, SHARED_OPTIONS_LOGINS "=required\n");
-    return config_text_take(&out);
+        text_add(&out, SHARED_OPTIONS_LOGINS "=required\n");
+    return text_take(&out);
 }
 
 /* ---- the comparison ---- */

@@ -3,33 +3,33 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "common/base/text.h"
 #include "common/base/version.h"
 #include "common/config/state.h"
-#include "common/config/text.h"
 
 static enum config_start refuse(enum config_program program, const struct err *err, char **text)
 {
-    struct config_text t = { 0 };
-    config_text_add(&t, "%s: %s\n", config_program_name(program), err->text);
-    *text = config_text_take(&t);
+    struct text t = { 0 };
+    text_add(&t, "%s: %s\n", config_program_name(program), err->text);
+    *text = text_take(&t);
     return CONFIG_START_REFUSED;
 }
 
 static enum config_start answer_version(enum config_program program, char **text)
 {
-    struct config_text t = { 0 };
-    config_text_add(&t, "%s " FLOTILLA_VERSION " (commit %s)\n", config_program_name(program),
-                    version_commit());
-    *text = config_text_take(&t);
+    struct text t = { 0 };
+    text_add(&t, "%s " FLOTILLA_VERSION " (commit %s)\n", config_program_name(program),
+             version_commit());
+    *text = text_take(&t);
     return CONFIG_START_DONE;
 }
 
 static enum config_start answer_check(const struct arguments *a, char **text)
 {
-    struct config_text t = { 0 };
-    config_text_add(&t, "%s: the configuration is valid\n",
-                    a->config_file != NULL ? a->config_file : "no configuration file");
-    *text = config_text_take(&t);
+    struct text t = { 0 };
+    text_add(&t, "%s: the configuration is valid\n",
+             a->config_file != NULL ? a->config_file : "no configuration file");
+    *text = text_take(&t);
     return CONFIG_START_DONE;
 }
 

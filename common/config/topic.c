@@ -10,6 +10,7 @@
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
 #include "common/base/limits.h"
+#include "common/base/utf8.h"
 #include "common/config/queue_tags.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
@@ -631,9 +632,7 @@ static enum status too_long(const struct topic_option *option, struct err *err)
 /* How much of a rejected value a message quotes. It ends between two UTF-8 characters. */
 static int quoted_bytes(struct slice value)
 {
-    size_t n = value.n < 80 ? value.n : 80;
-    while (n > 0 && n < value.n && (value.at[n] & 0xc0) == 0x80) n--;
-    return (int)n;
+    return (int)utf8_shorten(value, 80).n;
 }
 
 enum status topic_value_parse(const struct topic_option *option, struct slice input,

@@ -4,14 +4,6 @@
 
 #define UNRESERVED "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
 
-static bool take_prefix(struct slice *text, const char *prefix)
-{
-    size_t n = strlen(prefix);
-    if (text->n < n || memcmp(text->at, prefix, n) != 0) return false;
-    *text = slice_of(text->at + n, text->n - n);
-    return true;
-}
-
 static bool parse_authority(struct slice text, const char *default_port, struct config_address *out)
 {
     char given[LIMIT_ADDRESS], with_port[LIMIT_ADDRESS + 8];
@@ -26,8 +18,8 @@ static bool parse_authority(struct slice text, const char *default_port, struct 
 
 bool config_url_parse(struct slice text, struct config_url *out)
 {
-    out->is_https = take_prefix(&text, "https://");
-    if (!out->is_https && !take_prefix(&text, "http://")) return false;
+    out->is_https = slice_take_prefix(&text, "https://");
+    if (!out->is_https && !slice_take_prefix(&text, "http://")) return false;
     for (size_t i = 0; i < text.n; i++)
         if (text.at[i] <= ' ' || text.at[i] > '~' || text.at[i] == '#') return false;
     const uint8_t *slash = memchr(text.at, '/', text.n);
@@ -42,7 +34,7 @@ bool config_url_is_proxy(const char *text)
 {
     struct config_address address;
     struct slice rest = slice_of_text(text);
-    if (!take_prefix(&rest, "http://")) return false;
+    if (!slice_take_prefix(&rest, "http://")) return false;
     size_t login_n = strspn((const char *)rest.at, UNRESERVED "~%:!$&*+=");
     if (rest.at[login_n] == '@') rest = slice_of(rest.at + login_n + 1, rest.n - login_n - 1);
     if (rest.n > 0 && rest.at[rest.n - 1] == '/') rest.n--;

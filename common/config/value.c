@@ -5,6 +5,8 @@
 #include <strings.h>
 
 #include "common/base/assert.h"
+#include "common/base/utf8.h"
+#include "common/config/list.h"
 #include "common/config/quantity.h"
 
 static bool refuse(const char **why, const char *text)
@@ -70,27 +72,6 @@ static bool enum_parse(const struct config_option *o, struct slice text, int *ou
     return true;
 }
 
-/* One character of UTF-8 (RFC 3629) from the start of *text. */
-static bool take_character(struct slice *text, uint32_t *out)
-{
-    static const uint32_t least[] = { 0, 0, 0x80, 0x800, 0x10000 }; /* else it is overlong */
-    uint8_t first = text->at[0];
-    size_t n = first < 0x80       ? 1
-               : first >> 5 == 6  ? 2
-               : first >> 4 == 14 ? 3
-               : first >> 3 == 30 ? 4
-                                  : 0;
-    if (n == 0 || n > text->n) return false;
-    uint32_t c = n == 1 ? first : first & (0x7fu >> n);
-    for (size_t i = 1; i < n; i++) {
-        if ((text->at[i] & 0xc0) != 0x80) return false;
-        c = c << 6 | (text->at[i] & 0x3f);
-    }
-    *text = slice_of(text->at + n, text->n - n);
-    *out = c;
-    return c >= least[n] && c <= 0x10ffff && (c < 0xd800 || c > 0xdfff);
-}
-
 /* Neither a control character nor one of YAML's line breaks or marks: those could not be printed
  * in quotes and read again. */
 static bool is_printable(uint32_t c)
@@ -106,7 +87,7 @@ static bool text_parse(const struct config_option *o, struct slice text, char *o
     if ((int64_t)text.n > o->max) return refuse(why, "is too long");
     for (struct slice rest = text; rest.n > 0;) {
         uint32_t c = 0;
-        if (!take_character(&rest, &c)) return refuse(why, "is not UTF-8");
+        if (slice_take(&rest, utf8_decode(rest, &c)).n == 0) return refuse(why, "is not UTF-8");
         if (!is_printable(c)) return refuse(why, "contains control characters");
     }
     memset(out, 0, CONFIG_TEXT_SIZE); /* so that configurations compare byte by byte */
@@ -332,89 +313,89 @@ static bool is_plain(const char *text)
     return text[0] != '\0';
 }
 
-static void print_text(const char *text, struct config_text *out)
+static void print_text(const char *text, struct text *out)
 {
     if (is_plain(text)) {
-        config_text_add(out, "%s", text);
+        text_add(out, "%s", text);
         return;
     }
-    config_text_add(out, "\"");
+    text_add(out, "\"");
     for (; *text != '\0'; text++) {
-        if (*text == '"' || *text == '\\') config_text_add(out, "\\");
-        config_text_add(out, "%c", *text);
+        if (*text == '"' || *text == '\\') text_add(out, "\\");
+        text_add(out, "%c", *text);
     }
-    config_text_add(out, "\"");
+    text_add(out, "\"");
 }
 
 /* Brackets and double colons mean something to YAML. */
-static void print_address(const char *text, struct config_text *out)
+static void print_address(const char *text, struct text *out)
 {
     bool quotes = strchr(text, '[') != NULL || strstr(text, "::") != NULL;
-    config_text_add(out, quotes ? "\"%s\"" : "%s", text);
+    text_add(out, quotes ? "\"%s\"" : "%s", text);
 }
 
-static void print_controllers(const struct config_controllers *list, struct config_text *out)
+static void print_controllers(const struct config_controllers *list, struct text *out)
 {
     char text[LIMIT_ADDRESS];
-    config_text_add(out, "[");
+    text_add(out, "[");
     for (size_t i = 0; i < list->count; i++) {
-        config_text_add(out, i == 0 ? "" : ", ");
+        text_add(out, i == 0 ? "" : ", ");
         print_address(config_controller_address_text(&list->item[i], text), out);
     }
-    config_text_add(out, "]");
+    text_add(out, "]");
 }
 
-static void print_networks(const struct config_networks *list, struct config_text *out)
+static void print_networks(const struct config_networks *list, struct text *out)
 {
     char text[CONFIG_NETWORK_TEXT_SIZE];
-    config_text_add(out, "[");
+    text_add(out, "[");
     for (size_t i = 0; i < list->count; i++) {
-        config_text_add(out, i == 0 ? "" : ", ");
+        text_add(out, i == 0 ? "" : ", ");
         print_address(config_network_text(&list->item[i], text), out);
     }
-    config_text_add(out, "]");
+    text_add(out, "]");
 }
 
-static void print_flags(const struct config_option *o, unsigned flags, struct config_text *out)
+static void print_flags(const struct config_option *o, unsigned flags, struct text *out)
 {
     const char *separator = "";
-    config_text_add(out, "[");
+    text_add(out, "[");
     for (int i = 0; o->names[i] != NULL; i++) {
         if ((flags >> i & 1u) == 0) continue;
-        config_text_add(out, "%s%s", separator, o->names[i]);
+        text_add(out, "%s%s", separator, o->names[i]);
         separator = ", ";
     }
-    config_text_add(out, "]");
+    text_add(out, "]");
 }
 
-static void print_principals(const struct config_principals *list, struct config_text *out)
+static void print_principals(const struct config_principals *list, struct text *out)
 {
-    config_text_add(out, "[");
+    text_add(out, "[");
     for (size_t i = 0; i < list->count; i++) {
-        config_text_add(out, i == 0 ? "" : ", ");
+        text_add(out, i == 0 ? "" : ", ");
         print_text(list->item[i], out);
     }
-    config_text_add(out, "]");
+    text_add(out, "]");
 }
 
-void config_value_print(const struct config_option *o, const void *field, struct config_text *out)
+void config_value_print(const struct config_option *o, const void *field, struct text *out)
 {
     char text[LIMIT_ADDRESS];
     switch (o->type) {
-    case CONFIG_BOOL: config_text_add(out, *(const bool *)field ? "true" : "false"); break;
-    case CONFIG_INT: config_text_add(out, "%d", (int)*(const int32_t *)field); break;
+    case CONFIG_BOOL: text_add(out, *(const bool *)field ? "true" : "false"); break;
+    case CONFIG_INT: text_add(out, "%d", (int)*(const int32_t *)field); break;
     case CONFIG_BYTES:
     case CONFIG_DURATION:
         quantity_text(o, *(const int64_t *)field, text, sizeof text);
-        config_text_add(out, "%s", text);
+        text_add(out, "%s", text);
         break;
-    case CONFIG_ENUM: config_text_add(out, "%s", o->names[*(const int *)field]); break;
+    case CONFIG_ENUM: text_add(out, "%s", o->names[*(const int *)field]); break;
     case CONFIG_TEXT: print_text(field, out); break;
     case CONFIG_ADDRESS:
         if (config_address_is_set(field))
             print_address(config_address_text(field, text), out);
         else
-            config_text_add(out, "\"\"");
+            text_add(out, "\"\"");
         break;
     case CONFIG_CONTROLLERS: print_controllers(field, out); break;
     case CONFIG_NETWORKS: print_networks(field, out); break;

@@ -6,8 +6,8 @@
 #include <stdbool.h>
 
 #include "common/base/slice.h"
+#include "common/base/text.h"
 #include "common/config/option.h"
-#include "common/config/text.h"
 
 /* Fills the field; for a list, adds one item. On false the field is unchanged and *why says what is
  * wrong with the text ("is out of range"). */
@@ -24,6 +24,6 @@ void config_value_clear(const struct config_option *o, void *field);
 /* What may be written, for people: "1 to 10000". */
 const char *config_value_allowed(const struct config_option *o, char *out, size_t size);
 /* The value as YAML on one line; it parses to the same value. */
-void config_value_print(const struct config_option *o, const void *field, struct config_text *out);
+void config_value_print(const struct config_option *o, const void *field, struct text *out);
 
 #endif

@@ -1,11 +1,7 @@
 #include "common/env/env_codec.h"
 
 #include "common/base/assert.h"
-
-static size_t min(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
+#include "common/base/order.h"
 
 struct env_stream *env_stream_attach_codec(struct env_stream *take_s, struct env_codec *take_codec,
                                            struct slice input, struct account *account)
@@ -42,14 +38,14 @@ void env_pieces_skip(struct env_pieces *p, size_t n)
 /* A record that lies in one piece is not copied. */
 static struct slice take_record(struct env_pieces *p, uint8_t packed[ENV_CODEC_RECORD_BYTES])
 {
-    size_t size_bytes = min(p->size_bytes, ENV_CODEC_RECORD_BYTES);
+    size_t size_bytes = min_u64(p->size_bytes, ENV_CODEC_RECORD_BYTES);
     if (p->at->n >= size_bytes) {
         struct slice record = slice_of(p->at->at, size_bytes);
         env_pieces_skip(p, size_bytes);
         return record;
     }
     for (size_t filled = 0; filled < size_bytes;) {
-        size_t n = min(p->at->n, size_bytes - filled);
+        size_t n = min_u64(p->at->n, size_bytes - filled);
         memcpy(packed + filled, p->at->at, n);
         env_pieces_skip(p, n);
         filled += n;
@@ -74,7 +70,7 @@ size_t env_codec_decode(struct env_codec *c, struct slice *input, struct env_roo
                         enum status *end)
 {
     if (c != NULL) return c->ops->decode(c, input, room, end);
-    size_t n = min(input->n, room.n);
+    size_t n = min_u64(input->n, room.n);
     if (n == 0) return 0;
     memcpy(room.at, input->at, n);
     *input = slice_of(input->at + n, input->n - n);

@@ -11,6 +11,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/env/env_uv_loop.h"
 
@@ -86,11 +87,7 @@ struct entries {
 
 static void entries_add(struct entries *all, const char *name, bool is_folder)
 {
-    if (all->n == all->capacity) {
-        all->capacity = all->capacity == 0 ? 32 : 2 * all->capacity;
-        all->at = realloc(all->at, all->capacity * sizeof *all->at);
-        ASSERT(all->at != NULL);
-    }
+    ARRAY_GROW(all->at, all->capacity, all->n + 1);
     char *copy = strdup(name);
     ASSERT(copy != NULL);
     all->at[all->n++] = (struct entry){ copy, is_folder };

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
+#include "common/base/order.h"
 #include "common/env/env_uv_loop.h"
 
 enum {
@@ -14,11 +15,6 @@ enum {
      * on its way. Up to this many bytes are therefore discarded first. */
     DRAIN_BYTES = 64 << 10,
 };
-
-static size_t min(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
 
 static void leftover_clear(struct env_uv_leftover *l)
 {
@@ -78,7 +74,7 @@ static size_t decode_buffered(struct env_uv_socket *k, struct env_room room)
 static size_t receive_and_decode(struct env_uv_socket *k, struct env_room room,
                                  struct env_uv_scratch *scratch)
 {
-    size_t wanted = min(room.n + ENV_CODEC_RECORD_BYTES, sizeof scratch->bytes);
+    size_t wanted = min_u64(room.n + ENV_CODEC_RECORD_BYTES, sizeof scratch->bytes);
     struct slice input =
         slice_of(scratch->bytes, receive(k, (struct env_room){ scratch->bytes, wanted }));
     if (input.n == 0) return 0;
@@ -128,7 +124,7 @@ static struct slice send_bytes(struct env_uv_socket *k, struct slice bytes)
 static bool send_pieces(struct env_uv_socket *k, struct env_pieces *p)
 {
     struct iovec pieces[PIECES_PER_CALL];
-    size_t count = min(p->count, PIECES_PER_CALL), offered = 0;
+    size_t count = min_u64(p->count, PIECES_PER_CALL), offered = 0;
     for (size_t i = 0; i < count; i++) {
         pieces[i] = (struct iovec){ (void *)p->at[i].at, p->at[i].n };
         offered += p->at[i].n;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/utf8.h"
 
 enum { REMEDIES_MAX = 6, ARGUMENTS_MAX = 16 };
 
@@ -26,11 +27,7 @@ format_text(struct problems *ps, const char *format, va_list args)
     if (text == NULL) return "";
     vsnprintf(text, size, format, args);
     /* One longer string would keep the whole status from being encoded. */
-    if (size > INT16_MAX) {
-        size_t end = INT16_MAX;
-        while (end > 0 && (text[end] & 0xc0) == 0x80) end--; /* inside a UTF-8 character */
-        text[end] = '\0';
-    }
+    text[utf8_shorten(slice_of(text, size - 1), INT16_MAX).n] = '\0';
     return text;
 }
 

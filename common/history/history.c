@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/utf8.h"
 #include "common/base/version.h"
 #include "common/history/history_change.h"
 #include "common/history/history_file.h"
@@ -29,8 +30,7 @@ static void store(struct history *h)
 static struct slice shorten(struct slice text, char out[HISTORY_TEXT_BYTES_MAX + 1])
 {
     if (text.n <= HISTORY_TEXT_BYTES_MAX) return text;
-    size_t n = HISTORY_TEXT_BYTES_MAX - strlen("...");
-    while (n > 0 && (text.at[n] & 0xc0) == 0x80) n--;
+    size_t n = utf8_shorten(text, HISTORY_TEXT_BYTES_MAX - strlen("...")).n;
     memcpy(out, text.at, n);
     memcpy(out + n, "...", sizeof "...");
     return slice_of(out, n + strlen("..."));

@@ -4,11 +4,11 @@
 #include <strings.h>
 
 #include "common/base/assert.h"
+#include "common/base/utf8.h"
 #include "common/cloud/token_login.h"
 #include "common/net/secure.h"
 #include "common/security/principal.h"
 #include "common/security/sasl_message.h"
-#include "common/security/utf8.h"
 #include "proto/gen/mirror_tables.h"
 
 enum { DEFAULT_PORT = 9092, TEXTS = 13 };

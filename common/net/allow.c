@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 
 enum {
@@ -226,8 +227,7 @@ static void add_network(struct allow *a, const struct network *n)
     for (size_t i = 0; i < a->network_count; i++) {
         if (memcmp(&a->networks[i], n, sizeof *n) == 0) return;
     }
-    a->networks = realloc(a->networks, (a->network_count + 1) * sizeof *a->networks);
-    ASSERT(a->networks != NULL);
+    ARRAY_RESIZE(a->networks, a->network_count + 1);
     a->networks[a->network_count++] = *n;
 }
 
@@ -237,8 +237,8 @@ static void add_name(struct allow *a, const char *host)
         if (strcmp(a->names[i]->resolve.host, host) == 0) return;
     }
     struct name *name = calloc(1, sizeof *name);
-    a->names = realloc(a->names, (a->name_count + 1) * sizeof *a->names);
-    ASSERT(name != NULL && a->names != NULL);
+    ASSERT(name != NULL);
+    ARRAY_RESIZE(a->names, a->name_count + 1);
     name->allow = a;
     name->resolve.cb = on_resolved;
     snprintf(name->resolve.host, sizeof name->resolve.host, "%s", host);

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/order.h"
 #include "common/net/framed.h"
 #include "common/net/secure.h"
 #include "proto/header.h"
@@ -547,11 +548,6 @@ static void on_written(void *owner, size_t n)
 
 /* ---- standing still ---- */
 
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* When this connection will have stood still for too long; UINT64_MAX = it waits for us. While memory is
  * short that is no excuse: frames that are half there, and not read on for want of room, would hold for
  * ever what each of them waits for. */
@@ -563,19 +559,19 @@ static uint64_t still_at_us(const struct connection *c, bool is_short)
     size_t input_bytes = inbox_bytes(framed_inbox(c->framed));
     bool has_begun = input_bytes > 0;
     uint64_t writing_us = framed_writing_since_us(c->framed), at = UINT64_MAX;
-    if (writing_us > 0) at = least(at, writing_us + progress_ms * 1000);
+    if (writing_us > 0) at = min_u64(at, writing_us + progress_ms * 1000);
     if (is_muted(c)) return at;
     if (c->was_blocked) {
         /* The wait is ours, so the short timeout does not apply. The socket is not read, so the
          * client may have left unnoticed. */
         bool holds_memory = is_short && input_bytes > BLOCKED_BYTES_MAX;
         uint64_t wait_ms = holds_memory ? limits->progress_ms : limits->idle_ms;
-        return least(at, c->progress_us + wait_ms * 1000);
+        return min_u64(at, c->progress_us + wait_ms * 1000);
     }
     if (has_begun && !list_is_linked(&c->budget_node) && (c->is_reading || is_short))
-        at = least(at, c->progress_us + progress_ms * 1000);
+        at = min_u64(at, c->progress_us + progress_ms * 1000);
     if (!has_begun && c->slot_count == 0 && connection_out_bytes(c) == 0)
-        at = least(at, c->active_us + limits->idle_ms * 1000);
+        at = min_u64(at, c->active_us + limits->idle_ms * 1000);
     return at;
 }
 
@@ -625,8 +621,8 @@ static void watch(struct connection *c)
     if (c->is_ending) return;
     uint64_t now = now_us(c), again_us = c->opts.limits.progress_short_ms * 1000;
     uint64_t at_us = still_at_us(c, true);
-    if (at_us <= now) at_us = least(now + again_us, still_at_us(c, false));
-    if (!c->is_reading && has_room(c)) at_us = least(at_us, now + again_us / 10);
+    if (at_us <= now) at_us = min_u64(now + again_us, still_at_us(c, false));
+    if (!c->is_reading && has_room(c)) at_us = min_u64(at_us, now + again_us / 10);
     if (at_us >= c->check_at_us) return;
     c->check_at_us = at_us;
     env_timer_start_us(c->opts.env, &c->check, at_us > now ? at_us - now : 0, on_check);

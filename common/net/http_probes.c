@@ -33,7 +33,7 @@ struct http_probes {
     uint64_t published_us; /* 0: never */
     bool is_stopped;
     struct verdict ready, caught_up;
-    struct metrics_text metrics;
+    struct text metrics;
 };
 
 /* Its deadlines are on the clock of env_clock_us. */
@@ -66,19 +66,19 @@ static struct verdict verdict_of(bool (*check)(void *owner, char reason[256]), v
 static void publish(struct http_probes *p)
 {
     const struct http_opts *o = p->opts;
-    struct metrics_text text = { 0 };
+    struct text text = { 0 };
     struct verdict ready = verdict_of(o->is_ready, o->owner);
     struct verdict caught_up = verdict_of(o->has_caught_up, o->owner);
     if (o->metrics != NULL) metrics_render(o->metrics, &text);
     pthread_mutex_lock(&p->mutex);
-    struct metrics_text old = p->metrics;
+    struct text old = p->metrics;
     p->metrics = text;
     p->ready = ready;
     p->caught_up = caught_up;
     p->published_us = env_clock_us(o->env);
     pthread_cond_broadcast(&p->published);
     pthread_mutex_unlock(&p->mutex);
-    metrics_text_free(&old);
+    text_close(&old);
 }
 
 static void on_tick(struct env_timer *t)
@@ -115,7 +115,7 @@ void http_probes_free(struct http_probes *p)
     env_timer_stop(p->opts->env, &p->tick);
     pthread_cond_destroy(&p->published);
     pthread_mutex_destroy(&p->mutex);
-    metrics_text_free(&p->metrics);
+    text_close(&p->metrics);
     free(p);
 }
 

@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc_prefixes.h"
+#include "common/base/order.h"
 #include "proto/header.h"
 
 enum {
@@ -11,16 +12,6 @@ enum {
     SLACK_BYTES = 512, /* behind a large frame: a read that does not fill its room is the last */
     COPIED_BELOW = 8,  /* frames under 1/8 of their buf */
 };
-
-static size_t min(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
-static size_t max(size_t a, size_t b)
-{
-    return a > b ? a : b;
-}
 
 void inbox_init(struct inbox *in, struct account *account, size_t frame_bytes_min,
                 size_t frame_bytes_max)
@@ -65,9 +56,9 @@ static size_t bytes_allowed(const struct inbox *in)
     size_t have = inbox_bytes(in);
     if (have < FRAME_LENGTH_BYTES) return in->read_bytes;
     size_t whole = (size_t)inbox_announced(in) + FRAME_LENGTH_BYTES; /* checked by inbox_take */
-    size_t proven = max(in->read_bytes, max(2 * have, in->proven_bytes));
-    return whole + SLACK_BYTES <= proven ? max(whole + SLACK_BYTES, in->read_bytes)
-                                         : min(whole, proven);
+    size_t proven = max_u64(in->read_bytes, max_u64(2 * have, in->proven_bytes));
+    return whole + SLACK_BYTES <= proven ? max_u64(whole + SLACK_BYTES, in->read_bytes)
+                                         : min_u64(whole, proven);
 }
 
 static void move_to_new_buf(struct inbox *in, size_t size_bytes)
@@ -193,8 +184,8 @@ enum inbox_found inbox_take(struct inbox *in, struct piece *take_out)
         return INBOX_BAD;
     size_t size_bytes = (size_t)announced;
     if (inbox_bytes(in) - FRAME_LENGTH_BYTES < size_bytes) return INBOX_MORE;
-    in->proven_bytes =
-        max(in->proven_bytes, min(size_bytes + FRAME_LENGTH_BYTES + SLACK_BYTES, PROVEN_MAX));
+    in->proven_bytes = max_u64(in->proven_bytes,
+                               min_u64(size_bytes + FRAME_LENGTH_BYTES + SLACK_BYTES, PROVEN_MAX));
     *take_out = cut_frame(in, size_bytes);
     if (size_bytes + FRAME_LENGTH_BYTES > READ_BYTES && !in->is_lent) leave_large_buf(in);
     return INBOX_FRAME;

@@ -7,9 +7,10 @@
 #include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "common/base/text.h"
 #include "common/base/trace.h"
+#include "common/config/list.h"
 #include "common/config/options_in_force.h"
-#include "common/config/text.h"
 #include "common/oauth/oauth.h"
 #include "common/rpc/gate.h"
 #include "common/security/access.h"
@@ -97,9 +98,9 @@ static bool is_key_in_force(const void *owner, uint32_t key_stamp)
            has_fingerprint(s, SHARED_OPTIONS_TOKEN_KEY, key_stamp);
 }
 
-static void report_cas(struct config_text *out, const char *key, struct secure_cas cas)
+static void report_cas(struct text *out, const char *key, struct secure_cas cas)
 {
-    for (size_t i = 0; i < cas.n; i++) config_text_add(out, "%s=%" PRIx64 "\n", key, cas.at[i]);
+    for (size_t i = 0; i < cas.n; i++) text_add(out, "%s=%" PRIx64 "\n", key, cas.at[i]);
 }
 
 static void update_report(void *owner)
@@ -107,9 +108,9 @@ static void update_report(void *owner)
     struct node *n = owner;
     const struct node_security *s = n->security;
     const struct token_verifier *verifier = s->gate.authenticator.token_verifier;
-    struct config_text out = { 0 };
+    struct text out = { 0 };
     char *options = shared_options_report(s->file);
-    config_text_add(&out, "%s", options);
+    text_add(&out, "%s", options);
     free(options);
     if (n->env->secure != NULL) {
         report_cas(&out, SHARED_OPTIONS_CA, n->env->secure->cas);
@@ -117,9 +118,9 @@ static void update_report(void *owner)
     }
     const struct jwks *keys = s->file->oauth.is_offered ? oauth_keys(verifier) : NULL;
     for (size_t i = 0; i < jwks_count(keys); i++)
-        config_text_add(&out, SHARED_OPTIONS_TOKEN_KEY "=%" PRIx32 "\n", jwks_stamp(keys, i));
+        text_add(&out, SHARED_OPTIONS_TOKEN_KEY "=%" PRIx32 "\n", jwks_stamp(keys, i));
     free(n->identity.shared_options);
-    n->identity.shared_options = config_text_take(&out);
+    n->identity.shared_options = text_take(&out);
 }
 
 /* ---- the options in force ---- */

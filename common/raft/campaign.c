@@ -20,6 +20,7 @@
 #include <inttypes.h>
 
 #include "common/base/assert.h"
+#include "common/base/order.h"
 #include "common/raft/replica_private.h"
 
 enum {
@@ -37,11 +38,6 @@ enum {
 static uint64_t now_ms(const struct host *h)
 {
     return env_now_ms(h->env);
-}
-
-static uint64_t greatest(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
 }
 
 /* ---- 1 and 2: waiting ---- */
@@ -69,12 +65,12 @@ static uint64_t suspects_leader_at_ms(const struct replica *r, uint64_t timeout_
     if (lag_process_grace_ms(h, p) == 0) return timeout_ms;
     uint64_t at_ms = lag_process_silent_at_ms(h, p), grace_ms = lag_group_grace_ms(h, p);
     if (grace_ms > 0 && timeout_ms + grace_ms < at_ms) at_ms = timeout_ms + grace_ms;
-    return greatest(timeout_ms, at_ms);
+    return max_u64(timeout_ms, at_ms);
 }
 
 static uint64_t backoff_ms(const struct replica *r)
 {
-    uint64_t grace_ms = greatest(lag_voters_grace_ms(r), lag_own_grace_ms(r->host));
+    uint64_t grace_ms = max_u64(lag_voters_grace_ms(r), lag_own_grace_ms(r->host));
     if (r->campaign.attempts == 0) return grace_ms;
     grace_ms <<= r->campaign.attempts - 1;
     return grace_ms / 2 + grace_ms * r->patience_ms / REPLICA_PATIENCE_MS;
@@ -149,7 +145,7 @@ void campaign_queue_clear(struct campaign_queue *q)
 /* An election that gets no response must not keep the others waiting until its timeout. */
 static uint64_t place_ends_ms(const struct replica *r)
 {
-    uint64_t grace_ms = greatest(lag_voters_grace_ms(r), lag_own_grace_ms(r->host));
+    uint64_t grace_ms = max_u64(lag_voters_grace_ms(r), lag_own_grace_ms(r->host));
     return r->campaign.admitted_ms + PLACE_MS + grace_ms / 2;
 }
 

@@ -27,6 +27,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/order.h"
 #include "common/raft/replica_private.h"
 
 enum {
@@ -42,16 +43,6 @@ enum {
     BUSY_TRAFFIC_MIN = 512 << 10,
     BUSY_TRAFFIC_DIVISOR = 8,
 };
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t greatest(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
 
 static uint64_t now_ms(const struct host *h)
 {
@@ -75,12 +66,12 @@ static bool is_recent(const struct host *h, uint64_t at_ms)
 
 static void peak_add(struct recent_peak *peak, uint64_t ms)
 {
-    peak->current_ms = greatest(peak->current_ms, ms);
+    peak->current_ms = max_u64(peak->current_ms, ms);
 }
 
 static uint16_t peak_ms(const struct recent_peak *peak)
 {
-    return (uint16_t)least(greatest(peak->current_ms, peak->previous_ms), UINT16_MAX);
+    return (uint16_t)min_u64(max_u64(peak->current_ms, peak->previous_ms), UINT16_MAX);
 }
 
 static void peak_end_period(struct recent_peak *peak)
@@ -158,7 +149,7 @@ void health_fill(struct host *h, struct peer *p, struct frame *f)
         .kind = PEER_RPC_PROBE,
         .probe = { .round = x->round,
                    .heard_round = x->heard.round,
-                   .held_ms = (uint16_t)least(now_ms(h) - x->round_heard_ms, h->options.tick_ms),
+                   .held_ms = (uint16_t)min_u64(now_ms(h) - x->round_heard_ms, h->options.tick_ms),
                    .stall_ms = peak_ms(&h->health.stall),
                    .sync_ms = peak_ms(&h->health.sync),
                    .is_watching = is_watching(h),
@@ -181,9 +172,9 @@ static void on_probe(struct host *h, struct peer *p, const struct peer_rpc_probe
     struct peer_health *x = &p->health;
     if (x->round != 0 && probe->heard_round == x->round) {
         uint64_t elapsed_ms = now_ms(h) - x->sent_ms;
-        x->round_trip_ms = elapsed_ms - least(probe->held_ms, elapsed_ms);
+        x->round_trip_ms = elapsed_ms - min_u64(probe->held_ms, elapsed_ms);
         /* A record needs more iterations of a lagging event loop than a probe does. */
-        x->round_trip_ms += least(x->round_trip_ms, 2 * (uint64_t)p->lag.reported_ms);
+        x->round_trip_ms += min_u64(x->round_trip_ms, 2 * (uint64_t)p->lag.reported_ms);
         x->sampled_ms = now_ms(h);
         x->has_sample = true;
         x->may_probe = false;
@@ -220,7 +211,7 @@ void health_receive(struct host *h, struct peer *p, const struct peer_frame *fra
 static uint64_t unanswered_ms(const struct host *h, const struct peer *p)
 {
     uint64_t age_ms = p->health.round != 0 ? now_ms(h) - p->health.sent_ms : 0;
-    return age_ms - least(age_ms, h->options.tick_ms);
+    return age_ms - min_u64(age_ms, h->options.tick_ms);
 }
 
 static void schedule_probe(struct host *h, struct peer *p)
@@ -239,8 +230,8 @@ typedef uint64_t peer_measure(const struct host *h, const struct peer *p);
 
 static uint64_t round_trip_of(const struct host *h, const struct peer *p)
 {
-    uint64_t ms = greatest(peak_ms(&p->health.peak), p->health.round_trip_ms);
-    return greatest(ms, unanswered_ms(h, p));
+    uint64_t ms = max_u64(peak_ms(&p->health.peak), p->health.round_trip_ms);
+    return max_u64(ms, unanswered_ms(h, p));
 }
 
 static uint64_t sync_of(const struct host *h, const struct peer *p)
@@ -253,12 +244,6 @@ static uint64_t stall_of(const struct host *h, const struct peer *p)
     return p->health.heard.stall_ms;
 }
 
-static int by_value(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 /* The upper median. Without a peer to compare with, it is so large that nothing is late. */
 static uint64_t median_ms(const struct host *h, const struct peer *except, peer_measure *measure)
 {
@@ -268,7 +253,7 @@ static uint64_t median_ms(const struct host *h, const struct peer *except, peer_
         if (p != except && p->is_up && is_recent(h, p->health.sampled_ms))
             values[n++] = measure(h, p);
     if (n == 0) return UINT32_MAX;
-    qsort(values, n, sizeof *values, by_value);
+    qsort(values, n, sizeof *values, order_u64);
     return values[n / 2];
 }
 
@@ -279,11 +264,11 @@ static uint64_t busy_peers_sync_ms(const struct host *h)
     uint64_t values[LIMIT_BROKERS], most = 0;
     size_t n = 0;
     for (const struct peer *p = h->peers; p != NULL; p = p->hh.next)
-        most = greatest(most, p->health.traffic);
+        most = max_u64(most, p->health.traffic);
     if (most < BUSY_TRAFFIC_MIN) return 0;
     for (const struct peer *p = h->peers; p != NULL && n < LIMIT_BROKERS; p = p->hh.next)
         if (p->health.traffic >= most / BUSY_TRAFFIC_DIVISOR) values[n++] = sync_of(h, p);
-    qsort(values, n, sizeof *values, by_value);
+    qsort(values, n, sizeof *values, order_u64);
     return values[n / 2];
 }
 
@@ -292,8 +277,8 @@ static void judge(struct host *h, struct delay_meter *meter, struct delay_sample
                   const struct peer *except, peer_measure *measure)
 {
     if (sample.delay_ms >= floor_ms(h))
-        sample.peers_ms = greatest(greatest(sample.peers_ms, median_ms(h, except, measure)),
-                                   peak_ms(&h->health.stall));
+        sample.peers_ms = max_u64(max_u64(sample.peers_ms, median_ms(h, except, measure)),
+                                  peak_ms(&h->health.stall));
     delay_meter_add(meter, sample, now_ms(h), h->options.election_timeout_ms);
 }
 
@@ -305,7 +290,7 @@ static void judge_peer(struct host *h, struct peer *p)
     bool is_queued = x->heard_ms > x->judged_ms &&
                      x->heard_ms > x->sent_ms + h->options.election_timeout_ms && x->round != 0;
     if (!x->has_sample && !is_queued) return;
-    uint64_t since_ms = greatest(x->sent_ms, x->judged_ms);
+    uint64_t since_ms = max_u64(x->sent_ms, x->judged_ms);
     uint64_t delay_ms = x->has_sample ? x->round_trip_ms : unanswered_ms(h, p);
     x->has_sample = false;
     x->judged_ms = now_ms(h);
@@ -329,7 +314,7 @@ static void end_period(struct host *h)
     uint64_t sync_ms = x->sync.current_ms;
     struct delay_sample sample = { .delay_ms = sync_ms,
                                    .peers_ms = busy_peers_sync_ms(h),
-                                   .duration_ms = greatest(sync_ms, PERIOD_MS) };
+                                   .duration_ms = max_u64(sync_ms, PERIOD_MS) };
     judge(h, &x->disk, sample, NULL, sync_of);
     peak_end_period(&x->stall);
     peak_end_period(&x->sync);
@@ -373,8 +358,8 @@ static uint64_t own_delay_ms(const struct host *h)
     uint64_t ms = UINT32_MAX;
     if (!is_watching(h)) return 0;
     for (const struct peer *p = h->peers; p != NULL; p = p->hh.next)
-        if (p->is_up && is_recent(h, p->health.sampled_ms)) ms = least(ms, round_trip_of(h, p));
-    return greatest(ms, h->health.stall.current_ms);
+        if (p->is_up && is_recent(h, p->health.sampled_ms)) ms = min_u64(ms, round_trip_of(h, p));
+    return max_u64(ms, h->health.stall.current_ms);
 }
 
 static void measure_load(struct host *h, struct opinions o)
@@ -399,7 +384,7 @@ static enum slow_reason verdict(const struct host *h, struct opinions o)
     if (2 * (o.slow_peers + 1) > o.peers) return SLOW_NONE;
     if (x->disk.is_slow) return SLOW_DISK;
     if (saturation_explains_delays(&x->saturation)) return SLOW_NONE;
-    uint64_t usual_ms = least(STALL_MIN_MS + (2 * median_ms(h, NULL, stall_of)), floor_ms(h));
+    uint64_t usual_ms = min_u64(STALL_MIN_MS + (2 * median_ms(h, NULL, stall_of)), floor_ms(h));
     return peak_ms(&x->stall) >= usual_ms ? SLOW_CPU : SLOW_NETWORK;
 }
 

@@ -12,6 +12,7 @@
  * its lag has passed. */
 #include "common/raft/lag.h"
 
+#include "common/base/order.h"
 #include "common/raft/replica_private.h"
 
 enum {
@@ -27,16 +28,6 @@ enum {
     LAG_MAX_MS = 60000,
 };
 
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t greatest(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 static uint32_t decayed(uint32_t ms)
 {
     return ms - (ms + DECAY_DIVISOR - 1) / DECAY_DIVISOR;
@@ -46,11 +37,11 @@ static uint32_t decayed(uint32_t ms)
  * an earlier one supports it. */
 void lag_sample(struct lag *lag, uint64_t late_ms)
 {
-    late_ms = least(late_ms, LAG_MAX_MS);
-    uint64_t supported_ms = least(late_ms, 2 * (uint64_t)lag->peak_ms);
-    uint64_t sustained_ms = greatest(decayed(lag->sustained_ms), supported_ms);
+    late_ms = min_u64(late_ms, LAG_MAX_MS);
+    uint64_t supported_ms = min_u64(late_ms, 2 * (uint64_t)lag->peak_ms);
+    uint64_t sustained_ms = max_u64(decayed(lag->sustained_ms), supported_ms);
     lag->sustained_ms = sustained_ms < NEGLIGIBLE_MS ? 0 : (uint32_t)sustained_ms;
-    lag->peak_ms = (uint32_t)greatest(decayed(lag->peak_ms), late_ms);
+    lag->peak_ms = (uint32_t)max_u64(decayed(lag->peak_ms), late_ms);
 }
 
 /* ---- measuring and reporting ---- */
@@ -69,7 +60,7 @@ static uint64_t link_wait_ms(const struct peer *p, uint64_t now_ms)
 
 static uint32_t lag_towards(const struct host *h, const struct peer *p)
 {
-    return (uint32_t)greatest(h->lag.sustained_ms, p->lag.sending.sustained_ms);
+    return (uint32_t)max_u64(h->lag.sustained_ms, p->lag.sending.sustained_ms);
 }
 
 /* Brokers that share no Raft group exchange no frames, and need no reports. */
@@ -84,8 +75,8 @@ uint64_t lag_on_tick(struct host *h, uint64_t due_us)
 {
     uint64_t now_us = env_clock_us(h->env), now_ms = now_us / 1000;
     uint64_t late_ms = now_us > due_us ? (now_us - due_us) / 1000 : 0;
-    late_ms = greatest(late_ms, run_queue_wait_ms(&h->dirty, now_ms));
-    late_ms = greatest(late_ms, run_queue_wait_ms(&h->routine, now_ms));
+    late_ms = max_u64(late_ms, run_queue_wait_ms(&h->dirty, now_ms));
+    late_ms = max_u64(late_ms, run_queue_wait_ms(&h->routine, now_ms));
     lag_sample(&h->lag, late_ms);
     h->knows_of_lag = h->lag.sustained_ms > 0;
     for (struct peer *p = h->peers; p != NULL; p = p->hh.next) {
@@ -116,7 +107,7 @@ void lag_receive(struct host *h, struct peer *p, const struct peer_frame *frame)
     if (frame->messages.n == 0) return;
     const struct peer_message *last = &frame->messages.at[frame->messages.n - 1];
     if (last->raft_group != 0 || last->rpc.kind != PEER_RPC_CONFIRM) return;
-    p->lag.reported_ms = (uint32_t)least(last->rpc.confirm.round, LAG_MAX_MS);
+    p->lag.reported_ms = (uint32_t)min_u64(last->rpc.confirm.round, LAG_MAX_MS);
     h->knows_of_lag = true;
 }
 
@@ -124,7 +115,7 @@ void lag_receive(struct host *h, struct peer *p, const struct peer_frame *frame)
 
 static uint64_t grace_ms(const struct host *h, uint64_t lag_ms, uint64_t timeouts_max)
 {
-    return least(GRACE_PER_LAG * lag_ms, timeouts_max * h->options.election_timeout_ms);
+    return min_u64(GRACE_PER_LAG * lag_ms, timeouts_max * h->options.election_timeout_ms);
 }
 
 static uint64_t lag_between(const struct host *h, const struct peer *p)
@@ -141,7 +132,7 @@ uint64_t lag_process_grace_ms(const struct host *h, const struct peer *p)
 /* Time during which this process itself stalled does not count. */
 uint64_t lag_process_silent_at_ms(const struct host *h, const struct peer *p)
 {
-    return greatest(p->heard_ms, h->awake_ms) + h->options.election_timeout_ms +
+    return max_u64(p->heard_ms, h->awake_ms) + h->options.election_timeout_ms +
            lag_process_grace_ms(h, p);
 }
 
@@ -160,7 +151,7 @@ uint64_t lag_voters_grace_ms(const struct replica *r)
     uint64_t ms = 0;
     for (const struct member *m = c->members; m < c->members + c->n; m++)
         if (m->role == MEMBER_VOTER && m->replica_id != r->key.replica_id)
-            ms = greatest(ms, lag_group_grace_ms(h, peers_get(h, m->node_id)));
+            ms = max_u64(ms, lag_group_grace_ms(h, peers_get(h, m->node_id)));
     return ms;
 }
 

@@ -20,6 +20,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/raft/replica_private.h"
@@ -381,8 +382,7 @@ static void sum_work(struct env_job *job)
 {
     struct lease *l = CONTAINER_OF(job, struct lease, job);
     for (size_t i = 0; l->chunk_status == STATUS_OK && l->state_bytes == i * CHUNK_BYTES; i++) {
-        l->chunk_crcs = realloc(l->chunk_crcs, (i + 1) * sizeof *l->chunk_crcs);
-        ASSERT(l->chunk_crcs != NULL);
+        ARRAY_RESIZE(l->chunk_crcs, i + 1);
         l->chunk_position = l->state_bytes;
         l->chunk_crcs[i] = chunk_read(l);
         l->state_bytes += l->chunk_n;

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/limits.h"
 #include "common/raft/replica_private.h"
@@ -37,18 +38,9 @@ void frame_close(struct frame *f)
     free(f->entries);
 }
 
-static void *grown(void *at, size_t n, size_t *capacity, size_t element_bytes)
-{
-    if (n < *capacity) return at;
-    *capacity = *capacity == 0 ? 64 : 2 * *capacity;
-    at = realloc(at, *capacity * element_bytes);
-    ASSERT(at != NULL);
-    return at;
-}
-
 void frame_gather(struct frame *f, const struct entry *e)
 {
-    f->entries = grown(f->entries, f->entries_n, &f->entries_capacity, sizeof *f->entries);
+    ARRAY_GROW(f->entries, f->entries_capacity, f->entries_n + 1);
     f->entries[f->entries_n++] = *e;
     buf_ref(e->piece.buf);
     f->bytes += e->length_bytes;
@@ -160,9 +152,7 @@ static void rpc_of(struct frame *f, const struct raft_message *m, struct slice c
 void frame_add_rpc(struct frame *f, const struct replica_key *from, uint64_t to,
                    const struct peer_rpc *rpc)
 {
-    size_t capacity = f->capacity;
-    f->messages = grown(f->messages, f->n, &capacity, sizeof *f->messages);
-    f->capacity = (uint32_t)capacity;
+    ARRAY_GROW(f->messages, f->capacity, f->n + 1);
     struct peer_message *out = &f->messages[f->n++];
     peer_message_init(out);
     out->raft_group = from->raft_group;

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/raft/replica_private.h"
 
@@ -35,11 +36,7 @@ void pulse_notify(struct host *h, struct peer *p, const struct peer_message *not
     if (!p->is_up) return;                            /* peer_up skips a number */
     if (h->is_closing && h->replicas == NULL) return; /* the host takes no more turns */
     if (pulse->notices_n >= NOTICES_MIN + NOTICES_PER_REPLICA * h->replicas_n) pulse_discard(pulse);
-    if (pulse->notices_n == pulse->notices_capacity) {
-        pulse->notices_capacity = 2 * pulse->notices_capacity + 4;
-        pulse->notices = realloc(pulse->notices, pulse->notices_capacity * sizeof *notice);
-        ASSERT(pulse->notices != NULL);
-    }
+    ARRAY_GROW(pulse->notices, pulse->notices_capacity, pulse->notices_n + 1);
     pulse->notices[pulse->notices_n++] = *notice;
     pulse->is_due = true;
     host_turn_wanted(h);

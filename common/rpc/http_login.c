@@ -1,10 +1,10 @@
 #include "common/rpc/http_login.h"
 
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
+#include "common/base/base64.h"
 #include "common/rpc/gate.h"
 #include "common/security/access_key.h"
 #include "common/security/sasl_message.h"
@@ -74,7 +74,7 @@ static void check_password(struct sasl_server *server, const char *base64)
 {
     char text[BASE64_SIZE(BASIC_BYTES_MAX)] = "";
     if (base64 == NULL || strlen(base64) >= sizeof text ||
-        EVP_DecodeBlock((uint8_t *)text, (const uint8_t *)base64, (int)strlen(base64)) < 0)
+        slice_is_null(base64_decode(slice_trim(slice_of_text(base64)), (uint8_t *)text)))
         text[0] = '\0';
     const char *colon = strchr(text, ':');
     struct slice user = slice_of(text, colon != NULL ? (size_t)(colon - text) : 0);

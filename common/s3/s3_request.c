@@ -4,9 +4,11 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 
+#include "common/base/base64.h"
+#include "common/base/hex.h"
 #include "common/cloud/sigv4.h"
 
-enum { MD5_BYTES = 16, MD5_TEXT_SIZE = 25 };
+enum { MD5_BYTES = 16 };
 
 /* False if the system's OpenSSL policy forbids the algorithm. */
 static bool digest_body(const struct object_attempt *a, const EVP_MD *algorithm, uint8_t *out)
@@ -28,7 +30,7 @@ static const char *payload_hash(struct arena *arena, const struct object_attempt
     char *text = arena_alloc(arena, SIGV4_HASH_TEXT_SIZE);
     bool is_hashed = digest_body(a, EVP_sha256(), hash);
     ASSERT(is_hashed);
-    sigv4_hex(hash, text);
+    hex_encode(slice_of(hash, SIGV4_HASH_TEXT_SIZE / 2), text);
     return text;
 }
 
@@ -37,9 +39,7 @@ static const char *content_md5(struct arena *arena, const struct object_attempt 
 {
     uint8_t hash[EVP_MAX_MD_SIZE];
     if (a->verb != BUCKET_PUT || !digest_body(a, EVP_md5(), hash)) return NULL;
-    char *text = arena_alloc(arena, MD5_TEXT_SIZE);
-    EVP_EncodeBlock((uint8_t *)text, hash, MD5_BYTES);
-    return text;
+    return base64_encode_in(arena, slice_of(hash, MD5_BYTES));
 }
 
 static const char *range(struct arena *arena, const struct object_attempt *a)

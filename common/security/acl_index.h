@@ -108,15 +108,10 @@ static inline void *zeroed(size_t count, size_t size)
     return memory;
 }
 
-static inline bool begins_with(struct slice name, struct slice prefix)
-{
-    return name.n >= prefix.n && slice_equal(slice_of(name.at, prefix.n), prefix);
-}
-
 /* The longest prefixed pattern that begins `name`, given the last pattern that sorts before it. */
 static inline const struct pattern *longest_prefix(const struct pattern *before, struct slice name)
 {
-    while (before != NULL && !(before->is_prefixed && begins_with(name, before->name)))
+    while (before != NULL && !(before->is_prefixed && slice_starts_with(name, before->name)))
         before = before->prefix;
     return before;
 }

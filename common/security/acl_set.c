@@ -395,7 +395,7 @@ void acl_set_know_passwords(struct acl_set *set, acl_has_password_cb *has_passwo
 
 bool acl_set_has_password(const struct acl_set *set, struct slice principal)
 {
-    return set != NULL && set->has_password != NULL && principal_take_prefix(&principal, "User:") &&
+    return set != NULL && set->has_password != NULL && slice_take_prefix(&principal, "User:") &&
            set->has_password(set->has_password_arg, principal);
 }
 

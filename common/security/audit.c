@@ -13,10 +13,11 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
+#include "common/base/utf8.h"
 #include "common/security/audit_observer.h"
-#include "common/security/utf8.h"
 #include "proto/wire.h"
 
 enum {
@@ -168,8 +169,7 @@ static void queue_append(struct queue *q, struct slice bytes)
 {
     if (q->at == NULL || q->capacity - q->n < bytes.n) {
         q->capacity = q->n + q->n / 2 + bytes.n + KIB(4);
-        q->at = realloc(q->at, q->capacity);
-        ASSERT(q->at != NULL);
+        ARRAY_RESIZE(q->at, q->capacity);
     }
     memcpy(q->at + q->n, bytes.at, bytes.n);
     q->n += bytes.n;

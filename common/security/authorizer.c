@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/metrics.h"
 #include "common/base/trace.h"
@@ -101,11 +102,9 @@ void authorizer_set_mode(struct authorizer *a, enum authorizer_mode mode)
 
 void authorizer_add_super_user(struct authorizer *a, const char *principal)
 {
-    char **all = reallocarray(a->super_users, a->super_users_n + 1, sizeof *all);
-    ASSERT(all != NULL);
+    char **all = ARRAY_RESIZE(a->super_users, a->super_users_n + 1);
     all[a->super_users_n] = strdup(principal);
     ASSERT(all[a->super_users_n] != NULL);
-    a->super_users = all;
     a->super_users_n++;
     a->generation++;
 }

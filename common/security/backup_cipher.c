@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/hex.h"
 #include "common/env/small_file.h"
 
 #define MAGIC "FLB1"
@@ -68,7 +69,7 @@ enum status backup_key_id(struct env *env, const char *key_file, char out[BACKUP
                             sizeof ID_LABEL - 1, digest, NULL);
     ASSERT(done != NULL);
     OPENSSL_cleanse(key, sizeof key);
-    for (size_t i = 0; i < BACKUP_KEY_ID_SIZE / 2; i++) snprintf(out + 2 * i, 3, "%02x", digest[i]);
+    hex_encode(slice_of(digest, BACKUP_KEY_ID_SIZE / 2), out);
     return STATUS_OK;
 }
 

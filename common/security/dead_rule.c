@@ -18,16 +18,10 @@ static bool dead(struct err *why, const char *text)
     return true;
 }
 
-static bool has(struct slice text, char c)
-{
-    return text.n > 0 && memchr(text.at, c, text.n) != NULL;
-}
-
 bool principal_has_known_type(struct slice principal)
 {
-    return principal_take_prefix(&principal, "User:") ||
-           principal_take_prefix(&principal, "Admin:") ||
-           principal_take_prefix(&principal, "Node:");
+    return slice_take_prefix(&principal, "User:") || slice_take_prefix(&principal, "Admin:") ||
+           slice_take_prefix(&principal, "Node:");
 }
 
 static bool is_dead_user(struct slice name, struct err *why)
@@ -57,15 +51,15 @@ static bool is_dead_principal(struct slice principal, struct err *why)
 {
     struct slice name = principal;
     if (slice_equal_text(principal, ACL_ANY_USER)) return false;
-    if (principal_take_prefix(&name, "User:")) return is_dead_user(name, why);
+    if (slice_take_prefix(&name, "User:")) return is_dead_user(name, why);
     if (principal_has_known_type(principal))
         return dead(why, "administrators and nodes are super users, to which no ACL applies; lock "
                          "one out with deny_principals or flotilla cert revoke");
     if (name_has_stray_characters(principal, why)) return true;
-    if (principal_take_prefix(&name, GROUP_PREFIX))
+    if (slice_take_prefix(&name, GROUP_PREFIX))
         return slice_equal_text(name, ACL_WILDCARD) &&
                dead(why, "* is no wildcard for groups; for every user, write '*' on its own");
-    if (principal_take_prefix(&name, "Role:"))
+    if (slice_take_prefix(&name, "Role:"))
         return dead(why, "principals have no roles; name a group or each user");
     if (name.n > 6 && strncasecmp((const char *)name.at, GROUP_PREFIX, 6) == 0) {
         err_set(why, "types are case-sensitive; write " GROUP_PREFIX "%.*s", (int)name.n - 6,
@@ -82,16 +76,16 @@ static bool is_dead_principal(struct slice principal, struct err *why)
  * first is the usual meaning, unless another separator precedes the dot. */
 static bool suggest_prefix(struct slice name, const char *option, struct err *why)
 {
-    (void)principal_take_prefix(&name, "^");
+    (void)slice_take_prefix(&name, "^");
     if (name.n > 0 && name.at[name.n - 1] == '$') name.n--;
     bool ends_with_star = name.n > 0 && name.at[name.n - 1] == '*';
     while (name.n > 0 && name.at[name.n - 1] == '*') name.n--;
     if (name.n > 0 && name.at[name.n - 1] == '.' &&
-        (name.n == 1 || has(slice_of_text("-_."), (char)name.at[name.n - 2])))
+        (name.n == 1 || slice_contains(slice_of_text("-_."), (char)name.at[name.n - 2])))
         name.n--;
     if (name.n == 0)
         err_set(why, "for every name, write --%s '*' without --prefixed", option);
-    else if (ends_with_star && !has(name, '*') && !has(name, '\\'))
+    else if (ends_with_star && !slice_contains(name, '*') && !slice_contains(name, '\\'))
         err_set(why, "* is a wildcard only on its own; write --%s %.*s --prefixed", option,
                 SHOWN(name));
     else
@@ -106,7 +100,7 @@ static bool is_schema_path(struct slice name)
 {
     for (size_t i = 0; i < name.n; i++)
         if (!isalnum(name.at[i]) && strchr("./:_-", name.at[i]) == NULL) return false;
-    return has(name, '/');
+    return slice_contains(name, '/');
 }
 
 static bool names_schema_file(struct slice name)
@@ -124,8 +118,8 @@ static bool is_dead_name(const struct acl_binding *acl, const char *option, stru
     bool is_prefixed = acl->pattern_type == ACL_PATTERN_PREFIXED;
     if (!is_prefixed && slice_equal_text(name, ACL_WILDCARD)) return false;
     if (name_has_stray_characters(name, why)) return true;
-    if (has(name, '*')) return suggest_prefix(name, option, why);
-    if (has(name, ',')) {
+    if (slice_contains(name, '*')) return suggest_prefix(name, option, why);
+    if (slice_contains(name, ',')) {
         err_set(why, "this is one name, not a list; repeat --%s for each", option);
         return true;
     }
@@ -169,7 +163,7 @@ static bool is_group_pattern(struct slice name)
 {
     for (size_t i = 0; i < name.n; i++)
         if (name.at[i] == '*' &&
-            (i + 1 == name.n || has(slice_of_text("-_./@"), (char)name.at[i + 1]) ||
+            (i + 1 == name.n || slice_contains(slice_of_text("-_./@"), (char)name.at[i + 1]) ||
              (i > 0 && name.at[i - 1] != '(')))
             return true;
     return false;
@@ -180,20 +174,20 @@ static bool is_doubtful_denied(struct slice principal, struct err *why)
 {
     struct slice name = principal;
     if (slice_equal_text(principal, ACL_ANY_USER)) return false;
-    if (principal_take_prefix(&name, "User:")) {
+    if (slice_take_prefix(&name, "User:")) {
         if (name.n > 6 && strncasecmp((const char *)name.at, GROUP_PREFIX, 6) == 0)
             return dead(why, "this names a user; for a group, omit User:");
-        return has(name, '=') ? name_mistake_of_user(name, why) == NAME_MISTAKEN
-                              : is_dead_user(name, why);
+        return slice_contains(name, '=') ? name_mistake_of_user(name, why) == NAME_MISTAKEN
+                                         : is_dead_user(name, why);
     }
     if (is_dead_principal(principal, why)) return true;
-    (void)principal_take_prefix(&name, GROUP_PREFIX);
+    (void)slice_take_prefix(&name, GROUP_PREFIX);
     if (name_has_stray_characters(name, why)) return true;
     if (is_group_pattern(name) || (name.n > 0 && name.at[name.n - 1] == '/'))
         return dead(
             why,
             "* is no wildcard in the name of a group, and a path ends with a name; name each group, or its parent");
-    return !has(name, '=') && (has(name, ',') || has(name, ';')) &&
+    return !slice_contains(name, '=') && (slice_contains(name, ',') || slice_contains(name, ';')) &&
            dead(why, "this is one name, not a list; name each group on its own");
 }
 
@@ -221,7 +215,7 @@ bool dead_rule_deny(const struct acl_binding *acl, struct err *why)
     struct acl_binding provable =
         acl->resource_type == ACL_RESOURCE_TOPIC ? *acl : dead_rule_unnamed(acl);
     struct slice name = acl->principal;
-    if (group_is_membership(name) || (principal_take_prefix(&name, "User:") && name.n > 0))
+    if (group_is_membership(name) || (slice_take_prefix(&name, "User:") && name.n > 0))
         provable.principal = slice_of_text(ACL_ANY_USER);
     return dead_rule_doubts_deny(&provable, why);
 }
@@ -248,12 +242,14 @@ bool dead_rule_quota(struct slice type, struct slice name, struct err *why)
         return is_dead_address(name, "use --default-ip", why);
     if (slice_equal_text(type, ACCESS_ENTITY_CLIENT_ID))
         return name_has_stray_characters(name, why) ||
-               (has(name, '*') && dead(why, "* is no wildcard in a client id; name each one")) ||
-               (has(name, ',') && dead(why, "this is one client id, not a list; name each one"));
-    if (principal_take_prefix(&name, "Node:"))
+               (slice_contains(name, '*') &&
+                dead(why, "* is no wildcard in a client id; name each one")) ||
+               (slice_contains(name, ',') &&
+                dead(why, "this is one client id, not a list; name each one"));
+    if (slice_take_prefix(&name, "Node:"))
         return dead(why, "the cluster's own nodes are exempt from quotas");
     if (group_is_principal(name))
         return dead(why, "a quota cannot apply to a group; name each user, or use --default-user");
-    (void)principal_take_prefix(&name, "Admin:");
+    (void)slice_take_prefix(&name, "Admin:");
     return is_dead_user(name, why);
 }

@@ -1,9 +1,9 @@
 #include "common/security/deny_match.h"
 
 #include "common/base/assert.h"
+#include "common/base/utf8.h"
 #include "common/security/distinguished_name.h"
 #include "common/security/group_list.h"
-#include "common/security/utf8.h"
 
 /* FNV-1a, because it yields the hash of every prefix on the way. */
 #define HASH_START UINT64_C(0xcbf29ce484222325)
@@ -54,7 +54,7 @@ static struct name name_open(struct slice text, bool is_group)
 static void name_advance(struct name *n)
 {
     /* Keycloak can write a slash inside a name in this way. */
-    bool is_escaped = n->is_group && n->rest.at[0] == '~' && principal_take_prefix(&n->rest, "~/");
+    bool is_escaped = n->is_group && n->rest.at[0] == '~' && slice_take_prefix(&n->rest, "~/");
     uint32_t c = is_escaped ? '/' : take_character(&n->rest);
     bool is_slash = n->is_group && c == '/' && !is_escaped;
     if (n->is_rooted && n->whole != HASH_START) n->unqualified[1] = hash_add(n->unqualified[1], c);
@@ -120,8 +120,8 @@ static uint64_t hash_attribute(uint64_t hash, uint64_t attribute)
 
 void deny_keys_of_rule(struct slice principal, deny_key_cb *on_key, void *arg)
 {
-    bool is_group = principal_take_prefix(&principal, GROUP_PREFIX);
-    if (!is_group && !principal_take_prefix(&principal, "User:")) return;
+    bool is_group = slice_take_prefix(&principal, GROUP_PREFIX);
+    if (!is_group && !slice_take_prefix(&principal, "User:")) return;
     if (slice_equal_text(principal, "*")) return;
     struct name n = name_open(principal, is_group);
     while (n.rest.n > 0) name_advance(&n);
@@ -186,8 +186,8 @@ void deny_probe(struct slice name, size_t longest_bytes, deny_probe_cb *probe, v
     struct slice parts = group_parts_of(name);
     struct prober p = { probe, arg, .is_list = parts.n > 0,
                         .strength = group_parts_are_doubtful(name) ? DENY_POSSIBLE : DENY_CERTAIN };
-    p.is_group = p.is_list || principal_take_prefix(&name, GROUP_PREFIX);
-    if (!p.is_group && !principal_take_prefix(&name, "User:")) return;
+    p.is_group = p.is_list || slice_take_prefix(&name, GROUP_PREFIX);
+    if (!p.is_group && !slice_take_prefix(&name, "User:")) return;
     /* This pass also finds the last name of every path, so it must reach the end. */
     probe_name(&p, p.is_list ? parts : name, SIZE_MAX);
     for (size_t i = 1; i < parts.n; i++)

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "common/base/assert.h"
+#include "common/base/hex.h"
 
 enum spelling { SPELLING_JAVA, SPELLING_OPENSSL };
 enum { OID_TEXT_SIZE = 80 };
@@ -178,12 +179,8 @@ static ASN1_STRING *parse_value(struct slice text)
     ASSERT(text.n <= sizeof bytes);
     if (text.n > 0 && text.at[0] == '#') {
         const uint8_t *der = bytes;
-        for (size_t i = 1; i < text.n; i += 2) {
-            if (i + 1 == text.n || !isxdigit(text.at[i]) || !isxdigit(text.at[i + 1])) return NULL;
-            bytes[n++] = (uint8_t)(OPENSSL_hexchar2int(text.at[i]) << 4 |
-                                   OPENSSL_hexchar2int(text.at[i + 1]));
-        }
-        return d2i_ASN1_PRINTABLE(NULL, &der, (long)n);
+        if (!hex_decode(slice_after(text, 1), bytes)) return NULL;
+        return d2i_ASN1_PRINTABLE(NULL, &der, (long)(text.n / 2));
     }
     for (size_t i = 0; i < text.n; i++) {
         i += text.at[i] == '\\';
@@ -245,9 +242,9 @@ bool distinguished_name_open(struct distinguished_name_reader *r, struct slice n
     /* OpenSSL, curl and keytool print a label first. */
     static const char *const labels[] = { "subject=", "subject:", "Subject:", "Owner:" };
     for (size_t i = 0; i < sizeof labels / sizeof *labels; i++)
-        (void)principal_take_prefix(&name, labels[i]);
-    while (principal_take_prefix(&name, " ")) continue;
-    r->separators = principal_take_prefix(&name, "/") ? "/+" : ",;+";
+        (void)slice_take_prefix(&name, labels[i]);
+    while (slice_take_prefix(&name, " ")) continue;
+    r->separators = slice_take_prefix(&name, "/") ? "/+" : ",;+";
     r->rest = name;
     return true;
 }
@@ -261,7 +258,7 @@ static struct slice usual_type(struct slice text)
         { "G", "GN" },           { "DNQ", "dnQualifier" },
     };
     char type[OID_TEXT_SIZE];
-    while (principal_take_prefix(&text, " ") || principal_take_prefix(&text, "OID.")) continue;
+    while (slice_take_prefix(&text, " ") || slice_take_prefix(&text, "OID.")) continue;
     while (text.n > 0 && text.at[text.n - 1] == ' ') text.n--;
     if (!slice_to_text(text, type, sizeof type)) return text;
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
@@ -281,8 +278,8 @@ static struct slice take_value(struct distinguished_name_reader *r)
         uint8_t c = *at++;
         bool is_escape = c == '\\' && at < end;
         if (is_escape && end - at > 2 && *at == 'x') at++;
-        if (is_escape && end - at >= 2 && isxdigit(at[0]) && isxdigit(at[1])) {
-            r->bytes[n++] = (uint8_t)(OPENSSL_hexchar2int(at[0]) << 4 | OPENSSL_hexchar2int(at[1]));
+        if (is_escape && end - at >= 2 && hex_byte(at) >= 0) {
+            r->bytes[n++] = (uint8_t)hex_byte(at);
             at += 2;
         } else if (c == '"') {
             is_quoted = !is_quoted;
@@ -313,7 +310,7 @@ bool distinguished_name_next(struct distinguished_name_reader *r)
     if (r->rest.n == 0) return false;
     r->type = usual_type(take_until(&r->rest, '='));
     r->is_common_name = r->type.n == 2 && strncasecmp((const char *)r->type.at, "CN", 2) == 0;
-    while (principal_take_prefix(&r->rest, " ")) continue;
+    while (slice_take_prefix(&r->rest, " ")) continue;
     bool is_der = r->rest.n > 0 && r->rest.at[0] == '#';
     r->value = take_value(r);
     if (is_der) decode_value(r);

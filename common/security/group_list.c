@@ -5,6 +5,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/assert.h"
+#include "common/base/order.h"
 #include "common/security/acl.h"
 #include "common/security/principal.h"
 
@@ -21,16 +22,16 @@ bool group_is_principal(struct slice principal)
 
 struct slice group_parts_of(struct slice entry)
 {
-    return principal_take_prefix(&entry, GROUP_PARTS_PREFIX) ||
-                   principal_take_prefix(&entry, DOUBTFUL_PARTS_PREFIX) ||
-                   principal_take_prefix(&entry, NEW_PARTS_PREFIX)
+    return slice_take_prefix(&entry, GROUP_PARTS_PREFIX) ||
+                   slice_take_prefix(&entry, DOUBTFUL_PARTS_PREFIX) ||
+                   slice_take_prefix(&entry, NEW_PARTS_PREFIX)
                ? entry
                : SLICE_NULL;
 }
 
 bool group_parts_are_doubtful(struct slice entry)
 {
-    return principal_take_prefix(&entry, DOUBTFUL_PARTS_PREFIX);
+    return slice_take_prefix(&entry, DOUBTFUL_PARTS_PREFIX);
 }
 
 bool group_may_end_at(uint8_t c)
@@ -58,11 +59,6 @@ static struct slice entry_of(struct arena *arena, const char *prefix, struct sli
     const char *entry = arena_printf(arena, "%s%.*s", prefix, (int)name.n, (const char *)name.at);
     ASSERT(entry != NULL);
     return slice_of_text(entry);
-}
-
-static int compare_names(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
 }
 
 /* A colon is usual in the name of a role, and a comma in that of a directory's entry. */
@@ -96,7 +92,7 @@ bool group_list_build(const struct slice *names, size_t count, struct slice text
         entries[n++] =
             entry_of(&arena, memchr(text.at, ',', text.n) ? NEW_PARTS_PREFIX : GROUP_PARTS_PREFIX,
                      text);
-    qsort(entries, n, sizeof *entries, compare_names);
+    qsort(entries, n, sizeof *entries, order_slices);
     for (size_t i = 0; i < n; i++) {
         if (kept > 0 && slice_equal(entries[i], entries[kept - 1])) continue;
         size_bytes += entries[i].n + 1;

@@ -1,8 +1,8 @@
 #include "common/security/mirror_access.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 
+#include "common/base/percent.h"
 #include "common/security/access_rows.h"
 #include "common/security/group_list.h"
 #include "proto/mirror_selection.h"
@@ -70,8 +70,7 @@ static bool is_disarmed(const struct acl_binding *acl, struct err *why)
 {
     struct slice name = acl->principal;
     err_set(why, "only a user or a named group can match here, so deny each member at the source");
-    if (acl->permission != ACL_PERMISSION_DENY || principal_take_prefix(&name, "User:"))
-        return false;
+    if (acl->permission != ACL_PERMISSION_DENY || slice_take_prefix(&name, "User:")) return false;
     return !group_is_membership(acl->principal);
 }
 
@@ -193,22 +192,6 @@ bool mirror_quotas_plan(const struct describe_client_quotas_response *source, st
 
 /* ---- users ---- */
 
-static struct slice percent_decode(struct slice name, struct arena *a)
-{
-    uint8_t *out = memchr(name.at, '%', name.n) != NULL ? arena_alloc(a, name.n) : NULL;
-    size_t n = 0;
-    for (size_t i = 0; out != NULL && i < name.n; i++) {
-        out[n++] = name.at[i];
-        if (name.at[i] != '%') continue;
-        if (i + 2 >= name.n || !isxdigit(name.at[i + 1]) || !isxdigit(name.at[i + 2]))
-            return SLICE_NULL;
-        const char digits[] = { (char)name.at[i + 1], (char)name.at[i + 2], '\0' };
-        out[n - 1] = (uint8_t)strtol(digits, NULL, 16);
-        i += 2;
-    }
-    return out != NULL ? slice_of(out, n) : SLICE_NULL;
-}
-
 static bool has_user(const struct describe_user_scram_credentials_result_array *users,
                      struct slice name)
 {
@@ -222,8 +205,11 @@ static struct slice decoded_name(const struct describe_user_scram_credentials_re
                                  uint32_t i, struct arena *a)
 {
     struct slice name = listed->at[i].user;
-    if (name.n > 0) name = percent_decode(name, a);
-    return name.n > 0 && !has_user(listed, name) ? name : SLICE_NULL;
+    char *out =
+        slice_contains(name, '%') && percent_is_valid(name) ? arena_alloc(a, name.n + 1) : NULL;
+    if (out == NULL) return SLICE_NULL;
+    name = percent_decode(name, PERCENT_SEGMENT, out);
+    return has_user(listed, name) ? SLICE_NULL : name;
 }
 
 bool mirror_users_doubt(const struct describe_user_scram_credentials_result_array *listed,

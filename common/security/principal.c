@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/base/utf8.h"
 #include "common/security/distinguished_name.h"
-#include "common/security/utf8.h"
 
 static const char ANONYMOUS[] = "User:ANONYMOUS";
 
@@ -28,12 +28,7 @@ static const uint8_t IPV4_PREFIX[12] = { [10] = 0xff, 0xff };
 
 bool principal_name_is_valid(struct slice name)
 {
-    if (name.n == 0 || name.n > PRINCIPAL_NAME_MAX) return false;
-    for (size_t i = 0, n; i < name.n; i += n) {
-        n = utf8_printable_bytes(slice_of(name.at + i, name.n - i));
-        if (n == 0) return false;
-    }
-    return true;
+    return name.n > 0 && name.n <= PRINCIPAL_NAME_MAX && utf8_is_printable(name);
 }
 
 bool principal_name_is_reserved(struct slice name)
@@ -59,26 +54,18 @@ void principal_init_node(struct principal *p, struct process_id node)
              node.role == PROCESS_BROKER ? "broker" : "controller", node.node_id);
 }
 
-bool principal_take_prefix(struct slice *text, const char *prefix)
-{
-    size_t n = strlen(prefix);
-    if (text->n < n || memcmp(text->at, prefix, n) != 0) return false;
-    *text = slice_of(text->at + n, text->n - n);
-    return true;
-}
-
 bool principal_parse(struct principal *p, struct slice text)
 {
     *p = (struct principal){ .kind = PRINCIPAL_ANONYMOUS };
     if (slice_equal_text(text, ANONYMOUS)) return true;
     for (enum principal_kind kind = PRINCIPAL_USER; kind <= PRINCIPAL_NODE; kind++)
-        if (principal_take_prefix(&text, PREFIXES[kind])) return principal_init(p, kind, text);
+        if (slice_take_prefix(&text, PREFIXES[kind])) return principal_init(p, kind, text);
     return false;
 }
 
 bool principal_parse_owner(struct principal *p, struct slice text)
 {
-    return principal_take_prefix(&text, PREFIXES[PRINCIPAL_GROUP])
+    return slice_take_prefix(&text, PREFIXES[PRINCIPAL_GROUP])
                ? principal_init(p, PRINCIPAL_GROUP, text)
                : principal_parse(p, text);
 }

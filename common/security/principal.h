@@ -42,8 +42,6 @@ void principal_init_node(struct principal *p, struct process_id node);
 bool principal_parse(struct principal *p, struct slice text);
 /* Like principal_parse, but also accepts a group. */
 bool principal_parse_owner(struct principal *p, struct slice text);
-/* Takes a prefix such as "User:" off *text, if it is there. */
-bool principal_take_prefix(struct slice *text, const char *prefix);
 /* "User:alice". Valid as long as `p`. */
 const char *principal_text(const struct principal *p);
 /* "alice". It is followed by a NUL, and valid as long as `p`. */

@@ -1,6 +1,5 @@
 #include "common/security/sasl_message.h"
 
-#include <openssl/evp.h>
 #include <strings.h>
 
 enum { OAUTHBEARER_SEPARATOR = 0x01 };
@@ -23,19 +22,11 @@ static bool split(struct slice *rest, uint8_t separator, struct slice *field)
     return true;
 }
 
-static bool strip_prefix(struct slice *text, const char *prefix)
-{
-    size_t n = strlen(prefix);
-    if (text->n < n || memcmp(text->at, prefix, n) != 0) return false;
-    *text = slice_of(text->at + n, text->n - n);
-    return true;
-}
-
 /* The next of SCRAM's comma-separated attributes, which must begin with `prefix`. */
 static bool take_attribute(struct slice *rest, const char *prefix, struct slice *value)
 {
     split(rest, ',', value);
-    return strip_prefix(value, prefix);
+    return slice_take_prefix(value, prefix);
 }
 
 static bool is_visible_ascii(struct slice text)
@@ -46,23 +37,12 @@ static bool is_visible_ascii(struct slice text)
     return text.n > 0;
 }
 
-const char *sasl_base64(struct slice bytes, char *out)
+/* Returns the size, or 0 unless the text is padded base64 of at most `room` bytes. */
+static size_t decode_attribute(struct slice text, uint8_t *out, size_t room)
 {
-    EVP_EncodeBlock((uint8_t *)out, bytes.at, (int)bytes.n);
-    return out;
-}
-
-/* Returns the size, or 0 for bad input. OpenSSL's decoder is lenient, so the result is encoded again
- * and compared. */
-static size_t base64_decode(struct slice text, uint8_t *out, size_t room)
-{
-    char again[BASE64_SIZE(SCRAM_CLIENT_SALT_BYTES_MAX)];
-    uint8_t bytes[sizeof again];
-    if (text.n < 4 || text.n >= sizeof again) return 0;
-    int decoded = EVP_DecodeBlock(bytes, text.at, (int)text.n);
-    if (decoded < 3) return 0;
-    size_t n = (size_t)decoded - (text.at[text.n - 1] == '=') - (text.at[text.n - 2] == '=');
-    if (n > room || !slice_equal_text(text, sasl_base64(slice_of(bytes, n), again))) return 0;
+    uint8_t bytes[BASE64_SIZE(SCRAM_CLIENT_SALT_BYTES_MAX)];
+    size_t n = text.n % 4 == 0 && text.n < sizeof bytes ? base64_decode(text, bytes).n : 0;
+    if (n == 0 || n > room) return 0;
     memcpy(out, bytes, n);
     return n;
 }
@@ -73,9 +53,9 @@ static bool parse_name(struct slice escaped, struct principal *out)
     uint8_t name[PRINCIPAL_NAME_MAX];
     size_t n = 0;
     for (; escaped.n > 0 && n < sizeof name; n++) {
-        if (strip_prefix(&escaped, "=2C")) {
+        if (slice_take_prefix(&escaped, "=2C")) {
             name[n] = ',';
-        } else if (strip_prefix(&escaped, "=3D")) {
+        } else if (slice_take_prefix(&escaped, "=3D")) {
             name[n] = '=';
         } else {
             if (escaped.at[0] == '=') return false;
@@ -95,7 +75,7 @@ static const char *take_gs2_header(struct slice *rest, struct principal *authori
     if (!split(rest, ',', &flag) || !split(rest, ',', &id)) return "the GS2 header is missing";
     if (!slice_equal_text(flag, "n") && !slice_equal_text(flag, "y"))
         return "channel binding is not supported";
-    if (id.n > 0 && !(strip_prefix(&id, "a=") && parse_name(id, authorization_id)))
+    if (id.n > 0 && !(slice_take_prefix(&id, "a=") && parse_name(id, authorization_id)))
         return "the authorization id is malformed";
     return NULL;
 }
@@ -116,7 +96,7 @@ static bool strip_bearer(struct slice *value)
     slice_to_text(*value, first, sizeof first);
     if (strcasecmp(first, scheme) != 0) return false;
     *value = slice_of(value->at + strlen(scheme), value->n - strlen(scheme));
-    while (strip_prefix(value, " ")) {
+    while (slice_take_prefix(value, " ")) {
     }
     return true;
 }
@@ -133,7 +113,7 @@ const char *oauthbearer_message_parse(struct slice bytes, struct oauthbearer_mes
     do {
         if (!split(&bytes, OAUTHBEARER_SEPARATOR, &pair)) return malformed;
         struct slice value = pair;
-        if (!strip_prefix(&value, "auth=")) continue;
+        if (!slice_take_prefix(&value, "auth=")) continue;
         if (!slice_is_null(out->token) || !strip_bearer(&value)) return malformed;
         out->token = value;
     } while (pair.n > 0);
@@ -181,7 +161,7 @@ const char *scram_server_first_parse(struct slice bytes, struct scram_server_fir
         !take_attribute(&bytes, "s=", &salt) || !take_attribute(&bytes, "i=", &iterations) ||
         !is_visible_ascii(out->nonce))
         return "the server's SCRAM message is malformed";
-    out->salt_bytes = base64_decode(salt, out->salt, sizeof out->salt);
+    out->salt_bytes = decode_attribute(salt, out->salt, sizeof out->salt);
     out->iterations = parse_iterations(iterations);
     if (out->salt_bytes == 0) return "the server's salt is malformed";
     return out->iterations > 0 ? NULL
@@ -197,8 +177,8 @@ const char *scram_client_final_parse(struct slice bytes, struct scram_client_fin
     out->without_proof = slice_of(bytes.at, (size_t)(comma - bytes.at));
     struct slice rest = out->without_proof, proof = slice_of(comma + 1, bytes.n - rest.n - 1);
     if (!take_attribute(&rest, "c=", &out->channel_binding) ||
-        !take_attribute(&rest, "r=", &out->nonce) || !strip_prefix(&proof, "p="))
+        !take_attribute(&rest, "r=", &out->nonce) || !slice_take_prefix(&proof, "p="))
         return malformed;
-    out->proof_bytes = base64_decode(proof, out->proof, sizeof out->proof);
+    out->proof_bytes = decode_attribute(proof, out->proof, sizeof out->proof);
     return out->proof_bytes > 0 ? NULL : malformed;
 }

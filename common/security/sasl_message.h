@@ -5,6 +5,7 @@
 #ifndef FLOTILLA_SECURITY_SASL_MESSAGE_H
 #define FLOTILLA_SECURITY_SASL_MESSAGE_H
 
+#include "common/base/base64.h"
 #include "common/security/principal.h"
 #include "common/security/scram.h"
 
@@ -18,11 +19,6 @@ enum {
     SCRAM_CLIENT_SALT_BYTES_MAX = SCRAM_MESSAGE_BYTES_MAX / 4 * 3,
     SCRAM_CLIENT_ITERATIONS_MAX = 1000000,
 };
-
-#define BASE64_SIZE(bytes) (((bytes) + 2) / 3 * 4 + 1)
-
-/* `out` has room for BASE64_SIZE(bytes.n). Returns `out`. */
-const char *sasl_base64(struct slice bytes, char *out);
 
 struct plain_message {
     struct slice user, password;

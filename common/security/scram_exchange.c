@@ -23,7 +23,7 @@ static struct slice append_base64(struct scram_exchange *x, struct slice bytes)
 {
     char text[BASE64_SIZE(SCRAM_SALT_BYTES_MAX)];
     ASSERT(bytes.n <= SCRAM_SALT_BYTES_MAX);
-    return append_text(x, sasl_base64(bytes, text));
+    return append_text(x, base64_encode(bytes, text));
 }
 
 static struct slice since(const struct scram_exchange *x, size_t position)
@@ -48,7 +48,7 @@ static void sign(struct scram_exchange *x, uint8_t key[SCRAM_KEY_BYTES_MAX])
     scram_hmac(c->mechanism, slice_of(c->server_key, key_bytes(x)), text, signature);
     x->verifier[0] = 'v';
     x->verifier[1] = '=';
-    sasl_base64(slice_of(signature, key_bytes(x)), x->verifier + 2);
+    base64_encode(slice_of(signature, key_bytes(x)), x->verifier + 2);
 }
 
 /* ---- the server ---- */
@@ -94,7 +94,7 @@ const char *scram_server_verify(struct scram_exchange *x, struct slice client_fi
     uint8_t stored_key[SCRAM_KEY_BYTES_MAX];
     const char *why = scram_client_final_parse(client_final, &final);
     if (why != NULL) return why;
-    if (!slice_equal_text(final.channel_binding, sasl_base64(x->header, header)))
+    if (!slice_equal_text(final.channel_binding, base64_encode(x->header, header)))
         return "the final SCRAM message does not repeat the GS2 header";
     if (!is_our_nonce(x, final.nonce)) return "the nonce is not that of this exchange";
     if (final.proof_bytes != key_bytes(x)) return "the proof has the wrong size";

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/crc32c.h"
+#include "common/base/order.h"
 #include "proto/wire.h"
 
 static int compare_with_row(const void *user, const void *row)
@@ -38,17 +39,12 @@ struct mirror_user_stamps user_stamps_of(const struct access *access, struct sli
     return out;
 }
 
-static int compare_names(const void *left, const void *right)
-{
-    return slice_compare(*(const struct slice *)left, *(const struct slice *)right);
-}
-
 /* Before feature level 8, a mirror stores only the names of the source's users. */
 struct mirror_user_stamps user_stamps_stored(const struct stored_mirror *m, struct slice user)
 {
     const struct string_array *names = &m->source_users;
     const struct slice *found =
-        names->n > 0 ? bsearch(&user, names->at, names->n, sizeof user, compare_names) : NULL;
+        names->n > 0 ? bsearch(&user, names->at, names->n, sizeof user, order_slices) : NULL;
     if (found != NULL && m->user_stamps.n == names->n) return m->user_stamps.at[found - names->at];
     return (struct mirror_user_stamps){ .source = found != NULL ? USER_STAMP_UNKNOWN
                                                                 : USER_STAMP_ABSENT };
@@ -57,5 +53,5 @@ struct mirror_user_stamps user_stamps_stored(const struct stored_mirror *m, stru
 bool user_stamps_have_key(const struct stored_mirror *m, struct slice key_id)
 {
     const struct string_array *ids = &m->user_key_ids;
-    return ids->n > 0 && bsearch(&key_id, ids->at, ids->n, sizeof key_id, compare_names) != NULL;
+    return ids->n > 0 && bsearch(&key_id, ids->at, ids->n, sizeof key_id, order_slices) != NULL;
 }

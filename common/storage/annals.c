@@ -2,14 +2,7 @@
 
 #include <stdlib.h>
 
-static void *room(void *at, size_t n, size_t *capacity, size_t element_bytes)
-{
-    if (n < *capacity) return at;
-    *capacity = *capacity == 0 ? 4 : 2 * *capacity;
-    at = realloc(at, *capacity * element_bytes);
-    ASSERT(at != NULL);
-    return at;
-}
+#include "common/base/array.h"
 
 void annals_close(struct annals *h)
 {
@@ -40,7 +33,7 @@ void annals_add_entry(struct annals *h, uint64_t index, uint64_t offset, uint32_
         ASSERT(term >= last->term);
         if (term == last->term) return;
     }
-    h->runs = room(h->runs, h->runs_n, &h->runs_capacity, sizeof *h->runs);
+    ARRAY_GROW(h->runs, h->runs_capacity, h->runs_n + 1);
     h->runs[h->runs_n++] =
         (struct rlog_term_run){ .first_index = index, .first_offset = offset, .term = term };
 }
@@ -48,8 +41,7 @@ void annals_add_entry(struct annals *h, uint64_t index, uint64_t offset, uint32_
 void annals_add_configuration(struct annals *h, uint64_t index, struct slice bytes)
 {
     ASSERT(h->configurations_n == 0 || index > h->configurations[h->configurations_n - 1].index);
-    h->configurations = room(h->configurations, h->configurations_n, &h->configurations_capacity,
-                             sizeof *h->configurations);
+    ARRAY_GROW(h->configurations, h->configurations_capacity, h->configurations_n + 1);
     h->configurations[h->configurations_n++] =
         (struct rlog_configuration){ .index = index, .bytes = buf_copy(NULL, bytes) };
 }

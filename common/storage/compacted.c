@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "proto/record_batch.h"
 
@@ -106,11 +107,7 @@ enum status compacted_begin(struct compacted_writer *w, const struct segment_vie
 
 static void keep_bytes(struct compacted_writer *w, struct slice bytes)
 {
-    if (w->bytes_n + bytes.n > w->capacity) {
-        w->capacity = 2 * (w->bytes_n + bytes.n);
-        w->bytes = realloc(w->bytes, w->capacity);
-        ASSERT(w->bytes != NULL);
-    }
+    ARRAY_GROW(w->bytes, w->capacity, w->bytes_n + bytes.n);
     memcpy(w->bytes + w->bytes_n, bytes.at, bytes.n);
     w->bytes_n += bytes.n;
 }

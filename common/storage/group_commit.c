@@ -28,6 +28,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/storage/direct_append.h"
 #include "common/storage/durable.h"
@@ -240,11 +241,7 @@ static bool member_take(struct commit_member *m)
 static void round_join(struct group_commit *gc, struct commit_member *m)
 {
     if (!member_take(m)) return;
-    if (gc->n == gc->capacity) {
-        gc->capacity = gc->capacity == 0 ? 64 : 2 * gc->capacity;
-        gc->members = realloc(gc->members, gc->capacity * sizeof(struct commit_member *));
-        ASSERT(gc->members != NULL);
-    }
+    ARRAY_GROW(gc->members, gc->capacity, gc->n + 1);
     gc->members[gc->n++] = m;
     gc->medium_n += m->medium_bytes > 0;
     gc->flushes_n += m->is_flush;

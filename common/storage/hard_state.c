@@ -22,6 +22,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/storage/durable.h"
@@ -150,11 +151,7 @@ static size_t slot_free(struct hard_state *hs)
     for (size_t i = 0; hs->keys_n < hs->slots_n && i < hs->slots_n; i++) {
         if (!hs->slots[i].used) return i;
     }
-    if (hs->slots_n == hs->slots_capacity) {
-        hs->slots_capacity = hs->slots_capacity == 0 ? BLOCK_VALUES : 2 * hs->slots_capacity;
-        hs->slots = realloc(hs->slots, hs->slots_capacity * sizeof *hs->slots);
-        ASSERT(hs->slots != NULL);
-    }
+    ARRAY_GROW(hs->slots, hs->slots_capacity, hs->slots_n + 1);
     return hs->slots_n++;
 }
 
@@ -162,11 +159,7 @@ static size_t slot_take(struct hard_state *hs, uint64_t raft_group, uint64_t rep
 {
     struct hard_key *known = key_find(hs, raft_group, replica_id);
     if (known != NULL) return known->slot;
-    if (hs->keys_n == hs->keys_capacity) {
-        hs->keys_capacity = hs->keys_capacity == 0 ? BLOCK_VALUES : 2 * hs->keys_capacity;
-        hs->keys = realloc(hs->keys, hs->keys_capacity * sizeof *hs->keys);
-        ASSERT(hs->keys != NULL);
-    }
+    ARRAY_GROW(hs->keys, hs->keys_capacity, hs->keys_n + 1);
     size_t slot = slot_free(hs);
     hs->slots[slot] = (struct hard_state_slot){ .used = true,
                                                 .raft_group = raft_group,
@@ -573,8 +566,7 @@ static void take_blocks(struct hard_state *hs)
 {
     size_t dirty = 0;
     for (size_t b = 0; b < hs->blocks_n; b++) dirty += hs->blocks[b].dirty;
-    hs->writes = realloc(hs->writes, (dirty + 1) * sizeof *hs->writes);
-    ASSERT(hs->writes != NULL);
+    ARRAY_RESIZE(hs->writes, dirty + 1);
     hs->writes_n = 0;
     for (size_t b = 0; b < hs->blocks_n; b++) {
         if (!hs->blocks[b].dirty) continue;

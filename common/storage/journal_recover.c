@@ -12,6 +12,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/storage/journal_inside.h"
@@ -44,11 +45,7 @@ struct scan {
 
 static void add_frame(struct scan *scan, struct intact_frame frame)
 {
-    if (scan->frames_n == scan->frames_capacity) {
-        scan->frames_capacity = scan->frames_capacity == 0 ? 64 : 2 * scan->frames_capacity;
-        scan->frames = realloc(scan->frames, scan->frames_capacity * sizeof *scan->frames);
-        ASSERT(scan->frames != NULL);
-    }
+    ARRAY_GROW(scan->frames, scan->frames_capacity, scan->frames_n + 1);
     scan->frames[scan->frames_n++] = frame;
 }
 
@@ -105,11 +102,7 @@ static void add_record(struct scan *scan, const struct journal_record *record)
         HASH_ADD(hh, scan->replicas, key, sizeof r->key, r);
     }
     while (r->n > 0 && r->at[r->n - 1].index >= record->index) r->n--;
-    if (r->n == r->capacity) {
-        r->capacity = r->capacity == 0 ? 4 : 2 * r->capacity;
-        r->at = realloc(r->at, r->capacity * sizeof *r->at);
-        ASSERT(r->at != NULL);
-    }
+    ARRAY_GROW(r->at, r->capacity, r->n + 1);
     r->at[r->n++] = *record;
 }
 

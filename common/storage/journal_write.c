@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/storage/journal_inside.h"
 
@@ -163,11 +164,7 @@ static void join(struct journal *j, struct journal_member *m, struct writer *rec
     if (m->last_index == 0) list_push_back(&j->holders, &m->holding);
     m->last_index = last_index;
     m->is_in_frame = true;
-    if (w->members_n == w->members_capacity) {
-        w->members_capacity = w->members_capacity == 0 ? 64 : 2 * w->members_capacity;
-        w->members = realloc(w->members, w->members_capacity * sizeof(struct journal_member *));
-        ASSERT(w->members != NULL);
-    }
+    ARRAY_GROW(w->members, w->members_capacity, w->members_n + 1);
     w->members[w->members_n++] = m;
 }
 

@@ -1,3 +1,4 @@
+#include "common/base/array.h"
 #include "common/storage/rlog_inside.h"
 
 #include <stdio.h>
@@ -102,11 +103,7 @@ void rlog_dirty(struct rlog *l)
 
 void segments_push(struct segment ***at, size_t *n, size_t *capacity, struct segment *take)
 {
-    if (*n == *capacity) {
-        *capacity = *capacity == 0 ? 4 : 2 * *capacity;
-        *at = realloc(*at, *capacity * sizeof **at);
-        ASSERT(*at != NULL);
-    }
+    ARRAY_GROW(*at, *capacity, *n + 1);
     (*at)[(*n)++] = take;
 }
 

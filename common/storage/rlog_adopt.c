@@ -17,6 +17,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/storage/compacted.h"
 #include "common/storage/rlog_inside.h"
 #include "proto/record_batch.h"
@@ -56,11 +57,7 @@ static void each_name(void *arg, const char *name, bool is_folder)
 {
     struct names *names = arg;
     if (is_folder || strlen(name) >= 64) return;
-    if (names->n == names->capacity) {
-        names->capacity = names->capacity == 0 ? 16 : 2 * names->capacity;
-        names->at = realloc(names->at, names->capacity * sizeof *names->at);
-        ASSERT(names->at != NULL);
-    }
+    ARRAY_GROW(names->at, names->capacity, names->n + 1);
     snprintf(names->at[names->n++], sizeof *names->at, "%s", name);
 }
 
@@ -148,8 +145,7 @@ static enum status begin_segment(struct rlog_incoming *in)
     };
     if (in->segment != NULL) segment_free(in->segment);
     in->segment = segment_new(&head);
-    in->firsts = realloc(in->firsts, (in->firsts_n + 1) * sizeof *in->firsts);
-    ASSERT(in->firsts != NULL);
+    ARRAY_RESIZE(in->firsts, in->firsts_n + 1);
     in->firsts[in->firsts_n++] = head.first_index;
     return segment_make(in->env, in->incoming, &head, &in->files);
 }
@@ -279,9 +275,7 @@ static enum status end_compacted(struct rlog_incoming *in)
     if (in->compacted.segment == NULL) return STATUS_OK;
     enum status s = compacted_end(&in->compacted);
     if (s != STATUS_OK) return s;
-    in->compacted_done =
-        realloc(in->compacted_done, (in->compacted_n + 1) * sizeof *in->compacted_done);
-    ASSERT(in->compacted_done != NULL);
+    ARRAY_RESIZE(in->compacted_done, in->compacted_n + 1);
     in->compacted_done[in->compacted_n++] = compacted_facts_of(in->compacted.segment);
     compacted_writer_close(&in->compacted);
     return STATUS_OK;
@@ -384,8 +378,7 @@ static void each_own(void *arg, const char *name, bool is_folder)
     enum segment_part part;
     if (is_folder || !segment_name_parse(name, &first_index, &part)) return;
     if (own->n > 0 && own->at[own->n - 1] == first_index) return;
-    own->at = realloc(own->at, (own->n + 1) * sizeof *own->at);
-    ASSERT(own->at != NULL);
+    ARRAY_RESIZE(own->at, own->n + 1);
     own->at[own->n++] = first_index;
 }
 
@@ -422,8 +415,7 @@ static enum status check_common_prefix(struct rlog_incoming *in, const struct re
 
 static void add_file(struct adoption *a, const char *name)
 {
-    a->files = realloc(a->files, (a->files_n + 1) * sizeof *a->files);
-    ASSERT(a->files != NULL);
+    ARRAY_RESIZE(a->files, a->files_n + 1);
     snprintf(a->files[a->files_n++], sizeof *a->files, "%s", name);
 }
 

@@ -18,6 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/storage/compacted.h"
 #include "common/storage/segment_recover.h"
 #include "proto/record_batch.h"
@@ -483,8 +484,7 @@ enum status rlog_mend_look(struct rlog_mending *m)
 
 static void hold(struct rlog_mending *m, const struct index_record *record, struct slice batch)
 {
-    m->held = realloc(m->held, (m->held_n + 1) * sizeof *m->held);
-    ASSERT(m->held != NULL);
+    ARRAY_RESIZE(m->held, m->held_n + 1);
     m->held[m->held_n++] =
         (struct mending_held){ m->wanted.index, record->position, buf_copy(NULL, batch) };
 }

@@ -16,6 +16,7 @@
  * of the eight threads that read. */
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/storage/rlog_inside.h"
 #include "proto/record_batch.h"
 
@@ -198,11 +199,7 @@ static bool is_of_use(const struct read_run *run, uint32_t length_bytes)
 /* Takes over one reference to the piece's buf. */
 static void add_entry(struct read_run *run, const struct entry *take_e)
 {
-    if (run->n == run->capacity) {
-        run->capacity = run->capacity == 0 ? 16 : 2 * run->capacity;
-        run->entries = realloc(run->entries, run->capacity * sizeof *run->entries);
-        ASSERT(run->entries != NULL);
-    }
+    ARRAY_GROW(run->entries, run->capacity, run->n + 1);
     run->entries[run->n++] = *take_e;
     run->bytes += take_e->length_bytes;
     run->has_use |= is_of_use(run, take_e->length_bytes);

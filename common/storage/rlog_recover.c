@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/storage/compacted.h"
 #include "common/storage/hard_state_ends.h"
 #include "common/storage/rlog_inside.h"
@@ -90,19 +91,9 @@ static struct found_segment *found(struct listing *f, uint64_t first_index)
 {
     /* names come sorted: a segment's two files are neighbours */
     if (f->n > 0 && f->at[f->n - 1].first_index == first_index) return &f->at[f->n - 1];
-    if (f->n == f->capacity) {
-        f->capacity = f->capacity == 0 ? 16 : 2 * f->capacity;
-        f->at = realloc(f->at, f->capacity * sizeof *f->at);
-        ASSERT(f->at != NULL);
-    }
+    ARRAY_GROW(f->at, f->capacity, f->n + 1);
     f->at[f->n] = (struct found_segment){ .first_index = first_index };
     return &f->at[f->n++];
-}
-
-static bool ends_with(const char *name, const char *suffix)
-{
-    size_t n = strlen(name), m = strlen(suffix);
-    return n >= m && strcmp(name + n - m, suffix) == 0;
 }
 
 static void each_name(void *arg, const char *name, bool is_folder)
@@ -120,12 +111,8 @@ static void each_name(void *arg, const char *name, bool is_folder)
     uint32_t generation;
     bool is_ours = strncmp(name, RLOG_STATE_PREFIX, strlen(RLOG_STATE_PREFIX)) == 0 ||
                    compacted_name_parse(name, &first_index, &generation, &part);
-    if (!(is_ours || ends_with(name, ".tmp")) || strlen(name) >= 64) return;
-    if (f->strays_n == f->strays_capacity) {
-        f->strays_capacity = f->strays_capacity == 0 ? 4 : 2 * f->strays_capacity;
-        f->strays = realloc(f->strays, f->strays_capacity * sizeof *f->strays);
-        ASSERT(f->strays != NULL);
-    }
+    if (!(is_ours || slice_has_suffix(slice_of_text(name), ".tmp")) || strlen(name) >= 64) return;
+    ARRAY_GROW(f->strays, f->strays_capacity, f->strays_n + 1);
     snprintf(f->strays[f->strays_n++], sizeof *f->strays, "%s", name);
 }
 

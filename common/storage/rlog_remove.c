@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/storage/rlog_inside.h"
 
@@ -17,10 +18,8 @@ struct doomed {
 static void doom(void *arg, const char *name, bool is_folder)
 {
     struct doomed *d = arg;
-    d->names = realloc(d->names, (d->n + 1) * sizeof *d->names);
-    d->is_folder = realloc(d->is_folder, (d->n + 1) * sizeof *d->is_folder);
-    ASSERT(d->names != NULL);
-    ASSERT(d->is_folder != NULL);
+    ARRAY_RESIZE(d->names, d->n + 1);
+    ARRAY_RESIZE(d->is_folder, d->n + 1);
     snprintf(d->names[d->n], sizeof d->names[d->n], "%s", name);
     d->is_folder[d->n++] = is_folder;
 }

@@ -18,6 +18,7 @@
  * The order of 6 is why a torn tail can only be in the last segment. */
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/storage/rlog_inside.h"
 
 struct roll_run {
@@ -150,10 +151,8 @@ static void pieces_room(struct rlog *l, size_t n)
 {
     if (n <= l->pieces_capacity) return;
     l->pieces_capacity = 2 * n;
-    l->pieces = realloc(l->pieces, l->pieces_capacity * sizeof *l->pieces);
-    l->piece_bufs = realloc(l->piece_bufs, l->pieces_capacity * sizeof(struct buf *));
-    ASSERT(l->pieces != NULL);
-    ASSERT(l->piece_bufs != NULL);
+    ARRAY_RESIZE(l->pieces, l->pieces_capacity);
+    ARRAY_RESIZE(l->piece_bufs, l->pieces_capacity);
 }
 
 static size_t take(struct commit_member *m, struct env_file **file, uint64_t *position,

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "proto/internal_batch.h"
 #include "proto/record_batch.h"
@@ -185,10 +186,8 @@ void record_run_add(struct record_run *run, uint64_t raft_group, uint64_t index,
     if (run->n == 0) run->from = index;
     ASSERT(index == run->from + run->n);
     enum { FIRST_N = 16 }; /* From there on, the room doubles at each power of two. */
-    if (run->n % FIRST_N == 0 && (run->n & (run->n - 1)) == 0) {
-        run->bytes = realloc(run->bytes, (run->n == 0 ? FIRST_N : 2 * run->n) * INDEX_RECORD_BYTES);
-        ASSERT(run->bytes != NULL);
-    }
+    if (run->n % FIRST_N == 0 && (run->n & (run->n - 1)) == 0)
+        ARRAY_RESIZE(run->bytes, (run->n == 0 ? FIRST_N : 2 * run->n) * INDEX_RECORD_BYTES);
     index_record_encode(raft_group, index, record, run->bytes + run->n++ * INDEX_RECORD_BYTES);
 }
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "proto/record_batch.h"
 
@@ -216,8 +217,7 @@ static void run_add(struct segment_recovery *sr, uint64_t index, const struct in
 {
     struct record_run *last = sr->runs_n > 0 ? &sr->runs[sr->runs_n - 1] : NULL;
     if (last == NULL || last->from + last->n != index) {
-        sr->runs = realloc(sr->runs, (sr->runs_n + 1) * sizeof *sr->runs);
-        ASSERT(sr->runs != NULL);
+        ARRAY_RESIZE(sr->runs, sr->runs_n + 1);
         last = &sr->runs[sr->runs_n++];
         *last = (struct record_run){ 0 };
     }

@@ -10,14 +10,6 @@
 
 enum { ADMIN_NAME_BYTES_MAX = 64 };
 
-static bool take_prefix(struct slice *text, const char *prefix)
-{
-    size_t n = strlen(prefix);
-    if (text->n < n || memcmp(text->at, prefix, n) != 0) return false;
-    *text = slice_of(text->at + n, text->n - n);
-    return true;
-}
-
 static bool parse_node_id(struct slice text, int32_t *out)
 {
     int64_t id = 0;
@@ -44,13 +36,13 @@ static bool parse_admin_name(struct slice text, char out[SECURE_NAME_SIZE])
 
 bool tls_uri_parse(struct slice uri, struct secure_peer *out)
 {
-    if (take_prefix(&uri, TLS_URI_PREFIX "admin/")) {
+    if (slice_take_prefix(&uri, TLS_URI_PREFIX "admin/")) {
         out->kind = SECURE_PEER_ADMIN;
         return parse_admin_name(uri, out->name);
     }
-    if (take_prefix(&uri, TLS_URI_PREFIX "broker/"))
+    if (slice_take_prefix(&uri, TLS_URI_PREFIX "broker/"))
         out->kind = SECURE_PEER_BROKER;
-    else if (take_prefix(&uri, TLS_URI_PREFIX "controller/"))
+    else if (slice_take_prefix(&uri, TLS_URI_PREFIX "controller/"))
         out->kind = SECURE_PEER_CONTROLLER;
     else
         return false;
@@ -91,7 +83,7 @@ static const char *read_uri(const X509 *certificate, struct secure_peer *out)
         struct slice uri = slice_of(ASN1_STRING_get0_data(text), (size_t)ASN1_STRING_length(text));
         struct slice rest = uri;
         uris++;
-        if (!take_prefix(&rest, TLS_URI_PREFIX)) continue;
+        if (!slice_take_prefix(&rest, TLS_URI_PREFIX)) continue;
         has_ours = true;
         is_valid = tls_uri_parse(uri, out);
     }

@@ -4,16 +4,6 @@
 
 static const char BEGIN[] = "-----BEGIN ", END[] = "-----END ", DASHES[] = "-----";
 
-static struct slice from(struct slice text, size_t position)
-{
-    return slice_of(text.at + position, text.n - position);
-}
-
-static bool begins_with(struct slice text, const char *prefix)
-{
-    return text.n >= strlen(prefix) && memcmp(text.at, prefix, strlen(prefix)) == 0;
-}
-
 /* text.n if it does not occur. */
 static size_t position_of(struct slice text, const char *part)
 {
@@ -29,14 +19,14 @@ static bool contains(struct slice text, const char *part)
 /* Moves to the next five dashes, and returns the text from there on. */
 static struct slice seek_dashes(struct pem_scanner *s)
 {
-    size_t end = s->position + position_of(from(s->text, s->position), DASHES);
+    size_t end = s->position + position_of(slice_after(s->text, s->position), DASHES);
     for (; s->position < end; s->position++) {
         uint8_t c = s->text.at[s->position];
         s->newlines += c == '\n';
         s->is_in_comment = c != '\n' && (s->is_in_comment || (c == '#' && !s->has_text_on_line));
         s->has_text_on_line = c != '\n' && (s->has_text_on_line || !isspace(c));
     }
-    return from(s->text, s->position);
+    return slice_after(s->text, s->position);
 }
 
 /* Moves past "-----BEGIN LABEL-----" or its END, and returns the label. */
@@ -55,7 +45,7 @@ static enum status take_block(struct pem_scanner *s, struct pem_block *out, stru
     out->line = s->newlines + 1;
     out->label = take_boundary(s, BEGIN);
     size_t start = s->position;
-    bool has_end = begins_with(seek_dashes(s), END);
+    bool has_end = slice_has_prefix(seek_dashes(s), END);
     out->body = slice_of(s->text.at + start, s->position - start);
     if (has_end && slice_equal(take_boundary(s, END), out->label)) return STATUS_OK;
     err_set(err, "the PEM block that begins at line %zu has no matching END line", out->line);
@@ -66,10 +56,10 @@ enum status pem_next_block(struct pem_scanner *s, struct pem_block *out, struct 
 {
     bool has_skipped_begin = false;
     for (struct slice rest; (rest = seek_dashes(s)).n > 0; s->position++) {
-        if (begins_with(rest, BEGIN)) {
+        if (slice_has_prefix(rest, BEGIN)) {
             if (!s->is_in_comment) return take_block(s, out, err);
             has_skipped_begin = true;
-        } else if (begins_with(rest, END) && !s->is_in_comment && !has_skipped_begin) {
+        } else if (slice_has_prefix(rest, END) && !s->is_in_comment && !has_skipped_begin) {
             err_set(err, "the PEM block that ends at line %zu has no BEGIN line", s->newlines + 1);
             return STATUS_MALFORMED;
         }
@@ -80,8 +70,8 @@ enum status pem_next_block(struct pem_scanner *s, struct pem_block *out, struct 
 /* The length of what separates two lines of base64 at the start of `text`, or 0. */
 static size_t separator_bytes(struct slice text)
 {
-    if (begins_with(text, "\\n") || begins_with(text, "\\r")) return 2;
-    if (begins_with(text, "\xc2\xa0")) return 2; /* a no-break space, copied from a web page */
+    if (slice_has_prefix(text, "\\n") || slice_has_prefix(text, "\\r")) return 2;
+    if (slice_has_prefix(text, "\xc2\xa0")) return 2; /* a no-break space, copied from a web page */
     return isspace(text.at[0]) || text.at[0] == '\\' ? 1 : 0;
 }
 
@@ -93,7 +83,7 @@ size_t pem_block_decode(const struct pem_block *block, uint8_t *out)
     unsigned bits = 0, bits_n = 0;
     bool is_padded = false;
     for (size_t i = 0; i < block->body.n;) {
-        size_t skipped = separator_bytes(from(block->body, i));
+        size_t skipped = separator_bytes(slice_after(block->body, i));
         uint8_t c = block->body.at[i];
         i += skipped > 0 ? skipped : 1;
         is_padded |= c == '=';
@@ -114,13 +104,14 @@ static bool is_pkcs12(struct slice text)
 {
     if (text.n < 2 || text.at[0] != 0x30) return false;
     size_t header_bytes = 2 + (text.at[1] & 0x80 ? text.at[1] & 0x7fU : 0);
-    return header_bytes < text.n && begins_with(from(text, header_bytes), "\x02\x01\x03");
+    return header_bytes < text.n &&
+           slice_has_prefix(slice_after(text, header_bytes), "\x02\x01\x03");
 }
 
 const char *pem_text_hint(struct slice text)
 {
     if (text.n == 0) return "it is empty";
-    if (begins_with(text, "\xfe\xed\xfe\xed") || begins_with(text, "\xce\xce\xce\xce"))
+    if (slice_has_prefix(text, "\xfe\xed\xfe\xed") || slice_has_prefix(text, "\xce\xce\xce\xce"))
         return "it is a Java keystore (JKS); convert it with `keytool -importkeystore -srckeystore "
                "FILE -destkeystore store.p12` and `openssl pkcs12 -in store.p12 -noenc -out store.pem`";
     if (is_pkcs12(text))
@@ -129,7 +120,7 @@ const char *pem_text_hint(struct slice text)
     if (text.at[0] == 0x30 && memchr(text.at, 0x02, text.n) != NULL)
         return "it is in DER format; convert it with `openssl x509 -inform der` or `openssl pkey "
                "-inform der`";
-    if (begins_with(text, "LS0tLS1CRUdJTi"))
+    if (slice_has_prefix(text, "LS0tLS1CRUdJTi"))
         return "it is encoded once more, as in a Kubernetes Secret; decode it with `base64 -d`";
     if (contains(text, "BEGIN PKCS7"))
         return "it is a PKCS#7 bundle; convert it with `openssl pkcs7 -print_certs`";

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/tls/pem.h"
 
@@ -36,8 +37,7 @@ static struct tls_stream *stream_of(struct env_codec *c)
 static void bytes_add(struct tls_bytes *b, struct slice more)
 {
     if (more.n == 0) return;
-    b->at = realloc(b->at, b->n + more.n);
-    ASSERT(b->at != NULL);
+    ARRAY_RESIZE(b->at, b->n + more.n);
     memcpy(b->at + b->n, more.at, more.n);
     b->n += more.n;
 }

@@ -71,6 +71,13 @@ else()
     report_unusable(uthash.h uthash-dev "not found")
 endif()
 
+# It has no file for pkg-config.
+find_path(UNISTRING_INCLUDE_DIR unistr.h)
+find_library(UNISTRING_LIBRARY unistring)
+if(NOT UNISTRING_INCLUDE_DIR OR NOT UNISTRING_LIBRARY)
+    report_unusable(unistring libunistring-dev "not found")
+endif()
+
 # Not through pkg-config, which needs seconds for each query where RE2 depends on Abseil.
 find_library(RE2_LIBRARY re2)
 if(NOT RE2_LIBRARY)

@@ -16,11 +16,6 @@
 /* Subjects and super users change without the ACLs. */
 enum { VERDICT_LIFETIME_MS = 60000 };
 
-static bool begins_with(struct slice text, struct slice prefix)
-{
-    return text.n >= prefix.n && slice_equal(slice_of(text.at, prefix.n), prefix);
-}
-
 static bool names_subject(struct store *store, const struct acl_binding *acl)
 {
     struct stored_version cursor = { .subject = acl->resource_name };
@@ -30,7 +25,7 @@ static bool names_subject(struct store *store, const struct acl_binding *acl)
         return false;
     arena_init(&arena, SIZE_MAX);
     while (!is_found && schemas_next_version(store, &arena, &cursor) &&
-           begins_with(cursor.subject, acl->resource_name)) {
+           slice_starts_with(cursor.subject, acl->resource_name)) {
         is_found = acl_binding_applies_to(acl, subject_topic(cursor.subject));
         cursor.version = INT32_MAX;
     }
@@ -74,7 +69,7 @@ static bool needs_dropped_attributes(const struct acl_set *acls, const struct ac
     struct slice subject = acl->principal;
     char user[PRINCIPAL_TEXT_SIZE] = "";
     bool has_others = false;
-    if (!principal_take_prefix(&subject, "User:") || !distinguished_name_open(&r, subject))
+    if (!slice_take_prefix(&subject, "User:") || !distinguished_name_open(&r, subject))
         return false;
     while (distinguished_name_next(&r)) {
         /* A name in Base64 has no value after its equals sign. */

@@ -13,7 +13,7 @@
 
 #include <stdlib.h>
 
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "common/node/witness.h"
 #include "controller/api/admin_command.h"
 
@@ -109,7 +109,7 @@ int64_t upgrade_pending_since_ms(struct controller *c)
 
 struct blockers {
     size_t too_old, not_connected;
-    struct config_text names;
+    struct text names;
 };
 
 static struct blockers find_blockers(const struct cluster_status_process_array *processes,
@@ -124,16 +124,15 @@ static struct blockers find_blockers(const struct cluster_status_process_array *
         b.too_old += is_connected;
         b.not_connected += !is_connected;
         if (before >= BLOCKERS_NAMED_MAX) continue;
-        config_text_add(&b.names, "%s%s %d ", before > 0 ? ", " : "",
-                        p->role == NODE_ROLE_CONTROLLER ? "controller" : "broker", p->node_id);
+        text_add(&b.names, "%s%s %d ", before > 0 ? ", " : "",
+                 p->role == NODE_ROLE_CONTROLLER ? "controller" : "broker", p->node_id);
         if (is_connected)
-            config_text_add(&b.names, "supports only level %d", p->feature_level_max);
+            text_add(&b.names, "supports only level %d", p->feature_level_max);
         else
-            config_text_add(&b.names, "is not connected");
+            text_add(&b.names, "is not connected");
     }
     if (b.too_old + b.not_connected > BLOCKERS_NAMED_MAX)
-        config_text_add(&b.names, ", and %zu more",
-                        b.too_old + b.not_connected - BLOCKERS_NAMED_MAX);
+        text_add(&b.names, ", and %zu more", b.too_old + b.not_connected - BLOCKERS_NAMED_MAX);
     return b;
 }
 
@@ -145,7 +144,7 @@ static enum status check_processes(struct controller *c, struct arena *arena, in
     if (!list_processes(c, arena, &processes)) return STATUS_NO_MEMORY;
     struct blockers b = find_blockers(&processes, level);
     if (b.too_old + b.not_connected == 0) return STATUS_OK;
-    char *names = config_text_take(&b.names);
+    char *names = text_take(&b.names);
     const char *text =
         arena_printf(arena, "cannot raise the feature level to %d: %s.%s%s", level, names,
                      b.too_old > 0 ? " Upgrade the processes that run an older program." : "",

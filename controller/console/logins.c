@@ -2,13 +2,14 @@
 
 #include <stdio.h>
 
+#include "common/base/hex.h"
 #include "common/net/http_site.h"
 
 void login_secret_new(struct env *env, char out[LOGIN_SECRET_SIZE])
 {
     uint8_t random[LOGIN_SECRET_SIZE / 2];
     env_random(env, random, sizeof random);
-    for (size_t i = 0; i < sizeof random; i++) snprintf(out + 2 * i, 3, "%02x", random[i]);
+    hex_encode(slice_of(random, sizeof random), out);
     explicit_bzero(random, sizeof random);
 }
 

@@ -3,7 +3,7 @@
 #include <strings.h>
 
 #include "common/config/http_host.h"
-#include "common/config/text.h"
+#include "common/config/list.h"
 
 bool origin_host_is_known(const struct config_controller *config, const char *host)
 {

@@ -1,6 +1,7 @@
 /* Writes one record, whose key, value and headers may contain line breaks. It is sent once, with
  * acks=all: without a producer id, a retry could write it twice. */
 #include "common/base/assert.h"
+#include "common/base/base64.h"
 #include "controller/cli/client/brokers.h"
 #include "controller/cli/client/decoding.h"
 #include "controller/cli/records/partitioner.h"
@@ -29,10 +30,11 @@ static int read_field(struct cli *cli, const json_t *holder, const char *name, c
         json_string_value(json_object_get(holder, arena_printf(a, "%s_format", name)));
     enum data_format format = FORMAT_TEXT;
     struct err err;
-    if (json_is_string(base64))
-        return base64_bytes(show_string(base64), a, out)
-                   ? CLI_DONE
-                   : cli_fail(cli, CLI_USAGE, "%s is not valid base64", what);
+    if (json_is_string(base64)) {
+        *out = base64_decode_in(a, show_string(base64));
+        return !slice_is_null(*out) ? CLI_DONE
+                                    : cli_fail(cli, CLI_USAGE, "%s is not valid base64", what);
+    }
     if (format_name != NULL && !data_format_parse(format_name, &format))
         return cli_fail(cli, CLI_USAGE, "%s has the unknown format '%s'", what, format_name);
     if (!encode_typed(format, json_is_string(text) ? show_string(text) : SLICE_NULL, a, out, &err))

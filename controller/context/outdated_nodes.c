@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 
 struct outdated_node *outdated_nodes_find(const struct outdated_nodes *all, struct process_id node,
@@ -23,9 +24,7 @@ struct outdated_node *outdated_nodes_note(struct outdated_nodes *all, const stru
     while (o != NULL && o->draw != node->draw) o = outdated_nodes_find(all, node->process, o);
     if (o == NULL) {
         if (all->n == OUTDATED_NODES_MAX) return NULL;
-        struct outdated_node *grown = realloc(all->at, (all->n + 1) * sizeof *grown);
-        ASSERT(grown != NULL);
-        all->at = grown;
+        ARRAY_RESIZE(all->at, all->n + 1);
         o = &all->at[all->n++];
         *o = (struct outdated_node){ .process = node->process,
                                      .folder_id = node->folder_id,

@@ -3,12 +3,12 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/base/utf8.h"
 #include "common/config/internal_topic.h"
 #include "controller/decode/encode.h"
 #include "controller/decode/internal_records.h"
 #include "controller/decode/limits.h"
 #include "controller/decode/plain.h"
-#include "controller/decode/scalar.h"
 #include "controller/decode/schema_decoder.h"
 
 /* The memory behind the last result for keys, or for values. */
@@ -71,7 +71,7 @@ static bool decode_internal(enum data_format format, const struct decode_input *
 static const char *printable(char *text)
 {
     for (struct slice rest = slice_of_text(text); rest.n > 0;) {
-        size_t n = rest.at[0] < ' ' ? 0 : scalar_utf8_char_bytes(rest);
+        size_t n = rest.at[0] < ' ' ? 0 : utf8_char_bytes(rest);
         if (n == 0) *(char *)rest.at = '?';
         rest = slice_of(rest.at + n, rest.n - n);
     }

@@ -5,25 +5,20 @@
 #include <inttypes.h>
 #include <math.h>
 
+#include "common/base/hex.h"
+#include "common/base/uuid.h"
 #include "controller/decode/json_text.h"
 #include "controller/decode/msgpack.h"
 #include "controller/decode/scalar.h"
 
 enum { NUMBER_TEXT_SIZE = 400 }; /* enough for the largest double without an exponent */
 
-static struct slice trimmed(struct slice text)
-{
-    while (text.n > 0 && isspace(text.at[0])) text = slice_of(text.at + 1, text.n - 1);
-    while (text.n > 0 && isspace(text.at[text.n - 1])) text.n--;
-    return text;
-}
-
 static bool encode_hex(struct slice text, struct printer *p, struct err *err)
 {
     int high = -1;
     bool has_prefix = text.n >= 2 && text.at[0] == '0' && tolower(text.at[1]) == 'x';
     for (size_t i = has_prefix ? 2 : 0; i < text.n; i++) {
-        int digit = scalar_hex_digit(text.at[i]);
+        int digit = hex_digit(text.at[i]);
         if (high < 0 && isspace(text.at[i])) continue;
         if (digit < 0) {
             err_set(err, "not hex: character %zu must be one of 0-9 and a-f", i + 1);
@@ -94,7 +89,7 @@ static bool encode_number(enum data_format format, struct slice typed, struct pr
 static bool encode_uuid(struct slice typed, struct printer *p, struct err *err)
 {
     uint8_t bytes[16];
-    if (!scalar_uuid_parse(typed, bytes)) {
+    if (!uuid_from_hex(typed, bytes)) {
         err_set(err, "uuid needs the form 123e4567-e89b-12d3-a456-426614174000");
         return false;
     }
@@ -106,10 +101,10 @@ static bool encode(enum data_format format, struct slice typed, struct printer *
 {
     switch (format) {
     case FORMAT_JSON: return json_text_compact(typed, p, err);
-    case FORMAT_HEX: return encode_hex(trimmed(typed), p, err);
-    case FORMAT_UUID: return encode_uuid(trimmed(typed), p, err);
+    case FORMAT_HEX: return encode_hex(slice_trim(typed), p, err);
+    case FORMAT_UUID: return encode_uuid(slice_trim(typed), p, err);
     case FORMAT_MSGPACK: return msgpack_from_json(typed, p, err);
-    default: return encode_number(format, trimmed(typed), p, err);
+    default: return encode_number(format, slice_trim(typed), p, err);
     }
 }
 

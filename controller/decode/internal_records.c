@@ -2,8 +2,8 @@
  * JSON. So a field that is added to a schema appears here without further work. */
 #include "controller/decode/internal_records.h"
 
+#include "common/base/hex.h"
 #include "controller/decode/limits.h"
-#include "controller/decode/scalar.h"
 #include "proto/gen/consumer_value.h"
 #include "proto/gen/coordinator_key.h"
 #include "proto/gen/coordinator_value.h"
@@ -116,7 +116,7 @@ static char *convert_string(char *quote, struct printer *out)
             *to = *from++;
             continue;
         }
-        *to = (char)(16 * scalar_hex_digit((uint8_t)from[2]) + scalar_hex_digit((uint8_t)from[3]));
+        *to = (char)hex_byte(from + 2);
         from += 4;
     }
     print_string(out, slice_of(quote, (size_t)(to - quote)));

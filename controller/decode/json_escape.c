@@ -1,6 +1,6 @@
 #include "controller/decode/json_escape.h"
 
-#include "controller/decode/scalar.h"
+#include "common/base/hex.h"
 
 enum { UNIT_BYTES = 6, PAIR_BYTES = 12 };
 enum { HIGH_SURROGATE = 0xd800, LOW_SURROGATE = 0xdc00, SURROGATES_END = 0xe000 };
@@ -10,7 +10,7 @@ static bool read_unit(struct slice text, size_t position, uint32_t *unit)
     if (text.n < position + UNIT_BYTES || memcmp(text.at + position, "\\u", 2) != 0) return false;
     *unit = 0;
     for (size_t i = 2; i < UNIT_BYTES; i++) {
-        int digit = scalar_hex_digit(text.at[position + i]);
+        int digit = hex_digit(text.at[position + i]);
         if (digit < 0) return false;
         *unit = *unit << 4 | (uint32_t)digit;
     }

@@ -5,10 +5,10 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/base/utf8.h"
 #include "controller/decode/decimal.h"
 #include "controller/decode/json_tree.h"
 #include "controller/decode/printer.h"
-#include "controller/decode/scalar.h"
 
 enum { NAME_BYTES_SHOWN = 80, PATH_BYTES_SHOWN = 200, VALUE_BYTES_SHOWN = 48 };
 
@@ -22,7 +22,7 @@ const struct json_node *json_node_member(const struct json_node *object, const c
 static struct slice shortened(struct slice text, size_t bytes_max)
 {
     if (text.n > bytes_max) text.n = bytes_max;
-    return slice_of(text.at, scalar_utf8_prefix_bytes(text));
+    return slice_of(text.at, utf8_valid_bytes(text));
 }
 
 static void print_path(const struct json_node *node, struct printer *out)

@@ -1,8 +1,8 @@
 #include "controller/decode/json_text.h"
 
+#include "common/base/utf8.h"
 #include "controller/decode/json_escape.h"
 #include "controller/decode/limits.h"
-#include "controller/decode/scalar.h"
 
 struct scanner {
     const uint8_t *at, *end;
@@ -75,8 +75,7 @@ static bool scan_string(struct scanner *s)
             if (!scan_escape(s)) return false;
             continue;
         }
-        size_t n =
-            *s->at < 0x80 ? 1 : scalar_utf8_char_bytes(slice_of(s->at, (size_t)(s->end - s->at)));
+        size_t n = *s->at < 0x80 ? 1 : utf8_char_bytes(slice_of(s->at, (size_t)(s->end - s->at)));
         if (n == 0 || *s->at < ' ') return false;
         s->at += n;
     }

@@ -1,10 +1,10 @@
 #include "controller/decode/json_tree.h"
 
 #include "common/base/assert.h"
+#include "common/base/utf8.h"
 #include "controller/decode/decimal.h"
 #include "controller/decode/json_escape.h"
 #include "controller/decode/json_text.h"
-#include "controller/decode/scalar.h"
 
 /* ---- parsing ---- */
 
@@ -168,7 +168,7 @@ const struct json_node *json_tree_find_repeated(const struct json_node *parent)
 
 static bool is_unicode(struct slice text)
 {
-    return scalar_utf8_prefix_bytes(text) == text.n;
+    return utf8_valid_bytes(text) == text.n;
 }
 
 bool json_tree_check(const struct json_node *node, struct err *err)

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "common/base/utf8.h"
 #include "controller/decode/json_tree.h"
 #include "controller/decode/limits.h"
 #include "controller/decode/scalar.h"
@@ -89,7 +90,7 @@ static void unpack_extension(struct unpacker *u, uint64_t size_bytes)
 static void unpack_string(struct unpacker *u, uint64_t size_bytes)
 {
     struct slice text = read_raw(&u->r, size_bytes);
-    if (scalar_utf8_prefix_bytes(text) < text.n) fail(u, "a string is not UTF-8");
+    if (utf8_valid_bytes(text) < text.n) fail(u, "a string is not UTF-8");
     print_string(u->out, text);
 }
 

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/utf8.h"
+#include "common/base/uuid.h"
 #include "controller/decode/json_text.h"
 #include "controller/decode/limits.h"
 #include "controller/decode/msgpack.h"
@@ -16,7 +18,7 @@ static bool decode_fixed(enum data_format format, struct slice bytes, struct pri
 {
     char text[SCALAR_TEXT_SIZE];
     uint8_t uuid[16];
-    if (format == FORMAT_UUID && scalar_uuid_parse(bytes, uuid)) /* Kafka's UUIDSerializer */
+    if (format == FORMAT_UUID && uuid_from_hex(bytes, uuid)) /* Kafka's UUIDSerializer */
         bytes = slice_of(uuid, sizeof uuid);
     if (bytes.n != data_format_width(format)) {
         err_set(err, "%s needs %u bytes, not %zu", data_format_name(format),
@@ -24,7 +26,7 @@ static bool decode_fixed(enum data_format format, struct slice bytes, struct pri
         return false;
     }
     if (format == FORMAT_UUID) {
-        scalar_uuid_text(bytes.at, text);
+        uuid_to_hex(bytes.at, text);
         print_raw(p, slice_of_text(text));
         out->is_json = false;
     } else if (format == FORMAT_FLOAT32 || format == FORMAT_FLOAT64) {
@@ -42,7 +44,7 @@ static bool decode_fixed(enum data_format format, struct slice bytes, struct pri
 
 static bool check_utf8(struct slice bytes, struct err *err)
 {
-    size_t valid = scalar_utf8_prefix_bytes(bytes);
+    size_t valid = utf8_valid_bytes(bytes);
     if (valid < bytes.n) err_set(err, "not UTF-8 text: byte %zu is invalid", valid);
     return valid == bytes.n;
 }

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "common/base/utf8.h"
 #include "controller/decode/scalar.h"
 
 void printer_reset(struct printer *p, size_t bytes_max)
@@ -142,7 +143,7 @@ void print_string(struct printer *p, struct slice text)
         uint8_t c = text.at[i];
         size_t n = c < ' ' || c == '"' || c == '\\'
                        ? 0
-                       : scalar_utf8_char_bytes(slice_of(text.at + i, text.n - i));
+                       : utf8_char_bytes(slice_of(text.at + i, text.n - i));
         i += n;
         if (n > 0) continue;
         print_raw(p, slice_of(text.at + begin, i - begin));

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "common/base/assert.h"
+#include "common/base/percent.h"
 #include "common/curl/libcurl.h"
 #include "common/env/small_file.h"
 #include "controller/decode/clock.h"
@@ -326,13 +327,7 @@ static enum status get_below_subject(struct registry *r, struct slice subject, c
         return STATUS_NOT_FOUND;
     }
     char *to = stpcpy(path, "/subjects/");
-    for (size_t i = 0; i < subject.n; i++) {
-        uint8_t c = subject.at[i];
-        if (c < 0x80 && (isalnum(c) || c == '-' || c == '_' || c == '.'))
-            *to++ = (char)c;
-        else
-            to += snprintf(to, 4, "%%%02X", c);
-    }
+    to = percent_encode(subject, PERCENT_SEGMENT, to);
     snprintf(to, sizeof path - (size_t)(to - path), "%s", rest);
     return get(r, path, type, out, err);
 }

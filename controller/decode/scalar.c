@@ -6,33 +6,6 @@
 #include <stdlib.h>
 #include <time.h>
 
-size_t scalar_utf8_char_bytes(struct slice bytes)
-{
-    static const uint32_t smallest[] = { [2] = 0x80, [3] = 0x800, [4] = 0x10000 };
-    uint8_t first = bytes.at[0];
-    if (first < 0x80) return 1;
-    size_t n = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-    if (first < 0xc0 || first > 0xf4 || bytes.n < n) return 0;
-    uint32_t c = first & (0x7fU >> n);
-    for (size_t i = 1; i < n; i++) {
-        if ((bytes.at[i] & 0xc0) != 0x80) return 0;
-        c = c << 6 | (bytes.at[i] & 0x3f);
-    }
-    return c < smallest[n] || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff) ? 0 : n;
-}
-
-size_t scalar_utf8_prefix_bytes(struct slice bytes)
-{
-    size_t i = 0;
-    while (i < bytes.n) {
-        size_t n =
-            bytes.at[i] < 0x80 ? 1 : scalar_utf8_char_bytes(slice_of(bytes.at + i, bytes.n - i));
-        if (n == 0) break;
-        i += n;
-    }
-    return i;
-}
-
 uint64_t scalar_unsigned(struct slice bytes)
 {
     uint64_t value = 0;
@@ -73,39 +46,6 @@ void scalar_float_text(double value, size_t width, char out[SCALAR_TEXT_SIZE])
         snprintf(out, SCALAR_TEXT_SIZE, "%.*g", digits, value);
         if ((width == 4 ? strtof(out, NULL) : strtod(out, NULL)) == value) return;
     }
-}
-
-static bool has_hyphen_before(size_t byte)
-{
-    return byte == 4 || byte == 6 || byte == 8 || byte == 10;
-}
-
-void scalar_uuid_text(const uint8_t bytes[16], char out[SCALAR_TEXT_SIZE])
-{
-    for (size_t i = 0; i < 16; i++) {
-        if (has_hyphen_before(i)) *out++ = '-';
-        out += snprintf(out, 3, "%02x", bytes[i]);
-    }
-}
-
-int scalar_hex_digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9') return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
-bool scalar_uuid_parse(struct slice text, uint8_t out[16])
-{
-    if (text.n != 32 && text.n != 36) return false;
-    const uint8_t *at = text.at;
-    for (size_t i = 0; i < 16; i++, at += 2) {
-        if (text.n == 36 && has_hyphen_before(i) && *at++ != '-') return false;
-        int high = scalar_hex_digit(at[0]), low = scalar_hex_digit(at[1]);
-        if (high < 0 || low < 0) return false;
-        out[i] = (uint8_t)(high << 4 | low);
-    }
-    return true;
 }
 
 bool scalar_time_text(int64_t seconds, uint32_t fraction, int digits, char out[SCALAR_TEXT_SIZE])

@@ -6,11 +6,6 @@
 
 enum { SCALAR_TEXT_SIZE = 40 };
 
-/* The size of the UTF-8 character at the start of `bytes`, or 0 if it is invalid. */
-size_t scalar_utf8_char_bytes(struct slice bytes);
-/* The size of the longest prefix that is valid UTF-8. */
-size_t scalar_utf8_prefix_bytes(struct slice bytes);
-
 /* Big-endian integers of up to 8 bytes. */
 uint64_t scalar_unsigned(struct slice bytes);
 int64_t scalar_signed(struct slice bytes);
@@ -20,13 +15,6 @@ void scalar_store(uint64_t value, uint8_t *out, size_t width);
 double scalar_float(uint64_t bits, size_t width);
 /* Digits that read back as the same number of that width, or NaN, Infinity or -Infinity. */
 void scalar_float_text(double value, size_t width, char out[SCALAR_TEXT_SIZE]);
-
-/* 123e4567-e89b-12d3-a456-426614174000 */
-void scalar_uuid_text(const uint8_t bytes[16], char out[SCALAR_TEXT_SIZE]);
-/* Accepts either case, with all four hyphens or none. */
-bool scalar_uuid_parse(struct slice text, uint8_t out[16]);
-/* Returns -1 if `c` is not a hexadecimal digit. */
-int scalar_hex_digit(uint8_t c);
 
 /* A point in time as 2026-01-31T12:00:00.250, without a zone. `fraction` has `digits` digits.
  * Returns false unless the year is between 1 and 9999. */

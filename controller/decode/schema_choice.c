@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/uuid.h"
 #include "controller/decode/registry.h"
-#include "controller/decode/scalar.h"
 
 /* Returns 0 unless the text is a number from 1 to INT32_MAX. */
 static int32_t positive_number(const char *text)
@@ -20,7 +20,7 @@ struct schema_choice schema_choice_parse(const char *text, const char *topic, en
     const char *colon = strrchr(text, ':'), *version = colon != NULL ? colon + 1 : text;
     uint8_t guid[16];
     if (positive_number(text) > 0) snprintf(c.id, sizeof c.id, "%d", positive_number(text));
-    if (scalar_uuid_parse(slice_of_text(text), guid)) scalar_uuid_text(guid, c.id);
+    if (uuid_from_hex(slice_of_text(text), guid)) uuid_to_hex(guid, c.id);
     if (c.id[0] != '\0') return c;
     c.subject = slice_of_text(text);
     if (positive_number(version) > 0) c.version = positive_number(version);

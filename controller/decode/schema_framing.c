@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "controller/decode/scalar.h"
+#include "common/base/uuid.h"
 
 /* A null slice if the writer or the arena is full. */
 static struct slice finish(struct writer *w, struct arena *a)
@@ -61,7 +61,7 @@ bool schema_framing_apply(struct record *record, enum record_part part, const ch
     struct slice *bytes = record_part_of(record, part);
     struct uuid guid;
     struct writer w;
-    bool is_guid = scalar_uuid_parse(slice_of_text(id), guid.bytes);
+    bool is_guid = uuid_from_hex(slice_of_text(id), guid.bytes);
     writer_init(&w, NULL);
     write_int8(&w, is_guid ? SCHEMA_MAGIC_GUID : SCHEMA_MAGIC_ID);
     if (is_guid)

@@ -10,6 +10,7 @@
 #include "controller/mirror/group_settings_sync.h"
 
 #include "common/base/assert.h"
+#include "common/base/order.h"
 #include "controller/mirror/queue_plan.h"
 #include "controller/state/group_configs.h"
 #include "proto/config_resource.h"
@@ -187,11 +188,6 @@ static void describe_next(struct group_settings_sync *s)
 
 /* ---- 1 ---- */
 
-static int compare_ids(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 static void add_group(struct group_settings_sync *s, struct slice id)
 {
     if (!mirror_selects_group(&s->watch->row.stored.selection, id)) return;
@@ -206,13 +202,14 @@ static void add_copied_groups(struct group_settings_sync *s)
     const struct mirror_watch *w = s->watch;
     struct cluster_image_group_array local;
     size_t listed_n = s->groups.n;
-    if (listed_n > 0) qsort(s->groups.at, listed_n, sizeof *s->groups.at, compare_ids);
+    if (listed_n > 0) qsort(s->groups.at, listed_n, sizeof *s->groups.at, order_slices);
     ASSERT(group_configs_all(mirror_watch_store(w), &s->arena, &local) == STATUS_OK);
     for (uint32_t i = 0; i < local.n; i++) {
         struct slice id = local.at[i].group_id;
         if (slice_equal_text(queue_plan_group_mirror(&local.at[i].configs), w->name) &&
             mirror_selects_group(&w->row.stored.selection, id) &&
-            (listed_n == 0 || bsearch(&id, s->groups.at, listed_n, sizeof id, compare_ids) == NULL))
+            (listed_n == 0 ||
+             bsearch(&id, s->groups.at, listed_n, sizeof id, order_slices) == NULL))
             ARRAY_APPEND(&s->groups, id);
     }
 }

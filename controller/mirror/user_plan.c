@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/hex.h"
 #include "common/security/access_rows.h"
 #include "common/security/user_stamp.h"
 #include "controller/state/copied_users.h"
@@ -88,7 +89,7 @@ static bool may_alter_cluster(const struct user_plan *p, struct slice name, enum
         struct slice user = acl->principal;
         if (acl->resource_type == ACL_RESOURCE_CLUSTER && acl->permission == ACL_PERMISSION_ALLOW &&
             (acl->operation == ACL_OP_ALTER || acl->operation == ACL_OP_ALL) &&
-            principal_take_prefix(&user, "User:") && slice_equal(user, name) &&
+            slice_take_prefix(&user, "User:") && slice_equal(user, name) &&
             (origin == ACL_ORIGIN_ANY || slice_equal(acl->mirror, p->mirror->name)))
             return true;
     }
@@ -263,8 +264,7 @@ static void add_revocation(struct slice fingerprint, bool is_restored, int64_t n
                            struct arena *a, struct user_commands *out)
 {
     char hex[2 * ACCESS_FINGERPRINT_BYTES + 1];
-    for (size_t i = 0; i < ACCESS_FINGERPRINT_BYTES; i++)
-        snprintf(&hex[2 * i], 3, "%02x", fingerprint.at[i]);
+    hex_encode(slice_of(fingerprint.at, ACCESS_FINGERPRINT_BYTES), hex);
     ARRAY_APPEND(out,
                  (struct user_command){
                      .command = { .kind = METADATA_COMMAND_REVOKE_CERTIFICATE,
@@ -618,7 +618,7 @@ static bool has_copied_allow(const struct user_plan *p, struct slice name)
     for (const struct stored_acl *acl = acls->at; acl < acls->at + acls->n; acl++) {
         struct slice user = acl->principal;
         if (acl->permission == ACL_PERMISSION_ALLOW && slice_equal(acl->mirror, p->mirror->name) &&
-            principal_take_prefix(&user, "User:") &&
+            slice_take_prefix(&user, "User:") &&
             (slice_equal(user, name) || slice_equal_text(user, ACL_WILDCARD)))
             return true;
     }
@@ -697,7 +697,7 @@ void user_plan_list_grants(const struct user_plan *p, const struct local_grants 
     ASSERT(query_mirror_source(p->store, &inv->arena, p->mirror->name, &source) == STATUS_OK);
     for (size_t i = 0, shown = 0; i < grants->n && shown < SHOWN_MAX; i++) {
         struct slice name = grants->at[i].principal;
-        bool is_user = principal_take_prefix(&name, "User:");
+        bool is_user = slice_take_prefix(&name, "User:");
         bool is_of_source = grants->at[i].has_source_acls || slice_equal_text(name, ACL_WILDCARD) ||
                             (is_user && find_user(p, name) != NULL);
         if (!is_of_source || (is_user && may_have_local_grants(p, name, source.user))) continue;

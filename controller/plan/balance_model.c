@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "controller/plan/crowd.h"
 
@@ -65,12 +66,7 @@ static void count(struct model *m, int partition, int sign)
 
 static void list_on_broker(struct model_broker *b, int partition)
 {
-    if (b->partitions_n == b->partitions_capacity) {
-        b->partitions_capacity = 2 * b->partitions_capacity + 16;
-        uint32_t *grown = realloc(b->partitions, b->partitions_capacity * sizeof *grown);
-        ASSERT(grown != NULL);
-        b->partitions = grown;
-    }
+    ARRAY_GROW(b->partitions, b->partitions_capacity, b->partitions_n + 1);
     b->partitions[b->partitions_n++] = (uint32_t)partition;
 }
 

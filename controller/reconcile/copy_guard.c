@@ -97,7 +97,7 @@ static bool has_further_super_user(const struct comparison *c, struct slice repo
            shared_options_next(&report, "super_users", &principal)) {
         struct slice user = principal;
         if (shared_options_have(o->report, "super_users", principal) ||
-            !principal_take_prefix(&user, "User:") ||
+            !slice_take_prefix(&user, "User:") ||
             (o->user_excludes != NULL && mirror_patterns_match(o->user_excludes, user)) ||
             (access_has_user(store_access(c->store), user) &&
              !copied_users_has(c->store, o->cluster_id, user)))

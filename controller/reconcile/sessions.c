@@ -791,8 +791,7 @@ void sessions_seen(struct sessions *s, struct seen *out)
 {
     size_t n = HASH_COUNT(s->by_node), at = 0;
     if (n > s->brokers_capacity) {
-        s->brokers = realloc(s->brokers, n * sizeof *s->brokers);
-        ASSERT(s->brokers != NULL);
+        ARRAY_RESIZE(s->brokers, n);
         s->brokers_capacity = n;
     }
     for (struct session *x = s->by_node; x != NULL; x = x->hh.next) {

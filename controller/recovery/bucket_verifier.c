@@ -9,9 +9,9 @@
 #include <stdarg.h>
 
 #include "common/base/assert.h"
+#include "common/base/text.h"
 #include "common/base/trace.h"
 #include "common/config/point_in_time.h"
-#include "common/config/text.h"
 #include "common/remote/backup_keys.h"
 #include "common/remote/bucket_node.h"
 #include "common/remote/chain_verifier.h"
@@ -37,7 +37,7 @@ struct bucket_verifier {
     struct chain_verifier chains;
     size_t intact_objects;
     uint64_t progress_ms;
-    struct config_text report;
+    struct text report;
     unsigned problems;
 };
 
@@ -49,7 +49,7 @@ __attribute__((format(printf, 2, 3))) static void add_problem(struct bucket_veri
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    config_text_add(&v->report, "Problem: %s\n", text);
+    text_add(&v->report, "Problem: %s\n", text);
     v->problems++;
 }
 
@@ -89,13 +89,13 @@ static void report_topic(struct bucket_verifier *v, const struct source_topic *t
     char time[POINT_IN_TIME_TEXT_SIZE];
     if (t->row.is_internal || t->summary.kind == RESTORE_CLUSTER_TOPIC_KIND_DELETED) return;
     if (t->summary.offsets == 0)
-        config_text_add(&v->report, "  %s: no records%s\n", t->row.name,
-                        t->summary.kind == RESTORE_CLUSTER_TOPIC_KIND_TIERED
-                            ? ""
-                            : ", because it is not tiered");
+        text_add(&v->report, "  %s: no records%s\n", t->row.name,
+                 t->summary.kind == RESTORE_CLUSTER_TOPIC_KIND_TIERED
+                     ? ""
+                     : ", because it is not tiered");
     else
-        config_text_add(&v->report, "  %s: %" PRIu64 " offsets, the newest of %s\n", t->row.name,
-                        t->summary.offsets, point_in_time_text(t->summary.newest_ms, time));
+        text_add(&v->report, "  %s: %" PRIu64 " offsets, the newest of %s\n", t->row.name,
+                 t->summary.offsets, point_in_time_text(t->summary.newest_ms, time));
 }
 
 static void report_content(struct bucket_verifier *v)
@@ -103,38 +103,37 @@ static void report_content(struct bucket_verifier *v)
     const struct restore_cluster_preview *p = &v->source->preview;
     char id[UUID_TEXT_SIZE], time[POINT_IN_TIME_TEXT_SIZE];
     uuid_to_text(p->cluster_id, id);
-    config_text_add(&v->report, "The bucket has cluster %s, with its metadata of %s%s:\n", id,
-                    point_in_time_text(p->backup_ms, time),
-                    p->lacks_secrets ? " but without users" : "");
+    text_add(&v->report, "The bucket has cluster %s, with its metadata of %s%s:\n", id,
+             point_in_time_text(p->backup_ms, time), p->lacks_secrets ? " but without users" : "");
     for (size_t i = 0; i < v->source->topics_n; i++) report_topic(v, &v->source->topics[i]);
-    config_text_add(&v->report, "Intact objects: %zu%s.\n", v->intact_objects,
-                    v->chains.next_object < v->chains.objects.n
-                        ? "; the reading has stopped because of the many problems"
-                        : "");
+    text_add(&v->report, "Intact objects: %zu%s.\n", v->intact_objects,
+             v->chains.next_object < v->chains.objects.n
+                 ? "; the reading has stopped because of the many problems"
+                 : "");
 }
 
 static void report_history(struct bucket_verifier *v)
 {
     char time[POINT_IN_TIME_TEXT_SIZE];
     if (v->history.intact_n > 0)
-        config_text_add(&v->report, "Intact backups of the metadata, for --backup:\n");
+        text_add(&v->report, "Intact backups of the metadata, for --backup:\n");
     for (uint32_t i = 0; i < v->history.intact_n; i++)
-        config_text_add(&v->report, "  @%" PRId64 "  %s\n", v->history.intact_ms[i],
-                        point_in_time_text(v->history.intact_ms[i], time));
+        text_add(&v->report, "  @%" PRId64 "  %s\n", v->history.intact_ms[i],
+                 point_in_time_text(v->history.intact_ms[i], time));
     if (v->history.warning.text[0] != '\0')
-        config_text_add(&v->report, "Warning: %s\n", v->history.warning.text);
+        text_add(&v->report, "Warning: %s\n", v->history.warning.text);
 }
 
 static void on_closed(void *verifier)
 {
     struct bucket_verifier *v = verifier;
     if (v->has_made_directory) (void)env_path_remove_folder(v->opts.env, v->opts.config->data);
-    config_text_add(
+    text_add(
         &v->report, "%s\n",
         v->problems > 0
             ? "The verification has failed."
             : "No damage was found. The loss of a partition's newest objects leaves no gap, so check the times above.");
-    char *text = config_text_take(&v->report);
+    char *text = text_take(&v->report);
     v->opts.on_done(v->opts.owner, v->problems == 0, text);
     free(text);
 }

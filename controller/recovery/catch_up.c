@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "controller/recovery/survey.h"
 #include "controller/state/image.h"
 #include "controller/state/merge_image.h"
@@ -24,21 +24,21 @@ static bool is_newer(const struct cluster_image *image, const struct store_facts
     return image->version > tables->applied_index || image->term > tables->applied_term;
 }
 
-static enum status merge(struct store *store, struct cluster_image image,
-                         struct config_text *report, struct err *err)
+static enum status merge(struct store *store, struct cluster_image image, struct text *report,
+                         struct err *err)
 {
     struct merge_summary m;
     if (image.version <= store_facts(store)->applied_index)
         image.version = store_facts(store)->applied_index + 1;
     enum status s = merge_image(store, &image, &m, err);
-    config_text_add(report,
-                    "Their metadata was newer and was merged. Topics adopted with their records: "
-                    "%u. Topics deleted: %u.\n"
-                    "Repeat a rebalance, decommission or maintenance that was running.\n",
-                    m.topics_adopted, m.topics_deleted);
+    text_add(report,
+             "Their metadata was newer and was merged. Topics adopted with their records: "
+             "%u. Topics deleted: %u.\n"
+             "Repeat a rebalance, decommission or maintenance that was running.\n",
+             m.topics_adopted, m.topics_deleted);
     if (m.lacks_credentials)
-        config_text_add(report, "Users and passwords are those of this controller, because brokers "
-                                "send them only over TLS or loopback.\n");
+        text_add(report, "Users and passwords are those of this controller, because brokers "
+                         "send them only over TLS or loopback.\n");
     return s;
 }
 
@@ -46,7 +46,7 @@ static void on_surveyed(void *owner)
 {
     struct catch_up *c = owner;
     const struct survey_result *found = survey_result(c->survey);
-    struct config_text report = { 0 };
+    struct text report = { 0 };
     struct err err = { { 0 } };
     enum status s = STATUS_OK;
     if (found->brokers > 0 && !survey_has_majority(found) && !c->opts.is_forced) {
@@ -58,19 +58,19 @@ static void on_surveyed(void *owner)
         c->opts.cb(c->opts.owner, s, &err);
         return;
     }
-    config_text_add(&report, "%u of %u brokers responded.\n", found->responded, found->brokers);
+    text_add(&report, "%u of %u brokers responded.\n", found->responded, found->brokers);
     if (is_newer(found->newest, store_facts(c->opts.store)))
         s = merge(c->opts.store, *found->newest, &report, &err);
     if (found->responded < found->brokers)
-        config_text_add(&report, "Not reached: %s.\n", found->silent.text);
+        text_add(&report, "Not reached: %s.\n", found->silent.text);
     if (found->responded < found->brokers || found->brokers == 0)
-        config_text_add(
+        text_add(
             &report,
             "Possibly lost: changes that only the other controllers and unreached "
             "brokers knew. Their records stay\non the brokers, and `flotilla cluster "
             "status` lists the topics to adopt.\n"
             "Empty the data directory of any broker that `flotilla partition recover` has given up.\n");
-    c->report = config_text_take(&report);
+    c->report = text_take(&report);
     c->opts.cb(c->opts.owner, s, &err);
 }
 

@@ -21,7 +21,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "common/security/access.h"
 #include "common/security/backup_cipher.h"
 #include "common/storage/durable.h"
@@ -60,7 +60,7 @@ struct restorer {
     struct inquiry *inquiry;
     struct survey *survey;
     struct refounder *refounder;
-    struct config_text report;
+    struct text report;
     struct err err;
     struct env_deferred next;
 };
@@ -105,29 +105,29 @@ static void report_next_steps(struct restorer *r)
     char address[LIMIT_ADDRESS];
     for (const struct inquiry_peer *p = r->peers; p < r->peers + r->peers_n; p++)
         if (p->is_foreign)
-            config_text_add(&r->report,
-                            "Warning: controller %d at %s runs another cluster. If that was "
-                            "bootstrapped by mistake, stop the controller and empty its data "
-                            "directory.\n",
-                            p->node_id, host_port_text(p->at.host, p->at.port, address));
-    config_text_add(&r->report, "\nNext, start this controller as usual. Running brokers reconnect "
-                                "by themselves.\n");
+            text_add(&r->report,
+                     "Warning: controller %d at %s runs another cluster. If that was "
+                     "bootstrapped by mistake, stop the controller and empty its data "
+                     "directory.\n",
+                     p->node_id, host_port_text(p->at.host, p->at.port, address));
+    text_add(&r->report, "\nNext, start this controller as usual. Running brokers reconnect "
+                         "by themselves.\n");
     if (o->controllers.count <= 1) return;
-    config_text_add(&r->report, "Then start the other controllers with empty data directories, and "
-                                "run:\n");
+    text_add(&r->report, "Then start the other controllers with empty data directories, and "
+                         "run:\n");
     for (size_t i = 0; i < o->controllers.count; i++)
         if (o->controllers.item[i].node_id != o->node_id)
-            config_text_add(&r->report, "  flotilla controller add %s --wait\n",
-                            config_controller_address_text(&o->controllers.item[i], address));
+            text_add(&r->report, "  flotilla controller add %s --wait\n",
+                     config_controller_address_text(&o->controllers.item[i], address));
 }
 
 static void on_refounded(void *owner, bool is_done, const char *refounder_text)
 {
     struct restorer *r = owner;
-    config_text_add(&r->report, "Controller %d is now the only controller of the cluster.\n",
-                    r->opts.config->node_id);
+    text_add(&r->report, "Controller %d is now the only controller of the cluster.\n",
+             r->opts.config->node_id);
     report_next_steps(r);
-    char *text = config_text_take(&r->report);
+    char *text = text_take(&r->report);
     r->opts.on_done(r->opts.owner, is_done, is_done ? text : refounder_text);
     free(text);
 }
@@ -192,51 +192,50 @@ static void report_rebuilt(struct restorer *r, const struct cluster_image *image
 {
     char cluster[UUID_TEXT_SIZE];
     uuid_to_text(image->cluster_id, cluster);
-    config_text_add(&r->report,
-                    "Rebuilt cluster %s from their metadata version %" PRIu64 ". Topics adopted "
-                    "with their records: %u.\n"
-                    "Repeat a rebalance, decommission or maintenance that was running.\n",
-                    cluster, image->version, m->topics_adopted);
+    text_add(&r->report,
+             "Rebuilt cluster %s from their metadata version %" PRIu64 ". Topics adopted "
+             "with their records: %u.\n"
+             "Repeat a rebalance, decommission or maintenance that was running.\n",
+             cluster, image->version, m->topics_adopted);
     if (m->lacks_credentials)
-        config_text_add(&r->report,
-                        "Warning: passwords were not recovered, because brokers send them only "
-                        "over TLS or loopback. If the cluster had users, create them again.\n");
+        text_add(&r->report,
+                 "Warning: passwords were not recovered, because brokers send them only "
+                 "over TLS or loopback. If the cluster had users, create them again.\n");
 }
 
 static enum status merge(struct restorer *r, const struct survey_result *found)
 {
-    config_text_add(&r->report, "%u of %u brokers responded.\n", found->responded, found->brokers);
+    text_add(&r->report, "%u of %u brokers responded.\n", found->responded, found->brokers);
     if (found->responded < found->brokers)
-        config_text_add(&r->report, "Not reached: %s.\n", found->silent.text);
+        text_add(&r->report, "Not reached: %s.\n", found->silent.text);
     if (found->newest->version <= store_facts(r->staging)->version) {
         if (found->responded > 0)
-            config_text_add(&r->report, "They know of no change after the backup.\n");
+            text_add(&r->report, "They know of no change after the backup.\n");
         return STATUS_OK;
     }
     struct merge_summary m;
     enum status s = merge_image(r->staging, found->newest, &m, &r->err);
     if (store_feature_level(r->staging) >= FEATURE_LEVEL_4)
-        config_text_add(&r->report,
-                        "Brokers keep no schemas. If the built-in registry had any%s, import them "
-                        "with their old ids; see docs/reference/schema-registry.md.\n",
-                        r->opts.path != NULL ? " that the backup lacks" : "");
+        text_add(&r->report,
+                 "Brokers keep no schemas. If the built-in registry had any%s, import them "
+                 "with their old ids; see docs/reference/schema-registry.md.\n",
+                 r->opts.path != NULL ? " that the backup lacks" : "");
     if (r->opts.path == NULL) {
         report_rebuilt(r, found->newest, &m);
         return s;
     }
-    config_text_add(&r->report,
-                    "Their metadata is newer (version %" PRIu64 ") and was merged. Topics adopted "
-                    "with their records: %u. Topics deleted since the backup: %u.\n",
-                    found->newest->version, m.topics_adopted, m.topics_deleted);
+    text_add(&r->report,
+             "Their metadata is newer (version %" PRIu64 ") and was merged. Topics adopted "
+             "with their records: %u. Topics deleted since the backup: %u.\n",
+             found->newest->version, m.topics_adopted, m.topics_deleted);
     if (m.operations_cancelled > 0)
-        config_text_add(
-            &r->report,
-            "Operations that ran at the time of the backup were cancelled: %u. Repeat a "
-            "rebalance, decommission or maintenance that is still needed.\n",
-            m.operations_cancelled);
+        text_add(&r->report,
+                 "Operations that ran at the time of the backup were cancelled: %u. Repeat a "
+                 "rebalance, decommission or maintenance that is still needed.\n",
+                 m.operations_cancelled);
     if (m.lacks_credentials && !r->lacks_secrets)
-        config_text_add(&r->report, "Users and passwords are those of the backup, because brokers "
-                                    "send them only over TLS or loopback.\n");
+        text_add(&r->report, "Users and passwords are those of the backup, because brokers "
+                             "send them only over TLS or loopback.\n");
     return s;
 }
 
@@ -245,10 +244,8 @@ static enum status recover_secrets(struct restorer *r, const struct survey_resul
     bool are_merged = false;
     if (!r->lacks_secrets) return STATUS_OK;
     enum status s = merge_credentials(r->staging, found->newest, &are_merged, &r->err);
-    config_text_add(&r->report,
-                    "%s If a mirror cannot log in, give it its password or key again.\n",
-                    are_merged
-                        ? "The backup has no passwords, so the users are those of the brokers."
+    text_add(&r->report, "%s If a mirror cannot log in, give it its password or key again.\n",
+             are_merged ? "The backup has no passwords, so the users are those of the brokers."
                         : "Warning: the backup has no passwords, and no broker sent any. If "
                           "the cluster had users, create them again.");
     return s;
@@ -260,7 +257,7 @@ static enum status recover_access_keys(struct restorer *r, const struct survey_r
     if (!r->lacks_access_keys) return STATUS_OK;
     enum status s =
         merge_access_keys(r->staging, found->newest, r->access_version, &are_merged, &r->err);
-    config_text_add(
+    text_add(
         &r->report, "%s\n",
         are_merged
             ? "The access keys are those of the brokers."
@@ -434,8 +431,8 @@ static enum status load(struct restorer *r, const struct backup_body *body)
     if (s != STATUS_OK) err_set(&r->err, "%s: %s", r->opts.path, status_text(s));
     char cluster[UUID_TEXT_SIZE];
     uuid_to_text(body->cluster_id, cluster);
-    config_text_add(&r->report, "Restored cluster %s from metadata version %" PRIu64 ".\n", cluster,
-                    r->backup.version);
+    text_add(&r->report, "Restored cluster %s from metadata version %" PRIu64 ".\n", cluster,
+             r->backup.version);
     r->lacks_secrets = body->lacks_secrets;
     r->lacks_access_keys = body->lacks_access_keys;
     r->access_version = access_version(store_access(r->staging));
@@ -535,7 +532,7 @@ static void on_downloaded(void *owner, const char *key, struct buf *stored, cons
     char location[CONFIG_REMOTE_LOCATION_SIZE];
     config_remote_location(&r->opts.config->remote, location);
     r->opts.path = arena_printf(&r->arena, "%s/%s", location, key);
-    if (stored != NULL) config_text_add(&r->report, "Read %s.\n", r->opts.path);
+    if (stored != NULL) text_add(&r->report, "Read %s.\n", r->opts.path);
     if (r->survey != NULL)
         add_backup_to_survey(r, stored, why);
     else
@@ -581,7 +578,7 @@ void restorer_free(struct restorer *r)
     inquiry_free(r->inquiry);
     if (r->staging != NULL) store_end(r->staging);
     close_directory(r);
-    free(config_text_take(&r->report));
+    free(text_take(&r->report));
     arena_close(&r->arena);
     free(r);
 }

@@ -1,8 +1,8 @@
 /* Finds the route of a request, and parses its path, query and body. */
-#include <ctype.h>
 #include <stdlib.h>
 #include <strings.h>
 
+#include "common/base/percent.h"
 #include "controller/registry/handlers.h"
 #include "controller/state/schema_aliases.h"
 
@@ -144,21 +144,10 @@ enum rest_kind rest_kind_of(const struct rest_request *request)
 
 /* ---- parameters ---- */
 
-/* `plus` is what a plus sign stands for. A NUL follows the result. */
-static struct slice decode(struct arena *a, struct slice text, char plus)
+/* A NUL follows the result. */
+static struct slice decode(struct arena *a, struct slice text, enum percent_part part)
 {
-    uint8_t *out = arena_alloc(a, text.n + 1);
-    size_t n = 0;
-    for (size_t i = 0; i < text.n; i++) {
-        const uint8_t *at = text.at + i;
-        if (at[0] == '%' && i + 2 < text.n && isxdigit(at[1]) && isxdigit(at[2])) {
-            out[n++] = (uint8_t)strtoul((char[]){ (char)at[1], (char)at[2], '\0' }, NULL, 16);
-            i += 2;
-        } else {
-            out[n++] = at[0] == '+' ? (uint8_t)plus : at[0];
-        }
-    }
-    return slice_of(out, n);
+    return percent_decode(text, part, arena_alloc(a, text.n + 1));
 }
 
 static bool parse_number(const char *text, int64_t min, int64_t *out)
@@ -212,7 +201,7 @@ static bool parse_query(struct rest_call *c, struct slice query)
     bool is_valid = true;
     while (query.n > 0 && is_valid) {
         struct slice pair = split(&query, '&'), name = split(&pair, '=');
-        const char *value = (const char *)decode(&c->arena, pair, ' ').at;
+        const char *value = (const char *)decode(&c->arena, pair, PERCENT_FORM).at;
         bool *flag = flag_named(&c->in, name);
         if (flag != NULL)
             *flag = strcasecmp(value, "true") == 0;
@@ -246,7 +235,7 @@ static bool is_below(const struct rest_call *c, const char *prefix)
 
 static bool parse_subject(struct rest_call *c, struct slice segment)
 {
-    struct slice name = subject_without_context(decode(&c->arena, segment, '+'));
+    struct slice name = subject_without_context(decode(&c->arena, segment, PERCENT_SEGMENT));
     /* The settings of the default context are the global ones. */
     bool is_global =
         name.n == 0 && segment.n > 0 && (is_below(c, "/config/") || is_below(c, "/mode/"));

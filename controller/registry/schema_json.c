@@ -1,13 +1,12 @@
 #include "controller/registry/schema_json.h"
 
-#include <ctype.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
 #include "common/base/assert.h"
-#include "common/security/utf8.h"
+#include "common/base/utf8.h"
 #include "controller/decode/limits.h"
 
 /* ---- names ---- */
@@ -72,38 +71,12 @@ const char *subject_name_problem(struct slice subject)
     if (slice_equal_text(subject, ".") || slice_equal_text(subject, ".."))
         return "HTTP clients cannot put it into a path";
     if (subject.n >= 2 && memcmp(subject.at, ":.", 2) == 0) return "contexts are not supported";
-    for (size_t i = 0, n; i < subject.n; i += n) {
-        n = utf8_printable_bytes(slice_of(subject.at + i, subject.n - i));
-        if (n == 0) return "it must be UTF-8 without control characters";
-    }
-    return NULL;
-}
-
-static bool follows_hyphen(size_t byte)
-{
-    return byte == 4 || byte == 6 || byte == 8 || byte == 10;
+    return utf8_is_printable(subject) ? NULL : "it must be UTF-8 without control characters";
 }
 
 bool schema_guid_parse(struct slice text, struct uuid *out)
 {
-    if (text.n != SCHEMA_GUID_TEXT_SIZE - 1) return false;
-    const uint8_t *at = text.at;
-    for (size_t i = 0; i < sizeof out->bytes; i++, at += 2) {
-        if (follows_hyphen(i) && *at++ != '-') return false;
-        if (!isxdigit(at[0]) || !isxdigit(at[1])) return false;
-        out->bytes[i] = (uint8_t)strtoul((char[]){ (char)at[0], (char)at[1], '\0' }, NULL, 16);
-    }
-    return true;
-}
-
-const char *schema_guid_text(struct uuid guid, char out[SCHEMA_GUID_TEXT_SIZE])
-{
-    char *at = out;
-    for (size_t i = 0; i < sizeof guid.bytes; i++) {
-        if (follows_hyphen(i)) *at++ = '-';
-        at += snprintf(at, 3, "%02x", guid.bytes[i]);
-    }
-    return out;
+    return text.n == UUID_HEX_SIZE - 1 && uuid_from_hex(text, out->bytes);
 }
 
 /* ---- from JSON ---- */
@@ -241,7 +214,7 @@ json_t *schema_metadata_json(const struct stored_schema *schema)
 
 json_t *schema_to_json(const struct stored_schema *schema, struct slice text)
 {
-    char guid[SCHEMA_GUID_TEXT_SIZE];
+    char guid[UUID_HEX_SIZE];
     json_t *references = schema->references.n > 0 ? json_array() : NULL;
     json_t *metadata = schema->metadata.n > 0 ? schema_metadata_json(schema) : NULL;
     for (uint32_t i = 0; i < schema->references.n; i++) {
@@ -250,7 +223,7 @@ json_t *schema_to_json(const struct stored_schema *schema, struct slice text)
                                                     r->name.n, "subject", r->subject.at,
                                                     r->subject.n, "version", r->version));
     }
-    return json_pack("{s:s, s:s*, s:o*, s:o*, s:o?}", "guid", schema_guid_text(schema->guid, guid),
+    return json_pack("{s:s, s:s*, s:o*, s:o*, s:o?}", "guid", uuid_to_hex(schema->guid.bytes, guid),
                      "schemaType",
                      schema->type == SCHEMA_TYPE_AVRO ? NULL : type_names[schema->type],
                      "references", references, "metadata", metadata, "schema",

@@ -14,8 +14,6 @@
 /* Flotilla's own member of the global configuration. */
 #define SETTING_RESTRICTION "restrictRegistration"
 
-enum { SCHEMA_GUID_TEXT_SIZE = 37 };
-
 /* Reads `schema`, `schemaType`, `references`, `metadata`, `id` and `guid`. An absent id or GUID is
  * zero. Fails with STATUS_INVALID, STATUS_TOO_BIG, or STATUS_DENIED for a rule set. */
 enum status schema_from_json(const json_t *object, struct arena *a, struct stored_schema *out,
@@ -43,7 +41,6 @@ struct slice schema_without_bom(struct slice text);
 /* Why this cannot name a subject, or NULL. */
 const char *subject_name_problem(struct slice subject);
 bool schema_guid_parse(struct slice text, struct uuid *out);
-const char *schema_guid_text(struct uuid guid, char out[SCHEMA_GUID_TEXT_SIZE]);
 
 /* Names are matched in any case. An unknown name, or NULL, gives the value UNSET. */
 enum compatibility_level compatibility_level_parse(const char *name);

@@ -10,10 +10,10 @@
  * one subject or version becomes a blocker instead, and the others are still read. */
 #include "controller/schema_copy/source_reader.h"
 
-#include <ctype.h>
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/base/percent.h"
 #include "controller/registry/schema_json.h"
 
 enum { PATH_SIZE = 3 * LIMIT_SUBJECT_BYTES + 96 };
@@ -114,13 +114,7 @@ static struct reply get_for_subject(const struct source_reader *r, const char *p
     char path[PATH_SIZE], *to = stpcpy(path, prefix);
     ASSERT(subject.n <= LIMIT_SUBJECT_BYTES);
     if (subject.n > 0 && strchr(prefix, '?') == NULL) *to++ = '/';
-    for (size_t i = 0; i < subject.n; i++) {
-        uint8_t c = subject.at[i];
-        if (c < 0x80 && (isalnum(c) || c == '-' || c == '_' || c == '.'))
-            *to++ = (char)c;
-        else
-            to += snprintf(to, 4, "%%%02X", c);
-    }
+    to = percent_encode(subject, PERCENT_SEGMENT, to);
     snprintf(to, sizeof path - (size_t)(to - path), "%s", suffix);
     return get(r, path, type);
 }

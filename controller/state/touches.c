@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 
 void touches_reset(struct touches *t, uint64_t applied_index)
@@ -15,8 +16,7 @@ static void make_room(struct touches *t)
 {
     if (t->capacity < TOUCHES_MAX) {
         t->capacity = t->capacity == 0 ? 64 : 2 * t->capacity;
-        t->at = realloc(t->at, t->capacity * sizeof *t->at);
-        ASSERT(t->at != NULL);
+        ARRAY_RESIZE(t->at, t->capacity);
         return;
     }
     t->n /= 2;

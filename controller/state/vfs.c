@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "proto/bytes.h"
@@ -107,10 +108,7 @@ static void frames_end_at(struct vfs_file *f, sqlite3_int64 position)
 
 static void frame_learn(struct vfs_file *f, size_t frame, const uint8_t *page)
 {
-    if (frame == f->frames_n) {
-        f->frame_crcs = realloc(f->frame_crcs, ++f->frames_n * sizeof *f->frame_crcs);
-        ASSERT(f->frame_crcs != NULL);
-    }
+    if (frame == f->frames_n) ARRAY_RESIZE(f->frame_crcs, ++f->frames_n);
     if (frame < f->frames_n) f->frame_crcs[frame] = crc32c(0, page, VFS_PAGE_BYTES);
 }
 

@@ -27,6 +27,7 @@
 #include <amqp_tcp_socket.h>
 #endif
 
+#include "common/base/hex.h"
 #include "common/cloud/sigv4.h"
 #include "proto/gen/api.h"
 #include "proto/gen/produce.h"
@@ -158,7 +159,7 @@ static void sqs_hash(struct client *c, const char *text, char out[SIGV4_HASH_TEX
     EVP_DigestInit_ex(c->sha256, NULL, NULL);
     EVP_DigestUpdate(c->sha256, text, strlen(text));
     EVP_DigestFinal_ex(c->sha256, hash, NULL);
-    sigv4_hex(hash, out);
+    hex_encode(slice_of(hash, SIGV4_HASH_TEXT_SIZE / 2), out);
 }
 
 static void sqs_hmac(struct client *c, const char *text, uint8_t out[32])
@@ -199,7 +200,7 @@ static void sqs_sign(struct client *c, const char *action, char out[SIGV4_HASH_T
     sqs_hash(c, text, hash);
     snprintf(text, sizeof text, "AWS4-HMAC-SHA256\n%s\n%.8s" SCOPE "\n%s", c->time, c->time, hash);
     sqs_hmac(c, text, signature);
-    sigv4_hex(signature, out);
+    hex_encode(slice_of(signature, SIGV4_HASH_TEXT_SIZE / 2), out);
 }
 
 /* Returns the response's body. */

@@ -456,11 +456,11 @@ static void begin(struct world *w, const struct script *s)
 
 static void scrape(struct world *w)
 {
-    struct metrics_text text = { 0 };
+    struct text text = { 0 };
     for (int n = 0; n <= w->brokers; n++)
         if (flotilla_is_alive(w->f, nth_node(n)))
             metrics_render(flotilla_node(w->f, nth_node(n))->metrics, &text);
-    metrics_text_free(&text);
+    text_close(&text);
 }
 
 static void stop_all(struct world *w)

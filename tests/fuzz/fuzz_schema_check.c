@@ -2,8 +2,8 @@
 /* A byte that selects the language, a schema, a NUL and another schema. The text that is served for
  * a valid schema must be valid too, and compatible with it. */
 #include "common/base/assert.h"
+#include "common/base/utf8.h"
 #include "controller/decode/helper/registry_requests.h"
-#include "controller/decode/scalar.h"
 
 static bool is_compatible(const struct schema_bundle *newer, const struct schema_bundle *older)
 {
@@ -12,7 +12,7 @@ static bool is_compatible(const struct schema_bundle *newer, const struct schema
     printer_reset(&out, 1 << 20);
     ASSERT(registry_request_compare(newer, older, SCHEMA_DIRECTION_FULL, &out, &err));
     size_t size_bytes = printer_text(&out).n;
-    ASSERT(scalar_utf8_prefix_bytes(printer_text(&out)) == size_bytes);
+    ASSERT(utf8_valid_bytes(printer_text(&out)) == size_bytes);
     printer_close(&out);
     return size_bytes == 0;
 }

@@ -5,6 +5,7 @@
 #include "broker/group/classic/classic_group_impl.h"
 #include "broker/group/classic/classic_protocol.h"
 #include "broker/group/core/subscription.h"
+#include "common/base/utf8.h"
 
 /* A client's part of a member id; the rest says which one it is. */
 enum { ID_NAMED_BYTES = CLASSIC_MEMBER_ID_SIZE - UUID_TEXT_SIZE - 1 };
@@ -200,8 +201,7 @@ static void join_new(struct classic_group *g, struct classic_join *j, struct cla
     char id[CLASSIC_MEMBER_ID_SIZE], random[UUID_TEXT_SIZE];
     struct slice instance_id = j->q->group_instance_id;
     struct slice named = slice_is_null(instance_id) ? j->client_id : instance_id;
-    size_t n = named.n < ID_NAMED_BYTES ? named.n : ID_NAMED_BYTES;
-    while (n > 0 && n < named.n && (named.at[n] & 0xc0) == 0x80) n--; /* whole characters */
+    size_t n = utf8_shorten(named, ID_NAMED_BYTES).n;
     if (n > 0) memcpy(id, named.at, n);
     uuid_to_text(j->random, random);
     snprintf(id + n, sizeof id - n, "-%s", random);

@@ -10,6 +10,7 @@
 
 #include "broker/group/consumer/modern_group_impl.h"
 #include "broker/group/core/subscription.h"
+#include "common/base/utf8.h"
 #include "proto/gen/consumer_assignment.h"
 #include "proto/gen/consumer_subscription.h"
 
@@ -102,9 +103,7 @@ static void refuse_join(struct modern_group *g, struct classic_join *j, enum kaf
 static struct slice make_id(struct classic_join *j)
 {
     char random[UUID_TEXT_SIZE];
-    size_t n = j->client_id.n < 200 ? j->client_id.n : 200;
-    while (n > 0 && n < j->client_id.n && (j->client_id.at[n] & 0xc0) == 0x80)
-        n--; /* whole characters */
+    size_t n = utf8_shorten(j->client_id, 200).n;
     uuid_to_text(j->random, random);
     snprintf(j->id_before, sizeof j->id_before, "%.*s-%s", (int)n,
              n > 0 ? (const char *)j->client_id.at : "", random);

@@ -9,6 +9,7 @@
 
 #include "broker/group/consumer/modern_group_impl.h"
 #include "broker/group/core/assignor.h"
+#include "common/base/array.h"
 
 const char *modern_reason_word(enum modern_reason reason)
 {
@@ -106,11 +107,7 @@ void modern_insert(struct modern_group *g, struct modern_member *m)
 /* Its records go with the next store. */
 static void bury(struct modern_group *g, struct slice id)
 {
-    if (g->gone_n == g->gone_capacity) {
-        g->gone_capacity = g->gone_capacity == 0 ? 4 : 2 * g->gone_capacity;
-        g->gone = realloc(g->gone, g->gone_capacity * sizeof *g->gone);
-        ASSERT(g->gone != NULL);
-    }
+    ARRAY_GROW(g->gone, g->gone_capacity, g->gone_n + 1);
     g->gone[g->gone_n++] = buf_copy(g->all->account, id);
     modern_want_store(g);
 }

@@ -17,7 +17,9 @@
 
 #include "broker/group/consumer/modern_group_impl.h"
 #include "broker/group/core/topic_pattern.h"
+#include "common/base/array.h"
 #include "common/base/kept_name.h"
+#include "common/base/order.h"
 
 enum {
     /* In RE2 instructions visited in the worst case. Usual patterns need far fewer. */
@@ -56,8 +58,7 @@ static void ids_add(struct modern_group *g, struct topic_ids *ids, struct uuid i
     if (ids->n == ids->capacity) {
         uint32_t more = ids->capacity == 0 ? 8 : ids->capacity;
         ids->capacity += more;
-        ids->at = realloc(ids->at, ids->capacity * sizeof *ids->at);
-        ASSERT(ids->at != NULL);
+        ARRAY_RESIZE(ids->at, ids->capacity);
         if (g->all->account != NULL) account_add(g->all->account, more * sizeof *ids->at);
     }
     ids->at[ids->n++] = id;
@@ -70,16 +71,11 @@ static void ids_clear(struct modern_group *g, struct topic_ids *ids)
     *ids = (struct topic_ids){ 0 };
 }
 
-static int compare_ids(const void *a, const void *b)
-{
-    return memcmp(a, b, sizeof(struct uuid));
-}
-
 static void ids_sort_unique(struct topic_ids *ids)
 {
     uint32_t last = 0;
     if (ids->n == 0) return;
-    qsort(ids->at, ids->n, sizeof *ids->at, compare_ids);
+    qsort(ids->at, ids->n, sizeof *ids->at, order_uuids);
     for (uint32_t i = 1; i < ids->n; i++)
         if (!uuid_equal(ids->at[i], ids->at[last])) ids->at[++last] = ids->at[i];
     ids->n = last + 1;
@@ -128,7 +124,7 @@ bool modern_pattern_may_match(const struct modern_pattern *p, struct uuid topic_
 {
     if (!p->is_resolved) return true;
     return p->topics.n > 0 &&
-           bsearch(&topic_id, p->topics.at, p->topics.n, sizeof topic_id, compare_ids) != NULL;
+           bsearch(&topic_id, p->topics.at, p->topics.n, sizeof topic_id, order_uuids) != NULL;
 }
 
 bool modern_group_patterns_may_match(const struct modern_group *g, struct slice topic)

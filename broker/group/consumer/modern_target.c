@@ -4,6 +4,7 @@
 
 #include "broker/group/consumer/modern_group_impl.h"
 #include "broker/group/core/assignor.h"
+#include "common/base/array.h"
 #include "common/base/crc32c.h"
 
 enum {
@@ -53,11 +54,7 @@ static void reads(struct reading *x, struct reader_of_topics *r, const struct cl
         known->partitions = (uint32_t)t->partitions_n;
         HASH_ADD(hh, x->topics, id, sizeof known->id, known);
     }
-    if (r->topics_n == r->capacity) {
-        r->capacity = r->capacity == 0 ? 8 : 2 * r->capacity;
-        r->topics = realloc(r->topics, r->capacity * sizeof *r->topics);
-        ASSERT(r->topics != NULL);
-    }
+    ARRAY_GROW(r->topics, r->capacity, r->topics_n + 1);
     r->topics[r->topics_n++] = known;
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/group/core/stored.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "proto/gen/coordinator_value.h"
@@ -296,8 +297,7 @@ static struct ledger_offset *offset_insert(struct ledger_topic *t, int32_t parti
     uint32_t i = place_of(t, partition);
     if (t->offsets_n == t->capacity) {
         t->capacity = t->capacity == 0 ? 1 : 2 * t->capacity;
-        t->offsets = realloc(t->offsets, t->capacity * sizeof *t->offsets);
-        ASSERT(t->offsets != NULL);
+        ARRAY_RESIZE(t->offsets, t->capacity);
     }
     memmove(&t->offsets[i + 1], &t->offsets[i], (t->offsets_n - i) * sizeof *t->offsets);
     t->offsets_n++;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "proto/bytes.h"
 
@@ -25,11 +26,7 @@ void partition_set_clear(struct partition_set *s)
 
 void partition_set_add(struct partition_set *s, struct topic_partition p)
 {
-    if (s->n == s->capacity) {
-        s->capacity = s->capacity == 0 ? 8 : 2 * s->capacity;
-        s->at = realloc(s->at, s->capacity * sizeof *s->at);
-        ASSERT(s->at != NULL);
-    }
+    ARRAY_GROW(s->at, s->capacity, s->n + 1);
     s->at[s->n++] = p;
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/limits.h"
+#include "common/base/order.h"
 
 static bool read_topics(struct slice subscription, struct arena *a, struct string_array *topics)
 {
@@ -23,18 +24,13 @@ bool subscription_add_topics(struct slice subscription, struct name_counts *name
     return is_readable;
 }
 
-static int compare_texts(const void *left, const void *right)
-{
-    return slice_compare(*(const struct slice *)left, *(const struct slice *)right);
-}
-
 /* Clients list topics in the order of a hash table, another one after each start. */
 static bool is_same_set(struct string_array *a, struct string_array *b)
 {
     if (a->n != b->n) return false;
     if (a->n == 0) return true;
-    qsort(a->at, a->n, sizeof *a->at, compare_texts);
-    qsort(b->at, b->n, sizeof *b->at, compare_texts);
+    qsort(a->at, a->n, sizeof *a->at, order_slices);
+    qsort(b->at, b->n, sizeof *b->at, order_slices);
     for (uint32_t i = 0; i < a->n; i++)
         if (!slice_equal(a->at[i], b->at[i])) return false;
     return true;
@@ -55,7 +51,7 @@ struct string_array subscription_in_order(struct string_array names)
 {
     uint32_t kept = 0;
     if (names.n == 0) return (struct string_array){ .at = names.at };
-    qsort(names.at, names.n, sizeof *names.at, compare_texts);
+    qsort(names.at, names.n, sizeof *names.at, order_slices);
     for (uint32_t i = 1; i < names.n; i++)
         if (!slice_equal(names.at[kept], names.at[i])) names.at[++kept] = names.at[i];
     names.n = kept + 1;

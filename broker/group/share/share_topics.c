@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/siphash.h"
 
@@ -114,8 +115,7 @@ static void topic_remove(struct share_topics *all, struct share_topic *t)
 static void topic_grow(struct share_topics *all, struct share_topic *t, uint32_t slots_n)
 {
     if (slots_n <= t->slots_n) return;
-    t->slots = realloc(t->slots, slots_n * sizeof *t->slots);
-    ASSERT(t->slots != NULL);
+    ARRAY_RESIZE(t->slots, slots_n);
     all->bytes += (slots_n - t->slots_n) * sizeof *t->slots;
     while (t->slots_n < slots_n) t->slots[t->slots_n++] = (struct share_slot){ 0 };
 }

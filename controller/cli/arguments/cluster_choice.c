@@ -1,7 +1,7 @@
 #include "controller/cli/arguments/cluster_choice.h"
 
 #include "common/config/config.h"
-#include "common/config/text.h"
+#include "common/config/list.h"
 
 static bool share_an_address(const char *left, const char *right)
 {

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "common/base/order.h"
+
 const struct option common_options[] = {
     { .name = "controllers",
       .letter = 'c',
@@ -167,11 +169,6 @@ const struct command *command_find(const struct command_group *g, const char *na
 
 enum { WORD_MAX = 32, NEAR = 2 };
 
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
 /* How many letters must be put in, left out or changed (Levenshtein). */
 static size_t distance(const char *a, const char *b)
 {
@@ -184,7 +181,7 @@ static size_t distance(const char *a, const char *b)
         for (size_t j = 1; j <= n; j++) {
             size_t changed = diagonal + (*a != b[j - 1]);
             diagonal = row[j];
-            row[j] = least(changed, least(row[j], row[j - 1]) + 1);
+            row[j] = min_u64(changed, min_u64(row[j], row[j - 1]) + 1);
         }
     }
     return row[n];

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "controller/cli/format/escape.h"
 
 /* ---- parts ---- */
@@ -58,16 +58,11 @@ struct slice command_argument(const struct command *c, size_t i)
     return SLICE_NULL;
 }
 
-static bool is_called(struct slice usage, const char *name)
-{
-    return usage.n >= strlen(name) && memcmp(usage.at, name, strlen(name)) == 0;
-}
-
 bool command_has_argument(const struct command *c, const char *name)
 {
     for (size_t i = 0;; i++) {
         struct slice usage = command_argument(c, i);
-        if (is_called(usage, name)) return true;
+        if (slice_has_prefix(usage, name)) return true;
         if (usage.n == 0 || is_variadic(usage)) return false;
     }
 }
@@ -80,7 +75,7 @@ static struct line_part *find_argument(struct command_line *l, size_t first, str
         if (p->kind != LINE_ARGUMENT) continue;
         /* A name of another kind is left from a command that was replaced. */
         bool is_named = p->name != NULL && command_has_argument(l->command, p->name);
-        if (is_named && is_called(usage, p->name))
+        if (is_named && slice_has_prefix(usage, p->name))
             return unnamed != NULL && is_variadic(usage) ? unnamed : p;
         if (!is_named && unnamed == NULL) unnamed = p;
     }
@@ -150,13 +145,13 @@ struct line_words command_line_words(const struct command_line *l)
 const char *command_line_text(const struct command_line *l)
 {
     struct line_words w = command_line_words(l);
-    struct config_text text = { 0 };
+    struct text text = { 0 };
     for (int i = 0; i < w.n; i++) {
         char *word = escape_shell_word(slice_of_text(w.at[i]));
-        config_text_add(&text, "%s%s", i > 0 ? " " : "", word);
+        text_add(&text, "%s%s", i > 0 ? " " : "", word);
         free(word);
     }
-    char *joined = config_text_take(&text);
+    char *joined = text_take(&text);
     const char *copy = arena_text(l->arena, slice_of_text(joined));
     ASSERT(copy != NULL);
     free(joined);

@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "controller/cli/arguments/habit_table.h"
 
 enum { COMMAND_WORDS_MAX = 3, PATTERN_GROUPS = 4 };
@@ -99,17 +99,17 @@ static const struct command *command_at(const struct reading *r, const char *pat
 static const char *expand(const struct reading *r, const char *text, const char *value,
                           const regmatch_t *groups)
 {
-    struct config_text out = { 0 };
+    struct text out = { 0 };
     for (; *text != '\0'; text++) {
         if (*text != '$') {
-            config_text_add(&out, "%c", *text);
+            text_add(&out, "%c", *text);
             continue;
         }
         ASSERT(groups != NULL);
         const regmatch_t *group = &groups[*++text - '0'];
-        config_text_add(&out, "%.*s", (int)(group->rm_eo - group->rm_so), value + group->rm_so);
+        text_add(&out, "%.*s", (int)(group->rm_eo - group->rm_so), value + group->rm_so);
     }
-    char *expanded = config_text_take(&out);
+    char *expanded = text_take(&out);
     const char *result = copy(r, slice_of_text(expanded));
     free(expanded);
     return result;

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/config/text.h"
+#include "common/base/text.h"
 
 enum { WIDTH = 96, COLUMN = 28 };
 
@@ -51,130 +51,129 @@ static const char first_steps[] =
     "  flotilla consume orders --from beginning\n";
 
 /* "  --partitions, -p N   how many" with the words wrapped behind the column. */
-static void add_row(struct config_text *t, const char *left, const char *words)
+static void add_row(struct text *t, const char *left, const char *words)
 {
     char prefix[COLUMN + 1];
-    struct config_text wrapped = { 0 };
+    struct text wrapped = { 0 };
     bool is_long = strlen(left) + 3 > COLUMN;
     memset(prefix, ' ', COLUMN);
     prefix[COLUMN] = '\0';
-    config_text_wrap(&wrapped, prefix, WIDTH, words);
-    char *lines = config_text_take(&wrapped);
-    config_text_add(t, "  %s", left);
+    text_wrap(&wrapped, prefix, WIDTH, words);
+    char *lines = text_take(&wrapped);
+    text_add(t, "  %s", left);
     if (is_long)
-        config_text_add(t, "\n");
+        text_add(t, "\n");
     else
-        config_text_pad(t, COLUMN);
-    config_text_add(t, "%s", is_long ? lines : lines + COLUMN);
+        text_pad(t, COLUMN);
+    text_add(t, "%s", is_long ? lines : lines + COLUMN);
     free(lines);
 }
 
-static void add_options(struct config_text *t, const struct option *table)
+static void add_options(struct text *t, const struct option *table)
 {
     for (const struct option *o = table; o != NULL && o->name != NULL; o++) {
         char letter[3] = { '-', o->letter, '\0' };
         bool is_short = o->letter != '\0';
-        struct config_text left = { 0 };
-        config_text_add(&left, "%s%s--%s%s%s", is_short ? letter : "", is_short ? ", " : "    ",
-                        o->name, o->value != NULL ? " " : "", o->value != NULL ? o->value : "");
-        char *text = config_text_take(&left);
+        struct text left = { 0 };
+        text_add(&left, "%s%s--%s%s%s", is_short ? letter : "", is_short ? ", " : "    ", o->name,
+                 o->value != NULL ? " " : "", o->value != NULL ? o->value : "");
+        char *text = text_take(&left);
         add_row(t, text, o->help);
         free(text);
     }
 }
 
 /* The lines of `text`, each two columns in. */
-static void add_indented(struct config_text *t, const char *text)
+static void add_indented(struct text *t, const char *text)
 {
     while (*text != '\0') {
         size_t n = strcspn(text, "\n");
-        config_text_add(t, "%s%.*s\n", n > 0 ? "  " : "", (int)n, text);
+        text_add(t, "%s%.*s\n", n > 0 ? "  " : "", (int)n, text);
         text += n + (text[n] == '\n');
     }
 }
 
-static void add_words(struct config_text *t, const struct command *c)
+static void add_words(struct text *t, const struct command *c)
 {
-    config_text_add(t, "flotilla %s%s%s%s%s", c->group != NULL ? c->group : "",
-                    c->group != NULL ? " " : "", c->name, c->positionals != NULL ? " " : "",
-                    c->positionals != NULL ? c->positionals : "");
+    text_add(t, "flotilla %s%s%s%s%s", c->group != NULL ? c->group : "",
+             c->group != NULL ? " " : "", c->name, c->positionals != NULL ? " " : "",
+             c->positionals != NULL ? c->positionals : "");
 }
 
-static void add_command_row(struct config_text *t, const struct command *c)
+static void add_command_row(struct text *t, const struct command *c)
 {
-    struct config_text left = { 0 };
-    config_text_add(&left, "%s%s%s", c->name, c->positionals != NULL ? " " : "",
-                    c->positionals != NULL ? c->positionals : "");
-    char *text = config_text_take(&left);
+    struct text left = { 0 };
+    text_add(&left, "%s%s%s", c->name, c->positionals != NULL ? " " : "",
+             c->positionals != NULL ? c->positionals : "");
+    char *text = text_take(&left);
     add_row(t, text, c->summary);
     free(text);
 }
 
-static void help_of_command(struct config_text *t, const struct command *c)
+static void help_of_command(struct text *t, const struct command *c)
 {
-    config_text_add(t, "%s.\n\nusage:\n  ", c->summary);
+    text_add(t, "%s.\n\nusage:\n  ", c->summary);
     add_words(t, c);
-    config_text_add(t, " [OPTIONS]\n\n");
-    if (c->help != NULL) config_text_add(t, "%s\n", c->help);
+    text_add(t, " [OPTIONS]\n\n");
+    if (c->help != NULL) text_add(t, "%s\n", c->help);
     if (c->options != NULL) {
-        config_text_add(t, "options:\n");
+        text_add(t, "options:\n");
         add_options(t, c->options);
-        config_text_add(t, "\n");
+        text_add(t, "\n");
     }
-    config_text_add(t, "examples:\n");
+    text_add(t, "examples:\n");
     add_indented(t, c->examples);
-    config_text_add(
+    text_add(
         t,
         "\nRun flotilla --help for the global options: addresses, logins, --json and --timeout.\n");
 }
 
-static void help_of_group(struct config_text *t, const struct command_group *groups,
+static void help_of_group(struct text *t, const struct command_group *groups,
                           const struct command_group *g)
 {
-    config_text_add(t, "%s.\n\ncommands:\n", g->summary);
+    text_add(t, "%s.\n\ncommands:\n", g->summary);
     for (const struct command *c = g->commands; c->name != NULL; c++) add_command_row(t, c);
     for (const struct command_group *sub = groups; sub->commands != NULL; sub++) {
         const char *word = command_subgroup_word(g, sub);
         if (word != NULL) add_row(t, word, sub->summary);
     }
-    config_text_add(t,
-                    "\n"
-                    "Run flotilla %s SUBCOMMAND --help for details.\n",
-                    g->name);
+    text_add(t,
+             "\n"
+             "Run flotilla %s SUBCOMMAND --help for details.\n",
+             g->name);
 }
 
-static void help_of_all(struct config_text *t, const struct command_group *groups)
+static void help_of_all(struct text *t, const struct command_group *groups)
 {
-    config_text_add(t,
-                    "%s\n"
-                    "usage:\n"
-                    "  flotilla COMMAND [SUBCOMMAND] [ARGUMENTS] [OPTIONS]\n",
-                    about);
+    text_add(t,
+             "%s\n"
+             "usage:\n"
+             "  flotilla COMMAND [SUBCOMMAND] [ARGUMENTS] [OPTIONS]\n",
+             about);
     for (const struct command_group *g = groups; g->commands != NULL; g++) {
-        config_text_add(t, "\n%s -- %s\n", g->name != NULL ? g->name : g->heading, g->summary);
+        text_add(t, "\n%s -- %s\n", g->name != NULL ? g->name : g->heading, g->summary);
         for (const struct command *c = g->commands; c->name != NULL; c++) add_command_row(t, c);
     }
-    config_text_add(t, "\nglobal options:\n");
+    text_add(t, "\nglobal options:\n");
     add_options(t, common_options);
-    config_text_add(
-        t,
-        "\n"
-        "%s\n"
-        "%s\n"
-        "Run flotilla COMMAND [SUBCOMMAND] --help for details. The usual options of Kafka's "
-        "scripts, rpk\nand kcat work too, or fail with the equivalent command.\n",
-        first_steps, surroundings);
+    text_add(t,
+             "\n"
+             "%s\n"
+             "%s\n"
+             "Run flotilla COMMAND [SUBCOMMAND] --help for details. The usual options of Kafka's "
+             "scripts, rpk\nand kcat work too, or fail with the equivalent command.\n",
+             first_steps, surroundings);
 }
 
 char *help_text(const struct command_group *groups, const struct command_group *g,
                 const struct command *c)
 {
-    struct config_text t = { 0 };
+    struct text t = { 0 };
     if (c != NULL)
         help_of_command(&t, c);
     else if (g != NULL && g->name != NULL)
         help_of_group(&t, groups, g);
     else
         help_of_all(&t, groups);
-    return config_text_take(&t);
+    return text_take(&t);
 }

@@ -3,8 +3,8 @@
 #include <ctype.h>
 #include <stdlib.h>
 
+#include "common/config/list.h"
 #include "common/config/quantity.h"
-#include "common/config/text.h"
 
 /* A comma before a digit stays in the value, where it causes an error: 1,000 is ambiguous. */
 bool quota_value_next(struct slice *list, struct slice *setting)

@@ -9,7 +9,7 @@
 #include "common/base/trace.h"
 #include "common/base/version.h"
 #include "common/config/config.h"
-#include "common/config/text.h"
+#include "common/config/list.h"
 #include "controller/cli/arguments/habits.h"
 #include "controller/cli/arguments/help.h"
 #include "controller/cli/client/admin.h"

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "controller/cli/client/admin.h"
 #include "proto/gen/api.h"
 #include "proto/gen/api_versions.h"
@@ -54,7 +54,7 @@ bool diagnose_missing_login(struct cli *cli, struct brokers *b, struct err *err)
 {
     struct sasl_handshake_request q = { .mechanism = slice_of_text("NONE") };
     struct sasl_handshake_response r;
-    struct config_text list = { 0 };
+    struct text list = { 0 };
     bool has_scram = false;
     if (!closes_on_metadata(cli, b)) return false;
     if (probe(cli, b, &sasl_handshake, &q, &r) != STATUS_OK ||
@@ -63,9 +63,9 @@ bool diagnose_missing_login(struct cli *cli, struct brokers *b, struct err *err)
     for (uint32_t i = 0; i < r.mechanisms.n; i++) {
         struct slice name = r.mechanisms.at[i];
         has_scram |= name.n > 5 && memcmp(name.at, "SCRAM", 5) == 0;
-        config_text_add(&list, "%s%.*s", i > 0 ? ", " : "", (int)name.n, (const char *)name.at);
+        text_add(&list, "%s%.*s", i > 0 ? ", " : "", (int)name.n, (const char *)name.at);
     }
-    char *offered = config_text_take(&list);
+    char *offered = text_take(&list);
     err_set(
         err, "the listener at %s requires a login with %s; %s", brokers_last_address(b), offered,
         has_scram

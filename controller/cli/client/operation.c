@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/feature_level.h"
+#include "common/base/text.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/views/operation_view.h"
@@ -148,15 +149,14 @@ int operation_ask(struct cli *cli, const struct operation_order *order,
 static char *started_text(const struct operation_order *order,
                           const struct admin_command_response *r, const char *undo)
 {
-    struct config_text text = { 0 };
-    config_text_add(&text, "%s: %.*s", order->what, (int)r->message.n,
-                    r->message.n > 0 ? (const char *)r->message.at : "");
-    if (r->operation_id != 0) config_text_add(&text, " (operation %" PRIu64 ")", r->operation_id);
-    config_text_add(&text, "\n");
+    struct text text = { 0 };
+    text_add(&text, "%s: %.*s", order->what, (int)r->message.n,
+             r->message.n > 0 ? (const char *)r->message.at : "");
+    if (r->operation_id != 0) text_add(&text, " (operation %" PRIu64 ")", r->operation_id);
+    text_add(&text, "\n");
     if (undo != NULL)
-        config_text_add(&text, "To %s it, run: %s\n", undo == order->undo ? "undo" : "cancel",
-                        undo);
-    return config_text_take(&text);
+        text_add(&text, "To %s it, run: %s\n", undo == order->undo ? "undo" : "cancel", undo);
+    return text_take(&text);
 }
 
 int operation_send(struct cli *cli, const struct operation_order *order)

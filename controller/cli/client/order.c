@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/operation.h"
 #include "proto/status_code.h"
@@ -80,9 +80,9 @@ int order_send(struct cli *cli, const struct admin_command_request *q, const cha
     /* The message describes work that has only begun, so it is printed before the wait. */
     int failed = CLI_DONE;
     if (!cli->is_json) {
-        struct config_text text = { 0 };
-        config_text_add(&text, "%s: %.*s\n", what, (int)said.n, (const char *)said.at);
-        failed = cli_print(cli, config_text_take(&text));
+        struct text text = { 0 };
+        text_add(&text, "%s: %.*s\n", what, (int)said.n, (const char *)said.at);
+        failed = cli_print(cli, text_take(&text));
     }
     if (failed == CLI_DONE && waits) failed = await_cluster(cli, await);
     if (failed != CLI_DONE) return failed;

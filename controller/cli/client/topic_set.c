@@ -5,7 +5,8 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/config/text.h"
+#include "common/base/order.h"
+#include "common/base/text.h"
 #include "controller/cli/client/gateway.h"
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/views/status_view.h"
@@ -70,11 +71,6 @@ static int mark_matches(struct cli *cli, const char *pattern, const struct topic
     return CLI_DONE;
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static int keep_matches(struct cli *cli, struct topic_set *set)
 {
     bool *is_chosen = arena_array(&cli->arena, set->n, sizeof *is_chosen);
@@ -86,7 +82,7 @@ static int keep_matches(struct cli *cli, struct topic_set *set)
     for (size_t i = 0; i < set->n; i++)
         if (is_chosen[i]) set->names[n++] = set->names[i];
     set->n = n;
-    qsort(set->names, n, sizeof(char *), by_name);
+    qsort(set->names, n, sizeof(char *), order_texts);
     if (n > 0) return CLI_DONE;
     return cli_fail(cli, CLI_NOT_FOUND,
                     "no topic matches; a regular expression must match a whole name, as in "
@@ -134,11 +130,10 @@ int topic_set_of_brokers(struct cli *cli, struct topic_set *out)
 
 const char *topic_set_text(struct cli *cli, const struct topic_set *set)
 {
-    struct config_text list = { 0 };
+    struct text list = { 0 };
     if (set->n == 1) return arena_printf(&cli->arena, "topic %s", set->names[0]);
-    for (size_t i = 0; i < set->n; i++)
-        config_text_add(&list, "%s%s", i > 0 ? ", " : "", set->names[i]);
-    char *names = config_text_take(&list);
+    for (size_t i = 0; i < set->n; i++) text_add(&list, "%s%s", i > 0 ? ", " : "", set->names[i]);
+    char *names = text_take(&list);
     const char *text = arena_printf(&cli->arena, "%zu topics (%s)", set->n, names);
     free(names);
     return text;

@@ -10,14 +10,14 @@
 static void add_quoted(struct undo *u, struct slice word)
 {
     char *quoted = escape_shell_word(word);
-    config_text_add(&u->text, " %s", quoted);
+    text_add(&u->text, " %s", quoted);
     free(quoted);
 }
 
 void undo_word(struct undo *u, struct slice word)
 {
     if (word.n > 0 && word.at[0] == '-' && !u->has_ended_options) {
-        config_text_add(&u->text, " --");
+        text_add(&u->text, " --");
         u->has_ended_options = true;
     }
     add_quoted(u, word);
@@ -25,7 +25,7 @@ void undo_word(struct undo *u, struct slice word)
 
 void undo_option(struct undo *u, const char *name, struct slice value)
 {
-    config_text_add(&u->text, " --%s", name);
+    text_add(&u->text, " --%s", name);
     add_quoted(u, value);
 }
 
@@ -49,7 +49,7 @@ static void repeat_option(struct undo *u, const char *name)
 
 void undo_command(struct undo *u, const char *words)
 {
-    config_text_add(&u->text, "%s  flotilla %s", u->commands++ > 0 ? "\n" : "", words);
+    text_add(&u->text, "%s  flotilla %s", u->commands++ > 0 ? "\n" : "", words);
     u->has_ended_options = false;
     repeat_option(u, "profile");
     for (const struct profile_setting *s = profile_settings; s->option != NULL; s++)
@@ -58,7 +58,7 @@ void undo_command(struct undo *u, const char *words)
 
 int undo_finish(struct undo *u, int result, const char *heading)
 {
-    char *text = config_text_take(&u->text);
+    char *text = text_take(&u->text);
     bool is_from_console = u->cli->opts->relay != NULL;
     if (u->commands > 0 && !is_from_console && (result == CLI_DONE || result == CLI_TIMED_OUT))
         fprintf(u->cli->opts->err, "%s\n%s\n", heading, text);

@@ -3,13 +3,13 @@
 #ifndef FLOTILLA_CLI_UNDO_H
 #define FLOTILLA_CLI_UNDO_H
 
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "controller/cli/client/cli.h"
 
 struct undo {
     struct cli *cli;
     /* private */
-    struct config_text text;
+    struct text text;
     size_t commands;
     bool has_ended_options;
 };

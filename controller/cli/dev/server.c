@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
+#include "common/base/slice.h"
 
 enum { EXIT_CANNOT_RUN = 127, NOTIFY_VARIABLE_SIZE = 128 };
 
@@ -86,11 +87,6 @@ static bool open_notify_socket(struct server *s, char variable[NOTIFY_VARIABLE_S
     return true;
 }
 
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 /* The environment without the variables that have one of these prefixes, and with those of `added`. */
 static char **child_environment(char *const *environment, const char *const *prefixes,
                                 char *const *added, size_t added_n)
@@ -102,7 +98,8 @@ static char **child_environment(char *const *environment, const char *const *pre
     memcpy((void *)out, (const void *)added, added_n * sizeof *out);
     for (size_t i = 0, kept = added_n; i < n; i++) {
         const char *const *prefix = prefixes;
-        while (*prefix != NULL && !starts_with(environment[i], *prefix)) prefix++;
+        while (*prefix != NULL && !slice_has_prefix(slice_of_text(environment[i]), *prefix))
+            prefix++;
         if (*prefix == NULL) out[kept++] = environment[i];
     }
     return out;

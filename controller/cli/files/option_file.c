@@ -123,24 +123,24 @@ static bool needs_quotes(const char *text)
 }
 
 /* A JSON string is also a YAML scalar. */
-static void append_scalar(const char *scalar, struct config_text *text)
+static void append_scalar(const char *scalar, struct text *text)
 {
     json_t *string = json_string(scalar);
     char *quoted = json_dumps(string, JSON_ENCODE_ANY);
     ASSERT(quoted != NULL); /* the YAML parser accepts only UTF-8 */
-    config_text_add(text, "%s", needs_quotes(scalar) ? quoted : scalar);
+    text_add(text, "%s", needs_quotes(scalar) ? quoted : scalar);
     free(quoted);
     json_decref(string);
 }
 
-static void append_values(const struct option_file_entry *e, struct config_text *text)
+static void append_values(const struct option_file_entry *e, struct text *text)
 {
-    config_text_add(text, ": %s", e->is_list ? "[" : "");
+    text_add(text, ": %s", e->is_list ? "[" : "");
     for (const struct option_file_value *v = e->values; v != NULL; v = v->next) {
         append_scalar(v->text, text);
-        if (v->next != NULL) config_text_add(text, ", ");
+        if (v->next != NULL) text_add(text, ", ");
     }
-    config_text_add(text, "%s\n", e->is_list ? "]" : "");
+    text_add(text, "%s\n", e->is_list ? "]" : "");
 }
 
 static bool has_section(const struct option_file *file, const char *section)
@@ -152,17 +152,17 @@ static bool has_section(const struct option_file *file, const char *section)
 
 /* A file can open a section only once, so further options of that section get dotted keys. */
 void option_file_append(const struct option_file *file, enum config_program program,
-                        const struct option_file *before, struct config_text *text)
+                        const struct option_file *before, struct text *text)
 {
     const char *open_section = NULL;
     for (const struct option_file_entry *e = file->entries; e != NULL; e = e->next) {
         if (config_option_resolve(program, e->key) == NULL) continue;
         const char *key = e->key;
         if (e->section != NULL && !has_section(before, e->section)) {
-            if (e->section != open_section) config_text_add(text, "%s:\n", e->section);
+            if (e->section != open_section) text_add(text, "%s:\n", e->section);
             open_section = e->section;
             key += strlen(e->section) + 1;
-            config_text_add(text, "  ");
+            text_add(text, "  ");
         }
         append_scalar(key, text);
         append_values(e, text);

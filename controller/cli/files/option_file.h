@@ -6,8 +6,8 @@
 #define FLOTILLA_CLI_OPTION_FILE_H
 
 #include "common/base/arena.h"
+#include "common/base/text.h"
 #include "common/config/config.h"
-#include "common/config/text.h"
 
 struct option_file_value {
     const char *text;
@@ -34,6 +34,6 @@ bool option_file_parse(const char *name, struct slice text, struct arena *arena,
 const struct option_file_entry *option_file_find(const struct option_file *file, const char *key);
 /* Appends the options that `program` has to `text`, which already holds the options of `before`. */
 void option_file_append(const struct option_file *file, enum config_program program,
-                        const struct option_file *before, struct config_text *text);
+                        const struct option_file *before, struct text *text);
 
 #endif

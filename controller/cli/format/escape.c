@@ -3,7 +3,7 @@
 #include <ctype.h>
 #include <wchar.h>
 
-#include "common/config/text.h"
+#include "common/base/text.h"
 
 locale_t escape_utf8_begin(void)
 {
@@ -46,10 +46,10 @@ enum style { STYLE_LINE, STYLE_LINES, STYLE_QUOTED };
 
 static char *escape(struct slice text, enum style style)
 {
-    struct config_text out = { 0 };
+    struct text out = { 0 };
     locale_t previous = utf8_begin_for(text);
     size_t copied = 0;
-    if (style == STYLE_QUOTED) config_text_add(&out, "$'");
+    if (style == STYLE_QUOTED) text_add(&out, "$'");
     for (size_t at = 0; at < text.n;) {
         uint8_t byte = text.at[at];
         size_t n = style == STYLE_LINES && byte == '\n' ? 1 : printable_size(text, at);
@@ -57,15 +57,14 @@ static char *escape(struct slice text, enum style style)
             at += n;
             continue;
         }
-        config_text_add(&out, "%.*s\\x%02x", (int)(at - copied), (const char *)text.at + copied,
-                        byte);
+        text_add(&out, "%.*s\\x%02x", (int)(at - copied), (const char *)text.at + copied, byte);
         copied = ++at;
     }
     if (copied < text.n)
-        config_text_add(&out, "%.*s", (int)(text.n - copied), (const char *)text.at + copied);
-    if (style == STYLE_QUOTED) config_text_add(&out, "'");
+        text_add(&out, "%.*s", (int)(text.n - copied), (const char *)text.at + copied);
+    if (style == STYLE_QUOTED) text_add(&out, "'");
     escape_utf8_end(previous);
-    return config_text_take(&out);
+    return text_take(&out);
 }
 
 char *escape_line(struct slice text)
@@ -92,9 +91,9 @@ char *escape_shell_word(struct slice word)
     if (is_plain) return escape_line(word);
     if (!escape_is_printable(word) || (word.n > 0 && memchr(word.at, '\'', word.n) != NULL))
         return escape_quote(word);
-    struct config_text quoted = { 0 };
-    config_text_add(&quoted, "'%.*s'", (int)word.n, word.n > 0 ? (const char *)word.at : "");
-    return config_text_take(&quoted);
+    struct text quoted = { 0 };
+    text_add(&quoted, "'%.*s'", (int)word.n, word.n > 0 ? (const char *)word.at : "");
+    return text_take(&quoted);
 }
 
 bool escape_looks_quoted(struct slice name)

@@ -7,7 +7,7 @@
 #include <time.h>
 
 #include "common/base/assert.h"
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "controller/cli/format/escape.h"
 
 enum { COLUMNS_MAX = 32 };
@@ -15,36 +15,34 @@ enum { COLUMNS_MAX = 32 };
 /* ---- one cell ---- */
 
 /* libsmartcols loops for ever on a cell whose width it cannot measure. */
-static void add_string(struct config_text *t, enum column_form form, struct slice text)
+static void add_string(struct text *t, enum column_form form, struct slice text)
 {
     bool is_odd_name = form != COLUMN_PROSE && !escape_is_printable(text);
     char *escaped = is_odd_name ? escape_quote(text) : escape_line(text);
-    config_text_add(t, "%s", escaped);
+    text_add(t, "%s", escaped);
     free(escaped);
 }
 
-static void add_value(struct config_text *t, enum column_form form, const json_t *value)
+static void add_value(struct text *t, enum column_form form, const json_t *value)
 {
     size_t i;
     const json_t *item;
     switch (value == NULL ? JSON_NULL : json_typeof(value)) {
-    case JSON_NULL: config_text_add(t, "-"); break;
-    case JSON_TRUE: config_text_add(t, "yes"); break;
-    case JSON_FALSE: config_text_add(t, "no"); break;
+    case JSON_NULL: text_add(t, "-"); break;
+    case JSON_TRUE: text_add(t, "yes"); break;
+    case JSON_FALSE: text_add(t, "no"); break;
     case JSON_STRING: add_string(t, form, show_string(value)); break;
-    case JSON_INTEGER:
-        config_text_add(t, "%" JSON_INTEGER_FORMAT, json_integer_value(value));
-        break;
-    case JSON_REAL: config_text_add(t, "%g", json_real_value(value)); break;
+    case JSON_INTEGER: text_add(t, "%" JSON_INTEGER_FORMAT, json_integer_value(value)); break;
+    case JSON_REAL: text_add(t, "%g", json_real_value(value)); break;
     case JSON_ARRAY:
-        if (json_array_size(value) == 0) config_text_add(t, "-");
+        if (json_array_size(value) == 0) text_add(t, "-");
         json_array_foreach(value, i, item)
         {
-            if (i > 0) config_text_add(t, ",");
+            if (i > 0) text_add(t, ",");
             add_value(t, form, item);
         }
         break;
-    case JSON_OBJECT: config_text_add(t, "..."); break; /* has a table of its own */
+    case JSON_OBJECT: text_add(t, "..."); break; /* has a table of its own */
     }
 }
 
@@ -57,9 +55,9 @@ static bool is_nothing(const json_t *value)
 static void fill_cell(struct libscols_line *line, size_t column, enum column_form form,
                       const json_t *value)
 {
-    struct config_text t = { 0 };
+    struct text t = { 0 };
     if (form != COLUMN_PROSE || !is_nothing(value)) add_value(&t, form, value);
-    char *text = config_text_take(&t);
+    char *text = text_take(&t);
     int failed = scols_line_refer_data(line, column, text); /* its own from here on */
     ASSERT(failed == 0);
 }
@@ -112,35 +110,35 @@ char *show_table(const json_t *rows, const struct column *columns)
     ASSERT(failed == 0);
     scols_unref_table(table);
     escape_utf8_end(previous);
-    struct config_text out = { 0 };
+    struct text out = { 0 };
     if (text != NULL && text[0] != '\0')
-        config_text_add(&out, "%s%s", text, text[strlen(text) - 1] == '\n' ? "" : "\n");
+        text_add(&out, "%s%s", text, text[strlen(text) - 1] == '\n' ? "" : "\n");
     free(text);
-    return config_text_take(&out);
+    return text_take(&out);
 }
 
 /* jansson escapes the controls below 0x20, but terminals also obey DEL and U+0080 to U+009F. */
-static void add_json(struct config_text *out, const char *json)
+static void add_json(struct text *out, const char *json)
 {
     for (const char *at = json; *at != '\0'; at++) {
         uint8_t next = (uint8_t)at[1];
         bool is_c1 = (uint8_t)*at == 0xc2 && next < 0xa0;
         if (!is_c1 && *at != 0x7f) continue;
-        config_text_add(out, "%.*s\\u%04X", (int)(at - json), json, is_c1 ? next : 0x7fu);
+        text_add(out, "%.*s\\u%04X", (int)(at - json), json, is_c1 ? next : 0x7fu);
         at += is_c1;
         json = at + 1;
     }
-    config_text_add(out, "%s\n", json);
+    text_add(out, "%s\n", json);
 }
 
 char *show_json(const json_t *tree)
 {
     char *dumped = json_dumps(tree, JSON_INDENT(2) | JSON_ENCODE_ANY);
-    struct config_text out = { 0 };
+    struct text out = { 0 };
     ASSERT(dumped != NULL);
     add_json(&out, dumped);
     free(dumped);
-    return config_text_take(&out);
+    return text_take(&out);
 }
 
 /* ---- values ---- */

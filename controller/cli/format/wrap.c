@@ -1,5 +1,6 @@
 #include "controller/cli/format/wrap.h"
 
+#include "common/base/utf8.h"
 #include "controller/cli/format/show.h"
 
 enum { LINE_BYTES_MAX = 60 };
@@ -9,9 +10,7 @@ static size_t first_line_bytes(struct slice text)
     size_t n = LINE_BYTES_MAX;
     if (text.n <= n) return text.n;
     const uint8_t *comma = memrchr(text.at, ',', n);
-    if (comma != NULL) return (size_t)(comma - text.at) + 1;
-    while ((text.at[n] & 0xc0) == 0x80) n--; /* JSON strings are valid UTF-8 */
-    return n;
+    return comma != NULL ? (size_t)(comma - text.at) + 1 : utf8_shorten(text, n).n;
 }
 
 json_t *wrap_rows(json_t *take_rows, const char *key)

@@ -1,8 +1,9 @@
 #include "controller/cli/records/partitioner.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "common/base/hex.h"
 
 void line_split(struct slice line, struct slice separator, struct slice *key, struct slice *value)
 {
@@ -22,9 +23,8 @@ size_t separator_unescape(const char *text, uint8_t *out)
         if (letter != NULL) {
             out[n++] = (uint8_t)bytes[letter - letters];
             text += 2;
-        } else if (is_escape && text[1] == 'x' && isxdigit((unsigned char)text[2]) &&
-                   isxdigit((unsigned char)text[3])) {
-            out[n++] = (uint8_t)strtoul((char[]){ text[2], text[3], '\0' }, NULL, 16);
+        } else if (is_escape && text[1] == 'x' && hex_byte(text + 2) >= 0) {
+            out[n++] = (uint8_t)hex_byte(text + 2);
             text += 4;
         } else {
             out[n++] = (uint8_t)*text++;

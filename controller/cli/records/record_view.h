@@ -11,9 +11,4 @@
  * bytes stand under "key_base64" and "value_base64". */
 json_t *record_tree(const char *topic, int32_t partition, const struct record *record);
 
-/* RFC 4648, padded; from malloc. */
-char *base64_text(struct slice bytes);
-/* The reverse, into the arena. Padding is optional. */
-bool base64_bytes(struct slice text, struct arena *a, struct slice *out);
-
 #endif

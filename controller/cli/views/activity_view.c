@@ -93,15 +93,15 @@ static void add_client_cells(json_t *row)
         json_object_set_new(row, "role", json_string(role_of(row)));
 }
 
-static void add_remainder(const json_t *rows, size_t rows_max, struct config_text *text)
+static void add_remainder(const json_t *rows, size_t rows_max, struct text *text)
 {
     if (json_array_size(rows) > rows_max)
-        config_text_add(text, "... and %zu more; see flotilla cluster connections --clients\n",
-                        json_array_size(rows) - rows_max);
+        text_add(text, "... and %zu more; see flotilla cluster connections --clients\n",
+                 json_array_size(rows) - rows_max);
 }
 
 static void add_table(const json_t *rows, size_t rows_max, void (*add_cells)(json_t *row),
-                      const struct column *columns, struct config_text *text)
+                      const struct column *columns, struct text *text)
 {
     json_t *shown = json_array();
     for (size_t i = 0; i < json_array_size(rows) && i < rows_max; i++) {
@@ -109,13 +109,13 @@ static void add_table(const json_t *rows, size_t rows_max, void (*add_cells)(jso
         json_array_append(shown, json_array_get(rows, i));
     }
     char *table = show_table(shown, columns);
-    config_text_add(text, "%s", table);
+    text_add(text, "%s", table);
     add_remainder(rows, rows_max, text);
     free(table);
     json_decref(shown);
 }
 
-static void add_errors(const json_t *clients, size_t rows_max, struct config_text *text)
+static void add_errors(const json_t *clients, size_t rows_max, struct text *text)
 {
     json_t *rows = json_array();
     for (size_t i = 0; i < json_array_size(clients); i++) {
@@ -127,29 +127,29 @@ static void add_errors(const json_t *clients, size_t rows_max, struct config_tex
         }
     }
     if (json_array_size(rows) > 0) {
-        config_text_add(text, "\nErrors in the last hour, including those that clients retry:\n");
+        text_add(text, "\nErrors in the last hour, including those that clients retry:\n");
         add_table(rows, rows_max, add_idle_cell, error_columns, text);
     }
     json_decref(rows);
 }
 
 /* A name must not be able to forge a line with a remedy. */
-static void add_line(const char *prefix, const json_t *string, struct config_text *text)
+static void add_line(const char *prefix, const json_t *string, struct text *text)
 {
     if (!json_is_string(string)) return;
     char *escaped = escape_line(show_string(string));
-    config_text_add(text, "%s%s\n", prefix, escaped);
+    text_add(text, "%s%s\n", prefix, escaped);
     free(escaped);
 }
 
-static void add_refusal(const json_t *row, struct config_text *text)
+static void add_refusal(const json_t *row, struct text *text)
 {
     const json_t *remedies = json_object_get(row, "remedies");
     json_t *idle = activity_view_duration(count_of(row, "idle_ms"));
     uint64_t count = count_of(row, "count");
     add_line("", json_object_get(row, "message"), text);
-    config_text_add(text, "  seen    %" PRIu64 " time%s, last %s ago\n", count,
-                    count == 1 ? "" : "s", json_string_value(idle));
+    text_add(text, "  seen    %" PRIu64 " time%s, last %s ago\n", count, count == 1 ? "" : "s",
+             json_string_value(idle));
     for (size_t i = 0; i < json_array_size(remedies); i++) {
         const json_t *remedy = json_array_get(remedies, i);
         add_line(i == 0 ? "  remedy  " : "  or      ", json_object_get(remedy, "description"),
@@ -159,38 +159,37 @@ static void add_refusal(const json_t *row, struct config_text *text)
     json_decref(idle);
 }
 
-void activity_view_add(json_t *tree, size_t rows_max, struct config_text *text)
+void activity_view_add(json_t *tree, size_t rows_max, struct text *text)
 {
     const json_t *partitions = json_object_get(tree, "partitions");
     const json_t *clients = json_object_get(tree, "clients");
     const json_t *refusals = json_object_get(tree, "refusals");
     const json_t *unknown = json_object_get(tree, "unknown_brokers");
     if (json_array_size(clients) == 0) {
-        config_text_add(text, "No recent client is known.\n");
+        text_add(text, "No recent client is known.\n");
     } else {
-        config_text_add(text, "Recent clients, with the rates of the last 20 seconds:\n");
+        text_add(text, "Recent clients, with the rates of the last 20 seconds:\n");
         add_table(clients, rows_max, add_client_cells, client_columns, text);
     }
     if (json_object_get(tree, "known_for_ms") != NULL &&
         (partitions != NULL || json_array_size(clients) == 0)) {
         json_t *age = activity_view_duration(count_of(tree, "known_for_ms"));
-        config_text_add(text, "This covers the time since a broker last started, %s ago.\n",
-                        json_string_value(age));
+        text_add(text, "This covers the time since a broker last started, %s ago.\n",
+                 json_string_value(age));
         json_decref(age);
     }
     if (json_is_true(json_object_get(tree, "is_truncated")))
-        config_text_add(text, "The brokers have listed only their busiest clients.\n");
+        text_add(text, "The brokers have listed only their busiest clients.\n");
     if (partitions != NULL && json_array_size(clients) > 0) {
-        config_text_add(text, "\n");
+        text_add(text, "\n");
         add_table(partitions, SIZE_MAX, add_rate_cells, partition_columns, text);
     }
     if (partitions == NULL) add_errors(clients, rows_max, text);
-    if (json_array_size(refusals) > 0)
-        config_text_add(text, "\nRefused or throttled in the last hour:\n");
+    if (json_array_size(refusals) > 0) text_add(text, "\nRefused or throttled in the last hour:\n");
     for (size_t i = 0; i < json_array_size(refusals) && i < rows_max; i++)
         add_refusal(json_array_get(refusals, i), text);
     add_remainder(refusals, rows_max, text);
     for (size_t i = 0; i < json_array_size(unknown); i++)
-        config_text_add(text, "The clients of broker %d are unknown: it has not reported them.\n",
-                        (int)json_integer_value(json_array_get(unknown, i)));
+        text_add(text, "The clients of broker %d are unknown: it has not reported them.\n",
+                 (int)json_integer_value(json_array_get(unknown, i)));
 }

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "proto/gen/describe_node.h"
 
 /* activity_sum_new, then activity_sum_add for each broker, then activity_sum_finish, which turns the
@@ -15,7 +15,7 @@ void activity_sum_add(json_t *sum, int32_t broker_id, const struct describe_node
 void activity_sum_finish(json_t *sum);
 
 /* Shows at most `rows_max` clients, and as many refusals. Adds the cells to the tree's rows. */
-void activity_view_add(json_t *tree, size_t rows_max, struct config_text *text);
+void activity_view_add(json_t *tree, size_t rows_max, struct text *text);
 /* "45s", "12m" or "3h". */
 json_t *activity_view_duration(uint64_t duration_ms);
 

@@ -105,7 +105,7 @@ static json_t *topic_note(const struct backup_topic *t)
                         : optional_text(t->progress.delay);
 }
 
-void backup_view_add_topics(struct config_text *text, const struct backup_health *h)
+void backup_view_add_topics(struct text *text, const struct backup_health *h)
 {
     static const struct column columns[] = { { "TOPIC", "topic", COLUMN_TEXT },
                                              { "PARTITIONS", "partitions", COLUMN_NUMBER },
@@ -135,7 +135,7 @@ static json_t *metadata_content(const struct backup_health *h)
                         h->key_id.n > 0 ? "encrypted" : "without users");
 }
 
-void backup_view_add_parts(struct config_text *text, const struct backup_health *h)
+void backup_view_add_parts(struct text *text, const struct backup_health *h)
 {
     static const struct column columns[] = { { "A RESTORE RETURNS", "part", COLUMN_TEXT },
                                              { "AGE", "age", COLUMN_NUMBER },
@@ -161,16 +161,16 @@ void backup_view_add_parts(struct config_text *text, const struct backup_health 
     status_add_table(text, rows, columns);
     for (uint32_t i = 0; i < h->topics.n; i++) paused_n += h->topics.at[i].is_paused;
     if (h->untiered_topics > 0)
-        config_text_add(text, "\n%u untiered topic%s would return empty.\n", h->untiered_topics,
-                        plural(h->untiered_topics));
+        text_add(text, "\n%u untiered topic%s would return empty.\n", h->untiered_topics,
+                 plural(h->untiered_topics));
     if (paused_n > 0)
-        config_text_add(text, "\nThe age leaves out %u topic%s with remote.log.copy.disable.\n",
-                        paused_n, plural(paused_n));
+        text_add(text, "\nThe age leaves out %u topic%s with remote.log.copy.disable.\n", paused_n,
+                 plural(paused_n));
 }
 
-void backup_view_add_problems(struct config_text *text, const json_t *problems)
+void backup_view_add_problems(struct text *text, const json_t *problems)
 {
     for (size_t i = 0; i < json_array_size(problems); i++)
-        config_text_add(text, "%sProblem: %s\n", i == 0 ? "\n" : "",
-                        json_string_value(json_array_get(problems, i)));
+        text_add(text, "%sProblem: %s\n", i == 0 ? "\n" : "",
+                 json_string_value(json_array_get(problems, i)));
 }

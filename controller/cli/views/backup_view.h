@@ -2,7 +2,7 @@
 #ifndef FLOTILLA_CONTROLLER_CLI_VIEWS_BACKUP_VIEW_H
 #define FLOTILLA_CONTROLLER_CLI_VIEWS_BACKUP_VIEW_H
 
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "controller/cli/format/show.h"
 #include "proto/gen/backup_health.h"
 
@@ -13,9 +13,9 @@ json_t *backup_view_problems(const struct backup_health *h);
 json_t *backup_view_tree(const struct backup_health *h);
 json_t *backup_view_topics(const struct backup_health *h);
 
-void backup_view_add_topics(struct config_text *text, const struct backup_health *h);
-void backup_view_add_parts(struct config_text *text, const struct backup_health *h);
-void backup_view_add_problems(struct config_text *text, const json_t *problems);
+void backup_view_add_topics(struct text *text, const struct backup_health *h);
+void backup_view_add_parts(struct text *text, const struct backup_health *h);
+void backup_view_add_problems(struct text *text, const json_t *problems);
 
 /* "90 s" or "2 h 5 min"; null if it is negative. */
 json_t *backup_view_duration(int64_t ms);

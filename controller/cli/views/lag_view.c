@@ -73,30 +73,28 @@ json_t *lag_view_with_words(json_t *take_rows)
     return take_rows;
 }
 
-static void add_topic(const struct lag_report_topic *t, struct config_text *text)
+static void add_topic(const struct lag_report_topic *t, struct text *text)
 {
     const struct lag_summary *s = &t->summary;
-    config_text_add(text, "topic %.*s: lag %" PRId64 "%s", (int)t->name.n, (const char *)t->name.at,
-                    s->records, s->is_complete ? "" : " or more");
+    text_add(text, "topic %.*s: lag %" PRId64 "%s", (int)t->name.n, (const char *)t->name.at,
+             s->records, s->is_complete ? "" : " or more");
     if (s->age_ms > 0 && t->wait != NULL)
-        config_text_add(text, ", waited %s", wait_measure_text(t->wait).text);
+        text_add(text, ", waited %s", wait_measure_text(t->wait).text);
     else if (s->age_ms >= 0)
-        config_text_add(text, ", %s behind", duration_of(s->age_ms).text);
+        text_add(text, ", %s behind", duration_of(s->age_ms).text);
     if (s->trend != LAG_TREND_UNKNOWN)
-        config_text_add(text, ", %s (%.1f/s written, %.1f/s read)", trends[s->trend],
-                        s->written_per_second, s->read_per_second);
+        text_add(text, ", %s (%.1f/s written, %.1f/s read)", trends[s->trend],
+                 s->written_per_second, s->read_per_second);
     if (s->catches_up_in_ms > 0)
-        config_text_add(text, ", catches up in %s", duration_of(s->catches_up_in_ms).text);
+        text_add(text, ", catches up in %s", duration_of(s->catches_up_in_ms).text);
     if (s->loses_records_in_ms >= 0)
-        config_text_add(text, ", may lose records %s",
-                        wait_forecast_text(s->loses_records_in_ms).text);
+        text_add(text, ", may lose records %s", wait_forecast_text(s->loses_records_in_ms).text);
     if (t->wait != NULL && t->wait->cause != WAIT_READING && wait_cause_name(t->wait) != NULL)
-        config_text_add(text, "; partition %d: %s", t->wait->partition,
-                        wait_cause_text(t->wait).text);
-    config_text_add(text, "\n");
+        text_add(text, "; partition %d: %s", t->wait->partition, wait_cause_text(t->wait).text);
+    text_add(text, "\n");
 }
 
-void lag_view_add(const struct lag_report *report, struct config_text *text)
+void lag_view_add(const struct lag_report *report, struct text *text)
 {
     if (report == NULL) return;
     for (uint32_t i = 0; i < report->topics.n; i++)

@@ -25,9 +25,9 @@ bool leadership_view_returns_within(const struct cluster_status_response *s, uin
     return n > 0;
 }
 
-void leadership_view_add(const struct cluster_status_response *s, struct config_text *text)
+void leadership_view_add(const struct cluster_status_response *s, struct text *text)
 {
     char line[256];
     if (leadership_view_returns_within(s, UINT64_MAX, line, sizeof line))
-        config_text_add(text, "\n%s\n", line);
+        text_add(text, "\n%s\n", line);
 }

@@ -63,35 +63,35 @@ static json_t *description(const struct cluster_status_operation *o)
     return json_string("reassign partitions");
 }
 
-static void add_estimate(struct config_text *text, int64_t ms)
+static void add_estimate(struct text *text, int64_t ms)
 {
     int64_t seconds = ms / 1000 + 1;
     if (seconds < 120)
-        config_text_add(text, ", about %" PRId64 " s", seconds);
+        text_add(text, ", about %" PRId64 " s", seconds);
     else if (seconds < 7200)
-        config_text_add(text, ", about %" PRId64 " min", (seconds + 30) / 60);
+        text_add(text, ", about %" PRId64 " min", (seconds + 30) / 60);
     else
-        config_text_add(text, ", about %.1f h", (double)seconds / 3600);
+        text_add(text, ", about %.1f h", (double)seconds / 3600);
 }
 
 const char *operation_progress_line(const struct cluster_status_operation *o,
                                     char out[OPERATION_LINE_SIZE])
 {
-    struct config_text text = { 0 };
+    struct text text = { 0 };
     char bytes[16];
     int64_t moves = (int64_t)o->moves_done + o->moves_running + o->moves_waiting;
     if (o->kind == OPERATION_KIND_REASSIGNMENT)
-        config_text_add(&text, "%" PRId64 " partition%s moving", moves, moves == 1 ? "" : "s");
+        text_add(&text, "%" PRId64 " partition%s moving", moves, moves == 1 ? "" : "s");
     else if (moves > 0)
-        config_text_add(&text, "%d of %" PRId64 " moves done", o->moves_done, moves);
+        text_add(&text, "%d of %" PRId64 " moves done", o->moves_done, moves);
     if (o->moves_running > 0 || o->moves_waiting > 0)
-        config_text_add(&text, ", %s left", show_bytes(o->bytes_left, bytes));
+        text_add(&text, ", %s left", show_bytes(o->bytes_left, bytes));
     if (o->bytes_left > 0 && o->remaining_ms >= 0) add_estimate(&text, o->remaining_ms);
     if (o->detail.n > 0)
-        config_text_add(&text, "%s%s%.*s", moves > 0 ? "; " : "",
-                        o->state == CLUSTER_STATUS_OPERATION_STATE_BLOCKED ? "blocked by: " : "",
-                        (int)o->detail.n, (const char *)o->detail.at);
-    char *line = config_text_take(&text);
+        text_add(&text, "%s%s%.*s", moves > 0 ? "; " : "",
+                 o->state == CLUSTER_STATUS_OPERATION_STATE_BLOCKED ? "blocked by: " : "",
+                 (int)o->detail.n, (const char *)o->detail.at);
+    char *line = text_take(&text);
     snprintf(out, OPERATION_LINE_SIZE, "%s", line);
     free(line);
     return out;
@@ -222,7 +222,7 @@ json_t *plan_tree(const struct admin_command_plan *plan, struct slice obstacle)
                      obstacle.n > 0 ? show_text(obstacle) : json_null());
 }
 
-static void add_moves(struct config_text *text, const struct admin_command_plan *plan)
+static void add_moves(struct text *text, const struct admin_command_plan *plan)
 {
     static const struct column columns[] = {
         { "TOPIC", "topic", COLUMN_TEXT },     { "PARTITION", "partition", COLUMN_NUMBER },
@@ -246,7 +246,7 @@ static json_t *traffic_change(const struct admin_command_planned_broker *b)
                         show_bytes((uint64_t)b->traffic_after, after));
 }
 
-static void add_brokers(struct config_text *text, const struct admin_command_plan *plan)
+static void add_brokers(struct text *text, const struct admin_command_plan *plan)
 {
     static const struct column columns[] = {
         { "BROKER", "node_id", COLUMN_NUMBER },  { "REPLICAS", "replicas", COLUMN_NUMBER },
@@ -271,18 +271,18 @@ static void add_brokers(struct config_text *text, const struct admin_command_pla
 
 char *plan_text(const struct admin_command_plan *plan, struct slice obstacle)
 {
-    struct config_text text = { 0 };
+    struct text text = { 0 };
     char bytes[16];
     if (plan->moves.n == 0)
-        config_text_add(&text, "Dry run: no partition would move.\n");
+        text_add(&text, "Dry run: no partition would move.\n");
     else
-        config_text_add(&text, "Dry run: %" PRIu32 " partition%s would change, copying %s.%s\n",
-                        plan->moves.n, plan->moves.n == 1 ? "" : "s",
-                        show_bytes(copy_bytes_of(plan), bytes),
-                        plan->is_partial ? " More moves are planned as these finish." : "");
+        text_add(&text, "Dry run: %" PRIu32 " partition%s would change, copying %s.%s\n",
+                 plan->moves.n, plan->moves.n == 1 ? "" : "s",
+                 show_bytes(copy_bytes_of(plan), bytes),
+                 plan->is_partial ? " More moves are planned as these finish." : "");
     add_moves(&text, plan);
     add_brokers(&text, plan);
     if (obstacle.n > 0)
-        config_text_add(&text, "\nBlocked by: %.*s\n", (int)obstacle.n, (const char *)obstacle.at);
-    return config_text_take(&text);
+        text_add(&text, "\nBlocked by: %.*s\n", (int)obstacle.n, (const char *)obstacle.at);
+    return text_take(&text);
 }

@@ -2,7 +2,6 @@
 #ifndef FLOTILLA_CLI_OPERATION_VIEW_H
 #define FLOTILLA_CLI_OPERATION_VIEW_H
 
-#include "common/config/text.h"
 #include "controller/cli/format/show.h"
 #include "proto/gen/admin_command.h"
 #include "proto/gen/cluster_status.h"

@@ -45,7 +45,7 @@ void outsider_view_put(const struct cluster_status_response *s, json_t *status)
     json_object_set_new(status, "rejected_brokers", rejected_rows(s));
 }
 
-void outsider_view_add(const struct cluster_status_response *s, struct config_text *text)
+void outsider_view_add(const struct cluster_status_response *s, struct text *text)
 {
     status_add_table(text, rejected_rows(s), rejected_columns);
 }

@@ -12,13 +12,13 @@ enum { SHOWN_PER_CODE = 3, FINDINGS_SHOWN_PER_CODE = 10 };
 /* The result comes from malloc, and is quoted for a shell. */
 static char *command_line(const struct remedy *r)
 {
-    struct config_text line = { 0 };
+    struct text line = { 0 };
     for (uint32_t i = 0; i < r->command.n; i++) {
         char *word = escape_shell_word(r->command.at[i]);
-        config_text_add(&line, "%s%s", i > 0 ? " " : "", word);
+        text_add(&line, "%s%s", i > 0 ? " " : "", word);
         free(word);
     }
-    return config_text_take(&line);
+    return text_take(&line);
 }
 
 static json_t *remedy_tree(const struct remedy *r)
@@ -171,24 +171,24 @@ json_t *problem_view_impaired_nodes(const struct cluster_status_response *s)
 }
 
 /* A name must not be able to forge a line with a remedy. */
-static void add_line(struct config_text *text, const char *prefix, struct slice words)
+static void add_line(struct text *text, const char *prefix, struct slice words)
 {
     char *escaped = escape_line(words);
-    config_text_add(text, "%s%s\n", prefix, escaped);
+    text_add(text, "%s%s\n", prefix, escaped);
     free(escaped);
 }
 
-static void add_problem(const struct problem *p, const char *label, struct config_text *text)
+static void add_problem(const struct problem *p, const char *label, struct text *text)
 {
-    config_text_add(text, "\n%s %.*s", label, (int)p->code.n, (const char *)p->code.at);
+    text_add(text, "\n%s %.*s", label, (int)p->code.n, (const char *)p->code.at);
     add_line(text, ": ", p->message);
     for (uint32_t i = 0; i < p->remedies.n; i++) {
         const struct remedy *r = &p->remedies.at[i];
-        config_text_add(text, "  %-8s", i == 0 ? "remedy" : "or");
+        text_add(text, "  %-8s", i == 0 ? "remedy" : "or");
         add_line(text, r->is_lossy ? "(MAY LOSE RECORDS) " : "", r->description);
         if (r->command.n == 0) continue;
         char *line = command_line(r);
-        config_text_add(text, "            %s\n", line);
+        text_add(text, "            %s\n", line);
         free(line);
     }
 }
@@ -201,7 +201,7 @@ static bool is_first_of_code(const struct problem_array *problems, uint32_t inde
 }
 
 static void add_code(const struct problem_array *problems, struct slice code, const char *label,
-                     size_t shown_max, struct config_text *text)
+                     size_t shown_max, struct text *text)
 {
     size_t listed = 0, count = problems_count(problems, code);
     const struct problem *sorted[PROBLEMS_LISTED_PER_CODE];
@@ -216,12 +216,11 @@ static void add_code(const struct problem_array *problems, struct slice code, co
     for (size_t i = 0; i < shown; i++) add_problem(sorted[i], label, text);
     if (count == shown) return;
     bool needs_list = count > listed && slice_equal_text(sorted[0]->object_kind, "group");
-    config_text_add(text, "\n... and %zu more with the code %.*s; see %s\n", count - shown,
-                    (int)code.n, (const char *)code.at,
-                    needs_list ? "flotilla group list" : "-o json");
+    text_add(text, "\n... and %zu more with the code %.*s; see %s\n", count - shown, (int)code.n,
+             (const char *)code.at, needs_list ? "flotilla group list" : "-o json");
 }
 
-void problem_view_add(const struct problem_array *problems, struct config_text *text)
+void problem_view_add(const struct problem_array *problems, struct text *text)
 {
     for (unsigned severity = PROBLEM_SEVERITY_CRITICAL; severity >= PROBLEM_SEVERITY_WARNING;
          severity--)
@@ -231,24 +230,24 @@ void problem_view_add(const struct problem_array *problems, struct config_text *
                          SHOWN_PER_CODE, text);
 }
 
-void problem_view_add_each_finding(const struct problem_array *findings, struct config_text *text)
+void problem_view_add_each_finding(const struct problem_array *findings, struct text *text)
 {
     for (uint32_t i = 0; i < findings->n; i++)
         if (is_first_of_code(findings, i) && !is_undecided(&findings->at[i]))
             add_code(findings, findings->at[i].code, "finding", FINDINGS_SHOWN_PER_CODE, text);
 }
 
-void problem_view_add_findings(const struct cluster_status_response *s, struct config_text *text)
+void problem_view_add_findings(const struct cluster_status_response *s, struct text *text)
 {
     const struct int32_array *unknown = &s->brokers_without_findings;
     if (problem_view_needs_attention(&s->findings))
-        config_text_add(text, "\nApplications that need attention:\n");
+        text_add(text, "\nApplications that need attention:\n");
     problem_view_add_each_finding(&s->findings, text);
     if (unknown->n == 0) return;
-    config_text_add(text, "\nFindings about applications are unknown for broker%s",
-                    unknown->n > 1 ? "s" : "");
+    text_add(text, "\nFindings about applications are unknown for broker%s",
+             unknown->n > 1 ? "s" : "");
     for (uint32_t i = 0; i < unknown->n; i++)
-        config_text_add(text, " %d%s", unknown->at[i], i + 1 < unknown->n ? "," : ".\n");
+        text_add(text, " %d%s", unknown->at[i], i + 1 < unknown->n ? "," : ".\n");
 }
 
 json_t *problem_view_table(void)

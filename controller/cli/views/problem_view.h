@@ -4,21 +4,21 @@
 
 #include <jansson.h>
 
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "common/health/problems.h"
 #include "proto/gen/cluster_status.h"
 
 /* Sets is_healthy, may_stop_node and problems in a JSON object. */
 void problem_view_put(const struct problem_array *problems, bool may_stop_node, json_t *object);
 /* Adds a paragraph with the remedies for each of the first few problems of a code. */
-void problem_view_add(const struct problem_array *problems, struct config_text *text);
+void problem_view_add(const struct problem_array *problems, struct text *text);
 /* The same two for the findings about applications. */
 void problem_view_put_findings(const struct cluster_status_response *s, json_t *object);
-void problem_view_add_findings(const struct cluster_status_response *s, struct config_text *text);
+void problem_view_add_findings(const struct cluster_status_response *s, struct text *text);
 /* Their parts for any list of findings. */
 void problem_view_put_each_finding(const struct problem_array *findings, json_t *object);
 bool problem_view_needs_attention(const struct problem_array *findings);
-void problem_view_add_each_finding(const struct problem_array *findings, struct config_text *text);
+void problem_view_add_each_finding(const struct problem_array *findings, struct text *text);
 json_t *problem_view_remedies(const struct problem *p);
 /* The nodes that cannot be counted on for a quorum, as in ["broker-3"]. */
 json_t *problem_view_impaired_nodes(const struct cluster_status_response *s);

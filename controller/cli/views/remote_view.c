@@ -102,7 +102,7 @@ json_t *remote_view_nodes(const struct remote_node_array *nodes, struct slice lo
     return rows;
 }
 
-void remote_view_add_nodes(struct config_text *text, const struct remote_node_array *nodes,
+void remote_view_add_nodes(struct text *text, const struct remote_node_array *nodes,
                            struct slice location)
 {
     static const struct column columns[] = { { "NODE", "node", COLUMN_TEXT },
@@ -110,9 +110,9 @@ void remote_view_add_nodes(struct config_text *text, const struct remote_node_ar
                                              { "DETAIL", "detail", COLUMN_PROSE },
                                              { 0 } };
     if (location.n > 0)
-        config_text_add(text, "bucket %.*s\n", (int)location.n, (const char *)location.at);
+        text_add(text, "bucket %.*s\n", (int)location.n, (const char *)location.at);
     else
-        config_text_add(text, "The controller leader has no bucket.\n");
+        text_add(text, "The controller leader has no bucket.\n");
     status_add_table(text, remote_view_nodes(nodes, location), columns);
 }
 
@@ -183,7 +183,7 @@ json_t *remote_view_topic(const struct describe_remote_topic *topic)
         "ERROR", "error", COLUMN_PROSE                                                             \
     }
 
-void remote_view_add_partitions(struct config_text *text, const struct describe_remote_topic *topic)
+void remote_view_add_partitions(struct text *text, const struct describe_remote_topic *topic)
 {
     static const struct column columns[] = { { "PARTITION", "partition", COLUMN_NUMBER },
                                              { "LOCAL START", "local_start_offset", COLUMN_NUMBER },
@@ -231,7 +231,7 @@ static json_t *topic_table_row(const struct describe_remote_topic *t)
     return row;
 }
 
-void remote_view_add_status(struct config_text *text, const struct describe_remote_response *r)
+void remote_view_add_status(struct text *text, const struct describe_remote_response *r)
 {
     static const struct column topic_columns[] = { { "TOPIC", "topic", COLUMN_TEXT },
                                                    { "PARTITIONS", "partition_count",
@@ -246,11 +246,11 @@ void remote_view_add_status(struct config_text *text, const struct describe_remo
     for (uint32_t i = 0; i < r->topics.n; i++)
         json_array_append_new(topics, topic_table_row(&r->topics.at[i]));
     status_add_table(text, topics, topic_columns);
-    if (r->topics.n == 0) config_text_add(text, "\nNo broker reports a tiered partition.\n");
+    if (r->topics.n == 0) text_add(text, "\nNo broker reports a tiered partition.\n");
     for (uint32_t i = 0; i < r->topics.n; i++) remote_view_add_partitions(text, &r->topics.at[i]);
     if (r->purge_count > 0)
-        config_text_add(text, "\nThe objects of %d deleted topic%s are still to be removed.\n",
-                        r->purge_count, r->purge_count == 1 ? "" : "s");
+        text_add(text, "\nThe objects of %d deleted topic%s are still to be removed.\n",
+                 r->purge_count, r->purge_count == 1 ? "" : "s");
     status_add_table(text, purge_rows(r), purge_columns);
     if (r->backup == NULL) return;
     json_t *problems = backup_view_problems(r->backup);

@@ -118,87 +118,87 @@ json_t *restore_preview_tree(const struct restore_cluster_response *r)
 char *restore_history_text(const struct restore_cluster_response *r)
 {
     enum { TIMES_PER_LINE = 4 };
-    struct config_text text = { 0 };
-    config_text_add(&text, "\nBackups of the metadata, for --backup:");
+    struct text text = { 0 };
+    text_add(&text, "\nBackups of the metadata, for --backup:");
     for (uint32_t i = 0; i < r->backups_ms.n; i++) {
         json_t *time = show_time(r->backups_ms.at[i]);
-        config_text_add(&text, "%s  %s", i % TIMES_PER_LINE == 0 ? "\n" : "",
-                        json_is_string(time) ? json_string_value(time) : "-");
+        text_add(&text, "%s  %s", i % TIMES_PER_LINE == 0 ? "\n" : "",
+                 json_is_string(time) ? json_string_value(time) : "-");
         json_decref(time);
     }
-    config_text_add(&text, "\n");
-    return config_text_take(&text);
+    text_add(&text, "\n");
+    return text_take(&text);
 }
 
-static void add_topics(struct config_text *text, const struct restore_cluster_preview *p)
+static void add_topics(struct text *text, const struct restore_cluster_preview *p)
 {
     status_add_table(text, topic_rows(p), columns);
     for (uint32_t i = 0; i < p->topics.n; i++) {
         const struct restore_cluster_topic *t = &p->topics.at[i];
         if (t->archived_objects > 0)
-            config_text_add(text, "\nObjects of %.*s (%" PRIu32 ") " BUCKET_ARE_ARCHIVED ".\n",
-                            (int)t->name.n, (const char *)t->name.at, t->archived_objects);
+            text_add(text, "\nObjects of %.*s (%" PRIu32 ") " BUCKET_ARE_ARCHIVED ".\n",
+                     (int)t->name.n, (const char *)t->name.at, t->archived_objects);
         if (t->has_unused_objects)
-            config_text_add(
+            text_add(
                 text,
                 "\n%.*s is not tiered, but has objects. Before you tier it again, `flotilla topic restore TOPIC --as NAME` can copy them.\n",
                 (int)t->name.n, (const char *)t->name.at);
         if (!restore_stops_at_gap(t)) continue;
-        config_text_add(text,
-                        "\n%.*s-%d lacks the offsets %" PRIu64 " to %" PRIu64
-                        ". With --on-missing skip, the later records return too.\n",
-                        (int)t->name.n, (const char *)t->name.at, t->gap_partition,
-                        t->gap_first_offset, t->missing_end_offset - 1);
+        text_add(text,
+                 "\n%.*s-%d lacks the offsets %" PRIu64 " to %" PRIu64
+                 ". With --on-missing skip, the later records return too.\n",
+                 (int)t->name.n, (const char *)t->name.at, t->gap_partition, t->gap_first_offset,
+                 t->missing_end_offset - 1);
     }
 }
 
 char *restore_topic_text(const struct restore_cluster_preview *p)
 {
-    struct config_text text = { 0 };
+    struct text text = { 0 };
     char id[UUID_TEXT_SIZE];
     uuid_to_text(p->topics.at->topic_id, id);
     if (p->lost_partitions.n == 0)
-        config_text_add(&text, "A new topic gets a copy of the objects of topic id %s", id);
+        text_add(&text, "A new topic gets a copy of the objects of topic id %s", id);
     else
-        config_text_add(
-            &text, "These partitions get new replicas, which begin with the bucket's records:");
+        text_add(&text,
+                 "These partitions get new replicas, which begin with the bucket's records:");
     for (uint32_t i = 0; i < p->lost_partitions.n && i < p->restored_end_offsets.n; i++)
-        config_text_add(&text, "%s %d (restored end %" PRId64 ")", i > 0 ? "," : "",
-                        p->lost_partitions.at[i], p->restored_end_offsets.at[i]);
-    config_text_add(&text, ".\n");
+        text_add(&text, "%s %d (restored end %" PRId64 ")", i > 0 ? "," : "",
+                 p->lost_partitions.at[i], p->restored_end_offsets.at[i]);
+    text_add(&text, ".\n");
     add_topics(&text, p);
-    return config_text_take(&text);
+    return text_take(&text);
 }
 
-static void add_lost_offsets(struct config_text *text, const struct restore_cluster_preview *p)
+static void add_lost_offsets(struct text *text, const struct restore_cluster_preview *p)
 {
     if (p->lost_offsets_backups.n > 0)
-        config_text_add(text,
-                        "\nBackups of offsets are missing, corrupt or unreadable (%" PRIu32
-                        ", such as backup/offsets-%d). Their groups start without offsets.\n",
-                        p->lost_offsets_backups.n, p->lost_offsets_backups.at[0]);
+        text_add(text,
+                 "\nBackups of offsets are missing, corrupt or unreadable (%" PRIu32
+                 ", such as backup/offsets-%d). Their groups start without offsets.\n",
+                 p->lost_offsets_backups.n, p->lost_offsets_backups.at[0]);
     else if (p->lacks_offsets)
-        config_text_add(text, "\nThe bucket has no offsets of groups.\n");
+        text_add(text, "\nThe bucket has no offsets of groups.\n");
 }
 
-static void add_access_changes(struct config_text *text, const struct restore_cluster_preview *p)
+static void add_access_changes(struct text *text, const struct restore_cluster_preview *p)
 {
     if (p->access_changes == 0) return;
-    config_text_add(
+    text_add(
         text,
         "\nAccess that has ended since this backup does not return (changes: %d). If they were a mistake, add --revive-access, which undoes all of them.\n",
         p->access_changes);
     for (uint32_t i = 0; i < p->access_change_texts.n; i++) {
         json_t *line = show_text(p->access_change_texts.at[i]);
-        config_text_add(text, "  %s\n", json_string_value(line));
+        text_add(text, "  %s\n", json_string_value(line));
         json_decref(line);
     }
 }
 
-static void add_unknown_topics(struct config_text *text, const struct restore_cluster_preview *p)
+static void add_unknown_topics(struct text *text, const struct restore_cluster_preview *p)
 {
     if (p->unknown_topics > 0)
-        config_text_add(
+        text_add(
             text,
             "\nTopics that are newer than the backup are not restored (%d), nor are deleted ones that were being copied. Their "
             "objects stay in the bucket, from which you can restore them afterwards.\n",
@@ -206,43 +206,41 @@ static void add_unknown_topics(struct config_text *text, const struct restore_cl
     for (uint32_t i = 0; i < p->unknown_topic_ids.n; i++) {
         char id[UUID_TEXT_SIZE];
         uuid_to_text(p->unknown_topic_ids.at[i], id);
-        config_text_add(text, "  flotilla topic restore NAME --topic-id %s\n", id);
+        text_add(text, "  flotilla topic restore NAME --topic-id %s\n", id);
     }
 }
 
 char *restore_preview_text(const struct restore_cluster_preview *p)
 {
-    struct config_text text = { 0 };
+    struct text text = { 0 };
     char id[UUID_TEXT_SIZE];
     json_t *time = show_time(p->backup_ms);
     uuid_to_text(p->cluster_id, id);
-    config_text_add(&text,
-                    "The bucket has %s %s, with its metadata as of %s.\n"
-                    "Topics: %" PRIu32 ". Users: %d. ACLs: %d. Quotas: %d.\n",
-                    p->is_own ? "this cluster," : "cluster", id,
-                    json_is_string(time) ? json_string_value(time) : "an unknown time", p->topics.n,
-                    p->users, p->acls, p->quotas);
+    text_add(&text,
+             "The bucket has %s %s, with its metadata as of %s.\n"
+             "Topics: %" PRIu32 ". Users: %d. ACLs: %d. Quotas: %d.\n",
+             p->is_own ? "this cluster," : "cluster", id,
+             json_is_string(time) ? json_string_value(time) : "an unknown time", p->topics.n,
+             p->users, p->acls, p->quotas);
     json_decref(time);
     add_topics(&text, p);
     if (p->lacks_secrets)
-        config_text_add(&text, "\nThe backup has no users, because remote.backup_key_file was not "
-                               "set. If there were any, create them again.\n");
+        text_add(&text, "\nThe backup has no users, because remote.backup_key_file was not "
+                        "set. If there were any, create them again.\n");
     add_access_changes(&text, p);
     add_lost_offsets(&text, p);
     if (p->default_retention_topics > 0)
-        config_text_add(
-            &text,
-            "\nTiered topics without their own retention.ms (%d) get log.retention.ms of "
-            "this cluster's brokers. The table counts what that deletes, but not what a limit "
-            "in bytes does.\n",
-            p->default_retention_topics);
+        text_add(&text,
+                 "\nTiered topics without their own retention.ms (%d) get log.retention.ms of "
+                 "this cluster's brokers. The table counts what that deletes, but not what a limit "
+                 "in bytes does.\n",
+                 p->default_retention_topics);
     if (p->mirrors > 0)
-        config_text_add(&text,
-                        "\nMirrors are not restored (%d). Their topics become ordinary ones.\n",
-                        p->mirrors);
+        text_add(&text, "\nMirrors are not restored (%d). Their topics become ordinary ones.\n",
+                 p->mirrors);
     add_unknown_topics(&text, p);
     if (p->needs_confirmation)
-        config_text_add(&text, "\nThe bucket's owner has uploaded recently, and has no heartbeat "
-                               "that would show whether it still runs. A script needs --yes.\n");
-    return config_text_take(&text);
+        text_add(&text, "\nThe bucket's owner has uploaded recently, and has no heartbeat "
+                        "that would show whether it still runs. A script needs --yes.\n");
+    return text_take(&text);
 }

@@ -2,7 +2,6 @@
 #ifndef FLOTILLA_CONTROLLER_CLI_FORMAT_RESTORE_VIEW_H
 #define FLOTILLA_CONTROLLER_CLI_FORMAT_RESTORE_VIEW_H
 
-#include "common/config/text.h"
 #include "controller/cli/format/show.h"
 #include "proto/gen/cluster_status.h"
 #include "proto/gen/restore_cluster.h"

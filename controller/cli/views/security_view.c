@@ -57,21 +57,20 @@ static bool expires_soon(int64_t expires_ms, int64_t now_ms)
     return expires_ms != 0 && expires_ms < now_ms + (int64_t)TLS_EXPIRY_WARNING_DAYS * DAY_MS;
 }
 
-void security_view_add(const struct cluster_status_response *s, struct config_text *out)
+void security_view_add(const struct cluster_status_response *s, struct text *out)
 {
     if (s->security.n == 0) return;
     json_t *rows = security_view_tree(s);
     char *table = show_table(rows, columns);
-    config_text_add(out, "\n%s", table);
+    text_add(out, "\n%s", table);
     free(table);
     json_decref(rows);
 }
 
-void security_view_add_own_expiry(const struct secure *own, int64_t now_ms, struct config_text *out)
+void security_view_add_own_expiry(const struct secure *own, int64_t now_ms, struct text *out)
 {
     char when[PEM_TIME_SIZE];
     if (expires_soon(own->expires_ms, now_ms))
-        config_text_add(out,
-                        "warning: a certificate in this command's --certs or --ca expires at %s\n",
-                        pem_time_text(own->expires_ms, when));
+        text_add(out, "warning: a certificate in this command's --certs or --ca expires at %s\n",
+                 pem_time_text(own->expires_ms, when));
 }

@@ -38,11 +38,11 @@ static json_t *address(struct slice host, uint16_t port)
     return show_text(slice_of_text(host_port_of_slice(host, port, text)));
 }
 
-void status_add_table(struct config_text *text, json_t *take_rows, const struct column *columns)
+void status_add_table(struct text *text, json_t *take_rows, const struct column *columns)
 {
     if (json_array_size(take_rows) > 0) {
         char *table = show_table(take_rows, columns);
-        config_text_add(text, "\n%s", table);
+        text_add(text, "\n%s", table);
         free(table);
     }
     json_decref(take_rows);
@@ -351,22 +351,21 @@ json_t *status_replica_rows(const struct cluster_status_response *s, const struc
 
 enum { EXPLAIN_COLUMN = 14, NO_WIDTH = 1 << 20 };
 
-static void explain(struct config_text *out, const char *what, size_t width, const char *words)
+static void explain(struct text *out, const char *what, size_t width, const char *words)
 {
     char prefix[EXPLAIN_COLUMN + 1];
-    struct config_text wrapped = { 0 };
+    struct text wrapped = { 0 };
     if (words[0] == '\0') return;
     memset(prefix, ' ', EXPLAIN_COLUMN);
     prefix[EXPLAIN_COLUMN] = '\0';
-    config_text_wrap(&wrapped, prefix, width > 0 ? width : NO_WIDTH, words);
-    char *lines = config_text_take(&wrapped);
+    text_wrap(&wrapped, prefix, width > 0 ? width : NO_WIDTH, words);
+    char *lines = text_take(&wrapped);
     memcpy(lines + 2, what, strlen(what));
-    config_text_add(out, "%s", lines);
+    text_add(out, "%s", lines);
     free(lines);
 }
 
-static void explain_slice(struct config_text *out, const char *what, size_t width,
-                          struct slice words)
+static void explain_slice(struct text *out, const char *what, size_t width, struct slice words)
 {
     char text[1024];
     slice_to_text(words, text, sizeof text);
@@ -374,8 +373,7 @@ static void explain_slice(struct config_text *out, const char *what, size_t widt
 }
 
 /* "start replica 7 on broker 2, in 3 s" */
-static void explain_next(struct config_text *out, size_t width,
-                         const struct cluster_status_partition *p)
+static void explain_next(struct text *out, size_t width, const struct cluster_status_partition *p)
 {
     char text[512], action[256], when[32] = "in progress";
     slice_to_text(p->next_action, action, sizeof action);
@@ -387,12 +385,12 @@ static void explain_next(struct config_text *out, size_t width,
     explain(out, "next", width, action[0] != '\0' ? text : "none until the cause is fixed");
 }
 
-static void explain_partition(struct config_text *out, size_t width,
+static void explain_partition(struct text *out, size_t width,
                               const struct cluster_status_partition *p)
 {
     bool is_blocked = p->verdict == CLUSTER_STATUS_VERDICT_BLOCKED;
-    config_text_add(out, "\n%.*s-%d is %s\n", (int)p->topic.n, (const char *)p->topic.at,
-                    p->partition, is_blocked ? partition_state(p) : "in progress");
+    text_add(out, "\n%.*s-%d is %s\n", (int)p->topic.n, (const char *)p->topic.at, p->partition,
+             is_blocked ? partition_state(p) : "in progress");
     explain_slice(out, "wanted", width, p->wanted);
     explain_slice(out, "actual", width, p->actual);
     explain_slice(out, "cause", width, p->blocked_by);
@@ -400,7 +398,7 @@ static void explain_partition(struct config_text *out, size_t width,
 }
 
 void status_explain(const struct cluster_status_response *s, const struct uuid *topic_id,
-                    size_t partitions_max, size_t width, struct config_text *out)
+                    size_t partitions_max, size_t width, struct text *out)
 {
     size_t n = 0;
     for (uint32_t i = 0; i < 2 * s->partitions.n; i++) { /* first those without a leader */
@@ -410,10 +408,10 @@ void status_explain(const struct cluster_status_response *s, const struct uuid *
         if (n++ < partitions_max) explain_partition(out, width, p);
     }
     if (n > partitions_max)
-        config_text_add(out,
-                        "\n... and %zu more. To see all partitions of a topic, run: flotilla "
-                        "topic describe TOPIC\n",
-                        n - partitions_max);
+        text_add(out,
+                 "\n... and %zu more. To see all partitions of a topic, run: flotilla "
+                 "topic describe TOPIC\n",
+                 n - partitions_max);
 }
 
 static bool has_unknown_replica(const struct cluster_status_partition *p)
@@ -464,7 +462,7 @@ static json_t *fence_owner_of(const struct cluster_status_partition *p)
 }
 
 void status_add_fences(const struct cluster_status_response *s, const struct uuid *topic_id,
-                       struct config_text *text)
+                       struct text *text)
 {
     const struct cluster_status_partition *first = NULL;
     size_t n = 0;
@@ -475,14 +473,13 @@ void status_add_fences(const struct cluster_status_response *s, const struct uui
     }
     if (first == NULL) return;
     char *owner = escape_line(mirror_fence_owner(first->fence));
-    config_text_add(text, "\nTopic %.*s ", (int)first->topic.n, (const char *)first->topic.at);
-    if (n > 1) config_text_add(text, "and %zu more ", n - 1);
-    config_text_add(text,
-                    "%s fenced: %s to the cluster %s.\nflotilla mirror unfence undoes that.\n",
-                    n > 1 ? "are" : "is",
-                    mirror_fence_is_draining(first->fence) ? "deliveries wait for a switch"
-                                                           : "read-only since a switch",
-                    owner);
+    text_add(text, "\nTopic %.*s ", (int)first->topic.n, (const char *)first->topic.at);
+    if (n > 1) text_add(text, "and %zu more ", n - 1);
+    text_add(text, "%s fenced: %s to the cluster %s.\nflotilla mirror unfence undoes that.\n",
+             n > 1 ? "are" : "is",
+             mirror_fence_is_draining(first->fence) ? "deliveries wait for a switch"
+                                                    : "read-only since a switch",
+             owner);
     free(owner);
 }
 

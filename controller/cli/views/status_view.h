@@ -2,7 +2,7 @@
 #ifndef FLOTILLA_CLI_STATUS_VIEW_H
 #define FLOTILLA_CLI_STATUS_VIEW_H
 
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "controller/cli/format/show.h"
 #include "proto/gen/cluster_status.h"
 
@@ -17,7 +17,7 @@ json_t *status_brokers(const struct cluster_status_response *s);
 json_t *status_topics(const struct cluster_status_response *s);
 /* A note on the fenced topics, or with `topic_id` on that one. A fence is no problem. */
 void status_add_fences(const struct cluster_status_response *s, const struct uuid *topic_id,
-                       struct config_text *text);
+                       struct text *text);
 
 /* The brokers that the partition is assigned to, the preferred one first. */
 json_t *status_assignment(const struct cluster_status_partition *p);
@@ -25,7 +25,7 @@ json_t *status_assignment(const struct cluster_status_partition *p);
 /* ---- rows of tables ---- */
 
 /* Adds an empty line and the table, unless there are no rows. */
-void status_add_table(struct config_text *text, json_t *take_rows, const struct column *columns);
+void status_add_table(struct text *text, json_t *take_rows, const struct column *columns);
 
 extern const struct column status_topic_columns[];
 extern const struct column status_controller_columns[];
@@ -50,7 +50,7 @@ json_t *status_replica_rows(const struct cluster_status_response *s, const struc
 /* Of every partition that is not settled: what is wanted, what is, what blocks it, and what is tried
  * next and when. Words wrapped to `width`, 0 = no terminal, not at all. */
 void status_explain(const struct cluster_status_response *s, const struct uuid *topic_id,
-                    size_t partitions_max, size_t width, struct config_text *out);
+                    size_t partitions_max, size_t width, struct text *out);
 
 /* The fewest and the most replicas that a partition is assigned. topic_id NULL: of all. */
 struct status_replication {

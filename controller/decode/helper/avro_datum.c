@@ -1,5 +1,6 @@
 #include "controller/decode/helper/avro_datum.h"
 
+#include "common/base/utf8.h"
 #include "controller/decode/helper/avro_logical.h"
 #include "controller/decode/limits.h"
 #include "controller/decode/scalar.h"
@@ -34,7 +35,7 @@ static struct slice read_sized(struct datum *d)
 static struct slice read_text(struct datum *d)
 {
     struct slice text = read_sized(d);
-    if (scalar_utf8_prefix_bytes(text) < text.n) fail(d, "a string is not UTF-8");
+    if (utf8_valid_bytes(text) < text.n) fail(d, "a string is not UTF-8");
     return text;
 }
 

@@ -1,5 +1,6 @@
 #include "controller/decode/helper/avro_logical.h"
 
+#include "common/base/uuid.h"
 #include "controller/decode/scalar.h"
 #include "proto/wire.h"
 
@@ -103,7 +104,7 @@ bool avro_logical_print_bytes(const struct avro_type *type, struct slice bytes, 
         return true;
     }
     if (type->logical != AVRO_UUID || bytes.n != 16) return false;
-    scalar_uuid_text(bytes.at, uuid);
+    uuid_to_hex(bytes.at, uuid);
     print_string(out, slice_of_text(uuid));
     return true;
 }

@@ -3,8 +3,9 @@
 #include <ctype.h>
 #include <time.h>
 
+#include "common/base/hex.h"
+#include "common/base/uuid.h"
 #include "controller/decode/decimal.h"
-#include "controller/decode/scalar.h"
 
 enum { SECONDS_PER_DAY = 86400 };
 /* More than avro_logical.c prints. A byte holds more than two digits. */
@@ -195,7 +196,7 @@ static bool parse_duration(const struct json_node *node, struct printer *out, st
 static bool parse_uuid(const struct json_node *node, struct printer *out, struct err *err)
 {
     uint8_t bytes[16];
-    if (!scalar_uuid_parse(json_tree_string(node), bytes))
+    if (!uuid_from_hex(json_tree_string(node), bytes))
         return json_node_fail_expected(node, "a UUID", err);
     print_raw(out, slice_of(bytes, sizeof bytes));
     return true;
@@ -205,7 +206,7 @@ static bool is_hex(struct slice text)
 {
     if (text.n < 2 || text.n % 2 != 0 || memcmp(text.at, "0x", 2) != 0) return false;
     for (size_t i = 2; i < text.n; i++)
-        if (scalar_hex_digit(text.at[i]) < 0) return false;
+        if (hex_digit(text.at[i]) < 0) return false;
     return true;
 }
 
@@ -215,7 +216,7 @@ bool avro_logical_parse_bytes(const struct avro_type *type, const struct json_no
     struct slice text = json_tree_string(node);
     if (is_hex(text)) {
         for (const uint8_t *at = text.at + 2; at < text.at + text.n; at += 2)
-            print_char(out, (char)(scalar_hex_digit(at[0]) * 16 + scalar_hex_digit(at[1])));
+            print_char(out, (char)hex_byte(at));
         return true;
     }
     switch (type->logical) {

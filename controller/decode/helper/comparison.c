@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "controller/decode/scalar.h"
+#include "common/base/utf8.h"
 #include "controller/decode/schema_check.h"
 
 enum result { UNDECIDED, HOLDS, FAILS_UNREPORTED, FAILS };
@@ -56,7 +56,7 @@ void comparison_leave(struct comparison *c, size_t mark)
 void comparison_clean_message(char *text)
 {
     for (const char *end = text + strlen(text); text < end;) {
-        size_t n = scalar_utf8_char_bytes(slice_of(text, (size_t)(end - text)));
+        size_t n = utf8_char_bytes(slice_of(text, (size_t)(end - text)));
         if (n == 0 || (uint8_t)*text < ' ' || *text == '\x7f') *text = '?';
         text += n > 0 ? n : 1;
     }

@@ -3,9 +3,9 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/base/hex.h"
 #include "controller/decode/helper/json_schema_keywords.h"
 #include "controller/decode/helper/schema_json.h"
-#include "controller/decode/scalar.h"
 
 enum { URI_SIZE = 2048 }; /* a longer one does not resolve */
 
@@ -88,10 +88,9 @@ static bool resolve(const char *base, const char *reference, char out[URI_SIZE])
 static const char *read_token(const char *at, char *out)
 {
     for (; *at != '\0' && *at != '/'; at++) {
-        int high = at[0] == '%' ? scalar_hex_digit((uint8_t)at[1]) : -1;
-        int low = high >= 0 ? scalar_hex_digit((uint8_t)at[2]) : -1;
-        if (low >= 0) {
-            *out++ = (char)(high * 16 + low);
+        int escaped = at[0] == '%' ? hex_byte(at + 1) : -1;
+        if (escaped >= 0) {
+            *out++ = (char)escaped;
             at += 2;
         } else if (at[0] == '~' && (at[1] == '0' || at[1] == '1')) {
             *out++ = *++at == '0' ? '~' : '/';

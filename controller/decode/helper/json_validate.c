@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/utf8.h"
 #include "controller/decode/decimal.h"
 #include "controller/decode/helper/json_pattern.h"
 #include "controller/decode/helper/json_schema_keywords.h"
@@ -294,8 +295,7 @@ static bool check_string(const struct check *c)
 {
     const json_t *pattern = keyword(c, "pattern");
     struct slice text = json_tree_text(c->node);
-    size_t n = 0;
-    for (size_t i = 0; i < text.n; i++) n += (text.at[i] & 0xc0) != 0x80;
+    size_t n = utf8_length(text);
     if (json_is_string(pattern) && !matches(c, string_of(pattern), text))
         return fail_expected(c, "a match of", pattern);
     return check_count(c, n, keyword(c, "minLength"), keyword(c, "maxLength"), "characters");

@@ -2,10 +2,10 @@
 
 #include <ctype.h>
 
+#include "common/base/utf8.h"
 #include "controller/decode/helper/json_schema_syntax.h"
 #include "controller/decode/helper/protobuf_builtins.h"
 #include "controller/decode/limits.h"
-#include "controller/decode/scalar.h"
 
 #define ROOT_FILE "(schema)"
 
@@ -32,7 +32,7 @@ static bool is_blank(struct slice text)
 
 static bool add_file(struct parsed_bundle *p, const char *name, struct slice text, struct err *err)
 {
-    if (is_blank(text) || scalar_utf8_prefix_bytes(text) < text.n ||
+    if (is_blank(text) || utf8_valid_bytes(text) < text.n ||
         memchr(text.at, '\0', text.n) != NULL) {
         err_set(err, "it is %s", is_blank(text) ? "empty" : "not text in UTF-8");
         return false;

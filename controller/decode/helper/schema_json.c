@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include "common/base/order.h"
+
 static json_t *load(struct slice text, size_t flags, json_error_t *error)
 {
     return json_loadb((const char *)text.at, text.n, JSON_DECODE_ANY | JSON_ALLOW_NUL | flags,
@@ -85,14 +87,9 @@ json_t *schema_json_parse_unrounded(struct slice text)
     return json;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 void schema_json_sort_names(const char **names, size_t n)
 {
-    if (n > 1) qsort((void *)names, n, sizeof *names, compare_names);
+    if (n > 1) qsort((void *)names, n, sizeof *names, order_texts);
 }
 
 static void print_object(const json_t *object, enum member_order order, struct printer *out)

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "controller/cli/cli_main.h"
 #include "controller/cli/client/cli.h"
 #include "tests/sim/cluster/problem_tally.h"
@@ -27,11 +27,11 @@ static void ignore_stop(void *sim)
 
 static char *controllers_variable(struct flotilla *f)
 {
-    struct config_text text = { 0 };
+    struct text text = { 0 };
     for (int n = 1; n <= flotilla_controllers(f); n++)
-        config_text_add(&text, "%s%s:%d", n == 1 ? "FLOTILLA_CONTROLLERS=" : ",",
-                        flotilla_host(f, CONTROLLER(n)), CONTROLLER_PORT);
-    return config_text_take(&text);
+        text_add(&text, "%s%s:%d", n == 1 ? "FLOTILLA_CONTROLLERS=" : ",",
+                 flotilla_host(f, CONTROLLER(n)), CONTROLLER_PORT);
+    return text_take(&text);
 }
 
 /* `argv` ends with NULL. If `output` is not NULL, it gets the standard output as JSON. */

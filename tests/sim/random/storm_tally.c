@@ -108,13 +108,13 @@ static void read_corners(void *arg, int node)
     struct tally *t = arg;
     const struct metrics *m = flotilla_node(t->s->f, node)->metrics;
     for (size_t i = 0; i < sizeof corners / sizeof *corners; i++) {
-        struct metrics_text text = { NULL, 0, 0 };
+        struct text text = { NULL, 0, 0 };
         char *rest = NULL;
         metrics_render_family(m, corners[i].family, &text);
         for (char *line = text.at != NULL ? strtok_r(text.at, "\n", &rest) : NULL; line != NULL;
              line = strtok_r(NULL, "\n", &rest))
             read_line(t, &corners[i], line);
-        metrics_text_free(&text);
+        text_close(&text);
     }
 }
 

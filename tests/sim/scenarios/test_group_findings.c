@@ -258,10 +258,10 @@ static bool has_series(struct scene *s, const char *prefix)
 {
     bool is_found = false;
     for (int n = 1; n <= NODES; n++) {
-        struct metrics_text text = { 0 };
+        struct text text = { 0 };
         metrics_render(flotilla_broker(s->f, n)->node.metrics, &text);
         is_found |= strstr(text.at, prefix) != NULL;
-        metrics_text_free(&text);
+        text_close(&text);
     }
     return is_found;
 }

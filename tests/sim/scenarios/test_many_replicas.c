@@ -41,14 +41,14 @@ static size_t lines(const struct scene *s, int node, const char *text)
 
 static long requests_of(const struct scene *s, const char *api)
 {
-    struct metrics_text text = { 0 };
+    struct text text = { 0 };
     char series[96];
     snprintf(series, sizeof series, "requests_total{api=\"%s\"} ", api);
     metrics_render_family(flotilla_node(s->f, BROKER(1))->metrics, "requests_total", &text);
     const char *at = strstr(text.at, series);
     assert_non_null(at);
     long n = strtol(at + strlen(series), NULL, 10);
-    metrics_text_free(&text);
+    text_close(&text);
     return n;
 }
 

@@ -190,11 +190,11 @@ static double metric(const char *family)
 {
     double sum = 0;
     for (int n = 1; n <= BROKERS; n++) {
-        struct metrics_text text = { 0 };
+        struct text text = { 0 };
         metrics_render_family(flotilla_node(t.target.f, BROKER(n))->metrics, family, &text);
         const char *value = text.at != NULL ? strstr(text.at, "} ") : NULL;
         if (value != NULL) sum += strtod(value + 2, NULL);
-        metrics_text_free(&text);
+        text_close(&text);
     }
     return sum;
 }

@@ -51,12 +51,12 @@ static size_t lines(struct flotilla *f, int node, const char *text)
 
 static bool has_metric(struct flotilla *f, int node, const char *check, int value)
 {
-    struct metrics_text text = { 0 };
+    struct text text = { 0 };
     char line[96];
     metrics_render_family(flotilla_node(f, node)->metrics, "node_check_failures_total", &text);
     snprintf(line, sizeof line, "{check=\"%s\"} %d\n", check, value);
     bool has = strstr(text.at, line) != NULL;
-    metrics_text_free(&text);
+    text_close(&text);
     return has;
 }
 

@@ -506,12 +506,12 @@ static int expired_total(void)
     static const char series[] = "share_records_expired_total{group=\"jobs.sqs\",topic=\"jobs\"} ";
     long total = 0;
     for (int n = 1; n <= BROKERS; n++) {
-        struct metrics_text text = { 0 };
+        struct text text = { 0 };
         metrics_render_family(flotilla_broker(cluster.f, n)->node.metrics,
                               "share_records_expired_total", &text);
         const char *line = text.at != NULL ? strstr(text.at, series) : NULL;
         if (line != NULL) total += strtol(line + strlen(series), NULL, 10);
-        metrics_text_free(&text);
+        text_close(&text);
     }
     return (int)total;
 }

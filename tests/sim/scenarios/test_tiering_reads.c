@@ -395,11 +395,11 @@ TEST(a_corrupt_object_is_reported_with_its_key_and_never_served_or_skipped)
     assert_int_equal(tiered_consume(t, 0, (int64_t)o.end_offset, ISOLATION_UNCOMMITTED),
                      end - (int64_t)o.end_offset);
 
-    struct metrics_text text = { 0 };
+    struct text text = { 0 };
     metrics_render(flotilla_broker(t->f, tiered_leader(t, 0))->node.metrics, &text);
     assert_non_null(strstr(text.at, "remote_objects_damaged{topic=\"events\"} 1"));
     assert_non_null(strstr(text.at, "remote_upload_lag_seconds{topic=\"events\"} 0"));
-    metrics_text_free(&text);
+    text_close(&text);
 
     sim_bucket_find(t->bucket, key.text)->bytes[15] ^= 1;
     assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end);

@@ -4,8 +4,9 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/text.h"
 #include "common/config/config.h"
-#include "common/config/text.h"
+#include "common/config/list.h"
 
 enum {
     KAFKA_PORT = 9092,
@@ -216,11 +217,11 @@ static uint16_t port_of(const struct deployment_node *node, size_t first_port)
 
 /* ---- configuration files ---- */
 
-static void add_address(struct config_text *text, const char *key, const char *host, uint16_t port)
+static void add_address(struct text *text, const char *key, const char *host, uint16_t port)
 {
     char formatted[LIMIT_ADDRESS];
     struct config_address address = address_of(host, port);
-    config_text_add(text, "%s: \"%s\"\n", key, config_address_text(&address, formatted));
+    text_add(text, "%s: \"%s\"\n", key, config_address_text(&address, formatted));
 }
 
 /* "::" also accepts IPv4, but a machine may have IPv6 turned off. */
@@ -238,73 +239,71 @@ static const char *controller_address(const struct deployment *d, size_t machine
     return config_address_text(&address, out);
 }
 
-static void add_head(struct config_text *text, const struct deployment_node *node)
+static void add_head(struct text *text, const struct deployment_node *node)
 {
-    config_text_add(text,
-                    "# Written by flotilla cluster init. man flotilla-%s lists the options.\n"
-                    "node_id: %d\n"
-                    "data: /var/lib/flotilla/%s\n",
-                    node->is_broker ? "broker" : "controller", (int)node->node_id, node->name);
+    text_add(text,
+             "# Written by flotilla cluster init. man flotilla-%s lists the options.\n"
+             "node_id: %d\n"
+             "data: /var/lib/flotilla/%s\n",
+             node->is_broker ? "broker" : "controller", (int)node->node_id, node->name);
 }
 
-static void add_peers(struct config_text *text, const struct deployment *d)
+static void add_peers(struct text *text, const struct deployment *d)
 {
     char address[LIMIT_ADDRESS], network[CONFIG_NETWORK_TEXT_SIZE];
-    config_text_add(text, "controllers: [");
+    text_add(text, "controllers: [");
     for (size_t i = 0; i < d->controllers_n; i++)
-        config_text_add(text, "%s\"%zu@%s\"", i > 0 ? ", " : "", i + 1,
-                        controller_address(d, i, address));
-    config_text_add(text, "]\n# Other nodes and the flotilla command may also connect from here.\n"
-                          "allow: [");
+        text_add(text, "%s\"%zu@%s\"", i > 0 ? ", " : "", i + 1, controller_address(d, i, address));
+    text_add(text, "]\n# Other nodes and the flotilla command may also connect from here.\n"
+                   "allow: [");
     for (size_t i = 0; i < d->allow_n; i++)
-        config_text_add(text, "%s\"%s\"", i > 0 ? ", " : "",
-                        config_network_text(&d->allow[i], network));
-    config_text_add(text, "]\n");
+        text_add(text, "%s\"%s\"", i > 0 ? ", " : "", config_network_text(&d->allow[i], network));
+    text_add(text, "]\n");
 }
 
-static void add_security(struct config_text *text, const char *name)
+static void add_security(struct text *text, const char *name)
 {
-    config_text_add(text,
-                    "tls:\n"
-                    "  ca: /etc/flotilla/tls/%s/ca.pem\n"
-                    "  cert: /etc/flotilla/tls/%s/cert.pem\n"
-                    "  key: /etc/flotilla/tls/%s/key.pem\n"
-                    "audit_file: /var/log/flotilla/%s-audit.log\n"
-                    "http_tls: true\n"
-                    "http_token_file: /etc/flotilla/metrics-token\n",
-                    name, name, name, name);
+    text_add(text,
+             "tls:\n"
+             "  ca: /etc/flotilla/tls/%s/ca.pem\n"
+             "  cert: /etc/flotilla/tls/%s/cert.pem\n"
+             "  key: /etc/flotilla/tls/%s/key.pem\n"
+             "audit_file: /var/log/flotilla/%s-audit.log\n"
+             "http_tls: true\n"
+             "http_token_file: /etc/flotilla/metrics-token\n",
+             name, name, name, name);
 }
 
 static char *controller_yaml(const struct deployment *d, const struct deployment_node *node)
 {
     ASSERT(node->machine < d->controllers_n);
     const char *wildcard = wildcard_of(&d->machines[node->machine]);
-    struct config_text text = { 0 };
+    struct text text = { 0 };
     add_head(&text, node);
     add_address(&text, "listen", wildcard, CONTROLLER_PORT);
     add_address(&text, "http", wildcard, CONTROLLER_HTTP_PORT);
     add_peers(&text, d);
     add_security(&text, node->name);
-    return config_text_take(&text);
+    return text_take(&text);
 }
 
 static char *broker_yaml(const struct deployment *d, const struct deployment_node *node)
 {
     const struct deployment_machine *m = &d->machines[node->machine];
-    struct config_text text = { 0 };
+    struct text text = { 0 };
     add_head(&text, node);
-    if (m->rack != NULL) config_text_add(&text, "rack: '%s'\n", m->rack);
-    config_text_add(&text, "listeners:\n  kafka:\n");
+    if (m->rack != NULL) text_add(&text, "rack: '%s'\n", m->rack);
+    text_add(&text, "listeners:\n  kafka:\n");
     add_address(&text, "    bind", wildcard_of(m), port_of(node, KAFKA_PORT));
     add_address(&text, "    advertised", m->hosts[0], port_of(node, KAFKA_PORT));
-    config_text_add(&text, "    authentication: [mtls, SCRAM-SHA-256, SCRAM-SHA-512]\n"
-                           "  control:\n    kind: control\n");
+    text_add(&text, "    authentication: [mtls, SCRAM-SHA-256, SCRAM-SHA-512]\n"
+                    "  control:\n    kind: control\n");
     add_address(&text, "    bind", wildcard_of(m), port_of(node, CONTROL_PORT));
     add_address(&text, "    advertised", m->hosts[0], port_of(node, CONTROL_PORT));
     add_address(&text, "http", wildcard_of(m), port_of(node, BROKER_HTTP_PORT));
     add_peers(&text, d);
     add_security(&text, node->name);
-    return config_text_take(&text);
+    return text_take(&text);
 }
 
 char *deployment_node_yaml(const struct deployment *d, const struct deployment_node *node)
@@ -315,10 +314,10 @@ char *deployment_node_yaml(const struct deployment *d, const struct deployment_n
 char *deployment_controller_addresses(const struct deployment *d)
 {
     char address[LIMIT_ADDRESS];
-    struct config_text text = { 0 };
+    struct text text = { 0 };
     for (size_t i = 0; i < d->controllers_n; i++)
-        config_text_add(&text, "%s%s", i > 0 ? "," : "", controller_address(d, i, address));
-    return config_text_take(&text);
+        text_add(&text, "%s%s", i > 0 ? "," : "", controller_address(d, i, address));
+    return text_take(&text);
 }
 
 const char *deployment_console_address(const struct deployment *d, char out[LIMIT_ADDRESS])

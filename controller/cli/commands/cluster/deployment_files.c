@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/config/kafka_names.h"
+#include "common/config/list.h"
 #include "common/env/small_file.h"
 #include "controller/cli/commands/cluster/deployment_options.h"
 

@@ -43,7 +43,7 @@ static char *plain_value(const struct option_file_entry *e)
     const struct config_option *o = config_option_find(CONFIG_BROKER, e->key);
     if (o == NULL) o = config_option_find(CONFIG_CONTROLLER, e->key);
     ASSERT(o != NULL);
-    struct config_text text = { 0 };
+    struct text text = { 0 };
     const char *why;
     void *field = calloc(1, o->size_bytes);
     bool is_valid = true;
@@ -52,9 +52,9 @@ static char *plain_value(const struct option_file_entry *e)
         is_valid = config_value_parse(o, slice_of_text(v->text), field, &why);
     if (is_valid) config_value_print(o, field, &text);
     for (const struct option_file_value *v = e->values; v != NULL && !is_valid; v = v->next)
-        config_text_add(&text, "%s\n", v->text);
+        text_add(&text, "%s\n", v->text);
     free(field);
-    return config_text_take(&text);
+    return text_take(&text);
 }
 
 bool deployment_entries_equal(const struct option_file_entry *a, const struct option_file_entry *b)
@@ -164,14 +164,14 @@ struct option_file deployment_options(const struct deployment *d,
 
 /* Appends ": VALUE" and the end of the line. */
 static void add_value(const struct deployment_node *node, const struct option_file_entry *e,
-                      struct config_text *out)
+                      struct text *out)
 {
     struct option_file_entry alone = { .key = e->key, .is_list = e->is_list, .values = e->values };
-    struct config_text text = { 0 };
+    struct text text = { 0 };
     option_file_append(&(struct option_file){ &alone }, program_of(node),
                        &(struct option_file){ NULL }, &text);
-    char *line = config_text_take(&text);
-    config_text_add(out, "%s", strchr(line, ':'));
+    char *line = text_take(&text);
+    text_add(out, "%s", strchr(line, ':'));
     free(line);
 }
 
@@ -190,7 +190,7 @@ static bool has_options_below(const struct option_file_entry *first, const char 
 /* Every option of deployment_node_yaml has one line, which is kept, changed or left out. */
 static void add_own_lines(const struct deployment_node *node, const char *own_text,
                           const struct option_file *own, const struct option_file *options,
-                          struct config_text *out)
+                          struct text *out)
 {
     const struct option_file_entry *next = own->entries;
     int number = 1;
@@ -198,14 +198,14 @@ static void add_own_lines(const struct deployment_node *node, const char *own_te
         int length = (int)strcspn(line, "\n") + 1;
         if (number < next->line) {
             if (line[0] == '#' || has_options_below(next, line, options))
-                config_text_add(out, "%.*s", length, line);
+                text_add(out, "%.*s", length, line);
             continue;
         }
         const struct option_file_entry *wanted = option_file_find(options, next->key);
         if (deployment_entries_equal(wanted, next)) {
-            config_text_add(out, "%.*s", length, line);
+            text_add(out, "%.*s", length, line);
         } else if (wanted != NULL) {
-            config_text_add(out, "%.*s", (int)strcspn(line, ":"), line);
+            text_add(out, "%.*s", (int)strcspn(line, ":"), line);
             add_value(node, wanted, out);
         }
         next = next->next;
@@ -215,7 +215,7 @@ static void add_own_lines(const struct deployment_node *node, const char *own_te
 const char *deployment_options_text(const struct deployment *d, const struct deployment_node *node,
                                     const struct option_file *options, struct arena *arena)
 {
-    struct config_text out = { 0 };
+    struct text out = { 0 };
     char *own_text = deployment_node_yaml(d, node);
     struct option_file own = parse_own(own_text, arena), added = { NULL };
     struct option_file_entry **end = &added.entries;
@@ -226,9 +226,9 @@ const char *deployment_options_text(const struct deployment *d, const struct dep
         *end = copy_of(e, arena);
         end = &(*end)->next;
     }
-    if (added.entries != NULL) config_text_add(&out, "# From common.yaml, and from edits:\n");
+    if (added.entries != NULL) text_add(&out, "# From common.yaml, and from edits:\n");
     option_file_append(&added, program_of(node), &own, &out);
-    char *text = config_text_take(&out);
+    char *text = text_take(&out);
     const char *kept = arena_printf(arena, "%s", text);
     free(text);
     return kept;

@@ -89,14 +89,13 @@ void group_positions_note(struct undo *undo, const char *group, bool is_share,
                           const struct offset_fetch_topic_result *t)
 {
     for (uint32_t i = 0; i < t->partitions.n;) {
-        struct config_text list = { 0 };
+        struct text list = { 0 };
         size_t n = 0;
         for (; i < t->partitions.n && n < OFFSETS_PER_COMMAND; i++)
             if (t->partitions.at[i].committed_offset >= 0)
-                config_text_add(&list, "%s%d=%" PRId64, n++ > 0 ? "," : "",
-                                t->partitions.at[i].partition_index,
-                                t->partitions.at[i].committed_offset);
-        char *text = config_text_take(&list);
+                text_add(&list, "%s%d=%" PRId64, n++ > 0 ? "," : "",
+                         t->partitions.at[i].partition_index, t->partitions.at[i].committed_offset);
+        char *text = text_take(&list);
         if (n > 0) {
             undo_command(undo, is_share ? "group reset --share" : "group reset");
             undo_option(undo, "offsets", slice_of_text(text));

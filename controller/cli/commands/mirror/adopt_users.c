@@ -6,10 +6,10 @@
 
 static const char *list_of(struct cli *cli, const struct string_array *users)
 {
-    struct config_text names = { 0 };
+    struct text names = { 0 };
     for (uint32_t i = 0; i < users->n; i++)
-        config_text_add(&names, "%s%s", i == 0 ? "" : ", ", arena_text(&cli->arena, users->at[i]));
-    char *text = config_text_take(&names);
+        text_add(&names, "%s%s", i == 0 ? "" : ", ", arena_text(&cli->arena, users->at[i]));
+    char *text = text_take(&names);
     const char *list = arena_printf(&cli->arena, "%s", text);
     free(text);
     return list;

@@ -20,6 +20,7 @@
 #include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
+#include "common/base/order.h"
 #include "common/compress/decompress.h"
 #include "proto/record.h"
 #include "proto/transaction_filter.h"
@@ -59,11 +60,6 @@ struct comparison {
     struct resume_point last_equal;
     struct comparison_result result;
 };
-
-static int64_t later(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 static void tally(struct offset_tally *t, int64_t offset)
 {
@@ -323,19 +319,19 @@ static void begin_pass(struct comparison *c, enum pass pass)
     const int64_t *start = c->opts.start;
     c->pass = pass;
     for (enum side side = 0; side < SIDES; side++) {
-        int64_t from = later(start[side], start[SIDE_SOURCE]);
-        if (pass == PASS_MERGE) from = later(from, c->opts.resume_offset);
+        int64_t from = max_i64(start[side], start[SIDE_SOURCE]);
+        if (pass == PASS_MERGE) from = max_i64(from, c->opts.resume_offset);
         if (pass == PASS_MERGE || pass == PASS_LATEST)
             stream_restart(&c->streams[side], from, c->opts.end[side]);
         else
-            stream_restart(&c->streams[side], later(start[side], c->opts.end[side]), END_UNKNOWN);
+            stream_restart(&c->streams[side], max_i64(start[side], c->opts.end[side]), END_UNKNOWN);
     }
 }
 
 static void finish(struct comparison *c)
 {
     for (const struct suspect *s = c->suspects; s != NULL; s = s->hh.next) {
-        int64_t latest = later(s->value_offset[SIDE_SOURCE], s->value_offset[SIDE_LOCAL]);
+        int64_t latest = max_i64(s->value_offset[SIDE_SOURCE], s->value_offset[SIDE_LOCAL]);
         if (s->value_offset[SIDE_SOURCE] != s->value_offset[SIDE_LOCAL] &&
             latest >= c->opts.start[SIDE_SOURCE])
             tally(&c->result.stale, latest);
@@ -485,8 +481,8 @@ void comparison_set_starts(struct comparison *c, const int64_t start[SIDES])
 {
     for (enum side side = 0; side < SIDES; side++) {
         struct stream *s = &c->streams[side];
-        c->opts.start[side] = later(c->opts.start[side], start[side]);
-        s->fetch_offset = later(s->fetch_offset, start[side]);
+        c->opts.start[side] = max_i64(c->opts.start[side], start[side]);
+        s->fetch_offset = max_i64(s->fetch_offset, start[side]);
     }
     advance(c);
 }

@@ -4,15 +4,10 @@
 #include "common/security/access_rows.h"
 #include "common/security/mirror_access.h"
 
-static bool has_prefix(struct slice text, struct slice prefix)
-{
-    return text.n >= prefix.n && slice_equal(slice_of(text.at, prefix.n), prefix);
-}
-
 static bool is_local(const struct cli *cli, struct slice principal)
 {
     struct slice type = slice_of_text("User:");
-    struct slice user = has_prefix(principal, type)
+    struct slice user = slice_starts_with(principal, type)
                             ? slice_of(principal.at + type.n, principal.n - type.n)
                             : principal;
     const char *given;
@@ -28,7 +23,7 @@ static bool names_copied_topic(const struct extra_acls_opts *o, const struct sto
     if (row->pattern_type != ACL_PATTERN_PREFIXED)
         return remote_topic(o->source, row->resource_name) != NULL;
     for (uint32_t i = 0; i < topics->n; i++)
-        if (has_prefix(topics->at[i].name, row->resource_name) &&
+        if (slice_starts_with(topics->at[i].name, row->resource_name) &&
             inventory_is_copied(o->selection, &topics->at[i]))
             return true;
     return false;

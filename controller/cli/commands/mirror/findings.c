@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "controller/cli/format/escape.h"
 
 enum { SUBJECTS_SHOWN = 10 };
@@ -84,29 +84,29 @@ static json_t *grouped_by_detail(const json_t *rows)
     return groups;
 }
 
-static void add_line(struct config_text *t, const json_t *rows)
+static void add_line(struct text *t, const json_t *rows)
 {
     const json_t *first = json_array_get(rows, 0);
     size_t n = text_of(first, "subject") != NULL ? json_array_size(rows) : 0;
-    config_text_add(t, "%s (%s): ", text_of(first, "kind"), text_of(first, "area"));
+    text_add(t, "%s (%s): ", text_of(first, "kind"), text_of(first, "area"));
     for (size_t i = 0; i < n && i < SUBJECTS_SHOWN; i++) {
         char *subject =
             escape_line(show_string(json_object_get(json_array_get(rows, i), "subject")));
-        config_text_add(t, "%s%s", i > 0 ? ", " : "", subject);
+        text_add(t, "%s%s", i > 0 ? ", " : "", subject);
         free(subject);
     }
-    if (n > SUBJECTS_SHOWN) config_text_add(t, " and %zu more (see -o json)", n - SUBJECTS_SHOWN);
-    config_text_add(t, "%s%s\n", n > 0 ? ": " : "", text_of(first, "detail"));
+    if (n > SUBJECTS_SHOWN) text_add(t, " and %zu more (see -o json)", n - SUBJECTS_SHOWN);
+    text_add(t, "%s%s\n", n > 0 ? ": " : "", text_of(first, "detail"));
 }
 
 char *findings_text(const struct findings *f)
 {
-    struct config_text t = { 0 };
+    struct text t = { 0 };
     for (size_t kind = 0; kind < FINDING_KINDS; kind++) {
         json_t *groups = grouped_by_detail(f->rows[kind]), *rows;
         const char *detail;
         json_object_foreach(groups, detail, rows) add_line(&t, rows);
         json_decref(groups);
     }
-    return config_text_take(&t);
+    return text_take(&t);
 }

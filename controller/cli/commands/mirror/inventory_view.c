@@ -54,7 +54,7 @@ json_t *inventory_view_tree(const struct describe_mirrors_mirror *m)
     return items;
 }
 
-void inventory_view_add_table(struct config_text *t, const json_t *items)
+void inventory_view_add_table(struct text *t, const json_t *items)
 {
     static const struct column columns[] = {
         { "FAILS THE CHECK", "kind", COLUMN_TEXT },

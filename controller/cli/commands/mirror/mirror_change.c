@@ -71,7 +71,7 @@ int mirror_change_preview(struct cli *cli, const struct alter_mirror_request *q,
                           json_t *take_tree)
 {
     struct string_array changed;
-    struct config_text names = { 0 };
+    struct text names = { 0 };
     int result = mirror_alter(cli, q, &changed);
     if (result != CLI_DONE) {
         json_decref(take_tree);
@@ -83,9 +83,9 @@ int mirror_change_preview(struct cli *cli, const struct alter_mirror_request *q,
     if (changed.n == 0 && is_whole_pause_or_resume(q))
         return dry_run_done(cli, tree, "%s mirror %s", verb, mirror_name_given(cli));
     for (uint32_t i = 0; i < changed.n; i++)
-        config_text_add(&names, "%s %.*s", i == 0 ? ":" : ",", (int)changed.at[i].n,
-                        (const char *)changed.at[i].at);
-    char *list = config_text_take(&names);
+        text_add(&names, "%s %.*s", i == 0 ? ":" : ",", (int)changed.at[i].n,
+                 (const char *)changed.at[i].at);
+    char *list = text_take(&names);
     result = dry_run_done(cli, tree, "%s %u topic%s%s", verb, changed.n, changed.n == 1 ? "" : "s",
                           list);
     free(list);

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/kept_name.h"
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "controller/cli/commands/mirror/inventory_view.h"
 #include "controller/cli/commands/mirror/schemas_view.h"
 
@@ -32,17 +32,15 @@ enum describe_mirrors_state mirror_view_state(const struct describe_mirrors_mirr
 
 void mirror_view_topic_line(const struct describe_mirrors_topic *t, struct err *out)
 {
-    struct config_text text = { 0 };
-    config_text_add(&text, "topic %.*s ", (int)t->name.n, (const char *)t->name.at);
+    struct text text = { 0 };
+    text_add(&text, "topic %.*s ", (int)t->name.n, (const char *)t->name.at);
     if (t->state == DESCRIBE_MIRRORS_STATE_UNKNOWN)
-        config_text_add(&text, "has partitions that have not reported");
+        text_add(&text, "has partitions that have not reported");
     else
-        config_text_add(&text, "is %s", describe_mirrors_state_text(t->state));
-    if (t->reason != MIRROR_REASON_NONE)
-        config_text_add(&text, " (%s)", mirror_reason_text(t->reason));
-    if (t->detail.n > 0)
-        config_text_add(&text, ": %.*s", (int)t->detail.n, (const char *)t->detail.at);
-    char *line = config_text_take(&text);
+        text_add(&text, "is %s", describe_mirrors_state_text(t->state));
+    if (t->reason != MIRROR_REASON_NONE) text_add(&text, " (%s)", mirror_reason_text(t->reason));
+    if (t->detail.n > 0) text_add(&text, ": %.*s", (int)t->detail.n, (const char *)t->detail.at);
+    char *line = text_take(&text);
     err_set(out, "%s", line);
     free(line);
 }
@@ -318,16 +316,16 @@ static json_int_t number_of(const json_t *object, const char *key)
     return json_integer_value(json_object_get(object, key));
 }
 
-static void add_remark(struct config_text *t, const char **separator, const char *text)
+static void add_remark(struct text *t, const char **separator, const char *text)
 {
     if (text == NULL) return;
-    config_text_add(t, "%s%s", *separator, text);
+    text_add(t, "%s%s", *separator, text);
     *separator = "; ";
 }
 
 static json_t *remark_of(const json_t *row)
 {
-    struct config_text t = { 0 };
+    struct text t = { 0 };
     const char *separator = "", *detail = text_of(row, "detail");
     char duration[32];
     add_remark(&t, &separator, text_of(row, "reason"));
@@ -336,23 +334,22 @@ static json_t *remark_of(const json_t *row)
     add_remark(&t, &separator, text_of(row, "remedy"));
     if (number_of(row, "lost_offsets") > 0) {
         add_remark(&t, &separator, "the source deleted ");
-        config_text_add(&t, "%lld offsets before they were copied", number_of(row, "lost_offsets"));
+        text_add(&t, "%lld offsets before they were copied", number_of(row, "lost_offsets"));
     }
     if (number_of(row, "expiring_offsets") > 0) {
         add_remark(&t, &separator, "once it is promoted, retention deletes ");
-        config_text_add(&t, "%lld offsets", number_of(row, "expiring_offsets"));
+        text_add(&t, "%lld offsets", number_of(row, "expiring_offsets"));
     }
     if (number_of(row, "uncopied_offsets") > 0) {
         add_remark(&t, &separator, "source_written: ");
-        config_text_add(&t, "%lld offsets at the source are not here",
-                        number_of(row, "uncopied_offsets"));
+        text_add(&t, "%lld offsets at the source are not here", number_of(row, "uncopied_offsets"));
     }
     if (number_of(row, "stable_still_ms") >= 1000) {
         add_remark(&t, &separator, "a transaction has been open at offset ");
-        config_text_add(&t, "%lld for %s", number_of(row, "source_stable_offset"),
-                        mirror_view_duration(number_of(row, "stable_still_ms"), duration));
+        text_add(&t, "%lld for %s", number_of(row, "source_stable_offset"),
+                 mirror_view_duration(number_of(row, "stable_still_ms"), duration));
     }
-    char *text = config_text_take(&t);
+    char *text = text_take(&t);
     json_t *remark = json_string(text);
     free(text);
     return remark;
@@ -372,11 +369,11 @@ static json_t *readable(const json_t *row)
     return copy;
 }
 
-static void add_table(struct config_text *t, json_t *take_rows, const struct column *columns)
+static void add_table(struct text *t, json_t *take_rows, const struct column *columns)
 {
     if (json_array_size(take_rows) > 0) {
         char *table = show_table(take_rows, columns);
-        config_text_add(t, "\n%s", table);
+        text_add(t, "\n%s", table);
         free(table);
     }
     json_decref(take_rows);
@@ -402,50 +399,47 @@ char *mirror_view_list_text(const json_t *summaries)
     return text;
 }
 
-static void add_patterns(struct config_text *t, const char *label, const json_t *patterns)
+static void add_patterns(struct text *t, const char *label, const json_t *patterns)
 {
     for (size_t i = 0; i < json_array_size(patterns); i++)
-        config_text_add(t, "%s%s", i == 0 ? label : ",",
-                        json_string_value(json_array_get(patterns, i)));
-    if (json_array_size(patterns) > 0) config_text_add(t, "\n");
+        text_add(t, "%s%s", i == 0 ? label : ",", json_string_value(json_array_get(patterns, i)));
+    if (json_array_size(patterns) > 0) text_add(t, "\n");
 }
 
-static void add_age(struct config_text *t, const char *label, const json_t *age_ms)
+static void add_age(struct text *t, const char *label, const json_t *age_ms)
 {
     char text[32];
     if (json_is_integer(age_ms))
-        config_text_add(t, "%s %s old", label,
-                        mirror_view_duration(json_integer_value(age_ms), text));
+        text_add(t, "%s %s old", label, mirror_view_duration(json_integer_value(age_ms), text));
     else
-        config_text_add(t, "%s of unknown age", label);
+        text_add(t, "%s of unknown age", label);
 }
 
-void mirror_view_add_ages(struct config_text *t, const json_t *m)
+void mirror_view_add_ages(struct text *t, const json_t *m)
 {
     enum { USUAL_AGE_MS = 5000 };
     const json_t *records_ms = json_object_get(m, "records_age_ms");
     add_age(t, "records", records_ms);
     if (text_of(m, "slowest_topic") != NULL &&
         (json_is_null(records_ms) || json_integer_value(records_ms) > USUAL_AGE_MS))
-        config_text_add(t, " (topic %s)", text_of(m, "slowest_topic"));
+        text_add(t, " (topic %s)", text_of(m, "slowest_topic"));
     add_age(t, ", offsets", json_object_get(m, "offsets_age_ms"));
     add_age(t, ", metadata", json_object_get(m, "metadata_age_ms"));
-    config_text_add(t, "\n");
+    text_add(t, "\n");
 }
 
-static void add_heading(struct config_text *t, const json_t *m)
+static void add_heading(struct text *t, const json_t *m)
 {
     const json_t *source = json_object_get(m, "source"),
                  *selection = json_object_get(m, "selection");
     char rate[16];
-    config_text_add(t, "mirror:   %s\nstate:    %s%s\nsource:   %s", text_of(m, "mirror"),
-                    text_of(m, "state"),
-                    json_is_true(json_object_get(m, "is_held")) ? " (held until it is confirmed)"
-                                                                : "",
-                    text_of(source, "bootstrap"));
-    if (json_is_true(json_object_get(source, "uses_tls"))) config_text_add(t, ", with TLS");
-    if (text_of(source, "user") != NULL) config_text_add(t, ", as %s", text_of(source, "user"));
-    config_text_add(t, "\n");
+    text_add(t, "mirror:   %s\nstate:    %s%s\nsource:   %s", text_of(m, "mirror"),
+             text_of(m, "state"),
+             json_is_true(json_object_get(m, "is_held")) ? " (held until it is confirmed)" : "",
+             text_of(source, "bootstrap"));
+    if (json_is_true(json_object_get(source, "uses_tls"))) text_add(t, ", with TLS");
+    if (text_of(source, "user") != NULL) text_add(t, ", as %s", text_of(source, "user"));
+    text_add(t, "\n");
     add_patterns(t, "topics:   ", json_object_get(selection, "topics"));
     add_patterns(t, "groups:   ", json_object_get(selection, "groups"));
     add_patterns(t, "excluded: ", json_object_get(selection, "excludes"));
@@ -453,25 +447,25 @@ static void add_heading(struct config_text *t, const json_t *m)
     add_patterns(t, "excluded: groups ", json_object_get(selection, "group_excludes"));
     add_patterns(t, "excluded: users ", json_object_get(selection, "user_excludes"));
     if (number_of(m, "replication_factor") > 0)
-        config_text_add(t, "replicas: %lld\n", number_of(m, "replication_factor"));
+        text_add(t, "replicas: %lld\n", number_of(m, "replication_factor"));
     if (number_of(m, "bytes_per_second") > 0)
-        config_text_add(t, "rate:     %s/s for each broker\n",
-                        show_bytes((uint64_t)number_of(m, "bytes_per_second"), rate));
+        text_add(t, "rate:     %s/s for each broker\n",
+                 show_bytes((uint64_t)number_of(m, "bytes_per_second"), rate));
     if (number_of(m, "acls") + number_of(m, "quotas") > 0)
-        config_text_add(t, "copied:   acls %lld, quotas %lld\n", number_of(m, "acls"),
-                        number_of(m, "quotas"));
+        text_add(t, "copied:   acls %lld, quotas %lld\n", number_of(m, "acls"),
+                 number_of(m, "quotas"));
     schemas_view_add_heading(t, json_object_get(m, "schemas"));
     if (strcmp(text_of(m, "state"), "promoted") != 0) {
-        config_text_add(t, "failover: would bring back ");
+        text_add(t, "failover: would bring back ");
         mirror_view_add_ages(t, m);
     }
     if (text_of(m, "problem") != NULL)
-        config_text_add(t, "problem:  %s\n", text_of(m, "problem"));
+        text_add(t, "problem:  %s\n", text_of(m, "problem"));
     else if (text_of(m, "detail") != NULL)
-        config_text_add(t, "note:     %s\n", text_of(m, "detail"));
+        text_add(t, "note:     %s\n", text_of(m, "detail"));
 }
 
-static void add_topics(struct config_text *t, const json_t *topics)
+static void add_topics(struct text *t, const json_t *topics)
 {
     static const struct column topic_columns[] = {
         { "TOPIC", "topic", COLUMN_TEXT },
@@ -509,7 +503,7 @@ static void add_topics(struct config_text *t, const json_t *topics)
     add_table(t, partition_rows, partition_columns);
 }
 
-static void add_notes(struct config_text *t, const json_t *m)
+static void add_notes(struct text *t, const json_t *m)
 {
     static const struct column columns[] = { { "NOT COPIED", "subject", COLUMN_TEXT },
                                              { "WHY", "why", COLUMN_PROSE },
@@ -549,12 +543,12 @@ char *mirror_view_text(const json_t *tree)
         { "REASON", "detail", COLUMN_PROSE },
         { 0 },
     };
-    struct config_text t = { 0 };
+    struct text t = { 0 };
     add_heading(&t, tree);
     add_topics(&t, json_object_get(tree, "topics"));
     add_table(&t, json_incref(json_object_get(tree, "groups")), group_columns);
     add_notes(&t, tree);
     schemas_view_add_findings(&t, json_object_get(tree, "schemas"));
     inventory_view_add_table(&t, json_object_get(tree, "inventory"));
-    return config_text_take(&t);
+    return text_take(&t);
 }

@@ -4,8 +4,8 @@
 
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
+#include "common/base/text.h"
 #include "common/config/staging_topic.h"
-#include "common/config/text.h"
 #include "controller/cli/commands/mirror/inventory_view.h"
 #include "controller/cli/commands/mirror/left_behind.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
@@ -260,18 +260,18 @@ static const char *size_text(int64_t bytes, char out[16])
 
 char *preflight_text(const struct preflight *p)
 {
-    struct config_text t = { 0 };
+    struct text t = { 0 };
     char *findings = findings_text(&p->findings), bytes[16], needed[16], free_bytes[16];
-    config_text_add(
+    text_add(
         &t,
         "%sto copy: topics %lld, partitions %lld, groups %lld, acls %lld, quotas %lld, size %s\n",
         findings, (long long)p->topics, (long long)p->partitions, (long long)p->groups,
         (long long)p->acls, (long long)p->quotas, size_text(p->bytes, bytes));
     if (p->schema_versions >= 0)
-        config_text_add(&t, "schemas: versions %lld\n", (long long)p->schema_versions);
-    config_text_add(&t, "disks: %s; %s needed with replication factor %d, %s free\n",
-                    disk_verdicts[p->disks].text, size_text(p->needed_bytes, needed),
-                    p->replication, size_text(p->free_bytes, free_bytes));
+        text_add(&t, "schemas: versions %lld\n", (long long)p->schema_versions);
+    text_add(&t, "disks: %s; %s needed with replication factor %d, %s free\n",
+             disk_verdicts[p->disks].text, size_text(p->needed_bytes, needed), p->replication,
+             size_text(p->free_bytes, free_bytes));
     free(findings);
-    return config_text_take(&t);
+    return text_take(&t);
 }

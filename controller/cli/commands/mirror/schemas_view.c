@@ -30,20 +30,19 @@ json_t *schemas_view_tree(const struct describe_mirrors_mirror *m)
                      has_failed ? show_text(c->error) : json_null(), "findings", findings);
 }
 
-void schemas_view_add_heading(struct config_text *t, const json_t *schemas)
+void schemas_view_add_heading(struct text *t, const json_t *schemas)
 {
     const json_t *versions = json_object_get(schemas, "versions");
     if (!json_is_object(schemas)) return;
-    config_text_add(t, "schemas:  from %s",
-                    json_string_value(json_object_get(schemas, "registry")));
+    text_add(t, "schemas:  from %s", json_string_value(json_object_get(schemas, "registry")));
     if (json_is_integer(versions))
-        config_text_add(t, "; subjects %lld, versions %lld",
-                        json_integer_value(json_object_get(schemas, "subjects")),
-                        json_integer_value(versions));
-    config_text_add(t, "\n");
+        text_add(t, "; subjects %lld, versions %lld",
+                 json_integer_value(json_object_get(schemas, "subjects")),
+                 json_integer_value(versions));
+    text_add(t, "\n");
 }
 
-void schemas_view_add_findings(struct config_text *t, const json_t *schemas)
+void schemas_view_add_findings(struct text *t, const json_t *schemas)
 {
     static const struct column columns[] = { { "SCHEMAS", "kind", COLUMN_TEXT },
                                              { "DETAIL", "detail", COLUMN_PROSE },

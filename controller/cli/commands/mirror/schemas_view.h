@@ -3,7 +3,7 @@
 #define FLOTILLA_CLI_MIRROR_SCHEMAS_VIEW_H
 
 #include "common/base/err.h"
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "controller/cli/format/show.h"
 #include "proto/gen/describe_mirrors.h"
 
@@ -13,7 +13,7 @@ bool schemas_view_is_pending(const struct describe_mirrors_mirror *m, struct err
 /* JSON null, or an object with the keys registry, subjects, versions, error and findings. */
 json_t *schemas_view_tree(const struct describe_mirrors_mirror *m);
 /* These two take that tree. */
-void schemas_view_add_heading(struct config_text *t, const json_t *schemas);
-void schemas_view_add_findings(struct config_text *t, const json_t *schemas);
+void schemas_view_add_heading(struct text *t, const json_t *schemas);
+void schemas_view_add_findings(struct text *t, const json_t *schemas);
 
 #endif

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/decimal.h"
 #include "common/base/queue_names.h"
+#include "common/base/utf8.h"
 #include "common/config/topic.h"
 #include "controller/cli/client/group_queues.h"
 #include "controller/cli/client/scratch.h"
@@ -49,9 +50,8 @@ const char *dead_letter_reason_name(enum dead_letter_reason reason)
 json_t *dead_letters_preview(struct slice bytes)
 {
     uint8_t text[PREVIEW_BYTES + 3];
-    size_t n = PREVIEW_BYTES;
     if (bytes.n <= sizeof text) return show_text(bytes);
-    while (n > 0 && (bytes.at[n] & 0xc0) == 0x80) n--;
+    size_t n = utf8_shorten(bytes, PREVIEW_BYTES).n;
     memcpy(text, bytes.at, n);
     memset(text + n, '.', 3);
     return show_text(slice_of(text, n + 3));

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/text.h"
 #include "common/config/staging_topic.h"
-#include "common/config/text.h"
 #include "controller/cli/commands/queues/dead_letters.h"
 
 enum {
@@ -100,14 +100,14 @@ int message_page_show_json(struct message_page *p, json_t *take_tree, const char
 int message_page_show_table(struct message_page *p, const struct column *columns,
                             const char *summary)
 {
-    struct config_text text = { 0 };
+    struct text text = { 0 };
     if (p->listed > 0) {
         char *table = show_table(p->rows, columns);
-        config_text_add(&text, "%s\n", table);
+        text_add(&text, "%s\n", table);
         free(table);
     }
-    config_text_add(&text, "%s\n", summary);
+    text_add(&text, "%s\n", summary);
     if (p->next != NULL && p->listed > 0)
-        config_text_add(&text, "For the next page, add --start %s\n", p->next);
-    return cli_print(p->printer.cli, config_text_take(&text));
+        text_add(&text, "For the next page, add --start %s\n", p->next);
+    return cli_print(p->printer.cli, text_take(&text));
 }

@@ -12,6 +12,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/compress/decompress.h"
 #include "controller/cli/client/groups.h"
@@ -123,8 +124,7 @@ static void set_assignment(struct member *m, const struct share_group_heartbeat_
         const struct int32_array *partitions = &given->topic_partitions.at[i].partitions;
         struct source *s = source_of(m, given->topic_partitions.at[i].topic_id);
         if (s == NULL || partitions->n == 0) continue;
-        s->assigned = realloc(s->assigned, partitions->n * sizeof *s->assigned);
-        ASSERT(s->assigned != NULL);
+        ARRAY_RESIZE(s->assigned, partitions->n);
         memcpy(s->assigned, partitions->at, partitions->n * sizeof *s->assigned);
         s->assigned_n = partitions->n;
     }

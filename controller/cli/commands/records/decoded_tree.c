@@ -1,5 +1,6 @@
 #include "controller/cli/commands/records/decoded_tree.h"
 
+#include "common/base/utf8.h"
 #include "controller/cli/records/record_view.h"
 
 enum {
@@ -14,11 +15,9 @@ enum {
 static struct slice shortened(const struct decoded_tree_opts *o, struct slice bytes,
                               bool *is_shortened)
 {
-    size_t bytes_max = o->is_whole ? WHOLE_BYTES_MAX : SHOWN_BYTES_MAX, n = bytes_max;
-    if (bytes.n <= bytes_max) return bytes;
-    while (n > bytes_max - 3 && (bytes.at[n] & 0xc0) == 0x80) n--;
-    *is_shortened = true;
-    return slice_of(bytes.at, n);
+    size_t bytes_max = o->is_whole ? WHOLE_BYTES_MAX : SHOWN_BYTES_MAX;
+    *is_shortened |= bytes.n > bytes_max;
+    return utf8_shorten(bytes, bytes_max);
 }
 
 /* The page makes text, JSON and hex from the bytes, so those are not sent twice. */

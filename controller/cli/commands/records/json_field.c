@@ -11,21 +11,16 @@ struct slice json_field_unquote(struct slice string, struct printer *buffer)
 
 /* ---- paths ---- */
 
-static struct slice behind(struct slice s, size_t n)
-{
-    return slice_of(s.at + n, s.n - n);
-}
-
 static struct slice without_first(struct slice s, char c)
 {
-    return behind(s, s.n > 0 && s.at[0] == (uint8_t)c);
+    return slice_after(s, s.n > 0 && s.at[0] == (uint8_t)c);
 }
 
 /* What remains of the path inside the member `name`. Null if the path does not lead there. */
 static struct slice path_into_member(struct slice path, struct slice name)
 {
     if (path.n == 0 || name.n > path.n || memcmp(path.at, name.at, name.n) != 0) return SLICE_NULL;
-    struct slice rest = behind(path, name.n);
+    struct slice rest = slice_after(path, name.n);
     if (rest.n > 0 && rest.at[0] != '.' && rest.at[0] != '[') return SLICE_NULL;
     return without_first(rest, '.');
 }
@@ -39,7 +34,8 @@ static struct slice path_into_element(struct slice path, size_t index)
         wanted = wanted * 10 + (size_t)(path.at[i] - '0');
     if (i > 1 && wanted != index) return SLICE_NULL;
     if (i == 1 && i < path.n && path.at[i] == '*') i++;
-    return i < path.n && path.at[i] == ']' ? without_first(behind(path, i + 1), '.') : SLICE_NULL;
+    return i < path.n && path.at[i] == ']' ? without_first(slice_after(path, i + 1), '.')
+                                           : SLICE_NULL;
 }
 
 /* ---- values ---- */

@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/limits.h"
+#include "common/base/utf8.h"
 #include "common/config/unix_time.h"
 #include "controller/cli/arguments/start_at.h"
 #include "controller/cli/commands/records/copied_text.h"
@@ -16,7 +17,6 @@
 #include "controller/decode/encode.h"
 #include "controller/decode/json_escape.h"
 #include "controller/decode/limits.h"
-#include "controller/decode/scalar.h"
 
 enum { ENCODINGS_MAX = 6, NUMBER_BYTES_MAX = 64, TIME_BYTES_MAX = 64, UUID_BYTES = 16 };
 enum { TEXT_SAMPLE_BYTES = 16 };
@@ -122,13 +122,6 @@ const struct record_filter_doubts *record_filter_doubts(const struct record_filt
 
 /* ---- parsing a condition ---- */
 
-static struct slice trimmed(struct slice s)
-{
-    while (s.n > 0 && isspace(s.at[0])) s = slice_of(s.at + 1, s.n - 1);
-    while (s.n > 0 && isspace(s.at[s.n - 1])) s.n--;
-    return s;
-}
-
 static struct slice without_quotes(struct slice s)
 {
     bool is_quoted = s.n >= 2 && (s.at[0] == '"' || s.at[0] == '\'') && s.at[s.n - 1] == s.at[0];
@@ -156,7 +149,7 @@ static bool add_encoding(struct record_filter *f, struct condition *c, enum data
                          struct err *err)
 {
     ASSERT(c->encodings_n < ENCODINGS_MAX);
-    bool is_encoded = encode_typed(format, trimmed(c->matcher.text), &f->arena,
+    bool is_encoded = encode_typed(format, slice_trim(c->matcher.text), &f->arena,
                                    &c->encodings[c->encodings_n], err);
     c->encodings_n += is_encoded;
     return is_encoded;
@@ -176,7 +169,7 @@ static void guess_encodings(struct record_filter *f, struct condition *c)
 static bool parse_key(struct record_filter *f, struct condition *c, struct err *err)
 {
     enum data_format format = f->opts.decoding.formats[RECORD_KEY];
-    struct record typed = { .key = trimmed(c->matcher.text) };
+    struct record typed = { .key = slice_trim(c->matcher.text) };
     struct decoded json;
     if (format == FORMAT_TEXT) return true;
     if (data_format_is_plain(format) && !add_encoding(f, c, format, err)) return false;
@@ -251,7 +244,7 @@ static const char *find_slip(const struct condition *c, struct slice operand)
     if (c->is_quoted) return NULL;
     if (accepted == EQUAL || accepted == (LESS | GREATER)) {
         if (operand.n == 0 || strchr("=<>", operand.at[0]) == NULL) return NULL;
-        struct slice rest = trimmed(slice_of(operand.at + 1, operand.n - 1));
+        struct slice rest = slice_trim(slice_of(operand.at + 1, operand.n - 1));
         return operand.at[0] == '=' || decimal_parse(rest, &number) ? signs : NULL;
     }
     if (operand.n == 0 || count_of(operand, "=<>") > 0) return signs;
@@ -263,8 +256,8 @@ static const char *find_slip(const struct condition *c, struct slice operand)
 static bool parse_field(struct condition *c, const char *text, struct err *err)
 {
     split(c, text, "=~!<>");
-    struct slice operand = c->relation != NULL ? trimmed(c->matcher.text) : slice_of_text("");
-    c->name = without_quotes(trimmed(c->name));
+    struct slice operand = c->relation != NULL ? slice_trim(c->matcher.text) : slice_of_text("");
+    c->name = without_quotes(slice_trim(c->name));
     c->matcher.text = without_quotes(operand);
     c->is_quoted = c->matcher.text.n < operand.n;
     c->has_instant =
@@ -419,7 +412,7 @@ static bool is_binary(struct slice bytes)
 {
     for (size_t i = 0; i < bytes.n; i++)
         if (bytes.at[i] < ' ' && !isspace(bytes.at[i])) return true;
-    return scalar_utf8_prefix_bytes(bytes) < bytes.n;
+    return utf8_valid_bytes(bytes) < bytes.n;
 }
 
 /* Escapes are replaced in any text, because JSON is often a part of a log line or of binary data. */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/base64.h"
 #include "controller/cli/commands/records/record_commands.h"
 #include "controller/cli/records/partitioner.h"
 #include "controller/cli/records/record_view.h"
@@ -79,8 +80,9 @@ static bool bytes_of(const struct json_node *object, const char *name, struct ar
     *out = json_tree_string(plain);
     if (base64 != NULL) {
         err_set(err, "\"%s_base64\" must be a string in base64, and excludes \"%s\"", name, name);
-        return plain == NULL && base64->kind == JSON_NODE_STRING &&
-               base64_bytes(json_tree_text(base64), a, out);
+        if (plain != NULL || base64->kind != JSON_NODE_STRING) return false;
+        *out = base64_decode_in(a, json_tree_text(base64));
+        return !slice_is_null(*out);
     }
     err_set(err, "\"%s\" must be a string or null", name);
     return plain == NULL || (is_bytes(plain) && json_tree_check(plain, err));

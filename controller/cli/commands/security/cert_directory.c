@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "common/config/text.h"
+#include "common/base/text.h"
 #include "controller/cli/files/output_file.h"
 
 /* A path that does not fit becomes empty, so that using it fails. */
@@ -90,11 +90,11 @@ struct tls_ca *cert_directory_open_ca(const struct cert_directory *d, struct err
 }
 
 /* A JSON string is also a YAML string. */
-static void add_path(struct config_text *text, const char *key, const char *directory)
+static void add_path(struct text *text, const char *key, const char *directory)
 {
     json_t *path = json_sprintf("%s/%s.pem", directory, key);
     char *quoted = json_dumps(path, JSON_ENCODE_ANY);
-    config_text_add(text, "  %s: %s\n", key, quoted != NULL ? quoted : "\"\"");
+    text_add(text, "  %s: %s\n", key, quoted != NULL ? quoted : "\"\"");
     free(quoted);
     json_decref(path);
 }
@@ -102,17 +102,17 @@ static void add_path(struct config_text *text, const char *key, const char *dire
 static enum status write_yaml(const struct cert_directory *d, const char *directory,
                               struct err *err)
 {
-    struct config_text text = { 0 };
+    struct text text = { 0 };
     char *absolute = realpath(directory, NULL);
     const char *installed = d->install_path != NULL ? d->install_path
                             : absolute != NULL      ? absolute
                                                     : directory;
-    config_text_add(&text, "tls:\n");
+    text_add(&text, "tls:\n");
     add_path(&text, "ca", installed);
     add_path(&text, "cert", installed);
     add_path(&text, "key", installed);
     free(absolute);
-    struct small_file yaml = { .text = config_text_take(&text) };
+    struct small_file yaml = { .text = text_take(&text) };
     yaml.size_bytes = strlen(yaml.text);
     enum status s = write_file(d->env, directory, "tls.yaml", &yaml, SMALL_FILE_PUBLIC, err);
     small_file_close(&yaml);

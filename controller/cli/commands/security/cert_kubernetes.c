@@ -3,7 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/config/text.h"
+#include "common/base/base64.h"
+#include "common/base/text.h"
 #include "common/tls/identity.h"
 #include "controller/cli/files/output_file.h"
 #include "controller/cli/records/record_view.h"
@@ -114,29 +115,29 @@ int cert_kubernetes_brokers(struct cli *cli)
 /* ---- host names ---- */
 
 /* Adds every spelling under which a pod can resolve the Service RELEASE-`suffix`. */
-static void add_service(struct config_text *hosts, struct cli *cli, const char *suffix)
+static void add_service(struct text *hosts, struct cli *cli, const char *suffix)
 {
     const char *name =
         arena_printf(&cli->arena, "%s-%s", args_text(cli->args, "kubernetes", ""), suffix);
     const char *qualified =
         arena_printf(&cli->arena, "%s.%s", name, args_text(cli->args, "namespace", ""));
-    config_text_add(hosts, "%s,%s,%s.svc,%s.svc.%s,", name, qualified, qualified, qualified,
-                    args_text(cli->args, "cluster-domain", "cluster.local"));
+    text_add(hosts, "%s,%s,%s.svc,%s.svc.%s,", name, qualified, qualified, qualified,
+             args_text(cli->args, "cluster-domain", "cluster.local"));
 }
 
-static void add_template(struct config_text *hosts, const char *text, int id)
+static void add_template(struct text *hosts, const char *text, int id)
 {
-    config_text_add(hosts, ",");
+    text_add(hosts, ",");
     for (const char *at; (at = strstr(text, ID_PLACEHOLDER)) != NULL;
          text = at + strlen(ID_PLACEHOLDER))
-        config_text_add(hosts, "%.*s%d", (int)(at - text), text, id);
-    config_text_add(hosts, "%s", text);
+        text_add(hosts, "%.*s%d", (int)(at - text), text, id);
+    text_add(hosts, "%s", text);
 }
 
 const char *cert_kubernetes_node(struct cli *cli, const char *role, int id)
 {
-    struct config_text hosts = { 0 };
-    config_text_add(&hosts, "%d=", id);
+    struct text hosts = { 0 };
+    text_add(&hosts, "%d=", id);
     add_service(&hosts, cli, arena_printf(&cli->arena, "%s-%d", role, id));
     add_service(&hosts, cli, role);
     if (strcmp(role, "controller") == 0) {
@@ -145,11 +146,11 @@ const char *cert_kubernetes_node(struct cli *cli, const char *role, int id)
     } else {
         add_service(&hosts, cli, "http");
     }
-    config_text_add(&hosts, "localhost"); /* for kubectl port-forward */
+    text_add(&hosts, "localhost"); /* for kubectl port-forward */
     const char *option = arena_printf(&cli->arena, "%s-host", role), *text;
     for (size_t i = 0; (text = args_repeated(cli->args, option, i)) != NULL; i++)
         add_template(&hosts, text, id);
-    char *all = config_text_take(&hosts);
+    char *all = text_take(&hosts);
     text = arena_text(&cli->arena, slice_of_text(all));
     free(all);
     return text;
@@ -185,9 +186,8 @@ static void add_file(struct secrets *s, json_t *data, const char *key, const cha
     const char *path = arena_printf(&s->cli->arena, "%s/%s", s->directory->path, name);
     s->status = small_file_read(s->directory->env, path, SMALL_FILE_PUBLIC, &file, &s->err);
     if (s->status != STATUS_OK) return;
-    char *encoded = base64_text(slice_of(file.text, file.size_bytes));
+    char *encoded = base64_encode_in(&s->cli->arena, slice_of(file.text, file.size_bytes));
     json_object_set_new(data, key, json_string(encoded));
-    free(encoded);
     small_file_close(&file);
 }
 
@@ -195,10 +195,9 @@ static void create_token(struct secrets *s)
 {
     uint8_t bytes[TOKEN_BYTES];
     env_random(s->directory->env, bytes, sizeof bytes);
-    char *token = base64_text(slice_of(bytes, sizeof bytes));
+    char *token = base64_encode_in(&s->cli->arena, slice_of(bytes, sizeof bytes));
     const char *path = arena_printf(&s->cli->arena, "%s/" TOKEN_FILE, s->directory->path);
     s->status = output_file_replace(s->directory->env, path, slice_of_text(token), &s->err);
-    free(token);
 }
 
 int cert_kubernetes_print(struct cli *cli, const struct cert_directory *directory,

@@ -209,10 +209,10 @@ static inline void elect_preferred_leaders(struct scene *s)
 
 static inline void assert_metric(struct scene *s, const char *family, const char *line)
 {
-    struct metrics_text text = { 0 };
+    struct text text = { 0 };
     metrics_render_family(flotilla_broker(s->f, leader_of(s, "t", 0))->node.metrics, family, &text);
     if (text.at == NULL || strstr(text.at, line) == NULL) fail_msg("no %s in %s", line, text.at);
-    metrics_text_free(&text);
+    text_close(&text);
 }
 
 /* ---- ShareFetch ---- */

@@ -204,10 +204,10 @@ TEST(a_leader_that_has_just_died_is_not_named)
 
 static bool measures(const struct one_broker *b, const char *line)
 {
-    struct metrics_text t = { 0 };
+    struct text t = { 0 };
     metrics_render(b->b->node.metrics, &t);
     bool found = strstr(t.at, line) != NULL;
-    metrics_text_free(&t);
+    text_close(&t);
     return found;
 }
 

@@ -1205,7 +1205,7 @@ TEST(lag_is_counted_wherever_the_partitions_lie)
 /* Lines of consumer_group_lag with this label in what a scraper gets; *records: their sum. */
 static int lag_lines(struct scene *s, int broker, const char *label, int64_t *records)
 {
-    struct metrics_text t = { 0 };
+    struct text t = { 0 };
     char *rest = NULL;
     int n = 0;
     *records = 0;
@@ -1216,7 +1216,7 @@ static int lag_lines(struct scene *s, int broker, const char *label, int64_t *re
         n++;
         *records += strtoll(strrchr(line, ' '), NULL, 10);
     }
-    metrics_text_free(&t);
+    text_close(&t);
     return n;
 }
 

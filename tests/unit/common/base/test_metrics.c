@@ -18,11 +18,11 @@ static int teardown(void **state)
 
 static void expect_text(struct metrics *m, const char *want)
 {
-    struct metrics_text text = { 0 };
+    struct text text = { 0 };
     metrics_render(m, &text);
     assert_string_equal(text.at == NULL ? "" : text.at, want);
     assert_int_equal(text.n, strlen(want));
-    metrics_text_free(&text);
+    text_close(&text);
 }
 
 static double read_gauge(void *arg)
@@ -136,26 +136,26 @@ TEST(a_reading_has_an_end_too)
 {
     struct metrics *m = *state;
     static const char *const names[] = { "topic" };
-    struct metrics_text text = { 0 };
+    struct text text = { 0 };
     metrics_read(m, METRIC_GAUGE, "g", "G.", names, 1, read_too_many, NULL);
     metrics_render(m, &text);
     size_t lines = 0;
     for (const char *at = text.at; (at = strchr(at, '\n')) != NULL; at++) lines++;
     assert_int_equal(lines, METRICS_EMITTED_MAX + 2);
-    metrics_text_free(&text);
+    text_close(&text);
 }
 
 TEST(one_family_can_be_read_alone)
 {
     struct metrics *m = *state;
-    struct metrics_text text = { 0 };
+    struct text text = { 0 };
     ++*metric_counter(metrics_counters(m, "n_total", "N.", NULL, 0), NULL);
     ++*metric_counter(metrics_counters(m, "other_total", "O.", NULL, 0), NULL);
     metrics_render_family(m, "nobody_total", &text);
     assert_int_equal(text.n, 0);
     metrics_render_family(m, "n_total", &text);
     assert_string_equal(text.at, "# HELP n_total N.\n# TYPE n_total counter\nn_total 1\n");
-    metrics_text_free(&text);
+    text_close(&text);
 }
 
 TEST_FIXTURE(setup, teardown)

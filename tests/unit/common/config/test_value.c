@@ -92,9 +92,9 @@ TEST(a_refused_value_leaves_the_field_alone)
 
 static void assert_printed(const struct config_option *o, const void *field, const char *expected)
 {
-    struct config_text out = { 0 };
+    struct text out = { 0 };
     config_value_print(o, field, &out);
-    char *text = config_text_take(&out);
+    char *text = text_take(&out);
     assert_string_equal(text, expected);
     free(text);
 }

@@ -232,13 +232,13 @@ static inline int teardown(void **state)
 
 static inline double metric(struct world *w, const char *series)
 {
-    struct metrics_text text = { 0 };
+    struct text text = { 0 };
     char needle[256];
     snprintf(needle, sizeof needle, "\n%s ", series);
     metrics_render(w->metrics, &text);
     const char *found = strstr(text.at, needle);
     double value = found != NULL ? strtod(found + strlen(needle), NULL) : 0;
-    metrics_text_free(&text);
+    text_close(&text);
     return value;
 }
 

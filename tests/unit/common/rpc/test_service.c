@@ -178,10 +178,10 @@ static const char *next_answer(struct world *w)
 
 static bool metric_says(struct world *w, const char *line)
 {
-    struct metrics_text t = { 0 };
+    struct text t = { 0 };
     metrics_render(w->program.metrics, &t);
     bool found = strstr(t.at, line) != NULL;
-    metrics_text_free(&t);
+    text_close(&t);
     return found;
 }
 

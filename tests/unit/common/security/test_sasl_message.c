@@ -47,7 +47,7 @@ static const char *verify_final(const char *header, const char *before, const ch
     scram_client_key(SCRAM_SHA_256, slice_of(salted, 32), key);
     scram_hmac(SCRAM_SHA_256, slice_of(c.stored_key, 32), slice_of_text(all), signature);
     for (size_t i = 0; i < 32; i++) key[i] ^= signature[i];
-    snprintf(final + n, sizeof final - (size_t)n, ",p=%s", sasl_base64(slice_of(key, 32), proof));
+    snprintf(final + n, sizeof final - (size_t)n, ",p=%s", base64_encode(slice_of(key, 32), proof));
     return scram_server_verify(&server, slice_of_text(final));
 }
 

@@ -43,9 +43,9 @@ static const char *text_of(struct slice s)
 
 static const char *metric(const struct scene *s, int seat, const char *line)
 {
-    static struct metrics_text text;
-    metrics_text_free(&text);
-    text = (struct metrics_text){ NULL };
+    static struct text text;
+    text_close(&text);
+    text = (struct text){ NULL };
     metrics_render(s->council.seats[seat].controller->node.metrics, &text);
     return strstr(text.at, line);
 }

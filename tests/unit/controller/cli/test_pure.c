@@ -202,22 +202,6 @@ TEST(a_line_may_be_long_but_not_endless)
 
 /* ---- records as JSON ---- */
 
-TEST(base64_is_as_the_rfc_has_it)
-{
-    static const char *const rows[][2] = { { "", "" },
-                                           { "f", "Zg==" },
-                                           { "fo", "Zm8=" },
-                                           { "foo", "Zm9v" },
-                                           { "foob", "Zm9vYg==" },
-                                           { "fooba", "Zm9vYmE=" },
-                                           { "foobar", "Zm9vYmFy" } };
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        char *text = base64_text(slice_of_text(rows[i][0]));
-        assert_string_equal(text, rows[i][1]);
-        free(text);
-    }
-}
-
 TEST(a_record_keeps_every_byte_in_json)
 {
     /* one header: key "h", value null */
