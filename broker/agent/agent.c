@@ -440,7 +440,8 @@ bool agent_is_ready(const struct agent *a, char reason[256])
     else if (refusal != NULL)
         snprintf(reason, 256, "%.255s", refusal);
     else if (a->is_access_withheld)
-        snprintf(reason, 256, "another node has newer users or ACLs; waiting for the metadata");
+        snprintf(reason, 256,
+                 "another node has newer users, ACLs or replicas; waiting for the metadata");
     else if (loading > 0)
         snprintf(reason, 256, "loading replicas from disk: %zu remaining", loading);
     else
