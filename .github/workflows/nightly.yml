@@ -95,10 +95,10 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - name: Build the images of this commit and of 0.3.0
+      - name: Build the images of this commit and of the previous release
         run: |
           docker build --tag flotilla:nightly --build-arg COMMIT="$GITHUB_SHA" .
-          git archive bc0d0c27 | docker build --tag flotilla:previous -
+          git archive fcaa5580 | docker build --tag flotilla:previous -
       - name: Use the image's flotilla command, because the sources build only on Debian
         run: |
           mkdir -p build/release/bin "$TESTS_WORK"

@@ -1,4 +1,4 @@
-"""An installation from the manifests of 0.3.0 moves on with its volumes and records."""
+"""An installation from the manifests of the previous release moves on with its volumes and records."""
 
 import re
 
@@ -6,7 +6,7 @@ import pytest
 from cluster import ROOT, eventually
 from counting_producers import PARTITIONS, TOPIC, Inside, producing
 from installation import PATIENCE_SECONDS, new_namespace, setting
-from release import V0_3
+from release import RELEASES
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(3600)]
 
@@ -26,10 +26,11 @@ def old(request, tmp_path):
     image = setting("PREVIOUS_IMAGE")
     with new_namespace(f"flotilla-test-{request.node.name.split('_')[1]}", tmp_path) as old:
         def read(path):
-            return old.run("git", "-C", str(ROOT), "show", f"{V0_3.commit}:{path}")
+            return old.run("git", "-C", str(ROOT), "show", f"{RELEASES[-1].commit}:{path}")
 
         write_manifests(old, read, image)
-        old.follow(re.search(r"```sh\n(.*?)```", read("docs/operations/kubernetes.md"), re.DOTALL)[1])
+        script = re.search(r"```sh\n(.*?)```", read("docs/operations/kubernetes.md"), re.DOTALL)[1]
+        old.follow(re.sub(r"helm install .*", "kubectl apply --kustomize configs/kubernetes", script))
         old.start_client()
         old.await_health()
         old.flotilla("topic", "create", TOPIC, "--partitions", str(PARTITIONS), "--replication", "3", "--wait")
@@ -39,7 +40,7 @@ def old(request, tmp_path):
 
 
 def runs_previous_version(installation):
-    return [broker["software_version"].startswith(V0_3.version) for broker in installation.brokers().values()]
+    return [broker["software_version"].startswith(f"{RELEASES[-1]}+") for broker in installation.brokers().values()]
 
 
 def test_helm_takes_over_and_goes_back_and_forth_between_the_versions(old):
@@ -48,8 +49,8 @@ def test_helm_takes_over_and_goes_back_and_forth_between_the_versions(old):
         old.await_health()
     assert runs_previous_version(old) == [False] * 3
     with producing(old, Inside(old), wait_seconds_max=5):
-        old.follow_manual("readinessPath", ("=0.3.0", "=" + setting("PREVIOUS_IMAGE").rsplit(":", 1)[1]),
-                          ("=0.5.0", "=" + old.values["image"]["tag"]))
+        previous, new = setting("PREVIOUS_IMAGE").rsplit(":", 1)[1], old.values["image"]["tag"]
+        old.upgrade("--set-string", f"image.tag={previous},image.toolsTag={new}")
         old.await_health()
         assert runs_previous_version(old) == [True] * 3
         old.run("helm", "rollback", "flotilla")

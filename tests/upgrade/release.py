@@ -20,6 +20,7 @@ class Release:
     version: str
     commit: str  # empty for the version of this build
     feature_level: int
+    controllers: int = 1  # in its recorded data
 
     def __str__(self) -> str:
         return self.version
@@ -37,9 +38,10 @@ V0_4 = Release("0.4.0", "864ecd32", feature_level=4)
 V0_5 = Release("0.5.0", "e50d7fa8", feature_level=5)
 V0_6 = Release("0.6.0", "0e1c2e98", feature_level=6)
 V0_7 = Release("0.7.0", "fcaa5580", feature_level=7)
-RELEASES = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7)  # those before this build
-RECORDED = RELEASES
-NEWEST_LEVEL = 8  # of this build
+V0_7_AT_LEVEL_6 = Release("0.7.0-level-6", V0_7.commit, feature_level=6, controllers=3)  # see killed_cluster.py
+RELEASES = (V0_7,)  # before this build, and still built for tests
+RECORDED = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7_AT_LEVEL_6, V0_7)
+PREVIOUS_LEVEL, NEWEST_LEVEL = 7, 8  # at which this build serves
 
 
 class ReleaseError(Exception):
@@ -93,7 +95,7 @@ def _cached_build(commit: str, name: str, build_type: str, with_package: bool = 
     return directory / "bin"
 
 
-def binaries(release: Release = V0_1) -> Path:
+def binaries(release: Release = RELEASES[-1]) -> Path:
     """The directory of the release's programs: a cached build from git history."""
     if not release.commit:
         return Path(build_bin("release"))
@@ -107,6 +109,6 @@ def optimized_binaries(release: Release) -> Path:
 
 
 def debian_package(release: Release) -> Path:
-    """The release's .deb: a cached build from git history. There is none of 0.1.0."""
+    """The release's .deb: a cached build from git history."""
     programs = _cached_build(release.commit, f"release-{release.commit}-deb", "None", with_package=True)
     return programs.parent / "flotilla.deb"

@@ -1,6 +1,6 @@
 """A small cluster that a release wrote, and what a client sees in it.
 
-fixtures/VERSION/data.tar.xz holds the data directories of one controller and three brokers. data.json
+fixtures/VERSION/data.tar.xz holds the data directories of the controllers and three brokers. data.json
 holds the producers and the group members, and what `observe` returned on the release. record.py
 writes both. From feature level 3 on, the archive also has the objects of the cluster's bucket, and from
 level 7 on the data directories of the mirrors' source.
@@ -26,11 +26,11 @@ import level_6_data
 import level_7_data
 import workload
 from cluster import TestCluster, build_bin
-from release import V0_1, Release, binaries
+from release import Release, binaries
 from servers.builtin_registry import with_registry
 from servers.http_api import with_http_api
 
-CONTROLLERS, BROKERS = 1, 3
+BROKERS = 3
 PAYMENTS = 5  # batches of the idempotent producer, one record each
 CENTURY_MS = 100 * 365 * 24 * 3600 * 1000
 COMPACTED_SEGMENT = re.compile(r"\d+\.\d+\.log")
@@ -115,15 +115,15 @@ def manifest_of(release: Release) -> dict[str, Any]:
 def cluster_for(release: Release, directory: Path, **options: Any) -> TestCluster:
     """A cluster with the bucket and the listeners that the release's data needs. It is not started yet."""
     kind = level_3_data.ClusterWithStore if release.feature_level >= 3 else TestCluster
-    cluster = kind(directory, CONTROLLERS, BROKERS, **options)
+    cluster = kind(directory, release.controllers, BROKERS, **options)
     if release.feature_level >= 5:
         with_http_api(cluster)
     return with_registry(cluster) if release.feature_level >= 4 else cluster
 
 
-def restore(directory: Path, release: Release = V0_1) -> TestCluster:
-    """A cluster of this build on a copy of the data. It is not started yet."""
-    cluster = cluster_for(release, directory, settings=workload.GROUP_SETTINGS)
+def restore(directory: Path, release: Release, **options: Any) -> TestCluster:
+    """A cluster, by default of this build, on a copy of the data. It is not started yet."""
+    cluster = cluster_for(release, directory, settings=workload.GROUP_SETTINGS, **options)
     if release.feature_level >= 2:
         level_2_data.configure(cluster)
     if release.feature_level >= 7:
@@ -219,43 +219,37 @@ def record(directory: Path, release: Release) -> None:
                 "brokers:log.retention.check.interval.ms=500")
     cluster = cluster_for(release, directory / "cluster", settings=settings, binaries=binaries(release),
                           port=RECORDING_PORT)
-    has_level_2 = release.feature_level >= 2
-    if has_level_2:
-        level_2_data.configure(cluster)
-        set_clock_ahead(cluster, CLOCK_AHEAD_MS)
-    if release.feature_level >= 7:
-        level_7_data.configure(cluster)
+    level_2_data.configure(cluster)
+    set_clock_ahead(cluster, CLOCK_AHEAD_MS)
+    level_7_data.configure(cluster)
     with cluster:
-        manifest = _write(cluster) | (level_2_data.write(cluster) if has_level_2 else {})
-        if release.feature_level >= 3:
-            source = level_3_data.new_source(cluster.folder / level_7_data.SOURCE_DIRECTORY, binaries(release),
-                                             MIRROR_SOURCE_PORT)
-            if release.feature_level >= 7:
-                source.environment = cluster.environment
-            with source:
-                level_3_data.write(cluster, source)
-                manifest |= level_4_data.write(cluster, source) if release.feature_level >= 4 else {}
-                manifest |= level_5_data.write(cluster, source) if release.feature_level >= 5 else {}
-                manifest |= level_6_data.write(cluster, source) if release.feature_level >= 6 else {}
-                if release.feature_level >= 7:
-                    level_7_data.write_groups(cluster)
-                    manifest |= level_7_data.write(cluster, source)
-                    level_7_data.switch_and_return(cluster, source)
-                    manifest |= level_7_data.write_times(cluster)
-            if release.feature_level >= 6:
-                level_6_data.discard_messages(cluster)
-                level_6_data.checkpoint_one_broker(cluster)
-            level_3_data.move_archive_off_the_disk(cluster)
+        manifest = _write(cluster) | level_2_data.write(cluster)
+        source = level_3_data.new_source(cluster.folder / level_7_data.SOURCE_DIRECTORY, binaries(release),
+                                         MIRROR_SOURCE_PORT)
+        source.environment = cluster.environment
+        with source:
+            level_3_data.write(cluster, source)
+            manifest |= level_4_data.write(cluster, source)
+            manifest |= level_5_data.write(cluster, source)
+            manifest |= level_6_data.write(cluster, source)
+            level_7_data.write_groups(cluster)
+            manifest |= level_7_data.write(cluster, source)
+            level_7_data.switch_and_return(cluster, source)
+            manifest |= level_7_data.write_times(cluster)
+        level_6_data.discard_messages(cluster)
+        level_6_data.checkpoint_one_broker(cluster)
+        level_3_data.move_archive_off_the_disk(cluster)
         manifest["observed"] = observe(cluster, release)
-        if has_level_2:
-            manifest["journaled"] = level_2_data.crash_with_a_record_in_the_journal(cluster, attempts=5)
-        else:
-            cluster["broker3"].kill()  # one data directory has no checkpoint from a clean shutdown
+        manifest["journaled"] = level_2_data.crash_with_a_record_in_the_journal(cluster, attempts=5)
+    store(release, cluster, manifest, *source.nodes.values())
+
+
+def store(release: Release, cluster: TestCluster, manifest: dict[str, Any], *other_nodes: Any) -> None:
+    """Writes the release's fixture from a cluster that has stopped."""
     with tarfile.open(release.fixtures / "data.tar.xz", "w:xz") as archive:
-        for node in (*cluster.nodes.values(), *(source.nodes.values() if release.feature_level >= 7 else ())):
+        for node in (*cluster.nodes.values(), *other_nodes):
             archive.add(node.data, node.data.relative_to(cluster.folder), filter=_anonymous)
-        if release.feature_level >= 3:
-            archive.add(cluster.folder / level_3_data.OBJECTS_FILE, level_3_data.OBJECTS_FILE, filter=_anonymous)
+        archive.add(cluster.folder / level_3_data.OBJECTS_FILE, level_3_data.OBJECTS_FILE, filter=_anonymous)
     text = json.dumps(manifest, indent=1)
     one_record_per_line = re.sub(r"\n {6,}|\n {5}(?=[]}])", "", text)
     (release.fixtures / "data.json").write_text(one_record_per_line + "\n")

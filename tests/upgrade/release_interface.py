@@ -467,7 +467,7 @@ REGISTRY_ROUTES = (
 )
 
 
-def probes(cluster: TestCluster, release: Release) -> Iterator[tuple[str, Callable[[], Facts]]]:
+def probes(cluster: TestCluster) -> Iterator[tuple[str, Callable[[], Facts]]]:
     """Runs the scenario. The caller calls each probe before it takes the next, and may call it again."""
 
     def once(line: str) -> tuple[str, Callable[[], Facts]]:
@@ -483,65 +483,59 @@ def probes(cluster: TestCluster, release: Release) -> Iterator[tuple[str, Callab
     workload.commit(cluster, {"group": "audit", "member_id": "", "epoch": -1}, "orders", [0, 0])
     yield from map(repeatable, READING_COMMANDS)
     yield from map(once, FINAL_COMMANDS)
-    if release.feature_level >= 2:
-        level_2_data.write(cluster)
-        yield from map(once, LEVEL_2_SETUP_COMMANDS)
-        yield from map(repeatable, LEVEL_2_READING_COMMANDS)
-        yield from map(once, LEVEL_2_FINAL_COMMANDS)
-        yield "HTTP routes of the console", lambda: {f"/console/ {_http_get(cluster, 'controller1', '/console/')[0]}"}
-    if release.feature_level >= 3:
-        with level_3_data.new_source(cluster.folder / "source", cluster.binaries) as source:
-            level_3_data.write(cluster, source)
-            yield from map(once, LEVEL_3_SETUP_COMMANDS)
-            yield from (repeatable(line, source.bootstrap) for line in LEVEL_3_READING_COMMANDS)
-            yield from map(once, LEVEL_3_FINAL_COMMANDS)
-    if release.feature_level >= 4:
-        with level_3_data.new_source(cluster.folder / "second-source", cluster.binaries) as source:
-            level_4_data.write(cluster, source)
-        (cluster.folder / "spare-value.avsc").write_text('"string"')
-        yield from map(repeatable, LEVEL_4_READING_COMMANDS)
-        yield from map(once, LEVEL_4_FINAL_COMMANDS)
-        for route in REGISTRY_ROUTES:
-            yield f"registry {route}", lambda route=route: registry_facts(cluster, route)
-        yield "readiness for Kubernetes", lambda: route_facts(cluster, "broker1", ["/readyz/caught-up"])
-    if release.feature_level >= 5:
-        with level_3_data.new_source(cluster.folder / "third-source", cluster.binaries) as source:
-            level_5_data.write(cluster, source)
-            # The status needs a mirror's problem whose remedy is a command: here, a user that is missing.
-            source.flotilla("user", "create", "dave", stdin="a long password\n")
-            cluster.flotilla("mirror", "create", "gaps", source.bootstrap, "--standby", "--topic", "gaps*",
-                             "--group", "gaps*", "--no-quotas")
-            yield from map(repeatable, LEVEL_5_READING_COMMANDS)
-        cluster.flotilla("mirror", "delete", "gaps", "--yes")
-        yield from map(once, LEVEL_5_FINAL_COMMANDS)
-        for method, route in REST_ROUTES:
-            yield f"REST {method} {route}", functools.partial(rest_facts, cluster, method, route)
-        for action, request in SQS_REQUESTS:
-            yield f"SQS {action} {json.dumps(request)}", functools.partial(sqs_facts, cluster, action, request)
-    if release.feature_level >= 6:
-        with level_3_data.new_source(cluster.folder / "fourth-source", cluster.binaries) as source:
-            level_6_data.write(cluster, source)
-        yield from map(repeatable, LEVEL_6_READING_COMMANDS)
-        yield from map(once, LEVEL_6_FINAL_COMMANDS)
-        for action, request in LEVEL_6_SQS_REQUESTS:
-            yield f"SQS {action} {json.dumps(request)}", functools.partial(sqs_facts, cluster, action, request)
-    if release.feature_level >= 7:
-        with level_3_data.new_source(cluster.folder / "fifth-source", cluster.binaries) as source:
-            level_7_data.write(cluster, source)
-            level_2_data.run(cluster, "acl add Group:staff --operation read --topic readings --force")
-            # The last limit stays, so that the metrics of the finding do not depend on timing.
-            yield from (once(f"group config nightly --lag-limit {limit}") for limit in ("off", "default", "1s"))
-            eventually("the status lists the group", lambda: any(
-                finding["group"] == "nightly" for finding in cluster.cluster_status()["findings"] or []), 120, 1)
-            yield from map(repeatable, LEVEL_7_READING_COMMANDS)
-        yield "group settings", lambda: setting_names(cluster, "group", "nightly")
-        for queue in (level_7_data.ORDERED, level_7_data.TIMED):
-            yield f"settings of {queue}", functools.partial(setting_names, cluster, "topic", queue)
-        yield from map(once, LEVEL_7_FINAL_COMMANDS)
-        level_7_data.post_receipt(cluster)
-        yield "REST POST of a duplicate", lambda: set(json_facts(level_7_data.post_receipt(cluster)))
-        for action, request in LEVEL_7_SQS_REQUESTS:
-            yield f"SQS {action} {json.dumps(request)}", functools.partial(sqs_facts, cluster, action, request)
+    level_2_data.write(cluster)
+    yield from map(once, LEVEL_2_SETUP_COMMANDS)
+    yield from map(repeatable, LEVEL_2_READING_COMMANDS)
+    yield from map(once, LEVEL_2_FINAL_COMMANDS)
+    yield "HTTP routes of the console", lambda: {f"/console/ {_http_get(cluster, 'controller1', '/console/')[0]}"}
+    with level_3_data.new_source(cluster.folder / "source", cluster.binaries) as source:
+        level_3_data.write(cluster, source)
+        yield from map(once, LEVEL_3_SETUP_COMMANDS)
+        yield from (repeatable(line, source.bootstrap) for line in LEVEL_3_READING_COMMANDS)
+        yield from map(once, LEVEL_3_FINAL_COMMANDS)
+    with level_3_data.new_source(cluster.folder / "second-source", cluster.binaries) as source:
+        level_4_data.write(cluster, source)
+    (cluster.folder / "spare-value.avsc").write_text('"string"')
+    yield from map(repeatable, LEVEL_4_READING_COMMANDS)
+    yield from map(once, LEVEL_4_FINAL_COMMANDS)
+    for route in REGISTRY_ROUTES:
+        yield f"registry {route}", lambda route=route: registry_facts(cluster, route)
+    yield "readiness for Kubernetes", lambda: route_facts(cluster, "broker1", ["/readyz/caught-up"])
+    with level_3_data.new_source(cluster.folder / "third-source", cluster.binaries) as source:
+        level_5_data.write(cluster, source)
+        # The status needs a mirror's problem whose remedy is a command: here, a user that is missing.
+        source.flotilla("user", "create", "dave", stdin="a long password\n")
+        cluster.flotilla("mirror", "create", "gaps", source.bootstrap, "--standby", "--topic", "gaps*",
+                         "--group", "gaps*", "--no-quotas")
+        yield from map(repeatable, LEVEL_5_READING_COMMANDS)
+    cluster.flotilla("mirror", "delete", "gaps", "--yes")
+    yield from map(once, LEVEL_5_FINAL_COMMANDS)
+    for method, route in REST_ROUTES:
+        yield f"REST {method} {route}", functools.partial(rest_facts, cluster, method, route)
+    for action, request in SQS_REQUESTS:
+        yield f"SQS {action} {json.dumps(request)}", functools.partial(sqs_facts, cluster, action, request)
+    with level_3_data.new_source(cluster.folder / "fourth-source", cluster.binaries) as source:
+        level_6_data.write(cluster, source)
+    yield from map(repeatable, LEVEL_6_READING_COMMANDS)
+    yield from map(once, LEVEL_6_FINAL_COMMANDS)
+    for action, request in LEVEL_6_SQS_REQUESTS:
+        yield f"SQS {action} {json.dumps(request)}", functools.partial(sqs_facts, cluster, action, request)
+    with level_3_data.new_source(cluster.folder / "fifth-source", cluster.binaries) as source:
+        level_7_data.write(cluster, source)
+        level_2_data.run(cluster, "acl add Group:staff --operation read --topic readings --force")
+        # The last limit stays, so that the metrics of the finding do not depend on timing.
+        yield from (once(f"group config nightly --lag-limit {limit}") for limit in ("off", "default", "1s"))
+        eventually("the status lists the group", lambda: any(
+            finding["group"] == "nightly" for finding in cluster.cluster_status()["findings"] or []), 120, 1)
+        yield from map(repeatable, LEVEL_7_READING_COMMANDS)
+    yield "group settings", lambda: setting_names(cluster, "group", "nightly")
+    for queue in (level_7_data.ORDERED, level_7_data.TIMED):
+        yield f"settings of {queue}", functools.partial(setting_names, cluster, "topic", queue)
+    yield from map(once, LEVEL_7_FINAL_COMMANDS)
+    level_7_data.post_receipt(cluster)
+    yield "REST POST of a duplicate", lambda: set(json_facts(level_7_data.post_receipt(cluster)))
+    for action, request in LEVEL_7_SQS_REQUESTS:
+        yield f"SQS {action} {json.dumps(request)}", functools.partial(sqs_facts, cluster, action, request)
     yield "environment of flotilla", lambda: environment_facts(cluster)
     yield "topic settings", lambda: topic_config_facts(cluster)
     yield "APIs of a broker", lambda: api_facts(cluster, "broker1", "kafka")
@@ -639,13 +633,13 @@ def record(directory: Path, release: Release, runs: int = 5) -> None:
     facts: dict[str, Facts] = {}
     for run in range(runs):
         with new_cluster(directory / f"run{run}", release, binaries) as cluster:
-            for name, probe in probes(cluster, release):
+            for name, probe in probes(cluster):
                 seen = {fact for fact in probe() if not SOMETIMES_NULL.fullmatch(fact)}
                 facts[name] = facts.get(name, seen) & seen
     accepted = {
         "command_lines": list(_command_lines(binaries)),
         "configurations": {server: _configuration(binaries, server) for server in SERVERS},
-        **({"chart_values": sorted(chart_values(release.commit))} if release.feature_level >= 7 else {}),
+        "chart_values": sorted(chart_values(release.commit)),
     }
     content = {"accepted": accepted, "facts": {name: sorted(seen) for name, seen in facts.items()}}
     (release.fixtures / "interface.json").write_text(json.dumps(content, indent=1) + "\n")

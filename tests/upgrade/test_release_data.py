@@ -3,6 +3,7 @@
 import subprocess
 import time
 
+import killed_cluster
 import level_2_data
 import level_3_data
 import level_4_data
@@ -12,8 +13,8 @@ import level_7_data
 import pytest
 import release_data
 import workload
-from cluster import eventually
-from release import NEWEST_LEVEL, RECORDED
+from cluster import build_bin, eventually
+from release import NEWEST_LEVEL, PREVIOUS_LEVEL, RECORDED, V0_1, V0_2, V0_3, V0_4, V0_5
 from release_data import PAYMENTS
 
 from_level_7 = pytest.mark.parametrize("release", [each for each in RECORDED if each.feature_level >= 7], ids=str)
@@ -24,12 +25,14 @@ def pay(cluster, manifest, sequence):
     return result["error_code"], result["base_offset"]
 
 
-def assert_intact(cluster, release):
-    manifest = release_data.manifest_of(release)
+def assert_intact(cluster, release, manifest):
     cluster.wait_settled(seconds=90)
     assert release_data.observe(cluster, release) == manifest["observed"]
     if release.feature_level >= 2:
         level_2_data.assert_usable(cluster, manifest.get("journaled"))
+
+    if "killed" in manifest:
+        killed_cluster.assert_kept(cluster, manifest["killed"])
 
     for sequence in range(PAYMENTS):
         assert pay(cluster, manifest, sequence) == (0, sequence), "a repeated batch gets its old offset"
@@ -45,18 +48,19 @@ def assert_intact(cluster, release):
 def test_data_of_the_release_is_read_back_before_and_after_finalizing(tmp_path, release):
     manifest, level = release_data.manifest_of(release), release.feature_level
     with release_data.restore(tmp_path / "cluster", release) as cluster:
-        assert_intact(cluster, release)
+        assert_intact(cluster, release, manifest)
         before = cluster.ask("cluster", "upgrade")
-        assert (before["feature_level"], before["newest_feature_level"]) == (level, NEWEST_LEVEL)
-        assert [change["level"] for change in before["history"]] == ([] if level == 1 else [level])
+        assert (before["feature_level"], before["newest_feature_level"]) == (PREVIOUS_LEVEL, NEWEST_LEVEL)
+        history = sorted({level, PREVIOUS_LEVEL})
+        assert [change["level"] for change in before["history"]] == history
 
         after = eventually("the upgrade is finalized", lambda: cluster.ask("cluster", "upgrade", "--finalize"), 90)
         assert after["feature_level"] == NEWEST_LEVEL
-        assert [change["level"] for change in after["history"]] == sorted({level, NEWEST_LEVEL})
+        assert [change["level"] for change in after["history"]] == [*history, NEWEST_LEVEL]
 
         assert cluster.down() == []
         cluster.up()
-        assert_intact(cluster, release)
+        assert_intact(cluster, release, manifest)
         assert cluster.ask("cluster", "upgrade")["history"] == after["history"]
         assert pay(cluster, manifest, PAYMENTS) == (0, PAYMENTS)
         assert workload.new_producer_id(cluster) != manifest["producer_id"]
@@ -74,6 +78,16 @@ def test_data_of_the_release_is_read_back_before_and_after_finalizing(tmp_path, 
             level_6_data.resume(cluster, manifest)
         if level >= 7:
             level_7_data.resume(cluster, manifest)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("release", [V0_1, V0_2, V0_3, V0_4, V0_5], ids=str)
+def test_a_cluster_of_an_old_level_that_was_killed_under_load_with_a_lagging_controller_opens(tmp_path, release):
+    """For level 6, such a cluster is among the fixtures."""
+    with killed_cluster.write(tmp_path / "cluster", release) as (cluster, manifest):
+        cluster.change(binaries=build_bin())
+        cluster.up()
+        assert_intact(cluster, release, manifest)
 
 
 def restore_at(directory, release, days_later):

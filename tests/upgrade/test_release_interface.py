@@ -1,22 +1,20 @@
-"""Everything in the interface.json of each release is still there. A build may add to it, but not remove or rename."""
+"""The previous release's interface.json still holds. A build may add to it, but not remove or rename."""
 
+import re
 import time
 
 import pytest
 import release_interface
 from cluster import build_bin
-from release import RECORDED
+from release import PREVIOUS_LEVEL, RECORDED
 from release_interface import SERVERS, environment_variable, recorded, run_program
 
-CORRECTED = {
-    # A release lacked the feature that this request names. It is still refused, but now for its missing attribute.
-    'SQS CreateQueue {"QueueName": "ordered.fifo"}': {"error AWS.SimpleQueueService.UnsupportedOperation;Sender"},
-    # The source has deleted this topic, so the standby's copy has another name now.
-    "metrics of a broker": {f"topic_{name}{{topic=north.former}}" for name in (
-        "fetched_bytes_total", "produced_bytes_total", "produced_records_total", "size_bytes")},
-}
+SERVED = [release for release in RECORDED if release.feature_level >= PREVIOUS_LEVEL]
+# The changelog has an upgrade step for each of these.
+REMOVED_CHART_VALUES = re.compile(r"\.readinessPath.*|\.tls\.sharedSecrets.*")
+REMOVED_FACTS = re.compile(r".*undecided.*")
 
-each_release = pytest.mark.parametrize("release", RECORDED, ids=str)
+each_release = pytest.mark.parametrize("release", SERVED, ids=str)
 
 
 def assert_accepted(*words, **variables):
@@ -46,9 +44,10 @@ def test_config_keys_of_the_release_are_accepted_from_a_file_the_environment_and
     )
 
 
-@pytest.mark.parametrize("release", [release for release in RECORDED if release.feature_level >= 7], ids=str)
+@each_release
 def test_chart_values_of_the_release_are_accepted(release):
-    assert set(recorded(release)["accepted"]["chart_values"]) - release_interface.chart_values() == set()
+    missing = set(recorded(release)["accepted"]["chart_values"]) - release_interface.chart_values()
+    assert [value for value in missing if not REMOVED_CHART_VALUES.fullmatch(value)] == []
 
 
 @pytest.mark.parametrize("server", SERVERS)
@@ -65,13 +64,13 @@ def test_unknown_flags_and_config_keys_are_reported(server):
 def test_exit_codes_json_keys_metrics_routes_and_api_versions_of_the_releases_are_there(tmp_path):
     """One run serves all releases, because the probes of the latest include those of the earlier ones."""
     expected = {}
-    for release in RECORDED:
+    for release in SERVED:
         for name, facts in recorded(release)["facts"].items():
-            expected.setdefault(name, set()).update(facts)
+            expected.setdefault(name, set()).update(fact for fact in facts if not REMOVED_FACTS.fullmatch(fact))
 
-    with release_interface.new_cluster(tmp_path / "cluster", RECORDED[-1]) as cluster:
-        for name, probe in release_interface.probes(cluster, RECORDED[-1]):
-            facts, deadline = expected.pop(name) - CORRECTED.get(name, set()), time.monotonic() + 60
+    with release_interface.new_cluster(tmp_path / "cluster", SERVED[-1]) as cluster:
+        for name, probe in release_interface.probes(cluster):
+            facts, deadline = expected.pop(name), time.monotonic() + 60
             while (missing := facts - probe()) and time.monotonic() < deadline:
                 time.sleep(0.5)  # a partition may be between two leaders
             assert not missing, f"{name} no longer shows {sorted(missing)}"

@@ -1,4 +1,4 @@
-"""Clusters of each release's programs and this build's, under a producer and a consumer group."""
+"""Clusters of the previous release's programs and this build's, under a producer and a consumer group."""
 
 import contextlib
 import json
@@ -11,11 +11,11 @@ import level_7_data
 import pytest
 import workload
 from cluster import TestCluster, build_bin, eventually
+from killed_cluster import assert_controllers_agree
 from release import NEWEST_LEVEL, RELEASES, binaries
 from servers import mirrors
 from servers.http_api import http_api_of, with_http_api
 from servers.sqs_clients import sqs_client
-from wire import Connection
 
 pytestmark = pytest.mark.full
 
@@ -99,19 +99,6 @@ def restart(cluster, node, programs):
     cluster.change(binaries=programs)
     node.start()
     cluster.change(binaries=build_bin())
-
-
-def assert_controllers_agree(cluster):
-    def status(controller):
-        with Connection(controller.address("control")) as connection:
-            return connection.ask("ClusterStatus", 0, topics=[])
-
-    def at_one_index():
-        statuses = [status(controller) for controller in cluster.controllers()]
-        return len({s["applied_index"] for s in statuses}) == 1 and statuses
-
-    statuses = eventually("all controllers have applied the same entries", at_one_index, PATIENCE_S)
-    assert len({s["state_hash"] for s in statuses}) == 1
 
 
 def roll(cluster, traffic, nodes, programs):
@@ -256,7 +243,7 @@ def assert_level_7_data_kept(cluster, name):
     assert level_7_data.renamed_copies(cluster)[f"north-{name}.again"] == ["old again"]
 
 
-def change_metadata(cluster, release, topic):
+def change_metadata(cluster, topic):
     """Makes the programs that run now write each kind of data that the next ones must read."""
     cluster.flotilla("topic", "create", topic, "--config", "cleanup.policy=compact", "--wait", "--timeout", "100s")
     cluster.flotilla("topic", "grow", topic, 2, "--wait", "--timeout", "100s")
@@ -267,22 +254,16 @@ def change_metadata(cluster, release, topic):
     level = cluster.cluster_status()["feature_level"]
     if level >= 8:
         run(cluster, "cluster config set authorization audit")
-    if level >= 2:
-        write_level_2_data(cluster, topic)
-    if release.feature_level >= 5:  # the clusters of earlier releases have no HTTP API
-        write_queue(cluster, topic)
-    if level >= 6:
-        write_level_6_data(cluster, topic)
-    if level >= 7:
-        write_level_7_data(cluster, topic)
+    write_level_2_data(cluster, topic)
+    write_queue(cluster, topic)
+    write_level_6_data(cluster, topic)
+    write_level_7_data(cluster, topic)
 
 
-def assert_metadata_kept(cluster, release, topics):
+def assert_metadata_kept(cluster, topics):
     for topic in topics:
-        if release.feature_level >= 2:
-            assert_level_2_data_kept(cluster, topic)
-        if release.feature_level >= 5:
-            assert_queue_kept(cluster, topic)
+        assert_level_2_data_kept(cluster, topic)
+        assert_queue_kept(cluster, topic)
         assert cluster.flotilla("consume", topic, "--timeout", "100s") == f"{topic}\n"
         group = cluster.ask("group", "describe", topic, "--timeout", "100s")
         assert (group["state"], len(group["members"])) == ("Stable", 1)
@@ -298,14 +279,12 @@ def assert_log_has_each_record_once_and_in_order(cluster, count):
 
 
 @pytest.fixture
-def old_cluster(tmp_path, release, old):
+def old_cluster(tmp_path, old):
     settings = list(workload.GROUP_SETTINGS)
-    if release.feature_level >= 2:
-        settings.append("brokers:transaction.state.log.num.partitions=2")
-    if release.feature_level >= 5:
-        settings += ["brokers:log.retention.check.interval.ms=2000", "brokers:log.cleaner.backoff.ms=2000"]
+    settings.append("brokers:transaction.state.log.num.partitions=2")
+    settings += ["brokers:log.retention.check.interval.ms=2000", "brokers:log.cleaner.backoff.ms=2000"]
     cluster = TestCluster(tmp_path / "cluster", 3, 3, binaries=old, settings=settings)
-    with with_http_api(cluster) if release.feature_level >= 5 else cluster:
+    with with_http_api(cluster):
         yield cluster
 
 
@@ -314,7 +293,7 @@ def test_rolling_upgrade_rollback_second_upgrade_and_finalization_lose_nothing(
 ):
     cluster = old_cluster
     cluster.flotilla("topic", "create", TOPIC, "-p", PARTITIONS, "-r", 3, "--wait", "--timeout", "100s")
-    change_metadata(cluster, release, "before")
+    change_metadata(cluster, "before")
     cluster.change(binaries=new)
     controllers, brokers = cluster.controllers(), cluster.brokers()
 
@@ -324,31 +303,30 @@ def test_rolling_upgrade_rollback_second_upgrade_and_finalization_lose_nothing(
 
         roll(cluster, traffic, controllers + brokers[:2], new)
         assert_finalize_is_rejected(cluster, release, ": broker 3")
-        change_metadata(cluster, release, "mixed")
+        change_metadata(cluster, "mixed")
         roll(cluster, traffic, brokers[2:], new)
-        change_metadata(cluster, release, "upgraded")
+        change_metadata(cluster, "upgraded")
 
         roll(cluster, traffic, brokers + controllers, old)
-        assert_metadata_kept(cluster, release, ["before", "mixed", "upgraded"])
-        change_metadata(cluster, release, "rolled-back")
+        assert_metadata_kept(cluster, ["before", "mixed", "upgraded"])
+        change_metadata(cluster, "rolled-back")
 
         roll(cluster, traffic, brokers + controllers[:2], new)  # this time the brokers go first
         assert_finalize_is_rejected(cluster, release, ": controller 3")
         roll(cluster, traffic, controllers[2:], new)
         finalize(cluster)
-        change_metadata(cluster, release, "finalized")
+        change_metadata(cluster, "finalized")
         roll(cluster, traffic, [controllers[0], brokers[0]], new)
         traffic.finish()
         assert_log_has_each_record_once_and_in_order(cluster, traffic.sent)
         eventually("all offsets are committed", lambda: cluster.ask("group", "describe", GROUP)["lag"] == 0, PATIENCE_S)
 
-    assert_metadata_kept(cluster, release, ["before", "mixed", "upgraded", "rolled-back", "finalized"])
+    assert_metadata_kept(cluster, ["before", "mixed", "upgraded", "rolled-back", "finalized"])
     assert_level_6_data_kept(cluster, "finalized")
-    for name in ("before", "upgraded", "finalized") if release.feature_level >= 7 else ("finalized",):
+    for name in ("before", "upgraded", "finalized"):
         assert_level_7_data_kept(cluster, name)
-    if release.feature_level >= 5:
-        for name in ("before", "upgraded"):
-            assert_level_6_takes_over(cluster, name)
+    for name in ("before", "upgraded"):
+        assert_level_6_takes_over(cluster, name)
 
 
 def assert_exits_saying(node, words):

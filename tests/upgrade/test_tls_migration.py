@@ -76,7 +76,8 @@ def test_release_cluster_moves_to_tls_and_acls_without_a_failed_produce(tmp_path
             assert cluster.run("topic", "list", "--timeout", "1s").returncode != 0
             as_admin = ("--certs", cluster.certs / "admin")
             eventually("can finalize", lambda: cluster.ask("cluster", "upgrade", *as_admin)["can_finalize"], PATIENCE_S)
-            page.run("--finalize")
+            cluster.flotilla("cluster", "upgrade", "--finalize", *as_admin)
+            page.run("acl add")
             old_client.wait_until_flowing()
             records = old_client.finish()
 

@@ -2,7 +2,7 @@
 
 import release_data
 from cluster import eventually
-from release import NEWEST_LEVEL
+from release import NEWEST_LEVEL, PREVIOUS_LEVEL, V0_1
 
 
 def test_a_new_cluster_is_at_the_newest_level(start_cluster):
@@ -15,7 +15,7 @@ def test_a_new_cluster_is_at_the_newest_level(start_cluster):
 
 
 def test_finalize_names_a_broker_that_is_down(tmp_path):
-    with release_data.restore(tmp_path / "cluster") as cluster:
+    with release_data.restore(tmp_path / "cluster", V0_1) as cluster:
         eventually("all are connected", lambda: cluster.ask("cluster", "upgrade")["can_finalize"], 90)
         cluster["broker2"].kill()
         down = {"role": "broker", "node_id": 2, "feature_level_max": None, "problem": "not connected"}
@@ -27,4 +27,4 @@ def test_finalize_names_a_broker_that_is_down(tmp_path):
         done = cluster.run("cluster", "upgrade", "--finalize")
         assert done.returncode == 1
         assert "broker 2 is not connected" in done.stderr
-        assert cluster.ask("cluster", "upgrade")["feature_level"] == 1
+        assert cluster.ask("cluster", "upgrade")["feature_level"] == PREVIOUS_LEVEL

@@ -1,0 +1,71 @@
+"""A rolling upgrade of a cluster below the previous release's level stops before it changes anything."""
+
+import subprocess
+
+import pytest
+import release_data
+from cluster import build_bin, eventually
+from hosts.chart import has_helm, render, run
+from release import PREVIOUS_LEVEL, V0_1, V0_6, binaries
+
+pytestmark = pytest.mark.full
+
+ADVICE, PATIENCE_S = "stop every node before you start the new programs", 120
+
+
+def check_config(node):
+    _, *arguments = node.command()
+    return subprocess.run([build_bin() / f"flotilla-{node.role}", *arguments, "--check-config"], text=True,
+                          cwd=node.cluster.folder, env=node.environment(), capture_output=True, check=False)
+
+
+def contents(node):
+    """Every start of every release writes the other files again."""
+    return {path: path.read_bytes() for path in node.data.rglob("*")
+            if path.is_file() and path.stem not in ("identity", "hard-state", "reserve", "console-url")}
+
+
+def check_changes(cluster):
+    job = render(controller={"replicas": 1})["Job/my-log-check-changes"]
+    *shell, script = job["spec"]["template"]["spec"]["containers"][0]["command"]
+    services = {f"MY_LOG_{name}_SERVICE_HOST": "127.0.0.1" for name in ("CONTROLLER_1", "BROKER_1")}
+    return run(*shell, script.replace("$$", "$"), FLOTILLA_CONTROLLERS=cluster.controller_addresses, **services)
+
+
+@pytest.mark.parametrize("release", [V0_1, V0_6], ids=str)
+def test_a_new_program_exits_and_the_old_one_starts_again_until_the_cluster_is_finalized(tmp_path, release):
+    observed = release_data.manifest_of(release)["observed"]
+    with release_data.restore(tmp_path / "cluster", release, binaries=binaries()) as cluster:
+        cluster.wait_settled(PATIENCE_S)
+        nodes = cluster["controller1"], cluster["broker1"]
+        for node in nodes:
+            done = check_config(node)
+            assert done.returncode == 1 and f"level {release.feature_level}," in done.stderr and ADVICE in done.stderr
+
+            node.stop()
+            assert check_config(node).returncode == 0
+            before = contents(node)
+            cluster.change(binaries=build_bin())
+            node.start()
+            assert node.child.wait(PATIENCE_S) != 0 and ADVICE in node.log_tail(1)
+            after = contents(node)
+            assert [path for path in before | after if before.get(path, b"") != after.get(path, b"")] == []
+
+            cluster.change(binaries=binaries())
+            node.start()
+            node.wait_ready(PATIENCE_S)
+            cluster.wait_settled(PATIENCE_S)
+        assert release_data.observe(cluster, release) == observed
+
+        cluster.change(binaries=build_bin())
+        if has_helm():
+            done = check_changes(cluster)
+            assert done.returncode == 1 and f"feature level {release.feature_level}" in done.stderr
+        status = eventually("finalized", lambda: cluster.ask("cluster", "upgrade", "--finalize"), PATIENCE_S)
+        assert status["feature_level"] == PREVIOUS_LEVEL
+        assert not has_helm() or check_changes(cluster).returncode == 0
+        for node in nodes:
+            eventually(f"{node.name} passes", lambda node=node: check_config(node).returncode == 0, PATIENCE_S)
+            node.stop()
+            node.start()
+            node.wait_ready(PATIENCE_S)
