@@ -41,7 +41,9 @@ static void add_partition(void *visit, struct partition *p)
 static bool is_untiered_by_omission(const struct cluster *c, const struct cluster_topic *t)
 {
     for (size_t i = 0; i < t->configs_n; i++)
-        if (strcmp(t->configs[i].name, TOPIC_TIERING) == 0) return false;
+        if (strcmp(t->configs[i].name, TOPIC_TIERING) == 0 ||
+            strcmp(t->configs[i].name, TOPIC_INHERITED_PREFIX TOPIC_TIERING) == 0)
+            return false;
     return !t->config.is_tiered && !t->is_internal && !t->is_deleting &&
            t->staging_target == NULL &&
            cluster_topic_default_text(c, topic_option_find(slice_of_text(TOPIC_TIERING))) == NULL;

@@ -218,6 +218,8 @@ static void plan_tiering(struct planning *p, const struct topic_option *option,
     if (s->is_default) return;
     if (!p->from.is_flotilla)
         skip(p, s, why_left_out(option));
+    else if (s->is_inherited && slice_equal_text(s->value, "false"))
+        p->out->is_untiered_by_cluster = true;
     else if (s->is_inherited)
         skip(p, s, "it is the source's default, and this cluster's applies");
     else if (parse(p, option, s, &value))

@@ -46,6 +46,8 @@ struct mirror_settings {
     size_t skipped_n;
     /* "true" or "false" if the topic of a Flotilla sets remote.storage.enable itself, or else NULL. */
     const char *tiering;
+    bool
+        is_untiered_by_cluster; /* a Flotilla's administrator has made false the default of this topic */
     bool copies_schemas;
     bool copies_min_insync; /* the source sets it; otherwise it is left to the operator */
 };

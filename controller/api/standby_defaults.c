@@ -6,16 +6,18 @@
 #include "controller/state/topic_defaults.h"
 #include "proto/mirror_selection.h"
 
-static const char *const inherited[] = { "cleanup.policy", "delete.retention.ms",
-                                         "min.compaction.lag.ms", "retention.bytes",
-                                         "retention.ms" };
+static const char *const inherited[] = { "cleanup.policy",        "delete.retention.ms",
+                                         "min.compaction.lag.ms", TOPIC_TIERING,
+                                         "retention.bytes",       "retention.ms" };
 
 enum { INHERITED_N = sizeof inherited / sizeof *inherited };
 
-/* A compacted topic rejects records without a key, so that policy waits for the switch. */
-static bool keeps_more(const struct stored_mirror *m, const struct topic_option *option,
-                       const char *theirs, const char *ours)
+/* A compacted topic rejects records without a key, so that policy waits for the switch. Of the default of
+ * tiering, copies inherit only false. */
+static bool is_safer(const struct stored_mirror *m, const struct topic_option *option,
+                     const char *theirs, const char *ours)
 {
+    if (option->type == TOPIC_OPTION_BOOLEAN) return true;
     if (option->type == TOPIC_OPTION_LIST)
         return !mirror_phase_is_copying(m->phase) && strstr(theirs, "delete") == NULL &&
                strstr(ours, "delete") != NULL;
@@ -44,7 +46,7 @@ struct admin_outcome standby_defaults_inherit(struct topic_settings *s, struct s
         enum setting_source source;
         const char *theirs = query_source_default(store, arena, m->name, option);
         const char *ours = topic_settings_effective(s, option, (struct topic_traits){ 0 }, &source);
-        if (theirs == NULL || !keeps_more(m, option, theirs, ours)) continue;
+        if (theirs == NULL || !is_safer(m, option, theirs, ours)) continue;
         const char *row = arena_printf(arena, TOPIC_INHERITED_PREFIX "%s", option->name);
         if (row == NULL) return admin_out_of_memory();
         struct config_entry *entry = &out->at[out->n++];

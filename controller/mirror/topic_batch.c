@@ -339,6 +339,7 @@ static enum status plan_settings(struct planning *p, struct watched_topic *t,
         return queue_plan_staging(level, row != NULL ? row->stored.phase : w->row.stored.phase,
                                   &r->configs, &stored, a, out, err);
     struct tiering_copy tiering = { .stated = wanted.tiering,
+                                    .is_untiered_by_cluster = wanted.is_untiered_by_cluster,
                                     .has_bucket = w->all->opts.node->bucket != NULL,
                                     .is_reverse = w->row.stored.is_reverse,
                                     .feature_level = level };

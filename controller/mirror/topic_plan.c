@@ -141,6 +141,7 @@ bool topic_plan_tiering(struct tiering_copy copy, const struct config_rows *stor
 {
     static const char *const texts[] = { [STATED_FALSE] = "false", [STATED_TRUE] = "true" };
     static const char consent[] = "remote.log.delete.on.disable";
+    static const char inherited[] = TOPIC_INHERITED_PREFIX TOPIC_TIERING;
     enum stated source = stated_by(slice_of_text(copy.stated));
     enum stated own = take_row(stored, TOPIC_TIERING, out);
     enum stated copied = take_row(stored, COPIED_TIERING_ROW, out);
@@ -153,10 +154,12 @@ bool topic_plan_tiering(struct tiering_copy copy, const struct config_rows *stor
     if (source == STATED_TRUE && own != STATED_TRUE && !(copy.has_bucket && is_finalized))
         source = STATED_NOTHING;
     /* The operator's earlier consent must not let the source delete records in this bucket. */
-    if (follows && own != source && source != STATED_TRUE) {
+    if ((follows && own != source && source != STATED_TRUE) ||
+        (copy.is_untiered_by_cluster && stored_value(stored, inherited) == NULL)) {
         take_row(stored, consent, out);
         plan_row(stored, consent, NULL, out);
     }
+    plan_row(stored, inherited, copy.is_untiered_by_cluster ? "false" : NULL, out);
     plan_row(stored, TOPIC_TIERING, texts[follows ? source : own], out);
     plan_row(stored, COPIED_TIERING_ROW, follows && is_finalized ? texts[source] : NULL, out);
     return follows || copy.stated == NULL;

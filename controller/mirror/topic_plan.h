@@ -49,14 +49,16 @@ void topic_plan_inherit(const struct mirror_settings *wanted,
                         const struct mirror_recopied_topic *before, struct config_entry_array *out);
 
 struct tiering_copy {
-    const char *stated; /* struct mirror_settings.tiering */
+    const char *stated;          /* struct mirror_settings.tiering */
+    bool is_untiered_by_cluster; /* likewise */
     bool has_bucket, is_reverse;
     int32_t feature_level;
 };
 
 /* Adds the entries for remote.storage.enable to the result of the two functions above. The source's
  * false always applies. Its true applies if there is a bucket, unless the operator has set false on
- * the copy of a mirror that is not reverse. Returns false in that last case. */
+ * the copy of a mirror that is not reverse. Returns false in that last case. The copy inherits a false
+ * that is the source's default. */
 bool topic_plan_tiering(struct tiering_copy copy, const struct config_rows *stored,
                         struct config_entry_array *out);
 

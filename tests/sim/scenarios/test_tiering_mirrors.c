@@ -144,6 +144,31 @@ TEST(standby_never_uploads_a_topic_that_its_source_keeps_out_of_the_bucket)
     EVENTUALLY(is_tiered_in(STANDBY, "t"));
 }
 
+TEST(standby_uploads_no_topic_that_a_setting_of_the_whole_source_keeps_out_of_the_bucket)
+{
+    begin_with_bucket(STANDBY);
+    require(PRIMARY, "cluster config set log.remote.storage.enable false --yes");
+    fill(PRIMARY, "t", 1);
+    require(STANDBY, START_STANDBY);
+    flotilla_run(STANDBY->f, TWO_ROUNDS_MS);
+    char prefix[UUID_TEXT_SIZE];
+    uuid_to_text(local_topic("t")->topic_id, prefix);
+    if (sim_bucket_objects(bucket, prefix, NULL) > 0)
+        fail_msg("the standby uploads what its source keeps out");
+    require(STANDBY, "remote verify");
+
+    require(PRIMARY, "cluster config --unset log.remote.storage.enable --yes");
+    EVENTUALLY(sim_bucket_objects(bucket, prefix, NULL) > 0);
+    require(PRIMARY, "cluster config set log.remote.storage.enable false --yes");
+    EVENTUALLY(!is_tiered_in(STANDBY, "t"));
+
+    require(STANDBY, "mirror failover m --yes --timeout 90s");
+    fill(STANDBY, "later", 1);
+    assert_false(is_tiered_in(STANDBY, "t") || is_tiered_in(STANDBY, "later"));
+    require(STANDBY, "cluster config set log.remote.storage.enable true --yes");
+    EVENTUALLY(is_tiered_in(STANDBY, "t") && is_tiered_in(STANDBY, "later"));
+}
+
 TEST(stated_tiering_returns_to_a_primary_from_a_standby_without_a_bucket)
 {
     begin_with_bucket(PRIMARY);
