@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "common/base/assert.h"
 #include "common/security/acl.h"
 #include "controller/state/applying.h"
 #include "controller/state/query_mirrors.h"
@@ -31,6 +32,33 @@ void copied_users_delete(struct applying *a, struct slice cluster_id)
         return;
     SQL_RUN(a->s, "DELETE FROM access_keys WHERE user NOT IN (SELECT user FROM scram_credentials)");
     touch_access(a);
+}
+
+void copied_users_keep_stamps(struct applying *a, const struct stored_mirror *m)
+{
+    if (m->user_stamps.n > 0)
+        SQL_RUN(a->s, "REPLACE INTO standby_stamps SELECT ?, encoded FROM mirrors WHERE name = ?",
+                m->source_cluster_id, m->name);
+}
+
+/* On the way back, the source tells what it has changed. */
+void copied_users_recall_stamps(struct applying *a, struct arena *arena, struct stored_mirror *m)
+{
+    if (a->s->facts.feature_level < FEATURE_LEVEL_8 || !m->is_standby || m->is_reverse ||
+        m->source_users.n > 0)
+        return;
+    struct sql q = SQL_QUERY(a->s, "SELECT encoded FROM standby_stamps WHERE source_cluster_id = ?",
+                             m->source_cluster_id);
+    if (sql_row(&q)) {
+        struct stored_mirror former;
+        struct reader r = reader_of(arena_slice(arena, sql_blob(&q)));
+        stored_mirror_decode(&r, 0, arena, &former);
+        ASSERT(reader_done(&r) == STATUS_OK);
+        m->source_users = former.source_users;
+        m->user_stamps = former.user_stamps;
+        m->user_key_ids = former.user_key_ids;
+    }
+    sql_end(&q);
 }
 
 void copied_rules_release(struct applying *a, const struct stored_mirror *m)

@@ -503,6 +503,30 @@ TEST(standby_without_the_permission_names_it_and_still_copies_revocations)
     await_check(TARGET);
 }
 
+TEST(new_mirror_without_the_permission_knows_what_has_ended_under_and_since_its_predecessor)
+{
+    static const char *const users[] = { "ann", "bob", "carol" };
+    begin_with_primary(4);
+    must(SOURCE, "acl delete --yes " COPY_PERMISSION);
+    for (size_t i = 0; i < 3; i++) {
+        set_password(SOURCE, users[i], "leaked");
+        set_password(TARGET, users[i], "leaked");
+    }
+    follow();
+    set_password(SOURCE, "ann", "new");
+    expect_failing_check("user ann: the source has changed its password");
+    must(TARGET, "mirror delete m --keep-topics --yes");
+    must(TARGET, "topic delete t --yes --wait");
+    set_password(SOURCE, "bob", "new");
+    struct alter_mirror_request q = standby_of(SOURCE);
+    mirror_admin_require(TARGET, &q);
+    expect_failing_check("user ann: the source has changed its password");
+    set_password(TARGET, "ann", "new");
+    expect_failing_check("user bob: the source has changed its password");
+    set_password(TARGET, "bob", "new");
+    await_check(TARGET);
+}
+
 static void count_secret(void *count, const struct sim_sent *x)
 {
     *(size_t *)count += contains(x->bytes, key_numbered(0, 0).secret);
