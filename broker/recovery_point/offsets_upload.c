@@ -7,6 +7,8 @@
  * 4. Upload the safe offsets (backup_object.h). That does not wait for step 3, so new groups and rewinds
  *    reach the bucket whatever holds up the records.
  *
+ * A client's trim does not wait for the next round: steps 2 and 3 follow at once, and hurry all uploads.
+ *
  * A second barrier, which leaves the compacted topics out, tells those how far they may upload.
  *
  * A new coordinator takes the safe offsets from the bucket. Below feature level 4 the leaders cannot be
@@ -38,6 +40,7 @@ enum {
     /* The safe offsets are normally up to two intervals old. Beyond that and this, they are held back. */
     HELD_BACK_MS = 5000,
     UNREADABLE_MS = 30000, /* replacing a backup loses its deleted offsets */
+    TRIMS_BURST = 10,      /* so many are hurried, and then one in every interval */
 };
 
 struct shard_backup {
@@ -66,6 +69,9 @@ struct offsets_uploader {
     struct upload_barrier *barrier;           /* NULL unless one runs */
     int64_t barrier_ms;                       /* when the latest one began */
     struct err delay;                         /* of the barrier */
+    int64_t passed_ms;                        /* when the latest one that is passed began */
+    int64_t trim_ms;                          /* of the latest trim that is hurried */
+    int64_t next_trim_ms;                     /* when another may be */
     struct upload_barrier *compacted_barrier; /* NULL unless one runs */
     int64_t compacted_barrier_ms;
     uint64_t backup_version;
@@ -164,9 +170,26 @@ static void advance_upload(struct shard_backup *b)
 
 /* ---- steps 2 and 3 ---- */
 
+/* Each hurry costs a small object for every partition with new records, and some applications trim every
+ * few seconds. */
+static void admit_trim(struct offsets_uploader *u)
+{
+    int64_t every_ms = u->opts->remote->upload_every_ms;
+    int64_t earliest_ms = now_ms(u) - ((TRIMS_BURST - 1) * every_ms);
+    if (tiering_trimmed_ms(u->tiering) == u->trim_ms || now_ms(u) < u->next_trim_ms) return;
+    u->trim_ms = tiering_trimmed_ms(u->tiering);
+    u->next_trim_ms = (u->next_trim_ms > earliest_ms ? u->next_trim_ms : earliest_ms) + every_ms;
+}
+
+static bool holds_trim(const struct offsets_uploader *u)
+{
+    return u->trim_ms != 0 && u->passed_ms <= u->trim_ms && tiering_holds_log_starts(u->tiering);
+}
+
 static void end_barrier_if_passed(struct offsets_uploader *u)
 {
     if (u->barrier == NULL) return;
+    if (holds_trim(u)) upload_barrier_hurry(u->barrier, POLL_MIN_MS);
     upload_barrier_poll(u->barrier, POLL_MIN_MS + (uint64_t)u->opts->remote->upload_every_ms /
                                                       POLLS_PER_INTERVAL);
     if (!upload_barrier_is_passed(u->barrier, u->backup_version, &u->delay)) return;
@@ -178,6 +201,7 @@ static void end_barrier_if_passed(struct offsets_uploader *u)
         if (b->table.is_waiting) u->round_ms = now_ms(u);
     }
     tiering_open_log_starts(u->tiering, u->barrier_ms);
+    u->passed_ms = u->barrier_ms;
     upload_barrier_free(u->barrier);
     u->barrier = NULL;
     u->delay.text[0] = '\0';
@@ -186,7 +210,8 @@ static void end_barrier_if_passed(struct offsets_uploader *u)
 /* The partitions share one barrier, so it waits a moment for the captures of the round. */
 static void start_barrier_if_needed(struct offsets_uploader *u)
 {
-    bool is_needed = u->barrier_ms < u->round_ms && tiering_holds_log_starts(u->tiering);
+    bool is_needed =
+        holds_trim(u) || (u->barrier_ms < u->round_ms && tiering_holds_log_starts(u->tiering));
     if (u->barrier != NULL || !has_level_4(u)) return;
     for (const struct shard_backup *b = u->shards; b != NULL; b = b->hh.next) {
         if (b->capture != NULL && now_ms(u) - b->capture_ms < POLL_MIN_MS) return;
@@ -320,6 +345,7 @@ static void advance(struct offsets_uploader *u)
     }
     if (!owns_bucket(u) || now_ms(u) < u->round_ms) return;
     if (u->round_ms <= now_ms(u) - u->opts->remote->upload_every_ms) u->round_ms = now_ms(u);
+    admit_trim(u);
     advance_compacted_barrier(u);
     end_barrier_if_passed(u);
     for (struct desk *d = NULL; (d = coordinator_next_desk(u->coordinator, d)) != NULL;) {
@@ -350,7 +376,8 @@ struct offsets_uploader *offsets_uploader_new(struct coordinator *c,
 {
     struct offsets_uploader *u = malloc(sizeof *u);
     ASSERT(u != NULL);
-    *u = (struct offsets_uploader){ c, tiering, &c->opts, .round_ms = BARRIER_NEVER };
+    *u = (struct offsets_uploader){ c, tiering, &c->opts, .round_ms = BARRIER_NEVER,
+                                    .next_trim_ms = INT64_MIN };
     env_timer_start_coarse(c->opts.env, &u->timer, TICK_MS, on_tick);
     return u;
 }

@@ -90,6 +90,7 @@ struct janitor {
     uint64_t holes_marked_offset, holes_marking_offset; /* the holes below it have their objects */
     uint64_t gap_marked_offset, gap_marking_offset;     /* the end of the gap */
     uint64_t job_serial, job_start_offset;              /* of the newest upload job */
+    uint64_t trimmed_offset;                            /* of the latest trim by a client */
     struct listing *listing;                            /* NULL unless one is running */
     uint64_t listing_due_ms;
     uint64_t listed_generation; /* of the last complete listing */
@@ -165,6 +166,22 @@ bool tiering_holds_log_starts(const struct tiering_service *s)
     return !list_is_empty(&s->janitors_held);
 }
 
+void tiering_note_trim(struct partition *p)
+{
+    const struct tiered_partition *tp = partition_extension(p, EXTENSION_TIERING);
+    struct janitor *j = tp != NULL ? tp->janitor : NULL;
+    if (j == NULL) return;
+    observe_log_start(j);
+    j->trimmed_offset = (uint64_t)j->log_start.latest.offset;
+    if (barrier_is_waiting(&j->log_start)) tp->service->trimmed_ms = (int64_t)now_ms(j);
+    janitor_wake(j);
+}
+
+int64_t tiering_trimmed_ms(const struct tiering_service *s)
+{
+    return s->trimmed_ms;
+}
+
 void tiering_open_log_starts(struct tiering_service *s, int64_t uploaded_until_ms)
 {
     LIST_FOR_EACH(node, &s->janitors_held)
@@ -189,12 +206,13 @@ static bool is_marker_current(const struct janitor *j)
                                       wanted.first_offset == j->marked.first_offset);
 }
 
-/* Some applications call DeleteRecords every few seconds. */
+/* Retention, and the purges of Kafka Streams, can move the log start every few seconds. */
 static uint64_t marker_due_ms(const struct janitor *j)
 {
     if (is_marker_current(j)) return NEVER;
     if (j->marked.generation != j->tp->manifest.chain.generation ||
         j->marked.log_start_offset < j->job_start_offset ||
+        j->marked.log_start_offset < j->trimmed_offset ||
         j->marked.log_start_offset < j->tp->gap_end_offset ||
         j->marked.first_offset != restored_marker_offset(j->tp))
         return 0;

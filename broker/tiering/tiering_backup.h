@@ -11,6 +11,10 @@ struct upload_progress tiering_upload_progress(const struct tiering_service *s, 
 
 /* Whether the bucket lacks records below `offset` that it is going to get. Has them uploaded at once. */
 bool tiering_hurry_before_trim(struct partition *p, uint64_t offset);
+/* A client has trimmed the partition, and a restore should not bring those records back. */
+void tiering_note_trim(struct partition *p);
+/* The monotonic time of the latest such trim on this broker; 0 if there was none. */
+int64_t tiering_trimmed_ms(const struct tiering_service *s);
 /* Whether the log start offset of some partition waits for tiering_open_log_starts. */
 bool tiering_holds_log_starts(const struct tiering_service *s);
 /* The bucket has all records that the cluster had before this monotonic time. */

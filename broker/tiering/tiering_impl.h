@@ -43,6 +43,7 @@ struct tiering_service {
         janitors_held; /* whose log start offsets wait for the uploads of other partitions */
     size_t janitors_running;
     uint64_t next_listing_ms;
+    int64_t trimmed_ms; /* see tiering_trimmed_ms */
     /* tiering_backup.c and partition_verifier.c */
     struct backup_jobs jobs;
     struct list verifiers_waiting;

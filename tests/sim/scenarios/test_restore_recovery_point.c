@@ -129,6 +129,50 @@ TEST(purge_waits_for_the_results_also_under_a_new_leader)
     assert_string_equal(readable(HERE, INPUT), "[10,30)");
 }
 
+static void upload_only_hourly(void)
+{
+    static const char *const hourly[] = { "remote.upload_every=1h", "remote.delete_after=1h",
+                                          NULL };
+    kill_all(HERE);
+    flotilla_reconfigure(HERE->f, BROKER(1), hourly);
+    start_all(HERE);
+    flotilla_run(HERE->f, GRACE_MS);
+}
+
+TEST(trim_reaches_the_bucket_within_seconds_and_after_the_records_of_other_topics)
+{
+    upload_only_hourly();
+    upload_objects(INPUT, 1);
+    assert_int_equal(blocking_delete_records(HERE->client, "out", 0, 5), 0);
+    flotilla_run(HERE->f, 4000);
+    kill_all(HERE);
+    flotilla_reconfigure(HERE->f, BROKER(1), NULL);
+    lose_and_restore(0);
+    assert_string_equal(readable(HERE, "out"), "[5,10)");
+    assert_string_equal(readable(HERE, INPUT), "[10,40)");
+}
+
+/* Returns how many objects that has added to `other`. */
+static size_t trim_repeatedly(const char *topic, const char *other, int times)
+{
+    size_t before_n = sim_bucket_objects(bucket, prefix_of(other), NULL);
+    int64_t start = blocking_log_start(HERE->client, topic, 0);
+    for (int i = 1; i <= times; i++) {
+        upload_objects(other, 1);
+        assert_int_equal(blocking_delete_records(HERE->client, topic, 0, start + i), 0);
+        flotilla_run(HERE->f, 4000);
+    }
+    return sim_bucket_objects(bucket, prefix_of(other), NULL) - before_n;
+}
+
+TEST(streams_purges_hurry_no_upload_and_other_trims_only_ten)
+{
+    upload_objects("out", 1);
+    upload_only_hourly();
+    assert_int_equal(trim_repeatedly(INPUT, "out", 3), 0);
+    assert_int_equal(trim_repeatedly("out", INPUT, 15), 10);
+}
+
 TEST(purged_records_are_uploaded_first)
 {
     write_results_that_are_not_uploaded();
