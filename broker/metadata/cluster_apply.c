@@ -524,6 +524,7 @@ enum status cluster_apply(struct cluster *c, const struct cluster_image *image, 
     c->version = image->version;
     c->term = image->term;
     c->feature_level = image->feature_level;
+    c->next_schema_id = image->next_schema_id;
     c->restore_id = image->restore_id;
     c->restore_offsets_partitions = image->restore_offsets_partitions;
     take_access(c, &d);

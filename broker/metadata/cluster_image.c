@@ -142,6 +142,7 @@ enum status cluster_image(const struct cluster *c, struct arena *a, struct clust
     out->term = c->term;
     out->is_full = out->are_brokers_full = true;
     out->feature_level = c->feature_level;
+    out->next_schema_id = c->next_schema_id;
     out->restore_id = c->restore_id;
     out->restore_plan = cluster_restore_plan_encoded(c);
     out->restore_offsets_partitions = c->restore_offsets_partitions;

@@ -46,6 +46,7 @@ struct cluster {
     int32_t feature_level;
     uint64_t restore_id;
     int32_t restore_offsets_partitions;
+    int64_t next_schema_id;                   /* kept only for a recovery of the controllers */
     struct stored_restore_plan *restore_plan; /* NULL if it is empty */
     struct access *access;
     struct cluster_topic *topics_by_id;

@@ -6,6 +6,7 @@
 #include "controller/state/query_mirrors.h"
 #include "controller/state/query_wanted.h"
 #include "controller/state/restore_state.h"
+#include "controller/state/schemas.h"
 #include "controller/state/validated_topics.h"
 
 struct building {
@@ -234,6 +235,7 @@ enum status image_build(struct store *s, struct arena *a, int64_t since,
     out->version = changes.version;
     out->term = live->term;
     out->is_full = changes.is_full;
+    if (out->feature_level >= FEATURE_LEVEL_8) out->next_schema_id = schemas_state(s).next_id;
     const struct restore_state restore = restore_state_of(s);
     out->restore_id = restore.restore_id;
     out->restore_offsets_partitions = restore.offsets_partitions;

@@ -13,6 +13,7 @@
 struct merge_summary {
     uint32_t topics_adopted, topics_deleted, operations_cancelled;
     bool lacks_credentials; /* the broker withheld them, so the users are those of the backup */
+    bool lacks_schemas;     /* the registry has used ids that the tables do not know */
 };
 
 /* What a merge does with a table. A test fails for a table of the schema that has no row here, and
