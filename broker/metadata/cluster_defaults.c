@@ -56,6 +56,8 @@ void cluster_defaults_update(struct cluster *c)
     const struct topic_option *tiering = topic_option_find(slice_of_text(TOPIC_TIERING));
     c->defaults_of_files.is_tiered = strcmp(cluster_topic_preset(c, tiering), "true") == 0;
     c->defaults = c->defaults_of_files;
+    for (size_t i = 0; i < c->configs.n; i++)
+        c->defaults.is_retention_paused |= strcmp(c->configs.at[i].name, RETENTION_PAUSED_ROW) == 0;
     for (size_t i = 0; i < topic_options_count(); i++) {
         const struct topic_option *o = topic_option(i);
         const char *value = cluster_topic_default_text(c, o);

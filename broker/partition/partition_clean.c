@@ -266,6 +266,7 @@ void partition_retain(struct partition *p, int64_t wall_ms)
 
 void partition_retain_from(struct partition *p, uint64_t start)
 {
+    if (p->spec.config.is_retention_paused) return;
     uint64_t kept_offset = partition_dedup_kept_offset(p);
     if (kept_offset < start) start = kept_offset;
     if (p->is_retaining || start <= p->log_start_offset) return;

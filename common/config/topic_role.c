@@ -59,7 +59,7 @@ void topic_role_resolve(struct topic_config *c, struct uuid topic_id, struct sli
         c->role.is_fifo =
             c->role.deduplicates && c->role.kind == TOPIC_QUEUE && topic_name_has_fifo_suffix(name);
     } else {
-        c->is_tiered = c->has_queue_retention = false;
+        c->is_tiered = c->has_queue_retention = c->is_retention_paused = false;
         memset(c->queue_group, 0, sizeof c->queue_group);
     }
     ASSERT(c->has_queue_retention || !(c->role.has_period || c->role.keeps_finished));

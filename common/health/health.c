@@ -11,6 +11,21 @@ static void health_of_restore(struct problems *ps, const struct cluster_status_r
         remedy_wait(ps);
 }
 
+static void health_of_retention(struct problems *ps, const struct cluster_status_response *s)
+{
+    if (s->is_retention_paused &&
+        problems_add(
+            ps, PROBLEM_RETENTION_PAUSED, "",
+            "retention deletes nothing, because a forced recovery of the controllers may have undone a longer one"))
+        remedy_run(ps,
+                   &(struct remedy_command){
+                       .description =
+                           "check the retention of the cluster and its topics, and then resume it",
+                       .name = "cluster config",
+                       .options = { "--unset", "retention.paused" },
+                       .is_lossy = true });
+}
+
 /* Causes come before their effects, so that the first problem of a severity is the one to fix. */
 bool health_evaluate(struct cluster_status_response *s, enum health_page page, struct arena *a)
 {
@@ -27,6 +42,7 @@ bool health_evaluate(struct cluster_status_response *s, enum health_page page, s
         health_of_certificates(&ps, s);
         health_of_acls(&ps, s);
         health_of_topics(&ps, s);
+        health_of_retention(&ps, s);
         health_of_groups(&ps, s);
         health_of_queues(&ps, s);
         health_of_mirrors(&ps, s);

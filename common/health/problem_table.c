@@ -352,6 +352,12 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Run `flotilla topic adopt`.",
         .page = "operations/recover-controllers.md",
     },
+    [PROBLEM_RETENTION_PAUSED] = {
+        "retention_paused", PROBLEM_SEVERITY_WARNING, "cluster",
+        .meaning = "Retention deletes nothing since a forced recovery of the controllers.",
+        .remedy = "Check the topics' settings, then run `flotilla cluster config --unset retention.paused`.",
+        .page = "operations/recover-controllers.md",
+    },
     [PROBLEM_TOPIC_SCHEMA_MISSING] = {
         "topic_schema_missing", PROBLEM_SEVERITY_CRITICAL, "topic",
         .feature_level = FEATURE_LEVEL_5,

@@ -36,6 +36,10 @@ static enum status merge(struct store *store, struct cluster_image image, struct
              "%u. Topics deleted: %u.\n"
              "Repeat a rebalance, decommission or maintenance that was running.\n",
              m.topics_adopted, m.topics_deleted);
+    if (m.lacks_schemas)
+        text_add(report,
+                 "Warning: this controller has missed schemas, and brokers keep none. "
+                 "Import them with their old ids; see docs/reference/schema-registry.md.\n");
     if (m.lacks_credentials)
         text_add(report, "Users and passwords are those of this controller, because brokers "
                          "send them only over TLS or loopback.\n");
@@ -91,6 +95,11 @@ struct catch_up *catch_up_start(const struct catch_up_opts *opts)
                                                     .cb = on_surveyed,
                                                     .owner = c });
     return c;
+}
+
+bool catch_up_lacks_brokers(const struct catch_up *c)
+{
+    return c->opts.is_forced && !survey_has_majority(survey_result(c->survey));
 }
 
 const char *catch_up_report(const struct catch_up *c)

@@ -25,6 +25,8 @@ struct catch_up_opts {
 };
 
 struct catch_up *catch_up_start(const struct catch_up_opts *opts);
+/* After the callback: whether half of the brokers or more were silent. */
+bool catch_up_lacks_brokers(const struct catch_up *c);
 /* After the callback: whole lines for the operator. */
 const char *catch_up_report(const struct catch_up *c);
 /* After the callback, or when the env has ended. Accepts NULL. */

@@ -28,6 +28,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
+#include "common/config/topic.h"
 #include "common/node/heartbeat_writer.h"
 #include "common/node/node.h"
 #include "common/node/verdict.h"
@@ -703,6 +704,11 @@ static void ask_brokers(struct refounder *r)
 
 /* ---- 6: the new group ---- */
 
+static bool lacks_brokers(const struct refounder *r)
+{
+    return r->catch_up != NULL ? catch_up_lacks_brokers(r->catch_up) : r->opts.lacks_brokers;
+}
+
 static enum status found_tables(struct refounder *r)
 {
     const struct founding_member *self = &r->state.members[0];
@@ -714,7 +720,8 @@ static enum status found_tables(struct refounder *r)
                          .term = r->term,
                          .cluster_id = r->state.cluster,
                          .feature_level = r->state.feature_level,
-                         .chance = draw(r, REFOUND_MISSED_MAX) };
+                         .chance = draw(r, REFOUND_MISSED_MAX),
+                         .pauses_retention = lacks_brokers(r) };
     if (!refound_is_done(r->store, x.replica_id)) r->version = store_facts(r->store)->version;
     return refound_tables(r->store, &x);
 }
@@ -781,6 +788,11 @@ static size_t topics(struct refounder *r)
     return rows.n;
 }
 
+const char refounder_pause_notice[] =
+    "Retention is paused, because the brokers that did not respond may have known a longer one. "
+    "Check the topics'\nsettings, then run `flotilla cluster config --unset " RETENTION_PAUSED_ROW
+    "`.\n";
+
 static void say_done(struct refounder *r)
 {
     char cluster[UUID_TEXT_SIZE], kept[64] = "";
@@ -797,6 +809,7 @@ static void say_done(struct refounder *r)
             "was moved to metadata.unread. The error was: %s\n",
             r->unread.text);
     if (r->catch_up != NULL) say(r, "%s", catch_up_report(r->catch_up));
+    if (refound_has_paused_retention(r->store)) say(r, "%s", refounder_pause_notice);
     say(r, "\nNext: start this controller without --recover. Then start the other "
            "controllers with EMPTY data\n"
            "directories, never with their old ones, and run `flotilla controller add "

@@ -20,12 +20,16 @@ struct refounder_opts {
     struct env *env;
     const struct config_controller *config;
     bool has_asked_brokers; /* a restore has already merged their metadata */
+    bool lacks_brokers;     /* with that: half of them or more did not respond */
     bool is_forced;         /* go on although half of the brokers or more do not respond */
     /* Done, also if it was done before; else refused or failed, and `text` says why. It is for people, in
      * whole lines. */
     void (*on_done)(void *owner, bool is_done, const char *text);
     void *owner;
 };
+
+/* The part of `text` that says so if a recovery has paused retention. */
+extern const char refounder_pause_notice[];
 
 struct refounder *refounder_start(const struct refounder_opts *opts);
 void refounder_free(struct refounder *r);

@@ -121,9 +121,17 @@ static void report_next_steps(struct restorer *r)
                      config_controller_address_text(&o->controllers.item[i], address));
 }
 
+/* A restore that continues an interrupted one has no survey. */
+static bool lacks_brokers(const struct restorer *r)
+{
+    return r->opts.is_forced &&
+           (r->survey == NULL || !survey_has_majority(survey_result(r->survey)));
+}
+
 static void on_refounded(void *owner, bool is_done, const char *refounder_text)
 {
     struct restorer *r = owner;
+    if (lacks_brokers(r)) text_add(&r->report, "%s", refounder_pause_notice);
     text_add(&r->report, "Controller %d is now the only controller of the cluster.\n",
              r->opts.config->node_id);
     report_next_steps(r);
@@ -147,6 +155,7 @@ static void refound(struct restorer *r)
     r->refounder = refounder_start(&(struct refounder_opts){ .env = r->env,
                                                              .config = r->opts.config,
                                                              .has_asked_brokers = true,
+                                                             .lacks_brokers = lacks_brokers(r),
                                                              .on_done = on_refounded,
                                                              .owner = r });
 }

@@ -22,6 +22,7 @@ struct refound {
     int32_t feature_level; /* if the first command never came here */
     /* Below REFOUND_MISSED_MAX: two that are founded from one group by mistake differ. */
     uint64_t chance;
+    bool pauses_retention; /* most brokers were not asked, and may have known a longer one */
 };
 
 /* An id that nobody had in the metadata group. */
@@ -29,6 +30,8 @@ uint64_t refound_replica_id(struct store *s, uint64_t chance);
 bool refound_is_done(struct store *s, uint64_t replica_id);
 /* The tables were once recovered or restored, so they may have missed changes. */
 bool refound_has_happened(const struct store *s);
+/* Whether the cluster's settings have RETENTION_PAUSED_ROW. */
+bool refound_has_paused_retention(struct store *s);
 /* One transaction, durable when it returns. The new group's log begins behind the applied index and term.
  * DISK_FULL: nothing happened. Done already: OK, nothing changes. */
 enum status refound_tables(struct store *s, const struct refound *x);

@@ -604,9 +604,36 @@ STORY(a_topic_that_a_recovery_missed_is_adopted_and_not_discarded)
     AWAIT(PROBLEM_TOPIC_NOT_ADOPTED);
     assert_int_not_equal(operator_runs(&op, "topic discard %s", id), 0);
     RUN("topic discard %s --force --dry-run", id);
+    RUN("cluster config --unset retention.paused");
     follow_advice();
     assert_true(blocking_wait_for_end(HERE->client, "missed", 0, 5, FAILOVER_MS));
     check_records("Advice");
+    end_scene();
+}
+
+STORY(a_forced_recovery_deletes_nothing_by_a_retention_that_it_has_revived)
+{
+    char text[2048];
+    struct flotilla_opts opts = usual_options();
+    opts.broker_sets[6] = "log.retention.check.interval.ms=1s";
+    begin_with(seed, opts);
+    for (int i = 0; i < PARTITIONS; i++) kafka_writer_stop(writers[i]);
+    RUN("topic create brief --partitions 1 --replication 3 --config retention.ms=5000 --wait");
+    flotilla_run(f, 1000);
+    kill_node(CONTROLLER(1));
+    RUN("topic config brief --set retention.ms=-1");
+    EVENTUALLY(blocking_produce_values(HERE->client, "brief", 0, 0, 5) == 0);
+    kill_all(HERE);
+    for (int n = 2; n <= NODES; n++) flotilla_wipe(f, CONTROLLER(n));
+    if (!flotilla_force_recover(f, CONTROLLER(1), text)) fail_msg("%s", text);
+    flotilla_start_all(f);
+    assert_false(operator_resolves(&op, FAILOVER_MS));
+    INVARIANT("Advice", blocking_log_start(HERE->client, "brief", 0) == 0);
+    AWAIT(PROBLEM_RETENTION_PAUSED);
+    expect_words(slice_of_text(text), "Retention is paused");
+    op.may_lose_records = true;
+    follow_advice();
+    EVENTUALLY(blocking_log_start(HERE->client, "brief", 0) == 5);
     end_scene();
 }
 

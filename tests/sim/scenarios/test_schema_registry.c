@@ -237,6 +237,20 @@ TEST(recovery_from_an_outdated_controller_does_not_reuse_the_ids_that_it_missed)
     assert_int_equal(get_id(survivor, missed)->status, 404);
 }
 
+TEST(recovery_warns_of_schemas_whose_ids_only_a_broker_knows)
+{
+    char text[2048];
+    begin_cluster(6, 3);
+    int survivor = a_follower();
+    flotilla_stop(HERE->f, CONTROLLER(survivor));
+    must_register(flotilla_leader(HERE->f), "a", "missed");
+    flotilla_run(HERE->f, 1000);
+    for (int n = 1; n <= 3; n++)
+        if (n != survivor) lose_controller(n);
+    if (!flotilla_recover(HERE->f, CONTROLLER(survivor), text)) fail_msg("%s", text);
+    expect_words(slice_of_text(text), "has missed schemas");
+}
+
 static void make_backup(void *out)
 {
     struct store *store = metadata_group_store(flotilla_controller(HERE->f, 1)->metadata);
@@ -267,6 +281,24 @@ TEST(restores_from_one_backup_file_and_from_the_brokers_give_out_different_ids)
         for (int i = 0; i < round; i++) assert_int_not_equal(ids[i], ids[round]);
     }
     buf_unref(backup);
+}
+
+TEST(restores_from_the_brokers_without_a_backup_say_that_schemas_are_lost_and_reuse_no_id)
+{
+    char text[2048];
+    begin_cluster(7, 1);
+    int32_t highest = must_register(1, "a", "lost");
+    for (int round = 0; round < 4; round++) {
+        flotilla_run(HERE->f, 5000);
+        lose_controller(1);
+        sim_bucket_remove(bucket, BACKUP_METADATA_KEY);
+        if (!flotilla_restore_from_brokers(HERE->f, CONTROLLER(1), 1, text)) fail_msg("%s", text);
+        expect_words(slice_of_text(text), "Brokers keep no schemas");
+        start_alone(1);
+        int32_t id = must_register(1, "a", arena_printf(&arena, "round %d", round));
+        if (id <= highest) fail_msg("id %d is among the lost ones, which reach %d", id, highest);
+        highest = id;
+    }
 }
 
 TEST(a_restore_from_the_brokers_awaits_the_bucket_and_goes_on_if_that_has_no_backup)
