@@ -26,6 +26,21 @@ static void health_of_retention(struct problems *ps, const struct cluster_status
                        .is_lossy = true });
 }
 
+static void health_of_upgrade(struct problems *ps, const struct cluster_status_response *s)
+{
+    enum { WEEK_MS = 7 * 86400000 };
+    if (s->upgrade_pending_since_ms != 0 && s->wall_ms - s->upgrade_pending_since_ms >= WEEK_MS &&
+        problems_add(
+            ps, PROBLEM_UPGRADE_UNFINALIZED, "",
+            "the cluster is still at feature level %d, more than a week after its upgrade began",
+            s->feature_level))
+        remedy_run(ps, &(struct remedy_command){
+                           .description =
+                               "once every node is upgraded, finalize, which ends the rollback",
+                           .name = "cluster upgrade",
+                           .options = { "--finalize" } });
+}
+
 /* Causes come before their effects, so that the first problem of a severity is the one to fix. */
 bool health_evaluate(struct cluster_status_response *s, enum health_page page, struct arena *a)
 {
@@ -43,6 +58,7 @@ bool health_evaluate(struct cluster_status_response *s, enum health_page page, s
         health_of_acls(&ps, s);
         health_of_topics(&ps, s);
         health_of_retention(&ps, s);
+        health_of_upgrade(&ps, s);
         health_of_groups(&ps, s);
         health_of_queues(&ps, s);
         health_of_mirrors(&ps, s);

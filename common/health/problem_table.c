@@ -358,6 +358,12 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Check the topics' settings, then run `flotilla cluster config --unset retention.paused`.",
         .page = "operations/recover-controllers.md",
     },
+    [PROBLEM_UPGRADE_UNFINALIZED] = {
+        "upgrade_unfinalized", PROBLEM_SEVERITY_WARNING, "cluster",
+        .meaning = "The controller leader has run a new release for a week, but the upgrade is not finalized.",
+        .remedy = "Upgrade every node, and run `flotilla cluster upgrade --finalize`.",
+        .page = "operations/upgrades.md",
+    },
     [PROBLEM_TOPIC_SCHEMA_MISSING] = {
         "topic_schema_missing", PROBLEM_SEVERITY_CRITICAL, "topic",
         .feature_level = FEATURE_LEVEL_5,
