@@ -1,6 +1,7 @@
 #include "common/curl/libcurl.h"
 
 #include <dlfcn.h>
+#include <strings.h>
 
 #include "common/base/system_ca.h"
 #include "common/base/version.h"
@@ -58,7 +59,8 @@ bool libcurl_configure(const struct libcurl *lib, CURL *curl, const struct libcu
                          lib->easy_setopt(curl, CURLOPT_CAINFO, NULL) != CURLE_OK ||
                          lib->easy_setopt(curl, CURLOPT_CAPATH, NULL) != CURLE_OK))
         return false;
-    return lib->easy_setopt(curl, CURLOPT_PROTOCOLS_STR, t->protocol) == CURLE_OK &&
+    const char *protocol = strncasecmp(t->url, "https:", 6) == 0 ? "https" : "http";
+    return lib->easy_setopt(curl, CURLOPT_PROTOCOLS_STR, protocol) == CURLE_OK &&
            lib->easy_setopt(curl, CURLOPT_URL, t->url) == CURLE_OK;
 }
 

@@ -28,8 +28,7 @@ struct libcurl {
 bool libcurl_load(struct libcurl *out, struct err *err);
 
 struct libcurl_transfer {
-    const char *url;
-    const char *protocol;     /* the only one that is allowed */
+    const char *url;          /* only its protocol is allowed, and only HTTP or HTTPS */
     struct slice cas;         /* in PEM format; empty = the system's CAs */
     atomic_bool *is_canceled; /* another thread sets it to end the transfer within a second */
 };

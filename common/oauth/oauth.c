@@ -15,8 +15,8 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/curl/download.h"
 #include "common/env/small_file.h"
-#include "common/oauth/https.h"
 #include "common/tls/pem.h"
 
 enum {
@@ -28,12 +28,12 @@ enum {
     VOTE_MS =
         15000, /* for an election, and for the vote on a key that all nodes have just loaded */
     PATH_SIZE = 1024,
+    DOWNLOAD_TIMEOUT_MS = 10000,
 };
 
 struct oauth {
     struct token_verifier verifier;
     struct oauth_opts opts;
-    struct https *https; /* NULL for a file */
     char copy_path[PATH_SIZE];
     struct jwks *keys; /* NULL until the first one has loaded */
     struct env_timer timer;
@@ -58,6 +58,14 @@ static bool is_url(const char *jwks)
 {
     static const char scheme[] = "https://";
     return strncmp(jwks, scheme, strlen(scheme)) == 0;
+}
+
+static enum status check_libcurl(struct err *err)
+{
+    struct err why;
+    if (libcurl_load(&(struct libcurl){ 0 }, &why)) return STATUS_OK;
+    err_set(err, "an HTTPS URL needs %s; install libcurl, or use a file", why.text);
+    return STATUS_NOT_FOUND;
 }
 
 static enum status load_file(struct env *env, const char *path, struct jwks **out, struct err *err)
@@ -124,17 +132,21 @@ static void download(struct oauth *o)
 {
     struct small_file cas;
     if (load_cas(o->opts.env, o->opts.jwks_ca, &cas, &o->err) != STATUS_OK) return;
-    struct https_request request = { .url = o->opts.jwks,
-                                     .cas = slice_of(cas.text, cas.size_bytes),
-                                     .bytes_max = JWKS_BYTES_MAX,
-                                     .is_canceled = &o->is_closing };
-    struct buf *json;
-    enum status s = https_get(o->https, &request, &json, &o->err);
+    struct download d = { 0 };
+    struct download_request request = {
+        .transfer = { o->opts.jwks, slice_of(cas.text, cas.size_bytes), &o->is_closing },
+        .timeout_ms = DOWNLOAD_TIMEOUT_MS,
+        .bytes_max = JWKS_BYTES_MAX,
+    };
+    if (!download_run(&d, &request))
+        o->err = d.detail;
+    else if (d.status != 200)
+        err_set(&o->err, "the server responded with HTTP status %ld%s", d.status,
+                download_redirect_advice(d.status));
+    else if (jwks_parse(d.body, &o->loaded, &o->err) == STATUS_OK)
+        o->stored = store_copy(o, d.body);
+    download_close(&d);
     small_file_close(&cas);
-    if (s != STATUS_OK) return;
-    if (jwks_parse(buf_slice(json), &o->loaded, &o->err) == STATUS_OK)
-        o->stored = store_copy(o, buf_slice(json));
-    buf_unref(json);
 }
 
 static void load(struct env_job *job)
@@ -142,7 +154,7 @@ static void load(struct env_job *job)
     struct oauth *o = CONTAINER_OF(job, struct oauth, job);
     o->loaded = NULL;
     o->stored = STATUS_OK;
-    if (o->https != NULL)
+    if (is_url(o->opts.jwks))
         download(o);
     else
         (void)load_file(o->opts.env, o->opts.jwks, &o->loaded, &o->err);
@@ -267,7 +279,6 @@ static void oauth_free(struct token_verifier *v)
     ASSERT(!o->is_refreshing);
     env_timer_stop(o->opts.env, &o->timer);
     jwks_free(o->keys);
-    https_free(o->https);
     free(o);
 }
 
@@ -301,30 +312,28 @@ enum status oauth_open(const struct oauth_opts *opts, struct token_verifier **ou
     o->loaded_ms = env_now_ms(opts->env);
     atomic_init(&o->is_closing, false);
     snprintf(o->copy_path, sizeof o->copy_path, "%s/jwks", opts->data_directory);
-    enum status s = is_url(opts->jwks) ? https_open(&o->https, err)
+    enum status s = is_url(opts->jwks) ? check_libcurl(err)
                                        : load_file(o->opts.env, o->opts.jwks, &o->keys, err);
     if (s != STATUS_OK) {
         err_wrap(err, "oauth.jwks");
         free(o);
         return s;
     }
-    if (o->https != NULL) o->keys = load_copy(o);
+    if (is_url(o->opts.jwks)) o->keys = load_copy(o);
     open_metrics(o);
-    env_timer_start(opts->env, &o->timer, o->https != NULL ? 0 : REFRESH_MS, on_timer);
+    env_timer_start(opts->env, &o->timer, is_url(o->opts.jwks) ? 0 : REFRESH_MS, on_timer);
     *out = &o->verifier;
     return STATUS_OK;
 }
 
 enum status oauth_check(struct env *env, const char *jwks, const char *jwks_ca, struct err *err)
 {
-    struct https *https = NULL;
     struct jwks *keys = NULL;
     struct small_file cas = { 0 };
-    enum status s = is_url(jwks) ? https_open(&https, err) : load_file(env, jwks, &keys, err);
+    enum status s = is_url(jwks) ? check_libcurl(err) : load_file(env, jwks, &keys, err);
     if (s != STATUS_OK) err_wrap(err, "oauth.jwks");
-    if (https != NULL) s = load_cas(env, jwks_ca, &cas, err);
+    if (s == STATUS_OK && is_url(jwks)) s = load_cas(env, jwks_ca, &cas, err);
     small_file_close(&cas);
     jwks_free(keys);
-    https_free(https);
     return s;
 }

@@ -167,7 +167,6 @@ static bool configure(struct transfer *t, const struct s3_request *request,
     }
     struct libcurl_transfer common = {
         .url = request->url,
-        .protocol = strncmp(request->url, "https:", 6) == 0 ? "https" : "http",
         .cas = slice_of(s->cas.text, s->cas.size_bytes),
         .is_canceled = &t->is_canceled,
     };

@@ -8,7 +8,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/percent.h"
-#include "common/curl/libcurl.h"
+#include "common/curl/download.h"
 #include "common/env/small_file.h"
 #include "controller/decode/clock.h"
 #include "controller/decode/limits.h"
@@ -19,16 +19,12 @@ enum { SUBJECT_BYTES_MAX = 1024, PATH_SIZE = 3 * SUBJECT_BYTES_MAX + 64 };
 enum { RETRY_DOUBLINGS_MAX = 5 };
 enum { HTTP_OK = 200, HTTP_UNAUTHORIZED = 401, HTTP_FORBIDDEN = 403, HTTP_NOT_FOUND = 404 };
 
-static const char bearer[] = "Bearer ";
-
 struct registry {
     struct registry_transport transport;
     bool may_not_exist; /* it is the built-in one, and has not responded yet */
-    struct libcurl curl;
-    const char *protocol;
-    char *url;         /* without a slash at its end */
-    char *credentials; /* may be NULL */
-    char *cas;         /* may be NULL */
+    char *url;          /* without a slash at its end */
+    char *credentials;  /* may be NULL */
+    char *cas;          /* may be NULL */
     struct err problem;
     const char *warning;
     struct schema_cache *cache;
@@ -77,11 +73,6 @@ static bool read_text(struct registry *r, struct env *env, const char *path,
     return *out != NULL;
 }
 
-static bool is_bearer(const char *credentials)
-{
-    return strncasecmp(credentials, bearer, strlen(bearer)) == 0;
-}
-
 const char *registry_url_problem(const char *url)
 {
     bool has_scheme = strncasecmp(url, "http://", 7) == 0 || strncasecmp(url, "https://", 8) == 0;
@@ -93,7 +84,6 @@ const char *registry_url_problem(const char *url)
 static bool set_url(struct registry *r, const char *url)
 {
     size_t n = strlen(url);
-    r->protocol = strncasecmp(url, "https://", 8) == 0 ? "https" : "http";
     if (registry_url_problem(url) != NULL) {
         err_set(&r->problem, "%s", registry_url_problem(url));
         return false;
@@ -114,11 +104,10 @@ static void set_up(struct registry *r, const struct registry_opts *opts)
     if (r->cas == NULL && opts->cas != NULL) r->cas = strdup(opts->cas);
     if (r->credentials == NULL && opts->credentials != NULL)
         r->credentials = strdup(opts->credentials);
-    const char *c = r->credentials;
-    if (c != NULL && (strpbrk(c, "\r\n") != NULL || (!is_bearer(c) && strchr(c, ':') == NULL)))
+    if (r->credentials != NULL && !download_credentials_are_valid(slice_of_text(r->credentials)))
         err_set(&r->problem, "the schema registry's credentials must be one line, either "
                              "USER:PASSWORD or Bearer TOKEN");
-    else if (!libcurl_load(&r->curl, &why))
+    else if (!libcurl_load(&(struct libcurl){ 0 }, &why))
         err_set(&r->problem, "a schema registry needs %s; install libcurl", why.text);
 }
 
@@ -173,41 +162,29 @@ struct schema_cache *registry_cache(struct registry *r)
 
 /* ---- one request ---- */
 
-static size_t on_data(const char *bytes, size_t size, size_t count, void *arg)
+static bool download(struct registry *r, const char *path, struct printer *body, long *status,
+                     struct err *err)
 {
-    struct printer *body = arg;
-    print_raw(body, slice_of(bytes, size * count));
-    return body->is_full ? 0 : size * count;
-}
-
-static CURLcode download(struct registry *r, const char *path, struct printer *body, long *status)
-{
-    const struct libcurl *lib = &r->curl;
+    struct download d = { 0 };
     char *url = NULL;
-    CURL *curl = lib->easy_init();
     int n = asprintf(&url, "%s%s", r->url, path);
-    ASSERT(curl != NULL && n > 0);
-    lib->easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)REGISTRY_TIMEOUT_MS);
-    lib->easy_setopt(curl, CURLOPT_PROXY, ""); /* the environment must not redirect credentials */
-    lib->easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
-    lib->easy_setopt(curl, CURLOPT_WRITEDATA, body);
-    if (r->credentials != NULL && is_bearer(r->credentials)) {
-        lib->easy_setopt(curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
-        lib->easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, r->credentials + strlen(bearer));
-    } else if (r->credentials != NULL) {
-        /* CURLOPT_USERPWD splits at the first colon, so the password may contain more. */
-        lib->easy_setopt(curl, CURLOPT_USERPWD, r->credentials);
-    }
-    struct libcurl_transfer transfer = { .url = url,
-                                         .protocol = r->protocol,
-                                         .cas = slice_of_text(r->cas),
-                                         .is_canceled = &r->is_canceled };
-    CURLcode code =
-        libcurl_configure(lib, curl, &transfer) ? lib->easy_perform(curl) : CURLE_UNKNOWN_OPTION;
-    lib->easy_getinfo(curl, CURLINFO_RESPONSE_CODE, status);
-    lib->easy_cleanup(curl);
+    ASSERT(n > 0);
+    struct download_request request = {
+        .transfer = { url, slice_of_text(r->cas), &r->is_canceled },
+        .proxy = "", /* the environment must not redirect credentials */
+        .credentials = r->credentials,
+        .timeout_ms = REGISTRY_TIMEOUT_MS,
+        .bytes_max = REGISTRY_RESPONSE_BYTES_MAX,
+    };
+    bool has_responded = download_run(&d, &request);
+    if (!has_responded) err_set(err, "cannot reach the schema registry: %s", d.failure.text);
+    atomic_store(&r->is_silent, !has_responded);
+    *status = d.status;
+    body->is_full = d.code == CURLE_WRITE_ERROR;
+    print_raw(body, d.body);
+    download_close(&d);
     free(url);
-    return code;
+    return has_responded;
 }
 
 static bool is_usable(struct registry *r, struct err *err)
@@ -224,13 +201,7 @@ static bool is_usable(struct registry *r, struct err *err)
 static bool fetch(struct registry *r, const char *path, struct printer *body, long *status,
                   struct err *err)
 {
-    if (r->transport.get == NULL) {
-        CURLcode code = download(r, path, body, status);
-        if (code != CURLE_OK)
-            err_set(err, "cannot reach the schema registry: %s", r->curl.easy_strerror(code));
-        atomic_store(&r->is_silent, code != CURLE_OK);
-        return code == CURLE_OK;
-    }
+    if (r->transport.get == NULL) return download(r, path, body, status, err);
     enum status s = r->transport.get(r->transport.arg, path, body, status, err);
     atomic_store(&r->is_silent, s != STATUS_OK && s != STATUS_NOT_FOUND);
     if (s == STATUS_OK)
@@ -264,7 +235,7 @@ static void note_outage(struct registry *r, const struct err *err)
 static const char *advice_for(long status)
 {
     if (status == HTTP_UNAUTHORIZED || status == HTTP_FORBIDDEN) return "; check the credentials";
-    return status / 100 == 3 ? "; redirects are not followed, so configure the final address" : "";
+    return download_redirect_advice(status);
 }
 
 static bool parse(struct slice body, json_type type, json_t **out)
