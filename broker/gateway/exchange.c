@@ -7,6 +7,7 @@
 #include "broker/agent/agent.h"
 #include "broker/gateway/web_guard.h"
 #include "common/base/assert.h"
+#include "common/base/json_scan.h"
 
 enum {
     /* Each request has this much outside the budget, so large ones cannot block ordinary ones. */
@@ -104,17 +105,7 @@ bool exchange_reserve_response(struct exchange *x, size_t size_bytes)
 
 size_t exchange_json_bytes(struct slice text)
 {
-    size_t values = 1;
-    for (size_t i = 0; i < text.n; i++) {
-        uint8_t c = text.at[i];
-        values += c == ',' || c == '[' || c == '{';
-        for (size_t escapes = c == '"'; escapes % 2 == 1;) { /* to the end of the string */
-            const uint8_t *quote = memchr(text.at + i + 1, '"', text.n - i - 1);
-            i = quote != NULL ? (size_t)(quote - text.at) : text.n;
-            for (escapes = 0; quote != NULL && text.at[i - 1 - escapes] == '\\';) escapes++;
-        }
-    }
-    return JSON_COPIES * text.n + JSON_VALUE_BYTES * values;
+    return JSON_COPIES * text.n + JSON_VALUE_BYTES * json_scan_extent(text).values;
 }
 
 /* ---- serving ---- */

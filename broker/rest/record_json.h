@@ -5,6 +5,8 @@
 #include "broker/gateway/exchange.h"
 #include "proto/record.h"
 
+enum { RECORD_JSON_DEPTH_MAX = 2048 };
+
 /* How a key or a value appears in JSON. Each later one can carry whatever an earlier one can. */
 enum field_encoding { FIELD_JSON, FIELD_TEXT, FIELD_BASE64, FIELD_ENCODINGS };
 

@@ -4,10 +4,11 @@
 
 #include <stdlib.h>
 
-#include "broker/rest/json_source.h"
 #include "broker/rest/routes.h"
 #include "common/base/assert.h"
 #include "common/base/base64.h"
+#include "common/base/json_scan.h"
+#include "common/base/utf8.h"
 
 struct parser {
     struct exchange *exchange;
@@ -62,15 +63,10 @@ static bool is_absent(struct slice source)
 static struct slice string_of(const struct parser *p, struct slice source)
 {
     if (!begins_with(source, '"')) return SLICE_NULL;
-    if (memchr(source.at, '\\', source.n) == NULL) return slice_of(source.at + 1, source.n - 2);
-    json_t *value =
-        json_loadb((const char *)source.at, source.n, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
-    if (value == NULL) return SLICE_NULL;
-    size_t n = json_string_length(value);
-    struct slice text =
-        slice_of(memcpy(allocate(p->exchange, n + 1), json_string_value(value), n + 1), n);
-    json_decref(value);
-    return text;
+    struct slice text = slice_of(source.at + 1, source.n - 2);
+    if (!slice_contains(text, '\\')) return text;
+    text = json_scan_unescape(text, allocate(p->exchange, text.n));
+    return utf8_valid_bytes(text) == text.n ? text : SLICE_NULL;
 }
 
 static struct slice from_base64(struct exchange *x, struct slice text)
@@ -116,7 +112,7 @@ static bool find_members(const struct parser *p, struct slice object, enum membe
 {
     *out = (struct members){ 0 };
     if (!begins_with(object, '{')) return true;
-    for (struct slice source; !slice_is_null(source = json_source_next(&object));) {
+    for (struct slice source; !slice_is_null(source = json_scan_next(&object));) {
         struct slice name = string_of(p, source);
         char text[NAME_SIZE];
         enum member m = KEY;
@@ -125,7 +121,7 @@ static bool find_members(const struct parser *p, struct slice object, enum membe
             return fail(p, name_text(source, text),
                         "is unknown; a record has a key, a value, headers and a partition");
         if (out->at[m].n > 0) return fail_syntax(p, member_names[m], "is repeated");
-        out->at[m] = json_source_next(&object);
+        out->at[m] = json_scan_next(&object);
     }
     return true;
 }
@@ -155,10 +151,10 @@ static bool parse_headers(const struct parser *p, struct slice headers, struct r
         return fail(p, "headers", "must be an array or an object");
     struct writer w;
     writer_init(&w, NULL);
-    for (struct slice item; is_valid && !slice_is_null(item = json_source_next(&headers));) {
+    for (struct slice item; is_valid && !slice_is_null(item = json_scan_next(&headers));) {
         struct record_header h = { 0 };
         is_valid = is_array ? parse_header_element(p, item, &h)
-                            : parse_header_member(p, item, json_source_next(&headers), &h);
+                            : parse_header_member(p, item, json_scan_next(&headers), &h);
         if (is_valid) record_header_encode(&w, h.key, h.value);
         out->headers_n++;
     }
@@ -194,9 +190,9 @@ static bool parse_record(const struct parser *p, struct slice item, struct poste
 static struct slice find_records(const struct parser *p, struct slice body)
 {
     if (!begins_with(body, '{') ||
-        !slice_equal_text(string_of(p, json_source_next(&body)), "records"))
+        !slice_equal_text(string_of(p, json_scan_next(&body)), "records"))
         return SLICE_NULL;
-    struct slice records = json_source_next(&body);
+    struct slice records = json_scan_next(&body);
     return begins_with(records, '[') && body.n == 1 ? records : SLICE_NULL;
 }
 
@@ -204,15 +200,20 @@ uint32_t record_json_parse(struct exchange *x, enum field_encoding usual,
                            struct posted_record **out)
 {
     struct slice text = x->request.body;
-    size_t position, n = 0;
-    const char *problem = json_source_check(text, &position);
-    if (problem != NULL)
+    size_t n = 0;
+    struct json_scan scan = { .depth_max = RECORD_JSON_DEPTH_MAX, .out = allocate(x, text.n) };
+    enum json_verdict verdict = json_scan(text, &scan);
+    const char *problem = verdict == JSON_TOO_DEEP    ? "it nests deeper than 2048 levels"
+                          : verdict != JSON_TRUNCATED ? "an unexpected character"
+                          : text.n > 0                ? "it ends too early"
+                                                      : "it is empty";
+    if (verdict != JSON_VALID)
         return route_fail(x, ROUTE_BAD_REQUEST,
                           "The body is not valid JSON in UTF-8: %s at byte %zu.", problem,
-                          position);
+                          scan.position);
     struct parser p = { .exchange = x, .usual = usual };
-    struct slice records = find_records(&p, json_source_compact(text, allocate(x, text.n)));
-    for (struct slice rest = records; !slice_is_null(json_source_next(&rest));) n++;
+    struct slice records = find_records(&p, scan.compact);
+    for (struct slice rest = records; !slice_is_null(json_scan_next(&rest));) n++;
     if (n == 0 || n > LIMIT_HTTP_API_RECORDS)
         return route_fail(x, ROUTE_INVALID_RECORD,
                           "The body must have only 'records', an array of 1 to %d objects such as "
@@ -220,6 +221,6 @@ uint32_t record_json_parse(struct exchange *x, enum field_encoding usual,
                           LIMIT_HTTP_API_RECORDS);
     *out = allocate(x, n * sizeof **out);
     for (; p.index < n; p.index++)
-        if (!parse_record(&p, json_source_next(&records), &(*out)[p.index])) return 0;
+        if (!parse_record(&p, json_scan_next(&records), &(*out)[p.index])) return 0;
     return p.index;
 }

@@ -5,11 +5,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/rest/json_source.h"
 #include "broker/rest/routes.h"
 #include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/base64.h"
+#include "common/base/json_scan.h"
 
 enum { TEXT_BYTES_MAX = MIB(4) }; /* escapes can make a text six times as long */
 
@@ -43,9 +43,9 @@ static void print(struct rest_printer *p, const char *text)
 /* The JSON value null is not printed as such, because it would look like a tombstone. */
 static bool print_json(struct rest_printer *p, struct slice bytes)
 {
-    size_t position, first = 0;
-    if (json_source_check(bytes, &position) != NULL || !json_source_is_portable(bytes))
-        return false;
+    size_t first = 0;
+    struct json_scan scan = { .depth_max = RECORD_JSON_DEPTH_MAX };
+    if (json_scan(bytes, &scan) != JSON_VALID || scan.is_unportable) return false;
     while (bytes.at[first] <= ' ') first++;
     if (bytes.at[first] == 'n') return false;
     append((const char *)bytes.at, bytes.n, p);

@@ -5,34 +5,55 @@
 #include <stdlib.h>
 
 #include "broker/gateway/exchange.h"
-#include "broker/sqs/sqs_plain_json.h"
 #include "broker/sqs/sqs_text.h"
+#include "common/base/assert.h"
+#include "common/base/json_scan.h"
 
 /* Bounds the work of matching a request's names with a message's attributes. */
 enum { NAMES_MAX = 256 };
 
-static bool is_surrogate(const char *at, const char *second_digits)
+/* Deeper than any request. Each level reads its text again. */
+enum { DEPTH_MAX = 8 };
+
+/* Half of a surrogate pair becomes U+FFFE, which no message may contain either. jansson would fail a whole
+ * batch for it, and now only its entry fails. */
+static struct slice unquote(struct slice string, uint8_t *out)
 {
-    return at[0] == '\\' && at[1] == 'u' && (at[2] == 'd' || at[2] == 'D') &&
-           strspn(at + 3, second_digits) > 0 && strspn(at + 4, "0123456789abcdefABCDEF") >= 2;
+    struct slice text = slice_of(string.at + 1, string.n - 2);
+    if (!slice_contains(text, '\\')) return text;
+    text = json_scan_unescape(text, out);
+    for (uint8_t *at = out; (at = memchr(at, 0xed, text.n - (size_t)(at - out))) != NULL; at++)
+        if (at[1] >= 0xa0) memcpy(at, (uint8_t[]){ 0xef, 0xbf, 0xbe }, 3);
+    return text;
 }
 
-/* jansson refuses half of a surrogate pair, which would fail a whole batch. U+FFFE takes its place,
- * which no message may contain either, so that only its entry fails. */
-static json_t *parse_with_lone_surrogates(struct slice body, json_error_t *why)
+/* Builds the tree of valid JSON, because jansson's parser makes several calls for each byte of a message.
+ * `scratch` has the size of the text. Returns NULL for what jansson refuses. */
+static json_t *tree_of(struct slice text, uint8_t *scratch)
 {
-    char *text = calloc(1, body.n + 1);
-    if (text != NULL) memcpy(text, body.at, body.n);
-    for (char *at = text; at != NULL && (at = strchr(at, '\\')) != NULL && at[1] != '\0'; at += 2) {
-        if (is_surrogate(at, "89abAB") && is_surrogate(at + 6, "cdefCDEF"))
-            at += 6;
-        else if (is_surrogate(at, "89abcdefABCDEF"))
-            memcpy(at + 2, (const char[]){ 'f', 'f', 'f', 'e' }, 4);
+    if (text.at[0] == '"') {
+        text = unquote(text, scratch);
+        return json_stringn_nocheck((const char *)text.at, text.n);
     }
-    json_t *in =
-        text != NULL && strlen(text) == body.n ? json_loads(text, JSON_ALLOW_NUL, why) : NULL;
-    free(text);
-    return in;
+    if (text.at[0] != '{' && text.at[0] != '[') { /* a separator or bracket follows */
+        bool is_small = text.n < 10 && strspn((const char *)text.at, "0123456789") == text.n;
+        return is_small ? json_integer(strtol((const char *)text.at, NULL, 10))
+                        : json_loadb((const char *)text.at, text.n, JSON_DECODE_ANY, NULL);
+    }
+    json_t *parent = text.at[0] == '{' ? json_object() : json_array();
+    bool ok = true;
+    for (struct slice part; ok && !slice_is_null(part = json_scan_next(&text));) {
+        if (json_is_array(parent)) {
+            ok = json_array_append_new(parent, tree_of(part, scratch)) == 0;
+            continue;
+        }
+        json_t *value = tree_of(json_scan_next(&text), scratch);
+        struct slice name = unquote(part, scratch);
+        ok = json_object_setn_new_nocheck(parent, (const char *)name.at, name.n, value) == 0 &&
+             !slice_contains(name, '\0');
+    }
+    if (!ok) json_decref(parent);
+    return ok ? parent : NULL;
 }
 
 json_t *sqs_json_parse(struct slice body, struct sqs_error *e)
@@ -44,9 +65,16 @@ json_t *sqs_json_parse(struct slice body, struct sqs_error *e)
         sqs_fail(e, SQS_MALFORMED, "The body has far more JSON values than any request needs.");
         return NULL;
     }
-    json_t *in = sqs_plain_json_parse(body);
+    uint8_t *scratch = malloc(body.n);
+    ASSERT(scratch != NULL);
+    struct slice text = slice_trim(body);
+    bool is_ordinary =
+        json_scan(body, &(struct json_scan){ .depth_max = DEPTH_MAX }) == JSON_VALID &&
+        text.at[0] == '{';
+    json_t *in = is_ordinary ? tree_of(text, scratch) : NULL;
+    free(scratch);
+    /* jansson words the error. */
     if (in == NULL) in = json_loadb((const char *)body.at, body.n, JSON_ALLOW_NUL, &why);
-    if (in == NULL) in = parse_with_lone_surrogates(body, &why);
     if (json_is_object(in)) return in;
     sqs_fail(e, SQS_MALFORMED, "The body is not a valid JSON request: %s.",
              in != NULL ? "it is an array" : why.text);

@@ -4,34 +4,22 @@
 #include <string.h>
 
 #include "broker/sqs/sqs_text.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
+#include "common/base/json_escape.h"
 #include "common/base/text.h"
 
 /* ---- JSON ---- */
 
-static void put_escape(struct text *p, char c)
+static void put(void *p, const void *bytes, size_t n)
 {
-    static const char named[] = "\"\\\b\f\n\r\t", names[] = "\"\\bfnrt";
-    const char *found = memchr(named, c, sizeof named - 1);
-    char escape[sizeof "\\u0000"] = "\\";
-    if (found != NULL)
-        escape[1] = names[found - named];
-    else
-        snprintf(escape, sizeof escape, "\\u%04X", (uint8_t)c);
-    text_append(p, escape, strlen(escape));
+    text_append(p, bytes, n);
 }
 
 static void put_string(struct text *p, const char *text, size_t n)
 {
-    size_t start = 0;
     text_append(p, "\"", 1);
-    for (size_t i = 0; i < n; i++) {
-        if ((uint8_t)text[i] >= ' ' && text[i] != '"' && text[i] != '\\') continue;
-        text_append(p, text + start, i - start);
-        put_escape(p, text[i]);
-        start = i + 1;
-    }
-    text_append(p, text + start, n - start);
+    json_escape(text, n, JSON_ESCAPE_JANSSON, put, p);
     text_append(p, "\"", 1);
 }
 
@@ -83,6 +71,7 @@ static void put_value(struct text *p, const json_t *value)
 char *sqs_print(const json_t *value, size_t *size_bytes)
 {
     struct text p = { 0 };
+    ARRAY_GROW(p.at, p.capacity, 512); /* most responses then need one allocation */
     put_value(&p, value);
     *size_bytes = p.n;
     return p.at;

@@ -7,7 +7,7 @@
 #include <time.h>
 
 #include "common/base/assert.h"
-#include "common/base/utf8.h"
+#include "common/base/json_escape.h"
 
 enum { FIELDS_MAX = 32 };
 
@@ -53,22 +53,18 @@ static void add_text_line(struct output *o, const struct log_line *line)
     if (line->dropped_lines > 0) add(o, " dropped_lines=%" PRIu64, line->dropped_lines);
 }
 
+static void add_bytes(void *output, const void *bytes, size_t n)
+{
+    struct output *o = output;
+    ASSERT(n < LOG_LINE_SIZE - o->n);
+    memcpy(o->at + o->n, bytes, n);
+    o->n += n;
+}
+
 static void add_string(struct output *o, struct slice text)
 {
     o->at[o->n++] = '"';
-    for (size_t i = 0; i < text.n; i++) {
-        uint8_t c = text.at[i];
-        size_t size = c < 0x80 ? 0 : utf8_char_bytes(slice_after(text, i));
-        if (size > 0) {
-            add(o, "%.*s", (int)size, (const char *)text.at + i);
-            i += size - 1;
-        } else if (c >= 0x80 || is_control(c)) {
-            add(o, "\\u%04x", c >= 0x80 ? 0xfffdU : c);
-        } else {
-            if (c == '"' || c == '\\') o->at[o->n++] = '\\';
-            o->at[o->n++] = (char)c;
-        }
-    }
+    json_escape(text.at, text.n, JSON_ESCAPE_LOG, add_bytes, o);
     o->at[o->n++] = '"';
 }
 

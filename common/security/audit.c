@@ -16,6 +16,7 @@
 #include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
+#include "common/base/json_escape.h"
 #include "common/base/utf8.h"
 #include "common/security/audit_observer.h"
 #include "proto/wire.h"
@@ -93,8 +94,9 @@ struct body {
     char at[BODY_SIZE];
 };
 
-static void put(struct body *b, const void *bytes, size_t n)
+static void put(void *body, const void *bytes, size_t n)
 {
+    struct body *b = body;
     ASSERT(n <= sizeof b->at - b->n);
     memcpy(b->at + b->n, bytes, n);
     b->n += n;
@@ -105,23 +107,13 @@ static void put_text(struct body *b, const char *text)
     put(b, text, strlen(text));
 }
 
-/* A byte that is not printable UTF-8 becomes the code point of the same number. */
 static void put_string(struct body *b, struct slice value)
 {
+    size_t i = value.n <= FIELD_BYTES_MAX ? value.n : 0;
+    for (size_t n; i < value.n && i < FIELD_BYTES_MAX; i += n > 0 ? n : 1)
+        n = utf8_printable_bytes(slice_after(value, i));
     put_text(b, "\"");
-    size_t i = 0;
-    while (i < value.n && i < FIELD_BYTES_MAX) {
-        size_t n = utf8_printable_bytes(slice_of(value.at + i, value.n - i));
-        if (n == 0) {
-            char escaped[8];
-            snprintf(escaped, sizeof escaped, "\\u%04x", value.at[i++]);
-            put_text(b, escaped);
-            continue;
-        }
-        if (value.at[i] == '"' || value.at[i] == '\\') put_text(b, "\\");
-        put(b, value.at + i, n);
-        i += n;
-    }
+    json_escape(value.at, i, JSON_ESCAPE_AUDIT, put, b);
     put_text(b, i < value.n ? "...\"" : "\"");
 }
 

@@ -1,5 +1,4 @@
-/* Checks JSON without building a tree. Unlike a round trip through jansson, this keeps the digits of
- * every number and needs no memory beyond the result. Pure. */
+/* The decoders' forms of the functions of common/base/json_scan.h. Pure. */
 #ifndef FLOTILLA_DECODE_JSON_TEXT_H
 #define FLOTILLA_DECODE_JSON_TEXT_H
 
@@ -9,5 +8,8 @@
  * false if it is not exactly one JSON value (RFC 8259), or if it nests deeper than
  * DECODE_DEPTH_MAX. */
 bool json_text_compact(struct slice text, struct printer *out, struct err *err);
+/* Replaces each valid escape in any text. The result is `text` itself if that has no backslash, and
+ * is in `scratch` otherwise. */
+struct slice json_unescape(struct slice text, struct printer *scratch);
 
 #endif

@@ -1,25 +1,25 @@
 #include "controller/decode/json_tree.h"
 
 #include "common/base/assert.h"
+#include "common/base/json_scan.h"
 #include "common/base/utf8.h"
 #include "controller/decode/decimal.h"
-#include "controller/decode/json_escape.h"
 #include "controller/decode/json_text.h"
 
 /* ---- parsing ---- */
 
 /* It reads the output of json_text_compact, so it can fail only if the arena is full. */
 struct parser {
-    const char *at;
+    const char *at, *end;
     struct arena *arena;
     struct printer scratch;
 };
 
 static bool parse_string(struct parser *p, const char **out, uint32_t *size_bytes)
 {
-    const char *begin = ++p->at;
-    while (*p->at != '"') p->at += *p->at == '\\' ? 2 : 1;
-    struct slice escaped = slice_of(begin, (size_t)(p->at++ - begin));
+    const char *begin = p->at + 1;
+    p->at += json_scan_string_bytes(slice_of(p->at, (size_t)(p->end - p->at)));
+    struct slice escaped = slice_of(begin, (size_t)(p->at - 1 - begin));
     struct slice text = json_unescape(escaped, &p->scratch);
     *out = text.at == escaped.at ? begin : arena_text(p->arena, text);
     *size_bytes = (uint32_t)text.n;
@@ -84,6 +84,7 @@ const struct json_node *json_tree_parse(struct slice text, struct arena *a, stru
     bool is_parsed = json_text_compact(text, &p.scratch, err);
     if (is_parsed) {
         p.at = arena_text(a, printer_text(&p.scratch));
+        p.end = p.at != NULL ? p.at + printer_text(&p.scratch).n : NULL;
         is_parsed = root != NULL && p.at != NULL && parse_value(&p, root);
         if (!is_parsed) err_set(err, "the JSON has too many values");
     }

@@ -4,7 +4,7 @@
 #include <math.h>
 #include <stdio.h>
 
-#include "common/base/utf8.h"
+#include "common/base/json_escape.h"
 #include "controller/decode/scalar.h"
 
 void printer_reset(struct printer *p, size_t bytes_max)
@@ -30,8 +30,7 @@ bool printer_check(const struct printer *p, struct err *err)
     return !p->is_full;
 }
 
-/* Returns the place for `n` more bytes, or NULL if there is nothing to write. */
-static uint8_t *extend(struct printer *p, size_t n)
+uint8_t *printer_extend(struct printer *p, size_t n)
 {
     p->is_full |= n > p->bytes_max - p->bytes.n;
     if (p->is_full || n == 0) return NULL;
@@ -42,7 +41,7 @@ static uint8_t *extend(struct printer *p, size_t n)
 
 void print_raw(struct printer *p, struct slice bytes)
 {
-    uint8_t *to = extend(p, bytes.n);
+    uint8_t *to = printer_extend(p, bytes.n);
     if (to != NULL) memcpy(to, bytes.at, bytes.n);
 }
 
@@ -54,7 +53,7 @@ void print_char(struct printer *p, char c)
 void print_hex(struct printer *p, struct slice bytes)
 {
     static const uint8_t digits[] = "0123456789abcdef";
-    uint8_t *to = extend(p, 2 * bytes.n);
+    uint8_t *to = printer_extend(p, 2 * bytes.n);
     for (size_t i = 0; to != NULL && i < bytes.n; i++) {
         *to++ = digits[bytes.at[i] >> 4];
         *to++ = digits[bytes.at[i] & 15];
@@ -123,34 +122,15 @@ void print_float(struct printer *p, double value, size_t width)
         print_string(p, slice_of_text(text));
 }
 
-static void print_escape(struct printer *p, uint8_t c)
+static void put(void *p, const void *bytes, size_t n)
 {
-    static const char special[] = "\"\\\n\r\t", letters[] = "\"\\nrt";
-    const char *found = memchr(special, c, sizeof special - 1);
-    char text[8];
-    if (found != NULL)
-        snprintf(text, sizeof text, "\\%c", letters[found - special]);
-    else
-        snprintf(text, sizeof text, "\\u%04x", c < 0x80 ? c : 0xfffd);
-    print_raw(p, slice_of_text(text));
+    print_raw(p, slice_of(bytes, n));
 }
 
 void print_string(struct printer *p, struct slice text)
 {
-    size_t begin = 0, i = 0;
     print_open(p, '"');
-    while (i < text.n) {
-        uint8_t c = text.at[i];
-        size_t n = c < ' ' || c == '"' || c == '\\'
-                       ? 0
-                       : utf8_char_bytes(slice_of(text.at + i, text.n - i));
-        i += n;
-        if (n > 0) continue;
-        print_raw(p, slice_of(text.at + begin, i - begin));
-        print_escape(p, c);
-        begin = ++i;
-    }
-    if (i > begin) print_raw(p, slice_of(text.at + begin, i - begin));
+    json_escape(text.at, text.n, JSON_ESCAPE_RECORD, put, p);
     print_char(p, '"');
 }
 

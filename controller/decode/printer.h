@@ -22,6 +22,8 @@ struct slice printer_text(const struct printer *p);
 /* Returns false, and says so in `err`, if the printer is full. */
 bool printer_check(const struct printer *p, struct err *err);
 
+/* Returns the place for `n` more bytes, or NULL if there is nothing to write. */
+uint8_t *printer_extend(struct printer *p, size_t n);
 void print_raw(struct printer *p, struct slice bytes);
 void print_char(struct printer *p, char c);
 void print_hex(struct printer *p, struct slice bytes);

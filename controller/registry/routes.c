@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "common/base/json_scan.h"
 #include "common/base/percent.h"
 #include "controller/registry/handlers.h"
 #include "controller/state/schema_aliases.h"
@@ -297,27 +298,14 @@ static void parse_identifiers(struct rest_call *c, const struct match *m)
 
 /* ---- the body ---- */
 
-static bool is_too_complex(struct slice json)
-{
-    int values = 0, depth = 0;
-    bool is_in_string = false;
-    for (size_t i = 0; i < json.n && depth <= BODY_DEPTH_MAX; i++) {
-        uint8_t byte = json.at[i];
-        if (byte == '\\') i++;
-        if (byte == '"') is_in_string = !is_in_string;
-        if (is_in_string) continue;
-        depth += (byte == '[' || byte == '{') - (byte == ']' || byte == '}');
-        values += byte == ',' || byte == '[' || byte == '{';
-    }
-    return values > BODY_VALUES_MAX || depth > BODY_DEPTH_MAX;
-}
-
 static bool parse_body(struct rest_call *c)
 {
     struct slice body = schema_without_bom(c->op->request.body);
     json_error_t error = { .text = "it is empty" };
     if (strcmp(c->route->method, "POST") != 0 && strcmp(c->route->method, "PUT") != 0) return true;
-    if (body.n > LIMIT_REGISTRY_REQUEST_BYTES || is_too_complex(body)) {
+    struct json_extent extent = json_scan_extent(body);
+    if (body.n > LIMIT_REGISTRY_REQUEST_BYTES || extent.values - 1 > BODY_VALUES_MAX ||
+        extent.depth > BODY_DEPTH_MAX) {
         rest_fail(c, REST_TOO_LARGE,
                   "The request is too large. Its schema must be a string of at most 1 MiB, and the "
                   "rest may have %d JSON values in %d levels.",

@@ -14,7 +14,6 @@
 #if PROTOBUF_USES_ABSEIL
 #include <absl/strings/escaping.h>
 #include <google/protobuf/io/strtod.h>
-#include <utf8_validity.h>
 #else
 #include <google/protobuf/stubs/strutil.h>
 #endif
@@ -33,11 +32,6 @@ namespace compat
 using absl::Base64Escape, absl::Base64Unescape, absl::CEscape, absl::WebSafeBase64Unescape;
 using pb::io::SimpleDtoa, pb::io::SimpleFtoa;
 
-inline size_t utf8_prefix_bytes(const char *text, size_t size_bytes)
-{
-    return utf8_range::SpanStructurallyValid({ text, size_bytes });
-}
-
 inline bool is_proto3(const pb::FileDescriptor *file)
 {
     pb::FileDescriptorProto heading;
@@ -54,11 +48,6 @@ inline std::string Base64Escape(const std::string &bytes)
     std::string text;
     pb::Base64Escape(bytes, &text);
     return text;
-}
-
-inline size_t utf8_prefix_bytes(const char *text, size_t size_bytes)
-{
-    return pb::internal::UTF8SpnStructurallyValid(pb::StringPiece(text, size_bytes));
 }
 
 inline bool is_proto3(const pb::FileDescriptor *file)

@@ -8,6 +8,7 @@
 #include <cmath>
 #include <map>
 
+#include "common/base/json_escape.h"
 #include "controller/decode/helper/protobuf_compat.hpp"
 #include "controller/decode/helper/protobuf_names.hpp"
 
@@ -23,21 +24,11 @@ constexpr int NANOS_MAX = 999999999;
 // A proto2 string may hold any bytes. Those that are not UTF-8 become U+FFFD.
 std::string json_string(const std::string &text)
 {
-    static const std::string special = "\"\\\n\r\t", letters = "\"\\nrt";
     std::string out = "\"";
-    for (size_t i = 0; i < text.size(); i++) {
-        size_t end = i + compat::utf8_prefix_bytes(text.data() + i, text.size() - i);
-        for (; i < end; i++) {
-            auto c = static_cast<unsigned char>(text[i]);
-            if (c >= ' ' && c != '"' && c != '\\')
-                out += text[i];
-            else if (special.find(text[i]) != std::string::npos)
-                out += { '\\', letters[special.find(text[i])] };
-            else
-                out += { '\\', 'u', '0', '0', "01"[c / 16], "0123456789abcdef"[c % 16] };
-        }
-        if (i < text.size()) out += "\\ufffd";
-    }
+    auto put = [](void *to, const void *bytes, size_t n) {
+        static_cast<std::string *>(to)->append(static_cast<const char *>(bytes), n);
+    };
+    json_escape(text.data(), text.size(), JSON_ESCAPE_RECORD, put, &out);
     return out + '"';
 }
 

@@ -2,7 +2,8 @@
 
 #include <ctype.h>
 
-#include "controller/decode/json_escape.h"
+#include "common/base/json_scan.h"
+#include "controller/decode/json_text.h"
 
 struct slice json_field_unquote(struct slice string, struct printer *buffer)
 {
@@ -56,9 +57,9 @@ static uint8_t peek(struct walk *w)
 
 static struct slice take_string(struct walk *w)
 {
-    const uint8_t *begin = w->at++;
-    while (*w->at != '"') w->at += *w->at == '\\' ? 2 : 1;
-    return slice_of(begin, (size_t)(++w->at - begin));
+    size_t n = json_scan_string_bytes(slice_of(w->at, (size_t)(w->end - w->at)));
+    w->at += n;
+    return slice_of(w->at - n, n);
 }
 
 static bool is_in_literal(uint8_t c)
@@ -66,7 +67,7 @@ static bool is_in_literal(uint8_t c)
     return c > ' ' && c != ',' && c != '}' && c != ']';
 }
 
-/* Takes one value. A null path only skips it. */
+/* Takes one value. A null path only skips it. json_scan_next would read each level again. */
 static bool visit(struct walk *w, struct slice path) /* NOLINT(misc-no-recursion) */
 {
     uint8_t first = peek(w);

@@ -15,7 +15,7 @@
 #include "controller/decode/decimal.h"
 #include "controller/decode/decode.h"
 #include "controller/decode/encode.h"
-#include "controller/decode/json_escape.h"
+#include "controller/decode/json_text.h"
 #include "controller/decode/limits.h"
 
 enum { ENCODINGS_MAX = 6, NUMBER_BYTES_MAX = 64, TIME_BYTES_MAX = 64, UUID_BYTES = 16 };

@@ -4,7 +4,7 @@ import { h } from "./dom.js";
 
 const TOKEN = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
 const ESCAPE = /\\u[dD][89abAB]\p{AHex}{2}\\u[dD][c-fC-F]\p{AHex}{2}|\\u\p{AHex}{4}|\\[\\/]/gu;
-// As json_escape_is_kept in controller/decode, so that a search finds what is shown.
+// As stays_escaped in common/base/json_scan.c, so that a search finds what is shown.
 const KEPT_ESCAPED = /[\p{Cc}\p{Cs}\u2028-\u202e\u2066-\u2069]/u;
 const INDENT_MAX = 40;
 
