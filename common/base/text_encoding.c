@@ -1,20 +1,59 @@
+/* iconv would load glibc's gconv modules, which programs that carry their own glibc do not find. */
 #include "common/base/text_encoding.h"
 
-#include "common/base/assert.h"
+#include <unistr.h>
 
-enum { HIGH_SURROGATE = 0xd800, LOW_SURROGATE = 0xdc00, SURROGATE_MASK = 0xfc00 };
+#include "common/base/utf8.h"
 
-static bool begins_with(struct slice text, const char *mark, size_t n)
+/* Leaves the decoder as it is while `head` may be the start of a longer mark. */
+static void read_mark(struct text_decoder *d, struct slice head, bool is_last)
 {
-    return text.n >= n && memcmp(text.at, mark, n) == 0;
+    static const struct {
+        char bytes[5];
+        struct text_decoder declared;
+    } marks[] = { { "\xff\xfe\0\0", { 4, false } },
+                  { "\0\0\xfe\xff", { 4, true } },
+                  { "\xff\xfe", { 2, false } },
+                  { "\xfe\xff", { 2, true } } };
+    for (size_t i = 0; i < sizeof marks / sizeof *marks && d->unit_bytes == 0; i++) {
+        struct slice mark = slice_of(marks[i].bytes, marks[i].declared.unit_bytes);
+        if (slice_starts_with(head, mark))
+            *d = marks[i].declared;
+        else if (!is_last && slice_starts_with(mark, head))
+            return;
+    }
+    if (d->unit_bytes == 0) d->unit_bytes = 1;
 }
 
-enum text_encoding text_encoding_declared(struct slice head)
+static uint32_t unit_at(const struct text_decoder *d, const uint8_t *at)
 {
-    if (begins_with(head, "\xff\xfe\0\0", 4) || begins_with(head, "\0\0\xfe\xff", 4))
-        return TEXT_UTF32;
-    if (begins_with(head, "\xff\xfe", 2)) return TEXT_UTF16LE;
-    return begins_with(head, "\xfe\xff", 2) ? TEXT_UTF16BE : TEXT_UTF8;
+    uint32_t unit = 0;
+    for (size_t i = 0; i < d->unit_bytes; i++)
+        unit = unit << 8 | at[d->is_big_endian ? i : d->unit_bytes - 1 - i];
+    return unit;
+}
+
+bool text_decode(struct text_decoder *d, struct slice *in, bool is_last, uint8_t *out,
+                 size_t *out_bytes)
+{
+    read_mark(d, *in, is_last);
+    if (d->unit_bytes == 1 && in->n > 0) {
+        memcpy(out + *out_bytes, in->at, in->n);
+        *out_bytes += slice_take(in, in->n).n;
+    }
+    while (d->unit_bytes > 1 && in->n >= d->unit_bytes) {
+        uint32_t c = unit_at(d, in->at);
+        uint16_t pair[2] = { (uint16_t)c };
+        size_t present = d->unit_bytes == 2 && in->n >= 4 ? 2 : 1;
+        if (present == 2) pair[1] = (uint16_t)unit_at(d, in->at + 2);
+        int units = d->unit_bytes == 2 ? u16_mbtoucr(&c, pair, present) : 1;
+        if (units == -2) break; /* the rest of the pair has yet to come */
+        size_t n = units > 0 ? utf8_encode(c, out + *out_bytes) : 0;
+        if (n == 0) return false;
+        *out_bytes += n;
+        slice_take(in, (size_t)units * d->unit_bytes);
+    }
+    return !is_last || in->n == 0;
 }
 
 static bool is_ascii_text(uint8_t c)
@@ -22,47 +61,10 @@ static bool is_ascii_text(uint8_t c)
     return (c >= ' ' && c <= '~') || c == '\t' || c == '\n' || c == '\r';
 }
 
-enum text_encoding text_encoding_guessed(struct slice head)
+bool text_lacks_utf16_mark(struct slice head)
 {
-    enum text_encoding declared = text_encoding_declared(head);
+    if (head.n < 4) return false;
     const uint8_t *b = head.at;
-    if (declared != TEXT_UTF8 || head.n < 4) return declared;
-    if (is_ascii_text(b[0]) && b[1] == 0 && is_ascii_text(b[2]) && b[3] == 0) return TEXT_UTF16LE;
-    if (b[0] == 0 && is_ascii_text(b[1]) && b[2] == 0 && is_ascii_text(b[3])) return TEXT_UTF16BE;
-    return TEXT_UTF8;
-}
-
-static uint32_t unit_at(enum text_encoding encoding, const uint8_t *at)
-{
-    return encoding == TEXT_UTF16LE ? at[0] | (uint32_t)at[1] << 8 : at[1] | (uint32_t)at[0] << 8;
-}
-
-static size_t put_utf8(uint32_t c, uint8_t *out)
-{
-    static const uint8_t lead[] = { 0, 0x00, 0xc0, 0xe0, 0xf0 };
-    size_t n = 1 + (size_t)(c >= 0x80) + (size_t)(c >= 0x800) + (size_t)(c >= 0x10000);
-    for (size_t i = n - 1; i > 0; i--, c >>= 6) out[i] = (uint8_t)(0x80 | (c & 0x3f));
-    out[0] = (uint8_t)(lead[n] | c);
-    return n;
-}
-
-bool text_utf16_to_utf8(enum text_encoding from, struct slice *in, uint8_t *out, size_t *out_bytes)
-{
-    ASSERT(from == TEXT_UTF16LE || from == TEXT_UTF16BE);
-    *out_bytes = 0;
-    while (in->n >= 2) {
-        uint32_t c = unit_at(from, in->at);
-        size_t taken = 2;
-        if ((c & SURROGATE_MASK) == LOW_SURROGATE) return false;
-        if ((c & SURROGATE_MASK) == HIGH_SURROGATE) {
-            if (in->n < 4) break;
-            uint32_t low = unit_at(from, in->at + 2);
-            if ((low & SURROGATE_MASK) != LOW_SURROGATE) return false;
-            c = 0x10000 + ((c - HIGH_SURROGATE) << 10) + (low - LOW_SURROGATE);
-            taken = 4;
-        }
-        *out_bytes += put_utf8(c, out + *out_bytes);
-        *in = slice_of(in->at + taken, in->n - taken);
-    }
-    return true;
+    size_t low = b[0] == 0;
+    return is_ascii_text(b[low]) && is_ascii_text(b[low + 2]) && b[1 - low] == 0 && b[3 - low] == 0;
 }

@@ -1,24 +1,24 @@
-/* Recognizes and converts the encodings in which editors and shells save text. Windows PowerShell,
- * for one, writes UTF-16 for every redirection. The functions are pure. */
+/* Converts text to UTF-8 from the encoding that its byte order mark declares. Windows PowerShell, for
+ * one, writes UTF-16 for every redirection. The functions are pure. */
 #ifndef FLOTILLA_BASE_TEXT_ENCODING_H
 #define FLOTILLA_BASE_TEXT_ENCODING_H
 
 #include "common/base/slice.h"
 
-enum text_encoding {
-    TEXT_UTF8, /* or anything else that is not recognized */
-    TEXT_UTF16LE,
-    TEXT_UTF16BE,
-    TEXT_UTF32, /* recognized only to name it in errors */
+/* Zero it for each text. */
+struct text_decoder {
+    size_t unit_bytes; /* 0 until it is known; 1 if the text has no mark of UTF-16 or UTF-32 */
+    bool is_big_endian;
 };
 
-/* The encoding that the byte order mark at the start of `head` declares. */
-enum text_encoding text_encoding_declared(struct slice head);
-/* The same, but also recognizes UTF-16 without a mark if it begins with two ASCII characters. */
-enum text_encoding text_encoding_guessed(struct slice head);
+/* Takes the complete characters off *in, and appends them, with the mark, at out + *out_bytes. That
+ * needs room for 3 bytes per 2 of the input. Text without a mark is copied unchecked. Returns false
+ * if the text is not in the declared encoding. */
+bool text_decode(struct text_decoder *d, struct slice *in, bool is_last, uint8_t *out,
+                 size_t *out_bytes);
 
-/* Converts the complete characters of *in and advances *in past them. `out` needs room for 3 bytes
- * per 2 of the input. Returns false at an unpaired surrogate. */
-bool text_utf16_to_utf8(enum text_encoding from, struct slice *in, uint8_t *out, size_t *out_bytes);
+/* Whether the first bytes alternate with NULs, as in UTF-16 without a mark. This is for errors, where
+ * binary input is allowed too. */
+bool text_lacks_utf16_mark(struct slice head);
 
 #endif

@@ -249,23 +249,8 @@ static bool walk_stream(struct walk *w)
     return false;
 }
 
-/* With or without a byte order mark: without one, every other byte of ASCII text is zero. */
-static bool is_utf16(struct slice text)
-{
-    if (text.n < 4) return false;
-    return memcmp(text.at, "\xff\xfe", 2) == 0 || memcmp(text.at, "\xfe\xff", 2) == 0 ||
-           (text.at[0] == 0 && text.at[2] == 0) || (text.at[1] == 0 && text.at[3] == 0);
-}
-
 bool config_document_walk(struct slice text, struct config_reader *reader)
 {
-    if (is_utf16(text)) {
-        reader->on_fault(reader, "", (struct config_mark){ .line = 1, .column = 1 },
-                         "the file is encoded as UTF-16 or UTF-32; save it as UTF-8");
-        return false;
-    }
-    if (text.n >= 3 && memcmp(text.at, "\xef\xbb\xbf", 3) == 0) /* a byte order mark */
-        text = slice_of(text.at + 3, text.n - 3);
     struct walk w = { .text = text, .reader = reader };
     int made = yaml_parser_initialize(&w.parser);
     ASSERT(made);

@@ -4,7 +4,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "common/base/text_encoding.h"
+#include "common/base/json_scan.h"
+#include "common/base/utf8.h"
 
 static const char blanks[] = " \t\f", white_space[] = " \t\f\r\n";
 
@@ -51,29 +52,12 @@ static char unescaped(char letter)
     }
 }
 
-/* Takes \uXXXX as one unit of UTF-16BE. */
-static bool take_unit(struct slice *text, uint8_t out[2])
-{
-    char hex[5];
-    if (text->n < 6 || memcmp(text->at, "\\u", 2) != 0) return false;
-    slice_to_text(slice_of(text->at + 2, 4), hex, sizeof hex);
-    if (strspn(hex, "0123456789abcdefABCDEF") != 4) return false;
-    unsigned long unit = strtoul(hex, NULL, 16);
-    out[0] = (uint8_t)(unit >> 8);
-    out[1] = (uint8_t)unit;
-    slice_take(text, 6);
-    return unit != 0;
-}
-
-/* Returns the number of bytes written, or 0 if the escape is invalid. */
+/* Takes \uXXXX, which is as in JSON. Returns the number of bytes written, or 0 if it is invalid. */
 static size_t take_unicode_escape(struct slice *text, char *out)
 {
-    uint8_t units[4];
-    size_t n = 0;
-    if (!take_unit(text, units)) return 0;
-    bool is_pair = (units[0] & 0xfc) == 0xd8 && take_unit(text, units + 2);
-    struct slice utf16 = slice_of(units, is_pair ? 4 : 2);
-    return text_utf16_to_utf8(TEXT_UTF16BE, &utf16, (uint8_t *)out, &n) ? n : 0;
+    uint32_t c;
+    slice_take(text, json_scan_escape(*text, &c));
+    return c != 0 ? utf8_encode(c, (uint8_t *)out) : 0;
 }
 
 /* Java reads these files as Latin-1, but editors save UTF-8. Latin-1 is hardly ever valid UTF-8. */

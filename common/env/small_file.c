@@ -6,7 +6,7 @@
 #include "common/base/assert.h"
 #include "common/base/text_encoding.h"
 
-static const char byte_order_mark[3] = { '\xef', '\xbb', '\xbf' };
+static const char byte_order_mark[] = "\xef\xbb\xbf";
 
 /* Every ASN.1 or keystore file has control characters among its tags and lengths. */
 static bool is_binary(const struct small_file *file)
@@ -25,9 +25,8 @@ static void normalize_lines(struct small_file *file)
     bool has_line_feeds = memchr(text, '\n', n) != NULL;
     for (size_t i = 0; i < n;) {
         bool is_line_start = kept == 0 || text[kept - 1] == '\n';
-        if (is_line_start && n - i >= sizeof byte_order_mark &&
-            memcmp(text + i, byte_order_mark, sizeof byte_order_mark) == 0) {
-            i += sizeof byte_order_mark;
+        if (is_line_start && slice_has_prefix(slice_of(text + i, n - i), byte_order_mark)) {
+            i += strlen(byte_order_mark);
             continue;
         }
         char c = text[i++];
@@ -39,28 +38,33 @@ static void normalize_lines(struct small_file *file)
     file->size_bytes = kept;
 }
 
+static enum status decode(struct slice bytes, const char *name, bool may_be_binary,
+                          struct small_file *out, struct err *err)
+{
+    const char *problem = NULL;
+    *out = (struct small_file){ .text = calloc(1, bytes.n + bytes.n / 2 + 1) };
+    ASSERT(out->text != NULL);
+    if (text_lacks_utf16_mark(bytes))
+        problem = "is UTF-16 without a byte order mark; save it as UTF-8";
+    else if (!text_decode(&(struct text_decoder){ 0 }, &bytes, true, (uint8_t *)out->text,
+                          &out->size_bytes))
+        problem =
+            "is not valid UTF-16 or UTF-32, which its byte order mark declares; save it as UTF-8";
+    else if (!may_be_binary && strlen(out->text) < out->size_bytes)
+        problem =
+            "contains NUL bytes, so it is binary, or UTF-16 without a byte order mark; it must be UTF-8 text";
+    else if (!is_binary(out))
+        normalize_lines(out);
+    if (problem == NULL) return STATUS_OK;
+    small_file_close(out);
+    err_set(err, "%s %s", name, problem);
+    return STATUS_MALFORMED;
+}
+
 enum status small_file_decode(struct slice bytes, const char *name, struct small_file *out,
                               struct err *err)
 {
-    enum text_encoding encoding = text_encoding_guessed(bytes);
-    *out = (struct small_file){ 0 };
-    if (encoding == TEXT_UTF32) {
-        err_set(err, "%s is encoded as UTF-32; save it as UTF-8", name);
-        return STATUS_MALFORMED;
-    }
-    out->text = calloc(1, bytes.n + bytes.n / 2 + 1);
-    ASSERT(out->text != NULL);
-    if (encoding == TEXT_UTF8) {
-        if (bytes.n > 0) memcpy(out->text, bytes.at, bytes.n);
-        out->size_bytes = bytes.n;
-    } else if (!text_utf16_to_utf8(encoding, &bytes, (uint8_t *)out->text, &out->size_bytes) ||
-               bytes.n > 0) {
-        small_file_close(out);
-        err_set(err, "%s begins as UTF-16, but is not valid UTF-16; save it as UTF-8", name);
-        return STATUS_MALFORMED;
-    }
-    if (!is_binary(out)) normalize_lines(out);
-    return STATUS_OK;
+    return decode(bytes, name, false, out, err);
 }
 
 static enum status read_all(struct env_file *file, struct small_file *out)
@@ -74,8 +78,8 @@ static enum status read_all(struct env_file *file, struct small_file *out)
     return env_file_read(file, out->text, size_bytes, 0, &out->size_bytes);
 }
 
-enum status small_file_read(struct env *env, const char *path, enum small_file_kind kind,
-                            struct small_file *out, struct err *err)
+static enum status read_file(struct env *env, const char *path, enum small_file_kind kind,
+                             bool may_be_binary, struct small_file *out, struct err *err)
 {
     struct env_file *file = NULL;
     struct small_file raw = { 0 };
@@ -85,7 +89,7 @@ enum status small_file_read(struct env *env, const char *path, enum small_file_k
     if (s == STATUS_OK) s = read_all(file, &raw);
     env_file_close(file);
     if (s == STATUS_OK)
-        s = small_file_decode(slice_of(raw.text, raw.size_bytes), path, out, err);
+        s = decode(slice_of(raw.text, raw.size_bytes), path, may_be_binary, out, err);
     else if (s == STATUS_NOT_FOUND)
         err_set(err, "%s does not exist", path);
     else if (s == STATUS_INVALID)
@@ -96,6 +100,18 @@ enum status small_file_read(struct env *env, const char *path, enum small_file_k
         err_set(err, "cannot read %s: %s", path, env_failure_reason(env, s));
     small_file_close(&raw);
     return s;
+}
+
+enum status small_file_read(struct env *env, const char *path, enum small_file_kind kind,
+                            struct small_file *out, struct err *err)
+{
+    return read_file(env, path, kind, false, out, err);
+}
+
+enum status small_file_read_any(struct env *env, const char *path, enum small_file_kind kind,
+                                struct small_file *out, struct err *err)
+{
+    return read_file(env, path, kind, true, out, err);
 }
 
 void small_file_close(struct small_file *file)

@@ -2,8 +2,8 @@
  * Blocking; any thread.
  *
  * However the file was saved, the caller gets UTF-8 with line feeds and without byte order marks.
- * A binary file, such as DER or PKCS#12, is returned unchanged. The path may name a pipe; reading it
- * again gives the same content. */
+ * A file with a NUL byte is no text. The path may name a pipe; reading it again gives the same
+ * content. */
 #ifndef FLOTILLA_ENV_SMALL_FILE_H
 #define FLOTILLA_ENV_SMALL_FILE_H
 
@@ -24,7 +24,10 @@ struct small_file {
 /* On failure, `err` names the file and the cause, and *out is empty. */
 enum status small_file_read(struct env *env, const char *path, enum small_file_kind kind,
                             struct small_file *out, struct err *err);
-/* The same for bytes that were read already. `name` says in errors where they came from. */
+/* The same, but a binary file, such as a keystore or a raw key, is returned unchanged. */
+enum status small_file_read_any(struct env *env, const char *path, enum small_file_kind kind,
+                                struct small_file *out, struct err *err);
+/* As small_file_read, for bytes that were read already. `name` says in errors where they came from. */
 enum status small_file_decode(struct slice bytes, const char *name, struct small_file *out,
                               struct err *err);
 /* Wipes and frees the text. An empty struct is allowed. */

@@ -30,7 +30,7 @@ static enum status read_key(struct env *env, const char *path, uint8_t key[KEY_B
                             struct err *err)
 {
     struct small_file file;
-    enum status s = small_file_read(env, path, SMALL_FILE_SECRET, &file, err);
+    enum status s = small_file_read_any(env, path, SMALL_FILE_SECRET, &file, err);
     if (s != STATUS_OK) return s;
     size_t start = strspn(file.text, WHITE_SPACE), end = file.size_bytes;
     while (end > start && memchr(WHITE_SPACE, file.text[end - 1], sizeof WHITE_SPACE - 1) != NULL)

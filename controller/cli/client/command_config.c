@@ -149,7 +149,7 @@ bool command_config_read_store(struct cli *cli, const struct client_store *from,
         S_ISDIR(about.st_mode))
         return ca_directory_read(cli->opts->env, from->path, pem, err);
     if (from->path != NULL &&
-        small_file_read(cli->opts->env, from->path, SMALL_FILE_PUBLIC, &file, err) != STATUS_OK)
+        small_file_read_any(cli->opts->env, from->path, SMALL_FILE_PUBLIC, &file, err) != STATUS_OK)
         return false;
     struct keystore store = {
         .content =

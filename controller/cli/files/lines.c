@@ -12,7 +12,6 @@
 #define FIRST_BYTES KIB(256)
 /* The writer goes on filling the rest while the lines of one step stay. */
 enum { PIPE_BYTES = 1 << 20 };
-enum { MARK_BYTES = 4 }; /* of the longest byte order mark */
 
 void lines_init(struct lines *l, int fd)
 {
@@ -73,34 +72,18 @@ static enum status read_some(struct lines *l, uint8_t *to, size_t room, size_t *
     return STATUS_OK;
 }
 
-/* Moves the complete characters of `undecoded` to the end of the lines. */
-static enum status decode(struct lines *l)
-{
-    struct slice in = slice_of(l->undecoded, l->undecoded_n);
-    size_t n = in.n;
-    if (!l->is_encoding_known && in.n > 0 && in.n < MARK_BYTES && in.at[0] >= 0xfe && !l->is_over)
-        return STATUS_OK; /* it may be the start of a byte order mark */
-    if (!l->is_encoding_known) l->encoding = text_encoding_declared(in);
-    l->is_encoding_known = true;
-    if (l->encoding == TEXT_UTF8) {
-        memcpy(l->bytes + l->end, in.at, n);
-        in.n = 0;
-    } else if (l->encoding == TEXT_UTF32 ||
-               !text_utf16_to_utf8(l->encoding, &in, l->bytes + l->end, &n)) {
-        return STATUS_MALFORMED;
-    }
-    l->end += n;
-    memmove(l->undecoded, in.at, in.n);
-    l->undecoded_n = in.n;
-    return l->is_over && in.n > 0 ? STATUS_MALFORMED : STATUS_OK;
-}
-
 static enum status read_more(struct lines *l)
 {
-    if (!l->converts_utf16 || (l->is_encoding_known && l->encoding == TEXT_UTF8))
+    if (!l->converts_utf16 || l->decoder.unit_bytes == 1)
         return read_some(l, l->bytes, l->capacity, &l->end);
     enum status s = read_some(l, l->undecoded, sizeof l->undecoded, &l->undecoded_n);
-    return s == STATUS_OK ? decode(l) : s;
+    struct slice in = slice_of(l->undecoded, l->undecoded_n);
+    if (s != STATUS_OK) return s;
+    if (l->decoder.unit_bytes == 0 && text_lacks_utf16_mark(in)) return STATUS_MALFORMED;
+    if (!text_decode(&l->decoder, &in, l->is_over, l->bytes, &l->end)) return STATUS_MALFORMED;
+    memmove(l->undecoded, in.at, in.n);
+    l->undecoded_n = in.n;
+    return STATUS_OK;
 }
 
 enum status lines_fill(struct lines *l)

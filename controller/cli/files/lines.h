@@ -18,8 +18,8 @@ struct lines {
     size_t peeked_bytes; /* that are still in the input's pipe */
     uint8_t *bytes;
     size_t capacity, begin, end;
-    bool is_over, is_encoding_known;
-    enum text_encoding encoding;
+    bool is_over;
+    struct text_decoder decoder;
     uint8_t undecoded[65536];
     size_t undecoded_n;
 };
@@ -30,7 +30,7 @@ void lines_init(struct lines *l, int fd);
 void lines_leave_in_pipe(struct lines *l);
 void lines_close(struct lines *l);
 /* Waits for at least one more line and reads what is there. NOT_FOUND at the end. TOO_BIG: a line
- * above LIMIT_BATCH_BYTES. MALFORMED: UTF-32, or invalid UTF-16. IO. Lines handed out before are gone. */
+ * above LIMIT_BATCH_BYTES. MALFORMED: invalid or unmarked UTF-16. IO. Lines handed out before are gone. */
 enum status lines_fill(struct lines *l);
 /* The next line without its newline; false: fill again. At the end of the input a line without a
  * newline counts. Valid until the next lines_fill. */

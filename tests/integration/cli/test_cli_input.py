@@ -82,15 +82,15 @@ def test_produce_strips_line_endings_and_byte_order_marks_unless_raw(shared_clus
     assert records(shared_cluster, topic) == [("a", "1"), ("b", "2"), ("\ufeffa", "1\r"), ("b", "2\r")]
 
 
-def test_produce_converts_utf16_and_rejects_utf32_before_it_writes(shared_cluster, topic):
-    done = flotilla(shared_cluster, "produce", topic, stdin="a\nb\n".encode("utf-32"))
+def test_produce_converts_marked_utf16_and_rejects_unmarked_before_it_writes(shared_cluster, topic):
+    done = flotilla(shared_cluster, "produce", topic, stdin="a\nb\n".encode("utf-16-le"))
     assert done.returncode == 1
-    assert b"UTF-32" in done.stderr
+    assert b"UTF-16 without a byte order mark" in done.stderr
     # U+010A contains the byte of a line feed. The long line puts a surrogate pair across every read.
     lines = ["\u010a", "x" + "😀" * 40000, "end"]
-    for encoding in ("utf-16-le", "utf-16-be"):
+    for encoding in ("utf-16-le", "utf-16-be", "utf-32-le"):
         output(shared_cluster, "produce", topic, stdin=("\ufeff" + "\r\n".join(lines)).encode(encoding))
-    assert records(shared_cluster, topic) == [(None, line) for line in lines * 2]
+    assert records(shared_cluster, topic) == [(None, line) for line in lines * 3]
 
 
 def test_produce_skips_a_blank_line_that_cannot_have_the_format(shared_cluster, topic):

@@ -304,13 +304,17 @@ def test_a_password_is_the_same_however_it_was_saved(cluster, tmp_path):
     login = ["topic", "list", "-b", cluster.bootstrap, "--ca", cluster.ca, "--user", "shop", "--password-file"]
     plain = secret_file(tmp_path / "plain", f"{PASSWORD}\n".encode())
     cluster.flotilla("user", "create", "shop", stdin="old\n")
-    for encoding in ["utf-8-sig", "utf-16", "utf-16-be"]:
-        saved = secret_file(tmp_path / encoding, f"{PASSWORD}\r\nsecond line\r\n".encode(encoding))
+    for encoding in ["utf-8", "utf-16-le", "utf-16-be", "utf-32-le"]:
+        saved = secret_file(tmp_path / encoding, f"\ufeff{PASSWORD}\r\nsecond line\r\n".encode(encoding))
         with saved.open() as file:
             subprocess.run([cluster.binary("flotilla"), "user", "password", "shop", "--certs", cluster.admin,
                             "-c", cluster.controller_addresses], stdin=file, env={}, check=True, timeout=60)
         cluster.flotilla(*login, plain)
         cluster.flotilla(*login, saved)
+    unmarked = secret_file(tmp_path / "unmarked", f"{PASSWORD}\n".encode("utf-16-le"))
+    assert "UTF-16 without a byte order mark" in cluster.run(*login, unmarked).stderr
+    done = cluster.run("user", "password", "shop", stdin="a\0b\0\n\0")
+    assert "UTF-16 without a byte order mark" in done.stderr
     cluster.flotilla(*login, "/dev/stdin", stdin=PASSWORD)
     done = cluster.run("produce", "payroll", *login[2:], "/dev/stdin", stdin=f"{PASSWORD}\nrecord\n")
     assert "both the records and --password-file" in done.stderr

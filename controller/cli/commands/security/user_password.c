@@ -9,26 +9,22 @@
 
 static const char too_long[] = "the password is longer than 1024 bytes";
 
-static bool ends_with_newline(struct slice line)
-{
-    const uint8_t *end = line.at + line.n;
-    bool is_whole_unit = line.n >= 2 && line.n % 2 == 0;
-    switch (text_encoding_guessed(line)) {
-    case TEXT_UTF16LE: return is_whole_unit && end[-2] == '\n' && end[-1] == 0;
-    case TEXT_UTF16BE: return is_whole_unit && end[-2] == 0 && end[-1] == '\n';
-    default: return line.n > 0 && end[-1] == '\n';
-    }
-}
+static const char not_text[] =
+    "the password contains a NUL byte, or is UTF-16 without a byte order mark, or invalid UTF-16; save it as UTF-8";
 
 /* Reads byte by byte, so that the next line is left for the next command. */
-static const char *read_raw_line(int in, uint8_t *raw, size_t room, size_t *n)
+static const char *read_utf8_line(int in, uint8_t *raw, uint8_t *line, size_t room, size_t *n)
 {
-    while (!ends_with_newline(slice_of(raw, *n))) {
-        if (*n == room) return too_long;
-        ssize_t got = read(in, raw + *n, 1);
-        if (got == 0) break;
+    struct text_decoder decoder = { 0 };
+    struct slice undecoded = slice_of(raw, 0);
+    for (size_t raw_n = 0; *n == 0 || line[*n - 1] != '\n';) {
+        if (raw_n == room || *n + 4 > room) return too_long;
+        ssize_t got = read(in, raw + raw_n, 1);
         if (got < 0 && errno != EINTR) return "cannot read the password from standard input";
-        *n += got > 0;
+        raw_n += got > 0;
+        undecoded.n += got > 0;
+        if (!text_decode(&decoder, &undecoded, got == 0, line, n)) return not_text;
+        if (got == 0) break;
     }
     return NULL;
 }
@@ -36,8 +32,6 @@ static const char *read_raw_line(int in, uint8_t *raw, size_t room, size_t *n)
 static const char *take_password(const struct small_file *line, struct user_password *out)
 {
     size_t n = strcspn(line->text, "\n");
-    if (strlen(line->text) < line->size_bytes)
-        return "the password contains a NUL byte, which SASL cannot carry";
     if (n == 0) return "the password is empty; type it, or pipe it to standard input";
     if (n > USER_PASSWORD_BYTES_MAX) return too_long;
     memcpy(out->text, line->text, n);
@@ -48,15 +42,16 @@ static const char *take_password(const struct small_file *line, struct user_pass
 /* Returns NULL, or what is wrong. */
 static const char *read_line(int in, struct user_password *out)
 {
-    uint8_t raw[2 * USER_PASSWORD_BYTES_MAX + 8];
+    uint8_t raw[4 * USER_PASSWORD_BYTES_MAX + 16], utf8[sizeof raw];
     size_t n = 0;
     struct small_file line = { 0 };
-    const char *why = read_raw_line(in, raw, sizeof raw, &n);
+    const char *why = read_utf8_line(in, raw, utf8, sizeof raw, &n);
     if (why == NULL)
-        why = small_file_decode(slice_of(raw, n), "the password", &line, NULL) == STATUS_OK
+        why = small_file_decode(slice_of(utf8, n), "the password", &line, NULL) == STATUS_OK
                   ? take_password(&line, out)
-                  : "the password is UTF-32 or invalid UTF-16; save it as UTF-8";
+                  : not_text;
     explicit_bzero(raw, sizeof raw);
+    explicit_bzero(utf8, sizeof utf8);
     small_file_close(&line);
     return why;
 }

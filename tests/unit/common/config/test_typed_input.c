@@ -93,7 +93,6 @@ TEST(a_mistake_in_a_file_is_reported_with_its_cause)
         { "log:\n  roll.ms: 1d\n\tretention.ms: 1d\n",
           "c.yaml:3:1: this line is indented with a tab" },
         { "\xff\xfen", "UTF-8" },
-        { "\xff\xfen.o.", "UTF-16" },
         { "node_id:\xc2\xa0 1\n", "c.yaml:1:9: found a no-break space" },
         { "node_id: \xc2\xa0"
           "1\n",

@@ -32,8 +32,7 @@ TEST(every_way_of_saving_text_gives_utf8_with_line_feeds)
         BYTES("\357\273\277ab\r\n\357\273\277ü€😀\r\n"),
         BYTES("\377\376a\0b\0\r\0\n\0\xfc\0\xac\x20\x3d\xd8\0\xde\r\0\n\0"),
         BYTES("\376\377\0a\0b\0\n\0\xfc\x20\xac\xd8\x3d\xde\0\0\n"),
-        BYTES("a\0b\0\n\0\xfc\0\xac\x20\x3d\xd8\0\xde\n\0"),
-        BYTES("\0a\0b\0\n\0\xfc\x20\xac\xd8\x3d\xde\0\0\n"),
+        BYTES("\377\376\0\0a\0\0\0b\0\0\0\n\0\0\0\xfc\0\0\0\xac\x20\0\0\0\xf6\1\0\n\0\0\0"),
     };
     for (size_t i = 0; i < sizeof saved / sizeof *saved; i++)
         assert_reads_as(*state, saved[i], saved[0]);
@@ -41,20 +40,33 @@ TEST(every_way_of_saving_text_gives_utf8_with_line_feeds)
     assert_reads_as(*state, BYTES(" a\rb \n"), BYTES(" a\rb \n"));
 }
 
-TEST(a_binary_file_is_unchanged)
+TEST(a_binary_file_is_unchanged_where_it_is_allowed)
 {
+    struct fixture *f = *state;
     struct slice der = BYTES("\x30\x82\r\n\x02\x01\r"), jks = BYTES("\xfe\xed\xfe\xed\0\0\0\2\r\n");
-    assert_reads_as(*state, der, der);
-    assert_reads_as(*state, jks, jks);
+    struct small_file file;
+    assert_reads_as(f, der, der);
+    assert_int_equal(read_back(f, jks, &file, NULL), STATUS_MALFORMED);
+    assert_int_equal(small_file_read_any(f->env, f->path, SMALL_FILE_SECRET, &file, NULL),
+                     STATUS_OK);
+    assert_true(slice_equal(slice_of(file.text, file.size_bytes), jks));
+    small_file_close(&file);
+    /* As a backup key, these bytes would silently make another key than their text. */
+    (void)read_back(f, BYTES("a\0b\0"), &file, NULL);
+    assert_int_equal(small_file_read_any(f->env, f->path, SMALL_FILE_SECRET, &file, NULL),
+                     STATUS_MALFORMED);
 }
 
-TEST(utf32_and_broken_utf16_are_refused_by_name)
+TEST(unmarked_and_broken_utf16_are_refused_by_name)
 {
     const struct {
         struct slice content;
         const char *error;
     } cases[] = {
-        { BYTES("\377\376\0\0a\0\0\0"), "file is encoded as UTF-32" },
+        { BYTES("a\0b\0\n\0"), "file is UTF-16 without a byte order mark" },
+        { BYTES("\0a\0b\0\n"), "file is UTF-16 without a byte order mark" },
+        { BYTES("\x3f\4\x30\4\n\0"), "UTF-16 without a byte order mark" },
+        { BYTES("\377\376\0\0\0\0\x11\0"), "not valid UTF-16 or UTF-32" },
         { BYTES("\377\376a\0b"), "not valid UTF-16" },
         { BYTES("\377\376\x3d\xd8"), "not valid UTF-16" },
         { BYTES("\377\376\x3d\xd8z\0"), "not valid UTF-16" },
