@@ -2,10 +2,12 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unictype.h>
+#include <uniname.h>
 #include <yaml.h>
 
 #include "common/base/assert.h"
-#include "common/config/yaml_typo.h"
+#include "common/base/utf8.h"
 
 enum { PATH_SIZE = 96, DEPTH_MAX = 8, KEYS_MAX = 256 };
 
@@ -33,32 +35,38 @@ static struct config_mark mark_of(yaml_mark_t mark)
     return (struct config_mark){ .line = (int)mark.line + 1, .column = (int)mark.column + 1 };
 }
 
-/* Reports the typing mistake near `mark` that explains a rejection, if there is one. */
-static bool report_typo(struct walk *w, enum yaml_typo_scope scope, struct config_mark mark)
-{
-    const char *cause = yaml_typo_find(w->text, scope, &mark);
-    if (cause != NULL) w->reader->on_fault(w->reader, "", mark, cause);
-    return cause != NULL;
-}
-
-/* The reader has rejected the current event. A typing mistake replaces its message. */
-static bool rejected(struct walk *w)
-{
-    report_typo(w, YAML_TYPO_IN_WORD, mark_of(w->event.start_mark));
-    return false;
-}
-
 static bool fault(struct walk *w, const char *what)
 {
     w->reader->on_fault(w->reader, w->path, mark_of(w->event.start_mark), what);
     return false;
 }
 
+/* The structure is wrong at `mark`. An editor may not show the cause, so the message also names the last
+ * tab, unusual space or invisible character up to the next line. */
+static bool structure_fault(struct walk *w, const char *path, struct config_mark mark,
+                            const char *what)
+{
+    char text[512], name[UNINAME_MAX];
+    int line = 1;
+    snprintf(text, sizeof text, "%s", what);
+    for (struct slice rest = w->text; rest.n > 0 && line <= mark.line + 1;) {
+        uint32_t c;
+        size_t n = utf8_decode(rest, &c);
+        slice_take(&rest, n > 0 ? n : 1);
+        line += c == '\n';
+        if (c == '\t' || (c != ' ' && (uc_is_general_category(c, UC_CATEGORY_Zs) ||
+                                       uc_is_general_category(c, UC_CATEGORY_Cf))))
+            snprintf(text, sizeof text, "%s; line %d contains a %s", what, line,
+                     c == '\t' ? "tab" : unicode_character_name(c, name));
+    }
+    w->reader->on_fault(w->reader, path, mark, text);
+    return false;
+}
+
 /* The current event is not what its key needs. */
 static bool shape_fault(struct walk *w, const char *what)
 {
-    if (report_typo(w, YAML_TYPO_IN_STRUCTURE, mark_of(w->event.start_mark))) return false;
-    return fault(w, what);
+    return structure_fault(w, w->path, mark_of(w->event.start_mark), what);
 }
 
 /* ---- events --------------------------------------------------------------------------------- */
@@ -78,17 +86,16 @@ static struct config_mark mark_of_offset(struct slice text, size_t offset)
 static bool fault_of_yaml(struct walk *w)
 {
     const yaml_parser_t *p = &w->parser;
-    char what[160];
+    char what[256];
     ASSERT(p->error != YAML_MEMORY_ERROR);
-    struct config_mark mark = p->error == YAML_READER_ERROR
-                                  ? mark_of_offset(w->text, p->problem_offset)
-                                  : mark_of(p->problem_mark);
     bool is_encoding = p->error == YAML_READER_ERROR;
-    if (!is_encoding && report_typo(w, YAML_TYPO_IN_STRUCTURE, mark)) return false;
+    const char *advice = p->error == YAML_SCANNER_ERROR ? "; write 'key: value', with a space" : "";
     snprintf(what, sizeof what, "not valid YAML: %s%s", p->problem,
-             is_encoding ? "; save the file as plain UTF-8 text" : "");
-    w->reader->on_fault(w->reader, "", mark, what);
-    return false;
+             is_encoding ? "; save the file as plain UTF-8 text" : advice);
+    return structure_fault(w, "",
+                           is_encoding ? mark_of_offset(w->text, p->problem_offset)
+                                       : mark_of(p->problem_mark),
+                           what);
 }
 
 static bool has_tag_or_anchor(const yaml_event_t *e)
@@ -165,12 +172,13 @@ static bool enter_key(struct walk *w)
 
 static bool walk_value(struct walk *w)
 {
-    if (w->event.type != YAML_SCALAR_EVENT) return shape_fault(w, "expected a single value");
+    if (w->event.type != YAML_SCALAR_EVENT)
+        return shape_fault(w, "expected a single value; an IPv6 address needs quotes");
     struct config_scalar s = scalar_of(&w->event);
     if (is_nothing(&s) && s.text.n > 0)
         return fault(w, "has no value, because YAML reads ~ and null as nothing; put it in quotes");
     if (is_nothing(&s)) return fault(w, "has no value; remove the line to use the default");
-    return w->reader->on_scalar(w->reader, &s) || rejected(w);
+    return w->reader->on_scalar(w->reader, &s);
 }
 
 static bool walk_list(struct walk *w)
@@ -199,8 +207,7 @@ static bool walk_key(struct walk *w)
 {
     if (!enter_key(w) || !remember(w)) return false;
     enum config_shape shape = w->reader->on_key(w->reader, w->path, mark_of(w->event.start_mark));
-    if (shape == CONFIG_SHAPE_REFUSED) return rejected(w);
-    if (!next(w)) return false;
+    if (shape == CONFIG_SHAPE_REFUSED || !next(w)) return false;
     switch (shape) {
     case CONFIG_SHAPE_REFUSED: return false;
     case CONFIG_SHAPE_SECTION: return enter_section(w);
@@ -251,6 +258,7 @@ static bool walk_stream(struct walk *w)
 
 bool config_document_walk(struct slice text, struct config_reader *reader)
 {
+    slice_take_prefix(&text, "\ufeff");
     struct walk w = { .text = text, .reader = reader };
     int made = yaml_parser_initialize(&w.parser);
     ASSERT(made);

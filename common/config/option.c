@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/edit_distance.h"
 #include "common/config/kafka_names.h"
 
 /* ---- the table ------------------------------------------------------------------------------ */
@@ -673,52 +674,24 @@ void config_option_variable(const char *key, char *out, size_t size)
 
 enum { SUGGEST_KEY_MAX = 64 };
 
-static size_t least(size_t a, size_t b, size_t c)
-{
-    size_t m = a < b ? a : b;
-    return m < c ? m : c;
-}
-
 /* People write node.id, node-id and NodeID for node_id. */
-static size_t plain_form(const char *key, char out[SUGGEST_KEY_MAX])
+static const char *plain_form(const char *key, char out[SUGGEST_KEY_MAX])
 {
     size_t n = 0;
     for (; *key != '\0' && n + 1 < SUGGEST_KEY_MAX; key++)
         if (isalnum((unsigned char)*key)) out[n++] = (char)tolower((unsigned char)*key);
     out[n] = '\0';
-    return n;
-}
-
-/* Edits between two words; neighbours that changed places count once (optimal string alignment). */
-static size_t distance(const char *a, size_t a_n, const char *b, size_t b_n)
-{
-    size_t rows[3][SUGGEST_KEY_MAX + 1];
-    size_t *before = rows[0], *last = rows[1], *now = rows[2];
-    for (size_t j = 0; j <= b_n; j++) last[j] = before[j] = j;
-    for (size_t i = 1; i <= a_n; i++) {
-        now[0] = i;
-        for (size_t j = 1; j <= b_n; j++) {
-            size_t change = last[j - 1] + (a[i - 1] != b[j - 1]);
-            now[j] = least(change, last[j] + 1, now[j - 1] + 1);
-            bool swapped = i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1];
-            if (swapped && before[j - 2] + 1 < now[j]) now[j] = before[j - 2] + 1;
-        }
-        size_t *spare = before;
-        before = last;
-        last = now;
-        now = spare;
-    }
-    return last[b_n];
+    return out;
 }
 
 /* How far `key` is from an option: from its whole name, or from its last words (partitions for
  * num.partitions), which counts as one edit more. */
-static size_t distance_to_option(const char *key, size_t n, const char *option_key)
+static size_t distance_to_option(const char *key, const char *option_key)
 {
     char whole[SUGGEST_KEY_MAX];
-    size_t best = distance(key, n, whole, plain_form(option_key, whole));
+    size_t best = edit_distance(key, plain_form(option_key, whole));
     for (const char *dot = strchr(option_key, '.'); dot != NULL; dot = strchr(dot + 1, '.')) {
-        size_t d = 1 + distance(key, n, whole, plain_form(dot + 1, whole));
+        size_t d = 1 + edit_distance(key, plain_form(dot + 1, whole));
         if (d < best) best = d;
     }
     return best;
@@ -728,8 +701,8 @@ bool config_option_is_misspelled(const char *key, const char *option_key)
 {
     enum { LETTERS_PER_SLIP = 8, SLIPS_MAX = 2 };
     char typed[SUGGEST_KEY_MAX], right[SUGGEST_KEY_MAX];
-    size_t n = plain_form(key, typed);
-    size_t slips = distance(typed, n, right, plain_form(option_key, right));
+    size_t n = strlen(plain_form(key, typed));
+    size_t slips = edit_distance(typed, plain_form(option_key, right));
     return slips <= SLIPS_MAX && slips <= n / LETTERS_PER_SLIP;
 }
 
@@ -751,7 +724,7 @@ bool config_option_suggest(enum config_program program, const char *key, char *o
 {
     char mine[SUGGEST_KEY_MAX];
     char candidate[128];
-    size_t n = plain_form(key, mine);
+    size_t n = strlen(plain_form(key, mine));
     size_t best = n / 3 + 1; /* a third of it mistyped is still a guess, half is none */
     bool found = false;
     if (n == 0 || n + 1 == SUGGEST_KEY_MAX) return false;
@@ -760,7 +733,7 @@ bool config_option_suggest(enum config_program program, const char *key, char *o
                                                     : config_aliases[i - config_options_count].key;
         if (config_option_resolve(program, name) == NULL) continue;
         fill_in_name(name, key, candidate, sizeof candidate);
-        size_t d = distance_to_option(mine, n, candidate);
+        size_t d = distance_to_option(mine, candidate);
         if (d >= best) continue;
         best = d;
         found = true;

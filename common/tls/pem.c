@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "common/base/assert.h"
+#include "common/base/utf8.h"
 #include "common/tls/pem_text.h"
 
 const char *pem_take_error(void)
@@ -20,9 +21,21 @@ const char *pem_take_error(void)
 static void explain_absence(const char *path, const char *wanted, struct slice text,
                             struct err *err)
 {
-    const char *hint = pem_text_hint(text);
-    err_set(err, "%s contains no %s in PEM format%s%s", path, wanted, hint != NULL ? ": " : "",
-            hint != NULL ? hint : "");
+    struct pem_block first;
+    if (pem_next_block(&(struct pem_scanner){ .text = text }, &first, NULL) == STATUS_OK)
+        err_set(err, "%s contains no %s in PEM format: its first block is a %.*s", path, wanted,
+                (int)utf8_shorten(first.label, 40).n, (const char *)first.label.at);
+    else
+        err_set(err, "%s contains no %s in PEM format: %s", path, wanted,
+                text.n == 0 ? "it is empty" : "it has no -----BEGIN line");
+}
+
+static bool read_file(struct env *env, const char *path, enum small_file_kind kind,
+                      struct small_file *out, struct err *err)
+{
+    enum status s = small_file_read(env, path, kind, out, err);
+    if (s == STATUS_MALFORMED) err_wrap(err, "PEM is required, and not DER, PKCS#12 or JKS");
+    return s == STATUS_OK;
 }
 
 static bool is_certificate(struct slice label)
@@ -69,7 +82,7 @@ STACK_OF(X509) * pem_parse_certificates(struct slice text, const char *path, str
 STACK_OF(X509) * pem_read_certificates(struct env *env, const char *path, struct err *err)
 {
     struct small_file file;
-    if (small_file_read(env, path, SMALL_FILE_PUBLIC, &file, err) != STATUS_OK) return NULL;
+    if (!read_file(env, path, SMALL_FILE_PUBLIC, &file, err)) return NULL;
     STACK_OF(X509) *all = pem_parse_certificates(slice_of(file.text, file.size_bytes), path, err);
     small_file_close(&file);
     return all;
@@ -120,7 +133,7 @@ static EVP_PKEY *parse_key(struct slice text, const char *path, struct err *err)
 static EVP_PKEY *read_key(struct env *env, const char *path, struct err *err)
 {
     struct small_file file;
-    if (small_file_read(env, path, SMALL_FILE_SECRET, &file, err) != STATUS_OK) return NULL;
+    if (!read_file(env, path, SMALL_FILE_SECRET, &file, err)) return NULL;
     EVP_PKEY *key = parse_key(slice_of(file.text, file.size_bytes), path, err);
     small_file_close(&file);
     return key;

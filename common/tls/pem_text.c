@@ -11,11 +11,6 @@ static size_t position_of(struct slice text, const char *part)
     return found != NULL ? (size_t)(found - text.at) : text.n;
 }
 
-static bool contains(struct slice text, const char *part)
-{
-    return position_of(text, part) < text.n;
-}
-
 /* Moves to the next five dashes, and returns the text from there on. */
 static struct slice seek_dashes(struct pem_scanner *s)
 {
@@ -97,37 +92,4 @@ size_t pem_block_decode(const struct pem_block *block, uint8_t *out)
         out[n++] = (uint8_t)(bits >> bits_n);
     }
     return n;
-}
-
-/* PKCS#12 is a SEQUENCE that begins with the version 3. */
-static bool is_pkcs12(struct slice text)
-{
-    if (text.n < 2 || text.at[0] != 0x30) return false;
-    size_t header_bytes = 2 + (text.at[1] & 0x80 ? text.at[1] & 0x7fU : 0);
-    return header_bytes < text.n &&
-           slice_has_prefix(slice_after(text, header_bytes), "\x02\x01\x03");
-}
-
-const char *pem_text_hint(struct slice text)
-{
-    if (text.n == 0) return "it is empty";
-    if (slice_has_prefix(text, "\xfe\xed\xfe\xed") || slice_has_prefix(text, "\xce\xce\xce\xce"))
-        return "it is a Java keystore (JKS); convert it with `keytool -importkeystore -srckeystore "
-               "FILE -destkeystore store.p12` and `openssl pkcs12 -in store.p12 -noenc -out store.pem`";
-    if (is_pkcs12(text))
-        return "it is a PKCS#12 keystore; convert it with `openssl pkcs12 -in FILE -noenc -out "
-               "store.pem`";
-    if (text.at[0] == 0x30 && memchr(text.at, 0x02, text.n) != NULL)
-        return "it is in DER format; convert it with `openssl x509 -inform der` or `openssl pkey "
-               "-inform der`";
-    if (slice_has_prefix(text, "LS0tLS1CRUdJTi"))
-        return "it is encoded once more, as in a Kubernetes Secret; decode it with `base64 -d`";
-    if (contains(text, "BEGIN PKCS7"))
-        return "it is a PKCS#7 bundle; convert it with `openssl pkcs7 -print_certs`";
-    if (contains(text, "CERTIFICATE REQUEST-"))
-        return "it is a certificate request, which a CA has yet to sign";
-    if (contains(text, "PUBLIC KEY-")) return "it holds a public key";
-    if (contains(text, "PRIVATE KEY-") == contains(text, "CERTIFICATE-")) return NULL;
-    return contains(text, "PRIVATE KEY-") ? "it holds only a private key"
-                                          : "it holds only certificates";
 }

@@ -27,7 +27,5 @@ struct pem_scanner {
 enum status pem_next_block(struct pem_scanner *s, struct pem_block *out, struct err *err);
 /* Writes at most block->body.n bytes. Returns their number, or 0 if the body is not base64. */
 size_t pem_block_decode(const struct pem_block *block, uint8_t *out);
-/* For a file that lacks the wanted block: what it is and what to do, or NULL if that is unknown. */
-const char *pem_text_hint(struct slice text);
 
 #endif

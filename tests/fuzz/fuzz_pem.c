@@ -1,5 +1,5 @@
 /* links: tls */
-/* Fuzzes the search for PEM blocks in a file, and the recognition of other formats. */
+/* Fuzzes the search for PEM blocks in a file. */
 #include <stdlib.h>
 
 #include "common/base/assert.h"
@@ -16,6 +16,5 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         ASSERT(pem_block_decode(&block, der) <= block.body.n);
         free(der);
     }
-    (void)pem_text_hint(scanner.text);
     return 0;
 }

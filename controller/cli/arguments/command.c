@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "common/base/order.h"
+#include "common/base/edit_distance.h"
 
 const struct option common_options[] = {
     { .name = "controllers",
@@ -167,29 +167,11 @@ const struct command *command_find(const struct command_group *g, const char *na
 
 /* ---- the nearest word ---- */
 
-enum { WORD_MAX = 32, NEAR = 2 };
-
-/* How many letters must be put in, left out or changed (Levenshtein). */
-static size_t distance(const char *a, const char *b)
-{
-    size_t row[WORD_MAX + 1], n = strlen(b);
-    if (n > WORD_MAX || strlen(a) > WORD_MAX) return SIZE_MAX;
-    for (size_t j = 0; j <= n; j++) row[j] = j;
-    for (size_t i = 1; *a != '\0'; a++, i++) {
-        size_t diagonal = row[0];
-        row[0] = i;
-        for (size_t j = 1; j <= n; j++) {
-            size_t changed = diagonal + (*a != b[j - 1]);
-            diagonal = row[j];
-            row[j] = min_u64(changed, min_u64(row[j], row[j - 1]) + 1);
-        }
-    }
-    return row[n];
-}
+enum { NEAR = 2 };
 
 static void consider(const char *word, const char *candidate, const char **best, size_t *best_at)
 {
-    size_t d = distance(word, candidate);
+    size_t d = edit_distance(word, candidate);
     if (d < *best_at && d < strlen(candidate)) {
         *best = candidate;
         *best_at = d;

@@ -207,7 +207,7 @@ def test_each_node_gets_the_common_options_that_it_has(root, text, value, roles)
         ("\nnode_id: 7\n", "common.yaml:2: node_id follows from the machine's position"),
         ("data: /mnt/flotilla\n", "write <node> for the node's name"),
         ("listeners.kafka.advertised: a.example:9092\n", "write <host> for the machine's host"),
-        ("remote:\n\tbucket: records\n", "indented with a tab"),
+        ("remote:\n\tbucket: records\n", "line 2 contains a tab"),
     ],
 )
 def test_common_options_that_a_node_would_reject_write_nothing(root, text, reason):

@@ -55,13 +55,13 @@ KEYSTORE = pkcs12.serialize_key_and_certificates(
 )
 PASSPHRASE = serialization.BestAvailableEncryption(b"a")
 UNUSABLE_FILES = {
-    "PKCS#12 keystore": {"cert": KEYSTORE},
-    "openssl pkcs12": {"key": KEYSTORE},
-    "Java keystore": {"cert": bytes.fromhex("feedfeed0000000200000001")},
-    "DER format": {"cert": SERVER.der},
-    "base64 -d": {"cert": base64.b64encode(SERVER.pem.encode())},
-    "only a private key": {"cert": SERVER.key_pem, "key": SERVER.pem},
-    "only certificates": {"key": SERVER.pem},
+    "PKCS#12": {"cert": KEYSTORE},
+    "PEM is required": {"key": KEYSTORE},
+    "JKS": {"cert": bytes.fromhex("feedfeed0000000200000001")},
+    "not DER": {"cert": SERVER.der},
+    "no -----BEGIN line": {"cert": base64.b64encode(SERVER.pem.encode())},
+    "PRIVATE KEY": {"cert": SERVER.key_pem, "key": SERVER.pem},
+    "first block is a CERTIFICATE": {"key": SERVER.pem},
     "it is empty": {"key": ""},
     "begins at line 1 has no matching END": {"cert": SERVER.pem[:200] + "\n" + CA.pem},
     "has no BEGIN line": {"cert": SERVER.pem + CA.pem[1:]},

@@ -293,13 +293,16 @@ TEST(a_value_of_the_wrong_type_is_refused_where_it_stands)
           "c.yaml:1:10: node_id: 'one' is not a whole number; allowed: 0 to 2147483647" },
         { "insecure: maybe\n", "c.yaml:1:11: insecure: 'maybe' is not a boolean; allowed: true or "
                                "false" },
-        { "node_id:\n  - 1\n", "c.yaml:2:3: node_id: expected a single value" },
-        { "node_id: {a: 1}\n", "c.yaml:1:10: node_id: expected a single value" },
+        { "node_id:\n  - 1\n",
+          "c.yaml:2:3: node_id: expected a single value; an IPv6 address needs quotes" },
+        { "node_id: {a: 1}\n",
+          "c.yaml:1:10: node_id: expected a single value; an IPv6 address needs quotes" },
         { "node_id:\nrack: a\n",
           "c.yaml:1:9: node_id: has no value; remove the line to use the default" },
         { "rack: ~\n", "c.yaml:1:7: rack: has no value, because YAML reads ~ and null as "
                        "nothing; put it in quotes" },
-        { "allow: [[::1]]\n", "c.yaml:1:9: allow: expected a single value" },
+        { "allow: [[::1]]\n",
+          "c.yaml:1:9: allow: expected a single value; an IPv6 address needs quotes" },
         { "allow: [ ~ ]\n",
           "c.yaml:1:10: allow: has no value, because YAML reads ~ and null as nothing; put it "
           "in quotes" },

@@ -11,10 +11,12 @@ TEST(what_is_no_yaml_is_refused_where_it_breaks)
 {
     static const char *const cases[][2] = {
         { "rack: a: b\n",
-          "c.yaml:1:8: not valid YAML: mapping values are not allowed in this context" },
+          "c.yaml:1:8: not valid YAML: mapping values are not allowed in this context; write 'key: value', with a space" },
         { "allow: [127.0.0.1\n", "c.yaml:2:1: not valid YAML: did not find expected ',' or ']'" },
-        { "\track: a\n", "c.yaml:1:1: this line is indented with a tab; YAML allows only spaces" },
-        { "rack: \"a\n", "c.yaml:2:1: not valid YAML: found unexpected end of stream" },
+        { "\track: a\n",
+          "c.yaml:1:1: not valid YAML: found character that cannot start any token; write 'key: value', with a space; line 1 contains a tab" },
+        { "rack: \"a\n",
+          "c.yaml:2:1: not valid YAML: found unexpected end of stream; write 'key: value', with a space" },
         { "# \xc3\xa4\nrack: \xc3\xa4\x01\n",
           "c.yaml:2:8: not valid YAML: control characters are not allowed; save the file as "
           "plain UTF-8 text" },
@@ -78,6 +80,7 @@ TEST(nesting_without_end_is_refused_at_once)
     memcpy(text, "allow: ", 7);
     memset(text + 7, '[', n);
     text[n + 7] = '\0';
-    assert_broker_file_refused(text, "c.yaml:1:9: allow: expected a single value");
+    assert_broker_file_refused(
+        text, "c.yaml:1:9: allow: expected a single value; an IPv6 address needs quotes");
     free(text);
 }
