@@ -227,6 +227,7 @@ static json_t *result_of(struct page *p)
                   "is_partial", s->is_partial || p->ranges_n > s->ranges_n, "hides_aborted",
                   s->hides_aborted, "offsets", (json_int_t)p->offsets_n, "scanned_bytes",
                   (json_int_t)s->scanned_bytes, "throttle_ms", s->throttle_ms);
+    json_object_set_new(result, "topic_id", show_uuid(p->at.place.id));
     json_object_set_new(result, "undecoded_records", json_integer(s->undecoded_n));
     if (doubts->n > 0)
         json_object_set_new(result, "undecoded",
@@ -237,6 +238,11 @@ static json_t *result_of(struct page *p)
 static int read_page(struct page *p, const struct start_at *from, const struct start_at *until)
 {
     const json_t *ranges = json_object_get(p->parameters, "ranges");
+    const char *id_text = json_string_value(json_object_get(p->parameters, "topic_id"));
+    struct uuid id;
+    if (id_text != NULL && !(uuid_from_text(id_text, &id) && uuid_equal(id, p->at.place.id)))
+        return cli_fail(p->cli, CLI_NOT_FOUND,
+                        "topic %s was deleted and created again; search again", p->at.topic);
     p->partitions_n = p->at.place.partitions_n;
     int failed = view_check_partition(p->cli, p->at.topic, p->at.only, p->partitions_n);
     if (failed != CLI_DONE) return failed;

@@ -1,6 +1,7 @@
 /* The action record/read, which browses or searches a topic in steps. Its parameters:
  *
  *   topic, partition?            what to read
+ *   topic_id?                    that of an earlier result; another topic of that name is refused
  *   from?, until?                as the options of flotilla consume
  *   cursor?                      instead of `from`: the `cursor` of an earlier result
  *   ranges?                      instead of all three: up to 250 `ranges` of an earlier result

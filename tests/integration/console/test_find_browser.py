@@ -299,6 +299,11 @@ def test_aborted_records_are_hidden_until_they_are_asked_for(cluster, page):
     page.go("topics", "ledger")
     page.wait_values(["Pending open"])
     page.wait_text(".remarks", "aborted transactions are hidden")
+    exported = page.download("json", "//div[@class='results']").decode()
+    page.wait_text(".toast", "includes 1 record of open or aborted transactions")
+    fill_topic(cluster, "ledger-copy", [])
+    cluster.flotilla("produce", "ledger-copy", "--input", "json", stdin=exported)
+    assert cluster.flotilla("consume", "ledger-copy") == "open\n"
     page.show_more_options()
     page.click_at("//input[@name='aborted']")
     page.wait_values(["Pending open", "Aborted undone"])
@@ -352,6 +357,38 @@ def test_whole_result_is_exported_in_the_order_of_the_offsets(cluster, page):
     results = "//div[@class='results']"
     assert page.download("value", results).decode().splitlines() == values[1::2][-50:]
     assert page.download("value", results, scope="all").decode().splitlines() == values[1::2]
+
+
+@pytest.mark.full
+def test_an_export_says_which_records_it_could_not_decode(cluster, registry, page):
+    schema = {"type": "record", "name": "R", "fields": [{"name": "who", "type": "string"}]}
+    known = registry.add("undecoded-value", json.dumps(schema))
+    registry.overrides["/schemas/ids/9999"] = (503, b"{}")
+    ids = [9999] * 3 + [known] * 300
+    fill_topic(cluster, "undecoded", [{"value": framed(schema_id, b"\x0aalice")} for schema_id in ids])
+    results = "//div[@class='results']"
+    page.go("topics", "undecoded")
+    page.wait_text(".found", "50 records")
+    page.download("csv", results, scope="all")
+    page.wait_text(".toast", "Exported 303 records.\n3 records could not be decoded")
+    page.show_more_options()
+    page.search(field="who=alice")
+    page.wait_text(".found", "50 matches")
+    assert len(page.download("json", results, scope="all").splitlines()) == 300
+    page.wait_text(".toast", "Exported 300 records.\nMatches may be missing, because 3 records")
+
+
+@pytest.mark.full
+def test_an_export_takes_no_record_from_a_topic_that_was_created_again(cluster, page):
+    fill_topic(cluster, "reborn", [{"value": "old" * 100_000}])
+    page.go("topics", "reborn")
+    page.wait_text(".found", "1 record")
+    cluster.flotilla("topic", "delete", "reborn", "--wait")
+    fill_topic(cluster, "reborn", [{"value": "new" * 100_000}])
+    page.click("Export", within="//div[@class='results']")
+    page.click("Download", within="//dialog")
+    page.wait_text("dialog .notice", "deleted and created again")
+    assert list(page.downloads.iterdir()) == []
 
 
 @pytest.mark.full

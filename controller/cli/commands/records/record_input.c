@@ -170,12 +170,13 @@ static bool headers_of(const struct record_input *in, const struct json_node *ar
 /* A misspelled or repeated key must not silently drop a part of the record. */
 static bool check_keys(const struct json_node *object, struct err *err)
 {
-    static const char *const known[] = {
-        "key",          "key_base64",   "key_decoded", "key_format",   "key_schema",
-        "key_type",     "key_error",    "value",       "value_base64", "value_decoded",
-        "value_format", "value_schema", "value_type",  "value_error",  "headers",
-        "timestamp_ms", "topic",        "partition",   "offset",       NULL
-    };
+    static const char *const known[] = { "key",           "key_base64",   "key_decoded",
+                                         "key_format",    "key_schema",   "key_type",
+                                         "key_error",     "value",        "value_base64",
+                                         "value_decoded", "value_format", "value_schema",
+                                         "value_type",    "value_error",  "headers",
+                                         "timestamp_ms",  "topic",        "partition",
+                                         "offset",        "transaction",  NULL };
     if (object->kind != JSON_NODE_OBJECT)
         return json_node_fail_expected(object, "one JSON object per line", err);
     for (const struct json_node *m = object->first; m != NULL; m = m->next) {

@@ -10,7 +10,7 @@ import { formatLabel } from "./record-formats.js";
  * The controller sends bytes that are not UTF-8 under `key_base64` or `value_base64`.
  * @typedef {{key?: ?string, key_base64?: string, value?: ?string, value_base64?: string,
  *   decoded?: {key: ?Decoded, value: ?Decoded}}} Holder a record or a header
- * @typedef {Holder & {topic: string, partition: number, offset: number, timestamp_ms: number, headers: Holder[],
+ * @typedef {Holder & {topic: string, topic_id?: string, partition: number, offset: number, timestamp_ms: number, headers: Holder[],
  *   size_bytes: number, is_shortened: boolean, transaction?: string}} TopicRecord
  */
 

@@ -61,7 +61,19 @@ async function allRecords(query, signal, onProgress) {
       onProgress(found.length, reading.progress);
     }, () => false);
   }
-  return found;
+  return { records: found, omissions: reading.omissions };
+}
+
+/** @type {(records: TopicRecord[]) => string[]} */
+function uncommitted(records) {
+  const n = records.filter((record) => record.transaction).length;
+  return n === 0 ? [] : [`That includes ${plural(n, "record")} of open or aborted transactions.`];
+}
+
+/** @type {(records: TopicRecord[]) => string[]} */
+function decodingFailures(records) {
+  const reasons = records.map((record) => record.decoded?.value?.reason ?? record.decoded?.key?.reason).filter(Boolean);
+  return reasons.length === 0 ? [] : [`${plural(reasons.length, "record")} could not be decoded: ${reasons[0]}`];
 }
 
 /**
@@ -122,19 +134,20 @@ function csvLine(record) {
 const raw = (part) => (records) =>
   records.flatMap((record) => [bytesOf(record, part) ?? "", records.length > 1 ? "\n" : ""]);
 
-/** @type {Record<string, {label: string, extension: string, hint: string, pieces: (records: TopicRecord[]) => any[]}>} */
+/** @type {Record<string, {label: string, extension: string, hint: string, decodes?: boolean,
+ *   pieces: (records: TopicRecord[]) => any[]}>} */
 const FORMS = {
   json: {
     label: "JSON lines", extension: "jsonl", pieces: (records) => records.map((record) => jsonLine(record, [])),
     hint: "The exact bytes of each record. flotilla produce --input json can write them again.",
   },
   decoded: {
-    label: "JSON lines, decoded", extension: "jsonl",
+    label: "JSON lines, decoded", extension: "jsonl", decodes: true,
     pieces: (records) => records.map((record) => jsonLine(record, PARTS)),
     hint: "Each line also has key_decoded and value_decoded.",
   },
   csv: {
-    label: "CSV", extension: "csv", pieces: (records) => ["\ufeff", CSV_HEADINGS, ...records.map(csvLine)],
+    label: "CSV", extension: "csv", decodes: true, pieces: (records) => ["\ufeff", CSV_HEADINGS, ...records.map(csvLine)],
     hint: "A cell that a spreadsheet would take for a formula, a number or a date begins with an apostrophe.",
   },
   value: {
@@ -147,11 +160,14 @@ const FORMS = {
   },
 };
 
-/** @type {(text: string, done: string) => Promise<void>} */
-export async function copyText(text, done) {
+/** @type {(done: string, warnings: string[]) => void} */
+const report = (done, warnings) => toast([done, ...warnings].join("\n"), warnings.length > 0 ? "warn" : "good");
+
+/** @type {(text: string, done: string, warnings?: string[]) => Promise<void>} */
+export async function copyText(text, done, warnings = []) {
   if (!navigator.clipboard) throw new Error("The browser allows copying only over HTTPS or on localhost.");
   await navigator.clipboard.writeText(text);
-  toast(done);
+  report(done, warnings);
 }
 
 /** @type {(blob: Blob, name: string) => void} */
@@ -165,8 +181,9 @@ function download(blob, name) {
  * @param {TopicRecord[]} records at least one
  * @param {object} formats
  * @param {import("./record-reading.js").Query} [query] if `records` are only a part of its result
+ * @param {string[]} [listOmissions] of the reading that has found `records`
  */
-export function exportRecords(records, formats, query) {
+export function exportRecords(records, formats, query, listOmissions = []) {
   const [{ topic, partition, offset }] = records;
   const isOne = records.length === 1 && !query;
   const closing = new AbortController();
@@ -180,10 +197,10 @@ export function exportRecords(records, formats, query) {
     Object.entries(FORMS).map(([name, { label }]) => [name, label]));
 
   async function content() {
-    const chosen = query && scope.value === "all"
+    const { records: chosen, omissions } = query && scope.value === "all"
       ? await allRecords(query, closing.signal, (count, share) =>
         fill(progress, `${plural(count, "record")} at ${Math.floor(share * 100)}%`))
-      : records;
+      : { records, omissions: listOmissions };
     checkLimits(chosen.length, sizeOf(chosen));
     const whole = [];
     for (const record of chosen) {
@@ -192,15 +209,19 @@ export function exportRecords(records, formats, query) {
     }
     // Whatever order the list has, producing the file again must keep the order within each partition.
     whole.sort((a, b) => a.partition - b.partition || a.offset - b.offset);
-    return { count: whole.length, blob: new Blob(FORMS[choice.value].pieces(whole), { type: "application/octet-stream" }) };
+    return {
+      count: whole.length,
+      blob: new Blob(FORMS[choice.value].pieces(whole), { type: "application/octet-stream" }),
+      warnings: [...uncommitted(whole), ...omissions, ...FORMS[choice.value].decodes ? decodingFailures(whole) : []],
+    };
   }
 
   async function copy() {
-    const { count, blob } = await content();
+    const { count, blob, warnings } = await content();
     const text = new TextDecoder("utf-8", { ignoreBOM: choice.value !== "csv" }).decode(await blob.arrayBuffer());
     const isRaw = choice.value === "key" || choice.value === "value";
     if (isRaw && /[\0\ufffd]/.test(text)) throw new Error("These bytes are not text. Download them instead.");
-    await copyText(text, `Copied ${plural(count, "record")}.`);
+    await copyText(text, `Copied ${plural(count, "record")}.`, warnings);
     form.closest("dialog").close();
   }
 
@@ -211,8 +232,9 @@ export function exportRecords(records, formats, query) {
     content: [query && field("Records", scope, progress), field("Format", choice, hint), problem],
     async submit() {
       fill(problem);
-      const { blob } = await content();
+      const { count, blob, warnings } = await content();
       download(blob, `${topic}${isOne ? `-${partition}-${offset}` : ""}.${FORMS[choice.value].extension}`);
+      report(`Exported ${plural(count, "record")}.`, warnings);
     },
   });
   form.closest("dialog").addEventListener("close", () => closing.abort());

@@ -1,9 +1,10 @@
 // Reads or searches a topic by repeating the action record/read; see controller/console/view_records.h.
+import { plural } from "../lib/format.js";
 
 /**
  * @typedef {import("./record-content.js").TopicRecord} TopicRecord
  * @typedef {(action: string, parameters: object) => Promise<any>} Call
- * @typedef {{topic: string, count: number, newest?: boolean, filter?: object, cursor?: ?number[]}} Query
+ * @typedef {{topic: string, topic_id?: string, count: number, newest?: boolean, filter?: object, cursor?: ?number[]}} Query
  * @typedef {[partition: number, begin: number, end: number, window: number]} Range
  */
 
@@ -45,6 +46,15 @@ export class Reading {
     return this.#throttleMs > 0;
   }
 
+  // What the result lacks, in sentences. Whatever shows or saves the result also shows these.
+  get omissions() {
+    return [
+      this.undecodedRecords > 0 &&
+        `Matches may be missing, because ${plural(this.undecodedRecords, "record")} could not be decoded: ${this.undecoded}`,
+      this.hidesAborted && "Records of aborted transactions are hidden. More options can show them.",
+    ].filter((text) => text !== false);
+  }
+
   // The share of the offsets that has been read.
   get progress() {
     if (!this.#ranges) return 0;
@@ -54,10 +64,12 @@ export class Reading {
   /** @param {any} page */
   #accept(page) {
     if (!this.#ranges) {
+      this.query = { ...this.query, topic_id: page.topic_id };
       this.#offsets = page.offsets;
       this.cursor = page.cursor;
     }
     this.#ranges = [...this.#ranges?.slice(RANGES_PER_STEP) ?? [], ...page.ranges];
+    for (const record of page.records) record.topic_id = page.topic_id;
     this.#throttleMs = Math.min(page.throttle_ms, THROTTLE_MS_MAX);
     this.scannedBytes += page.scanned_bytes;
     this.isPartial = page.is_partial;
@@ -89,13 +101,13 @@ export class Reading {
 /**
  * Resolves to one record, shortened only beyond 16 MiB, or to undefined if the offset has none.
  * @param {Call} call
- * @param {{topic: string, partition: number, offset: number}} place
+ * @param {{topic: string, topic_id?: string, partition: number, offset: number}} place
  * @param {object} formats
  * @returns {Promise<TopicRecord | undefined>}
  */
-export async function readRecord(call, { topic, partition, offset }, formats) {
+export async function readRecord(call, { topic, topic_id, partition, offset }, formats) {
   const query = {
-    ...formats, topic, partition, from: String(offset), until: String(offset + 1), count: 1, whole: true, aborted: true,
+    ...formats, topic, topic_id, partition, from: String(offset), until: String(offset + 1), count: 1, whole: true, aborted: true,
   };
   /** @type {TopicRecord[]} */
   const found = [];

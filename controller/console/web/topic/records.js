@@ -24,7 +24,6 @@ const NO_CURSOR = "This topic has too many partitions to follow them all. Choose
 const SKIPPED = "More records arrived than the live tail can show, so it has left out the older ones. " +
   "Search pages through all of them, and Export has the whole result.";
 const BAD_ADDRESS = "The search in this address is incomplete or invalid, so the newest records are shown.";
-const ABORTED = "Records of aborted transactions are hidden. More options can show them.";
 
 /**
  * What was shown when the user followed the link of a record, so that going back does not repeat a long search.
@@ -72,7 +71,7 @@ export function recordsTab(view, topic) {
   const progress = h("progress.info", { max: 1, "aria-label": "Progress of the search" });
   const toggle = button("Stop", () => (state === "reading" ? stop() : view.load(readOn)));
   const exporter = button("Export", () => exportRecords(rows.map((row) => row.record), formats.parameters(),
-    reading.isDone && !hasOverflowed && !hasSkipped ? undefined : reading.query));
+    reading.isDone && !hasOverflowed && !hasSkipped ? undefined : reading.query, reading.omissions));
   const more = button("Load more", () => state !== "reading" && view.load(readOn));
   const remarks = h("div.remarks");
   const body = h("tbody", { onclick: rememberOnLink });
@@ -83,9 +82,7 @@ export function recordsTab(view, topic) {
     const texts = [
       isLive && reading.hasBegun && !reading.cursor && NO_CURSOR,
       !reading.isSearch && reading.isPartial && state === "resting" && PARTIAL,
-      reading.undecodedRecords > 0 && `Matches may be missing, because ${plural(reading.undecodedRecords, "record")} ` +
-        `could not be decoded: ${reading.undecoded}`,
-      reading.hidesAborted && ABORTED,
+      ...reading.omissions,
       reading.isThrottled && state === "reading" && "Your quota slows this down.",
       hasSkipped && SKIPPED,
       hasOverflowed && `Only the ${number(ROWS_MAX)} records that were loaded last are kept.`,
