@@ -162,6 +162,10 @@ int offsets_find(struct offsets *o, int32_t partition, int64_t timestamp, int64_
         struct err err = { { 0 } };
         int16_t code = ask(o, partition, timestamp, REQUEST_MS, out, &err);
         if (code == 0) return CLI_DONE;
+        if (code == KAFKA_STORAGE_ERROR) /* its usual text is about writes */
+            err_set(
+                &err,
+                "its records cannot be read from the disk or the bucket; see flotilla cluster status and flotilla remote status (KAFKA_STORAGE_ERROR)");
         if (!failure_is_passing(code) || loop_now_ms(&o->cli->loop) > until_ms)
             return cli_fail(o->cli, failure_of_kafka(code).exit, "%s-%d: %s", o->topic, partition,
                             err.text);

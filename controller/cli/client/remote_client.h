@@ -21,6 +21,8 @@ int remote_purge(struct cli *cli, const struct purge_remote_request *q,
  * the cluster has a bucket. After a failure it warns and returns nothing. */
 struct describe_remote_topic_array remote_topics_of(struct cli *cli,
                                                     const struct cluster_status_response *status);
+/* For a preview: it reports no failure, and then returns nothing. */
+struct remote_usage_array remote_partitions_of(struct cli *cli, const char *topic);
 /* NULL if the topic is not among them. */
 const struct describe_remote_topic *remote_topic_find(const struct describe_remote_topic_array *all,
                                                       struct slice name);

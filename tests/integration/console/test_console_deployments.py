@@ -1,5 +1,7 @@
 """The console in headless Chromium over HTTPS, on tiered records, on a standby, and during outages."""
 
+import re
+
 import pytest
 from cluster import eventually
 from servers.buckets import BucketCluster, FakeStore
@@ -56,6 +58,23 @@ def test_records_that_are_only_in_the_bucket_are_browsed_searched_and_opened(tmp
         wait_text(browser, ".found", "1 match · searched all")
         browser.click("77")
         wait_text(browser, ".record-page", "0" * 998 + "77")
+
+
+def test_previews_count_the_bytes_in_the_bucket_and_name_it_when_it_fails(tmp_path):
+    with FakeStore(tmp_path / "store") as store, \
+            BucketCluster(tmp_path / "cluster", store, remote=FAST, settings=SETTINGS) as cluster:
+        fill_tiered(cluster, "events")
+
+        def preview(limit):
+            return cluster.run("topic", "config", "events", "--set", f"retention.bytes={limit}", "--dry-run").stderr
+
+        assert "deletes" not in preview("100GiB")
+        assert re.search(r"deletes about (19|2\d)\d\d of the 3000 records", preview(1_000_000))
+        store.intercept = lambda method, key: (503, {}, b"") if method == "GET" else None
+        cluster["broker1"].stop()
+        cluster["broker1"].start()
+        for words in (("topic", "trim", "events", "--to", "-2d", "--dry-run"), ("consume", "events")):
+            eventually("the bucket is named", lambda words=words: "bucket" in cluster.run(*words, "--timeout", "5s").stderr)
 
 
 def test_a_standbys_copy_of_a_deleted_topic_is_linked_by_its_new_name(start_cluster, browser):

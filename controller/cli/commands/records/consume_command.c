@@ -332,7 +332,7 @@ int consume_fail_stalled(const struct offsets *at)
 {
     return cli_fail(at->cli, CLI_TIMED_OUT,
                     "%s: no records arrived for %g s, although the end was not reached; see "
-                    "flotilla cluster status",
+                    "flotilla cluster status, and for records in a bucket flotilla remote status",
                     at->topic, (double)at->cli->timeout_ms / 1000);
 }
 

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/config/topic_role.h"
+#include "controller/cli/client/remote_client.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/stakes.h"
 #include "controller/cli/client/topic_status.h"
@@ -43,6 +44,22 @@ static int64_t size_of(const struct offsets *o, int32_t partition)
     return r.results.at[0].topics.at[0].partitions.at[0].size_bytes;
 }
 
+/* The same for a tiered partition. Records that are both on the disk and in the bucket count once. */
+static int64_t tiered_size_of(const struct remote_usage_array *all, const struct trim *t)
+{
+    for (uint32_t i = 0; i < all->n; i++) {
+        const struct remote_usage *u = &all->at[i];
+        if (u->partition != t->partition || u->leader_broker_id < 0) continue;
+        int64_t local = t->end - (int64_t)u->local_start_offset;
+        int64_t only_local = t->end - (int64_t)u->uploaded_end_offset;
+        double share = only_local >= local ? 1
+                       : only_local > 0    ? (double)only_local / (double)local
+                                           : 0;
+        return (int64_t)u->remote_bytes + (int64_t)((double)u->local_bytes * share);
+    }
+    return 0;
+}
+
 /* Assumes records of equal size. If the size is unknown, all records count. */
 static int64_t start_within_bytes(const struct trim *t, int64_t size_bytes, int64_t limit_bytes)
 {
@@ -53,7 +70,8 @@ static int64_t start_within_bytes(const struct trim *t, int64_t size_bytes, int6
 }
 
 /* Returns false if the leader does not respond. */
-static bool plan_partition(struct offsets *o, struct retention kept, int64_t now_ms, struct trim *t)
+static bool plan_partition(struct offsets *o, struct retention kept,
+                           const struct remote_usage_array *remote, int64_t now_ms, struct trim *t)
 {
     int64_t oldest_ms = now_ms - kept.ms;
     t->previous_start = t->start = t->end = -1;
@@ -65,8 +83,9 @@ static bool plan_partition(struct offsets *o, struct retention kept, int64_t now
     else
         t->start = t->previous_start;
     if (t->start < 0) t->start = t->end;
-    /* The replicas of a tiered topic do not have all its bytes. */
-    int64_t size_bytes = kept.bytes > 0 && !kept.is_tiered ? size_of(o, t->partition) : 0;
+    int64_t size_bytes = kept.bytes <= 0  ? 0
+                         : kept.is_tiered ? tiered_size_of(remote, t)
+                                          : size_of(o, t->partition);
     int64_t by_size = kept.bytes >= 0 ? start_within_bytes(t, size_bytes, kept.bytes) : 0;
     if (by_size > t->start) t->start = by_size;
     return true;
@@ -90,10 +109,13 @@ static bool warn_of_records(struct cli *cli, struct brokers *b, const char *topi
     ASSERT(trims != NULL);
     int64_t now_ms = env_wall_ms(cli->opts->env);
     int64_t deleted = 0, total = 0;
+    struct remote_usage_array remote = { 0 };
+    if (kept.is_tiered && kept.bytes > 0) remote = remote_partitions_of(cli, topic);
     bool is_known = n > 0;
     for (uint32_t i = 0; is_known && i < n; i++) {
         trims[i].partition = (int32_t)i;
-        is_known = plan_partition(&o, kept, now_ms, &trims[i]) && o.place.partitions_n == n;
+        is_known =
+            plan_partition(&o, kept, &remote, now_ms, &trims[i]) && o.place.partitions_n == n;
         deleted += trims[i].start - trims[i].previous_start;
         total += trims[i].end - trims[i].previous_start;
     }
