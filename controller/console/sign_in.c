@@ -1,5 +1,6 @@
 #include "controller/console/sign_in.h"
 
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -146,10 +147,11 @@ static json_t *session_tree(const struct sign_in *s, const struct http_request *
         return json_pack("{s:s, s:n, s:o*}", "sign_in", method, "user", "has_proxy_token",
                          proxy_token(s, request) != NULL ? json_true() : NULL);
     const struct principal *user = &proof->user;
-    return json_pack("{s:s, s:o, s:b, s:i, s:s, s:s, s:o*}", "sign_in", method, "user",
+    return json_pack("{s:s, s:o, s:b, s:i, s:s, s:s, s:o, s:o*}", "sign_in", method, "user",
                      show_text(principal_name(user)), "is_super_user",
                      users_is_super_user(users, user), "controller", s->controller->config->node_id,
-                     "version", FLOTILLA_VERSION, "commit", version_commit(), "groups",
+                     "version", FLOTILLA_VERSION, "commit", version_commit(), "incarnation",
+                     json_sprintf("%" PRIx64, s->controller->node.identity.draw), "groups",
                      proof->token_expires_ms != 0 ? users_groups(users, user) : NULL);
 }
 

@@ -129,6 +129,7 @@ async function maySeeCluster() {
 // `reason` says why the session before has ended. After the user's own change of password, that session may
 // last a moment longer.
 async function start(reason, { hasNewPassword = false } = {}) {
+  const dialogTitle = document.querySelector("dialog[open]")?.ariaLabel;
   view?.close();
   main = null;
   const previous = session;
@@ -157,6 +158,7 @@ async function start(reason, { hasNewPassword = false } = {}) {
   showScreen(h("div.frame", sidebar(), main));
   showPage();
   if (isOtherUser) toast(`This browser is now signed in as ${session.user}. Any dialog of ${previous.user} was closed.`, "warn");
+  else if (dialogTitle && session.groups) toast(`Your session or its groups have changed, so "${dialogTitle}" was closed.`, "warn");
 }
 
 addEventListener("hashchange", () => {

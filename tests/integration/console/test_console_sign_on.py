@@ -7,6 +7,7 @@ import time
 import pytest
 from cluster import HOST, eventually
 from servers.identity_provider import GroupsCluster, IdentityProvider
+from test_console_confirmations import INTERCEPT
 from web.accessibility import presentation_faults
 from web.browser import Browser
 from web.console_client import http_request
@@ -60,6 +61,31 @@ def test_the_page_renews_its_session_and_follows_a_change_of_groups(cluster, bro
     pass_token(browser, cluster, "ann", groups=["support"])
     browser.driver.refresh()
     browser.wait("the new group is shown", lambda: browser.text(".account .groups") == "support")
+
+
+def test_a_lost_change_is_repeated_once_in_a_renewed_session_and_a_closed_dialog_is_reported(cluster, browser):
+    def await_renewal(**claims):
+        before = sign_ins(cluster)
+        pass_token(browser, cluster, "ann", **claims)
+        eventually("the page signs in again", lambda: sign_ins(cluster) > before, 120)
+
+    pass_token(browser, cluster, "ann", groups=["payments"], exp=int(time.time()) - 10)  # 20 s are left
+    open_console(browser, cluster)
+    browser.click("payments.feed")
+    browser.click("Produce record")
+    browser.type("value", "once")
+    browser.run(INTERCEPT, "lose")
+    browser.click("Produce", within="//dialog")
+    browser.wait("the unknown outcome", lambda: "It is unknown" in browser.text("dialog"))
+    token = browser.run("return localStorage['csrf-token']")
+    await_renewal(groups=["payments"], exp=int(time.time()) + 10)
+    browser.wait("the new session", lambda: browser.run("return localStorage['csrf-token']") != token)
+    browser.click("Produce", within="//dialog")
+    browser.wait("the dialog closes", lambda: not browser.text("dialog"))
+    assert cluster.flotilla("consume", "payments.feed") == "once\n"
+    browser.click("Produce record")
+    await_renewal(groups=["payments", "support"])
+    browser.wait("the reason", lambda: '"Produce record" was closed' in browser.text(".toast"))
 
 
 def test_a_user_who_signed_out_or_whose_token_is_rejected_gets_the_form(cluster, browser):

@@ -11,6 +11,7 @@ const REQUEST_BYTES_MAX = 512 * 1024;
 // This tab keeps its own copy, so that the controller rejects it once another tab has signed in.
 let csrfToken = localStorage.getItem(CSRF_TOKEN);
 let user = null;
+let incarnation = null; // of the controller's process, which remembers the outcomes of changes
 let signedOut = () => {};
 let renew = async () => false;
 let renewal = null; // shared by all calls that find the session ended
@@ -67,6 +68,7 @@ async function post(name, parameters, { signal, isRefresh, isConfirmed, token = 
 async function joinSession() {
   const session = await post("session", {}, { token: localStorage.getItem(CSRF_TOKEN) });
   if (session.user !== user) throw new ApiError("Another tab has signed in as another user.", 401);
+  ({ incarnation } = session);
   csrfToken = localStorage.getItem(CSRF_TOKEN);
 }
 
@@ -88,7 +90,7 @@ async function postInSession(name, parameters, options) {
   }
 }
 
-export const sessionToken = () => csrfToken;
+export const controllerIncarnation = () => incarnation;
 export const signedInUser = () => user;
 
 // Resolves to the action's result. `options.onWarning` gets what the command warned of, or "".
@@ -116,14 +118,14 @@ export function onSessionEnded(handler) {
 export async function resumeSession() {
   csrfToken = localStorage.getItem(CSRF_TOKEN);
   const session = await post("session", {});
-  user = session.user;
+  ({ user, incarnation } = session);
   return session;
 }
 
 export async function createSession(credentials) {
   const session = await post("login", credentials);
   localStorage.setItem(CSRF_TOKEN, session.csrf_token);
-  ({ user, csrf_token: csrfToken } = session);
+  ({ user, incarnation, csrf_token: csrfToken } = session);
   return session;
 }
 

@@ -7,7 +7,7 @@
 //    responds with the first outcome (controller/console/outcomes.h).
 // 4. The user gets the outcome and every warning, wherever they are by then. An unknown outcome is also
 //    reported after a new sign-in or a reload, unless the user has closed its dialog.
-import { call, sessionToken } from "./api.js";
+import { call, controllerIncarnation } from "./api.js";
 import { toast } from "./widgets.js";
 
 /**
@@ -39,7 +39,7 @@ export const warningLines = (text) =>
 export class Confirmation {
   /** @type {Map<string, Promise<object[]>>} by their objects */
   #pins = new Map();
-  /** @type {Map<string, {id: string, session: ?string}>} the changes that are done or may be, by their request */
+  /** @type {Map<string, {id: string, incarnation: ?string}>} the changes that are done or may be, by their request */
   #attempts = new Map();
   /** @type {Set<string>} */
   warnings = new Set();
@@ -78,10 +78,12 @@ export class Confirmation {
     const pins = await this.pin(about);
     const request = JSON.stringify([action, parameters]);
     const attempt = this.#attempts.get(request) ??
-      { id: crypto.getRandomValues(new Uint32Array(3)).join("-"), session: sessionToken() };
+      { id: crypto.getRandomValues(new Uint32Array(3)).join("-"), incarnation: controllerIncarnation() };
     const isRepeated = this.#attempts.has(request);
-    // A controller that has restarted knows neither the session nor the change.
-    if (attempt.session !== sessionToken()) throw new Error(`${UNKNOWN} Close the dialog, and check before you repeat it.`);
+    // A controller that has restarted does not know the change.
+    if (attempt.incarnation !== controllerIncarnation()) {
+      throw new Error(`${UNKNOWN} Close the dialog, and check before you repeat it.`);
+    }
     this.#attempts.set(request, attempt);
     try {
       const result = await call(action, { stakes: this.#shownStakes(action), ...parameters, pins, change_id: attempt.id }, {
