@@ -13,7 +13,6 @@ struct console_action {
     int (*view)(struct cli *cli, const json_t *parameters);
     bool is_change;         /* it gets more time */
     bool is_never_repeated; /* a second run would double it */
-    bool has_stakes;        /* its preview notes them (controller/cli/client/stakes.h) */
     bool spares_own_user;   /* its argument is a user, who must not be the one who is signed in */
     bool rejects_arguments; /* they would turn the command into another one */
 };

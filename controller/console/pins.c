@@ -2,7 +2,6 @@
 
 #include "controller/cli/commands/mirror/mirror_change.h"
 #include "controller/cli/commands/security/user_commands.h"
-#include "controller/console/runner.h"
 #include "controller/console/view_registry.h"
 #include "controller/console/views.h"
 
@@ -19,21 +18,10 @@ static int identify_subject(struct cli *cli, const struct pin *pin, json_t **id)
 static const struct pin_kind subject_kind = { "subject", "has got other versions",
                                               identify_subject };
 
-static int identify_user(struct cli *cli, const struct pin *pin, json_t **id)
-{
-    bool exists = false;
-    int failed = user_exists(cli, pin->name, &exists);
-    if (exists) *id = json_integer(runner_salt_stamp(cli, pin->name));
-    return failed;
-}
-
-static const struct pin_kind user_kind = { "user", "was created again, or got another password,",
-                                           identify_user };
-
 static bool parse_pin(struct cli *cli, const json_t *object, struct pin *out)
 {
     static const struct pin_kind *const kinds[] = { &topic_pin_kind, &mirror_pin_kind,
-                                                    &subject_kind, &user_kind, NULL };
+                                                    &subject_kind, &user_pin_kind, NULL };
     const char *name = view_name(cli, object, "name");
     if (name != NULL && name[0] != '\0' && strlen(name) <= INT16_MAX)
         for (size_t i = 0; kinds[i] != NULL; i++) {

@@ -204,7 +204,7 @@ static void respond_with_failure(struct http_response *response, const struct ru
 static int check_stakes(struct cli *cli, const struct args *args, struct run *run)
 {
     const json_t *shown = json_object_get(run->opts->parameters, "stakes");
-    if (!run->opts->action->has_stakes) return CLI_DONE;
+    if (console_action_option(run->opts->action, "dry-run") == NULL) return CLI_DONE;
     if (args_is_dry_run(args)) stakes_begin();
     if (args_is_dry_run(args) || !json_is_object(shown)) return CLI_DONE;
     struct args unchecked = *args;
@@ -240,12 +240,6 @@ bool runner_user_may(struct cli *cli, enum authorizer_mode mode, struct authoriz
     return users_may((struct users){ o->controller, o->bridge }, &client, &action);
 }
 
-uint32_t runner_salt_stamp(struct cli *cli, const char *user)
-{
-    const struct runner_opts *o = CONTAINER_OF(cli->opts->relay, struct run, relay)->opts;
-    return users_salt_stamp((struct users){ o->controller, o->bridge }, slice_of_text(user));
-}
-
 /* command_env_step returns by itself. */
 static void ignore_stop(void *arg)
 {
@@ -275,8 +269,9 @@ static void run_command(const struct runner_opts *opts, struct args *args,
     args->command = &checked;
     int exit = cli_run(&run.cli, args);
     args->command = run.command;
-    if (run.stakes == NULL) run.stakes = stakes_take();
     fclose(run.cli.out);
+    if (exit == CLI_DONE) stakes_note_result(run.command, output);
+    if (run.stakes == NULL) run.stakes = stakes_take();
     fclose(run.cli.err);
     command_env_close(&run.env);
     if (exit == CLI_DONE && run.aborted.text[0] == '\0')

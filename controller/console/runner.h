@@ -32,9 +32,6 @@ bool runner_is_final(const struct console_action *action, enum http_code code);
  * as strictly as `mode` says. It is only advice, because the handlers decide. */
 bool runner_user_may(struct cli *cli, enum authorizer_mode mode, struct authorizer_action action);
 
-/* For a view: users_salt_stamp. */
-uint32_t runner_salt_stamp(struct cli *cli, const char *user);
-
 /* Responds with JSON. */
 void console_respond(struct http_response *response, enum http_code code, json_t *take_tree);
 void console_respond_error(struct http_response *response, enum http_code code, const char *text);

@@ -5,7 +5,6 @@
 #include <strings.h>
 
 #include "common/base/assert.h"
-#include "common/base/crc32c.h"
 #include "common/net/http_connections.h"
 #include "common/rpc/gate.h"
 #include "common/rpc/http_login.h"
@@ -224,22 +223,6 @@ enum user_verdict users_admit(struct users users, const struct principal *user,
                                           .user = *user,
                                           .method = method,
                                           .stamp = stamp });
-}
-
-static void start_salt_stamp(struct bridge_call *call)
-{
-    struct question *q = question_of(call);
-    const struct scram_credential *c =
-        authenticator_credential(authenticator_of(q), q->name, AUTH_PLAIN);
-    if (c != NULL) q->stamp = crc32c(0, c->salt, c->salt_bytes);
-    bridge_finish(call);
-}
-
-uint32_t users_salt_stamp(struct users users, struct slice name)
-{
-    struct question q = { .call = { .start = start_salt_stamp }, .name = name };
-    ask(users, &q);
-    return q.stamp;
 }
 
 static void start_super_user(struct bridge_call *call)

@@ -38,9 +38,6 @@ json_t *users_groups(struct users users, const struct principal *user);
  * of `stamp` is still valid. */
 enum user_verdict users_admit(struct users users, const struct principal *user,
                               enum auth_method method, uint32_t stamp);
-/* A number that changes with the user's password, and reveals nothing about it: SCRAM tells every client
- * the salt. */
-uint32_t users_salt_stamp(struct users users, struct slice name);
 bool users_is_super_user(struct users users, const struct principal *user);
 /* Asks this controller's ACLs, and reports no denial. True if the controller is stopping. */
 bool users_may(struct users users, const struct authorizer_client *client,

@@ -10,7 +10,9 @@ from terminal import Terminal
 
 
 @contextlib.contextmanager
-def open_question(cluster: TestCluster, line: str, status: int) -> Iterator[list[str]]:
+def open_question(
+    cluster: TestCluster, line: str, status: int, refusal: str = "during the question"
+) -> Iterator[list[str]]:
     """Runs the body while the command waits for its answer, which is then yes. The list gets the last screen."""
     screen: list[str] = []
     words = [os.path.join(build_bin(), "flotilla"), *line.split(), "--bootstrap", cluster.bootstrap]
@@ -22,4 +24,4 @@ def open_question(cluster: TestCluster, line: str, status: int) -> Iterator[list
             terminal.type("y\n")
         assert asking.wait() == status, terminal.screen()
         screen.append(terminal.screen())
-        assert ("during the question" in terminal.screen()) == (status != 0)
+        assert (refusal in terminal.screen()) == (status != 0), terminal.screen()

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
+#include "controller/cli/client/stakes.h"
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/files/lines.h"
 #include "controller/cli/format/escape.h"
@@ -40,8 +41,6 @@ static bool read_yes(int fd)
 __attribute__((format(printf, 2, 0))) static bool ask(struct cli *cli, const char *format,
                                                       va_list list)
 {
-    ASSERT(!args_is_dry_run(cli->args));
-    if (!confirm_will_ask(cli)) return true;
     char *question = NULL;
     int n = vasprintf(&question, format, list);
     ASSERT(n >= 0);
@@ -54,15 +53,6 @@ __attribute__((format(printf, 2, 0))) static bool ask(struct cli *cli, const cha
     if (read_yes(cli->opts->in)) return true;
     cli_fail(cli, CLI_FAILED, "not confirmed; nothing was changed");
     return false;
-}
-
-bool confirm(struct cli *cli, const char *question_format, ...)
-{
-    va_list list;
-    va_start(list, question_format);
-    bool is_confirmed = ask(cli, question_format, list);
-    va_end(list);
-    return is_confirmed;
 }
 
 static int identify_topic(struct cli *cli, const struct pin *pin, json_t **id)
@@ -101,18 +91,30 @@ static bool is_unchanged(struct cli *cli, const struct pin *pin, const json_t *s
 __attribute__((format(printf, 4, 0))) static bool
 ask_pinned(struct cli *cli, const struct pin *pins, size_t n, const char *format, va_list list)
 {
-    if (!confirm_will_ask(cli)) n = 0;
+    ASSERT(!args_is_dry_run(cli->args));
+    if (!confirm_will_ask(cli)) return true;
+    const char *only = n == 1 ? pins->name : NULL;
     json_t **ids = calloc(n + 1, sizeof(json_t *));
     ASSERT(ids != NULL);
     bool is_confirmed = true;
     for (size_t i = 0; is_confirmed && i < n; i++)
         is_confirmed = pins[i].kind->identify(cli, &pins[i], &ids[i]) == CLI_DONE;
+    if (is_confirmed) stakes_show(cli, only);
     is_confirmed = is_confirmed && ask(cli, format, list);
     for (size_t i = 0; i < n; i++) {
         is_confirmed = is_confirmed && is_unchanged(cli, &pins[i], ids[i]);
         json_decref(ids[i]);
     }
     free(ids);
+    return is_confirmed && stakes_hold(cli, only);
+}
+
+bool confirm(struct cli *cli, const char *question_format, ...)
+{
+    va_list list;
+    va_start(list, question_format);
+    bool is_confirmed = ask_pinned(cli, NULL, 0, question_format, list);
+    va_end(list);
     return is_confirmed;
 }
 

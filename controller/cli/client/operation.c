@@ -110,14 +110,15 @@ int operation_require_level(struct cli *cli)
     return CLI_DONE;
 }
 
-bool operation_confirm_replicas(struct cli *cli, const char *what, int before, int after)
+bool operation_confirm_replicas(struct cli *cli, const char *topic, const char *what, int before,
+                                int after)
 {
     if (after >= before) return true;
     cli_warn(cli, "%s goes from %d replicas to %d%s", what, before, after,
              after == 1   ? ", so one failed disk loses its records"
              : after == 2 ? ", so it is unavailable whenever one of its brokers is down"
                           : "");
-    return confirm(cli, "Delete the other replicas of %s?", what);
+    return confirm_for_topics(cli, &topic, 1, "Delete the other replicas of %s?", what);
 }
 
 static bool is_repeatable(enum admin_command_kind kind)

@@ -26,7 +26,8 @@ int operation_wait(struct cli *cli, uint64_t operation_id);
 /* Fails below feature level 2. A controller of the first release cannot say so itself. */
 int operation_require_level(struct cli *cli);
 /* Warns of a reduction in replicas, and then calls confirm. True if the command may go on. */
-bool operation_confirm_replicas(struct cli *cli, const char *what, int before, int after);
+bool operation_confirm_replicas(struct cli *cli, const char *topic, const char *what, int before,
+                                int after);
 /* ClusterStatus without partitions. */
 int operation_status(struct cli *cli, struct arena *a, struct cluster_status_response *out);
 

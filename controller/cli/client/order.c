@@ -26,6 +26,24 @@ bool order_parse_id(struct cli *cli, const char *what, const char *text, int32_t
     return false;
 }
 
+static int identify_node(struct cli *cli, const struct pin *pin, json_t **id)
+{
+    struct cluster_status_response s;
+    int32_t node_id = 0;
+    behind_id(pin->name, &node_id);
+    int failed = operation_status(cli, &cli->arena, &s);
+    if (failed != CLI_DONE) return failed;
+    for (uint32_t i = 0; pin->kind == &broker_pin_kind && i < s.brokers.n; i++)
+        if (s.brokers.at[i].node_id == node_id) *id = show_uuid(s.brokers.at[i].folder_id);
+    for (uint32_t i = 0; pin->kind == &controller_pin_kind && i < s.controllers.n; i++)
+        if (s.controllers.at[i].node_id == node_id && *id == NULL)
+            *id = json_integer((json_int_t)s.controllers.at[i].replica_id);
+    return CLI_DONE;
+}
+
+const struct pin_kind broker_pin_kind = { "broker", "was replaced", identify_node };
+const struct pin_kind controller_pin_kind = { "controller", "was replaced", identify_node };
+
 bool order_parse_brokers(struct cli *cli, const char *option, const char *text,
                          struct int32_array *out)
 {

@@ -4,7 +4,7 @@
 #define FLOTILLA_CLI_ORDER_H
 
 #include "controller/cli/client/await.h"
-#include "controller/cli/client/cli.h"
+#include "controller/cli/client/confirm.h"
 #include "proto/gen/admin_command.h"
 
 /* "3" -> 3; otherwise it is said what is meant. */
@@ -15,6 +15,8 @@ bool order_parse_brokers(struct cli *cli, const char *option, const char *text,
 /* "orders-3": the topic's name may hold dashes itself, the last one counts. */
 bool order_parse_partition(struct cli *cli, const char *text, struct slice *topic,
                            int32_t *partition);
+/* The name of such a pin is the node's id, which order_parse_id has accepted. */
+extern const struct pin_kind broker_pin_kind, controller_pin_kind;
 /* Sends it. `what` is how errors call it ("broker 3"). With await != NULL and --wait it waits. Then
  * says what the controllers said. */
 int order_send(struct cli *cli, const struct admin_command_request *q, const char *what,

@@ -2,6 +2,7 @@
 
 #include "common/base/feature_level.h"
 #include "common/config/staging_topic.h"
+#include "common/health/duration.h"
 #include "controller/cli/client/stakes.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/inventory/mirror_inventory.h"
@@ -91,7 +92,7 @@ static void warn_of_deleted_staging_topics(struct cli *cli, const struct describ
 /* The copy of a busy topic is always a moment behind, which counts as no lag. */
 static void note_stakes(struct cli *cli, const struct describe_mirrors_mirror *m)
 {
-    enum { MOMENT_MS = 1000 };
+    enum { MOMENT_MS = 1000, STALE_MS = 10000 };
     bool has_stopped = m->is_paused || m->reason != MIRROR_REASON_NONE, is_behind = false;
     uint64_t lag_offsets = 0;
     for (uint32_t i = 0; i < m->topics.n; i++) {
@@ -102,13 +103,18 @@ static void note_stakes(struct cli *cli, const struct describe_mirrors_mirror *m
         is_behind |= t->lag_offsets != 0 && (t->lag_ms < 0 || t->lag_ms >= MOMENT_MS);
         if (t->lag_offsets > 0) lag_offsets += (uint64_t)t->lag_offsets;
     }
-    if (is_behind && lag_offsets > 0)
-        stakes_note(cli, "lag", "the copy lacked at least %llu offsets",
-                    (unsigned long long)lag_offsets);
-    else if (is_behind || has_stopped)
-        stakes_note(cli, "lag", "the lag was unknown");
     if (has_stopped)
-        stakes_note(cli, "stopped", "the copying was paused, blocked or cut off from the source");
+        stakes_warn(cli, "stopped", "the copying was paused, blocked or cut off from the source");
+    if (is_behind && lag_offsets > 0)
+        stakes_warn(cli, "lag",
+                    arena_printf(&cli->arena, "the copy lacked at least %llu offsets",
+                                 (unsigned long long)lag_offsets));
+    else if (is_behind || has_stopped || m->records_age_ms >= STALE_MS)
+        stakes_warn(cli, "lag", "the present lag was unknown");
+    if (m->records_age_ms >= STALE_MS)
+        stakes_warn(cli, "age",
+                    arena_printf(&cli->arena, "the copy may have lacked the records of the last %s",
+                                 duration_of(m->records_age_ms).text));
 }
 
 void failover_warnings_print(struct cli *cli, const char *mirror)

@@ -294,8 +294,12 @@ static int unfence(struct remote *cluster, struct arena *a)
     const struct string_array fenced = c.topics;
     const char *count = arena_printf(a, "%u topic%s", fenced.n, fenced.n == 1 ? "" : "s");
     bool is_dry_run = args_has(cli->args, "dry-run");
+    const char **names = arena_array(a, fenced.n + 1, sizeof *names);
+    for (uint32_t i = 0; i < fenced.n; i++) names[i] = arena_text(a, fenced.at[i]);
     if (!is_dry_run && fenced.n > 0 &&
-        !confirm(cli, "Make %s writable, although the other cluster may be writable too?", count))
+        !confirm_for_topics(cli, names, fenced.n,
+                            "Make %s writable, although the other cluster may be writable too?",
+                            count))
         return CLI_FAILED;
     if (!is_dry_run && fenced.n > 0) result = abandon_switch(cluster, &fenced);
     if (result != CLI_DONE) return result;

@@ -3,6 +3,7 @@
 #include "common/base/feature_level.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/offsets.h"
+#include "controller/cli/client/share_groups.h"
 #include "controller/cli/commands/queues/redrive_client.h"
 
 static int add_topic(struct cli *cli, struct brokers *b, const char *name, json_t *ends)
@@ -46,6 +47,28 @@ int previewed_ends_get(struct cli *cli, struct brokers *b, const char *const *to
     for (size_t i = 0; given == NULL && failed == CLI_DONE && i < n; i++)
         failed = add_topic(cli, b, topics[i], *out);
     return failed;
+}
+
+int previewed_ends_pin_group(struct cli *cli, struct brokers *b, const char *group,
+                             const char *topic, json_t *ends)
+{
+    const char *key = arena_printf(&cli->arena, "%s epochs", topic); /* no topic has that name */
+    if (json_object_get(ends, key) == NULL) json_object_set_new(ends, key, json_array());
+    json_t *epochs = json_object_get(ends, key);
+    for (size_t i = 0; i < json_array_size(json_object_get(ends, topic)); i++) {
+        struct share_reply state;
+        int16_t code = share_groups_peek(cli, b, slice_of_text(group), slice_of_text(topic),
+                                         (int32_t)i, &state);
+        int64_t epoch = code == 0 ? state.state_epoch : -1;
+        if (i == json_array_size(epochs)) json_array_append_new(epochs, json_integer(epoch));
+        int64_t shown = json_integer_value(json_array_get(epochs, i));
+        if (shown >= 0 && epoch >= 0 && epoch != shown)
+            return cli_fail(
+                cli, CLI_FAILED,
+                "nothing was changed, because share group %s was reset after the preview",
+                cli_name(cli, group));
+    }
+    return CLI_DONE;
 }
 
 int64_t previewed_end(const json_t *ends, const char *topic, int32_t partition)

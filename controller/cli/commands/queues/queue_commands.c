@@ -350,10 +350,24 @@ static const char **topics_of(struct cli *cli, const char *name, const json_t *r
     return topics;
 }
 
+static int pin_group(struct cli *cli, struct brokers *b, const char *name, const json_t *row,
+                     json_t *ends)
+{
+    const char *group = queue_is_sqs(row) ? queue_text(row, "group") : name;
+    const json_t *topics = json_object_get(row, "topics");
+    int failed = CLI_DONE;
+    if (ends == NULL || group == NULL) return CLI_DONE;
+    for (size_t i = 0; failed == CLI_DONE && i < json_array_size(topics); i++)
+        failed = previewed_ends_pin_group(cli, b, group,
+                                          json_string_value(json_array_get(topics, i)), ends);
+    return failed;
+}
+
 static int purge(struct cli *cli, struct brokers *b, const char *name, json_t *row, json_t *ends)
 {
     const char *what =
-        arena_printf(&cli->arena, "%s%s of %s %s", args_has(cli->args, "ends") ? "up to " : "",
+        arena_printf(&cli->arena, "%s%s of %s %s",
+                     args_has(cli->args, "ends") || confirm_will_ask(cli) ? "up to " : "",
                      messages_text(cli, row), queue_is_sqs(row) ? "queue" : "share group",
                      cli_name(cli, name));
     json_object_set(row, "ends", ends);
@@ -361,6 +375,7 @@ static int purge(struct cli *cli, struct brokers *b, const char *name, json_t *r
     size_t n = 0;
     const char **topics = topics_of(cli, name, row, &n);
     if (!confirm_for_topics(cli, topics, n, "Purge %s?", what)) return CLI_FAILED;
+    if (confirm_will_ask(cli) && pin_group(cli, b, name, row, ends) != CLI_DONE) return CLI_FAILED;
     int failed = queue_is_sqs(row)
                      ? run_on_queue(cli, b, QUEUE_ADMIN_OPERATION_PURGE_QUEUE, name, ends)
                      : purge_group(cli, b, name, row, ends);
@@ -380,6 +395,7 @@ int run_queue_purge(struct cli *cli, const struct args *args)
         const char **topics = topics_of(cli, name, row, &n);
         result = previewed_ends_get(cli, b, topics, n, &ends);
     }
+    if (result == CLI_DONE) result = pin_group(cli, b, name, row, ends);
     if (result == CLI_DONE &&
         ends != NULL) { /* count again, to cover all messages below the ends */
         json_decref(row);
@@ -404,8 +420,7 @@ static int delete_queue(struct cli *cli, struct brokers *b, const char *name, js
     json_object_set_new(row, "dependents", dependents);
     if (args_is_dry_run(cli->args))
         return dry_run_done(cli, json_deep_copy(row), "delete %s", what);
-    if (!confirm_for_topics(cli, &name, 1, "Delete %s?", what) || !stakes_hold(cli, NULL))
-        return CLI_FAILED;
+    if (!confirm_for_topics(cli, &name, 1, "Delete %s?", what)) return CLI_FAILED;
     if (confirm_will_ask(cli)) { /* the count is as old as the question */
         json_t *present = NULL;
         failed = queue_client_find(cli, &b, &present);

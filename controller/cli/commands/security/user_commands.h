@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_CLI_USER_COMMANDS_H
 #define FLOTILLA_CLI_USER_COMMANDS_H
 
+#include "controller/cli/client/confirm.h"
 #include "controller/cli/commands/security/user_password.h"
 
 struct user_change {
@@ -14,6 +15,7 @@ struct user_change {
 
 int user_create(struct cli *cli, const struct user_change *change);
 int user_change_password(struct cli *cli, const struct user_change *change);
-int user_exists(struct cli *cli, const char *name, bool *exists);
+
+extern const struct pin_kind user_pin_kind;
 
 #endif
