@@ -1,11 +1,13 @@
 """A confirmation is bound to what its preview has shown, and a preview knows what the real run knows."""
 
+import signal
+
 import pytest
 from cluster import eventually
 from test_console_actions import sign_in, wait_dialog
 from test_console_confirmations import case as case
 from test_console_confirmations import cluster as cluster
-from test_console_confirmations import group, mirror, queue, schema, topic, user
+from test_console_confirmations import dead_letters, group, mirror, queue, schema, staged, topic, user
 from test_console_confirmations import opened as opened
 from test_console_confirmations import source as source
 
@@ -70,6 +72,52 @@ def test_a_reset_to_an_offset_that_was_trimmed_since_is_refused(case):
     case.open("groups/NAME", "Reset offsets", position="beginning")
     case.run("topic trim NAME --to 2")
     assert "now starts at offset 2" in refusal(case)
+
+
+def test_a_reset_is_refused_after_another_commit_and_then_shows_it(case):
+    group(case)
+    case.open("groups/NAME", "Reset offsets", position="beginning")
+    case.run("group reset NAME NAME --to 3")
+    assert "other offsets" in refusal(case)
+    case.browser.submit("Reset offsets")
+    assert case.ask("group describe NAME")["partitions"][0]["committed"] == 0
+
+
+def test_a_redrive_is_refused_if_the_dead_letters_now_go_to_another_topic(case):
+    dead_letters(case)
+    case.open("queues/share/NAME", "Redrive")
+    case.run("group config NAME --dead-letters=dlq.NAME-2")
+    assert "another topic" in refusal(case)
+
+
+def test_the_focus_stays_in_a_list_whose_row_was_deleted(case):
+    queue(case)
+    case.open("queues/sqs/NAME", "Delete this")
+    case.confirm()
+    case.browser.wait("one row", lambda: case.browser.text("main").count("Delete this") == 1)
+    case.browser.wait("the focus", lambda: case.browser.run("return document.activeElement.matches('.scroll')"))
+
+
+def test_a_trim_of_a_staging_topic_counts_its_pending_messages(case):
+    staged("--half senders")(case)
+    case.run("produce NAME --delay 1d", stdin="b\nc\n")
+    case.run("staged cancel NAME 0-1")
+    case.open("topics/NAME", "Delete records", position="end")
+    wait_dialog(case.browser, "up to 2 delayed or half messages")
+
+
+def test_a_failover_from_a_frozen_source_shows_the_age_and_a_reset_that_it_takes_back(case, source):
+    mirror()(case)
+    assert "takes this reset back" in case.cluster.run(*case.words("group reset NAME NAME --to end --dry-run")).stderr
+    case.open("mirrors/NAME", "Fail over", confirmation="NAME")
+    source["broker1"].signal(signal.SIGSTOP)
+    try:
+        eventually("an old copy", lambda: (case.ask("mirror status NAME")["records_age_ms"] or 0) > 10_000, 120)
+        refusal(case)
+        wait_dialog(case.browser, "may have lacked the records of the last")
+        wait_disabled(case, "Promote", "fail over")
+    finally:
+        source["broker1"].signal(signal.SIGCONT)
 
 
 def test_the_page_of_a_subject_refreshes_and_its_deletion_names_the_versions(case):

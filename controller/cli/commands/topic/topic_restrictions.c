@@ -42,6 +42,7 @@ static void add_mirrors(struct cli *cli, const char *topic, struct topic_restric
                 continue;
             r->produce = r->trim = r->grow =
                 "the topic is a mirror's copy; change it at the source, or promote it first";
+            r->is_standby = all.mirrors.at[i].is_standby;
             if (t->at_source == DESCRIBE_MIRRORS_AT_SOURCE_PRESENT) r->deletion = r->grow;
         }
     arena_close(&arena);

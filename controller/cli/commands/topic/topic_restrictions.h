@@ -8,6 +8,7 @@
 /* Each is a reason, or NULL if nothing is known to prevent the change. */
 struct topic_restrictions {
     const char *produce, *trim, *grow, *deletion;
+    bool is_standby; /* a switch takes back what groups have committed here */
 };
 
 struct topic_restrictions topic_restrictions_of(struct cli *cli, const char *topic);

@@ -42,11 +42,21 @@ export function fill(element, ...content) {
   return element;
 }
 
+// Returns a function to call after a removal. If the focused element has gone, the keyboard continues in its
+// table or page, and not at the top of the window.
+export function keepFocusNear() {
+  const focused = document.activeElement;
+  const place = focused?.parentElement?.closest("[tabindex]");
+  return () => focused?.isConnected === false && place?.focus({ preventScroll: true });
+}
+
 // Makes `nodes` the children of `parent`. Moving an element would take the keyboard focus from it, so
 // the others move around the one that has it.
 export function arrange(parent, nodes) {
   const wanted = new Set(nodes);
+  const restoreFocus = keepFocusNear();
   for (const child of [...parent.childNodes]) if (!wanted.has(child)) child.remove();
+  restoreFocus();
   let next = parent.firstChild;
   for (const node of nodes) {
     const stays = node === next || (node.parentNode === parent && node.contains(document.activeElement));

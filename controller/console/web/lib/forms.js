@@ -1,7 +1,7 @@
 // Form fields and dialogs.
 import { call } from "./api.js";
 import { Confirmation, noteUnknownOutcome, warningLines } from "./confirmation.js";
-import { fill, h } from "./dom.js";
+import { fill, h, keepFocusNear } from "./dom.js";
 import { inWordsOfForm } from "./form-errors.js";
 import { button, notice } from "./widgets.js";
 
@@ -116,7 +116,12 @@ function watchPreview(form, confirm, place, changes, preview) {
 }
 
 function showModal(title, content, isWide) {
-  const dialog = h(isWide ? "dialog.wide" : "dialog", { "aria-label": title, onclose: () => dialog.remove() }, content);
+  const restoreFocus = keepFocusNear();
+  function onclose() {
+    dialog.remove();
+    if (document.activeElement === document.body) restoreFocus();
+  }
+  const dialog = h(isWide ? "dialog.wide" : "dialog", { "aria-label": title, onclose }, content);
   document.body.append(dialog);
   dialog.showModal();
   return dialog;

@@ -8,10 +8,15 @@ export function badge(label, tone = "plain") {
   return h(`span.badge.${tone}`, label);
 }
 
+// The servers' messages put backticks around a command.
+/** @param {any} message */
+const withCommands = (message) => (typeof message === "string"
+  ? message.split(/`(flotilla [^`]*)`/).map((part, i) => (i % 2 ? h("code", part) : part)) : message);
+
 // A message may begin with a name, so its case is never changed.
 export function notice(message, tone) {
   return h(`div.notice.${tone}`, { role: tone === "bad" ? "alert" : "status" },
-    icon(tone === "good" ? "check" : "alert"), h("span", message));
+    icon(tone === "good" ? "check" : "alert"), h("span", withCommands(message)));
 }
 
 // The newest message is on top. It replaces only a message of success, or one with the same text.

@@ -4,6 +4,7 @@ import { changeAtOnce } from "../lib/confirmation.js";
 import { h, leaveDialogFor } from "../lib/dom.js";
 import { duration, plural } from "../lib/format.js";
 import { confirmDeletion, field, nameConfirmation, openDialog, select } from "../lib/forms.js";
+import { obstruct } from "../lib/permissions.js";
 import { button } from "../lib/widgets.js";
 
 /**
@@ -69,7 +70,7 @@ function failOver({ name }) {
     async preview(_, { dryRun }) {
       await dryRun("mirror/failover", { args: [name] });
       const mirror = await call("mirror/status", { args: [name], options: { partitions: true } });
-      return h("p", `The last known lag is ${lagText(mirror)}.`, mirror.is_paused && " The mirror is paused, so it may be larger now.");
+      return h("p", `The last known lag is ${lagText(mirror)}.`);
     },
     submit: (_, change) => change("mirror/failover", { args: [name] }).then(() => "The topics are writable."),
   });
@@ -111,7 +112,8 @@ export function mirrorButtons(subject) {
     hasLostAll && control("Resume anyway", "resume", () => followLoss(subject), "quiet-danger"),
     !mirror.is_paused && !isPromoting && direct("Pause", "pause", "Paused the mirror."),
     !isPaused && mirror.state !== "blocked" && (mirror.state !== "promoting" || mirror.is_held) &&
-      control("Promote", "promote", () => promote(subject), "primary"),
+      obstruct(control("Promote", "promote", () => promote(subject), "primary"), mirror.reason === "source_unreachable"
+        ? "A promotion needs the source, which does not respond. If it is lost, fail over." : ""),
   ];
 }
 
@@ -121,6 +123,7 @@ export function mirrorButtons(subject) {
  */
 export function repairButton(subject, { topic, state, reason }) {
   if (state !== "blocked" || (reason !== "diverged" && reason !== "tombstones_missed")) return null;
+  const parameters = (/** @type {string} */ repair) => ({ args: [subject.name, topic], options: { [repair]: true } });
   return subject.view.permit(button("Repair", () => openDialog({
     title: `Repair ${topic}`,
     action: "Repair",
@@ -129,8 +132,10 @@ export function repairButton(subject, { topic, state, reason }) {
       ["keep", "Keep the copy as it is, and go on"],
       ["recopy", "Delete the copy, and copy the topic again"],
     ])),
+    confirmation: nameConfirmation(topic),
     about: { mirror: subject.name, topic },
-    submit: ({ repair }, change) =>
-      change("mirror/resume", { args: [subject.name, topic], options: { [repair]: true } }).then(() => `Resumed ${topic}.`),
+    preview: ({ repair }, { dryRun }) => dryRun("mirror/resume", parameters(repair))
+      .then(() => repair === "recopy" && h("p", "Records that the source no longer has are lost for good.")),
+    submit: ({ repair }, change) => change("mirror/resume", parameters(repair)).then(() => `Resumed ${topic}.`),
   }), { kind: "quiet" }), "mirror/resume");
 }

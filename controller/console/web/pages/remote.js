@@ -32,7 +32,7 @@ const backupAges = ({ records, offsets, metadata }) => ({
 function renderAll(view) {
   const ages = figures("Age of records", "Age of offsets", "Age of metadata");
   const bucket = h("span.remark");
-  const notices = h("div");
+  const notices = h("div.stack");
   const topics = table({
     empty: "No broker reports a tiered partition.",
     sortBy: "Topic",

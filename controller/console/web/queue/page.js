@@ -29,7 +29,7 @@ const RELATIONS_EVERY_MS = 10000;
  * @param {?string} own how many are this queue's, if others share the dead-letter queue
  */
 function deadLetters(queue, own) {
-  if (hasNoDeadLetterQueue(queue)) return ["Not set up", "no dead-letter queue"];
+  if (hasNoDeadLetterQueue(queue)) return ["Off", "no dead-letter queue"];
   const attempts = queue.max_attempts ? ` after ${plural(queue.max_attempts, "attempt")}` : "";
   if (own) return [own, `of ${number(queue.dead_letters)} in ${queue.dead_letter_queue}, which is shared`];
   return [count(queue.dead_letters), queue.dead_letter_queue && `in ${queue.dead_letter_queue}${attempts}`];
