@@ -226,10 +226,13 @@ void kept_copies_list(const struct mirror_watch *w, struct mirror_inventory *inv
         struct slice name = kept_name_original(slice_of_text(copy->name));
         const struct kafka_topic *source =
             kafka_metadata_topic(kafka_client_metadata(w->client), name);
-        if (copy->newer_copies == 0 && mirror_selects_topic(&w->row.stored.selection, name) &&
-            mirror_watch_row(w, name) == NULL && (source == NULL || source->error_code != 0))
-            mirror_inventory_add(inv, MIRROR_ITEM_KIND_TOPIC, name, MIRROR_ITEM_STATE_DELETED)
-                ->detail = slice_of_text(arena_printf(&inv->arena, "kept as %s", copy->name));
+        if (copy->newer_copies > 0 || !mirror_selects_topic(&w->row.stored.selection, name) ||
+            mirror_watch_row(w, name) != NULL || (source != NULL && source->error_code == 0))
+            continue;
+        struct mirror_item *item =
+            mirror_inventory_add(inv, MIRROR_ITEM_KIND_TOPIC, name, MIRROR_ITEM_STATE_DELETED);
+        item->kept_as = arena_slice(&inv->arena, slice_of_text(copy->name));
+        item->detail = slice_of_text(arena_printf(&inv->arena, "kept as %s", copy->name));
     }
 }
 

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "common/base/kept_name.h"
 #include "common/base/text.h"
 #include "controller/cli/commands/mirror/inventory_view.h"
 #include "controller/cli/commands/mirror/schemas_view.h"
@@ -265,9 +264,7 @@ static json_t *renamed_topic_tree(const struct mirror_item *item)
                                           .reason = MIRROR_REASON_SOURCE_DELETED,
                                           .detail = item->detail });
     set(row, "remedy", json_string("flotilla topic undelete TOPIC renames it back"));
-    const char *detail = json_string_value(json_object_get(row, "detail"));
-    const char *kept_as = detail != NULL ? strstr(detail, KEPT_NAME_PREFIX) : NULL;
-    if (kept_as != NULL) set(row, "kept_as", json_string(kept_as));
+    if (item->kept_as.n > 0) set(row, "kept_as", show_text(item->kept_as));
     return row;
 }
 
