@@ -16,7 +16,7 @@ enum { WORDS_MAX = 128 };
 /* Never list an option that names a file, or an address to connect to. An action that a user may be
  * denied also gets a row in view_permissions.c. */
 static const struct console_action actions[] = {
-    { "cluster", .view = view_cluster },
+    { "cluster", .view = view_cluster, .has_findings = true },
     { "cluster/visible", .view = view_cluster_visible },
     { "cluster/rebalance", .group = "cluster", .command = "rebalance", .options = "dry-run",
       .is_change = true },
@@ -48,7 +48,7 @@ static const struct console_action actions[] = {
     { "record/read", .view = view_records },
     { "record/produce", .view = view_produce, .is_change = true, .is_never_repeated = true },
     { "group/list", .group = "group", .command = "list", .options = "no-lag no-queues" },
-    { "group/describe", .group = "group", .command = "describe" },
+    { "group/describe", .group = "group", .command = "describe", .has_findings = true },
     { "group/reset", .group = "group", .command = "reset",
       .options = "to partition offsets dry-run", .is_change = true },
     { "group/delete", .group = "group", .command = "delete", .options = "dry-run",

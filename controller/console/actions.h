@@ -12,6 +12,7 @@ struct console_action {
     /* Or a view, which prints its result with view_print and returns an enum cli_exit. */
     int (*view)(struct cli *cli, const json_t *parameters);
     bool is_change;         /* it gets more time */
+    bool has_findings;      /* whose remedies a page offers (remedies.h) */
     bool is_never_repeated; /* a second run would double it */
     bool spares_own_user;   /* its argument is a user, who must not be the one who is signed in */
     bool rejects_arguments; /* they would turn the command into another one */

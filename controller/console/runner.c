@@ -8,6 +8,7 @@
 #include "controller/cli/client/stakes.h"
 #include "controller/console/command_env.h"
 #include "controller/console/pins.h"
+#include "controller/console/remedies.h"
 #include "controller/console/users.h"
 #include "proto/gen/api.h"
 
@@ -272,6 +273,7 @@ static void run_command(const struct runner_opts *opts, struct args *args,
     fclose(run.cli.out);
     if (exit == CLI_DONE) stakes_note_result(run.command, output);
     if (run.stakes == NULL) run.stakes = stakes_take();
+    if (opts->action->has_findings) output = remedies_add_requests(output);
     fclose(run.cli.err);
     command_env_close(&run.env);
     if (exit == CLI_DONE && run.aborted.text[0] == '\0')

@@ -308,7 +308,7 @@ def remedy(c):
         import("./lib/remedies.js").then(({ remedyList }) => done(document.querySelector("main").prepend(remedyList(
           { guardFor: () => (control) => control },
           { remedies: [{ description: "delete them",
-                         arguments: ["flotilla", "group", "delete-offsets", name, name] }] }))));""",
+                         request: { action: "group/delete-offsets", args: [name, name], options: {} } }] }))));""",
         c.name,
     )
     c.browser.click("Delete the offsets")

@@ -4,7 +4,8 @@ import { number } from "./format.js";
 import { notice } from "./widgets.js";
 
 /**
- * @typedef {{description: string, command: ?string, arguments: ?string[], is_lossy: boolean}} Remedy
+ * @typedef {{description: string, command: ?string, is_lossy: boolean,
+ *   request?: {action: string, args: string[], options: Record<string, string | boolean>}}} Remedy
  * @typedef {{code: string, severity: string, message: string, remedies: Remedy[], omitted: number}} Problem
  */
 

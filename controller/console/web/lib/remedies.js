@@ -5,10 +5,7 @@ import { duration } from "./format.js";
 import { durationText, field, Objection, openDialog } from "./forms.js";
 import { button, notice, toast } from "./widgets.js";
 
-/** @typedef {{args: string[], options: Record<string, string | boolean>}} Parameters */
-
 export const LAG_LIMIT = "flotilla.lag.limit.ms";
-const FLAGS = ["cluster", "deny", "prefixed", "default-client-id", "open", "clients", "sqs"];
 /** @type {Record<string, [string, string]>} the label and the kind of the button that confirms */
 const CHANGES = {
   "acl/add": ["Add the ACL", "primary"],
@@ -27,18 +24,6 @@ const PAGES = {
   "cluster/connections": () => ["Open the clients", "clients"],
   "user/password": () => ["Open the users", "access", "users"],
 };
-
-/** @type {(words: string[]) => Parameters} */
-function parametersOf([...words]) {
-  /** @type {Parameters} */
-  const parsed = { args: [], options: {} };
-  for (let word; (word = words.shift()) !== undefined;) {
-    if (word === "--") parsed.args.push(...words.splice(0));
-    else if (!word.startsWith("--")) parsed.args.push(word);
-    else parsed.options[word.slice(2)] = FLAGS.includes(word.slice(2)) || (words.shift() ?? "");
-  }
-  return parsed;
-}
 
 /** The limit that is set, as the command line takes it. @type {(name: string, isSqs: boolean) => Promise<string>} */
 async function ownLagLimit(name, isSqs) {
@@ -114,10 +99,9 @@ function transactionRow(view, producerId) {
 }
 
 /** @type {(remedy: import("./problems.js").Remedy, guard: (control: any, action: string) => any) => any} */
-function remedyButton({ arguments: words, command, description }, guard) {
-  if (!words) return null;
-  const action = `${words[1]}/${words[2]}`;
-  const parameters = parametersOf(words.slice(3));
+function remedyButton({ request, command, description }, guard) {
+  if (!request) return null;
+  const { action, ...parameters } = request;
   const { args: [name], options: { "lag-limit": limit, sqs } } = parameters;
   if (limit) return guard(button("Set the lag limit", () => setLagLimit(name, String(limit), Boolean(sqs))), "group/configure");
   if (PAGES[action]) {
