@@ -190,6 +190,18 @@ def dead_letters(c):
     eventually("the dead letters", lambda: c.ask("dlq list NAME")["total"] == 3, 120)
 
 
+def dead_letters_behind_large_records(c):
+    """Two letters follow more bytes than one command may read."""
+    c.run(
+        "topic create NAME --partitions 1 --wait",
+        "group config NAME --dead-letters=dlq.NAME --set=share.auto.offset.reset=earliest",
+    )
+    c.run("produce dlq.NAME --partition 0", stdin=("x" * 500000 + "\n") * 280)
+    c.run("produce NAME", stdin="a\nb\n")
+    c.run("consume NAME --share NAME --follow --count 2 --ack reject --timeout 2m")
+    eventually("the dead letters", lambda: c.ask("dlq list NAME --start 0-280")["total"] == 2, 120)
+
+
 def staged(*how):
     def prepare(c):
         c.run(
@@ -644,14 +656,7 @@ def test_a_wide_trim_that_fails_midway_says_what_it_has_deleted(case):
 
 @pytest.mark.full
 def test_large_dead_letters_are_counted_replayed_and_then_listed(case):
-    case.run(
-        "topic create NAME --partitions 1 --wait",
-        "group config NAME --dead-letters=dlq.NAME --set=share.auto.offset.reset=earliest",
-    )
-    case.run("produce dlq.NAME --partition 0", stdin=("x" * 500000 + "\n") * 280)
-    case.run("produce NAME", stdin="a\nb\n")
-    case.run("consume NAME --share NAME --follow --count 2 --ack reject --timeout 2m")
-    eventually("the dead letters", lambda: case.ask("dlq list NAME --start 0-280")["total"] == 2, 120)
+    dead_letters_behind_large_records(case)
     case.open("queues/share/NAME", "Redrive")
     assert "Up to 282 messages" in case.browser.text("dialog")
     case.open("groups/NAME", "Replay many")
@@ -713,14 +718,7 @@ def test_a_listed_dead_letter_is_not_redriven_from_a_topic_that_was_created_agai
 
 @pytest.mark.full
 def test_one_dead_letter_is_replayed_and_deleted_behind_more_than_a_command_may_read(case):
-    case.run(
-        "topic create NAME --partitions 1 --wait",
-        "group config NAME --dead-letters=dlq.NAME --set=share.auto.offset.reset=earliest",
-    )
-    case.run("produce dlq.NAME --partition 0", stdin=("x" * 500000 + "\n") * 280)
-    case.run("produce NAME", stdin="a\nb\n")
-    case.run("consume NAME --share NAME --follow --count 2 --ack reject --timeout 2m")
-    eventually("the dead letters", lambda: case.ask("dlq list NAME --start 0-280")["total"] == 2, 120)
+    dead_letters_behind_large_records(case)
     first, second = (letter["id"] for letter in case.ask("dlq list NAME --start 0-280")["records"])
     console = as_root(case)
     assert console.call("dlq/replay", args=[case.name], options={"id": first})["replayed"] == 1
