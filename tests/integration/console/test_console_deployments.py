@@ -74,7 +74,8 @@ def test_previews_count_the_bytes_in_the_bucket_and_name_it_when_it_fails(tmp_pa
         cluster["broker1"].stop()
         cluster["broker1"].start()
         for words in (("topic", "trim", "events", "--to", "-2d", "--dry-run"), ("consume", "events")):
-            eventually("the bucket is named", lambda words=words: "bucket" in cluster.run(*words, "--timeout", "5s").stderr)
+            eventually("the bucket is named",
+                       lambda words=words: "bucket" in cluster.run(*words, "--timeout", "5s").stderr)
 
 
 def test_a_standbys_copy_of_a_deleted_topic_is_linked_by_its_new_name(start_cluster, browser):

@@ -94,7 +94,7 @@ function remove({ name }) {
 /** @param {Subject} subject */
 export function mirrorButtons(subject) {
   const mirror = subject.latest();
-  /** @type {(label: string, action: string, onclick: () => void, kind?: string) => Element} */
+  /** @type {(label: string, action: string, onclick: () => void, kind?: string) => HTMLButtonElement} */
   const control = (label, action, onclick, kind) =>
     subject.view.permit(button(label, onclick, { kind }), `mirror/${action}`);
   /** @type {(label: string, action: string, done: string, options?: object) => Element} */
