@@ -218,6 +218,7 @@ static void put_running(const struct filling *f, const struct partition *p,
     if ((is_down && !lacks_space) || is_damaged)
         out->problem =
             arena_slice(f->arena, slice_of_text(rf.problem != NULL ? rf.problem : pf.stopped_why));
+    if (out->problem.n > 0) out->fault = (uint8_t)rf.fault;
     out->is_leader = rf.role == REPLICA_LEADER;
     out->is_serving = out->is_leader && rf.serving;
     out->term = rf.term;

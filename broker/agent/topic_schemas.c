@@ -123,9 +123,9 @@ static enum status refresh(struct schema_directory *d, uint64_t ticket)
     ASSERT(ticket <= s->started + 1);
     check_progress(s);
     if (s->succeeded >= ticket) return STATUS_OK;
-    if (client_is_closing(s->client)) return STATUS_UNREACHABLE;
+    if (client_is_closing(s->client)) return STATUS_UNAVAILABLE;
     if (s->state == REFRESH_IDLE && now_ms - s->started_ms >= REFRESH_SPACING_MS) start_refresh(s);
-    return now_ms < s->outage_until_ms ? STATUS_UNREACHABLE : STATUS_BUSY;
+    return now_ms < s->outage_until_ms ? STATUS_UNAVAILABLE : STATUS_BUSY;
 }
 
 /* ---- life ---- */

@@ -53,8 +53,8 @@ struct forwarded_append {
 
 static enum kafka_error error_of(enum status result)
 {
-    if (result == STATUS_DISK_FULL) return KAFKA_STORAGE_ERROR;
-    if (result == STATUS_UNREACHABLE) return KAFKA_NOT_ENOUGH_REPLICAS;
+    if (result == STATUS_DISK_FULL || result == STATUS_QUEUE_FULL) return KAFKA_STORAGE_ERROR;
+    if (result == STATUS_UNAVAILABLE) return KAFKA_NOT_ENOUGH_REPLICAS;
     if (result == STATUS_DENIED) return KAFKA_INVALID_REQUEST; /* a mirror topic */
     if (result == STATUS_DELETED) return KAFKA_UNKNOWN_TOPIC_ID;
     return LEADER_REPLY_RETRY;

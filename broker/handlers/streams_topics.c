@@ -41,12 +41,12 @@ static bool may_create(const struct request *r, const struct create_topics_topic
     return true;
 }
 
-static void on_created(void *arg, const char *error)
+static void on_created(void *arg, const char *error, bool is_throttled)
 {
     struct creation *c = arg;
     struct streams_group *g =
         consumer_group_find_streams(c->broker->coordinator, buf_slice(c->group_id));
-    if (g != NULL) streams_group_created(g, error, env_now_ms(c->broker->env));
+    if (g != NULL) streams_group_created(g, error, is_throttled, env_now_ms(c->broker->env));
     buf_unref(c->group_id);
     free(c);
 }
@@ -71,7 +71,7 @@ void streams_topics_create(struct request *r, struct streams_group *g, struct sl
         !streams_group_take_missing(g, env_now_ms(b->env), &r->arena, &topics))
         return;
     if (!may_create(r, &topics, &err)) {
-        streams_group_created(g, err.text, env_now_ms(b->env));
+        streams_group_created(g, err.text, false, env_now_ms(b->env));
         return;
     }
     struct creation *c = malloc(sizeof *c);

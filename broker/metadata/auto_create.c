@@ -28,7 +28,8 @@ struct creation {
     bool is_for_dead_letters, is_tiered, has_queue_retention;
     struct buf *client_id; /* for quotas; NULL if the broker creates the topic as itself */
     struct buf *body;      /* the CreateTopics request */
-    void (*cb)(void *arg, const char *error); /* may be NULL */
+    void (*cb)(void *arg, const char *error, bool is_throttled); /* may be NULL */
+    bool is_throttled; /* a quota has caused the failure */
     void *arg;
     struct ask ask;
     struct list node;
@@ -153,8 +154,8 @@ static struct buf *encode_topics(struct create_topics_topic_array topics)
 }
 
 void auto_create_topics(struct auto_create *a, struct create_topics_topic_array *topics,
-                        const struct request *asked_by, void (*cb)(void *arg, const char *error),
-                        void *arg)
+                        const struct request *asked_by,
+                        void (*cb)(void *arg, const char *error, bool is_throttled), void *arg)
 {
     ASSERT(!auto_create_is_busy(a) && topics->n > 0);
     for (uint32_t i = 0; i < topics->n; i++) {
@@ -268,7 +269,7 @@ static bool is_not_leading(struct ask *a, struct reader body, int32_t *leader_id
 }
 
 /* Another broker may have been asked, too; or one of that name is still being deleted. */
-static void note_refusal(const struct creation *c, const struct create_topics_topic_result *result,
+static void note_refusal(struct creation *c, const struct create_topics_topic_result *result,
                          struct err *err)
 {
     struct trace *t = c->all->env->trace;
@@ -282,6 +283,7 @@ static void note_refusal(const struct creation *c, const struct create_topics_to
     TRACE_WARN(t, "automatic topic creation failed topic=%s error_code=%d error=\"%s\"", name,
                result->error_code, text);
     err_set(err, "Creating %s failed: %s", name, text);
+    c->is_throttled = result->error_code == KAFKA_THROTTLING_QUOTA_EXCEEDED;
 }
 
 /* Sets `err` to the first failure. The topics themselves reach clients through the metadata. */
@@ -312,7 +314,7 @@ static void on_answer(struct ask *a, enum status result, struct reader *body)
                    c->name, a->err.text);
         err_set(&err, "Creating %s failed: %s", c->name, a->err.text);
     }
-    if (c->cb != NULL) c->cb(c->arg, err.text[0] != '\0' ? err.text : NULL);
+    if (c->cb != NULL) c->cb(c->arg, err.text[0] != '\0' ? err.text : NULL, c->is_throttled);
     buf_unref(c->body);
     buf_unref(c->client_id);
     list_remove(&c->node);

@@ -33,7 +33,7 @@ bool auto_create_is_busy(const struct auto_create *a);
  * factor of -1 becomes the brokers' default. The callback runs once, and gets the first error, or
  * NULL if all topics exist. Must not be called while auto_create_is_busy. */
 void auto_create_topics(struct auto_create *a, struct create_topics_topic_array *topics,
-                        const struct request *asked_by, void (*cb)(void *arg, const char *error),
-                        void *arg);
+                        const struct request *asked_by,
+                        void (*cb)(void *arg, const char *error, bool is_throttled), void *arg);
 
 #endif

@@ -116,11 +116,11 @@ static enum status check_writable(void *owner, const struct partition *p)
                       (mp == NULL || mp->state.since_version < goal->since_version);
     if (mp != NULL && mp->copier != NULL && mirror_partition_needs_gap(p, goal)) {
         copier_wake(mp->copier); /* An upgrade or a new setting may have caused the need. */
-        return STATUS_UNREACHABLE;
+        return STATUS_UNAVAILABLE;
     }
     if (!is_in_log && !will_begin) return fenced_by(topic) != NULL ? STATUS_DENIED : STATUS_OK;
     return goal != NULL && goal->phase == MIRROR_PHASE_MIRRORING ? STATUS_DENIED
-                                                                 : STATUS_UNREACHABLE;
+                                                                 : STATUS_UNAVAILABLE;
 }
 
 /* A standby's promoted copy of a deleted topic, until a producer writes to the partition. */

@@ -289,7 +289,7 @@ static enum status append_forwarded(struct partition *p, struct partition_append
         a->reason = "Producer ids from 2^62 on are reserved for brokers.";
         return STATUS_INVALID;
     }
-    if (insync_is_too_small(p)) return STATUS_UNREACHABLE;
+    if (insync_is_too_small(p)) return STATUS_UNAVAILABLE;
     enum status s;
     if (joined_known(p, a, &s)) return STATUS_OK;
     if (s == STATUS_OK) s = gap_open(p);
@@ -314,13 +314,16 @@ static enum status append_one(struct partition *p, struct partition_append *a)
         s = STATUS_OK;
     if (s != STATUS_OK) return s;
     s = partition_check_writable(p);
-    if (s == STATUS_UNREACHABLE) a->reason = "The topic is a mirror that is being promoted.";
-    if (s != STATUS_OK) return s;
+    if (s == STATUS_DENIED) return s;
+    if (s != STATUS_OK) {
+        a->reason = "The topic is a mirror that is being promoted.";
+        return STATUS_UNAVAILABLE;
+    }
     s = queue_admit(p, a);
     if (s != STATUS_OK) return s;
     if (producer_id_is_forwarder(a->view.producer_id)) return append_forwarded(p, a);
     if (a->view.bytes.n > (uint64_t)p->spec.config.max_message_bytes) return STATUS_TOO_BIG;
-    if (a->is_acks_all && insync_is_too_small(p)) return STATUS_UNREACHABLE;
+    if (a->is_acks_all && insync_is_too_small(p)) return STATUS_UNAVAILABLE;
     s = append_validate(a);
     if (s != STATUS_OK) return s;
     if (joined_known(p, a, &s)) return STATUS_OK;
@@ -342,7 +345,8 @@ void appends_drain(struct partition *p)
         if (s == STATUS_BUSY && !env_timer_is_running(&p->busy_timer))
             env_timer_start(p->shard->env, &p->busy_timer, BUSY_RETRY_MS, on_busy_retry);
         if (s == STATUS_NOT_READY || s == STATUS_BUSY) return;
-        if (s == STATUS_DISK_FULL || s == STATUS_UNREACHABLE || s == STATUS_UNSUPPORTED_VERSION)
+        if (s == STATUS_DISK_FULL || s == STATUS_QUEUE_FULL || s == STATUS_UNAVAILABLE ||
+            s == STATUS_UNSUPPORTED_VERSION)
             p->serves_since_ms = env_now_ms(p->shard->env);
         if (s != STATUS_OK) append_answer_later(a, s);
     }

@@ -152,14 +152,14 @@ static enum status reserve(struct partition_dedup *d, struct partition_append *a
         a->reason =
             "The queue is full: the partition has stored 1,048,576 deduplication ids within "
             "five minutes. Send more slowly.";
-        return STATUS_DISK_FULL;
+        return STATUS_QUEUE_FULL;
     }
     if (shard->dedup_ids_n + n <= budget_ids(shard, COMMON_EIGHTHS)) {
         d->share_offset = d->table.end_offset + (uint64_t)a->view.count;
     } else if (dedup_table_count_from(&d->table, d->share_offset) + n > share_ids(shard)) {
         a->reason = "The queue is full: its deduplication ids of the last five minutes fill their "
                     "share of the broker's `memory`. Send more slowly, or raise `memory`.";
-        return STATUS_DISK_FULL;
+        return STATUS_QUEUE_FULL;
     }
     return STATUS_OK;
 }
@@ -334,7 +334,7 @@ static enum status await_table(struct partition_dedup *d, struct partition_appen
     if (d->scan_failure == STATUS_NOT_LEADER) return STATUS_NOT_LEADER;
     if (d->scan_failure != STATUS_OK) {
         a->reason = "The leader cannot read the deduplication ids of the last five minutes.";
-        return STATUS_UNREACHABLE;
+        return STATUS_UNAVAILABLE;
     }
     if (!d->is_verified) {
         int64_t incomplete_ms = dedup_table_incomplete_ms(&d->table, wall_ms_of(d));
@@ -453,7 +453,7 @@ enum status dedup_append(struct partition *p, struct partition_append *a)
 {
     if (!p->spec.config.role.deduplicates) {
         a->reason = "The leader does not know that the topic deduplicates. Try again.";
-        return STATUS_UNREACHABLE;
+        return STATUS_UNAVAILABLE;
     }
     struct partition_dedup *d = state_of(p);
     struct batch_ids ids = { 0 };

@@ -73,7 +73,7 @@ static void on_poll(struct env_timer *t)
     }
     if (list_is_empty(&p->replicating)) return;
     if (insync_is_too_small(p)) {
-        insync_fail_all(p, STATUS_UNREACHABLE);
+        insync_fail_all(p, STATUS_UNAVAILABLE);
         return;
     }
     if (p->insync_poll_ms < POLL_MAX_MS) p->insync_poll_ms *= 2;

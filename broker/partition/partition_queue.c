@@ -345,7 +345,7 @@ static enum status admit(struct partition *p, struct partition_append *a)
         p->staged_limit_bytes > 0
             ? "The queue is full: its delayed messages have reached its retention.bytes. Wait for their delivery, or raise that limit."
             : "The queue is full: its backlog has reached retention.bytes. Wait for the workers, or raise that limit.";
-    return STATUS_DISK_FULL;
+    return STATUS_QUEUE_FULL;
 }
 
 enum status queue_admit(struct partition *p, struct partition_append *a)

@@ -35,7 +35,7 @@ bool partition_starts_by_retention(const struct partition *p);
 /* Limits the backlog of a staging topic, which is the size of its pending messages. -1: no limit. It is
  * not replicated, so it is set before each append. */
 void partition_limit_staged(struct partition *p, int64_t limit_bytes);
-/* DISK_FULL, with a reason, at that limit. The staging extension applies it only to batches with
+/* QUEUE_FULL, with a reason, at that limit. The staging extension applies it only to batches with
  * messages, because commits and cancellations make room. */
 enum status partition_admit_staged(struct partition *p, struct partition_append *a);
 /* Whether the topic has queue retention, or had it in newer metadata than this broker has. */

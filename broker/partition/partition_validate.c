@@ -69,7 +69,7 @@ static enum status await_schemas(struct partition_append *a)
     if (a->schemas.state != SCHEMAS_REFRESHING) return STATUS_OK;
     enum status s = a->schemas.directory->refresh(a->schemas.directory, a->schemas.ticket);
     if (s == STATUS_OK) a->schemas.state = SCHEMAS_CURRENT;
-    if (s == STATUS_UNREACHABLE)
+    if (s == STATUS_UNAVAILABLE)
         a->reason = "A record names a schema that this broker does not know, and no controller "
                     "responds to say whether it is registered.";
     return s;

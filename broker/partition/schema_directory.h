@@ -12,7 +12,7 @@ struct schema_directory {
     /* NULL if the topic is not validated. Take a reference to keep it beyond the next image. */
     struct allowed_schemas *(*find)(struct schema_directory *d, struct uuid topic_id);
     /* OK: `find` has every schema that was registered before the ticket was taken. BUSY: not yet, so
-     * call again later. UNREACHABLE: the controllers do not respond. */
+     * call again later. UNAVAILABLE: the controllers do not respond. */
     enum status (*refresh)(struct schema_directory *d, uint64_t ticket);
 };
 

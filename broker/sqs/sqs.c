@@ -119,8 +119,9 @@ static void respond_error(struct exchange *x, const struct sqs_error *e)
         return;
     }
     char query_error[EXCHANGE_HEADER_VALUE_SIZE];
-    json_t *body = json_pack("{s:s+,s:o}", "__type", "com.amazonaws.sqs#", type->shape, "message",
-                             sqs_error_message(e));
+    json_t *body =
+        json_pack("{s:s+,s:o,s:s*}", "__type", "com.amazonaws.sqs#", type->shape, "message",
+                  sqs_error_message(e), "cause", x->request.principal != NULL ? e->cause : NULL);
     respond_json(x, type->http_status, body);
     json_decref(body);
     snprintf(query_error, sizeof query_error, "%s;%s", type->query_code, fault);

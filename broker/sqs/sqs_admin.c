@@ -8,6 +8,7 @@
 #include "common/base/feature_level.h"
 #include "common/config/sqs_queue.h"
 #include "proto/gen/describe_share_group_offsets.h"
+#include "proto/queue_cause.h"
 
 enum { METADATA_POLL_MS = 10, METADATA_POLLS_MAX = 200 };
 
@@ -28,9 +29,11 @@ bool sqs_admin_check_redrive(struct sqs_request *r, const struct sqs_redrive *re
     /* An operator can have named a topic that is no queue. */
     bool is_unchanged =
         r->queue.is_queue && strcmp(redrive->target, r->queue.attributes.redrive.target) == 0;
-    if (error != KAFKA_NONE || !(is_unchanged || sqs_topic_is_queue(target)))
-        return sqs_fail_value(&r->error, "RedrivePolicy", name,
-                              "Dead letter target does not exist");
+    if (error != KAFKA_NONE || !(is_unchanged || sqs_topic_is_queue(target))) {
+        sqs_fail_value(&r->error, "RedrivePolicy", name, "Dead letter target does not exist");
+        r->error.cause = QUEUE_CAUSE_NO_DEAD_LETTER_QUEUE;
+        return false;
+    }
     bool is_fifo = r->queue.is_queue ? sqs_request_is_fifo(r)
                                      : topic_name_has_fifo_suffix(slice_of_text(r->name));
     return is_unchanged || target->config.role.is_fifo == is_fifo ||

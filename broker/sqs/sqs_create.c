@@ -18,6 +18,7 @@
 #include "common/base/feature_level.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
+#include "proto/queue_cause.h"
 
 enum {
     TIMEOUT_MS = 20000,
@@ -224,11 +225,13 @@ static bool compare_attributes(struct sqs_request *r, const struct creation *x)
         !sqs_request_authorize(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group))
         return false;
     const char *difference = sqs_attributes_difference(&x->wanted, &r->queue.attributes);
-    if (difference != NULL)
-        return sqs_fail(
-            &r->error, SQS_QUEUE_EXISTS,
-            "A queue already exists with the same name and a different value for attribute %s",
-            difference);
+    if (difference != NULL) {
+        sqs_fail(&r->error, SQS_QUEUE_EXISTS,
+                 "A queue already exists with the same name and a different value for attribute %s",
+                 difference);
+        r->error.cause = QUEUE_CAUSE_OTHER_ATTRIBUTES;
+        return false;
+    }
     return sqs_tags_are_shown(&r->queue, x->tags) ||
            sqs_fail(
                &r->error, SQS_QUEUE_EXISTS,

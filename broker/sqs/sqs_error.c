@@ -67,6 +67,7 @@ bool sqs_fail(struct sqs_error *e, enum sqs_code code, const char *format, ...)
     vsnprintf(e->message.text, sizeof e->message.text, format, args);
     va_end(args);
     e->code = code;
+    e->cause = NULL;
     return false;
 }
 

@@ -50,6 +50,8 @@ struct sqs_error_type {
 struct sqs_error {
     enum sqs_code code;
     struct err message;
+    const char
+        *cause; /* NULL, or a QUEUE_CAUSE_* for QueueAdmin, where SQS's codes are too coarse */
 };
 
 const struct sqs_error_type *sqs_error_type(enum sqs_code code);

@@ -119,7 +119,7 @@ struct admission_verdict staging_admit(const struct admission *a, const struct r
     uint64_t more_bytes = (a->uncommitted_records + (uint64_t)b->count) * STAGING_RECORD_BYTES;
     if (needs_memory && staging_state_bytes(a->state) + more_bytes > STAGING_STATE_BYTES_MAX)
         reject(
-            &v, STATUS_DISK_FULL,
+            &v, STATUS_QUEUE_FULL,
             "The partition's index of pending messages has reached its limit of 32 MiB. Wait for "
             "deliveries, end open transactions, or add partitions.");
     return v;

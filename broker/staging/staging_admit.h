@@ -28,7 +28,7 @@ struct admission {
 };
 
 struct admission_verdict {
-    /* OK; INVALID; DISK_FULL (the state is at its limit); BUSY (try again after a commit). */
+    /* OK; INVALID; QUEUE_FULL (the state is at its limit); BUSY (try again after a commit). */
     enum status result;
     const char *reason;          /* static */
     struct record_fault *faults; /* the caller frees them */

@@ -151,7 +151,10 @@ static void explain_login(const struct refusal *r, struct problems *ps)
         problems_text(ps, "failed to log in%s%s", r->name[0] != '\0' ? " with " : "", r->name);
     if (!add(ps, r, what, r->login_reason)) return;
     remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "correct the application's credentials");
-    if (r->principal.kind == PRINCIPAL_USER && strstr(r->login_reason, "password") != NULL)
+    enum auth_method method = auth_method_of(slice_of_text(r->name));
+    bool has_password =
+        method == AUTH_PLAIN || method == AUTH_SCRAM_SHA_256 || method == AUTH_SCRAM_SHA_512;
+    if (r->principal.kind == PRINCIPAL_USER && has_password)
         remedy_run(ps, &(struct remedy_command){
                            "set a new password, which all of the user's clients then need",
                            "user password",

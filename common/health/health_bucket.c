@@ -1,11 +1,9 @@
 /* The problems of tiered storage and its backups. They are warnings, so that an outage of the store
  * does not stop a rolling restart. */
-#include <string.h>
-
 #include "common/health/health.h"
 
 static void add_remedy(struct problems *ps, enum problem_code code, struct remedy_node node,
-                       const char *message)
+                       bool needs_claim)
 {
     if (code == PROBLEM_BUCKET_MISMATCH)
         remedy_act(ps, REMEDY_RECONFIGURE, node, "give it the `remote` options of the other nodes");
@@ -13,7 +11,7 @@ static void add_remedy(struct problems *ps, enum problem_code code, struct remed
         remedy_act(
             ps, REMEDY_RECONFIGURE, node,
             "stop this cluster if a restore has replaced it, or else give it its own remote.prefix");
-    else if (code == PROBLEM_BUCKET_FAILING && strstr(message, "`flotilla remote claim`") != NULL)
+    else if (code == PROBLEM_BUCKET_FAILING && needs_claim)
         remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
                    "the store works; do what the message says about `flotilla remote claim`");
     else if (code == PROBLEM_BUCKET_FAILING)
@@ -45,7 +43,7 @@ static void add_finding(struct problems *ps, const struct cluster_status_remote_
     } else {
         message = problems_text(ps, "tiered storage on %s: %s", object, message);
     }
-    if (problems_add(ps, code, object, "%s", message)) add_remedy(ps, code, node, message);
+    if (problems_add(ps, code, object, "%s", message)) add_remedy(ps, code, node, f->needs_claim);
 }
 
 void health_of_bucket(struct problems *ps, const struct cluster_status_response *s)
@@ -54,5 +52,5 @@ void health_of_bucket(struct problems *ps, const struct cluster_status_response 
     if (s->backup_error.n > 0 &&
         problems_add(ps, PROBLEM_BACKUP_LATE, "", "the metadata is not backed up to the bucket: %s",
                      problems_copy(ps, s->backup_error)))
-        add_remedy(ps, PROBLEM_BACKUP_LATE, REMEDY_NO_NODE, "");
+        add_remedy(ps, PROBLEM_BACKUP_LATE, REMEDY_NO_NODE, false);
 }

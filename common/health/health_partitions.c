@@ -32,7 +32,7 @@ replica_in_state(const struct cluster_status_partition *p, const char *state)
 
 static bool is_diverged(struct examined *x, const struct cluster_status_replica *r)
 {
-    return replica_problem_is(problems_copy(x->ps, r->problem), REPLICA_PROBLEM_DIVERGED);
+    return replica_fault_of(r->fault, problems_copy(x->ps, r->problem)) == REPLICA_FAULT_DIVERGED;
 }
 
 /* Restored copies have two histories. Either side can be the one that has stopped, so the longest
@@ -92,8 +92,9 @@ static void advise_return(struct examined *x)
 static bool is_only_log_short(struct examined *x)
 {
     return x->p->replicas.n == 1 &&
-           replica_problem_is(problems_copy(x->ps, x->p->replicas.at[0].problem),
-                              REPLICA_PROBLEM_SHORT_LOG);
+           replica_fault_of(x->p->replicas.at[0].fault,
+                            problems_copy(x->ps, x->p->replicas.at[0].problem)) ==
+               REPLICA_FAULT_SHORT_LOG;
 }
 
 static void advise_short_log(struct examined *x)

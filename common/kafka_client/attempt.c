@@ -39,6 +39,7 @@ static void finish(struct kafka_attempt *a, enum status result, void *response)
         err_set(&call->err, "%s", status_text(result));
     else if (result != STATUS_OK)
         call->err = a->failure.err;
+    call->needs_tls = result != STATUS_OK && a->failure.needs_tls;
     env_timer_stop(c->env, &a->timer);
     list_remove(&a->waiting_node);
     list_remove(&a->node);

@@ -18,6 +18,7 @@ struct kafka_failure {
     enum status status;
     enum kafka_client_state state;
     struct err err;
+    bool needs_tls;
 };
 
 struct kafka_client {

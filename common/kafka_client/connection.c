@@ -77,6 +77,7 @@ void kafka_connection_note_failure(struct kafka_connection *k, enum status statu
         /* UNREACHABLE tells the caller that its request was never sent. */
         describe(k, &k->failure, status == STATUS_NOT_READY ? STATUS_UNREACHABLE : status,
                  KAFKA_CLIENT_UNREACHABLE, why != NULL ? why : status_text(status));
+        k->failure.needs_tls = link_needs_tls(k->link);
         const struct credentials *login = k->client->direct_credentials;
         if (status == STATUS_DENIED && login != NULL && login->rejection.text[0] != '\0')
             k->failure.err = login->rejection;

@@ -114,8 +114,9 @@ const char *install_take_facts(struct install *in, const struct read_entries_fac
     if (keep == f->checkpoint.index) return "the local log already contains the snapshot";
     uint64_t committed = committed_here(r);
     if (keep < committed && committed >= f->base_index && committed <= f->checkpoint.index) {
-        replica_fail(r, STATUS_CONFLICT,
-                     "divergent logs: " REPLICA_PROBLEM_DIVERGED " at index %" PRIu64, committed);
+        replica_fail_as(r, REPLICA_FAULT_DIVERGED, STATUS_CONFLICT,
+                        "divergent logs: " REPLICA_PROBLEM_DIVERGED " at index %" PRIu64,
+                        committed);
         return "divergent logs";
     }
     keep_own_runs(in, keep);

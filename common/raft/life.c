@@ -98,7 +98,7 @@ static void replica_free(struct replica *r)
     ASSERT(r->children == 0 && r->log == NULL && !r->raft_is_up);
     struct host *h = r->host;
     host_forget_replica(h, r);
-    replica_set_problem(r, NULL);
+    replica_set_problem(r, REPLICA_FAULT_OTHER, NULL);
     if (h->is_closing)
         list_push_back(&h->closed, &r->dirty);
     else
@@ -149,12 +149,13 @@ void replica_free_memory(struct replica *r)
     free(r);
 }
 
-void replica_set_problem(struct replica *r, const char *text)
+void replica_set_problem(struct replica *r, enum replica_fault fault, const char *text)
 {
     char *copy = text != NULL ? strdup(text) : NULL;
     ASSERT(copy != NULL || text == NULL);
     free(r->problem);
     r->problem = copy;
+    r->fault = fault;
 }
 
 struct replica_read *replica_read_new(struct replica *r, const struct rlog_read *op)
@@ -280,7 +281,7 @@ static void open_later(struct replica *r, const char *problem)
         TRACE_WARN(r->host->env->trace,
                    "replica is offline until its files are accessible replica=%s error=\"%s\"",
                    r->name, problem);
-    replica_set_problem(r, problem);
+    replica_set_problem(r, REPLICA_FAULT_OTHER, problem);
     replica_reopen(r, REOPEN_WITH_ROOM);
 }
 
@@ -300,11 +301,12 @@ static void on_log_opened(struct rlog_open *op, enum status result, struct rlog 
     else if (result == STATUS_DENIED || (result == STATUS_IO && r->refusals++ < REFUSALS_MAX))
         open_later(r, text);
     else if (result == STATUS_OK && is_of_this_replica(r))
-        replica_fail(r, STATUS_FAULTY, REPLICA_PROBLEM_DIVERGED " of %s", r->spec.folder);
+        replica_fail_as(r, REPLICA_FAULT_DIVERGED, STATUS_FAULTY, REPLICA_PROBLEM_DIVERGED " of %s",
+                        r->spec.folder);
     else if (result == STATUS_OK)
         replica_fail(r, STATUS_FAULTY, "directory %s belongs to another replica", r->spec.folder);
     else
-        replica_fail(r, result == STATUS_IO ? STATUS_FAULTY : result, "%s", text);
+        replica_fail_as(r, op->fault, result == STATUS_IO ? STATUS_FAULTY : result, "%s", text);
     if (result == STATUS_FAULTY) mend_note(r, op->damage);
     opening_end(r);
 }
@@ -548,7 +550,7 @@ static void on_term(struct hard_state_put *put)
         raft_begin(r);
         if (start(r) == GUARD_STEPPED) {
             r->state = REPLICA_RUNNING;
-            replica_set_problem(r, NULL);
+            replica_set_problem(r, REPLICA_FAULT_OTHER, NULL);
             r->refusals = 0;
             if (is_first_of_newborn(r)) host_elect_soon(r->host, r);
             replica_effects(r);

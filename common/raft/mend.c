@@ -431,7 +431,7 @@ static void nobody_has_it(struct mend *m)
     struct err why;
     if (r->state == REPLICA_FAULTY && r->problem != NULL && strstr(r->problem, nobody) == NULL) {
         err_set(&why, "%s; %s entry %" PRIu64, r->problem, nobody, index);
-        replica_set_problem(r, why.text);
+        replica_set_problem(r, r->fault, why.text);
     }
     err_set(&why,
             "entry %" PRIu64 " is corrupt, and %s it; consumers can continue from offset %" PRIu64,

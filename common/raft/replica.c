@@ -34,7 +34,8 @@ static void effects_finish(struct replica *r);
 
 /* ---- stopping by itself ---- */
 
-void replica_fail(struct replica *r, enum status why, const char *format, ...)
+void replica_fail_as(struct replica *r, enum replica_fault fault, enum status why,
+                     const char *format, ...)
 {
     va_list args;
     struct err problem;
@@ -42,8 +43,8 @@ void replica_fail(struct replica *r, enum status why, const char *format, ...)
     va_start(args, format);
     vsnprintf(problem.text, sizeof problem.text, format, args);
     va_end(args);
-    replica_set_problem(r, problem.text);
-    if (replica_problem_is(r->problem, REPLICA_PROBLEM_DIVERGED)) commit_marks_note_length(r);
+    replica_set_problem(r, fault, problem.text);
+    if (fault == REPLICA_FAULT_DIVERGED) commit_marks_note_length(r);
     TRACE_ERROR(r->host->env->trace, "replica stopped replica=%s detail=\"%s\" error=\"%s\"",
                 r->name, r->problem, status_text(why));
     r->stopped_why = r->problem_why = why;
@@ -118,11 +119,11 @@ static bool append_one(struct replica *r, const struct entry *e)
     struct rlog_facts log;
     rlog_facts(r->log, &log);
     if (e->index != log.last_index + 1 || e->offset != log.offset_end) {
-        replica_fail(r, STATUS_CONFLICT,
-                     "log diverges, and " REPLICA_PROBLEM_DIVERGED ": entry %" PRIu64
-                     " has offset %" PRIu64 ", "
-                     "but this log continues at entry %" PRIu64 ", offset %" PRIu64,
-                     e->index, e->offset, log.last_index + 1, log.offset_end);
+        replica_fail_as(r, REPLICA_FAULT_DIVERGED, STATUS_CONFLICT,
+                        "log diverges, and " REPLICA_PROBLEM_DIVERGED ": entry %" PRIu64
+                        " has offset %" PRIu64 ", "
+                        "but this log continues at entry %" PRIu64 ", offset %" PRIu64,
+                        e->index, e->offset, log.last_index + 1, log.offset_end);
         return false;
     }
     rlog_set_cold(r->log, !replica_is_leader(r));
@@ -143,11 +144,11 @@ static void append_barrier(struct replica *r)
 static bool cut(struct replica *r, uint64_t index)
 {
     if (index <= r->commit_index) {
-        replica_fail(r, STATUS_CONFLICT,
-                     "log diverges, and " REPLICA_PROBLEM_DIVERGED ": entry %" PRIu64
-                     " is committed here, but "
-                     "the leader has a different entry at that index",
-                     index);
+        replica_fail_as(r, REPLICA_FAULT_DIVERGED, STATUS_CONFLICT,
+                        "log diverges, and " REPLICA_PROBLEM_DIVERGED ": entry %" PRIu64
+                        " is committed here, but "
+                        "the leader has a different entry at that index",
+                        index);
         return false;
     }
     rlog_cut(r->log, index);
@@ -435,11 +436,14 @@ static void received(struct replica *r, enum guard_verdict v, const struct raft_
     case GUARD_DROPPED: break;
     case GUARD_STOP:
         if (r->guard.last == GUARD_COMMITTED_CONFLICT) record_divergence(r);
-        replica_fail(r, STATUS_CONFLICT,
-                     "Raft safety check failed (%s) on a message from replica %llu in term "
-                     "%" PRIu64,
-                     guard_rule_text(r->guard.last), part->server_id,
-                     (uint64_t)raft_current_term(&r->raft));
+        replica_fail_as(r,
+                        r->guard.last == GUARD_COMMITTED_CONFLICT ? REPLICA_FAULT_DIVERGED
+                                                                  : REPLICA_FAULT_OTHER,
+                        STATUS_CONFLICT,
+                        "Raft safety check failed (%s) on a message from replica %llu in term "
+                        "%" PRIu64,
+                        guard_rule_text(r->guard.last), part->server_id,
+                        (uint64_t)raft_current_term(&r->raft));
         break;
     case GUARD_FAILED:
         TRACE_ERROR(r->host->env->trace,

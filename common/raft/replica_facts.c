@@ -110,8 +110,7 @@ int32_t replica_leader_node(const struct replica *r)
 
 uint64_t replica_offset_end(const struct replica *r)
 {
-    if (r->problem != NULL && replica_problem_is(r->problem, REPLICA_PROBLEM_DIVERGED))
-        return commit_marks_get(r).offset_end;
+    if (r->fault == REPLICA_FAULT_DIVERGED) return commit_marks_get(r).offset_end;
     return r->log != NULL ? rlog_offset_end(r->log) : 0;
 }
 
@@ -137,6 +136,7 @@ void replica_facts(const struct replica *r, struct replica_facts *out)
         .configuration_committed = waiting == 0,
         .closing_in_log = r->closing_index != 0,
         .problem = problem_of(r),
+        .fault = r->fault,
     };
     facts_of_members(r, out);
 }

@@ -155,8 +155,9 @@ struct replica {
     /* Follows "replica=" in log lines: "1001/7", or "1001/7 partition=orders-0" once named. */
     char *name; /* for log lines */
     enum replica_state state;
-    char *problem;           /* NULL: none; see replica_set_problem */
-    enum status problem_why; /* of what replica_fail said last */
+    enum replica_fault fault; /* of the problem */
+    char *problem;            /* NULL: none; see replica_set_problem */
+    enum status problem_why;  /* of what replica_fail said last */
     uint32_t children; /* operations in flight whose structs live here: the log waits for them */
 
     /* libraft */
@@ -285,8 +286,11 @@ void replica_commit_whole_log(struct replica *r);
 /* Performs the effects of the step that just was. */
 void replica_effects(struct replica *r);
 /* It stops by itself and stays so: CONFLICT, FAULTY. */
-__attribute__((format(printf, 3, 4))) void replica_fail(struct replica *r, enum status why,
-                                                        const char *format, ...);
+__attribute__((format(printf, 4, 5))) void replica_fail_as(struct replica *r,
+                                                           enum replica_fault fault,
+                                                           enum status why, const char *format,
+                                                           ...);
+#define replica_fail(r, ...) replica_fail_as(r, REPLICA_FAULT_OTHER, __VA_ARGS__)
 /* When it takes its leader for gone; 0 = it has none, or waits no longer already. */
 uint64_t replica_silent_at(const struct replica *r);
 /* A candidate that has asked for votes waits for them until then; 0 = it has not. */
@@ -356,7 +360,7 @@ uint64_t sleep_heard_ms(const struct replica *r, uint64_t replica_id);
 struct replica *replica_new(struct host *h, const struct replica_spec *spec);
 void replica_open(struct replica *r);
 /* Copies the text; NULL clears it. */
-void replica_set_problem(struct replica *r, const char *text);
+void replica_set_problem(struct replica *r, enum replica_fault fault, const char *text);
 struct replica_read *replica_read_new(struct replica *r, const struct rlog_read *op);
 /* Releases the entries too, and sets *read to NULL. */
 void replica_read_free(struct replica_read **read);

@@ -135,6 +135,7 @@ struct bucket_health bucket_health(const struct bucket *b)
     uint64_t fault_ms = 0;
     const char *fault = store->fault != NULL ? store->fault(store, &fault_ms) : NULL;
     if (fault != NULL) health.message = fault;
+    health.needs_claim = fault == NULL && health.outcome == BUCKET_REJECTED && b->owner.needs_claim;
     if (fault != NULL && health.outcome == BUCKET_OK) health.outcome = BUCKET_UNAVAILABLE;
     if (fault_ms > health.failing_ms) health.failing_ms = fault_ms;
     return health;

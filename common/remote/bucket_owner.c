@@ -46,7 +46,7 @@ static void on_timer(struct env_timer *t)
     owner_check_start(CONTAINER_OF(t, struct bucket, owner.timer));
 }
 
-static void finish(struct bucket *b, enum bucket_outcome outcome, const char *message)
+static void conclude(struct bucket *b, enum bucket_outcome outcome, const char *message)
 {
     struct owner_check *c = &b->owner;
     bool has_joined = !uuid_is_zero(*b->opts.cluster_id);
@@ -66,6 +66,18 @@ static void finish(struct bucket *b, enum bucket_outcome outcome, const char *me
                    is_lost ? c->fenced_message : message);
     }
     bucket_on_owner_checked(b, outcome, message);
+}
+
+static void finish(struct bucket *b, enum bucket_outcome outcome, const char *message)
+{
+    b->owner.needs_claim = false;
+    conclude(b, outcome, message);
+}
+
+static void demand_claim(struct bucket *b, const char *message)
+{
+    b->owner.needs_claim = true;
+    conclude(b, BUCKET_REJECTED, message);
 }
 
 static void owner_key(uint64_t number, char out[BUCKET_KEY_SIZE])
@@ -177,8 +189,8 @@ static void on_writer_read(struct bucket_request *request, const struct bucket_r
     if (c->is_original)
         read_owner(b, c->number);
     else if (needs_claim)
-        finish(
-            b, BUCKET_REJECTED,
+        demand_claim(
+            b,
             "another copy of this cluster may use the prefix, so this one does not write to it; "
             "if the cluster has moved here and the other copy is permanently stopped, run `flotilla remote claim`");
     else
@@ -260,14 +272,14 @@ static void on_content_listed(struct bucket_request *request, const struct bucke
     if (result->outcome != BUCKET_OK)
         finish(b, result->outcome, result->message);
     else if (is_used)
-        finish(
-            b, BUCKET_REJECTED,
+        demand_claim(
+            b,
             "the prefix has a cluster's objects but no owner, so nothing is written to it; check "
             "remote.prefix, restore that cluster with `flotilla cluster restore`, or run "
             "`flotilla remote claim` if the objects are this cluster's");
     else if (b->role.has_objects)
-        finish(b, BUCKET_REJECTED,
-               "this cluster has tiered topics, but the prefix is empty, so nothing is written to "
+        demand_claim(
+            b, "this cluster has tiered topics, but the prefix is empty, so nothing is written to "
                "it; correct remote.bucket and remote.prefix, or run `flotilla remote claim` if the "
                "earlier objects are lost");
     else

@@ -30,6 +30,7 @@ struct owner_check {
     uint64_t checked_ms; /* when the latest successful check ended */
     uint64_t failed_ms;  /* likewise, the latest that failed */
     uint64_t backoff_ms;
+    bool needs_claim; /* why the latest check failed */
     bool may_adopt; /* the operator has allowed the next check to take a prefix without an owner */
     char fenced_message[OBJECT_MESSAGE_SIZE];
     struct env_timer timer;

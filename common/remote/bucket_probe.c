@@ -68,6 +68,7 @@ struct remote_bucket_report bucket_report(const struct bucket *b)
                                                         : REMOTE_HEALTH_UNKNOWN;
     report.message = slice_of_text(health.message);
     report.failing_ms = health.failing_ms;
+    report.needs_claim = health.needs_claim;
     return report;
 }
 

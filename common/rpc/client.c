@@ -15,7 +15,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
-#include "common/rpc/hello_race.h"
 #include "common/rpc/login.h"
 #include "proto/gen/api.h"
 
@@ -200,12 +199,12 @@ static void log_in(void *owner, struct link *k)
     login_start(((struct controller_link *)owner)->login, k);
 }
 
-static void trace_refusal(struct controller_link *cl, const char *why)
+static void trace_refusal(struct controller_link *cl)
 {
-    if (!hello_refusal_note(&cl->refusal, why, env_now_ms(cl->client->opts.env))) return;
+    if (!hello_refusal_note(&cl->refusal, &cl->hello, env_now_ms(cl->client->opts.env))) return;
     TRACE_WARN(cl->client->opts.env->trace,
                "handshake with controller failed address=%s reason=\"%s\"", link_name(cl->link),
-               why);
+               cl->hello.err.text);
 }
 
 static void on_greeted(struct hello *h, enum status result, const struct greeting *theirs,
@@ -225,7 +224,7 @@ static void on_greeted(struct hello *h, enum status result, const struct greetin
     }
     cl->is_refused = result == STATUS_DENIED;
     if (result != STATUS_OK) {
-        if (result != STATUS_NOT_READY) trace_refusal(cl, h->err.text);
+        if (result != STATUS_NOT_READY) trace_refusal(cl);
         link_reject(cl->link, result);
         return;
     }
@@ -496,6 +495,7 @@ static void on_answer(struct call *call, enum status result, struct reader *body
         return;
     }
     err_set(&a->err, "%s: %s", link_name(k), reason(a, result));
+    a->needs_tls = link_needs_tls(k);
     if (!a->is_idempotent && link_request_was_sent(&call->request))
         finish(a, STATUS_LEADERSHIP_LOST);
     else

@@ -7,6 +7,7 @@
 #include "common/identity/acquaintances.h"
 #include "common/identity/identity.h"
 #include "common/rpc/call.h"
+#include "common/rpc/hello_race.h"
 #include "common/rpc/request.h"
 
 /* Versions of peer frames and control messages that this build speaks. */
@@ -23,10 +24,22 @@ struct hello {
     void (*cb)(struct hello *h, enum status result, const struct greeting *theirs,
                enum greeting_news news);
     struct err err;
+    enum hello_cause cause; /* of the other side's rejection */
     /* private */
     struct call call;
     struct link *link;
 };
+
+/* The latest rejection of a link's Hello. Its owner empties the text when a Hello succeeds. */
+struct hello_refusal {
+    struct err reason;
+    uint64_t warn_at_ms; /* if that reason lasts; 0: the warning was logged */
+};
+
+enum { HELLO_RACE_MS = 10000 };
+
+/* Returns whether to warn now: once for each reason, and for a race only after HELLO_RACE_MS. */
+bool hello_refusal_note(struct hello_refusal *r, const struct hello *h, uint64_t now_ms);
 
 struct greeting_facts;
 struct hello_request;
@@ -45,7 +58,7 @@ void hello_ping(struct hello *h, struct link *k, uint64_t timeout_ms);
 
 /* The other side: decodes, judges, remembers in r->caller, answers. `may` is the program's word on
  * whether this process may say it at all (allow lists, known controllers): why not; NULL = yes.
- * Returns true and the news when it was accepted. If `may` returns HELLO_UNCONFIRMED (hello_race.h)
+ * Returns true and the news when it was accepted. If `may` returns HELLO_UNCONFIRMED
  * and nothing else is wrong, the caller learns this process's run, and must try again. */
 bool hello_answer(struct request *take_r, const struct identity *self, struct acquaintances *known,
                   const char *(*may)(void *arg, const struct greeting *theirs,

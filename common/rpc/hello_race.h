@@ -1,49 +1,30 @@
-/* Brokers learn of a new broker one after the other, so its first Hello to one of them may come too
- * early. Both sides recognize that rejection by its text, and do not warn about it at once. */
+/* Why a Hello is rejected, for the rejections that a node acts on. The response carries the number. */
 #ifndef FLOTILLA_RPC_HELLO_RACE_H
 #define FLOTILLA_RPC_HELLO_RACE_H
 
 #include <stdbool.h>
-#include <stdint.h>
-#include <string.h>
 
-#include "common/base/err.h"
-
-#define HELLO_NOT_REGISTERED "the broker is not registered yet, or is awaiting replacement"
-/* The first Hello of a restarted node usually precedes the call back to it. */
-#define HELLO_UNCONFIRMED "it has not responded at the address that this cluster has for it"
-/* A Hello can also be overtaken by a later one of the same process. */
-#define HELLO_AGE_FELL                                                                             \
-    "its age has fallen, so it was reverted to an outdated copy, or its handshake was delayed"
-
-/* The caller warns if it is still rejected after this time. */
-enum { HELLO_RACE_MS = 10000 };
-
-static inline bool hello_is_race(const char *rejection)
-{
-    return strstr(rejection, HELLO_NOT_REGISTERED) != NULL ||
-           strstr(rejection, HELLO_UNCONFIRMED) != NULL ||
-           strstr(rejection, HELLO_AGE_FELL) != NULL;
-}
-
-/* The latest rejection of a link's Hello. Its owner empties the text when a Hello succeeds. */
-struct hello_refusal {
-    struct err reason;
-    uint64_t warn_at_ms; /* if that reason lasts; 0: the warning was logged */
+enum hello_cause {
+    HELLO_CAUSE_UNSTATED = 0, /* from release 0.7.0 */
+    HELLO_CAUSE_OTHER = 1,
+    HELLO_CAUSE_COPY = 2, /* another run of the caller's data directory or node id is known */
+    /* The next three are usually races, which end by themselves. */
+    HELLO_CAUSE_NOT_REGISTERED = 3, /* brokers learn of a new broker one after the other */
+    HELLO_CAUSE_UNCONFIRMED = 4,    /* a restarted node's Hello has preceded the call back to it */
+    HELLO_CAUSE_AGE_FELL = 5,       /* a copy, or a Hello that a later one has overtaken */
 };
 
-/* Returns whether to warn now: once for each reason, and for a race only if it has lasted. */
-static inline bool hello_refusal_note(struct hello_refusal *r, const char *why, uint64_t now_ms)
+/* The reasons that have a cause of their own. The `may` of hello_answer returns these very objects. */
+extern const char HELLO_NOT_REGISTERED[], HELLO_UNCONFIRMED[], HELLO_AGE_FELL[],
+    HELLO_LATER_START[], HELLO_OTHER_COPY[];
+
+enum hello_cause hello_cause_of_reason(const char *reason);
+/* For a response with HELLO_CAUSE_UNSTATED. */
+enum hello_cause hello_cause_of_previous_release(const char *message);
+
+static inline bool hello_is_race(enum hello_cause cause)
 {
-    if (strcmp(r->reason.text, why) != 0) {
-        err_set(&r->reason, "%s", why);
-        r->warn_at_ms = now_ms + (hello_is_race(why) ? HELLO_RACE_MS : 0);
-    } else if (r->warn_at_ms == 0) {
-        return false;
-    }
-    if (now_ms < r->warn_at_ms) return false;
-    r->warn_at_ms = 0;
-    return true;
+    return cause >= HELLO_CAUSE_NOT_REGISTERED && cause <= HELLO_CAUSE_AGE_FELL;
 }
 
 #endif

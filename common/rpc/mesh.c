@@ -13,7 +13,6 @@
 #include "common/base/hash_table.h"
 #include "common/base/host_port.h"
 #include "common/net/allow.h"
-#include "common/rpc/hello_race.h"
 #include "common/rpc/mesh_probe.h"
 #include "proto/gen/api.h"
 #include "proto/gen/peer_frame.h"
@@ -257,11 +256,11 @@ static bool is_expected(const struct peer *p, const struct greeting *theirs)
            theirs->process.node_id == p->key.node_id;
 }
 
-static void trace_refusal(struct peer *p, const char *why)
+static void trace_refusal(struct peer *p)
 {
-    if (!hello_refusal_note(&p->refusal, why, env_now_ms(p->mesh->opts.env))) return;
+    if (!hello_refusal_note(&p->refusal, &p->hello, env_now_ms(p->mesh->opts.env))) return;
     TRACE_WARN(p->mesh->opts.env->trace, "handshake with peer failed peer=%s reason=\"%s\"",
-               link_name(p->link), why);
+               link_name(p->link), p->hello.err.text);
 }
 
 static void on_greeted(struct hello *h, enum status result, const struct greeting *theirs,
@@ -280,8 +279,8 @@ static void on_greeted(struct hello *h, enum status result, const struct greetin
         m->opts.events->on_down(m->opts.owner, process_of(p), true);
     if (result != STATUS_OK) {
         if (result == STATUS_DENIED || result == STATUS_FENCED || result == STATUS_CONFLICT ||
-            result == STATUS_UNSUPPORTED_VERSION || hello_is_race(h->err.text))
-            trace_refusal(p, h->err.text);
+            result == STATUS_UNSUPPORTED_VERSION || hello_is_race(h->cause))
+            trace_refusal(p);
         if (link_state(p->link) == LINK_HELLO) link_reject(p->link, result);
         return;
     }

@@ -17,10 +17,6 @@
 struct journal;
 struct writer;
 
-/* The problem that a replica reports after the loss of the journal begins with these words. Its log
- * is otherwise intact, so the controllers accept it as the source of a forced recovery. */
-#define JOURNAL_LOST_PROBLEM "the journal was corrupt or missing"
-
 struct journal_options {
     struct env *env;
     struct hard_state *hard_state;

@@ -320,6 +320,7 @@ struct recovery {
     struct hard_state_value hard_state;
     bool accepts_lost_journal;
     struct err *err;
+    enum replica_fault fault;
     struct rlog_range damage; /* FAULTY: the entries whose bytes were read in vain */
     uint64_t marked_index;
     bool found[LOG_FINDS_N];

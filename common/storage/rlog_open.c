@@ -135,6 +135,7 @@ static void on_opened(struct env_job *job)
 {
     struct rlog_open *op = CONTAINER_OF(job, struct rlog_open, job);
     struct rlog *l = op->log;
+    op->fault = ((struct open_run *)op->run)->recovery.fault;
     op->damage = ((struct open_run *)op->run)->recovery.damage;
     op->marked_index = ((struct open_run *)op->run)->recovery.marked_index;
     count_finds(op);

@@ -388,18 +388,22 @@ static enum status judge(struct look *k)
     if (r->hard_state_status == STATUS_OK && r->hard_state.durable_end == HARD_STATE_END_UNKNOWN) {
         if (r->accepts_lost_journal) return STATUS_OK;
         k->recovery->found[LOG_FOUND_LOST_END] = true;
+        k->recovery->fault = REPLICA_FAULT_LOST_JOURNAL;
         err_set(r->err,
-                JOURNAL_LOST_PROBLEM ", so entries after index %" PRIu64 " of %s may be lost",
+                REPLICA_PROBLEM_LOST_JOURNAL ", so entries after index %" PRIu64
+                                             " of %s may be lost",
                 last_index, l->folder);
         return STATUS_FAULTY;
     }
     if (r->hard_state_status == STATUS_OK && last_index < r->hard_state.durable_end) {
         if (r->accepts_lost_journal) return STATUS_OK; /* a forced recovery gives the rest up */
         if (r->hard_state.durable_end == HARD_STATE_END_DIVERGED) {
+            k->recovery->fault = REPLICA_FAULT_DIVERGED;
             err_set(r->err, REPLICA_PROBLEM_DIVERGED " of %s", l->folder);
             return STATUS_FAULTY;
         }
         k->recovery->found[LOG_FOUND_LOST_END] = true;
+        k->recovery->fault = REPLICA_FAULT_SHORT_LOG;
         err_set(r->err,
                 "%s: the log ends at index %" PRIu64 ", but %" PRIu64 REPLICA_PROBLEM_SHORT_LOG,
                 l->folder, last_index, r->hard_state.durable_end);

@@ -147,7 +147,7 @@ void admin_partition_replace(struct admin_command *take_c)
     struct replica_report report;
     bool has_diverged = sessions_report(c->controller->sessions, c->q.broker_id,
                                         t.partition->raft_group, r->replica_id, &report) &&
-                        replica_problem_is(report.problem, REPLICA_PROBLEM_DIVERGED);
+                        report.fault == REPLICA_FAULT_DIVERGED;
     metadata_command_replace_replica_init(&m.replace_replica);
     m.replace_replica.raft_group = t.partition->raft_group;
     m.replace_replica.replica_id = r->replica_id;
@@ -253,7 +253,7 @@ static bool is_from_diverged(struct admin_command *c, const struct target *t)
     struct replica_report report;
     return sessions_report(c->controller->sessions, c->q.broker_id, t->partition->raft_group,
                            survivor_of(c, t), &report) &&
-           replica_problem_is(report.problem, REPLICA_PROBLEM_DIVERGED);
+           report.fault == REPLICA_FAULT_DIVERGED;
 }
 
 static bool is_ripe(struct admin_command *c, const struct target *t)
@@ -291,8 +291,7 @@ static bool is_ripe(struct admin_command *c, const struct target *t)
 
 static bool has_only_lost_its_end(const struct replica_report *report)
 {
-    return strncmp(report->problem, JOURNAL_LOST_PROBLEM, strlen(JOURNAL_LOST_PROBLEM)) == 0 ||
-           replica_problem_is(report->problem, REPLICA_PROBLEM_SHORT_LOG);
+    return report->fault == REPLICA_FAULT_LOST_JOURNAL || report->fault == REPLICA_FAULT_SHORT_LOG;
 }
 
 static bool is_survivor(struct admin_command *c, const struct target *t, uint64_t replica_id)
@@ -308,7 +307,7 @@ static bool is_survivor(struct admin_command *c, const struct target *t, uint64_
         admin_command_refuse(c, STATUS_UNREACHABLE,
                              "Broker %d is not connected, or does not have the replica.", broker);
     else if (report.state == SEEN_FAULTY && !has_only_lost_its_end(&report) &&
-             !replica_problem_is(report.problem, REPLICA_PROBLEM_DIVERGED))
+             report.fault != REPLICA_FAULT_DIVERGED)
         admin_command_refuse(
             c, STATUS_FAULTY,
             "Cannot recover from the replica on broker %d because it is corrupt: %s", broker,

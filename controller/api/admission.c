@@ -110,10 +110,9 @@ static const char *judge_broker(struct controller *c, const struct greeting *g)
     uint64_t boot = is_offered ? row.boot : row.folder_boot;
     uint64_t draw = is_offered ? row.draw : row.folder_draw;
     if (is_same && g->boot < boot)
-        why =
-            "its data directory is an outdated copy, because a later start was already registered";
+        why = HELLO_LATER_START;
     else if (is_same && g->boot == boot && g->draw != draw)
-        why = "another process runs from a copy of its data directory";
+        why = HELLO_OTHER_COPY;
     else if (is_same && row.state == BROKER_REMOVED)
         why = "the broker was removed; to add it again, start it with an empty data directory";
     if (why == NULL && is_same && !is_offered)

@@ -52,6 +52,7 @@ struct findings {
     enum node_role role; /* of the node that the next findings are about */
     int32_t node_id;
     bool is_full;
+    bool needs_claim; /* of that node */
 };
 
 static void add(struct findings *f, enum problem_code code, const struct remote_problem *problem,
@@ -65,12 +66,14 @@ static void add(struct findings *f, enum problem_code code, const struct remote_
         .partition = problem != NULL ? problem->partition : -1,
         .detail = arena_slice(f->arena, detail),
         .code = slice_of_text(problem_row(code)->code),
+        .needs_claim = f->needs_claim,
     };
     f->is_full |= slice_is_null(to->detail);
 }
 
 static void add_health(struct findings *f, const struct remote_bucket_report *r)
 {
+    f->needs_claim = r->needs_claim;
     if (r->health == REMOTE_HEALTH_REJECTED || r->health == REMOTE_HEALTH_FENCED ||
         (r->health == REMOTE_HEALTH_UNAVAILABLE && r->failing_ms >= UNAVAILABLE_SHOWN_AFTER_MS))
         add(f, r->health == REMOTE_HEALTH_FENCED ? PROBLEM_BUCKET_FENCED : PROBLEM_BUCKET_FAILING,
@@ -108,8 +111,8 @@ bool status_add_remote(struct controller *c, struct arena *a,
     enum { FINDINGS_PER_NODE_MAX = 3 + BROKER_BUCKET_PROBLEMS_MAX };
     if (c->node.bucket == NULL && c->broker_buckets.brokers.n == 0) return true;
     struct remote_bucket_report own = bucket_report(c->node.bucket);
-    struct findings f = { a, &status->remote_findings, NODE_ROLE_CONTROLLER, c->config->node_id,
-                          false };
+    struct findings f = { a, &status->remote_findings, NODE_ROLE_CONTROLLER,
+                          .node_id = c->config->node_id };
     status->bucket = own.location;
     const struct backup_health *backups = backup_monitor_health(c->backups);
     size_t findings_max = (status->brokers.n + (size_t)1) * FINDINGS_PER_NODE_MAX +

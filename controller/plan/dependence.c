@@ -49,7 +49,7 @@ static bool is_forgotten_voter(const struct dependence_query *q, const struct wa
 /* A diverged replica is stopped, but has committed records that the copies lack. */
 static bool may_have_records(const struct seen_replica *x)
 {
-    return x->state != SEEN_FAULTY || replica_problem_is(x->problem, REPLICA_PROBLEM_DIVERGED);
+    return x->state != SEEN_FAULTY || x->fault == REPLICA_FAULT_DIVERGED;
 }
 
 enum dependence dependence_of(const struct dependence_query *q, const struct wanted_partition *p)

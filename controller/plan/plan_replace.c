@@ -49,7 +49,7 @@ void plan_replace_replica(struct planning *g, const struct wanted_partition *p,
     if (g->verdict != NULL) g->verdict->is_replaceable[r - p->replicas] = is_spare;
     const struct seen_replica *seen =
         seen_replica_find(seen_broker_find(g->s, r->broker), p->raft_group, r->replica_id);
-    if (seen != NULL && replica_problem_is(seen->problem, REPLICA_PROBLEM_DIVERGED)) due_ms = 0;
+    if (seen != NULL && seen->fault == REPLICA_FAULT_DIVERGED) due_ms = 0;
     struct action x = planning_action(p, ACTION_REPLACE_REPLICA);
     x.replica_id = r->replica_id;
     x.broker = r->broker;

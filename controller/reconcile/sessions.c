@@ -504,6 +504,7 @@ static bool take_replica(struct sessions *s, struct session *x,
         .closing_committed = q->is_closing_committed,
         .last_index = q->last_index,
         .problem = r->problem != NULL ? r->problem : "",
+        .fault = replica_fault_of(q->fault, r->problem),
         .topic_id = q->topic_id,
         .partition = q->partition,
         .size_bytes = q->size_bytes,
@@ -718,7 +719,8 @@ bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_gr
                                     .overdue_transaction_minutes = r->overdue_transaction_minutes,
                                     .forward_wait = r->forward_wait,
                                     .is_restored = r->is_restored,
-                                    .problem = r->seen.problem };
+                                    .problem = r->seen.problem,
+                                    .fault = r->seen.fault };
     return true;
 }
 

@@ -47,7 +47,8 @@ bool streams_group_may_repeat_join(const struct streams_group *g,
  * The caller reports the outcome to streams_group_created, with a NULL `error` for success. */
 bool streams_group_take_missing(struct streams_group *g, uint64_t now_ms, struct arena *a,
                                 struct create_topics_topic_array *out);
-void streams_group_created(struct streams_group *g, const char *error, uint64_t now_ms);
+void streams_group_created(struct streams_group *g, const char *error, bool is_throttled,
+                           uint64_t now_ms);
 /* Internal topics are missing, and no attempt to create them has failed. */
 bool streams_group_awaits_topics(struct streams_group *g);
 /* Returns true with the reason if the application cannot run until an operator acts. */

@@ -60,6 +60,7 @@ struct streams_group {
 
     uint64_t creation_due_ms;
     struct err creation_error;
+    bool is_creation_throttled; /* that error is a quota's, which only delays the creation */
 };
 
 static inline struct streams_member *streams_member_of(struct modern_member *m)

@@ -49,8 +49,7 @@ bool streams_group_is_blocked(const struct streams_group *g, struct err *reason)
         return false;
     streams_layout_detail(g, reason);
     if (!lacks_internal_topics(g)) return true;
-    const char *error = g->creation_error.text; /* a quota only delays the creation */
-    return error[0] != '\0' && strstr(error, "controller_mutation_rate quota") == NULL;
+    return g->creation_error.text[0] != '\0' && !g->is_creation_throttled;
 }
 
 const char *streams_group_risk(const struct streams_group *g)
@@ -116,7 +115,7 @@ bool streams_group_take_missing(struct streams_group *g, uint64_t now_ms, struct
     for (const struct topology_topic *t = g->topology->topics; t != NULL; t = t->hh.next) {
         if (t->existing_partitions > 0) continue;
         if (is_left_to_mirror(g->base.all->cluster, t->name, &err)) {
-            streams_group_created(g, err.text, now_ms);
+            streams_group_created(g, err.text, false, now_ms);
             return false;
         }
         if (!describe_creation(t, a, &out->at[out->n++])) return false;
@@ -128,9 +127,11 @@ bool streams_group_take_missing(struct streams_group *g, uint64_t now_ms, struct
     return true;
 }
 
-void streams_group_created(struct streams_group *g, const char *error, uint64_t now_ms)
+void streams_group_created(struct streams_group *g, const char *error, bool is_throttled,
+                           uint64_t now_ms)
 {
     bool is_relevant = error != NULL && g->layout.status == STREAMS_MISSING_INTERNAL_TOPICS;
     err_set(&g->creation_error, "%s", is_relevant ? error : "");
+    g->is_creation_throttled = is_throttled;
     g->creation_due_ms = now_ms + (error != NULL ? CREATION_RETRY_MS : METADATA_DELAY_MS);
 }

@@ -74,9 +74,15 @@ int cli_fail_with(struct cli *cli, struct failure f, const char *what, struct sl
 
 int cli_fail_unanswered(struct cli *cli, enum status status, const struct err *err)
 {
-    static const char discover[] = "flotilla controller discover";
+    static const char *const advice[] = {
+        [SILENCE_OF_CONTROLLERS] =
+            "; run flotilla controller discover to see which controllers respond and which one leads",
+        [SILENCE_OF_BROKER] =
+            "; check that this is the address of a running broker's Kafka listener",
+        [SILENCE_EXPLAINED] = "",
+    };
     struct failure f = failure_of_status(status);
-    if (strstr(err->text, "the peer requires TLS") != NULL)
+    if (cli->silence == SILENCE_WITHOUT_TLS)
         return cli_fail(cli, f.exit,
                         "%s; use --certs DIR, or --ca FILE with --user or --token-file", err->text);
     if (status == STATUS_LEADERSHIP_LOST)
@@ -84,18 +90,9 @@ int cli_fail_unanswered(struct cli *cli, enum status status, const struct err *e
                         "the connection closed before the response arrived (%s). The request "
                         "may have taken effect; check before you repeat it",
                         err->text);
-    if (status == STATUS_TIMED_OUT && strncmp(err->text, "broker at ", 10) == 0)
-        return cli_fail(cli, f.exit,
-                        "no response within %g s; last error: %s; check that this is the address "
-                        "of a running broker's Kafka listener",
-                        (double)cli->timeout_ms / 1000, err->text);
     if (status == STATUS_TIMED_OUT)
         return cli_fail(cli, f.exit, "no response within %g s; last error: %s%s",
-                        (double)cli->timeout_ms / 1000, err->text,
-                        strstr(err->text, discover) != NULL
-                            ? ""
-                            : "; run flotilla controller discover to see which controllers "
-                              "respond and which one leads");
+                        (double)cli->timeout_ms / 1000, err->text, advice[cli->silence]);
     return cli_fail(cli, f.exit, "%s", err->text[0] != '\0' ? err->text : f.text);
 }
 
@@ -197,7 +194,8 @@ static struct controllers *controllers_at(struct cli *cli, const char *addresses
     if (!addresses_parse(cli, addresses, controllers, &n) || !certs_open(cli) ||
         !credentials_open(cli))
         return NULL;
-    return controllers_new(&(struct controllers_opts){ .loop = &cli->loop,
+    return controllers_new(&(struct controllers_opts){ .silence = &cli->silence,
+                                                       .loop = &cli->loop,
                                                        .credentials = cli->credentials,
                                                        .controllers = controllers,
                                                        .controllers_n = n,

@@ -7,6 +7,8 @@
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
 
+#define SQS_TYPE "com.amazonaws.sqs#"
+
 enum { ADMIN_REQUEST_MS = 45000 };
 
 static const struct exchange queue_admin = EXCHANGE(API_QUEUE_ADMIN, 0);
@@ -76,14 +78,16 @@ int queue_client_ask_leader(struct offsets *topic, struct queue_request *q,
 static struct sqs_outcome outcome_of(struct cli *cli, const struct queue_admin_response *a)
 {
     if (a->http_status == 200)
-        return (struct sqs_outcome){ CLI_DONE, arena_text(&cli->arena, a->body) };
+        return (struct sqs_outcome){ CLI_DONE, .message = arena_text(&cli->arena, a->body) };
     json_t *body = json_loadb((const char *)a->body.at, a->body.n, 0, NULL);
     const char *type = queue_text(body, "__type"), *message = queue_text(body, "message");
+    const char *cause = queue_text(body, "cause");
     struct sqs_outcome o = { a->http_status >= 500 ? CLI_TIMED_OUT : CLI_FAILED,
                              arena_printf(&cli->arena, "%s",
-                                          message != NULL ? message : "It failed.") };
-    if (type != NULL && strstr(type, "QueueDoesNotExist") != NULL) o.exit = CLI_NOT_FOUND;
-    if (type != NULL && strstr(type, "QueueNameExists") != NULL) o.exit = CLI_EXISTS;
+                                          message != NULL ? message : "It failed."),
+                             arena_slice(&cli->arena, slice_of_text(cause)) };
+    if (slice_equal_text(slice_of_text(type), SQS_TYPE "QueueDoesNotExist")) o.exit = CLI_NOT_FOUND;
+    if (slice_equal_text(slice_of_text(type), SQS_TYPE "QueueNameExists")) o.exit = CLI_EXISTS;
     json_decref(body);
     return o;
 }
@@ -94,13 +98,14 @@ struct sqs_outcome queue_client_run(struct cli *cli, struct brokers *b,
 {
     struct int32_array all;
     if (brokers_all(b, loop_now_ms(&cli->loop) + cli->timeout_ms, &cli->arena, &all) != CLI_DONE)
-        return (struct sqs_outcome){ CLI_TIMED_OUT, "The request was not sent." };
+        return (struct sqs_outcome){ CLI_TIMED_OUT, .message = "The request was not sent." };
     size_t size_bytes = json_dumpb(parameters, NULL, 0, 0);
     char *text = arena_alloc(&cli->arena, size_bytes + 1);
     ASSERT(text != NULL);
     json_dumpb(parameters, text, size_bytes, 0);
     struct queue_admin_request q = { operation, slice_of(text, size_bytes) };
-    struct sqs_outcome o = { CLI_TIMED_OUT, "No broker of version 0.6.0 or later responds." };
+    struct sqs_outcome o = { CLI_TIMED_OUT,
+                             .message = "No broker of version 0.6.0 or later responds." };
     if (operation >= QUEUE_ADMIN_OPERATION_GET_QUEUE_ATTRIBUTES)
         o.message = "No broker of version 0.7.0 or later responds.";
     for (uint32_t i = 0; i < all.n && o.exit == CLI_TIMED_OUT; i++) {

@@ -18,6 +18,7 @@ int queue_client_group(struct cli *cli, struct brokers *b, const json_t *row, co
 struct sqs_outcome {
     enum cli_exit exit;
     const char *message; /* of the error; with CLI_DONE, the JSON of the response */
+    struct slice cause;  /* null, or one of proto/queue_cause.h */
 };
 
 /* It reports nothing. */

@@ -12,6 +12,7 @@
 #include "controller/cli/client/stakes.h"
 #include "controller/cli/commands/group/group_config.h"
 #include "controller/cli/commands/queues/queue_client.h"
+#include "proto/queue_cause.h"
 
 enum { DEFAULT_ATTEMPTS = 5 };
 
@@ -141,8 +142,7 @@ static int write_attributes(struct cli *cli, struct brokers *b,
     const char *name = args_positional(cli->args, 0), *subject = name;
     const char *target = args_text(cli->args, "dead-letters", NULL);
     struct sqs_outcome o = send_attributes(cli, b, operation, name, attributes);
-    if (o.exit != CLI_DONE && target != NULL &&
-        strstr(o.message, "Dead letter target does not exist") != NULL) {
+    if (target != NULL && slice_equal_text(o.cause, QUEUE_CAUSE_NO_DEAD_LETTER_QUEUE)) {
         if (has_fifo_name(target) && !has_fifo_name(name))
             return cli_fail(cli, CLI_USAGE,
                             "only a FIFO queue can have a FIFO queue for its dead letters");
@@ -155,7 +155,7 @@ static int write_attributes(struct cli *cli, struct brokers *b,
             subject = target;
     }
     if (o.exit == CLI_DONE) return CLI_DONE;
-    bool differs = strstr(o.message, "a different value for attribute") != NULL;
+    bool differs = slice_equal_text(o.cause, QUEUE_CAUSE_OTHER_ATTRIBUTES);
     return cli_fail(cli, o.exit, "queue %s: %s%s", cli_name(cli, subject), o.message,
                     differs ? ". Change it with flotilla queue config." : "");
 }

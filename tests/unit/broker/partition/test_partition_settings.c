@@ -202,9 +202,9 @@ TEST(acks_all_is_rejected_while_the_isr_is_too_small)
     trio_kill(t, follower_of(leader), SIM_KILL);
     trio_append_piece(t, leader, a, trio_batch(t, leader, 1, 10, 0, RECORD_BATCH_PLAIN), 120000);
     trio_run(t, 60000);
-    assert_int_equal(a->result, STATUS_UNREACHABLE);
+    assert_int_equal(a->result, STATUS_UNAVAILABLE);
     assert_true(a->append.was_appended);
-    assert_int_equal(trio_write(t, leader, 1, 10, NULL), STATUS_UNREACHABLE);
+    assert_int_equal(trio_write(t, leader, 1, 10, NULL), STATUS_UNAVAILABLE);
     assert_int_equal(trio_facts(t, leader).offset_end, 1);
     t->is_client = false; /* as with acks=1 */
     assert_int_equal(trio_write(t, leader, 1, 10, NULL), STATUS_OK);

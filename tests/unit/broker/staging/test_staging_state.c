@@ -507,7 +507,7 @@ TEST(a_full_partition_refuses_messages_but_takes_commands)
     door_init(&d, m);
     for (uint64_t page = 0; page < STAGING_STATE_BYTES_MAX / STATE_PAGE_BYTES; page++)
         message_states_set(&m->s.messages, page * STATE_PAGE_OFFSETS, MESSAGE_DELAYED);
-    assert_int_equal(admit(&d, (struct staged_record){ .value = "v" }, NULL), STATUS_DISK_FULL);
+    assert_int_equal(admit(&d, (struct staged_record){ .value = "v" }, NULL), STATUS_QUEUE_FULL);
     assert_int_equal(admit(&d, (struct staged_record){ .headers = { { HEADER_COMMIT, "3-0" } } },
                            NULL),
                      STATUS_OK);

@@ -231,10 +231,11 @@ TEST(remedy_for_a_bucket_that_needs_a_claim_does_not_blame_the_store)
     struct cluster_status_remote_finding finding = {
         .code = slice_of_text("bucket_failing"),
         .detail = slice_of_text("if the cluster has moved here, run `flotilla remote claim`"),
+        .needs_claim = true,
     };
     const struct cluster_status_response s = { .remote_findings = { .at = &finding, .n = 1 } };
     assert_non_null(strstr(evaluate(s, PROBLEM_BUCKET_FAILING).text, "do what the message says"));
-    finding.detail = slice_of_text("HTTP status 403");
+    finding.needs_claim = false;
     assert_non_null(strstr(evaluate(s, PROBLEM_BUCKET_FAILING).text, "repair the store"));
 }
 

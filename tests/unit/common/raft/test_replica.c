@@ -313,6 +313,7 @@ TEST(a_batch_at_another_offset_is_two_histories_and_stops_the_replica)
     assert_int_equal(cluster_facts(c, follower).state, REPLICA_FAULTY);
     assert_int_equal(cluster_stopped(c, follower), STATUS_CONFLICT);
     assert_non_null(strstr(cluster_facts(c, follower).problem, "log diverges"));
+    assert_int_equal(cluster_facts(c, follower).fault, REPLICA_FAULT_DIVERGED);
     assert_true(cluster_write(c, leader, 5, 10)); /* the others go on */
     raft_cluster_free(c);
 }

@@ -226,6 +226,7 @@ TEST(an_equal_boot_with_another_draw_is_refused)
     assert_int_equal(w->party[3]->identity.boot, w->party[1]->identity.boot);
     call_out(&twin, w, 3, 2);
     assert_int_equal(twin.result, STATUS_DENIED);
+    assert_int_equal(twin.hello.cause, HELLO_CAUSE_COPY);
     assert_non_null(strstr(twin.hello.err.text, "broker 1 runs twice from copies"));
     assert_int_equal(w->party[2]->greetings, 2);
     hang_up(&twin, w);
@@ -264,6 +265,52 @@ TEST(the_program_has_a_word_too_and_then_nothing_is_remembered)
     assert_string_equal(c.hello.err.text, expected); /* at every try the same */
     assert_null(acquaintances_find(w->party[2]->known, party_id(w, 1)));
     hang_up(&c, w);
+}
+
+static void count_fencing(void *count)
+{
+    ++*(int *)count;
+}
+
+TEST(the_cause_of_a_rejection_fences_the_caller_and_its_wording_does_not)
+{
+    struct world *w = *state;
+    struct call_out c;
+    int fenced = 0;
+    acquaintances_watch_fencing(w->party[1]->known, count_fencing, &fenced);
+    w->party[2]->refuses = "a host named outdated copy is not in `allow`";
+    call_out(&c, w, 1, 2);
+    assert_int_equal(c.result, STATUS_DENIED);
+    assert_int_equal(fenced, 0);
+    hang_up(&c, w);
+    w->party[2]->refuses = HELLO_OTHER_COPY;
+    call_out(&c, w, 1, 2);
+    assert_int_equal(c.hello.cause, HELLO_CAUSE_COPY);
+    assert_int_equal(fenced, 1);
+    hang_up(&c, w);
+    acquaintances_watch_fencing(w->party[1]->known, NULL, NULL);
+}
+
+TEST(rejections_of_the_previous_release_are_known_by_their_wording)
+{
+    static const struct {
+        const char *message;
+        enum hello_cause cause;
+    } rows[] = {
+        { "it has not responded at the address that this cluster has for it",
+          HELLO_CAUSE_UNCONFIRMED },
+        { "from 10.0.0.1: the broker is not registered yet, or is awaiting replacement",
+          HELLO_CAUSE_NOT_REGISTERED },
+        { "its age has fallen, so it was reverted to an outdated copy, or its handshake was delayed",
+          HELLO_CAUSE_AGE_FELL },
+        { "broker 1 rejected: its data directory is an outdated copy", HELLO_CAUSE_COPY },
+        { "broker 1 is already running with another data directory: two", HELLO_CAUSE_COPY },
+        { "broker 1 runs twice from copies of one data directory (start", HELLO_CAUSE_COPY },
+        { "from ::1: another process runs from a copy of its data directory", HELLO_CAUSE_COPY },
+        { "broker 1 belongs to cluster a, this is b", HELLO_CAUSE_OTHER },
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        assert_int_equal(hello_cause_of_previous_release(rows[i].message), rows[i].cause);
 }
 
 TEST(the_caller_judges_the_answer_as_strictly)
