@@ -1,7 +1,5 @@
-/* Finds the problems in the facts of a ClusterStatus response. All functions are pure.
- *
- * The controller leader evaluates its own response. The CLI evaluates that of a controller older than
- * 0.5.0, which lacks some facts and so gets fewer problems and remedies. */
+/* Finds the problems in the facts of a ClusterStatus response. The controller leader evaluates its
+ * own response. All functions are pure. */
 #ifndef FLOTILLA_HEALTH_HEALTH_H
 #define FLOTILLA_HEALTH_HEALTH_H
 

@@ -264,14 +264,6 @@ data:
     FLOTILLA_TLS__CERT=$tls/$id/cert.pem
     FLOTILLA_TLS__KEY=$tls/$id/key.pem
     FLOTILLA_HTTP_TOKEN_FILE=$tls/token
-    if [ ! -e "$FLOTILLA_TLS__CERT" ] && [ -e "$tls/$id-cert.pem" ]; then
-        FLOTILLA_TLS__CA=$tls/ca.pem
-        FLOTILLA_TLS__CERT=$tls/$id-cert.pem
-        FLOTILLA_TLS__KEY=$tls/$id-key.pem
-        FLOTILLA_HTTP_TOKEN_FILE=$tls/metrics-token
-        # A certificate in the shared Secret has only the pod's name.
-        FLOTILLA_LISTENERS__KAFKA__ADVERTISED=flotilla-broker-$id.flotilla-broker.flotilla.svc:9092
-    fi
     if [ ! -e "$FLOTILLA_TLS__CERT" ]; then
         echo "The Secret flotilla-broker-$id is missing. Create it with: flotilla cert init DIR" \
             "--kubernetes flotilla --namespace flotilla | kubectl create -f -" \
@@ -319,7 +311,7 @@ spec:
         app.kubernetes.io/name: flotilla-broker
         app.kubernetes.io/instance: "flotilla"
       annotations:
-        checksum/config: "548dfc8bb54b5becedea53825e21c5fefad73ce782cae69134a148e83d755ddf"
+        checksum/config: "88374c4870bd7c55953996be745da38df0b523e43cad22bff3f8b607f72a6637"
         kubectl.kubernetes.io/default-container: broker
     spec:
       serviceAccountName: flotilla-node
@@ -363,7 +355,7 @@ spec:
                   from=$$(readlink -e /etc/flotilla/role/..data || echo /etc/flotilla/role)
                   if [ "$$from" != "$$copied" ]; then
                       old=$$(readlink /dev/shm/keys || true) new=$$(mktemp -d /dev/shm/keys.XXXXXX)
-                      for file in $$id token ca.pem $$id-cert.pem $$id-key.pem metrics-token; do
+                      for file in $$id token; do
                           [ ! -e "$$from/$$file" ] || cp -RL "$$from/$$file" "$$new"
                       done
                       [ -d "$$from" ] # the kubelet has not replaced it meanwhile
@@ -435,7 +427,6 @@ spec:
             defaultMode: 288 # 0440
             sources:
               - secret: {name: flotilla-metrics, optional: true, items: [{key: token, path: token}]}
-              - secret: {name: flotilla-broker, optional: true}
               - secret:
                   name: flotilla-broker-1
                   optional: true

@@ -129,12 +129,6 @@ data:
     FLOTILLA_TLS__CERT=$tls/$id/cert.pem
     FLOTILLA_TLS__KEY=$tls/$id/key.pem
     FLOTILLA_HTTP_TOKEN_FILE=$tls/token
-    if [ ! -e "$FLOTILLA_TLS__CERT" ] && [ -e "$tls/$id-cert.pem" ]; then
-        FLOTILLA_TLS__CA=$tls/ca.pem
-        FLOTILLA_TLS__CERT=$tls/$id-cert.pem
-        FLOTILLA_TLS__KEY=$tls/$id-key.pem
-        FLOTILLA_HTTP_TOKEN_FILE=$tls/metrics-token
-    fi
     if [ ! -e "$FLOTILLA_TLS__CERT" ]; then
         echo "The Secret flotilla-controller-$id is missing. Create it with: flotilla cert init DIR" \
             "--kubernetes flotilla --namespace flotilla | kubectl create -f -" \
@@ -169,7 +163,7 @@ spec:
         app.kubernetes.io/name: flotilla-controller
         app.kubernetes.io/instance: "flotilla"
       annotations:
-        checksum/config: "4f6b237c26da8f3f0601557b04f3051c9d210f2536208588babc6afde3460f2a"
+        checksum/config: "ad5175e5d3a91d3c3789fdd4ed4c67f26737f2ce6c49d49c43ba2e9bf41601dd"
         kubectl.kubernetes.io/default-container: controller
     spec:
       serviceAccountName: flotilla-node
@@ -213,7 +207,7 @@ spec:
                   from=$$(readlink -e /etc/flotilla/role/..data || echo /etc/flotilla/role)
                   if [ "$$from" != "$$copied" ]; then
                       old=$$(readlink /dev/shm/keys || true) new=$$(mktemp -d /dev/shm/keys.XXXXXX)
-                      for file in $$id token ca.pem $$id-cert.pem $$id-key.pem metrics-token; do
+                      for file in $$id token; do
                           [ ! -e "$$from/$$file" ] || cp -RL "$$from/$$file" "$$new"
                       done
                       [ -d "$$from" ] # the kubelet has not replaced it meanwhile
@@ -275,7 +269,6 @@ spec:
             defaultMode: 288 # 0440
             sources:
               - secret: {name: flotilla-metrics, optional: true, items: [{key: token, path: token}]}
-              - secret: {name: flotilla-controller, optional: true}
               - secret:
                   name: flotilla-controller-1
                   optional: true

@@ -127,9 +127,7 @@ static void note(struct history_problems *all, const char *kind, const struct pr
 
 static void note_findings(struct history_problems *all, const struct cluster_status_response *s)
 {
-    for (uint32_t i = 0; i < s->findings.n; i++)
-        if (problem_code_of(s->findings.at[i].code) != FINDING_GROUP_UNDECIDED)
-            note(all, "finding", &s->findings.at[i]);
+    for (uint32_t i = 0; i < s->findings.n; i++) note(all, "finding", &s->findings.at[i]);
     for (struct tracked *t = all->tracked; t != NULL; t = t->hh.next) {
         if (!t->is_open || t->count > 0) continue;
         enum problem_code code = problem_code_of(t->event.code);

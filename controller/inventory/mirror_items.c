@@ -282,17 +282,6 @@ static void take_groups(const struct taking *x)
 
 /* ---- metadata ---- */
 
-/* Controllers before 0.5.0 send no items, and describe ACLs and quotas in these fields. */
-static void take_older_access(const struct taking *x)
-{
-    const enum mirror_item_kind kind = MIRROR_ITEM_KIND_ACL;
-    if (x->m->access_problem.n > 0)
-        mirror_inventory_not_copied(x->inv, kind, ALL, "acls_not_copied", "%s",
-                                    text_of(x, x->m->access_problem));
-    else
-        mirror_inventory_copied(x->inv, kind, ALL, x->m->access_compared_ms_ago);
-}
-
 static void take_schemas(const struct taking *x)
 {
     const enum mirror_item_kind kind = MIRROR_ITEM_KIND_SCHEMA;
@@ -328,7 +317,6 @@ void mirror_inventory_take(struct mirror_inventory *inv, const struct describe_m
         ASSERT(fits);
         ARRAY_APPEND(&inv->items, item);
     }
-    if (x.is_copying && m->items.n == 0) take_older_access(&x);
     take_schemas(&x);
     take_groups(&x);
     if (x.is_copying)

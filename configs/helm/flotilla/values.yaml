@@ -51,7 +51,6 @@ maxBrokers: 12
 
 # By default, the Secrets of `flotilla cert init --kubernetes` must exist.
 tls:
-  sharedSecrets: false # also accept one Secret for each role, as the manifests of 0.3.0 had
   certManager:
     enabled: false
     issuerRef: {} # a CA of this cluster only; empty creates one
@@ -121,7 +120,6 @@ monitoring:
 
 ipv6: false
 clusterDomain: cluster.local
-readinessPath: /readyz/caught-up # an image of 0.3.0 has only /readyz
 
 # Set the three ids to null where the platform assigns them.
 podSecurityContext:

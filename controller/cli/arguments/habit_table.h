@@ -17,7 +17,6 @@
 
 enum habit_kind {
     HABIT_ACCEPTED,  /* the line runs with this meaning */
-    HABIT_RELEASED,  /* the same, and scripts may rely on it */
     HABIT_AMBIGUOUS, /* a valid option of Flotilla: it keeps its meaning, and causes a warning */
     HABIT_SUGGESTED, /* the line fails, and the error shows it with this meaning */
     HABIT_REFUSED,   /* the line fails, and `meaning` is the advice */

@@ -269,7 +269,7 @@ static bool read_habit(struct reading *r, const struct command *c, struct spelli
     if (s.attached == NULL && (value == NULL || is_known_option(r, value)) &&
         needs_value(r, c, s)) {
         r->without_value = s.name;
-        note(r, HABIT_RELEASED, s.name, NULL);
+        note(r, HABIT_ACCEPTED, s.name, NULL);
         return true;
     }
     if (value != NULL && takes_list(r, c, s)) {
@@ -403,10 +403,10 @@ static void find_command(struct reading *r)
 {
     const char *first = command_word(r, 0), *second = command_word(r, 1);
     if (r->words_n > 0 && strcmp(first, r->typed.at[r->words[0]]) != 0)
-        note(r, HABIT_RELEASED, first, NULL);
+        note(r, HABIT_ACCEPTED, first, NULL);
     if (take_command(r, first, NULL) || take_command(r, first, second)) return;
     if (take_command(r, first, synonym(habit_verbs, second))) {
-        note(r, HABIT_RELEASED, second, NULL);
+        note(r, HABIT_ACCEPTED, second, NULL);
         return;
     }
     for (const struct habit_command *row = habit_commands; row->typed != NULL; row++)
@@ -471,13 +471,6 @@ static bool is_reset(const struct reading *r)
     return r->path != NULL && strcmp(r->path, "group/reset") == 0;
 }
 
-/* The line as a script for a release may have it: it must keep running, and keep its meaning. */
-static bool is_released(const struct reading *r)
-{
-    return r->used[HABIT_ACCEPTED] == NULL && r->used[HABIT_SUGGESTED] == NULL &&
-           (!is_reset(r) || command_line_count_arguments(r->line) == 2);
-}
-
 static const char *check_line(struct reading *r)
 {
     struct arena *a = r->line->arena;
@@ -503,15 +496,12 @@ static void check_reset(struct reading *r, struct translation *out)
                         has(r, LINE_OPTION, "offsets");
     if (executes && previews) {
         out->error = "--execute and --dry-run contradict each other";
-    } else if (!has_position && !is_released(r)) {
+    } else if (!has_position) {
         out->error = "missing position: add --to WHERE or --shift-by N";
     } else if (executes || previews) {
         return;
     } else if (has(r, LINE_DEFAULT, "dry-run")) {
         out->warning = "as in Kafka, --reset-offsets only previews; add --execute to commit";
-    } else if (r->is_preview && is_released(r)) {
-        out->warning = "unlike kafka-consumer-groups.sh, this command commits the offsets without "
-                       "--execute; --dry-run only previews";
     } else if (r->is_preview) {
         out->error = arena_printf(a,
                                   "add --execute or --dry-run, because Kafka's script would only "
@@ -560,7 +550,7 @@ struct translation habits_translate(const struct command_group *groups, struct l
     if (is_reset(&r)) check_reset(&r, &out);
     const char *ambiguous = r.used[HABIT_AMBIGUOUS], *suggested = r.used[HABIT_SUGGESTED];
     if (out.error != NULL || (ambiguous == NULL && suggested == NULL)) return out;
-    if (!is_released(&r)) {
+    if (suggested != NULL || r.used[HABIT_ACCEPTED] != NULL) {
         out.error =
             arena_printf(a, "%s is not supported in this sense; run: %s",
                          suggested != NULL ? suggested : ambiguous, command_line_text(&line));

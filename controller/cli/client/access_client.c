@@ -73,10 +73,8 @@ static const struct cluster_status_group_rules *ask_for_group_rules(struct cli *
     *rules = (struct cluster_status_group_rules){
         .state = CLUSTER_STATUS_GROUP_RULES_STATE_UNKNOWN,
         .reason = slice_of_text(
-            has_status ? "groups need feature level 7"
-                       : arena_printf(&cli->arena,
-                                      "cannot ask the controllers whether nodes read groups: %s",
-                                      err.text)),
+            arena_printf(&cli->arena, "cannot ask the controllers whether nodes read groups: %s",
+                         err.text)),
     };
     return rules;
 }

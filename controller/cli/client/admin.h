@@ -19,6 +19,8 @@
 #include "proto/gen/describe_configs.h"
 #include "proto/gen/incremental_alter_configs.h"
 
+#define ADMIN_TOO_OLD "runs a release that is too old for this command; use that release's flotilla"
+
 enum status admin_create_topics(struct controllers *s, const struct create_topics_request *q,
                                 uint64_t timeout_ms, struct arena *a,
                                 struct create_topics_response *r, struct err *err);

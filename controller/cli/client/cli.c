@@ -18,7 +18,6 @@
 #include "controller/cli/client/cluster_sources.h"
 #include "controller/cli/client/command_config.h"
 #include "controller/cli/client/credentials.h"
-#include "controller/cli/client/gateway.h"
 #include "controller/cli/client/same_cluster.h"
 #include "controller/cli/format/escape.h"
 
@@ -206,10 +205,10 @@ static struct controllers *controllers_of_brokers(struct cli *cli)
 {
     enum cli_exit exit;
     if (cli_brokers(cli, &exit) == NULL) return NULL;
-    struct controllers *fallback = controllers_at(cli, CONFIG_DEFAULT_CONTROLLER_ADDRESS);
-    if (fallback == NULL || gateway_gives_way(cli, fallback)) return fallback;
-    controllers_free(fallback);
-    return gateway_controllers_new(cli);
+    return controllers_new(&(struct controllers_opts){ .silence = &cli->silence,
+                                                       .loop = &cli->loop,
+                                                       .credentials = cli->credentials,
+                                                       .gateway = cli });
 }
 
 /* The check itself calls cli_controllers and cli_brokers, so it is marked as done first. */

@@ -65,6 +65,4 @@ size_t controllers_ask_each(struct controllers *s, const struct exchange *x, con
 void controllers_learn(struct controllers *s, struct slice host, uint16_t port);
 size_t controllers_addresses(const struct controllers *s);
 
-struct env *controllers_env(const struct controllers *s);
-
 #endif

@@ -82,38 +82,30 @@ static bool knows_controllers(struct cli *cli, struct brokers *b)
     return probe(cli, b, &admin_discover, &q, &r) == STATUS_OK;
 }
 
-enum diagnosis diagnose_unsupported(struct cli *cli, struct brokers *b, const struct exchange *x,
-                                    const void *request, struct err *err)
+bool diagnose_unsupported(struct cli *cli, struct brokers *b, const struct exchange *x,
+                          const void *request, struct err *err)
 {
     struct api_versions_response apis;
-    if (!list_apis(cli, b, &apis)) return DIAGNOSIS_NONE;
+    if (!list_apis(cli, b, &apis)) return false;
     const char *address = brokers_last_address(b);
     if (x->api_key < API_CONTROLLER_DISCOVER) {
         const struct api_versions_api_key *api = find_api(&apis, x->api_key);
         if (api != NULL && api->version_min <= x->version && x->version <= api->version_max)
-            return DIAGNOSIS_NONE;
+            return false;
         err_set(err, "the server at %s does not support version %d of %s", address, x->version,
                 api_messages_of(x->api_key).request->name);
-        return DIAGNOSIS_UNSUPPORTED;
+        return true;
     }
     /* ApiVersions does not list these. The broker may just have restarted, so ask once more. */
     void *response = arena_alloc(&cli->arena, exchange_response_bytes(x));
-    if (response == NULL || probe(cli, b, x, request, response) != STATUS_CLOSED)
-        return DIAGNOSIS_NONE;
-    if (find_api(&apis, API_DESCRIBE_ACLS) == NULL) { /* which every Kafka has */
-        err_set(err,
-                "the broker at %s runs Flotilla 0.1.0, which needs --controllers for this command",
-                address);
-        return DIAGNOSIS_OLD_FLOTILLA;
-    }
+    if (response == NULL || probe(cli, b, x, request, response) != STATUS_CLOSED) return false;
     if (knows_controllers(cli, b)) {
-        err_set(err, "the broker at %s runs a release of Flotilla that is too old for this command",
-                address);
-        return DIAGNOSIS_UNSUPPORTED;
+        err_set(err, "the broker at %s " ADMIN_TOO_OLD, address);
+        return true;
     }
     err_set(err,
             "the broker at %s speaks the Kafka protocol but is not Flotilla, and this command "
             "needs Flotilla's controllers",
             address);
-    return DIAGNOSIS_UNSUPPORTED;
+    return true;
 }

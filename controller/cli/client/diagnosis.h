@@ -11,9 +11,8 @@
 /* Call it only without credentials. */
 bool diagnose_missing_login(struct cli *cli, struct brokers *b, struct err *err);
 
-enum diagnosis { DIAGNOSIS_NONE, DIAGNOSIS_OLD_FLOTILLA, DIAGNOSIS_UNSUPPORTED };
 /* Sends one of Flotilla's own requests again, so it must be idempotent. */
-enum diagnosis diagnose_unsupported(struct cli *cli, struct brokers *b, const struct exchange *x,
-                                    const void *request, struct err *err);
+bool diagnose_unsupported(struct cli *cli, struct brokers *b, const struct exchange *x,
+                          const void *request, struct err *err);
 
 #endif

@@ -8,12 +8,6 @@
 
 #include "controller/cli/client/cli.h"
 
-/* Version 0.1.0 used the default controller when only FLOTILLA_BOOTSTRAP was set. That still happens,
- * with a warning, if the brokers are down or too old to pass requests on, but only if they are
- * registered with that controller, `fallback`. Call cli_brokers first. */
-bool gateway_gives_way(struct cli *cli, struct controllers *fallback);
-struct controllers *gateway_controllers_new(struct cli *cli);
-
 bool gateway_serves(const struct exchange *x);
 /* As controllers_ask. */
 enum status gateway_ask(struct cli *cli, const struct exchange *x, const void *request,

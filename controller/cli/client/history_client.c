@@ -12,8 +12,6 @@ int history_client_ask(struct cli *cli, const struct describe_history_request *q
     if (controllers == NULL) return CLI_USAGE;
     enum status s =
         controllers_ask(controllers, &describe, q, cli->timeout_ms, &cli->arena, out, &err);
-    if (s == STATUS_TIMED_OUT && strstr(err.text, status_text(STATUS_CLOSED)) != NULL)
-        err_wrap(&err, "the controllers may be older than 0.6.0, and keep no history");
     if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
     if (out->error_code == 0) return CLI_DONE;
     return cli_fail_with(cli, failure_of_kafka(out->error_code), "cannot read the history",

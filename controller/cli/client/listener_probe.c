@@ -1,7 +1,6 @@
 #include "controller/cli/client/listener_probe.h"
 
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 #include "common/base/host_port.h"
 #include "common/config/address.h"
 #include "common/health/health.h"
@@ -219,10 +218,7 @@ void listener_probe(struct cli *cli, const char *only, struct cluster_status_res
     struct probed_listener *all = collect(s, only, arena);
     char cluster_id[UUID_TEXT_SIZE];
     size_t accepted_n = 0;
-    if (only != NULL) {
-        ps.feature_level = FEATURE_LEVEL_NEWEST; /* no older script names a listener */
-        ignore_other_listeners(s, only);
-    }
+    if (only != NULL) ignore_other_listeners(s, only);
     uuid_to_text(s->cluster_id, cluster_id);
     for (struct probed_listener *l = all; l != NULL; l = l->next) {
         probe_listener(cli, l, cluster_id);

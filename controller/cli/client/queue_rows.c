@@ -2,7 +2,7 @@
  * 2. If that names dead-letter topics or the topics of share groups, ask again for those too. A broker
  *    cannot know that they matter unless it leads a partition in which the group has state.
  * 3. Add up each topic, and then each queue.
- * 4. Add the share groups that only their coordinators know. Before 0.6.0, those are all queues. */
+ * 4. Add the share groups that only their coordinators know. */
 #include "controller/cli/client/queue_rows.h"
 
 #include <stdlib.h>
@@ -94,9 +94,7 @@ static void check_responses(struct census *c)
         c->responses_n += a != NULL;
         c->may_miss_topics |= a == NULL || a->has_offline_topic;
         if (a == NULL)
-            cli_warn(c->cli,
-                     "broker %d gave no counts; it is down, starting, or older than version 0.6.0",
-                     c->brokers.at[i]);
+            cli_warn(c->cli, "broker %d gave no counts; it is down or starting", c->brokers.at[i]);
     }
 }
 

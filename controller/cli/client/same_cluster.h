@@ -5,10 +5,6 @@
 
 #include "controller/cli/client/cli.h"
 
-/* Whether every address of FLOTILLA_BOOTSTRAP is a listener of a broker that is registered with
- * these controllers. False if they do not respond soon. */
-bool same_cluster_has_brokers(struct cli *cli, struct controllers *controllers);
-
 /* If the command takes its addresses from FLOTILLA_CONTROLLERS and FLOTILLA_BOOTSTRAP, one of them
  * may be left over from work on another cluster. Returns false after reporting that they differ.
  * Brokers that are silent and unknown to the controllers also stop a command that may change the

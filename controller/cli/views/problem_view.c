@@ -100,35 +100,19 @@ json_t *problem_view_wait(const struct wait_facts *w)
         "transactional_id", show_text(w->transactional_id));
 }
 
-/* Only a coordinator of 0.6.0 reports it, and it is not shown. */
-static bool is_undecided(const struct problem *finding)
-{
-    return slice_equal_text(finding->code, problem_row(FINDING_GROUP_UNDECIDED)->code);
-}
-
-bool problem_view_needs_attention(const struct problem_array *findings)
-{
-    for (uint32_t i = 0; i < findings->n; i++)
-        if (!is_undecided(&findings->at[i])) return true;
-    return false;
-}
-
 void problem_view_put_each_finding(const struct problem_array *findings, json_t *object)
 {
-    json_t *certain = findings->is_null ? json_null() : json_array();
-    json_t *undecided = json_copy(certain); /* it stays empty */
+    json_t *all = findings->is_null ? json_null() : json_array();
     for (uint32_t i = 0; i < findings->n; i++) {
         const struct problem *f = &findings->at[i];
-        if (is_undecided(f)) continue;
         json_t *tree = problem_tree(f);
         json_object_set_new(tree, "brief", brief_tree(f->brief));
         json_object_set_new(tree, "topic", show_text(f->topic));
         json_object_set_new(tree, "group", show_text(f->group));
         json_object_set_new(tree, "wait", problem_view_wait(f->wait));
-        json_array_append_new(certain, tree);
+        json_array_append_new(all, tree);
     }
-    json_object_set_new(object, "findings", certain);
-    json_object_set_new(object, "undecided", undecided);
+    json_object_set_new(object, "findings", all);
 }
 
 void problem_view_put_findings(const struct cluster_status_response *s, json_t *object)
@@ -233,15 +217,14 @@ void problem_view_add(const struct problem_array *problems, struct text *text)
 void problem_view_add_each_finding(const struct problem_array *findings, struct text *text)
 {
     for (uint32_t i = 0; i < findings->n; i++)
-        if (is_first_of_code(findings, i) && !is_undecided(&findings->at[i]))
+        if (is_first_of_code(findings, i))
             add_code(findings, findings->at[i].code, "finding", FINDINGS_SHOWN_PER_CODE, text);
 }
 
 void problem_view_add_findings(const struct cluster_status_response *s, struct text *text)
 {
     const struct int32_array *unknown = &s->brokers_without_findings;
-    if (problem_view_needs_attention(&s->findings))
-        text_add(text, "\nApplications that need attention:\n");
+    if (s->findings.n > 0) text_add(text, "\nApplications that need attention:\n");
     problem_view_add_each_finding(&s->findings, text);
     if (unknown->n == 0) return;
     text_add(text, "\nFindings about applications are unknown for broker%s",

@@ -17,7 +17,6 @@ void problem_view_put_findings(const struct cluster_status_response *s, json_t *
 void problem_view_add_findings(const struct cluster_status_response *s, struct text *text);
 /* Their parts for any list of findings. */
 void problem_view_put_each_finding(const struct problem_array *findings, json_t *object);
-bool problem_view_needs_attention(const struct problem_array *findings);
 void problem_view_add_each_finding(const struct problem_array *findings, struct text *text);
 json_t *problem_view_remedies(const struct problem *p);
 /* The nodes that cannot be counted on for a quorum, as in ["broker-3"]. */

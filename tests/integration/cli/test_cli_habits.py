@@ -205,6 +205,7 @@ SUGGESTED = [
      offsets(orders_0=4)),
     ("group reset $T --all-topics --to-latest", "group reset $T --all-topics --to end",
      offsets(orders_0=5, payments_0=3)),
+    ("group reset --group $T --topic orders --to-latest", "group reset $T orders --to end", offsets(orders_0=5)),
     ("group reset --group $T --topic orders --shift-by 1", "group reset $T orders --shift-by 1", offsets(orders_0=3)),
     ("console-consumer --topic orders --from-beginning --timeout-ms 5000", "consume orders --from beginning",
      prints(ALL)),
@@ -326,9 +327,7 @@ def test_line_without_an_equivalent_changes_nothing(cluster, case):
 
 @lines([
     (f"{RESET} --topic orders --to-latest", "add --execute to commit", offsets()),
-    # These lines keep the meaning that they have in version 0.2.0.
-    ("group reset --group $T --topic orders --to-latest", "commits the offsets without --execute", offsets(orders_0=5)),
-    ("topic produce $T -k a", "run: flotilla produce $T --fixed-key a", written("", ":1")),
+    ("produce $T -k a", "run: flotilla produce $T --fixed-key a", written("", ":1")),
 ])
 def test_line_that_may_surprise_its_author_causes_a_warning(cluster, case):
     line, warning, effect = case
@@ -342,6 +341,6 @@ def test_line_that_may_surprise_its_author_causes_a_warning(cluster, case):
 @pytest.mark.parametrize("key", ["user1", "42", "ключ", """'{"id":7}'"""])
 def test_a_key_given_as_the_separator_writes_no_record_without_a_key(cluster, key):
     run = prepared(cluster, written("", ""))
-    done = run(f"flotilla topic produce $T -k {key}")
+    done = run(f"flotilla produce $T -k {key}")
     assert (done.returncode, "use --fixed-key" in done.stderr) == (1, True)
     assert run.ask("topic offsets $T")[0]["end"] == 0

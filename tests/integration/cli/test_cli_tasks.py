@@ -317,12 +317,6 @@ def beside_a_local_cluster(sh: Shell, script: str) -> str:
         {script}'""")
 
 
-def test_the_default_controller_is_used_while_its_brokers_in_the_environment_are_down(sh):
-    script = "kill $broker; wait $broker; FLOTILLA_BOOTSTRAP=localhost:9092 flotilla topic list --timeout 2m"
-    assert "orders" in beside_a_local_cluster(sh, script)
-    assert "using the default controller" in sh.errors
-
-
 def test_a_command_for_another_cluster_never_reaches_the_local_one(sh):
     output = beside_a_local_cluster(sh, """
         delete() { flotilla topic delete orders --timeout 500ms "$@" || echo "status $?"; }

@@ -106,18 +106,6 @@ FLOTILLA_TLS__CA=$tls/$id/ca.pem
 FLOTILLA_TLS__CERT=$tls/$id/cert.pem
 FLOTILLA_TLS__KEY=$tls/$id/key.pem
 FLOTILLA_HTTP_TOKEN_FILE=$tls/token
-{{- if $.Values.tls.sharedSecrets }}
-if [ ! -e "$FLOTILLA_TLS__CERT" ] && [ -e "$tls/$id-cert.pem" ]; then
-    FLOTILLA_TLS__CA=$tls/ca.pem
-    FLOTILLA_TLS__CERT=$tls/$id-cert.pem
-    FLOTILLA_TLS__KEY=$tls/$id-key.pem
-    FLOTILLA_HTTP_TOKEN_FILE=$tls/metrics-token
-    {{- if eq $role "broker" }}
-    # A certificate in the shared Secret has only the pod's name.
-    FLOTILLA_LISTENERS__KAFKA__ADVERTISED={{ $f.name }}-broker-$id.{{ $f.name }}-broker.{{ $f.domain }}:9092
-    {{- end }}
-fi
-{{- end }}
 {{- if not $.Values.tls.certManager.enabled }}
 if [ ! -e "$FLOTILLA_TLS__CERT" ]{{ if not $.Chart.IsRoot }} && [ "${1-}" != --print-config ]{{ end }}; then
     echo "The Secret {{ $f.name }}-{{ $role }}-$id is missing. Create it with: flotilla cert init DIR" \

@@ -37,9 +37,6 @@ projected:
   defaultMode: 288 # 0440
   sources:
     - secret: {name: {{ $f.name }}-metrics, optional: true, items: [{key: token, path: token}]}
-    {{- if $.Values.tls.sharedSecrets }}
-    - secret: {name: {{ $f.name }}-{{ $role }}, optional: true}
-    {{- end }}
     {{- range (get $f $role).mountedIds }}
     - secret:
         name: {{ $f.name }}-{{ $role }}-{{ . }}
@@ -60,7 +57,7 @@ while true; do
     from=$(readlink -e /etc/flotilla/role/..data || echo /etc/flotilla/role)
     if [ "$from" != "$copied" ]; then
         old=$(readlink /dev/shm/keys || true) new=$(mktemp -d /dev/shm/keys.XXXXXX)
-        for file in $id token ca.pem $id-cert.pem $id-key.pem metrics-token; do
+        for file in $id token; do
             [ ! -e "$from/$file" ] || cp -RL "$from/$file" "$new"
         done
         [ -d "$from" ] # the kubelet has not replaced it meanwhile

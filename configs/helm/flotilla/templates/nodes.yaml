@@ -133,10 +133,8 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: {{ $.Values.readinessPath }}, port: http, scheme: {{ $scheme }}}
-            {{- if eq $.Values.readinessPath "/readyz" }}
-            initialDelaySeconds: 30 # time to catch up, for which this path does not wait
-            {{- else if and (eq $role "broker") (not $.Values.dev) }}
+            httpGet: {path: /readyz/caught-up, port: http, scheme: {{ $scheme }}}
+            {{- if and (eq $role "broker") (not $.Values.dev) }}
             # DNS caches keep the pod addresses behind the bootstrap name for 30 seconds. One of them
             # stays valid only if replacing three pods takes longer. Evictions ignore minReadySeconds.
             initialDelaySeconds: 15

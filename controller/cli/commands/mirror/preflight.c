@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 #include "common/base/text.h"
 #include "common/config/staging_topic.h"
 #include "controller/cli/commands/mirror/inventory_view.h"
@@ -89,26 +88,9 @@ static void check_topics(struct inspection *x)
     check_patterns(x);
 }
 
-static void check_strategies(struct inspection *x, const struct topic_settings *t)
-{
-    struct topic_config c = inventory_config(t);
-    bool uses_record_names =
-        (c.validates_keys && c.key_strategy != SUBJECT_STRATEGY_TOPIC_NAME) ||
-        (c.validates_values && c.value_strategy != SUBJECT_STRATEGY_TOPIC_NAME);
-    if (uses_record_names && x->status.feature_level > 0 &&
-        x->status.feature_level < FEATURE_LEVEL_5)
-        findings_add(
-            x->findings, FINDING_WARNING, "settings", text_of(x, t->topic),
-            "its subject name strategy needs feature level 5, so the copy is not validated; before the migration, run flotilla cluster upgrade --finalize");
-}
-
 static void check_settings(struct inspection *x)
 {
     struct topic_config defaults = topic_config_default();
-    if (x->status.feature_level > 0 && x->status.feature_level < FEATURE_LEVEL_5)
-        findings_add(
-            x->findings, FINDING_WARNING, "settings", NULL,
-            "until this cluster's upgrade is finalized, the source's defaults become each topic's own settings, which a tool that manages topics as code would remove; finalize it before the promotion");
     inventory_settings(x->source, x->topics, x->topics_n, &x->arena);
     for (const struct topic_settings *t = x->topics; t < x->topics + x->topics_n; t++) {
         struct mirror_settings plan;
@@ -123,9 +105,9 @@ static void check_settings(struct inspection *x)
                                         preflight_copies_schemas(x) };
         bool fits = mirror_settings_plan(t->at, t->n, &defaults, from, &x->arena, &plan);
         ASSERT(fits);
-        if (plan.copies_schemas) check_strategies(x, t);
-        for (size_t i = 0; i < plan.skipped_n; i++)
-            findings_add(x->findings, FINDING_WARNING, "settings", name, "%s", plan.skipped[i]);
+        if (plan.copies_schemas)
+            for (size_t i = 0; i < plan.skipped_n; i++)
+                findings_add(x->findings, FINDING_WARNING, "settings", name, "%s", plan.skipped[i]);
     }
 }
 

@@ -1,6 +1,5 @@
 #include "controller/cli/commands/mirror/promotion_client.h"
 
-#include "common/base/feature_level.h"
 #include "controller/cli/commands/mirror/failover_warnings.h"
 #include "controller/cli/commands/mirror/inventory_view.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
@@ -112,8 +111,7 @@ static bool take_back(struct cli *cli, const struct alter_mirror_request *promot
                                                    was_held ? ALTER_MIRROR_ACTION_WITHDRAW_PROMOTION
                                                             : ALTER_MIRROR_ACTION_CANCEL_PROMOTION,
                                                    arena_text(&cli->arena, promotion->name));
-    if (before > MIRROR_PHASE_HOLDING || (was_held && mirror_is_below_level(cli, FEATURE_LEVEL_5)))
-        return false;
+    if (before > MIRROR_PHASE_HOLDING) return false;
     q.topics = promotion->topics;
     return mirror_alter(cli, &q, NULL) == CLI_DONE;
 }

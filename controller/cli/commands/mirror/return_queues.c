@@ -4,7 +4,6 @@
  * appended to another. The return removes what was appended, so it must also undo the finishing.
  * Offsets do not show that, and compaction may have removed the job. The primary therefore keeps no
  * record of a queue, or of a topic that it has redriven from. */
-#include "common/base/feature_level.h"
 #include "common/base/queue_names.h"
 #include "common/config/sqs_queue.h"
 #include "controller/cli/client/scratch.h"
@@ -42,11 +41,8 @@ static bool has_records_from_before_the_switch(struct remote *primary,
 
 int return_find_queues(struct mirror_return *r, struct remote *primary, struct remote *standby)
 {
-    struct cluster_status_response status;
     struct listed_groups groups;
     struct err err;
-    int result = cli_status(primary->cli, NULL, &status);
-    if (result != CLI_DONE || status.feature_level < FEATURE_LEVEL_6) return result;
     if (!inventory_groups(primary, &r->arena, &groups, &err)) {
         groups = (struct listed_groups){ .n = 0 };
         findings_add(

@@ -55,9 +55,6 @@ int source_registry_read(struct cli *cli, struct mirror_registry **out)
         return cli_fail(cli, CLI_USAGE, "--source-registry-ca needs an address with https://");
     if (is_plain && r->credentials.n > 0)
         cli_warn(cli, "with http://, the registry's credentials travel unencrypted");
-    if (mirror_is_below_level_4(cli))
-        return cli_fail(cli, CLI_FAILED,
-                        "--source-registry needs feature level 4; see flotilla cluster upgrade");
     r->url = slice_of_text(url);
     *out = r;
     return CLI_DONE;
@@ -95,8 +92,7 @@ static bool has_own_schemas(struct cli *cli)
 {
     struct schema_registry_response r;
     struct err ignored;
-    return !mirror_is_below_level_4(cli) &&
-           builtin_registry_ask(cli, "GET", "/subjects?deleted=true&limit=1", NULL, &r, &ignored) ==
+    return builtin_registry_ask(cli, "GET", "/subjects?deleted=true&limit=1", NULL, &r, &ignored) ==
                STATUS_OK &&
            r.http_status == HTTP_OK && !slice_equal_text(r.body, "[]");
 }

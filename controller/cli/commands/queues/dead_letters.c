@@ -32,7 +32,6 @@ struct reading {
     const char *topic;
     struct uuid topic_id;
     struct finished_page *pages; /* by partition */
-    bool lacks_pages;            /* the cluster is below feature level 6 */
     const struct args *args;
     struct dead_letters_owner owner;
     struct message_page *listing;     /* NULL: the whole topic is read */
@@ -116,10 +115,9 @@ static void load_page(struct reading *r, int32_t partition, int64_t offset)
                                  .from_offset = offset };
     struct redrive_response a;
     int16_t code = redrive_client_ask(r->cli, r->brokers, &q, &a);
-    r->lacks_pages = code == KAFKA_UNSUPPORTED_VERSION;
     buf_unref(page->bits);
     *page = (struct finished_page){ offset, a.finished.n > 0 ? buf_copy(NULL, a.finished) : NULL };
-    if (page->bits == NULL && !r->lacks_pages)
+    if (page->bits == NULL)
         r->result = cli_fail_with(r->cli, failure_of_kafka(code), r->topic, a.error_message);
     scratch_end(r->cli, outer);
 }
@@ -128,10 +126,9 @@ static void load_page(struct reading *r, int32_t partition, int64_t offset)
 static bool is_finished(struct reading *r, int32_t partition, int64_t offset)
 {
     const struct finished_page *page = &r->pages[partition];
-    if (!r->lacks_pages && (page->bits == NULL ||
-                            (uint64_t)(offset - page->first_offset) / 8 >= page->bits->size_bytes))
+    if (page->bits == NULL || (uint64_t)(offset - page->first_offset) / 8 >= page->bits->size_bytes)
         load_page(r, partition, offset);
-    if (r->lacks_pages || page->bits == NULL) return !r->lacks_pages;
+    if (page->bits == NULL) return true;
     int64_t i = offset - page->first_offset;
     return (page->bits->bytes[i / 8] >> i % 8 & 1) != 0;
 }
@@ -209,18 +206,9 @@ struct dead_letters_owner dead_letters_find_owner(struct cli *cli, struct broker
                                  .name_kind = REDRIVE_NAME_KIND_GROUP_OR_QUEUE,
                                  .destination = slice_of_text("") };
     struct redrive_response a;
-    int16_t code = redrive_client_ask(cli, b, &q, &a);
+    (void)redrive_client_ask(cli, b, &q, &a);
     if (a.group_id.n > 0) owner.group = arena_text(&cli->arena, a.group_id);
     if (a.source.n > 0) owner.queue = arena_text(&cli->arena, a.source);
-    if (code == KAFKA_UNSUPPORTED_VERSION && owner.queue != NULL)
-        cli_warn(cli, "until the upgrade is finalized, deleted and purged dead letters count too");
-    const char *own_group = arena_printf(&cli->arena, "%s" SQS_GROUP_SUFFIX, owner.group);
-    if (code == KAFKA_UNSUPPORTED_VERSION && a.group_id.n == 0 &&
-        group_queues_has_setting(cli, b, q.name, TOPIC_QUEUE_GROUP, own_group))
-        cli_warn(cli,
-                 "a broker before version 0.6.0 takes %s for a group; for the dead letters of "
-                 "that queue, name its group %s",
-                 owner.group, own_group);
     return owner;
 }
 

@@ -92,7 +92,7 @@ static struct sqs_outcome outcome_of(struct cli *cli, const struct queue_admin_r
     return o;
 }
 
-/* A broker that lacks the operation closes the connection. Each operation can be repeated at the next one. */
+/* Each operation can be repeated at the next broker. */
 struct sqs_outcome queue_client_run(struct cli *cli, struct brokers *b,
                                     enum queue_admin_operation operation, const json_t *parameters)
 {
@@ -104,10 +104,7 @@ struct sqs_outcome queue_client_run(struct cli *cli, struct brokers *b,
     ASSERT(text != NULL);
     json_dumpb(parameters, text, size_bytes, 0);
     struct queue_admin_request q = { operation, slice_of(text, size_bytes) };
-    struct sqs_outcome o = { CLI_TIMED_OUT,
-                             .message = "No broker of version 0.6.0 or later responds." };
-    if (operation >= QUEUE_ADMIN_OPERATION_GET_QUEUE_ATTRIBUTES)
-        o.message = "No broker of version 0.7.0 or later responds.";
+    struct sqs_outcome o = { CLI_TIMED_OUT, .message = "No broker responds." };
     for (uint32_t i = 0; i < all.n && o.exit == CLI_TIMED_OUT; i++) {
         struct queue_admin_response a;
         struct err err;

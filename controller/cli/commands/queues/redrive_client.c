@@ -1,6 +1,5 @@
 #include "controller/cli/commands/queues/redrive_client.h"
 
-#include "common/base/feature_level.h"
 #include "proto/gen/api.h"
 #include "proto/gen/api_versions.h"
 #include "proto/kafka_error.h"
@@ -32,19 +31,14 @@ int16_t redrive_client_ask(struct cli *cli, struct brokers *b, const struct redr
                            struct redrive_response *out)
 {
     uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
-    int level = q->chosen.n > 0 ? FEATURE_LEVEL_7 : FEATURE_LEVEL_6;
     const struct exchange *x = q->end_offsets.n > 0 ? &redrive_bounded
                                : q->chosen.n > 0    ? &redrive_chosen
                                                     : &redrive;
     for (;; loop_sleep(&cli->loop, PAUSE_MS)) {
         struct err err;
         if (brokers_ask(b, BROKERS_ANY, x, q, REQUEST_MS, &cli->arena, out, &err) != STATUS_OK) {
-            bool is_old = redrive_client_lacks_level(cli, b, level);
             redrive_response_init(out);
-            out->error_code = is_old ? KAFKA_UNSUPPORTED_VERSION : KAFKA_REQUEST_TIMED_OUT;
-            if (is_old)
-                err_set(&err, "%s needs feature level %d. Upgrade the brokers.",
-                        q->chosen.n > 0 ? "A redrive of chosen dead letters" : "A redrive", level);
+            out->error_code = KAFKA_REQUEST_TIMED_OUT;
             out->error_message = arena_slice(&cli->arena, slice_of_text(err.text));
         }
         bool is_passing = out->error_code == KAFKA_REQUEST_TIMED_OUT ||

@@ -14,9 +14,6 @@ static int print_failure(struct cli *cli, int http_status, const json_t *reply)
     if (message == NULL)
         return cli_fail(cli, exit, "the schema registry sent an unexpected response with status %d",
                         http_status);
-    if (json_integer_value(json_object_get(reply, "error_code")) == 404) /* an unknown route */
-        return cli_fail(cli, CLI_FAILED,
-                        "the controller leader's release is too old for this request");
     if (json_array_size(problems) == 0) return cli_fail(cli, exit, "%s", message);
     cli_fail(cli, exit, "the schema is incompatible, and was not registered:");
     for (size_t i = 0; i < json_array_size(problems); i++)

@@ -59,14 +59,14 @@ int cert_kubernetes_check(struct cli *cli)
 }
 
 struct host_search {
-    const char *service, *pod; /* the manifests of 0.3.0 have only the pod's name */
+    const char *service;
     bool is_found;
 };
 
 static void compare_host(void *arg, const char *host)
 {
     struct host_search *s = arg;
-    s->is_found |= strcmp(host, s->service) == 0 || strcmp(host, s->pod) == 0;
+    s->is_found |= strcmp(host, s->service) == 0;
 }
 
 static void note_identity(void *arg, const char *name, bool is_folder)
@@ -87,8 +87,6 @@ int cert_kubernetes_check_directory(struct cli *cli)
     if (listed == STATUS_NOT_FOUND || (listed == STATUS_OK && !is_used)) return CLI_DONE;
     struct host_search search = {
         .service = arena_printf(&cli->arena, "%s-controller-1.%s.svc", release, namespace),
-        .pod = arena_printf(&cli->arena, "%s-controller-1.%s-controller.%s.svc", release, release,
-                            namespace),
     };
     const char *path = arena_printf(&cli->arena, "%s/controller-1/cert.pem", d.path);
     struct err err;

@@ -22,7 +22,7 @@ export function deadLetterTypeText(queue) {
   return queue.is_fifo ? "FIFO dead-letter queue" : "Dead-letter queue";
 }
 
-const WHY_UNKNOWN = "A partition has no leader or an older one, or you lack a permission.";
+const WHY_UNKNOWN = "A partition has no leader, or you lack a permission.";
 /** @type {Record<string, string>} */
 const FULL = {
   in_flight: "too many messages are in flight",

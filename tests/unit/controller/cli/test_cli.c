@@ -3,6 +3,7 @@
 
 #include "common/base/feature_level.h"
 #include "common/base/slow_reason.h"
+#include "common/health/health.h"
 #include "proto/gen/admin_command.h"
 #include "proto/gen/api_versions.h"
 #include "proto/gen/cluster_status.h"
@@ -17,6 +18,7 @@
 /* Two controllers, 1 and 2; 2 leads. What the leader answers is the story of each test. */
 struct story {
     struct fake fake;
+    bool is_of_old_release;
     bool is_unfounded, is_leader_unknown, is_refusing, is_no_controller;
     bool is_first_new; /* controller 1 waits to be taken in */
     int empty_answers; /* so often a founded controller has no metadata yet */
@@ -203,6 +205,11 @@ static void tell_status(struct story *s, int server, struct reader *body, struct
             fill_partition(s, i, &a.partitions.at[i - q.first_partition]);
         if (end < PARTITIONS) a.next_partition = end;
     }
+    if (s->is_of_old_release) a.feature_level = 6;
+    if (q.topics.is_null)
+        assert_true(health_evaluate(&a,
+                                    q.first_partition == 0 ? HEALTH_FIRST_PAGE : HEALTH_LATER_PAGE,
+                                    &s->fake.arena));
     cluster_status_response_encode(w, 0, &a);
 }
 
@@ -492,6 +499,16 @@ TEST(a_topic_is_described_with_what_blocks_it)
     json_t *replica = json_array_get(json_object_get(second, "replicas"), 2);
     assert_int_equal(json_integer_value(json_object_get(replica, "replica_id")), 6);
     json_decref(tree);
+}
+
+TEST(controllers_of_an_old_release_get_neither_a_verdict_nor_a_dry_run)
+{
+    struct story *s = *state;
+    s->is_of_old_release = true;
+    assert_int_equal(flotilla(&s->fake, "cluster status --check"), CLI_FAILED);
+    assert_says(s->fake.err, "runs a release that is too old for this command");
+    assert_int_equal(flotilla(&s->fake, "broker remove 1 --dry-run"), CLI_FAILED);
+    assert_says(s->fake.err, "runs a release that is too old for this command");
 }
 
 TEST(pages_of_the_status_are_put_together)

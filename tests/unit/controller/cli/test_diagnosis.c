@@ -7,14 +7,7 @@
 #include "tests/lib/c/test.h"
 #include "tests/unit/controller/cli/cli_fixture.h"
 
-enum server_kind {
-    KAFKA,
-    KAFKA_WITH_LOGIN,
-    FIRST_FLOTILLA,
-    OLDER_FLOTILLA,
-    STOPPING,
-    LOGIN_IS_OPTIONAL
-};
+enum server_kind { KAFKA, KAFKA_WITH_LOGIN, OLDER_FLOTILLA, STOPPING, LOGIN_IS_OPTIONAL };
 
 static void answer_metadata(int16_t version, struct writer *w)
 {
@@ -42,7 +35,7 @@ static bool answer(struct fake *f, int server, int16_t api_key, int16_t version,
     struct api_versions_response versions;
     api_versions_response_init(&versions);
     versions.api_keys.at = apis;
-    versions.api_keys.n = kind == FIRST_FLOTILLA ? 1 : 2;
+    versions.api_keys.n = 2;
     if (api_key == API_API_VERSIONS)
         api_versions_response_encode(w, version, &versions);
     else if (api_key == API_CONTROLLER_DISCOVER && kind == OLDER_FLOTILLA)
@@ -86,14 +79,12 @@ TEST(a_stopping_broker_is_not_taken_for_a_missing_login)
     assert_outcome(STOPPING, "topic list", CLI_DONE, "orders");
 }
 
-TEST(kafka_is_told_from_the_first_release_at_once)
+TEST(kafka_is_told_from_flotilla_at_once)
 {
     assert_outcome(KAFKA, "cluster status", CLI_FAILED, "is not Flotilla");
     assert_outcome(KAFKA, "cluster rebalance", CLI_FAILED, "is not Flotilla");
     assert_outcome(KAFKA, "quota list", CLI_FAILED,
                    "does not support version 1 of describe_client");
-    assert_outcome(FIRST_FLOTILLA, "cluster status", CLI_FAILED,
-                   "0.1.0, which needs --controllers");
 }
 
 TEST(release_that_lacks_a_request_is_not_taken_for_kafka)

@@ -32,7 +32,7 @@ static void assert_becomes(const char *line, const char *expected)
     arena_close(&a);
 }
 
-TEST(lines_of_released_versions_keep_their_meaning)
+TEST(words_of_other_tools_are_translated)
 {
     static const char *const rows[][2] = {
         { "topic create t --replication-factor 3 --format=json",
@@ -49,11 +49,10 @@ TEST(lines_of_released_versions_keep_their_meaning)
         { "context use p", "profile use p" },
         { "help topics ls", "topic list --help" },
         { "topics --help", "topic --help" },
-        { "group seek g t", "group reset g t" },
-        { "group seek g t --to 1767225600", "group reset g t --to 1767225600" },
+        { "group seek g t --to 17", "group reset g t --to 17" },
         { "group pending --group g --topic t", "group pending g t" },
         { "groups info -- -g", "group describe -- -g" },
-        { "pub t -k x", "produce t --key x" },
+        { "pub t -k :", "produce t --key :" },
         { "--brokers h:1 partitions reassign t-0 --brokers 1,2",
           "partition reassign t-0 --bootstrap h:1 --brokers 1,2" },
     };

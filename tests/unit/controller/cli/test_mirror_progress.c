@@ -155,8 +155,15 @@ TEST(the_check_fails_for_whatever_is_unknown_denied_or_failed)
     EXPECT_PROBLEM(f.topic.lag_offsets = -1, "topic orders: its lag is unknown");
     EXPECT_PROBLEM(f.topic.lag_ms = -1, "topic orders: it has not caught up");
     EXPECT_PROBLEM(f.topic.obstacle = DESCRIBE_MIRRORS_OBSTACLE_OPEN_TRANSACTION, "topic orders");
-    EXPECT_PROBLEM(f.mirror.access_problem = slice_of_text("denied"), "denied");
-    EXPECT_PROBLEM(f.mirror.access_compared_ms_ago = -1, "ACLs: the age");
+    struct mirror_item acls = { .kind = MIRROR_ITEM_KIND_ACL,
+                                .state = MIRROR_ITEM_STATE_NOT_COPIED,
+                                .reason = slice_of_text("acls_not_copied"),
+                                .detail = slice_of_text("denied") };
+    EXPECT_PROBLEM((f.mirror.items.at = &acls, f.mirror.items.n = 1), "denied");
+    acls = (struct mirror_item){ .kind = MIRROR_ITEM_KIND_ACL,
+                                 .state = MIRROR_ITEM_STATE_PENDING,
+                                 .detail = slice_of_text("the age of the copy is unknown") };
+    EXPECT_PROBLEM((f.mirror.items.at = &acls, f.mirror.items.n = 1), "ACLs: the age");
     EXPECT_PROBLEM(f.mirror.groups_detail = slice_of_text("not listed"), "not listed");
     EXPECT_PROBLEM((f.mirror.groups.at = &failed, f.mirror.groups.n = 1), "group billing");
     EXPECT_PROBLEM((f.mirror.late_topics.at = &late, f.mirror.late_topics.n = 1), "topic late");
