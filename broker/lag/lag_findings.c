@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "broker/group/core/group_id.h"
-#include "common/health/duration.h"
+#include "common/base/time_text.h"
 #include "common/security/acl.h"
 
 struct finding {

@@ -124,13 +124,3 @@ int64_t point_in_time_upper_bound(const char *text, int64_t now_ms)
     if (time.wall_ms <= 0) return 1;
     return time.wall_ms + (text[0] != '@' && time.wall_ms % 1000 == 0 ? 999 : 0);
 }
-
-const char *point_in_time_text(int64_t wall_ms, char out[POINT_IN_TIME_TEXT_SIZE])
-{
-    const time_t seconds = wall_ms / 1000;
-    struct tm utc;
-    if (gmtime_r(&seconds, &utc) == NULL ||
-        strftime(out, POINT_IN_TIME_TEXT_SIZE, "%Y-%m-%dT%H:%M:%SZ", &utc) == 0)
-        snprintf(out, POINT_IN_TIME_TEXT_SIZE, "@%" PRId64, wall_ms);
-    return out;
-}

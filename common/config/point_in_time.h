@@ -10,8 +10,6 @@
 
 #define POINT_IN_TIME_FORMS "a time such as 2026-01-31T12:00:00Z, -2h or @MILLISECONDS"
 
-enum { POINT_IN_TIME_TEXT_SIZE = 32 };
-
 struct point_in_time {
     int64_t wall_ms; /* negative before 1970 */
     bool lacks_zone; /* so it was read as UTC */
@@ -23,7 +21,5 @@ enum status point_in_time_parse(const char *text, int64_t now_ms, struct point_i
 /* For "up to this time": a whole second includes its last millisecond. The result is positive, or 0
  * if the text is not a time. */
 int64_t point_in_time_upper_bound(const char *text, int64_t now_ms);
-/* In whole seconds. Returns `out`. */
-const char *point_in_time_text(int64_t wall_ms, char out[POINT_IN_TIME_TEXT_SIZE]);
 
 #endif

@@ -1,6 +1,6 @@
 /* The problems of the nodes' certificates. */
-#include <time.h>
 
+#include "common/base/time_text.h"
 #include "common/health/health.h"
 
 enum { DAY_MS = 86400000 };
@@ -8,13 +8,10 @@ enum { DAY_MS = 86400000 };
 static void add_expiry(struct problems *ps, enum problem_code code, struct remedy_node node,
                        int64_t expires_ms)
 {
-    char when[32] = "an unknown time";
-    time_t seconds = (time_t)(expires_ms / 1000);
-    struct tm utc;
-    if (gmtime_r(&seconds, &utc) != NULL) strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &utc);
     if (problems_add(ps, code, problems_text(ps, "%s-%d", node.role, node.id),
                      "a certificate of %s %d %s at %s", node.role, node.id,
-                     code == PROBLEM_CERTIFICATE_EXPIRED ? "expired" : "expires", when))
+                     code == PROBLEM_CERTIFICATE_EXPIRED ? "expired" : "expires",
+                     time_text_of(expires_ms).text))
         remedy_act(ps, REMEDY_REPAIR, node,
                    "renew the one that its metric tls_certificate_expiry_seconds shows");
 }

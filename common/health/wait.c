@@ -4,7 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/queue_names.h"
-#include "common/health/duration.h"
+#include "common/base/time_text.h"
 
 static const struct {
     const char *name, *text;

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/time_text.h"
 #include "common/env/small_file.h"
 #include "common/tls/pem.h"
 #include "common/tls/state.h"
@@ -167,10 +168,9 @@ static void install(struct tls *t, struct tls_contexts *take_contexts)
         if (c->failure.text[0] == '\0') log_defects(trace, t->contexts, c);
         t->secure.has_reload_failed |= c->failure.text[0] != '\0';
     }
-    char when[PEM_TIME_SIZE];
     if (first.expires_ms != 0 && !t->secure.has_reload_failed)
         TRACE_INFO(trace, "certificates loaded tls.cluster=%s first_expiry=%s certificate=%s%s%s",
-                   secure_mode_name(t->secure.mode), pem_time_text(first.expires_ms, when),
+                   secure_mode_name(t->secure.mode), time_text_of(first.expires_ms).text,
                    first.certificate, first.listener[0] != '\0' ? " listener=" : "",
                    first.listener);
 }
@@ -430,11 +430,10 @@ enum status tls_check(struct env *env, const struct tls_settings *settings,
     struct expiries all = expiries_of(set);
     for (const struct expiry *e = all.at; s == STATUS_OK && e < all.at + all.n; e++) {
         struct err text;
-        char when[PEM_TIME_SIZE];
         int64_t left_ms = e->expires_ms - env_wall_ms(env);
         err_set(&text, "the %s certificate%s%s %s at %s", e->certificate,
                 e->listener[0] != '\0' ? " of " : "", e->listener,
-                left_ms > 0 ? "expires" : "expired", pem_time_text(e->expires_ms, when));
+                left_ms > 0 ? "expires" : "expired", time_text_of(e->expires_ms).text);
         if (left_ms < (int64_t)TLS_EXPIRY_WARNING_DAYS * DAY_MS) on_warning(arg, text.text);
     }
     tls_contexts_unref(set);

@@ -9,6 +9,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
+#include "common/base/time_text.h"
 #include "common/health/problems.h"
 #include "common/history/history.h"
 #include "controller/api/status.h"
@@ -140,11 +141,9 @@ static void record(struct history_problems *all, struct tracked *t)
     struct history_event e = t->event;
     struct arena *a = &t->texts;
     if (t->is_open) {
-        long long seconds = t->changed_ms > t->began_ms ? (t->changed_ms - t->began_ms) / 1000 : 0;
         e.kind = slice_of_text(arena_printf(a, "%s_ended", arena_text(a, e.kind)));
-        e.message = slice_of_text(arena_printf(a, "%s ended after %lld %s", arena_text(a, e.code),
-                                               seconds < 120 ? seconds : seconds / 60,
-                                               seconds < 120 ? "s" : "min"));
+        e.message = slice_of_text(arena_printf(a, "%s ended after %s", arena_text(a, e.code),
+                                               duration_of(t->changed_ms - t->began_ms).text));
         e.detail = SLICE_NULL;
     } else if (t->count > 1 && e.detail.n > 0) {
         e.detail =

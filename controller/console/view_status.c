@@ -29,11 +29,6 @@ most_urgent(const struct cluster_status_partition_array *all, struct arena *a)
     return chosen;
 }
 
-static void set_count(json_t *tree, const char *key, size_t n)
-{
-    json_object_set_new(tree, key, json_integer((json_int_t)n));
-}
-
 int view_cluster(struct cli *cli, const json_t *parameters)
 {
     struct cluster_status_response s;
@@ -46,11 +41,11 @@ int view_cluster(struct cli *cli, const json_t *parameters)
     s.partitions = most_urgent(&s.partitions, &cli->arena);
     json_t *tree = status_tree(&s);
     json_object_set_new(tree, "problem", worst != NULL ? show_text(worst->message) : json_null());
-    set_count(tree, "topic_count", topics_n);
-    set_count(tree, "partitions_settled", counts.settled);
-    set_count(tree, "partitions_working", counts.working);
-    set_count(tree, "partitions_blocked", counts.blocked);
-    set_count(tree, "partitions_leaderless", counts.leaderless);
+    tree_put_number(tree, "topic_count", topics_n);
+    tree_put_number(tree, "partitions_settled", counts.settled);
+    tree_put_number(tree, "partitions_working", counts.working);
+    tree_put_number(tree, "partitions_blocked", counts.blocked);
+    tree_put_number(tree, "partitions_leaderless", counts.leaderless);
     return view_print(cli, tree);
 }
 

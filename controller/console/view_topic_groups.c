@@ -59,16 +59,10 @@ static void note_assignments(struct search *s, struct slice group, const struct 
 
 static void search_committed_offsets(struct search *s, struct string_array ids)
 {
-    struct offset_fetch_request q;
     struct offset_fetch_response r;
-    offset_fetch_request_init(&q);
-    bool is_allocated = offset_fetch_group_array_init(&q.groups, &s->cli->arena, ids.n);
-    ASSERT(is_allocated);
-    for (uint32_t i = 0; i < ids.n; i++) {
-        q.groups.at[i].group_id = ids.at[i];
-        q.groups.at[i].topics.is_null = true;
-    }
-    if (!ask(s, &offset_fetch, &q, &r)) return;
+    if (!ask(s, &offset_fetch,
+             groups_offsets_request(offset_fetch.version, ids, NULL, &s->cli->arena), &r))
+        return;
     for (uint32_t i = 0; i < r.groups.n; i++) {
         if (!is_described(s, r.groups.at[i].error_code)) continue;
         for (uint32_t j = 0; j < r.groups.at[i].topics.n; j++)

@@ -10,6 +10,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/text.h"
+#include "common/base/time_text.h"
 #include "common/base/trace.h"
 #include "common/config/point_in_time.h"
 #include "common/remote/backup_keys.h"
@@ -86,7 +87,6 @@ static void report_losses(struct bucket_verifier *v)
 
 static void report_topic(struct bucket_verifier *v, const struct source_topic *t)
 {
-    char time[POINT_IN_TIME_TEXT_SIZE];
     if (t->row.is_internal || t->summary.kind == RESTORE_CLUSTER_TOPIC_KIND_DELETED) return;
     if (t->summary.offsets == 0)
         text_add(&v->report, "  %s: no records%s\n", t->row.name,
@@ -95,16 +95,16 @@ static void report_topic(struct bucket_verifier *v, const struct source_topic *t
                      : ", because it is not tiered");
     else
         text_add(&v->report, "  %s: %" PRIu64 " offsets, the newest of %s\n", t->row.name,
-                 t->summary.offsets, point_in_time_text(t->summary.newest_ms, time));
+                 t->summary.offsets, time_text_of(t->summary.newest_ms).text);
 }
 
 static void report_content(struct bucket_verifier *v)
 {
     const struct restore_cluster_preview *p = &v->source->preview;
-    char id[UUID_TEXT_SIZE], time[POINT_IN_TIME_TEXT_SIZE];
+    char id[UUID_TEXT_SIZE];
     uuid_to_text(p->cluster_id, id);
     text_add(&v->report, "The bucket has cluster %s, with its metadata of %s%s:\n", id,
-             point_in_time_text(p->backup_ms, time), p->lacks_secrets ? " but without users" : "");
+             time_text_of(p->backup_ms).text, p->lacks_secrets ? " but without users" : "");
     for (size_t i = 0; i < v->source->topics_n; i++) report_topic(v, &v->source->topics[i]);
     text_add(&v->report, "Intact objects: %zu%s.\n", v->intact_objects,
              v->chains.next_object < v->chains.objects.n
@@ -114,12 +114,11 @@ static void report_content(struct bucket_verifier *v)
 
 static void report_history(struct bucket_verifier *v)
 {
-    char time[POINT_IN_TIME_TEXT_SIZE];
     if (v->history.intact_n > 0)
         text_add(&v->report, "Intact backups of the metadata, for --backup:\n");
     for (uint32_t i = 0; i < v->history.intact_n; i++)
         text_add(&v->report, "  @%" PRId64 "  %s\n", v->history.intact_ms[i],
-                 point_in_time_text(v->history.intact_ms[i], time));
+                 time_text_of(v->history.intact_ms[i]).text);
     if (v->history.warning.text[0] != '\0')
         text_add(&v->report, "Warning: %s\n", v->history.warning.text);
 }

@@ -9,12 +9,7 @@ enum { STATUS_TIMEOUT_MS = 3000 };
 int access_client_ask(struct cli *cli, const struct exchange *exchange, const void *request,
                       void *response)
 {
-    struct err err = { { 0 } };
-    struct controllers *controllers = cli_controllers(cli);
-    if (controllers == NULL) return CLI_USAGE;
-    enum status status = controllers_ask(controllers, exchange, request, cli_patience_ms(cli),
-                                         &cli->arena, response, &err);
-    return status == STATUS_OK ? CLI_DONE : cli_fail_unanswered(cli, status, &err);
+    return cli_ask(cli, exchange, request, response);
 }
 
 int access_client_check(struct cli *cli, const char *what, int16_t error_code, struct slice message)

@@ -46,6 +46,10 @@ enum status admin_cluster_status(struct controllers *s, const struct string_arra
                                  uint64_t timeout_ms, struct arena *a,
                                  struct cluster_status_response *r, struct err *err);
 
+/* For cli_ask and cli_require. */
+extern const struct exchange admin_create_topics_api, admin_delete_topics_api,
+    admin_create_partitions_api, admin_describe_configs_api, admin_alter_configs_api;
+
 /* Everybody's own word, for controllers_ask_each. */
 extern const struct exchange admin_discover; /* struct controller_discover_response */
 extern const struct exchange admin_verify;   /* struct controller_verify_response */

@@ -64,7 +64,12 @@ bool brokers_deny_cluster(const struct brokers *b); /* the user lacks Describe o
 size_t brokers_addresses(const struct brokers *b);
 const char *brokers_last_address(const struct brokers *b);
 
-enum { BROKERS_ANY = -1, BROKERS_SAME = -2 /* the one that BROKERS_ANY took last */ };
+enum {
+    BROKERS_ANY = -1,
+    BROKERS_SAME = -2, /* the one that BROKERS_ANY took last */
+    BROKERS_IN_TURN =
+        -3, /* only for brokers_ask: BROKERS_ANY, until one of the addresses responds */
+};
 /* node_id as Metadata told it. OK; otherwise there is no answer, and whether it was done is unknown. */
 enum status brokers_ask(struct brokers *b, int32_t node_id, const struct exchange *x,
                         const void *request, uint64_t timeout_ms, struct arena *a, void *response,

@@ -80,16 +80,11 @@ bool certs_open_for_source(struct cli *cli)
     return false;
 }
 
-static void on_closed(void *arg)
-{
-    loop_over(arg);
-}
-
 void certs_close(struct cli *cli)
 {
     if (cli->tls == NULL) return;
     revocations_close(cli->opts->env);
     loop_turn(&cli->loop);
-    tls_close(cli->tls, on_closed, &cli->loop);
+    tls_close(cli->tls, loop_over, &cli->loop);
     loop_wait(&cli->loop);
 }

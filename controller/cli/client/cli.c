@@ -20,6 +20,7 @@
 #include "controller/cli/client/credentials.h"
 #include "controller/cli/client/same_cluster.h"
 #include "controller/cli/format/escape.h"
+#include "proto/api.h"
 
 enum { TIMEOUT_MS = 30000, PATIENCE_MS = 1000 };
 
@@ -227,6 +228,29 @@ struct controllers *cli_controllers(struct cli *cli)
     if (cli->controllers != NULL) return cli->controllers;
     if (cli->cluster.controllers == NULL) return cli->controllers = controllers_of_brokers(cli);
     return cli->controllers = controllers_at(cli, cli->cluster.controllers);
+}
+
+int cli_ask(struct cli *cli, const struct exchange *x, const void *request, void *response)
+{
+    struct err err = { { 0 } };
+    if (cli_controllers(cli) == NULL) return CLI_USAGE;
+    enum status s = controllers_ask(cli->controllers, x, request,
+                                    x->is_awaited ? cli_patience_ms(cli) : cli->timeout_ms,
+                                    &cli->arena, response, &err);
+    return s == STATUS_OK ? CLI_DONE : cli_fail_unanswered(cli, s, &err);
+}
+
+int cli_require(struct cli *cli, const struct exchange *x, const void *request, void *response,
+                const char *what)
+{
+    int failed = cli_ask(cli, x, request, response);
+    if (failed != CLI_DONE) return failed;
+    int16_t code = response_code(x->api_key, response, 1);
+    if (code == 0) return CLI_DONE;
+    return cli_fail_with(cli,
+                         api_find(x->api_key)->has_kafka_codes ? failure_of_kafka(code)
+                                                               : failure_of_code(code),
+                         what, exchange_first_error(x, response).message);
 }
 
 int cli_status(struct cli *cli, const char *topic, struct cluster_status_response *out)

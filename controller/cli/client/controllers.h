@@ -25,10 +25,15 @@ struct controllers;
 struct credentials;
 
 /* Why the latest request got no response, which decides the advice in the error. */
-enum silence { SILENCE_OF_CONTROLLERS, SILENCE_OF_BROKER, SILENCE_WITHOUT_TLS, SILENCE_EXPLAINED };
+enum silence_cause {
+    SILENCE_OF_CONTROLLERS,
+    SILENCE_OF_BROKER,
+    SILENCE_WITHOUT_TLS,
+    SILENCE_EXPLAINED
+};
 
 struct controllers_opts {
-    enum silence *silence; /* may be NULL */
+    enum silence_cause *silence; /* may be NULL */
     struct loop *loop;
     struct credentials *credentials; /* NULL = no login */
     const struct config_controller_address *controllers;

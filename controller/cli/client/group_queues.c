@@ -1,58 +1,33 @@
 #include "controller/cli/client/group_queues.h"
 
-#include "common/base/assert.h"
 #include "common/config/topic_role.h"
+#include "controller/cli/client/configs.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/share_groups.h"
-#include "proto/config_resource.h"
 #include "proto/gen/api.h"
-#include "proto/gen/describe_configs.h"
 #include "proto/gen/metadata.h"
 #include "proto/kafka_error.h"
 
-enum { TOPICS_PER_REQUEST = 1000, SOURCE_TOPIC = 1 };
+enum { TOPICS_PER_REQUEST = 1000 };
 
-static const struct exchange describe_configs = EXCHANGE(API_DESCRIBE_CONFIGS, 4);
 static const struct exchange metadata = EXCHANGE(API_METADATA, 12);
 
-/* A broker that is down must not pass for a cluster without queues. */
-static bool ask_any(struct cli *cli, struct brokers *b, const struct exchange *x,
-                    const void *request, void *response)
-{
-    struct err err;
-    for (size_t i = 0; i <= brokers_addresses(b); i++)
-        if (brokers_ask(b, BROKERS_ANY, x, request, cli->timeout_ms, &cli->arena, response, &err) ==
-            STATUS_OK)
-            return true;
-    return false;
-}
-
-/* Of all settings if `name` is NULL. The results are empty if no broker responds. */
+/* A broker that is down must not pass for a cluster without queues. Empty if none responds. */
 static struct describe_configs_result_array describe(struct cli *cli, struct brokers *b,
-                                                     const struct metadata_topic_result *topics,
-                                                     uint32_t n, const char *name)
+                                                     struct configs_query query)
 {
-    struct slice key = slice_of_text(name);
-    struct string_array keys = { .at = &key, .n = name != NULL, .is_null = name == NULL };
-    struct describe_configs_request q = { 0 };
-    struct describe_configs_response r;
-    bool fits = describe_configs_resource_array_init(&q.resources, &cli->arena, n);
-    ASSERT(fits);
-    for (uint32_t i = 0; i < n; i++)
-        q.resources.at[i] = (struct describe_configs_resource){ .type = CONFIG_RESOURCE_TOPIC,
-                                                                .name = topics[i].name,
-                                                                .keys = keys };
-    return ask_any(cli, b, &describe_configs, &q, &r) ? r.results
-                                                      : (struct describe_configs_result_array){ 0 };
+    struct describe_configs_result_array results;
+    query.type = CONFIG_RESOURCE_TOPIC;
+    (void)configs_ask(b, BROKERS_IN_TURN, query, cli->timeout_ms, &cli->arena, &results, NULL);
+    return results;
 }
 
 /* NULL if it cannot be read. */
 static const struct describe_configs_config *setting_of(struct cli *cli, struct brokers *b,
                                                         struct slice topic, const char *name)
 {
-    struct describe_configs_result_array results =
-        describe(cli, b, &(struct metadata_topic_result){ .name = topic }, 1, name);
-    return results.n == 1 && results.at->configs.n == 1 ? results.at->configs.at : NULL;
+    return configs_find(describe(cli, b, (struct configs_query){ .name = topic, .key = name }).at,
+                        name);
 }
 
 bool group_queues_has_setting(struct cli *cli, struct brokers *b, struct slice topic,
@@ -70,7 +45,7 @@ struct topic_config group_queues_config(struct cli *cli, struct brokers *b, stru
     struct arena outer = scratch_begin(cli);
     struct topic_config config = topic_config_default();
     struct describe_configs_result_array results =
-        describe(cli, b, &(struct metadata_topic_result){ .name = topic }, 1, NULL);
+        describe(cli, b, (struct configs_query){ .name = topic });
     for (uint32_t i = 0; results.n == 1 && i < results.at->configs.n; i++)
         topic_config_apply(&config, results.at->configs.at[i].name,
                            results.at->configs.at[i].value);
@@ -136,17 +111,18 @@ enum queue_use group_queues_use(struct cli *cli, struct brokers *b, const char *
     metadata_request_init(&q);
     q.topics.is_null = true;
     q.allow_auto_topic_creation = false;
-    if (!ask_any(cli, b, &metadata, &q, &r)) return QUEUES_NONE;
+    if (brokers_ask(b, BROKERS_IN_TURN, &metadata, &q, cli->timeout_ms, &cli->arena, &r, NULL) !=
+        STATUS_OK)
+        return QUEUES_NONE;
     uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
     enum queue_use use = QUEUES_NONE;
-    for (uint32_t first = 0; first < r.topics.n && use != QUEUES_USED;
-         first += TOPICS_PER_REQUEST) {
-        uint32_t left = r.topics.n - first;
+    for (uint32_t next = 0; next < r.topics.n && use != QUEUES_USED;) {
+        struct slice names[TOPICS_PER_REQUEST];
+        struct configs_query query = { .names.at = names, .key = TOPIC_QUEUE_RETENTION };
+        while (next < r.topics.n && query.names.n < TOPICS_PER_REQUEST)
+            names[query.names.n++] = r.topics.at[next++].name;
         struct arena outer = scratch_begin(cli);
-        struct describe_configs_result_array topics =
-            describe(cli, b, &r.topics.at[first],
-                     left < TOPICS_PER_REQUEST ? left : TOPICS_PER_REQUEST, TOPIC_QUEUE_RETENTION);
-        use = use_among(cli, b, group, topics, until_ms, use);
+        use = use_among(cli, b, group, describe(cli, b, query), until_ms, use);
         scratch_end(cli, outer);
     }
     return use;

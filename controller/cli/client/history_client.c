@@ -7,15 +7,7 @@ int history_client_ask(struct cli *cli, const struct describe_history_request *q
 {
     static const struct exchange describe = { .api_key = API_DESCRIBE_HISTORY,
                                               .is_idempotent = true };
-    struct controllers *controllers = cli_controllers(cli);
-    struct err err = { { 0 } };
-    if (controllers == NULL) return CLI_USAGE;
-    enum status s =
-        controllers_ask(controllers, &describe, q, cli->timeout_ms, &cli->arena, out, &err);
-    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
-    if (out->error_code == 0) return CLI_DONE;
-    return cli_fail_with(cli, failure_of_kafka(out->error_code), "cannot read the history",
-                         out->error_message);
+    return cli_require(cli, &describe, q, out, "cannot read the history");
 }
 
 json_t *history_client_events(const struct describe_history_response *r)

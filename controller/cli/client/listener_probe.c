@@ -114,11 +114,6 @@ static void on_response(struct kafka_call *call, enum status result, void *respo
     if (--p->listener->running == 0) loop_over(p->listener->loop);
 }
 
-static void on_closed(void *loop)
-{
-    loop_over(loop);
-}
-
 static void probe_listener(struct cli *cli, struct probed_listener *l, const char *cluster_id)
 {
     struct kafka_client *client =
@@ -141,7 +136,7 @@ static void probe_listener(struct cli *cli, struct probed_listener *l, const cha
         kafka_call_start(client, &p->call);
     }
     loop_wait(l->loop);
-    kafka_client_close(client, on_closed, l->loop);
+    kafka_client_close(client, loop_over, l->loop);
     loop_wait(l->loop);
 }
 

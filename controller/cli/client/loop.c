@@ -1,7 +1,8 @@
 #include "controller/cli/client/loop.h"
 
-void loop_over(struct loop *l)
+void loop_over(void *loop)
 {
+    struct loop *l = loop;
     l->is_over = true;
     l->stop(l->arg);
 }

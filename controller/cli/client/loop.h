@@ -30,7 +30,7 @@ struct loop {
  * thought for an hour: whatever starts a timer starts it behind this. */
 void loop_turn(struct loop *l);
 void loop_wait(struct loop *l);
-void loop_over(struct loop *l);
+void loop_over(void *loop); /* also a callback */
 void loop_sleep(struct loop *l, uint64_t delay_ms);
 /* Monotonic, read afresh. */
 static inline uint64_t loop_now_ms(struct loop *l)

@@ -4,13 +4,11 @@
 #include "controller/cli/client/groups.h"
 #include "controller/cli/client/scratch.h"
 #include "proto/gen/api.h"
-#include "proto/gen/offset_fetch.h"
 #include "proto/kafka_error.h"
 
 enum { EPOCH_LEAVE = -1, REBALANCE_TIMEOUT_MS = 300000, HEARTBEAT_MS_MAX = 1000, LEAVE_MS = 3000 };
 
 static const struct exchange heartbeat = EXCHANGE(API_CONSUMER_GROUP_HEARTBEAT, 1);
-static const struct exchange offset_fetch = EXCHANGE(API_OFFSET_FETCH, 8);
 static const struct exchange offset_commit = EXCHANGE(API_OFFSET_COMMIT, 9);
 
 void membership_init(struct membership *m)
@@ -159,41 +157,19 @@ void membership_close(struct membership *m)
 
 /* ---- offsets ---- */
 
-static int16_t fetched_code(const void *response)
-{
-    const struct offset_fetch_response *r = response;
-    if (r->groups.n != 1) return KAFKA_INVALID_REQUEST;
-    const struct offset_fetch_group_result *g = &r->groups.at[0];
-    if (g->error_code != 0) return g->error_code;
-    if (g->topics.n != 1) return KAFKA_INVALID_REQUEST;
-    for (uint32_t i = 0; i < g->topics.at[0].partitions.n; i++)
-        if (g->topics.at[0].partitions.at[i].error_code != 0)
-            return g->topics.at[0].partitions.at[i].error_code;
-    return 0;
-}
-
 int membership_committed(struct membership *m, const char *topic, struct int32_array partitions,
                          int64_t *out)
 {
-    struct offset_fetch_request q;
-    struct offset_fetch_response r;
-    struct offset_fetch_group group;
     struct offset_fetch_topic asked = { .name = slice_of_text(topic),
                                         .partition_indexes = partitions };
-    offset_fetch_request_init(&q);
-    offset_fetch_group_init(&group);
-    group.group_id = slice_of_text(m->group);
-    group.topics = (struct offset_fetch_topic_array){ .at = &asked, .n = 1 };
-    q.groups = (struct offset_fetch_group_array){ .at = &group, .n = 1 };
+    struct offset_fetch_partition_result_array found;
     struct arena outer = scratch_begin(m->cli);
-    struct group_question ask = { m->group, &offset_fetch, &q, fetched_code };
-    int result = groups_ask(m->cli, m->brokers, &ask, &r, NULL);
+    int result = groups_committed_in(m->cli, m->brokers, m->group, asked, &found);
     for (uint32_t i = 0; result == CLI_DONE && i < partitions.n; i++) {
-        const struct offset_fetch_topic_result *t = &r.groups.at[0].topics.at[0];
         out[i] = -1;
-        for (uint32_t j = 0; j < t->partitions.n; j++)
-            if (t->partitions.at[j].partition_index == partitions.at[i])
-                out[i] = t->partitions.at[j].committed_offset;
+        for (uint32_t j = 0; j < found.n; j++)
+            if (found.at[j].partition_index == partitions.at[i])
+                out[i] = found.at[j].committed_offset;
     }
     scratch_end(m->cli, outer);
     return result;
@@ -201,12 +177,7 @@ int membership_committed(struct membership *m, const char *topic, struct int32_a
 
 int16_t membership_commit_code(const void *response)
 {
-    const struct offset_commit_response *r = response;
-    if (r->topics.n != 1) return KAFKA_INVALID_REQUEST;
-    for (uint32_t i = 0; i < r->topics.at[0].partitions.n; i++)
-        if (r->topics.at[0].partitions.at[i].error_code != 0)
-            return r->topics.at[0].partitions.at[i].error_code;
-    return 0;
+    return groups_commit_code(response);
 }
 
 static int16_t code_unless_fenced(const void *response)

@@ -275,9 +275,8 @@ static json_t *add_topic(struct census *c, const struct topic_parts *t, struct s
 static json_t *unfinished_of(const json_t *row)
 {
     if (json_is_null(json_object_get(row, "waiting"))) return json_null();
-    return json_integer(json_integer_value(json_object_get(row, "waiting")) +
-                        json_integer_value(json_object_get(row, "in_flight")) +
-                        json_integer_value(json_object_get(row, "failed")));
+    return json_integer(tree_number(row, "waiting") + tree_number(row, "in_flight") +
+                        tree_number(row, "failed"));
 }
 
 static json_t *dead_letters_of(const struct topic_parts *t)
@@ -427,8 +426,8 @@ int queue_rows_dependents(struct cli *cli, struct brokers *b, const char *name, 
     *out = json_array();
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
-        const char *other = cli_name(cli, queue_text(row, "queue"));
-        const char *target = queue_text(row, "dead_letter_queue");
+        const char *other = cli_name(cli, tree_text(row, "queue"));
+        const char *target = tree_text(row, "dead_letter_queue");
         if (target != NULL && strcmp(target, name) == 0)
             cli_warn(cli,
                      "%s is the dead-letter queue of %s, whose failed messages then cannot move; "

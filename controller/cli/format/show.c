@@ -4,10 +4,10 @@
 #include <libsmartcols/libsmartcols.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "common/base/assert.h"
 #include "common/base/text.h"
+#include "common/base/time_text.h"
 #include "controller/cli/format/escape.h"
 
 enum { COLUMNS_MAX = 32 };
@@ -169,13 +169,27 @@ json_t *show_uuid(struct uuid id)
 
 json_t *show_time(int64_t time_ms)
 {
-    time_t seconds = (time_t)(time_ms / 1000);
-    struct tm utc;
-    char text[64];
-    if (time_ms <= 0 || gmtime_r(&seconds, &utc) == NULL ||
-        strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &utc) == 0)
-        return json_null();
-    return json_string(text);
+    return time_ms > 0 ? json_string(time_text_of(time_ms).text) : json_null();
+}
+
+json_t *show_nonempty(struct slice text)
+{
+    return text.n > 0 ? show_text(text) : json_null();
+}
+
+json_t *show_positive(int64_t number)
+{
+    return number > 0 ? json_integer(number) : json_null();
+}
+
+void tree_put(json_t *object, const char *key, json_t *take_value)
+{
+    json_object_set_new(object, key, take_value);
+}
+
+void tree_put_number(json_t *object, const char *key, uint64_t number)
+{
+    json_object_set_new(object, key, json_integer((json_int_t)number));
 }
 
 json_t *show_id(int64_t id)

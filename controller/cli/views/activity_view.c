@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "common/base/time_text.h"
 #include "controller/cli/format/escape.h"
 #include "controller/cli/format/show.h"
 
@@ -32,24 +33,11 @@ static const struct column error_columns[] = {
     { "GROUP", "group", COLUMN_PROSE },        { 0 },
 };
 
-json_t *activity_view_duration(uint64_t duration_ms)
-{
-    uint64_t seconds = duration_ms / 1000;
-    if (seconds < 120) return json_sprintf("%" PRIu64 "s", seconds);
-    if (seconds < 7200) return json_sprintf("%" PRIu64 "m", seconds / 60);
-    return json_sprintf("%" PRIu64 "h", seconds / 3600);
-}
-
-static uint64_t count_of(const json_t *row, const char *key)
-{
-    return (uint64_t)json_integer_value(json_object_get(row, key));
-}
-
 static json_t *rate_cell(const json_t *row, const char *key)
 {
     char text[16];
     if (json_is_null(json_object_get(row, key))) return json_string("unknown");
-    return json_sprintf("%s/s", show_bytes(count_of(row, key), text));
+    return json_sprintf("%s/s", show_bytes(tree_number(row, key), text));
 }
 
 static void add_rate_cells(json_t *row)
@@ -77,7 +65,9 @@ static json_t *names_cell(const json_t *rows, const char *key)
 
 static void add_idle_cell(json_t *row)
 {
-    json_object_set_new(row, "idle", activity_view_duration(count_of(row, "idle_ms")));
+    json_object_set_new(row, "idle",
+                        json_string(
+                            duration_text(tree_number(row, "idle_ms"), DURATION_SHORT).text));
 }
 
 static void add_client_cells(json_t *row)
@@ -145,8 +135,8 @@ static void add_line(const char *prefix, const json_t *string, struct text *text
 static void add_refusal(const json_t *row, struct text *text)
 {
     const json_t *remedies = json_object_get(row, "remedies");
-    json_t *idle = activity_view_duration(count_of(row, "idle_ms"));
-    uint64_t count = count_of(row, "count");
+    json_t *idle = json_string(duration_text(tree_number(row, "idle_ms"), DURATION_SHORT).text);
+    uint64_t count = tree_number(row, "count");
     add_line("", json_object_get(row, "message"), text);
     text_add(text, "  seen    %" PRIu64 " time%s, last %s ago\n", count, count == 1 ? "" : "s",
              json_string_value(idle));
@@ -173,7 +163,8 @@ void activity_view_add(json_t *tree, size_t rows_max, struct text *text)
     }
     if (json_object_get(tree, "known_for_ms") != NULL &&
         (partitions != NULL || json_array_size(clients) == 0)) {
-        json_t *age = activity_view_duration(count_of(tree, "known_for_ms"));
+        json_t *age =
+            json_string(duration_text(tree_number(tree, "known_for_ms"), DURATION_SHORT).text);
         text_add(text, "This covers the time since a broker last started, %s ago.\n",
                  json_string_value(age));
         json_decref(age);

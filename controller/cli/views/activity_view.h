@@ -16,7 +16,5 @@ void activity_sum_finish(json_t *sum);
 
 /* Shows at most `rows_max` clients, and as many refusals. Adds the cells to the tree's rows. */
 void activity_view_add(json_t *tree, size_t rows_max, struct text *text);
-/* "45s", "12m" or "3h". */
-json_t *activity_view_duration(uint64_t duration_ms);
 
 #endif

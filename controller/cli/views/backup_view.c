@@ -2,26 +2,13 @@
 
 #include <inttypes.h>
 
+#include "common/base/time_text.h"
 #include "common/remote/backup_progress.h"
 #include "controller/cli/views/status_view.h"
 
 json_t *backup_view_duration(int64_t ms)
 {
-    int64_t seconds = ms / 1000, minutes = seconds / 60;
-    if (ms < 0) return json_null();
-    if (seconds < 100) return json_sprintf("%" PRId64 " s", seconds);
-    if (minutes < 100) return json_sprintf("%" PRId64 " min", minutes);
-    return json_sprintf("%" PRId64 " h %d min", minutes / 60, (int)(minutes % 60));
-}
-
-static void put_number(json_t *row, const char *key, uint64_t value)
-{
-    json_object_set_new(row, key, json_integer((json_int_t)value));
-}
-
-static json_t *optional_text(struct slice text)
-{
-    return text.n > 0 ? show_text(text) : json_null();
+    return ms < 0 ? json_null() : json_string(duration_text(ms, DURATION_FINE).text);
 }
 
 static const char *plural(uint64_t n)
@@ -54,16 +41,16 @@ json_t *backup_view_problems(const struct backup_health *h)
 static json_t *progress_row(const struct backup_progress *p)
 {
     return json_pack("{s:I, s:I, s:o, s:o}", "age_ms", (json_int_t)p->age_ms, "size_bytes",
-                     (json_int_t)p->size_bytes, "delay", optional_text(p->delay), "fault",
-                     optional_text(p->fault));
+                     (json_int_t)p->size_bytes, "delay", show_nonempty(p->delay), "fault",
+                     show_nonempty(p->fault));
 }
 
 static json_t *records_row(const struct backup_progress *p)
 {
     json_t *row = progress_row(p);
-    put_number(row, "partitions", p->partitions);
-    put_number(row, "offsets", p->offsets);
-    put_number(row, "waiting_offsets", p->waiting_offsets);
+    tree_put_number(row, "partitions", p->partitions);
+    tree_put_number(row, "offsets", p->offsets);
+    tree_put_number(row, "waiting_offsets", p->waiting_offsets);
     return row;
 }
 
@@ -71,10 +58,10 @@ json_t *backup_view_tree(const struct backup_health *h)
 {
     if (h == NULL) return json_null();
     json_t *offsets = progress_row(&h->offsets), *metadata = progress_row(&h->metadata);
-    put_number(offsets, "groups", h->offsets.groups);
-    put_number(metadata, "backups", h->metadata_backups);
-    json_object_set_new(metadata, "key_id", optional_text(h->key_id));
-    json_object_set_new(metadata, "history_warning", optional_text(h->history_warning));
+    tree_put_number(offsets, "groups", h->offsets.groups);
+    tree_put_number(metadata, "backups", h->metadata_backups);
+    json_object_set_new(metadata, "key_id", show_nonempty(h->key_id));
+    json_object_set_new(metadata, "history_warning", show_nonempty(h->history_warning));
     return json_pack("{s:o, s:o, s:o, s:I, s:I, s:o}", "records", records_row(&h->records),
                      "offsets", offsets, "metadata", metadata, "max_age_ms",
                      (json_int_t)h->age_max_ms, "untiered_topics", (json_int_t)h->untiered_topics,
@@ -102,7 +89,7 @@ static json_t *topic_note(const struct backup_topic *t)
 {
     if (t->progress.fault.n > 0) return show_text(t->progress.fault);
     return t->is_paused ? json_string("remote.log.copy.disable has stopped its uploads")
-                        : optional_text(t->progress.delay);
+                        : show_nonempty(t->progress.delay);
 }
 
 void backup_view_add_topics(struct text *text, const struct backup_health *h)
@@ -156,7 +143,7 @@ void backup_view_add_parts(struct text *text, const struct backup_health *h)
         json_array_append_new(rows, json_pack("{s:s, s:o, s:o, s:o}", "part", part.name, "age",
                                               backup_view_duration((int64_t)part.progress->age_ms),
                                               "content", contents[i], "delay",
-                                              optional_text(part.progress->delay)));
+                                              show_nonempty(part.progress->delay)));
     }
     status_add_table(text, rows, columns);
     for (uint32_t i = 0; i < h->topics.n; i++) paused_n += h->topics.at[i].is_paused;

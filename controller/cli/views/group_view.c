@@ -273,11 +273,6 @@ int64_t group_lag(const struct group_line *l)
     return l->end > from ? l->end - from : 0;
 }
 
-static json_t *text_or_null(struct slice text)
-{
-    return text.n > 0 ? show_text(text) : json_null();
-}
-
 json_t *group_member_rows(const struct group_facts *g)
 {
     json_t *rows = json_array();
@@ -287,7 +282,7 @@ json_t *group_member_rows(const struct group_facts *g)
         for (uint32_t j = 0; j < m->reads.n; j++) partitions += (int)m->reads.at[j].partitions.n;
         json_array_append_new(rows,
                               json_pack("{s:o, s:o, s:o, s:o, s:i}", "member_id", show_text(m->id),
-                                        "instance_id", text_or_null(m->instance_id), "client_id",
+                                        "instance_id", show_nonempty(m->instance_id), "client_id",
                                         show_text(m->client_id), "host", show_text(m->host),
                                         "partitions", partitions));
     }
@@ -305,7 +300,7 @@ json_t *group_line_rows(const struct group_lines *lines)
                                         show_id(l->committed), "end", show_id(l->end), "lag",
                                         group_knows_lag(l) ? json_integer(group_lag(l))
                                                            : json_null(),
-                                        "member_id", text_or_null(l->member_id)));
+                                        "member_id", show_nonempty(l->member_id)));
         if (l->is_shared)
             json_object_set_new(json_array_get(rows, i), "members", json_integer(l->members_n));
         else

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "common/health/duration.h"
+#include "common/base/time_text.h"
 #include "common/health/wait.h"
 #include "controller/cli/views/problem_view.h"
 

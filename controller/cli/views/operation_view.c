@@ -5,12 +5,8 @@
 #include <stdlib.h>
 
 #include "common/base/limits.h"
+#include "common/base/time_text.h"
 #include "controller/cli/views/status_view.h"
-
-static json_t *positive_or_null(uint64_t n)
-{
-    return n > 0 ? json_integer((json_int_t)n) : json_null();
-}
 
 static json_t *bytes_text(uint64_t bytes)
 {
@@ -63,17 +59,6 @@ static json_t *description(const struct cluster_status_operation *o)
     return json_string("reassign partitions");
 }
 
-static void add_estimate(struct text *text, int64_t ms)
-{
-    int64_t seconds = ms / 1000 + 1;
-    if (seconds < 120)
-        text_add(text, ", about %" PRId64 " s", seconds);
-    else if (seconds < 7200)
-        text_add(text, ", about %" PRId64 " min", (seconds + 30) / 60);
-    else
-        text_add(text, ", about %.1f h", (double)seconds / 3600);
-}
-
 const char *operation_progress_line(const struct cluster_status_operation *o,
                                     char out[OPERATION_LINE_SIZE])
 {
@@ -86,7 +71,8 @@ const char *operation_progress_line(const struct cluster_status_operation *o,
         text_add(&text, "%d of %" PRId64 " moves done", o->moves_done, moves);
     if (o->moves_running > 0 || o->moves_waiting > 0)
         text_add(&text, ", %s left", show_bytes(o->bytes_left, bytes));
-    if (o->bytes_left > 0 && o->remaining_ms >= 0) add_estimate(&text, o->remaining_ms);
+    if (o->bytes_left > 0 && o->remaining_ms >= 0)
+        text_add(&text, ", about %s", duration_text(o->remaining_ms + 1000, DURATION_FINE).text);
     if (o->detail.n > 0)
         text_add(&text, "%s%s%.*s", moves > 0 ? "; " : "",
                  o->state == CLUSTER_STATUS_OPERATION_STATE_BLOCKED ? "blocked by: " : "",
@@ -100,12 +86,12 @@ const char *operation_progress_line(const struct cluster_status_operation *o,
 static json_t *operation_tree(const struct cluster_status_operation *o)
 {
     return json_pack("{s:o, s:s, s:o, s:s, s:b, s:o, s:o, s:o, s:o, s:i, s:i, s:i, s:I, s:o, s:o}",
-                     "id", positive_or_null(o->operation_id), "kind", operation_kind_text(o->kind),
+                     "id", show_positive(o->operation_id), "kind", operation_kind_text(o->kind),
                      "description", description(o), "state",
                      cluster_status_operation_state_text(o->state), "is_automatic", o->is_automatic,
                      "broker", show_id(o->broker_id), "topic", show_text(o->topic), "replication",
-                     positive_or_null((uint64_t)o->replication), "started_ms",
-                     positive_or_null((uint64_t)o->started_ms), "moves_done", o->moves_done,
+                     show_positive((uint64_t)o->replication), "started_ms",
+                     show_positive((uint64_t)o->started_ms), "moves_done", o->moves_done,
                      "moves_running", o->moves_running, "moves_waiting", o->moves_waiting,
                      "bytes_left", (json_int_t)o->bytes_left, "remaining_ms",
                      show_id(o->remaining_ms), "detail", show_text(o->detail));
@@ -147,7 +133,7 @@ json_t *operation_rows(const struct cluster_status_response *s, enum operations_
 json_t *move_tree(const struct cluster_status_move *move)
 {
     if (move == NULL) return json_null();
-    return json_pack("{s:o, s:o, s:I}", "operation", positive_or_null(move->operation_id),
+    return json_pack("{s:o, s:o, s:I}", "operation", show_positive(move->operation_id),
                      "original_brokers", brokers_tree(&move->original_brokers), "bytes_left",
                      (json_int_t)move->bytes_left);
 }

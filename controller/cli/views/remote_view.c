@@ -3,16 +3,6 @@
 #include "controller/cli/views/backup_view.h"
 #include "controller/cli/views/status_view.h"
 
-static void put(json_t *object, const char *key, json_t *take_value)
-{
-    json_object_set_new(object, key, take_value);
-}
-
-static json_t *optional_text(struct slice text)
-{
-    return text.n > 0 ? show_text(text) : json_null();
-}
-
 static json_t *node_object(enum node_role role, int32_t node_id)
 {
     const char *name = role == NODE_ROLE_BROKER ? "broker" : "controller";
@@ -66,7 +56,7 @@ static json_t *node_detail(const struct remote_node *node, const char *state)
         snprintf(text, sizeof text, "%.*s: %.*s", (int)step->name.n, (const char *)step->name.at,
                  (int)step->message.n, (const char *)step->message.at);
     else
-        return node->steps.n > 0 ? json_null() : optional_text(node->bucket.message);
+        return node->steps.n > 0 ? json_null() : show_nonempty(node->bucket.message);
     return show_text(slice_of_text(text));
 }
 
@@ -81,7 +71,7 @@ static json_t *step_rows(const struct remote_check_step_array *steps)
         json_array_append_new(rows,
                               json_pack("{s:o, s:s, s:I, s:o}", "step", show_text(s->name),
                                         "result", result, "duration_ms", (json_int_t)s->duration_ms,
-                                        "message", optional_text(s->message)));
+                                        "message", show_nonempty(s->message)));
     }
     return rows;
 }
@@ -93,10 +83,10 @@ json_t *remote_view_nodes(const struct remote_node_array *nodes, struct slice lo
         const struct remote_node *node = &nodes->at[i];
         const char *state = node_state(node, location);
         json_t *row = node_object(node->role, node->node_id);
-        put(row, "state", json_string(state));
-        put(row, "bucket", optional_text(node->bucket.location));
-        put(row, "detail", node_detail(node, state));
-        if (node->steps.n > 0) put(row, "steps", step_rows(&node->steps));
+        tree_put(row, "state", json_string(state));
+        tree_put(row, "bucket", show_nonempty(node->bucket.location));
+        tree_put(row, "detail", node_detail(node, state));
+        if (node->steps.n > 0) tree_put(row, "steps", step_rows(&node->steps));
         json_array_append_new(rows, row);
     }
     return rows;
@@ -133,12 +123,12 @@ static json_t *reported(const struct remote_usage *u, uint64_t value)
 
 static void put_usage(json_t *row, const struct remote_usage *u)
 {
-    put(row, "local_bytes", reported(u, u->local_bytes));
-    put(row, "remote_bytes", reported(u, u->remote_bytes));
-    put(row, "objects", reported(u, u->objects));
-    put(row, "damaged_objects", reported(u, u->damaged_objects));
-    put(row, "upload_lag_ms", show_id(u->upload_lag_ms));
-    put(row, "error", optional_text(u->error));
+    tree_put(row, "local_bytes", reported(u, u->local_bytes));
+    tree_put(row, "remote_bytes", reported(u, u->remote_bytes));
+    tree_put(row, "objects", reported(u, u->objects));
+    tree_put(row, "damaged_objects", reported(u, u->damaged_objects));
+    tree_put(row, "upload_lag_ms", show_id(u->upload_lag_ms));
+    tree_put(row, "error", show_nonempty(u->error));
 }
 
 /* Adds the cells that only tables have. */
@@ -146,9 +136,9 @@ static json_t *with_words(json_t *take_row, const struct remote_usage *u)
 {
     char bytes[16];
     if (u->reported_partitions == 0) return take_row;
-    put(take_row, "local", json_string(show_bytes(u->local_bytes, bytes)));
-    put(take_row, "remote", json_string(show_bytes(u->remote_bytes, bytes)));
-    put(take_row, "lag", backup_view_duration(u->upload_lag_ms));
+    tree_put(take_row, "local", json_string(show_bytes(u->local_bytes, bytes)));
+    tree_put(take_row, "remote", json_string(show_bytes(u->remote_bytes, bytes)));
+    tree_put(take_row, "lag", backup_view_duration(u->upload_lag_ms));
     return take_row;
 }
 
@@ -172,7 +162,7 @@ json_t *remote_view_topic(const struct describe_remote_topic *topic)
     json_t *partitions = json_array();
     for (uint32_t i = 0; i < topic->partitions.n; i++)
         json_array_append_new(partitions, partition_row(&topic->partitions.at[i]));
-    put(row, "partitions", partitions);
+    tree_put(row, "partitions", partitions);
     return row;
 }
 
@@ -206,7 +196,7 @@ static json_t *purge_rows(const struct describe_remote_response *r)
     json_t *rows = json_array();
     for (uint32_t i = 0; i < r->purges.n; i++)
         json_array_append_new(rows,
-                              json_pack("{s:o, s:o}", "topic", optional_text(r->purges.at[i].name),
+                              json_pack("{s:o, s:o}", "topic", show_nonempty(r->purges.at[i].name),
                                         "topic_id", show_uuid(r->purges.at[i].topic_id)));
     return rows;
 }
@@ -216,7 +206,7 @@ json_t *remote_view_status(const struct describe_remote_response *r)
     json_t *topics = json_array();
     for (uint32_t i = 0; i < r->topics.n; i++)
         json_array_append_new(topics, remote_view_topic(&r->topics.at[i]));
-    return json_pack("{s:o, s:o, s:o, s:i, s:o, s:o}", "bucket", optional_text(r->location),
+    return json_pack("{s:o, s:o, s:o, s:i, s:o, s:o}", "bucket", show_nonempty(r->location),
                      "nodes", remote_view_nodes(&r->nodes, r->location), "topics", topics,
                      "purge_count", r->purge_count, "purges", purge_rows(r), "backup",
                      backup_view_tree(r->backup));
@@ -226,8 +216,8 @@ static json_t *topic_table_row(const struct describe_remote_topic *t)
 {
     json_t *row = with_words(remote_view_topic(t), &t->total);
     if (t->total.reported_partitions < t->partition_count)
-        put(row, "partition_count",
-            json_sprintf("%d of %d", t->total.reported_partitions, t->partition_count));
+        tree_put(row, "partition_count",
+                 json_sprintf("%d of %d", t->total.reported_partitions, t->partition_count));
     return row;
 }
 
@@ -267,9 +257,9 @@ static json_t *finding_rows(const struct cluster_status_response *s)
     for (uint32_t i = 0; i < s->remote_findings.n; i++) {
         const struct cluster_status_remote_finding *f = &s->remote_findings.at[i];
         json_t *row = node_object(f->role, f->node_id);
-        put(row, "topic", optional_text(f->topic));
-        put(row, "partition", show_id(f->partition));
-        put(row, "detail", show_text(f->detail));
+        tree_put(row, "topic", show_nonempty(f->topic));
+        tree_put(row, "partition", show_id(f->partition));
+        tree_put(row, "detail", show_text(f->detail));
         json_array_append_new(rows, row);
     }
     return rows;
@@ -277,6 +267,6 @@ static json_t *finding_rows(const struct cluster_status_response *s)
 
 void remote_findings_put(const struct cluster_status_response *s, json_t *tree)
 {
-    put(tree, "bucket", optional_text(s->bucket));
-    put(tree, "remote_findings", finding_rows(s));
+    tree_put(tree, "bucket", show_nonempty(s->bucket));
+    tree_put(tree, "remote_findings", finding_rows(s));
 }

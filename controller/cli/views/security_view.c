@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/time_text.h"
 #include "common/security/authorizer.h"
 #include "common/tls/pem.h"
 #include "common/tls/tls.h"
@@ -33,14 +34,14 @@ static const char *node_name(const struct cluster_status_process_security *p,
 
 static json_t *process_tree(const struct cluster_status_process_security *p)
 {
-    char name[SECURE_PEER_TEXT_SIZE], when[PEM_TIME_SIZE];
+    char name[SECURE_PEER_TEXT_SIZE];
     return json_pack(
         "{s:s, s:s, s:s, s:o, s:o, s:s?, s:b}", "node", node_name(p, name), "tls_cluster",
         p->tls_mode <= SECURE_REQUIRE ? secure_mode_name(p->tls_mode) : "unknown", "authorization",
         authorization_name(p->authorization), "plaintext_links",
         show_id(p->is_configured ? p->plaintext_node_connections : -1), "plaintext_clients",
         show_id(p->is_configured ? p->plaintext_client_connections : -1), "certificate_expires",
-        p->certificate_expires_ms != 0 ? pem_time_text(p->certificate_expires_ms, when) : NULL,
+        p->certificate_expires_ms != 0 ? time_text_of(p->certificate_expires_ms).text : NULL,
         "has_reload_failed", p->has_reload_failed);
 }
 
@@ -69,8 +70,7 @@ void security_view_add(const struct cluster_status_response *s, struct text *out
 
 void security_view_add_own_expiry(const struct secure *own, int64_t now_ms, struct text *out)
 {
-    char when[PEM_TIME_SIZE];
     if (expires_soon(own->expires_ms, now_ms))
         text_add(out, "warning: a certificate in this command's --certs or --ca expires at %s\n",
-                 pem_time_text(own->expires_ms, when));
+                 time_text_of(own->expires_ms).text);
 }

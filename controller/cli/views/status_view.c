@@ -20,18 +20,6 @@
 #include "proto/forward_wait.h"
 #include "proto/mirror_fence.h"
 
-static void put(json_t *object, const char *key, json_t *take_value)
-{
-    int failed = json_object_set_new(object, key, take_value);
-    ASSERT(failed == 0);
-}
-
-static void append(json_t *array, json_t *take_value)
-{
-    int failed = json_array_append_new(array, take_value);
-    ASSERT(failed == 0);
-}
-
 static json_t *address(struct slice host, uint16_t port)
 {
     char text[LIMIT_ADDRESS];
@@ -64,14 +52,14 @@ static json_t *controller_tree(const struct cluster_status_response *s,
                                const struct cluster_status_controller *c)
 {
     json_t *o = json_object();
-    put(o, "node_id", json_integer(c->node_id));
-    put(o, "address", address(c->host, c->port));
-    put(o, "role", json_string(group_role_text(c->role)));
-    put(o, "is_leader", json_boolean(c->node_id == s->leader_id));
-    put(o, "is_connected", json_boolean(c->is_connected));
-    put(o, "replica_id", json_integer((json_int_t)c->replica_id));
-    put(o, "match_index", json_integer((json_int_t)c->match_index));
-    put(o, "problem", show_text(c->problem));
+    tree_put(o, "node_id", json_integer(c->node_id));
+    tree_put(o, "address", address(c->host, c->port));
+    tree_put(o, "role", json_string(group_role_text(c->role)));
+    tree_put(o, "is_leader", json_boolean(c->node_id == s->leader_id));
+    tree_put(o, "is_connected", json_boolean(c->is_connected));
+    tree_put(o, "replica_id", json_integer((json_int_t)c->replica_id));
+    tree_put(o, "match_index", json_integer((json_int_t)c->match_index));
+    tree_put(o, "problem", show_text(c->problem));
     return o;
 }
 
@@ -79,7 +67,7 @@ json_t *status_controllers(const struct cluster_status_response *s)
 {
     json_t *all = json_array();
     for (uint32_t i = 0; i < s->controllers.n; i++)
-        append(all, controller_tree(s, &s->controllers.at[i]));
+        json_array_append_new(all, controller_tree(s, &s->controllers.at[i]));
     return all;
 }
 
@@ -91,7 +79,7 @@ json_t *status_controller_rows(const struct cluster_status_response *s)
     json_array_foreach(rows, i, row)
     {
         if (json_is_true(json_object_get(row, "is_leader")))
-            put(row, "role", json_string("leader"));
+            tree_put(row, "role", json_string("leader"));
     }
     return rows;
 }
@@ -120,7 +108,7 @@ static json_t *listeners_tree(const struct listener_address_array *listeners)
     for (uint32_t i = 0; i < listeners->n; i++) {
         const struct listener_address *l = &listeners->at[i];
         json_t *name = show_text(l->name);
-        put(o, json_is_string(name) ? json_string_value(name) : "", address(l->host, l->port));
+        tree_put(o, json_is_string(name) ? json_string_value(name) : "", address(l->host, l->port));
         json_decref(name);
     }
     return o;
@@ -129,40 +117,42 @@ static json_t *listeners_tree(const struct listener_address_array *listeners)
 static json_t *texts(const struct string_array *array)
 {
     json_t *all = json_array();
-    for (uint32_t i = 0; i < array->n; i++) append(all, show_text(array->at[i]));
+    for (uint32_t i = 0; i < array->n; i++) json_array_append_new(all, show_text(array->at[i]));
     return all;
 }
 
 static json_t *broker_tree(const struct cluster_status_broker *b)
 {
     json_t *o = json_object();
-    put(o, "node_id", json_integer(b->node_id));
-    put(o, "state", show_text(b->state));
-    put(o, "mode", show_text(b->mode));
-    put(o, "is_connected", json_boolean(b->is_connected));
-    put(o, "is_shutting_down", json_boolean(b->is_shutting_down));
-    put(o, "is_access_stale", json_boolean(b->is_access_stale));
-    put(o, "slow_reason",
-        b->slow_reason != SLOW_NONE ? json_string(slow_reason_name(b->slow_reason)) : json_null());
-    put(o, "rack", b->rack.n > 0 ? show_text(b->rack) : json_null());
-    put(o, "machine", show_text(b->machine));
-    put(o, "listeners", listeners_tree(&b->listeners));
-    put(o, "folder_id", show_uuid(b->folder_id));
-    put(o, "heard_ms_ago", show_id(b->heard_ms_ago));
-    put(o, "software_version", show_text(b->software_version));
-    put(o, "replicas", json_integer(b->replicas));
-    put(o, "leaders", json_integer(b->leaders));
-    put(o, "size_bytes", json_integer((json_int_t)b->size_bytes));
-    put(o, "disk_free_bytes", json_integer((json_int_t)b->disk_free_bytes));
-    put(o, "disk_total_bytes", json_integer((json_int_t)b->disk_total_bytes));
-    put(o, "unknown", texts(&b->strangers));
+    tree_put(o, "node_id", json_integer(b->node_id));
+    tree_put(o, "state", show_text(b->state));
+    tree_put(o, "mode", show_text(b->mode));
+    tree_put(o, "is_connected", json_boolean(b->is_connected));
+    tree_put(o, "is_shutting_down", json_boolean(b->is_shutting_down));
+    tree_put(o, "is_access_stale", json_boolean(b->is_access_stale));
+    tree_put(o, "slow_reason",
+             b->slow_reason != SLOW_NONE ? json_string(slow_reason_name(b->slow_reason))
+                                         : json_null());
+    tree_put(o, "rack", b->rack.n > 0 ? show_text(b->rack) : json_null());
+    tree_put(o, "machine", show_text(b->machine));
+    tree_put(o, "listeners", listeners_tree(&b->listeners));
+    tree_put(o, "folder_id", show_uuid(b->folder_id));
+    tree_put(o, "heard_ms_ago", show_id(b->heard_ms_ago));
+    tree_put(o, "software_version", show_text(b->software_version));
+    tree_put(o, "replicas", json_integer(b->replicas));
+    tree_put(o, "leaders", json_integer(b->leaders));
+    tree_put(o, "size_bytes", json_integer((json_int_t)b->size_bytes));
+    tree_put(o, "disk_free_bytes", json_integer((json_int_t)b->disk_free_bytes));
+    tree_put(o, "disk_total_bytes", json_integer((json_int_t)b->disk_total_bytes));
+    tree_put(o, "unknown", texts(&b->strangers));
     return o;
 }
 
 json_t *status_brokers(const struct cluster_status_response *s)
 {
     json_t *all = json_array();
-    for (uint32_t i = 0; i < s->brokers.n; i++) append(all, broker_tree(&s->brokers.at[i]));
+    for (uint32_t i = 0; i < s->brokers.n; i++)
+        json_array_append_new(all, broker_tree(&s->brokers.at[i]));
     return all;
 }
 
@@ -204,17 +194,18 @@ json_t *status_broker_rows(const struct cluster_status_response *s)
         json_t *row = json_array_get(rows, i);
         char text[16];
         json_t *state = state_text(b);
-        put(row, "state",
-            json_sprintf("%s%s", json_string_value(state),
-                         b->is_access_stale ? ", access stale" : ""));
+        tree_put(row, "state",
+                 json_sprintf("%s%s", json_string_value(state),
+                              b->is_access_stale ? ", access stale" : ""));
         json_decref(state);
-        put(row, "address", client_address(&b->listeners));
+        tree_put(row, "address", client_address(&b->listeners));
         bool is_told =
             b->disk_free_bytes > 0 || b->disk_total_bytes > 0; /* since this leader leads */
-        put(row, "size", is_told ? json_string(show_bytes(b->size_bytes, text)) : json_null());
-        put(row, "free", is_told ? json_string(show_bytes(b->disk_free_bytes, text)) : json_null());
-        put(row, "heard", seconds_ago(b->heard_ms_ago));
-        if (b->strangers.n == 0) put(row, "unknown", json_null());
+        tree_put(row, "size", is_told ? json_string(show_bytes(b->size_bytes, text)) : json_null());
+        tree_put(row, "free",
+                 is_told ? json_string(show_bytes(b->disk_free_bytes, text)) : json_null());
+        tree_put(row, "heard", seconds_ago(b->heard_ms_ago));
+        if (b->strangers.n == 0) tree_put(row, "unknown", json_null());
     }
     return rows;
 }
@@ -249,43 +240,45 @@ const struct column status_replica_columns[] = {
 static json_t *replica_tree(const struct cluster_status_replica *r)
 {
     json_t *o = json_object();
-    put(o, "broker", json_integer(r->broker_id));
-    put(o, "replica_id", json_integer((json_int_t)r->replica_id));
-    put(o, "role", json_string(group_role_text(r->role)));
-    put(o, "is_wanted", json_boolean(r->is_wanted));
-    put(o, "state", show_text(r->state));
-    put(o, "offset_start", show_id(r->offset_start));
-    put(o, "offset_end", json_integer((json_int_t)r->offset_end));
-    put(o, "last_index", json_integer((json_int_t)r->last_index));
-    put(o, "size_bytes", json_integer((json_int_t)r->size_bytes));
-    put(o, "problem", show_text(r->problem));
+    tree_put(o, "broker", json_integer(r->broker_id));
+    tree_put(o, "replica_id", json_integer((json_int_t)r->replica_id));
+    tree_put(o, "role", json_string(group_role_text(r->role)));
+    tree_put(o, "is_wanted", json_boolean(r->is_wanted));
+    tree_put(o, "state", show_text(r->state));
+    tree_put(o, "offset_start", show_id(r->offset_start));
+    tree_put(o, "offset_end", json_integer((json_int_t)r->offset_end));
+    tree_put(o, "last_index", json_integer((json_int_t)r->last_index));
+    tree_put(o, "size_bytes", json_integer((json_int_t)r->size_bytes));
+    tree_put(o, "problem", show_text(r->problem));
     return o;
 }
 
 static json_t *partition_tree(const struct cluster_status_partition *p)
 {
     json_t *o = json_object(), *replicas = json_array();
-    for (uint32_t i = 0; i < p->replicas.n; i++) append(replicas, replica_tree(&p->replicas.at[i]));
-    put(o, "partition", json_integer(p->partition));
-    put(o, "raft_group", json_integer((json_int_t)p->raft_group));
-    put(o, "leader", show_id(p->leader_broker_id));
-    put(o, "leader_term", json_integer(p->leader_term));
-    put(o, "is_deleting", json_boolean(p->is_deleting));
-    put(o, "shares_machine", json_boolean(p->shares_machine));
-    put(o, "quorum_domain", show_text(p->quorum_domain));
-    put(o, "verdict", json_string(cluster_status_verdict_text(p->verdict)));
-    put(o, "wanted", show_text(p->wanted));
-    put(o, "actual", show_text(p->actual));
-    put(o, "blocked_by", show_text(p->blocked_by));
-    put(o, "next_action", show_text(p->next_action));
-    put(o, "next_try_ms", show_id(p->next_try_ms));
-    put(o, "move", move_tree(p->move));
-    put(o, "overdue_transaction_minutes",
-        show_id(p->overdue_transaction_minutes > 0 ? (int64_t)p->overdue_transaction_minutes : -1));
-    put(o, "forward_wait",
-        p->forward_wait != FORWARD_WAIT_NONE ? json_string(forward_wait_name(p->forward_wait))
-                                             : json_null());
-    put(o, "replicas", replicas);
+    for (uint32_t i = 0; i < p->replicas.n; i++)
+        json_array_append_new(replicas, replica_tree(&p->replicas.at[i]));
+    tree_put(o, "partition", json_integer(p->partition));
+    tree_put(o, "raft_group", json_integer((json_int_t)p->raft_group));
+    tree_put(o, "leader", show_id(p->leader_broker_id));
+    tree_put(o, "leader_term", json_integer(p->leader_term));
+    tree_put(o, "is_deleting", json_boolean(p->is_deleting));
+    tree_put(o, "shares_machine", json_boolean(p->shares_machine));
+    tree_put(o, "quorum_domain", show_text(p->quorum_domain));
+    tree_put(o, "verdict", json_string(cluster_status_verdict_text(p->verdict)));
+    tree_put(o, "wanted", show_text(p->wanted));
+    tree_put(o, "actual", show_text(p->actual));
+    tree_put(o, "blocked_by", show_text(p->blocked_by));
+    tree_put(o, "next_action", show_text(p->next_action));
+    tree_put(o, "next_try_ms", show_id(p->next_try_ms));
+    tree_put(o, "move", move_tree(p->move));
+    tree_put(o, "overdue_transaction_minutes",
+             show_id(p->overdue_transaction_minutes > 0 ? (int64_t)p->overdue_transaction_minutes
+                                                        : -1));
+    tree_put(o, "forward_wait",
+             p->forward_wait != FORWARD_WAIT_NONE ? json_string(forward_wait_name(p->forward_wait))
+                                                  : json_null());
+    tree_put(o, "replicas", replicas);
     return o;
 }
 
@@ -303,7 +296,8 @@ json_t *status_assignment(const struct cluster_status_partition *p)
 {
     json_t *all = json_array();
     for (uint32_t i = 0; i < p->replicas.n; i++)
-        if (p->replicas.at[i].is_wanted) append(all, json_integer(p->replicas.at[i].broker_id));
+        if (p->replicas.at[i].is_wanted)
+            json_array_append_new(all, json_integer(p->replicas.at[i].broker_id));
     return all;
 }
 
@@ -325,10 +319,10 @@ json_t *status_partition_rows(const struct cluster_status_response *s, const str
         bool is_settled = p->verdict == CLUSTER_STATUS_VERDICT_SETTLED;
         if (!is_of(p, topic_id) || (is_settled && which == STATUS_UNSETTLED_PARTITIONS)) continue;
         json_t *row = partition_tree(p);
-        put(row, "topic", show_text(p->topic));
-        put(row, "on", status_assignment(p));
-        put(row, "verdict", json_string(partition_state(p)));
-        append(rows, row);
+        tree_put(row, "topic", show_text(p->topic));
+        tree_put(row, "on", status_assignment(p));
+        tree_put(row, "verdict", json_string(partition_state(p)));
+        json_array_append_new(rows, row);
     }
     return rows;
 }
@@ -340,8 +334,8 @@ json_t *status_replica_rows(const struct cluster_status_response *s, const struc
         const struct cluster_status_partition *p = &s->partitions.at[i];
         for (uint32_t j = 0; is_of(p, topic_id) && j < p->replicas.n; j++) {
             json_t *row = replica_tree(&p->replicas.at[j]);
-            put(row, "partition", json_integer(p->partition));
-            append(rows, row);
+            tree_put(row, "partition", json_integer(p->partition));
+            json_array_append_new(rows, row);
         }
     }
     return rows;
@@ -490,16 +484,16 @@ json_t *status_topics(const struct cluster_status_response *s)
         const struct cluster_status_partition *p = &s->partitions.at[i];
         if (status_is_first_of_topic(s, i)) {
             json_t *o = json_object();
-            put(o, "topic", show_text(p->topic));
-            put(o, "topic_id", show_uuid(p->topic_id));
-            put(o, "is_deleting", json_boolean(p->is_deleting));
-            put(o, "shares_machine", json_boolean(p->shares_machine));
-            put(o, "is_staging", json_boolean(is_staging_topic(p->topic_id)));
-            put(o, "fenced_by", fence_owner_of(p));
-            put(o, "partitions", partitions = json_array());
-            append(topics, o);
+            tree_put(o, "topic", show_text(p->topic));
+            tree_put(o, "topic_id", show_uuid(p->topic_id));
+            tree_put(o, "is_deleting", json_boolean(p->is_deleting));
+            tree_put(o, "shares_machine", json_boolean(p->shares_machine));
+            tree_put(o, "is_staging", json_boolean(is_staging_topic(p->topic_id)));
+            tree_put(o, "fenced_by", fence_owner_of(p));
+            tree_put(o, "partitions", partitions = json_array());
+            json_array_append_new(topics, o);
         }
-        append(partitions, partition_tree(p));
+        json_array_append_new(partitions, partition_tree(p));
     }
     return topics;
 }
@@ -534,21 +528,21 @@ json_t *status_topic_rows(const struct cluster_status_response *s)
         struct status_counts c = status_count(&one, NULL);
         struct status_replication r = status_replication(&one, NULL);
         json_t *o = json_object();
-        put(o, "topic", show_text(p->topic));
-        put(o, "topic_id", show_uuid(p->topic_id));
-        put(o, "partitions", json_integer((json_int_t)c.partitions));
-        put(o, "fenced_by", fence_owner_of(p));
-        put(o, "replication", json_integer(r.max));
-        put(o, "replication_min", json_integer(r.min));
-        put(o, "replication_range",
-            r.min < r.max ? json_sprintf("%d-%d", r.min, r.max) : json_sprintf("%d", r.max));
-        put(o, "leaderless", json_integer((json_int_t)c.leaderless));
-        put(o, "working", json_integer((json_int_t)c.working));
-        put(o, "blocked", json_integer((json_int_t)c.blocked));
-        put(o, "degraded", json_integer((json_int_t)c.degraded));
-        put(o, "state", json_string(c.deleting > 0 ? "deleting" : "active"));
-        put(o, "is_staging", json_boolean(is_staging_topic(p->topic_id)));
-        append(rows, o);
+        tree_put(o, "topic", show_text(p->topic));
+        tree_put(o, "topic_id", show_uuid(p->topic_id));
+        tree_put(o, "partitions", json_integer((json_int_t)c.partitions));
+        tree_put(o, "fenced_by", fence_owner_of(p));
+        tree_put(o, "replication", json_integer(r.max));
+        tree_put(o, "replication_min", json_integer(r.min));
+        tree_put(o, "replication_range",
+                 r.min < r.max ? json_sprintf("%d-%d", r.min, r.max) : json_sprintf("%d", r.max));
+        tree_put(o, "leaderless", json_integer((json_int_t)c.leaderless));
+        tree_put(o, "working", json_integer((json_int_t)c.working));
+        tree_put(o, "blocked", json_integer((json_int_t)c.blocked));
+        tree_put(o, "degraded", json_integer((json_int_t)c.degraded));
+        tree_put(o, "state", json_string(c.deleting > 0 ? "deleting" : "active"));
+        tree_put(o, "is_staging", json_boolean(is_staging_topic(p->topic_id)));
+        json_array_append_new(rows, o);
     }
     return rows;
 }
@@ -568,28 +562,29 @@ json_t *status_tree(const struct cluster_status_response *s)
     json_t *o = json_object();
     if (s->is_evaluated) problem_view_put(&s->problems, health_may_stop_node(s), o);
     if (s->is_evaluated) problem_view_put_findings(s, o);
-    if (s->is_evaluated) put(o, "impaired_nodes", problem_view_impaired_nodes(s));
-    put(o, "cluster_id", show_uuid(s->cluster_id));
-    put(o, "leader_id", show_id(s->leader_id));
-    put(o, "term", json_integer(s->term));
-    put(o, "version", json_integer((json_int_t)s->version));
-    put(o, "applied_index", json_integer((json_int_t)s->applied_index));
-    put(o, "state_hash", status_hash(s));
-    put(o, "feature_level", json_integer(s->feature_level));
-    put(o, "controllers", status_controllers(s));
-    put(o, "brokers", status_brokers(s));
+    if (s->is_evaluated) tree_put(o, "impaired_nodes", problem_view_impaired_nodes(s));
+    tree_put(o, "cluster_id", show_uuid(s->cluster_id));
+    tree_put(o, "leader_id", show_id(s->leader_id));
+    tree_put(o, "term", json_integer(s->term));
+    tree_put(o, "version", json_integer((json_int_t)s->version));
+    tree_put(o, "applied_index", json_integer((json_int_t)s->applied_index));
+    tree_put(o, "state_hash", status_hash(s));
+    tree_put(o, "feature_level", json_integer(s->feature_level));
+    tree_put(o, "controllers", status_controllers(s));
+    tree_put(o, "brokers", status_brokers(s));
     outsider_view_put(s, o);
     remote_findings_put(s, o);
-    put(o, "restore", show_text(s->restore));
-    put(o, "backup_error", show_text(s->backup_error));
+    tree_put(o, "restore", show_text(s->restore));
+    tree_put(o, "backup_error", show_text(s->backup_error));
     json_object_set_new(o, "mirror_findings", mirror_findings_rows(s));
-    put(o, "security", security_view_tree(s));
-    put(o, "operations", operations_tree(s));
-    put(o, "transfer_bytes_per_second",
-        show_id(s->transfer_bytes_per_second > 0 ? (int64_t)s->transfer_bytes_per_second : -1));
-    put(o, "partitions_settled", json_integer((json_int_t)c.settled));
-    put(o, "partitions_working", json_integer((json_int_t)c.working));
-    put(o, "partitions_blocked", json_integer((json_int_t)c.blocked));
-    put(o, "topics", status_topics(s));
+    tree_put(o, "security", security_view_tree(s));
+    tree_put(o, "operations", operations_tree(s));
+    tree_put(o, "transfer_bytes_per_second",
+             show_id(s->transfer_bytes_per_second > 0 ? (int64_t)s->transfer_bytes_per_second
+                                                      : -1));
+    tree_put(o, "partitions_settled", json_integer((json_int_t)c.settled));
+    tree_put(o, "partitions_working", json_integer((json_int_t)c.working));
+    tree_put(o, "partitions_blocked", json_integer((json_int_t)c.blocked));
+    tree_put(o, "topics", status_topics(s));
     return o;
 }

@@ -1,4 +1,5 @@
 /* flotilla cluster events: lists the events of the day's history. */
+#include "common/base/time_text.h"
 #include "common/config/point_in_time.h"
 #include "controller/cli/client/history_client.h"
 
@@ -47,13 +48,12 @@ int run_cluster_events(struct cli *cli, const struct args *args)
     struct describe_history_response r;
     int failed = history_client_ask(cli, &q, &r);
     if (failed != CLI_DONE) return failed;
-    char time[POINT_IN_TIME_TEXT_SIZE];
     failed = cli_show(cli, history_client_events(&r), columns);
     if (r.omitted_events > 0)
         cli_warn(cli, "only the newest %u of %u events are listed; raise --count, or use --until",
                  r.events.n, r.events.n + r.omitted_events);
     if (r.dropped_before_ms > 0)
         cli_warn(cli, "the history is at its size limit, so events before %s may be missing",
-                 point_in_time_text(r.dropped_before_ms, time));
+                 time_text_of(r.dropped_before_ms).text);
     return failed;
 }

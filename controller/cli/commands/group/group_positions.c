@@ -22,15 +22,11 @@ static int fetch_offsets(struct cli *cli, struct brokers *b, struct slice name,
                          int16_t (*code_of)(const void *response),
                          struct offset_fetch_topic_result_array *out)
 {
-    struct offset_fetch_request q;
+    struct offset_fetch_request *q =
+        groups_offsets_request(offset_fetch.version, (struct string_array){ .at = &name, .n = 1 },
+                               NULL, &cli->arena);
     struct offset_fetch_response r;
-    struct offset_fetch_group group;
-    offset_fetch_request_init(&q);
-    offset_fetch_group_init(&group);
-    group.group_id = name;
-    group.topics.is_null = true;
-    q.groups = (struct offset_fetch_group_array){ .at = &group, .n = 1 };
-    struct group_question ask = { arena_text(&cli->arena, name), &offset_fetch, &q, code_of };
+    struct group_question ask = { arena_text(&cli->arena, name), &offset_fetch, q, code_of };
     int failed = groups_ask(cli, b, &ask, &r, NULL);
     *out = (struct offset_fetch_topic_result_array){ 0 };
     if (failed == CLI_DONE && r.groups.n == 1) *out = r.groups.at[0].topics;

@@ -1,25 +1,19 @@
 #include "controller/cli/commands/mirror/broker_settings.h"
 
 #include "common/config/mirror_defaults.h"
-#include "proto/config_resource.h"
-#include "proto/gen/api.h"
-#include "proto/gen/describe_configs.h"
+#include "controller/cli/client/configs.h"
 
 struct topic_settings broker_settings_read(struct remote *r, struct arena *a)
 {
     struct topic_settings out = { .n = 0 };
     if (r->metadata.brokers.n == 0) return out;
     int32_t node_id = r->metadata.brokers.at[0].node_id;
-    struct describe_configs_resource broker = { CONFIG_RESOURCE_BROKER,
-                                                slice_of_text(arena_printf(a, "%d", node_id)),
-                                                .keys.is_null = true };
-    struct describe_configs_request request = { .resources = { .at = &broker, .n = 1 } };
-    struct broker_request q = { API_DESCRIBE_CONFIGS, 4, node_id, .request = &request };
-    remote_start(r, &q, a);
-    brokers_wait(r->brokers);
-    const struct describe_configs_response *response = q.response;
-    if (response == NULL || response->results.n != 1) return out;
-    const struct describe_configs_config_array *all = &response->results.at->configs;
+    struct configs_query query = { CONFIG_RESOURCE_BROKER,
+                                   .name = slice_of_text(arena_printf(a, "%d", node_id)) };
+    struct describe_configs_result_array results;
+    if (configs_ask(r->brokers, node_id, query, r->cli->timeout_ms, a, &results, NULL) != STATUS_OK)
+        return out;
+    const struct describe_configs_config_array *all = &results.at->configs;
     out.at = arena_array(a, all->n, sizeof *out.at);
     for (; out.n < all->n; out.n++)
         out.at[out.n] =

@@ -65,18 +65,13 @@ json_t *findings_tree(const struct findings *f)
     return all;
 }
 
-static const char *text_of(const json_t *row, const char *key)
-{
-    return json_string_value(json_object_get(row, key));
-}
-
 /* Maps each detail to its rows, in the order of their first appearance. */
 static json_t *grouped_by_detail(const json_t *rows)
 {
     json_t *groups = json_object();
     for (size_t i = 0; i < json_array_size(rows); i++) {
         json_t *row = json_array_get(rows, i);
-        const char *detail = text_of(row, "detail");
+        const char *detail = tree_text(row, "detail");
         if (json_object_get(groups, detail) == NULL)
             json_object_set_new(groups, detail, json_array());
         json_array_append(json_object_get(groups, detail), row);
@@ -87,8 +82,8 @@ static json_t *grouped_by_detail(const json_t *rows)
 static void add_line(struct text *t, const json_t *rows)
 {
     const json_t *first = json_array_get(rows, 0);
-    size_t n = text_of(first, "subject") != NULL ? json_array_size(rows) : 0;
-    text_add(t, "%s (%s): ", text_of(first, "kind"), text_of(first, "area"));
+    size_t n = tree_text(first, "subject") != NULL ? json_array_size(rows) : 0;
+    text_add(t, "%s (%s): ", tree_text(first, "kind"), tree_text(first, "area"));
     for (size_t i = 0; i < n && i < SUBJECTS_SHOWN; i++) {
         char *subject =
             escape_line(show_string(json_object_get(json_array_get(rows, i), "subject")));
@@ -96,7 +91,7 @@ static void add_line(struct text *t, const json_t *rows)
         free(subject);
     }
     if (n > SUBJECTS_SHOWN) text_add(t, " and %zu more (see -o json)", n - SUBJECTS_SHOWN);
-    text_add(t, "%s%s\n", n > 0 ? ": " : "", text_of(first, "detail"));
+    text_add(t, "%s%s\n", n > 0 ? ": " : "", tree_text(first, "detail"));
 }
 
 char *findings_text(const struct findings *f)

@@ -1,5 +1,6 @@
 #include "controller/cli/commands/mirror/group_offsets.h"
 
+#include "controller/cli/client/groups.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_share_group_offsets.h"
 #include "proto/gen/offset_fetch.h"
@@ -118,20 +119,10 @@ static void take_batch(struct reading *x, const struct batch *b)
 
 static void build_offset_fetch(const struct reading *x, struct batch *b, struct arena *a)
 {
-    struct offset_fetch_request *q = arena_alloc(a, sizeof *q);
-    b->call.request = q;
+    struct string_array ids = { .at = arena_array(a, b->n, sizeof *ids.at), .n = b->n };
+    for (uint32_t i = 0; i < b->n; i++) ids.at[i] = x->groups[b->indexes[i]].id;
     b->call.version = b->n == 1 ? SINGLE_GROUP_VERSION : MANY_GROUPS_VERSION;
-    offset_fetch_request_init(q);
-    if (b->n == 1) {
-        q->group_id = x->groups[b->indexes[0]].id;
-        q->topics.is_null = true;
-        return;
-    }
-    offset_fetch_group_array_init(&q->groups, a, b->n);
-    for (uint32_t i = 0; i < b->n; i++) {
-        q->groups.at[i].group_id = x->groups[b->indexes[i]].id;
-        q->groups.at[i].topics.is_null = true;
-    }
+    b->call.request = groups_offsets_request(b->call.version, ids, NULL, a);
 }
 
 static void build_share_request(const struct reading *x, struct batch *b, struct arena *a)

@@ -6,10 +6,9 @@
 #include "common/config/topic_role.h"
 #include "common/security/acl.h"
 #include "common/security/mirror_access.h"
+#include "controller/cli/client/configs.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
-#include "proto/config_resource.h"
 #include "proto/gen/api.h"
-#include "proto/gen/describe_configs.h"
 #include "proto/gen/describe_log_dirs.h"
 #include "proto/gen/list_groups.h"
 #include "proto/gen/list_offsets.h"
@@ -321,18 +320,15 @@ static void take_settings(const struct describe_configs_result *result, struct a
 
 static void read_settings(struct remote *r, struct topic_settings *items, size_t n, struct arena *a)
 {
-    struct describe_configs_resource resources[TOPICS_PER_REQUEST];
-    struct describe_configs_request request = { .resources = { .at = resources,
-                                                               .n = (uint32_t)n } };
+    struct slice names[TOPICS_PER_REQUEST];
+    struct configs_query query = { CONFIG_RESOURCE_TOPIC,
+                                   .names = { .at = names, .n = (uint32_t)n } };
     struct err err = { "the response leaves the topic out" };
     struct arena scratch;
-    for (size_t i = 0; i < n; i++)
-        resources[i] = (struct describe_configs_resource){ .type = CONFIG_RESOURCE_TOPIC,
-                                                           .name = items[i].topic,
-                                                           .keys.is_null = true };
+    for (size_t i = 0; i < n; i++) names[i] = items[i].topic;
     arena_init(&scratch, MIRROR_ARENA_BYTES);
     const struct describe_configs_response *response =
-        ask_any(r, API_DESCRIBE_CONFIGS, 4, &request, &scratch, &err);
+        ask_any(r, API_DESCRIBE_CONFIGS, 4, configs_request(query, &scratch), &scratch, &err);
     const char *unanswered = arena_printf(a, "%s", err.text);
     for (struct topic_settings *item = items; item < items + n; item++) {
         *item = (struct topic_settings){ .topic = item->topic, .failure = unanswered };

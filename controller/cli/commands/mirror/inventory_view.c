@@ -25,21 +25,16 @@ const char *inventory_view_advice(struct mirror_inventory *inv, const struct mir
                         item->is_lossy ? "to give up that data, " : "", command);
 }
 
-static json_t *text_or_null(struct slice text)
-{
-    return text.n > 0 ? show_text(text) : json_null();
-}
-
 static json_t *item_tree(struct mirror_inventory *inv, const struct mirror_item *item)
 {
     char id[UUID_TEXT_SIZE];
     uuid_to_text(item->source_id, id);
     return json_pack("{s:s, s:o, s:s?, s:s, s:o, s:o, s:o, s:o, s:b}", "kind",
-                     mirror_item_kind_text(item->kind), "name", text_or_null(item->name),
+                     mirror_item_kind_text(item->kind), "name", show_nonempty(item->name),
                      "source_id", uuid_is_zero(item->source_id) ? NULL : id, "state",
                      mirror_item_state_text(item->state), "age_ms", show_id(item->age_ms), "reason",
-                     text_or_null(item->reason), "detail", text_or_null(item->detail), "remedy",
-                     text_or_null(slice_of_text(command_of(inv, item))), "is_lossy",
+                     show_nonempty(item->reason), "detail", show_nonempty(item->detail), "remedy",
+                     show_nonempty(slice_of_text(command_of(inv, item))), "is_lossy",
                      item->is_lossy);
 }
 
@@ -67,7 +62,7 @@ void inventory_view_add_table(struct text *t, const json_t *items)
     for (size_t i = 0; i < json_array_size(items); i++) {
         json_t *item = json_array_get(items, i);
         if (json_is_null(json_object_get(item, "reason"))) continue;
-        const char *remedy = json_string_value(json_object_get(item, "remedy"));
+        const char *remedy = tree_text(item, "remedy");
         bool is_lossy = json_is_true(json_object_get(item, "is_lossy"));
         json_t *row = json_copy(item);
         json_object_set_new(row, "advice",

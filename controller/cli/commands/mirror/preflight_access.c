@@ -6,12 +6,10 @@
 #include "common/security/mirror_access.h"
 #include "common/security/subject_topic.h"
 #include "controller/cli/client/access_client.h"
+#include "controller/cli/client/configs.h"
 #include "controller/cli/commands/mirror/extra_acls.h"
 #include "controller/cli/commands/mirror/passwords.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
-#include "proto/config_resource.h"
-#include "proto/gen/api.h"
-#include "proto/gen/describe_configs.h"
 
 static bool is_enforcing(const struct inspection *x)
 {
@@ -47,20 +45,12 @@ static void check_group(struct inspection *x, const struct stored_acl *row)
 static struct slice groups_claim_of(struct remote *r, struct arena *a)
 {
     if (r->metadata.brokers.n == 0) return SLICE_NULL;
-    struct slice key = slice_of_text("oauth.groups_claim");
-    struct describe_configs_resource brokers = { CONFIG_RESOURCE_BROKER, slice_of_text(""),
-                                                 .keys = { .at = &key, .n = 1 } };
-    struct describe_configs_request request = { .resources = { .at = &brokers, .n = 1 } };
-    struct broker_request q = { API_DESCRIBE_CONFIGS, 4, r->metadata.brokers.at[0].node_id,
-                                .request = &request };
-    remote_start(r, &q, a);
-    brokers_wait(r->brokers);
-    const struct describe_configs_response *response = q.response;
-    if (response == NULL || response->results.n != 1) return SLICE_NULL;
-    const struct describe_configs_config_array *all = &response->results.at->configs;
-    for (uint32_t i = 0; i < all->n; i++)
-        if (slice_equal(all->at[i].name, key)) return all->at[i].value;
-    return SLICE_NULL;
+    struct configs_query query = { CONFIG_RESOURCE_BROKER, slice_of_text(""),
+                                   .key = "oauth.groups_claim" };
+    struct describe_configs_result_array results;
+    (void)configs_ask(r->brokers, r->metadata.brokers.at[0].node_id, query, r->cli->timeout_ms, a,
+                      &results, NULL);
+    return configs_value(results.at, query.key);
 }
 
 /* check_group reports a cluster that reads no claim. */
@@ -188,7 +178,7 @@ static void check_users(struct inspection *x)
         passwords_compare(x->source, source, local, FINDING_WARNING, x->findings);
     json_object_foreach(local != NULL ? source : NULL, user, value)
     {
-        if ((json_integer_value(value) & ~json_integer_value(json_object_get(local, user))) != 0 &&
+        if ((json_integer_value(value) & ~tree_number(local, user)) != 0 &&
             !slice_equal_text(x->creation->source->user, user))
             findings_add(x->findings, FINDING_WARNING, "users", user,
                          "passwords are not copied; before the promotion, run flotilla user import "

@@ -2,42 +2,19 @@
 #include <strings.h>
 
 #include "common/config/group.h"
+#include "controller/cli/client/configs.h"
 #include "controller/cli/commands/mirror/broker_settings.h"
 #include "controller/cli/commands/mirror/group_offsets.h"
 #include "controller/cli/commands/mirror/left_behind.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
-#include "proto/config_resource.h"
 #include "proto/gen/api.h"
-#include "proto/gen/describe_configs.h"
 #include "proto/gen/list_transactions.h"
 #include "proto/kafka_error.h"
 #include "proto/mirror_selection.h"
 
-enum { CONFIG_SOURCE_GROUP = 8, GROUPS_PER_REQUEST = 200 };
-
-/* Empty without a response, as from a Kafka that does not know the resources' type. */
-static struct describe_configs_result_array describe(struct remote *r, int32_t node_id,
-                                                     struct describe_configs_resource *resources,
-                                                     uint32_t n, struct arena *a)
-{
-    struct describe_configs_request request = { .resources = { .at = resources, .n = n } };
-    struct broker_request q = { API_DESCRIBE_CONFIGS, 4, node_id, .request = &request };
-    if (n > 0) remote_start(r, &q, a);
-    brokers_wait(r->brokers);
-    const struct describe_configs_response *response = q.response;
-    return response != NULL ? response->results : (struct describe_configs_result_array){ 0 };
-}
+enum { GROUPS_PER_REQUEST = 200 };
 
 /* ---- groups ---- */
-
-static const struct describe_configs_config *setting_of(const struct describe_configs_result *r,
-                                                        const char *name)
-{
-    for (uint32_t i = 0; r != NULL && i < r->configs.n; i++)
-        if (slice_equal_text(r->configs.at[i].name, name) && r->configs.at[i].value.n > 0)
-            return &r->configs.at[i];
-    return NULL;
-}
 
 /* A group's own settings are copied, but its defaults are not. `local` may be NULL. */
 static void report_group_settings(struct inspection *x, const struct listed_group *g,
@@ -52,15 +29,15 @@ static void report_group_settings(struct inspection *x, const struct listed_grou
     for (uint32_t i = 0; i < source->configs.n; i++) {
         const struct describe_configs_config *c = &source->configs.at[i];
         const struct group_option *o = group_option_find(c->name);
-        if (c->source == CONFIG_SOURCE_GROUP && o == NULL)
+        if (c->source == SOURCE_GROUP && o == NULL)
             findings_add(x->findings, FINDING_WARNING, "groups", id,
                          "the group setting %s is not copied, because Flotilla does not have it",
                          text_of(x, c->name));
-        if (c->source == CONFIG_SOURCE_GROUP || o == NULL || c->value.n == 0 ||
+        if (c->source == SOURCE_GROUP || o == NULL || c->value.n == 0 ||
             strncasecmp(o->name, prefix, strlen(prefix)) != 0)
             continue;
-        const struct describe_configs_config *here = setting_of(local, o->name);
-        const char *value = here != NULL ? text_of(x, here->value) : o->preset;
+        struct slice here = configs_value(local, o->name);
+        const char *value = here.n > 0 ? text_of(x, here) : o->preset;
         if (!slice_equal_text(c->value, value))
             findings_add(
                 x->findings, FINDING_WARNING, "groups", id,
@@ -73,19 +50,19 @@ static void report_group_settings(struct inspection *x, const struct listed_grou
 static void check_group_settings(struct inspection *x, const struct listed_groups *groups)
 {
     for (size_t next = 0; next < groups->n;) {
-        struct describe_configs_resource resources[GROUPS_PER_REQUEST];
+        struct slice ids[GROUPS_PER_REQUEST];
+        struct configs_query query = { CONFIG_RESOURCE_GROUP, .names.at = ids };
+        struct describe_configs_result_array results, local;
         struct arena scratch;
-        uint32_t n = 0;
-        for (; next < groups->n && n < GROUPS_PER_REQUEST; next++)
-            if (groups->at[next].type.n > 0)
-                resources[n++] =
-                    (struct describe_configs_resource){ CONFIG_RESOURCE_GROUP, groups->at[next].id,
-                                                        .keys.is_null = true };
+        for (; next < groups->n && query.names.n < GROUPS_PER_REQUEST; next++)
+            if (groups->at[next].type.n > 0) ids[query.names.n++] = groups->at[next].id;
+        if (query.names.n == 0) continue;
         arena_init(&scratch, SIZE_MAX / 2);
-        struct describe_configs_result_array results =
-            describe(x->source, groups->at[0].coordinator, resources, n, &scratch);
-        struct describe_configs_result_array local =
-            describe(x->local, BROKERS_ANY, resources, n, &scratch);
+        /* A Kafka that does not know the type of the resources does not respond. */
+        (void)configs_ask(x->source->brokers, groups->at[0].coordinator, query, x->cli->timeout_ms,
+                          &scratch, &results, NULL);
+        (void)configs_ask(x->local->brokers, BROKERS_ANY, query, x->cli->timeout_ms, &scratch,
+                          &local, NULL);
         for (uint32_t i = 0; i < results.n; i++) {
             const struct listed_group *g = inventory_group(groups, results.at[i].name);
             bool is_same = i < local.n && slice_equal(local.at[i].name, results.at[i].name);

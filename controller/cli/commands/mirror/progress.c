@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "common/base/time_text.h"
 #include "controller/cli/commands/mirror/mirror_view.h"
 #include "proto/mirror_selection.h"
 
@@ -102,14 +103,14 @@ static void estimate(const struct progress *p, char out[64])
 {
     const struct progress_sample *first = p->samples, *last = &p->samples[p->samples_n - 1];
     double elapsed_ms = (double)(last->time_ms - first->time_ms), gained = first->left - last->left;
-    char duration[32];
     if (elapsed_ms < ESTIMATE_AFTER_MS)
         out[0] = '\0';
     else if (gained <= 0 || last->left * elapsed_ms / gained > 1e12)
         snprintf(out, 64, ", not catching up at present");
     else
-        snprintf(out, 64, ", about %s to go",
-                 mirror_view_duration((int64_t)(last->left * elapsed_ms / gained) + 999, duration));
+        snprintf(
+            out, 64, ", about %s to go",
+            duration_text((int64_t)(last->left * elapsed_ms / gained) + 999, DURATION_FINE).text);
 }
 
 static const char *bytes_text(double bytes, char out[16])

@@ -5,16 +5,12 @@
 #include "controller/cli/commands/mirror/staged_tail.h"
 
 #include "common/config/staging_topic.h"
-
-static int64_t number_of(const json_t *line, const char *name)
-{
-    return json_integer_value(json_object_get(line, name));
-}
+#include "controller/cli/format/show.h"
 
 static const char *id_of(const json_t *line, char out[STAGED_ID_SIZE])
 {
-    return staged_id_text((int32_t)number_of(line, "partition"),
-                          (uint64_t)number_of(line, "offset"), out);
+    return staged_id_text((int32_t)tree_number(line, "partition"),
+                          (uint64_t)tree_number(line, "offset"), out);
 }
 
 static json_t *find_header(const json_t *line, const char *name)
@@ -31,7 +27,7 @@ static json_t *find_header(const json_t *line, const char *name)
 
 static struct slice header_value(const json_t *line, const char *name)
 {
-    return slice_of_text(json_string_value(json_object_get(find_header(line, name), "value")));
+    return slice_of_text(tree_text(find_header(line, name), "value"));
 }
 
 /* The id that a command names, or NULL for a message. */
@@ -52,7 +48,7 @@ static int64_t due_ms(const json_t *line)
     int64_t ms;
     if (staging_number_parse(header_value(line, HEADER_DELIVER_AT), &ms)) return ms;
     if (!staging_number_parse(header_value(line, HEADER_DELAY_MS), &ms)) ms = 0;
-    return number_of(line, "timestamp_ms") + ms;
+    return tree_number(line, "timestamp_ms") + ms;
 }
 
 /* `header` may be NULL. */

@@ -50,7 +50,7 @@ int queue_client_find(struct cli *cli, struct brokers **b, json_t **out)
 int queue_client_group(struct cli *cli, struct brokers *b, const json_t *row, const char **out)
 {
     const char *name = args_positional(cli->args, 0);
-    const char *group = queue_is_sqs(row) ? queue_text(row, "group") : name;
+    const char *group = queue_is_sqs(row) ? tree_text(row, "group") : name;
     struct topic_config config;
     if (group == NULL) { /* no partition has a leader, or the user may not describe the group */
         config = group_queues_config(cli, b, slice_of_text(name));
@@ -80,8 +80,8 @@ static struct sqs_outcome outcome_of(struct cli *cli, const struct queue_admin_r
     if (a->http_status == 200)
         return (struct sqs_outcome){ CLI_DONE, .message = arena_text(&cli->arena, a->body) };
     json_t *body = json_loadb((const char *)a->body.at, a->body.n, 0, NULL);
-    const char *type = queue_text(body, "__type"), *message = queue_text(body, "message");
-    const char *cause = queue_text(body, "cause");
+    const char *type = tree_text(body, "__type"), *message = tree_text(body, "message");
+    const char *cause = tree_text(body, "cause");
     struct sqs_outcome o = { a->http_status >= 500 ? CLI_TIMED_OUT : CLI_FAILED,
                              arena_printf(&cli->arena, "%s",
                                           message != NULL ? message : "It failed."),

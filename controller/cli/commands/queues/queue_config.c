@@ -3,10 +3,10 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "common/base/time_text.h"
 #include "common/config/group.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/topic.h"
-#include "common/health/duration.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/group_queues.h"
 #include "controller/cli/client/stakes.h"
@@ -57,9 +57,9 @@ static int read_arn_prefix(struct cli *cli, struct brokers *b, const char **pref
     json_decref(parameters);
     if (o.exit != CLI_DONE) return cli_fail(cli, o.exit, "queue %s: %s", name, o.message);
     json_t *response = json_loads(o.message, 0, NULL);
-    const char *text = queue_text(json_object_get(response, "Attributes"), "RedrivePolicy");
+    const char *text = tree_text(json_object_get(response, "Attributes"), "RedrivePolicy");
     json_t *policy = text != NULL ? json_loads(text, 0, NULL) : NULL;
-    const char *arn = queue_text(policy, "deadLetterTargetArn");
+    const char *arn = tree_text(policy, "deadLetterTargetArn");
     const char *colon = arn != NULL ? strrchr(arn, ':') : NULL;
     if (colon != NULL) *prefix = arena_printf(&cli->arena, "%.*s", (int)(colon + 1 - arn), arn);
     json_decref(policy);
@@ -84,7 +84,7 @@ static int add_choices(struct cli *cli, bool is_fifo, json_t *out)
                             json_string(c->values[strcmp(word, c->words[1]) == 0]));
     }
     /* SQS allows no other limit with this scope. */
-    if (slice_equal_text(slice_of_text(queue_text(out, "DeduplicationScope")), SQS_SCOPE_QUEUE))
+    if (slice_equal_text(slice_of_text(tree_text(out, "DeduplicationScope")), SQS_SCOPE_QUEUE))
         json_object_set_new(out, "FifoThroughputLimit", json_string(SQS_LIMIT_PER_QUEUE));
     return CLI_DONE;
 }
@@ -104,14 +104,14 @@ static int add_attributes(struct cli *cli, struct brokers *b, const json_t *row,
         json_object_set_new(out, d->attribute, json_sprintf("%" PRId64, ms / 1000));
     }
     if (!args_has(args, "dead-letters") && !args_has(args, "max-attempts")) return CLI_DONE;
-    const char *target = args_text(args, "dead-letters", queue_text(row, "dead_letter_queue"));
+    const char *target = args_text(args, "dead-letters", tree_text(row, "dead_letter_queue"));
     if (target == NULL) return cli_fail(cli, CLI_USAGE, "--max-attempts needs --dead-letters");
     if (!topic_name_is_valid(slice_of_text(target)))
         return cli_fail(cli, CLI_USAGE, "--dead-letters takes the name of a queue");
     if (is_fifo && args_has(args, "dead-letters") && !has_fifo_name(target))
         return cli_fail(cli, CLI_USAGE,
                         "the dead-letter queue of a FIFO queue needs a name that ends in .fifo");
-    int64_t attempts = json_integer_value(json_object_get(row, "max_attempts"));
+    int64_t attempts = tree_number(row, "max_attempts");
     attempts = args_number(args, "max-attempts", attempts > 0 ? attempts : DEFAULT_ATTEMPTS);
     const char *prefix = "arn:aws:sqs:us-east-1:000000000000:";
     int failed = row != NULL ? read_arn_prefix(cli, b, &prefix) : CLI_DONE;
@@ -203,7 +203,7 @@ static int describe_attributes(struct cli *cli, struct brokers *b, json_t *tree,
     if (o.exit != CLI_DONE) return cli_fail(cli, o.exit, "queue %s: %s", name, o.message);
     json_t *response = json_loads(o.message, 0, NULL);
     for (const struct duration_attribute *d = durations; d < durations + DURATIONS; d++) {
-        const char *seconds = queue_text(json_object_get(response, "Attributes"), d->attribute);
+        const char *seconds = tree_text(json_object_get(response, "Attributes"), d->attribute);
         int64_t ms = seconds != NULL ? 1000 * (int64_t)strtol(seconds, NULL, 10) : 0;
         if (ms == SQS_PERIOD_MAX_MS) ms = longest_period_ms(cli, b, name);
         json_object_set_new(tree, d->key, show_id(ms));
@@ -211,7 +211,7 @@ static int describe_attributes(struct cli *cli, struct brokers *b, json_t *tree,
                              ms < 0 ? "until finished" : duration_of(ms).text);
     }
     for (const struct choice_attribute *c = choices; c < choices + CHOICES; c++) {
-        const char *value = queue_text(json_object_get(response, "Attributes"), c->attribute);
+        const char *value = tree_text(json_object_get(response, "Attributes"), c->attribute);
         if (value == NULL) continue;
         const char *word = c->words[strcmp(value, c->values[1]) == 0];
         json_object_set_new(tree, c->key, json_string(word));
@@ -223,7 +223,7 @@ static int describe_attributes(struct cli *cli, struct brokers *b, json_t *tree,
 
 static int show(struct cli *cli, struct brokers *b, const json_t *row, const char *group)
 {
-    const char *target = queue_text(row, "dead_letter_queue"), *text = "";
+    const char *target = tree_text(row, "dead_letter_queue"), *text = "";
     json_t *attempts = json_object_get(row, "max_attempts"), *settings = NULL, *value;
     json_t *tree = json_pack("{s:O, s:O, s:s?, s:O}", "queue", json_object_get(row, "queue"),
                              "type", json_object_get(row, "type"), "dead_letter_queue", target,
@@ -257,7 +257,7 @@ static int show(struct cli *cli, struct brokers *b, const json_t *row, const cha
 static bool confirm_expiry(struct cli *cli, const json_t *row)
 {
     int64_t period_ms = args_number(cli->args, "retention", INT64_MAX);
-    int64_t age_ms = json_integer_value(json_object_get(row, "oldest_age_ms"));
+    int64_t age_ms = tree_number(row, "oldest_age_ms");
     if (age_ms <= period_ms) return true;
     cli_warn(cli, "the oldest message has waited %s; all that are older than %s expire",
              duration_of(age_ms).text, duration_of(period_ms).text);
@@ -287,7 +287,7 @@ static int check_group_settings(struct cli *cli, const json_t *row,
         if (option != NULL && group_option_find(change->configs.at[i].name) == NULL)
             return cli_fail(cli, CLI_USAGE,
                             "%s is a setting of a topic; change it with flotilla topic config %s",
-                            option->name, queue_is_sqs(row) ? queue_text(row, "queue") : "TOPIC");
+                            option->name, queue_is_sqs(row) ? tree_text(row, "queue") : "TOPIC");
     }
     return CLI_DONE;
 }

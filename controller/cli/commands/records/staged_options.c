@@ -4,9 +4,7 @@
 
 #include "controller/cli/arguments/start_at.h"
 #include "controller/cli/client/brokers.h"
-#include "proto/config_resource.h"
-#include "proto/gen/api.h"
-#include "proto/gen/describe_configs.h"
+#include "controller/cli/client/configs.h"
 
 static int count_given(const struct args *args)
 {
@@ -70,23 +68,20 @@ int staged_require_topic(struct cli *cli, const char *topic, struct uuid topic_i
 int staged_find_target(struct cli *cli, struct brokers *brokers, const char *topic,
                        const char **target)
 {
-    static const struct exchange describe = EXCHANGE(API_DESCRIBE_CONFIGS, 4);
-    struct slice key = slice_of_text(STAGING_DELIVER_TO);
-    struct describe_configs_resource resource = { .type = CONFIG_RESOURCE_TOPIC,
-                                                  .name = slice_of_text(topic),
-                                                  .keys = { .at = &key, .n = 1 } };
-    struct describe_configs_request q = { .resources = { .at = &resource, .n = 1 } };
-    struct describe_configs_response r;
+    struct configs_query query = { CONFIG_RESOURCE_TOPIC, slice_of_text(topic),
+                                   .key = STAGING_DELIVER_TO };
+    struct describe_configs_result_array results;
     struct err err;
     enum status s =
-        brokers_ask(brokers, BROKERS_ANY, &describe, &q, cli->timeout_ms, &cli->arena, &r, &err);
+        configs_ask(brokers, BROKERS_ANY, query, cli->timeout_ms, &cli->arena, &results, &err);
     if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
-    if (r.results.n != 1 || r.results.at->configs.n != 1 || r.results.at->configs.at->value.n == 0)
+    struct slice value = configs_value(results.at, query.key);
+    if (value.n == 0)
         return cli_fail(
             cli, CLI_FAILED,
             "cannot read the target of staging topic %s, which needs DescribeConfigs on it; "
             "give --value-schema and --key-schema instead of --encode",
             topic);
-    *target = arena_text(&cli->arena, r.results.at->configs.at->value);
+    *target = arena_text(&cli->arena, value);
     return CLI_DONE;
 }

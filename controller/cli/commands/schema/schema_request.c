@@ -7,7 +7,7 @@
 
 static int print_failure(struct cli *cli, int http_status, const json_t *reply)
 {
-    const char *message = json_string_value(json_object_get(reply, "message"));
+    const char *message = tree_text(reply, "message");
     const json_t *problems = json_object_get(reply, "messages");
     enum cli_exit exit = http_status == 404 ? CLI_NOT_FOUND : CLI_FAILED;
     if (http_status >= 500) exit = CLI_TIMED_OUT;
@@ -31,7 +31,7 @@ static int exchange(struct cli *cli, struct schema_request *request)
     json_t *reply = json_loadb((const char *)response.body.at, response.body.n,
                                JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
     bool is_expected = response.http_status == 200 && reply != NULL;
-    request->error_code = (int)json_integer_value(json_object_get(reply, "error_code"));
+    request->error_code = (int)tree_number(reply, "error_code");
     for (size_t i = 0; i < sizeof request->expected / sizeof *request->expected; i++)
         is_expected |= request->error_code != 0 && request->error_code == request->expected[i];
     if (is_expected) {
@@ -79,7 +79,7 @@ int schema_check_arguments(struct cli *cli, const char *subject, const char *ver
 
 json_t *schema_version_row(const json_t *version)
 {
-    const char *type = json_string_value(json_object_get(version, "schemaType"));
+    const char *type = tree_text(version, "schemaType");
     return json_pack("{s:O?, s:O?, s:O?, s:s, s:b}", "subject", json_object_get(version, "subject"),
                      "version", json_object_get(version, "version"), "id",
                      json_object_get(version, "id"), "type", type != NULL ? type : "AVRO",

@@ -6,17 +6,10 @@
 #include "common/config/internal_topic.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/groups.h"
-#include "controller/cli/client/membership.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/commands/topic/queue_hold.h"
-#include "proto/gen/api.h"
-#include "proto/gen/offset_commit.h"
-#include "proto/gen/offset_fetch.h"
 
 enum { LIST_TIMEOUT_MS = 5000 };
-
-static const struct exchange offset_fetch = EXCHANGE(API_OFFSET_FETCH, 7);
-static const struct exchange offset_commit = EXCHANGE(API_OFFSET_COMMIT, 8);
 
 struct group_move {
     const char *group;
@@ -44,45 +37,23 @@ static int64_t restored_end(const struct restore_cluster_preview *p, int32_t par
 static bool commit(const struct group_rewind *r, const char *group, int32_t partition,
                    int64_t offset)
 {
-    struct offset_commit_request q;
-    struct offset_commit_response response;
     struct offset_commit_partition row;
     struct offset_commit_topic topic = { .name = r->preview->topics.at->name,
                                          .partitions = { .at = &row, .n = 1 } };
     offset_commit_partition_init(&row);
     row.partition_index = partition;
     row.committed_offset = offset;
-    offset_commit_request_init(&q);
-    q.group_id = slice_of_text(group);
-    q.topics = (struct offset_commit_topic_array){ .at = &topic, .n = 1 };
-    const struct group_question ask = { group, &offset_commit, &q, membership_commit_code };
-    return groups_ask(r->cli, r->brokers, &ask, &response, NULL) == CLI_DONE;
-}
-
-static int16_t fetched_code(const void *response)
-{
-    const struct offset_fetch_response *r = response;
-    int16_t code = r->error_code;
-    for (uint32_t i = 0; code == 0 && r->topics.n > 0 && i < r->topics.at->partitions.n; i++)
-        code = r->topics.at->partitions.at[i].error_code;
-    return code;
+    return groups_commit(r->cli, r->brokers, group, &topic) == CLI_DONE;
 }
 
 static void plan_group(struct group_rewind *r, const char *group, bool has_members)
 {
     struct offset_fetch_topic topic = { .name = r->preview->topics.at->name,
                                         .partition_indexes = r->preview->lost_partitions };
-    struct offset_fetch_request q = { .group_id = slice_of_text(group),
-                                      .topics = { .at = &topic, .n = 1 } };
-    struct offset_fetch_response response;
-    const struct group_question ask = { group, &offset_fetch, &q, fetched_code };
-    if (groups_ask(r->cli, r->brokers, &ask, &response, NULL) != CLI_DONE ||
-        response.topics.n != 1) {
-        r->is_incomplete = true;
-        return;
-    }
-    for (uint32_t i = 0; i < response.topics.at->partitions.n; i++) {
-        const struct offset_fetch_partition_result *p = &response.topics.at->partitions.at[i];
+    struct offset_fetch_partition_result_array found;
+    r->is_incomplete |= groups_committed_in(r->cli, r->brokers, group, topic, &found) != CLI_DONE;
+    for (uint32_t i = 0; i < found.n; i++) {
+        const struct offset_fetch_partition_result *p = &found.at[i];
         if (p->committed_offset <= restored_end(r->preview, p->partition_index)) continue;
         r->is_incomplete |= has_members;
         if (has_members)

@@ -2,38 +2,20 @@
 
 #include "common/config/topic.h"
 #include "controller/cli/client/admin.h"
+#include "controller/cli/client/configs.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/share_groups.h"
-#include "proto/config_resource.h"
 
 #define CLEANUP_POLICY "cleanup.policy"
 
-enum { OPERATION_SET = 0 };
-
-static struct slice setting(const struct describe_configs_result *r, const char *name)
-{
-    for (uint32_t i = 0; i < r->configs.n; i++)
-        if (slice_equal_text(r->configs.at[i].name, name)) return r->configs.at[i].value;
-    return SLICE_NULL;
-}
-
 static int read_settings(struct cli *cli, struct slice topic, struct describe_configs_result *out)
 {
-    struct describe_configs_resource resource = { .type = CONFIG_RESOURCE_TOPIC,
-                                                  .name = topic,
-                                                  .keys.is_null = true };
-    struct describe_configs_request q = { .resources = { .at = &resource, .n = 1 } };
+    struct configs_query query = { CONFIG_RESOURCE_TOPIC, .name = topic };
     struct describe_configs_response r;
-    struct err err;
-    enum status s =
-        admin_describe_configs(cli_controllers(cli), &q, cli->timeout_ms, &cli->arena, &r, &err);
-    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
-    if (r.results.n != 1)
-        return cli_fail(cli, CLI_FAILED, "the controller's response does not match the request");
-    *out = r.results.at[0];
-    if (out->error_code == 0) return CLI_DONE;
-    return cli_fail_with(cli, failure_of_kafka(out->error_code), "reading the topic's settings",
-                         out->error_message);
+    int failed = cli_require(cli, &admin_describe_configs_api, configs_request(query, &cli->arena),
+                             &r, "reading the topic's settings");
+    if (failed == CLI_DONE) *out = *r.results.at;
+    return failed;
 }
 
 static bool may_use(struct cli *cli, struct brokers *brokers, struct slice group,
@@ -66,17 +48,7 @@ static int empty_policy(struct cli *cli, struct slice topic)
     struct incremental_alter_configs_resource resource = { CONFIG_RESOURCE_TOPIC,
                                                            topic,
                                                            { .at = &config, .n = 1 } };
-    struct incremental_alter_configs_request q = { .resources = { .at = &resource, .n = 1 } };
-    struct incremental_alter_configs_response r;
-    struct err err;
-    enum status s =
-        admin_alter_configs(cli_controllers(cli), &q, cli->timeout_ms, &cli->arena, &r, &err);
-    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
-    if (r.responses.n != 1)
-        return cli_fail(cli, CLI_FAILED, "the controller's response does not match the request");
-    if (r.responses.at->error_code == 0) return CLI_DONE;
-    return cli_fail_with(cli, failure_of_kafka(r.responses.at->error_code),
-                         "suspending the queue's retention", r.responses.at->error_message);
+    return configs_alter(cli, &resource, false, "suspending the queue's retention");
 }
 
 static void warn_of_hold(struct cli *cli, const char *topic, const char *verb)
@@ -93,8 +65,8 @@ void queue_hold_explain(struct cli *cli, const char *topic)
 {
     struct describe_configs_result settings = { 0 };
     if (read_settings(cli, slice_of_text(topic), &settings) == CLI_DONE &&
-        slice_equal_text(setting(&settings, TOPIC_QUEUE_RETENTION), "true") &&
-        setting(&settings, CLEANUP_POLICY).n == 0)
+        slice_equal_text(configs_value(&settings, TOPIC_QUEUE_RETENTION), "true") &&
+        configs_value(&settings, CLEANUP_POLICY).n == 0)
         warn_of_hold(cli, topic, "now keeps");
 }
 
@@ -106,9 +78,9 @@ int queue_hold_if_shared(struct cli *cli, struct brokers *brokers, struct slice 
     if (share_groups != NULL && share_groups->n == 0) return CLI_DONE;
     int result = read_settings(cli, topic, &settings);
     if (result != CLI_DONE ||
-        !slice_equal_text(setting(&settings, TOPIC_QUEUE_RETENTION), "true") ||
-        setting(&settings, CLEANUP_POLICY).n == 0 ||
-        !is_shared(cli, brokers, topic, setting(&settings, TOPIC_QUEUE_GROUP), share_groups))
+        !slice_equal_text(configs_value(&settings, TOPIC_QUEUE_RETENTION), "true") ||
+        configs_value(&settings, CLEANUP_POLICY).n == 0 ||
+        !is_shared(cli, brokers, topic, configs_value(&settings, TOPIC_QUEUE_GROUP), share_groups))
         return result;
     if (!is_dry_run) result = empty_policy(cli, topic);
     if (result == CLI_DONE)
