@@ -214,16 +214,6 @@ static void on_older(void *owner)
     client_greet(((struct broker *)owner)->client);
 }
 
-/* The cached image is written with a delay, and the identity file not at all on a full disk. */
-static int32_t highest_known_level(void *owner)
-{
-    const struct broker *b = owner;
-    const struct identity *self = &b->node.identity;
-    int32_t cached = cluster_feature_level(b->cluster);
-    if (uuid_is_zero(self->cluster_id)) return FEATURE_LEVEL_UNKNOWN;
-    return cached > self->feature_level ? cached : self->feature_level;
-}
-
 static const struct node_program node_program = {
     .rows = broker_api_table,
     .authorize = broker_authorize,
@@ -232,7 +222,6 @@ static const struct node_program node_program = {
     .may_greet = broker_check_hello,
     .list_witnesses = broker_list_witnesses,
     .on_admitted = on_admitted,
-    .feature_level = highest_known_level,
     .on_check = on_check,
     .prepare_accept = prepare_accept,
     .on_older = on_older,

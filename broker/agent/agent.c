@@ -23,9 +23,10 @@
 #include "common/raft/throttle.h"
 #include "common/security/access.h"
 
-enum { IMAGE_DELAY_MS = 100, LEADERS_DELAY_MS = 5000 };
+enum { IMAGE_DELAY_MS = 100, LEADERS_DELAY_MS = 5000, LEVEL_AGAIN_MS = 1000 };
 
 static void on_folders_known(void *arg);
+static void on_level_again(struct env_timer *t);
 static void on_registered(void *owner, uint32_t term);
 static void on_image(void *owner, const struct cluster_image *applied);
 static void before_report(void *owner);
@@ -314,6 +315,17 @@ static void open_replicas(struct agent *a)
                       (identity_is_below_served(self, self->feature_level) ||
                        identity_is_below_served(self, cluster_feature_level(a->opts.cluster)));
     if (!a->awaits_level) catalog_open_all(a->opts.catalog, on_folders_known, a);
+    if (a->awaits_level) env_timer_start(a->env, &a->level_again, LEVEL_AGAIN_MS, on_level_again);
+}
+
+static void on_level_again(struct env_timer *t)
+{
+    struct agent *a = CONTAINER_OF(t, struct agent, level_again);
+    if (!a->awaits_level) return;
+    (void)identity_raise_feature_level(&a->opts.node->identity,
+                                       cluster_feature_level(a->opts.cluster), &a->level_error);
+    commit_marks_persist(a->opts.node->host, a->opts.node->identity.feature_level);
+    open_replicas(a);
 }
 
 void agent_join(struct agent *a)
@@ -423,8 +435,10 @@ bool agent_is_ready(const struct agent *a, char reason[256])
     size_t loading = catalog_loading(a->opts.catalog);
     if (!directory_check_has_passed(a->opts.node->check, reason)) return false;
     if (a->awaits_level)
-        snprintf(reason, 256, "waiting for metadata of feature level %d: %s",
-                 a->opts.node->identity.feature_level_min, session_waits_for(a->session));
+        snprintf(reason, 256, "waiting for metadata of feature level %d: %.200s",
+                 a->opts.node->identity.feature_level_min,
+                 a->level_error.text[0] != '\0' ? a->level_error.text
+                                                : session_waits_for(a->session));
     else if (!catalog_is_open(a->opts.catalog))
         snprintf(reason, 256, "scanning the data directory");
     else if (cluster_version(a->opts.cluster) == 0)
@@ -572,6 +586,8 @@ void agent_close(struct agent *a, void (*on_closed)(void *arg), void *arg)
     a->on_closed = on_closed;
     a->on_closed_arg = arg;
     env_timer_stop(a->env, &a->doubt);
+    env_timer_stop(a->env, &a->level_again);
+    a->awaits_level = false;
     peer_metadata_stop(a);
     a->closing = 7;
     session_close(a->session, agent_child_closed, a);
@@ -588,6 +604,7 @@ void agent_free(struct agent *a)
 {
     if (a == NULL) return;
     env_timer_stop(a->env, &a->peer_metadata.timer);
+    env_timer_stop(a->env, &a->level_again);
     session_free(a->session);
     leaders_free(a->leaders);
     caught_up_close(&a->caught_up);

@@ -23,8 +23,10 @@ struct agent {
     struct leaders *leaders;
     struct caught_up caught_up;
     struct peer_metadata peer_metadata;
-    bool has_joined;         /* the data directory has passed its check */
-    bool awaits_level;       /* it has joined, but the replicas stay closed; see open_replicas */
+    bool has_joined;   /* the data directory has passed its check */
+    bool awaits_level; /* it has joined, but the replicas stay closed; see open_replicas */
+    struct env_timer level_again;
+    struct err level_error;  /* why the identity file does not record the level yet */
     bool is_access_withheld; /* the service has no access tables, because they may be outdated */
     int32_t *wanted;         /* brokers that the mesh keeps links to for us */
     size_t wanted_n;

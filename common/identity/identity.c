@@ -349,6 +349,9 @@ enum status identity_raise_feature_level(struct identity *id, int32_t level, str
     }
     id->feature_level = level;
     enum status s = identity_write(id);
+    if (s == STATUS_DISK_FULL && level == id->feature_level_min &&
+        reserve_give_up(id->env, id->folder))
+        s = identity_write(id); /* a broker's replicas stay closed until it succeeds */
     if (s == STATUS_OK) return s;
     id->feature_level = before; /* so that the next call writes the file again */
     err_set(err, "cannot record feature level %d in %s/identity: %s", (int)level, id->folder,

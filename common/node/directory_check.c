@@ -40,6 +40,8 @@
 #include "proto/gen/api.h"
 
 enum { ROUND_MS = 2000, PAUSE_MS = 500 };
+/* Raising the feature level cannot be undone, and a silent node may still run an old program. */
+enum { BEFORE_RAISE_MS = 60000 };
 enum {
     PULSE_MS = 100,
     STALL_MS = 500,
@@ -82,6 +84,13 @@ static void begin_round(struct directory_check *c);
 static enum standing standing_of(const struct directory_check *c)
 {
     return c->node->identity.standing;
+}
+
+static bool may_raise_level(const struct directory_check *c)
+{
+    const struct node *n = c->node;
+    return n->program->feature_level != NULL &&
+           identity_is_below_served(&n->identity, n->program->feature_level(n->owner));
 }
 
 /* ---- links ---- */
@@ -327,7 +336,8 @@ static bool must_repeat(struct directory_check *c)
     note_stall(c);
     if (!c->has_silent_witness) return false;
     uint64_t now_ms = env_now_ms(c->node->env);
-    if (c->has_stalled && ++c->stalled_rounds < STALLED_ROUNDS_MAX)
+    if (c->has_stalled && ++c->stalled_rounds < STALLED_ROUNDS_MAX &&
+        c->deadline_ms < now_ms + PAUSE_MS + ROUND_MS)
         c->deadline_ms = now_ms + PAUSE_MS + ROUND_MS;
     c->has_stalled = false;
     return now_ms + PULSE_MS < c->deadline_ms;
@@ -354,7 +364,12 @@ static void on_response(struct call *call, enum status result, struct reader *bo
     if (!w->is_asking) return;
     w->is_asking = false;
     c->awaited--;
-    c->has_silent_witness |= result != STATUS_OK && result != STATUS_REFUSED;
+    bool is_silent = result != STATUS_OK && result != STATUS_REFUSED;
+    c->has_silent_witness |= is_silent;
+    if (is_silent && standing_of(c) == STANDING_STARTING && may_raise_level(c))
+        TRACE_INFO(c->node->env->trace,
+                   "waiting for a silent node before the feature level is raised peer=%s",
+                   link_name(w->link));
     if (result == STATUS_OK) {
         struct hello_response a;
         struct arena arena;
@@ -428,7 +443,7 @@ void directory_check_start(struct directory_check *c)
     } else {
         self->standing = STANDING_STARTING;
         c->pulse_ms = env_now_ms(c->node->env);
-        c->deadline_ms = c->pulse_ms + ROUND_MS;
+        c->deadline_ms = c->pulse_ms + (may_raise_level(c) ? BEFORE_RAISE_MS : ROUND_MS);
         env_timer_start(c->node->env, &c->pulse, PULSE_MS, on_pulse);
     }
     begin_round(c);

@@ -1,8 +1,9 @@
 /* Stops a rolling upgrade that this release cannot serve.
  *
  * Below FEATURE_LEVEL_PREVIOUS, the controller leader raises the level by itself, after which older
- * programs cannot use the data. A node of such a cluster therefore exits when it meets a running node
- * of an earlier release. It usually does so in its directory check, before it opens a replica.
+ * programs cannot use the data. A controller of such a cluster therefore exits when it meets a running
+ * node of an earlier release, usually in its directory check. A broker exits when an old leader rejects
+ * its registration.
  *
  * Used only on the event loop. */
 #ifndef FLOTILLA_NODE_OLD_RELEASE_H

@@ -22,7 +22,7 @@ def check_config(node):
 def contents(node):
     """Every start of every release writes the other files again."""
     return {path: path.read_bytes() for path in node.data.rglob("*")
-            if path.is_file() and path.stem not in ("identity", "hard-state", "reserve", "console-url")}
+            if path.is_file() and path.stem not in ("identity", "hard-state", "peers", "reserve", "console-url")}
 
 
 def check_changes(cluster):

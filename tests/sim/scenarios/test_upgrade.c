@@ -12,6 +12,7 @@
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
+#include "tests/sim/cluster/sim_operator.h"
 #include "tests/unit/broker/handlers/question.h"
 
 enum { CONTROLLERS = 3, SETTLE_MS = 30000 };
@@ -454,6 +455,30 @@ TEST(update_features_names_a_stopped_broker)
     finish(&s);
 }
 
+/* ---- the reminder ---- */
+
+TEST(the_status_reminds_of_an_upgrade_after_a_week_across_restarts)
+{
+    enum { DAY_MS = 86400000 };
+    struct scenario s;
+    bootstrap(&s, 1, CONTROLLERS);
+    struct sim_operator op = { .f = s.f, .admin = s.admin };
+    restart(&s, CONTROLLER(CONTROLLERS), FEATURE_LEVEL_NEWEST);
+    flotilla_run(s.f, 10000);
+    sim_wall_jump(flotilla_sim(s.f), 6 * (int64_t)DAY_MS);
+    for (int n = 1; n <= CONTROLLERS; n++) restart(&s, CONTROLLER(n), FEATURE_LEVEL_NEWEST);
+    settle(&s);
+    assert_false(operator_sees(&op, PROBLEM_UPGRADE_UNFINALIZED));
+
+    sim_wall_jump(flotilla_sim(s.f), DAY_MS);
+    assert_true(operator_sees(&op, PROBLEM_UPGRADE_UNFINALIZED));
+    assert_int_equal(operator_runs(&op, "cluster status --check"), 0);
+    assert_int_equal(operator_runs(&op, "cluster upgrade --finalize"), 0);
+    assert_false(operator_sees(&op, PROBLEM_UPGRADE_UNFINALIZED));
+    sysadmin_free(s.admin);
+    end(s.f, s.kafka);
+}
+
 /* ---- from a level that this release does not serve at ---- */
 
 enum { BROKERS = 3, LOST_BROKER = 3 };
@@ -484,8 +509,7 @@ static void begin_unserved(struct scenario *s, uint64_t seed)
 static void kill_all(struct scenario *s)
 {
     for (size_t i = 0; i < sizeof all_nodes / sizeof *all_nodes; i++)
-        if (flotilla_is_alive(s->f, all_nodes[i]))
-            flotilla_kill(s->f, all_nodes[i], SIM_POWER_LOSS);
+        if (flotilla_is_alive(s->f, all_nodes[i])) flotilla_kill(s->f, all_nodes[i], SIM_KILL);
 }
 
 static void start_surviving_brokers(struct scenario *s)
@@ -518,10 +542,11 @@ TEST(a_stopped_cluster_raises_its_level_despite_a_lagging_controller_and_a_lost_
     begin_unserved(&s, 1);
     flotilla_kill(s.f, CONTROLLER(a_follower(&s)), SIM_POWER_LOSS);
     create(s.kafka, "later", 1, 1);
+    flotilla_kill(s.f, BROKER(LOST_BROKER), SIM_POWER_LOSS);
     kill_all(&s);
     start_surviving_brokers(&s);
     for (int n = 1; n <= CONTROLLERS; n++) flotilla_start(s.f, CONTROLLER(n));
-    WANT(s.f, sim_run_until(flotilla_sim(s.f), has_leader, s.f, SETTLE_MS));
+    WANT(s.f, sim_run_until(flotilla_sim(s.f), has_leader, s.f, 3 * SETTLE_MS));
     assert_int_equal(store_feature_level(store_of(&s, flotilla_leader(s.f))),
                      FEATURE_LEVEL_PREVIOUS);
     assert_raised_once_everywhere(&s);
@@ -647,7 +672,7 @@ TEST(a_new_program_exits_in_its_directory_check_while_an_old_one_runs)
     for (int n = 1; n <= CONTROLLERS; n++) restart(&s, CONTROLLER(n), UNSERVED_LEVEL);
     for (int n = 1; n <= BROKERS; n++) flotilla_kill(s.f, BROKER(n), SIM_KILL);
     flotilla_start(s.f, BROKER(1));
-    assert_exits(&s, BROKER(1), 1000);
+    assert_exits(&s, BROKER(1), 15000);
     roll_back_and_finish(&s);
 }
 
@@ -664,6 +689,33 @@ TEST(a_new_program_exits_when_it_meets_an_old_one_that_started_later)
     assert_exits(&s, CONTROLLER(1), 15000);
     assert_exits(&s, BROKER(1), 0);
     roll_back_and_finish(&s);
+}
+
+TEST(a_new_controller_waits_for_stalled_old_brokers_before_it_raises_the_level)
+{
+    struct scenario s;
+    begin_unserved(&s, 1);
+    for (int n = 1; n <= BROKERS; n++) sim_process_stall(flotilla_process(s.f, BROKER(n)), 20000);
+    for (int n = 1; n <= CONTROLLERS; n++) flotilla_kill(s.f, CONTROLLER(n), SIM_KILL);
+    for (int n = 1; n <= CONTROLLERS; n++) flotilla_start(s.f, CONTROLLER(n));
+    assert_exits(&s, CONTROLLER(1), SETTLE_MS);
+    roll_back_and_finish(&s);
+}
+
+TEST(a_broker_opens_its_replicas_once_it_can_record_the_level)
+{
+    struct scenario s;
+    begin_unserved(&s, 1);
+    kill_all(&s);
+    start_surviving_brokers(&s);
+    struct env *env = sim_process_env(flotilla_process(s.f, BROKER(1)));
+    assert_int_equal(env_path_make_folder(env, "data/identity.new"), STATUS_OK);
+    for (int n = 1; n <= CONTROLLERS; n++) flotilla_start(s.f, CONTROLLER(n));
+    flotilla_run(s.f, 2 * SETTLE_MS);
+    assert_true(a_node_says(s.f, "cannot record feature level 7"));
+    assert_int_equal(env_path_rename(env, "data/identity.new", "data/obstacle"), STATUS_OK);
+    assert_raised_once_everywhere(&s);
+    finish(&s);
 }
 
 TEST(an_empty_new_broker_exits_instead_of_joining_an_old_cluster)
