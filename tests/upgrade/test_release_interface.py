@@ -10,9 +10,10 @@ from release import PREVIOUS_LEVEL, RECORDED
 from release_interface import SERVERS, environment_variable, recorded, run_program
 
 SERVED = [release for release in RECORDED if release.feature_level >= PREVIOUS_LEVEL]
-# The changelog has an upgrade step for each of these.
+# The changelog has an upgrade step for each removal.
 REMOVED_CHART_VALUES = re.compile(r"\.readinessPath.*|\.tls\.sharedSecrets.*")
-REMOVED_FACTS = re.compile(r".*undecided.*")
+# The source has deleted north.former, so the standby's copy has another name now.
+REMOVED_FACTS = re.compile(r".*undecided.*|topic_\w+\{topic=north\.former}")
 
 each_release = pytest.mark.parametrize("release", SERVED, ids=str)
 
