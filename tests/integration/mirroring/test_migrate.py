@@ -309,5 +309,4 @@ def test_disaster_recovery_page_switches_over_and_returns(start_cluster, tmp_pat
     east.flotilla("produce", "orders", stdin="home again\n")
     assert east.flotilla("consume", "orders", "--group", "billing") == "home again\n"
     wait_copied(east, west, "orders")
-    # A copy that sees a higher leader epoch holds an election, during which its lag is unknown.
-    eventually("the check passes", lambda: west.flotilla("mirror", "status", "east", "--check"), 60)
+    west.flotilla("mirror", "status", "east", "--check")

@@ -70,8 +70,7 @@ def test_return_saves_tails_and_keeps_local_settings_twice(east, west, tmp_path)
         assert east.ask("mirror", "list") == []
         east.flotilla("produce", "orders", "--input", "json", stdin="\n".join(tail) + "\n")
         wait_copied(east, west, "orders")
-        # A copy that sees a higher leader epoch holds an election, during which its lag is unknown.
-        eventually("the check passes", lambda: west.flotilla("mirror", "status", "east", "--check"), 60)
+        west.flotilla("mirror", "status", "east", "--check")
     assert len(list(tmp_path.glob("orders.*.jsonl"))) == 2
 
 
