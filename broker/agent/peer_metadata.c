@@ -1,7 +1,8 @@
 /* A broker without controllers asks one linked peer after another:
  *
  * 1. It sends GetCachedMetadata with its own version.
- * 2. The peer includes its image only if its access tables have changed after that version.
+ * 2. The peer includes its image only if its access tables have changed after that version. A
+ *    forced recovery counts as such a change.
  * 3. The broker takes the whole image like one from a controller, so its disk still holds one exact
  *    version of the metadata.
  *
@@ -10,7 +11,6 @@
 
 #include "broker/agent/agent_impl.h"
 #include "common/base/feature_level.h"
-#include "common/security/access.h"
 #include "proto/gen/api.h"
 #include "proto/gen/get_cached_metadata.h"
 
@@ -24,13 +24,10 @@ enum {
 
 static void on_timer(struct env_timer *t);
 
-/* A cluster that has never had a user or a rule has none that could have ended. */
 static bool may_have_missed_rules(const struct agent *a)
 {
-    const struct access *access = cluster_access(a->opts.cluster);
-    if (access == NULL) return false;
-    return a->is_access_withheld ||
-           (access_version(access) != 0 && session_unanswered_ms(a->session) >= UNANSWERED_MS);
+    return cluster_access(a->opts.cluster) != NULL &&
+           (a->is_access_withheld || session_unanswered_ms(a->session) >= UNANSWERED_MS);
 }
 
 struct search {

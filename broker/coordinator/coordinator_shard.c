@@ -1,6 +1,7 @@
 #include "broker/coordinator/coordinator_shard.h"
 
 #include "broker/coordinator/coordinator_write.h"
+#include "broker/metadata/abandoned_replica.h"
 #include "common/base/assert.h"
 #include "common/base/java_hash.h"
 
@@ -70,7 +71,9 @@ void coordinator_topic_end(struct coordinator_topic *t)
 static struct partition *hosted_at(const struct coordinator_topic *t,
                                    const struct cluster_topic *known, int32_t number)
 {
-    return catalog_find(t->catalog, known->topic_id, number, known->partitions[number].raft_group);
+    const struct cluster_partition *listed = &known->partitions[number];
+    struct partition *p = catalog_find(t->catalog, known->topic_id, number, listed->raft_group);
+    return p != NULL && !replica_is_abandoned(listed, partition_spec(p)->id.replica_id) ? p : NULL;
 }
 
 bool coordinator_topic_is_loading(const struct coordinator_topic *t)

@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 
+#include "broker/metadata/abandoned_replica.h"
 #include "common/base/assert.h"
 #include "common/base/rng.h"
 #include "common/rpc/call.h"
@@ -188,7 +189,8 @@ static struct link *link_to(const struct leader_channel *ch, int32_t broker)
 static struct partition *led_here(const struct leader_channel *ch,
                                   const struct cluster_partition *p)
 {
-    return p != NULL ? catalog_leader(ch->opts.catalog, p->raft_group) : NULL;
+    struct partition *led = p != NULL ? catalog_leader(ch->opts.catalog, p->raft_group) : NULL;
+    return led != NULL && !replica_is_abandoned(p, partition_spec(led)->id.replica_id) ? led : NULL;
 }
 
 static const struct cluster_partition *known_partition(const struct leader_channel *ch,

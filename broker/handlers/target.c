@@ -1,5 +1,6 @@
 #include "broker/handlers/target.h"
 
+#include "broker/metadata/abandoned_replica.h"
 #include "proto/gen/api.h"
 
 enum kafka_error target_doubt(const struct broker *b, enum target_role role, enum kafka_error error)
@@ -46,6 +47,9 @@ static void find_hosted(const struct broker *b, int32_t client_epoch, struct tar
     t->hosted = catalog_find(b->catalog, t->topic->topic_id, t->partition->partition,
                              t->partition->raft_group);
     t->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (t->hosted != NULL &&
+        replica_is_abandoned(t->partition, partition_spec(t->hosted)->id.replica_id))
+        t->hosted = NULL;
     if (t->hosted == NULL) return;
     partition_facts(t->hosted, &t->facts);
     t->is_about_to_serve = partition_is_about_to_serve(t->hosted);
