@@ -17,12 +17,8 @@ bool replica_usage_of(const struct broker *b, const struct cluster_topic *t, siz
                                    .size_bytes = log_facts.size_bytes,
                                    .start_offset = facts.log_start_offset,
                                    .end_offset = facts.high_watermark };
-    struct offset_gap gap = partition_gap(p);
-    if (gap.first_offset < (int64_t)out->start_offset)
-        gap.first_offset = (int64_t)out->start_offset;
-    if (gap.end_offset > (int64_t)out->end_offset) gap.end_offset = (int64_t)out->end_offset;
-    if (gap.end_offset > gap.first_offset)
-        out->gap_offsets = (uint64_t)(gap.end_offset - gap.first_offset);
+    out->gap_offsets = out->end_offset - out->start_offset -
+                       partition_count_offsets(p, out->start_offset, out->end_offset);
     return true;
 }
 

@@ -101,8 +101,9 @@ void catalog_stop(struct catalog *c, struct catalog_stop *op);
 struct catalog_refound {
     struct rlog_id id; /* the new one */
     uint64_t from_replica_id;
-    int32_t node_id; /* this broker's */
-    uint32_t term;   /* the highest that the caller knows of; it becomes the new replica's */
+    int32_t node_id;     /* this broker's */
+    uint32_t term;       /* the highest that the caller knows of; it becomes the new replica's */
+    int64_t gap_offsets; /* that new records skip (partition_gap.h); may be 0 */
     void (*cb)(struct catalog_refound *op, enum status result); /* never from inside */
     struct err err;
     /* private */

@@ -25,6 +25,7 @@
 
 #include "broker/partition/catalog_impl.h"
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 #include "common/raft/configuration.h"
 #include "proto/internal_batch.h"
 
@@ -376,32 +377,46 @@ static enum status copy_state(struct catalog_refound *op)
     return s;
 }
 
+static enum status append_internal(struct catalog_refound *op, enum entry_type type,
+                                   struct buf *take_batch)
+{
+    struct record_batch b;
+    record_batch_stamp(take_batch, buf_slice(take_batch), (int64_t)op->offset_end, op->term);
+    enum status s = record_batch_view(buf_slice(take_batch), &b);
+    ASSERT(s == STATUS_OK);
+    struct entry e = {
+        .index = ++op->last_index,
+        .term = op->term,
+        .type = type,
+        .offset = op->offset_end,
+        .length_bytes = (uint32_t)take_batch->size_bytes,
+        .timestamp_max_ms = b.max_timestamp_ms,
+        .batch_crc = b.crc,
+        .piece = { take_batch, buf_slice(take_batch) },
+    };
+    s = rlog_incoming_append(op->incoming, &e, 1, &op->err);
+    buf_unref(take_batch);
+    return s;
+}
+
 /* As a leader of a new term would have written it: the old members are out, this one votes alone. */
 static enum status append_founding(struct catalog_refound *op)
 {
     struct configuration alone = { .n = 1 };
+    int64_t wall_ms = env_wall_ms(op->catalog->env);
     alone.members[0] = (struct member){ op->node_id, op->id.replica_id, MEMBER_VOTER };
     struct buf *configuration = configuration_encode(&alone, NULL);
-    struct buf *batch = internal_batch_new(NULL, INTERNAL_CONFIGURATION, buf_slice(configuration),
-                                           env_wall_ms(op->catalog->env));
-    struct record_batch b;
-    record_batch_stamp(batch, buf_slice(batch), (int64_t)op->offset_end, op->term);
-    enum status s = record_batch_view(buf_slice(batch), &b);
-    ASSERT(s == STATUS_OK);
-    struct entry e = {
-        .index = op->last_index + 1,
-        .term = op->term,
-        .type = ENTRY_CONFIGURATION,
-        .offset = op->offset_end,
-        .length_bytes = (uint32_t)batch->size_bytes,
-        .timestamp_max_ms = b.max_timestamp_ms,
-        .batch_crc = b.crc,
-        .piece = { batch, buf_slice(batch) },
-    };
-    s = rlog_incoming_append(op->incoming, &e, 1, &op->err);
-    buf_unref(batch);
+    enum status s = append_internal(op, ENTRY_CONFIGURATION,
+                                    internal_batch_new(NULL, INTERNAL_CONFIGURATION,
+                                                       buf_slice(configuration), wall_ms));
     buf_unref(configuration);
-    return s;
+    if (s != STATUS_OK || op->gap_offsets == 0) return s;
+    /* The state file keeps a gap only from level 2 on. */
+    s = append_internal(op, ENTRY_LEVEL, internal_batch_level(NULL, FEATURE_LEVEL_2, wall_ms));
+    if (s != STATUS_OK) return s;
+    return append_internal(op, ENTRY_LOG_START,
+                           internal_batch_gap(NULL, (int64_t)op->offset_end + op->gap_offsets,
+                                              wall_ms));
 }
 
 static void seal_work(struct env_job *job)

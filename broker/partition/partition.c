@@ -51,6 +51,7 @@ void partition_free(struct partition *p)
     ASSERT(p->verifications == NULL);
     aborted_cache_forget(p);
     dedup_forget(p);
+    offset_set_close(&p->skipped);
     /* The shard may be freed after its last partition. The next new producer starts a round again. */
     env_defer_cancel(&p->shard->producers_round);
     producers_free(p->producers);

@@ -1,6 +1,7 @@
 /* A gap has these steps:
  *
- * 1. The leader proposes its end, before the entry that ends the import.
+ * 1. The leader proposes its end, before the entry that ends the import. A forced recovery appends
+ *    it to the survivor's log instead (catalog_refound.c).
  * 2. Every replica stores that end, with the log's end as the first offset.
  * 3. Before the next append, the leader commits fillers up to that end. A new leader continues that.
  *
@@ -15,11 +16,12 @@
 #include "broker/partition/partition_impl.h"
 #include "broker/partition/partition_remote.h"
 #include "common/base/assert.h"
+#include "common/base/offset_set.h"
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
 #include "common/raft/host_restore.h"
 
-enum { RATE_MARGIN = 4, RATE_WINDOW_MIN_MS = 1000 };
+enum { RATE_MARGIN = 4, RATE_WINDOW_MIN_MS = 1000, SKIPPED_RANGES_MAX = 16 };
 /* A mirror's source may claim any end, and each filler takes at most 2^28 offsets. */
 #define KNOWN_OFFSETS_MAX (INT64_C(1) << 40)
 
@@ -51,6 +53,14 @@ int64_t lost_tail_offsets(const struct lost_tail *tail, int64_t wall_ms)
            (1 + tail->earlier_restores) * unseen;
 }
 
+int64_t partition_recovery_gap_offsets(const struct partition *survivor)
+{
+    if (survivor == NULL) return GAP_BURST_OFFSETS;
+    const struct lost_tail tail = { survivor->gap.end_offset - (int64_t)survivor->high_watermark,
+                                    .arrivals = partition_own_arrivals(survivor) };
+    return lost_tail_offsets(&tail, env_wall_ms(survivor->shard->env));
+}
+
 struct offset_gap partition_gap(const struct partition *p)
 {
     return p->gap;
@@ -59,6 +69,16 @@ struct offset_gap partition_gap(const struct partition *p)
 bool partition_gap_awaits(const struct partition *p, int64_t offset)
 {
     return offset > (int64_t)p->high_watermark && offset <= p->gap.end_offset;
+}
+
+const struct offset_set *partition_skipped_offsets(const struct partition *p)
+{
+    return &p->skipped;
+}
+
+uint64_t partition_count_offsets(const struct partition *p, uint64_t from, uint64_t end)
+{
+    return end > from ? end - from - offset_set_count(&p->skipped, from, end) : 0;
 }
 
 int64_t partition_gap_skip_trimmed(const struct partition *p, int64_t offset)
@@ -93,13 +113,16 @@ bool partition_position_epoch_end(const struct partition *p, uint32_t epoch, uin
 
 /* ---- step 1 ---- */
 
-/* A queue deletes what its share groups have finished, and its counts are differences of offsets.
- * A staging topic skips its lost ids by itself. */
+/* A staging topic skips its lost ids by itself. */
+bool partition_gets_gaps(struct uuid topic_id, int32_t feature_level)
+{
+    return feature_level >= FEATURE_LEVEL_8 && !is_staging_topic(topic_id) &&
+           internal_topic_of(topic_id) == INTERNAL_TOPIC_NONE;
+}
+
 static bool gets_gaps(const struct partition *p)
 {
-    return shard_feature_level(p->shard) >= FEATURE_LEVEL_8 &&
-           !p->spec.config.has_queue_retention && !is_staging_topic(p->spec.id.topic_id) &&
-           internal_topic_of(p->spec.id.topic_id) == INTERNAL_TOPIC_NONE;
+    return partition_gets_gaps(p->spec.id.topic_id, shard_feature_level(p->shard));
 }
 
 /* The margin covers elections that the copy has missed, and makes the next raise rare. A larger
@@ -153,28 +176,44 @@ void gap_apply_entry(struct partition *p, struct offset_gap gap)
     if (gap.end_offset > p->gap.end_offset) p->gap = gap;
 }
 
+/* Only the last filler of a gap can be small. */
+static void note_filler(struct offset_set *s, uint64_t first, uint64_t end)
+{
+    if (end - first < GAP_BURST_OFFSETS && (s->n == 0 || offset_set_end(s) != first)) return;
+    offset_set_append(s, first, end);
+    if (s->n > SKIPPED_RANGES_MAX) memmove(s->at, s->at + 1, --s->n * sizeof *s->at);
+}
+
 void gap_apply_batch(struct partition *p, const struct record_batch *b)
 {
+    if (b->count == 0)
+        note_filler(&p->skipped, (uint64_t)b->base_offset, (uint64_t)record_batch_offset_end(b));
     if (b->count > 0 && b->base_offset < p->gap.end_offset) p->gap = (struct offset_gap){ 0 };
 }
 
 struct buf *gap_save(const struct partition *p)
 {
-    if (p->gap.end_offset == 0) return NULL;
+    bool has_skipped = p->skipped.n > 0 && shard_feature_level(p->shard) >= FEATURE_LEVEL_8;
+    if (p->gap.end_offset == 0 && !has_skipped) return NULL;
     struct writer w;
     writer_init(&w, NULL);
     write_int64(&w, p->gap.first_offset);
     write_int64(&w, p->gap.end_offset);
+    struct buf *skipped = offset_set_encode(&p->skipped, UINT64_MAX, SIZE_MAX);
+    if (skipped != NULL) write_raw(&w, buf_slice(skipped));
+    buf_unref(skipped);
     return writer_finish_buf(&w);
 }
 
 enum status gap_load(struct partition *p, struct slice section)
 {
     p->gap = (struct offset_gap){ 0 };
+    offset_set_close(&p->skipped);
     if (section.n == 0) return STATUS_OK;
     struct reader r = reader_of(section);
     p->gap.first_offset = read_int64(&r);
     p->gap.end_offset = read_int64(&r);
+    p->skipped = offset_set_decode(read_rest(&r));
     return reader_done(&r);
 }
 

@@ -1,4 +1,4 @@
-/* The offsets that a partition skips after a failover or a restore.
+/* The offsets that a partition skips after a failover, a restore or a forced recovery.
  *
  * The original log may have had records beyond the copy's end, and a consumer that stores its own
  * position may have read them. If new records took those offsets, it would miss them. The leader
@@ -41,10 +41,12 @@ int64_t lost_tail_offsets(const struct lost_tail *tail, int64_t wall_ms);
 
 struct offset_gap partition_gap(const struct partition *p);
 /* Whether a consumer at this offset is beyond the log's end, but will get its next record. */
-bool partition_gap_awaits(
-    const struct partition *p,
-    int64_t
-        offset); /* Where a consumer at this offset reads on: the log start if only the gap lies in between. */
+bool partition_gap_awaits(const struct partition *p, int64_t offset);
+/* The latest open gaps, and the holes of their size that a mirror has copied. */
+const struct offset_set *partition_skipped_offsets(const struct partition *p);
+/* The number of offsets in [from, end) that lie outside those. */
+uint64_t partition_count_offsets(const struct partition *p, uint64_t from, uint64_t end);
+/* Where a consumer at this offset reads on: the log start if only the gap lies in between. */
 int64_t partition_gap_skip_trimmed(const struct partition *p, int64_t offset);
 
 /* As partition_epoch_end, for a consumer's position. On a mirrored or restored partition its epoch
@@ -56,6 +58,10 @@ bool partition_is_blank(const struct partition *p);
 /* The Java client ignores a leader whose epoch is below that of its position, so a copy's term must
  * not stay below an epoch of the original. True: the leader resigns to raise it. */
 bool partition_pass_epoch(struct partition *p, int64_t original_epoch);
+
+bool partition_gets_gaps(struct uuid topic_id, int32_t feature_level);
+/* The number of offsets that a forced recovery skips. `survivor` is NULL if it does not run. */
+int64_t partition_recovery_gap_offsets(const struct partition *survivor);
 
 /* A leader calls these at the end of an import. They do nothing below feature level 8, or in a
  * topic that gets no gaps. The results are those of replica_propose. */

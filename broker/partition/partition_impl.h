@@ -75,6 +75,7 @@ struct partition {
     struct cleaning_state cleaning;
     struct arrival_log arrivals;
     struct offset_gap gap;
+    struct offset_set skipped;     /* see partition_skipped_offsets */
     uint64_t staged_limit_bytes;   /* see partition_limit_staged; 0: none */
     struct backlog_meter *backlog; /* NULL unless the topic is a queue with a size limit */
     struct partition_dedup *dedup; /* NULL unless the topic deduplicates */

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "broker/forwarding/forward_state.h"
+#include "broker/partition/partition_gap.h"
 #include "broker/share/redrive.h"
 
 static struct redrive *attach(struct share_partition *sp)
@@ -102,6 +103,12 @@ enum status redrive_apply(struct share_partition *sp, struct slice payload)
 
 /* ---- the finished offsets ---- */
 
+/* No redrive moves the offsets of a gap, so they would hold the log start back for ever. */
+static void add_gaps(struct redrive *rd)
+{
+    offset_set_add_all(&rd->finished, partition_skipped_offsets(rd->owner->partition));
+}
+
 static void add_moved(struct redrive *rd, const struct forward_intent *intent)
 {
     struct offset_set moved = { 0 };
@@ -109,6 +116,7 @@ static void add_moved(struct redrive *rd, const struct forward_intent *intent)
         offset_set_append(&moved, intent->items[i].offset, intent->items[i].offset + 1);
     offset_set_add_all(&rd->finished, &moved);
     offset_set_close(&moved);
+    add_gaps(rd);
 }
 
 enum status redrive_apply_finished(struct share_partition *sp, struct share_change change)
@@ -121,6 +129,7 @@ enum status redrive_apply_finished(struct share_partition *sp, struct share_chan
     if (change.kind != SHARE_CHANGE_KIND_RESET) offset_set_add_all(&next, finished);
     offset_set_close(finished);
     *finished = next;
+    if (next.n > 0) add_gaps(sp->redrive);
     return STATUS_OK;
 }
 

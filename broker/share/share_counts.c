@@ -1,5 +1,6 @@
 #include "broker/share/share_counts.h"
 
+#include "broker/partition/partition_gap.h"
 #include "broker/partition/partition_queue.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
@@ -46,7 +47,9 @@ static void separate_delayed(const struct share_delivery *d, struct share_counts
     const struct share_window *w = &d->window;
     int64_t offset = share_delay_offset(d);
     if (offset == INT64_MAX) return;
-    int64_t behind = (int64_t)partition_high_watermark(d->owner->partition) - offset;
+    const struct partition *p = d->owner->partition;
+    int64_t behind =
+        (int64_t)partition_count_offsets(p, (uint64_t)offset, partition_high_watermark(p));
     c->delayed = behind < c->unreached ? behind : c->unreached;
     c->unreached -= c->delayed;
     for (size_t i = share_window_search(w, offset); i < w->n; i++) {
@@ -95,7 +98,7 @@ struct share_counts share_counts_without_state(const struct partition *p)
 {
     struct partition_facts facts;
     partition_facts(p, &facts);
-    int64_t n = (int64_t)(facts.high_watermark - facts.log_start_offset);
+    int64_t n = (int64_t)partition_count_offsets(p, facts.log_start_offset, facts.high_watermark);
     return (struct share_counts){ .waiting = n,
                                   .unfinished = n,
                                   .unreached = n,
@@ -114,16 +117,19 @@ int64_t share_counts_dead_letters(const struct partition *p)
     struct partition_facts facts;
     partition_facts(p, &facts);
     uint64_t start = facts.log_start_offset, end = facts.last_stable_offset, n = 0;
-    if (sp == NULL) return (int64_t)(end - start);
-    struct offset_set unmoved = offset_set_complement(redrive_finished(sp), start, end),
-                      unfinished = { 0 };
+    if (sp == NULL) return (int64_t)partition_count_offsets(p, start, end);
+    struct offset_set unfinished = { 0 };
     if (partition_spec(p)->config.has_queue_retention)
         share_discard_add_unfinished(sp, &unfinished);
     else
         offset_set_append(&unfinished, start, end);
-    for (size_t i = 0; i < unmoved.n; i++)
-        n += offset_set_count(&unfinished, unmoved.at[i].first, unmoved.at[i].end);
-    offset_set_close(&unmoved);
+    struct offset_set finished = offset_set_complement(&unfinished, start, end);
+    offset_set_add_all(&finished, redrive_finished(sp));
+    struct offset_set left = offset_set_complement(&finished, start, end);
+    for (size_t i = 0; i < left.n; i++)
+        n += partition_count_offsets(p, left.at[i].first, left.at[i].end);
+    offset_set_close(&left);
+    offset_set_close(&finished);
     offset_set_close(&unfinished);
     return (int64_t)n < kept ? (int64_t)n : kept;
 }

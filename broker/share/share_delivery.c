@@ -10,6 +10,7 @@
  * what has committed. */
 #include <stdlib.h>
 
+#include "broker/partition/partition_gap.h"
 #include "broker/share/share_impl.h"
 
 static void on_timer(struct env_timer *t);
@@ -352,7 +353,8 @@ static void expire_below(struct share_delivery *d, int64_t log_start_offset)
         expired++;
     }
     if (w->end_offset < log_start_offset) {
-        expired += (uint64_t)(log_start_offset - w->end_offset);
+        expired += partition_count_offsets(d->owner->partition, (uint64_t)w->end_offset,
+                                           (uint64_t)log_start_offset);
         share_delivery_skip_to(d, log_start_offset);
     }
     d->expired_offset = log_start_offset;

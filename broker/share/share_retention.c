@@ -29,6 +29,7 @@
 
 #include "broker/coordinator/coordinator_shard.h"
 #include "broker/metadata/cluster_restore.h"
+#include "broker/partition/partition_gap.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 #include "common/base/feature_level.h"
@@ -402,10 +403,11 @@ void share_retention_note_log_start(struct share_partition *sp, uint64_t offset)
     if (!spec->config.role.has_period || !is_absent(sp, group_id) ||
         !partition_starts_by_retention(sp->partition))
         return;
+    uint64_t expired = partition_count_offsets(sp->partition, previous, offset);
     group_id_label(group_id, group);
     *metric_counter(sp->service->counter_families[SHARE_COUNT_EXPIRED],
-                    (const char *const[]){ group, spec->topic }) += offset - previous;
-    share_findings_note_expired(sp, group_id, offset - previous);
+                    (const char *const[]){ group, spec->topic }) += expired;
+    share_findings_note_expired(sp, group_id, expired);
 }
 
 static void add_unfinished(const void *state, struct offset_set *out)

@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 
+#include "broker/partition/partition_gap.h"
 #include "broker/share/share_impl.h"
 #include "common/base/order.h"
 
@@ -27,13 +28,20 @@ static int64_t first_unreached_offset(const struct share_delivery *d)
     return max_i64(d->window.end_offset, (int64_t)facts_of(d).log_start_offset);
 }
 
+/* A gap can lie beyond what a survey examines, and would count as millions of messages. */
+static int64_t offsets_between(const struct share_delivery *d, int64_t from, int64_t end)
+{
+    return (int64_t)partition_count_offsets(d->owner->partition, (uint64_t)from, (uint64_t)end);
+}
+
 /* The messages from the window's end up to an offset that no hole lies behind. */
 static int64_t messages_below(const struct share_delivery *d, int64_t end_offset)
 {
     const struct share_survey *s = &d->survey;
-    int64_t from = first_unreached_offset(d), n = end_offset - from;
+    int64_t from = first_unreached_offset(d), n = offsets_between(d, from, end_offset);
     for (size_t i = s->holes_n; i > 0 && s->holes[i - 1].end_offset > from; i--)
-        n -= s->holes[i - 1].end_offset - max_i64(s->holes[i - 1].first_offset, from);
+        n -= offsets_between(d, max_i64(s->holes[i - 1].first_offset, from),
+                             s->holes[i - 1].end_offset);
     return max_i64(n, 0);
 }
 

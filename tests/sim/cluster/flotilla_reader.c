@@ -1,10 +1,12 @@
 /* A reader fetches from where it is, and asks Metadata when that fails: at the leader it knows, and, while
  * it follows what is written, in turn at all others, as followers serve, too. What has left the log before
- * it came is a hole in what it read. */
+ * it came is a hole in what it read. The gap after a forced recovery is no hole, because it excuses no
+ * missing value. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/partition/partition_gap.h"
 #include "common/base/assert.h"
 #include "proto/gen/api.h"
 #include "proto/gen/fetch.h"
@@ -19,11 +21,14 @@ enum { KEYS_CHECKED = 256 /* last values that are looked for: more than any writ
 struct kafka_value {
     char name[KAFKA_NAME_SIZE]; /* "": it had left the log before it was read */
     uint64_t n;
+    size_t offset;
 };
 
 struct kafka_log {
-    struct kafka_value *at; /* by offset */
+    struct kafka_value *at; /* one for each offset outside the gaps */
     size_t n, room;
+    size_t end;    /* the next offset */
+    int32_t epoch; /* of the last batch */
     bool is_compacted;
 };
 
@@ -39,19 +44,32 @@ static struct kafka_value *log_next(struct kafka_log *log)
         log->at = realloc(log->at, log->room * sizeof *log->at);
         ASSERT(log->at != NULL);
     }
+    log->at[log->n] = (struct kafka_value){ .offset = log->end++ };
     return &log->at[log->n++];
+}
+
+static int compare_offset(const void *offset, const void *value)
+{
+    size_t a = *(const size_t *)offset, b = ((const struct kafka_value *)value)->offset;
+    return (a > b) - (a < b);
+}
+
+/* NULL inside a gap. */
+static const struct kafka_value *log_find(const struct kafka_log *log, size_t offset)
+{
+    return bsearch(&offset, log->at, log->n, sizeof *log->at, compare_offset);
 }
 
 static void log_skip_to(struct kafka_log *log, uint64_t offset)
 {
-    while (log->n < offset) *log_next(log) = (struct kafka_value){ .name = "" };
+    while (log->end < offset) log_next(log);
 }
 
 /* I7, P2 */
 static void offsets_follow_each_other(struct kafka *k, const struct kafka_log *log, int64_t offset)
 {
-    if ((uint64_t)offset != log->n)
-        kafka_fail(k, "offset %lld where %zu should follow", (long long)offset, log->n);
+    if ((uint64_t)offset != log->end)
+        kafka_fail(k, "offset %lld where %zu should follow", (long long)offset, log->end);
 }
 
 static void log_add(struct kafka *k, struct kafka_log *log, const struct record *r)
@@ -75,9 +93,14 @@ static void log_add_batch(struct kafka *k, struct kafka_log *log, const struct r
     struct record r;
     if (!record_batch_crc_holds(b) || record_batch_is_internal(b))
         kafka_fail(k, "a batch at offset %lld that is none", (long long)b->base_offset);
+    /* Only a log that has skipped terms here may also skip a whole gap. */
+    if (b->leader_epoch - log->epoch >= SKIPPED_TERMS_MIN &&
+        b->base_offset - (int64_t)log->end >= GAP_BURST_OFFSETS)
+        log->end = (size_t)b->base_offset;
+    log->epoch = b->leader_epoch;
     record_iterator_init(&it, b, b->records);
     while (record_next(&it, &r))
-        if (r.offset >= (int64_t)log->n) log_add(k, log, &r);
+        if (r.offset >= (int64_t)log->end) log_add(k, log, &r);
     if (it.status != STATUS_OK) kafka_fail(k, "a batch whose records do not decode");
 }
 
@@ -104,14 +127,14 @@ void kafka_log_free(struct kafka_log *log)
 
 uint64_t kafka_log_end(const struct kafka_log *log)
 {
-    return log->n;
+    return log->end;
 }
 
 uint64_t kafka_log_start(const struct kafka_log *log)
 {
     uint64_t at = 0;
     while (at < log->n && is_hole(&log->at[at])) at++;
-    return at;
+    return at < log->n ? log->at[at].offset : log->end;
 }
 
 /* ---- readers ---- */
@@ -167,7 +190,7 @@ void kafka_reader_avoid_followers(struct kafka_reader *r)
 
 uint64_t kafka_reader_offset(const struct kafka_reader *r)
 {
-    return r->log->n;
+    return r->log->end;
 }
 
 static size_t next_to_ask(struct kafka_reader *r)
@@ -187,12 +210,12 @@ static void fetch(struct kafka_reader *r)
     fetch_partition_init(&p);
     p.index = r->at.partition;
     p.current_leader_epoch = r->at.place.epoch;
-    p.fetch_offset = (int64_t)r->log->n;
+    p.fetch_offset = (int64_t)r->log->end;
     p.max_bytes = FETCH_BYTES;
     t.topic_id = r->at.place.topic_id;
     t.partitions = (struct fetch_partition_array){ .at = &p, .n = 1 };
     q.max_wait_ms = FETCH_WAIT_MS;
-    q.min_bytes = 1 + (int32_t)(r->log->n % 2); /* above 1, the broker counts before it reads */
+    q.min_bytes = 1 + (int32_t)(r->log->end % 2); /* above 1, the broker counts before it reads */
     q.max_bytes = FETCH_BYTES;
     size_t broker = r->avoids_followers ? kafka_at(r->kafka, r->at.place.leader) : next_to_ask(r);
     r->asks_leader = broker == kafka_at(r->kafka, r->at.place.leader);
@@ -243,9 +266,9 @@ static void on_log_start(struct kafka_request *q, enum status result, struct rea
     if (result != STATUS_OK) return;
     int64_t start;
     int16_t error = kafka_list_offsets_read(r->kafka, body, q->version, &start);
-    if (error == 0 && start <= (int64_t)r->log->n)
+    if (error == 0 && start <= (int64_t)r->log->end)
         kafka_fail(r->kafka, "%s-%d begins at %lld, and %zu is out of range", r->at.topic,
-                   r->at.partition, (long long)start, r->log->n);
+                   r->at.partition, (long long)start, r->log->end);
     if (error == 0) log_skip_to(r->log, (uint64_t)start);
     r->lost_its_place = error != 0;
 }
@@ -267,11 +290,11 @@ static void judge_fetched(struct kafka_reader *r, const struct fetch_response *a
     const struct fetch_partition_result *p = &a->topics.at[0].partitions.at[0];
     if (p->error_code == 0) {
         log_add_records(k, r->log, records_piece(&p->records).slice);
-        if (p->records.n > 0 && (int64_t)r->log->n > p->high_watermark) /* P2 */
+        if (p->records.n > 0 && (int64_t)r->log->end > p->high_watermark) /* P2 */
             kafka_fail(k, "records up to %zu were read, and committed is what lies before %lld",
-                       r->log->n, (long long)p->high_watermark);
+                       r->log->end, (long long)p->high_watermark);
         if (r->asks_leader) a_reader_sees_no_high_watermark_fall(r, p->high_watermark);
-        r->is_at_end = r->stops_at_end && (int64_t)r->log->n >= p->high_watermark;
+        r->is_at_end = r->stops_at_end && (int64_t)r->log->end >= p->high_watermark;
         fetch_in(r, 1);
         return;
     }
@@ -281,7 +304,7 @@ static void judge_fetched(struct kafka_reader *r, const struct fetch_response *a
         return;
     }
     if (!kafka_may_repeat(p->error_code))
-        kafka_fail(k, "Fetch from %zu: error %d, high watermark %lld", r->log->n, p->error_code,
+        kafka_fail(k, "Fetch from %zu: error %d, high watermark %lld", r->log->end, p->error_code,
                    (long long)p->high_watermark);
     for (uint32_t i = 0; i < a->node_endpoints.n; i++)
         kafka_learn_broker(k, a->node_endpoints.at[i].node_id, a->node_endpoints.at[i].host,
@@ -393,7 +416,7 @@ static void records_stand_once_and_in_order(struct kafka *k, const struct kafka_
         if (strcmp(v->name, kafka_writer_name(w)) != 0) continue;
         if (v->n < next || (v->n > next && !may_skip))
             kafka_fail(k, "%s/%llu stands at offset %zu, where %llu should follow: %s", v->name,
-                       (unsigned long long)v->n, at, (unsigned long long)next,
+                       (unsigned long long)v->n, v->offset, (unsigned long long)next,
                        v->n < next ? "doubled or out of order" : "values before it are lost");
         next = v->n + 1;
         may_skip = false;
@@ -410,8 +433,11 @@ static void records_stand_where_they_were_acknowledged(struct kafka *k, const st
     const char *name = kafka_writer_name(w);
     for (uint64_t n = 0; n < kafka_writer_written(w); n++) {
         int64_t at = kafka_writer_offset(w, n);
-        if (at < 0 || (uint64_t)at >= log->n) continue;
-        const struct kafka_value *v = &log->at[at];
+        if (at < 0 || (uint64_t)at >= log->end) continue;
+        const struct kafka_value *v = log_find(log, (size_t)at);
+        if (v == NULL)
+            kafka_fail(k, "LOST: %s/%llu was acknowledged at offset %lld, which a gap has skipped",
+                       name, (unsigned long long)n, (long long)at);
         if (!is_hole(v) && (v->n != n || strcmp(v->name, name) != 0))
             kafka_fail(k, "LOST: %s/%llu was acknowledged at offset %lld, where %s/%llu stands",
                        name, (unsigned long long)n, (long long)at, v->name,
@@ -426,10 +452,10 @@ static void the_log_ends_behind_all_that_was_acknowledged(struct kafka *k,
 {
     for (uint64_t n = 0; n < kafka_writer_written(w); n++) {
         int64_t at = kafka_writer_offset(w, n);
-        if (at >= (int64_t)log->n)
+        if (at >= (int64_t)log->end)
             kafka_fail(k,
                        "LOST: %s/%llu was acknowledged at offset %lld and is not in the log of %zu",
-                       kafka_writer_name(w), (unsigned long long)n, (long long)at, log->n);
+                       kafka_writer_name(w), (unsigned long long)n, (long long)at, log->end);
     }
 }
 
@@ -440,9 +466,11 @@ static void what_was_read_is_in_the_final_log(struct kafka *k, const struct kafk
     if (read->n > log->n) kafka_fail(k, "%zu records were read, the log has %zu", read->n, log->n);
     for (size_t at = 0; at < read->n; at++) {
         const struct kafka_value *was = &read->at[at], *is = &log->at[at];
+        if (was->offset != is->offset)
+            kafka_fail(k, "offset %zu was read where the log has %zu", was->offset, is->offset);
         if (is_hole(was) || is_hole(is)) continue;
         if (strcmp(was->name, is->name) != 0 || was->n != is->n)
-            kafka_fail(k, "offset %zu was read as %s/%llu and is %s/%llu", at, was->name,
+            kafka_fail(k, "offset %zu was read as %s/%llu and is %s/%llu", is->offset, was->name,
                        (unsigned long long)was->n, is->name, (unsigned long long)is->n);
     }
 }
@@ -453,7 +481,8 @@ static void check_beginning(const struct kafka_log *log, struct kafka_writer *co
     struct kafka *k = kafka_writer_client(writers[0]);
     for (size_t at = 0; at < log->n; at++)
         if (!is_hole(&log->at[at]) && writer_of(writers, n, log->at[at].name) == NULL)
-            kafka_fail(k, "'%s' at offset %zu was written by nobody", log->at[at].name, at);
+            kafka_fail(k, "'%s' at offset %zu was written by nobody", log->at[at].name,
+                       log->at[at].offset);
     for (size_t i = 0; i < n; i++) {
         records_stand_once_and_in_order(k, log, writers[i]);
         records_stand_where_they_were_acknowledged(k, log, writers[i]);

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
+#include "tests/sim/cluster/gapless_recovery.h"
 #include "tests/sim/cluster/mirror_admin.h"
 #include "tests/sim/cluster/mirror_workload.h"
 #include "tests/sim/random/storm.h"
@@ -109,7 +110,8 @@ static bool force_recovery(struct storm *s, int survivor)
 }
 
 /* A replica falls behind for a[0] ms, and the partition is recovered from it. The mirror then cannot
- * reach the source for a[1] ms, in which the source's log may grow beyond the copy. */
+ * reach the source for a[1] ms, in which the source's log may grow beyond the copy. It reuses the
+ * lost offsets if a[0] is even. */
 static bool recover(struct storm *s, const int32_t *a)
 {
     struct mirroring_run *m = s->mirroring;
@@ -121,6 +123,7 @@ static bool recover(struct storm *s, const int32_t *a)
     for (int n = 1; n <= SOURCE_BROKERS; n++)
         if (n != survivor) flotilla_kill(m->source.f, BROKER(n), SIM_KILL);
     mirror_workload_allow_divergence(m->workload);
+    if (a[0] % 2 == 0) next_recovery_leaves_no_gap(m->source.f);
     bool is_recovered = force_recovery(s, survivor);
     heal(s);
     clusters_cut(m->source.f, s->f);

@@ -1,6 +1,6 @@
 /* Randomized switches and returns of a topic with several partitions. Producers stay behind on the
  * primary, some of them in open transactions, and the standby trims while it is in use. Either cluster
- * may lose records that the other has, and use their offsets again. The checker of invariant S7
+ * may lose records that the other has, and skip their offsets or use them again. The checker of invariant S7
  * reads only the primary's log and the saved files. An application also
  * keeps a table in a compacted topic, and must find it unchanged on both clusters after each return.
  *
@@ -15,6 +15,7 @@
 #include "proto/record.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/consumed_log.h"
+#include "tests/sim/cluster/gapless_recovery.h"
 #include "tests/sim/cluster/mirror_story.h"
 #include "tests/sim/cluster/sim_operator.h"
 
@@ -33,6 +34,7 @@ static struct acknowledged {
 } records[RECORDS_MAX];
 static uint32_t records_n;
 static struct sim_operator at_standby;
+static bool reuses_offsets;
 
 static uint64_t dice(uint64_t sides)
 {
@@ -194,6 +196,7 @@ static void recover_from_the_outdated_replica(struct served_cluster *c)
     for (int n = 1; n <= 2; n++) flotilla_kill(c->f, BROKER(n), SIM_POWER_LOSS);
     flotilla_start(c->f, BROKER(3));
     flotilla_run(c->f, PATIENCE_MS);
+    if (reuses_offsets) next_recovery_leaves_no_gap(c->f);
     if (operator_runs(&op, "partition recover t-%d --from 3 --force", (int)dice(PARTITIONS)) != 0)
         kafka_fail(c->client, "partition recover: %s", op.error);
     flotilla_start_all(c->f);
@@ -299,6 +302,7 @@ static void one_storm(void *arg, uint64_t seed)
     if (loser != NULL) (loser == PRIMARY ? &primary : &standby)->brokers = 3;
     mirror_story_begin(seed, &primary, &standby);
     at_standby = (struct sim_operator){ STANDBY->f, .admin = STANDBY->admin };
+    reuses_offsets = seed % 4 != 0;
     records_n = 0;
     memset(records, 0, sizeof records);
     create(PRIMARY->client, "t", PARTITIONS, -1);

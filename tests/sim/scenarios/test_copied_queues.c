@@ -522,7 +522,9 @@ TEST(redriven_dead_letters_leave_a_former_copy_that_has_no_group)
     work((struct share_consumer){ TARGET, .rejects = true }, JOBS);
     require("queue redrive workers");
     flotilla_run(TARGET->f, CLEANED_MS);
-    assert_int_equal(blocking_log_start(TARGET->client, "dlq.jobs", 0), JOBS);
+    int64_t end = blocking_log_end(TARGET->client, "dlq.jobs", 0);
+    assert_true(end >= JOBS);
+    assert_int_equal(blocking_log_start(TARGET->client, "dlq.jobs", 0), end);
 }
 
 /* ---- a redrive that is still running ---- */

@@ -515,10 +515,13 @@ static void lose_a_send(void (*recover)(void))
     assert_true(json_equal(response, copied_result));
     json_decref(copied_result);
     succeed("SendMessageBatch", json_incref(model.last_send));
+    const char *last_lost_number =
+        text_of(json_array_get(json_object_get(model.last_result, "Successful"), BATCH_MAX - 1),
+                "SequenceNumber");
     for (size_t i = 0; i < BATCH_MAX; i++) {
         const json_t *lost = json_array_get(json_object_get(model.last_result, "Successful"), i);
         const json_t *stored = json_array_get(json_object_get(response, "Successful"), i);
-        assert_string_equal(text_of(stored, "SequenceNumber"), text_of(lost, "SequenceNumber"));
+        assert_true(strcmp(text_of(stored, "SequenceNumber"), last_lost_number) > 0);
         assert_string_not_equal(text_of(stored, "MessageId"), text_of(lost, "MessageId"));
     }
     json_decref(model.last_result);

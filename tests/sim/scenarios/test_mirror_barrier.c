@@ -258,16 +258,21 @@ TEST(age_of_offsets_covers_a_topic_whose_exclusion_is_lifted)
 
 TEST_WITH(coordinator_that_missed_a_failover_skips_no_local_record, NULL, mirror_story_end)
 {
-    struct flotilla_opts opts = { .controllers = 1,
+    struct flotilla_opts opts = { .controllers = 3,
                                   .brokers = 3,
                                   .broker_sets = { "offsets.topic.num.partitions=1" } };
     mirror_story_begin(1, NULL, &opts);
-    fill(TARGET, "shifts-the-leaders", 1);
-    /* A queue gets no gap, so its local record takes the offset that the source's had. */
-    const char *const settings[] = { TOPIC_QUEUE_RETENTION, "true", NULL };
-    assert_int_equal(kafka_create_configured(SOURCE->client, "t", 1, settings, PATIENCE_MS, NULL),
-                     0);
-    EVENTUALLY(blocking_produce_values(SOURCE->client, "t", 0, 0, 10) == 0);
+    /* Below level 8 a failover leaves no gap, so the local record takes the offset of the source's. */
+    for (int n = 1; n <= 3; n++) {
+        flotilla_kill(TARGET->f, CONTROLLER(n), SIM_KILL);
+        flotilla_kill(TARGET->f, BROKER(n), SIM_KILL);
+        flotilla_wipe(TARGET->f, CONTROLLER(n));
+        flotilla_wipe(TARGET->f, BROKER(n));
+    }
+    flotilla_start_all(TARGET->f);
+    flotilla_controller(TARGET->f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_7;
+    flotilla_settle(TARGET->f, PATIENCE_MS);
+    fill(SOURCE, "t", 1);
     commit(SOURCE, "t", 2);
     start_mirror("", "");
     EVENTUALLY(copied("t") == 2);
@@ -279,8 +284,9 @@ TEST_WITH(coordinator_that_missed_a_failover_skips_no_local_record, NULL, mirror
             SIM_BOTH_WAYS);
     assert_int_equal(produce_one(SOURCE, "t"), 0);
     commit(SOURCE, "t", 11);
-    sim_cut(flotilla_process(f, BROKER(coordinator)), flotilla_process(f, CONTROLLER(1)),
-            SIM_BOTH_WAYS);
+    for (int n = 1; n <= 3; n++)
+        sim_cut(flotilla_process(f, BROKER(coordinator)), flotilla_process(f, CONTROLLER(n)),
+                SIM_BOTH_WAYS);
     steer(ALTER_MIRROR_ACTION_FAILOVER, "");
     EVENTUALLY(produce_one(TARGET, "t") == 0);
 

@@ -6,6 +6,7 @@
 #include "proto/gen/list_offsets.h"
 #include "proto/gen/offset_for_leader_epoch.h"
 #include "tests/sim/cluster/restore_story.h"
+#include "tests/sim/cluster/share_consumer.h"
 #include "tests/sim/cluster/standby_story.h"
 
 #define FAIL_OVER "mirror failover m --yes --timeout 60s"
@@ -162,6 +163,24 @@ TEST(leader_epoch_of_a_copy_passes_that_of_its_source)
     require(STANDBY, RETURN);
     add_records(PRIMARY, "t", 1);
     assert_true(last_epoch(PRIMARY) > epoch);
+}
+
+TEST(check_passes_while_a_copy_elects_a_leader_in_a_higher_epoch)
+{
+    mirror_story_begin(1, NULL, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 });
+    fill(PRIMARY, "t", 1);
+    require(STANDBY, CREATE_STANDBY);
+    for (int i = 0; i < 3; i++) restart_broker(PRIMARY);
+    flotilla_run(STANDBY->f, TWO_ROUNDS_MS);
+    int32_t epoch = last_epoch(STANDBY);
+    add_records(PRIMARY, "t", 1);
+    for (int i = 0; i < 50; i++) {
+        require(STANDBY, "mirror status m --check");
+        flotilla_run(STANDBY->f, 100);
+    }
+    add_records(PRIMARY, "t", 1);
+    await_end(STANDBY, "t", 12);
+    assert_true(last_epoch(STANDBY) > epoch);
 }
 
 TEST(consumer_beyond_the_gap_is_out_of_range)
@@ -427,6 +446,89 @@ TEST(offsets_have_their_retention_left_at_a_late_failover)
     EVENTUALLY(mirror_offsets_read(STANDBY, "g", "t", 0) == -1);
 }
 
+/* ---- queues ---- */
+
+static long waiting_messages(struct served_cluster *c)
+{
+    json_t *response = sqs_ask(c, "GetQueueAttributes", "t", ",\"AttributeNames\":[\"All\"]");
+    json_t *n =
+        json_object_get(json_object_get(response, "Attributes"), "ApproximateNumberOfMessages");
+    long count = strtol(json_string_value(n), NULL, 10);
+    json_decref(response);
+    return count;
+}
+
+static size_t receive_messages(struct served_cluster *c)
+{
+    json_t *response =
+        sqs_ask(c, "ReceiveMessage", "t", ",\"MaxNumberOfMessages\":10,\"WaitTimeSeconds\":2");
+    size_t n = json_array_size(json_object_get(response, "Messages"));
+    json_decref(response);
+    return n;
+}
+
+static void begin_with_queue(void)
+{
+    mirror_story_begin(1, NULL, NULL);
+    sqs_do(PRIMARY, "CreateQueue", "t");
+    add_records(PRIMARY, "t", 10);
+}
+
+TEST(queue_gets_a_gap_that_its_workers_cross_and_nobody_counts)
+{
+    begin_with_queue();
+    fail_over_after_an_unseen_burst();
+    expect_new_records(STANDBY, 5);
+    assert_int_equal(waiting_messages(STANDBY), 15); /* The group has no state yet. */
+    size_t received = 0;
+    EVENTUALLY((received += receive_messages(STANDBY)) == 15);
+    assert_int_equal(waiting_messages(STANDBY), 0);
+}
+
+TEST(gap_behind_a_long_backlog_counts_neither_as_waiting_nor_as_expired)
+{
+    enum { BACKLOG = 20000 }; /* more than a count reads ahead */
+    begin_with_queue();
+    add_records(PRIMARY, "t", BACKLOG);
+    require(STANDBY, CREATE_STANDBY);
+    require(STANDBY, FAIL_OVER);
+    EVENTUALLY(receive_messages(STANDBY) == 10);
+    add_records(STANDBY, "t", 5);
+    assert_true(blocking_log_end(STANDBY->client, "t", 0) > GAP_BURST_OFFSETS);
+    assert_int_equal(waiting_messages(STANDBY), BACKLOG + 5);
+    require(STANDBY, RETURN); /* The primary copies the open gap as a hole. */
+    flotilla_stop(PRIMARY->f, BROKER(1));
+    flotilla_start(PRIMARY->f, BROKER(1));
+    flotilla_settle(PRIMARY->f, PATIENCE_MS);
+    assert_int_equal(waiting_messages(PRIMARY), BACKLOG + 15); /* Leases are not copied. */
+    require(PRIMARY, "topic config t --set flotilla.queue.period.ms=60000 --yes");
+    flotilla_run(PRIMARY->f, 600000);
+    assert_int_equal(waiting_messages(PRIMARY), 0);
+    struct sim_operator op = { PRIMARY->f, .admin = PRIMARY->admin };
+    assert_true(operator_awaits(&op, PROBLEM_QUEUE_RECORDS_EXPIRED));
+    assert_false(operator_step(&op));
+    expect_words(slice_of_text(op.problem), "deleted 20015 ");
+}
+
+TEST(gap_among_redriven_dead_letters_does_not_keep_them)
+{
+    const struct share_consumer worker = { STANDBY, "workers", "t", "a", .rejects = true };
+    const struct flotilla_opts opts = { ONE_BROKER,
+                                        .broker_sets = { "log.retention.check.interval.ms=2s" } };
+    mirror_story_begin(1, &opts, &opts);
+    fill(PRIMARY, "t", 1);
+    require(PRIMARY, "group reset workers t --share --to 0 --yes");
+    require(PRIMARY, "group config workers --dead-letters dlq.t");
+    require(STANDBY, CREATE_STANDBY);
+    require(STANDBY, FAIL_OVER);
+    share_consumer_join(&worker);
+    assert_int_equal(share_consumer_accept(&worker, 10), 10);
+    int64_t end;
+    EVENTUALLY((end = blocking_log_end(STANDBY->client, "dlq.t", 0)) >= GAP_BURST_OFFSETS + 10);
+    require(STANDBY, "queue redrive workers");
+    EVENTUALLY(blocking_log_start(STANDBY->client, "dlq.t", 0) == end);
+}
+
 /* ---- restores ---- */
 
 enum { BURST_RECORDS = 5000 }; /* more than the uploaded records let a restore expect */
@@ -565,6 +667,33 @@ TEST(streams_store_crosses_a_gap_of_many_fillers_without_a_reset)
     restore(HERE, REQUEST(START));
     add_records(HERE, "t", 1);
     expect_stores_checked(0, 10);
+}
+
+/* ---- forced recoveries ---- */
+
+/* Broker 1 has 10 records of "t", and the consumer has read 40. Brokers 2 and 3 are dead. */
+static void lose_the_majority(void)
+{
+    restore_story_begin(1, 1, 3);
+    require(HERE, "topic create t -p 1 --wait --config remote.storage.enable=false");
+    expect_new_records(HERE, 10);
+    flotilla_run(HERE->f, 1000);
+    flotilla_kill(HERE->f, BROKER(1), SIM_POWER_LOSS);
+    expect_new_records(HERE, 30);
+    flotilla_kill(HERE->f, BROKER(2), SIM_POWER_LOSS);
+    flotilla_kill(HERE->f, BROKER(3), SIM_POWER_LOSS);
+    flotilla_start(HERE->f, BROKER(1));
+    flotilla_run(HERE->f, PATIENCE_MS);
+}
+
+TEST(recovered_partition_skips_the_offsets_that_its_survivor_lacks)
+{
+    lose_the_majority();
+    require(HERE, "partition recover t-0 --from 1 --force");
+    await_end(HERE, "t", 10);
+    flotilla_stop(HERE->f, BROKER(1));
+    flotilla_start(HERE->f, BROKER(1));
+    expect_new_records(HERE, 50);
 }
 
 /* ---- any sequence ---- */

@@ -1,10 +1,12 @@
 /* flotilla mirror return after the clusters have changed while they were apart. */
+#include "broker/partition/partition_gap.h"
 #include "common/storage/durable.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/init_producer_id.h"
 #include "proto/gen/join_group.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/consumed_log.h"
+#include "tests/sim/cluster/gapless_recovery.h"
 #include "tests/sim/cluster/mirror_offsets.h"
 #include "tests/sim/cluster/mirror_story.h"
 #include "tests/sim/cluster/sim_operator.h"
@@ -15,7 +17,15 @@
 #define RETURN                                                                                     \
     "mirror return m --to " SOURCE_PREFIX "controller1:9190 --tails /tails --yes --timeout 90s"
 
-TEST_FIXTURE(NULL, mirror_story_end)
+static bool recovery_leaves_gap;
+
+static int end_story(void **state)
+{
+    recovery_leaves_gap = false;
+    return mirror_story_end(state);
+}
+
+TEST_FIXTURE(NULL, end_story)
 
 static void require(struct served_cluster *c, const char *command)
 {
@@ -34,7 +44,7 @@ static void fail_over(void)
     require(STANDBY, "mirror failover m --yes --timeout 60s");
 }
 
-/* Unlike a failover it leaves no gap, so a forced recovery uses the lost offsets again. */
+/* Unlike a failover it leaves no gap, so the lost offsets can be used again. */
 static void promote(void)
 {
     require(STANDBY, "mirror promote m --wait --yes --timeout 60s --leave-source-writable");
@@ -353,12 +363,14 @@ TEST(resumed_return_accepts_a_share_group_whose_topic_has_grown)
 
 static const struct flotilla_opts three_brokers = { .controllers = 1, .brokers = 3 };
 
-/* Broker 1 has been down since offset 10. The cluster loses the later offsets, and uses them again. */
+/* Broker 1 has been down since offset 10. The cluster loses the later offsets. It uses them again,
+ * unless recovery_leaves_gap is set. */
 static void recover_from_broker_1(struct served_cluster *c, uint32_t rewritten)
 {
     for (int n = 2; n <= 3; n++) flotilla_kill(c->f, BROKER(n), SIM_POWER_LOSS);
     flotilla_start(c->f, BROKER(1));
     flotilla_run(c->f, PATIENCE_MS);
+    if (!recovery_leaves_gap) next_recovery_leaves_no_gap(c->f);
     require(c, "partition recover t-0 --from 1 --force");
     await_end(c, "t", 10);
     flotilla_start_all(c->f);
@@ -400,8 +412,7 @@ TEST(copied_offset_is_limited_to_where_the_promoted_log_lost_its_end)
     EVENTUALLY(mirror_offsets_read(STANDBY, "idle", "t", 0) == 20);
     promote();
     recover_from_broker_1(STANDBY, 30);
-    /* The returning brokers run the abandoned replicas until they get current metadata. */
-    EVENTUALLY(mirror_offsets_read(STANDBY, "idle", "t", 0) == 10);
+    assert_int_equal(mirror_offsets_read(STANDBY, "idle", "t", 0), 10);
     flotilla_run(STANDBY->f, 60000); /* the mirror still copies the group */
     assert_int_equal(mirror_offsets_read(STANDBY, "idle", "t", 0), 10);
 }
@@ -490,6 +501,42 @@ TEST(records_that_the_standby_has_replaced_are_saved)
 {
     rewrite_on_the_standby(15);
     expect_return_to_save(10);
+}
+
+static size_t records_on_the_primary(void)
+{
+    struct consumed_log log = consumed_log_read(PRIMARY->client, "t", 0, ISOLATION_COMMITTED);
+    size_t records = log.records.n;
+    consumed_log_close(&log);
+    return records;
+}
+
+TEST(tail_behind_the_gap_of_a_recovered_primary_is_saved)
+{
+    recovery_leaves_gap = true;
+    expect_saved(5);
+    assert_int_equal(records_on_the_primary(), 20);
+}
+
+TEST(records_in_the_gap_of_a_recovered_standby_are_saved)
+{
+    recovery_leaves_gap = true;
+    rewrite_on_the_standby(15);
+    expect_return_to_save(10);
+    assert_int_equal(records_on_the_primary(), 25);
+}
+
+TEST(copied_offset_moves_to_the_end_of_a_recovery_gap)
+{
+    recovery_leaves_gap = true;
+    copy_twenty_offsets(STANDBY);
+    mirror_offsets_commit(PRIMARY, "idle", "t", 0, 20);
+    EVENTUALLY(mirror_offsets_read(STANDBY, "idle", "t", 0) == 20);
+    promote();
+    recover_from_broker_1(STANDBY, 30);
+    int64_t end = blocking_log_end(STANDBY->client, "t", 0);
+    assert_true(end > GAP_BURST_OFFSETS);
+    assert_int_equal(mirror_offsets_read(STANDBY, "idle", "t", 0), end - 30);
 }
 
 TEST(records_that_the_standby_loses_during_the_return_are_saved)
@@ -657,11 +704,16 @@ TEST(records_that_replace_an_aborted_transaction_on_the_standby_reach_the_primar
     expect_blocker();
     require(PRIMARY, "topic delete t --yes --wait");
     require(STANDBY, RETURN);
-    struct consumed_log log = consumed_log_read(PRIMARY->client, "t", 0, ISOLATION_COMMITTED);
-    size_t records = log.records.n;
-    consumed_log_close(&log);
-    assert_int_equal(records, 15);
+    assert_int_equal(records_on_the_primary(), 15);
     assert_int_equal(saved_records(), 0);
+}
+
+TEST(log_whose_aborted_end_lies_in_the_gap_of_a_recovered_standby_returns)
+{
+    recovery_leaves_gap = true;
+    replace_an_aborted_transaction_on_the_standby("delete");
+    expect_return_to_save(0);
+    assert_int_equal(records_on_the_primary(), 15);
 }
 
 TEST(records_that_replace_an_aborted_transaction_in_a_compacted_topic_stop_the_return)
@@ -670,7 +722,7 @@ TEST(records_that_replace_an_aborted_transaction_in_a_compacted_topic_stop_the_r
     expect_blocker();
 }
 
-TEST(open_transaction_whose_marker_would_hide_lost_records_stops_the_return)
+static void open_a_transaction_after_losing_two_records(void)
 {
     mirror_story_begin(1, &three_brokers, NULL);
     fill(PRIMARY, "t", 1);
@@ -682,9 +734,22 @@ TEST(open_transaction_whose_marker_would_hide_lost_records_stops_the_return)
     fail_over();
     recover_from_broker_1(PRIMARY, 0);
     open_a_transaction();
+}
+
+TEST(open_transaction_whose_marker_would_hide_lost_records_stops_the_return)
+{
+    open_a_transaction_after_losing_two_records();
     expect_blocker();
     await_end(PRIMARY, "t", 12);
     expect_blocker();
+}
+
+TEST(open_transaction_behind_a_recovery_gap_hides_no_lost_record)
+{
+    recovery_leaves_gap = true;
+    open_a_transaction_after_losing_two_records();
+    expect_return_to_save(0);
+    assert_int_equal(records_on_the_primary(), 12);
 }
 
 TEST(log_that_ends_with_a_marker_is_continued_after_a_purge)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/broker.h"
+#include "broker/partition/partition_gap.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/tiered_cluster.h"
@@ -508,6 +509,13 @@ TEST(settings_that_cannot_work_are_refused)
     tiered_free(t);
 }
 
+/* Returns the high watermark. */
+static int64_t open_gap(struct tiered *t, int broker)
+{
+    (void)partition_open_gap(tiered_replica(t, broker, 0));
+    return (int64_t)partition_high_watermark(tiered_replica(t, broker, 0));
+}
+
 TEST(objects_that_a_forced_recovery_leaves_stay_until_they_are_purged)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
@@ -538,11 +546,14 @@ TEST(objects_that_a_forced_recovery_leaves_stay_until_they_are_purged)
     flotilla_run(t->f, 15000);
     if (sysadmin_command(t->admin, &q, 20000, text) != 0) fail_msg("%s", text);
     TIERED_AWAIT(t, tiered_manifest(t)->chain.generation > generation);
-    int64_t end_offset = tiered_produce(t, 0, 1);
-    assert_int_equal(end_offset, survived + 5);
+    struct offset_gap gap = partition_gap(tiered_replica(t, survivor, 0));
+    assert_int_equal(gap.first_offset, survived);
+    /* The values name their offsets, so the producer must know where they will land. */
+    TIERED_AWAIT(t, open_gap(t, survivor) == gap.end_offset);
+    assert_int_equal(tiered_produce(t, 0, 1), gap.end_offset + 5);
     assert_int_equal(tiered_set(t, "local.retention.ms", "1"), 0);
     tiered_await_remote(t, 0);
-    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end_offset);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), survived + 5);
     flotilla_run(t->f, TWO_LISTINGS_MS);
     assert_non_null(sim_bucket_find(t->bucket, precious.text));
 
@@ -551,7 +562,7 @@ TEST(objects_that_a_forced_recovery_leaves_stay_until_they_are_purged)
                      STATUS_OK);
     TIERED_AWAIT(t, sim_bucket_find(t->bucket, precious.text) == NULL);
     await_tidy_bucket(t);
-    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end_offset);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), survived + 5);
     tiered_free(t);
 }
 
