@@ -235,6 +235,25 @@ static size_t check_values(const char *topic)
     return n;
 }
 
+/* A preview reports a backup of offsets as lost after one timeout, and this test's operator confirms
+ * every preview. These reads therefore get only the faults that end at once. */
+static enum sim_bucket_fault answer_offsets(void *arg, const struct sim_bucket_request *r)
+{
+    struct sim_bucket_opts *opts = sim_bucket_options(bucket);
+    make_bucket_faulty();
+    if (strstr(r->key, "backup/offsets-") != NULL)
+        opts->percent[SIM_BUCKET_LOSE_RESPONSE] = opts->percent[SIM_BUCKET_LATE] = 0;
+    return SIM_BUCKET_NO_FAULT;
+}
+
+static void start_restore_with_faulty_bucket(void)
+{
+    sim_bucket_options(bucket)->on_request = answer_offsets;
+    restore_admin_start(&here);
+    sim_bucket_options(bucket)->on_request = NULL;
+    make_bucket_faulty();
+}
+
 static void lose_and_restore(void *arg, uint64_t seed)
 {
     static const char *const offsets_options[] = { "offsets.topic.num.partitions=3",
@@ -274,8 +293,7 @@ static void lose_and_restore(void *arg, uint64_t seed)
 
     start_cluster(seed + 1, 3, 3 + (int)(seed % 2), offsets_options[seed / 2 % 2]);
     if (seed / 2 % 2 == 1) coordinator_of("early"); /* a client creates __consumer_offsets */
-    make_bucket_faulty();
-    restore_admin_start(&here);
+    start_restore_with_faulty_bucket();
     struct kafka_writer *impatient = kafka_writer_new(here.client, "i", "plain", 0, brisk);
     await_restore(2);
 
