@@ -5,7 +5,9 @@
 #include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
-#include "controller/cli/commands/records/record_commands.h"
+#include "common/base/order.h"
+#include "controller/cli/commands/mirror/inventory.h"
+#include "controller/cli/commands/mirror/remote_read.h"
 
 enum { WINDOW_OFFSETS_MIN = 16, WINDOW_OFFSETS_MAX = 1 << 20 /* of all partitions */ };
 
@@ -20,7 +22,8 @@ struct window {
 };
 
 struct search {
-    const struct log_pair *logs;
+    struct log_pair *logs;
+    int32_t partition;
     struct window own, other;
     int64_t start;     /* the later of the two */
     int64_t end, size; /* of the next window */
@@ -28,7 +31,8 @@ struct search {
     int64_t common_offset; /* of the last record that both logs have; -1: none is found yet */
     int64_t extra_offset;  /* of a last record that only the other log has; -1: none */
     bool has_records, has_difference, has_cut_batch;
-    bool is_outdated; /* a log start has passed `start`, which would look like a difference */
+    bool
+        needs_bounds; /* at first, and when a log start has passed `start`: that looks like a difference */
 };
 
 static uint32_t add_to_crc(uint32_t crc, struct slice s)
@@ -38,22 +42,12 @@ static uint32_t add_to_crc(uint32_t crc, struct slice s)
     return size > 0 ? crc32c(crc, s.at, s.n) : crc;
 }
 
-static void add_digest(struct window *w, const struct consume_range *range, const struct record *r)
+static bool add_digest(void *window, struct consume_range *range, const struct record *r)
 {
+    struct window *w = window;
     uint32_t crc = add_to_crc(add_to_crc(add_to_crc(0, r->key), r->value), r->headers);
     ARRAY_APPEND(&w->records, (struct digest){ r->offset, range->batch_offset, r->timestamp_ms, crc,
                                                slice_is_null(r->value) });
-}
-
-static bool add_own(void *searches, struct consume_range *range, const struct record *r)
-{
-    add_digest(&((struct search *)searches)[range->partition].own, range, r);
-    return true;
-}
-
-static bool add_other(void *searches, struct consume_range *range, const struct record *r)
-{
-    add_digest(&((struct search *)searches)[range->partition].other, range, r);
     return true;
 }
 
@@ -102,7 +96,7 @@ static int64_t window_start(const struct search *s)
     return s->end - s->start > s->size ? s->end - s->size : s->start;
 }
 
-static void compare_window(struct search *s, uint32_t partitions)
+static void compare_window(struct search *s, int64_t partitions)
 {
     compare_backwards(s, &s->own, &s->other);
     compare_last(s, &s->own, &s->other);
@@ -111,85 +105,126 @@ static void compare_window(struct search *s, uint32_t partitions)
     if (s->size * partitions < WINDOW_OFFSETS_MAX) s->size *= 2;
 }
 
-static int find_bounds(struct offsets *log, int32_t partition, int64_t *start, int64_t *end)
+enum { OWN_START, OWN_END, OTHER_START, OTHER_END, BOUNDS };
+
+struct searches {
+    struct remote *own, *other;
+    ARRAY_OF(struct search) all;
+};
+
+static int find_bounds(struct remote *r, enum offset_kind kind, const struct searches *x,
+                       struct partition_offset *out)
 {
-    int result = offsets_find(log, partition, TIMESTAMP_EARLIEST, start);
-    return result == CLI_DONE ? offsets_find(log, partition, TIMESTAMP_LATEST, end) : result;
+    size_t n = 0;
+    for (const struct search *s = x->all.at; s < x->all.at + x->all.n; s++)
+        if (s->needs_bounds)
+            out[n++] = (struct partition_offset){ slice_of_text(s->logs->topic),
+                                                  .partition = s->partition };
+    if (n > 0) inventory_offsets(r, kind, out, n);
+    for (const struct partition_offset *o = out; o < out + n; o++)
+        if (o->offset < 0)
+            return cli_fail(r->cli, failure_of_kafka(o->error_code).exit, "%.*s-%d on %s: %s",
+                            (int)o->topic.n, (const char *)o->topic.at, o->partition, r->name,
+                            failure_of_kafka(o->error_code).text);
+    return CLI_DONE;
 }
 
-static int begin_below(struct search *s, const struct log_pair *logs, int32_t partition,
-                       int64_t offset)
+static int begin_searches(struct searches *x)
 {
-    *s = (struct search){ logs, .size = WINDOW_OFFSETS_MIN, .common_offset = -1,
-                          .extra_offset = -1 };
-    if (offset <= 0) return CLI_DONE;
-    int result = find_bounds(logs->own, partition, &s->own_start, &s->end);
-    if (result == CLI_DONE) result = find_bounds(logs->other, partition, &s->start, &s->other_end);
-    if (s->start < s->own_start) s->start = s->own_start;
-    if (offset < s->end) s->end = offset;
+    struct partition_offset *bounds = calloc(BOUNDS * x->all.n, sizeof *bounds);
+    size_t n = x->all.n;
+    int result = CLI_DONE;
+    ASSERT(bounds != NULL);
+    for (size_t i = 0; result == CLI_DONE && i < BOUNDS; i++)
+        result = find_bounds(i < OTHER_START ? x->own : x->other,
+                             i == OWN_START || i == OTHER_START ? OFFSET_START : OFFSET_STABLE, x,
+                             &bounds[i * n]);
+    const struct partition_offset *next = bounds;
+    for (struct search *s = x->all.at; result == CLI_DONE && s < x->all.at + n; s++) {
+        if (!s->needs_bounds) continue;
+        *s = (struct search){ s->logs,
+                              s->partition,
+                              .start =
+                                  max_i64(next[OWN_START * n].offset, next[OTHER_START * n].offset),
+                              .end =
+                                  min_i64(next[OWN_END * n].offset, s->logs->offsets[s->partition]),
+                              .size = WINDOW_OFFSETS_MIN,
+                              .own_start = next[OWN_START * n].offset,
+                              .other_end = next[OTHER_END * n].offset,
+                              .common_offset = -1,
+                              .extra_offset = -1 };
+        next++;
+    }
+    free(bounds);
     return result;
 }
 
-/* Reads the next window of every search that goes on, with one Fetch for each leader. */
-static int read_windows(const struct log_pair *logs, struct search *all, uint32_t n)
+/* Reads the next window of every search that goes on. */
+static int read_windows(struct searches *x)
 {
-    struct consume_range *ours = calloc(2 * (size_t)n, sizeof *ours);
+    struct search *all = x->all.at;
+    size_t n = x->all.n;
+    struct remote_range *ours = calloc(2 * n, sizeof *ours);
     ASSERT(ours != NULL);
-    struct consume_range *theirs = ours + n;
-    for (uint32_t i = 0; i < n; i++)
+    struct remote_range *theirs = ours + n;
+    for (size_t i = 0; i < n; i++)
         if (is_searching(&all[i]))
             ours[i] = theirs[i] =
-                (struct consume_range){ (int32_t)i, .position = window_start(&all[i]),
-                                        .end = all[i].end, .skips_trimmed = true };
-    int result = consume_ranges(logs->own, ours, n, add_own, all);
-    for (uint32_t i = 0; i < n; i++) {
-        if (theirs[i].end > all[i].other_end) theirs[i].end = all[i].other_end;
-        if (all[i].own.records.n == 0 && all[i].has_records) theirs[i].end = 0;
+                (struct remote_range){ all[i].logs->topic,
+                                       { all[i].partition, .position = window_start(&all[i]),
+                                         .end = all[i].end },
+                                       .arg = &all[i].own };
+    int result = remote_read_ranges(x->own, ours, n, add_digest);
+    for (size_t i = 0; i < n; i++) {
+        theirs[i].arg = &all[i].other;
+        if (theirs[i].range.end > all[i].other_end) theirs[i].range.end = all[i].other_end;
+        if (all[i].own.records.n == 0 && all[i].has_records) theirs[i].range.end = 0;
     }
-    if (result == CLI_DONE) result = consume_ranges(logs->other, theirs, n, add_other, all);
-    for (uint32_t i = 0; i < n; i++)
-        all[i].is_outdated = ours[i].has_skipped || theirs[i].has_skipped;
+    if (result == CLI_DONE) result = remote_read_ranges(x->other, theirs, n, add_digest);
+    for (size_t i = 0; i < n; i++)
+        all[i].needs_bounds = ours[i].range.has_skipped || theirs[i].range.has_skipped;
     free(ours);
     return result;
 }
 
 /* Outdated searches come to an end, because each begins again closer to its offset. */
-static int search_all(const struct log_pair *logs, struct search *all, const int64_t *offsets,
-                      uint32_t n)
+static int search_all(struct searches *x)
 {
     int result = CLI_DONE;
-    for (;;) {
-        bool goes_on = false;
-        for (uint32_t i = 0; result == CLI_DONE && i < n; i++) {
-            if (all[i].logs == NULL || all[i].is_outdated)
-                result = begin_below(&all[i], logs, (int32_t)i, offsets[i]);
-            goes_on |= is_searching(&all[i]);
-        }
-        if (result != CLI_DONE || !goes_on) return result;
-        result = read_windows(logs, all, n);
-        for (struct search *s = all; s < all + n; s++) {
-            if (result == CLI_DONE && is_searching(s)) compare_window(s, n);
+    while (result == CLI_DONE && (result = begin_searches(x)) == CLI_DONE) {
+        int64_t searching = 0;
+        for (size_t i = 0; i < x->all.n; i++) searching += is_searching(&x->all.at[i]);
+        if (searching == 0) break;
+        result = read_windows(x);
+        for (struct search *s = x->all.at; s < x->all.at + x->all.n; s++) {
+            if (result == CLI_DONE && is_searching(s)) compare_window(s, searching);
             ARRAY_FREE(&s->own.records);
             ARRAY_FREE(&s->other.records);
         }
     }
+    return result;
 }
 
-int log_fork_find(const struct log_pair *logs, int64_t *offsets, uint32_t n, bool *is_evident)
+int log_fork_find(struct remote *own, struct remote *other, struct log_pair *topics, size_t n)
 {
-    struct search *all = calloc(n + (size_t)1, sizeof *all);
-    ASSERT(all != NULL);
-    int result = search_all(logs, all, offsets, n);
-    *is_evident = false;
-    for (uint32_t i = 0; result == CLI_DONE && i < n; i++) {
-        const struct search *s = &all[i];
-        int64_t assumed = offsets[i];
-        if (s->has_difference)
-            offsets[i] = s->common_offset >= 0 ? s->common_offset + 1 : s->own_start;
-        if (!s->has_difference && s->extra_offset >= 0) offsets[i] = s->extra_offset;
-        *is_evident |= offsets[i] < assumed && s->has_difference &&
-                       (!s->has_cut_batch || s->common_offset >= 0);
+    struct searches x = { .own = own, .other = other };
+    ASSERT(own->preloaded == NULL && other->preloaded == NULL);
+    for (struct log_pair *t = topics; t < topics + n; t++) {
+        t->is_evident = false;
+        for (uint32_t i = 0; t->offsets != NULL && i < t->partitions_n; i++)
+            if (t->offsets[i] > 0)
+                ARRAY_APPEND(&x.all, (struct search){ t, (int32_t)i, .needs_bounds = true });
     }
-    free(all);
+    int result = x.all.n > 0 ? search_all(&x) : CLI_DONE;
+    for (size_t i = 0; result == CLI_DONE && i < x.all.n; i++) {
+        const struct search *s = &x.all.at[i];
+        int64_t *offset = &s->logs->offsets[s->partition], assumed = *offset;
+        if (s->has_difference)
+            *offset = s->common_offset >= 0 ? s->common_offset + 1 : s->own_start;
+        if (!s->has_difference && s->extra_offset >= 0) *offset = s->extra_offset;
+        s->logs->is_evident |=
+            *offset < assumed && s->has_difference && (!s->has_cut_batch || s->common_offset >= 0);
+    }
+    ARRAY_FREE(&x.all);
     return result;
 }

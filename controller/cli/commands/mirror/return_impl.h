@@ -6,9 +6,9 @@
 #ifndef FLOTILLA_CLI_MIRROR_RETURN_IMPL_H
 #define FLOTILLA_CLI_MIRROR_RETURN_IMPL_H
 
-#include "controller/cli/client/offsets.h"
 #include "controller/cli/commands/mirror/findings.h"
 #include "controller/cli/commands/mirror/inventory.h"
+#include "controller/cli/commands/mirror/log_fork.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/remote.h"
 #include "controller/cli/commands/mirror/topic_fence.h"
@@ -50,7 +50,6 @@ struct mirror_return {
     struct alter_mirror_request creation;
     enum return_stage stage;
     bool has_reverse_mirror, expects_tails;
-    int32_t primary_feature_level;
     struct findings plan;
     struct topic_settings *staging; /* of the staging topics that the standby's mirror had copied */
     size_t staging_n;
@@ -81,15 +80,14 @@ const struct describe_mirrors_topic *return_topic_in(const struct describe_mirro
 /* The first offset of the source's partition that the mirror had not copied at its switch. */
 int64_t return_switch_offset(const struct describe_mirrors_mirror *m, struct slice topic,
                              int32_t partition);
-/* For each partition of a topic that is open on the primary, the offset below which the standby has
- * copied that log. It is lower than the switch offset if the primary has lost records that were copied.
- * The array is in r->arena. NULL: a partition is unavailable, and `err` names it. */
-int64_t *return_find_tail_starts(struct mirror_return *r, struct offsets *primary, struct err *err);
-/* Lowers those offsets to where the records of both clusters really part. *is_certain says whether a
- * reverse mirror is sure to notice that too, which it is not in a compacted topic, or if the difference
- * is not evident (log_fork.h). */
-int return_compare_logs(struct remote *standby, struct offsets *primary, int64_t *starts,
-                        bool *is_certain);
+/* Sets the offsets of the topics, which are ordered by name, to those below which the standby has copied the
+ * primary's logs. They are lower than the switch offsets if the primary has lost records that were copied.
+ * A topic with an unavailable partition gets none, and its element of `why` names that. It also sets
+ * `is_sparse`, and refreshes both remotes. The arrays are in r->arena.
+ *
+ * log_fork_find lowers such offsets to where the records of both clusters really part. */
+int return_find_tail_starts(struct mirror_return *r, struct remote *primary, struct remote *standby,
+                            struct log_pair *topics, size_t n, struct err *why);
 
 /* ---- return_clients.c ---- */
 
@@ -160,10 +158,17 @@ int return_lift_fence(struct mirror_return *r, struct cli *cli);
 int return_prepare_directory(struct mirror_return *r, struct cli *cli);
 /* The same checks, but it leaves no new directory behind. */
 int return_try_directory(struct mirror_return *r, struct cli *cli);
-/* Durably saves the records of the topic that only the primary has. Every partition must have reported
- * its begin offset. If a partition is unavailable, *is_saved is false, and `why` names it. It needs
+enum { RETURN_TOPICS_AT_ONCE = 100 }; /* each has two open files */
+
+struct return_topics {
+    const struct describe_mirrors_topic *at[RETURN_TOPICS_AT_ONCE]; /* ordered by name */
+    size_t n;
+};
+
+/* Durably saves the records of the topics that only the primary has. Every partition must have reported
+ * its begin offset. A topic with an unavailable partition leaves the list, and `why` names that. It needs
  * r->standby. */
-int return_save_tails(struct mirror_return *r, struct cli *cli,
-                      const struct describe_mirrors_topic *t, bool *is_saved, struct err *why);
+int return_save_tails(struct mirror_return *r, struct cli *cli, struct return_topics *topics,
+                      struct err *why);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "common/base/feature_level.h"
 #include "common/base/kept_name.h"
+#include "common/base/order.h"
 #include "common/config/staging_topic.h"
 #include "common/health/duration.h"
 #include "controller/cli/client/confirm.h"
@@ -11,7 +12,6 @@
 #include "controller/cli/commands/mirror/broker_settings.h"
 #include "controller/cli/commands/mirror/inventory.h"
 #include "controller/cli/commands/mirror/left_behind.h"
-#include "controller/cli/commands/mirror/log_fork.h"
 #include "controller/cli/commands/mirror/return_impl.h"
 #include "controller/cli/commands/mirror/source_options.h"
 #include "controller/cli/commands/mirror/source_registry.h"
@@ -25,8 +25,9 @@ struct planning {
     struct mirror_return *r;
     struct remote primary, standby;
     struct describe_mirrors_mirror_array mirrors; /* of the primary */
-    ARRAY_OF(struct slice) recopied; /* the topics that the primary may delete and copy again */
-    bool has_new_topics;             /* a selected topic was created on the standby */
+    ARRAY_OF(struct slice) recopied;     /* the topics that the primary may delete and copy again */
+    ARRAY_OF(struct log_pair) continued; /* the topics whose logs decide about that */
+    bool has_new_topics;                 /* a selected topic was created on the standby */
 };
 
 static int compare_name(const void *name, const void *topic)
@@ -53,52 +54,89 @@ int64_t return_switch_offset(const struct describe_mirrors_mirror *m, struct sli
 bool return_renames(const struct mirror_return *r, const struct remote *primary, struct slice topic)
 {
     const struct metadata_topic_result *ours = remote_topic(primary, topic);
-    return r->primary_feature_level >= FEATURE_LEVEL_7 && ours != NULL &&
-           mirror_has_deleted_copy(&r->forward, ours->topic_id);
+    return ours != NULL && mirror_has_deleted_copy(&r->forward, ours->topic_id);
 }
 
 /* ---- where the logs part ---- */
 
-/* Asks one leader of the primary where the last copied epochs end, and sets `starts` for its partitions. */
-static void ask_for_epoch_ends(struct offsets *primary, int32_t leader,
-                               const struct describe_mirrors_topic *copy, int64_t *starts)
+/* `copy` has a report for each partition whose offset is still -1. */
+static void add_epochs(const struct remote *primary, int32_t leader, const struct log_pair *t,
+                       const struct describe_mirrors_topic *copy, struct arena *a,
+                       struct offset_for_leader_epoch_request *q)
 {
-    static const struct exchange exchange = EXCHANGE(API_OFFSET_FOR_LEADER_EPOCH, 4);
     struct offset_for_leader_epoch_topic topic = { .name = copy->name };
-    struct offset_for_leader_epoch_request q = { .replica_id = -1,
-                                                 .topics = { .at = &topic, .n = 1 } };
-    struct offset_for_leader_epoch_response a;
-    struct err ignored; /* the partitions stay unknown */
-    uint32_t n = primary->place.partitions_n;
-    topic.partitions.at = arena_array(&primary->arena, n, sizeof *topic.partitions.at);
-    for (uint32_t i = 0; i < n; i++)
-        if (starts[i] < 0 && primary->place.partitions[i].leader == leader)
+    topic.partitions.at = arena_array(a, t->partitions_n, sizeof *topic.partitions.at);
+    for (uint32_t i = 0; i < t->partitions_n; i++)
+        if (t->offsets[i] < 0 && remote_leader(primary, copy->name, (int32_t)i) == leader)
             topic.partitions.at[topic.partitions.n++] = (struct offset_for_leader_epoch_partition){
                 .index = (int32_t)i,
                 .current_leader_epoch = -1,
                 .leader_epoch = copy->partitions.at[i].report->source_epoch
             };
-    if (brokers_ask(primary->brokers, leader, &exchange, &q, primary->cli->timeout_ms,
-                    &primary->arena, &a, &ignored) != STATUS_OK ||
-        a.topics.n != 1)
-        return;
-    for (uint32_t i = 0; i < a.topics.at->partitions.n; i++) {
-        const struct offset_for_leader_epoch_partition_result *p = &a.topics.at->partitions.at[i];
-        if (p->error_code != 0 || (uint32_t)p->index >= n || starts[p->index] >= 0) continue;
-        int64_t switch_offset = copy->partitions.at[p->index].end_offset;
-        int64_t epoch_end = p->end_offset > 0 ? p->end_offset : 0;
-        starts[p->index] = epoch_end < switch_offset ? epoch_end : switch_offset;
+    if (topic.partitions.n > 0) q->topics.at[q->topics.n++] = topic;
+}
+
+static int compare_topic(const void *name, const void *pair)
+{
+    return slice_compare(*(const struct slice *)name,
+                         slice_of_text(((const struct log_pair *)pair)->topic));
+}
+
+static void take_epoch_ends(const struct mirror_return *r,
+                            const struct offset_for_leader_epoch_topic_result *ends,
+                            struct log_pair *topics, size_t n)
+{
+    const struct log_pair *t = bsearch(&ends->name, topics, n, sizeof *topics, compare_topic);
+    for (uint32_t i = 0; t != NULL && t->offsets != NULL && i < ends->partitions.n; i++) {
+        const struct offset_for_leader_epoch_partition_result *p = &ends->partitions.at[i];
+        if (p->error_code != 0 || (uint32_t)p->index >= t->partitions_n ||
+            t->offsets[p->index] >= 0)
+            continue;
+        int64_t switch_offset = return_switch_offset(&r->forward, ends->name, p->index);
+        t->offsets[p->index] = min_i64(max_i64(p->end_offset, 0), switch_offset);
     }
 }
 
-int64_t *return_find_tail_starts(struct mirror_return *r, struct offsets *primary, struct err *err)
+/* Asks all leaders of the primary at once where the last copied epochs end. */
+static void ask_for_epoch_ends(const struct mirror_return *r, struct remote *primary,
+                               struct log_pair *topics, size_t n)
+{
+    const struct metadata_broker_array *brokers = &primary->metadata.brokers;
+    struct arena a;
+    arena_init(&a, SIZE_MAX / 2);
+    struct broker_request *calls = arena_array(&a, brokers->n, sizeof *calls);
+    for (uint32_t b = 0; b < brokers->n; b++) {
+        struct offset_for_leader_epoch_request *q = arena_alloc(&a, sizeof *q);
+        q->replica_id = -1;
+        q->topics.at = arena_array(&a, n, sizeof *q->topics.at);
+        calls[b] = (struct broker_request){ API_OFFSET_FOR_LEADER_EPOCH, 4, brokers->at[b].node_id,
+                                            .request = q };
+        for (const struct log_pair *t = topics; t < topics + n; t++) {
+            const struct describe_mirrors_topic *copy =
+                return_topic_in(&r->forward, slice_of_text(t->topic));
+            if (t->offsets != NULL && copy != NULL)
+                add_epochs(primary, calls[b].node_id, t, copy, &a, q);
+        }
+        if (q->topics.n > 0) remote_start(primary, &calls[b], &a);
+    }
+    brokers_wait(primary->brokers);
+    for (uint32_t b = 0; b < brokers->n; b++) {
+        const struct offset_for_leader_epoch_response *response = calls[b].response;
+        for (uint32_t i = 0; response != NULL && i < response->topics.n; i++)
+            take_epoch_ends(r, &response->topics.at[i], topics, n);
+    }
+    arena_close(&a);
+}
+
+/* The switch offsets, or -1 where the primary must tell the end of an epoch. */
+static int64_t *known_tail_starts(struct mirror_return *r, const struct log_pair *t,
+                                  struct err *err)
 {
     const struct describe_mirrors_topic *copy =
-        return_topic_in(&r->forward, slice_of_text(primary->topic));
-    uint32_t n = primary->place.partitions_n;
-    int64_t *starts = arena_array(&r->arena, n, sizeof *starts);
-    for (uint32_t i = 0; i < n; i++) {
-        starts[i] = return_switch_offset(&r->forward, slice_of_text(primary->topic), (int32_t)i);
+        return_topic_in(&r->forward, slice_of_text(t->topic));
+    int64_t *starts = arena_array(&r->arena, t->partitions_n, sizeof *starts);
+    for (uint32_t i = 0; i < t->partitions_n; i++) {
+        starts[i] = return_switch_offset(&r->forward, slice_of_text(t->topic), (int32_t)i);
         if (starts[i] == 0) continue;
         const struct mirror_partition_report *report = copy->partitions.at[i].report;
         if (report == NULL) {
@@ -109,15 +147,61 @@ int64_t *return_find_tail_starts(struct mirror_return *r, struct offsets *primar
         }
         if (report->source_epoch >= 0) starts[i] = -1;
     }
-    for (uint32_t i = 0; i < n; i++) {
-        int32_t leader = primary->place.partitions[i].leader;
-        if (starts[i] < 0 && leader >= 0) ask_for_epoch_ends(primary, leader, copy, starts);
-        if (starts[i] >= 0) continue;
-        err_set(err, "the primary does not serve partition %u; see flotilla cluster status there",
-                i);
-        return NULL;
-    }
     return starts;
+}
+
+static int find_sparse_topics(const struct remote *primary, struct remote *standby,
+                              struct log_pair *topics, size_t n)
+{
+    struct cli *cli = standby->cli;
+    struct arena outer = scratch_begin(cli);
+    struct topic_settings *all = arena_array(&cli->arena, n, sizeof *all);
+    int result = CLI_DONE;
+    for (size_t i = 0; i < n; i++) all[i].topic = slice_of_text(topics[i].topic);
+    inventory_settings(standby, all, n, &cli->arena);
+    for (size_t i = 0; result == CLI_DONE && i < n; i++) {
+        const struct metadata_topic_result *ours = remote_topic(primary, all[i].topic);
+        const struct metadata_topic_result *theirs = remote_topic(standby, all[i].topic);
+        if (all[i].failure != NULL)
+            result = cli_fail(cli, CLI_FAILED, "cannot read the settings of topic %s on %s: %s",
+                              topics[i].topic, standby->name, all[i].failure);
+        else if (theirs == NULL || theirs->partitions.n < topics[i].partitions_n)
+            result = cli_fail(cli, CLI_FAILED,
+                              "topic %s has fewer partitions on the standby; run this again",
+                              topics[i].topic);
+        else
+            topics[i].is_sparse = (ours != NULL && is_staging_topic(ours->topic_id)) ||
+                                  inventory_config(&all[i]).is_compacted ||
+                                  return_has_queue_retention(&all[i]);
+    }
+    scratch_end(cli, outer);
+    return result;
+}
+
+int return_find_tail_starts(struct mirror_return *r, struct remote *primary, struct remote *standby,
+                            struct log_pair *topics, size_t n, struct err *why)
+{
+    struct err err;
+    if (remote_refresh(primary, &err) != STATUS_OK || remote_refresh(standby, &err) != STATUS_OK)
+        return cli_fail(primary->cli, CLI_FAILED, "cannot read %s", err.text);
+    for (size_t i = 0; i < n; i++) {
+        const struct metadata_topic_result *ours =
+            remote_topic(primary, slice_of_text(topics[i].topic));
+        bool is_served = ours != NULL && ours->partitions.n == topics[i].partitions_n;
+        err_set(&why[i], "the primary does not serve it; see flotilla cluster status there");
+        topics[i].offsets = is_served ? known_tail_starts(r, &topics[i], &why[i]) : NULL;
+    }
+    ask_for_epoch_ends(r, primary, topics, n);
+    for (size_t i = 0; i < n; i++) {
+        for (uint32_t k = 0; topics[i].offsets != NULL && k < topics[i].partitions_n; k++) {
+            if (topics[i].offsets[k] >= 0) continue;
+            err_set(&why[i],
+                    "the primary does not serve partition %u; see flotilla cluster status there",
+                    k);
+            topics[i].offsets = NULL;
+        }
+    }
+    return find_sparse_topics(primary, standby, topics, n);
 }
 
 static int read_settings(struct remote *cluster, const char *topic, struct topic_settings *out)
@@ -128,33 +212,6 @@ static int read_settings(struct remote *cluster, const char *topic, struct topic
     if (out->failure == NULL) return CLI_DONE;
     return cli_fail(cli, CLI_FAILED, "cannot read the settings of topic %s on %s: %s", topic,
                     cluster->name, out->failure);
-}
-
-int return_compare_logs(struct remote *standby, struct offsets *primary, int64_t *starts,
-                        bool *is_certain)
-{
-    struct topic_settings settings;
-    struct offsets other;
-    struct arena outer = scratch_begin(standby->cli);
-    int result = read_settings(standby, primary->topic, &settings);
-    bool is_sparse = is_staging_topic(primary->place.id) ||
-                     (result == CLI_DONE && (inventory_config(&settings).is_compacted ||
-                                             return_has_queue_retention(&settings)));
-    scratch_end(standby->cli, outer);
-    *is_certain = false;
-    if (result != CLI_DONE) return result;
-    result = offsets_open(&other, primary->cli, standby->brokers, primary->topic, -1);
-    primary->is_read_committed = other.is_read_committed = true;
-    const struct log_pair logs = { primary, &other, is_sparse };
-    uint32_t n = primary->place.partitions_n;
-    if (result == CLI_DONE && other.place.partitions_n < n)
-        result = cli_fail(primary->cli, CLI_FAILED,
-                          "topic %s has fewer partitions on the standby; run this again",
-                          primary->topic);
-    if (result == CLI_DONE) result = log_fork_find(&logs, starts, n, is_certain);
-    *is_certain &= !is_sparse;
-    offsets_close(&other);
-    return result;
 }
 
 /* ---- both clusters ---- */
@@ -174,9 +231,6 @@ static int open_cluster(struct cli *cli, const char *role, struct remote *out,
     if (!slice_equal_text(out->metadata.cluster_id, id))
         return cli_fail(cli, CLI_USAGE,
                         "the brokers and controllers given for %s belong to different clusters",
-                        role);
-    if (status.feature_level < FEATURE_LEVEL_5)
-        return cli_fail(cli, CLI_FAILED, "%s needs feature level 5; see flotilla cluster upgrade",
                         role);
     return CLI_DONE;
 }
@@ -305,32 +359,6 @@ static bool may_be_compacted(struct planning *p, const char *name)
     return may_be;
 }
 
-/* NULL after a blocker. */
-static const int64_t *plan_tail_starts(struct planning *p, const char *name, uint32_t n,
-                                       bool *has_diverged)
-{
-    struct cli *cli = p->primary.cli;
-    struct offsets at;
-    struct err why;
-    int64_t *starts = NULL, *forks = arena_array(&p->r->arena, n, sizeof *forks);
-    offsets_see(&at, cli, p->primary.brokers, name, loop_now_ms(&cli->loop) + cli->timeout_ms);
-    if (at.place.partitions_n == n)
-        starts = return_find_tail_starts(p->r, &at, &why);
-    else
-        err_set(&why, "the primary does not serve it; see flotilla cluster status there");
-    for (uint32_t i = 0; i < n; i++)
-        forks[i] = return_switch_offset(&p->r->forward, slice_of_text(name), (int32_t)i);
-    if (starts != NULL && return_compare_logs(&p->standby, &at, forks, has_diverged) != CLI_DONE) {
-        err_set(&why, "its records cannot be compared with the standby's");
-        starts = NULL;
-    }
-    for (uint32_t i = 0; starts != NULL && i < n; i++)
-        if (forks[i] < starts[i]) starts[i] = forks[i];
-    offsets_close(&at);
-    if (starts == NULL) findings_add(&p->r->plan, FINDING_BLOCKER, "topics", name, "%s", why.text);
-    return starts;
-}
-
 static void warn_of_replay(struct planning *p, const char *name)
 {
     if (return_staged_ends(p->r, name).n > 0)
@@ -372,13 +400,15 @@ static int64_t report_deleted_tails(struct planning *p, const char *name, const 
     return deleted;
 }
 
-static void plan_tails(struct planning *p, const char *name, uint32_t n)
+/* A reverse mirror is sure to notice a fork only if that is evident, and the topic is not sparse. */
+static void plan_tails(struct planning *p, const struct log_pair *logs)
 {
     struct mirror_return *r = p->r;
+    const char *name = logs->topic;
+    const int64_t *starts = logs->offsets;
+    uint32_t n = logs->partitions_n;
     const struct partition_offset *ends = offsets_of(p, &p->primary, OFFSET_END, name, n);
-    bool has_diverged = false, is_undecided = false;
-    const int64_t *starts = plan_tail_starts(p, name, n, &has_diverged);
-    if (starts == NULL) return;
+    bool has_diverged = logs->is_evident && !logs->is_sparse, is_undecided = false;
     int64_t tail_offsets = 0;
     for (uint32_t i = 0; i < n; i++) {
         if (ends[i].offset < 0) {
@@ -437,6 +467,50 @@ static void plan_tails(struct planning *p, const char *name, uint32_t n)
     else
         findings_add(&r->plan, FINDING_NOTE, "topics", name, "continued without a new copy");
     if (has_diverged) warn_of_replay(p, name);
+}
+
+/* The records are compared below the switch offsets, and with fresh log start offsets. */
+static int find_forks(struct planning *p, struct log_pair *forks)
+{
+    const struct preloaded_topics *ours = p->primary.preloaded, *theirs = p->standby.preloaded;
+    for (size_t i = 0; i < p->continued.n; i++) {
+        struct log_pair *t = &forks[i];
+        *t = p->continued.at[i];
+        if (t->offsets == NULL) continue;
+        t->offsets = arena_array(&p->r->arena, t->partitions_n, sizeof *t->offsets);
+        for (uint32_t k = 0; k < t->partitions_n; k++)
+            t->offsets[k] =
+                return_switch_offset(&p->r->forward, slice_of_text(t->topic), (int32_t)k);
+    }
+    p->primary.preloaded = p->standby.preloaded = NULL;
+    int result = log_fork_find(&p->primary, &p->standby, forks, p->continued.n);
+    p->primary.preloaded = ours;
+    p->standby.preloaded = theirs;
+    return result;
+}
+
+static void plan_continued_topics(struct planning *p)
+{
+    struct mirror_return *r = p->r;
+    size_t n = p->continued.n;
+    if (n == 0) return;
+    struct log_pair *forks = arena_array(&r->arena, n, sizeof *forks);
+    struct err *why = arena_array(&r->arena, n, sizeof *why);
+    if (return_find_tail_starts(r, &p->primary, &p->standby, p->continued.at, n, why) != CLI_DONE ||
+        find_forks(p, forks) != CLI_DONE) {
+        findings_add(&r->plan, FINDING_BLOCKER, "topics", NULL,
+                     "the primary's records cannot be compared with the standby's");
+        return;
+    }
+    for (size_t i = 0; i < n; i++) {
+        const int64_t *starts = p->continued.at[i].offsets;
+        for (uint32_t k = 0; starts != NULL && k < forks[i].partitions_n; k++)
+            forks[i].offsets[k] = min_i64(forks[i].offsets[k], starts[k]);
+        if (starts != NULL)
+            plan_tails(p, &forks[i]);
+        else
+            findings_add(&r->plan, FINDING_BLOCKER, "topics", forks[i].topic, "%s", why[i].text);
+    }
 }
 
 /* The mirror of the primary that copies the topic now, or NULL. */
@@ -557,7 +631,7 @@ static void plan_topic(struct planning *p, const struct metadata_topic_result *t
             "the primary has more partitions. On the standby, run: flotilla topic grow %s %u", name,
             ours->partitions.n);
     else
-        plan_tails(p, name, ours->partitions.n);
+        ARRAY_APPEND(&p->continued, (struct log_pair){ name, .partitions_n = ours->partitions.n });
     p->has_new_topics |= copy == NULL;
     if (is_original && copier == NULL && r->stage == RETURN_NOT_BEGUN) plan_settings(p, name);
 }
@@ -608,6 +682,8 @@ static void plan_topics(struct planning *p)
     for (uint32_t i = 0; i < theirs->n; i++)
         if (inventory_is_copied(&r->forward.selection, &theirs->at[i]))
             plan_topic(p, &theirs->at[i]);
+    plan_continued_topics(p);
+    ARRAY_FREE(&p->continued);
     for (uint32_t i = 0; i < p->primary.metadata.topics.n; i++) {
         const struct metadata_topic_result *t = &p->primary.metadata.topics.at[i];
         if (inventory_is_copied(&r->forward.selection, t) &&
@@ -725,7 +801,8 @@ static int plan_copy(struct planning *p, struct cli *cli)
 int return_inspect_primary(struct mirror_return *r, struct cli *cli)
 {
     struct planning p = { .r = r };
-    int result = open_cluster(cli, "the primary", &p.primary, &r->primary_feature_level);
+    int32_t feature_level;
+    int result = open_cluster(cli, "the primary", &p.primary, &feature_level);
     if (result == CLI_DONE &&
         !slice_equal(p.primary.metadata.cluster_id, r->forward.source_cluster_id))
         result = cli_fail(

@@ -1,11 +1,9 @@
 /* A redrive writes like a producer, but does not stop with the applications. The promotion would wait
  * for one on the standby, and the return would remove the jobs that one on the primary moves. */
-#include "common/base/feature_level.h"
 #include "common/config/staging_topic.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/commands/mirror/return_impl.h"
 #include "proto/gen/api.h"
-#include "proto/gen/cluster_status.h"
 #include "proto/gen/redrive.h"
 #include "proto/mirror_selection.h"
 
@@ -36,33 +34,48 @@ static void note_task(struct mirror_return *r, enum return_side side, struct sli
     r->redrives = found;
 }
 
+struct listing {
+    struct redrive_request request;
+    struct broker_request call;
+};
+
 /* Returns whether a broker has responded. A response with an error, such as a denial, has no tasks. */
-static bool list_redrives(struct mirror_return *r, enum return_side side, struct remote *cluster,
-                          struct slice topic)
+static bool take_listing(struct mirror_return *r, enum return_side side, struct remote *cluster,
+                         struct listing *l)
 {
-    struct redrive_request request = { .action = REDRIVE_ACTION_LIST,
-                                       .name = topic,
-                                       .name_kind = REDRIVE_NAME_KIND_DEAD_LETTER_TOPIC,
-                                       .destination = slice_of_text("") };
-    struct broker_request q = { API_REDRIVE, 0, BROKERS_ANY, .request = &request };
-    struct arena outer = scratch_begin(cluster->cli);
-    bool has_response = remote_ask(cluster, &q, &cluster->cli->arena) == STATUS_OK;
-    const struct redrive_response *a = q.response;
-    for (uint32_t i = 0; has_response && i < a->tasks.n; i++)
-        note_task(r, side, topic, &a->tasks.at[i]);
-    scratch_end(cluster->cli, outer);
-    if (!has_response) cli_warn(cluster->cli, "cannot list the running redrives: %s", q.err.text);
-    return has_response;
+    if (l->call.status != STATUS_OK &&
+        remote_ask(cluster, &l->call, &cluster->cli->arena) != STATUS_OK) {
+        cli_warn(cluster->cli, "cannot list the running redrives: %s", l->call.err.text);
+        return false;
+    }
+    const struct redrive_response *a = l->call.response;
+    for (uint32_t i = 0; i < a->tasks.n; i++) note_task(r, side, l->request.name, &a->tasks.at[i]);
+    return true;
 }
 
+/* A request names one topic, so many are sent before the first response is awaited. */
 int return_find_redrives(struct mirror_return *r, enum return_side side, struct remote *cluster)
 {
-    struct cluster_status_response status;
-    int result = cli_status(cluster->cli, NULL, &status);
-    if (result != CLI_DONE || status.feature_level < FEATURE_LEVEL_6) return result;
-    for (uint32_t i = 0; i < cluster->metadata.topics.n; i++) {
-        const struct metadata_topic_result *t = &cluster->metadata.topics.at[i];
-        if (can_list_redrives(t) && !list_redrives(r, side, cluster, t->name)) break;
+    struct cli *cli = cluster->cli;
+    const struct metadata_topic_result_array *topics = &cluster->metadata.topics;
+    bool has_responded = true;
+    for (uint32_t i = 0; has_responded && i < topics->n;) {
+        struct arena outer = scratch_begin(cli);
+        struct listing *all = arena_array(&cli->arena, RETURN_TOPICS_AT_ONCE, sizeof *all),
+                       *l = all;
+        for (; i < topics->n && l < all + RETURN_TOPICS_AT_ONCE; i++) {
+            if (!can_list_redrives(&topics->at[i])) continue;
+            *l = (struct listing){ { .action = REDRIVE_ACTION_LIST,
+                                     .name = topics->at[i].name,
+                                     .name_kind = REDRIVE_NAME_KIND_DEAD_LETTER_TOPIC,
+                                     .destination = slice_of_text("") },
+                                   { API_REDRIVE, 0, BROKERS_ANY, .request = &l->request } };
+            remote_start(cluster, &l++->call, &cli->arena);
+        }
+        brokers_wait(cluster->brokers);
+        for (struct listing *done = all; has_responded && done < l; done++)
+            has_responded = take_listing(r, side, cluster, done);
+        scratch_end(cli, outer);
     }
     return CLI_DONE;
 }

@@ -2,11 +2,12 @@
  * file's name has the topic's id, which a new copy changes, so no later return overwrites it.
  * Records that must not be replayed (return_deliveries.c) go to a second file. */
 #include "common/base/assert.h"
+#include "common/base/order.h"
 #include "common/config/staging_topic.h"
 #include "common/storage/durable.h"
+#include "controller/cli/commands/mirror/remote_read.h"
 #include "controller/cli/commands/mirror/return_impl.h"
 #include "controller/cli/commands/mirror/staged_tail.h"
-#include "controller/cli/commands/records/record_commands.h"
 #include "controller/cli/records/record_view.h"
 
 enum tail_part { TAIL_TO_REPLAY, TAIL_REPEATED, TAIL_PARTS };
@@ -26,7 +27,7 @@ struct tail_file {
     /* By partition: the offsets from its begin offset up to here came from the standby, which has them. */
     const struct describe_mirrors_partition *partitions;
     int64_t *copied_ends;
-    json_t *outcomes;   /* of a staging topic's messages; otherwise NULL */
+    json_t *outcomes;   /* of a staging topic's messages, by partition; otherwise NULL */
     enum status status; /* of the first operation that failed */
 };
 
@@ -55,7 +56,7 @@ static bool note_outcome(void *arg, struct consume_range *range, const struct re
 {
     struct tail_file *f = arg;
     json_t *tree = record_tree(f->topic, range->partition, record);
-    staged_tail_note(f->outcomes, tree);
+    staged_tail_note(json_array_get(f->outcomes, (size_t)range->partition), tree);
     json_decref(tree);
     return true;
 }
@@ -71,7 +72,8 @@ static bool write_record(void *arg, struct consume_range *range, const struct re
     struct tail_file *f = arg;
     if (is_copied(f, range->partition, record->offset)) return true;
     json_t *tree = record_tree(f->topic, range->partition, record);
-    if (f->outcomes != NULL && !staged_tail_rewrite(f->outcomes, tree)) {
+    if (f->outcomes != NULL &&
+        !staged_tail_rewrite(json_array_get(f->outcomes, (size_t)range->partition), tree)) {
         json_decref(tree);
         return true;
     }
@@ -88,72 +90,92 @@ static bool write_record(void *arg, struct consume_range *range, const struct re
     return f->status == STATUS_OK;
 }
 
+struct saving {
+    struct mirror_return *r;
+    struct remote primary;
+    const struct return_topics *topics;
+    /* The rest is parallel to the topics. */
+    struct tail_file files[RETURN_TOPICS_AT_ONCE];
+    struct log_pair starts[RETURN_TOPICS_AT_ONCE];
+    struct err why[RETURN_TOPICS_AT_ONCE];
+};
+
 /* What the reverse mirror has copied is a tail only if the standby has lost it since. */
-static int compare_logs(struct mirror_return *r, const struct describe_mirrors_topic *t,
-                        struct offsets *at, int64_t *starts, int64_t *copied_ends)
+static int compare_logs(struct saving *s)
 {
-    bool ignored, has_copied = false;
-    for (uint32_t i = 0; i < t->partitions.n; i++) {
-        const struct mirror_partition_report *p = t->partitions.at[i].report;
-        if (starts[i] > p->begin_offset) starts[i] = p->begin_offset;
-        copied_ends[i] = p->log_end_offset > p->begin_offset ? p->log_end_offset : 0;
-        has_copied |= copied_ends[i] > 0;
+    struct log_pair copied[RETURN_TOPICS_AT_ONCE];
+    for (size_t i = 0; i < s->topics->n; i++) {
+        const struct describe_mirrors_topic *t = s->topics->at[i];
+        const struct metadata_topic_result *ours = remote_topic(&s->primary, t->name);
+        if (ours == NULL || !uuid_equal(ours->topic_id, t->topic_id)) s->starts[i].offsets = NULL;
+        copied[i] = s->starts[i];
+        if (copied[i].offsets == NULL) continue;
+        copied[i].offsets = s->files[i].copied_ends =
+            arena_array(&s->r->arena, t->partitions.n, sizeof(int64_t));
+        for (uint32_t k = 0; k < t->partitions.n; k++) {
+            const struct mirror_partition_report *p = t->partitions.at[k].report;
+            s->starts[i].offsets[k] = min_i64(s->starts[i].offsets[k], p->begin_offset);
+            if (p->log_end_offset > p->begin_offset) copied[i].offsets[k] = p->log_end_offset;
+        }
     }
-    int result = return_compare_logs(r->standby, at, starts, &ignored);
-    if (result != CLI_DONE || !has_copied) return result;
-    return return_compare_logs(r->standby, at, copied_ends, &ignored);
+    int result = log_fork_find(&s->primary, s->r->standby, s->starts, s->topics->n);
+    return result == CLI_DONE ? log_fork_find(&s->primary, s->r->standby, copied, s->topics->n)
+                              : result;
 }
 
-/* The outcomes of staged messages are known by offset, so those partitions are read one at a time. */
-static int write_ranges(struct offsets *at, struct consume_range *ranges, uint32_t n,
-                        struct tail_file *f)
+static struct remote_range tail_of(struct tail_file *f, int32_t partition, int64_t start)
 {
-    int result = CLI_DONE;
-    if (!is_staging_topic(at->place.id)) return consume_ranges(at, ranges, n, write_record, f);
-    for (uint32_t i = 0; result == CLI_DONE && i < n; i++) {
-        struct consume_range first_pass = ranges[i];
-        f->outcomes = json_object();
-        result = consume_ranges(at, &first_pass, 1, note_outcome, f);
-        if (result == CLI_DONE) result = consume_ranges(at, &ranges[i], 1, write_record, f);
-        json_decref(f->outcomes);
+    const struct mirror_partition_report *p = f->partitions[partition].report;
+    int64_t first = max_i64(start, p->log_start_offset);
+    return (struct remote_range){
+        f->topic,
+        { partition, .position = is_copied(f, partition, first) ? f->copied_ends[partition] : first,
+          .end = p->log_end_offset },
+        .arg = f
+    };
+}
+
+/* The tail of a staging topic is read twice, first for the outcomes of its messages. */
+static int write_tails(struct saving *s)
+{
+    ARRAY_OF(struct remote_range) tails = { 0 }, staged = { 0 };
+    for (size_t i = 0; i < s->topics->n; i++) {
+        struct tail_file *f = &s->files[i];
+        if (is_staging_topic(s->topics->at[i]->topic_id)) f->outcomes = json_array();
+        for (uint32_t k = 0; s->starts[i].offsets != NULL && k < s->starts[i].partitions_n; k++) {
+            ARRAY_APPEND(&tails, tail_of(f, (int32_t)k, s->starts[i].offsets[k]));
+            if (f->outcomes == NULL) continue;
+            json_array_append_new(f->outcomes, json_object());
+            ARRAY_APPEND(&staged, tails.at[tails.n - 1]);
+        }
     }
+    int result = remote_read_ranges(&s->primary, staged.at, staged.n, note_outcome);
+    if (result == CLI_DONE)
+        result = remote_read_ranges(&s->primary, tails.at, tails.n, write_record);
+    for (size_t i = 0; i < tails.n; i++)
+        if (tails.at[i].range.has_skipped)
+            cli_warn(s->primary.cli,
+                     "the primary has deleted records of %s-%d before they could be saved",
+                     tails.at[i].topic, tails.at[i].range.partition);
+    for (size_t i = 0; i < s->topics->n; i++) {
+        json_decref(s->files[i].outcomes);
+        s->files[i].is_complete = s->starts[i].offsets != NULL && result == CLI_DONE;
+    }
+    ARRAY_FREE(&tails);
+    ARRAY_FREE(&staged);
     return result;
 }
 
-static int write_tails(struct mirror_return *r, struct cli *cli,
-                       const struct describe_mirrors_topic *t, struct tail_file *f, struct err *why)
+static int read_primary(struct saving *s, struct cli *cli)
 {
-    enum cli_exit exit = CLI_DONE;
-    struct offsets at;
-    struct brokers *brokers = cli_brokers(cli, &exit);
-    if (brokers == NULL) return (int)exit;
-    int result = offsets_open(&at, cli, brokers, f->topic, -1);
-    at.is_read_committed = true;
-    int64_t *starts = result == CLI_DONE && at.place.partitions_n == t->partitions.n
-                          ? return_find_tail_starts(r, &at, why)
-                          : NULL;
-    struct consume_range *ranges = arena_array(&r->arena, t->partitions.n, sizeof *ranges);
-    uint32_t n = 0;
-    f->partitions = t->partitions.at;
-    f->copied_ends = arena_array(&r->arena, t->partitions.n, sizeof *f->copied_ends);
-    if (starts != NULL) result = compare_logs(r, t, &at, starts, f->copied_ends);
-    for (uint32_t i = 0; starts != NULL && result == CLI_DONE && i < t->partitions.n; i++) {
-        const struct mirror_partition_report *p = t->partitions.at[i].report;
-        int64_t first = starts[i] > p->log_start_offset ? starts[i] : p->log_start_offset;
-        ranges[n++] = (struct consume_range){
-            .partition = (int32_t)i,
-            .position = is_copied(f, (int32_t)i, first) ? f->copied_ends[i] : first,
-            .end = p->log_end_offset,
-            .skips_trimmed = true,
-        };
-    }
-    if (n > 0) result = write_ranges(&at, ranges, n, f);
-    for (uint32_t i = 0; i < n; i++)
-        if (ranges[i].has_skipped)
-            cli_warn(cli, "the primary has deleted records of %s-%u before they could be saved",
-                     f->topic, i);
-    f->is_complete = starts != NULL && result == CLI_DONE;
-    offsets_close(&at);
+    int result = remote_open_local(&s->primary, cli);
+    s->primary.name = "the primary";
+    if (result == CLI_DONE)
+        result = return_find_tail_starts(s->r, &s->primary, s->r->standby, s->starts, s->topics->n,
+                                         s->why);
+    if (result == CLI_DONE) result = compare_logs(s);
+    if (result == CLI_DONE) result = write_tails(s);
+    remote_close(&s->primary);
     return result;
 }
 
@@ -197,33 +219,64 @@ static void close_part(struct env *env, const char *directory, struct tail_file 
     env_path_unlink(env, o->temporary);
 }
 
-int return_save_tails(struct mirror_return *r, struct cli *cli,
-                      const struct describe_mirrors_topic *t, bool *is_saved, struct err *why)
+static void open_file(struct mirror_return *r, struct env *env,
+                      const struct describe_mirrors_topic *t, struct tail_file *f)
 {
     static const char *const suffixes[TAIL_PARTS] = { "jsonl", "repeated" };
-    struct env *env = cli->opts->env;
-    struct tail_file f = { .topic = arena_text(&r->arena, t->name) };
     char id[UUID_TEXT_SIZE];
     uuid_to_text(t->topic_id, id);
-    f.staged_ends = return_staged_ends(r, f.topic);
-    int result = return_prepare_directory(r, cli);
-    if (result != CLI_DONE) return result;
-    for (size_t i = 0; i < TAIL_PARTS && f.status == STATUS_OK; i++) {
-        struct tail_output *o = &f.parts[i];
-        o->path = arena_printf(&r->arena, "%s/%.200s.%s.%s", r->tails_directory, f.topic, id,
+    *f = (struct tail_file){ .topic = arena_text(&r->arena, t->name),
+                             .partitions = t->partitions.at };
+    f->staged_ends = return_staged_ends(r, f->topic);
+    for (size_t i = 0; i < TAIL_PARTS && f->status == STATUS_OK; i++) {
+        struct tail_output *o = &f->parts[i];
+        o->path = arena_printf(&r->arena, "%s/%.200s.%s.%s", r->tails_directory, f->topic, id,
                                suffixes[i]);
         o->temporary = arena_printf(&r->arena, "%s.tmp", o->path);
         env_path_unlink(env, o->temporary);
-        f.status = env_file_open(env, o->temporary,
-                                 ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_PRIVATE, &o->file);
+        f->status = env_file_open(env, o->temporary,
+                                  ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_PRIVATE, &o->file);
     }
-    if (f.status == STATUS_OK) result = write_tails(r, cli, t, &f, why);
-    for (size_t i = 0; i < TAIL_PARTS; i++) close_part(env, r->tails_directory, &f, &f.parts[i]);
-    if (f.status != STATUS_OK)
+}
+
+static int close_file(struct mirror_return *r, struct cli *cli, struct tail_file *f)
+{
+    int result = CLI_DONE;
+    for (size_t i = 0; i < TAIL_PARTS; i++)
+        close_part(cli->opts->env, r->tails_directory, f, &f->parts[i]);
+    if (f->status != STATUS_OK)
         return cli_fail(cli, CLI_FAILED, "cannot write %s: %s; topic %s keeps its records",
-                        f.parts[TAIL_TO_REPLAY].path, status_text(f.status), f.topic);
-    *is_saved = f.is_complete;
-    for (enum tail_part part = 0; part < TAIL_PARTS && f.is_complete && result == CLI_DONE; part++)
-        result = report_part(r, cli, &f, part);
+                        f->parts[TAIL_TO_REPLAY].path, status_text(f->status), f->topic);
+    for (enum tail_part part = 0; part < TAIL_PARTS && f->is_complete && result == CLI_DONE; part++)
+        result = report_part(r, cli, f, part);
+    return result;
+}
+
+int return_save_tails(struct mirror_return *r, struct cli *cli, struct return_topics *topics,
+                      struct err *why)
+{
+    int result = return_prepare_directory(r, cli);
+    if (result != CLI_DONE) return result;
+    struct saving *s = calloc(1, sizeof *s);
+    size_t saved_n = 0;
+    ASSERT(s != NULL);
+    s->r = r;
+    s->topics = topics;
+    for (size_t i = 0; i < topics->n; i++) {
+        open_file(r, cli->opts->env, topics->at[i], &s->files[i]);
+        s->starts[i] =
+            (struct log_pair){ s->files[i].topic, .partitions_n = topics->at[i]->partitions.n };
+    }
+    result = read_primary(s, cli);
+    for (size_t i = 0; i < topics->n; i++) {
+        int closed = close_file(r, cli, &s->files[i]);
+        if (result == CLI_DONE) result = closed;
+        if (s->files[i].is_complete)
+            topics->at[saved_n++] = topics->at[i];
+        else
+            err_set(why, "topic %s: %.400s", s->files[i].topic, s->why[i].text);
+    }
+    topics->n = saved_n;
+    free(s);
     return result;
 }

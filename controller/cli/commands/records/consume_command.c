@@ -365,6 +365,21 @@ int consume_ranges(struct offsets *at, struct consume_range *ranges, uint32_t n,
     return fetch_all(&c);
 }
 
+int consume_fetched(struct cli *cli, const char *topic, struct consume_range *range,
+                    const struct fetch_partition_result *fetched, consume_record_cb on_record,
+                    void *arg)
+{
+    struct consuming c = { .cli = cli,
+                           .topic = topic,
+                           .left = INT64_MAX,
+                           .on_record = on_record,
+                           .arg = arg,
+                           .plan = &FETCH_PLAN_OF_COMMAND };
+    int result = take(&c, range, fetched);
+    if (c.left == 0) range->end = range->position;
+    return result;
+}
+
 int consume_step(struct offsets *at, struct consume_range *ranges, uint32_t n,
                  struct consume_budget *budget, consume_record_cb on_record, void *arg)
 {
