@@ -6,13 +6,12 @@
 static const struct fixed_feature {
     const char *name;
     int16_t level;
-    int32_t since_feature_level;
 } fixed_features[] = {
     /* Kafka 4.4's level. Tools derive the broker's version from it; it describes no format here. */
-    { "metadata.version", 33, FEATURE_LEVEL_1 },
-    { "share.version", 2, FEATURE_LEVEL_2 }, /* share groups with dead letters (KIP-1191) */
-    { "streams.version", 1, FEATURE_LEVEL_5 },
-    { "transaction.version", 2, FEATURE_LEVEL_2 }, /* clients that know KIP-890 use its protocol */
+    { "metadata.version", 33 },
+    { "share.version", 2 }, /* share groups with dead letters (KIP-1191) */
+    { "streams.version", 1 },
+    { "transaction.version", 2 }, /* clients that know KIP-890 use its protocol */
 };
 enum { FIXED_FEATURES = sizeof fixed_features / sizeof *fixed_features };
 
@@ -21,8 +20,7 @@ int16_t kafka_feature_level(struct slice name, int32_t feature_level)
     if (slice_equal_text(name, FLOTILLA_FEATURE)) return (int16_t)feature_level;
     for (size_t i = 0; i < FIXED_FEATURES; i++) {
         const struct fixed_feature *f = &fixed_features[i];
-        if (slice_equal_text(name, f->name) && feature_level >= f->since_feature_level)
-            return f->level;
+        if (slice_equal_text(name, f->name)) return f->level;
     }
     return 0;
 }
@@ -53,7 +51,7 @@ bool kafka_features_describe(int32_t feature_level, struct arena *arena,
     for (size_t i = 0; i < FIXED_FEATURES; i++) {
         const struct fixed_feature *f = &fixed_features[i];
         struct api_versions_supported_feature only = { slice_of_text(f->name), f->level, f->level };
-        if (feature_level >= f->since_feature_level) add(out, only, f->level);
+        add(out, only, f->level);
     }
     out->finalized_features_epoch = feature_level;
     return true;

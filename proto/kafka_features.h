@@ -11,7 +11,7 @@
 /* The Kafka release whose protocol is served. */
 #define KAFKA_PROTOCOL_RELEASE "4.4"
 
-/* The level of a feature in a cluster at `feature_level`. 0 if it is unknown or not enabled yet. */
+/* The level of a feature in a cluster at `feature_level`. 0 if it is unknown. */
 int16_t kafka_feature_level(struct slice name, int32_t feature_level);
 /* Fills in the supported and the finalized features; none is finalized while the level is unknown.
  * Returns false if the arena is full. */

@@ -2,7 +2,6 @@
 
 #include "broker/agent/agent_impl.h"
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 #include "proto/gen/broker_heartbeat.h"
 
 enum { SILENT_AFTER_MS = 9000 }; /* the default of broker.session.timeout.ms */
@@ -59,7 +58,7 @@ void offline_brokers_report(const struct agent *a, struct arena *arena,
                             struct broker_heartbeat_request *q)
 {
     size_t n = take_census(a, NULL).reached_silent_n;
-    if (n == 0 || cluster_feature_level(a->opts.cluster) < FEATURE_LEVEL_7) return;
+    if (n == 0) return;
     q->reached_silent.at = arena_array(arena, n, sizeof *q->reached_silent.at);
     ASSERT(q->reached_silent.at != NULL);
     q->reached_silent.n = (uint32_t)take_census(a, q->reached_silent.at).reached_silent_n;

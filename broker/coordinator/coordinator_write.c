@@ -36,7 +36,6 @@ static enum kafka_error error_of(const struct partition_append *a, enum status s
     case STATUS_OK: return KAFKA_NONE;
     case STATUS_TIMED_OUT:
     case STATUS_BUSY:
-    case STATUS_UNSUPPORTED_VERSION:
     case STATUS_DISK_FULL: return KAFKA_COORDINATOR_NOT_AVAILABLE;
     case STATUS_TOO_BIG: return KAFKA_MESSAGE_TOO_LARGE;
     case STATUS_PRODUCER_FENCED: return KAFKA_INVALID_PRODUCER_EPOCH;

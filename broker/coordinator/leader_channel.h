@@ -6,7 +6,7 @@
  * once, late and out of order, and its handler must allow for that. Two brokers that have no link
  * exchange their messages through a third one.
  *
- * Owned by struct broker and used only on the event loop. Callers must check for feature level 2. */
+ * Owned by struct broker and used only on the event loop. */
 #ifndef FLOTILLA_BROKER_COORDINATOR_LEADER_CHANNEL_H
 #define FLOTILLA_BROKER_COORDINATOR_LEADER_CHANNEL_H
 
@@ -24,18 +24,18 @@ enum leader_call_kind {
     LEADER_CALL_TRANSACTION_MARKER = 1, /* struct transaction_marker_call */
     LEADER_CALL_FORWARD = 2,            /* a record batch */
     LEADER_CALL_SHARE = 3,              /* struct share_call */
-    LEADER_CALL_HIGH_WATERMARK = 4,     /* empty; the reply is an int64. Feature level 3. */
-    LEADER_CALL_UPLOAD_PROGRESS = 5,    /* struct upload_progress_call. Feature level 4. */
-    LEADER_CALL_COPY_END = 6,       /* empty; the reply is a staging_copy_end. Feature level 5. */
-    LEADER_CALL_GATEWAY = 7,        /* see gateway_leader.c. Feature level 5. */
-    LEADER_CALL_GATEWAY_CANCEL = 8, /* the uint64 id of such a call. Feature level 5. */
-    LEADER_CALL_QUEUE_OPEN = 9,     /* struct queue_open_call. Feature level 5. */
-    LEADER_CALL_SHARE_GROUPS = 10,  /* empty; the reply is a share_group_list. Feature level 5. */
-    LEADER_CALL_SHARE_FINAL = 11,   /* struct queue_open_call. Feature level 5. */
-    LEADER_CALL_LOWEST_COMMIT = 12, /* struct lowest_commit_call. Feature level 5. */
-    LEADER_CALL_REDRIVE = 13,       /* struct redrive_call. Feature level 6. */
-    LEADER_CALL_LAG = 14,           /* struct lag_call. Feature level 6. */
-    LEADER_CALL_SHARE_SILENT = 15,  /* struct share_silent_call. Times out at older brokers. */
+    LEADER_CALL_HIGH_WATERMARK = 4,     /* see log_ranges.c */
+    LEADER_CALL_UPLOAD_PROGRESS = 5,    /* struct upload_progress_call */
+    LEADER_CALL_COPY_END = 6,           /* empty; the reply is a staging_copy_end */
+    LEADER_CALL_GATEWAY = 7,            /* see gateway_leader.c */
+    LEADER_CALL_GATEWAY_CANCEL = 8,     /* the uint64 id of such a call */
+    LEADER_CALL_QUEUE_OPEN = 9,         /* struct queue_open_call */
+    LEADER_CALL_SHARE_GROUPS = 10,      /* empty; the reply is a share_group_list */
+    LEADER_CALL_SHARE_FINAL = 11,       /* struct queue_open_call */
+    LEADER_CALL_LOWEST_COMMIT = 12,     /* struct lowest_commit_call */
+    LEADER_CALL_REDRIVE = 13,           /* struct redrive_call */
+    LEADER_CALL_LAG = 14,               /* struct lag_call */
+    LEADER_CALL_SHARE_SILENT = 15,      /* struct share_silent_call */
     LEADER_CALL_KINDS
 };
 

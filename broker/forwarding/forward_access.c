@@ -4,7 +4,6 @@
 
 #include "broker/forwarding/forwarder_impl.h"
 #include "broker/metadata/cluster_queues.h"
-#include "common/base/feature_level.h"
 #include "common/config/staging_topic.h"
 #include "common/rpc/authorize.h"
 #include "common/rpc/gate.h"
@@ -164,8 +163,7 @@ const char *forward_access_refuse_staging(const struct forwarder *f, const struc
     const struct cluster *cluster = f->opts.cluster;
     const struct cluster_topic *t = slice_is_null(name) ? cluster_topic_by_id(cluster, topic_id)
                                                         : cluster_topic_by_name(cluster, name);
-    if (t == NULL || t->staging_target == NULL || cluster_feature_level(cluster) < FEATURE_LEVEL_3)
-        return NULL;
+    if (t == NULL || t->staging_target == NULL) return NULL;
     struct slice target = slice_of_text(t->staging_target);
     if (is_denied_explicitly(r, slice_of_text(t->name), target))
         return "An ACL denies the Write permission on the topic that this staging topic delivers to.";

@@ -10,7 +10,6 @@
 #include "broker/gateway/gateway_impl.h"
 
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 #include "common/rpc/gate.h"
 #include "common/security/copy_path.h"
 
@@ -58,10 +57,6 @@ static bool check_broker(struct exchange_state *s)
         g->opts.node->identity.standing == STANDING_OUTDATED)
         return exchange_reject(s, EXCHANGE_UNAVAILABLE,
                                "The broker has no current metadata. Try another one.");
-    if (cluster_feature_level(g->opts.cluster) < FEATURE_LEVEL_5)
-        return exchange_reject(s, EXCHANGE_UNSUPPORTED,
-                               "The HTTP API needs feature level 5. Upgrade every controller and "
-                               "broker, then run `flotilla cluster upgrade --finalize`.");
     return true;
 }
 

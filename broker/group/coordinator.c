@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/group/consumer_group.h"
+#include "broker/group/log_ranges.h"
 #include "broker/group/share_group.h"
 #include "broker/metadata/cluster_defaults.h"
 #include "broker/metadata/cluster_restore.h"
@@ -67,6 +68,7 @@ struct coordinator *coordinator_new(const struct coordinator_opts *opts)
     c->streams.session_timeout_ms = STREAMS_SESSION_TIMEOUT_MS;
     c->streams.heartbeat_interval_ms = STREAMS_HEARTBEAT_INTERVAL_MS;
     list_init(&c->waits);
+    log_ranges_serve(opts->channel);
     sweep_begin(c);
     return c;
 }

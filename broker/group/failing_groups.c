@@ -1,7 +1,6 @@
 #include "broker/group/failing_groups.h"
 
 #include "broker/group/coordinator_impl.h"
-#include "common/base/feature_level.h"
 
 enum { LISTED_MS = 5 * 60 * 1000 };
 
@@ -25,9 +24,7 @@ void failing_groups_note(struct coordinator *c, struct slice group_id, enum grou
     struct failing_groups *f = &c->failing;
     char name[TRACE_ESCAPED_SIZE];
     uint32_t i = find(f, group_id);
-    if (i == LIMIT_FAILING_GROUPS || group_id.n == 0 ||
-        cluster_feature_level(c->opts.cluster) < FEATURE_LEVEL_5)
-        return;
+    if (i == LIMIT_FAILING_GROUPS || group_id.n == 0) return;
     f->at[i].failure = failure;
     f->at[i].noted_ms = env_now_ms(c->opts.env);
     err_set(&f->at[i].reason, "%s", reason);

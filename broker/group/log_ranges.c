@@ -2,6 +2,7 @@
 
 #include "broker/mirror/mirror_partition.h"
 #include "broker/partition/partition_gap.h"
+#include "broker/partition/partition_remote.h"
 #include "common/base/feature_level.h"
 
 struct range_lookup {
@@ -16,6 +17,38 @@ struct range_lookup {
     UT_hash_handle hh;
 };
 
+/* A call without a body gets only the high watermark. */
+static void serve(void *owner, struct partition *p, struct slice body, struct leader_caller caller)
+{
+    struct writer w;
+    if (partition_is_restoring(p)) {
+        leader_reply(caller, LEADER_REPLY_RETRY, NULL);
+        return;
+    }
+    writer_init(&w, NULL);
+    write_int64(&w, (int64_t)partition_high_watermark(p));
+    if (body.n > 0) {
+        struct partition_facts facts;
+        partition_facts(p, &facts);
+        write_int64(&w, (int64_t)facts.log_start_offset);
+        struct mirror_facts mirror = mirror_partition_facts(p);
+        write_uint64(&w, mirror.since_version);
+        write_bool(&w, mirror.has_ended);
+        write_uint64(&w, mirror.end_offset);
+        if (body.at[0] == LOG_RANGE_WITH_GAP) {
+            write_int64(&w, partition_gap(p).first_offset);
+            write_int64(&w, partition_gap(p).end_offset);
+        }
+        log_cuts_write(&w, p);
+    }
+    leader_reply(caller, KAFKA_NONE, writer_finish_buf(&w));
+}
+
+void log_ranges_serve(struct leader_channel *channel)
+{
+    leader_channel_serve(channel, LEADER_CALL_HIGH_WATERMARK, serve, NULL);
+}
+
 static struct range_lookup *find(const struct log_ranges *s, struct offset_key key)
 {
     struct range_lookup *found;
@@ -29,12 +62,10 @@ static void on_reply(struct leader_call *call, enum kafka_error error, struct sl
     struct log_ranges *s = l->owner;
     struct reader r = reader_of(reply);
     int64_t end_offset = read_int64(&r);
-    int64_t start_offset = reply.n > sizeof end_offset ? read_int64(&r) : -1;
-    if (reader_left(&r) > 0) { /* The reply of 0.5.0 ends before this. */
-        l->mirror.since_version = read_uint64(&r);
-        l->mirror.has_ended = read_bool(&r);
-        l->mirror.end_offset = read_uint64(&r);
-    }
+    int64_t start_offset = read_int64(&r);
+    l->mirror.since_version = read_uint64(&r);
+    l->mirror.has_ended = read_bool(&r);
+    l->mirror.end_offset = read_uint64(&r);
     if (l->form == LOG_RANGE_WITH_GAP) {
         l->gap.first_offset = read_int64(&r);
         l->gap.end_offset = read_int64(&r);
@@ -61,11 +92,9 @@ void log_ranges_ask(struct log_ranges *s, struct offset_key key)
                                           .cb = on_reply } };
     HASH_ADD(hh, s->lookups, key, sizeof key, l);
     s->waiting++;
-    /* Any body makes the leader add the log start offset. */
-    size_t body_bytes = cluster_feature_level(s->cluster) >= FEATURE_LEVEL_4 ? 1 : 0;
     l->form =
         cluster_feature_level(s->cluster) >= FEATURE_LEVEL_8 ? LOG_RANGE_WITH_GAP : LOG_RANGE_PLAIN;
-    leader_call_start(s->channel, &l->call, buf_copy(NULL, slice_of(&l->form, body_bytes)));
+    leader_call_start(s->channel, &l->call, buf_copy(NULL, slice_of(&l->form, 1)));
 }
 
 struct log_range log_ranges_get(const struct log_ranges *s, struct offset_key key)

@@ -24,10 +24,13 @@ struct log_ranges {
     struct range_lookup *lookups;
 };
 
-/* -1 is unknown, as every start is below feature level 4. */
+/* -1 is unknown. */
 struct log_range {
     int64_t start_offset, end_offset;
 };
+
+/* Replies to these calls for the partitions that this broker leads. */
+void log_ranges_serve(struct leader_channel *channel);
 
 /* If the arena is full, the range stays unknown. */
 void log_ranges_ask(struct log_ranges *s, struct offset_key key);

@@ -2,7 +2,7 @@
  * deletion of their delivery state, which lives in the partitions that they read.
  *
  * A group is in memory while it has members or unfinished work, and is otherwise only in the ledger.
- * It is owned by its desk and used only on the event loop. Callers check for feature level 2.
+ * It is owned by its desk and used only on the event loop.
  *
  * A function that starts a request returns NONE if the request's callback will run. Otherwise it
  * returns the error: GROUP_ID_NOT_FOUND also for a group of another type, and

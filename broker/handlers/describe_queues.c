@@ -110,8 +110,7 @@ static void add_share(struct description *x, struct describe_queues_topic *topic
     if (d != NULL && counts.blocked > 0)
         share.crowding_records = share_counts_longest_key(d, &share.crowding_offset);
     struct problems ps = { .arena = &x->request->arena,
-                           .list = &share.findings,
-                           .feature_level = cluster_feature_level(x->broker->cluster) };
+                           .list = &share.findings };
     share.wait = slice_is_null(share.group_id) ? NULL : arena_alloc(ps.arena, sizeof *share.wait);
     if (share.wait != NULL)
         *share.wait =

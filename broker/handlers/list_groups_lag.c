@@ -5,7 +5,6 @@
 #include "broker/handlers/handlers.h"
 #include "broker/lag/lag.h"
 #include "broker/lag/lag_findings.h"
-#include "common/base/feature_level.h"
 #include "common/rpc/authorize.h"
 
 struct lag_listing {
@@ -49,9 +48,7 @@ static struct lag_report *report_of(const struct lag_listing *l, const struct la
         t->blocking_producer_id = g->topics[i].has[LAG_BLOCKED] ? t->wait->producer_id : -1;
         if (l->has_partitions && !report_partitions(&g->topics[i], a, &t->partitions)) return NULL;
     }
-    struct problems ps = { .arena = a,
-                           .list = &report->findings,
-                           .feature_level = FEATURE_LEVEL_6 };
+    struct problems ps = { .arena = a, .list = &report->findings };
     lag_findings_add(g, &ps);
     return ps.is_incomplete ? NULL : report;
 }
@@ -92,8 +89,7 @@ static void add_group(struct lag_listing *l, struct list_groups_group *row)
         !group_view(d, row->group_id, &view))
         return;
     row->members = (int32_t)view.members;
-    if (cluster_feature_level(b->cluster) >= FEATURE_LEVEL_6 &&
-        !slice_equal_text(row->group_type, GROUP_TYPE_SHARE))
+    if (!slice_equal_text(row->group_type, GROUP_TYPE_SHARE))
         lag_add_to_survey(b->lag, l->survey, row->group_id);
 }
 

@@ -23,7 +23,6 @@
 #include "broker/share/share_service.h"
 #include "broker/share/share_survey.h"
 #include "broker/share/share_trim.h"
-#include "common/base/feature_level.h"
 #include "common/rpc/throttle.h"
 
 enum {
@@ -113,8 +112,6 @@ static const char *text_of(int16_t error)
         enum kafka_error error;
         const char *text;
     } texts[] = {
-        { KAFKA_UNSUPPORTED_VERSION,
-          "Queues need feature level 5. Run `flotilla cluster upgrade --finalize`." },
         { KAFKA_INVALID_REQUEST, "A request can name 1 to 1000 records, hide them for at most 12 "
                                  "hours, and wait for at most a minute." },
         { KAFKA_INVALID_TOPIC,
@@ -399,8 +396,6 @@ static enum kafka_error check(const struct queue_call *c, struct target *t)
     if (error != KAFKA_NONE) return error;
     target_find(c->broker, SLICE_NULL, c->q.topic_id, c->q.partition, -1, t);
     if (t->error != KAFKA_NONE) return t->error;
-    if (cluster_feature_level(c->broker->cluster) < FEATURE_LEVEL_5)
-        return KAFKA_UNSUPPORTED_VERSION;
     if (group_of(c, t).n == 0 || t->topic->is_internal) return KAFKA_INVALID_TOPIC;
     if (!counts_as_sender(c, t) && !request_may_group(c->request, operation, group_of(c, t)))
         return KAFKA_GROUP_AUTHORIZATION_FAILED;

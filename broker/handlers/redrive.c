@@ -63,8 +63,6 @@ static const char *text_of(enum kafka_error error)
         enum kafka_error error;
         const char *text;
     } texts[] = {
-        { KAFKA_UNSUPPORTED_VERSION,
-          "A redrive needs feature level 6. Run `flotilla cluster upgrade --finalize`." },
         { KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
           "No queue or share group of that name has a dead-letter queue." },
         { KAFKA_INVALID_TOPIC,
@@ -344,10 +342,6 @@ static enum kafka_error check_chosen(struct redrive_rounds *x)
 {
     struct redrive_chosen_letter_array *all = &x->q.chosen;
     if (all->n == 0) return KAFKA_NONE;
-    if (cluster_feature_level(broker_of(x->request)->cluster) < FEATURE_LEVEL_7)
-        return refuse(
-            x, KAFKA_UNSUPPORTED_VERSION,
-            "A redrive of chosen dead letters needs feature level 7. Run `flotilla cluster upgrade --finalize`.");
     if (all->n > REDRIVE_CHOSEN_MAX)
         return refuse(x, KAFKA_INVALID_REQUEST, "A redrive can choose at most 1,000 dead letters.");
     for (const struct redrive_chosen_letter *l = all->at; l < all->at + all->n; l++)
@@ -435,7 +429,6 @@ static enum kafka_error check(struct redrive_rounds *x)
         return refuse(
             x, KAFKA_INVALID_REQUEST,
             "An SQS queue and a share group have that name. Name the dead-letter queue with --from instead.");
-    if (cluster_feature_level(b->cluster) < FEATURE_LEVEL_6) return KAFKA_UNSUPPORTED_VERSION;
     if ((is_start_or_check(x) || deletes) && t->mirror != NULL &&
         t->mirror->phase != MIRROR_PHASE_ENDED)
         return KAFKA_POLICY_VIOLATION;

@@ -5,7 +5,6 @@
 #include "broker/handlers/advertised.h"
 #include "broker/share/share_limits.h"
 #include "broker/share/share_service.h"
-#include "common/base/feature_level.h"
 #include "common/config/group.h"
 
 /* ---- the group and the session ---- */
@@ -25,10 +24,6 @@ struct share_error share_request_check(const struct share_request *sr)
         return (struct share_error){ KAFKA_INVALID_REQUEST, "The group id must not be empty." };
     if (!request_may_group(sr->request, ACL_OP_READ, sr->group_id))
         return (struct share_error){ KAFKA_GROUP_AUTHORIZATION_FAILED, NULL };
-    if (cluster_feature_level(sr->broker->cluster) == FEATURE_LEVEL_1)
-        return (struct share_error){ KAFKA_UNSUPPORTED_VERSION,
-                                     "Share groups need feature level 2. Run `flotilla cluster "
-                                     "upgrade --finalize`." };
     if (sr->member_id.n == 0 || sr->member_id.n > SHARE_MEMBER_ID_MAX)
         return (struct share_error){ KAFKA_INVALID_REQUEST,
                                      "The member id must have 1 to 255 bytes." };

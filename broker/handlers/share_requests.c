@@ -1,22 +1,6 @@
 #include "broker/handlers/share_requests.h"
 
 #include "broker/recovery_point/group_mirror.h"
-#include "common/base/feature_level.h"
-
-enum kafka_error share_requests_check_level(const struct request *r)
-{
-    int32_t level = cluster_feature_level(broker_of(r)->cluster);
-    if (level >= FEATURE_LEVEL_2) return KAFKA_NONE;
-    return level == FEATURE_LEVEL_UNKNOWN ? KAFKA_COORDINATOR_NOT_AVAILABLE
-                                          : KAFKA_UNSUPPORTED_VERSION;
-}
-
-enum kafka_error share_requests_desk(const struct request *r, struct slice group_id,
-                                     struct desk **out)
-{
-    enum kafka_error error = share_requests_check_level(r);
-    return error != KAFKA_NONE ? error : coordinator_desk(broker_of(r)->coordinator, group_id, out);
-}
 
 enum kafka_error share_requests_admit(const struct broker *b, struct desk *d, struct slice group_id)
 {
@@ -54,13 +38,8 @@ static const struct {
       "partition is available." },
 };
 
-struct slice share_requests_message(struct request *r, enum kafka_error result)
+struct slice share_requests_message(enum kafka_error result)
 {
-    struct err err;
-    if (result == KAFKA_UNSUPPORTED_VERSION &&
-        feature_level_require(cluster_feature_level(broker_of(r)->cluster), FEATURE_LEVEL_2,
-                              "A share group", &err) != STATUS_OK)
-        return arena_slice(&r->arena, slice_of_text(err.text));
     for (size_t i = 0; i < sizeof messages / sizeof *messages; i++)
         if (messages[i].result == result) return slice_of_text(messages[i].text);
     return SLICE_NULL;

@@ -9,8 +9,7 @@
  * PRODUCER_FENCED. */
 int16_t transaction_error_code(const struct request *r, enum kafka_error error);
 
-/* Why this broker cannot serve transactions, as a message in the request's arena that is also logged.
- * NULL if it can. */
+/* Why this broker cannot serve transactions, as a message that is also logged. NULL if it can. */
 const char *transactions_unavailable(struct request *r);
 
 #endif

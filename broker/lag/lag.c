@@ -28,7 +28,6 @@ struct watch {
 struct lag {
     struct lag_opts opts;
     struct lag_leader leader;
-    struct ends *ends;
     struct watch *watches;
     uint64_t round;
     int32_t done; /* the coordinator partition that was visited last */
@@ -62,7 +61,6 @@ struct lag_survey *lag_new_survey(const struct lag *l, const struct request *vie
     return lag_survey_new(&(struct lag_survey_opts){ .env = l->opts.env,
                                                      .cluster = l->opts.cluster,
                                                      .channel = l->opts.channel,
-                                                     .ends = l->ends,
                                                      .default_limit_ms = l->opts.default_limit_ms,
                                                      .viewer = viewer });
 }
@@ -191,7 +189,6 @@ static void end_round(struct lag *l)
         if (w->round != l->round) clear_watch(w);
     l->round++;
     l->done = -1;
-    ends_ask(l->ends);
 }
 
 static void on_step(struct env_timer *t)
@@ -216,11 +213,6 @@ struct lag *lag_new(const struct lag_opts *opts)
     l->opts = *opts;
     l->done = -1;
     lag_leader_init(&l->leader, opts->env, opts->catalog, opts->arrivals, opts->channel);
-    l->ends = ends_new(&(struct ends_opts){ .env = opts->env,
-                                            .catalog = opts->catalog,
-                                            .cluster = opts->cluster,
-                                            .mesh = opts->mesh,
-                                            .channel = opts->channel });
     env_timer_start(opts->env, &l->timer, STEP_MS_MIN, on_step);
     return l;
 }
@@ -242,7 +234,6 @@ void lag_free(struct lag *l)
     if (l == NULL) return;
     ASSERT(l->watches == NULL);
     lag_leader_close(&l->leader);
-    ends_free(l->ends);
     free(l);
 }
 

@@ -34,7 +34,6 @@ struct lag_opts {
 
 struct lag *lag_new(const struct lag_opts *opts);
 void lag_end(struct lag *l);
-/* After the mesh is closed. */
 void lag_free(struct lag *l);
 
 struct reader_notes *lag_reader_notes(struct lag *l);

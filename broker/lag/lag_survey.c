@@ -6,7 +6,6 @@
 #include "broker/lag/lag_checkpoint.h"
 #include "broker/lag/lag_leader.h"
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 
 enum { CALL_MS = 2000 };
 
@@ -201,11 +200,6 @@ void lag_survey_load(struct lag_survey *s, struct slice checkpoint)
 
 static void start_probe(struct lag_survey *s, struct probe *probe)
 {
-    if (cluster_feature_level(s->opts.cluster) < FEATURE_LEVEL_6) {
-        const struct cluster_topic *t = cluster_topic_by_id(s->opts.cluster, probe->call.topic_id);
-        probe->log.end_offset = ends_of(s->opts.ends, t, probe->call.partition);
-        return;
-    }
     struct lag_reader readers[LAG_READERS_PER_CALL];
     struct lag_call call = { .readers.at = readers };
     struct writer w;

@@ -8,7 +8,7 @@
 #ifndef FLOTILLA_BROKER_LAG_LAG_SURVEY_H
 #define FLOTILLA_BROKER_LAG_LAG_SURVEY_H
 
-#include "broker/group/ends.h"
+#include "broker/coordinator/leader_channel.h"
 #include "broker/lag/lag_observe.h"
 
 struct lag_survey;
@@ -17,7 +17,6 @@ struct lag_survey_opts {
     struct env *env;
     const struct cluster *cluster;
     struct leader_channel *channel;
-    struct ends *ends; /* replaces the calls below feature level 6, and gives only end offsets */
     const struct request *viewer; /* whose ACLs and memory limit apply; may be NULL */
     int64_t default_limit_ms;
 };

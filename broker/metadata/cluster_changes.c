@@ -3,7 +3,6 @@
 #include "broker/metadata/cluster_changes.h"
 
 #include "broker/metadata/cluster_impl.h"
-#include "common/base/feature_level.h"
 #include "common/base/order.h"
 
 /* ---- indexes ---- */
@@ -102,7 +101,7 @@ void cluster_changes_remove(struct cluster *c, const struct cluster_topic *t)
 /* A staging topic is backed up whenever its target is tiered. */
 static void inherit_tiering(const struct cluster *c, struct cluster_topic *t)
 {
-    if (c->feature_level < FEATURE_LEVEL_5 || t->config.role.kind != TOPIC_STAGING) return;
+    if (t->config.role.kind != TOPIC_STAGING) return;
     const struct cluster_topic *target = cluster_topic_by_name(c, slice_of_text(target_of(t)));
     if (target != NULL && target->config.role.kind == TOPIC_STAGING) target = NULL;
     t->config.is_tiered = target != NULL && target->config.is_tiered;

@@ -18,7 +18,6 @@
 #include "broker/metadata/image_log.h"
 #include "common/base/array.h"
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 #include "common/security/access.h"
 #include "common/storage/durable.h"
 
@@ -255,8 +254,7 @@ static void give_up_log(struct image_file *f)
 
 static void keep_for_log(struct image_file *f, const struct cluster_image *image)
 {
-    if (image->is_full || !slice_is_null(image->access) || image->feature_level < FEATURE_LEVEL_3)
-        give_up_log(f);
+    if (image->is_full || !slice_is_null(image->access)) give_up_log(f);
     if (f->log_room_bytes == 0) return;
     struct writer w;
     writer_init(&w, NULL);

@@ -16,7 +16,6 @@
 #include "broker/partition/partition_extension.h"
 #include "broker/partition/partition_import.h"
 #include "broker/partition/partition_queue.h"
-#include "common/base/feature_level.h"
 #include "common/config/staging_topic.h"
 
 enum {
@@ -333,9 +332,6 @@ enum status copier_follow_log_start(struct copier *c)
         barrier_observe(&c->source_start,
                         (struct barrier_observation){ start, SLICE_NULL, now_ms, now_ms });
     /* A copy that a low disk has stopped keeps its input too, because it lacks the results. */
-    if (barrier_is_waiting(&c->source_start) &&
-        cluster_feature_level(c->service->opts.cluster) < FEATURE_LEVEL_4)
-        barrier_open(&c->source_start, INT64_MAX);
     start = c->source_start.safe.offset;
     if (start > end || start <= (int64_t)c->log_start_offset) return STATUS_OK;
     enum status s = partition_import_log_start(c->partition, (uint64_t)start);

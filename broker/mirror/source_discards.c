@@ -12,7 +12,6 @@
 #include "broker/mirror/mirror_impl.h"
 #include "broker/partition/partition_import.h"
 #include "broker/partition/partition_queue.h"
-#include "common/base/feature_level.h"
 #include "proto/gen/api.h"
 #include "proto/gen/list_offsets.h"
 #include "proto/kafka_error.h"
@@ -110,7 +109,6 @@ void source_discards_poll(struct copier *c)
     const struct offset_set whole_log = { .at = &range, .n = 1 };
     if (!partition_spec(c->partition)->config.has_queue_retention || c->step != COPIER_FETCHING ||
         c->is_comparing || !c->has_response || env_timer_is_running(&c->discards.timer) ||
-        cluster_feature_level(c->service->opts.cluster) < FEATURE_LEVEL_7 ||
         !partition_queue_is_worth_discarding(c->partition, &whole_log))
         return;
     bool may_ask = c->discards.call == NULL && c->service->discards_calls_n < CALLS_MAX;

@@ -172,8 +172,7 @@ static void on_saved(struct env_job *job)
 static void save(struct arrivals *all)
 {
     /* The last free space is for Raft. */
-    if (all->is_changed && *all->feature_level >= FEATURE_LEVEL_7 &&
-        !catalog_disk_is_low(all->catalog)) {
+    if (all->is_changed && !catalog_disk_is_low(all->catalog)) {
         all->saved = encode(all);
         all->is_changed = false;
     }

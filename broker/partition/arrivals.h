@@ -2,7 +2,7 @@
  * timestamps, so every replica samples its high watermark with the broker's wall clock. A record
  * arrived no later than the first sample above its offset, so a wait is never overstated.
  *
- * From feature level 7 on, the samples are kept in the file `arrivals` of the data directory. Losing
+ * The samples are kept in the file `arrivals` of the data directory. Losing
  * it only makes waits look shorter. Below level 8, retention uses them too (partition_arrivals.c).
  *
  * Owned by struct broker and used only on the event loop; a job writes the file. */

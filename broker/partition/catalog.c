@@ -5,6 +5,7 @@
 #include "broker/partition/catalog_activity.h"
 #include "broker/partition/catalog_impl.h"
 #include "common/base/assert.h"
+#include "common/raft/health.h"
 #include "common/raft/sleep.h"
 
 static void on_quiet(struct env_deferred *d);
@@ -38,6 +39,8 @@ struct catalog *catalog_new(const struct catalog_opts *opts)
     list_init(&c->settling);
     list_init(&c->starting);
     list_init(&c->woken);
+    host_allow_sleep(opts->host);
+    host_allow_probes(opts->host);
     return c;
 }
 

@@ -242,7 +242,7 @@ void refounds_free(struct catalog *c);
 /* catalog_watch.c */
 void watch_start(struct catalog *c);
 void watch_stop(struct catalog *c);
-/* Lets idle Raft groups sleep once the cluster is at feature level 2. */
+/* Tells the Raft host what the cluster's feature level allows. */
 void watch_feature_level(struct catalog *c);
 /* The first look, in a job: blocking. */
 void watch_first_look(struct catalog *c);

@@ -9,8 +9,6 @@
 #include "broker/partition/low_disk.h"
 #include "broker/partition/partition_impl.h"
 #include "common/base/assert.h"
-#include "common/raft/health.h"
-#include "common/raft/sleep.h"
 
 enum { DISK_LOOK_MS = 5000, DISK_LOOK_LOW_MS = 1000 };
 /* As in Kafka. A broker that restarts more often than the check interval must still delete. */
@@ -23,16 +21,8 @@ static void disk_work(struct env_job *job);
 static void on_disk_seen(struct env_job *job);
 static void on_retention(struct env_timer *t);
 
-static enum sleep_policy sleep_policy_of(const struct catalog *c)
-{
-    if (shard_feature_level(&c->shard) >= FEATURE_LEVEL_4) return SLEEP_BETWEEN_WRITES;
-    return shard_feature_level(&c->shard) >= FEATURE_LEVEL_2 ? SLEEP_WHEN_IDLE : SLEEP_NEVER;
-}
-
 void watch_feature_level(struct catalog *c)
 {
-    host_allow_sleep(c->opts.host, sleep_policy_of(c));
-    host_allow_probes(c->opts.host, shard_feature_level(&c->shard) >= FEATURE_LEVEL_4);
     host_allow_clocks(c->opts.host, shard_feature_level(&c->shard) >= FEATURE_LEVEL_8);
 }
 

@@ -110,7 +110,7 @@ void *partition_extension_attach(struct partition *p, enum extension_kind kind);
 
 /* Proposes an entry of the extension's type, after an ENTRY_LEVEL if the log has none. The caller
  * sets only proposal->cb. The payload is copied, and is at most LIMIT_COMMAND_BYTES. A low disk
- * admits it. The results are those of replica_propose, and UNSUPPORTED_VERSION below level 2. */
+ * admits it. The results are those of replica_propose. */
 enum status partition_propose(struct partition *p, enum extension_kind kind, struct slice payload,
                               struct proposal *proposal);
 

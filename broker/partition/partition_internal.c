@@ -37,7 +37,6 @@ int32_t shard_feature_level(const struct partition_shard *shard)
 enum status internal_require_level_2(struct partition *p)
 {
     if (p->level >= FEATURE_LEVEL_2 || p->level_entry.is_running) return STATUS_OK;
-    if (shard_feature_level(p->shard) < FEATURE_LEVEL_2) return STATUS_UNSUPPORTED_VERSION;
     struct buf *batch =
         internal_batch_level(p->shard->account, FEATURE_LEVEL_2, env_wall_ms(p->shard->env));
     return internal_propose(p, &p->level_entry, ENTRY_LEVEL, batch);

@@ -22,8 +22,8 @@
  * - INVALID_PRODUCER_ID_MAPPING if the producer id does not belong to the transactional id.
  * - TRANSACTIONAL_ID_AUTHORIZATION_FAILED if the request has no transactional id.
  * - OUT_OF_ORDER_SEQUENCE_NUMBER if a new epoch does not start at sequence 0.
- * - NOT_ENOUGH_REPLICAS, which clients retry, if the coordinator is unavailable, the broker is
- *   still at feature level 1, or the partition has 50,000 open transactions. */
+ * - NOT_ENOUGH_REPLICAS, which clients retry, if the coordinator is unavailable, or the
+ *   partition has 50,000 open transactions. */
 #include <stdlib.h>
 #include <string.h>
 

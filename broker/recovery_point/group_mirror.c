@@ -456,8 +456,7 @@ static void request_takeover(struct group_mirror *m, struct slice id, enum group
     g->next_takeover_ms = UINT64_MAX;
     struct mirror_job *j = mirror_job_queue(m, JOB_TAKEOVER, g);
     /* Consumers that do not join a group move one by one, each with its own partitions. */
-    bool is_whole = entrance == ENTRANCE_JOIN || !has_feature_level_4(m);
-    j->takeover = is_whole ? MIRROR_MARK_TAKEN_OVER : MIRROR_MARK_BY_PARTITION;
+    j->takeover = entrance == ENTRANCE_JOIN ? MIRROR_MARK_TAKEN_OVER : MIRROR_MARK_BY_PARTITION;
     mirror_jobs_run(m);
 }
 
@@ -532,7 +531,6 @@ void group_mirrors_note_copied(struct group_mirrors *all, const struct mirror_re
     group_mirrors_follow_metadata(all);
     struct group_mirror *m = group_mirror_find(all, copied->mirror);
     if (m == NULL) return;
-    m->has_barrier = true;
     open_barrier(m, copied->until_ms);
     mirrored_groups_store(m);
 }

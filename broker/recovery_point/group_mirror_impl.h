@@ -99,7 +99,6 @@ struct group_mirror {
     struct err round_error, last_error; /* the first of this round, and of the last one */
     int64_t covered_ms;                 /* -1: no round has succeeded */
     int64_t round_start_ms, covered_start_ms;
-    bool has_barrier; /* the controllers have reported a time up to which all records are copied */
     UT_hash_handle hh;
 };
 
@@ -153,11 +152,6 @@ static inline bool is_settled(enum mirror_mark mark)
 static inline bool is_being_copied(enum mirror_mark mark)
 {
     return mark == MIRROR_MARK_COPYING || mark == MIRROR_MARK_BY_PARTITION;
-}
-
-static inline bool has_feature_level_4(const struct group_mirror *m)
-{
-    return cluster_feature_level(mirror_opts(m)->cluster) >= FEATURE_LEVEL_4;
 }
 
 /* NULL unless the group has an offset for this very topic. */

@@ -225,7 +225,7 @@ static const void *build_share_offsets(struct kafka_call *call, int16_t version,
 {
     struct mirror_job *j = CONTAINER_OF(call, struct mirror_job, call);
     struct describe_share_group_offsets_request *q = arena_alloc(a, sizeof *q);
-    q->wants_finished = cluster_feature_level(mirror_opts(j->mirror)->cluster) >= FEATURE_LEVEL_6;
+    q->wants_finished = true;
     describe_share_group_offsets_group_array_init(&q->groups, a, (uint32_t)j->items.n);
     for (size_t i = 0; i < j->items.n; i++) {
         q->groups.at[i].group_id = j->items.at[i].group->id;

@@ -224,8 +224,7 @@ static void observe_finished(const struct job_item *item, struct desk *d,
 {
     const struct group_mirror *m = item->job->mirror;
     struct held_offset *h = mirrored_offset(item->group, t, o->partition);
-    if (!item->job->is_share || cluster_feature_level(mirror_opts(m)->cluster) < FEATURE_LEVEL_6)
-        return;
+    if (!item->job->is_share) return;
     start.metadata = share_group_presence(d, item->group->id, t, o->partition).source_finished;
     struct barrier_observation seen = { o->offset, o->finished, item->job->asked_ms,
                                         mirror_now_ms(m) };
@@ -247,10 +246,8 @@ static void observe_offset(struct job_item *item, struct desk *d, const struct s
         struct barrier_observation start = start_of(item, d, t, o->partition);
         struct barrier_observation seen = { offset_to_follow(item, t, o, start.offset), o->metadata,
                                             item->job->asked_ms, mirror_now_ms(m) };
-        /* Below feature level 4, readers would not get the log start for 0. */
         held_offsets_observe(&item->group->offsets,
-                             (struct offset_key){ t->topic_id, o->partition },
-                             has_feature_level_4(m) ? start : seen, seen);
+                             (struct offset_key){ t->topic_id, o->partition }, start, seen);
         observe_finished(item, d, t, o, start);
     } else if (o->offset != BARRIER_DELETED && is_still_to_come(m, o)) {
         job_item_hold(item, MIRROR_GROUP_STATE_WAITING_FOR_RECORDS,
@@ -290,9 +287,6 @@ static void observe_group(struct job_item *item)
         is_complete &= !is_shadowed(j->mirror, &item->offsets.at[i]);
     }
     if (is_complete && item->outcome == MIRROR_GROUP_STATE_COPYING) g->observed_ms = j->asked_ms;
-    /* Controllers of 0.3.0 do not say how far the records are copied. */
-    if (!has_feature_level_4(j->mirror) && !j->mirror->has_barrier)
-        held_offsets_open(g->offsets, INT64_MAX);
 }
 
 static void observe_and_finish(struct mirror_job *j)

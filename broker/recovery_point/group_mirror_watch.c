@@ -138,7 +138,6 @@ void source_usage_save(const struct group_mirror *m, const struct desk *d, struc
 {
     const struct mirrored_group *g = mirrored_group_find(m, id);
     const struct source_usage u = last_usage(m, d, id);
-    if (!has_feature_level_4(m)) return;
     value->source_offsets = u.uncopied_n;
     value->source_digest = u.digest;
     value->source_moved_ms = u.moved_wall_ms;

@@ -6,7 +6,6 @@
 #include "broker/group/log_ranges.h"
 #include "broker/recovery_point/held_offsets.h"
 #include "common/base/barrier.h"
-#include "common/base/feature_level.h"
 
 enum { OFFSET_BATCH_MAX = 200 }; /* they fit a record batch even with the longest group id */
 
@@ -21,18 +20,16 @@ static inline struct offset_commit_value offset_copy(const struct coordinator_op
                                                      struct offset_key key, int64_t offset,
                                                      struct slice metadata)
 {
-    bool is_copy = cluster_feature_level(opts->cluster) >= FEATURE_LEVEL_4;
     const struct cluster_topic *t = cluster_topic_by_id(opts->cluster, key.topic_id);
     const struct cluster_partition *p = t != NULL ? cluster_partition(t, key.partition) : NULL;
-    bool has_term = p != NULL && cluster_feature_level(opts->cluster) >= FEATURE_LEVEL_6;
     return (struct offset_commit_value){ .offset = offset,
                                          .leader_epoch = -1,
                                          .metadata = metadata,
                                          .commit_timestamp_ms = env_wall_ms(opts->env),
                                          .expire_timestamp_ms = -1,
                                          .topic_id = key.topic_id,
-                                         .partition_term = has_term ? p->leader_term : 0,
-                                         .is_copy = is_copy };
+                                         .partition_term = p != NULL ? p->leader_term : 0,
+                                         .is_copy = true };
 }
 
 /* A copy with the offset BARRIER_DELETED becomes a tombstone. */

@@ -7,7 +7,6 @@
 #include "broker/group/share_calls.h"
 #include "broker/group/share_group.h"
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 
 enum { CALL_TIMEOUT_MS = 5000, PARTITION_FINISHED_BYTES_MAX = 64 << 10 };
 
@@ -48,11 +47,6 @@ static void on_done(struct env_deferred *d)
     offsets_capture_cancel(c);
 }
 
-static bool keeps_finished(const struct offsets_capture *c)
-{
-    return cluster_feature_level(c->opts->cluster) >= FEATURE_LEVEL_7;
-}
-
 static void observe(struct offsets_capture *c, struct backup_key key, int64_t offset,
                     struct slice metadata)
 {
@@ -85,7 +79,7 @@ static void ask_start_offset(struct offsets_capture *c, struct backup_key key)
     share_call_init(&call);
     call.action = SHARE_ACTION_DESCRIBE;
     call.group_id = key.group_id;
-    if (keeps_finished(c)) call.finished_bytes_max = PARTITION_FINISHED_BYTES_MAX;
+    call.finished_bytes_max = PARTITION_FINISHED_BYTES_MAX;
     *l = (struct start_lookup){ .call = { .kind = LEADER_CALL_SHARE,
                                           .topic_id = key.partition.topic_id,
                                           .partition = key.partition.partition,
@@ -101,9 +95,8 @@ static void ask_start_offset(struct offsets_capture *c, struct backup_key key)
 static void observe_source(struct offsets_capture *c, struct backup_key key,
                            const struct share_slot *slot)
 {
-    bool has_finished = keeps_finished(c) && slot->source_finished != NULL;
     observe(c, key, slot->source_offset,
-            has_finished ? buf_slice(slot->source_finished) : SLICE_NULL);
+            slot->source_finished != NULL ? buf_slice(slot->source_finished) : SLICE_NULL);
 }
 
 /* A topic that is not tiered returns empty, so the group starts at 0 there. */

@@ -192,7 +192,7 @@ static struct slice clamped_finished(struct offsets_loader *l,
                                      const struct offsets_backup_offset *o, size_t bytes_max)
 {
     int64_t end = log_ranges_get(&l->ranges, key_of(l, o)).end_offset;
-    if (end <= 0 || cluster_feature_level(opts_of(l)->cluster) < FEATURE_LEVEL_6) return SLICE_NULL;
+    if (end <= 0) return SLICE_NULL;
     struct offset_set all = offset_set_decode(o->finished);
     struct buf *bytes = offset_set_encode(&all, (uint64_t)end, bytes_max);
     struct slice finished = bytes != NULL ? arena_slice(&l->arena, buf_slice(bytes)) : SLICE_NULL;

@@ -65,8 +65,7 @@ int64_t redrive_first_unfinished(const struct share_partition *sp, int64_t offse
 /* Whether only that set finishes the partition's records. Its share groups may just be watching. */
 bool redrive_alone_finishes(const struct share_partition *sp);
 /* Whether the group stands for that set. */
-bool redrive_is_own_group(const struct share_service *s, const struct partition *p,
-                          struct slice group_id);
+bool redrive_is_own_group(const struct partition *p, struct slice group_id);
 /* RESET replaces the set, and INITIALIZE adds to it. */
 void redrive_write_finished(struct share_partition *sp, enum share_change_kind kind,
                             const struct offset_set *offsets);

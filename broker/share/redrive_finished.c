@@ -12,7 +12,6 @@
 #include "broker/metadata/cluster_restore.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_delete.h"
-#include "common/base/feature_level.h"
 #include "common/base/queue_names.h"
 
 const struct offset_set *redrive_finished(const struct share_partition *sp)
@@ -35,12 +34,10 @@ bool redrive_alone_finishes(const struct share_partition *sp)
     return config->is_dead_letter_topic && config->queue_group[0] == '\0';
 }
 
-bool redrive_is_own_group(const struct share_service *s, const struct partition *p,
-                          struct slice group_id)
+bool redrive_is_own_group(const struct partition *p, struct slice group_id)
 {
     const struct partition_spec *spec = partition_spec(p);
     return queue_name_is(group_id, spec->topic, REDRIVE_GROUP_SUFFIX) &&
-           cluster_feature_level(s->opts.cluster) >= FEATURE_LEVEL_6 &&
            !share_is_queue_group(p, group_id) && share_delivery_find(p, group_id) == NULL;
 }
 
@@ -78,7 +75,7 @@ static bool may_keep_progress(const struct share_partition *sp)
 {
     const struct cluster *cluster = sp->service->opts.cluster;
     const struct partition_spec *spec = partition_spec(sp->partition);
-    return cluster_feature_level(cluster) >= FEATURE_LEVEL_6 && cluster_restore_id(cluster) == 0 &&
+    return cluster_restore_id(cluster) == 0 &&
            partition_check_writable(sp->partition) == STATUS_OK && spec->config.is_deleted &&
            spec->config.has_queue_retention && redrive_keeper(sp) == NULL &&
            cluster_gets_dead_letters(cluster, slice_of_text(spec->topic));

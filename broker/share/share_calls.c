@@ -181,8 +181,7 @@ static struct offset_set finished_at_start(const struct served_call *c, uint64_t
     if (c->request.action == SHARE_ACTION_DELETE) return (struct offset_set){ 0 };
     struct offset_set named = offset_set_decode(c->request.finished);
     offset_set_add_all(&named, dead_letters);
-    if (cluster_feature_level(c->service->opts.cluster) >= FEATURE_LEVEL_6)
-        offset_set_add_all(&named, &c->history);
+    offset_set_add_all(&named, &c->history);
     uint64_t end = partition_high_watermark(c->partition);
     struct offset_set unfinished = offset_set_complement(&named, start_offset, end);
     uint64_t limit = offset_set_end_of_first(&unfinished, SHARE_UNFINISHED_MAX);
@@ -243,7 +242,7 @@ static struct offset_set update_dead_letters(struct served_call *c, struct share
     struct offset_set finished = { 0 };
     if (q->state_epoch <= share_state_epoch(&sp->state, q->group_id)) return finished;
     bool is_queue = share_is_queue_group(c->partition, q->group_id);
-    bool is_own = redrive_is_own_group(c->service, c->partition, q->group_id);
+    bool is_own = redrive_is_own_group(c->partition, q->group_id);
     bool exists = share_partition_delivery(sp, q->group_id) != NULL;
     if (is_own && q->action == SHARE_ACTION_RESET && q->start_offset >= 0 &&
         q->start_timestamp_ms < 0) {
@@ -283,7 +282,7 @@ static void replace_state(struct served_call *c, int64_t offset)
     if (offset < start_offset) offset = start_offset;
     struct offset_set dead_letters = update_dead_letters(c, sp, offset);
     /* A deleted group keeps its epoch, which is all the state that the group of redrives needs. */
-    if (redrive_is_own_group(c->service, c->partition, c->request.group_id))
+    if (redrive_is_own_group(c->partition, c->request.group_id))
         c->request.action = SHARE_ACTION_DELETE;
     /* A leader of 0.7.0 gives other groups what was redriven to this one from that offset on. */
     if (c->request.action == SHARE_ACTION_DELETE) offset = (int64_t)facts.high_watermark;
@@ -391,8 +390,7 @@ static void serve(struct served_call *c, const struct partition_facts *facts)
             call_end(c, LEADER_REPLY_RETRY);
             return;
         }
-        if (redrive_is_own_group(c->service, c->partition, c->request.group_id))
-            describe_redrives(c, facts);
+        if (redrive_is_own_group(c->partition, c->request.group_id)) describe_redrives(c, facts);
         if (d == NULL) break;
         describe(c, d);
         list_records(c, d);
@@ -419,8 +417,7 @@ void share_serve_call(void *service, struct partition *p, struct slice body,
     struct partition_facts facts;
     if (!reader_ok(&r) || c->request.group_id.n == 0 || c->request.group_id.n > INT16_MAX)
         call_end(c, KAFKA_INVALID_REQUEST);
-    else if (!is_serving(c, &facts) ||
-             cluster_feature_level(c->service->opts.cluster) < FEATURE_LEVEL_2)
+    else if (!is_serving(c, &facts) || cluster_version(c->service->opts.cluster) == 0)
         call_end(c, LEADER_REPLY_RETRY);
     else
         serve(c, &facts);

@@ -5,7 +5,7 @@
  * 3. The forwarder writes each exactly once. Meanwhile they are archiving and moving (share_moves.c).
  * 4. When the intent closes, every replica marks them finished.
  *
- * Before feature level 6, they finish as soon as the intent opens.
+ * Those of an intent from before feature level 6 finish as soon as it opens.
  *
  * A leader that takes over before the intent has opened repeats step 2. While the topic is missing or does not take
  * dead letters, or could lose a queue's jobs, the records stay archiving. If the group no longer
@@ -18,7 +18,6 @@
 #include "broker/share/dead_letter.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
-#include "common/base/feature_level.h"
 
 /* Changed settings send no signal, so the leader looks again while records wait. */
 enum { RECHECK_MS = 500 };
@@ -76,22 +75,15 @@ static bool is_target_ready(struct share_delivery *d, const char *topic)
     return forwarder_is_ready(d->owner->partition, EXTENSION_SHARE, name);
 }
 
-static bool finishes_at_close(const struct share_delivery *d)
-{
-    return cluster_feature_level(d->owner->service->opts.cluster) >= FEATURE_LEVEL_6;
-}
-
 static struct buf *encode_context(const struct share_delivery *d, const struct group_config *config)
 {
     struct share_dead_letters context;
     share_dead_letters_init(&context);
     context.group_id = d->state->group_id;
     context.generation = d->state->generation;
-    if (finishes_at_close(d)) {
-        context.version = FINISHES_AT_CLOSE;
-        context.target_id = topic_named(d, config->dead_letter_topic)->topic_id;
-        context.metadata_version = cluster_version(d->owner->service->opts.cluster);
-    }
+    context.version = FINISHES_AT_CLOSE;
+    context.target_id = topic_named(d, config->dead_letter_topic)->topic_id;
+    context.metadata_version = cluster_version(d->owner->service->opts.cluster);
     context.is_copied =
         config->copies_dead_letters || is_queue(topic_named(d, config->dead_letter_topic));
     /* The intent must stay a full copy if queue retention is turned off before it is sent. */
@@ -124,9 +116,7 @@ static bool submit(struct share_delivery *d, const struct group_config *config)
         };
     }
     bool is_submitted = forwarder_submit(d->owner->partition, &intent);
-    if (is_submitted && finishes_at_close(d)) share_moves_mark(d, &intent);
-    for (uint32_t i = 0; is_submitted && !finishes_at_close(d) && i < intent.n; i++)
-        share_window_move(w, share_window_from(w, (int64_t)intent.items[i].offset), SHARE_WRITING);
+    if (is_submitted) share_moves_mark(d, &intent);
     free(intent.items);
     buf_unref(context);
     return is_submitted;

@@ -22,7 +22,6 @@
 #include "broker/partition/partition_dedup.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
-#include "common/base/feature_level.h"
 #include "common/base/order.h"
 
 void share_discard_close(struct share_discard *x)
@@ -131,7 +130,6 @@ static struct offset_set choose(const struct share_partition *sp, uint64_t end_o
 uint64_t share_discard_plan(struct share_partition *sp)
 {
     struct share_discard *x = &sp->retention.discard;
-    if (cluster_feature_level(sp->service->opts.cluster) < FEATURE_LEVEL_6) return 0;
     offset_set_close(&x->kept);
     x->kept = x->needed;
     x->needed = (struct offset_set){ 0 };

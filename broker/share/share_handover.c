@@ -12,7 +12,6 @@
  *
  * If the leadership stays here, members get records again once the caller has stopped asking. */
 #include "broker/share/share_impl.h"
-#include "common/base/feature_level.h"
 #include "common/base/order.h"
 
 enum {
@@ -80,7 +79,6 @@ static bool awaits_locks(const struct share_delivery *d, uint64_t now_ms)
 
 static void write_locks(struct share_delivery *d, uint64_t now_ms)
 {
-    if (cluster_feature_level(d->owner->service->opts.cluster) < FEATURE_LEVEL_5) return;
     for (struct share_record *r = d->window.records; r < d->window.records + d->window.n; r++) {
         if (r->phase != SHARE_ACQUIRED || r->is_durable || r->due_ms <= now_ms) continue;
         struct share_hold lock =

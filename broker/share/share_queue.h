@@ -2,8 +2,8 @@
  * a receive commits a lease, and any later request may name it. docs/internals/leases.md has the
  * design.
  *
- * Used only on the event loop. Callers check for feature level 5. After a function has written,
- * they wait with share_delivery_await before they respond. */
+ * Used only on the event loop. After a function has written, callers wait with share_delivery_await
+ * before they respond. */
 #ifndef FLOTILLA_BROKER_SHARE_SHARE_QUEUE_H
 #define FLOTILLA_BROKER_SHARE_SHARE_QUEUE_H
 

@@ -32,7 +32,6 @@
 #include "broker/partition/partition_gap.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
-#include "common/base/feature_level.h"
 #include "common/base/order.h"
 #include "common/base/queue_names.h"
 #include "common/config/internal_topic.h"
@@ -326,8 +325,7 @@ static void ask_for_groups(struct share_partition *sp, uint64_t deletable_offset
 /* ---- leaders that have missed the setting ---- */
 
 /* A broker that was down when the setting was turned on can lead without reaching a controller. It
- * has applied the log by then, so the log tells it. A mirror can bring the setting into a cluster
- * whose feature level has no format for that mark.
+ * has applied the log by then, so the log tells it.
  *
  * The mark is a share entry without changes, which a leader writes when the setting is turned
  * on, and at its first retention check. Replicas keep its metadata version as queue_version. A
@@ -335,7 +333,6 @@ static void ask_for_groups(struct share_partition *sp, uint64_t deletable_offset
 static void mark_queue(void *state)
 {
     struct share_partition *sp = state;
-    if (cluster_feature_level(sp->service->opts.cluster) < FEATURE_LEVEL_5) return;
     sp->retention.has_marked_queue = share_partition_leads(sp) &&
                                      partition_check_writable(sp->partition) == STATUS_OK &&
                                      cluster_restore_id(sp->service->opts.cluster) == 0;

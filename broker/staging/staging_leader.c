@@ -111,11 +111,6 @@ static bool is_held(const struct staging_leader *l)
 
 /* ---- receipts ---- */
 
-static bool writes_receipts(const struct staging_leader *l)
-{
-    return l->has_baseline || cluster_feature_level(l->x->staging->opts.cluster) >= FEATURE_LEVEL_5;
-}
-
 static enum status append_receipt(struct staging_leader *l, struct buf *take_payload)
 {
     if (take_payload == NULL) return STATUS_OK;
@@ -129,7 +124,6 @@ bool staging_leader_write_receipt(struct staging_partition *x, const struct forw
                                   uint64_t target_end_offset)
 {
     if (x->leader == NULL) return false;
-    if (!writes_receipts(x->leader)) return true;
     enum status s = append_receipt(x->leader, receipt_of_intent(intent, target_end_offset));
     return s == STATUS_OK || s == STATUS_DENIED; /* a reverse mirror has taken the log over */
 }
@@ -137,7 +131,7 @@ bool staging_leader_write_receipt(struct staging_partition *x, const struct forw
 /* Writes the next part of the baseline, if any. Returns how long it may sleep, like step_queue. */
 static uint64_t step_baseline(struct staging_leader *l)
 {
-    if (l->has_baseline || !writes_receipts(l)) return UINT64_MAX;
+    if (l->has_baseline) return UINT64_MAX;
     struct partition_facts facts;
     partition_facts(l->x->partition, &facts);
     if (l->baseline_end_offset == 0) {
@@ -424,12 +418,10 @@ static enum status replicate_settings(struct staging_leader *l)
 /* Replicas learn the feature level at different times, so the log says where a new rule begins.
  *
  * Replicas of 0.2.0 ignore a commit that precedes the marker of its half message. The leader
- * therefore appends the `rules` entry before its first batch at feature level 3. */
+ * therefore appends the `rules` entry before its first batch. */
 static enum status replicate_rules(struct staging_leader *l)
 {
-    if (l->rules.keeps_early_commits ||
-        cluster_feature_level(l->x->staging->opts.cluster) < FEATURE_LEVEL_3)
-        return STATUS_OK;
+    if (l->rules.keeps_early_commits) return STATUS_OK;
     struct staging_entry entry = { .kind = STAGING_ENTRY_RULES };
     entry.rules.in_force.keeps_early_commits = true;
     enum status s = propose(l, &entry);

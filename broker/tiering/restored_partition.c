@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "broker/tiering/tiering_impl.h"
-#include "common/base/feature_level.h"
 
 struct loss {
     uint64_t offsets;
@@ -55,8 +54,7 @@ uint64_t restored_marker_offset(const struct tiered_partition *tp)
     const struct manifest *m = &tp->manifest;
     bool is_unwritten = m->chain.first_offset == m->restore.end_offset &&
                         partition_high_watermark(tp->partition) == m->restore.end_offset;
-    bool keeps_lost_offsets = is_unwritten && m->restore.lost_end_offset > m->restore.end_offset &&
-                              cluster_feature_level(tp->service->opts.cluster) >= FEATURE_LEVEL_4;
+    bool keeps_lost_offsets = is_unwritten && m->restore.lost_end_offset > m->restore.end_offset;
     return keeps_lost_offsets ? m->restore.lost_end_offset : m->chain.first_offset;
 }
 

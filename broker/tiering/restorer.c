@@ -31,7 +31,6 @@
 #include "broker/partition/partition_restored.h"
 #include "broker/tiering/object_copy.h"
 #include "broker/tiering/unreadable_object.h"
-#include "common/base/feature_level.h"
 #include "common/config/staging_topic.h"
 #include "common/remote/bucket_node.h"
 #include "proto/txn_marker.h"
@@ -502,7 +501,6 @@ static bool is_ahead_of_metadata(const struct cluster_topic *topic, const struct
 static enum restore_gaps gaps_of(const struct cluster *cluster,
                                  const struct topic_restore_plan *plan)
 {
-    if (cluster_feature_level(cluster) < FEATURE_LEVEL_4) return RESTORE_GAPS_STOP;
     bool skips =
         plan != NULL ? plan->skips_gaps : cluster_restore_plan(cluster)->cluster.skips_gaps;
     return skips ? RESTORE_GAPS_SKIP_ALL : RESTORE_GAPS_SKIP_LEADING;

@@ -22,7 +22,6 @@
 #include "broker/tiering/lost_uploads.h"
 #include "broker/tiering/tiering_backup.h"
 #include "broker/tiering/tiering_impl.h"
-#include "common/base/feature_level.h"
 
 enum {
     PROPOSAL_RETRY_MS = 100,
@@ -326,11 +325,8 @@ static void on_searched(struct lost_uploads *u, const struct bucket_result *resu
     become_idle(l);
 }
 
-/* Below feature level 6, only a leap of the term can begin the next generation. */
 static void add_uploaded_object(struct tiering_leader *l)
 {
-    if (cluster_feature_level(l->tp->service->opts.cluster) < FEATURE_LEVEL_6)
-        l->lost.state = LOST_UPLOADS_NONE;
     if (l->lost.state == LOST_UPLOADS_NONE) {
         propose(l);
         return;
@@ -497,7 +493,7 @@ static bool limit_to_safe_end(struct tiering_leader *l, const struct tiering_vie
     const struct cluster *cluster = l->tp->service->opts.cluster;
     uint64_t lag_max_ms = v->upload_every_ms + TIERING_OUTAGE_MS;
     if (!v->config->is_compacted || v->is_disk_low || v->lag_ms >= lag_max_ms ||
-        cluster_feature_level(cluster) < FEATURE_LEVEL_4 || cluster_restore_id(cluster) != 0)
+        cluster_restore_id(cluster) != 0)
         return true;
     uint64_t end_offset = v->manifest->chain.end_offset;
     if (end_offset < l->safe_end_offset) end_offset = l->safe_end_offset;

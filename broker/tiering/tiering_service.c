@@ -8,7 +8,6 @@
 #include "broker/partition/partition_import.h"
 #include "broker/tiering/tiering_backup.h"
 #include "broker/tiering/tiering_impl.h"
-#include "common/base/feature_level.h"
 #include "common/base/order.h"
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
@@ -32,7 +31,7 @@ const struct cluster_topic *tiered_topic(const struct tiered_partition *tp)
     bool is_current = cp != NULL && cp->raft_group == id->raft_group && !t->is_deleting &&
                       !tiering_is_restoring(tp->service, tp->partition) &&
                       !bucket_is_rehearsal(tp->service->opts.bucket);
-    return is_current && cluster_feature_level(cluster) >= FEATURE_LEVEL_3 ? t : NULL;
+    return is_current ? t : NULL;
 }
 
 enum status tiered_propose(struct tiered_partition *tp, const struct tiering_entry *entry,

@@ -5,7 +5,6 @@
 #include "broker/transactions/transaction_limits.h"
 #include "broker/transactions/transaction_markers.h"
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 
 enum {
     EXPIRY_CHECK_MS = 10000,
@@ -89,8 +88,6 @@ enum kafka_error transaction_coordinator_find(struct transaction_coordinator *c,
                                               struct coordinator_shard **out)
 {
     if (transactional_id.n == 0) return KAFKA_INVALID_REQUEST;
-    if (cluster_feature_level(c->opts.cluster) < FEATURE_LEVEL_2)
-        return KAFKA_COORDINATOR_NOT_AVAILABLE;
     return coordinator_shard_find(&c->topic, transactional_id, out);
 }
 

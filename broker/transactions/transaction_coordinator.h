@@ -38,8 +38,7 @@ void transaction_coordinator_free(struct transaction_coordinator *c);
 
 /* The shards. The content of a shard's partition is its struct transaction_store. */
 struct coordinator_topic *transaction_coordinator_topic(struct transaction_coordinator *c);
-/* As coordinator_shard_find. Below feature level 2 the result is COORDINATOR_NOT_AVAILABLE, and for
- * an empty id it is INVALID_REQUEST. */
+/* As coordinator_shard_find. For an empty id the result is INVALID_REQUEST. */
 enum kafka_error transaction_coordinator_find(struct transaction_coordinator *c,
                                               struct slice transactional_id,
                                               struct coordinator_shard **out);

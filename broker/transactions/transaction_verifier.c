@@ -10,7 +10,6 @@
 
 #include "broker/transactions/transaction_coordinator_impl.h"
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 #include "proto/gen/transaction_calls.h"
 
 enum { VERIFY_TIMEOUT_MS = 3000 };
@@ -88,8 +87,7 @@ static void verifier_start(struct txn_verifier *verifier, struct txn_verificatio
     ASSERT(c != NULL);
     c->verification = v;
     v->verifier_state = c;
-    if (v->transactional_id.n == 0 || topic == NULL ||
-        cluster_feature_level(coordinator->opts.cluster) < FEATURE_LEVEL_2) {
+    if (v->transactional_id.n == 0 || topic == NULL) {
         c->verdict = v->transactional_id.n == 0 ? TXN_UNKNOWN_PRODUCER : TXN_UNAVAILABLE;
         env_defer(coordinator->opts.env, &c->answer, on_answer);
         return;

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 
 enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS, HOUR_MS = 60 * MINUTE_MS };
 enum { DAY_MS = 24 * HOUR_MS };
@@ -292,15 +291,6 @@ const struct group_option *group_option_find(struct slice name)
     for (size_t i = 0; i < ROWS; i++)
         if (slice_equal_text(name, rows[i].option.name)) return &rows[i].option;
     return NULL;
-}
-
-int32_t group_value_feature_level(const struct group_option *option, const char *value)
-{
-    static const char prefix[] = "streams.";
-    bool is_new = strncmp(option->name, prefix, strlen(prefix)) == 0 ||
-                  strcmp(option->name, DURABLE_LOCKS) == 0 ||
-                  (strcmp(option->name, DELIVERY_LIMIT) == 0 && strcmp(value, "-1") == 0);
-    return is_new ? FEATURE_LEVEL_5 : FEATURE_LEVEL_2;
 }
 
 /* Integers and booleans are spelled as in topic settings. */

@@ -72,8 +72,6 @@ size_t group_options_count(void);
 const struct group_option *group_option(size_t i);
 /* NULL if there is no such setting. */
 const struct group_option *group_option_find(struct slice name);
-/* The lowest feature level at which the setting can be stored with this parsed value. */
-int32_t group_value_feature_level(const struct group_option *option, const char *value);
 
 /* Gives the value as it is stored and reported. Returns INVALID with the reason in `err`. */
 enum status group_value_parse(const struct group_option *option, struct slice input,

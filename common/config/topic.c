@@ -682,33 +682,9 @@ enum status topic_value_change_list(const struct topic_option *option, const cha
 int32_t topic_value_feature_level(const struct topic_option *option, const char *value,
                                   int32_t replication)
 {
-    /* A broker of level 1 ignores a value that it does not know. That is harmless only if the
-     * value has no effect. */
-    struct topic_config c = topic_config_default();
-    topic_config_apply(&c, slice_of_text(option->name), slice_of_text(value));
-    if (is_named(option, TOPIC_FENCED_BY)) return FEATURE_LEVEL_8;
-    if (is_named(option, STAGING_CHECK_MAX) && strcmp(value, "-1") == 0) return FEATURE_LEVEL_8;
-    if (is_named(option, TOPIC_QUEUE_PERIOD) || is_named(option, TOPIC_QUEUE_DEDUPLICATE) ||
-        is_named(option, SQS_SETTING_CONTENT_DEDUP) || is_named(option, SQS_SETTING_DEDUP_SCOPE) ||
-        is_named(option, SQS_SETTING_THROUGHPUT_LIMIT))
-        return FEATURE_LEVEL_7;
-    if (is_named(option, SQS_SETTING_REDRIVE_ARN) || is_named(option, SQS_SETTING_TAGS))
-        return FEATURE_LEVEL_6;
-    if (topic_option_is_queue(option)) return FEATURE_LEVEL_5;
-    if (is_named(option, STAGING_DELIVER_PAUSED)) return FEATURE_LEVEL_5;
-    if (c.key_strategy != SUBJECT_STRATEGY_TOPIC_NAME ||
-        c.value_strategy != SUBJECT_STRATEGY_TOPIC_NAME)
-        return FEATURE_LEVEL_5;
-    if (c.validates_keys || c.validates_values)
-        return topic_option_has_confluent_name(option) ? FEATURE_LEVEL_5 : FEATURE_LEVEL_4;
-    if (c.is_tiered) return FEATURE_LEVEL_3;
-    int64_t insync_max = replication > 0 ? replication / 2 + 1 : LIMIT_REPLICATION;
-    bool is_new = topic_option_is_staging(option) || c.compression != TOPIC_COMPRESSION_PRODUCER ||
-                  c.max_message_bytes > (int64_t)LIMIT_BATCH_BYTES_LEVEL_1 ||
-                  c.max_decompressed_bytes != DECOMPRESSED_BYTES_UNLIMITED ||
-                  c.min_insync_replicas > insync_max ||
-                  (is_named(option, "retention.bytes") && strtoll(value, NULL, 10) < -1);
-    return is_new ? FEATURE_LEVEL_2 : FEATURE_LEVEL_1;
+    bool is_new = is_named(option, TOPIC_FENCED_BY) ||
+                  (is_named(option, STAGING_CHECK_MAX) && strcmp(value, "-1") == 0);
+    return is_new ? FEATURE_LEVEL_8 : FEATURE_LEVEL_PREVIOUS;
 }
 
 /* ---- what is in force ---- */

@@ -1,7 +1,6 @@
 /* The problems of topics that share groups read. */
 #include <inttypes.h>
 
-#include "common/base/feature_level.h"
 #include "common/base/queue_names.h"
 #include "common/health/health.h"
 #include "proto/queue_finding.h"
@@ -108,14 +107,13 @@ static void add_expired(struct problems *ps, const struct queue *q)
         return;
     }
     remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "add workers, or raise the topic's retention");
-    if (ps->feature_level >= FEATURE_LEVEL_5 && !q->finding->is_compacted)
+    if (!q->finding->is_compacted)
         remedy_run(
             ps,
             &(struct remedy_command){
                 "if only share groups read the topic, keep each record just until they have finished it",
                 "topic config", .operands = { q->topic },
-                .options = { "--set", "flotilla.queue.retention=true",
-                             ps->feature_level >= FEATURE_LEVEL_7 ? "--unset" : NULL,
+                .options = { "--set", "flotilla.queue.retention=true", "--unset",
                              "flotilla.queue.period.ms" },
                 .is_lossy = true });
 }

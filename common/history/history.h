@@ -18,7 +18,8 @@ enum {
 struct history;
 
 /* Records the start, and from then on the changes that `audit` hears of. Blocks, and cannot fail.
- * Entries stay in memory while *feature_level, which outlives the result, is below 6. */
+ * Entries stay in memory while *feature_level, which outlives the result, is one at which no
+ * node serves. */
 struct history *history_open(struct env *env, const struct identity *self, struct audit *audit,
                              const int32_t *feature_level);
 /* Records the stop, and calls back when the file has been written. */

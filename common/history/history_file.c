@@ -134,7 +134,7 @@ void history_file_flush(struct history_file *f)
 {
     if (f->frames != NULL || f->is_last || env_timer_is_running(&f->retry)) return;
     f->is_last = f->on_closed != NULL;
-    f->may_write = *f->feature_level >= FEATURE_LEVEL_6;
+    f->may_write = *f->feature_level >= FEATURE_LEVEL_PREVIOUS;
     if (!f->may_write && !f->is_last) return;
     f->must_replace |= f->size_bytes > 2 * history_set_bytes(f->set) + SLACK_BYTES;
     if (!f->is_last && !f->must_replace && f->cursor == history_set_end(f->set)) return;

@@ -10,7 +10,7 @@
 struct history_file;
 
 /* Adds the intact entries to `set`, which outlives the result. Blocks, and cannot fail.
- * No entry is written while *feature_level is below 6. */
+ * No entry is written while *feature_level is below FEATURE_LEVEL_PREVIOUS. */
 struct history_file *history_file_open(struct env *env, const char *directory,
                                        struct history_set *set, const int32_t *feature_level);
 /* Whether the previous process ended without history_file_close. */

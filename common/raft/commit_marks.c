@@ -227,7 +227,8 @@ void commit_marks_open(struct host *h, uint64_t incarnation)
 void commit_marks_persist(struct host *h, int32_t feature_level)
 {
     struct commit_marks *m = h->commit_marks;
-    if (m == NULL || m->file != NULL || m->on_ended != NULL || feature_level < FEATURE_LEVEL_6)
+    if (m == NULL || m->file != NULL || m->on_ended != NULL ||
+        feature_level < FEATURE_LEVEL_PREVIOUS)
         return;
     enum status s =
         m->was_read ? STATUS_OK : durable_replace_in_place(h->env, m->path, slice_of("", 0));

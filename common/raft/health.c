@@ -79,9 +79,9 @@ static void peak_end_period(struct recent_peak *peak)
     *peak = (struct recent_peak){ .previous_ms = peak->current_ms };
 }
 
-void host_allow_probes(struct host *h, bool is_allowed)
+void host_allow_probes(struct host *h)
 {
-    h->health.is_enabled = is_allowed;
+    h->health.is_enabled = true;
 }
 
 void host_count_responses(struct host *h, uint64_t (*total_bytes)(void *arg), void *arg)

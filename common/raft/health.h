@@ -59,8 +59,8 @@ struct health {
 
 /* ---- for the owner of a host ---- */
 
-/* Programs below feature level 4 reject probes. */
-void host_allow_probes(struct host *h, bool is_allowed);
+/* Lets this host and its peers detect that one of them is slow. */
+void host_allow_probes(struct host *h);
 /* `total_bytes` returns what the process has sent in responses so far, which is part of its load. */
 void host_count_responses(struct host *h, uint64_t (*total_bytes)(void *arg), void *arg);
 enum slow_reason host_slow_reason(const struct host *h);

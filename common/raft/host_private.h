@@ -85,7 +85,7 @@ struct host {
 
     uint64_t lag_max_ms; /* a follower that is behind for longer leaves the ISR */
 
-    enum sleep_policy sleep_policy;
+    bool may_sleep;
     bool sends_clock;
     struct list active;   /* replicas that host_each_active visits */
     size_t asleep_n;      /* replicas */

@@ -42,8 +42,6 @@
 #include "common/raft/replica_private.h"
 
 enum {
-    /* Under SLEEP_WHEN_IDLE. The heartbeats of these ticks carry the commit index. */
-    IDLE_TICKS = 3,
     /* Falling asleep and waking cost half as much again as a round of heartbeats, so a group stays
      * awake once it was written in this many ticks in a row. */
     BUSY_TICKS = 4,
@@ -51,9 +49,9 @@ enum {
     RETRY_TICKS = 20,
 };
 
-void host_allow_sleep(struct host *h, enum sleep_policy policy)
+void host_allow_sleep(struct host *h)
 {
-    h->sleep_policy = policy;
+    h->may_sleep = true;
 }
 
 bool replica_is_asleep(const struct replica *r)
@@ -236,12 +234,9 @@ static bool is_time_to_sleep(struct replica *r)
     uint64_t last = guard_last_index(&r->guard);
     bool was_written = s->ticked_index != last;
     s->ticked_index = last;
-    s->idle_ticks = was_written ? 0 : s->idle_ticks + 1;
     s->busy_ticks = was_written ? s->busy_ticks + 1 : 0;
     if (s->retry_ticks > 0) s->retry_ticks--;
-    if (s->retry_ticks > 0) return false;
-    if (r->host->sleep_policy == SLEEP_BETWEEN_WRITES) return s->busy_ticks < BUSY_TICKS;
-    return r->host->sleep_policy == SLEEP_WHEN_IDLE && s->idle_ticks >= IDLE_TICKS;
+    return r->host->may_sleep && s->retry_ticks == 0 && s->busy_ticks < BUSY_TICKS;
 }
 
 bool sleep_takes_tick(struct replica *r)
@@ -367,7 +362,7 @@ void sleep_end(struct replica *r)
         notify(r, at, (struct peer_rpc){ .kind = PEER_RPC_WAKE });
     }
     s->state = SLEEP_AWAKE;
-    s->partners_n = s->idle_ticks = 0;
+    s->partners_n = 0;
     r->host->asleep_n--;
     replica_mark_active(r);
     host_rearm(r->host, r);

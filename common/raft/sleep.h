@@ -10,14 +10,8 @@
 struct host;
 struct replica;
 
-enum sleep_policy {
-    SLEEP_NEVER,          /* programs of feature level 1 reject the messages */
-    SLEEP_WHEN_IDLE,      /* those of levels 2 and 3 take no commit index from SLEEP */
-    SLEEP_BETWEEN_WRITES, /* from the first tick after a write */
-};
-
-/* Sets when the leaders of this host put their groups to sleep. Followers need no permission. */
-void host_allow_sleep(struct host *h, enum sleep_policy policy);
+/* Lets the leaders of this host put their groups to sleep. Followers need no permission. */
+void host_allow_sleep(struct host *h);
 bool replica_is_asleep(const struct replica *r);
 /* For a change that the replica does not notice itself: host_each_active visits it, and it sleeps on. */
 void replica_mark_active(struct replica *r);

@@ -122,7 +122,7 @@ static bool may_skip(const struct restore_chain *chain, const struct restore_lis
     size_t n = chain->objects.n;
     while (n > 0 && restore_is_hole(&chain->objects.at[n - 1])) n--;
     return gaps == RESTORE_GAPS_SKIP_ALL || (gaps == RESTORE_GAPS_SKIP_LEADING && n == 0) ||
-           (gaps != RESTORE_GAPS_STOP && is_listed_hole(listing, gap));
+           is_listed_hole(listing, gap);
 }
 
 /* Of the objects that hold the chain's end, the one that reaches furthest is taken. `marker` is one

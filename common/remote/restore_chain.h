@@ -29,7 +29,7 @@ bool restore_listing_add(struct restore_listing *listing, struct remote_partitio
 void restore_listing_close(struct restore_listing *listing);
 
 /* A hole stands in a chain for offsets whose object is lost. Readers get empty batches. The bucket
- * has an empty object for it, so that every later restore bridges the same gap. Feature level 4. */
+ * has an empty object for it, so that every later restore bridges the same gap. */
 struct remote_object restore_hole(uint64_t generation, uint64_t first_offset, uint64_t end_offset);
 
 static inline bool restore_is_hole(const struct remote_object *o)
@@ -38,7 +38,6 @@ static inline bool restore_is_hole(const struct remote_object *o)
 }
 
 enum restore_gaps {
-    RESTORE_GAPS_STOP, /* below feature level 4, which has no holes */
     RESTORE_GAPS_SKIP_LISTED,
     RESTORE_GAPS_SKIP_LEADING, /* stopping before the first object would keep nothing */
     RESTORE_GAPS_SKIP_ALL,

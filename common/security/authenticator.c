@@ -4,7 +4,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
-#include "common/base/feature_level.h"
 #include "common/base/hash_table.h"
 #include "common/security/access.h"
 #include "common/security/group_list.h"
@@ -76,12 +75,6 @@ const char *authenticator_add_groups(struct authenticator *a, struct token_claim
 {
     ASSERT(a->settings.groups != NULL || claims->groups == NULL);
     if (a->settings.groups == NULL) return NULL;
-    /* An older node would ignore the groups of a forwarded request. */
-    if (a->feature_level == NULL || *a->feature_level < FEATURE_LEVEL_7)
-        return a->settings.ignores_groups
-                   ? NULL
-                   : "oauth.groups_claim needs feature level 7; run flotilla cluster upgrade --finalize, or "
-                     "remove the option";
     struct token_groups set = { slice_of(GROUPS_UNKNOWN, sizeof GROUPS_UNKNOWN),
                                 (int32_t)claims->lifetime_ms };
     if (!a->settings.ignores_groups)

@@ -17,7 +17,6 @@
  * A journal that holds nothing and is idle or ending stops: steps 4 and 5 clear the anchor and remove
  * all files. */
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 #include "common/storage/journal_inside.h"
 
 enum {
@@ -218,7 +217,7 @@ static void rotate(struct journal *j)
 
 bool journal_is_enabled(const struct journal *j)
 {
-    return j->options.file_bytes > 0 && *j->options.feature_level >= FEATURE_LEVEL_2;
+    return j->options.file_bytes > 0;
 }
 
 static bool rotation_is_due(const struct journal *j)

@@ -20,7 +20,6 @@
  *   up to 8 KiB.
  * - More than 8 KiB are waiting, and the disk is short of bandwidth (journal_policy.c).
  * - It is the first entry of a segment, so that replay always extends a segment that exists.
- * - The data directory is below feature level 2, so that an older program can still open it.
  * - The journal is starting, is full, or would leave less than 32 MiB free on the disk.
  * - journal_size is 0, or the process is a controller.
  *

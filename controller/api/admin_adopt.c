@@ -206,12 +206,6 @@ void admin_topic_adopt(struct admin_command *take_c)
     struct admin_command *c = take_c;
     struct metadata_command m = { .kind = METADATA_COMMAND_ADOPT_TOPIC };
     struct adoption x = { .command = c, .topic = &m.adopt_topic };
-    struct err err = { { 0 } };
-    if (feature_level_require(store_feature_level(metadata_group_store(c->controller->metadata)),
-                              FEATURE_LEVEL_3, "Adopting a topic", &err) != STATUS_OK) {
-        admin_command_refuse(c, STATUS_CONFLICT, "%s", err.text);
-        return;
-    }
     if (c->q.topic.n == 0 || uuid_is_zero(c->q.topic_id)) {
         admin_command_refuse(c, STATUS_INVALID, "Adopting a topic needs its id and its name.");
         return;

@@ -51,10 +51,8 @@ void admin_topic_discard(struct admin_command *take_c)
     struct admin_command *c = take_c;
     struct metadata_command m = { .kind = METADATA_COMMAND_DISCARD_REPLICAS };
     struct err err = { { 0 } };
-    int32_t level = store_feature_level(metadata_group_store(c->controller->metadata));
     int32_t absent = first_absent_broker(c->controller);
-    enum status s = feature_level_require(level, FEATURE_LEVEL_5, "Discarding replicas", &err);
-    if (s == STATUS_OK) s = collect(c, &m.discard_replicas, &err);
+    enum status s = collect(c, &m.discard_replicas, &err);
     if (s != STATUS_OK)
         admin_command_refuse(c, s, "%s", err.text);
     else if (absent >= 0 && !c->q.is_forced)

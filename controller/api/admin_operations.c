@@ -20,17 +20,10 @@ static void refuse_for_memory(struct admin_command *take_c)
 
 /* The need_ functions answer the command when they return false. */
 
-static bool need_operations(struct admin_command *c, const char *feature,
-                            struct operation_rows *out)
+static bool need_operations(struct admin_command *c, struct operation_rows *out)
 {
-    struct err err = { { 0 } };
-    if (feature_level_require(store_feature_level(store_of(c)), FEATURE_LEVEL_2, feature, &err) !=
-        STATUS_OK)
-        admin_command_refuse(c, STATUS_CONFLICT, "%s", err.text);
-    else if (query_operations(store_of(c), c->arena, out) != STATUS_OK)
-        refuse_for_memory(c);
-    else
-        return true;
+    if (query_operations(store_of(c), c->arena, out) == STATUS_OK) return true;
+    refuse_for_memory(c);
     return false;
 }
 
@@ -192,7 +185,7 @@ static void cancel(struct admin_command *take_c, const struct operation_row *row
 void admin_rebalance(struct admin_command *take_c)
 {
     struct operation_rows rows;
-    if (!need_operations(take_c, "Rebalancing", &rows)) return;
+    if (!need_operations(take_c, &rows)) return;
     struct operation_row row = proposal(OPERATION_KIND_REBALANCE, -1);
     start(take_c, &row, operation_rows_find(&rows, row.kind, -1), "started");
 }
@@ -228,7 +221,7 @@ void admin_broker_decommission(struct admin_command *take_c)
 {
     struct admin_command *c = take_c;
     struct operation_rows rows;
-    if (!need_operations(c, "Decommissioning", &rows)) return;
+    if (!need_operations(c, &rows)) return;
     const struct wanted *w = reconciler_wanted(c->controller->reconciler);
     struct operation_row row = proposal(OPERATION_KIND_DECOMMISSION, c->q.broker_id);
     const struct operation_row *running = operation_rows_find(&rows, row.kind, row.broker);
@@ -242,12 +235,11 @@ void admin_broker_decommission(struct admin_command *take_c)
 }
 
 static void cancel_on_broker(struct admin_command *take_c, enum operation_kind kind,
-                             const char *feature, const char *if_none)
+                             const char *if_none)
 {
     struct admin_command *c = take_c;
     struct operation_rows rows;
-    if (!need_operations(c, feature, &rows) ||
-        !need_broker(c, reconciler_wanted(c->controller->reconciler)))
+    if (!need_operations(c, &rows) || !need_broker(c, reconciler_wanted(c->controller->reconciler)))
         return;
     const struct operation_row *row = operation_rows_find(&rows, kind, c->q.broker_id);
     if (row != NULL)
@@ -258,13 +250,13 @@ static void cancel_on_broker(struct admin_command *take_c, enum operation_kind k
 
 void admin_broker_recommission(struct admin_command *take_c)
 {
-    cancel_on_broker(take_c, OPERATION_KIND_DECOMMISSION, "Recommissioning",
+    cancel_on_broker(take_c, OPERATION_KIND_DECOMMISSION,
                      "it is not being decommissioned. Nothing was changed");
 }
 
 void admin_maintenance_end(struct admin_command *take_c)
 {
-    cancel_on_broker(take_c, OPERATION_KIND_MAINTENANCE, "Maintenance mode",
+    cancel_on_broker(take_c, OPERATION_KIND_MAINTENANCE,
                      "it is not in maintenance. Nothing was changed");
 }
 
@@ -272,7 +264,7 @@ void admin_maintenance_begin(struct admin_command *take_c)
 {
     struct admin_command *c = take_c;
     struct operation_rows rows;
-    if (!need_operations(c, "Maintenance mode", &rows)) return;
+    if (!need_operations(c, &rows)) return;
     const struct wanted *w = reconciler_wanted(c->controller->reconciler);
     struct operation_row row = proposal(OPERATION_KIND_MAINTENANCE, c->q.broker_id);
     const struct operation_row *running = operation_rows_find(&rows, row.kind, row.broker);
@@ -296,9 +288,7 @@ void admin_topic_replication(struct admin_command *take_c)
     struct admin_command *c = take_c;
     struct operation_rows rows;
     struct topic_row topic;
-    if (!need_operations(c, "Changing a topic's replication factor", &rows) ||
-        !admin_find_active_topic(c, &topic))
-        return;
+    if (!need_operations(c, &rows) || !admin_find_active_topic(c, &topic)) return;
     size_t brokers = count_open_brokers(reconciler_wanted(c->controller->reconciler), -1);
     int32_t n = c->q.replication;
     if (n < 1 || n > LIMIT_REPLICATION || (size_t)n > brokers) {
@@ -321,7 +311,7 @@ void admin_topic_replication(struct admin_command *take_c)
 void admin_operation_cancel(struct admin_command *take_c)
 {
     struct operation_rows rows;
-    if (!need_operations(take_c, "Cancelling an operation", &rows)) return;
+    if (!need_operations(take_c, &rows)) return;
     for (size_t i = 0; i < rows.n; i++) {
         if (rows.at[i].operation_id != take_c->q.operation_id ||
             rows.at[i].outcome != OPERATION_RUNNING)
@@ -378,9 +368,7 @@ static void cancel_all_reassignments(struct admin_command *take_c)
 void admin_reassignment_cancel(struct admin_command *take_c)
 {
     struct admin_command *c = take_c;
-    struct operation_rows operations;
     struct reassignment_row row;
-    if (!need_operations(c, "Cancelling a reassignment", &operations)) return;
     if (slice_is_null(c->q.topic)) {
         cancel_all_reassignments(c);
         return;

@@ -38,8 +38,7 @@ static bool is_active(const struct backup_monitor *m)
     if (m == NULL || !env_timer_is_running(&m->timer) || !controller_leads(m->controller))
         return false;
     struct store *store = metadata_group_store(m->controller->metadata);
-    return store_feature_level(store) >= FEATURE_LEVEL_4 &&
-           restore_state_of(store).restore_id == 0 &&
+    return restore_state_of(store).restore_id == 0 &&
            !bucket_is_rehearsal(m->controller->node.bucket);
 }
 

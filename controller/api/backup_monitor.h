@@ -1,6 +1,6 @@
 /* Knows what a restore would bring back. On the controller leader it asks all nodes every few seconds,
  * for the metrics and the cluster's status, which also tells the group coordinators how new the backup
- * of the metadata is. It rests below feature level 4, during a restore, and in a rehearsal.
+ * of the metadata is. It rests during a restore and in a rehearsal.
  *
  * Owned by struct controller and used only on the event loop. All functions accept NULL. */
 #ifndef FLOTILLA_CONTROLLER_API_BACKUP_MONITOR_H

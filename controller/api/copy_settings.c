@@ -1,6 +1,5 @@
 #include "controller/api/copy_settings.h"
 
-#include "common/base/feature_level.h"
 #include "common/base/queue_names.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/topic.h"
@@ -150,7 +149,6 @@ static struct admin_outcome set_owner(struct review *x, const struct copy_path_t
 {
     const struct request *r = x->call->request;
     struct config_entry entry = { slice_of_text(type->owner_entry), SLICE_NULL };
-    if (store_feature_level(store_of(x)) < FEATURE_LEVEL_3) return admin_fine();
     if (owner != NULL && can_own(r)) {
         entry.value = slice_of_text(arena_text(x->call->arena, slice_of_text(owner)));
         if (slice_is_null(entry.value)) return admin_out_of_memory();

@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 
-#include "common/base/feature_level.h"
 #include "common/node/node_security.h"
 #include "common/rpc/service.h"
 #include "common/security/access.h"
@@ -21,8 +20,7 @@ static bool names_subject(struct store *store, const struct acl_binding *acl)
     struct stored_version cursor = { .subject = acl->resource_name };
     struct arena arena;
     bool is_found = false;
-    if (acl->resource_type != ACL_RESOURCE_TOPIC || store_feature_level(store) < FEATURE_LEVEL_4)
-        return false;
+    if (acl->resource_type != ACL_RESOURCE_TOPIC) return false;
     arena_init(&arena, SIZE_MAX);
     while (!is_found && schemas_next_version(store, &arena, &cursor) &&
            slice_starts_with(cursor.subject, acl->resource_name)) {

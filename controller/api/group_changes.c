@@ -41,23 +41,15 @@ static struct admin_outcome add_change(struct admin_call *c,
                           "A config value is null. Use DELETE to restore the default.");
     if (group_value_parse(option, s->value, &value, &err) != STATUS_OK)
         return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
-    int32_t level = store_facts(metadata_group_store(c->controller->metadata))->feature_level;
-    if (feature_level_require(level, group_value_feature_level(option, value.text), option->name,
-                              &err) != STATUS_OK)
-        return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
     const char *stored = arena_text(c->arena, slice_of_text(value.text));
     if (stored == NULL) return admin_out_of_memory();
     entry->value = slice_of_text(stored);
     return admin_fine();
 }
 
-static struct admin_outcome check_id(struct admin_call *c, struct store *store, struct slice id)
+static struct admin_outcome check_id(struct admin_call *c, struct slice id)
 {
-    struct err err = { { 0 } };
     if (id.n == 0) return admin_fail(c, KAFKA_INVALID_REQUEST, "The group name is empty.");
-    if (feature_level_require(store_facts(store)->feature_level, FEATURE_LEVEL_2, "A group setting",
-                              &err) != STATUS_OK)
-        return admin_fail(c, KAFKA_INVALID_REQUEST, "%s", err.text);
     if (id.n > LIMIT_CONFIGURED_GROUP_ID)
         return admin_fail(c, KAFKA_INVALID_REQUEST,
                           "A group with settings can have a name of at most %d bytes.",
@@ -93,7 +85,7 @@ struct admin_outcome group_changes_check(struct admin_call *c,
     struct store *store = metadata_group_store(c->controller->metadata);
     struct config_entry_array before;
     struct repeats names;
-    struct admin_outcome o = check_id(c, store, asked->name);
+    struct admin_outcome o = check_id(c, asked->name);
     if (o.code != 0) return o;
     if (group_configs_of(store, c->arena, asked->name, &before) != STATUS_OK ||
         !config_entry_array_init(out, c->arena, asked->configs.n + before.n + 1) ||

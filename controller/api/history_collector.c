@@ -120,13 +120,11 @@ static bool begin_sample_if_due(struct history_collector *h)
 
 /* ---- exchanges ---- */
 
-/* An older node would close the link, which also carries Raft. */
 static bool can_exchange(const struct peer *p)
 {
     const struct node *node = &p->collector->controller->node;
     const struct greeting *theirs = acquaintances_find(node->known, p->process);
     return mesh_is_up(node->mesh, p->process) && theirs != NULL &&
-           theirs->feature_level_max >= FEATURE_LEVEL_6 &&
            uuid_equal(theirs->cluster_id, node->identity.cluster_id);
 }
 

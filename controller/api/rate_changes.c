@@ -39,9 +39,7 @@ static struct admin_outcome check_value(struct admin_call *c, enum rate_setting 
     struct store *store = metadata_group_store(c->controller->metadata);
     struct err err = { { 0 } };
     int64_t rate = 0;
-    if (feature_level_require(store_feature_level(store), FEATURE_LEVEL_2,
-                              rate_setting_name(setting), &err) != STATUS_OK ||
-        !rate_setting_parse(setting, text, &rate, &err))
+    if (!rate_setting_parse(setting, text, &rate, &err))
         return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
     *out = slice_of_text(arena_printf(c->arena, "%" PRId64, rate));
     return slice_is_null(*out) ? admin_out_of_memory() : check_broker(c, store, broker);

@@ -210,7 +210,8 @@ static bool prefers_own_copy(const struct registry_route *route)
 {
     const struct registry_router *router = route->router;
     struct store *store = metadata_group_store(router->controller->metadata);
-    if (store_feature_level(store) < FEATURE_LEVEL_4) return true; /* the leader may be too old */
+    if (store_feature_level(store) < FEATURE_LEVEL_PREVIOUS)
+        return true; /* it has no metadata yet */
     return rest_kind_of(&route->request) == REST_IMMUTABLE &&
            env_now_ms(env_of(route)) < rules_of(route)->expires_ms &&
            schemas_state(store).revision >= router->revision;

@@ -207,13 +207,10 @@ void relay_route_start(struct controller *c, struct relay_route *route,
 {
     const struct relay_request stricter = with_our_rules(c, given), *q = &stricter;
     int32_t level = store_feature_level(metadata_group_store(c->metadata));
-    if (c->is_stopping || level == FEATURE_LEVEL_UNKNOWN) {
+    if (c->is_stopping || level < FEATURE_LEVEL_PREVIOUS) {
         err_set(&route->err, "controller %d %s", c->config->node_id,
                 c->is_stopping ? "is stopping" : "has no metadata yet");
         fail(c, route, STATUS_UNREACHABLE);
-    } else if (feature_level_require(level, FEATURE_LEVEL_2, "The console", &route->err) !=
-               STATUS_OK) {
-        fail(c, route, STATUS_UNSUPPORTED_VERSION);
     } else if (is_denied_here(c, q)) {
         lock_out(c, route, q, (struct process_id){ c->config->node_id, PROCESS_CONTROLLER });
     } else if (!controller_leads(c)) {

@@ -18,8 +18,8 @@
 #include "controller/context/context.h"
 
 struct relay_route {
-    /* As in struct relayed. STATUS_UNREACHABLE and STATUS_UNSUPPORTED_VERSION mean that no handler
-     * has seen the request. After any other failure, its outcome is unknown. */
+    /* As in struct relayed. STATUS_UNREACHABLE means that no handler has seen the request. After any
+     * other failure, its outcome is unknown. */
     void (*cb)(struct relay_route *route, enum status result, struct piece body, const char *text);
     /* private */
     enum { RELAY_ROUTE_FAILED, RELAY_ROUTE_LOCAL, RELAY_ROUTE_REMOTE } state;

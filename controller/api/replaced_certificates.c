@@ -70,7 +70,6 @@ static bool has_ended(const struct peer_certificates *p, const struct members *m
 static bool may_revoke(const struct controller *c)
 {
     return controller_leads(c) && !c->is_stopping &&
-           store_facts(metadata_group_store(c->metadata))->feature_level >= FEATURE_LEVEL_2 &&
            access_rows(c->access)->revocations.n < LIMIT_REVOKED_CERTIFICATES;
 }
 

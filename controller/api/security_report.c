@@ -43,7 +43,7 @@ bool security_report_add_group_rules(struct controller *c, struct arena *arena,
     struct err why;
     struct cluster_status_group_rules *rules = arena_alloc(arena, sizeof *rules);
     if (rules == NULL) return false;
-    *rules = group_rules_judge(&c->node, a->feature_level, &why);
+    *rules = group_rules_judge(&c->node, &why);
     rules->reason = slice_of_text(arena_text(arena, rules->reason));
     if (rules->state != CLUSTER_STATUS_GROUP_RULES_STATE_ARMED && c->access != NULL)
         rules->denials = stored_acls_count_group_denials(&access_rows(c->access)->acls);

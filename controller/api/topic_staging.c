@@ -1,6 +1,5 @@
 #include "controller/api/topic_staging.h"
 
-#include "common/base/feature_level.h"
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
 #include "controller/api/mirror_requests.h"
@@ -32,10 +31,6 @@ static struct admin_outcome find_destination(struct admin_call *c, const char *s
 struct admin_outcome topic_staging_find_target(struct admin_call *c, struct slice name,
                                                struct topic_row *out)
 {
-    struct err err;
-    if (feature_level_require(store_feature_level(metadata_group_store(c->controller->metadata)),
-                              FEATURE_LEVEL_2, "A staging topic", &err) != STATUS_OK)
-        return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
     struct admin_outcome o = find_destination(c, STAGING_DELIVER_TO, name, out);
     if (o.code != 0 || out->name != NULL) return o;
     return admin_fail(c, KAFKA_INVALID_CONFIG,
@@ -127,7 +122,7 @@ bool topic_staging_is_uploaded(const struct topic_settings *s)
     struct topic_row target;
     struct config_rows rows;
     struct topic_settings settings;
-    if (name == NULL || store_feature_level(store) < FEATURE_LEVEL_5) return false;
+    if (name == NULL) return false;
     return topic_find(c, slice_of_text(name), (struct uuid){ { 0 } }, &target).code == 0 &&
            !is_staging_topic(target.topic_id) &&
            query_topic_configs(store, c->arena, target.topic_id, &rows) == STATUS_OK &&

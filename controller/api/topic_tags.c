@@ -1,6 +1,5 @@
 #include "controller/api/topic_tags.h"
 
-#include "common/base/feature_level.h"
 #include "controller/state/stored_tags.h"
 
 /* Every broker gets all settings in one frame, so the few long ones have a common limit. */
@@ -11,12 +10,8 @@ static struct admin_outcome check(struct admin_call *c, const char *tags, struct
                                   const struct err *expected)
 {
     struct store *store = metadata_group_store(c->controller->metadata);
-    struct err err;
     if (slice_is_null(changed))
         return admin_fail(c, KAFKA_INVALID_CONFIG, "Invalid tags: expected %s.", expected->text);
-    if (feature_level_require(store_feature_level(store), FEATURE_LEVEL_6, "Tagging a queue",
-                              &err) != STATUS_OK)
-        return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
     if (changed.n > TOPIC_VALUE_BYTES_MAX && changed.n > slice_of_text(tags).n &&
         stored_tags_long_bytes(store) >= (int64_t)MIB(LONG_TAGS_MIB_MAX))
         return admin_fail(

@@ -24,8 +24,6 @@
 #define HELPER_PROGRAM "flotilla-schema-helper"
 /* Its only argument. A package upgrade can replace the helper under a running controller. */
 #define HELPER_PROTOCOL "--protocol=2"
-/* The same without the names of types, for a controller of release 0.3. */
-#define HELPER_PROTOCOL_UNNAMED "--protocol=1"
 
 enum helper_request {
     HELPER_LOAD_AVRO = 1,

@@ -185,13 +185,11 @@ static void plan_acl_pass(const struct acl_planning *p, enum acl_permission crea
     }
 }
 
-bool access_plan_acls(const struct stored_mirror *mirror, int32_t feature_level,
-                      const struct mirror_topic_rows *topics, const struct stored_acl_array *source,
-                      const struct stored_acl_array *local, struct arena *a,
-                      struct metadata_command_alter_acls *out)
+bool access_plan_acls(const struct stored_mirror *mirror, const struct mirror_topic_rows *topics,
+                      const struct stored_acl_array *source, const struct stored_acl_array *local,
+                      struct arena *a, struct metadata_command_alter_acls *out)
 {
-    const struct acl_planning p = { mirror, topics, source,
-                                    local,  out,    mirror_adopts_rules(mirror, feature_level) };
+    const struct acl_planning p = { mirror, topics, source, local, out, mirror->is_standby };
     if (!stored_acl_array_init(&out->deletions, a, ACCESS_PLAN_CHANGES_MAX) ||
         !stored_acl_array_init(&out->creations, a, ACCESS_PLAN_CHANGES_MAX))
         return false;
@@ -207,8 +205,7 @@ static const struct stored_quota *find_quota(const struct stored_quota_array *ro
     return rows->n > 0 ? bsearch(row, rows->at, rows->n, sizeof *row, stored_quota_compare) : NULL;
 }
 
-bool access_plan_quotas(const struct stored_mirror *mirror, int32_t feature_level,
-                        const struct stored_quota_array *source,
+bool access_plan_quotas(const struct stored_mirror *mirror, const struct stored_quota_array *source,
                         const struct stored_quota_array *local, struct arena *a,
                         struct metadata_command_alter_quotas *out, size_t *overridden)
 {
@@ -224,8 +221,7 @@ bool access_plan_quotas(const struct stored_mirror *mirror, int32_t feature_leve
     for (uint32_t i = 0; i < source->n; i++) {
         struct stored_quota row = source->at[i];
         const struct stored_quota *before = find_quota(local, &row);
-        bool is_new =
-            before == NULL || (before->mirror.n == 0 && mirror_adopts_rules(mirror, feature_level));
+        bool is_new = before == NULL || (before->mirror.n == 0 && mirror->is_standby);
         if (!is_new && before->value == row.value) continue;
         row.mirror = mirror->name;
         if (!is_new && !slice_equal(before->mirror, mirror->name))

@@ -16,14 +16,12 @@ enum { ACCESS_PLAN_CHANGES_MAX = 2000 };
  *
  * Excluding a group or a promoted topic must not change who may use it. Its ACLs therefore lose
  * their mark and stay. `topics` are the mirror's. */
-bool access_plan_acls(const struct stored_mirror *mirror, int32_t feature_level,
-                      const struct mirror_topic_rows *topics, const struct stored_acl_array *source,
-                      const struct stored_acl_array *local, struct arena *a,
-                      struct metadata_command_alter_acls *out);
+bool access_plan_acls(const struct stored_mirror *mirror, const struct mirror_topic_rows *topics,
+                      const struct stored_acl_array *source, const struct stored_acl_array *local,
+                      struct arena *a, struct metadata_command_alter_acls *out);
 
 /* *overridden counts the source's quotas for which a local one with another value applies. */
-bool access_plan_quotas(const struct stored_mirror *mirror, int32_t feature_level,
-                        const struct stored_quota_array *source,
+bool access_plan_quotas(const struct stored_mirror *mirror, const struct stored_quota_array *source,
                         const struct stored_quota_array *local, struct arena *a,
                         struct metadata_command_alter_quotas *out, size_t *overridden);
 

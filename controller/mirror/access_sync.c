@@ -256,9 +256,8 @@ static bool plan_quotas(struct access_sync *s, const struct describe_client_quot
     size_t overridden;
     s->command.kind = METADATA_COMMAND_ALTER_QUOTAS;
     if (!mirror_quotas_plan(a, &s->arena, &rows, &refusals) ||
-        !access_plan_quotas(&s->watch->row.stored,
-                            store_feature_level(mirror_watch_store(s->watch)), &rows,
-                            &local_tables(s)->quotas, &s->arena, x, &overridden)) {
+        !access_plan_quotas(&s->watch->row.stored, &rows, &local_tables(s)->quotas, &s->arena, x,
+                            &overridden)) {
         text_list_add(&s->notes, "quotas are not copied: the source has too many");
         s->watch->are_quotas_outdated = true;
         return false;
@@ -517,8 +516,8 @@ static bool plan_acls(struct access_sync *s)
     struct mirror_watch *w = s->watch;
     struct metadata_command_alter_acls *x = &s->command.alter_acls;
     s->command.kind = METADATA_COMMAND_ALTER_ACLS;
-    if (!access_plan_acls(&w->row.stored, store_feature_level(mirror_watch_store(w)), &w->topics,
-                          &s->acls, &local_tables(s)->acls, &s->arena, x))
+    if (!access_plan_acls(&w->row.stored, &w->topics, &s->acls, &local_tables(s)->acls, &s->arena,
+                          x))
         return fail_for_size(s);
     return x->deletions.n + x->creations.n > 0;
 }

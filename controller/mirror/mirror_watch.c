@@ -154,7 +154,6 @@ bool mirror_watch_observe(const struct mirror_watch *w, const struct mirror_topi
         .is_missing = t->missing_rounds > 0,
         .is_recreated = t->is_recreated,
         .successor_id = t->successor_id,
-        .stores_consent = store_feature_level(mirror_watch_store(w)) >= FEATURE_LEVEL_5,
         .is_returned = t->is_returned,
         .has_staging_topics = w->staging_topics > 0,
         .is_excluded = !mirror_selects_topic(&w->row.stored.selection, name),

@@ -33,9 +33,8 @@ struct observed_topic {
     bool is_missing;   /* the last listing lacked the topic that was copied */
     bool is_recreated; /* that listing had another of this name, with the id `successor_id` */
     struct uuid successor_id;
-    bool stores_consent; /* the feature level has stored_mirror_topic.allows_expiry */
-    bool is_returned;    /* it is promoted, and a mirror of the source has copied it back since */
-    bool is_excluded;    /* it is promoted, and the operator has removed it from the selection */
+    bool is_returned; /* it is promoted, and a mirror of the source has copied it back since */
+    bool is_excluded; /* it is promoted, and the operator has removed it from the selection */
     bool has_staging_topics; /* its mirror has some, which may write to it */
 };
 

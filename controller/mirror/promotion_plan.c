@@ -86,7 +86,7 @@ bool promotion_plan_needs_consent(const struct observed_topic *t)
 /* The request is refused if this is known by then, but the records may be copied later. */
 static bool awaits_consent(const struct observed_topic *t, struct err *why)
 {
-    if (!t->stores_consent || !promotion_plan_needs_consent(t)) return false;
+    if (!promotion_plan_needs_consent(t)) return false;
     err_set(why, "retention would delete records that the source still keeps");
     return true;
 }

@@ -58,9 +58,8 @@ static void list_acls(const struct mirror_watch *w, struct mirror_inventory *inv
         mirror_inventory_not_copied(
             inv, kind, SLICE_NULL, "acl_refused",
             "a Deny ACL of the source cannot be copied, so this cluster allows more");
-    else if (w->group_denials > 0 &&
-             group_rules_judge(w->all->opts.node, store_feature_level(mirror_watch_store(w)), &why)
-                     .state != CLUSTER_STATUS_GROUP_RULES_STATE_ARMED)
+    else if (w->group_denials > 0 && group_rules_judge(w->all->opts.node, &why).state !=
+                                         CLUSTER_STATUS_GROUP_RULES_STATE_ARMED)
         mirror_inventory_not_copied(
             inv, kind, SLICE_NULL, "acl_refused",
             "a Deny ACL for a group cannot match here, so this cluster allows more: %s", why.text);
@@ -70,8 +69,7 @@ static void list_acls(const struct mirror_watch *w, struct mirror_inventory *inv
                                     "source denies reading its oauth.groups_claim, which needs "
                                     "DescribeConfigs on the cluster");
     else if (w->source_groups_claim[0] != '\0' &&
-             !group_rules_read_claim(w->all->opts.node, store_feature_level(mirror_watch_store(w)),
-                                     w->source_groups_claim, &why))
+             !group_rules_read_claim(w->all->opts.node, w->source_groups_claim, &why))
         mirror_inventory_not_copied(
             inv, kind, SLICE_NULL, "acl_refused",
             "the ACLs for groups match other users here than at the source: %s", why.text);

@@ -19,7 +19,6 @@ struct orphan {
 /* A zeroed struct is empty. */
 struct orphans {
     struct orphan_group *groups;
-    bool may_adopt; /* the feature level allows adopt_replicas */
 };
 
 /* ---- orphans.c: the index; `all` may be NULL where it is const ---- */

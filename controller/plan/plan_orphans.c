@@ -193,14 +193,7 @@ bool plan_orphans(struct planning *g, const struct wanted_partition *p)
     }
     struct action x = adoption_of(g, p, view);
     x.replica_id = missed->replica_id;
-    if (g->s->orphans->may_adopt)
-        planning_take(g, &x);
-    else
-        planning_blocked(
-            g,
-            "broker %d has a replica that the recovery of the controllers missed. "
-            "Adopting it needs feature level 4: run flotilla cluster upgrade --finalize",
-            (int)missed->node_id);
+    planning_take(g, &x);
     return true;
 }
 
@@ -222,7 +215,7 @@ bool orphans_may_supersede(const struct wanted *w, const struct wanted_partition
         if (!(votes(o) || is_unread) || !is_newer_orphan(w, p, o)) continue;
         err_set(why,
                 "broker %d has a newer replica (%s) that the recovery of the controllers missed. "
-                "It is adopted once it runs on an active broker, at feature level 4",
+                "It is adopted once it runs on an active broker",
                 (int)o->view.node_id, seen_state_name(state));
         return true;
     }

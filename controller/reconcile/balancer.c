@@ -99,7 +99,6 @@ static bool is_automatic_check_due(const struct balancer *b)
 void balancer_poke(struct balancer *b)
 {
     const struct store_facts *facts = store_facts(store_of(b));
-    if (facts->feature_level < FEATURE_LEVEL_2) return;
     if (facts->version != b->version || is_automatic_check_due(b)) round_by(b, 0);
 }
 

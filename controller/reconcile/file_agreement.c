@@ -128,13 +128,12 @@ static void propose_changes(struct reconciler *r, struct store *store, struct ar
     command_start(r->opts.metadata, &r->files.op, &m);
 }
 
+/* The release of level 7 stores such rows and ignores them, so they can protect a cluster whose
+ * upgrade is not finalized. */
 void file_agreement_advance(struct reconciler *r)
 {
     struct store *store = metadata_group_store(r->opts.metadata);
     struct arena arena;
-    /* The release of level 7 stores such rows and ignores them, so they can protect a cluster whose
-     * upgrade is not finalized. */
-    if (store_feature_level(store) < FEATURE_LEVEL_7) return;
     if (r->files.is_proposing || reconciler_now_ms(r) < r->files.retry_ms) return;
     arena_init(&arena, RECONCILER_ARENA_BYTES);
     propose_changes(r, store, &arena);

@@ -5,7 +5,6 @@
 #include "controller/reconcile/group_rules.h"
 
 #include "common/base/crc32c.h"
-#include "common/base/feature_level.h"
 
 struct census {
     const struct node *node;
@@ -47,16 +46,13 @@ static const char *role_of(struct process_id process)
     return process.role == PROCESS_BROKER ? "broker" : "controller";
 }
 
-struct cluster_status_group_rules group_rules_judge(struct node *node, int32_t feature_level,
-                                                    struct err *why)
+struct cluster_status_group_rules group_rules_judge(struct node *node, struct err *why)
 {
     struct census c = take_census(node);
     struct cluster_status_group_rules rules = { .state = CLUSTER_STATUS_GROUP_RULES_STATE_INERT,
                                                 .role = NODE_ROLE_BROKER,
                                                 .node_id = -1 };
-    if (feature_level < FEATURE_LEVEL_7) {
-        err_set(why, "groups need feature level 7; run flotilla cluster upgrade --finalize");
-    } else if (c.ignoring.node_id >= 0) {
+    if (c.ignoring.node_id >= 0) {
         if (c.has_reader) rules.state = CLUSTER_STATUS_GROUP_RULES_STATE_PARTIAL;
         rules.role = (enum node_role)c.ignoring.role;
         rules.node_id = c.ignoring.node_id;
@@ -74,11 +70,9 @@ struct cluster_status_group_rules group_rules_judge(struct node *node, int32_t f
     return rules;
 }
 
-bool group_rules_read_claim(struct node *node, int32_t feature_level, const char *claim,
-                            struct err *why)
+bool group_rules_read_claim(struct node *node, const char *claim, struct err *why)
 {
-    if (group_rules_judge(node, feature_level, why).state != CLUSTER_STATUS_GROUP_RULES_STATE_ARMED)
-        return false;
+    if (group_rules_judge(node, why).state != CLUSTER_STATUS_GROUP_RULES_STATE_ARMED) return false;
     err_set(why, "oauth.groups_claim has another value here");
     return take_census(node).claim_crc == crc32c(0, claim, strlen(claim));
 }

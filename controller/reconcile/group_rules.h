@@ -8,12 +8,10 @@
 #include "common/node/node.h"
 #include "proto/gen/cluster_status.h"
 
-/* A Deny is armed if the cluster is at feature level 7, some node accepts tokens, and every such node
- * reads their groups. The result has no counts of ACLs, and its `reason` is in *why. */
-struct cluster_status_group_rules group_rules_judge(struct node *node, int32_t feature_level,
-                                                    struct err *why);
+/* A Deny is armed if some node accepts tokens, and every such node reads their groups. The result
+ * has no counts of ACLs, and its `reason` is in *why. */
+struct cluster_status_group_rules group_rules_judge(struct node *node, struct err *why);
 /* Whether a Deny is armed, and the nodes take groups from this claim. */
-bool group_rules_read_claim(struct node *node, int32_t feature_level, const char *claim,
-                            struct err *why);
+bool group_rules_read_claim(struct node *node, const char *claim, struct err *why);
 
 #endif

@@ -2,8 +2,7 @@
  * (controller/plan/orphans.h). Its findings have these consequences:
  *
  * - If a partition's newest configuration has an unknown voter, adopt_replicas makes its members
- *   the assignment, and the old replicas leave as in a move. Below feature level 4, the
- *   partition is blocked instead.
+ *   the assignment, and the old replicas leave as in a move.
  * - An orphan outside the leader's configuration is stopped, and keeps its directory.
  * - Creating an unknown partition again is rejected, and the status advises `topic adopt` with
  *   the name that its broker remembers.
@@ -32,9 +31,7 @@ static bool is_orphan(void *reconciler, uint64_t raft_group, uint64_t replica_id
 
 const struct orphans *missed_changes_orphans(const struct reconciler *r)
 {
-    if (!refound_has_happened(store_of(r))) return NULL;
-    r->orphans->may_adopt = store_feature_level(store_of(r)) >= FEATURE_LEVEL_4;
-    return r->orphans;
+    return refound_has_happened(store_of(r)) ? r->orphans : NULL;
 }
 
 static bool has_tombstones(const struct reconciler *r, uint64_t raft_group)

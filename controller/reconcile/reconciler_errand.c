@@ -7,7 +7,7 @@
  *                  the attempt, too, till a report
  * The fence (term, applied index) is stamped when it is sent, so a retry carries the present one.
  *
- * From feature level 2 on, the starts that are ready for one broker share a message, and so do the
+ * The starts that are ready for one broker share a message, and so do the
  * stops. A broker works on only 128 messages of a connection at once, and it shares syncs only among
  * the commands that it has. Each command still has its own result, attempt and log lines.
  *
@@ -387,13 +387,6 @@ static void message_send(struct reconciler *r, struct broker_errands *b)
     call_send(&m->call, &w, oldest->until_ms > now_ms ? oldest->until_ms - now_ms : 1, on_answer);
 }
 
-static size_t commands_max(const struct reconciler *r, int16_t api_key)
-{
-    bool may_batch = api_key != API_CHANGE_REPLICA &&
-                     store_feature_level(metadata_group_store(r->opts.metadata)) >= FEATURE_LEVEL_2;
-    return may_batch ? LIMIT_COMMAND_BATCH : 1;
-}
-
 static struct errand_message *message_new(int16_t api_key, size_t capacity)
 {
     struct errand_message *m = calloc(1, sizeof *m);
@@ -414,7 +407,7 @@ static void message_add(struct errand *e)
     struct reconciler *r = e->reconciler;
     struct broker_errands *b = errands_of(r, e->action.broker);
     int16_t api_key = kinds[e->action.kind].api_key;
-    size_t capacity = commands_max(r, api_key);
+    size_t capacity = api_key != API_CHANGE_REPLICA ? LIMIT_COMMAND_BATCH : 1;
     if (b->filling != NULL && b->filling->api_key != api_key) message_send(r, b);
     if (b->filling == NULL) b->filling = message_new(api_key, capacity);
     struct errand_message *m = b->filling;

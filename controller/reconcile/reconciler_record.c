@@ -132,10 +132,8 @@ struct metadata_command_finish_delete reconciler_finish_delete(const struct reco
     struct metadata_command_finish_delete c;
     metadata_command_finish_delete_init(&c);
     c.topic_id = topic_id;
-    if (store_feature_level(metadata_group_store(r->opts.metadata)) >= FEATURE_LEVEL_3) {
-        c.highest_term = sessions_highest_term(r->opts.sessions);
-        c.has_bucket = r->opts.node->bucket != NULL;
-    }
+    c.highest_term = sessions_highest_term(r->opts.sessions);
+    c.has_bucket = r->opts.node->bucket != NULL;
     return c;
 }
 

@@ -224,9 +224,7 @@ bool survey_open(struct survey *s, struct reconciler *r, const struct operation_
     *s = (struct survey){ .reconciler = r, .wanted = reconciler_wanted(r) };
     arena_init(a, RECONCILER_ARENA_BYTES);
     sessions_seen(r->opts.sessions, &s->seen);
-    /* Below feature level 3, a broker that reports no traffic may only be of an older release. */
     s->knows_traffic =
-        store_feature_level(store) >= FEATURE_LEVEL_3 &&
         traffic_history_is_known(sessions_traffic(r->opts.sessions), reconciler_now_ms(r));
     s->plan.brokers_n = s->wanted->brokers_n;
     s->plan.brokers = arena_array(a, s->wanted->brokers_n, sizeof *s->plan.brokers);

@@ -111,15 +111,6 @@ static bool read_config(struct rest_call *c, struct stored_subject *given)
     return c->status == 0;
 }
 
-static bool need_level_5(struct rest_call *c, const char *feature)
-{
-    struct err err;
-    if (feature_level_require(store_feature_level(c->store), FEATURE_LEVEL_5, feature, &err) !=
-        STATUS_OK)
-        rest_fail(c, REST_NOT_PERMITTED, "%s", err.text);
-    return c->status == 0;
-}
-
 /* The readers of an alias may read its target, so the client must control both subjects. */
 static bool may_set_alias(struct rest_call *c, struct slice target)
 {
@@ -132,8 +123,8 @@ static bool may_set_alias(struct rest_call *c, struct slice target)
         rest_fail(c, REST_REFERENCED,
                   "Other schemas refer to subject '%s', and an alias would change what they mean.",
                   c->in.subject);
-    return c->status == 0 && need_level_5(c, "An alias") &&
-           rest_authorize(c, ACL_OP_ALTER_CONFIGS, target) && rest_authorize_read(c, target);
+    return c->status == 0 && rest_authorize(c, ACL_OP_ALTER_CONFIGS, target) &&
+           rest_authorize_read(c, target);
 }
 
 /* An empty string removes the alias. */
@@ -157,7 +148,7 @@ static bool read_restriction(struct rest_call *c, uint8_t *out)
         rest_fail(c, REST_BAD_REQUEST,
                   "'" SETTING_RESTRICTION "' is a global setting, and must be true or false.");
     *out = json_is_true(given) ? REGISTRATION_CHANGE_RESTRICTED : REGISTRATION_CHANGE_OPEN;
-    return c->status == 0 && need_level_5(c, "A restricted registration");
+    return c->status == 0;
 }
 
 /* Adds a member of the request to the response and to the audit event. */

@@ -74,14 +74,10 @@ static const char *obstacle_in_cluster(const struct cluster_preview *p, struct r
     if (schemas_state(target.store).versions > 0)
         return "this cluster has schemas, whose ids the restored records may use for others. Stop the clients that have "
                "registered them, because they remember the ids. Then delete the subjects permanently with `flotilla schema delete`";
-    if (p->source->schemas != NULL && store_feature_level(target.store) < FEATURE_LEVEL_4)
-        return "the backup has schemas, which need feature level 4; see `flotilla cluster upgrade`";
     if (p->source->schemas != NULL &&
         store_feature_level(target.store) < store_feature_level(p->source->schemas))
         return "the backup's schemas need a higher feature level; see `flotilla cluster upgrade`";
     bool has_keys = access_rows(p->source->access)->keys.n > 0;
-    if (has_keys && store_feature_level(target.store) < FEATURE_LEVEL_5)
-        return "the backup has access keys, which need feature level 5; see `flotilla cluster upgrade`";
     if (has_keys &&
         plaintext_peers_exist(p->opts->env, target.store, p->opts->config->node_id, &call->arena))
         return "the backup has access keys, which need TLS between the controllers";
@@ -180,7 +176,6 @@ static void set_command(const struct cluster_preview *p, struct restore_call *ca
         .producer_ids = p->source->next_producer_id + RESTORE_PRODUCER_ID_MARGIN,
         .deletes_topics = q->deletes_topics,
     };
-    if (store_feature_level(restore_store(p->opts)) < FEATURE_LEVEL_4) return;
     x->plan = arena_alloc(&call->arena, sizeof *x->plan);
     *x->plan = (struct cluster_restore_plan){
         .backup_ms = p->source->chosen_backup_ms,

@@ -81,13 +81,13 @@ static void update_bucket_role(const struct cluster_restore *r)
     struct store *store = store_of(r);
     struct bucket *bucket = r->opts.node->bucket;
     const struct restore_plan plan = plan_of(r);
-    bool has_plan = store_feature_level(store) >= FEATURE_LEVEL_4;
+    bool is_served = store_feature_level(store) >= FEATURE_LEVEL_PREVIOUS;
     bool is_running = restore_state_of(store).restore_id != 0;
     bucket_set_role(bucket,
                     (struct bucket_role){
                         .has_objects =
-                            (plan.has_used_bucket || !has_plan) && query_has_tiered_topics(store),
-                        .has_heartbeat = has_plan && (is_running || query_topic_count(store) > 0),
+                            (plan.has_used_bucket || !is_served) && query_has_tiered_topics(store),
+                        .has_heartbeat = is_served && (is_running || query_topic_count(store) > 0),
                         .rehearsed_owner = plan.cluster.rehearsed_owner,
                         .claim_number_max =
                             plan.cluster.owner_number != 0 ? plan.cluster.owner_number + 1 : 0,
@@ -347,8 +347,7 @@ static void note_use_of_bucket(struct cluster_restore *r)
 {
     struct store *store = store_of(r);
     if (store_facts(store)->version == r->untiered_version || r->proposing > 0 ||
-        env_now_ms(r->env) < r->pause_until_ms || store_feature_level(store) < FEATURE_LEVEL_4 ||
-        plan_of(r).has_used_bucket ||
+        env_now_ms(r->env) < r->pause_until_ms || plan_of(r).has_used_bucket ||
         bucket_owner(r->opts.node->bucket).ownership != BUCKET_OWNER_SELF)
         return;
     if (query_has_tiered_topics(store))

@@ -140,7 +140,7 @@ static void note_stored(struct metadata_uploader *u)
     u->is_sending = false;
     u->stored = u->made;
     u->changed_ms = u->made_ms;
-    u->needs_copy = store_feature_level(store_of(u)) >= FEATURE_LEVEL_4;
+    u->needs_copy = true;
 }
 
 static bool owns_bucket(const struct metadata_uploader *u)
@@ -160,9 +160,8 @@ static void note_error(struct metadata_uploader *u)
 
 static bool is_needed(const struct metadata_uploader *u)
 {
-    return store_feature_level(store_of(u)) >= FEATURE_LEVEL_3 &&
-           (u->made.version != 0 || query_topic_count(store_of(u)) > 0 ||
-            schemas_state(store_of(u)).versions > 0);
+    return u->made.version != 0 || query_topic_count(store_of(u)) > 0 ||
+           schemas_state(store_of(u)).versions > 0;
 }
 
 /* An outdated backup would lack a schema, revive a credential, or delete records by an old retention. */

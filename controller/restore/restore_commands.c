@@ -113,8 +113,7 @@ static enum restore_next next_revocation(const struct making *m)
 
 static enum restore_next next_schema_id(const struct making *m)
 {
-    if ((*m->row)++ > 0 || store_feature_level(m->target->store) < FEATURE_LEVEL_4)
-        return RESTORE_COMPLETE;
+    if ((*m->row)++ > 0) return RESTORE_COMPLETE;
     *m->out = (struct metadata_command){
         .kind = METADATA_COMMAND_CHANGE_SCHEMAS,
         .change_schemas = { .origin = SCHEMA_CHANGE_ORIGIN_RESTORE,

@@ -15,14 +15,13 @@ static int64_t shortest_default_retention_ms(const struct broker_buckets *all)
 struct restore_source_opts restore_source_opts_of(const struct cluster_restore_opts *o,
                                                   bool skips_gaps)
 {
-    enum restore_gaps gaps = skips_gaps ? RESTORE_GAPS_SKIP_ALL : RESTORE_GAPS_SKIP_LEADING;
     return (struct restore_source_opts){
         .env = o->env,
         .store = restore_store(o),
         .bucket = o->node->bucket,
         .config = o->config,
         .default_retention_ms = shortest_default_retention_ms(o->broker_buckets),
-        .gaps = store_feature_level(restore_store(o)) >= FEATURE_LEVEL_4 ? gaps : RESTORE_GAPS_STOP,
+        .gaps = skips_gaps ? RESTORE_GAPS_SKIP_ALL : RESTORE_GAPS_SKIP_LEADING,
     };
 }
 

@@ -207,14 +207,9 @@ void copy_plan_version(struct copy_plan *p, struct listed_version *v)
 
 /* ---- settings ---- */
 
-/* For a differing setting that needs feature level 5. Returns whether the plan is to change it. */
-static bool note_newer_setting(struct copy_plan *p, struct slice subject, const char *name)
+/* For a differing setting. Returns whether the plan is to change it. */
+static bool note_setting(struct copy_plan *p, struct slice subject, const char *name)
 {
-    if (store_feature_level(p->store) < FEATURE_LEVEL_5) {
-        copy_report_add(p->report, SCHEMA_FINDING_KIND_BLOCKER, subject, 0,
-                        "the setting %s needs feature level 5; see flotilla cluster upgrade", name);
-        return false;
-    }
     if (p->purpose == COPY_TO_STORE)
         p->change_bytes += ROW_BYTES + subject.n;
     else
@@ -233,7 +228,7 @@ static void plan_alias(struct copy_plan *p, const struct listed_subject *s)
         copy_report_add(
             p->report, SCHEMA_FINDING_KIND_BLOCKER, name, 0,
             "it is an alias at the source, which would hide its versions here; delete it here");
-    else if (note_newer_setting(p, name, "alias"))
+    else if (note_setting(p, name, "alias"))
         ARRAY_APPEND(&p->aliases, (struct stored_alias){ name, s->alias_target });
 }
 
@@ -245,7 +240,7 @@ void copy_plan_local_alias(struct copy_plan *p, struct stored_alias local)
     const struct listed_subject *target = source_listing_subject(p->source, local.target);
     bool is_gone = s != NULL ? s->has_config && s->alias_target.n == 0
                              : target != NULL && target->has_alias_list;
-    if (is_gone && p->purpose != COPY_TO_WATCH && note_newer_setting(p, local.subject, "alias"))
+    if (is_gone && p->purpose != COPY_TO_WATCH && note_setting(p, local.subject, "alias"))
         ARRAY_APPEND(&p->aliases, (struct stored_alias){ arena_slice(&p->arena, local.subject),
                                                          slice_of_text("") });
 }
@@ -255,7 +250,7 @@ static void plan_restriction(struct copy_plan *p)
 {
     bool is_wanted = p->source->restricts_registration;
     if (p->source->is_flotilla && is_wanted != schemas_registration_is_restricted(p->store) &&
-        note_newer_setting(p, SLICE_NULL, SETTING_RESTRICTION))
+        note_setting(p, SLICE_NULL, SETTING_RESTRICTION))
         p->registration = is_wanted ? REGISTRATION_CHANGE_RESTRICTED : REGISTRATION_CHANGE_OPEN;
 }
 

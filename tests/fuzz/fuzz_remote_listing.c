@@ -39,7 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         add_key(&listing, slice_of(data + begin, i - begin));
         begin = i + 1;
     }
-    for (enum restore_gaps gaps = RESTORE_GAPS_STOP; gaps <= RESTORE_GAPS_SKIP_ALL; gaps++) {
+    for (enum restore_gaps gaps = RESTORE_GAPS_SKIP_LISTED; gaps <= RESTORE_GAPS_SKIP_ALL; gaps++) {
         struct restore_chain chain = restore_chain_bridge(&listing, gaps);
         check_chain(&chain);
         restore_chain_close(&chain);

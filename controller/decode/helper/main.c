@@ -20,7 +20,6 @@ struct helper {
     ARRAY_OF(uint8_t) request;
     struct printer text;
     FILE *out;
-    bool names_types;
 };
 
 /* The address space that the libraries take does not count towards the limit. */
@@ -128,7 +127,7 @@ static bool decode(struct helper *h, struct loaded_schema *schema, struct slice 
                    struct err *err)
 {
     if (!loaded_schema_decode(schema, payload, &h->text, err)) return false;
-    if (h->names_types && schema->type_name != NULL) {
+    if (schema->type_name != NULL) {
         print_char(&h->text, '\n');
         print_raw(&h->text, slice_of_text(schema->type_name));
     }
@@ -168,15 +167,13 @@ static bool serve(struct helper *h)
 
 int main(int argc, char **argv)
 {
-    const char *protocol = argc == 2 ? argv[1] : "";
-    bool names_types = strcmp(protocol, HELPER_PROTOCOL) == 0;
-    if (!names_types && strcmp(protocol, HELPER_PROTOCOL_UNNAMED) != 0) {
+    if (argc != 2 || strcmp(argv[1], HELPER_PROTOCOL) != 0) {
         fputs(HELPER_PROGRAM " decodes Avro and Protobuf records for flotilla and\n"
                              "flotilla-controller, which start it when they need it.\n",
               stderr);
         return HELPER_EXIT_USAGE;
     }
-    struct helper h = { .out = fdopen(STDIN_FILENO, "w"), .names_types = names_types };
+    struct helper h = { .out = fdopen(STDIN_FILENO, "w") };
     if (h.out == NULL) return HELPER_EXIT_USAGE;
     confine();
     while (receive(&h) && serve(&h)) continue;

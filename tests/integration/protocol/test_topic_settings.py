@@ -1,16 +1,11 @@
 """Topic settings on real processes. tests/clients/answers.py compares each setting's values with Kafka's."""
 
-import contextlib
 import os
 import subprocess
-import sys
 
 import pytest
 from cluster import eventually
-from wire import ROOT, Connection, recent_batch
-
-sys.path.append(str(ROOT / "tests/upgrade"))
-import release_data  # noqa: E402
+from wire import Connection, recent_batch
 
 MIB = 1 << 20
 
@@ -68,34 +63,6 @@ def test_acks_0_batches_are_recompressed_and_written_after_the_producer_disconne
     with Connection(shared_cluster["broker1"].address("kafka")) as c:
         c.tell("Produce", 9, acks=0, timeout_ms=30000, topics=topics)
     assert kcat(shared_cluster, "-C", "-t", "unanswered", "-c", "51") == b"first\n" + b"v\n" * 50
-
-
-@pytest.mark.full
-def test_what_the_release_cannot_handle_is_refused_until_the_upgrade_is_finalized(tmp_path):
-    cluster = release_data.restore(tmp_path / "cluster")
-    cluster.change(settings=[*cluster.settings, "brokers:message.max.bytes=32MiB"])
-    value = tmp_path / "value"
-    value.write_bytes(bytes(17 * MIB))
-    produce_large = ["-P", "-t", "t", "-X", f"message.max.bytes={32 * MIB}", value]
-    with cluster:
-        cluster.wait_settled(120)
-        cluster.flotilla("topic", "create", "t", "--replication", "1", "--config", "flush.ms=1")
-        for setting in ("compression.type=lz4", "max.message.bytes=17MiB", "min.insync.replicas=2"):
-            refused = cluster.run("topic", "config", "t", "--set", setting)
-            assert refused.returncode != 0
-            assert "flotilla cluster upgrade --finalize" in refused.stderr
-        with pytest.raises(subprocess.CalledProcessError) as failure:
-            kcat(cluster, *produce_large)
-        assert b"too large" in failure.value.stderr
-
-        eventually("the upgrade is finalized", lambda: cluster.ask("cluster", "upgrade", "--finalize"), 90)
-        cluster.flotilla("topic", "config", "t", "--set", "compression.type=lz4")
-
-        def is_accepted():
-            with contextlib.suppress(subprocess.CalledProcessError):
-                return kcat(cluster, *produce_large) is not None
-
-        eventually("the broker accepts the large batch", is_accepted, 120)
 
 
 @pytest.mark.full

@@ -28,7 +28,7 @@ struct memo {
     uint64_t value;
     UT_hash_handle hh;
 };
-enum memo_kind { MEMO_TERM, MEMO_STABLE_OFFSET, MEMO_STATE, MEMO_HAS_LEVEL_2 };
+enum memo_kind { MEMO_TERM, MEMO_STABLE_OFFSET, MEMO_STATE };
 
 struct seen_replica {
     int broker;
@@ -196,19 +196,12 @@ static void check_equal_state(struct txn_inspector *in, const struct seen_replic
     in->w->tally.index_entries += aborted_index_find_part(p->aborted, all) != NULL;
 }
 
-/* T10: no broker learns of level 2 before the cluster has it. */
+/* T10: the level entry precedes the first transaction. */
 static void check_level(struct txn_inspector *in, const struct seen_replica *x)
 {
     const struct partition *p = x->partition;
     if (p->level < FEATURE_LEVEL_2 && producers_open_count(p->producers) > 0)
         TXN_FAIL(in->w, "T10: %s has a transaction without a level entry", p->spec.topic);
-    if (p->level < FEATURE_LEVEL_2 && p->extensions[EXTENSION_TRANSACTIONS] == NULL) return;
-    uint64_t *has_level_2 = memo_at(in, MEMO_HAS_LEVEL_2, 0, 0, 0);
-    for (int n = 1; n <= flotilla_brokers(in->w->f) && *has_level_2 == 0; n++) {
-        const struct broker *b = flotilla_broker(in->w->f, n);
-        *has_level_2 = b != NULL && cluster_feature_level(b->cluster) >= FEATURE_LEVEL_2;
-    }
-    if (*has_level_2 == 0) TXN_FAIL(in->w, "T10: %s needs feature level 2", p->spec.topic);
 }
 
 static void on_look(struct env_timer *t)

@@ -16,8 +16,7 @@
  * T9   After the faults end, a transaction ends within its timeout plus ten election timeouts,
  *      even without controllers and on low disks. That time starts again at a new coordinator by
  *      whose clock it has not passed.
- * T10  Nothing transactional is written below feature level 2, or before the partition's level
- *      entry.
+ * T10  Nothing transactional is written before the partition's level entry.
  *
  * A worker also fails the run if it gets a fatal error without having been fenced. T2 excuses a
  * missing record of a compacted topic if its key has a later committed record. */

@@ -28,16 +28,15 @@ enum {
 struct cluster;
 
 struct cluster_opts {
-    size_t voters;              /* nodes 1 .. voters hold the first voters */
-    uint64_t segment_bytes;     /* 0: large */
-    size_t tail_bytes;          /* kept in memory; small: cold reads */
-    bool has_state_files;       /* the machine writes a state file at checkpoints and exports */
-    size_t state_bytes;         /* of such a file; 0: a few */
-    bool has_cold_keys;         /* some are written so seldom that their last word gets compacted */
-    bool hints;                 /* a crash is proven to the others (redial refused) */
-    bool sleeps;                /* the group may sleep */
-    bool sleeps_only_when_idle; /* as at feature levels 2 and 3 */
-    bool may_die;               /* a process may end by itself (env_fatal): its test looks at it */
+    size_t voters;          /* nodes 1 .. voters hold the first voters */
+    uint64_t segment_bytes; /* 0: large */
+    size_t tail_bytes;      /* kept in memory; small: cold reads */
+    bool has_state_files;   /* the machine writes a state file at checkpoints and exports */
+    size_t state_bytes;     /* of such a file; 0: a few */
+    bool has_cold_keys;     /* some are written so seldom that their last word gets compacted */
+    bool hints;             /* a crash is proven to the others (redial refused) */
+    bool sleeps;            /* the group may sleep */
+    bool may_die;           /* a process may end by itself (env_fatal): its test looks at it */
     /* Frames of one link overtake each other, arrive twice, or again seconds later, as no connection lets
      * them. */
     bool datagrams;

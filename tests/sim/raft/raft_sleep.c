@@ -7,8 +7,7 @@
  * cluster; without it, silence would hide every missing WAKE. */
 void cluster_allow_sleep(struct node *n)
 {
-    host_allow_sleep(n->host,
-                     n->c->opts.sleeps_only_when_idle ? SLEEP_WHEN_IDLE : SLEEP_BETWEEN_WRITES);
+    host_allow_sleep(n->host);
     for (int i = 1; i <= CLUSTER_NODES; i++)
         if (i != n->number) peers_get(n->host, i)->pulse.sleepers++;
 }

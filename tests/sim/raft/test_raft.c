@@ -336,7 +336,6 @@ static void run(void *arg, uint64_t seed)
                                      .has_state_files = chance(&s, 500),
                                      .has_cold_keys = true,
                                      .sleeps = true,
-                                     .sleeps_only_when_idle = seed % 4 == 0,
                                      .hints = chance(&s, 500),
                                      .datagrams = chance(&s, 150),
                                      .link_ms = { 1, 1 + below(&s, 5) },

@@ -1,9 +1,8 @@
-/* Transactions in randomized runs, and across the raise of the feature level. For more seeds:
+/* Transactions in randomized runs, and across a rolling restart. For more seeds:
  *
  *     SIM_SEEDS=500 build/release/tests/sim_storm_transactions */
 #include <stdlib.h>
 
-#include "controller/controller.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/txn_workload.h"
@@ -26,7 +25,7 @@ TEST(transactions_are_atomic_and_exactly_once_under_all_faults)
     sim_for_seeds(2, 1, one_storm, NULL);
 }
 
-static struct flotilla *cluster_at_level_1(uint64_t seed)
+static struct flotilla *cluster_of(uint64_t seed)
 {
     struct flotilla *f =
         flotilla_new(seed, &(struct flotilla_opts){
@@ -35,36 +34,17 @@ static struct flotilla *cluster_at_level_1(uint64_t seed)
                                .broker_sets = { "offsets.topic.num.partitions=1",
                                                 "transaction.state.log.num.partitions=1",
                                                 "log.cleaner.backoff.ms=300ms" } });
-    flotilla_start(f, CONTROLLER(1));
-    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_1;
     flotilla_start_all(f);
     flotilla_settle(f, SETTLE_MS);
     return f;
 }
 
-static void raise_level(struct flotilla *f)
+static void restart_brokers(void *arg, uint64_t seed)
 {
-    char text[512];
-    struct sysadmin *admin = sysadmin_new(f, "operator");
-    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_FEATURE_LEVEL);
-    q.level = FEATURE_LEVEL_2;
-    flotilla_kill(f, CONTROLLER(1), SIM_KILL);
-    flotilla_start(f, CONTROLLER(1));
-    flotilla_settle(f, SETTLE_MS);
-    flotilla_run(f, 4000);
-    assert_int_equal(sysadmin_command(admin, &q, SETTLE_MS, text), 0);
-    sysadmin_free(admin);
-}
-
-static void upgrade(void *arg, uint64_t seed)
-{
-    struct flotilla *f = cluster_at_level_1(seed);
+    struct flotilla *f = cluster_of(seed);
     struct kafka *k = kafka_new(f, "client", (const int[]){ 1, 2, 3, 0 });
     create(k, "orders", 3, 3);
     struct txn_workload *w = txn_workload_new(f, k, "orders");
-    flotilla_run(f, 1000);
-    assert_int_equal(txn_workload_tally(w).commits, 0);
-    raise_level(f);
     txn_workload_expect_progress(w);
     for (int n = 1; n <= 3; n++) { /* each broker restores its state from a checkpoint */
         flotilla_run(f, 1500);
@@ -81,7 +61,7 @@ static void upgrade(void *arg, uint64_t seed)
     end(f, k);
 }
 
-TEST(transactions_begin_at_feature_level_2_and_survive_a_rolling_restart)
+TEST(transactions_survive_a_rolling_restart)
 {
-    sim_for_seeds(1, 1, upgrade, NULL);
+    sim_for_seeds(1, 1, restart_brokers, NULL);
 }

@@ -199,21 +199,3 @@ TEST(mirror_outlives_its_tokens_and_an_outage_of_their_provider)
     served_cluster_free(&target);
     arena_close(&arena);
 }
-
-TEST(mirror_with_a_token_needs_feature_level_4)
-{
-    struct flotilla *f =
-        flotilla_new(14, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
-    struct alter_mirror_request q = mirror_admin_request(ALTER_MIRROR_ACTION_CREATE);
-    struct mirror_source source = oauth_source();
-    char text[512];
-    flotilla_start_all(f);
-    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_3;
-    flotilla_settle(f, PATIENCE_MS);
-    struct served_cluster target = { f, kafka_new(f, "client", (const int[]){ 1, 0 }),
-                                     sysadmin_new(f, "admin") };
-    q.source = &source;
-    assert_int_not_equal(mirror_admin_alter(&target, &q, text), 0);
-    assert_non_null(strstr(text, "feature level 4"));
-    served_cluster_free(&target);
-}

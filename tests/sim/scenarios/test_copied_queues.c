@@ -2,7 +2,6 @@
 #include "broker/context/context.h"
 #include "broker/partition/catalog.h"
 #include "broker/share/share_impl.h"
-#include "common/base/feature_level.h"
 #include "common/security/acl.h"
 #include "common/storage/durable.h"
 #include "controller/inventory/mirror_inventory.h"
@@ -47,18 +46,6 @@ static void begin_queue(void)
     mirror_story_begin(1, NULL, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 });
     create(SOURCE->client, "jobs", 1, 1);
     create_staging(SOURCE);
-}
-
-static void begin_at_level_4(struct served_cluster *c)
-{
-    const struct flotilla_opts opts = { .controllers = 3, .brokers = 1 };
-    mirror_story_begin(1, c == SOURCE ? &opts : NULL, c == TARGET ? &opts : NULL);
-    kill_all(c);
-    for (int n = 1; n <= 3; n++) flotilla_wipe(c->f, CONTROLLER(n));
-    flotilla_wipe(c->f, BROKER(1));
-    flotilla_start_all(c->f);
-    flotilla_controller(c->f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_4;
-    flotilla_settle(c->f, PATIENCE_MS);
 }
 
 /* Returns the record's id. */
@@ -273,18 +260,6 @@ TEST(staging_topic_of_an_unselected_target_passes_the_check)
     start_mirror("checks", "");
     flotilla_run(TARGET->f, 20000);
     require("mirror status m --check");
-}
-
-TEST(target_is_not_promoted_at_level_4_while_its_staging_topic_is_refused)
-{
-    begin_at_level_4(TARGET);
-    create(SOURCE->client, "jobs", 1, 1);
-    create_staging(SOURCE);
-    start_mirror("", "");
-    await_blocked(TARGET, "later", MIRROR_REASON_TOPIC_REFUSED, "level 5");
-    flotilla_run(TARGET->f, 5000);
-    expect_failure("mirror promote m jobs --yes", "later");
-    require("mirror promote m checks --wait --yes --timeout 40s");
 }
 
 static void switch_after_a_deletion(const char *command)
@@ -737,48 +712,6 @@ TEST(copy_of_many_timers_spills_and_grows_with_its_target)
     switch_to(TARGET, ALTER_MIRROR_ACTION_PROMOTE);
     flotilla_run(TARGET->f, 130000);
     assert_int_equal(blocking_log_end(TARGET->client, "jobs", 0), BATCHES * RECORDS);
-}
-
-TEST(older_source_is_reported_and_repeats_no_delivery_after_its_upgrade)
-{
-    begin_at_level_4(SOURCE);
-    create(SOURCE->client, "jobs", 1, 1);
-    create_staging(SOURCE);
-    const char *half = stage(SOURCE, "half", HEADER_HALF, "shop");
-    stage(SOURCE, "a", HEADER_DELAY_MS, "0");
-    start_mirror("", "");
-    await_blocked(TARGET, "later", MIRROR_REASON_TOPIC_REFUSED, "upgrade the source");
-    expect_jobs_after(SOURCE, 1000, "a");
-    assert_int_equal(blocking_log_end(SOURCE->client, "later", 0), 2);
-
-    char text[512];
-    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_FEATURE_LEVEL);
-    q.level = FEATURE_LEVEL_5;
-    flotilla_kill(SOURCE->f, CONTROLLER(1), SIM_KILL);
-    flotilla_start(SOURCE->f, CONTROLLER(1));
-    EVENTUALLY(sysadmin_command(SOURCE->admin, &q, 2000, text) == 0);
-    EVENTUALLY(local_topic("later") != NULL);
-    switch_to(TARGET, ALTER_MIRROR_ACTION_PROMOTE);
-    stage(TARGET, NULL, HEADER_COMMIT, half);
-    expect_jobs_after(TARGET, 2000, "a half");
-}
-
-TEST(promoted_queue_below_feature_level_5_keeps_the_older_format_of_its_state)
-{
-    begin_at_level_4(TARGET);
-    fill(SOURCE, "jobs", 1);
-    share_admin_configure_topic(SOURCE->client, "jobs",
-                                SETTINGS("flotilla.queue.retention", "true"));
-    start_mirror("", "");
-    await_end(TARGET, "jobs", 10);
-    switch_to(TARGET, ALTER_MIRROR_ACTION_PROMOTE);
-    flotilla_run(TARGET->f, 330000); /* past a retention check */
-    const struct partition *p =
-        catalog_find(flotilla_broker(TARGET->f, 1)->catalog,
-                     share_admin_topic_id(TARGET->client, "jobs"), 0, CATALOG_ANY_RAFT_GROUP);
-    assert_true(partition_spec(p)->config.has_queue_retention);
-    const struct share_partition *sp = partition_extension(p, EXTENSION_SHARE);
-    assert_int_equal(sp->state.queue_version, 0);
 }
 
 TEST(reverse_mirror_does_not_continue_a_log_that_was_purged_further)

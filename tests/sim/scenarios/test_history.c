@@ -211,47 +211,6 @@ TEST(an_idle_cluster_adds_no_event_and_no_metadata)
     finish();
 }
 
-static bool has_file(int node)
-{
-    size_t size_bytes;
-    uint8_t *content = sim_disk_read(flotilla_disk(f, node), "data/history", &size_bytes);
-    bool exists = content != NULL;
-    free(content);
-    return exists;
-}
-
-TEST(the_history_stays_in_memory_until_level_6_is_finalized)
-{
-    arena_init(&arena, SIZE_MAX);
-    f = flotilla_new(6, &(struct flotilla_opts){ .controllers = 3, .brokers = 3 });
-    for (int i = 1; i <= 3; i++) flotilla_start(f, CONTROLLER(i));
-    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_5;
-    for (int i = 1; i <= 3; i++) flotilla_start(f, BROKER(i));
-    flotilla_settle(f, 30000);
-    k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
-    create(k, "orders", 2, 3);
-    flotilla_run(f, SPREAD_MS);
-    flotilla_stop(f, CONTROLLER(1));
-    restart(CONTROLLER(1));
-    assert_int_equal(flotilla_broker(f, 1)->node.identity.feature_level, FEATURE_LEVEL_5);
-    assert_false(has_file(CONTROLLER(1)) || has_file(BROKER(1)));
-    assert_int_equal(count_events("crash", "controller 1"), 0);
-
-    char text[512];
-    struct sysadmin *admin = sysadmin_new(f, "operator");
-    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_FEATURE_LEVEL);
-    q.level = FEATURE_LEVEL_6;
-    assert_int_equal(sysadmin_command(admin, &q, 30000, text), 0);
-    sysadmin_free(admin);
-    flotilla_run(f, SPREAD_MS);
-    assert_true(has_file(BROKER(1)));
-    for (int i = 2; i <= 3; i++) flotilla_kill(f, CONTROLLER(i), SIM_KILL);
-    for (int i = 2; i <= 3; i++) flotilla_start(f, CONTROLLER(i));
-    restart_all();
-    assert_int_equal(count_events("change", "topic orders"), 1);
-    finish();
-}
-
 static enum { NO_FINDING, STUCK, NOT_LOOKED } verdict;
 
 static void report_verdict(void *owner, struct arena *a, struct broker_heartbeat_request *q)

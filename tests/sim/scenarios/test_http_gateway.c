@@ -507,14 +507,10 @@ TEST(a_broker_with_incomplete_metadata_gives_no_final_denial)
     deny_before_and_after_a_restart(logins, FEATURE_LEVEL_NEWEST, 401, "cannot be checked now");
 }
 
-TEST(a_broker_without_metadata_or_below_feature_level_5_says_so)
+TEST(a_broker_without_metadata_says_so)
 {
     struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
     flotilla_start(f, BROKER(1));
     expect(start_write(f, 1), 503, "no current metadata");
-    for (int n = 1; n <= 3; n++) flotilla_start(f, CONTROLLER(n));
-    flotilla_controller(f, 3)->node.identity.feature_level_max = FEATURE_LEVEL_4;
-    flotilla_settle(f, 20000);
-    expect(start_write(f, 1), 501, "cluster upgrade --finalize");
     flotilla_free(f);
 }

@@ -3,25 +3,26 @@
 #include <stdlib.h>
 
 #include "broker/broker.h"
-#include "broker/group/ends.h"
+#include "broker/group/log_ranges.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 
 #define TOPIC "orders"
 enum { BROKERS = 4, PATIENCE_MS = 60000, ROUND_MS = 100 };
 
-struct lag_count {
-    struct broker *broker;
-    struct ends *ends;
-    int64_t end_offset;
+struct lookup {
+    struct log_ranges ranges;
+    struct offset_key key;
 };
 
-static void count_once(void *arg)
+static void on_range(struct log_ranges *ranges)
 {
-    struct lag_count *c = arg;
-    const struct cluster_topic *t = cluster_topic_by_name(c->broker->cluster, slice_of_text(TOPIC));
-    c->end_offset = ends_of(c->ends, t, 0);
-    ends_ask(c->ends);
+}
+
+static void ask_range(void *arg)
+{
+    struct lookup *l = arg;
+    log_ranges_ask(&l->ranges, l->key);
 }
 
 static struct sim_process *broker_after(struct flotilla *f, int broker, int steps)
@@ -44,19 +45,14 @@ static void ask_without_a_link(void *arg, uint64_t seed)
     sim_reject(broker_after(f, leader, 2), broker_after(f, leader, 0));
 
     struct broker *b = flotilla_broker(f, 1 + leader % BROKERS);
-    struct lag_count c = { .broker = b,
-                           .ends = ends_new(&(struct ends_opts){ .env = b->env,
-                                                                 .catalog = b->catalog,
-                                                                 .cluster = b->cluster,
-                                                                 .mesh = b->node.mesh,
-                                                                 .channel = b->leader_channel }) };
-    for (int ms = 0; ms < PATIENCE_MS && c.end_offset != kafka_writer_end(w); ms += ROUND_MS) {
-        assert_true(sim_process_call(caller, count_once, &c));
-        flotilla_run(f, ROUND_MS);
-    }
-    assert_int_equal(c.end_offset, kafka_writer_end(w));
-    flotilla_stop(f, BROKER(1 + leader % BROKERS)); /* which ends the calls that still run */
-    ends_free(c.ends);
+    struct arena arena = { .limit_bytes = SIZE_MAX };
+    struct lookup l = { { b->leader_channel, b->cluster, &arena, PATIENCE_MS, .cb = on_range },
+                        { cluster_topic_by_name(b->cluster, slice_of_text(TOPIC))->topic_id, 0 } };
+    assert_true(sim_process_call(caller, ask_range, &l));
+    while (l.ranges.waiting > 0) flotilla_run(f, ROUND_MS);
+    assert_int_equal(log_ranges_get(&l.ranges, l.key).end_offset, kafka_writer_end(w));
+    log_ranges_close(&l.ranges);
+    arena_close(&arena);
     end(f, k);
 }
 

@@ -215,33 +215,6 @@ TEST(replicas_spread_over_machines_and_survive_the_loss_of_one)
     sim_for_seeds(1, 2, grow_from_two_machines, NULL);
 }
 
-TEST(a_machine_that_was_set_before_the_upgrade_counts_once_it_is_finalized)
-{
-    const struct flotilla_opts opts = { .controllers = 3, .brokers = 1, .machines = "a" };
-    struct world w = { .f = flotilla_new(1, &opts) };
-    struct admin_command_request finalize = sysadmin_request(ADMIN_COMMAND_KIND_FEATURE_LEVEL);
-    char text[512];
-    arena_init(&w.arena, MIB(16));
-    flotilla_start_all(w.f);
-    flotilla_controller(w.f, 3)->node.identity.feature_level_max = FEATURE_LEVEL_2;
-    flotilla_settle(w.f, PATIENCE_MS);
-    flotilla_kill(w.f, CONTROLLER(3), SIM_KILL);
-    flotilla_start(w.f, CONTROLLER(3));
-    w.k = kafka_new(w.f, "client", (int[]){ 1, 0 });
-    w.admin = sysadmin_new(w.f, "operator");
-    run(&w, 5000);
-    await_rest(&w, 1);
-    assert_int_equal(w.status.feature_level, FEATURE_LEVEL_2);
-    assert_true(slice_equal_text(w.status.brokers.at[0].machine, "broker1"));
-
-    finalize.level = FEATURE_LEVEL_3;
-    assert_int_equal(sysadmin_command(w.admin, &finalize, PATIENCE_MS, text), 0);
-    run(&w, 5000);
-    look(&w);
-    assert_true(slice_equal_text(w.status.brokers.at[0].machine, "a"));
-    world_end(&w);
-}
-
 /* ---- traffic ---- */
 
 static size_t most_hot_leaders(const struct world *w)

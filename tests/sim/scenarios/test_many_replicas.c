@@ -100,21 +100,6 @@ TEST(many_replicas_share_messages_and_syncs_and_keep_their_log_lines)
     end(s.f, s.k);
 }
 
-TEST(below_feature_level_2_each_command_travels_alone)
-{
-    struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
-    flotilla_start_all(f);
-    flotilla_controller(f, 3)->node.identity.feature_level_max = FEATURE_LEVEL_1;
-    flotilla_settle(f, 20000);
-    struct scene s = { f, kafka_new(f, "client", (int[]){ 1, 0 }), FEW };
-    create(s.k, "t", FEW, 1);
-    delete_all(&s);
-    assert_int_equal(requests_of(&s, "StartPartitionRaftGroup"), FEW);
-    assert_int_equal(requests_of(&s, "StartPartitionRaftGroups"), 0);
-    assert_int_equal(requests_of(&s, "StopPartitionRaftGroups"), 0);
-    end(s.f, s.k);
-}
-
 static size_t awake_replicas(const struct scene *s)
 {
     const struct host *h = flotilla_broker(s->f, 1)->node.host;

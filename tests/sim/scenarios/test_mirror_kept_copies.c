@@ -414,15 +414,6 @@ static void start_standby_at(int32_t feature_level)
     require(STANDBY, CREATE_STANDBY);
 }
 
-TEST(standby_renames_nothing_below_level_7)
-{
-    start_standby_at(FEATURE_LEVEL_6);
-    require(PRIMARY, "topic delete t --yes --wait");
-    create_again("t", 3);
-    EVENTUALLY(contains(findings(), "created again"));
-    assert_int_equal(records_in(STANDBY, "t"), 10);
-}
-
 TEST(copy_that_is_renamed_at_level_7_never_expires_and_is_undeleted_at_level_8)
 {
     start_standby_at(FEATURE_LEVEL_7);

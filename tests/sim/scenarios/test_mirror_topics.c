@@ -498,23 +498,4 @@ TEST(sixteen_mirrors_fit_and_only_one_of_them_gets_a_topic)
     expect_refusal(q, STATUS_INVALID, "at most 16 mirrors");
 }
 
-TEST(mirror_needs_feature_level_3)
-{
-    const struct flotilla_opts opts = { ONE_BROKER };
-    struct flotilla *f =
-        flotilla_new(14, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
-    arena_init(&arena, SIZE_MAX);
-    t.source = served_cluster_start(flotilla_new_beside(f, SOURCE_PREFIX, &opts));
-    flotilla_start_all(f);
-    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_2;
-    flotilla_settle(f, PATIENCE_MS);
-    t.target = (struct served_cluster){ f, kafka_new(f, "client", (const int[]){ 1, 0 }),
-                                        sysadmin_new(f, "admin") };
-    expect_refusal(creation_from(SOURCE), STATUS_UNSUPPORTED_VERSION, "feature level 3");
-    assert_null(mirror_admin_describe(TARGET, &arena));
-    assert_int_equal(findings().n, 0);
-    fill(TARGET, "t", 1);
-    delete_topic(TARGET, "t");
-}
-
 TEST_FIXTURE(NULL, mirror_story_end)

@@ -22,7 +22,6 @@
 #include "broker/partition/partition_queue.h"
 #include "broker/share/share_counts.h"
 #include "broker/share/share_survey.h"
-#include "common/base/feature_level.h"
 #include "common/base/metrics.h"
 #include "controller/controller.h"
 #include "tests/lib/c/test.h"
@@ -422,35 +421,6 @@ TEST(a_due_message_counts_as_delayed_until_its_full_queue_takes_it)
     drain_and_end();
 }
 
-TEST(below_feature_level_6_nothing_is_discarded_and_the_limit_deletes_no_message)
-{
-    struct flotilla *f =
-        flotilla_new(1, &(struct flotilla_opts){
-                            .controllers = 3,
-                            .brokers = BROKERS,
-                            .broker_sets = { "offsets.topic.num.partitions=1",
-                                             "log.segment.bytes=1MiB",
-                                             "log.retention.check.interval.ms=1s" } });
-    flotilla_start_all(f);
-    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_5;
-    flotilla_settle(f, PATIENCE_MS);
-    cluster = (struct served_cluster){ f, kafka_new(f, "client", (int[]){ 1, 2, 3, 0 }),
-                                       sysadmin_new(f, "admin") };
-    model.n = 0;
-    succeed("CreateQueue", json_pack("{s:s,s:{s:s}}", "QueueName", "jobs", "Attributes",
-                                     "MessageRetentionPeriod", "345600"));
-    set_limit("1500000");
-    leave_one_in_flight();
-    pass_through(45);
-    flotilla_run(f, SETTLE_MS);
-    while (try_send(0)) assert_in_range(count(WAITING), 1, 10);
-    flotilla_run(f, SETTLE_MS);
-    struct rlog_facts facts;
-    rlog_facts(log_at(1), &facts);
-    assert_true(facts.size_bytes > (uint64_t)model.n * BODY_BYTES);
-    drain_and_end();
-}
-
 /* ---- the size limit ---- */
 
 static void send_until_full(uint64_t limit_bytes)
@@ -791,12 +761,12 @@ TEST(verify_accepts_the_records_that_only_the_standby_has_compacted_away)
 
 /* ---- a backup ---- */
 
-static void begin_with_bucket(uint64_t seed, int controllers, int32_t level)
+static void begin_with_bucket(uint64_t seed)
 {
     bucket = sim_bucket_new(seed);
     struct flotilla *f =
         flotilla_new(seed, &(struct flotilla_opts){
-                               .controllers = controllers,
+                               .controllers = 1,
                                .brokers = BROKERS,
                                .bucket = bucket,
                                .controller_sets = { "replace_after=10s", "remote.upload_every=1s" },
@@ -804,8 +774,6 @@ static void begin_with_bucket(uint64_t seed, int controllers, int32_t level)
                                                 "log.retention.check.interval.ms=1s",
                                                 "remote.upload_every=1s" } });
     flotilla_start_all(f);
-    if (level < FEATURE_LEVEL_NEWEST)
-        flotilla_controller(f, 1)->node.identity.feature_level_max = level;
     flotilla_settle(f, PATIENCE_MS);
     cluster = (struct served_cluster){ f, kafka_new(f, "client", (int[]){ 1, 2, 3, 0 }),
                                        sysadmin_new(f, "admin") };
@@ -836,7 +804,7 @@ static void lose_cluster_and_restore(void)
 
 static void restore_at_random(void *arg, uint64_t seed)
 {
-    begin_with_bucket(seed, 1, FEATURE_LEVEL_NEWEST);
+    begin_with_bucket(seed);
     for (int round = 0; round < 2; round++) {
         work_at_random();
         flotilla_run(cluster.f, SETTLE_MS);
@@ -866,7 +834,7 @@ static enum sim_bucket_fault fail_uploads_of(void *topic_id, const struct sim_bu
 TEST(a_restore_repeats_the_messages_whose_results_are_not_in_the_bucket)
 {
     static char results[UUID_TEXT_SIZE];
-    begin_with_bucket(1, 1, FEATURE_LEVEL_NEWEST);
+    begin_with_bucket(1);
     pass_through(10);
     flotilla_run(cluster.f, SETTLE_MS);
     uuid_to_text(share_admin_topic_id(cluster.client, "results"), results);
@@ -877,16 +845,6 @@ TEST(a_restore_repeats_the_messages_whose_results_are_not_in_the_bucket)
     flotilla_run(cluster.f, SETTLE_MS);
     disturb_a_broker();
     for (int i = 11; i < model.n; i++) model.at[i].fate = WAITING;
-    lose_cluster_and_restore();
-    drain_and_end();
-}
-
-TEST(a_backup_from_below_feature_level_7_repeats_all_behind_the_oldest_unfinished_message)
-{
-    begin_with_bucket(1, 3, FEATURE_LEVEL_6);
-    pass_through(10);
-    flotilla_run(cluster.f, SETTLE_MS);
-    for (int i = 0; i < model.n; i++) model.at[i].fate = WAITING;
     lose_cluster_and_restore();
     drain_and_end();
 }

@@ -1,4 +1,4 @@
-/* Queues get their settings at feature level 6, the cluster is upgraded, and their periods change.
+/* Queues have the settings of feature level 6, the upgrade is finalized, and their periods change.
  *
  * - Q20: an upgrade changes no queue's period, and deletes no unfinished message.
  * - Q21: after SQS has set a period, deleted messages leave the log, whatever retention.ms says, and
@@ -82,7 +82,43 @@ static uint64_t records_in_log(const char *queue)
     return facts.high_watermark - facts.log_start_offset;
 }
 
-static void begin_at_level_6(void)
+struct stored_settings {
+    struct command_op op;
+    struct metadata_command command;
+};
+
+static void on_stored(struct command_op *op, enum status result)
+{
+    assert_int_equal(result, STATUS_OK);
+}
+
+static void propose(void *arg)
+{
+    struct stored_settings *x = arg;
+    command_start(flotilla_controller(cluster.f, flotilla_leader(cluster.f))->metadata, &x->op,
+                  &x->command);
+}
+
+/* Stores a period as 0.6.0 did. No request can do that any more. */
+static void set_older_period(const char *queue, const char *retention_ms, const char *segment_ms)
+{
+    struct config_entry rows[] = {
+        { slice_of_text(TOPIC_QUEUE_RETENTION), slice_of_text("false") },
+        { slice_of_text("retention.ms"), slice_of_text(retention_ms) },
+        { slice_of_text("segment.ms"), slice_of_text(segment_ms) },
+    };
+    struct stored_settings x = { .op.cb = on_stored,
+                                 .command = { .kind = METADATA_COMMAND_SET_TOPIC_CONFIGS,
+                                              .set_topic_configs = {
+                                                  share_admin_topic_id(cluster.client, queue),
+                                                  { .at = rows, .n = 3 } } } };
+    assert_true(
+        sim_process_call(flotilla_process(cluster.f, CONTROLLER(flotilla_leader(cluster.f))),
+                         propose, &x));
+    flotilla_run(cluster.f, SETTLE_MS);
+}
+
+static void begin_at_level_7(void)
 {
     struct flotilla *f =
         flotilla_new(1, &(struct flotilla_opts){
@@ -92,17 +128,16 @@ static void begin_at_level_6(void)
                                              "log.retention.ms=60000",
                                              "log.retention.check.interval.ms=1s" } });
     flotilla_start_all(f);
-    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_6;
+    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_7;
     flotilla_settle(f, PATIENCE_MS);
     cluster = (struct served_cluster){ f, kafka_new(f, "client", (int[]){ 1, 0 }),
                                        sysadmin_new(f, "admin") };
     for (size_t i = 0; i < QUEUES; i++) call("CreateQueue", queues[i], json_object());
-    assert_int_equal(cluster_feature_level(flotilla_broker(f, 1)->cluster), FEATURE_LEVEL_6);
-    set_period("daily", "86400");
-    set_period("history", "86400");
-    SET("history", "retention.ms", "-1");
+    assert_int_equal(cluster_feature_level(flotilla_broker(f, 1)->cluster), FEATURE_LEVEL_7);
+    set_older_period("daily", "86400000", "21600000");
+    set_older_period("history", "-1", "21600000");
     SET("limited", "retention.bytes", "1000");
-    set_period("limited", "3600");
+    set_older_period("limited", "3600000", "900000");
     for (size_t i = 0; i < QUEUES; i++) send_one(queues[i]);
 }
 
@@ -115,7 +150,7 @@ static void upgrade(void)
     flotilla_run(cluster.f, SETTLE_MS);
     if (operator_runs(&op, "cluster upgrade --finalize") != 0) fail_msg("%s", op.error);
     flotilla_run(cluster.f, SETTLE_MS);
-    assert_true(cluster_feature_level(flotilla_broker(cluster.f, 1)->cluster) >= FEATURE_LEVEL_7);
+    assert_true(cluster_feature_level(flotilla_broker(cluster.f, 1)->cluster) >= FEATURE_LEVEL_8);
 }
 
 static void end(void)
@@ -128,7 +163,7 @@ static void end(void)
 TEST(an_upgrade_changes_no_period_and_deletes_no_unfinished_message)
 {
     static const long periods_s[QUEUES] = { 1209600, 86400, 1209600, 3600 };
-    begin_at_level_6();
+    begin_at_level_7();
     upgrade();
     flotilla_run(cluster.f, 5 * (uint64_t)MINUTE_MS);
     for (size_t i = 0; i < QUEUES; i++)
@@ -142,7 +177,7 @@ TEST(an_upgrade_changes_no_period_and_deletes_no_unfinished_message)
 
 TEST(after_an_upgrade_retention_ms_deletes_no_waiting_message)
 {
-    begin_at_level_6();
+    begin_at_level_7();
     upgrade();
     struct sim_operator op = { .f = cluster.f, .admin = cluster.admin };
     for (size_t i = 0; i < QUEUES;
@@ -157,7 +192,7 @@ TEST(after_an_upgrade_retention_ms_deletes_no_waiting_message)
 
 TEST(an_explicit_period_of_14_days_expires_messages_and_the_default_does_not)
 {
-    begin_at_level_6();
+    begin_at_level_7();
     upgrade();
     set_period("daily", "1209600");
     set_period("limited", "");
@@ -172,7 +207,7 @@ TEST(an_explicit_period_of_14_days_expires_messages_and_the_default_does_not)
 
 TEST(a_changed_period_keeps_no_deleted_message_and_alone_decides_the_expiry)
 {
-    begin_at_level_6();
+    begin_at_level_7();
     upgrade();
     for (size_t i = 0; i < QUEUES; i++) {
         set_period(queues[i], "300");
@@ -191,9 +226,9 @@ TEST(a_changed_period_keeps_no_deleted_message_and_alone_decides_the_expiry)
     end();
 }
 
-TEST(verify_accepts_a_copy_whose_period_waits_for_level_7)
+TEST(verify_compares_the_period_of_a_copy)
 {
-    begin_at_level_6();
+    begin_at_level_7();
     const struct flotilla_opts one = { .controllers = 1, .brokers = 1 };
     const struct served_cluster standby = cluster;
     struct served_cluster primary =
@@ -220,20 +255,5 @@ TEST(verify_accepts_a_copy_whose_period_waits_for_level_7)
     assert_int_equal(operator_runs(&op, "mirror verify m"), 1);
     assert_non_null(strstr(op.error, "differences 1,"));
     served_cluster_free(&primary);
-    end();
-}
-
-TEST(the_period_setting_and_a_redrive_of_chosen_dead_letters_need_level_7)
-{
-    begin_at_level_6();
-    struct sim_operator op = { .f = cluster.f, .admin = cluster.admin };
-    call("SetQueueAttributes", "daily",
-         json_pack("{s:{s:s}}", "Attributes", "RedrivePolicy",
-                   "{\"deadLetterTargetArn\":\"arn:aws:sqs:a:1:endless\",\"maxReceiveCount\":1}"));
-    assert_int_equal(operator_runs(&op, "queue redrive daily --id 0-0"), 1);
-    assert_non_null(strstr(op.error, "level 7"));
-    assert_int_equal(operator_runs(&op, "topic config daily --set " TOPIC_QUEUE_PERIOD "=60000"),
-                     1);
-    assert_non_null(strstr(op.error, "level 7"));
     end();
 }

@@ -166,19 +166,3 @@ TEST(a_relayed_request_cannot_act_as_a_node)
     }
     flotilla_free(f);
 }
-
-/* An older program would close the link on which it got a Relay request. */
-TEST(nothing_is_relayed_below_feature_level_2)
-{
-    struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
-    struct sent sent = { .principal = "User:root", .target = RELAY_TARGET_ANY_BROKER };
-    for (int n = 1; n <= 3; n++) flotilla_start(f, CONTROLLER(n));
-    flotilla_controller(f, 3)->node.identity.feature_level_max = FEATURE_LEVEL_1;
-    flotilla_start(f, BROKER(1));
-    flotilla_settle(f, 20000);
-    start(f, &sent);
-    flotilla_run(f, 500);
-    assert_int_equal(sent.delivery, STATUS_UNSUPPORTED_VERSION);
-    assert_non_null(strstr(sent.route.err.text, "flotilla cluster upgrade --finalize"));
-    flotilla_free(f);
-}

@@ -1,12 +1,10 @@
-/* Sleeping Raft groups in whole clusters: the feature level, and failures that hit them asleep. */
+/* Sleeping Raft groups in whole clusters, and failures that hit them asleep. */
 #include <stdlib.h>
 
 #include "broker/broker.h"
 #include "common/raft/host_private.h"
-#include "controller/controller.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
-#include "tests/sim/cluster/flotilla_sysadmin.h"
 
 enum { BROKERS = 3, PARTITIONS = 9, SETTLE_MS = 30000 };
 
@@ -29,32 +27,16 @@ static uint64_t elections(struct flotilla *f)
     return sum;
 }
 
-TEST(groups_sleep_only_after_the_upgrade_is_finalized)
+TEST(idle_groups_sleep_and_hold_no_election)
 {
-    char text[512];
-    struct flotilla *f =
-        flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = BROKERS });
-    flotilla_start_all(f);
-    flotilla_controller(f, 3)->node.identity.feature_level_max = FEATURE_LEVEL_1;
-    flotilla_settle(f, SETTLE_MS);
+    struct flotilla *f = begin(1, 1, BROKERS);
     struct kafka *k = kafka_new(f, "client", (const int[]){ 1, 0 });
     create(k, "idle", PARTITIONS, BROKERS);
-    flotilla_kill(f, CONTROLLER(3), SIM_KILL);
-    flotilla_start(f, CONTROLLER(3));
-    flotilla_settle(f, SETTLE_MS);
-    flotilla_run(f, 8000);
-    for (int n = 1; n <= BROKERS; n++) assert_int_equal(host_of(f, n)->sleep_round, 0);
-
-    struct sysadmin *admin = sysadmin_new(f, "operator");
-    struct admin_command_request finalize = sysadmin_request(ADMIN_COMMAND_KIND_FEATURE_LEVEL);
-    finalize.level = FEATURE_LEVEL_2;
-    assert_int_equal(sysadmin_command(admin, &finalize, 5000, text), 0);
     WANT(f, flotilla_run_until(f, all_sleep, f, SETTLE_MS));
     uint64_t before = elections(f);
     flotilla_run(f, 20000);
     assert_true(all_sleep(f));
     assert_int_equal(elections(f), before);
-    sysadmin_free(admin);
     end(f, k);
 }
 

@@ -161,28 +161,6 @@ TEST(member_over_its_quota_acquires_nothing)
     kafka_free(b.k);
 }
 
-TEST_WITH(requests_are_refused_at_feature_level_1, NULL, NULL)
-{
-    struct scene s = { .f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3,
-                                                                     .brokers = 1 }) };
-    flotilla_start(s.f, CONTROLLER(1));
-    flotilla_controller(s.f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_1;
-    flotilla_start_all(s.f);
-    flotilla_settle(s.f, SETTLE_MS);
-    s.k = kafka_new(s.f, "client", (int[]){ 1, 0 });
-    struct share_member a = member_of(&s, "a");
-    struct share_reply reply;
-    char summary[SUMMARY_SIZE];
-    fetch_send_to(&a, 1);
-    fetch_receive(&a);
-    assert_int_equal(a.error, KAFKA_UNSUPPORTED_VERSION);
-    assert_int_equal(ack_range(&a, 0, 0, "A"), KAFKA_UNSUPPORTED_VERSION);
-    assert_int_equal(ask_records(&s, (struct share_records_request){ 0 }, &reply, summary),
-                     KAFKA_UNSUPPORTED_VERSION);
-    kafka_free(s.k);
-    flotilla_free(s.f);
-}
-
 /* ---- locks and retries ---- */
 
 TEST(lock_expires_unless_it_is_renewed)

@@ -653,34 +653,6 @@ TEST(a_consumer_protocol_group_uses_its_own_timeouts)
 
 /* ---- feature level 1 ---- */
 
-static bool names_the_upgrade(struct slice message)
-{
-    char text[512];
-    return slice_to_text(message, text, sizeof text) &&
-           strstr(text, "flotilla cluster upgrade --finalize") != NULL;
-}
-
-TEST_WITH(share_groups_and_settings_are_refused_below_feature_level_2, NULL, NULL)
-{
-    struct scene s = { .coordinator = 1 };
-    s.f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
-    flotilla_start_all(s.f);
-    flotilla_controller(s.f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_1;
-    flotilla_settle(s.f, SETTLE_MS);
-    s.k = kafka_new(s.f, "client", (int[]){ 1, 0 });
-    assert_int_equal(heartbeat(&s, &(struct consumer){ .id = "a" }, "t"),
-                     KAFKA_UNSUPPORTED_VERSION);
-    assert_int_equal(reset(&s, "t", 0, 0), KAFKA_UNSUPPORTED_VERSION);
-    assert_true(names_the_upgrade(describe(&s).error_message));
-    assert_true(names_the_upgrade(set(&s, "share.ordering", "key").error_message));
-    struct api_versions_response versions;
-    assert_true(
-        ask(&s, "api_versions", 0, &(struct api_versions_request){ .node_id = -1 }, &versions));
-    for (uint32_t i = 0; i < versions.api_keys.n; i++)
-        assert_true(versions.api_keys.at[i].key < API_SHARE_GROUP_HEARTBEAT);
-    scene_end(&s);
-}
-
 static void call_partition_1(struct scene *s, enum share_action action, int group_number)
 {
     char id[16];

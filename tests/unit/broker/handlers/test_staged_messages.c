@@ -5,7 +5,6 @@
 #include "broker/partition/catalog_activity.h"
 #include "broker/partition/partition_extension.h"
 #include "broker/staging/staging_impl.h"
-#include "common/base/feature_level.h"
 #include "controller/controller.h"
 #include "proto/gen/api.h"
 #include "proto/gen/delete_records.h"
@@ -141,6 +140,31 @@ TEST(the_log_start_follows_the_oldest_pending_message_whatever_the_retention)
     expect_delivered(s, "acb");
 }
 
+static void lead_without_baseline(void *arg)
+{
+    struct staging_partition *x = arg;
+    staging_leader_stop(x);
+    x->state.copying.has_baseline = false; /* as in a log from before feature level 5 */
+    staging_leader_start(x);
+}
+
+TEST(a_leader_without_a_baseline_writes_one_receipt_for_the_earlier_deliveries)
+{
+    struct scene *s = *state;
+    stage(s, "pending", "600000");
+    stage(s, "a", "0");
+    flotilla_run(s->f, 1500);
+    struct partition *p = source_partition(s);
+    struct staging_partition *x = partition_extension(p, EXTENSION_STAGING);
+    uint64_t end_offset = partition_high_watermark(p);
+    assert_true(
+        sim_process_call(flotilla_process(s->f, BROKER(s->source)), lead_without_baseline, x));
+    flotilla_run(s->f, 1500);
+    assert_true(x->state.copying.has_baseline);
+    assert_int_equal(partition_high_watermark(p), end_offset + 1);
+    expect_delivered(s, "a");
+}
+
 TEST(records_wait_for_a_full_target_and_the_source_says_why)
 {
     struct scene *s = *state;
@@ -215,28 +239,10 @@ TEST(a_bad_staged_messages_request_gets_an_error)
     assert_int_equal(ask(s, s->target, &q), KAFKA_INVALID_TOPIC);
 }
 
-TEST_WITH(a_staging_topic_is_refused_below_feature_level_2, NULL, NULL)
-{
-    char why[256] = "";
-    struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
-    flotilla_start(f, CONTROLLER(1));
-    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_1;
-    flotilla_start_all(f);
-    flotilla_settle(f, SETTLE_MS);
-    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
-    create(k, "t", 1, 1);
-    assert_int_equal(kafka_create_configured(k, "later", -1, staging_settings, SETTLE_MS, why),
-                     KAFKA_INVALID_CONFIG);
-    assert_non_null(strstr(why, "flotilla cluster upgrade --finalize"));
-    end(f, k);
-}
-
-static bool keeps_early_commits_at(int32_t feature_level)
+TEST_WITH(the_leader_writes_the_rules_entry, NULL, NULL)
 {
     struct scene s = { .source = 1 };
-    s.f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
-    flotilla_start(s.f, CONTROLLER(1));
-    flotilla_controller(s.f, 1)->node.identity.feature_level_max = feature_level;
+    s.f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 1, .brokers = 1 });
     flotilla_start_all(s.f);
     flotilla_settle(s.f, SETTLE_MS);
     s.k = kafka_new(s.f, "client", (int[]){ 1, 0 });
@@ -247,15 +253,8 @@ static bool keeps_early_commits_at(int32_t feature_level)
     stage(&s, "a", "0");
     const struct staging_partition *x =
         partition_extension(source_partition(&s), EXTENSION_STAGING);
-    bool keeps = x->state.rules.keeps_early_commits;
+    assert_true(x->state.rules.keeps_early_commits);
     end(s.f, s.k);
-    return keeps;
-}
-
-TEST_WITH(the_leader_writes_the_rules_entry_only_from_feature_level_3, NULL, NULL)
-{
-    assert_false(keeps_early_commits_at(FEATURE_LEVEL_2));
-    assert_true(keeps_early_commits_at(FEATURE_LEVEL_3));
 }
 
 TEST_FIXTURE(setup, teardown)

@@ -215,13 +215,10 @@ static uint16_t state_file_version(struct txn_trio *x)
     return (uint16_t)(head[4] << 8 | head[5]);
 }
 
-TEST(below_feature_level_2_nothing_transactional_is_written)
+TEST(the_first_transaction_gives_the_state_file_its_sections)
 {
     struct txn_trio *x = txn_new(1, 0, false);
     assert_int_equal(txn_write(x, BATCH(8, .is_plain = true), 0), STATUS_OK);
-    assert_int_equal(state_file_version(x), 2); /* the restart leaves the shard at level 1 */
-    assert_int_equal(txn_write(x, BATCH(7), 1), STATUS_UNSUPPORTED_VERSION);
-    assert_int_equal(txn_end(x, 7, 0, TXN_ABORT, 1), STATUS_UNSUPPORTED_VERSION);
     assert_int_equal(state_file_version(x), 2);
     txn_find_leader(x);
     assert_int_equal(txn_write(x, BATCH(7), 1), STATUS_OK);

@@ -53,16 +53,9 @@ static inline void txn_on_cancel(struct txn_verifier *verifier, struct txn_verif
     for (x->asked_n--; i < x->asked_n; i++) x->asked[i] = x->asked[i + 1];
 }
 
-static inline int32_t txn_level_2(void *arg)
-{
-    return FEATURE_LEVEL_2;
-}
-
-/* Also gives restarted nodes their feature level, and waits out a new leader's first second. */
+/* Also waits out a new leader's first second. */
 static inline void txn_find_leader(struct txn_trio *x)
 {
-    for (int i = 1; i <= x->t->n; i++)
-        if (trio_lives(x->t, i)) x->t->node[i]->shard.feature_level = txn_level_2;
     trio_wait_leader(x->t);
     trio_run(x->t, 1500);
     x->leader = trio_wait_leader(x->t);

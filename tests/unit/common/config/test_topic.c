@@ -40,8 +40,8 @@ TEST(every_default_is_valid_and_equals_the_default_config)
         assert_string_equal(text.text, o->preset);
         assert_string_equal(parse(o->name, o->preset), o->preset);
         int32_t level = topic_value_feature_level(o, o->preset, 1);
-        bool is_new = topic_option_is_queue(o) || strcmp(o->name, TOPIC_FENCED_BY) == 0;
-        assert_true(is_new ? level >= FEATURE_LEVEL_5 : level == FEATURE_LEVEL_1);
+        assert_int_equal(level,
+                         strcmp(o->name, TOPIC_FENCED_BY) == 0 ? FEATURE_LEVEL_8 : FEATURE_LEVEL_7);
         of_queues += topic_option_is_queue(o);
         assert_true(i == 0 || strcmp(topic_option(i - 1)->name, o->name) < 0);
     }
@@ -85,24 +85,6 @@ TEST(policies_that_only_feature_level_1_accepted_still_apply)
 TEST(any_negative_retention_bytes_means_no_limit)
 {
     assert_int_equal(config_with("retention.bytes", "-5").retention_bytes, -1);
-}
-
-TEST(a_value_that_level_1_would_ignore_needs_level_2)
-{
-    static const struct {
-        const char *name, *old_value, *new_value;
-    } cases[] = {
-        { "compression.type", "producer", "uncompressed" },
-        { "max.decompressed.message.bytes", "2147483639", "1000" },
-        { "max.message.bytes", "16777216", "16777217" },
-        { "min.insync.replicas", "2", "3" },
-        { "retention.bytes", "-1", "-2" },
-    };
-    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        const struct topic_option *o = option_of(cases[i].name);
-        assert_int_equal(topic_value_feature_level(o, cases[i].old_value, 3), FEATURE_LEVEL_1);
-        assert_int_equal(topic_value_feature_level(o, cases[i].new_value, 3), FEATURE_LEVEL_2);
-    }
 }
 
 TEST(the_reference_page_has_the_row_of_every_setting_in_its_section)

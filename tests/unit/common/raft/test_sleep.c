@@ -94,7 +94,7 @@ TEST(a_sleeping_group_sends_only_pulses_and_keeps_serving)
     raft_cluster_free(c);
 }
 
-TEST(without_permission_no_message_of_level_2_is_sent)
+TEST(without_permission_no_message_about_sleep_is_sent)
 {
     uint64_t leader;
     struct cluster *c = given_a_group(false, 2, &leader);
@@ -111,12 +111,11 @@ TEST(without_permission_no_message_of_level_2_is_sent)
 enum { WRITES = 40 };
 
 /* Writes one record every `ticks` ticks. Each must be applied everywhere in the tick after its own. */
-static struct wire wire_of_paced_writes(enum sleep_policy policy, uint64_t ticks)
+static struct wire wire_of_paced_writes(uint64_t ticks)
 {
     uint64_t leader;
     struct cluster *c = given_a_group(true, 1, &leader);
     struct wire w = { .deaf = 0 };
-    host_allow_sleep(cluster_host(c, (int)leader), policy);
     cluster_run(c, CLUSTER_TICK_MS / 3);
     cluster_on_frame(c, on_frame, &w);
     for (int i = 0; i < WRITES; i++) {
@@ -136,7 +135,7 @@ static struct wire wire_of_paced_writes(enum sleep_policy policy, uint64_t ticks
 
 TEST(a_record_of_a_slowly_written_group_costs_ten_messages)
 {
-    struct wire w = wire_of_paced_writes(SLEEP_BETWEEN_WRITES, 5);
+    struct wire w = wire_of_paced_writes(5);
     size_t messages = 0;
     for (int kind = 1; kind <= PEER_RPC_WAKE; kind++)
         if (kind != PEER_RPC_PULSE) messages += w.seen[kind];
@@ -145,12 +144,7 @@ TEST(a_record_of_a_slowly_written_group_costs_ten_messages)
 
 TEST(a_group_that_is_written_in_every_tick_stays_awake)
 {
-    assert_in_range(wire_of_paced_writes(SLEEP_BETWEEN_WRITES, 1).seen[PEER_RPC_SLEEP], 0, 6);
-}
-
-TEST(below_level_4_heartbeats_carry_the_commit_index)
-{
-    assert_int_equal(wire_of_paced_writes(SLEEP_WHEN_IDLE, 2).seen[PEER_RPC_SLEEP], 0);
+    assert_in_range(wire_of_paced_writes(1).seen[PEER_RPC_SLEEP], 0, 6);
 }
 
 TEST(a_delayed_sleep_request_commits_no_later_entry)

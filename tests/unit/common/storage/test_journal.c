@@ -106,22 +106,6 @@ TEST(large_append_bypasses_the_journal_and_takes_earlier_entries_along)
     world_free(w);
 }
 
-TEST(journal_is_written_only_once_the_level_is_raised)
-{
-    struct hard_state_value value;
-    struct world *w = world_at_level(FEATURE_LEVEL_1);
-    append_each(w, 5);
-    assert_int_equal(journal_bytes(w), 0);
-    assert_int_equal(hard_state_get(w->shard.hard_state, 0, JOURNAL_SLOT, &value),
-                     STATUS_NOT_FOUND);
-    assert_int_equal(entries_in_segment(w), 5);
-    w->feature_level = FEATURE_LEVEL_2;
-    append_each(w, 5);
-    assert_int_equal(entries_in_segment(w), 6);
-    expect_all_after_power_loss(w);
-    world_free(w);
-}
-
 TEST(files_are_recycled_within_their_size)
 {
     struct world *w = journaled_world(0);

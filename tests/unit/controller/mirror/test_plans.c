@@ -363,8 +363,8 @@ static struct metadata_command_alter_acls plan_acls(struct stored_acl_array sour
                                                     struct stored_acl_array local)
 {
     struct metadata_command_alter_acls plan;
-    assert_true(access_plan_acls(&mirror, FEATURE_LEVEL_6, &(struct mirror_topic_rows){ &row, 1 },
-                                 &source, &local, &arena, &plan));
+    assert_true(access_plan_acls(&mirror, &(struct mirror_topic_rows){ &row, 1 }, &source, &local,
+                                 &arena, &plan));
     return plan;
 }
 

@@ -15,7 +15,6 @@ static int setup(void **state)
 {
     struct fixture *f = calloc(1, sizeof *f);
     scene_init(&f->scene, 6);
-    f->orphans.may_adopt = true;
     f->scene.seen.orphans = &f->orphans;
     *state = f;
     return 0;
@@ -68,18 +67,6 @@ TEST(an_old_replica_stands_in_for_a_voter_on_an_unknown_broker)
     scene_founded(&f->scene, "1@1:V 2@2:V 3@3:V");
     report_orphan(f, 2, "459");
     assert_string_equal(plan(f), "adopt_replicas 4 5 1");
-}
-
-TEST(below_feature_level_4_the_status_advises_the_upgrade_and_no_forced_recovery)
-{
-    struct fixture *f = *state;
-    f->orphans.may_adopt = false;
-    scene_founded(&f->scene, "1@1:V 2@2:V 3@3:V");
-    scene_has(&f->scene, 3, "3:R");
-    report_orphan(f, 2, "456");
-    assert_string_equal(plan(f), "");
-    assert_non_null(strstr(f->verdict.blocked, "--finalize"));
-    assert_null(strstr(f->verdict.blocked, "partition recover"));
 }
 
 TEST(an_orphan_from_before_a_forced_recovery_is_stopped_and_never_adopted)

@@ -245,12 +245,11 @@ static void copy_from_source(struct fixture *f, struct stored_acl_array acls,
     struct metadata_command q = command_of(METADATA_COMMAND_ALTER_QUOTAS);
     const struct access_tables *local = access_rows(store_access(f->store));
     size_t overridden;
-    assert_true(access_plan_acls(&(struct stored_mirror){ .name = mirror }, FEATURE_LEVEL_6,
+    assert_true(access_plan_acls(&(struct stored_mirror){ .name = mirror },
                                  &(struct mirror_topic_rows){ .n = 0 }, &acls, &local->acls,
                                  &f->arena, &a.alter_acls));
-    assert_true(access_plan_quotas(&(struct stored_mirror){ .name = mirror }, FEATURE_LEVEL_6,
-                                   &quotas, &local->quotas, &f->arena, &q.alter_quotas,
-                                   &overridden));
+    assert_true(access_plan_quotas(&(struct stored_mirror){ .name = mirror }, &quotas,
+                                   &local->quotas, &f->arena, &q.alter_quotas, &overridden));
     if (a.alter_acls.deletions.n > 0)
         assert_ptr_not_equal(a.alter_acls.deletions.at->principal.at, local->acls.at->principal.at);
     if (q.alter_quotas.deletions.n > 0)
