@@ -115,7 +115,7 @@ groups:
       # The series moves to another broker with the group's coordinator.
       - alert: FlotillaConsumerLagGrowing
         # A group without a consumer is group_falling_behind once it exceeds its lag limit.
-        # The second part covers a lag whose age is unknown, as it is below feature level 6.
+        # The second part covers a lag whose age is unknown.
         expr: |
           max by (job, consumer_group, topic) (
             consumer_group_findings{job=~"flotilla.*", code="group_falling_behind"}) > 0
