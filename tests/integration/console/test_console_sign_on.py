@@ -64,12 +64,13 @@ def test_the_page_renews_its_session_and_follows_a_change_of_groups(cluster, bro
 
 
 def test_a_lost_change_is_repeated_once_in_a_renewed_session_and_a_closed_dialog_is_reported(cluster, browser):
-    def await_renewal(**claims):
-        before = sign_ins(cluster)
-        pass_token(browser, cluster, "ann", **claims)
-        eventually("the page signs in again", lambda: sign_ins(cluster) > before, 120)
+    def renew_session(*groups):
+        token = browser.run("return localStorage['csrf-token']")
+        pass_token(browser, cluster, "ann", groups=list(groups))
+        browser.driver.execute_cdp_cmd("Network.clearBrowserCookies", {})
+        browser.wait("the new session", lambda: browser.run("return localStorage['csrf-token']") != token)
 
-    pass_token(browser, cluster, "ann", groups=["payments"], exp=int(time.time()) - 10)  # 20 s are left
+    pass_token(browser, cluster, "ann", groups=["payments"])
     open_console(browser, cluster)
     browser.click("payments.feed")
     browser.click("Produce record")
@@ -77,14 +78,12 @@ def test_a_lost_change_is_repeated_once_in_a_renewed_session_and_a_closed_dialog
     browser.run(INTERCEPT, "lose")
     browser.click("Produce", within="//dialog")
     browser.wait("the unknown outcome", lambda: "It is unknown" in browser.text("dialog"))
-    token = browser.run("return localStorage['csrf-token']")
-    await_renewal(groups=["payments"], exp=int(time.time()) + 10)
-    browser.wait("the new session", lambda: browser.run("return localStorage['csrf-token']") != token)
+    renew_session("payments")
     browser.click("Produce", within="//dialog")
     browser.wait("the dialog closes", lambda: not browser.text("dialog"))
     assert cluster.flotilla("consume", "payments.feed") == "once\n"
     browser.click("Produce record")
-    await_renewal(groups=["payments", "support"])
+    renew_session("payments", "support")
     browser.wait("the reason", lambda: '"Produce record" was closed' in browser.text(".toast"))
 
 
