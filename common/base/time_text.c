@@ -8,8 +8,10 @@ static struct time_text format_time(int64_t wall_ms, const char *fraction)
     struct time_text out;
     struct tm utc = { 0 };
     gmtime_r(&(time_t){ wall_ms / 1000 }, &utc);
-    size_t n = strftime(out.text, sizeof out.text, "%Y-%m-%dT%H:%M:%S", &utc);
-    snprintf(out.text + n, sizeof out.text - n, "%sZ", fraction);
+    snprintf(out.text, sizeof out.text, "%04d-%02hhu-%02hhuT%02hhu:%02hhu:%02hhu%.4sZ",
+             utc.tm_year + 1900, (unsigned char)(utc.tm_mon + 1), (unsigned char)utc.tm_mday,
+             (unsigned char)utc.tm_hour, (unsigned char)utc.tm_min, (unsigned char)utc.tm_sec,
+             fraction);
     return out;
 }
 
