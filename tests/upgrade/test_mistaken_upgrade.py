@@ -19,10 +19,11 @@ def check_config(node):
                           cwd=node.cluster.folder, env=node.environment(), capture_output=True, check=False)
 
 
-def contents(node):
-    """Every start of every release writes the other files again."""
-    return {path: path.read_bytes() for path in node.data.rglob("*")
-            if path.is_file() and path.stem not in ("identity", "hard-state", "peers", "reserve", "console-url")}
+def contents(node, release):
+    """Leaves out the files that each start of the release writes too."""
+    rewritten = ["identity", "hard-state", "peers", "reserve", "console-url"]
+    rewritten += ["history"] if release.feature_level >= 6 else []
+    return {path: path.read_bytes() for path in node.data.rglob("*") if path.is_file() and path.stem not in rewritten}
 
 
 def check_changes(cluster):
@@ -44,11 +45,11 @@ def test_a_new_program_exits_and_the_old_one_starts_again_until_the_cluster_is_f
 
             node.stop()
             assert check_config(node).returncode == 0
-            before = contents(node)
+            before = contents(node, release)
             cluster.change(binaries=build_bin())
             node.start()
             assert node.child.wait(PATIENCE_S) != 0 and ADVICE in node.log_tail(1)
-            after = contents(node)
+            after = contents(node, release)
             assert [path for path in before | after if before.get(path, b"") != after.get(path, b"")] == []
 
             cluster.change(binaries=binaries())
