@@ -3,7 +3,8 @@
  * 2. Download and decode each backup of the offsets.
  * 3. List the bucket. The keys of a partition are adjacent, so one partition is held at a time.
  *
- * A failure in step 1 or 3 ends the reading. One topic needs only step 3. */
+ * A failure in step 1 or 3 ends the reading. In step 2, only a store that stays unavailable does,
+ * because that says nothing about the backup. One topic needs only step 3. */
 #include "controller/restore/restore_source.h"
 
 #include <inttypes.h>
@@ -34,7 +35,7 @@
 
 enum {
     RETRY_MS = 10000,
-    OFFSETS_RETRY_MS = 30000, /* a backup that stays unread counts as lost */
+    OFFSETS_RETRY_MS = 30000, /* a backup that stays rejected counts as lost */
     UNKNOWN_TOPICS_LOGGED_MAX = 100,
     BACKUPS_SHOWN_MAX = 1000,
 };
@@ -107,6 +108,15 @@ static void on_offsets_read(struct bucket_request *request, const struct bucket_
 {
     struct restore_source *s = CONTAINER_OF(request, struct restore_source, request);
     struct int32_array *lost = &s->preview.lost_offsets_backups;
+    if (result->outcome == BUCKET_UNAVAILABLE) {
+        char key[BUCKET_KEY_SIZE];
+        err_set(
+            &s->detail,
+            "%s cannot be read: %s; try again, or delete that object to restore without its groups' offsets",
+            backup_offsets_key(s->offsets_partition, key), result->message);
+        s->state = SOURCE_FAILED;
+        return;
+    }
     bool is_usable = result->outcome == BUCKET_OK ||
                      (result->outcome == BUCKET_NOT_FOUND && s->feature_level < FEATURE_LEVEL_4);
     if (!is_usable) lost->at[lost->n++] = s->offsets_partition;

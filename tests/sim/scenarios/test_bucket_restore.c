@@ -235,25 +235,6 @@ static size_t check_values(const char *topic)
     return n;
 }
 
-/* A preview reports a backup of offsets as lost after one timeout, and this test's operator confirms
- * every preview. These reads therefore get only the faults that end at once. */
-static enum sim_bucket_fault answer_offsets(void *arg, const struct sim_bucket_request *r)
-{
-    struct sim_bucket_opts *opts = sim_bucket_options(bucket);
-    make_bucket_faulty();
-    if (strstr(r->key, "backup/offsets-") != NULL)
-        opts->percent[SIM_BUCKET_LOSE_RESPONSE] = opts->percent[SIM_BUCKET_LATE] = 0;
-    return SIM_BUCKET_NO_FAULT;
-}
-
-static void start_restore_with_faulty_bucket(void)
-{
-    sim_bucket_options(bucket)->on_request = answer_offsets;
-    restore_admin_start(&here);
-    sim_bucket_options(bucket)->on_request = NULL;
-    make_bucket_faulty();
-}
-
 static void lose_and_restore(void *arg, uint64_t seed)
 {
     static const char *const offsets_options[] = { "offsets.topic.num.partitions=3",
@@ -293,7 +274,8 @@ static void lose_and_restore(void *arg, uint64_t seed)
 
     start_cluster(seed + 1, 3, 3 + (int)(seed % 2), offsets_options[seed / 2 % 2]);
     if (seed / 2 % 2 == 1) coordinator_of("early"); /* a client creates __consumer_offsets */
-    start_restore_with_faulty_bucket();
+    make_bucket_faulty();
+    restore_admin_start(&here);
     struct kafka_writer *impatient = kafka_writer_new(here.client, "i", "plain", 0, brisk);
     await_restore(2);
 
@@ -433,6 +415,31 @@ TEST(unreadable_backups_of_offsets_are_reported_and_do_not_keep_the_cluster_clos
     restore_admin_start(&here);
     await_restore(0);
     assert_int_equal(ask(RESTORE_CLUSTER_ACTION_STATUS).lost_offsets_backups, 3);
+    end_world();
+}
+
+static enum sim_bucket_fault ignore_offsets(void *arg, const struct sim_bucket_request *request)
+{
+    return strstr(request->key, "offsets-") != NULL ? SIM_BUCKET_HANG : SIM_BUCKET_NO_FAULT;
+}
+
+TEST(a_backup_of_offsets_that_times_out_stops_the_restore_and_is_not_lost)
+{
+    fill_small_cluster();
+    lose_cluster(1);
+    start_cluster(2, 1, 1, NULL);
+    sim_bucket_options(bucket)->on_request = ignore_offsets;
+    struct restore_cluster_response refused =
+        restore_admin_send(&here,
+                           (struct restore_cluster_request){ .action = RESTORE_CLUSTER_ACTION_START,
+                                                             .is_confirmed = true },
+                           &arena);
+    assert_true(refused.state < RESTORE_CLUSTER_STATE_RUNNING);
+    sim_bucket_options(bucket)->on_request = NULL;
+    restore_admin_start(&here);
+    await_restore(0);
+    assert_int_equal(ask(RESTORE_CLUSTER_ACTION_STATUS).lost_offsets_backups, 0);
+    assert_int_equal(committed("g", "events"), 25);
     end_world();
 }
 
