@@ -4,10 +4,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "common/base/assert.h"
 #include "common/base/json_escape.h"
+#include "common/base/time_text.h"
 
 enum { FIELDS_MAX = 32 };
 
@@ -30,15 +30,6 @@ __attribute__((format(printf, 2, 3))) static void add(struct output *o, const ch
     o->n += (size_t)n;
 }
 
-static void add_time(struct output *o, int64_t wall_ms)
-{
-    struct tm utc;
-    time_t seconds = (time_t)(wall_ms / 1000);
-    gmtime_r(&seconds, &utc);
-    add(o, "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", utc.tm_year + 1900, utc.tm_mon + 1, utc.tm_mday,
-        utc.tm_hour, utc.tm_min, utc.tm_sec, (int)(wall_ms % 1000));
-}
-
 static bool is_control(uint8_t c)
 {
     return c < ' ' || c == 0x7f;
@@ -46,7 +37,7 @@ static bool is_control(uint8_t c)
 
 static void add_text_line(struct output *o, const struct log_line *line)
 {
-    add_time(o, line->wall_ms);
+    add(o, "%s", time_text_with_ms(line->wall_ms).text);
     add(o, " [%s] ", trace_level_name(line->level));
     for (const char *c = line->text; *c != '\0'; c++)
         o->at[o->n++] = is_control((uint8_t)*c) ? ' ' : *c;
@@ -103,7 +94,7 @@ static void add_json_line(struct output *o, const struct log_line *line)
     struct field fields[FIELDS_MAX];
     size_t n = parse_fields(line->text, fields);
     add(o, "{\"time\":\"");
-    add_time(o, line->wall_ms);
+    add(o, "%s", time_text_with_ms(line->wall_ms).text);
     add(o, "\",\"level\":\"%s\",\"message\":", trace_level_word(line->level));
     add_string(o, slice_of_text(line->text));
     add(o, ",\"fields\":{");

@@ -11,12 +11,12 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 #include "common/base/json_escape.h"
+#include "common/base/time_text.h"
 #include "common/base/utf8.h"
 #include "common/security/audit_observer.h"
 #include "proto/wire.h"
@@ -169,14 +169,9 @@ static void queue_append(struct queue *q, struct slice bytes)
 
 static void append_line(struct audit *a, struct slice body, uint64_t count)
 {
-    int64_t wall_ms = env_wall_ms(a->env);
-    time_t seconds = (time_t)(wall_ms / 1000);
-    struct tm t = { 0 };
     char text[HEAD_SIZE];
-    gmtime_r(&seconds, &t);
-    snprintf(text, sizeof text, "{\"time\":\"%04d-%02d-%02dT%02d:%02d:%02d.%03dZ\",\"node\":\"%s\"",
-             t.tm_year + 1900, t.tm_mon + 1, t.tm_mday, t.tm_hour, t.tm_min, t.tm_sec,
-             (int)(wall_ms % 1000), a->node);
+    snprintf(text, sizeof text, "{\"time\":\"%s\",\"node\":\"%s\"",
+             time_text_with_ms(env_wall_ms(a->env)).text, a->node);
     queue_append(&a->queue, slice_of_text(text));
     queue_append(&a->queue, body);
     snprintf(text, sizeof text, ",\"count\":%llu}\n", (unsigned long long)count);

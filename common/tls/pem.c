@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "common/base/assert.h"
+#include "common/base/time_text.h"
 #include "common/base/utf8.h"
 #include "common/tls/pem_text.h"
 
@@ -247,26 +248,15 @@ int64_t pem_first_expiry_ms(const STACK_OF(X509) * certificates)
     return first_ms;
 }
 
-const char *pem_time_text(int64_t wall_ms, char out[PEM_TIME_SIZE])
-{
-    time_t seconds = (time_t)(wall_ms / 1000);
-    struct tm utc;
-    if (gmtime_r(&seconds, &utc) == NULL ||
-        strftime(out, PEM_TIME_SIZE, "%Y-%m-%dT%H:%M:%SZ", &utc) == 0)
-        out[0] = '\0';
-    return out;
-}
-
 bool pem_check_validity(const X509 *certificate, const char *path, int64_t now_ms, struct err *err)
 {
-    char when[PEM_TIME_SIZE];
     int64_t from_ms = wall_ms_of(X509_get0_notBefore(certificate));
     int64_t until_ms = pem_expires_ms(certificate);
     if (now_ms >= until_ms)
-        err_set(err, "the certificate in %s expired at %s", path, pem_time_text(until_ms, when));
+        err_set(err, "the certificate in %s expired at %s", path, time_text_of(until_ms).text);
     else if (now_ms < from_ms)
         err_set(err, "the certificate in %s is not valid before %s; check this machine's clock",
-                path, pem_time_text(from_ms, when));
+                path, time_text_of(from_ms).text);
     return from_ms <= now_ms && now_ms < until_ms;
 }
 

@@ -40,9 +40,6 @@ bool pem_alternate_fingerprint(const X509 *certificate, const X509 *issuer,
 int64_t pem_expires_ms(const X509 *certificate);
 /* 0 if there is none. */
 int64_t pem_first_expiry_ms(const STACK_OF(X509) * certificates);
-/* "2026-01-31T12:00:00Z". Returns `out`. */
-enum { PEM_TIME_SIZE = 32 };
-const char *pem_time_text(int64_t wall_ms, char out[PEM_TIME_SIZE]);
 /* Describes the oldest error in this thread's OpenSSL queue, and clears the queue. */
 const char *pem_take_error(void);
 

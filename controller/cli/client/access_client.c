@@ -6,12 +6,6 @@
 
 enum { STATUS_TIMEOUT_MS = 3000 };
 
-int access_client_ask(struct cli *cli, const struct exchange *exchange, const void *request,
-                      void *response)
-{
-    return cli_ask(cli, exchange, request, response);
-}
-
 int access_client_check(struct cli *cli, const char *what, int16_t error_code, struct slice message)
 {
     if (error_code == 0) return CLI_DONE;

@@ -6,9 +6,6 @@
 #include "common/security/acl.h"
 #include "controller/cli/client/cli.h"
 
-/* Sends the request to the controller leader. The response lives in cli->arena. */
-int access_client_ask(struct cli *cli, const struct exchange *exchange, const void *request,
-                      void *response);
 /* Fails with "<what>: <message>" unless the code of Kafka's protocol is 0. */
 int access_client_check(struct cli *cli, const char *what, int16_t error_code,
                         struct slice message);

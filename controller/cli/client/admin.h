@@ -24,20 +24,6 @@
 enum status admin_create_topics(struct controllers *s, const struct create_topics_request *q,
                                 uint64_t timeout_ms, struct arena *a,
                                 struct create_topics_response *r, struct err *err);
-enum status admin_delete_topics(struct controllers *s, const struct delete_topics_request *q,
-                                uint64_t timeout_ms, struct arena *a,
-                                struct delete_topics_response *r, struct err *err);
-enum status admin_create_partitions(struct controllers *s,
-                                    const struct create_partitions_request *q, uint64_t timeout_ms,
-                                    struct arena *a, struct create_partitions_response *r,
-                                    struct err *err);
-enum status admin_describe_configs(struct controllers *s, const struct describe_configs_request *q,
-                                   uint64_t timeout_ms, struct arena *a,
-                                   struct describe_configs_response *r, struct err *err);
-enum status admin_alter_configs(struct controllers *s,
-                                const struct incremental_alter_configs_request *q,
-                                uint64_t timeout_ms, struct arena *a,
-                                struct incremental_alter_configs_response *r, struct err *err);
 enum status admin_command(struct controllers *s, const struct admin_command_request *q,
                           uint64_t timeout_ms, struct arena *a, struct admin_command_response *r,
                           struct err *err);

@@ -175,14 +175,9 @@ int membership_committed(struct membership *m, const char *topic, struct int32_a
     return result;
 }
 
-int16_t membership_commit_code(const void *response)
-{
-    return groups_commit_code(response);
-}
-
 static int16_t code_unless_fenced(const void *response)
 {
-    int16_t code = membership_commit_code(response);
+    int16_t code = groups_commit_code(response);
     return is_fenced(code) ? 0 : code;
 }
 
@@ -198,7 +193,7 @@ int membership_commit(struct membership *m, struct offset_commit_topic *topic)
     struct arena outer = scratch_begin(m->cli);
     struct group_question ask = { m->group, &offset_commit, &q, code_unless_fenced };
     int result = groups_ask(m->cli, m->brokers, &ask, &r, NULL);
-    if (result == CLI_DONE && is_fenced(membership_commit_code(&r))) {
+    if (result == CLI_DONE && is_fenced(groups_commit_code(&r))) {
         cli_warn(m->cli,
                  "consumer group %s rejected a commit, so the last records will be repeated",
                  m->group);

@@ -35,8 +35,6 @@ struct int32_array membership_partitions(const struct membership *m, struct uuid
 int membership_committed(struct membership *m, const char *topic, struct int32_array partitions,
                          int64_t *out);
 int membership_commit(struct membership *m, struct offset_commit_topic *topic);
-/* The first error in the response to an OffsetCommit for one topic. */
-int16_t membership_commit_code(const void *response);
 /* Leaves the group, so that the others take over at once. */
 void membership_close(struct membership *m);
 

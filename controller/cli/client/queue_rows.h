@@ -14,15 +14,9 @@ int queue_rows_get(struct cli *cli, struct brokers *b, const char *name, json_t 
  * Sets *out to their names. */
 int queue_rows_dependents(struct cli *cli, struct brokers *b, const char *name, json_t **out);
 
-/* NULL unless the row has a string there. */
-static inline const char *queue_text(const json_t *row, const char *key)
-{
-    return json_string_value(json_object_get(row, key));
-}
-
 static inline bool queue_is_sqs(const json_t *row)
 {
-    return strcmp(queue_text(row, "type"), "sqs") == 0;
+    return strcmp(tree_text(row, "type"), "sqs") == 0;
 }
 
 static inline bool queue_is_fifo(const json_t *row)

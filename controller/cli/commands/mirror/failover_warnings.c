@@ -1,8 +1,8 @@
 #include "controller/cli/commands/mirror/failover_warnings.h"
 
 #include "common/base/feature_level.h"
+#include "common/base/time_text.h"
 #include "common/config/staging_topic.h"
-#include "common/health/duration.h"
 #include "controller/cli/client/stakes.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/inventory/mirror_inventory.h"

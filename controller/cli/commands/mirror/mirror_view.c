@@ -4,8 +4,10 @@
 #include <stdlib.h>
 
 #include "common/base/text.h"
+#include "common/base/time_text.h"
 #include "controller/cli/commands/mirror/inventory_view.h"
 #include "controller/cli/commands/mirror/schemas_view.h"
+#include "controller/cli/views/status_view.h"
 
 /* The copy of a deleted topic has that state too, but needs no operator. */
 static bool is_blocked(const struct describe_mirrors_topic *t)
@@ -108,16 +110,6 @@ static json_t *reason_tree(enum mirror_reason reason)
     return reason == MIRROR_REASON_NONE ? json_null() : json_string(mirror_reason_text(reason));
 }
 
-static json_t *optional_text(struct slice text)
-{
-    return text.n > 0 ? show_text(text) : json_null();
-}
-
-static void set(json_t *object, const char *key, json_t *take_value)
-{
-    json_object_set_new(object, key, take_value);
-}
-
 static json_t *partition_tree(const struct describe_mirrors_partition *p)
 {
     struct mirror_partition_report unknown;
@@ -126,51 +118,51 @@ static json_t *partition_tree(const struct describe_mirrors_partition *p)
     unknown.lost_offsets = -1;
     const struct mirror_partition_report *r = p->report != NULL ? p->report : &unknown;
     json_t *row = json_pack("{s:i}", "partition", p->partition);
-    set(row, "leader", show_id(p->leader_broker_id));
-    set(row, "is_reported", json_boolean(p->report != NULL));
-    set(row, "start_offset", show_id(r->log_start_offset));
-    set(row, "end_offset", show_id(r->log_end_offset));
-    set(row, "source_start_offset", show_id(r->source_start_offset));
-    set(row, "source_end_offset",
-        show_id(r->source_end_offset > p->source_end_offset ? r->source_end_offset
-                                                            : p->source_end_offset));
-    set(row, "source_stable_offset", show_id(r->source_stable_offset));
-    set(row, "stable_still_ms", show_id(r->stable_still_ms));
-    set(row, "lag_offsets", show_id(p->lag_offsets));
-    set(row, "lag_ms", show_id(r->lag_ms));
-    set(row, "lost_offsets", show_id(r->lost_offsets));
-    set(row, "lost_from_offset", show_id(r->lost_from_offset));
-    set(row, "lost_to_offset", show_id(r->lost_to_offset));
-    set(row, "promoted_at_offset", show_id(p->end_offset));
-    set(row, "reason", reason_tree(r->reason));
-    set(row, "detail", optional_text(r->detail));
+    tree_put(row, "leader", show_id(p->leader_broker_id));
+    tree_put(row, "is_reported", json_boolean(p->report != NULL));
+    tree_put(row, "start_offset", show_id(r->log_start_offset));
+    tree_put(row, "end_offset", show_id(r->log_end_offset));
+    tree_put(row, "source_start_offset", show_id(r->source_start_offset));
+    tree_put(row, "source_end_offset",
+             show_id(r->source_end_offset > p->source_end_offset ? r->source_end_offset
+                                                                 : p->source_end_offset));
+    tree_put(row, "source_stable_offset", show_id(r->source_stable_offset));
+    tree_put(row, "stable_still_ms", show_id(r->stable_still_ms));
+    tree_put(row, "lag_offsets", show_id(p->lag_offsets));
+    tree_put(row, "lag_ms", show_id(r->lag_ms));
+    tree_put(row, "lost_offsets", show_id(r->lost_offsets));
+    tree_put(row, "lost_from_offset", show_id(r->lost_from_offset));
+    tree_put(row, "lost_to_offset", show_id(r->lost_to_offset));
+    tree_put(row, "promoted_at_offset", show_id(p->end_offset));
+    tree_put(row, "reason", reason_tree(r->reason));
+    tree_put(row, "detail", show_nonempty(r->detail));
     return row;
 }
 
 static json_t *topic_tree(const struct describe_mirrors_topic *t)
 {
     json_t *row = json_object(), *partitions = json_array();
-    set(row, "topic", show_text(t->name));
-    set(row, "state", json_string(describe_mirrors_state_text(t->state)));
-    set(row, "is_held", json_boolean(t->phase == MIRROR_PHASE_HOLDING));
-    set(row, "is_deleted",
-        json_boolean(mirror_topic_is_deleted(t) && t->phase < MIRROR_PHASE_ENDING));
-    set(row, "is_failover", json_boolean(t->is_failover));
-    set(row, "reason", reason_tree(t->reason));
-    set(row, "detail", optional_text(t->detail));
-    set(row, "remedy", optional_text(slice_of_text(mirror_view_remedy(t))));
-    set(row, "partition_count", json_integer(t->partition_count));
-    set(row, "unknown_partitions", json_integer(t->unknown_partitions));
-    set(row, "lag_offsets", show_id(t->lag_offsets));
-    set(row, "lag_ms", show_id(t->lag_ms));
-    set(row, "size_bytes", json_integer((json_int_t)t->size_bytes));
-    set(row, "expiring_offsets", json_integer(t->expiring_offsets));
-    set(row, "lost_offsets", json_integer(t->lost_offsets));
-    set(row, "uncopied_offsets", json_integer(t->uncopied_offsets));
-    set(row, "skipped_settings", mirror_view_strings(&t->skipped_settings));
+    tree_put(row, "topic", show_text(t->name));
+    tree_put(row, "state", json_string(describe_mirrors_state_text(t->state)));
+    tree_put(row, "is_held", json_boolean(t->phase == MIRROR_PHASE_HOLDING));
+    tree_put(row, "is_deleted",
+             json_boolean(mirror_topic_is_deleted(t) && t->phase < MIRROR_PHASE_ENDING));
+    tree_put(row, "is_failover", json_boolean(t->is_failover));
+    tree_put(row, "reason", reason_tree(t->reason));
+    tree_put(row, "detail", show_nonempty(t->detail));
+    tree_put(row, "remedy", show_nonempty(slice_of_text(mirror_view_remedy(t))));
+    tree_put(row, "partition_count", json_integer(t->partition_count));
+    tree_put(row, "unknown_partitions", json_integer(t->unknown_partitions));
+    tree_put(row, "lag_offsets", show_id(t->lag_offsets));
+    tree_put(row, "lag_ms", show_id(t->lag_ms));
+    tree_put(row, "size_bytes", json_integer((json_int_t)t->size_bytes));
+    tree_put(row, "expiring_offsets", json_integer(t->expiring_offsets));
+    tree_put(row, "lost_offsets", json_integer(t->lost_offsets));
+    tree_put(row, "uncopied_offsets", json_integer(t->uncopied_offsets));
+    tree_put(row, "skipped_settings", mirror_view_strings(&t->skipped_settings));
     for (uint32_t i = 0; i < t->partitions.n; i++)
         json_array_append_new(partitions, partition_tree(&t->partitions.at[i]));
-    set(row, "partitions", partitions);
+    tree_put(row, "partitions", partitions);
     return row;
 }
 
@@ -182,7 +174,7 @@ static json_t *group_tree(const struct mirror_group_report *g)
                      "type", g->is_share ? "share" : "consumer", "state",
                      mirror_group_state_text(g->state), "source_members",
                      show_id(g->source_members), "offsets", g->offsets, "clamped_offsets",
-                     g->clamped_offsets, "detail", optional_text(g->detail), "conflict", conflict);
+                     g->clamped_offsets, "detail", show_nonempty(g->detail), "conflict", conflict);
 }
 
 /* One topic whose lag is unknown makes the mirror's unknown. */
@@ -202,55 +194,57 @@ static void add_totals(json_t *row, const struct describe_mirrors_mirror *m)
         if (t->lag_ms > lag_ms) lag_ms = t->lag_ms;
     }
     bool is_copying = m->phase != MIRROR_PHASE_ENDED;
-    set(row, "topic_count", json_integer(m->topics.n));
-    set(row, "topics_blocked", json_integer(blocked));
-    set(row, "topics_promoted", json_integer(promoted));
-    set(row, "lag_offsets", show_id(is_known && is_copying ? lag_offsets : -1));
-    set(row, "lag_ms", show_id(is_time_known && is_copying ? lag_ms : -1));
-    set(row, "size_bytes", json_integer(size_bytes));
+    tree_put(row, "topic_count", json_integer(m->topics.n));
+    tree_put(row, "topics_blocked", json_integer(blocked));
+    tree_put(row, "topics_promoted", json_integer(promoted));
+    tree_put(row, "lag_offsets", show_id(is_known && is_copying ? lag_offsets : -1));
+    tree_put(row, "lag_ms", show_id(is_time_known && is_copying ? lag_ms : -1));
+    tree_put(row, "size_bytes", json_integer(size_bytes));
 }
 
 json_t *mirror_view_summary(const struct describe_mirrors_mirror *m)
 {
     struct err problem;
     json_t *row = json_object();
-    set(row, "mirror", show_text(m->name));
-    set(row, "state", json_string(describe_mirrors_state_text(mirror_view_state(m))));
-    set(row, "is_paused", json_boolean(m->is_paused));
-    set(row, "is_held", json_boolean(m->phase == MIRROR_PHASE_HOLDING));
-    set(row, "may_alter", json_boolean(m->may_alter));
-    set(row, "is_reverse", json_boolean(m->is_reverse));
-    set(row, "is_standby", json_boolean(m->is_standby));
-    set(row, "reason", reason_tree(m->reason));
-    set(row, "detail", optional_text(m->detail));
-    set(row, "problem",
-        mirror_view_has_problem(m, &problem) ? show_text(slice_of_text(problem.text))
-                                             : json_null());
-    set(row, "created", show_time(m->created_ms));
-    set(row, "source",
-        json_pack("{s:o, s:o, s:b, s:b, s:o, s:o}", "bootstrap", show_text(m->bootstrap),
-                  "cluster_id", optional_text(m->source_cluster_id), "uses_tls", m->uses_tls,
-                  "has_client_certificate", m->has_client_certificate, "mechanism",
-                  optional_text(m->mechanism), "user", optional_text(m->user)));
-    set(row, "selection",
-        json_pack("{s:o, s:o, s:o, s:o, s:o}", "topics", mirror_view_strings(&m->selection.topics),
-                  "groups", mirror_view_strings(&m->selection.groups), "excludes",
-                  mirror_view_strings(&m->selection.excludes), "topic_excludes",
-                  mirror_view_strings(&m->selection.topic_excludes), "group_excludes",
-                  mirror_view_strings(&m->selection.group_excludes)));
-    set(json_object_get(row, "selection"), "user_excludes",
-        mirror_view_strings(&m->selection.user_excludes));
-    set(row, "replication_factor", show_id(m->replication_factor > 0 ? m->replication_factor : -1));
-    set(row, "bytes_per_second",
-        m->bytes_per_second > 0 ? json_integer((json_int_t)m->bytes_per_second) : json_null());
-    set(row, "acls", m->skips_acls ? json_null() : json_integer(m->acls));
-    set(row, "quotas", m->skips_quotas ? json_null() : json_integer(m->quotas));
-    set(row, "schemas", schemas_view_tree(m));
+    tree_put(row, "mirror", show_text(m->name));
+    tree_put(row, "state", json_string(describe_mirrors_state_text(mirror_view_state(m))));
+    tree_put(row, "is_paused", json_boolean(m->is_paused));
+    tree_put(row, "is_held", json_boolean(m->phase == MIRROR_PHASE_HOLDING));
+    tree_put(row, "may_alter", json_boolean(m->may_alter));
+    tree_put(row, "is_reverse", json_boolean(m->is_reverse));
+    tree_put(row, "is_standby", json_boolean(m->is_standby));
+    tree_put(row, "reason", reason_tree(m->reason));
+    tree_put(row, "detail", show_nonempty(m->detail));
+    tree_put(row, "problem",
+             mirror_view_has_problem(m, &problem) ? show_text(slice_of_text(problem.text))
+                                                  : json_null());
+    tree_put(row, "created", show_time(m->created_ms));
+    tree_put(row, "source",
+             json_pack("{s:o, s:o, s:b, s:b, s:o, s:o}", "bootstrap", show_text(m->bootstrap),
+                       "cluster_id", show_nonempty(m->source_cluster_id), "uses_tls", m->uses_tls,
+                       "has_client_certificate", m->has_client_certificate, "mechanism",
+                       show_nonempty(m->mechanism), "user", show_nonempty(m->user)));
+    tree_put(row, "selection",
+             json_pack("{s:o, s:o, s:o, s:o, s:o}", "topics",
+                       mirror_view_strings(&m->selection.topics), "groups",
+                       mirror_view_strings(&m->selection.groups), "excludes",
+                       mirror_view_strings(&m->selection.excludes), "topic_excludes",
+                       mirror_view_strings(&m->selection.topic_excludes), "group_excludes",
+                       mirror_view_strings(&m->selection.group_excludes)));
+    tree_put(json_object_get(row, "selection"), "user_excludes",
+             mirror_view_strings(&m->selection.user_excludes));
+    tree_put(row, "replication_factor",
+             show_id(m->replication_factor > 0 ? m->replication_factor : -1));
+    tree_put(row, "bytes_per_second",
+             m->bytes_per_second > 0 ? json_integer((json_int_t)m->bytes_per_second) : json_null());
+    tree_put(row, "acls", m->skips_acls ? json_null() : json_integer(m->acls));
+    tree_put(row, "quotas", m->skips_quotas ? json_null() : json_integer(m->quotas));
+    tree_put(row, "schemas", schemas_view_tree(m));
     add_totals(row, m);
-    set(row, "records_age_ms", show_id(m->records_age_ms));
-    set(row, "offsets_age_ms", show_id(m->offsets_age_ms));
-    set(row, "metadata_age_ms", show_id(m->metadata_age_ms));
-    set(row, "slowest_topic", optional_text(m->slowest_topic));
+    tree_put(row, "records_age_ms", show_id(m->records_age_ms));
+    tree_put(row, "offsets_age_ms", show_id(m->offsets_age_ms));
+    tree_put(row, "metadata_age_ms", show_id(m->metadata_age_ms));
+    tree_put(row, "slowest_topic", show_nonempty(m->slowest_topic));
     return row;
 }
 
@@ -263,8 +257,8 @@ static json_t *renamed_topic_tree(const struct mirror_item *item)
                                           .at_source = DESCRIBE_MIRRORS_AT_SOURCE_DELETED,
                                           .reason = MIRROR_REASON_SOURCE_DELETED,
                                           .detail = item->detail });
-    set(row, "remedy", json_string("flotilla topic undelete TOPIC renames it back"));
-    if (item->kept_as.n > 0) set(row, "kept_as", show_text(item->kept_as));
+    tree_put(row, "remedy", json_string("flotilla topic undelete TOPIC renames it back"));
+    if (item->kept_as.n > 0) tree_put(row, "kept_as", show_text(item->kept_as));
     return row;
 }
 
@@ -279,39 +273,17 @@ json_t *mirror_view_tree(const struct describe_mirrors_mirror *m)
             json_array_append_new(topics, renamed_topic_tree(&m->items.at[i]));
     for (uint32_t i = 0; i < m->groups.n; i++)
         json_array_append_new(groups, group_tree(&m->groups.at[i]));
-    set(tree, "notes", mirror_view_strings(&m->notes));
-    set(tree, "late_topics", mirror_view_strings(&m->late_topics));
-    set(tree, "topics", topics);
-    set(tree, "groups", groups);
-    set(tree, "inventory", inventory_view_tree(m));
-    set(tree, "are_groups_complete", json_boolean(m->are_groups_complete));
-    set(tree, "groups_detail", optional_text(m->groups_detail));
+    tree_put(tree, "notes", mirror_view_strings(&m->notes));
+    tree_put(tree, "late_topics", mirror_view_strings(&m->late_topics));
+    tree_put(tree, "topics", topics);
+    tree_put(tree, "groups", groups);
+    tree_put(tree, "inventory", inventory_view_tree(m));
+    tree_put(tree, "are_groups_complete", json_boolean(m->are_groups_complete));
+    tree_put(tree, "groups_detail", show_nonempty(m->groups_detail));
     return tree;
 }
 
 /* ---- text ---- */
-
-const char *mirror_view_duration(int64_t ms, char out[32])
-{
-    int64_t seconds = ms / 1000, minutes = (seconds + 30) / 60;
-    if (seconds < 100)
-        snprintf(out, 32, "%" PRId64 " s", seconds);
-    else if (minutes < 100)
-        snprintf(out, 32, "%" PRId64 " min", minutes);
-    else
-        snprintf(out, 32, "%" PRId64 " h %d min", minutes / 60, (int)(minutes % 60));
-    return out;
-}
-
-static const char *text_of(const json_t *object, const char *key)
-{
-    return json_string_value(json_object_get(object, key));
-}
-
-static json_int_t number_of(const json_t *object, const char *key)
-{
-    return json_integer_value(json_object_get(object, key));
-}
 
 static void add_remark(struct text *t, const char **separator, const char *text)
 {
@@ -323,28 +295,28 @@ static void add_remark(struct text *t, const char **separator, const char *text)
 static json_t *remark_of(const json_t *row)
 {
     struct text t = { 0 };
-    const char *separator = "", *detail = text_of(row, "detail");
-    char duration[32];
-    add_remark(&t, &separator, text_of(row, "reason"));
+    const char *separator = "", *detail = tree_text(row, "detail");
+    add_remark(&t, &separator, tree_text(row, "reason"));
     if (separator[0] != '\0' && detail != NULL) separator = ": ";
     add_remark(&t, &separator, detail);
-    add_remark(&t, &separator, text_of(row, "remedy"));
-    if (number_of(row, "lost_offsets") > 0) {
+    add_remark(&t, &separator, tree_text(row, "remedy"));
+    if (tree_number(row, "lost_offsets") > 0) {
         add_remark(&t, &separator, "the source deleted ");
-        text_add(&t, "%lld offsets before they were copied", number_of(row, "lost_offsets"));
+        text_add(&t, "%lld offsets before they were copied", tree_number(row, "lost_offsets"));
     }
-    if (number_of(row, "expiring_offsets") > 0) {
+    if (tree_number(row, "expiring_offsets") > 0) {
         add_remark(&t, &separator, "once it is promoted, retention deletes ");
-        text_add(&t, "%lld offsets", number_of(row, "expiring_offsets"));
+        text_add(&t, "%lld offsets", tree_number(row, "expiring_offsets"));
     }
-    if (number_of(row, "uncopied_offsets") > 0) {
+    if (tree_number(row, "uncopied_offsets") > 0) {
         add_remark(&t, &separator, "source_written: ");
-        text_add(&t, "%lld offsets at the source are not here", number_of(row, "uncopied_offsets"));
+        text_add(&t, "%lld offsets at the source are not here",
+                 tree_number(row, "uncopied_offsets"));
     }
-    if (number_of(row, "stable_still_ms") >= 1000) {
+    if (tree_number(row, "stable_still_ms") >= 1000) {
         add_remark(&t, &separator, "a transaction has been open at offset ");
-        text_add(&t, "%lld for %s", number_of(row, "source_stable_offset"),
-                 mirror_view_duration(number_of(row, "stable_still_ms"), duration));
+        text_add(&t, "%lld for %s", tree_number(row, "source_stable_offset"),
+                 duration_text(tree_number(row, "stable_still_ms"), DURATION_FINE).text);
     }
     char *text = text_take(&t);
     json_t *remark = json_string(text);
@@ -358,22 +330,13 @@ static json_t *readable(const json_t *row)
     char text[32];
     json_t *copy = json_copy((json_t *)row);
     if (json_is_integer(json_object_get(row, "lag_ms")))
-        set(copy, "behind", json_string(mirror_view_duration(number_of(row, "lag_ms"), text)));
-    set(copy, "size", json_string(show_bytes((uint64_t)number_of(row, "size_bytes"), text)));
+        tree_put(copy, "behind",
+                 json_string(duration_text(tree_number(row, "lag_ms"), DURATION_FINE).text));
+    tree_put(copy, "size", json_string(show_bytes((uint64_t)tree_number(row, "size_bytes"), text)));
     if (json_is_true(json_object_get(row, "is_deleted")))
-        set(copy, "state", json_string("deleted"));
-    set(copy, "remark", remark_of(row));
+        tree_put(copy, "state", json_string("deleted"));
+    tree_put(copy, "remark", remark_of(row));
     return copy;
-}
-
-static void add_table(struct text *t, json_t *take_rows, const struct column *columns)
-{
-    if (json_array_size(take_rows) > 0) {
-        char *table = show_table(take_rows, columns);
-        text_add(t, "\n%s", table);
-        free(table);
-    }
-    json_decref(take_rows);
 }
 
 char *mirror_view_list_text(const json_t *summaries)
@@ -405,9 +368,9 @@ static void add_patterns(struct text *t, const char *label, const json_t *patter
 
 static void add_age(struct text *t, const char *label, const json_t *age_ms)
 {
-    char text[32];
     if (json_is_integer(age_ms))
-        text_add(t, "%s %s old", label, mirror_view_duration(json_integer_value(age_ms), text));
+        text_add(t, "%s %s old", label,
+                 duration_text(json_integer_value(age_ms), DURATION_FINE).text);
     else
         text_add(t, "%s of unknown age", label);
 }
@@ -417,9 +380,9 @@ void mirror_view_add_ages(struct text *t, const json_t *m)
     enum { USUAL_AGE_MS = 5000 };
     const json_t *records_ms = json_object_get(m, "records_age_ms");
     add_age(t, "records", records_ms);
-    if (text_of(m, "slowest_topic") != NULL &&
+    if (tree_text(m, "slowest_topic") != NULL &&
         (json_is_null(records_ms) || json_integer_value(records_ms) > USUAL_AGE_MS))
-        text_add(t, " (topic %s)", text_of(m, "slowest_topic"));
+        text_add(t, " (topic %s)", tree_text(m, "slowest_topic"));
     add_age(t, ", offsets", json_object_get(m, "offsets_age_ms"));
     add_age(t, ", metadata", json_object_get(m, "metadata_age_ms"));
     text_add(t, "\n");
@@ -430,12 +393,12 @@ static void add_heading(struct text *t, const json_t *m)
     const json_t *source = json_object_get(m, "source"),
                  *selection = json_object_get(m, "selection");
     char rate[16];
-    text_add(t, "mirror:   %s\nstate:    %s%s\nsource:   %s", text_of(m, "mirror"),
-             text_of(m, "state"),
+    text_add(t, "mirror:   %s\nstate:    %s%s\nsource:   %s", tree_text(m, "mirror"),
+             tree_text(m, "state"),
              json_is_true(json_object_get(m, "is_held")) ? " (held until it is confirmed)" : "",
-             text_of(source, "bootstrap"));
+             tree_text(source, "bootstrap"));
     if (json_is_true(json_object_get(source, "uses_tls"))) text_add(t, ", with TLS");
-    if (text_of(source, "user") != NULL) text_add(t, ", as %s", text_of(source, "user"));
+    if (tree_text(source, "user") != NULL) text_add(t, ", as %s", tree_text(source, "user"));
     text_add(t, "\n");
     add_patterns(t, "topics:   ", json_object_get(selection, "topics"));
     add_patterns(t, "groups:   ", json_object_get(selection, "groups"));
@@ -443,23 +406,23 @@ static void add_heading(struct text *t, const json_t *m)
     add_patterns(t, "excluded: topics ", json_object_get(selection, "topic_excludes"));
     add_patterns(t, "excluded: groups ", json_object_get(selection, "group_excludes"));
     add_patterns(t, "excluded: users ", json_object_get(selection, "user_excludes"));
-    if (number_of(m, "replication_factor") > 0)
-        text_add(t, "replicas: %lld\n", number_of(m, "replication_factor"));
-    if (number_of(m, "bytes_per_second") > 0)
+    if (tree_number(m, "replication_factor") > 0)
+        text_add(t, "replicas: %lld\n", tree_number(m, "replication_factor"));
+    if (tree_number(m, "bytes_per_second") > 0)
         text_add(t, "rate:     %s/s for each broker\n",
-                 show_bytes((uint64_t)number_of(m, "bytes_per_second"), rate));
-    if (number_of(m, "acls") + number_of(m, "quotas") > 0)
-        text_add(t, "copied:   acls %lld, quotas %lld\n", number_of(m, "acls"),
-                 number_of(m, "quotas"));
+                 show_bytes((uint64_t)tree_number(m, "bytes_per_second"), rate));
+    if (tree_number(m, "acls") + tree_number(m, "quotas") > 0)
+        text_add(t, "copied:   acls %lld, quotas %lld\n", tree_number(m, "acls"),
+                 tree_number(m, "quotas"));
     schemas_view_add_heading(t, json_object_get(m, "schemas"));
-    if (strcmp(text_of(m, "state"), "promoted") != 0) {
+    if (strcmp(tree_text(m, "state"), "promoted") != 0) {
         text_add(t, "failover: would bring back ");
         mirror_view_add_ages(t, m);
     }
-    if (text_of(m, "problem") != NULL)
-        text_add(t, "problem:  %s\n", text_of(m, "problem"));
-    else if (text_of(m, "detail") != NULL)
-        text_add(t, "note:     %s\n", text_of(m, "detail"));
+    if (tree_text(m, "problem") != NULL)
+        text_add(t, "problem:  %s\n", tree_text(m, "problem"));
+    else if (tree_text(m, "detail") != NULL)
+        text_add(t, "note:     %s\n", tree_text(m, "detail"));
 }
 
 static void add_topics(struct text *t, const json_t *topics)
@@ -496,8 +459,8 @@ static void add_topics(struct text *t, const json_t *topics)
             json_array_append_new(partition_rows, row);
         }
     }
-    add_table(t, topic_rows, topic_columns);
-    add_table(t, partition_rows, partition_columns);
+    status_add_table(t, topic_rows, topic_columns);
+    status_add_table(t, partition_rows, partition_columns);
 }
 
 static void add_notes(struct text *t, const json_t *m)
@@ -524,10 +487,10 @@ static void add_notes(struct text *t, const json_t *m)
                               json_pack("{s:O, s:s}", "subject", json_array_get(late, i), "why",
                                         "source_written: the topic came too late for this "
                                         "mirror; copy it with another, or exclude it"));
-    if (text_of(m, "groups_detail") != NULL)
+    if (tree_text(m, "groups_detail") != NULL)
         json_array_append_new(rows, json_pack("{s:s, s:s}", "subject", "(groups)", "why",
-                                              text_of(m, "groups_detail")));
-    add_table(t, rows, columns);
+                                              tree_text(m, "groups_detail")));
+    status_add_table(t, rows, columns);
 }
 
 char *mirror_view_text(const json_t *tree)
@@ -543,7 +506,7 @@ char *mirror_view_text(const json_t *tree)
     struct text t = { 0 };
     add_heading(&t, tree);
     add_topics(&t, json_object_get(tree, "topics"));
-    add_table(&t, json_incref(json_object_get(tree, "groups")), group_columns);
+    status_add_table(&t, json_incref(json_object_get(tree, "groups")), group_columns);
     add_notes(&t, tree);
     schemas_view_add_findings(&t, json_object_get(tree, "schemas"));
     inventory_view_add_table(&t, json_object_get(tree, "inventory"));

@@ -30,7 +30,4 @@ char *mirror_view_text(const json_t *tree);
 /* The line "records 2 s old, offsets 7 s old, metadata 20 s old", from the summary `m`. */
 void mirror_view_add_ages(struct text *t, const json_t *m);
 
-/* "45 s", "12 min" or "3 h 20 min". Returns `out`. */
-const char *mirror_view_duration(int64_t ms, char out[32]);
-
 #endif

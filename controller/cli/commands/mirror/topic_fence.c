@@ -10,18 +10,16 @@
 #include "controller/cli/commands/mirror/topic_fence.h"
 
 #include "common/config/staging_topic.h"
+#include "controller/cli/client/configs.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/commands/mirror/mirror_view.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
 #include "controller/cli/commands/mirror/return_impl.h"
-#include "proto/config_resource.h"
 #include "proto/gen/api.h"
-#include "proto/gen/describe_configs.h"
 #include "proto/gen/incremental_alter_configs.h"
 #include "proto/mirror_fence.h"
 #include "proto/mirror_selection.h"
 
-enum operation { OPERATION_SET, OPERATION_DELETE };
 enum purpose { PURPOSE_CHECK, PURPOSE_RAISE, PURPOSE_LIFT };
 enum { TOPICS_PER_REQUEST = 500, QUIET_MS = 10000, DRAINED_MS = 2000 };
 
@@ -79,12 +77,9 @@ int topic_fence_set(struct remote *cluster, const struct string_array *topics, c
 static int32_t find_unaware_broker(struct remote *cluster, struct slice last_topic,
                                    struct slice value, struct arena *a)
 {
-    struct slice key = slice_of_text(TOPIC_FENCED_BY);
-    struct describe_configs_resource resource = { CONFIG_RESOURCE_TOPIC, last_topic,
-                                                  .keys = { .at = &key, .n = 1 } };
-    struct describe_configs_request request = { .resources = { .at = &resource, .n = 1 } };
+    struct configs_query query = { CONFIG_RESOURCE_TOPIC, last_topic, .key = TOPIC_FENCED_BY };
     const struct broker_request *calls =
-        remote_ask_each(cluster, API_DESCRIBE_CONFIGS, 4, &request, a);
+        remote_ask_each(cluster, API_DESCRIBE_CONFIGS, 4, configs_request(query, a), a);
     for (uint32_t b = 0; b < cluster->metadata.brokers.n; b++) {
         const struct describe_configs_response *r = calls[b].response;
         if (calls[b].status == STATUS_OK && (r->results.n != 1 || r->results.at->configs.n != 1 ||

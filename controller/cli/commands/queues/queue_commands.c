@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/queue_names.h"
+#include "common/base/time_text.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/queue_rows.h"
 #include "controller/cli/client/share_groups.h"
@@ -28,31 +29,22 @@ static const char *count_text(struct cli *cli, const json_t *row, const char *ke
 
 static const char *age_text(struct cli *cli, const json_t *row)
 {
-    static const struct {
-        int64_t s;
-        char letter;
-    } units[] = { { 86400, 'd' }, { 3600, 'h' }, { 60, 'm' }, { 1, 's' } };
     const json_t *age = json_object_get(row, "oldest_age_ms");
     if (json_is_null(age)) return "unknown";
     if (json_integer_value(age) == 0) return "-";
-    int64_t s = json_integer_value(age) / 1000;
-    for (size_t i = 0; units[i].s > 1; i++)
-        if (s >= units[i].s)
-            return arena_printf(&cli->arena, "%" PRId64 "%c%" PRId64 "%c", s / units[i].s,
-                                units[i].letter, s % units[i].s / units[i + 1].s,
-                                units[i + 1].letter);
-    return arena_printf(&cli->arena, "%" PRId64 "s", s);
+    return arena_printf(&cli->arena, "%s",
+                        duration_text(json_integer_value(age), DURATION_TWO_UNITS).text);
 }
 
 static bool lacks_dead_letter_queue(const json_t *row)
 {
-    return queue_text(row, "dead_letter_queue") == NULL &&
+    return tree_text(row, "dead_letter_queue") == NULL &&
            !json_is_null(json_object_get(row, "dead_letters"));
 }
 
 static const char *full_text(const json_t *row)
 {
-    const char *cause = queue_text(row, "full_of");
+    const char *cause = tree_text(row, "full_of");
     if (cause == NULL) return NULL;
     if (strcmp(cause, "in_flight") == 0) return "full: too many messages are in flight";
     if (strcmp(cause, "key_order") == 0 && queue_is_fifo(row))
@@ -85,7 +77,7 @@ static void mark_shared_dead_letter_queues(json_t *rows)
     json_t *first_users = json_object();
     for (size_t i = 0; i < json_array_size(rows); i++) {
         json_t *row = json_array_get(rows, i);
-        const char *target = queue_text(row, "dead_letter_queue");
+        const char *target = tree_text(row, "dead_letter_queue");
         json_t *first = target != NULL ? json_object_get(first_users, target) : NULL;
         json_object_set_new(row, "shares_dead_letter_queue", json_boolean(first != NULL));
         if (first != NULL) json_object_set_new(first, "shares_dead_letter_queue", json_true());
@@ -145,7 +137,7 @@ static const char *type_text(struct cli *cli, const json_t *row)
 
 static const char *dead_letters_text(struct cli *cli, const json_t *row)
 {
-    const char *target = queue_text(row, "dead_letter_queue");
+    const char *target = tree_text(row, "dead_letter_queue");
     if (target == NULL) return lacks_dead_letter_queue(row) ? "no dead-letter queue" : "unknown";
     const char *text =
         arena_printf(&cli->arena, "%s in %s", count_text(cli, row, "dead_letters"), target);
@@ -212,12 +204,12 @@ static const char *name_crowding_group(struct cli *cli, struct brokers *b, json_
     struct cli_opts quiet = *opts;
     quiet.err = fmemopen(NULL, 1, "w+");
     if (quiet.err != NULL) cli->opts = &quiet;
-    if (offsets_open(&topic, cli, b, queue_text(row, "queue"), -1) == CLI_DONE)
+    if (offsets_open(&topic, cli, b, tree_text(row, "queue"), -1) == CLI_DONE)
         (void)consume_ranges(&topic, &range, 1, on_crowding_record, crowd);
     offsets_close(&topic);
     cli->opts = opts;
     if (quiet.err != NULL) fclose(quiet.err);
-    const char *group = queue_text(crowd, "message_group");
+    const char *group = tree_text(crowd, "message_group");
     return arena_printf(&cli->arena, "%-14smessage group %s, with at least %s messages\n",
                         json_is_object(json_object_get(row, "held_up_by")) ? "Held up by"
                                                                            : "Most blocked",
@@ -353,7 +345,7 @@ static const char **topics_of(struct cli *cli, const char *name, const json_t *r
 static int pin_group(struct cli *cli, struct brokers *b, const char *name, const json_t *row,
                      json_t *ends)
 {
-    const char *group = queue_is_sqs(row) ? queue_text(row, "group") : name;
+    const char *group = queue_is_sqs(row) ? tree_text(row, "group") : name;
     const json_t *topics = json_object_get(row, "topics");
     int failed = CLI_DONE;
     if (ends == NULL || group == NULL) return CLI_DONE;

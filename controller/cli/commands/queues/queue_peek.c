@@ -246,7 +246,7 @@ static int list_queue(struct peek *p, const json_t *row)
     p->is_sqs = queue_is_sqs(row);
     p->has_several_topics = json_array_size(topics) > 1 && !p->is_sqs;
     if (strcmp(p->state, "dead") == 0) {
-        if (queue_text(row, "dead_letter_queue") == NULL &&
+        if (tree_text(row, "dead_letter_queue") == NULL &&
             json_is_integer(json_object_get(row, "dead_letters")))
             return CLI_DONE;
         struct dead_letters_owner owner = { p->group, queue_is_sqs(row) ? name : NULL };

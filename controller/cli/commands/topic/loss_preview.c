@@ -4,20 +4,17 @@
 
 #include "common/base/assert.h"
 #include "common/config/topic_role.h"
+#include "controller/cli/client/configs.h"
 #include "controller/cli/client/remote_client.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/stakes.h"
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/commands/topic/trim_jobs.h"
-#include "proto/config_resource.h"
 #include "proto/gen/api.h"
-#include "proto/gen/describe_configs.h"
 #include "proto/gen/describe_log_dirs.h"
 
 enum { REQUEST_MS = 3000, TOPICS_SHOWN_MAX = 20 };
-enum { SOURCE_TOPIC = 1, SOURCE_CLUSTER = 3, OPERATION_SET = 0 };
 
-static const struct exchange describe_configs = EXCHANGE(API_DESCRIBE_CONFIGS, 4);
 static const struct exchange describe_log_dirs = EXCHANGE(API_DESCRIBE_LOG_DIRS, 4);
 
 /* ---- the records beyond a limit ---- */
@@ -190,17 +187,12 @@ static bool read_configs(struct cli *cli, struct brokers *b, const char *topic,
                          const struct incremental_alter_configs_resource *change,
                          struct topic_config *before, struct topic_config *after)
 {
-    struct describe_configs_resource resource = { .type = CONFIG_RESOURCE_TOPIC,
-                                                  .name = slice_of_text(topic),
-                                                  .keys.is_null = true };
-    struct describe_configs_request q = { .resources = { .at = &resource, .n = 1 },
-                                          .include_synonyms = true };
-    struct describe_configs_response r;
-    enum status s = STATUS_TIMED_OUT;
-    for (size_t i = 0; s != STATUS_OK && i <= brokers_addresses(b); i++)
-        s = brokers_ask(b, BROKERS_ANY, &describe_configs, &q, REQUEST_MS, &cli->arena, &r, NULL);
-    if (s != STATUS_OK || r.results.n != 1 || r.results.at[0].error_code != 0) return false;
-    const struct describe_configs_result *now = &r.results.at[0];
+    struct configs_query query = { CONFIG_RESOURCE_TOPIC, slice_of_text(topic),
+                                   .wants_synonyms = true };
+    struct describe_configs_result_array results;
+    (void)configs_ask(b, BROKERS_IN_TURN, query, REQUEST_MS, &cli->arena, &results, NULL);
+    const struct describe_configs_result *now = results.at;
+    if (now == NULL || now->error_code != 0) return false;
     *before = topic_config_default();
     for (uint32_t i = 0; i < now->configs.n; i++)
         topic_config_apply(before, now->configs.at[i].name, now->configs.at[i].value);
