@@ -529,12 +529,6 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .meaning = "Records have waited beyond the group's lag limit, and their reader makes no progress.",
         .remedy = "Read the log of the member that the message names, and fix or restart it.",
     },
-    [FINDING_GROUP_UNDECIDED] = {
-        "group_undecided", PROBLEM_SEVERITY_WARNING, "group",
-        .is_finding = true,
-        .meaning = "Only a broker of 0.6.0 reports it, for a group that does not commit. It is not shown.",
-        .remedy = "If it should have committed, treat it as stuck.",
-    },
     [FINDING_GROUP_FALLING_BEHIND] = {
         "group_falling_behind", PROBLEM_SEVERITY_WARNING, "group",
         .is_finding = true,

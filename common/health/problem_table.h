@@ -105,7 +105,6 @@ enum problem_code {
 
     /* Findings about groups */
     FINDING_GROUP_STUCK,
-    FINDING_GROUP_UNDECIDED, /* travels with the findings, but is shown apart from them */
     FINDING_GROUP_FALLING_BEHIND,
     FINDING_GROUP_OVERTAKEN,
     FINDING_GROUP_BLOCKED_BY_TRANSACTION,

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "common/base/feature_level.h"
 #include "common/base/text.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/confirm.h"
@@ -99,17 +98,6 @@ int operation_wait(struct cli *cli, uint64_t operation_id)
 
 /* ---- sending ---- */
 
-int operation_require_level(struct cli *cli)
-{
-    struct cluster_status_response s;
-    struct err err = { { 0 } };
-    int failed = operation_status(cli, &cli->arena, &s);
-    if (failed != CLI_DONE) return failed;
-    if (feature_level_require(s.feature_level, FEATURE_LEVEL_2, "This command", &err) != STATUS_OK)
-        return cli_fail(cli, CLI_FAILED, "%s", err.text);
-    return CLI_DONE;
-}
-
 bool operation_confirm_replicas(struct cli *cli, const char *topic, const char *what, int before,
                                 int after)
 {
@@ -134,6 +122,7 @@ int operation_ask(struct cli *cli, const struct operation_order *order,
     struct admin_command_request q = order->request;
     uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
     struct err err = { { 0 } };
+    if (cli_controllers(cli) == NULL) return CLI_USAGE;
     q.timeout_ms = (int32_t)cli->timeout_ms;
     for (;; loop_sleep(&cli->loop, POLL_MS)) {
         enum status s =
@@ -163,8 +152,7 @@ static char *started_text(const struct operation_order *order,
 int operation_send(struct cli *cli, const struct operation_order *order)
 {
     struct admin_command_response r;
-    int failed = operation_require_level(cli);
-    if (failed == CLI_DONE) failed = operation_ask(cli, order, &r);
+    int failed = operation_ask(cli, order, &r);
     if (failed != CLI_DONE) return failed;
     if (r.plan != NULL)
         return cli->is_json ? cli_show(cli, plan_tree(r.plan, r.message), NULL)

@@ -23,8 +23,6 @@ int operation_ask(struct cli *cli, const struct operation_order *order,
 /* Waits until the operation is done or, for maintenance, has taken effect. Id 0 stands for the
  * reassignments that belong to no operation. */
 int operation_wait(struct cli *cli, uint64_t operation_id);
-/* Fails below feature level 2. A controller of the first release cannot say so itself. */
-int operation_require_level(struct cli *cli);
 /* Warns of a reduction in replicas, and then calls confirm. True if the command may go on. */
 bool operation_confirm_replicas(struct cli *cli, const char *topic, const char *what, int before,
                                 int after);

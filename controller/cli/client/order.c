@@ -116,9 +116,7 @@ int order_preview(struct cli *cli, const struct admin_command_request *q, const 
     struct operation_order order = { .request = *q, .what = what };
     struct admin_command_response r;
     order.request.is_dry_run = true;
-    /* A controller of 0.1.0 would ignore the flag, and carry the command out. */
-    int result = operation_require_level(cli);
-    if (result == CLI_DONE) result = operation_ask(cli, &order, &r);
+    int result = operation_ask(cli, &order, &r);
     if (result != CLI_DONE) return result;
     return dry_run_done(cli, json_pack("{s:o}", "what", show_text(slice_of_text(what))), "%s %s",
                         action, what);

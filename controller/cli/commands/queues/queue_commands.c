@@ -318,7 +318,7 @@ static int check_purge(struct cli *cli, const char *name, const json_t *row)
 {
     if (!queue_is_sqs(row) && json_is_null(json_object_get(row, "waiting")))
         return cli_fail(cli, CLI_FAILED,
-                        "share group %s may read topics that are offline, on an older broker, or "
+                        "share group %s may read topics that are offline, or "
                         "hidden from you, so nothing was purged",
                         cli_name(cli, name));
     if (check_not_mirrored(cli, name, row) != CLI_DONE) return CLI_FAILED;
