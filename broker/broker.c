@@ -410,7 +410,6 @@ static enum status open_agent(struct broker *b, struct err *err)
                                          .coordinator = b->coordinator,
                                          .catalog = b->catalog,
                                          .cluster = b->cluster,
-                                         .mesh = b->node.mesh,
                                          .channel = b->leader_channel });
     b->fetch_sessions = open_fetch_sessions(b->env);
     b->traffic = topic_traffic_new(b->cluster);

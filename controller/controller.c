@@ -576,8 +576,6 @@ enum status controller_open(struct env *env, const struct config_controller *con
     if (s != STATUS_OK) return s;
     TRACE_INFO(env->trace, "starting controller=%d start_counter=%llu", config->node_id,
                (unsigned long long)c->node.identity.boot);
-    authenticator_watch_level(gate_authenticator(service_gate(c->node.service)),
-                              &store_facts(metadata_group_store(c->metadata))->feature_level);
     c->history = history_open(env, &c->node.identity, service_audit(c->node.service),
                               &store_facts(metadata_group_store(c->metadata))->feature_level);
     directory_check_start(c->node.check);

@@ -9,7 +9,7 @@
  * Every broker tells every other, so a wave of elections costs requests in proportion to the square of
  * the number of brokers. A broker that has just sent many therefore pauses and gathers changes.
  *
- * From feature level 4 on, AnnounceLeaders also carries each topic's partition count, for a
+ * AnnounceLeaders also carries each topic's partition count, for a
  * broker that restarts without controllers. A broker's last announcement says that it is
  * shutting down, so that the others stop listing it as soon as its link closes. */
 #include "broker/agent/leaders.h"
@@ -18,7 +18,6 @@
 
 #include "broker/metadata/cluster_announcements.h"
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 #include "common/base/hash_table.h"
 #include "common/rpc/call.h"
 #include "proto/gen/announce_leaders.h"
@@ -223,7 +222,6 @@ static struct list *first_untold(const struct leaders *l, uint64_t told)
 /* Lets a broker with outdated metadata learn that the topic has grown. */
 static void name_partition(const struct cluster *cluster, struct announce_leaders_leader *row)
 {
-    if (cluster_feature_level(cluster) < FEATURE_LEVEL_4) return;
     const struct cluster_topic *t;
     const struct cluster_partition *p = cluster_raft_group(cluster, row->raft_group, &t);
     if (p == NULL || t->partitions_n == 1) return;
@@ -412,7 +410,7 @@ static void on_stop_told(struct call *c, enum status result, struct reader *body
 static void tell_stop(struct hearer *b)
 {
     struct link *k = link_of(b);
-    if (k == NULL || cluster_feature_level(b->leaders->opts.cluster) < FEATURE_LEVEL_4) return;
+    if (k == NULL) return;
     struct writer w;
     call_begin(&b->stop_call, k, API_ANNOUNCE_LEADERS, 0, &w);
     announce_leaders_request_encode(&w, 0,

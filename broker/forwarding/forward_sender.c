@@ -168,7 +168,7 @@ static void on_reply(struct leader_call *call, enum kafka_error error, struct sl
         return;
     }
     struct forward_reply_end end = { .end_offset = 0 };
-    if (reader_left(&r) > 0) forward_reply_end_decode(&r, 0, NULL, &end);
+    forward_reply_end_decode(&r, 0, NULL, &end);
     s->target_end_offset = end.end_offset;
     uint64_t next = reply.next_sequence - s->open->first_sequence;
     advance(s, next < s->open->intent.n ? (uint32_t)next : s->open->intent.n);

@@ -66,7 +66,6 @@ enum exchange_rejection {
     EXCHANGE_TOO_LARGE,   /* its body, or the memory that it needs */
     EXCHANGE_BUSY,        /* a limit is reached; the client should retry */
     EXCHANGE_UNAVAILABLE, /* the broker is starting or stopping; the client should retry */
-    EXCHANGE_UNSUPPORTED, /* the feature level is too low */
 };
 
 /* Both functions run off the event loop, and respond. A rejection replaces any response of `serve`,

@@ -25,7 +25,6 @@ struct lag_opts {
     struct coordinator *coordinator;
     const struct catalog *catalog;
     const struct cluster *cluster;
-    struct mesh *mesh;
     struct leader_channel *channel;
     const struct arrivals *arrivals;
     int64_t default_limit_ms;       /* -1: none */

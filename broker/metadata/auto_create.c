@@ -4,7 +4,6 @@
 
 #include "broker/metadata/cluster_defaults.h"
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 #include "common/config/internal_topic.h"
 #include "common/rpc/authorize.h"
 #include "common/rpc/service.h"
@@ -25,7 +24,7 @@ struct creation {
     const struct group_table *groups; /* of that principal; NULL for the broker itself */
     struct authorizer_origin origin;
     struct uuid request_id;
-    bool is_for_dead_letters, is_tiered, has_queue_retention;
+    bool is_for_dead_letters, is_tiered;
     struct buf *client_id; /* for quotas; NULL if the broker creates the topic as itself */
     struct buf *body;      /* the CreateTopics request */
     void (*cb)(void *arg, const char *error, bool is_throttled); /* may be NULL */
@@ -134,9 +133,6 @@ static void create(struct auto_create *a, struct slice name, const struct reques
     if (is_running(a, name) || auto_create_is_busy(a)) return;
     struct creation *c = creation_new(a, name, asked_by);
     c->is_tiered = source != NULL && source->is_tiered;
-    c->has_queue_retention =
-        source != NULL &&
-        (source->has_queue_retention || cluster_feature_level(a->cluster) >= FEATURE_LEVEL_5);
     c->body = encode_create(c);
     ask_start(a->client, &c->ask);
 }
@@ -189,14 +185,13 @@ static void configure_dead_letters(const struct creation *c, struct create_topic
     configs[0] =
         (struct create_topics_config){ .name = slice_of_text("errors.deadletterqueue.group.enable"),
                                        .value = on };
-    uint32_t n = 1;
+    configs[1] =
+        (struct create_topics_config){ .name = slice_of_text(TOPIC_QUEUE_RETENTION), .value = on };
+    uint32_t n = 2;
     if (c->is_tiered)
         configs[n++] =
             (struct create_topics_config){ .name = slice_of_text("remote.storage.enable"),
                                            .value = on };
-    if (c->has_queue_retention)
-        configs[n++] = (struct create_topics_config){ .name = slice_of_text(TOPIC_QUEUE_RETENTION),
-                                                      .value = on };
     topic->configs = (struct create_topics_config_array){ .at = configs, .n = n };
 }
 

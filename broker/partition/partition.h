@@ -58,7 +58,7 @@ struct partition_shard {
     /* The closing batch is committed here, or it stopped by itself: report. */
     void (*on_state)(void *owner, struct partition *p);
     void *owner;
-    /* The cluster's feature level. May be NULL, which means level 1. */
+    /* The cluster's feature level. May be NULL, which means level 7. */
     int32_t (*feature_level)(void *arg);
     void *feature_level_arg;
     bool is_disk_low; /* kept by the broker: Produce is refused before the disk is full */
@@ -198,10 +198,9 @@ struct partition_append {
      * DISK_FULL, BUSY, DELETED, CLOSED, and the results of batch_validate. Outcome unknown: TIMED_OUT
      * (was_appended), LEADERSHIP_LOST. UNREACHABLE: the ISR is smaller than min.insync.replicas,
      * before or after the append (was_appended). For transactions, with nothing appended: REFUSED
-     * (see txn.verdict), CONFLICT (a plain batch inside its producer's open transaction),
-     * UNSUPPORTED_VERSION (this broker has not learned of feature level 2). DENIED, and UNREACHABLE
-     * with a reason: see partition_check_writable. EXISTS: nothing was appended, because of
-     * `duplicates`. */
+     * (see txn.verdict), CONFLICT (a plain batch inside its producer's open transaction).
+     * DENIED, and UNREACHABLE with a reason: see partition_check_writable. EXISTS: nothing was
+     * appended, because of `duplicates`. */
     void (*cb)(struct partition_append *a, enum status result);
     uint64_t base_offset;
     int64_t log_append_time_ms; /* -1 unless message.timestamp.type is LogAppendTime */

@@ -345,8 +345,7 @@ void appends_drain(struct partition *p)
         if (s == STATUS_BUSY && !env_timer_is_running(&p->busy_timer))
             env_timer_start(p->shard->env, &p->busy_timer, BUSY_RETRY_MS, on_busy_retry);
         if (s == STATUS_NOT_READY || s == STATUS_BUSY) return;
-        if (s == STATUS_DISK_FULL || s == STATUS_QUEUE_FULL || s == STATUS_UNAVAILABLE ||
-            s == STATUS_UNSUPPORTED_VERSION)
+        if (s == STATUS_DISK_FULL || s == STATUS_QUEUE_FULL || s == STATUS_UNAVAILABLE)
             p->serves_since_ms = env_now_ms(p->shard->env);
         if (s != STATUS_OK) append_answer_later(a, s);
     }

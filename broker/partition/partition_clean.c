@@ -116,9 +116,7 @@ static void schedule_purge(struct partition *p, struct rlog *log, int64_t wall_m
 static bool needs_queue_compaction(const struct partition *p)
 {
     const struct topic_config *config = &p->spec.config;
-    if (!config->has_queue_retention || !config->is_deleted ||
-        shard_feature_level(p->shard) < FEATURE_LEVEL_6)
-        return false;
+    if (!config->has_queue_retention || !config->is_deleted) return false;
     return p->cleaning.unchanged_checks >= 2 ||
            offset_set_end(partition_discarded(p)) > p->log_start_offset;
 }

@@ -113,7 +113,7 @@ void verification_fail_all(struct partition *p, enum status why);
 /* partition_internal.c. The results are those of replica_propose. */
 enum status internal_propose(struct partition *p, struct internal_proposal *ip,
                              enum entry_type type, struct buf *take_batch);
-/* With OK, the next entry may need feature level 2. UNSUPPORTED_VERSION: the cluster is below it. */
+/* With OK, the next entry may need feature level 2. */
 enum status internal_require_level_2(struct partition *p);
 int32_t shard_feature_level(const struct partition_shard *shard);
 /* partition_extension.c. Most of these call the function of that name in every extension. */

@@ -8,7 +8,6 @@
  * producer gets NOT_ENOUGH_REPLICAS_AFTER_APPEND. Raft reports no event when a follower acknowledges
  * a committed entry, so step 2 polls. */
 #include "broker/partition/partition_impl.h"
-#include "common/base/feature_level.h"
 
 enum { POLL_MIN_MS = 1, POLL_MAX_MS = 64 };
 
@@ -18,11 +17,6 @@ static void on_poll(struct env_timer *t);
 static size_t replicas_required(const struct partition *p, struct replica_facts *facts)
 {
     if (p->spec.config.min_insync_replicas <= 2 || p->replica == NULL) return 0;
-    /* The first release could store a higher value, but did not enforce it. */
-    const struct partition_shard *shard = p->shard;
-    if (shard->feature_level != NULL &&
-        shard->feature_level(shard->feature_level_arg) == FEATURE_LEVEL_1)
-        return 0;
     replica_facts(p->replica, facts);
     size_t voters = 0, wanted = (size_t)p->spec.config.min_insync_replicas;
     for (size_t i = 0; i < facts->members_n; i++) voters += facts->members[i].role == MEMBER_VOTER;

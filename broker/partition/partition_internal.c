@@ -30,7 +30,7 @@ enum status internal_propose(struct partition *p, struct internal_proposal *ip,
 
 int32_t shard_feature_level(const struct partition_shard *shard)
 {
-    if (shard->feature_level == NULL) return FEATURE_LEVEL_1;
+    if (shard->feature_level == NULL) return FEATURE_LEVEL_PREVIOUS;
     return shard->feature_level(shard->feature_level_arg);
 }
 

@@ -6,12 +6,11 @@
  *    last batch is below this offset". It leaves the other partitions to their leaders.
  * 3. Every replica applies the entry at the same index, so all of them forget the same producers.
  *
- * Below feature level 2 that entry does not exist, and a leader with a larger budget may never
- * append one. So at half of `memory` a broker forgets the same selection by itself. Its logs still
- * equal those of the other replicas; it only recognizes fewer old retries if it becomes leader. */
+ * A leader with a larger budget may never append that entry. So at half of `memory` a broker forgets
+ * the same selection by itself. Its logs still equal those of the other replicas; it only
+ * recognizes fewer old retries if it becomes leader. */
 #include "broker/partition/partition_impl.h"
 
-#include "common/base/feature_level.h"
 #include "proto/internal_batch.h"
 
 static size_t replicated_limit(const struct partition_shard *shard)
@@ -51,8 +50,7 @@ static void on_round(struct env_deferred *d)
                 "of memory forgotten=%zu remaining=%zu",
                 before - pool->count, pool->count);
     }
-    bool may_replicate = shard_feature_level(shard) >= FEATURE_LEVEL_2;
-    if (may_replicate && pool->count > limit)
+    if (pool->count > limit)
         producer_pool_select(pool, pool->count - limit + limit / 8, propose_expiry);
     shard->producers_added_at_round = pool->added;
 }

@@ -269,15 +269,12 @@ static uint64_t count_unfinished_bytes(struct partition *p, uint64_t from)
     return bytes;
 }
 
-/* Returns an upper bound as long as that is below `enough_bytes`. Below feature level 6 the finished
- * records behind an unfinished one stay on a queue's disks, and so they count. */
+/* Returns an upper bound as long as that is below `enough_bytes`. */
 static uint64_t unfinished_bytes(struct partition *p, uint64_t from, uint64_t enough_bytes)
 {
     struct backlog_meter *m = meter_of(p);
     uint64_t bytes = backlog_meter_bytes_from(m, from), now_ms = env_now_ms(p->shard->env);
-    if (bytes < enough_bytes ||
-        (p->staged_limit_bytes == 0 && shard_feature_level(p->shard) < FEATURE_LEVEL_6))
-        return bytes;
+    if (bytes < enough_bytes) return bytes;
     if (m->counted_ms == 0 || now_ms - m->counted_ms >= RECOUNT_MS ||
         m->counted_bytes >= enough_bytes) {
         m->counted_bytes = count_unfinished_bytes(p, from);

@@ -163,7 +163,7 @@ static int newest_first(const void *left, const void *right)
 }
 
 /* Dates the new deletions, and returns the time up to which deletions are forgotten. */
-static int64_t date_deletions(struct backup_table *t, int64_t wall_ms, size_t deleted_max)
+static int64_t date_deletions(struct backup_table *t, int64_t wall_ms)
 {
     ARRAY_OF(int64_t) times = { 0 };
     int64_t expired_ms = wall_ms - DELETED_OFFSETS_DAYS * INT64_C(86400000);
@@ -174,9 +174,9 @@ static int64_t date_deletions(struct backup_table *t, int64_t wall_ms, size_t de
             if (h->deleted_wall_ms > expired_ms) ARRAY_APPEND(&times, h->deleted_wall_ms);
         }
     }
-    if (times.n > deleted_max) {
+    if (times.n > DELETED_OFFSETS_MAX) {
         qsort(times.at, times.n, sizeof *times.at, newest_first);
-        expired_ms = times.at[deleted_max];
+        expired_ms = times.at[DELETED_OFFSETS_MAX];
     }
     ARRAY_FREE(&times);
     return expired_ms;
@@ -239,11 +239,11 @@ static struct offsets_backup_group encode_group(struct backup_table *t, struct b
     return out;
 }
 
-struct buf *backup_table_encode(struct backup_table *t, int64_t wall_ms, size_t deleted_max)
+struct buf *backup_table_encode(struct backup_table *t, int64_t wall_ms)
 {
     struct arena arena;
     struct offsets_backup out = { .as_of_ms = t->as_of_wall_ms };
-    int64_t expired_ms = date_deletions(t, wall_ms, deleted_max);
+    int64_t expired_ms = date_deletions(t, wall_ms);
     size_t finished_bytes_left = FINISHED_BYTES_MAX;
     arena_init(&arena, SIZE_MAX); /* in proportion to the table */
     out.groups.at = arena_array(&arena, HASH_COUNT(t->groups[false]) + HASH_COUNT(t->groups[true]),
@@ -254,7 +254,7 @@ struct buf *backup_table_encode(struct backup_table *t, int64_t wall_ms, size_t 
         out.groups.n += g->offsets != NULL;
         if (g->offsets == NULL) remove_group(t, g);
     }
-    if (deleted_max > 0) out.forgotten_ms = t->forgotten_wall_ms;
+    out.forgotten_ms = t->forgotten_wall_ms;
     if (out.groups.n > 0)
         out.uploaded_ends =
             (struct uploaded_end_array){ .at = t->ends.at, .n = (uint32_t)t->ends.n };

@@ -44,7 +44,8 @@ void backup_table_await_latest(struct backup_table *t);
  * objects have vanished, which leaves no gap. */
 bool backup_table_open(struct backup_table *t, int64_t uploaded_until_ms,
                        struct uploaded_end_array ends);
-/* The file with the safe offsets, and at most so many deleted ones. The table forgets the older ones. */
-struct buf *backup_table_encode(struct backup_table *t, int64_t wall_ms, size_t deleted_max);
+/* The file with the safe offsets, and at most DELETED_OFFSETS_MAX deleted ones. The table forgets the
+ * older ones. */
+struct buf *backup_table_encode(struct backup_table *t, int64_t wall_ms);
 
 #endif

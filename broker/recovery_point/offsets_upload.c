@@ -11,8 +11,7 @@
  *
  * A second barrier, which leaves the compacted topics out, tells those how far they may upload.
  *
- * A new coordinator takes the safe offsets from the bucket. Below feature level 4 the leaders cannot be
- * asked, and every offset counts as safe.
+ * A new coordinator takes the safe offsets from the bucket.
  *
  * A first commit does not wait for the next round, because a coordinator checks every ten
  * seconds whether its number of groups and offsets has grown. */
@@ -26,7 +25,6 @@
 #include "broker/recovery_point/upload_barrier.h"
 #include "broker/tiering/tiering_backup.h"
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 #include "common/remote/backup_keys.h"
 #include "common/remote/backup_object.h"
 #include "common/remote/bucket_node.h"
@@ -93,11 +91,6 @@ static int64_t now_ms(const struct offsets_uploader *u)
     return (int64_t)env_now_ms(u->opts->env);
 }
 
-static bool has_level_4(const struct offsets_uploader *u)
-{
-    return cluster_feature_level(u->opts->cluster) >= FEATURE_LEVEL_4;
-}
-
 /* ---- step 4 ---- */
 
 static bool is_valid_backup(struct slice file)
@@ -127,11 +120,11 @@ static void on_object_changed(struct backup_object *o)
 /* Otherwise an unknown group in the backup is from after a snapshot, and its offsets must not return. */
 static bool may_follow_lost_cluster(const struct offsets_uploader *u)
 {
-    return !has_level_4(u) || cluster_restore_plan(u->opts->cluster)->was_restored;
+    return cluster_restore_plan(u->opts->cluster)->was_restored;
 }
 
 /* A coordinator without groups leaves an intact backup that may be that of a lost cluster.
- * From level 4 on it writes an empty one otherwise, so that absence means loss.
+ * Otherwise it writes an empty one, so that absence means loss.
  * A backup that cannot be read is replaced after a barrier. */
 static void update_object(struct shard_backup *b)
 {
@@ -142,19 +135,17 @@ static void update_object(struct shard_backup *b)
         (b->wanted_ms == BARRIER_NEVER && !(is_unreadable && b->has_had_groups)))
         return;
     int64_t age_ms = now_ms(u) - safe_ms, wall_ms = env_wall_ms(u->opts->env);
-    if (!has_level_4(u) || (!b->table.is_waiting && !b->table.is_partial) ||
+    if ((!b->table.is_waiting && !b->table.is_partial) ||
         age_ms <= 2 * u->opts->remote->upload_every_ms + HELD_BACK_MS)
         b->table.as_of_wall_ms = 0;
     else if (b->table.as_of_wall_ms == 0 || safe_ms != b->wanted_ms)
         b->table.as_of_wall_ms = wall_ms - age_ms;
     b->has_changed = false;
     b->wanted_ms = safe_ms;
-    size_t deleted_max =
-        cluster_feature_level(u->opts->cluster) >= FEATURE_LEVEL_5 ? DELETED_OFFSETS_MAX : 0;
     if (!b->has_had_groups && b->object.stored != NULL && may_follow_lost_cluster(u))
         backup_object_set(&b->object, buf_ref(b->object.stored));
-    else if (b->has_had_groups || has_level_4(u))
-        backup_object_set(&b->object, backup_table_encode(&b->table, wall_ms, deleted_max));
+    else
+        backup_object_set(&b->object, backup_table_encode(&b->table, wall_ms));
 }
 
 /* The wanted bytes stay until they are stored or have failed, so a slow store still makes progress. */
@@ -212,7 +203,7 @@ static void start_barrier_if_needed(struct offsets_uploader *u)
 {
     bool is_needed =
         holds_trim(u) || (u->barrier_ms < u->round_ms && tiering_holds_log_starts(u->tiering));
-    if (u->barrier != NULL || !has_level_4(u)) return;
+    if (u->barrier != NULL) return;
     for (const struct shard_backup *b = u->shards; b != NULL; b = b->hh.next) {
         if (b->capture != NULL && now_ms(u) - b->capture_ms < POLL_MIN_MS) return;
         is_needed |= b->table.is_waiting;
@@ -256,8 +247,6 @@ static void on_captured(void *backup)
     b->capture = NULL;
     b->has_had_groups |= b->table.groups_n > 0;
     b->has_changed = true;
-    if (!has_level_4(b->uploader))
-        backup_table_open(&b->table, INT64_MAX, (struct uploaded_end_array){ .n = 0 });
     env_timer_stop(b->object.env, &b->uploader->wake);
     wake(b->uploader);
 }
@@ -279,7 +268,7 @@ static void capture_if_due(struct offsets_uploader *u, struct shard_backup *b, s
                   (b->table.is_partial && now_ms(u) - b->capture_ms >= TICK_MS);
     if (b->capture != NULL) return;
     if (is_due || now_ms(u) - b->counted_ms >= FIRST_COMMITS_EVERY_MS)
-        is_due |= count_offsets(b, d->ledger) && has_level_4(u);
+        is_due |= count_offsets(b, d->ledger);
     if (is_due) b->capture = offsets_capture_start(d, &b->table, on_captured, b);
     if (b->capture != NULL) b->capture_ms = now_ms(u);
 }
@@ -338,8 +327,7 @@ static bool owns_bucket(const struct offsets_uploader *u)
 
 static void advance(struct offsets_uploader *u)
 {
-    if (cluster_feature_level(u->opts->cluster) < FEATURE_LEVEL_3 ||
-        cluster_restore_id(u->opts->cluster) != 0) {
+    if (cluster_version(u->opts->cluster) == 0 || cluster_restore_id(u->opts->cluster) != 0) {
         forget_all(u);
         return;
     }

@@ -105,7 +105,6 @@ static void reject(struct exchange *x, enum exchange_rejection why, const char *
     case EXCHANGE_TOO_LARGE: code = ROUTE_TOO_LARGE; break;
     case EXCHANGE_BUSY:
     case EXCHANGE_UNAVAILABLE: code = ROUTE_UNAVAILABLE; break;
-    case EXCHANGE_UNSUPPORTED: code = ROUTE_UNSUPPORTED; break;
     default: code = ROUTE_UNAUTHENTICATED;
     }
     route_fail(x, code, "%s", message);

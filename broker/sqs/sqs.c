@@ -144,7 +144,6 @@ static enum sqs_code code_of_rejection(enum exchange_rejection why)
     case EXCHANGE_WRONG_SIGNATURE: return SQS_WRONG_SIGNATURE;
     case EXCHANGE_FORBIDDEN: return SQS_ACCESS_DENIED;
     case EXCHANGE_TOO_LARGE: return SQS_TOO_LARGE;
-    case EXCHANGE_UNSUPPORTED: return SQS_UNSUPPORTED;
     case EXCHANGE_BUSY:
     case EXCHANGE_UNAVAILABLE: break;
     }

@@ -5,7 +5,6 @@
 
 #include "broker/metadata/cluster_changes.h"
 #include "broker/sqs/sqs_text.h"
-#include "common/base/feature_level.h"
 #include "common/config/sqs_queue.h"
 #include "proto/gen/describe_share_group_offsets.h"
 #include "proto/queue_cause.h"
@@ -96,9 +95,7 @@ bool sqs_admin_parse_attributes(struct sqs_request *r, struct sqs_attributes *ou
 void sqs_admin_store_arn_prefix(struct sqs_request *r, const struct sqs_attributes *wanted,
                                 struct sqs_settings *out)
 {
-    if (!wanted->has_redrive ||
-        cluster_feature_level(exchange_cluster(r->exchange)) < FEATURE_LEVEL_6)
-        return;
+    if (!wanted->has_redrive) return;
     /* The usual ARN needs no setting, so writing back what was read adds none. */
     const char *prefix =
         wanted->is_arn_usual && r->queue.redrive_arn_prefix == NULL ? NULL : wanted->arn_prefix;
@@ -131,41 +128,19 @@ void sqs_admin_await(struct sqs_request *r,
 
 /* ---- SetQueueAttributes ---- */
 
-/* Without queue retention, retention.bytes deletes the oldest messages instead of rejecting new ones. */
-static bool plan_backlog_limit(struct sqs_request *r, const struct topic_config *c,
-                               const struct sqs_attributes *wanted, struct sqs_settings *out)
-{
-    bool ends_queue_retention =
-        c->has_queue_retention && wanted->has_number[SQS_RETENTION_MS] &&
-        wanted->numbers[SQS_RETENTION_MS] != r->queue.attributes.numbers[SQS_RETENTION_MS];
-    /* A queue that SQS has created keeps queue retention, and its limit, with any period. */
-    if (ends_queue_retention && r->queue.attributes.numbers[SQS_CREATED_MS] != 0) {
-        sqs_settings_add_number(out, "retention.bytes", c->retention_bytes, &r->arena);
-        return true;
-    }
-    if (ends_queue_retention) sqs_settings_add(out, "retention.bytes", "-1");
-    return !ends_queue_retention || c->retention_bytes < 0 ||
-           sqs_fail(
-               &r->error, SQS_INVALID_ATTRIBUTE_VALUE,
-               "With this MessageRetentionPeriod, the topic's retention.bytes would delete messages instead of limiting the backlog. Set it to -1 first.");
-}
-
 static bool plan_topic_settings(struct sqs_request *r, void *arg)
 {
     const struct sqs_attributes *wanted = arg;
     struct sqs_settings settings = { .n = 0 };
     const struct cluster_topic *topic =
         cluster_topic_by_id(exchange_cluster(r->exchange), r->queue.topic_id);
-    int32_t level = cluster_feature_level(exchange_cluster(r->exchange));
     if (!sqs_attributes_check_flags(wanted, r->queue.attributes.flags, &r->error)) return false;
-    if (!check_not_mirrored(r) || (!sqs_attributes_has_own_period(topic, level) &&
-                                   !plan_backlog_limit(r, &topic->config, wanted, &settings)))
-        return false;
+    if (!check_not_mirrored(r)) return false;
     if (wanted->has_redrive &&
         (!sqs_request_authorize(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group) ||
          !sqs_admin_check_redrive(r, &wanted->redrive) || !sqs_admin_check_group_unshared(r)))
         return false;
-    sqs_attributes_store(wanted, topic, level, &r->arena, &settings);
+    sqs_attributes_store(wanted, topic, &r->arena, &settings);
     sqs_admin_store_arn_prefix(r, wanted, &settings);
     sqs_settings_add_number(&settings, SQS_SETTING_MODIFIED, exchange_wall_ms(r->exchange),
                             &r->arena);

@@ -8,7 +8,6 @@
 #include "broker/sqs/sqs_text.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
-#include "common/base/feature_level.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
 
@@ -128,9 +127,9 @@ static int64_t load_retention_ms(const struct topic_config *c)
     return ms >= 0 && ms < RETENTION_MAX_MS ? ms : RETENTION_MAX_MS;
 }
 
-bool sqs_attributes_has_own_period(const struct cluster_topic *topic, int32_t feature_level)
+static bool has_own_period(const struct cluster_topic *topic)
 {
-    return feature_level >= FEATURE_LEVEL_7 && (topic == NULL || topic->config.has_queue_retention);
+    return topic == NULL || topic->config.has_queue_retention;
 }
 
 static void store_own_period(const struct sqs_attributes *wanted, const struct cluster_topic *topic,
@@ -148,24 +147,13 @@ static void store_own_period(const struct sqs_attributes *wanted, const struct c
     sqs_settings_add(out, "segment.ms", NULL);
 }
 
-/* Before feature level 7, and for a topic with ordinary retention that an operator has made a queue. */
-static void store_retention(int64_t period_ms, const struct cluster_topic *topic, struct arena *a,
-                            struct sqs_settings *out)
+/* For a topic with ordinary retention that an operator has made a queue. Consumer groups may read it, so
+ * it must not begin to drop finished records. */
+static void store_retention(int64_t period_ms, struct arena *a, struct sqs_settings *out)
 {
-    /* Consumer groups may read a topic whose retention an operator has chosen, so it must not begin to
-     * drop finished records. */
-    const struct topic_config *c = topic != NULL ? &topic->config : NULL;
-    bool is_foreign =
-        c != NULL && (c->sqs_created_ms == 0 || !c->has_queue_retention || c->role.keeps_finished);
-    bool expires = is_foreign || period_ms < RETENTION_MAX_MS;
-    sqs_settings_add(out, TOPIC_QUEUE_RETENTION, expires ? "false" : "true");
-    if (expires) {
-        sqs_settings_add_number(out, "retention.ms", period_ms, a);
-        sqs_settings_add_number(out, "segment.ms", period_ms / SEGMENTS_PER_PERIOD, a);
-    } else if (topic != NULL) {
-        sqs_settings_add(out, "retention.ms", NULL);
-        sqs_settings_add(out, "segment.ms", NULL);
-    }
+    sqs_settings_add(out, TOPIC_QUEUE_RETENTION, "false");
+    sqs_settings_add_number(out, "retention.ms", period_ms, a);
+    sqs_settings_add_number(out, "segment.ms", period_ms / SEGMENTS_PER_PERIOD, a);
 }
 
 /* ---- the redrive policy ---- */
@@ -408,18 +396,17 @@ static void restore_settings(const struct cluster_topic *topic, uint32_t first, 
 /* The longest period and none read the same, but a request may change one into the other. The exception
  * is a request that names every attribute, as a tool does that writes back what it has read. */
 static bool changes_longest_period(const struct sqs_attributes *wanted,
-                                   const struct cluster_topic *topic, int32_t feature_level)
+                                   const struct cluster_topic *topic)
 {
     bool names_all = true;
     for (enum sqs_number i = 0; i < SQS_NUMBERS; i++)
         names_all &= wanted->has_number[i] || numbers[i].max == 0;
-    return wanted->numbers[SQS_RETENTION_MS] == RETENTION_MAX_MS &&
-           sqs_attributes_has_own_period(topic, feature_level) &&
+    return wanted->numbers[SQS_RETENTION_MS] == RETENTION_MAX_MS && has_own_period(topic) &&
            (wanted->removes_period || !names_all);
 }
 
 void sqs_attributes_store(const struct sqs_attributes *wanted, const struct cluster_topic *topic,
-                          int32_t feature_level, struct arena *a, struct sqs_settings *out)
+                          struct arena *a, struct sqs_settings *out)
 {
     for (enum sqs_number i = 0; i < SQS_NUMBERS; i++) {
         if (!wanted->has_number[i]) continue;
@@ -429,18 +416,18 @@ void sqs_attributes_store(const struct sqs_attributes *wanted, const struct clus
             continue;
         }
         uint32_t first = out->n;
-        if (i == SQS_RETENTION_MS && sqs_attributes_has_own_period(topic, feature_level))
+        if (i == SQS_RETENTION_MS && has_own_period(topic))
             store_own_period(wanted, topic, a, out);
         else if (i == SQS_RETENTION_MS)
-            store_retention(wanted->numbers[i], topic, a, out);
+            store_retention(wanted->numbers[i], a, out);
         else
             sqs_settings_add_number(out, numbers[i].setting, wanted->numbers[i], a);
         if (topic != NULL && reads_same(i, wanted->numbers[i], load_number(topic, i)) &&
-            !(i == SQS_RETENTION_MS && changes_longest_period(wanted, topic, feature_level)))
+            !(i == SQS_RETENTION_MS && changes_longest_period(wanted, topic)))
             restore_settings(topic, first, a, out);
     }
     if (topic == NULL && !wanted->has_number[SQS_RETENTION_MS])
-        store_retention(RETENTION_MAX_MS, NULL, a, out);
+        sqs_settings_add(out, TOPIC_QUEUE_RETENTION, "true");
     store_flags(wanted, topic, out);
 }
 

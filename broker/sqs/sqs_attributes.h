@@ -74,9 +74,7 @@ const char *sqs_attributes_difference(const struct sqs_attributes *wanted,
 /* Adds the topic's settings. `topic` is NULL for a new queue. An attribute that already reads as wanted
  * keeps the settings that it has. */
 void sqs_attributes_store(const struct sqs_attributes *wanted, const struct cluster_topic *topic,
-                          int32_t feature_level, struct arena *a, struct sqs_settings *out);
-/* Whether that stores the period as flotilla.queue.period.ms, and so keeps queue retention. */
-bool sqs_attributes_has_own_period(const struct cluster_topic *topic, int32_t feature_level);
+                          struct arena *a, struct sqs_settings *out);
 
 /* Whether it is one of the numbers. */
 bool sqs_attributes_is_topic_setting(struct slice name);

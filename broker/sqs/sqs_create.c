@@ -15,7 +15,6 @@
 #include "broker/sqs/sqs_admin.h"
 #include "broker/sqs/sqs_tags.h"
 #include "broker/sqs/sqs_text.h"
-#include "common/base/feature_level.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
 #include "proto/queue_cause.h"
@@ -120,11 +119,6 @@ static bool check_type(struct sqs_request *r, const struct sqs_attributes *wante
 {
     struct slice name = slice_of_text(r->name);
     bool is_fifo = wanted->flags[SQS_IS_FIFO], has_suffix = topic_name_has_fifo_suffix(name);
-    if ((is_fifo || has_suffix) &&
-        cluster_feature_level(exchange_cluster(r->exchange)) < FEATURE_LEVEL_7)
-        return sqs_fail(
-            &r->error, SQS_UNSUPPORTED,
-            "FIFO queues need a finalized upgrade. Run `flotilla cluster upgrade --finalize`.");
     if (has_suffix && !is_fifo)
         return sqs_fail(&r->error, SQS_INVALID_PARAMETER,
                         "A name that ends with .fifo needs the attribute FifoQueue set to true.");
@@ -170,8 +164,7 @@ static bool create_topic(struct sqs_request *r, const struct creation *x)
 {
     struct sqs_settings s = { .n = 0 };
     if (!check_creation(r, x)) return false;
-    sqs_attributes_store(&x->wanted, NULL, cluster_feature_level(exchange_cluster(r->exchange)),
-                         &r->arena, &s);
+    sqs_attributes_store(&x->wanted, NULL, &r->arena, &s);
     sqs_admin_store_arn_prefix(r, &x->wanted, &s);
     if (x->tags[0] != '\0') sqs_settings_add(&s, SQS_SETTING_TAGS, x->tags);
     /* The cluster's defaults for logs must not cost a queue its messages. */

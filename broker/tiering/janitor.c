@@ -30,7 +30,6 @@
 #include "broker/tiering/tiering_backup.h"
 #include "broker/tiering/tiering_impl.h"
 #include "common/base/barrier.h"
-#include "common/base/feature_level.h"
 #include "common/remote/bucket_node.h"
 
 enum {
@@ -154,8 +153,7 @@ static void observe_log_start(struct janitor *j)
                     (struct barrier_observation){ (int64_t)facts.log_start_offset, SLICE_NULL,
                                                   (int64_t)now_ms(j), (int64_t)now_ms(j) });
     /* The objects before a gap cannot be restored together with those after it. */
-    if (chain->generation == 0 || (int64_t)j->tp->gap_end_offset > j->log_start.safe.offset ||
-        cluster_feature_level(s->opts.cluster) < FEATURE_LEVEL_4)
+    if (chain->generation == 0 || (int64_t)j->tp->gap_end_offset > j->log_start.safe.offset)
         barrier_open(&j->log_start, INT64_MAX);
     list_remove(&j->held_node);
     if (barrier_is_waiting(&j->log_start)) list_push_back(&s->janitors_held, &j->held_node);

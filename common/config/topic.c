@@ -679,8 +679,7 @@ enum status topic_value_change_list(const struct topic_option *option, const cha
     return topic_value_parse(option, slice_of_text(changed.text), out, err);
 }
 
-int32_t topic_value_feature_level(const struct topic_option *option, const char *value,
-                                  int32_t replication)
+int32_t topic_value_feature_level(const struct topic_option *option, const char *value)
 {
     bool is_new = is_named(option, TOPIC_FENCED_BY) ||
                   (is_named(option, STAGING_CHECK_MAX) && strcmp(value, "-1") == 0);

@@ -155,7 +155,7 @@ const struct topic_option *topic_option_of_inherited(struct slice row_name);
 /* Such a setting is reported only where it is set or requested by name, because tools that copy a
  * topic to Kafka send every reported setting. */
 bool topic_option_is_unlisted(const struct topic_option *option);
-/* The unlisted settings, apart from TOPIC_FENCED_BY. Those of queues need feature level 5. */
+/* The unlisted settings, apart from TOPIC_FENCED_BY. */
 bool topic_option_is_queue(const struct topic_option *option);
 bool topic_option_is_validation(const struct topic_option *option);
 /* Each validation setting also exists under Confluent's name. It is stored and reported under the name
@@ -188,10 +188,8 @@ enum status topic_value_change_list(const struct topic_option *option, const cha
 /* Whether a stored list of throttled replicas names this one, or is "*". */
 bool topic_replica_list_has(const char *list, int32_t partition, int32_t broker);
 
-/* The lowest feature level at which every broker applies this parsed value. `replication` is the
- * topic's replication factor, or 0 for a default of all topics. */
-int32_t topic_value_feature_level(const struct topic_option *option, const char *value,
-                                  int32_t replication);
+/* The lowest feature level at which every broker applies this parsed value. */
+int32_t topic_value_feature_level(const struct topic_option *option, const char *value);
 
 /* ---- what is in force ---- */
 

@@ -79,7 +79,6 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_BROKER_CLEANUP_FAILING] = {
         "broker_cleanup_failing", PROBLEM_SEVERITY_ERROR, "broker",
-        .feature_level = FEATURE_LEVEL_6,
         .meaning = "A compaction, a checkpoint or the erasure of a deleted replica has failed, so "
                    "deleted records stay on the broker's disk, and may still be readable.",
         .remedy = "Free some space, or repair what the message names. The broker retries within "
@@ -157,20 +156,18 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     /* Listeners */
     [PROBLEM_LISTENER_MISSING] = {
         "listener_missing", PROBLEM_SEVERITY_CRITICAL, "broker",
-        .feature_level = FEATURE_LEVEL_5,
         .meaning = "The broker lacks a listener that others have, so its clients cannot reach "
                    "what this broker leads.",
         .remedy = "Add the listener, and restart the broker.",
     },
     [PROBLEM_LISTENER_ADDRESS_SHARED] = {
         "listener_address_shared", PROBLEM_SEVERITY_CRITICAL, "broker",
-        .feature_level = FEATURE_LEVEL_5,
         .meaning = "Two brokers advertise the same address to clients.",
         .remedy = "Correct `advertised`, and restart the broker.",
     },
     [PROBLEM_LISTENER_UNREACHABLE] = {
         "listener_unreachable", PROBLEM_SEVERITY_CRITICAL, "broker",
-        .feature_level = FEATURE_LEVEL_5, .is_seen_by_client = true,
+        .is_seen_by_client = true,
         .meaning = "The broker does not respond at an advertised address, or another one does.",
         .remedy = "Open the firewall, or correct `advertised`.",
     },
@@ -203,7 +200,6 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     /* Certificates */
     [PROBLEM_CERTIFICATE_EXPIRED] = {
         "certificate_expired", PROBLEM_SEVERITY_ERROR, "node",
-        .feature_level = FEATURE_LEVEL_5,
         .meaning = "A certificate that the node presents or trusts has expired.",
         .remedy = "Renew it.",
         .page = "operations/rotate-certificates.md",
@@ -243,7 +239,6 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_GROUP_DENY_DISARMED] = {
         "group_deny_disarmed", PROBLEM_SEVERITY_ERROR, "cluster",
-        .feature_level = FEATURE_LEVEL_7,
         .meaning = "A Deny ACL names a group of users, but no node reads groups from tokens, or some node accepts tokens without reading them.",
         .remedy = "Set the same `oauth.groups_claim` on every node that accepts tokens. Or deny each member, and delete the ACL.",
         .page = "operations/single-sign-on.md",
@@ -293,14 +288,12 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_PARTITION_SHARES_MACHINE] = {
         "partition_shares_machine", PROBLEM_SEVERITY_ERROR, "partition",
-        .feature_level = FEATURE_LEVEL_3,
         .meaning = "Two replicas are on one machine, although another machine has none.",
         .remedy = "Run `flotilla cluster rebalance`.",
         .page = "reference/machines.md",
     },
     [PROBLEM_PARTITION_QUORUM_EXPOSED] = {
         "partition_quorum_exposed", PROBLEM_SEVERITY_ERROR, "partition",
-        .feature_level = FEATURE_LEVEL_4,
         .meaning = "The quorum needlessly depends on one machine or rack.",
         .remedy = "Run `flotilla cluster rebalance`.",
         .page = "reference/machines.md",
@@ -323,7 +316,6 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_REPLICA_LEFTOVER] = {
         "replica_leftover", PROBLEM_SEVERITY_ERROR, "topic",
-        .feature_level = FEATURE_LEVEL_5,
         .meaning = "A broker runs a replica of a partition that the metadata lacks and that has "
                    "no leader. Its topic was deleted or missed before a recovery of the "
                    "controllers.",
@@ -347,7 +339,6 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_TOPIC_NOT_ADOPTED] = {
         "topic_not_adopted", PROBLEM_SEVERITY_ERROR, "topic",
-        .feature_level = FEATURE_LEVEL_4,
         .meaning = "Brokers run partitions that a recovery of the controllers missed.",
         .remedy = "Run `flotilla topic adopt`.",
         .page = "operations/recover-controllers.md",
@@ -366,7 +357,6 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_TOPIC_SCHEMA_MISSING] = {
         "topic_schema_missing", PROBLEM_SEVERITY_CRITICAL, "topic",
-        .feature_level = FEATURE_LEVEL_5,
         .meaning = "The topic validates schemas, but its subject has no version, so it rejects "
                    "every record. A topic that has had neither records nor a schema is exempt.",
         .remedy = "Register the schema, or turn the validation off with `flotilla topic config`.",

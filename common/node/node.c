@@ -161,8 +161,7 @@ static enum status host_begin(struct node *n, const struct node_opts *o, struct 
     return s;
 }
 
-/* A controller has one log, so it would gain nothing. The level is that of the identity file, which
- * keeps older programs out of the data directory. */
+/* A controller has one log, so it would gain nothing. */
 static enum status journal_begin(struct node *n, const struct node_opts *o, struct err *err)
 {
     struct rlog_shard *shard = host_shard(n->host);
@@ -174,7 +173,6 @@ static enum status journal_begin(struct node *n, const struct node_opts *o, stru
             .folder = o->data_folder,
             .file_bytes = o->journal_bytes,
             .entries_bytes = o->tail_bytes / 4,
-            .feature_level = &n->identity.feature_level,
         },
         &n->journal, err);
     shard->journal = n->journal;

@@ -308,9 +308,6 @@ enum status node_security_open(struct node *n, const struct config_security *con
         s = audit_open_file(service_audit(n->service), config->audit_file,
                             (const char *)principal_name(&self).at, err);
     if (s == STATUS_OK && config->oauth.jwks[0] != '\0') s = open_oauth(n, err);
-    /* A controller replaces this by the level of its store. */
-    authenticator_watch_level(gate_authenticator(service_gate(n->service)),
-                              &n->identity.feature_level);
     if (s == STATUS_OK) use_config(n, config);
     return s;
 }

@@ -118,10 +118,10 @@ struct sleep {
     uint64_t since_ms;
     uint64_t active_ms; /* when it last ran */
     /* leader only */
-    uint64_t round;                  /* of its SLEEP request */
-    uint64_t ticked_index;           /* the log's last index at the last tick */
-    uint32_t idle_ticks, busy_ticks; /* in a row, without and with a write */
-    uint32_t retry_ticks; /* left to wait, after a sleep that a follower did not confirm */
+    uint64_t round;        /* of its SLEEP request */
+    uint64_t ticked_index; /* the log's last index at the last tick */
+    uint32_t busy_ticks;   /* in a row, with a write */
+    uint32_t retry_ticks;  /* left to wait, after a sleep that a follower did not confirm */
     struct sleep_partner partners[LIMIT_REPLICATION];
 };
 

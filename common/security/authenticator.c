@@ -32,8 +32,7 @@ struct authenticator {
     struct env *env;
     struct authenticator_settings settings;
     const struct access *access;
-    const int32_t *feature_level; /* may be NULL */
-    unsigned offered;             /* the methods of all listeners */
+    unsigned offered; /* the methods of all listeners */
     struct password_checker *passwords;
     struct failures *failures; /* ordered by their latest failure */
     struct failures *regulars; /* those of each user that has logged in from an address */
@@ -64,11 +63,6 @@ struct authenticator *authenticator_new(struct env *env, struct metrics *metrics
 void authenticator_configure(struct authenticator *a, const struct authenticator_settings *settings)
 {
     a->settings = *settings;
-}
-
-void authenticator_watch_level(struct authenticator *a, const int32_t *feature_level)
-{
-    a->feature_level = feature_level;
 }
 
 const char *authenticator_add_groups(struct authenticator *a, struct token_claims *claims)

@@ -27,8 +27,6 @@ struct authenticator_settings {
 struct authenticator *authenticator_new(struct env *env, struct metrics *metrics);
 void authenticator_configure(struct authenticator *a,
                              const struct authenticator_settings *settings);
-/* Borrows the variable that holds the cluster's feature level. Until then the level is unknown. */
-void authenticator_watch_level(struct authenticator *a, const int32_t *feature_level);
 /* Notes the methods of a listener. */
 void authenticator_offer(struct authenticator *a, unsigned methods);
 /* Borrowed until the next call. NULL, as at first, means that the users are not known. */

@@ -24,8 +24,6 @@ struct journal_options {
     /* The next file starts when the current one has this size, or holds this many bytes of entries.
      * Logs keep those entries in memory. A size of 0 disables writing. */
     uint64_t file_bytes, entries_bytes;
-    /* Points to the feature level that the data directory has durably recorded. */
-    const int32_t *feature_level;
 };
 
 /* Blocking. Reads what a crash has left into backlogs. If acknowledged entries may be missing, it

@@ -25,17 +25,6 @@ struct admin_outcome access_check_read(struct admin_call *c, enum acl_operation 
     return refusal.code != 0 ? refusal : admin_authorize_cluster(c, operation);
 }
 
-struct admin_outcome access_check_change(struct admin_call *c, enum acl_operation operation)
-{
-    struct admin_outcome refusal = access_check_read(c, operation);
-    if (refusal.code != 0) return refusal;
-    struct err err;
-    int32_t level = store_feature_level(metadata_group_store(c->controller->metadata));
-    if (feature_level_require(level, FEATURE_LEVEL_2, "Access control", &err) != STATUS_OK)
-        return admin_fail(c, KAFKA_UNSUPPORTED_VERSION, "%s", err.text);
-    return admin_fine();
-}
-
 struct admin_outcome access_check_count(struct admin_call *c, struct admin_outcome refusal,
                                         uint64_t changes)
 {

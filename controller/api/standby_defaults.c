@@ -52,7 +52,7 @@ struct admin_outcome standby_defaults_inherit(struct topic_settings *s, struct s
         struct config_entry *entry = &out->at[out->n++];
         entry->name = slice_of_text(row);
         struct admin_outcome o = topic_settings_set(s, SETTING_SOURCE_CLUSTER, option,
-                                                    slice_of_text(theirs), 0, &entry->value);
+                                                    slice_of_text(theirs), &entry->value);
         if (o.code != 0) return o;
     }
     return admin_fine();

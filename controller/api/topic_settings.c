@@ -105,7 +105,7 @@ struct topic_config topic_settings_config(const struct topic_settings *s)
 
 struct admin_outcome topic_settings_set(struct topic_settings *s, enum setting_source scope,
                                         const struct topic_option *option, struct slice value,
-                                        int32_t replication, struct slice *stored)
+                                        struct slice *stored)
 {
     struct admin_call *c = s->call;
     struct topic_value parsed;
@@ -116,8 +116,8 @@ struct admin_outcome topic_settings_set(struct topic_settings *s, enum setting_s
         return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
     err_set(&feature, "%s=%.64s", option->name, parsed.text);
     if (feature_level_require(store_feature_level(metadata_group_store(c->controller->metadata)),
-                              topic_value_feature_level(option, parsed.text, replication),
-                              feature.text, &err) != STATUS_OK)
+                              topic_value_feature_level(option, parsed.text), feature.text,
+                              &err) != STATUS_OK)
         return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
     if (topic_option_is_validation(option) && strcmp(parsed.text, "true") == 0 &&
         c->controller->config->schema_registry.url[0] != '\0')

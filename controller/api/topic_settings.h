@@ -44,10 +44,10 @@ bool topic_settings_is_listed(const struct topic_settings *s, const struct topic
 struct topic_config topic_settings_config(const struct topic_settings *s);
 
 /* Checks a value, including the feature level that it needs, and sets it for the topic or the
- * cluster. *stored is the text to propose. `replication` is as for topic_value_feature_level. */
+ * cluster. *stored is the text to propose. */
 struct admin_outcome topic_settings_set(struct topic_settings *s, enum setting_source scope,
                                         const struct topic_option *option, struct slice value,
-                                        int32_t replication, struct slice *stored);
+                                        struct slice *stored);
 void topic_settings_unset(struct topic_settings *s, enum setting_source scope,
                           const struct topic_option *option);
 /* Checks the settings against each other. */

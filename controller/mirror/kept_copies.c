@@ -44,8 +44,7 @@ static const char *head_at(int64_t wall_ms, enum expiry expiry, struct arena *a)
 
 static bool renames(const struct mirror_watch *w)
 {
-    return w->row.stored.is_standby && mirror_phase_is_copying(w->row.stored.phase) &&
-           store_feature_level(mirror_watch_store(w)) >= FEATURE_LEVEL_7;
+    return w->row.stored.is_standby && mirror_phase_is_copying(w->row.stored.phase);
 }
 
 bool kept_copies_follows_deletion(const struct mirror_watch *w, const struct mirror_topic_row *row)

@@ -4,7 +4,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
-#include "common/base/feature_level.h"
 #include "common/base/trace.h"
 #include "common/config/group.h"
 #include "common/config/staging_topic.h"
@@ -60,16 +59,14 @@ static struct config_entry_array entries_new(struct arena *a, size_t capacity)
 
 /* ---- staging topics ---- */
 
-static enum status check_staging(int32_t feature_level,
-                                 const struct describe_configs_config_array *source,
+static enum status check_staging(const struct describe_configs_config_array *source,
                                  struct err *err)
 {
     const struct describe_configs_config *target = find(source, STAGING_DELIVER_TO);
-    if (feature_level < FEATURE_LEVEL_5 || find(source, STAGING_HAS_RECEIPTS) == NULL)
+    if (find(source, STAGING_HAS_RECEIPTS) == NULL)
         err_set(
             err,
-            "a staging topic and its pending messages are copied only from feature level 5; upgrade %s, or exclude the topic",
-            feature_level < FEATURE_LEVEL_5 ? "this cluster" : "the source");
+            "a staging topic and its pending messages are copied only from feature level 5; upgrade the source, or exclude the topic");
     else if (target == NULL || target->source != CONFIG_SOURCE_TOPIC)
         err_set(err, "the source does not name the target of this staging topic");
     else
@@ -86,12 +83,12 @@ static void change_row(struct config_entry_array *changes, const struct config_r
     config_entries_add_change(changes, name, before, wanted);
 }
 
-enum status queue_plan_staging(int32_t feature_level, enum mirror_phase phase,
+enum status queue_plan_staging(enum mirror_phase phase,
                                const struct describe_configs_config_array *source,
                                const struct config_rows *stored, struct arena *a,
                                struct config_entry_array *changes, struct err *err)
 {
-    if (check_staging(feature_level, source, err) != STATUS_OK) return STATUS_INVALID;
+    if (check_staging(source, err) != STATUS_OK) return STATUS_INVALID;
     struct config_entry_array all =
         entries_new(a, changes->n + topic_options_count_with_staging() + COPY_PATH_KINDS);
     for (uint32_t i = 0; i < changes->n; i++) all.at[all.n++] = changes->at[i];

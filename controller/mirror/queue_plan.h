@@ -16,7 +16,7 @@ struct string_array queue_plan_keys(enum acl_resource_type type, struct arena *a
 
 /* Adds to `changes` the settings that only staging topics have. Returns INVALID, with the reason, if
  * the topic cannot be copied. */
-enum status queue_plan_staging(int32_t feature_level, enum mirror_phase phase,
+enum status queue_plan_staging(enum mirror_phase phase,
                                const struct describe_configs_config_array *source,
                                const struct config_rows *stored, struct arena *a,
                                struct config_entry_array *changes, struct err *err);

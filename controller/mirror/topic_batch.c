@@ -9,7 +9,6 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
 #include "controller/mirror/queue_plan.h"
@@ -253,42 +252,23 @@ static void release_defaults(const struct mirror_watch *w, struct mirror_setting
         if (s->inherited != NULL && is_default_of_all_brokers(w, s)) s->inherited = NULL;
 }
 
-/* Without its period, a queue that SQS has created would expire jobs by retention.ms, unless it has
- * queue retention. */
-static void keep_jobs_without_period(struct mirror_settings *wanted)
-{
-    const struct topic_option *retention = topic_option_find(slice_of_text(TOPIC_QUEUE_RETENTION));
-    bool is_of_sqs = false;
-    size_t at = wanted->copied_n;
-    for (size_t i = 0; i < wanted->copied_n; i++) {
-        is_of_sqs |= strcmp(wanted->copied[i].option->name, SQS_SETTING_CREATED) == 0;
-        if (wanted->copied[i].option == retention) at = i;
-    }
-    if (!is_of_sqs) return;
-    wanted->copied[at] = (struct mirror_setting){ retention, .value = "true", .is_own = true };
-    wanted->copied_n += at == wanted->copied_n;
-}
-
 /* Leaves out the settings that an older broker of this cluster would ignore, until the upgrade is
- * finalized. Mirrors have always copied those of the levels up to 6, so these are exempt. */
+ * finalized. */
 static void withhold_new_settings(int32_t feature_level, struct watched_topic *t,
                                   struct mirror_settings *wanted)
 {
     size_t n = 0;
-    bool lacks_period = false;
     for (size_t i = 0; i < wanted->copied_n; i++) {
         const struct mirror_setting s = wanted->copied[i];
-        int32_t needed = topic_value_feature_level(s.option, s.value, 0);
-        if (needed <= feature_level || needed <= FEATURE_LEVEL_6) {
+        int32_t needed = topic_value_feature_level(s.option, s.value);
+        if (needed <= feature_level) {
             wanted->copied[n++] = s;
         } else if (strcmp(s.value, s.option->preset) != 0) {
-            lacks_period |= strcmp(s.option->name, TOPIC_QUEUE_PERIOD) == 0;
             text_list_add(&t->skipped_settings, "%s=%s: it needs feature level %d", s.option->name,
                           s.value, needed);
         }
     }
     wanted->copied_n = n;
-    if (lacks_period) keep_jobs_without_period(wanted);
 }
 
 static enum status plan_settings(struct planning *p, struct watched_topic *t,
@@ -325,24 +305,21 @@ static enum status plan_settings(struct planning *p, struct watched_topic *t,
     if (row != NULL)
         ASSERT(query_topic_configs(mirror_watch_store(p->batch->watch), a, row->topic_id,
                                    &stored) == STATUS_OK);
-    enum status status =
-        topic_plan_settings(&wanted, &stored, &p->defaults,
-                            store_feature_level(mirror_watch_store(p->batch->watch)), a, out, err);
+    enum status status = topic_plan_settings(&wanted, &stored, &p->defaults, a, out, err);
     if (status != STATUS_OK) return status;
     if (row == NULL)
         topic_plan_inherit(&wanted,
                            former_topics_predecessor(&w->row.stored, mirror_watch_store(w), a,
                                                      slice_of_text(t->name)),
                            out);
-    int32_t level = store_feature_level(mirror_watch_store(w));
     if (is_staging(w, t->name))
-        return queue_plan_staging(level, row != NULL ? row->stored.phase : w->row.stored.phase,
+        return queue_plan_staging(row != NULL ? row->stored.phase : w->row.stored.phase,
                                   &r->configs, &stored, a, out, err);
     struct tiering_copy tiering = { .stated = wanted.tiering,
                                     .is_untiered_by_cluster = wanted.is_untiered_by_cluster,
                                     .has_bucket = w->all->opts.node->bucket != NULL,
                                     .is_reverse = w->row.stored.is_reverse,
-                                    .feature_level = level };
+                                    .feature_level = store_feature_level(mirror_watch_store(w)) };
     if (!topic_plan_tiering(tiering, &stored, out))
         text_list_add(&t->skipped_settings,
                       "remote.storage.enable=true: the copy sets it to false");

@@ -79,8 +79,8 @@ static void plan_row(const struct config_rows *stored, const char *name, const c
 
 enum status topic_plan_settings(const struct mirror_settings *wanted,
                                 const struct config_rows *stored,
-                                const struct topic_config *defaults, int32_t feature_level,
-                                struct arena *a, struct config_entry_array *out, struct err *err)
+                                const struct topic_config *defaults, struct arena *a,
+                                struct config_entry_array *out, struct err *err)
 {
     struct topic_config result = *defaults;
     if (!config_entry_array_init(out, a, 2 * (uint32_t)topic_options_count()))
@@ -90,11 +90,10 @@ enum status topic_plan_settings(const struct mirror_settings *wanted,
         const struct topic_option *option = topic_option(i);
         if (!mirror_settings_decide(wanted, option)) continue;
         const struct mirror_setting s = wanted_of(wanted, option);
-        bool can_inherit = feature_level >= FEATURE_LEVEL_5;
         const char *inherited_name = arena_printf(a, TOPIC_INHERITED_PREFIX "%s", option->name);
         if (inherited_name == NULL) return STATUS_NO_MEMORY;
-        if (can_inherit) plan_row(stored, inherited_name, s.inherited, out);
-        plan_row(stored, option->name, s.is_own || !can_inherit ? s.value : NULL, out);
+        plan_row(stored, inherited_name, s.inherited, out);
+        plan_row(stored, option->name, s.is_own ? s.value : NULL, out);
         topic_config_apply(&result, slice_of_text(option->name), slice_of_text(s.value));
     }
     return topic_config_check(&result, err);

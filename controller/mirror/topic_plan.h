@@ -36,12 +36,11 @@ enum source_presence topic_plan_presence(const struct mirror_topic_row *copy,
                                          const struct kafka_topic *source);
 
 /* The entries that turn `stored` into `wanted`. Settings that a mirror does not copy are left alone.
- * Below feature level 5, the defaults of the source become the topic's own settings.
  * Returns INVALID with the cause if the result contradicts itself, or NO_MEMORY. */
 enum status topic_plan_settings(const struct mirror_settings *wanted,
                                 const struct config_rows *stored,
-                                const struct topic_config *defaults, int32_t feature_level,
-                                struct arena *a, struct config_entry_array *out, struct err *err);
+                                const struct topic_config *defaults, struct arena *a,
+                                struct config_entry_array *out, struct err *err);
 
 /* Adds to the result of topic_plan_settings the local settings, such as tiering, that the topic had
  * before it was deleted for a new copy. `before` may be NULL. */

@@ -450,7 +450,7 @@ bool user_plan_record(const struct user_plan *p, struct arena *a, struct metadat
     const struct stored_mirror *m = p->mirror;
     struct metadata_command_update_mirror *x = &out->update_mirror;
     int32_t level = store_feature_level(p->store);
-    if (!m->is_standby || level < FEATURE_LEVEL_7) return false;
+    if (!m->is_standby) return false;
     out->kind = METADATA_COMMAND_UPDATE_MIRROR;
     metadata_command_update_mirror_init(x);
     x->name = m->name;

@@ -224,11 +224,10 @@ static enum status merge(struct restorer *r, const struct survey_result *found)
     }
     struct merge_summary m;
     enum status s = merge_image(r->staging, found->newest, &m, &r->err);
-    if (store_feature_level(r->staging) >= FEATURE_LEVEL_4)
-        text_add(&r->report,
-                 "Brokers keep no schemas. If the built-in registry had any%s, import them "
-                 "with their old ids; see docs/reference/schema-registry.md.\n",
-                 r->opts.path != NULL ? " that the backup lacks" : "");
+    text_add(&r->report,
+             "Brokers keep no schemas. If the built-in registry had any%s, import them "
+             "with their old ids; see docs/reference/schema-registry.md.\n",
+             r->opts.path != NULL ? " that the backup lacks" : "");
     if (r->opts.path == NULL) {
         report_rebuilt(r, found->newest, &m);
         return s;

@@ -321,13 +321,8 @@ static bool parse_body(struct rest_call *c)
 
 static bool need_tables(struct rest_call *c)
 {
-    struct err err;
-    int32_t level = store_feature_level(c->store);
-    if (level == FEATURE_LEVEL_UNKNOWN)
+    if (store_feature_level(c->store) < FEATURE_LEVEL_PREVIOUS)
         rest_fail(c, REST_NO_LEADER, "This controller has no metadata yet. Try again.");
-    else if (feature_level_require(level, FEATURE_LEVEL_4, "The schema registry", &err) !=
-             STATUS_OK)
-        rest_fail(c, REST_NOT_PERMITTED, "%s", err.text);
     return c->status == 0;
 }
 

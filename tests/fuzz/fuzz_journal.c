@@ -140,15 +140,13 @@ static void ignore_index(void *owner, uint64_t index)
 
 static void recover_call(void *arg)
 {
-    static const int32_t feature_level = 2;
     static const struct rlog_events events = { .on_durable = ignore_index,
                                                .on_disk_full = ignore_index };
     struct run *run = arg;
     struct err err;
     struct journal_options options = { .env = run->s.env,
                                        .hard_state = run->shard.hard_state,
-                                       .folder = "data",
-                                       .feature_level = &feature_level };
+                                       .folder = "data" };
     assert(journal_open(&options, &run->shard.journal, &err) == STATUS_OK);
     run->status = STATUS_BUSY;
     run->open = (struct rlog_open){

@@ -3,7 +3,6 @@
 #include "tests/unit/broker/partition/trio.h"
 
 #include "broker/partition/partition_impl.h"
-#include "common/base/feature_level.h"
 #include "common/compress/recompress.h"
 
 static struct trio *start(int nodes, const char *name, const char *value)
@@ -215,22 +214,6 @@ TEST(acks_all_is_rejected_while_the_isr_is_too_small)
     trio_free(t);
 }
 
-static int32_t level_1(void *arg)
-{
-    return FEATURE_LEVEL_1;
-}
-
-TEST(value_stored_by_the_release_fails_no_write_during_a_rolling_upgrade)
-{
-    struct trio *t = start(3, "min.insync.replicas", "3");
-    int leader = trio_leader(t);
-    t->node[leader]->shard.feature_level = level_1;
-    trio_kill(t, follower_of(leader), SIM_KILL);
-    trio_run(t, 60000);
-    assert_int_equal(trio_write(t, leader, 1, 10, NULL), STATUS_OK);
-    trio_free(t);
-}
-
 TEST(min_insync_replicas_is_capped_at_the_replication_factor)
 {
     struct trio *t = start(3, "min.insync.replicas", "100");
@@ -242,14 +225,8 @@ TEST(min_insync_replicas_is_capped_at_the_replication_factor)
 
 enum { MEMORY_BYTES = 1 << 20, ENTRIES_MAX = MEMORY_BYTES / 4 / PRODUCER_BYTES, PRODUCERS = 3000 };
 
-static int32_t level_2(void *arg)
-{
-    return FEATURE_LEVEL_2;
-}
-
 static void write_as_many_producers(struct trio *t)
 {
-    for (int i = 1; i <= t->n; i++) t->node[i]->node.account.limit_bytes = MEMORY_BYTES;
     for (int id = 0; id < PRODUCERS; id++) {
         trio_idempotent(t, trio_leader(t), &t->append[id % 50], id, 0, 0, 1);
         if (id % 50 == 49) trio_run(t, 200);
@@ -271,7 +248,7 @@ TEST(all_replicas_forget_the_same_producers_when_memory_is_short)
 {
     struct trio *t = start(3, "retention.ms", "-1");
     int leader = trio_leader(t), follower = follower_of(leader);
-    for (int i = 1; i <= 3; i++) t->node[i]->shard.feature_level = level_2;
+    for (int i = 1; i <= t->n; i++) t->node[i]->node.account.limit_bytes = MEMORY_BYTES;
     write_as_many_producers(t);
     assert_in_range(t->node[leader]->shard.producers.count, ENTRIES_MAX / 2,
                     ENTRIES_MAX + ENTRIES_MAX / 16);
@@ -286,15 +263,14 @@ TEST(all_replicas_forget_the_same_producers_when_memory_is_short)
     trio_free(t);
 }
 
-TEST(below_feature_level_2_producers_are_bounded_without_a_log_entry)
+TEST(a_follower_with_less_memory_than_its_leader_bounds_its_producers_by_itself)
 {
-    struct trio *t = start(1, "retention.ms", "-1");
-    struct replica_facts before, after;
-    replica_facts(t->node[1]->replica, &before);
+    struct trio *t = start(3, "retention.ms", "-1");
+    int leader = trio_leader(t), follower = follower_of(leader);
+    t->node[follower]->node.account.limit_bytes = MEMORY_BYTES;
     write_as_many_producers(t);
-    replica_facts(t->node[1]->replica, &after);
-    assert_int_equal(after.last_index - before.last_index, PRODUCERS);
-    assert_in_range(t->node[1]->shard.producers.count, ENTRIES_MAX,
+    assert_int_equal(t->node[leader]->shard.producers.count, PRODUCERS);
+    assert_in_range(t->node[follower]->shard.producers.count, ENTRIES_MAX,
                     2 * ENTRIES_MAX + ENTRIES_MAX / 16);
     trio_free(t);
 }

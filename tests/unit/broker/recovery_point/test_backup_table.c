@@ -50,7 +50,7 @@ static void upload_records(void)
 
 static struct buf *encode(void)
 {
-    return backup_table_encode(&table, now_ms, DELETED_OFFSETS_MAX);
+    return backup_table_encode(&table, now_ms);
 }
 
 static void expect_backup(const char *jobs)

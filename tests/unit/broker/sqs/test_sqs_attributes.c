@@ -1,14 +1,12 @@
 #include <stdlib.h>
 
 #include "broker/sqs/sqs_attributes.h"
-#include "common/base/feature_level.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/topic_role.h"
 #include "tests/lib/c/test.h"
 
 static struct arena arena = { .limit_bytes = SIZE_MAX };
 static struct sqs_attributes wanted;
-static int32_t level = FEATURE_LEVEL_6;
 
 static enum sqs_code parse(const char *name, const char *value)
 {
@@ -26,7 +24,7 @@ static const char *store(const char *name, const char *value, const struct clust
     struct topic_value parsed;
     const char *text = "";
     assert_int_equal(parse(name, value), SQS_OK);
-    sqs_attributes_store(&wanted, topic, level, &arena, &s);
+    sqs_attributes_store(&wanted, topic, &arena, &s);
     for (const struct config_entry *x = s.at; x < s.at + s.n; x++) {
         if (!slice_is_null(x->value))
             assert_int_equal(topic_value_parse(topic_option_find(x->name), x->value, &parsed, NULL),
@@ -82,27 +80,20 @@ TEST(defaults_and_ranges_equal_those_of_the_topic_settings)
     }
 }
 
-TEST(messages_expire_only_if_a_shorter_period_is_asked_for)
+TEST(a_new_queue_has_no_period_unless_one_is_asked_for)
 {
-    struct cluster_topic created = created_queue(400000);
     assert_string_equal(store("Policy", "", NULL), "flotilla.queue.retention=true ");
-    assert_string_equal(store("MessageRetentionPeriod", "60", &created),
-                        "flotilla.queue.retention=false retention.ms=60000 segment.ms=15000 ");
-    assert_string_equal(store("MessageRetentionPeriod", "1209600", &created),
-                        "flotilla.queue.retention=true retention.ms= segment.ms= ");
 }
 
-TEST(from_level_7_the_period_is_a_setting_of_its_own_and_replaces_the_older_form)
+TEST(the_period_is_a_setting_of_its_own_and_replaces_the_older_form)
 {
     struct cluster_topic older = created_queue(400000), adopted = plain_topic(3600000);
-    level = FEATURE_LEVEL_7;
     assert_string_equal(store("MessageRetentionPeriod", "60", NULL),
                         "flotilla.queue.retention=true flotilla.queue.period.ms=60000 ");
     assert_string_equal(
         store("MessageRetentionPeriod", "", &older),
         "flotilla.queue.retention=true flotilla.queue.period.ms= retention.ms= segment.ms= ");
     assert_non_null(strstr(store("MessageRetentionPeriod", "60", &adopted), "retention.ms=60000"));
-    level = FEATURE_LEVEL_6;
 }
 
 TEST(an_explicit_longest_period_is_stored_also_for_a_queue_that_reads_so_already)
@@ -110,11 +101,9 @@ TEST(an_explicit_longest_period_is_stored_also_for_a_queue_that_reads_so_already
     struct cluster_topic endless = plain_topic(3600000), adopted = plain_topic(3600000);
     const char *expected = "flotilla.queue.retention=true flotilla.queue.period.ms=1209600000 ";
     endless.config.has_queue_retention = true;
-    level = FEATURE_LEVEL_7;
     assert_string_equal(store("MessageRetentionPeriod", "1209600", NULL), expected);
     assert_string_equal(store("MessageRetentionPeriod", "1209600", &endless), expected);
     assert_string_equal(store("MessageRetentionPeriod", "", &adopted), "retention.ms=-1 ");
-    level = FEATURE_LEVEL_6;
 }
 
 TEST(the_longest_period_never_costs_an_adopted_topic_its_history)

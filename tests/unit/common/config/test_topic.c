@@ -39,7 +39,7 @@ TEST(every_default_is_valid_and_equals_the_default_config)
         topic_config_text(&c, o, &text);
         assert_string_equal(text.text, o->preset);
         assert_string_equal(parse(o->name, o->preset), o->preset);
-        int32_t level = topic_value_feature_level(o, o->preset, 1);
+        int32_t level = topic_value_feature_level(o, o->preset);
         assert_int_equal(level,
                          strcmp(o->name, TOPIC_FENCED_BY) == 0 ? FEATURE_LEVEL_8 : FEATURE_LEVEL_7);
         of_queues += topic_option_is_queue(o);

@@ -53,7 +53,7 @@ TEST(a_problem_that_forbids_a_stop_fails_the_check_at_every_feature_level)
     for (enum problem_code code = 0; code < PROBLEM_CODES; code++)
         if (problem_row(code)->forbids_stop &&
             code != PROBLEM_TOPIC_TWO_REPLICAS) /* it never passes */
-            assert_true(problem_severity_at(code, FEATURE_LEVEL_1) > PROBLEM_SEVERITY_WARNING);
+            assert_true(problem_severity_at(code, FEATURE_LEVEL_7) > PROBLEM_SEVERITY_WARNING);
 }
 
 TEST(a_broker_in_an_unknown_state_or_without_a_recent_heartbeat_is_a_problem)
@@ -76,15 +76,12 @@ TEST(replacing_a_broker_is_lossy_unless_it_is_known_to_be_spare)
     assert_false(evaluate(s, PROBLEM_BROKER_DATA_LOST).is_lossy);
 }
 
-TEST(a_problem_that_an_older_release_accepted_is_a_warning_until_the_upgrade_is_finalized)
+TEST(a_leftover_replica_fails_the_check)
 {
     struct cluster_status_leftover_topic t = { .topic_id = { { 1 } } };
-    struct cluster_status_response s = { .feature_level = FEATURE_LEVEL_4,
-                                         .leftover_topics = { .at = &t, .n = 1 } };
+    struct cluster_status_response s = { .leftover_topics = { .at = &t, .n = 1 } };
     struct found f = evaluate(s, PROBLEM_REPLICA_LEFTOVER);
-    assert_true(f.count == 1 && f.is_healthy);
-    s.feature_level = FEATURE_LEVEL_5;
-    assert_false(evaluate(s, PROBLEM_REPLICA_LEFTOVER).is_healthy);
+    assert_true(f.count == 1 && !f.is_healthy);
 }
 
 TEST(many_problems_are_counted_and_a_name_like_an_option_stays_an_operand)

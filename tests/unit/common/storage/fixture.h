@@ -40,7 +40,6 @@ struct world {
     uint64_t segment_bytes;
     size_t tail_bytes;      /* budget */
     uint64_t journal_bytes; /* 0: there is no journal */
-    int32_t feature_level;
     bool accepts_lost_journal;
 
     struct version *versions[VERSIONS_MAX];
@@ -217,8 +216,7 @@ static inline void world_start_call(void *arg)
                                        .hard_state = w->shard.hard_state,
                                        .folder = "data",
                                        .file_bytes = w->journal_bytes,
-                                       .entries_bytes = w->journal_bytes,
-                                       .feature_level = &w->feature_level };
+                                       .entries_bytes = w->journal_bytes };
     if (w->opened == STATUS_OK && w->journal_bytes > 0)
         w->opened = journal_open(&journal, &w->shard.journal, &err);
     struct rlog_birth birth = world_birth();
@@ -252,7 +250,6 @@ static inline void world_init(struct world *w, uint64_t seed, const struct sim_d
     *w = (struct world){ .s = sim_single_new(seed, NULL, opts),
                          .segment_bytes = 1 << 20,
                          .tail_bytes = 1 << 20,
-                         .feature_level = FEATURE_LEVEL_2,
                          .term = 1,
                          .durable = BASE };
     w->versions[w->versions_n++] = calloc(1, sizeof(struct version));

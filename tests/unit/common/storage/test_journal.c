@@ -9,12 +9,11 @@
 
 enum { ROTATION_MS = 9000, IDLE_MS = 20000 };
 
-static struct world *world_at_level(int32_t feature_level)
+static struct world *world_with_journal(void)
 {
     struct world *w = malloc(sizeof *w);
     world_init(w, 1, NULL);
     w->journal_bytes = KIB(64);
-    w->feature_level = feature_level;
     sim_disk_options(w->s.disk)->loss = SIM_LOSS_ALL;
     assert_int_equal(world_start(w), STATUS_OK);
     assert_true(world_promise(w));
@@ -33,7 +32,7 @@ static void append_each(struct world *w, int n)
 /* The first entry is in the segment, and the `n` after it are only in the journal, one per frame. */
 static struct world *journaled_world(int n)
 {
-    struct world *w = world_at_level(FEATURE_LEVEL_2);
+    struct world *w = world_with_journal();
     world_start_journal(w);
     append_each(w, 1 + n);
     return w;
@@ -335,7 +334,7 @@ TEST(crash_during_the_first_start_after_a_lost_hard_state_block_marks_nothing)
     bool has_crashed = true;
     for (uint64_t n = 1; has_crashed; n++) {
         struct hard_state_value value;
-        struct world *w = world_at_level(FEATURE_LEVEL_2);
+        struct world *w = world_with_journal();
         run_ms(w, 3000); /* until both copies of the replica's block are current */
         sim_process_crash(w->s.process, SIM_KILL);
         sim_disk_cut(w->s.disk, "data/hard-states", 5000);
@@ -488,7 +487,7 @@ TEST(full_journal_falls_back_to_the_segment_and_resumes)
 
 TEST(journal_leaves_the_last_free_space_to_the_logs)
 {
-    struct world *w = world_at_level(FEATURE_LEVEL_2);
+    struct world *w = world_with_journal();
     sim_disk_set_others(w->s.disk,
                         sim_disk_options(w->s.disk)->size_bytes - LIMIT_DISK_HEADROOM_BYTES);
     append_each(w, 5);

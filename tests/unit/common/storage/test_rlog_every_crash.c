@@ -110,7 +110,6 @@ static void expect_it_starts(struct life *l, struct sim_disk *left, uint64_t dur
     x->sync_mode = l->w->sync_mode;
     x->segment_bytes = l->w->segment_bytes;
     x->journal_bytes = l->w->journal_bytes;
-    x->feature_level = l->w->feature_level;
     memcpy(x->versions, l->w->versions, sizeof x->versions); /* borrowed */
     x->versions_n = l->w->versions_n;
     x->durable = durable;

@@ -2,7 +2,6 @@
 #include <math.h>
 #include <string.h>
 
-#include "common/base/feature_level.h"
 #include "common/security/acl.h"
 #include "common/security/mirror_access.h"
 #include "controller/mirror/access_plan.h"
@@ -291,7 +290,7 @@ static struct source_setting setting(const char *name, const char *value, int8_t
     return source_setting_of(slice_of_text(name), slice_of_text(value), origin);
 }
 
-static const char *rows_for(struct source_setting source, int32_t feature_level)
+static const char *rows_for(struct source_setting source)
 {
     struct topic_config defaults = topic_config_default();
     struct mirror_settings plan;
@@ -299,8 +298,8 @@ static const char *rows_for(struct source_setting source, int32_t feature_level)
     const char *text = "";
     assert_true(
         mirror_settings_plan(&source, 1, &defaults, (struct settings_source){ 0 }, &arena, &plan));
-    assert_int_equal(topic_plan_settings(&plan, &(struct config_rows){ .n = 0 }, &defaults,
-                                         feature_level, &arena, &rows, NULL),
+    assert_int_equal(topic_plan_settings(&plan, &(struct config_rows){ .n = 0 }, &defaults, &arena,
+                                         &rows, NULL),
                      STATUS_OK);
     for (uint32_t i = 0; i < rows.n; i++)
         text = arena_printf(&arena, "%s%s=%s ", text, arena_text(&arena, rows.at[i].name),
@@ -310,19 +309,16 @@ static const char *rows_for(struct source_setting source, int32_t feature_level)
 
 TEST(each_setting_keeps_its_origin)
 {
-    const int32_t level = FEATURE_LEVEL_5;
     struct source_setting own = setting("retention.ms", "5", OWN);
     source_setting_add_synonym(&own, own);
     source_setting_add_synonym(&own, setting("log.retention.hours", "2", STATIC));
     source_setting_add_synonym(&own, setting("log.retention.hours", "168", BUILT_IN));
-    assert_string_equal(rows_for(own, level), "_inherited.retention.ms=7200000 retention.ms=5 ");
-    assert_string_equal(rows_for(setting("retention.ms", "9", STATIC), FEATURE_LEVEL_4),
-                        "retention.ms=9 ");
-    assert_string_equal(rows_for(setting("compression.type", "producer", OWN), level),
+    assert_string_equal(rows_for(own), "_inherited.retention.ms=7200000 retention.ms=5 ");
+    assert_string_equal(rows_for(setting("compression.type", "producer", OWN)),
                         "compression.type=producer ");
-    assert_string_equal(rows_for(setting("min.insync.replicas", "3", STATIC), level),
+    assert_string_equal(rows_for(setting("min.insync.replicas", "3", STATIC)),
                         "_inherited.min.insync.replicas=3 ");
-    assert_string_equal(rows_for(setting("min.insync.replicas", "3", BUILT_IN), level), "");
+    assert_string_equal(rows_for(setting("min.insync.replicas", "3", BUILT_IN)), "");
     for (size_t i = 0; i < topic_options_count(); i++)
         assert_true(strcmp(TOPIC_INHERITED_PREFIX, topic_option(i)->name) < 0);
 }
