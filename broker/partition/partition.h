@@ -195,11 +195,11 @@ struct partition_append {
     struct append_schemas schemas; /* only with needs_validation */
     /* Exactly once, never from inside partition_append_start.
      * OK: base_offset. Nothing was appended: NOT_LEADER, OUT_OF_ORDER, PRODUCER_FENCED, TOO_BIG,
-     * DISK_FULL, BUSY, DELETED, CLOSED, and the results of batch_validate. Outcome unknown: TIMED_OUT
-     * (was_appended), LEADERSHIP_LOST. UNREACHABLE: the ISR is smaller than min.insync.replicas,
+     * DISK_FULL, QUEUE_FULL, BUSY, DELETED, CLOSED, and the results of batch_validate. Outcome unknown: TIMED_OUT
+     * (was_appended), LEADERSHIP_LOST. UNAVAILABLE: the ISR is smaller than min.insync.replicas,
      * before or after the append (was_appended). For transactions, with nothing appended: REFUSED
      * (see txn.verdict), CONFLICT (a plain batch inside its producer's open transaction).
-     * DENIED, and UNREACHABLE with a reason: see partition_check_writable. EXISTS: nothing was
+     * DENIED, and UNAVAILABLE with a reason: see partition_check_writable. EXISTS: nothing was
      * appended, because of `duplicates`. */
     void (*cb)(struct partition_append *a, enum status result);
     uint64_t base_offset;
@@ -226,7 +226,7 @@ struct partition_append {
 };
 void partition_append_start(struct partition *p, struct partition_append *a);
 /* OK unless the log is a copy of another (partition_import.h), and then takes no append or trim.
- * DENIED: that lasts. UNREACHABLE: it is about to end, so the writer should try again. */
+ * DENIED: that lasts. UNAVAILABLE: it is about to end, so the writer should try again. */
 enum status partition_check_writable(const struct partition *p);
 /* A job is reading the batch, so the append cannot be forgotten now. */
 bool partition_append_is_validating(const struct partition_append *a);

@@ -182,7 +182,7 @@ struct rlog_segment_facts *partition_retained_segments(const struct partition *p
 /* partition_queue.c */
 /* Call it before the high watermark passes the batch. */
 void queue_count_batch(struct partition *p, const struct entry *e);
-/* DISK_FULL, with a reason, if the backlog has no room for the batch. */
+/* QUEUE_FULL, with a reason, if the backlog has no room for the batch. */
 enum status queue_admit(struct partition *p, struct partition_append *a);
 /* These four call the functions of struct queue_readers. */
 bool queue_has_missed_setting(const struct partition *p);

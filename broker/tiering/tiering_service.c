@@ -158,9 +158,9 @@ static void follow_settings_soon(struct tiering_service *s);
 static enum status check_writable(void *service, const struct partition *p)
 {
     if (!needs_gap(service, p))
-        return tiering_is_restoring(service, p) ? STATUS_UNREACHABLE : STATUS_OK;
+        return tiering_is_restoring(service, p) ? STATUS_UNAVAILABLE : STATUS_OK;
     follow_settings_soon(service); /* in case the proposal of the gap has failed */
-    return STATUS_UNREACHABLE;
+    return STATUS_UNAVAILABLE;
 }
 
 static enum status apply_batch(void *state, const struct record_batch *b)

@@ -217,7 +217,7 @@ const struct config_option config_options[] = {
       .help =
           "Claim of a token that lists the user's groups, which ACLs name as Group:NAME. Dots select "
           "a nested claim, as in realm_access.roles. Empty means that users have no groups. Set it "
-          "on every node that accepts tokens, after any upgrade has been finalized." },
+          "on every node that accepts tokens." },
     { "oauth.groups_separator", OPTIONAL_TEXT, OF_BOTH(security.oauth.groups_separator),
       .help =
           "Text between the groups of a claim that is one string, such as a comma or a space. "

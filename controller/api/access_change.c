@@ -19,7 +19,7 @@ const struct access *access_of_call(const struct admin_call *c)
     return store_access(metadata_group_store(c->controller->metadata));
 }
 
-struct admin_outcome access_check_read(struct admin_call *c, enum acl_operation operation)
+struct admin_outcome access_check_call(struct admin_call *c, enum acl_operation operation)
 {
     struct admin_outcome refusal = admin_admit(c);
     return refusal.code != 0 ? refusal : admin_authorize_cluster(c, operation);

@@ -17,7 +17,7 @@ static inline struct access_error access_error_of(struct admin_outcome outcome)
 }
 
 /* Checks that this controller leads and that the client may perform the operation on the cluster. */
-struct admin_outcome access_check_read(struct admin_call *c, enum acl_operation operation);
+struct admin_outcome access_check_call(struct admin_call *c, enum acl_operation operation);
 /* Passes on an earlier refusal. Otherwise refuses more than LIMIT_ACCESS_CHANGES. */
 struct admin_outcome access_check_count(struct admin_call *c, struct admin_outcome refusal,
                                         uint64_t changes);
