@@ -5,6 +5,7 @@ import re
 
 import pytest
 from cluster import ACCEPTS_ACLS, eventually
+from confirmations import open_question
 from confluent_kafka import KafkaError
 from servers.builtin_registry import record
 from servers.mirrors import PATIENCE, SMALL, GroupMember, fill, records, wait_copied
@@ -100,6 +101,20 @@ def test_dry_run_knows_the_obstacles_and_a_refused_return_changes_nothing(east, 
     assert east.ask("mirror", "list") == []
     done = go_back(east, west, tmp_path, "--yes", *PATIENCE)
     assert (done.returncode, [row["records"] for row in json.loads(done.stdout)["tails"]]) == (0, [1]), done.stderr
+
+
+def test_return_is_refused_if_its_mirror_is_replaced_during_the_question(east, west, tmp_path):
+    fill(east, "orders")
+    fail_over(east, west)
+    line = f"mirror return east --to {east.controller_addresses} --tails {tmp_path} --timeout 5m"
+    with open_question(west, line, 1):
+        west.flotilla("mirror", "delete", "east", "--yes")
+        west.flotilla("topic", "delete", "orders", "--wait")
+        fail_over(east, west)
+    assert east.ask("mirror", "list") == []
+    with open_question(west, f"{line} --no-promote", 0):
+        pass
+    assert len(east.ask("mirror", "list")) == 1
 
 
 def test_return_waits_for_consumers_and_resumes_from_each_stage(east, west, tmp_path):
