@@ -185,7 +185,8 @@ struct history_file *history_file_open(struct env *env, const char *directory,
         (void)env_path_sync_folder(env, directory);
     }
     load(f);
-    if (!f->was_left_open && f->size_bytes > 0) note_all_synced(f);
+    if (!f->was_left_open && f->size_bytes > 0 && *feature_level >= FEATURE_LEVEL_PREVIOUS)
+        note_all_synced(f);
     return f;
 }
 
