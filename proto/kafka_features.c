@@ -65,6 +65,14 @@ struct api_versions_request kafka_features_request(void)
                                           .node_id = -1 };
 }
 
+int32_t kafka_features_level(const struct api_versions_response *a)
+{
+    for (uint32_t i = 0; i < a->finalized_features.n; i++)
+        if (slice_equal_text(a->finalized_features.at[i].name, FLOTILLA_FEATURE))
+            return a->finalized_features.at[i].version_max_level;
+    return FEATURE_LEVEL_UNKNOWN;
+}
+
 bool kafka_features_are_flotillas(const struct api_versions_response *a)
 {
     for (uint32_t i = 0; i < a->supported_features.n; i++)

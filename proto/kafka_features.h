@@ -21,6 +21,8 @@ bool kafka_features_describe(int32_t feature_level, struct arena *arena,
 /* ApiVersions reports features from this version on. */
 enum { KAFKA_FEATURES_API_VERSION = 3 };
 struct api_versions_request kafka_features_request(void);
+/* The finalized flotilla.version, or FEATURE_LEVEL_UNKNOWN. */
+int32_t kafka_features_level(const struct api_versions_response *a);
 bool kafka_features_are_flotillas(const struct api_versions_response *a);
 
 #endif

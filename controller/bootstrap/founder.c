@@ -308,6 +308,13 @@ static void join(struct founder *f, struct uuid cluster)
         say_join(f, cluster);
         return;
     }
+    if (!in->has_level) return;
+    /* It would become a voter and then exit, which can cost the cluster its quorum. */
+    if (in->feature_level < f->opts.node->identity.feature_level_min) {
+        say(f,
+            "the cluster's feature level is too low for this program; run the cluster's own release here");
+        return;
+    }
     f->state = (struct founding_state){ .cluster = in->cluster,
                                         .feature_level = FEATURE_LEVEL_OLDEST,
                                         .replica_id = in->replica_id,

@@ -1,9 +1,11 @@
-/* Asks the other configured controllers, with ControllerDiscover, how far their bootstrap is. */
+/* Asks the other configured controllers, with ControllerDiscover, how far their bootstrap is. One that
+ * invites this controller is also asked for the cluster's feature level, with ApiVersions. */
 #include <stdio.h>
 #include <strings.h>
 
 #include "controller/bootstrap/founder_private.h"
 #include "proto/gen/api.h"
+#include "proto/kafka_features.h"
 
 enum { ASK_MS = 2000 };
 
@@ -80,19 +82,46 @@ bool founder_take_member(const struct controller_member *from, struct founding_m
 
 /* Does it name this very folder as a member? An older one of ours, under the same node id, has
  * another folder: what it promised is lost, so it never votes again. */
-static void look_for_invitation(struct founder *f, const struct controller_discover_response *a)
+static bool look_for_invitation(struct founder *f, const struct controller_discover_response *a)
 {
     const struct identity *self = &f->opts.node->identity;
     struct invitation found = { .cluster = a->cluster_id };
     for (uint32_t i = 0; i < a->controllers.n && i < FOUNDING_MEMBERS_MAX; i++) {
         const struct controller_member *m = &a->controllers.at[i];
-        if (!founder_take_member(m, &found.members[found.members_n++])) return;
+        if (!founder_take_member(m, &found.members[found.members_n++])) return false;
         if (m->node_id != self->process.node_id || !uuid_equal(m->folder_id, self->folder_id))
             continue;
         found.is_there = true;
         found.replica_id = m->replica_id;
     }
     if (found.is_there) f->invitation = found;
+    return found.is_there;
+}
+
+static void on_level(struct call *c, enum status result, struct reader *body)
+{
+    struct founder_peer *p = CONTAINER_OF(c, struct founder_peer, ask);
+    struct invitation *in = &p->founder->invitation;
+    struct api_versions_response a;
+    struct arena arena;
+    p->is_asking = false;
+    if (result != STATUS_OK || p->founder->is_closing) return;
+    arena_init(&arena, KIB(64));
+    api_versions_response_decode(body, KAFKA_FEATURES_API_VERSION, &arena, &a);
+    in->has_level = reader_done(body) == STATUS_OK;
+    in->feature_level = in->has_level ? kafka_features_level(&a) : FEATURE_LEVEL_UNKNOWN;
+    arena_close(&arena);
+    founder_decide_soon(p->founder);
+}
+
+static void ask_level(struct founder_peer *p)
+{
+    const struct api_versions_request q = kafka_features_request();
+    struct writer w;
+    call_begin(&p->ask, p->link, API_API_VERSIONS, KAFKA_FEATURES_API_VERSION, &w);
+    api_versions_request_encode(&w, KAFKA_FEATURES_API_VERSION, &q);
+    p->is_asking = true;
+    call_send(&p->ask, &w, ASK_MS, on_level);
 }
 
 /* Whoever is to be a member has said hello: its folder is named in the genesis. */
@@ -119,7 +148,8 @@ static void take_description(struct founder_peer *p, const struct controller_dis
     x->genesis = a->genesis_id;
     if (!uuid_equal(a->genesis_id, f->state.cluster)) x->has_acknowledged = false;
     note_list(p, &a->configured);
-    if (a->is_founded) look_for_invitation(f, a);
+    if (a->is_founded && look_for_invitation(f, a) && !f->is_closing && p->link != NULL)
+        ask_level(p);
     if (!has_cluster && x->has_same_list)
         mesh_want(f->opts.node->mesh, (struct process_id){ p->node_id, PROCESS_CONTROLLER },
                   &p->at);

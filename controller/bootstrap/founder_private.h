@@ -24,6 +24,8 @@ struct founder_peer {
 /* That a founded controller named this folder as a member. */
 struct invitation {
     bool is_there;
+    bool has_level;        /* the inviter has reported the next field */
+    int32_t feature_level; /* of the cluster */
     struct uuid cluster;
     uint64_t replica_id;
     struct founding_member members[FOUNDING_MEMBERS_MAX];

@@ -15,10 +15,7 @@ bool mirror_excludes_schemas(const struct mirror_selection *s)
 
 bool mirror_features_have_registry(const struct api_versions_response *a)
 {
-    for (uint32_t i = 0; a != NULL && i < a->finalized_features.n; i++)
-        if (slice_equal_text(a->finalized_features.at[i].name, FLOTILLA_FEATURE))
-            return a->finalized_features.at[i].version_max_level >= FEATURE_LEVEL_4;
-    return false;
+    return a != NULL && kafka_features_level(a) >= FEATURE_LEVEL_4;
 }
 
 /* Records can still name the schema of a subject that was deleted, but not permanently. */

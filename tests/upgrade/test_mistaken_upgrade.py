@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 import release_data
-from cluster import build_bin, eventually
+from cluster import TestCluster, build_bin, eventually
 from hosts.chart import has_helm, render, run
 from release import PREVIOUS_LEVEL, V0_1, V0_6, binaries
 
@@ -70,3 +70,24 @@ def test_a_new_program_exits_and_the_old_one_starts_again_until_the_cluster_is_f
             node.stop()
             node.start()
             node.wait_ready(PATIENCE_S)
+
+
+def test_an_empty_new_controller_joins_an_old_cluster_only_once_that_is_finalized(tmp_path):
+    cluster = TestCluster(tmp_path / "cluster", controllers=3, brokers=3, binaries=binaries())
+    subprocess.run(["tar", "-xJf", V0_1.fixtures / "data.tar.xz", "-C", cluster.folder], check=True)
+    old, new = [cluster[name] for name in ("controller1", "broker1", "broker2", "broker3")], cluster["controller2"]
+    try:
+        for node in old:
+            node.start()
+        for node in old:
+            node.wait_ready(PATIENCE_S)
+        cluster.change(binaries=build_bin())
+        new.start()
+        cluster.change(binaries=binaries())
+        eventually("added", lambda: cluster.run("controller", "add", f"2@{new.address('control')}").returncode == 0)
+        eventually("the reason", lambda: "feature level is too low" in new.not_ready(), PATIENCE_S)
+        cluster.flotilla("topic", "create", "with-a-quorum", "--wait")
+        eventually("finalized", lambda: cluster.ask("cluster", "upgrade", "--finalize"), PATIENCE_S)
+        new.wait_ready(PATIENCE_S)
+    finally:
+        cluster.down(seconds=5)
