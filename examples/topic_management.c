@@ -113,8 +113,8 @@ static bool delete(struct example *e)
     delete_topics_topic_array_init(&q.topics, &e->arena, 1);
     q.topics.at[0].name = slice_of_text(e->topic);
     q.timeout_ms = TIMEOUT_MS;
-    enum status s =
-        admin_delete_topics(e->controllers, &q, TIMEOUT_MS + 1000, &e->arena, &r, &e->err);
+    enum status s = controllers_ask(e->controllers, &admin_delete_topics_api, &q, TIMEOUT_MS + 1000,
+                                    &e->arena, &r, &e->err);
     if (!is_answered(e, "delete", s) || r.topics.n != 1) return false;
     if (!is_accepted("delete", r.topics.at[0].error_code, r.topics.at[0].error_message))
         return false;
