@@ -210,7 +210,7 @@ oauth.principal_claim: sub
 
 # Claim of a token that lists the user's groups, which ACLs name as Group:NAME. Dots select a
 # nested claim, as in realm_access.roles. Empty means that users have no groups. Set it on every
-# node that accepts tokens, after any upgrade has been finalized.
+# node that accepts tokens.
 # Allowed: text of 0 to 511 bytes.
 oauth.groups_claim: ""
 
