@@ -8,9 +8,10 @@
 /* Each is a reason, or NULL if nothing is known to prevent the change. */
 struct topic_restrictions {
     const char *produce, *trim, *grow, *deletion;
-    bool is_standby; /* a switch takes back what groups have committed here */
 };
 
 struct topic_restrictions topic_restrictions_of(struct cli *cli, const char *topic);
+/* One of the topics that is a standby's copy, or NULL. It takes one request for all of them. */
+const char *topic_find_standby_copy(struct cli *cli, const char *const *topics, size_t n);
 
 #endif
