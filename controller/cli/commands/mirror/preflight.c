@@ -105,9 +105,8 @@ static void check_settings(struct inspection *x)
                                         preflight_copies_schemas(x) };
         bool fits = mirror_settings_plan(t->at, t->n, &defaults, from, &x->arena, &plan);
         ASSERT(fits);
-        if (plan.copies_schemas)
-            for (size_t i = 0; i < plan.skipped_n; i++)
-                findings_add(x->findings, FINDING_WARNING, "settings", name, "%s", plan.skipped[i]);
+        for (size_t i = 0; i < plan.skipped_n; i++)
+            findings_add(x->findings, FINDING_WARNING, "settings", name, "%s", plan.skipped[i]);
     }
 }
 
