@@ -124,7 +124,7 @@ def test_group_resumes_shows_its_lag_and_is_restored_by_the_printed_commands(sh)
     sh("flotilla topic create lagging -p 2; seq 5 | flotilla produce lagging -p 1")
     assert sh(f"flotilla consume lagging -g {group} -n 2") == "1\n2\n"
     assert lag() == 3
-    for destructive in (f"reset {group} lagging --to-latest", f"delete {group}"):
+    for destructive in (f"reset {group} lagging --to end", f"delete {group}"):
         sh(f"flotilla group {destructive}")
         sh.undo()
     assert sh(f"flotilla consume lagging -g {group}") == "3\n4\n5\n"

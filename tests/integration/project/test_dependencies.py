@@ -38,7 +38,7 @@ def test_missing_libraries_and_headers_and_a_later_libraft_are_named(tmp_path):
     without_headers = (f"-DCMAKE_FIND_ROOT_PATH={tmp_path}", "-DCMAKE_FIND_ROOT_PATH_MODE_INCLUDE=ONLY")
     assert configure(tmp_path, {"raft": "0.22.2", "cjose": None, "snappy": None}, *without_headers) == {
         "raft": "found version 0.22.2", "cjose": "not found", "snappy": "not found", "uthash.h": "not found",
-        "google/protobuf/compiler/parser.h": "not found"}
+        "unistring": "not found", "google/protobuf/compiler/parser.h": "not found"}
 
 
 @pytest.mark.parametrize(("option", "needed"), [("-DCMAKE_C_FLAGS=-U__GNUC__ -D__GNUC__=15", "GCC 16"),
