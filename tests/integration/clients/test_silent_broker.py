@@ -180,7 +180,9 @@ def test_a_transaction_commits_across_the_closing_of_its_connections(start_clust
         eventually("a connection is closed", lambda: write() or reconnects(cluster), WAIT_S)
         write()
         producer.commit_transaction(WAIT_S)
-        assert cluster.flotilla("consume", "t").split() == list(map(str, range(next(numbers))))
+        expected = list(map(str, range(next(numbers))))
+        # The markers follow the response to EndTxn.
+        assert eventually("the commit is visible", lambda: cluster.flotilla("consume", "t").split(), WAIT_S) == expected
 
 
 @pytest.mark.full
