@@ -94,6 +94,8 @@ struct kafka_log *kafka_read_compacted(struct kafka *k, const char *topic, int32
                                        uint64_t max_ms);
 void kafka_log_free(struct kafka_log *log);
 uint64_t kafka_log_end(const struct kafka_log *log);
+/* The number of offsets below the end that lie outside the gaps of forced recoveries. */
+uint64_t kafka_log_offsets(const struct kafka_log *log);
 /* Of what was there to be read. */
 uint64_t kafka_log_start(const struct kafka_log *log);
 

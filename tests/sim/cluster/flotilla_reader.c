@@ -125,6 +125,11 @@ void kafka_log_free(struct kafka_log *log)
     free(log);
 }
 
+uint64_t kafka_log_offsets(const struct kafka_log *log)
+{
+    return log->n;
+}
+
 uint64_t kafka_log_end(const struct kafka_log *log)
 {
     return log->end;

@@ -59,7 +59,7 @@ static inline void read_and_check(struct flotilla *f, struct kafka *k, const cha
     struct kafka_log *log = kafka_read(k, topic, 0, 20000);
     WANT(f, log != NULL);
     kafka_check(log, &w, 1, r);
-    assert_int_equal(kafka_log_end(log), kafka_writer_acked(w));
+    assert_int_equal(kafka_log_offsets(log), kafka_writer_acked(w));
     kafka_log_free(log);
 }
 

@@ -689,12 +689,14 @@ static void shorten_log(void *arg, uint64_t seed)
     if (!operator_resolves(&o, 5 * PATIENCE_MS)) fail_msg("%s (%s)", o.problem, o.error);
 
     produce(&w, 50);
-    mirror_offsets_commit(&c, "later", "single", 0, 50);
+    int64_t first_new = blocking_log_end(w.k, "single", 0) - 50;
+    assert_true(seed % 2 == 1 ? first_new == 10 : first_new > 50); /* a recovery leaves a gap */
+    mirror_offsets_commit(&c, "later", "single", 0, first_new + 40);
     restart_role(&w, BROKER(1), BROKERS);
     WANT(w.f, operator_resolves(&o, PATIENCE_MS));
-    assert_int_equal(mirror_offsets_read(&c, "ahead", "single", 0), 10);
+    assert_int_equal(mirror_offsets_read(&c, "ahead", "single", 0), first_new);
     assert_int_equal(mirror_offsets_read(&c, "early", "single", 0), 5);
-    assert_int_equal(mirror_offsets_read(&c, "later", "single", 0), 50);
+    assert_int_equal(mirror_offsets_read(&c, "later", "single", 0), first_new + 40);
     world_free(&w);
 }
 
