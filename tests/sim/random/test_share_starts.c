@@ -52,7 +52,12 @@ static void add_jobs(struct run *r)
 {
     uint32_t n = 2 + draw(r, 20);
     assert_true(r->jobs + n <= JOBS_MAX);
-    assert_int_equal(blocking_produce_values(r->at.client, TOPIC, 0, r->jobs, n), 0);
+    int16_t error = blocking_produce_values(r->at.client, TOPIC, 0, r->jobs, n);
+    if (error == KAFKA_NOT_LEADER_OR_FOLLOWER) { /* the preferred leader is taking over */
+        flotilla_settle(r->at.f, SETTLE_MS);
+        error = blocking_produce_values(r->at.client, TOPIC, 0, r->jobs, n);
+    }
+    assert_int_equal(error, 0);
     r->jobs += n;
 }
 

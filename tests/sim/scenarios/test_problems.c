@@ -444,6 +444,7 @@ STORY(a_listener_that_only_some_brokers_have_is_named)
         restart_with(BROKER(n), (const char *[]){
                                     "listeners.outside.bind=0.0.0.0:9094",
                                     TEXT("listeners.outside.advertised=outside%d:9094", n), NULL });
+        flotilla_settle(f, 30000);
         AWAIT(n < NODES ? PROBLEM_LISTENER_MISSING : PROBLEM_LISTENER_UNCHECKED);
         RUN("cluster status --wait --check --timeout 2m --listener kafka");
         assert_int_equal(operator_runs(&op, "cluster status --check --listener outside"), 1);
