@@ -33,7 +33,10 @@ void queue_receipt_format(const struct queue_receipt *receipt, char out[QUEUE_RE
 bool queue_receipt_parse(struct slice text, struct queue_receipt *out)
 {
     uint8_t bytes[RECEIPT_BYTES] = { 0 };
-    if (text.n != QUEUE_RECEIPT_TEXT_SIZE - 1 || !hex_decode(text, bytes)) return false;
+    char issued[QUEUE_RECEIPT_TEXT_SIZE]; /* a handle has only one spelling */
+    if (text.n != sizeof issued - 1 || !hex_decode(text, bytes) ||
+        !slice_equal_text(text, hex_encode(slice_of(bytes, sizeof bytes), issued)))
+        return false;
     if (bytes[0] != 0 || bytes_get_u32(bytes + CHECKSUM) != crc32c(0, bytes, CHECKSUM))
         return false;
     *out = (struct queue_receipt){

@@ -7,6 +7,7 @@
 #include "broker/gateway/exchange.h"
 #include "broker/sqs/sqs_text.h"
 #include "common/base/assert.h"
+#include "common/base/decimal.h"
 #include "common/base/json_scan.h"
 
 /* Bounds the work of matching a request's names with a message's attributes. */
@@ -35,10 +36,10 @@ static json_t *tree_of(struct slice text, uint8_t *scratch)
         text = unquote(text, scratch);
         return json_stringn_nocheck((const char *)text.at, text.n);
     }
-    if (text.at[0] != '{' && text.at[0] != '[') { /* a separator or bracket follows */
-        bool is_small = text.n < 10 && strspn((const char *)text.at, "0123456789") == text.n;
-        return is_small ? json_integer(strtol((const char *)text.at, NULL, 10))
-                        : json_loadb((const char *)text.at, text.n, JSON_DECODE_ANY, NULL);
+    if (text.at[0] != '{' && text.at[0] != '[') {
+        int64_t whole = slice_decimal(text, INT64_MAX);
+        return whole >= 0 ? json_integer(whole)
+                          : json_loadb((const char *)text.at, text.n, JSON_DECODE_ANY, NULL);
     }
     json_t *parent = text.at[0] == '{' ? json_object() : json_array();
     bool ok = true;
