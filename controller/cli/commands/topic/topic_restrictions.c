@@ -54,7 +54,8 @@ static const char *add_mirrors(struct cli *cli, const char *const *topics, size_
 
 const char *topic_find_standby_copy(struct cli *cli, const char *const *topics, size_t n)
 {
-    if (cli_controllers(cli) == NULL) return NULL;
+    /* A user who names only brokers may be unable to reach a controller, and must not wait for one. */
+    if (cli->cluster.controllers == NULL || cli_controllers(cli) == NULL) return NULL;
     return add_mirrors(cli, topics, n, &(struct topic_restrictions){ 0 });
 }
 

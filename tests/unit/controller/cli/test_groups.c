@@ -5,7 +5,6 @@
 #include "proto/gen/consumer_group_describe.h"
 #include "proto/gen/delete_groups.h"
 #include "proto/gen/describe_groups.h"
-#include "proto/gen/describe_mirrors.h"
 #include "proto/gen/fetch.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/list_groups.h"
@@ -252,9 +251,6 @@ static bool answer(struct fake *f, int server, int16_t api_key, int16_t version,
     case API_FETCH: tell_records(s, version, body, w); return true;
     case API_FIND_COORDINATOR: tell_coordinator(s, version, body, w); return true;
     case API_LIST_GROUPS: tell_groups(s, server, version, w); return true;
-    case API_DESCRIBE_MIRRORS:
-        describe_mirrors_response_encode(w, version, &(struct describe_mirrors_response){ 0 });
-        return true;
     }
     assert_int_equal(server + 1, s->coordinator); /* nobody else is asked for these */
     switch (api_key) {
