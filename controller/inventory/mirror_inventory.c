@@ -114,7 +114,7 @@ bool mirror_item_copy(const struct mirror_item *item, struct arena *a, struct mi
     for (uint32_t i = 0; i < item->remedy.n; i++)
         if (!copy_text(item->remedy.at[i], a, &out->remedy.at[i])) return false;
     return copy_text(item->name, a, &out->name) && copy_text(item->reason, a, &out->reason) &&
-           copy_text(item->detail, a, &out->detail);
+           copy_text(item->detail, a, &out->detail) && copy_text(item->kept_as, a, &out->kept_as);
 }
 
 /* ---- verdicts ---- */
