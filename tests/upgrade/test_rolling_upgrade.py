@@ -152,6 +152,7 @@ def write_level_2_data(cluster, name):
     run(cluster, f"topic create {name}.later --deliver-to {name}.jobs --wait")
     run(cluster, f"produce {name}.later --delay 1d", "pending\n")
     run(cluster, f"produce {name}.later --delay 1ms", "delivered\n")
+    assert run(cluster, f"consume dlq.{name} --follow --count 1") == "committed\n"
     assert_level_2_data_kept(cluster, name)
 
 
@@ -159,7 +160,6 @@ def assert_level_2_data_kept(cluster, name):
     for table in ("user", "acl", "quota"):
         assert name in run(cluster, f"{table} list")
     assert run(cluster, f"consume {name}.jobs --follow --count 2").split() == ["committed", "delivered"]
-    assert run(cluster, f"consume dlq.{name} --follow --count 1") == "committed\n"
     assert "CompleteCommit" in run(cluster, f"transaction describe {name}")
     assert "pending" in run(cluster, f"staged show {name}.later 0-0")
 
@@ -263,6 +263,8 @@ def change_metadata(cluster, topic):
 def assert_metadata_kept(cluster, topics):
     for topic in topics:
         assert_level_2_data_kept(cluster, topic)
+        # The redrive has moved the dead letter here, which lets its topic free it.
+        assert run(cluster, f"consume {topic}-tagged") == "committed\n"
         assert_queue_kept(cluster, topic)
         assert cluster.flotilla("consume", topic, "--timeout", "100s") == f"{topic}\n"
         group = cluster.ask("group", "describe", topic, "--timeout", "100s")
