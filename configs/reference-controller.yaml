@@ -194,6 +194,11 @@ console_hosts: ""
 # Allowed: text of 0 to 511 bytes.
 console_token_header: ""
 
+# File with the receivers of alerts. It must not be world-readable, and is reloaded when it
+# changes. Empty sends nothing.
+# Allowed: text of 0 to 511 bytes.
+notify.file: ""
+
 # Address on which the built-in schema registry serves Confluent's REST API, usually port 8081.
 # It uses HTTPS if http_tls is set, and requires a login if authentication is set. Empty turns
 # the server off.

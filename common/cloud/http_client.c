@@ -30,6 +30,7 @@ static void done(struct env_job *job)
         .status = d->status,
         .body = d->body,
         .failure = d->detail.text,
+        .cause = d->failure.text,
         .is_permanent = d->code == CURLE_PEER_FAILED_VERIFICATION || d->code == CURLE_FAILED_INIT ||
                         d->code == CURLE_SSL_CACERT_BADFILE || d->code == CURLE_WRITE_ERROR,
     };

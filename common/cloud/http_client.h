@@ -1,5 +1,5 @@
-/* The I/O interface to identity services: one small HTTP request. Real processes use libcurl, and the
- * simulator has its own implementation. Used only on the event loop. */
+/* The I/O interface to identity services and receivers of alerts: one small HTTP request. Real processes
+ * use libcurl, and the simulator has its own implementation. Used only on the event loop. */
 #ifndef FLOTILLA_CLOUD_HTTP_CLIENT_H
 #define FLOTILLA_CLOUD_HTTP_CLIENT_H
 
@@ -24,6 +24,7 @@ struct http_call_result {
     long status; /* 0 if there is no complete response */
     struct slice body;
     const char *failure; /* explains status 0 */
+    const char *cause;   /* the same, without any host or file; may be NULL */
     bool is_permanent;   /* that failure will not pass by itself, as with a bad certificate */
 };
 

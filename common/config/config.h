@@ -175,6 +175,7 @@ struct config_controller {
     bool console;
     char console_hosts[CONFIG_TEXT_SIZE];
     char console_token_header[CONFIG_TEXT_SIZE];
+    char notify_file[CONFIG_TEXT_SIZE];
     struct config_schema_registry schema_registry;
     unsigned authentication; /* of administrators: enum config_authentication, or-ed */
     struct config_security security;

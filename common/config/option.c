@@ -271,6 +271,9 @@ const struct config_option config_options[] = {
       .help =
           "HTTP header in which a sign-on proxy passes the user's signed token to the console, with or "
           "without Bearer. The oauth options verify it. Empty disables single sign-on." },
+    { "notify.file", OPTIONAL_TEXT, OF_CONTROLLER(notify_file),
+      .help = "File with the receivers of alerts. It must not be world-readable, and is reloaded "
+              "when it changes. Empty sends nothing." },
     { "schema_registry.listen", CONFIG_ADDRESS, .preset = "", OF_CONTROLLER(schema_registry.listen),
       .help =
           "Address on which the built-in schema registry serves Confluent's REST API, usually port 8081. It uses HTTPS if http_tls is set, and requires a login if authentication is set. Empty turns the server off." },

@@ -41,6 +41,15 @@ static void health_of_upgrade(struct problems *ps, const struct cluster_status_r
                            .options = { "--finalize" } });
 }
 
+static void health_of_notifications(struct problems *ps, const struct cluster_status_response *s)
+{
+    if (s->notify_failure.n > 0 &&
+        problems_add(ps, PROBLEM_NOTIFICATIONS_FAILING, "", "controller %d: %s", s->leader_id,
+                     problems_copy(ps, s->notify_failure)))
+        remedy_act(ps, REMEDY_REPAIR, REMEDY_CONTROLLER(s->leader_id),
+                   "correct notify.file or repair the receiver, and run flotilla notify test");
+}
+
 /* Causes come before their effects, so that the first problem of a severity is the one to fix. */
 bool health_evaluate(struct cluster_status_response *s, enum health_page page, struct arena *a)
 {
@@ -63,6 +72,7 @@ bool health_evaluate(struct cluster_status_response *s, enum health_page page, s
         health_of_queues(&ps, s);
         health_of_mirrors(&ps, s);
         health_of_bucket(&ps, s);
+        health_of_notifications(&ps, s);
     }
     health_of_partitions(&ps, s);
     for (uint32_t i = 0; i < s->problems.n; i++) {

@@ -110,6 +110,22 @@ static void check_cleanup(struct problems *ps, const struct cluster_status_broke
                    "fix that cause on broker %s, which retries within ten minutes", id);
 }
 
+/* A small broker on a large shared disk, such as a laptop's, is in no danger at 85%. */
+static void check_disk(struct problems *ps, const struct cluster_status_broker *b, const char *id)
+{
+    double total = (double)b->disk_total_bytes;
+    double percent = total > 0 ? 100 * (total - (double)b->disk_free_bytes) / total : 0;
+    bool is_filling = percent >= 85 && (b->disk_free_bytes < UINT64_C(10) << 30 ||
+                                        b->disk_free_bytes < b->size_bytes);
+    if (slice_equal_text(b->state, "disk full")
+            ? problems_add(ps, PROBLEM_BROKER_DISK_FULL, id,
+                           "broker %s is not active: its disk is full", id)
+            : is_filling && problems_add(ps, PROBLEM_BROKER_DISK_FILLING, id,
+                                         "broker %s: its disk is %d%% full", id, (int)percent))
+        remedy_act(ps, REMEDY_FREE_SPACE, REMEDY_BROKER(b->node_id),
+                   "grow its volume, or shorten a retention; see flotilla cluster disk");
+}
+
 static void check_serving_broker(struct problems *ps, const struct cluster_status_broker *b,
                                  const char *id)
 {
@@ -117,11 +133,7 @@ static void check_serving_broker(struct problems *ps, const struct cluster_statu
         problems_add(ps, PROBLEM_BROKER_UNREPORTED, id, "broker %s has not reported for %.1f s", id,
                      (double)b->heard_ms_ago / 1000))
         remedy_wait(ps);
-    if (slice_equal_text(b->state, "disk full") &&
-        problems_add(ps, PROBLEM_BROKER_DISK_FULL, id, "broker %s is not active: its disk is full",
-                     id))
-        remedy_act(ps, REMEDY_FREE_SPACE, REMEDY_BROKER(b->node_id),
-                   "grow its volume, or shorten a retention; see flotilla cluster disk");
+    check_disk(ps, b, id);
     check_cleanup(ps, b, id);
     if (b->slow_reason != SLOW_NONE &&
         problems_add(ps, PROBLEM_BROKER_SLOW, id, "broker %s is much slower than its peers: %s", id,

@@ -4,10 +4,21 @@
 #include "common/base/feature_level.h"
 
 /* clang-format off */
+#define PAGE_AFTER(minutes) { PROBLEM_URGENCY_PAGE, minutes, .is_stated = true }
+#define TICKET_AFTER(minutes) { PROBLEM_URGENCY_TICKET, minutes, .is_stated = true }
+#define NO_ALERT { PROBLEM_URGENCY_NONE, .is_stated = true }
+
+static const struct problem_alerting default_alerting[] = {
+    [PROBLEM_SEVERITY_WARNING] = TICKET_AFTER(60),
+    [PROBLEM_SEVERITY_ERROR] = TICKET_AFTER(15),
+    [PROBLEM_SEVERITY_CRITICAL] = PAGE_AFTER(2),
+};
+
 static const struct problem_row rows[PROBLEM_CODES] = {
     /* Controllers */
     [PROBLEM_CONTROLLERS_UNAVAILABLE] = {
         "controllers_unavailable", PROBLEM_SEVERITY_CRITICAL, "cluster",
+        .alerting = PAGE_AFTER(1),
         .forbids_stop = true,
         .meaning = "No controller leader responds, so the metadata cannot change and nothing "
                    "else is known.",
@@ -16,6 +27,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_CONTROLLER_OFFLINE] = {
         "controller_offline", PROBLEM_SEVERITY_ERROR, "controller",
+        .alerting = PAGE_AFTER(10),
         .forbids_stop = true,
         .meaning = "The leader is not connected to this member of the quorum.",
         .remedy = "Start it.",
@@ -41,6 +53,12 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Run `flotilla controller add`, or correct the option.",
         .page = "operations/recover-controllers.md",
     },
+    [PROBLEM_NOTIFICATIONS_FAILING] = {
+        "notifications_failing", PROBLEM_SEVERITY_WARNING, "cluster",
+        .alerting = TICKET_AFTER(5),
+        .meaning = "The leader cannot use `notify.file`, or a receiver has failed for 15 minutes.",
+        .remedy = "Correct the file, and run `flotilla notify test`.",
+    },
 
     /* Brokers */
     [PROBLEM_NO_ACTIVE_BROKER] = {
@@ -50,6 +68,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_BROKER_OFFLINE] = {
         "broker_offline", PROBLEM_SEVERITY_ERROR, "broker",
+        .alerting = PAGE_AFTER(10),
         .forbids_stop = true,
         .meaning = "The broker has no session, or is shutting down.",
         .remedy = "Start it. If it is permanently lost, replace or decommission it.",
@@ -72,8 +91,16 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_BROKER_DISK_FULL] = {
         "broker_disk_full", PROBLEM_SEVERITY_ERROR, "broker",
+        .alerting = PAGE_AFTER(1),
         .forbids_stop = true, .makes_unready = true,
         .meaning = "The broker has less than `low_disk` free, and has left the write quorums.",
+        .remedy = "Free some space.",
+        .page = "operations/disk-full.md",
+    },
+    [PROBLEM_BROKER_DISK_FILLING] = {
+        "broker_disk_filling", PROBLEM_SEVERITY_WARNING, "broker",
+        .alerting = TICKET_AFTER(5),
+        .meaning = "The broker's disk is 85% full, and has less free than 10 GiB or than its logs take.",
         .remedy = "Free some space.",
         .page = "operations/disk-full.md",
     },
@@ -87,6 +114,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_BROKER_SLOW] = {
         "broker_slow", PROBLEM_SEVERITY_ERROR, "broker",
+        .alerting = TICKET_AFTER(1),
         .forbids_stop = true,
         .meaning = "The broker is much slower than its peers, and has given up its leaderships.",
         .remedy = "Repair its disk, CPU or network.",
@@ -212,6 +240,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_CERTIFICATE_UNUSABLE] = {
         "certificate_unusable", PROBLEM_SEVERITY_WARNING, "node",
+        .alerting = TICKET_AFTER(5),
         .meaning = "The node cannot load its new certificate files or HTTP token file, and still uses the old ones.",
         .remedy = "Correct the file that its log names, before it restarts.",
     },
@@ -267,6 +296,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     /* Partitions and replicas */
     [PROBLEM_PARTITION_UNAVAILABLE] = {
         "partition_unavailable", PROBLEM_SEVERITY_CRITICAL, "partition",
+        .alerting = PAGE_AFTER(1),
         .forbids_stop = true,
         .meaning = "The partition has no leader.",
         .remedy = "Start its brokers. If they are permanently lost, run `flotilla partition "
@@ -281,6 +311,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_PARTITION_CHANGING] = {
         "partition_changing", PROBLEM_SEVERITY_ERROR, "partition",
+        .alerting = NO_ALERT,
         .forbids_stop = true,
         .meaning = "Replicas are starting, moving or catching up, or the leader is about to "
                    "change.",
@@ -300,6 +331,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_REPLICA_DAMAGED] = {
         "replica_damaged", PROBLEM_SEVERITY_ERROR, "partition",
+        .alerting = TICKET_AFTER(5),
         .forbids_stop = true, .makes_unready = true,
         .meaning = "A replica's log is missing, or has corruption that cannot be repaired in "
                    "place.",
@@ -401,6 +433,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_QUEUE_RECORDS_EXPIRED] = {
         "queue_records_expired", PROBLEM_SEVERITY_WARNING, "topic",
+        .alerting = TICKET_AFTER(0),
         .meaning = "Retention or a queue's period has deleted records that a share group had not "
                    "finished. It stays listed for a day after the last loss, unless the queue's "
                    "records no longer expire.",
@@ -451,18 +484,21 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_MIRROR_INCOMPLETE] = {
         "mirror_incomplete", PROBLEM_SEVERITY_WARNING, "mirror",
+        .alerting = TICKET_AFTER(2),
         .meaning = "A topic, group, setting, user, ACL, quota or schema of the source is not copied.",
         .remedy = "Run the command that the problem names, or remove the cause.",
         .page = "reference/mirroring.md",
     },
     [PROBLEM_MIRROR_BEHIND] = {
         "mirror_behind", PROBLEM_SEVERITY_WARNING, "mirror",
+        .alerting = PAGE_AFTER(5),
         .meaning = "A part of the copy has not been known to be current for five minutes.",
         .remedy = "Resume the mirror, end the source's open transaction, or wait for the copy.",
         .page = "operations/disaster-recovery.md",
     },
     [PROBLEM_MIRROR_SOURCE_USED] = {
         "mirror_source_used", PROBLEM_SEVERITY_WARNING, "mirror",
+        .alerting = TICKET_AFTER(2),
         .meaning = "After a switch, the source has records or consumers that this cluster lacks.",
         .remedy = "Move its clients here. `flotilla mirror return` saves a Flotilla's records.",
         .page = "operations/disaster-recovery.md",
@@ -477,6 +513,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_BUCKET_FAILING] = {
         "bucket_failing", PROBLEM_SEVERITY_WARNING, "node",
+        .alerting = TICKET_AFTER(10),
         .meaning = "A node's requests to the bucket fail.",
         .remedy = "Run `flotilla remote check`, and repair the store or the credentials. After a move, the message asks for `flotilla remote claim` instead.",
         .page = "operations/connect-bucket.md",
@@ -501,12 +538,14 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_BACKUP_LATE] = {
         "backup_late", PROBLEM_SEVERITY_WARNING, "cluster",
+        .alerting = TICKET_AFTER(5),
         .meaning = "A restore would bring back older records, offsets or metadata than usual.",
         .remedy = "Remove the cause in the message. `flotilla remote upload` then uploads at once.",
         .page = "operations/restore-cluster.md",
     },
     [PROBLEM_BACKUP_UNUSABLE] = {
         "backup_unusable", PROBLEM_SEVERITY_WARNING, "cluster",
+        .alerting = PAGE_AFTER(10),
         .meaning = "A restore would fail or lose uploaded data: an object is missing, corrupt or archived, or the backup keys differ.",
         .remedy = "Remove the cause in the message, and run `flotilla remote verify`.",
         .page = "operations/restore-cluster.md",
@@ -515,12 +554,14 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     /* Findings about groups */
     [FINDING_GROUP_STUCK] = {
         "group_stuck", PROBLEM_SEVERITY_WARNING, "group",
+        .alerting = TICKET_AFTER(5),
         .is_finding = true,
         .meaning = "Records have waited beyond the group's lag limit, and their reader makes no progress.",
         .remedy = "Read the log of the member that the message names, and fix or restart it.",
     },
     [FINDING_GROUP_FALLING_BEHIND] = {
         "group_falling_behind", PROBLEM_SEVERITY_WARNING, "group",
+        .alerting = TICKET_AFTER(30),
         .is_finding = true,
         .meaning = "Records have waited beyond the group's lag limit for another reason: it has no "
                    "member, a partition has none, or it reads too slowly.",
@@ -528,30 +569,35 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [FINDING_GROUP_OVERTAKEN] = {
         "group_overtaken", PROBLEM_SEVERITY_WARNING, "group",
+        .alerting = TICKET_AFTER(0),
         .is_finding = true,
         .meaning = "Retention or a trim deleted records that the group had not read.",
         .remedy = "Keep the records longer.",
     },
     [FINDING_GROUP_BLOCKED_BY_TRANSACTION] = {
         "group_blocked_by_transaction", PROBLEM_SEVERITY_WARNING, "group",
+        .alerting = TICKET_AFTER(5),
         .is_finding = true,
         .meaning = "Records have waited beyond the group's lag limit behind an open transaction.",
         .remedy = "End the transaction in the producer that the message names.",
     },
     [FINDING_GROUP_REBALANCE_STALLED] = {
         "group_rebalance_stalled", PROBLEM_SEVERITY_WARNING, "group",
+        .alerting = TICKET_AFTER(5),
         .is_finding = true,
         .meaning = "A rebalance waits for a member.",
         .remedy = "Restart that member.",
     },
     [FINDING_GROUP_REBALANCE_REPEATING] = {
         "group_rebalance_repeating", PROBLEM_SEVERITY_WARNING, "group",
+        .alerting = TICKET_AFTER(5),
         .is_finding = true,
         .meaning = "The group rebalances again and again.",
         .remedy = "Repair the member that the message names.",
     },
     [FINDING_QUEUE_UNATTENDED] = {
         "queue_unattended", PROBLEM_SEVERITY_WARNING, "topic",
+        .alerting = TICKET_AFTER(5),
         .is_finding = true,
         .meaning = "A message of a queue or share group has waited beyond the lag limit, by default 25 hours, a half message has no decision, or a dead letter will expire.",
         .remedy = "Start or add workers, or set the limit with `flotilla group config --lag-limit`.",
@@ -560,6 +606,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     /* Findings about clients */
     [FINDING_CLIENT_FLOODING] = {
         "client_flooding", PROBLEM_SEVERITY_WARNING, "client",
+        .alerting = NO_ALERT,
         .is_finding = true,
         .meaning = "A client reads in a loop, polls or reconnects without pause, or dominates a broker whose other writers are slow.",
         .remedy = "Repair the client, or give it a quota.",
@@ -567,6 +614,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [FINDING_CLIENT_REFUSED] = {
         "client_refused", PROBLEM_SEVERITY_WARNING, "client",
+        .alerting = NO_ALERT,
         .is_finding = true,
         .meaning = "A client's requests or logins are rejected repeatedly.",
         .remedy = "Repair the client, or grant the permission.",
@@ -574,6 +622,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [FINDING_CLIENT_THROTTLED] = {
         "client_throttled", PROBLEM_SEVERITY_WARNING, "client",
+        .alerting = NO_ALERT,
         .is_finding = true,
         .meaning = "A quota delays a client.",
         .remedy = "Raise the quota if the load is intended.",
@@ -581,6 +630,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [FINDING_PARTITION_HOT] = {
         "partition_hot", PROBLEM_SEVERITY_WARNING, "partition",
+        .alerting = NO_ALERT,
         .is_finding = true,
         .meaning = "One partition takes at least five times the writes of its topic's others.",
         .remedy = "Choose keys that spread the records.",
@@ -606,4 +656,10 @@ enum problem_severity problem_severity_at(enum problem_code code, int32_t featur
 {
     const struct problem_row *row = problem_row(code);
     return feature_level < row->feature_level ? PROBLEM_SEVERITY_WARNING : row->severity;
+}
+
+struct problem_alerting problem_alerting_of(enum problem_code code)
+{
+    const struct problem_row *row = problem_row(code);
+    return row->alerting.is_stated ? row->alerting : default_alerting[row->severity];
 }

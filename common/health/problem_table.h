@@ -1,6 +1,6 @@
 /* The table of problems. A cluster is healthy if it has none above the severity `warning`.
  *
- * The status, the console, the metric cluster_problems, the readiness probe and
+ * The status, the console, the metrics, the notifications, the readiness probe and
  * docs/reference/problems.md derive from it. docs/internals/health.md says how to add a row. */
 #ifndef FLOTILLA_HEALTH_PROBLEM_TABLE_H
 #define FLOTILLA_HEALTH_PROBLEM_TABLE_H
@@ -15,6 +15,7 @@ enum problem_code {
     PROBLEM_CONTROLLER_DATA_LOST,
     PROBLEM_CONTROLLER_NOT_IN_SYNC,
     PROBLEM_CONTROLLER_NOT_MEMBER,
+    PROBLEM_NOTIFICATIONS_FAILING,
 
     /* Brokers */
     PROBLEM_NO_ACTIVE_BROKER,
@@ -22,6 +23,7 @@ enum problem_code {
     PROBLEM_BROKER_UNREPORTED,
     PROBLEM_BROKER_DATA_LOST,
     PROBLEM_BROKER_DISK_FULL,
+    PROBLEM_BROKER_DISK_FILLING,
     PROBLEM_BROKER_CLEANUP_FAILING,
     PROBLEM_BROKER_SLOW,
     PROBLEM_BROKER_REJECTED,
@@ -121,6 +123,13 @@ enum problem_code {
     PROBLEM_CODES
 };
 
+/* A problem is due once it has lasted for the hold-down time. Its code then has an alert. */
+struct problem_alerting {
+    enum problem_urgency urgency;
+    int32_t hold_down_minutes;
+    bool is_stated; /* a row without it has the default of its severity */
+};
+
 struct problem_row {
     const char *code; /* part of the public interface, so it never changes */
     enum problem_severity severity;
@@ -132,6 +141,7 @@ struct problem_row {
     bool makes_unready;     /* the broker that has it fails /readyz/caught-up */
     bool is_seen_by_client; /* only the CLI can find it, so it has no metric */
     bool is_finding;        /* it concerns an application, and never the cluster's health */
+    struct problem_alerting alerting; /* read it through problem_alerting_of */
     /* For the manual. */
     const char *meaning, *remedy;
     const char *page; /* relative to docs/; may be NULL */
@@ -141,5 +151,6 @@ const struct problem_row *problem_row(enum problem_code code);
 /* Returns PROBLEM_CODES for a code of a later release. */
 enum problem_code problem_code_of(struct slice code);
 enum problem_severity problem_severity_at(enum problem_code code, int32_t feature_level);
+struct problem_alerting problem_alerting_of(enum problem_code code);
 
 #endif

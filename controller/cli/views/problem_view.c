@@ -238,14 +238,17 @@ json_t *problem_view_table(void)
     json_t *rows = json_array();
     for (enum problem_code code = 0; code < PROBLEM_CODES; code++) {
         const struct problem_row *r = problem_row(code);
+        struct problem_alerting alerting = problem_alerting_of(code);
         json_array_append_new(
-            rows,
-            json_pack("{s:s, s:s, s:s, s:o, s:b, s:b, s:b, s:s, s:s, s:s?, s:b}", "code", r->code,
-                      "severity", problem_severity_text(r->severity), "object_kind", r->object_kind,
-                      "feature_level", show_id(r->feature_level > 0 ? r->feature_level : -1),
-                      "forbids_stop", r->forbids_stop, "makes_unready", r->makes_unready,
-                      "has_metric", !r->is_seen_by_client, "meaning", r->meaning, "remedy",
-                      r->remedy, "page", r->page, "is_finding", r->is_finding));
+            rows, json_pack("{s:s, s:s, s:s, s:o, s:b, s:b, s:b, s:s, s:s, s:s?, s:b, s:s, s:i}",
+                            "code", r->code, "severity", problem_severity_text(r->severity),
+                            "object_kind", r->object_kind, "feature_level",
+                            show_id(r->feature_level > 0 ? r->feature_level : -1), "forbids_stop",
+                            r->forbids_stop, "makes_unready", r->makes_unready, "has_metric",
+                            !r->is_seen_by_client, "meaning", r->meaning, "remedy", r->remedy,
+                            "page", r->page, "is_finding", r->is_finding, "urgency",
+                            problem_urgency_text(alerting.urgency), "hold_down_minutes",
+                            alerting.hold_down_minutes));
     }
     return rows;
 }

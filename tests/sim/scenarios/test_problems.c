@@ -371,6 +371,16 @@ STORY(only_the_broker_with_a_full_disk_is_unready_until_it_has_space)
     repair_and_end();
 }
 
+STORY(a_filling_disk_is_named_before_it_is_full)
+{
+    begin_with(seed, usual_options());
+    leave_bytes(any_broker(), MIB(10));
+    AWAIT(PROBLEM_BROKER_DISK_FILLING);
+    assert_true(is_healthy());
+    follow_advice();
+    end_scene();
+}
+
 STORY(a_silent_broker_is_named_before_its_session_expires)
 {
     begin_with(seed, usual_options());

@@ -56,6 +56,37 @@ TEST(a_problem_that_forbids_a_stop_fails_the_check_at_every_feature_level)
             assert_true(problem_severity_at(code, FEATURE_LEVEL_7) > PROBLEM_SEVERITY_WARNING);
 }
 
+TEST(a_row_has_the_alerting_of_its_severity_unless_it_states_its_own)
+{
+    assert_int_equal(problem_alerting_of(PROBLEM_NO_ACTIVE_BROKER).urgency, PROBLEM_URGENCY_PAGE);
+    assert_int_equal(problem_alerting_of(PROBLEM_PARTITION_DEGRADED).urgency,
+                     PROBLEM_URGENCY_TICKET);
+    assert_int_equal(problem_alerting_of(PROBLEM_TOPIC_DELETING).hold_down_minutes, 60);
+    assert_int_equal(problem_alerting_of(PROBLEM_BACKUP_UNUSABLE).urgency, PROBLEM_URGENCY_PAGE);
+    assert_int_equal(problem_alerting_of(PROBLEM_PARTITION_CHANGING).urgency, PROBLEM_URGENCY_NONE);
+    assert_int_equal(problem_alerting_of(FINDING_GROUP_OVERTAKEN).hold_down_minutes, 0);
+}
+
+static size_t filling_disks(uint64_t total_gib, uint64_t free_gib, uint64_t logs_gib)
+{
+    struct cluster_status_broker b = { .state = slice_of_text("active"),
+                                       .disk_total_bytes = total_gib << 30,
+                                       .disk_free_bytes = free_gib << 30,
+                                       .size_bytes = logs_gib << 30 };
+    const struct cluster_status_response s = { .brokers = { .at = &b, .n = 1 } };
+    return evaluate(s, PROBLEM_BROKER_DISK_FILLING).count;
+}
+
+TEST(a_disk_at_85_percent_is_listed_unless_it_has_ample_space_for_a_small_broker)
+{
+    assert_int_equal(filling_disks(1000, 150, 800), 1);
+    assert_int_equal(filling_disks(1000, 151, 800), 0);
+    assert_int_equal(filling_disks(1000, 100, 1), 0);
+    assert_int_equal(filling_disks(1000, 9, 1), 1);
+    assert_int_equal(filling_disks(10, 9, 1), 0);
+    assert_int_equal(filling_disks(0, 0, 1), 0);
+}
+
 TEST(a_broker_in_an_unknown_state_or_without_a_recent_heartbeat_is_a_problem)
 {
     struct cluster_status_broker b = { .state = slice_of_text("of a later release") };
