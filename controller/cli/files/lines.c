@@ -24,7 +24,7 @@ void lines_init(struct lines *l, int fd)
 void lines_leave_in_pipe(struct lines *l)
 {
     if (fcntl(l->fd, F_GETPIPE_SZ) > 0 && pipe2(l->peek_fds, O_CLOEXEC) == 0)
-        (void)fcntl(l->peek_fds[1], F_SETPIPE_SZ, FIRST_BYTES);
+        (void)fcntl(l->peek_fds[1], F_SETPIPE_SZ, PIPE_BYTES);
 }
 
 void lines_close(struct lines *l)
@@ -38,7 +38,8 @@ static void make_room(struct lines *l)
     memmove(l->bytes, l->bytes + l->begin, l->end - l->begin);
     l->end -= l->begin;
     l->begin = 0;
-    l->bytes = array_reserve(l->bytes, &l->capacity, l->end + 2 * sizeof l->undecoded, 1);
+    size_t needed = l->end + 2 * sizeof l->undecoded;
+    ARRAY_GROW(l->bytes, l->capacity, needed > l->fill_bytes ? needed : l->fill_bytes);
 }
 
 /* Like read, but it first removes the bytes of the previous call, and leaves the new ones. */
@@ -99,14 +100,22 @@ enum status lines_fill(struct lines *l)
     }
 }
 
-bool lines_next(struct lines *l, struct slice *line)
+bool lines_peek(const struct lines *l, size_t *skipped_bytes, struct slice *line)
 {
-    const uint8_t *at = l->bytes + l->begin;
-    size_t left = l->end - l->begin;
+    const uint8_t *at = l->bytes + l->begin + *skipped_bytes;
+    size_t left = l->end - l->begin - *skipped_bytes;
     const uint8_t *newline = left > 0 ? memchr(at, '\n', left) : NULL;
     if (newline == NULL && (!l->is_over || left == 0)) return false;
     size_t n = newline != NULL ? (size_t)(newline - at) : left;
     *line = slice_of(at, n);
-    l->begin += n + (newline != NULL);
+    *skipped_bytes += n + (newline != NULL);
     return true;
+}
+
+bool lines_next(struct lines *l, struct slice *line)
+{
+    size_t line_bytes = 0;
+    bool has_line = lines_peek(l, &line_bytes, line);
+    l->begin += line_bytes;
+    return has_line;
 }

@@ -13,6 +13,7 @@ struct lines {
     int fd;
     bool
         converts_utf16; /* if the input begins with its byte order mark; set it before the first fill */
+    size_t fill_bytes; /* a fill reads this much if it has arrived; may be raised between fills */
     /* private */
     int peek_fds[2];     /* a pipe of its own, or -1 */
     size_t peeked_bytes; /* that are still in the input's pipe */
@@ -35,5 +36,7 @@ enum status lines_fill(struct lines *l);
 /* The next line without its newline; false: fill again. At the end of the input a line without a
  * newline counts. Valid until the next lines_fill. */
 bool lines_next(struct lines *l, struct slice *line);
+/* The same without taking the line. *skipped_bytes begins as 0, and moves past it. */
+bool lines_peek(const struct lines *l, size_t *skipped_bytes, struct slice *line);
 
 #endif
