@@ -290,6 +290,30 @@ void campaign_on_vote(struct replica *r, const struct raft_request_vote_result *
     campaign_end(r);
 }
 
+/* ---- a new group ---- */
+
+/* The first voter is the preferred leader, so it asks for pre-votes at once, and the others wait for
+ * their election timers. Its request is lost on a replica that has not started yet. Each of them
+ * therefore sends the grant unasked when it starts, which is true of an empty log and promises nothing. */
+void campaign_bootstrap(struct replica *r)
+{
+    uint64_t first = replica_configuration(r)->members[0].replica_id;
+    if (first == r->key.replica_id) {
+        host_elect_soon(r->host, r);
+        guard_expire_timer(&r->guard, now_ms(r->host), 0);
+        host_rearm(r->host, r);
+        return;
+    }
+    struct raft_message grant = {
+        .type = RAFT_REQUEST_VOTE_RESULT,
+        .server_id = first,
+        .request_vote_result = { .term = r->start_term + 1,
+                                 .vote_granted = true,
+                                 .pre_vote = true },
+    };
+    lanes_post(r, &grant);
+}
+
 /* ---- a dead leader ---- */
 
 void campaign_leader_died(struct replica *r)

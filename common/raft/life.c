@@ -471,16 +471,13 @@ static struct guard_run *start_runs(const struct replica *r, struct guard_start 
     return below;
 }
 
-/* Of a raft group that has just been founded nobody leads. Its first voter stands at once, the others
- * only if it does not: leadership begins where it belongs. */
-static bool is_first_of_newborn(const struct replica *r)
+static bool is_of_new_group(const struct replica *r)
 {
     struct rlog_facts log;
     rlog_facts(r->log, &log);
     const struct configuration *c = replica_configuration(r);
     bool is_first_term = r->start_term == log.base_term || r->start_term == r->spec.term_floor;
-    return is_newborn(&log) && is_first_term && c->n > 1 &&
-           c->members[0].replica_id == r->key.replica_id && c->members[0].role == MEMBER_VOTER;
+    return is_newborn(&log) && is_first_term && c->n > 1 && c->members[0].role == MEMBER_VOTER;
 }
 
 /* Only restored copies can contradict it. A leader's mark may be ahead of its own disk.
@@ -552,7 +549,7 @@ static void on_term(struct hard_state_put *put)
             r->state = REPLICA_RUNNING;
             replica_set_problem(r, REPLICA_FAULT_OTHER, NULL);
             r->refusals = 0;
-            if (is_first_of_newborn(r)) host_elect_soon(r->host, r);
+            if (is_of_new_group(r)) campaign_bootstrap(r);
             replica_effects(r);
         } else {
             replica_fail(r, STATUS_FAULTY, "the Raft state on disk is inconsistent: %s",

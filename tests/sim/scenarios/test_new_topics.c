@@ -2,7 +2,8 @@
  *
  * Copies  A topic with the default replication has three replicas if three brokers are registered.
  * Alive   A replica goes to an offline broker only if the online ones are too few.
- * Quiet   A new partition whose majority runs is never called unavailable. */
+ * Quiet   A new partition whose majority runs is never called unavailable.
+ * Prompt  The preferred leader wins the first election, without waiting for an election timer. */
 #include "tests/lib/c/test.h"
 
 #include "proto/kafka_error.h"
@@ -122,4 +123,60 @@ static void create_with_a_broker_down(void *arg, uint64_t seed)
 TEST(new_topic_is_not_called_unavailable_while_one_broker_is_down)
 {
     sim_for_seeds(1, SEEDS, create_with_a_broker_down, NULL);
+}
+
+/* LATE_MS lets the other replicas start after the preferred leader, and before its timer expires. */
+enum { IN_TURN = 15, ELECTION_TIMER_MS = 50, LATE_MS = 30 };
+
+static void resume_followers(void *arg)
+{
+    for (int n = 2; n <= 3; n++) sim_process_resume(flotilla_process(cluster.f, BROKER(n)));
+}
+
+/* The mean, in virtual time. */
+static int creation_ms(const char *place, bool are_followers_late)
+{
+    struct sim *sim = flotilla_sim(cluster.f);
+    uint64_t sum_ms = 0;
+    for (int i = 0; i < IN_TURN; i++) {
+        uint64_t begun_ms = sim_now_ms(sim);
+        for (int n = 2; are_followers_late && n <= 3; n++)
+            sim_process_pause(flotilla_process(cluster.f, BROKER(n)));
+        if (are_followers_late) sim_at(sim, LATE_MS, resume_followers, NULL);
+        assert_int_equal(operator_runs(&op, "topic create at-%d --place %s", (int)begun_ms, place),
+                         0);
+        sum_ms += sim_now_ms(sim) - begun_ms;
+        flotilla_run(cluster.f, 200);
+    }
+    return (int)(sum_ms / IN_TURN);
+}
+
+static void create_in_turn(void *are_followers_late, uint64_t seed)
+{
+    begin(seed, 3);
+    int alone_ms = creation_ms("2", *(bool *)are_followers_late);
+    int replicated_ms = creation_ms("1,2,3", *(bool *)are_followers_late);
+    if (replicated_ms > alone_ms + ELECTION_TIMER_MS * 2 / 3)
+        fail_msg("Prompt: %d ms with three replicas, and %d ms with one", replicated_ms, alone_ms);
+    json_t *status = operator_status(&op), *topics = json_object_get(status, "topics");
+    assert_int_equal(json_array_size(topics), 2 * IN_TURN);
+    for (size_t i = 0; i < json_array_size(topics); i++) {
+        const json_t *p =
+            json_array_get(json_object_get(json_array_get(topics, i), "partitions"), 0);
+        const json_t *preferred = json_array_get(json_object_get(p, "replicas"), 0);
+        assert_true(json_equal(json_object_get(p, "leader"), json_object_get(preferred, "broker")));
+        assert_int_equal(json_integer_value(json_object_get(p, "leader_term")), 2);
+    }
+    json_decref(status);
+    served_cluster_free(&cluster);
+}
+
+TEST(first_election_goes_to_the_preferred_leader_without_a_timer)
+{
+    sim_for_seeds(1, SEEDS, create_in_turn, &(bool){ false });
+}
+
+TEST(first_election_needs_no_timer_when_the_followers_start_late)
+{
+    sim_for_seeds(1, SEEDS, create_in_turn, &(bool){ true });
 }
