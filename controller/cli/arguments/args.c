@@ -88,7 +88,8 @@ static bool take_value(struct parsing *p, const struct option *o, const char *te
     struct args_option given = { .option = o, .text = text };
     const char *rest = "";
     if (!o->is_repeatable && args_has(a, o->name)) return refuse(p, "--%s is given twice", o->name);
-    if (a->options_n == ARGS_OPTIONS_MAX) return refuse(p, "too many options");
+    if (a->options_n == ARGS_OPTIONS_MAX)
+        return refuse(p, "a command takes at most %d options", ARGS_OPTIONS_MAX);
     if (strlen(text) > ARGUMENT_BYTES_MAX && !lists_offsets(o))
         return refuse(p, "--%s: the value is longer than %d bytes", o->name, ARGUMENT_BYTES_MAX);
     switch (o->kind) {
@@ -175,7 +176,8 @@ static bool take_word(struct parsing *p, const char *word)
     if (a->command != NULL) {
         if (strlen(word) > ARGUMENT_BYTES_MAX)
             return refuse(p, "an argument is longer than %d bytes", ARGUMENT_BYTES_MAX);
-        if (a->positionals_n == ARGS_POSITIONALS_MAX) return refuse(p, "too many arguments");
+        if (a->positionals_n == ARGS_POSITIONALS_MAX)
+            return refuse(p, "a command takes at most %d arguments", ARGS_POSITIONALS_MAX);
         a->positionals[a->positionals_n++] = word;
         return true;
     }

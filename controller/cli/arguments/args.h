@@ -11,7 +11,7 @@
 #include "common/base/status.h"
 #include "controller/cli/arguments/command.h"
 
-enum { ARGS_OPTIONS_MAX = 256, ARGS_POSITIONALS_MAX = 256 };
+enum { ARGS_OPTIONS_MAX = 256, ARGS_POSITIONALS_MAX = 4096 };
 
 enum args_action {
     ARGS_RUN,
