@@ -244,7 +244,7 @@ int await_cluster_until(struct cli *cli, const struct await *a, uint64_t until)
         if (is_met) break;
         if (strcmp(line, said) != 0) cli_progress(cli, line);
         memcpy(said, line, sizeof said);
-        loop_sleep(&cli->loop, PAUSE_MS);
+        loop_pause(&cli->loop, PAUSE_MS);
         now = loop_now_ms(&cli->loop);
     }
     if (!is_met && a->prefers_health) {

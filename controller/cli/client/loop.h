@@ -22,6 +22,7 @@ struct loop {
     void *arg;
     /* private */
     bool is_over;
+    uint64_t waiting_since_ms, paused_ms; /* the first and the latest loop_pause of a wait */
     struct env_timer timer;
     struct env_deferred turn;
 };
@@ -32,6 +33,8 @@ void loop_turn(struct loop *l);
 void loop_wait(struct loop *l);
 void loop_over(void *loop); /* also a callback */
 void loop_sleep(struct loop *l, uint64_t delay_ms);
+/* Sleeps between two polls or attempts: briefly at first, and up to `max_ms` as the wait goes on. */
+void loop_pause(struct loop *l, uint64_t max_ms);
 /* Monotonic, read afresh. */
 static inline uint64_t loop_now_ms(struct loop *l)
 {

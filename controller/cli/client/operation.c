@@ -76,7 +76,7 @@ int operation_wait(struct cli *cli, uint64_t operation_id)
     struct waiting w = { .operation_id = operation_id };
     uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
     do {
-        loop_sleep(&cli->loop, POLL_MS);
+        loop_pause(&cli->loop, POLL_MS);
         int failed = poll_once(cli, &w);
         if (failed != CLI_DONE) return failed;
         if (w.state == CLUSTER_STATUS_OPERATION_STATE_CANCELLED)
@@ -124,7 +124,7 @@ int operation_ask(struct cli *cli, const struct operation_order *order,
     struct err err = { { 0 } };
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     q.timeout_ms = (int32_t)cli->timeout_ms;
-    for (;; loop_sleep(&cli->loop, POLL_MS)) {
+    for (;; loop_pause(&cli->loop, POLL_MS)) {
         enum status s =
             admin_command(cli_controllers(cli), &q, cli_patience_ms(cli), &cli->arena, r, &err);
         bool is_lost =

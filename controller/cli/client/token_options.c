@@ -131,7 +131,7 @@ void token_options_await(struct cli *cli, const struct token_login *login, struc
     uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
     loop_turn(&cli->loop);
     credential_cache_renew(cache);
-    for (; credential_cache_get(cache) == NULL; loop_sleep(&cli->loop, POLL_MS)) {
+    for (; credential_cache_get(cache) == NULL; loop_pause(&cli->loop, POLL_MS)) {
         const struct credential_failure *failure = credential_cache_failure(cache);
         if ((failure == NULL || !failure->is_rejected) && loop_now_ms(&cli->loop) < until_ms)
             continue;

@@ -182,7 +182,7 @@ static void list_offsets(struct remote *r, struct offset_query query,
         size_t answered = 0;
         while (answered < n && !is_pending(&items[answered])) answered++;
         if (answered == n || loop_now_ms(loop) >= until_ms) return;
-        loop_sleep(loop, PAUSE_MS);
+        loop_pause(loop, PAUSE_MS);
         remote_refresh(r, &ignored);
     }
 }
@@ -471,7 +471,7 @@ static enum listing list_groups(struct remote *r, struct arena *a, struct listed
 bool inventory_groups(struct remote *r, struct arena *a, struct listed_groups *out, struct err *err)
 {
     struct loop *loop = &r->cli->loop;
-    for (uint64_t until_ms = loop_now_ms(loop) + r->cli->timeout_ms;; loop_sleep(loop, PAUSE_MS)) {
+    for (uint64_t until_ms = loop_now_ms(loop) + r->cli->timeout_ms;; loop_pause(loop, PAUSE_MS)) {
         enum listing result = list_groups(r, a, out, err);
         if (result != LISTING_MAY_PASS || loop_now_ms(loop) >= until_ms)
             return result == LISTING_COMPLETE;

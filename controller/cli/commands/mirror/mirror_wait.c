@@ -22,7 +22,7 @@ int ticker_pause(struct cli *cli, struct ticker *t, uint64_t begun_ms, const cha
         return cli_fail(cli, CLI_TIMED_OUT, "gave up after %g s: %s",
                         (double)cli->timeout_ms / 1000, line);
     ticker_show(cli, t, line);
-    loop_sleep(&cli->loop, PAUSE_MS);
+    loop_pause(&cli->loop, PAUSE_MS);
     return CLI_DONE;
 }
 
@@ -82,7 +82,8 @@ int mirror_wait(struct cli *cli, const char *name, enum mirror_goal goal, struct
         if (verdict == PROGRESS_OBSTRUCTED) warn_once(cli, &warned, line.text);
         ticker_show(cli, &ticker, line.text);
         if (rest_ms > REST_MS_MAX) rest_ms = REST_MS_MAX;
-        loop_sleep(&cli->loop, rest_ms > POLL_MS ? rest_ms : POLL_MS);
+        loop_sleep(&cli->loop, rest_ms);
+        if (rest_ms < POLL_MS) loop_pause(&cli->loop, POLL_MS - rest_ms);
     }
     /* A log keeps the earlier lines, and would end with one that is outdated. */
     if (goal == MIRROR_PROMOTED && ticker.has_shown) cli_progress(cli, line.text);

@@ -83,7 +83,7 @@ int promotion_check(struct cli *cli, const struct alter_mirror_request *q,
     struct describe_mirrors_mirror m;
     struct arena arena;
     int result;
-    for (;; loop_sleep(&cli->loop, RETRY_MS)) {
+    for (;; loop_pause(&cli->loop, RETRY_MS)) {
         arena_init(&arena, MIRROR_ARENA_BYTES);
         result = mirror_describe(cli, name, MIRROR_GROUPS, &arena, &m);
         if (result != CLI_DONE || !is_unexamined(cli, &m) || loop_now_ms(&cli->loop) >= until_ms)

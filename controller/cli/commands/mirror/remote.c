@@ -32,7 +32,7 @@ enum status remote_ask(struct remote *r, struct broker_request *q, struct arena 
 {
     struct loop *loop = &r->cli->loop;
     uint64_t until_ms = loop_now_ms(loop) + r->cli->timeout_ms;
-    for (;; loop_sleep(loop, PAUSE_MS)) {
+    for (;; loop_pause(loop, PAUSE_MS)) {
         remote_start(r, q, a);
         brokers_wait(r->brokers);
         if (!may_pass(q->status) || loop_now_ms(loop) >= until_ms) break;

@@ -85,7 +85,7 @@ int remote_read_ranges(struct remote *r, struct remote_range *ranges, size_t n,
         int result = read_round(&x, ranges + first, n - first);
         if (result != CLI_DONE) return result;
         if (!x.needs_leaders) continue;
-        loop_sleep(loop, PAUSE_MS);
+        loop_pause(loop, PAUSE_MS);
         remote_refresh(r, &ignored);
     }
 }

@@ -61,7 +61,7 @@ static int wait_until_copied(struct cli *cli, const char *mirror,
         if (is_over) return result;
         if (loop_now_ms(&cli->loop) >= until_ms)
             return cli_fail(cli, CLI_TIMED_OUT, "the offsets are not copied yet: %s", why.text);
-        loop_sleep(&cli->loop, POLL_MS);
+        loop_pause(&cli->loop, POLL_MS);
     }
 }
 

@@ -280,7 +280,7 @@ static int describe_forward_mirror(struct mirror_return *r, struct cli *cli)
 {
     enum { ELECTION_MS = 10000, PAUSE_MS = 1000 };
     uint64_t until_ms = loop_now_ms(&cli->loop) + ELECTION_MS;
-    for (;; loop_sleep(&cli->loop, PAUSE_MS)) {
+    for (;; loop_pause(&cli->loop, PAUSE_MS)) {
         int result = mirror_describe(cli, r->name, MIRROR_PARTITIONS, &r->arena, &r->forward);
         if (result != CLI_DONE || r->forward.phase != MIRROR_PHASE_ENDED ||
             !lacks_a_leaders_report(&r->forward) || loop_now_ms(&cli->loop) >= until_ms)

@@ -217,7 +217,7 @@ int return_plan_usage(struct mirror_return *r, struct remote *primary)
     while (!is_used && !args_has(cli->args, "force") && loop_now_ms(&cli->loop) < until_ms) {
         if (!find_members(r, primary, false)) return CLI_DONE;
         ticker_show(cli, &ticker, "waiting for the members of the primary's groups to leave");
-        loop_sleep(&cli->loop, POLL_MS);
+        loop_pause(&cli->loop, POLL_MS);
     }
     find_members(r, primary, true);
     return CLI_DONE;

@@ -125,7 +125,7 @@ int source_activity_await_transactions(struct remote *source,
         if (loop_now_ms(&cli->loop) >= until_ms) break;
         err_wrap(&line, "waiting");
         ticker_show(cli, &ticker, line.text);
-        loop_sleep(&cli->loop, POLL_MS);
+        loop_pause(&cli->loop, POLL_MS);
     }
     bool is_open = p.items.n > 0;
     partitions_close(&p);

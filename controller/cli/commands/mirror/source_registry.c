@@ -80,7 +80,7 @@ compare(struct cli *cli, const struct alter_mirror_request *of, struct arena *a,
         err_set(err, "the source's schema registry was not read within --timeout");
         if (loop_now_ms(&cli->loop) >= deadline_ms) break;
         ticker_show(cli, &ticker, "reading the source's schema registry");
-        loop_sleep(&cli->loop, POLL_MS);
+        loop_pause(&cli->loop, POLL_MS);
     }
     cli_progress(cli, NULL);
     if (r.schemas == NULL || r.schemas->error.n == 0) return r.schemas;

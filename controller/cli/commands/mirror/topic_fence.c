@@ -97,7 +97,7 @@ static int32_t await_brokers(struct remote *cluster, const struct string_array *
     enum { POLL_MS = 250 };
     struct cli *cli = cluster->cli;
     for (uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;;
-         loop_sleep(&cli->loop, POLL_MS)) {
+         loop_pause(&cli->loop, POLL_MS)) {
         int32_t broker =
             find_unaware_broker(cluster, topics->at[topics->n - 1], value, &cli->arena);
         if (broker < 0 || loop_now_ms(&cli->loop) >= until_ms) return broker;

@@ -195,7 +195,7 @@ void records_check_fetch(struct records_check *c)
     follow_starts(c);
     unsigned both = outcomes[SIDE_SOURCE] | outcomes[SIDE_LOCAL];
     if (both == OUTCOME_NOTHING || (both & OUTCOME_ERROR) != 0)
-        loop_sleep(&c->v->cli->loop, PAUSE_MS);
+        loop_pause(&c->v->cli->loop, PAUSE_MS);
     for (enum side side = 0; side < SIDES; side++)
         if ((outcomes[side] & OUTCOME_ERROR) != 0) remote_refresh(c->v->remotes[side], &ignored);
 }

@@ -238,7 +238,7 @@ static bool list_source(struct verification *v, struct arena *a, struct listed_g
     if (!inventory_groups(v->remotes[SIDE_SOURCE], a, out, err)) return false;
     for (uint64_t until_ms = loop_now_ms(loop) + wait_ms;
          lacks_copied_group(v, out) && loop_now_ms(loop) < until_ms;) {
-        loop_sleep(loop, PAUSE_MS);
+        loop_pause(loop, PAUSE_MS);
         if (!inventory_groups(v->remotes[SIDE_SOURCE], a, out, err)) return false;
     }
     return true;
@@ -351,7 +351,7 @@ void verify_groups(struct verification *v)
         arena_init(&scratch, SIZE_MAX / 2);
         ticker_show(v->cli, &ticker,
                     arena_printf(&scratch, "verifying: waiting for %zu groups to catch up", left));
-        loop_sleep(loop, PAUSE_MS);
+        loop_pause(loop, PAUSE_MS);
         if (c.awaited_topic == NULL) c.awaited_topic = find_long_transaction(v, &scratch);
         left = list_both(v, &scratch, listed) ? check_all(&c, listed) : 0;
         arena_close(&scratch);

@@ -106,7 +106,7 @@ static bool is_behind(const struct partition_check *p)
 static void await_copies(struct records_check *c)
 {
     uint64_t progress_ms = now_of(c);
-    for (;; loop_sleep(&c->v->cli->loop, PAUSE_MS)) {
+    for (;; loop_pause(&c->v->cli->loop, PAUSE_MS)) {
         char line[80];
         size_t behind = 0;
         read_offsets(c, SIDE_LOCAL, OFFSET_START, NULL);

@@ -34,7 +34,7 @@ int16_t redrive_client_ask(struct cli *cli, struct brokers *b, const struct redr
     const struct exchange *x = q->end_offsets.n > 0 ? &redrive_bounded
                                : q->chosen.n > 0    ? &redrive_chosen
                                                     : &redrive;
-    for (;; loop_sleep(&cli->loop, PAUSE_MS)) {
+    for (;; loop_pause(&cli->loop, PAUSE_MS)) {
         struct err err;
         if (brokers_ask(b, BROKERS_ANY, x, q, REQUEST_MS, &cli->arena, out, &err) != STATUS_OK) {
             redrive_response_init(out);

@@ -69,7 +69,7 @@ static int await_end(struct redriving *r, struct redrive_task *task)
                 "the redrive has moved %" PRId64 " dead letters, and now waits; it "
                 "continues by itself. Its target may be full: see flotilla cluster status",
                 moved);
-        loop_sleep(&cli->loop, POLL_MS);
+        loop_pause(&cli->loop, POLL_MS);
         failed = ask_about(r, REDRIVE_ACTION_LIST, task);
         if (task->moved > moved) progress_ms = loop_now_ms(&cli->loop);
     }
