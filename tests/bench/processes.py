@@ -14,6 +14,16 @@ def cpu_seconds(pids: Iterable[int]) -> float:
     return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
 
 
+def family_cpu_seconds(pid: int) -> float:
+    """Of a process and of its children, both those that run and those that it has waited for."""
+    total = cpu_seconds([pid])
+    for children in Path(f"/proc/{pid}/task").glob("*/children"):
+        with contextlib.suppress(OSError):
+            total += cpu_seconds(map(int, children.read_text().split()))
+    fields = Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+    return total + (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
+
+
 def exited_cpu_seconds() -> float:
     """Of the child processes that this process has waited for."""
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)

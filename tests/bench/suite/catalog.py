@@ -35,6 +35,7 @@ from suite import (
     transactions,
     validation,
 )
+from suite.interfaces.workload import Interfaces
 from suite.workload import Workload
 
 # Small is first, because its many requests warm a JVM soonest. Groups and transactions come after the idle
@@ -58,6 +59,6 @@ OTHERS: tuple[type[Workload], ...] = (
     outages.Startup, partitions.Lifecycle, quotas.Quotas, console.Console, *dimensions.ALL,
     groups.FirstGroup, groups.GroupFailover, groups.Heartbeats, groups.Commits, groups.Offsets,
     simulated.LargeCluster, simulated.StandIns, schema_registry.SchemaRegistry, validation.Validation,
-    jobs.Jobs, jobs.Polls, fifo.Fifo, fifo.FifoFailover, *limited_disks.ALL, fifo.LimitedFifo,
+    jobs.Jobs, jobs.Polls, fifo.Fifo, fifo.FifoFailover, *limited_disks.ALL, fifo.LimitedFifo, Interfaces,
 )
 WORKLOADS = {kind.name: kind for kind in (*OTHERS, *COMPARED)}

@@ -120,6 +120,8 @@ def _measure(kind: type[Workload], workloads: Sequence[Workload]) -> Outcome:
             with attempt(workload):
                 outcome.samples[workload.system.name].append(_sample(workload))
     for workload in workloads:
+        if workload.failures:
+            outcome.errors.setdefault(workload.system.name, f"{', '.join(workload.failures)} failed")
         with attempt(workload):
             workload.system.clear()
             workload.system.wait_until_quiet()

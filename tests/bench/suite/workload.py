@@ -48,12 +48,18 @@ class Workload:
     def __init__(self, system: System, options: Namespace) -> None:
         self.system, self.options = system, options
         self.resources = contextlib.ExitStack()  # closed after the last sample, also on an interruption
+        self.failures: list[str] = []  # the parts of its samples that failed, while the others went on
 
     @classmethod
     def supports(cls, system: System) -> bool:
         if cls.needs_java and not all(map(shutil.which, ("javac", "mvn"))):
             return False
         return system.name in cls.runs_on and (system.directory is not None or not cls.needs_own_cluster)
+
+    @classmethod
+    def own_table(cls, samples: Sequence[Figures]) -> list[list[str]] | None:
+        """Of Flotilla's samples. It replaces the table with one row for each metric."""
+        return None
 
     def rounds(self) -> int:
         return self.options.rounds

@@ -1,5 +1,6 @@
 """The comparison benchmark: how it takes turns, what it reports, and that its workloads still run."""
 
+import dataclasses
 import itertools
 import random
 import sys
@@ -16,6 +17,8 @@ from publishing import charts, result_views
 sys.path += [str(ROOT / "tests/bench"), str(ROOT / "tests/faults"), str(ROOT / "tests/upgrade")]
 import release  # noqa: E402
 from suite import catalog, comparison, generators, machine, report, runner, systems, targets, traffic  # noqa: E402
+from suite.interfaces import ranking, trial  # noqa: E402
+from suite.interfaces import workload as interfaces  # noqa: E402
 from suite.workload import CPU, RATE, Workload  # noqa: E402
 
 OPTIONS = Namespace(rounds=3, seconds=1, warm_up=1000)
@@ -153,6 +156,45 @@ def test_every_workload_has_a_section_on_a_benchmark_page():
 def test_every_workload_that_scales_has_a_place_for_its_larger_result():
     shown = {name for _, names in results.sections()[results.BENCHMARK_OUTPUT] for name in names}
     assert {f"bench-{name}-x10" for name, kind in catalog.WORKLOADS.items() if kind.scales} <= shown
+
+
+def cost(wall, cpu, starting=0):
+    return trial.Cost(wall=wall, client=starting, brokers=cpu - starting, controllers=0, starting=starting)
+
+
+def test_interfaces_are_ranked_by_their_worse_ratio_and_steep_growth_is_marked():
+    feature = trial.Feature("fake", 10, "records", dict.fromkeys(["floor", "waits", "works", "starts", "failed"]))
+    head, *rows = ranking.table(list(ranking.rows_of(feature, {
+        "fake/floor": [cost(0.1, 0.1), cost(1, 1)], "fake/waits": [cost(0.4, 0.1), cost(4, 1)],
+        "fake/works": [cost(0.3, 0.1), cost(3, 6)], "fake/starts": [cost(1, 1, 0.8), cost(10, 10, 8)]})))
+    columns = [head.index(name) for name in ("", "Wall ÷", "CPU ÷", "CPU growth", "Notes")]
+    assert [[row[column] for column in columns] for row in rows] == [
+        ["fake/works", "3.00", "6.00", "60.0", "**CPU time grows over 12-fold**"],
+        ["fake/waits", "4.00", "1.00", "10.0", ""],
+        ["fake/starts", "2.00", "2.00", "10.0", ""],
+        ["fake/floor", "1.00", "1.00", "10.0", ""],
+    ]
+
+
+def test_every_target_of_the_interfaces_has_a_row_that_can_be_chosen():
+    assert set(interfaces.chosen_rows(["targets"])) == set(ranking.TARGETS)
+    assert interfaces.chosen_rows(["write-z*", "read/rest"]) == ["write-zstd/kcat", "write-zstd/cli", "read/rest"]
+
+
+def test_the_same_seed_draws_the_same_records():
+    first, again, other = (trial.draw_records.__wrapped__(seed, 50, trial.Shape(keys=9)) for seed in (1, 1, 2))
+    assert first == again != other
+
+
+def test_a_row_without_its_result_fails_the_workload_and_the_other_rows_are_measured(tmp_path, monkeypatch):
+    [listing] = [feature for feature in interfaces.FEATURES if feature.name == "list-quotas"]
+    sides = {**listing.sides, "cli": trial.lists(lambda t: t.site.cli("acl list"))}
+    monkeypatch.setattr(interfaces, "FEATURES", [dataclasses.replace(listing, sides=sides)])
+    system = systems.Flotilla(systems.FLOTILLA, tmp_path, build_bin(), controllers=1, brokers=1)
+    outcome = runner.run(interfaces.Interfaces, [system], Namespace(rows=[listing.name], seed=1, smoke=True))
+    assert outcome.errors == {systems.FLOTILLA: "list-quotas/cli failed"}
+    _, *rows = interfaces.Interfaces.own_table(outcome.samples[systems.FLOTILLA])
+    assert {row[0] for row in rows} == {"list-quotas/kafka", "list-quotas/console"}
 
 
 @pytest.mark.full
