@@ -31,80 +31,90 @@ struct run {
     struct err aborted; /* why no request of this run can succeed any more; empty until then */
 };
 
-/* ---- one request ---- */
+/* ---- requests ---- */
 
 /* The loop writes the results while the HTTP thread waits. */
 struct sending {
     struct bridge_call call;
-    struct relay_route route;
-    struct controller *controller;
-    struct relay_request *request;
-    const struct principal *user;
-    enum status result;
-    struct buf *response;
-    struct err *err;
+    const struct runner_opts *opts;
+    struct sent_call {
+        struct relay_route route;
+        struct sending *sending; /* NULL once it has ended */
+        struct relay_call *call;
+        struct buf *response;
+    } sent[RELAY_CALLS_MAX];
+    size_t n, running;
 };
 
 static void on_routed(struct relay_route *route, enum status result, struct piece body,
                       const char *text)
 {
-    struct sending *s = CONTAINER_OF(route, struct sending, route);
-    s->result = result;
+    struct sent_call *sent = CONTAINER_OF(route, struct sent_call, route);
+    struct sending *s = sent->sending;
+    sent->sending = NULL;
+    sent->call->status = result;
     if (result == STATUS_OK)
-        s->response = buf_copy(NULL, body.slice); /* a reference count is not for two threads */
+        sent->response = buf_copy(NULL, body.slice); /* a reference count is not for two threads */
     else
-        err_set(s->err, "%s", text);
-    bridge_finish(&s->call);
+        err_set(sent->call->err, "%s", text);
+    if (--s->running == 0) bridge_finish(&s->call);
 }
 
 static void start_sending(struct bridge_call *call)
 {
     struct sending *s = CONTAINER_OF(call, struct sending, call);
-    relayed_set_user(s->request, s->controller->node.service, s->user);
-    relay_route_start(s->controller, &s->route, s->request);
+    struct controller *controller = s->opts->controller;
+    for (struct sent_call *sent = s->sent, *end = sent + s->n; sent < end; sent++) {
+        relayed_set_user(&sent->call->request, controller->node.service, s->opts->user);
+        relay_route_start(controller, &sent->route, &sent->call->request);
+    }
 }
 
 static void abandon_sending(struct bridge_call *call)
 {
-    relay_route_abandon(&CONTAINER_OF(call, struct sending, call)->route);
+    struct sending *s = CONTAINER_OF(call, struct sending, call);
+    for (struct sent_call *sent = s->sent; sent < s->sent + s->n; sent++)
+        if (sent->sending != NULL) relay_route_abandon(&sent->route);
 }
 
-static enum status give_up(struct run *run, struct err *err)
+static void take_response(struct run *run, struct relay_call *call, struct buf *take_body)
 {
-    *err = run->aborted;
-    command_env_expire(&run->env);
-    return STATUS_CANCELED;
+    /* A command releases the records of one round of Fetch requests before it sends the next. */
+    if (call->request.api_key != API_FETCH) run->responses_bytes += take_body->size_bytes;
+    call->response = arena_slice(call->arena, buf_slice(take_body));
+    buf_unref(take_body);
+    if (slice_is_null(call->response) || run->responses_bytes > RESPONSES_BYTES_MAX)
+        err_set(&run->aborted, "the result is too large for the console; use the CLI");
 }
 
-static enum status send_request(struct cli_relay *relay, struct relay_request *q, struct arena *a,
-                                struct slice *response, struct err *err)
+static void send_requests(struct cli_relay *relay, struct relay_call *calls, size_t n)
 {
     struct run *run = CONTAINER_OF(relay, struct run, relay);
     const struct runner_opts *o = run->opts;
     struct sending s = { .call = { .start = start_sending, .abandon = abandon_sending },
-                         .route = { .cb = on_routed },
-                         .controller = o->controller,
-                         .request = q,
-                         .user = o->user,
-                         .err = err };
+                         .opts = o,
+                         .n = n,
+                         .running = n };
+    ASSERT(n > 0 && n <= RELAY_CALLS_MAX);
+    for (size_t i = 0; i < n; i++) {
+        s.sent[i] = (struct sent_call){ .route.cb = on_routed, .sending = &s, .call = &calls[i] };
+        calls[i].request.client_address = slice_of_text(o->request->address);
+        calls[i].request.client_ip = slice_of(o->request->ip.bytes, sizeof o->request->ip.bytes);
+    }
     if (run->aborted.text[0] == '\0' && env_now_ms(&run->env.env) > run->until_ms)
         err_set(&run->aborted, "the action did not finish within %d s", RUN_MS_MAX / 1000);
-    if (run->aborted.text[0] != '\0') return give_up(run, err);
-    q->client_address = slice_of_text(o->request->address);
-    q->client_ip = slice_of(o->request->ip.bytes, sizeof o->request->ip.bytes);
-    if (!bridge_run(o->bridge, &s.call)) {
+    if (run->aborted.text[0] == '\0' && !bridge_run(o->bridge, &s.call))
         err_set(&run->aborted, "the controller is stopping");
-    } else if (s.result == STATUS_UNSUPPORTED_VERSION) {
-        run->aborted = *err;
-    } else if (s.result == STATUS_OK) {
-        /* A command releases the records of one Fetch before it sends the next. */
-        if (q->api_key != API_FETCH) run->responses_bytes += s.response->size_bytes;
-        *response = arena_slice(a, buf_slice(s.response));
-        buf_unref(s.response);
-        if (slice_is_null(*response) || run->responses_bytes > RESPONSES_BYTES_MAX)
-            err_set(&run->aborted, "the result is too large for the console; use the CLI");
+    for (size_t i = 0; i < n; i++) {
+        if (calls[i].status == STATUS_UNSUPPORTED_VERSION) run->aborted = *calls[i].err;
+        if (s.sent[i].response != NULL) take_response(run, &calls[i], s.sent[i].response);
     }
-    return run->aborted.text[0] != '\0' ? give_up(run, err) : s.result;
+    if (run->aborted.text[0] == '\0') return;
+    command_env_expire(&run->env);
+    for (size_t i = 0; i < n; i++) {
+        *calls[i].err = run->aborted;
+        calls[i].status = STATUS_CANCELED;
+    }
 }
 
 /* ---- the response ---- */
@@ -252,7 +262,7 @@ static void run_command(const struct runner_opts *opts, struct args *args,
     struct command checked = *args->command;
     struct run run = { .opts = opts,
                        .command = args->command,
-                       .relay = { .send = send_request, .registry = opts->registry } };
+                       .relay = { .send = send_requests, .registry = opts->registry } };
     char *output = NULL, *messages = NULL;
     size_t output_bytes, messages_bytes;
     command_env_init(&run.env, opts->controller->env);

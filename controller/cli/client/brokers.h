@@ -52,6 +52,11 @@ int brokers_topic(struct brokers *b, const char *name, int32_t partition, uint64
 bool brokers_see(struct brokers *b, const char *name, uint64_t until_ms, struct arena *a,
                  struct topic_place *out, struct err *err);
 
+/* Asks once about many topics, and reports nothing. A topic for which brokers_topic would wait or fail
+ * gets no partitions. */
+void brokers_peek_topics(struct brokers *b, const char *const *names, size_t n, int32_t partition,
+                         struct arena *a, struct topic_place *out);
+
 /* Node ids of all brokers, in the arena. CLI_DONE, or it was said that nobody answers. */
 int brokers_all(struct brokers *b, uint64_t until_ms, struct arena *a, struct int32_array *out);
 /* Another way to hear of one: its address is kept for brokers_ask. */
@@ -81,7 +86,10 @@ struct broker_request {
     int16_t version; /* for a source, the highest to use */
     int32_t node_id; /* or BROKERS_ANY */
     const void *request;
+    /* It has a connection of its own, and goes on while other requests are made and waited for. */
+    bool is_long_poll;
     /* Results. The response is NULL unless the status is OK. */
+    bool is_running;
     enum status status;
     void *response;
     struct err err;
@@ -94,7 +102,12 @@ struct broker_request {
 /* The request must stay in place until brokers_wait returns. The response is allocated in `a`. */
 void brokers_start(struct brokers *b, struct broker_request *q, uint64_t timeout_ms,
                    struct arena *a);
+/* Waits for all requests except long polls. */
 void brokers_wait(struct brokers *b);
+/* Waits until one more request of any kind has ended. One must be running. */
+void brokers_wait_any(struct brokers *b);
+/* Ends it soon, with CANCELED. A relay carries it to its end. */
+void brokers_cancel(struct broker_request *q);
 /* The highest version that a request may have, or -1. A source must have responded before. */
 int16_t brokers_version(const struct brokers *b, int16_t api_key);
 

@@ -3,12 +3,14 @@
 #include <inttypes.h>
 
 #include "common/base/assert.h"
+#include "controller/cli/client/leader_requests.h"
 #include "proto/gen/api.h"
 #include "proto/gen/list_offsets.h"
 #include "proto/kafka_error.h"
 
 enum {
     REQUEST_MS = 10000,
+    PREFETCH_MS = 2000, /* a stuck partition must leave time to ask about the others singly */
     PAUSE_MS = 100,
     LAST_MS = 500, /* for who is asked once more when the time is over */
 };
@@ -22,12 +24,26 @@ static uint64_t deadline(const struct offsets *o)
     return loop_now_ms(&o->cli->loop) + o->cli->timeout_ms;
 }
 
+static void init_all(struct offsets *o, size_t n, struct offsets model, const char *const *topics)
+{
+    for (size_t i = 0; i < n; i++) {
+        o[i] = model;
+        o[i].topic = topics[i];
+        arena_init(&o[i].arena, LIMIT_REQUEST_ARENA_BYTES);
+    }
+}
+
+int offsets_open_all(struct offsets *o, size_t n, struct cli *cli, struct brokers *b,
+                     const char *const *topics, int32_t only)
+{
+    init_all(o, n, (struct offsets){ .cli = cli, .brokers = b, .only = only }, topics);
+    return offsets_look_all(o, n);
+}
+
 int offsets_open(struct offsets *o, struct cli *cli, struct brokers *b, const char *topic,
                  int32_t only)
 {
-    *o = (struct offsets){ .cli = cli, .brokers = b, .topic = topic, .only = only };
-    arena_init(&o->arena, LIMIT_REQUEST_ARENA_BYTES);
-    return offsets_look(o);
+    return offsets_open_all(o, 1, cli, b, &topic, only);
 }
 
 static void forget_place(struct offsets *o)
@@ -37,10 +53,44 @@ static void forget_place(struct offsets *o)
     memset(o->known, 0, sizeof o->known);
 }
 
+void offsets_refresh_all(struct offsets *o, size_t n)
+{
+    struct arena a;
+    arena_init(&a, LIMIT_FRAME_BYTES + LIMIT_REQUEST_ARENA_BYTES);
+    const char **names = (const char **)arena_array(&a, n, sizeof(char *));
+    struct topic_place *places = arena_array(&a, n, sizeof *places);
+    ASSERT(names != NULL && places != NULL);
+    for (size_t i = 0; i < n; i++) names[i] = o[i].topic;
+    if (n > 1) brokers_peek_topics(o->brokers, names, n, o->only, &a, places);
+    for (size_t i = 0; i < n; i++) {
+        size_t size_bytes = places[i].partitions_n * sizeof *places[i].partitions;
+        forget_place(&o[i]);
+        if (size_bytes > 0) o[i].place = places[i];
+        o[i].place.partitions_n = places[i].partitions_n;
+        o[i].place.partitions = arena_alloc(&o[i].arena, size_bytes);
+        ASSERT(o[i].place.partitions != NULL);
+        if (size_bytes > 0) memcpy(o[i].place.partitions, places[i].partitions, size_bytes);
+    }
+    arena_close(&a);
+}
+
 int offsets_look(struct offsets *o)
 {
     forget_place(o);
     return brokers_topic(o->brokers, o->topic, o->only, deadline(o), &o->arena, &o->place);
+}
+
+int offsets_require(struct offsets *o)
+{
+    return o->place.partitions_n > 0 ? CLI_DONE : offsets_look(o);
+}
+
+int offsets_look_all(struct offsets *o, size_t n)
+{
+    int failed = CLI_DONE;
+    offsets_refresh_all(o, n);
+    for (size_t i = 0; failed == CLI_DONE && i < n; i++) failed = offsets_require(&o[i]);
+    return failed;
 }
 
 void offsets_close(struct offsets *o)
@@ -60,32 +110,86 @@ static int64_t *known_at(struct offsets *o, int64_t timestamp)
     return known->at;
 }
 
-/* Asks about `partition`, and about the later ones of the same leader. */
-static void fill_request(const struct offsets *o, int32_t partition, int64_t timestamp,
-                         struct arena *a, struct list_offsets_request *q)
+static struct list_offsets_request *request_new(const struct offsets *o, size_t topics_max,
+                                                struct arena *a)
 {
-    const struct partition_place *places = o->place.partitions;
-    uint32_t end = o->only >= 0 || o->asks_singly ? (uint32_t)partition + 1 : o->place.partitions_n;
+    struct list_offsets_request *q = arena_alloc(a, sizeof *q);
     list_offsets_request_init(q);
-    list_offsets_topic_array_init(&q->topics, a, 1);
-    struct list_offsets_partition_array *asked = &q->topics.at[0].partitions;
-    list_offsets_partition_array_init(asked, a, end - (uint32_t)partition);
+    ASSERT(list_offsets_topic_array_init(&q->topics, a, (uint32_t)topics_max));
+    q->topics.n = 0;
     q->replica_id = -1;
     q->isolation_level = o->is_read_committed ? 1 : 0;
     q->counts_arrivals = o->counts_arrivals;
-    q->topics.at[0].name = slice_of_text(o->topic);
-    asked->n = 0;
-    for (int32_t i = partition; i < (int32_t)end; i++) {
-        if (places[i].leader != places[partition].leader) continue;
-        asked->at[asked->n].index = i;
-        asked->at[asked->n++].timestamp = timestamp;
+    return q;
+}
+
+/* Adds the leader's partitions from `first` up to `end`, if it has any. */
+static void add_topic(struct list_offsets_request *q, const struct offsets *o, int32_t leader,
+                      uint32_t first, uint32_t end, int64_t timestamp, struct arena *a)
+{
+    struct list_offsets_topic *t = &q->topics.at[q->topics.n];
+    ASSERT(list_offsets_partition_array_init(&t->partitions, a, end - first));
+    t->name = slice_of_text(o->topic);
+    t->partitions.n = 0;
+    for (uint32_t i = first; i < end; i++) {
+        if (o->place.partitions[i].leader != leader) continue;
+        t->partitions.at[t->partitions.n].index = (int32_t)i;
+        t->partitions.at[t->partitions.n++].timestamp = timestamp;
+    }
+    q->topics.n += t->partitions.n > 0;
+}
+
+static void note_results(struct offsets *o, int64_t timestamp,
+                         const struct list_offsets_topic_result *t)
+{
+    int64_t *known = known_at(o, timestamp);
+    for (const struct list_offsets_partition_result *p = t->partitions.at;
+         p < t->partitions.at + t->partitions.n; p++)
+        if (p->error_code == 0 && (uint32_t)p->index < o->place.partitions_n)
+            known[p->index] = p->offset;
+}
+
+static uint32_t end_partition(const struct offsets *o)
+{
+    return (uint32_t)o->only < o->place.partitions_n ? (uint32_t)o->only + 1
+                                                     : o->place.partitions_n;
+}
+
+static uint32_t first_partition(const struct offsets *o)
+{
+    return o->only < 0 ? 0 : end_partition(o) - (end_partition(o) > 0);
+}
+
+static void prefetch_at(struct leader_requests *set, int32_t leader, const struct offsets *o,
+                        size_t n, int64_t timestamp)
+{
+    if (leader < 0 || leader_requests_has(set, leader)) return;
+    struct leader_request *r = leader_request_new(leader);
+    struct list_offsets_request *q = request_new(o, n, &r->arena);
+    for (const struct offsets *t = o; t < o + n; t++)
+        add_topic(q, t, leader, first_partition(t), end_partition(t), timestamp, &r->arena);
+    leader_requests_send(set, r, &list_offsets, q, PREFETCH_MS);
+}
+
+void offsets_prefetch(struct offsets *o, size_t n, int64_t timestamp)
+{
+    struct leader_requests set = { .brokers = n > 0 ? o->brokers : NULL };
+    for (size_t t = 0; t < n; t++)
+        for (uint32_t i = first_partition(&o[t]); i < end_partition(&o[t]); i++)
+            prefetch_at(&set, o[t].place.partitions[i].leader, &o[t], n - t, timestamp);
+    for (struct leader_request *r; (r = leader_requests_next(&set)) != NULL;
+         leader_request_free(r)) {
+        const struct list_offsets_response *response = r->call.response;
+        for (size_t t = 0, i = 0; response != NULL && t < n && i < response->topics.n; t++)
+            if (slice_equal_text(response->topics.at[i].name, o[t].topic))
+                note_results(&o[t], timestamp, &response->topics.at[i++]);
     }
 }
 
+/* It also asks about the later partitions of the same leader. */
 static int16_t ask(struct offsets *o, int32_t partition, int64_t timestamp, uint64_t timeout_ms,
                    int64_t *out, struct err *err)
 {
-    struct list_offsets_request q;
     struct list_offsets_response r;
     struct arena a;
     int16_t code = KAFKA_REQUEST_TIMED_OUT;
@@ -99,14 +203,15 @@ static int16_t ask(struct offsets *o, int32_t partition, int64_t timestamp, uint
         return 0;
     }
     arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
-    fill_request(o, partition, timestamp, &a, &q);
-    enum status s = brokers_ask(o->brokers, o->place.partitions[partition].leader, &list_offsets,
-                                &q, timeout_ms, &a, &r, err);
+    int32_t leader = o->place.partitions[partition].leader;
+    uint32_t end = o->only >= 0 || o->asks_singly ? (uint32_t)partition + 1 : o->place.partitions_n;
+    struct list_offsets_request *q = request_new(o, 1, &a);
+    add_topic(q, o, leader, (uint32_t)partition, end, timestamp, &a);
+    enum status s = brokers_ask(o->brokers, leader, &list_offsets, q, timeout_ms, &a, &r, err);
+    if (s == STATUS_OK && r.topics.n == 1) note_results(o, timestamp, r.topics.at);
     for (uint32_t i = 0; s == STATUS_OK && r.topics.n == 1 && i < r.topics.at[0].partitions.n;
          i++) {
         const struct list_offsets_partition_result *p = &r.topics.at[0].partitions.at[i];
-        if (p->error_code == 0 && (uint32_t)p->index < o->place.partitions_n)
-            known[p->index] = p->offset;
         if (p->index != partition) continue;
         code = p->error_code;
         *out = p->offset;
@@ -124,14 +229,20 @@ static void see(struct offsets *o)
     brokers_see(o->brokers, o->topic, o->until_ms, &o->arena, &o->place, &err);
 }
 
+void offsets_see_all(struct offsets *o, size_t n, struct cli *cli, struct brokers *b,
+                     const char *const *topics, uint64_t until_ms)
+{
+    init_all(o, n, (struct offsets){ .cli = cli, .brokers = b, .only = -1, .until_ms = until_ms },
+             topics);
+    offsets_refresh_all(o, n);
+    for (size_t i = 0; i < n; i++)
+        if (o[i].place.partitions_n == 0) see(&o[i]);
+}
+
 void offsets_see(struct offsets *o, struct cli *cli, struct brokers *b, const char *topic,
                  uint64_t until_ms)
 {
-    *o = (struct offsets){
-        .cli = cli, .brokers = b, .topic = topic, .only = -1, .until_ms = until_ms
-    };
-    arena_init(&o->arena, LIMIT_REQUEST_ARENA_BYTES);
-    see(o);
+    offsets_see_all(o, 1, cli, b, &topic, until_ms);
 }
 
 static bool is_led(const struct offsets *o, int32_t partition)
@@ -150,7 +261,7 @@ void offsets_ask(struct offsets *o, int32_t partition, int64_t timestamp, int64_
         int16_t code = ask(o, partition, timestamp, left_ms, &told, &err);
         if (code == 0) *out = told;
         if (!failure_is_passing(code) || loop_now_ms(&o->cli->loop) > o->until_ms) return;
-        loop_sleep(&o->cli->loop, PAUSE_MS);
+        loop_pause(&o->cli->loop, PAUSE_MS);
         see(o);
     }
 }
@@ -169,7 +280,7 @@ int offsets_find(struct offsets *o, int32_t partition, int64_t timestamp, int64_
         if (!failure_is_passing(code) || loop_now_ms(&o->cli->loop) > until_ms)
             return cli_fail(o->cli, failure_of_kafka(code).exit, "%s-%d: %s", o->topic, partition,
                             err.text);
-        loop_sleep(&o->cli->loop, PAUSE_MS);
+        loop_pause(&o->cli->loop, PAUSE_MS);
         int failed = offsets_look(o);
         if (failed != CLI_DONE) return failed;
     }

@@ -45,6 +45,20 @@ void offsets_see(struct offsets *o, struct cli *cli, struct brokers *b, const ch
                  uint64_t until_ms);
 void offsets_ask(struct offsets *o, int32_t partition, int64_t timestamp, int64_t *out);
 
+/* The same for an array of topics, with one Metadata for all that have leaders. */
+int offsets_open_all(struct offsets *o, size_t n, struct cli *cli, struct brokers *b,
+                     const char *const *topics, int32_t only);
+int offsets_look_all(struct offsets *o, size_t n);
+/* The two steps of offsets_look_all, for a caller that needs only some of the topics. The first
+ * reports nothing, and leaves a topic without partitions until the second is called for it. */
+void offsets_refresh_all(struct offsets *o, size_t n);
+int offsets_require(struct offsets *o);
+void offsets_see_all(struct offsets *o, size_t n, struct cli *cli, struct brokers *b,
+                     const char *const *topics, uint64_t until_ms);
+/* Asks all leaders at once about all partitions of the topics, which have the same settings. It
+ * reports nothing. offsets_find and offsets_ask then ask only about what is still unknown. */
+void offsets_prefetch(struct offsets *o, size_t n, int64_t timestamp);
+
 /* Reads the option `name`, which says where to begin. CLI_DONE, or CLI_USAGE after an error. */
 int offsets_option(struct cli *cli, const char *name, struct start_at *out);
 /* Where a reader begins that is told `from`, and where the partition ends now. Refused: outside. */
