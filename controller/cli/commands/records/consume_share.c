@@ -1,12 +1,13 @@
 /* 1. A heartbeat gives the assignment, and Metadata the leaders of its partitions.
- * 2. A round sends one ShareFetch to each of those leaders, prints the acquired records, and sends
- *    a ShareAcknowledge for them. While a slow reader takes them, their locks are renewed.
- * 3. Without --follow, a round without records is the last one if the coordinator and the leaders
- *    confirm that nothing is available.
+ * 2. A ShareFetch is outstanding at each of those leaders. The acquired records of each response are
+ *    printed and acknowledged. While a slow reader takes them, all locks are renewed.
+ * 3. Without --follow, the read ends when no leader has brought records, and the coordinator and the
+ *    leaders confirm that nothing is available.
  * 4. At the end the sessions are closed, which releases what was not printed, and the member leaves.
  *
- * After a retriable error or a new assignment, all sessions are closed and the leaders are looked up
- * again. A record whose acknowledgement fails is delivered again, so none is skipped. */
+ * The outstanding requests together never ask for more records than the reader is expected to take.
+ * After a signal, a retriable error or a new assignment, their records are printed before the sessions
+ * are closed. A record whose acknowledgement fails is delivered again, so none is skipped. */
 #include "controller/cli/commands/records/consume_share.h"
 
 #include <inttypes.h>
@@ -16,6 +17,7 @@
 #include "common/base/assert.h"
 #include "common/compress/decompress.h"
 #include "controller/cli/client/groups.h"
+#include "controller/cli/client/leader_requests.h"
 #include "controller/cli/client/offsets.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/share_groups.h"
@@ -29,6 +31,7 @@ enum {
     REQUEST_MS = 10000,
     LEAVE_MS = 3000,
     WAIT_MS = 250,
+    BRIEF_WAIT_MS = 20, /* while another leader may need the records that this one is asked for */
     PAUSE_MS = 100,
     HEARTBEAT_MS_MAX = 1000,
     FETCH_RECORDS = 500,
@@ -44,7 +47,8 @@ static const struct exchange share_fetch = EXCHANGE(API_SHARE_FETCH, 2);
 static const struct exchange share_acknowledge = EXCHANGE(API_SHARE_ACKNOWLEDGE, 2);
 
 struct source {
-    struct offsets at; /* the topic and its leaders */
+    struct offsets *at; /* the topic and its leaders */
+    struct uuid id;
     int32_t *assigned;
     uint32_t assigned_n;
 };
@@ -52,6 +56,11 @@ struct source {
 struct session {
     int32_t broker;
     int32_t epoch; /* of the next request; 0: it is not open */
+    bool is_idle;  /* its last response had no records */
+    /* From a ShareFetch until its records are acknowledged. */
+    struct leader_request *fetch;
+    int64_t asked_records;
+    uint64_t locked_ms; /* before its records were acquired, or their locks renewed */
 };
 
 struct member {
@@ -64,15 +73,14 @@ struct member {
     size_t sources_n;
     struct session sessions[LIMIT_BROKERS];
     size_t sessions_n;
+    size_t turn; /* the session that gets the next ShareFetch */
+    struct leader_requests fetches;
     bool is_outdated; /* the sessions do not fit the assignment or the leaders */
     int8_t ack;
     int64_t left;
-    int64_t acquire_max;
-    /* While the records of a response are printed: */
-    struct session *session;
-    const struct share_fetch_response *response;
-    uint64_t renewal_due_ms;
-    int failed;
+    int64_t acquire_max; /* for the reader of a pipe */
+    uint64_t poll_due_ms;
+    int failed; /* while the records of a response are printed */
 };
 
 static bool keep_locks(void *arg);
@@ -80,7 +88,7 @@ static bool keep_locks(void *arg);
 static struct source *source_of(struct member *m, struct uuid topic_id)
 {
     for (size_t i = 0; i < m->sources_n; i++)
-        if (uuid_equal(m->sources[i].at.place.id, topic_id)) return &m->sources[i];
+        if (uuid_equal(m->sources[i].id, topic_id)) return &m->sources[i];
     return NULL;
 }
 
@@ -156,7 +164,7 @@ static int send_heartbeat_if_due(struct member *m)
 
 static int32_t leader_of(const struct source *s, int32_t partition)
 {
-    const struct topic_place *place = &s->at.place;
+    const struct topic_place *place = &s->at->place;
     return (uint32_t)partition < place->partitions_n ? place->partitions[partition].leader : -1;
 }
 
@@ -167,19 +175,19 @@ static int32_t next_epoch(struct session *s)
     return epoch;
 }
 
+/* If this fails, a broker releases the records when their locks expire. */
 static void close_sessions(struct member *m)
 {
-    for (struct session *s = m->sessions; s < m->sessions + m->sessions_n; s++) {
-        struct share_acknowledge_request q = { .group_id = slice_of_text(m->opts->group),
-                                               .member_id = slice_of_text(m->id),
-                                               .session_epoch = EPOCH_END };
-        struct share_acknowledge_response r;
-        struct err err;
-        /* If this fails, the broker releases the records when their locks expire. */
+    struct share_acknowledge_request q = { .group_id = slice_of_text(m->opts->group),
+                                           .member_id = slice_of_text(m->id),
+                                           .session_epoch = EPOCH_END };
+    leader_requests_cancel(&m->fetches);
+    for (const struct session *s = m->sessions; s < m->sessions + m->sessions_n; s++)
         if (s->epoch > 0)
-            (void)brokers_ask(m->opts->brokers, s->broker, &share_acknowledge, &q, LEAVE_MS,
-                              &m->cli->arena, &r, &err);
-    }
+            leader_requests_send(&m->fetches, leader_request_new(s->broker), &share_acknowledge, &q,
+                                 LEAVE_MS);
+    brokers_wait(m->opts->brokers);
+    leader_requests_cancel(&m->fetches);
     m->sessions_n = 0;
 }
 
@@ -197,13 +205,13 @@ static int renew_sessions(struct member *m)
 {
     close_sessions(m);
     m->is_outdated = false;
+    offsets_refresh_all(m->sources->at, m->sources_n);
     for (struct source *s = m->sources; s < m->sources + m->sources_n; s++) {
-        struct uuid before = s->at.place.id;
-        int failed = offsets_look(&s->at);
+        int failed = offsets_require(s->at);
         if (failed != CLI_DONE) return failed;
-        if (!uuid_equal(before, s->at.place.id))
+        if (!uuid_equal(s->id, s->at->place.id))
             return cli_fail(m->cli, CLI_NOT_FOUND, "topic %s was deleted and created again",
-                            s->at.topic);
+                            s->at->topic);
         for (uint32_t i = 0; i < s->assigned_n; i++) add_session(m, leader_of(s, s->assigned[i]));
     }
     return CLI_DONE;
@@ -327,7 +335,7 @@ static int print_response(struct member *m, const struct share_fetch_response *r
         for (uint32_t j = 0; failed == CLI_DONE && s != NULL && j < t->partitions.n; j++) {
             const struct share_fetch_partition_result *p = &t->partitions.at[j];
             failed = p->error_code != 0 ? take_error(m, p->error_code, p->error_message)
-                                        : print_partition(m, s->at.topic, p, a, &to->partitions);
+                                        : print_partition(m, s->at->topic, p, a, &to->partitions);
         }
         acks->n += to->partitions.n > 0;
     }
@@ -380,31 +388,41 @@ static struct share_acknowledge_topic renewals_of(const struct share_fetch_topic
 }
 
 /* If a renewal fails, so does the acknowledgement that follows, which reports it. */
-static void renew_locks(struct member *m)
+static void renew_locks(struct member *m, struct session *s, const struct share_fetch_response *r)
 {
     struct share_acknowledge_request q = { .is_renew_ack = true };
     struct arena a;
     arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
-    ASSERT(share_acknowledge_topic_array_init(&q.topics, &a, m->response->topics.n));
-    for (uint32_t i = 0; i < q.topics.n; i++)
-        q.topics.at[i] = renewals_of(&m->response->topics.at[i], &a);
-    (void)send_acks(m, m->session, &a, q);
+    ASSERT(share_acknowledge_topic_array_init(&q.topics, &a, r->topics.n));
+    for (uint32_t i = 0; i < q.topics.n; i++) q.topics.at[i] = renewals_of(&r->topics.at[i], &a);
+    s->locked_ms = loop_now_ms(&m->cli->loop);
+    (void)send_acks(m, s, &a, q);
     arena_close(&a);
 }
 
-static void schedule_renewal(struct member *m)
+static bool has_records(const struct share_fetch_response *r)
 {
-    m->renewal_due_ms =
-        loop_now_ms(&m->cli->loop) + (uint64_t)m->response->acquisition_lock_timeout_ms / 3;
+    for (uint32_t i = 0; r != NULL && i < r->topics.n; i++)
+        for (uint32_t j = 0; j < r->topics.at[i].partitions.n; j++)
+            if (r->topics.at[i].partitions.at[j].acquired.n > 0) return true;
+    return false;
 }
 
+/* Also keeps those of the responses that arrive while the reader is busy. */
 static bool keep_locks(void *arg)
 {
     struct member *m = arg;
     uint64_t now_ms = loop_now_ms(&m->cli->loop);
-    if (now_ms >= m->renewal_due_ms) {
-        schedule_renewal(m);
-        renew_locks(m);
+    if (now_ms >= m->poll_due_ms) {
+        m->poll_due_ms = now_ms + PAUSE_MS;
+        loop_turn(&m->cli->loop);
+        for (struct session *s = m->sessions; s < m->sessions + m->sessions_n; s++) {
+            const struct share_fetch_response *r =
+                s->fetch != NULL ? s->fetch->call.response : NULL;
+            if (has_records(r) &&
+                now_ms >= s->locked_ms + (uint64_t)r->acquisition_lock_timeout_ms / 3)
+                renew_locks(m, s, r);
+        }
     }
     if (now_ms < m->heartbeat_due_ms) return true;
     struct arena outer = scratch_begin(m->cli);
@@ -420,7 +438,7 @@ static void list_partitions(const struct member *m, int32_t broker, struct arena
     out->n = 0;
     for (const struct source *s = m->sources; s < m->sources + m->sources_n; s++) {
         struct share_fetch_topic *t = &out->at[out->n];
-        t->topic_id = s->at.place.id;
+        t->topic_id = s->at->place.id;
         ASSERT(share_fetch_partition_array_init(&t->partitions, a, s->assigned_n));
         t->partitions.n = 0;
         for (uint32_t i = 0; i < s->assigned_n; i++)
@@ -441,52 +459,93 @@ static void adapt_to_reader(struct member *m, int64_t printed_n, uint64_t took_m
     m->acquire_max = n < FETCH_RECORDS ? n : FETCH_RECORDS;
 }
 
-static int deliver_response(struct member *m, struct session *s,
-                            const struct share_fetch_response *r, struct arena *a,
+static int deliver_response(struct member *m, const struct share_fetch_response *r, struct arena *a,
                             struct share_acknowledge_topic_array *acks)
 {
     int64_t left_before = m->left;
     uint64_t began_ms = loop_now_ms(&m->cli->loop);
-    m->session = s;
-    m->response = r;
-    schedule_renewal(m);
     int failed = print_response(m, r, a, acks);
     if (failed == CLI_DONE && !pipe_pacer_drain(m->opts->pacer, keep_locks, m)) failed = CLI_FAILED;
-    m->response = NULL;
     if (m->left > 0)
         adapt_to_reader(m, left_before - m->left, loop_now_ms(&m->cli->loop) - began_ms);
     return failed;
 }
 
-static int fetch_from(struct member *m, struct session *s)
+static void send_fetch(struct member *m, struct session *s, int64_t records, int32_t wait_ms)
 {
-    struct share_fetch_request q = {
+    s->fetch = leader_request_new(s->broker);
+    struct share_fetch_request *q = arena_alloc(&s->fetch->arena, sizeof *q);
+    *q = (struct share_fetch_request){
         .group_id = slice_of_text(m->opts->group),
         .member_id = slice_of_text(m->id),
         .session_epoch = next_epoch(s),
-        .max_wait_ms = WAIT_MS,
+        .max_wait_ms = wait_ms,
         .min_bytes = 1,
         .max_bytes = FETCH_BYTES,
-        .max_records = (int32_t)(m->left < m->acquire_max ? m->left : m->acquire_max),
+        .max_records = (int32_t)records,
         .batch_size = FETCH_RECORDS,
         .acquire_mode = ACQUIRE_RECORD_LIMIT,
     };
-    struct share_fetch_response r;
+    if (q->session_epoch == 0) list_partitions(m, s->broker, &s->fetch->arena, &q->topics);
+    s->asked_records = records;
+    s->locked_ms = loop_now_ms(&m->cli->loop);
+    s->fetch->context = s;
+    s->fetch->call.is_long_poll = true;
+    leader_requests_send(&m->fetches, s->fetch, &share_fetch, q, REQUEST_MS);
+}
+
+static bool are_all_idle(const struct member *m)
+{
+    for (size_t i = 0; i < m->sessions_n; i++)
+        if (!m->sessions[i].is_idle) return false;
+    return true;
+}
+
+/* Divides the records that the reader is expected to take among the leaders. An idle leader is asked
+ * for one. The others take turns at the rest, because small shares would each cost a commit. */
+static void send_fetches(struct member *m)
+{
+    bool is_paced = m->opts->pacer->kind != PIPE_PACER_OFF;
+    int64_t total = is_paced && m->acquire_max < m->left ? m->acquire_max : m->left;
+    int64_t wanted = total < FETCH_RECORDS ? total : FETCH_RECORDS, unasked = total;
+    bool are_idle = are_all_idle(m), is_busy = false;
+    int32_t wait_ms = are_idle && total >= (int64_t)m->sessions_n ? WAIT_MS : BRIEF_WAIT_MS;
+    for (const struct session *s = m->sessions; s < m->sessions + m->sessions_n; s++) {
+        unasked -= s->asked_records;
+        is_busy |= s->fetch != NULL && !s->is_idle;
+    }
+    for (size_t i = 0, first = m->turn; i < m->sessions_n; i++) {
+        struct session *s = &m->sessions[(first + i) % m->sessions_n];
+        /* The last records of --count must not wait for an idle leader's turn. */
+        if (s->fetch != NULL || (s->is_idle && !are_idle && m->left <= FETCH_RECORDS)) continue;
+        if (unasked <= 0 || (!s->is_idle && is_busy && unasked < wanted)) return;
+        int64_t records = s->is_idle ? 1 : unasked < wanted ? unasked : wanted;
+        send_fetch(m, s, records, wait_ms);
+        unasked -= records;
+        is_busy |= !s->is_idle;
+        m->turn = (first + i + 1) % m->sessions_n;
+    }
+}
+
+/* Waits for the next response, if a ShareFetch is outstanding. */
+static int take_response(struct member *m)
+{
+    struct leader_request *fetch = leader_requests_next(&m->fetches);
+    if (fetch == NULL) return CLI_DONE;
+    struct session *s = fetch->context;
     struct share_acknowledge_topic_array acks = { 0 };
-    struct arena a;
-    struct err err;
     int failed = CLI_DONE;
-    arena_init(&a, LIMIT_FRAME_BYTES + LIMIT_REQUEST_ARENA_BYTES); /* it holds the response, too */
-    if (q.session_epoch == 0) list_partitions(m, s->broker, &a, &q.topics);
-    if (brokers_ask(m->opts->brokers, s->broker, &share_fetch, &q, REQUEST_MS, &a, &r, &err) ==
-        STATUS_OK)
-        failed = deliver_response(m, s, &r, &a, &acks);
+    s->is_idle = !has_records(fetch->call.response);
+    if (fetch->call.response != NULL)
+        failed = deliver_response(m, fetch->call.response, &fetch->arena, &acks);
     else
         m->is_outdated = true;
     if (failed == CLI_DONE) failed = cli_flush(m->cli);
-    if (failed == CLI_DONE && acks.n > 0) acknowledge(m, s, &a, acks);
+    if (failed == CLI_DONE && acks.n > 0) acknowledge(m, s, &fetch->arena, acks);
     if (pipe_pacer_is_closed(m->opts->pacer)) m->left = 0;
-    arena_close(&a);
+    s->fetch = NULL;
+    s->asked_records = 0;
+    leader_request_free(fetch);
     return failed != CLI_DONE ? failed : m->failed;
 }
 
@@ -505,7 +564,7 @@ static void mark_holder(const struct int32_array *partitions, enum holder holder
 static enum holder *holders_of(struct member *m, const struct source *s,
                                const struct share_group_describe_group *group)
 {
-    uint32_t n = s->at.place.partitions_n;
+    uint32_t n = s->at->place.partitions_n;
     enum holder *holders = arena_array(&m->cli->arena, n, sizeof *holders);
     ASSERT(holders != NULL);
     for (uint32_t i = 0; i < group->members.n; i++) {
@@ -514,7 +573,7 @@ static enum holder *holders_of(struct member *m, const struct source *s,
             &other->assignment.topic_partitions;
         if (slice_equal_text(other->member_id, m->id)) continue;
         for (uint32_t j = 0; j < topics->n; j++)
-            if (uuid_equal(topics->at[j].topic_id, s->at.place.id))
+            if (uuid_equal(topics->at[j].topic_id, s->at->place.id))
                 mark_holder(&topics->at[j].partitions, HELD_BY_OTHERS, holders, n);
     }
     mark_holder(&(struct int32_array){ .at = s->assigned, .n = s->assigned_n }, HELD_BY_THIS_MEMBER,
@@ -526,7 +585,7 @@ static int ask_for_work(struct member *m, const struct source *s, uint32_t parti
                         bool *has_work)
 {
     struct share_records_request q = { .group_id = slice_of_text(m->opts->group),
-                                       .topic = slice_of_text(s->at.topic),
+                                       .topic = slice_of_text(s->at->topic),
                                        .partition = (int32_t)partition };
     struct share_reply reply = { 0 };
     struct arena outer = scratch_begin(m->cli);
@@ -548,7 +607,7 @@ static int confirm_drained(struct member *m, bool *is_drained)
     if (failed != CLI_DONE) return failed;
     for (const struct source *s = m->sources; s < m->sources + m->sources_n; s++) {
         const enum holder *holders = holders_of(m, s, &group);
-        for (uint32_t i = 0; i < s->at.place.partitions_n; i++) {
+        for (uint32_t i = 0; i < s->at->place.partitions_n; i++) {
             bool may_have_work = holders[i] == HELD_BY_NO_MEMBER;
             if (holders[i] == HELD_BY_THIS_MEMBER) failed = ask_for_work(m, s, i, &may_have_work);
             if (failed != CLI_DONE || may_have_work) return failed;
@@ -566,23 +625,36 @@ static int confirm_drained(struct member *m, bool *is_drained)
 
 /* ---- the command ---- */
 
+static bool is_fetching(const struct member *m)
+{
+    return m->fetches.oldest != NULL;
+}
+
+static bool may_be_drained(const struct member *m)
+{
+    return !m->opts->is_following && are_all_idle(m);
+}
+
 static int step(struct member *m, bool *is_drained)
 {
     struct cli *cli = m->cli;
     int64_t left_before = m->left;
     int failed = send_heartbeat_if_due(m);
-    if (failed == CLI_DONE && m->is_outdated) failed = renew_sessions(m);
-    for (size_t i = 0; failed == CLI_DONE && i < m->sessions_n && m->left > 0; i++)
-        failed = fetch_from(m, &m->sessions[i]);
+    if (failed == CLI_DONE && m->is_outdated && !is_fetching(m)) failed = renew_sessions(m);
     if (failed != CLI_DONE) return failed;
-    bool is_working = m->sessions_n > 0 && !m->is_outdated;
-    if (is_working && m->left == left_before && !m->opts->is_following) {
+    if (!m->is_outdated && !may_be_drained(m)) send_fetches(m);
+    failed = take_response(m);
+    if (m->left != left_before) m->progress_ms = loop_now_ms(&cli->loop);
+    if (failed != CLI_DONE || m->left == 0) return failed;
+    bool is_working = is_fetching(m) || (m->sessions_n > 0 && !m->is_outdated);
+    if (is_working && !is_fetching(m) && may_be_drained(m)) {
         failed = confirm_drained(m, is_drained);
         if (failed != CLI_DONE || *is_drained) return failed;
+        for (size_t i = 0; i < m->sessions_n; i++) m->sessions[i].is_idle = false;
         is_working = false;
     }
-    if (is_working || m->left != left_before) m->progress_ms = loop_now_ms(&cli->loop);
-    if (!is_working) loop_sleep(&cli->loop, PAUSE_MS);
+    if (is_working) return CLI_DONE;
+    loop_pause(&cli->loop, PAUSE_MS);
     if (m->opts->is_following || loop_now_ms(&cli->loop) - m->progress_ms <= cli->timeout_ms)
         return CLI_DONE;
     return cli_fail(
@@ -596,10 +668,10 @@ static int read_all(struct member *m)
     bool is_drained = false;
     int failed = CLI_DONE;
     m->progress_ms = loop_now_ms(&m->cli->loop);
-    while (failed == CLI_DONE && m->left > 0 && !m->opts->is_interrupted() &&
-           (m->opts->is_following || !is_drained)) {
+    while (failed == CLI_DONE && m->left > 0 && !is_drained &&
+           (!m->opts->is_interrupted() || is_fetching(m))) {
         struct arena outer = scratch_begin(m->cli);
-        failed = step(m, &is_drained);
+        failed = m->opts->is_interrupted() ? take_response(m) : step(m, &is_drained);
         scratch_end(m->cli, outer);
     }
     return failed;
@@ -627,23 +699,27 @@ int consume_share(const struct consume_share_opts *opts)
     struct member m = { .opts = opts,
                         .cli = opts->cli,
                         .sources = calloc(opts->topics.n, sizeof *m.sources),
+                        .sources_n = opts->topics.n,
+                        .fetches.brokers = opts->brokers,
                         .ack = ack_option(opts->cli->args),
                         .left = opts->count,
-                        .acquire_max = opts->pacer->kind == PIPE_PACER_OFF ? FETCH_RECORDS : 1 };
+                        .acquire_max = 1 };
     struct uuid id;
-    int failed = CLI_DONE;
-    ASSERT(m.sources != NULL);
+    struct offsets *topics = calloc(m.sources_n, sizeof *topics);
+    ASSERT(m.sources != NULL && topics != NULL);
     env_random(m.cli->opts->env, &id, sizeof id);
     uuid_to_text(id, m.id);
-    for (; failed == CLI_DONE && m.sources_n < opts->topics.n; m.sources_n++)
-        failed = offsets_open(&m.sources[m.sources_n].at, m.cli, opts->brokers,
-                              opts->topics.names[m.sources_n], -1);
+    int failed =
+        offsets_open_all(topics, m.sources_n, m.cli, opts->brokers, opts->topics.names, -1);
+    for (size_t i = 0; i < m.sources_n; i++)
+        m.sources[i] = (struct source){ &topics[i], .id = topics[i].place.id };
     if (failed == CLI_DONE) failed = read_all(&m);
     leave(&m);
     for (size_t i = 0; i < m.sources_n; i++) {
         free(m.sources[i].assigned);
-        offsets_close(&m.sources[i].at);
+        offsets_close(&topics[i]);
     }
+    free(topics);
     free(m.sources);
     return failed;
 }
