@@ -10,6 +10,7 @@ enum { EPOCH_LEAVE = -1, REBALANCE_TIMEOUT_MS = 300000, HEARTBEAT_MS_MAX = 1000,
 
 static const struct exchange heartbeat = EXCHANGE(API_CONSUMER_GROUP_HEARTBEAT, 1);
 static const struct exchange offset_commit = EXCHANGE(API_OFFSET_COMMIT, 9);
+static const struct exchange offset_fetch = EXCHANGE(API_OFFSET_FETCH, 7);
 
 void membership_init(struct membership *m)
 {
@@ -157,22 +158,24 @@ void membership_close(struct membership *m)
 
 /* ---- offsets ---- */
 
-int membership_committed(struct membership *m, const char *topic, struct int32_array partitions,
-                         int64_t *out)
+static int16_t fetched_code(const void *response)
 {
-    struct offset_fetch_topic asked = { .name = slice_of_text(topic),
-                                        .partition_indexes = partitions };
-    struct offset_fetch_partition_result_array found;
-    struct arena outer = scratch_begin(m->cli);
-    int result = groups_committed_in(m->cli, m->brokers, m->group, asked, &found);
-    for (uint32_t i = 0; result == CLI_DONE && i < partitions.n; i++) {
-        out[i] = -1;
-        for (uint32_t j = 0; j < found.n; j++)
-            if (found.at[j].partition_index == partitions.at[i])
-                out[i] = found.at[j].committed_offset;
-    }
-    scratch_end(m->cli, outer);
-    return result;
+    return exchange_first_error(&offset_fetch, response).code;
+}
+
+int membership_committed(struct membership *m, struct offset_fetch_topic_array topics,
+                         struct offset_fetch_topic_result_array *out)
+{
+    struct offset_fetch_request q = { .group_id = slice_of_text(m->group), .topics = topics };
+    struct offset_fetch_response r = { 0 };
+    struct group_question ask = { m->group, &offset_fetch, &q, fetched_code };
+    int result = topics.n > 0 ? groups_ask(m->cli, m->brokers, &ask, &r, NULL) : CLI_DONE;
+    *out = r.topics;
+    bool matches = out->n == topics.n;
+    for (uint32_t i = 0; result == CLI_DONE && matches && i < topics.n; i++)
+        matches = slice_equal(out->at[i].name, topics.at[i].name);
+    if (result != CLI_DONE || matches) return result;
+    return cli_fail(m->cli, CLI_FAILED, "the broker's response does not match the request");
 }
 
 static int16_t code_unless_fenced(const void *response)
@@ -181,7 +184,7 @@ static int16_t code_unless_fenced(const void *response)
     return is_fenced(code) ? 0 : code;
 }
 
-int membership_commit(struct membership *m, struct offset_commit_topic *topic)
+int membership_commit(struct membership *m, struct offset_commit_topic_array topics)
 {
     struct offset_commit_request q;
     struct offset_commit_response r;
@@ -189,7 +192,7 @@ int membership_commit(struct membership *m, struct offset_commit_topic *topic)
     q.group_id = slice_of_text(m->group);
     q.member_id = slice_of_text(m->id);
     q.generation_id_or_member_epoch = m->epoch;
-    q.topics = (struct offset_commit_topic_array){ .at = topic, .n = 1 };
+    q.topics = topics;
     struct arena outer = scratch_begin(m->cli);
     struct group_question ask = { m->group, &offset_commit, &q, code_unless_fenced };
     int result = groups_ask(m->cli, m->brokers, &ask, &r, NULL);

@@ -9,6 +9,7 @@
 #include "controller/cli/client/topic_set.h"
 #include "proto/gen/consumer_group_heartbeat.h"
 #include "proto/gen/offset_commit.h"
+#include "proto/gen/offset_fetch.h"
 
 struct membership {
     struct cli *cli;
@@ -31,10 +32,10 @@ int membership_tick(struct membership *m, bool *has_changed);
  * and `is_reassigned` says whether the next tick will change it. */
 int membership_keep_alive(struct membership *m, bool *is_reassigned);
 struct int32_array membership_partitions(const struct membership *m, struct uuid topic_id);
-/* `out` has an entry for each partition, which is -1 where nothing is committed. */
-int membership_committed(struct membership *m, const char *topic, struct int32_array partitions,
-                         int64_t *out);
-int membership_commit(struct membership *m, struct offset_commit_topic *topic);
+/* The result is in the command's arena. An offset is -1 where nothing is committed. */
+int membership_committed(struct membership *m, struct offset_fetch_topic_array topics,
+                         struct offset_fetch_topic_result_array *out);
+int membership_commit(struct membership *m, struct offset_commit_topic_array topics);
 /* Leaves the group, so that the others take over at once. */
 void membership_close(struct membership *m);
 

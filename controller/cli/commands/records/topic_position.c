@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "controller/cli/commands/records/fetcher.h"
 
 struct tail {
     struct start_at result;
@@ -18,14 +19,15 @@ struct tail {
 };
 
 struct counting {
-    struct tail *tails;
+    struct fetcher fetcher;
+    struct topic_position *positions; /* of each topic */
     enum counted_records counted;
 };
 
 static bool on_record(void *arg, struct consume_range *window, const struct record *record)
 {
     const struct counting *c = arg;
-    struct tail *t = &c->tails[window->partition];
+    struct tail *t = &c->positions[c->fetcher.current].tails[window->partition];
     if (window->outcome == CONSUME_ABORTED && c->counted != COUNT_ALL) return true;
     if (t->state == TAIL_COUNTING)
         t->missing--;
@@ -56,38 +58,51 @@ static bool next_window(struct tail *t, struct consume_range *window)
     return t->state != TAIL_FOUND;
 }
 
-static int find_tails(struct topic_position *p, struct offsets *at, enum counted_records counted)
+static void next_windows(struct topic_position *p, struct fetch_source *s)
 {
-    struct counting counting = { p->tails, counted };
-    struct consume_budget budget = { .plan = &FETCH_PLAN_OF_COMMAND,
-                                     .bytes = SIZE_MAX,
-                                     .until_ms = UINT64_MAX };
-    struct consume_range *windows = calloc(p->tails_n + 1, sizeof *windows);
-    ASSERT(windows != NULL);
-    int failed;
-    uint32_t n;
-    do {
-        n = 0;
-        for (uint32_t i = 0; i < p->tails_n; i++) {
-            windows[n] = (struct consume_range){ .partition = (int32_t)i };
-            if (next_window(&p->tails[i], &windows[n])) n++;
+    s->n = 0;
+    for (uint32_t i = 0; i < p->tails_n; i++) {
+        s->ranges[s->n] = (struct consume_range){ .partition = (int32_t)i };
+        if (next_window(&p->tails[i], &s->ranges[s->n])) s->n++;
+    }
+}
+
+static int find_tails(struct topic_position *p, struct offsets *topics, size_t n,
+                      enum counted_records counted)
+{
+    struct consume_budget budget = { .bytes = SIZE_MAX, .until_ms = UINT64_MAX };
+    struct fetch_source *sources = calloc(n, sizeof *sources);
+    struct counting c = {
+        .fetcher = { topics, sources, n, { on_record, .arg = &c }, .budget = &budget },
+        .positions = p,
+        .counted = counted
+    };
+    ASSERT(sources != NULL);
+    for (size_t i = 0; i < n; i++) {
+        sources[i].plan = FETCH_PLAN_OF_COMMAND;
+        ARRAY_RESIZE(sources[i].ranges, p[i].tails_n + 1);
+    }
+    int failed = CLI_DONE;
+    for (bool has_windows = true; failed == CLI_DONE && has_windows;) {
+        has_windows = false;
+        for (size_t i = 0; i < n; i++) {
+            next_windows(&p[i], &sources[i]);
+            has_windows |= sources[i].n > 0;
         }
-        failed = consume_step(at, windows, n, &budget, on_record, &counting);
-    } while (failed == CLI_DONE && n > 0);
-    free(windows);
+        failed = fetcher_run(&c.fetcher);
+    }
+    for (size_t i = 0; i < n; i++) free(sources[i].ranges);
+    free(sources);
     if (failed != CLI_DONE)
         cli_warn(
-            at->cli,
+            topics->cli,
             "the last records of %s must be read to be counted; an offset or a time needs no reading",
-            at->topic);
+            topics[c.fetcher.first].topic);
     return failed;
 }
 
-int topic_position_find(struct topic_position *p, struct offsets *at, const struct start_at *given,
-                        enum counted_records counted)
+static int begin_tails(struct topic_position *p, struct offsets *at)
 {
-    *p = (struct topic_position){ .given = *given };
-    if (given->kind != START_AT_LAST) return CLI_DONE;
     p->tails_n = at->place.partitions_n;
     p->tails = calloc(p->tails_n + 1, sizeof *p->tails);
     ASSERT(p->tails != NULL);
@@ -99,9 +114,25 @@ int topic_position_find(struct topic_position *p, struct offsets *at, const stru
         if (failed != CLI_DONE) return failed;
         t->state = TAIL_COUNTING;
         t->begin = t->log_end;
-        t->missing = given->number;
+        t->missing = p->given.number;
     }
-    return find_tails(p, at, counted);
+    return CLI_DONE;
+}
+
+int topic_position_find_all(struct topic_position *p, struct offsets *topics, size_t n,
+                            const struct start_at *given, enum counted_records counted)
+{
+    int failed = CLI_DONE;
+    for (size_t i = 0; i < n; i++) p[i] = (struct topic_position){ .given = *given };
+    if (given->kind != START_AT_LAST) return CLI_DONE;
+    for (size_t i = 0; failed == CLI_DONE && i < n; i++) failed = begin_tails(&p[i], &topics[i]);
+    return failed == CLI_DONE ? find_tails(p, topics, n, counted) : failed;
+}
+
+int topic_position_find(struct topic_position *p, struct offsets *at, const struct start_at *given,
+                        enum counted_records counted)
+{
+    return topic_position_find_all(p, at, 1, given, counted);
 }
 
 void topic_position_close(struct topic_position *p)
@@ -114,7 +145,8 @@ const struct start_at *topic_position_in(const struct topic_position *p, int32_t
     return (uint32_t)partition < p->tails_n ? &p->tails[partition].result : &p->given;
 }
 
-static int limit_range(struct offsets *at, struct consume_range *r, const struct start_at *until)
+int topic_position_limit_range(struct offsets *at, struct consume_range *r,
+                               const struct start_at *until)
 {
     int64_t first = 0, end = 0, at_time = 0;
     int failed = offsets_find(at, r->partition, TIMESTAMP_LATEST, &end);
@@ -133,7 +165,8 @@ int topic_position_limit(struct offsets *at, struct consume_range *ranges, uint3
     struct topic_position p;
     int failed = topic_position_find(&p, at, until, counted);
     for (uint32_t i = 0; failed == CLI_DONE && i < n; i++)
-        failed = limit_range(at, &ranges[i], topic_position_in(&p, ranges[i].partition));
+        failed =
+            topic_position_limit_range(at, &ranges[i], topic_position_in(&p, ranges[i].partition));
     topic_position_close(&p);
     return failed;
 }

@@ -20,6 +20,9 @@ enum counted_records { COUNT_UNLESS_ABORTED, COUNT_ALL };
 /* Returns an enum cli_exit. Close it in any case. */
 int topic_position_find(struct topic_position *p, struct offsets *at, const struct start_at *given,
                         enum counted_records counted);
+/* The same for an array of topics, which are read together. */
+int topic_position_find_all(struct topic_position *p, struct offsets *topics, size_t n,
+                            const struct start_at *given, enum counted_records counted);
 void topic_position_close(struct topic_position *p);
 
 /* The position in one partition, with -N replaced by what it stands for there. */
@@ -32,5 +35,8 @@ int topic_position_parse_listed(struct offsets *at, struct slice item, int32_t *
 /* Lowers the end of each range to `until`. A time stands for the first record at or after it. */
 int topic_position_limit(struct offsets *at, struct consume_range *ranges, uint32_t n,
                          const struct start_at *until, enum counted_records counted);
+/* The same for one range, and a result of topic_position_in. */
+int topic_position_limit_range(struct offsets *at, struct consume_range *r,
+                               const struct start_at *until);
 
 #endif
