@@ -109,7 +109,7 @@ def test_a_mirror_deletes_no_copy_that_its_question_has_not_shown(start_cluster)
     assert "1 topic: y1" in screen[0]
     with open_question(cluster, "mirror delete m --delete-topics", 1):
         create("y3")
-        eventually("it has arrived", lambda: "y3" in cluster.flotilla("topic", "list"), 120)
+        eventually("it has arrived", lambda: "y3" in cluster.flotilla("topic", "list").split(), 120)
     with open_question(cluster, "mirror delete m --delete-topics", 0):
         pass
 
