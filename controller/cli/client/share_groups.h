@@ -19,6 +19,10 @@ int share_groups_describe(struct cli *cli, struct brokers *b, const char *group,
 /* Of all partitions in which the group has state. A partition without a leader has an error code. */
 int share_groups_offsets(struct cli *cli, struct brokers *b, const char *group,
                          struct describe_share_group_offsets_topic_result_array *out);
+/* The same for many groups of one coordinator. It asks once, and is empty if that fails. */
+struct describe_share_group_offsets_group_result_array
+share_groups_offsets_at(struct cli *cli, struct brokers *b, int32_t coordinator,
+                        struct string_array groups);
 /* The start offsets in the form of a consumer group's committed offsets. */
 int share_groups_start_offsets(struct cli *cli, struct brokers *b, const char *group,
                                struct offset_fetch_topic_result_array *out);
