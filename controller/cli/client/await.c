@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/base/assert.h"
 #include "common/health/problems.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/topic_status.h"
@@ -201,27 +202,80 @@ static enum status look_as_client(struct cli *cli, const struct await *a, uint64
     return STATUS_OK;
 }
 
-static enum status look(struct cli *cli, const struct await *a, uint64_t timeout_ms, bool *is_met,
-                        char line[AWAIT_LINE_SIZE], struct err *err)
+static enum status look(struct cli *cli, struct awaited *all, size_t n, uint64_t timeout_ms,
+                        struct err *err)
 {
     struct arena arena;
     struct cluster_status_response s;
-    struct slice name = slice_of_text(a->topic);
-    struct string_array one = { .at = &name, .n = 1 };
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
-    enum status status = admin_cluster_status(cli_controllers(cli), a->topic != NULL ? &one : NULL,
+    struct string_array names = { .at = arena_array(&arena, n, sizeof *names.at) };
+    ASSERT(names.at != NULL);
+    for (const struct awaited *w = all; w < all + n; w++)
+        if (!w->is_met && w->goal.topic != NULL) names.at[names.n++] = slice_of_text(w->goal.topic);
+    enum status status = admin_cluster_status(cli_controllers(cli), names.n > 0 ? &names : NULL,
                                               timeout_ms, &arena, &s, err);
     if (status == STATUS_OK && s.error_code != 0 &&
         status_of_code(s.error_code) != STATUS_NOT_FOUND) {
         err_set(err, "%.*s", (int)s.error_message.n, (const char *)s.error_message.at);
         status = status_of_code(s.error_code);
     }
-    *is_met = status == STATUS_OK && await_is_met(a, &s, line);
-    if (*is_met && a->awaits_leader_returns && timeout_ms > LEADER_RETURN_MS)
-        *is_met = !leadership_view_returns_within(&s, timeout_ms - LEADER_RETURN_MS, line,
-                                                  AWAIT_LINE_SIZE);
+    for (struct awaited *w = all; status == STATUS_OK && w < all + n; w++) {
+        if (w->is_met) continue;
+        w->is_met = await_is_met(&w->goal, &s, w->missing);
+        if (w->is_met && w->goal.awaits_leader_returns && timeout_ms > LEADER_RETURN_MS)
+            w->is_met = !leadership_view_returns_within(&s, timeout_ms - LEADER_RETURN_MS,
+                                                        w->missing, AWAIT_LINE_SIZE);
+    }
     arena_close(&arena);
     return status;
+}
+
+static const struct awaited *first_unmet(const struct awaited *all, size_t n)
+{
+    for (const struct awaited *w = all; w < all + n; w++)
+        if (!w->is_met) return w;
+    return NULL;
+}
+
+static bool is_met_without_preferences(struct cli *cli, const struct await *a)
+{
+    struct awaited required = { .goal = *a };
+    struct err err = { { 0 } };
+    required.goal.prefers_health = required.goal.awaits_leader_returns = false;
+    (void)look(cli, &required, 1, cli->timeout_ms, &err);
+    return required.is_met;
+}
+
+int await_all(struct cli *cli, struct awaited *all, size_t n, uint64_t until)
+{
+    char said[AWAIT_LINE_SIZE] = "";
+    const struct awaited *unmet = first_unmet(all, n);
+    if (unmet == NULL) return CLI_DONE;
+    bool is_client = unmet->goal.topic != NULL && topic_status_is_restricted(cli);
+    for (uint64_t now; (now = loop_now_ms(&cli->loop)) < until; loop_pause(&cli->loop, PAUSE_MS)) {
+        struct err err = { { 0 } };
+        enum status status = is_client ? STATUS_DENIED : look(cli, all, n, until - now, &err);
+        is_client = status == STATUS_DENIED && unmet->goal.topic != NULL;
+        if (is_client) status = STATUS_OK;
+        for (struct awaited *w = all; is_client && status == STATUS_OK && w < all + n; w++)
+            if (!w->is_met)
+                status = look_as_client(cli, &w->goal, until - now, &w->is_met, w->missing, &err);
+        if (status != STATUS_OK) return cli_fail_unanswered(cli, status, &err);
+        if ((unmet = first_unmet(all, n)) == NULL) break;
+        if (strcmp(unmet->missing, said) != 0) cli_progress(cli, unmet->missing);
+        memcpy(said, unmet->missing, sizeof said);
+    }
+    int failed = CLI_DONE;
+    for (struct awaited *w = all; w < all + n; w++) {
+        if (!w->is_met && w->goal.prefers_health)
+            w->is_met = is_met_without_preferences(cli, &w->goal);
+        if (!w->is_met)
+            failed = cli_fail(cli, CLI_TIMED_OUT,
+                              "stopped waiting after %g s, which cancels nothing: %s",
+                              (double)cli->timeout_ms / 1000, w->missing);
+    }
+    cli_progress(cli, NULL);
+    return failed;
 }
 
 int await_cluster(struct cli *cli, const struct await *a)
@@ -231,31 +285,5 @@ int await_cluster(struct cli *cli, const struct await *a)
 
 int await_cluster_until(struct cli *cli, const struct await *a, uint64_t until)
 {
-    char line[AWAIT_LINE_SIZE], said[AWAIT_LINE_SIZE] = "";
-    uint64_t now = loop_now_ms(&cli->loop);
-    bool is_met = false, is_client = a->topic != NULL && topic_status_is_restricted(cli);
-    while (now < until) {
-        struct err err = { { 0 } };
-        enum status status =
-            is_client ? STATUS_DENIED : look(cli, a, until - now, &is_met, line, &err);
-        is_client = status == STATUS_DENIED && a->topic != NULL;
-        if (is_client) status = look_as_client(cli, a, until - now, &is_met, line, &err);
-        if (status != STATUS_OK) return cli_fail_unanswered(cli, status, &err);
-        if (is_met) break;
-        if (strcmp(line, said) != 0) cli_progress(cli, line);
-        memcpy(said, line, sizeof said);
-        loop_pause(&cli->loop, PAUSE_MS);
-        now = loop_now_ms(&cli->loop);
-    }
-    if (!is_met && a->prefers_health) {
-        struct await required = *a;
-        struct err err = { { 0 } };
-        required.prefers_health = required.awaits_leader_returns = false;
-        (void)look(cli, &required, cli->timeout_ms, &is_met, line, &err);
-    }
-    if (!is_met)
-        return cli_fail(cli, CLI_TIMED_OUT, "stopped waiting after %g s, which cancels nothing: %s",
-                        (double)cli->timeout_ms / 1000, said);
-    cli_progress(cli, NULL);
-    return CLI_DONE;
+    return await_all(cli, &(struct awaited){ .goal = *a }, 1, until);
 }

@@ -418,12 +418,9 @@ static bool has_text(const json_t *array, const char *text)
     return false;
 }
 
-int queue_rows_dependents(struct cli *cli, struct brokers *b, const char *name, json_t **out)
+json_t *queue_rows_dependents(struct cli *cli, const json_t *rows, const char *name)
 {
-    json_t *rows;
-    int failed = queue_rows_get(cli, b, NULL, &rows);
-    if (failed != CLI_DONE) return failed;
-    *out = json_array();
+    json_t *names = json_array();
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         const char *other = cli_name(cli, tree_text(row, "queue"));
@@ -437,10 +434,9 @@ int queue_rows_dependents(struct cli *cli, struct brokers *b, const char *name, 
             cli_warn(cli, "share group %s also reads %s, and loses its messages", other, name);
         else
             continue;
-        json_array_append(*out, json_object_get(row, "queue"));
+        json_array_append(names, json_object_get(row, "queue"));
         stakes_note(cli, arena_printf(&cli->arena, "dependent %s %s", name, other),
                     "%s depended on it", other);
     }
-    json_decref(rows);
-    return CLI_DONE;
+    return names;
 }

@@ -11,8 +11,8 @@
 int queue_rows_get(struct cli *cli, struct brokers *b, const char *name, json_t **out);
 
 /* Warns of the queues whose dead letters go to this one, and of the share groups that read its topic.
- * Sets *out to their names. */
-int queue_rows_dependents(struct cli *cli, struct brokers *b, const char *name, json_t **out);
+ * `rows` are those of all queues. Returns an array of their names. */
+json_t *queue_rows_dependents(struct cli *cli, const json_t *rows, const char *name);
 
 static inline bool queue_is_sqs(const json_t *row)
 {

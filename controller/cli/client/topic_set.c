@@ -8,6 +8,7 @@
 #include "common/base/order.h"
 #include "common/base/text.h"
 #include "controller/cli/client/gateway.h"
+#include "controller/cli/client/scratch.h"
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/views/status_view.h"
 #include "proto/gen/api.h"
@@ -139,13 +140,31 @@ const char *topic_set_text(struct cli *cli, const struct topic_set *set)
     return text;
 }
 
-int topic_set_each(struct cli *cli, const struct topic_set *set,
-                   int (*run)(struct cli *cli, const char *topic))
+struct string_array topic_set_slices(const struct topic_set *set, struct arena *a)
+{
+    struct string_array names = { .at = arena_array(a, set->n + 1, sizeof *names.at) };
+    ASSERT(names.at != NULL);
+    for (; names.n < set->n; names.n++) names.at[names.n] = slice_of_text(set->names[names.n]);
+    return names;
+}
+
+int topic_set_exit(int so_far, int result)
+{
+    return so_far == CLI_TIMED_OUT || result == CLI_DONE ? so_far : result;
+}
+
+int topic_set_each_batch(struct cli *cli, const struct topic_set *set, size_t size,
+                         int (*run)(struct cli *cli, struct topic_set *batch, const void *arg),
+                         const void *arg)
 {
     int failed = CLI_DONE;
-    for (size_t i = 0; i < set->n && failed != CLI_TIMED_OUT && failed != CLI_USAGE; i++) {
-        int result = run(cli, set->names[i]);
-        if (result != CLI_DONE) failed = result;
+    for (size_t i = 0; i < set->n && failed != CLI_TIMED_OUT && failed != CLI_USAGE;) {
+        struct topic_set batch = { set->names + i, min_u64(size, set->n - i) };
+        struct arena outer = scratch_begin(cli);
+        failed = topic_set_exit(failed, run(cli, &batch, arg));
+        scratch_end(cli, outer);
+        ASSERT(batch.n > 0);
+        i += batch.n;
     }
     return failed;
 }

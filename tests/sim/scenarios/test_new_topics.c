@@ -180,3 +180,30 @@ TEST(first_election_needs_no_timer_when_the_followers_start_late)
 {
     sim_for_seeds(1, SEEDS, create_in_turn, &(bool){ true });
 }
+
+static void isolate_controller_leader(void *arg)
+{
+    int leader = flotilla_leader(cluster.f);
+    for (int n = 1; n <= 3; n++)
+        if (n != leader)
+            sim_cut(flotilla_process(cluster.f, CONTROLLER(leader)),
+                    flotilla_process(cluster.f, CONTROLLER(n)), SIM_BOTH_WAYS);
+}
+
+/* The first topic has its result at once, and the second still waits for its replicas. */
+static void create_two_across_an_election(void *arg, uint64_t seed)
+{
+    begin(seed, 3);
+    assert_int_equal(operator_runs(&op, "topic create old"), 0);
+    for (int n = 2; n <= 3; n++) sim_process_pause(flotilla_process(cluster.f, BROKER(n)));
+    sim_at(flotilla_sim(cluster.f), 300, isolate_controller_leader, NULL);
+    sim_at(flotilla_sim(cluster.f), 4000, resume_followers, NULL);
+    if (operator_runs(&op, "topic create old new --if-not-exists") != 0) fail_msg("%s", op.error);
+    assert_int_not_equal(flotilla_partition_leader(cluster.f, "new", 0), 0);
+    served_cluster_free(&cluster);
+}
+
+TEST(creation_of_several_topics_goes_on_at_the_next_controller_leader)
+{
+    sim_for_seeds(1, SEEDS, create_two_across_an_election, NULL);
+}

@@ -403,12 +403,14 @@ static int delete_queue(struct cli *cli, struct brokers *b, const char *name, js
 {
     const char *messages = messages_text(cli, row);
     const char *what = arena_printf(&cli->arena, "queue %s with %s", name, messages);
-    json_t *dependents;
+    json_t *all;
     if (strcmp(messages, "0 messages") != 0)
         stakes_note(cli, name, "queue %s had %s", name, messages);
     if (check_not_mirrored(cli, name, row) != CLI_DONE) return CLI_FAILED;
-    int failed = queue_rows_dependents(cli, b, name, &dependents);
+    int failed = queue_rows_get(cli, b, NULL, &all);
     if (failed != CLI_DONE) return failed;
+    json_t *dependents = queue_rows_dependents(cli, all, name);
+    json_decref(all);
     json_object_set_new(row, "dependents", dependents);
     if (args_is_dry_run(cli->args))
         return dry_run_done(cli, json_deep_copy(row), "delete %s", what);

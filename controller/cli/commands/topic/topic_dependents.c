@@ -1,11 +1,12 @@
 #include "controller/cli/commands/topic/topic_dependents.h"
 
+#include "common/base/assert.h"
 #include "common/config/staging_topic.h"
 #include "common/config/topic.h"
 #include "controller/cli/client/admin.h"
+#include "controller/cli/client/configs.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/queue_rows.h"
-#include "controller/cli/client/scratch.h"
 #include "controller/cli/client/stakes.h"
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/commands/topic/topic_config.h"
@@ -37,31 +38,13 @@ static void warn_of_setting(struct cli *cli, const struct topic_set *deleted, co
 }
 
 /* Only a preview asks the brokers, because the deletion itself needs none. */
-static void warn_of_queues(struct cli *cli, const char *topic)
+static json_t *queues_for_preview(struct cli *cli)
 {
     enum cli_exit exit;
-    json_t *names = NULL;
-    if (!args_is_dry_run(cli->args) && !confirm_will_ask(cli)) return;
+    json_t *rows;
+    if (!args_is_dry_run(cli->args) && !confirm_will_ask(cli)) return json_array();
     struct brokers *b = cli_brokers(cli, &exit);
-    if (b != NULL) (void)queue_rows_dependents(cli, b, topic, &names);
-    json_decref(names);
-}
-
-static int warn_of_topic(struct cli *cli, const struct topic_set *deleted, struct slice name)
-{
-    struct describe_configs_config_array settings;
-    struct arena outer = scratch_begin(cli);
-    const char *topic = arena_text(&cli->arena, name);
-    int failed = topic_config_own(cli, topic, &settings);
-    for (uint32_t i = 0; i < settings.n; i++) warn_of_setting(cli, deleted, topic, &settings.at[i]);
-    bool may_hold_dead_letters = false;
-    for (uint32_t i = 0; i < settings.n; i++)
-        may_hold_dead_letters |= slice_equal_text(settings.at[i].name, DEAD_LETTER_TOPIC_ENABLE) ||
-                                 slice_equal_text(settings.at[i].name, TOPIC_QUEUE_GROUP);
-    scratch_end(cli, outer);
-    if (may_hold_dead_letters && topic_set_has(deleted, name))
-        warn_of_queues(cli, arena_text(&cli->arena, name));
-    return failed;
+    return b != NULL && queue_rows_get(cli, b, NULL, &rows) == CLI_DONE ? rows : json_array();
 }
 
 /* The partitions of all topics that the user may describe. */
@@ -79,28 +62,46 @@ static enum status list_partitions(struct cli *cli, struct arena *a,
     return STATUS_OK;
 }
 
-static int warn_of_staging_topics(struct cli *cli, const struct topic_set *deleted)
+/* The staging topics that stay, and then the deleted topics. */
+static int list_concerned(struct cli *cli, const struct topic_set *deleted, struct topic_set *out)
 {
     struct cluster_status_response s;
     struct arena arena;
     struct err err;
     arena_init(&arena, cli->arena.limit_bytes);
     enum status status = list_partitions(cli, &arena, &s, &err);
-    int failed = status == STATUS_OK ? CLI_DONE : cli_fail_unanswered(cli, status, &err);
-    for (uint32_t i = 0; failed == CLI_DONE && i < s.partitions.n; i++) {
+    uint32_t n = status == STATUS_OK ? s.partitions.n : 0;
+    *out =
+        (struct topic_set){ arena_array(&cli->arena, n + deleted->n + 1, sizeof *out->names), 0 };
+    ASSERT(out->names != NULL);
+    for (uint32_t i = 0; i < n; i++) {
         const struct cluster_status_partition *p = &s.partitions.at[i];
         if (p->partition == 0 && !p->is_deleting && is_staging_topic(p->topic_id) &&
             !topic_set_has(deleted, p->topic))
-            failed = warn_of_topic(cli, deleted, p->topic);
+            out->names[out->n++] = arena_text(&cli->arena, p->topic);
     }
+    for (size_t i = 0; i < deleted->n; i++) out->names[out->n++] = deleted->names[i];
     arena_close(&arena);
-    return failed;
+    return status == STATUS_OK ? CLI_DONE : cli_fail_unanswered(cli, status, &err);
 }
 
 int topic_dependents_warn(struct cli *cli, const struct topic_set *deleted)
 {
-    int failed = warn_of_staging_topics(cli, deleted);
-    for (size_t i = 0; failed == CLI_DONE && i < deleted->n; i++)
-        failed = warn_of_topic(cli, deleted, slice_of_text(deleted->names[i]));
+    struct topic_set topics;
+    struct own_settings *settings = NULL;
+    json_t *queues = NULL;
+    int failed = list_concerned(cli, deleted, &topics);
+    if (failed == CLI_DONE) failed = topic_config_own_of_each(cli, &topics, &settings);
+    for (size_t i = 0; failed == CLI_DONE && i < topics.n; i++) {
+        const struct describe_configs_result *own = &settings[i].own;
+        for (uint32_t j = 0; j < own->configs.n; j++)
+            warn_of_setting(cli, deleted, topics.names[i], &own->configs.at[j]);
+        bool may_hold_dead_letters = configs_find(own, DEAD_LETTER_TOPIC_ENABLE) != NULL ||
+                                     configs_find(own, TOPIC_QUEUE_GROUP) != NULL;
+        if (!may_hold_dead_letters || i < topics.n - deleted->n) continue;
+        if (queues == NULL) queues = queues_for_preview(cli);
+        json_decref(queue_rows_dependents(cli, queues, topics.names[i]));
+    }
+    json_decref(queues);
     return failed;
 }
