@@ -9,7 +9,9 @@
 #include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/base64.h"
+#include "common/base/json_escape.h"
 #include "common/base/json_scan.h"
+#include "common/base/utf8.h"
 
 enum { TEXT_BYTES_MAX = MIB(4) }; /* escapes can make a text six times as long */
 
@@ -28,16 +30,15 @@ static char *extend(struct rest_printer *p, size_t n)
     return p->text + p->size_bytes - n;
 }
 
-static int append(const char *bytes, size_t n, void *printer)
+static void append(void *printer, const void *bytes, size_t n)
 {
     char *room = extend(printer, n);
     if (room != NULL) memcpy(room, bytes, n);
-    return room != NULL ? 0 : -1;
 }
 
 static void print(struct rest_printer *p, const char *text)
 {
-    append(text, strlen(text), p);
+    append(p, text, strlen(text));
 }
 
 /* The JSON value null is not printed as such, because it would look like a tombstone. */
@@ -48,16 +49,16 @@ static bool print_json(struct rest_printer *p, struct slice bytes)
     if (json_scan(bytes, &scan) != JSON_VALID || scan.is_unportable) return false;
     while (bytes.at[first] <= ' ') first++;
     if (bytes.at[first] == 'n') return false;
-    append((const char *)bytes.at, bytes.n, p);
+    append(p, bytes.at, bytes.n);
     return true;
 }
 
 static bool print_text(struct rest_printer *p, struct slice bytes)
 {
-    json_t *text = bytes.n <= TEXT_BYTES_MAX ? json_stringn((const char *)bytes.at, bytes.n) : NULL;
-    if (text == NULL) return false;
-    json_dump_callback(text, append, p, JSON_ENCODE_ANY);
-    json_decref(text);
+    if (bytes.n > TEXT_BYTES_MAX || utf8_valid_bytes(bytes) < bytes.n) return false;
+    print(p, "\"");
+    json_escape(bytes.at, bytes.n, JSON_ESCAPE_JANSSON, append, p);
+    print(p, "\"");
     return true;
 }
 
@@ -72,15 +73,16 @@ static void print_base64(struct rest_printer *p, struct slice bytes)
 static void print_field(struct rest_printer *p, const char *name, struct slice bytes,
                         enum field_encoding usual)
 {
-    char text[64];
-    snprintf(text, sizeof text, "\"%s\":%s", name, slice_is_null(bytes) ? "null" : "");
-    print(p, text);
+    print(p, "\"");
+    print(p, name);
+    print(p, slice_is_null(bytes) ? "\":null" : "\":");
     if (slice_is_null(bytes)) return;
     enum field_encoding used = usual;
     if (used == FIELD_JSON && !print_json(p, bytes)) used = FIELD_TEXT;
     if (used == FIELD_TEXT && !print_text(p, bytes)) used = FIELD_BASE64;
     if (used == FIELD_BASE64) print_base64(p, bytes);
     if (used == usual) return;
+    char text[64];
     snprintf(text, sizeof text, ",\"%s_encoding\":\"%s\"", name, field_encoding_name(used));
     print(p, text);
 }

@@ -72,16 +72,22 @@ json_t *route_kafka_error(enum kafka_error error, struct slice text)
     return error_body(code, message);
 }
 
-bool route_fail_with(struct exchange *x, json_t *take_body)
+int route_note_error(struct exchange *x, const json_t *body)
 {
-    json_int_t code = json_integer_value(json_object_get(take_body, "error_code"));
+    json_int_t code = json_integer_value(json_object_get(body, "error_code"));
     exchange_note_error(x, (int)(code / 100), NULL,
-                        json_string_value(json_object_get(take_body, "message")));
-    respond(x, (int)(code / 100), take_body);
-    if (code == ROUTE_UNAUTHENTICATED)
-        exchange_add_header(x, "WWW-Authenticate", "Basic realm=\"Flotilla\"");
+                        json_string_value(json_object_get(body, "message")));
     if ((code == ROUTE_THROTTLED || code == ROUTE_UNAVAILABLE) && x->retry_after_s == 0)
         x->retry_after_s = 1;
+    return (int)(code / 100);
+}
+
+static bool route_fail_with(struct exchange *x, json_t *take_body)
+{
+    int status = route_note_error(x, take_body);
+    respond(x, status, take_body);
+    if (status == ROUTE_UNAUTHENTICATED / 100)
+        exchange_add_header(x, "WWW-Authenticate", "Basic realm=\"Flotilla\"");
     return false;
 }
 

@@ -9,6 +9,7 @@
  * A small request does steps 2 to 4 in one run. A large one builds its batches off the loop. */
 #include "broker/rest/routes.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <strings.h>
 
@@ -16,6 +17,7 @@
 #include "broker/partition/dedup_headers.h"
 #include "broker/rest/record_json.h"
 #include "common/base/assert.h"
+#include "common/base/text.h"
 #include "proto/gen/api.h"
 #include "proto/gen/produce.h"
 #include "proto/key_partition.h"
@@ -35,6 +37,8 @@ struct partition_write {
     struct buf *batch;        /* NULL once it needs no further call */
     struct dedup_batch dedup; /* without items unless the topic deduplicates */
     struct exchange_call call;
+    json_t *error; /* for the response, like the next; NULL if the batch was written */
+    int64_t base_offset;
 };
 
 struct topic_write {
@@ -221,41 +225,58 @@ static bool write_rest(struct exchange *x, struct topic_write *w)
     return true;
 }
 
-/* A record that was settled as a duplicate has no part in a later error. */
-static json_t *result_of(const struct partition_write *part, uint32_t i, int64_t base_offset,
-                         const json_t *error)
+static void print_error(struct text *out, const json_t *error, const char *message_name)
 {
-    const struct dedup_item *item = part->dedup.n > 0 ? &part->dedup.items[i] : NULL;
-    if (item != NULL && item->state != DEDUP_PENDING)
-        return json_pack("{s:i,s:I,s:o*}", "partition", part->call.partition, "offset",
-                         (json_int_t)item->offset, "duplicate",
-                         item->state == DEDUP_DUPLICATE ? json_true() : NULL);
-    return json_pack("{s:i,s:o,s:O*,s:O*}", "partition", part->call.partition, "offset",
-                     error == NULL ? json_integer(base_offset + i) : json_null(), "error_code",
-                     json_object_get(error, "error_code"), "error",
-                     json_object_get(error, "message"));
+    char *message = json_dumps(json_object_get(error, "message"), JSON_ENCODE_ANY);
+    ASSERT(message != NULL);
+    text_add(out, "\"error_code\":%d,\"%s\":%s",
+             (int)json_integer_value(json_object_get(error, "error_code")), message_name, message);
+    free(message);
 }
 
-/* The status is an error if any record failed, so that a client that checks only it loses nothing. */
-static void respond(struct exchange *x, const struct topic_write *w)
+/* A record that was settled as a duplicate has no part in a later error. */
+static void print_result(struct text *out, const struct partition_write *part, uint32_t i)
 {
-    json_t *offsets = json_array(), *first_error = NULL;
-    for (uint32_t i = 0; i < w->records_n; i++) json_array_append_new(offsets, json_null());
-    for (const struct partition_write *part = w->parts; part < w->parts + w->parts_n; part++) {
-        int64_t base_offset = -1;
-        json_t *error = error_of(part, &base_offset);
+    const struct dedup_item *item = part->dedup.n > 0 ? &part->dedup.items[i] : NULL;
+    bool is_settled = item != NULL && item->state != DEDUP_PENDING;
+    if (is_settled || part->error == NULL) {
+        text_add(out, "{\"partition\":%d,\"offset\":%" PRId64 "%s}", part->call.partition,
+                 is_settled ? item->offset : part->base_offset + i,
+                 is_settled && item->state == DEDUP_DUPLICATE ? ",\"duplicate\":true" : "");
+        return;
+    }
+    text_add(out, "{\"partition\":%d,\"offset\":null,", part->call.partition);
+    print_error(out, part->error, "error");
+    text_put(out, "}");
+}
+
+/* The status is an error if any record failed, so that a client that checks only it loses nothing.
+ * The body is printed directly, because a tree of it would cost more than the write. */
+static void respond(struct exchange *x, struct topic_write *w)
+{
+    struct place {
+        uint32_t part, record;
+    } *places = arena_array(&x->arena, w->records_n, sizeof *places); /* in the request's order */
+    ASSERT(places != NULL);
+    const json_t *first_error = NULL;
+    for (uint32_t p = 0; p < w->parts_n; p++) {
+        struct partition_write *part = &w->parts[p];
+        part->error = error_of(part, &part->base_offset);
+        if (first_error == NULL) first_error = part->error;
         for (uint32_t i = 0; i < part->records_n; i++)
-            json_array_set_new(offsets, part->records[i].index,
-                               result_of(part, i, base_offset, error));
-        if (first_error == NULL) first_error = json_incref(error);
-        json_decref(error);
+            places[part->records[i].index] = (struct place){ p, i };
     }
-    if (first_error == NULL) {
-        route_respond(x, json_pack("{s:o}", "offsets", offsets));
-    } else {
-        json_object_set_new(first_error, "offsets", offsets);
-        route_fail_with(x, first_error);
+    struct text body = { 0 };
+    text_put(&body, "{");
+    if (first_error != NULL) print_error(&body, first_error, "message");
+    text_put(&body, first_error != NULL ? ",\"offsets\":[" : "\"offsets\":[");
+    for (uint32_t i = 0; i < w->records_n; i++) {
+        print_result(&body, &w->parts[places[i].part], places[i].record);
+        text_put(&body, i + 1 < w->records_n ? "," : "]}\n");
     }
+    int status = first_error != NULL ? route_note_error(x, first_error) : 200;
+    exchange_respond(x, status, ROUTE_TYPE, body.at, body.n);
+    for (uint32_t p = 0; p < w->parts_n; p++) json_decref(w->parts[p].error);
 }
 
 static bool write_all(struct exchange *x, struct topic_write *w)

@@ -44,9 +44,10 @@ void route_read_records(struct exchange *x, const struct route_read *query);
 void route_respond(struct exchange *x, json_t *take_body);
 /* The body of an error of Kafka's protocol. `text` may be null. */
 json_t *route_kafka_error(enum kafka_error error, struct slice text);
+/* Reports the error with this body to the gateway, and returns the status of its response. */
+int route_note_error(struct exchange *x, const json_t *body);
 
 /* These respond with an error, and return false. */
-bool route_fail_with(struct exchange *x, json_t *take_body);
 __attribute__((format(printf, 3, 4))) bool route_fail(struct exchange *x, enum route_error code,
                                                       const char *format, ...);
 bool route_fail_kafka(struct exchange *x, enum kafka_error error);

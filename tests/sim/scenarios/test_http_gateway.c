@@ -1,10 +1,14 @@
 /* How a request of the HTTP API reaches a partition's leader, and what happens to it on the way. */
 #include "tests/lib/c/test.h"
 
+#include <jansson.h>
+#include <stdlib.h>
+
 #include "broker/context/context.h"
 #include "broker/gateway/gateway_impl.h"
 #include "broker/partition/producers.h"
 #include "common/base/feature_level.h"
+#include "common/base/text.h"
 #include "common/config/sqs_queue.h"
 #include "controller/controller.h"
 #include "proto/gen/describe_producers.h"
@@ -109,6 +113,46 @@ TEST(a_write_visits_the_loop_once_and_needs_no_controller)
            "ready");
     expect(sim_http_start(s.f, &(struct sim_http_request){ .broker = 1, .target = "/topics" }), 200,
            "[\"t\"]");
+    end(s.f, s.k);
+}
+
+static size_t json_allocations;
+
+static void *count_allocation(size_t size_bytes)
+{
+    json_allocations++;
+    return malloc(size_bytes);
+}
+
+static size_t json_allocations_of(struct flotilla *f, struct sim_http_request request,
+                                  const char *expected)
+{
+    json_allocations = 0;
+    json_set_alloc_funcs(count_allocation, free);
+    expect(sim_http_start(f, &request), 200, expected);
+    json_set_alloc_funcs(malloc, free);
+    return json_allocations;
+}
+
+TEST(a_write_and_a_read_build_no_json_tree_for_each_record)
+{
+    struct story s = story_new(1);
+    struct text body = { 0 };
+    for (int i = 0; i < 1000; i++)
+        text_add(&body, "%s{\"value\":%d,\"headers\":{\"a\":\"b\"}}",
+                 i == 0 ? "{\"records\":[" : ",", i);
+    text_put(&body, "]}");
+    struct sim_http_request write = { .broker = s.other,
+                                      .target = "/topics/t",
+                                      .body = slice_of(body.at, body.n) };
+    struct sim_http_request read = { .broker = s.other,
+                                     .target = "/topics/t/partitions/0/records" };
+    size_t of_write = json_allocations_of(s.f, write, ",{\"partition\":0,\"offset\":999}]}\n");
+    size_t of_read = json_allocations_of(
+        s.f, read, "\"key\":null,\"value\":999,\"headers\":[{\"key\":\"a\",\"value\":\"b\"}]}]");
+    if (of_write > 100 || of_read > 100)
+        fail_msg("a write made %zu JSON allocations, and a read %zu", of_write, of_read);
+    text_close(&body);
     end(s.f, s.k);
 }
 
