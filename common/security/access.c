@@ -178,6 +178,12 @@ bool access_has_user(const struct access *a, struct slice user)
            find_credential(a, user, SCRAM_SHA_512) != NULL;
 }
 
+static void index_quota(struct access *a, const struct stored_quota *row, double value)
+{
+    struct quota_entity entity = access_quota_entity(row);
+    quota_table_set(a->quotas, &entity, quota_kind_of(row->key), value);
+}
+
 static void delete_rows(struct access *a, const struct access_tables *t)
 {
     for (uint32_t i = 0; i < t->credentials.n; i++)
@@ -190,7 +196,8 @@ static void delete_rows(struct access *a, const struct access_tables *t)
         acl_set_remove(a->acls, &binding);
         a->totals.acl_names_bytes -= binding.resource_name.n + binding.principal.n;
     }
-    for (uint32_t i = 0; i < t->quotas.n; i++) row_set_remove(&a->quota_rows, &t->quotas.at[i]);
+    for (uint32_t i = 0; i < t->quotas.n; i++)
+        if (row_set_remove(&a->quota_rows, &t->quotas.at[i])) index_quota(a, &t->quotas.at[i], 0);
     for (uint32_t i = 0; i < t->revocations.n; i++)
         row_set_remove(&a->revocation_rows, &t->revocations.at[i]);
 }
@@ -229,18 +236,6 @@ static void put_acls(struct access *a, const struct stored_acl_array *rows)
     ARRAY_FREE(&added);
 }
 
-static void index_quotas(struct access *a)
-{
-    struct stored_quota *rows = row_set_list(&a->quota_rows, sizeof *rows);
-    quota_table_clear(a->quotas);
-    for (uint32_t i = 0; i < a->quota_rows.n; i++) {
-        struct quota_entity entity = access_quota_entity(&rows[i]);
-        enum quota_kind kind = quota_kind_of(rows[i].key);
-        if (kind != QUOTA_KINDS) quota_table_set(a->quotas, &entity, kind, rows[i].value);
-    }
-    free(rows);
-}
-
 /* The rows have been checked. */
 static void put_rows(struct access *a, const struct access_tables *t)
 {
@@ -250,7 +245,10 @@ static void put_rows(struct access *a, const struct access_tables *t)
     for (uint32_t i = 0; i < t->credentials.n; i++) put_credential(a, &t->credentials.at[i]);
     for (uint32_t i = 0; i < t->keys.n; i++) row_set_put(&a->key_rows, &t->keys.at[i]);
     put_acls(a, &t->acls);
-    for (uint32_t i = 0; i < t->quotas.n; i++) row_set_put(&a->quota_rows, &t->quotas.at[i]);
+    for (uint32_t i = 0; i < t->quotas.n; i++) {
+        row_set_put(&a->quota_rows, &t->quotas.at[i]);
+        index_quota(a, &t->quotas.at[i], t->quotas.at[i].value);
+    }
     for (uint32_t i = 0; i < t->revocations.n; i++)
         row_set_put(&a->revocation_rows, &t->revocations.at[i]);
     a->totals.acls = a->acl_rows.n;
@@ -294,7 +292,6 @@ enum status access_apply_deltas(struct access *a, struct slice encoded, struct e
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
     enum status status = decode_deltas(a, encoded, &arena, &deltas, err);
     if (status != STATUS_OK) err_wrap(err, "changes to the access tables");
-    bool has_quotas = false;
     for (size_t i = 0; i < deltas.n && status == STATUS_OK; i++) {
         drop_listing(a->listing);
         uint64_t users = a->totals.users;
@@ -302,9 +299,7 @@ enum status access_apply_deltas(struct access *a, struct slice encoded, struct e
         bool has_lost_user = a->totals.users < users;
         put_rows(a, &deltas.at[i].upsertions);
         if (has_lost_user) delete_keys_without_user(a);
-        has_quotas |= deltas.at[i].deletions.quotas.n + deltas.at[i].upsertions.quotas.n > 0;
     }
-    if (has_quotas) index_quotas(a);
     ARRAY_FREE(&deltas);
     arena_close(&arena);
     return status;
@@ -341,7 +336,6 @@ enum status access_new(const struct access_tables *tables, struct access **out, 
     if (tables->options_in_force.n > 0)
         a->options_in_force = buf_copy(NULL, tables->options_in_force);
     put_rows(a, tables);
-    index_quotas(a);
     return STATUS_OK;
 }
 

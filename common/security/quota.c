@@ -9,6 +9,7 @@
 
 /* For each of the three parts its match, its length and its name. */
 enum { KEY_BYTES_MAX = 3 * (2 + QUOTA_NAME_MAX) };
+enum { SHAPES = 3 * 3 * 3 }; /* the combinations of their matches */
 
 struct key {
     size_t n;
@@ -23,9 +24,10 @@ struct row {
 
 struct quota_table {
     struct row *rows;
-    /* For each kind, a bit for each combination of matches that some row has. A lookup skips the
-     * others, so it costs nothing while no quota is set. */
-    unsigned shapes[QUOTA_KINDS];
+    /* The numbers of values. A lookup skips the shapes that have none, so it costs nothing while no
+     * quota is set. */
+    uint32_t of_kind[QUOTA_KINDS], of_shape[QUOTA_KINDS][SHAPES];
+    uint64_t indexed_total;
 };
 
 static const char *const KIND_NAMES[QUOTA_KINDS] = {
@@ -97,8 +99,9 @@ struct quota_table *quota_table_new(void)
     return table;
 }
 
-void quota_table_clear(struct quota_table *table)
+void quota_table_free(struct quota_table *table)
 {
+    if (table == NULL) return;
     struct row *row = table->rows;
     HASH_CLEAR(hh, table->rows);
     while (row != NULL) {
@@ -106,19 +109,12 @@ void quota_table_clear(struct quota_table *table)
         free(row);
         row = next;
     }
-    memset(table->shapes, 0, sizeof table->shapes);
-}
-
-void quota_table_free(struct quota_table *table)
-{
-    if (table == NULL) return;
-    quota_table_clear(table);
     free(table);
 }
 
 static unsigned shape_of(const struct quota_entity *entity)
 {
-    return 1U << (entity->user.match * 9 + entity->client_id.match * 3 + entity->ip.match);
+    return entity->user.match * 9 + entity->client_id.match * 3 + entity->ip.match;
 }
 
 static void key_append(struct key *key, struct quota_part part)
@@ -147,9 +143,8 @@ static struct row *find_row(const struct quota_table *table, const struct quota_
 void quota_table_set(struct quota_table *table, const struct quota_entity *entity,
                      enum quota_kind kind, double value)
 {
-    if (quota_entity_check(entity) != NULL || quota_kind_check(entity, kind) != NULL ||
-        quota_value_check(kind, value) != NULL)
-        return;
+    if (quota_entity_check(entity) != NULL || quota_kind_check(entity, kind) != NULL) return;
+    if (quota_value_check(kind, value) != NULL) value = 0;
     struct quota_entity canonical = *entity;
     struct env_ip ip;
     struct key key;
@@ -162,20 +157,32 @@ void quota_table_set(struct quota_table *table, const struct quota_entity *entit
         memcpy(row->key, key.bytes, key.n);
         HASH_ADD_KEYPTR(hh, table->rows, row->key, key.n, row);
     }
+    int added = (value > 0) - (row->values[kind] > 0);
+    table->of_kind[kind] += (uint32_t)added;
+    table->of_shape[kind][shape_of(entity)] += (uint32_t)added;
+    table->indexed_total++;
     row->values[kind] = value;
-    table->shapes[kind] |= shape_of(entity);
+    for (enum quota_kind other = 0; other < QUOTA_KINDS; other++)
+        if (row->values[other] > 0) return;
+    HASH_DEL(table->rows, row);
+    free(row);
 }
 
 bool quota_table_has(const struct quota_table *table, enum quota_kind kind)
 {
-    return table->shapes[kind] != 0;
+    return table->of_kind[kind] > 0;
+}
+
+uint64_t quota_table_indexed_total(const struct quota_table *table)
+{
+    return table->indexed_total;
 }
 
 static double value_of(const struct quota_table *table, const struct quota_entity *entity,
                        enum quota_kind kind)
 {
     struct key key;
-    if ((table->shapes[kind] & shape_of(entity)) == 0 || !is_name_acceptable(entity->user) ||
+    if (table->of_shape[kind][shape_of(entity)] == 0 || !is_name_acceptable(entity->user) ||
         !is_name_acceptable(entity->client_id))
         return 0;
     const struct row *row = find_row(table, entity, &key);

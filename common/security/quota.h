@@ -1,8 +1,7 @@
 /* The configured quotas, and Kafka's rules for finding the one that applies to a client.
  * quota_meter.h enforces them.
  *
- * A table belongs to the access tables of a process, is filled once, and is read only on the event
- * loop. */
+ * A table belongs to the access tables of a process, and is used only on the event loop. */
 #ifndef FLOTILLA_SECURITY_QUOTA_H
 #define FLOTILLA_SECURITY_QUOTA_H
 
@@ -47,11 +46,13 @@ struct quota_table;
 
 struct quota_table *quota_table_new(void);
 void quota_table_free(struct quota_table *table);
-void quota_table_clear(struct quota_table *table);
-/* Copies the names. Ignores a row that fails one of the checks above. */
+/* Copies the names. Ignores an entity or a kind that fails its check above. A value that fails its
+ * check, such as 0, removes the quota. */
 void quota_table_set(struct quota_table *table, const struct quota_entity *entity,
                      enum quota_kind kind, double value);
 bool quota_table_has(const struct quota_table *table, enum quota_kind kind);
+/* How many values have been set or removed, which measures the work. */
+uint64_t quota_table_indexed_total(const struct quota_table *table);
 
 /* The quota that applies, and which clients share it. */
 struct quota {

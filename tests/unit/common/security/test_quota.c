@@ -51,6 +51,26 @@ TEST(address_matches_in_any_spelling_before_the_default)
     quota_table_free(t);
 }
 
+TEST(removing_a_quota_keeps_the_other_kinds_and_uncovers_the_default)
+{
+    struct quota_table *t = quota_table_new();
+    struct quota_entity alice = { .user = NAMED("alice") }, bob = { .user = NAMED("bob") };
+    struct slice app = slice_of_text("app");
+    struct quota q;
+    quota_table_set(t, &(struct quota_entity){ .user = DEFAULT }, QUOTA_PRODUCER_BYTE_RATE, 9);
+    quota_table_set(t, &alice, QUOTA_PRODUCER_BYTE_RATE, 1);
+    quota_table_set(t, &alice, QUOTA_CONSUMER_BYTE_RATE, 2);
+    quota_table_set(t, &bob, QUOTA_PRODUCER_BYTE_RATE, 3);
+    for (int i = 0; i < 2; i++) quota_table_set(t, &alice, QUOTA_PRODUCER_BYTE_RATE, 0);
+    assert_true(quota_table_find(t, QUOTA_PRODUCER_BYTE_RATE, alice.user.name, app, &q));
+    assert_true(q.value == 9);
+    assert_true(quota_table_find(t, QUOTA_CONSUMER_BYTE_RATE, alice.user.name, app, &q));
+    assert_true(q.value == 2);
+    assert_true(quota_table_find(t, QUOTA_PRODUCER_BYTE_RATE, bob.user.name, app, &q));
+    assert_true(q.value == 3);
+    quota_table_free(t);
+}
+
 static uint64_t charge(struct quota_meter *m, const char *user, uint32_t client, double amount)
 {
     struct quota_usage usage = { .user = slice_of_text(user),

@@ -207,6 +207,22 @@ TEST(one_more_acl_or_user_costs_the_same_with_ten_times_as_many)
     assert_in_range(many.indexed, 1, few.indexed);
 }
 
+TEST(a_change_of_one_quota_indexes_only_that_quota)
+{
+    struct fixture f;
+    begin_at(&f, FEATURE_LEVEL_3);
+    for (uint64_t i = 0; i < 100; i++) change_quota(&f, i, false);
+    const struct quota_table *table = access_quotas(store_access(f.store));
+    assert_int_equal(quota_table_indexed_total(table), 100);
+    for (uint64_t i = 0; i < 100; i++) {
+        assert_true(quota_table_has(table, QUOTA_REQUEST_PERCENTAGE));
+        change_quota(&f, i, true);
+    }
+    assert_int_equal(quota_table_indexed_total(table), 200);
+    assert_false(quota_table_has(table, QUOTA_REQUEST_PERCENTAGE));
+    fixture_close(&f);
+}
+
 TEST(whole_tables_go_below_level_3_and_to_a_broker_that_is_far_behind)
 {
     struct fixture f;
