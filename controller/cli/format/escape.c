@@ -5,8 +5,11 @@
 
 #include "common/base/text.h"
 
-locale_t escape_utf8_begin(void)
+locale_t escape_utf8_begin(struct slice text)
 {
+    size_t ascii_bytes = 0;
+    while (ascii_bytes < text.n && text.at[ascii_bytes] < 0x80) ascii_bytes++;
+    if (ascii_bytes == text.n) return (locale_t)0;
     /* Without this locale only ASCII is printable, and everything else is escaped. */
     locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
     return utf8 != (locale_t)0 ? uselocale(utf8) : (locale_t)0;
@@ -34,20 +37,12 @@ static size_t printable_size(struct slice text, size_t position)
     return n <= 4 && wcwidth(c) >= 0 && !is_deceptive(c) ? n : 0;
 }
 
-/* Loading a locale reads a file, so plain ASCII does without. */
-static locale_t utf8_begin_for(struct slice text)
-{
-    for (size_t i = 0; i < text.n; i++)
-        if (text.at[i] >= 0x80) return escape_utf8_begin();
-    return (locale_t)0;
-}
-
 enum style { STYLE_LINE, STYLE_LINES, STYLE_QUOTED };
 
 static char *escape(struct slice text, enum style style)
 {
     struct text out = { 0 };
-    locale_t previous = utf8_begin_for(text);
+    locale_t previous = escape_utf8_begin(text);
     size_t copied = 0;
     if (style == STYLE_QUOTED) text_add(&out, "$'");
     for (size_t at = 0; at < text.n;) {
@@ -60,8 +55,7 @@ static char *escape(struct slice text, enum style style)
         text_add(&out, "%.*s\\x%02x", (int)(at - copied), (const char *)text.at + copied, byte);
         copied = ++at;
     }
-    if (copied < text.n)
-        text_add(&out, "%.*s", (int)(text.n - copied), (const char *)text.at + copied);
+    if (copied < text.n) text_append(&out, text.at + copied, text.n - copied);
     if (style == STYLE_QUOTED) text_add(&out, "'");
     escape_utf8_end(previous);
     return text_take(&out);
@@ -103,7 +97,7 @@ bool escape_looks_quoted(struct slice name)
 
 bool escape_is_printable(struct slice text)
 {
-    locale_t previous = utf8_begin_for(text);
+    locale_t previous = escape_utf8_begin(text);
     size_t at = 0;
     for (size_t n = 1; at < text.n && n > 0; at += n) n = printable_size(text, at);
     escape_utf8_end(previous);

@@ -24,8 +24,9 @@ char *escape_shell_word(struct slice word);
 bool escape_looks_quoted(struct slice name);
 bool escape_is_printable(struct slice text);
 
-/* Between these two calls the C library measures text as UTF-8. Pass the result to the second. */
-locale_t escape_utf8_begin(void);
+/* Between these two calls the C library measures text as UTF-8. Pass the result to the second.
+ * Loading a locale reads files, so for a text in ASCII the first does nothing, and returns 0. */
+locale_t escape_utf8_begin(struct slice text);
 void escape_utf8_end(locale_t previous);
 
 #endif

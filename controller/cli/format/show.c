@@ -19,7 +19,7 @@ static void add_string(struct text *t, enum column_form form, struct slice text)
 {
     bool is_odd_name = form != COLUMN_PROSE && !escape_is_printable(text);
     char *escaped = is_odd_name ? escape_quote(text) : escape_line(text);
-    text_add(t, "%s", escaped);
+    text_put(t, escaped);
     free(escaped);
 }
 
@@ -53,10 +53,11 @@ static bool is_nothing(const json_t *value)
 }
 
 static void fill_cell(struct libscols_line *line, size_t column, enum column_form form,
-                      const json_t *value)
+                      const json_t *value, locale_t *previous)
 {
     struct text t = { 0 };
     if (form != COLUMN_PROSE || !is_nothing(value)) add_value(&t, form, value);
+    if (*previous == (locale_t)0) *previous = escape_utf8_begin(slice_of(t.at, t.n));
     char *text = text_take(&t);
     int failed = scols_line_refer_data(line, column, text); /* its own from here on */
     ASSERT(failed == 0);
@@ -76,8 +77,10 @@ static bool says_something(const json_t *rows, const struct column *c)
     return false;
 }
 
-static void fill(struct libscols_table *table, const json_t *rows, const struct column *columns)
+/* Returns the argument of escape_utf8_end. */
+static locale_t fill(struct libscols_table *table, const json_t *rows, const struct column *columns)
 {
+    locale_t previous = (locale_t)0;
     size_t i;
     const json_t *row;
     const struct column *shown[COLUMNS_MAX];
@@ -93,19 +96,19 @@ static void fill(struct libscols_table *table, const json_t *rows, const struct 
         struct libscols_line *line = scols_table_new_line(table, NULL);
         ASSERT(line != NULL);
         for (size_t at = 0; at < shown_count; at++)
-            fill_cell(line, at, shown[at]->form, json_object_get(row, shown[at]->key));
+            fill_cell(line, at, shown[at]->form, json_object_get(row, shown[at]->key), &previous);
     }
+    return previous;
 }
 
 char *show_table(const json_t *rows, const struct column *columns)
 {
     char *text = NULL;
-    locale_t previous = escape_utf8_begin();
     struct libscols_table *table = scols_new_table();
     ASSERT(table != NULL);
     scols_table_enable_noencoding(table, 1); /* add_string has escaped the cells */
     scols_table_set_termforce(table, SCOLS_TERMFORCE_NEVER);
-    fill(table, rows, columns);
+    locale_t previous = fill(table, rows, columns);
     int failed = scols_print_table_to_string(table, &text);
     ASSERT(failed == 0);
     scols_unref_table(table);

@@ -1,3 +1,5 @@
+#include <dlfcn.h>
+#include <locale.h>
 #include <stdlib.h>
 
 #include "controller/cli/format/show.h"
@@ -22,6 +24,34 @@ TEST(a_table_shows_chosen_keys_and_leaves_out_silent_columns)
                               "yes          -           -\n");
     free(text);
     json_decref(rows);
+}
+
+static int locales_loaded;
+
+locale_t newlocale(int mask, const char *name, locale_t base)
+{
+    typeof(newlocale) *real;
+    *(void **)&real = dlsym(RTLD_NEXT, "newlocale");
+    locales_loaded++;
+    return real(mask, name, base);
+}
+
+static void expect_table_with(const char *name, const char *expected)
+{
+    json_t *rows = json_pack("[{s:s, s:i}, {s:s, s:i}]", "name", "a", "n", 1, "name", name, "n", 2);
+    locales_loaded = 0;
+    char *text = show_table(rows, columns);
+    assert_string_equal(text, expected);
+    free(text);
+    json_decref(rows);
+}
+
+TEST(only_a_table_beyond_ascii_loads_a_locale)
+{
+    expect_table_with("b", "NAME N LIST\na    1 -\nb    2 -\n");
+    assert_int_equal(locales_loaded, 0);
+    expect_table_with("\u65e5\u672c\u8a9e", "NAME   N LIST\na      1 -\n\u65e5\u672c\u8a9e 2 -\n");
+    assert_true(locales_loaded > 0);
 }
 
 TEST(a_table_without_rows_is_nothing)
