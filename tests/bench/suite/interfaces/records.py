@@ -21,7 +21,7 @@ KEYED = Shape(partitions=100, keys=5000)
 SPREAD = Shape(partitions=12, keys=1000)
 LARGE = Shape(partitions=3, keys=100, note_bytes=100_000)
 KIB = Shape(note_bytes=940)
-REST_RECORDS, REST_BYTES = 10_000, 500_000  # in one write
+REST_RECORDS, REST_BYTES = 10_000, 1_000_000  # in one write
 PLACES = ("1,2,3", "2,3,1", "3,1,2")
 QUIET_FOLLOWERS = 5
 FOLLOW_PAUSE_S = 0.02
@@ -66,8 +66,9 @@ def cli_write_json(trial: Trial) -> None:
 
 
 def rest_write(trial: Trial, count: int = REST_RECORDS) -> None:
-    for batch in itertools.batched(trial.records, min(count, REST_BYTES // len(trial.records[0].value) // 3),
-                                   strict=False):
+    """Each request is about as large as a batch of kcat."""
+    fitting = REST_BYTES // (trial.shape.note_bytes * 3 // 2 + 70)
+    for batch in itertools.batched(trial.records, min(count, fitting), strict=False):
         trial.site.rest("POST", f"/topics/{trial.name}", {"records": [
             {"value": json.loads(value)} | ({"key": key.decode()} if key else {}) for key, value in batch]})
 
