@@ -66,35 +66,54 @@ void record_printer_close(struct record_printer *p)
         cli_warn(p->cli, "%" PRId64 " more keys or values could not be decoded",
                  p->undecoded_n - WARNINGS_MAX);
     cli_decoder_free(p->cli, p->decoding.decoder);
+    text_close(&p->line);
 }
 
 /* ---- JSON ---- */
 
-static void print_string(struct slice text, FILE *out)
+static void add_name(struct text *t, enum record_part part, const char *suffix)
 {
-    json_t *string = json_stringn((const char *)text.at, text.n);
-    json_dumpf(string != NULL ? string : json_null(), out, JSON_ENCODE_ANY);
-    json_decref(string);
+    text_put(t, part == RECORD_KEY ? ",\"key" : ",\"value");
+    text_put(t, suffix);
+}
+
+static void add_member(struct text *t, enum record_part part, const char *suffix, const char *text)
+{
+    add_name(t, part, suffix);
+    record_json_string(t, slice_of_text(text));
 }
 
 /* Decoded JSON is copied as text, because jansson cannot hold all of its numbers. */
-static void print_decoded_members(const char *name, const struct decoded *d, FILE *out)
+static void add_decoded_members(struct text *t, enum record_part part, const struct decoded *d)
 {
     if (d->reason != NULL) {
-        fprintf(out, ",\"%s_error\":", name);
-        print_string(slice_of_text(d->reason), out);
+        add_member(t, part, "_error\":", d->reason);
     } else if (!slice_is_null(d->text)) {
-        fprintf(out, ",\"%s_format\":\"%s\",\"%s_decoded\":", name, data_format_name(d->format),
-                name);
+        add_member(t, part, "_format\":", data_format_name(d->format));
+        add_name(t, part, "_decoded\":");
         if (d->is_json)
-            fwrite(d->text.at, 1, d->text.n, out);
+            text_append(t, d->text.at, d->text.n);
         else
-            print_string(d->text, out);
+            record_json_string(t, d->text);
     }
-    if (d->schema[0] != '\0') fprintf(out, ",\"%s_schema\":\"%s\"", name, d->schema);
-    if (d->type == NULL) return;
-    fprintf(out, ",\"%s_type\":", name);
-    print_string(slice_of_text(d->type), out);
+    if (d->schema[0] != '\0') add_member(t, part, "_schema\":", d->schema);
+    if (d->type != NULL) add_member(t, part, "_type\":", d->type);
+}
+
+/* Prints the line so far, the members that decoding the record adds, and `end`. */
+static void finish_object(struct record_printer *p, const char *topic, const struct record *record,
+                          const char *end, FILE *out)
+{
+    bool is_console = p->cli->opts->relay != NULL;
+    for (enum record_part part = RECORD_KEY; p->is_decoding && !is_console && part <= RECORD_VALUE;
+         part++) {
+        struct decoded d;
+        record_decode(&p->decoding, topic, record, part, &d);
+        add_decoded_members(&p->line, part, &d);
+    }
+    text_put(&p->line, end);
+    fwrite(p->line.at, 1, p->line.n, out);
+    p->line.n = 0;
 }
 
 json_t *record_printer_tree(struct record_printer *p, const char *topic, int32_t partition,
@@ -119,15 +138,8 @@ static void begin_object(json_t *take_tree, FILE *out)
 void record_printer_print_tree(struct record_printer *p, json_t *take_tree, const char *topic,
                                const struct record *record, FILE *out)
 {
-    bool is_console = p->cli->opts->relay != NULL;
     begin_object(take_tree, out);
-    for (enum record_part part = RECORD_KEY; p->is_decoding && !is_console && part <= RECORD_VALUE;
-         part++) {
-        struct decoded d;
-        record_decode(&p->decoding, topic, record, part, &d);
-        print_decoded_members(record_part_name(part), &d, out);
-    }
-    fputc('}', out);
+    finish_object(p, topic, record, "}", out);
 }
 
 int record_printer_show(struct record_printer *p, json_t *take_tree, const char *name,
@@ -188,8 +200,8 @@ void record_printer_print(struct record_printer *p, const char *topic, int32_t p
                           const struct record *record, FILE *out)
 {
     if (p->cli->is_json) {
-        record_printer_print_tree(p, record_tree(topic, partition, record), topic, record, out);
-        fputc('\n', out);
+        record_json_open(&p->line, topic, partition, record);
+        finish_object(p, topic, record, "}\n", out);
         return;
     }
     struct record shown = *record;

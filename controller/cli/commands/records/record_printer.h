@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_CLI_RECORD_PRINTER_H
 #define FLOTILLA_CLI_RECORD_PRINTER_H
 
+#include "common/base/text.h"
 #include "controller/cli/client/cli.h"
 #include "controller/cli/client/decoding.h"
 #include "controller/cli/commands/records/record_filter.h"
@@ -17,6 +18,7 @@ struct record_printer {
     struct record_format format;
     uint64_t page_until_ms; /* in the console; 0 before the first record */
     int64_t undecoded_n;
+    struct text line; /* the JSON that is being printed */
 };
 
 /* Returns CLI_DONE, or CLI_USAGE after reporting a mistake in the options. Close it in any case. */
