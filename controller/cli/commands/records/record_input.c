@@ -61,9 +61,12 @@ int record_input_init(struct record_input *in, struct cli *cli)
 static const struct json_node *member_of(const struct json_node *object, const char *name,
                                          const char *suffix)
 {
-    char joined[16];
-    snprintf(joined, sizeof joined, "%s%s", name, suffix);
-    return json_node_member(object, joined);
+    for (const struct json_node *m = object->kind == JSON_NODE_OBJECT ? object->first : NULL;
+         m != NULL; m = m->next) {
+        struct slice rest = json_tree_name(m);
+        if (slice_take_prefix(&rest, name) && slice_equal_text(rest, suffix)) return m;
+    }
+    return NULL;
 }
 
 static bool is_bytes(const struct json_node *node)
@@ -79,13 +82,15 @@ static bool bytes_of(const struct json_node *object, const char *name, struct ar
     const struct json_node *base64 = member_of(object, name, "_base64");
     *out = json_tree_string(plain);
     if (base64 != NULL) {
+        bool is_fit = plain == NULL && base64->kind == JSON_NODE_STRING;
+        *out = is_fit ? base64_decode_in(a, json_tree_text(base64)) : SLICE_NULL;
+        if (!slice_is_null(*out)) return true;
         err_set(err, "\"%s_base64\" must be a string in base64, and excludes \"%s\"", name, name);
-        if (plain != NULL || base64->kind != JSON_NODE_STRING) return false;
-        *out = base64_decode_in(a, json_tree_text(base64));
-        return !slice_is_null(*out);
+        return false;
     }
+    if (is_bytes(plain)) return plain == NULL || json_tree_check(plain, err);
     err_set(err, "\"%s\" must be a string or null", name);
-    return plain == NULL || (is_bytes(plain) && json_tree_check(plain, err));
+    return false;
 }
 
 /* Reads the members that consume --decode adds to `name_decoded`. */
@@ -140,8 +145,9 @@ static bool part_of(const struct json_node *object, enum record_part part, struc
             name, name);
         return false;
     }
+    if (part == RECORD_KEY) return true;
     err_set(err, "expected an object with \"value\", \"value_base64\" or \"value_decoded\"");
-    return part == RECORD_KEY;
+    return false;
 }
 
 static bool headers_of(const struct record_input *in, const struct json_node *array,
@@ -201,9 +207,11 @@ static bool integer_of(const struct json_node *node, size_t width, int64_t *out)
 static bool timestamp_of(const struct json_node *timestamp, struct record *record, struct err *err)
 {
     if (timestamp == NULL) return true;
+    if (integer_of(timestamp, 8, &record->timestamp_ms) &&
+        record->timestamp_ms >= -1) /* -1: none */
+        return true;
     err_set(err, "\"timestamp_ms\" must be a whole number of milliseconds since 1970");
-    return integer_of(timestamp, 8, &record->timestamp_ms) &&
-           record->timestamp_ms >= -1; /* -1: none */
+    return false;
 }
 
 static void partition_of(const struct record_input *in, const struct json_node *object,
