@@ -49,6 +49,11 @@ struct registry *decoder_registry(const struct decoder *d)
     return d->registry;
 }
 
+void decoder_look_ahead(struct decoder *d, look_ahead_cb source, void *arg)
+{
+    schema_decoder_look_ahead(d->schemas, source, arg);
+}
+
 static enum data_format format_of_topic(const char *topic)
 {
     switch (topic != NULL ? internal_topic_named(slice_of_text(topic)) : INTERNAL_TOPIC_NONE) {
@@ -187,10 +192,12 @@ static bool put_payload(const struct schema_use *use, const struct schema_payloa
                         struct record *record, struct arena *a, struct err *err)
 {
     struct slice *bytes = record_part_of(record, use->in->part);
-    err_set(err, "the encoded record is too large");
-    if (use->file == NULL) return schema_framing_apply(record, use->in->part, use->id, payload, a);
-    *bytes = arena_slice(a, payload->bytes);
-    return !slice_is_null(*bytes);
+    if (use->file != NULL) *bytes = arena_slice(a, payload->bytes);
+    bool fits = use->file != NULL
+                    ? !slice_is_null(*bytes)
+                    : schema_framing_apply(record, use->in->part, use->id, payload, a);
+    if (!fits) err_set(err, "the encoded record is too large");
+    return fits;
 }
 
 bool decoder_encode(struct decoder *d, const struct encode_input *in, struct record *record,

@@ -9,6 +9,7 @@
 #include "common/base/arena.h"
 #include "common/base/err.h"
 #include "controller/decode/format.h"
+#include "controller/decode/look_ahead.h"
 #include "proto/schema_frame.h"
 
 struct decoder;
@@ -49,6 +50,8 @@ struct decoder *decoder_new(struct registry *registry);
 void decoder_free(struct decoder *d);
 /* As given to decoder_new. */
 struct registry *decoder_registry(const struct decoder *d);
+/* Without a source of upcoming records, each key and value takes a round trip to the helper. */
+void decoder_look_ahead(struct decoder *d, look_ahead_cb source, void *arg);
 
 /* Always gives a result: what cannot be decoded is returned as hex, with the reason. */
 void decoder_decode(struct decoder *d, const struct decode_input *in, struct decoded *out);

@@ -98,7 +98,7 @@ void helper_process_reap(struct helper_process *h)
 void helper_process_close(struct helper_process *h)
 {
     if (h->pid != 0) stop(h);
-    ARRAY_FREE(&h->response);
+    helper_batch_close(&h->batch);
 }
 
 static enum helper_result explain_end(int status, bool is_late, struct err *err)
@@ -161,40 +161,45 @@ static bool receive_all(int fd, uint8_t *to, size_t size_bytes, int64_t until_ms
     return true;
 }
 
-static bool exchange(struct helper_process *h, const struct helper_call *call, int64_t until_ms)
+static bool exchange(int fd, struct helper_batch *b, int64_t until_ms)
 {
-    uint8_t head[9], size[4];
-    struct iovec parts[] = { { head, sizeof head },
-                             { (void *)call->body[0].at, call->body[0].n },
-                             { (void *)call->body[1].at, call->body[1].n } };
-    scalar_store(sizeof head - 4 + call->body[0].n + call->body[1].n, head, 4);
-    head[4] = (uint8_t)call->request;
-    scalar_store(call->slot, head + 5, 4);
-    if (!send_all(h->fd, parts, 3, until_ms) || !receive_all(h->fd, size, sizeof size, until_ms))
+    uint8_t size[4];
+    struct slice request = printer_text(&b->request);
+    struct iovec parts[] = { { size, sizeof size }, { (void *)request.at, request.n } };
+    scalar_store(request.n, size, sizeof size);
+    if (!send_all(fd, parts, 2, until_ms) || !receive_all(fd, size, sizeof size, until_ms))
         return false;
-    h->response.n = scalar_unsigned(slice_of(size, sizeof size));
-    if (h->response.n == 0 || h->response.n > 1 + DECODE_TEXT_BYTES_MAX) return false;
-    ARRAY_RESERVE(&h->response, h->response.n);
-    return receive_all(h->fd, h->response.at, h->response.n, until_ms);
+    size_t response_bytes = scalar_unsigned(slice_of(size, sizeof size));
+    uint8_t *response = printer_extend(&b->response, response_bytes);
+    return response != NULL && receive_all(fd, response, response_bytes, until_ms);
 }
 
 enum helper_result helper_process_call(struct helper_process *h, const struct helper_call *call,
-                                       struct slice *text, struct err *err)
+                                       const struct helper_batching *batching, struct slice *text,
+                                       struct err *err)
 {
     if (call->body[0].n + call->body[1].n > HELPER_REQUEST_BYTES_MAX) {
         err_set(err, "it is larger than %d MiB", HELPER_REQUEST_BYTES_MAX >> 20);
         return HELPER_CALL_REJECTED;
     }
-    if (h->pid == 0 && !start(h, err)) return HELPER_CALL_UNAVAILABLE;
-    int64_t until_ms = monotonic_ms() + HELPER_WAIT_MS_MAX;
-    if (!exchange(h, call, until_ms)) {
-        int status = stop(h);
-        h->was_interrupted =
-            WIFSIGNALED(status) && (WTERMSIG(status) == SIGKILL || WTERMSIG(status) == SIGTERM);
-        return explain_end(status, monotonic_ms() >= until_ms, err);
+    struct helper_batch *b = batching != NULL ? batching->batch : &h->batch;
+    struct slice result = batching != NULL ? helper_batch_find(b, call) : SLICE_NULL;
+    if (slice_is_null(result)) {
+        if (h->pid == 0 && !start(h, err)) return HELPER_CALL_UNAVAILABLE;
+        helper_batch_begin(b, call);
+        if (batching != NULL && helper_batch_has_room(b)) batching->add_calls(batching->arg);
+        int64_t until_ms = monotonic_ms() + HELPER_WAIT_MS_MAX;
+        if (exchange(h->fd, b, until_ms)) result = helper_batch_find(b, call);
+        if (slice_is_null(result)) {
+            int status = stop(h);
+            helper_batch_drop_results(b);
+            h->was_interrupted =
+                WIFSIGNALED(status) && (WTERMSIG(status) == SIGKILL || WTERMSIG(status) == SIGTERM);
+            return explain_end(status, monotonic_ms() >= until_ms, err);
+        }
     }
-    *text = slice_of(h->response.at + 1, h->response.n - 1);
-    if (h->response.at[0] == HELPER_OK) return HELPER_CALL_OK;
+    *text = slice_after(result, 1);
+    if (result.at[0] == HELPER_OK) return HELPER_CALL_OK;
     slice_to_text(*text, err->text, sizeof err->text);
     return HELPER_CALL_REJECTED;
 }

@@ -8,10 +8,7 @@
 
 #include <sys/types.h>
 
-#include "common/base/array.h"
-#include "common/base/err.h"
-#include "common/base/slice.h"
-#include "controller/decode/helper_protocol.h"
+#include "controller/decode/helper_batch.h"
 
 /* All zeros is a helper that has not been started. */
 struct helper_process {
@@ -20,13 +17,14 @@ struct helper_process {
     /* private */
     pid_t pid;
     int fd;
-    ARRAY_OF(uint8_t) response;
+    struct helper_batch batch;
 };
 
-struct helper_call {
-    enum helper_request request;
-    uint32_t slot;
-    struct slice body[2]; /* sent one after the other */
+/* Where a call finds its result without a round trip, and what adds to a batch that it begins. */
+struct helper_batching {
+    struct helper_batch *batch;
+    void (*add_calls)(void *arg);
+    void *arg;
 };
 
 enum helper_result {
@@ -36,9 +34,11 @@ enum helper_result {
     HELPER_CALL_UNAVAILABLE,
 };
 
-/* Starts the process if none runs. *text is valid until the next call. */
+/* Starts the process if none runs. Without `batching`, the call is a batch of one. *text is valid until
+ * the next call. */
 enum helper_result helper_process_call(struct helper_process *h, const struct helper_call *call,
-                                       struct slice *text, struct err *err);
+                                       const struct helper_batching *batching, struct slice *text,
+                                       struct err *err);
 /* Forgets a process that has ended since the last call, and its schemas, so that the next call starts
  * a new one and is not blamed for that end. */
 void helper_process_reap(struct helper_process *h);

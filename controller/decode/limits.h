@@ -22,6 +22,13 @@ enum {
     HELPER_WAIT_MS_MAX = 20000, /* likewise, in case the helper gets no CPU */
     HELPER_SCHEMAS_MAX = 4096,  /* a further one takes the place of another */
     HELPER_REQUEST_BYTES_MAX = 16 << 20,
+
+    /* Of one round trip. Its first call is served whatever its size. */
+    HELPER_BATCH_CALLS_MAX = 256,
+    HELPER_BATCH_BYTES_MAX = 128 << 10,   /* of calls, which then fit the socket's buffer */
+    HELPER_BATCH_RESULTS_BYTES = 1 << 20, /* the helper begins no further call after these two */
+    HELPER_BATCH_MS = 50,
+    HELPER_RESPONSE_BYTES_MAX = HELPER_BATCH_RESULTS_BYTES + 5 + DECODE_TEXT_BYTES_MAX,
 };
 
 #endif

@@ -37,7 +37,7 @@ static enum helper_result call(struct helper_process *h, enum helper_request req
     ASSERT(body != NULL);
     const struct helper_call sent = { .request = request, .body = { buf_slice(body) } };
     helper_process_reap(h);
-    enum helper_result result = helper_process_call(h, &sent, response, err);
+    enum helper_result result = helper_process_call(h, &sent, NULL, response, err);
     buf_unref(body);
     writer_close(take_body);
     return result == HELPER_CALL_DIED && h->was_interrupted ? HELPER_CALL_UNAVAILABLE : result;

@@ -2,7 +2,9 @@
  *
  * 1. Unless the schema is loaded already, take its text from the cache or download it.
  * 2. Have the helper process parse it, and keep it there in a slot.
- * 3. Send the payload or the JSON to the helper, and check the form of the response.
+ * 3. Unless the last batch has its result, send the payload or the JSON to the helper, in one batch with
+ *    those of the upcoming records whose schemas are loaded.
+ * 4. Check the form of the result.
  *
  * A local file replaces step 1. Decoding with a JSON Schema needs only step 1, because its payload is
  * JSON.
@@ -10,7 +12,10 @@
  * A failure of step 1 or 2 goes into the
  * cache, so the next records do not repeat it. If the helper dies, its slots are lost, and the next
  * record starts at step 1 again. If it held other schemas, they may have taken its memory, so the
- * record is tried once more; if that succeeds, later helpers get half as many schemas. */
+ * record is tried once more; if that succeeds, later helpers get half as many schemas.
+ *
+ * If the helper dies in a batch of several calls, any of them may be the cause. None is blamed, and the
+ * calls of the next minute are sent alone. */
 #include "controller/decode/schema_decoder.h"
 
 #include <stdio.h>
@@ -26,6 +31,7 @@
  * the helper. So these failures are counted, and too many of them pause what caused them. */
 enum { FAILED_REQUESTS_MAX = 50, DEATHS_MAX = 3, PAUSE_MS = 60000 };
 enum { SLOTS_MIN = 16 };
+enum { OFFERS_PER_CALL_MAX = 16 }; /* ends a look-ahead through records that need no call */
 
 struct failures {
     unsigned n;
@@ -42,6 +48,7 @@ struct job {
     char subject[SCHEMA_SUBJECT_SIZE];
     char key[SCHEMA_KEY_SIZE];
     uint32_t crowd; /* how many other schemas the helper held, if it died */
+    bool died_in_batch;
     struct err *err;
 };
 
@@ -50,7 +57,19 @@ struct schema_decoder {
     struct helper_process helper;
     struct schema_slots slots;
     struct failures failed_loads[2]; /* by part, so that binary keys cannot pause the values */
-    struct failures deaths;
+    struct failures deaths, deaths_in_batches;
+    struct helper_batch batches[2][2]; /* by purpose and part */
+    look_ahead_cb upcoming;            /* may be NULL */
+    void *upcoming_arg;
+};
+
+/* A batch that is being filled, and the job and the call that have begun it. */
+struct look_ahead {
+    struct schema_decoder *decoder;
+    struct helper_batch *batch;
+    const struct job *job;
+    const struct helper_call *call;
+    size_t offers_n;
 };
 
 struct schema_decoder *schema_decoder_new(struct registry *registry)
@@ -67,7 +86,14 @@ void schema_decoder_free(struct schema_decoder *d)
     if (d == NULL) return;
     helper_process_close(&d->helper);
     schema_slots_clear(&d->slots);
+    for (size_t i = 0; i < 4; i++) helper_batch_close(&d->batches[i / 2][i % 2]);
     free(d);
+}
+
+void schema_decoder_look_ahead(struct schema_decoder *d, look_ahead_cb source, void *arg)
+{
+    d->upcoming = source;
+    d->upcoming_arg = arg;
 }
 
 static unsigned recent(const struct failures *f)
@@ -81,15 +107,20 @@ static void count(struct failures *f)
 }
 
 static enum helper_result call_helper(struct schema_decoder *d, struct job *j,
-                                      const struct helper_call *call, struct slice *text)
+                                      const struct helper_call *call,
+                                      const struct helper_batching *batching, struct slice *text)
 {
     if (recent(&d->deaths) >= DEATHS_MAX) {
         err_set(j->err, "not tried, because " HELPER_PROGRAM " failed on %d earlier records",
                 DEATHS_MAX);
         return HELPER_CALL_UNAVAILABLE;
     }
-    enum helper_result result = helper_process_call(&d->helper, call, text, j->err);
-    if (result == HELPER_CALL_DIED) {
+    enum helper_result result = helper_process_call(&d->helper, call, batching, text, j->err);
+    j->died_in_batch =
+        result == HELPER_CALL_DIED && batching != NULL && batching->batch->calls_n > 1;
+    if (j->died_in_batch) {
+        count(&d->deaths_in_batches);
+    } else if (result == HELPER_CALL_DIED) {
         j->crowd = schema_slots_used(&d->slots) - (schema_slots_find(&d->slots, j->key) != NULL);
         if (j->crowd == 0) count(&d->deaths);
     }
@@ -111,7 +142,8 @@ static enum status parse(struct schema_decoder *d, struct job *j, enum data_form
         .slot = schema_slots_vacate(&d->slots),
         .body = { files },
     };
-    enum helper_result result = call_helper(d, j, &call, &ignored);
+    for (size_t i = 0; i < 4; i++) helper_batch_drop_results(&d->batches[i / 2][i % 2]);
+    enum helper_result result = call_helper(d, j, &call, NULL, &ignored);
     if (result == HELPER_CALL_OK) return STATUS_OK;
     if (result == HELPER_CALL_UNAVAILABLE || j->crowd > 0) return STATUS_UNREACHABLE;
     err_wrap(j->err, "cannot be parsed");
@@ -155,7 +187,7 @@ static enum status load_file(struct schema_decoder *d, struct job *j, struct sch
     struct helper_call call = { .request = HELPER_SELECT_UNFRAMED,
                                 .slot = schema_slots_vacate(&d->slots),
                                 .body = { slice_of_text(file->type) } };
-    if (call_helper(d, j, &call, &j->response) != HELPER_CALL_OK) return STATUS_INVALID;
+    if (call_helper(d, j, &call, NULL, &j->response) != HELPER_CALL_OK) return STATUS_INVALID;
     *out = schema_slots_fill(&d->slots, j->key, file->format);
     return STATUS_OK;
 }
@@ -194,23 +226,73 @@ static void job_init(struct job *j, const struct schema_use *use, enum schema_pu
              j->subject);
 }
 
+static struct helper_call call_of(const struct job *j, const struct schema_slot *slot)
+{
+    bool is_encoding = j->purpose == SCHEMA_FOR_ENCODING;
+    return (struct helper_call){
+        .request = is_encoding ? HELPER_ENCODE : HELPER_DECODE,
+        .slot = slot->number,
+        .body = { is_encoding || slot->format == FORMAT_PROTOBUF ? j->body[0] : SLICE_NULL,
+                  j->body[1] },
+    };
+}
+
+static void offer_payload(struct look_ahead *ahead, const struct record *record)
+{
+    struct decode_input in = *ahead->job->use->in;
+    struct schema_frame frame = { .payload = in.part == RECORD_KEY ? record->key : record->value };
+    struct schema_use use = { .in = &in, .id = frame.id, .file = ahead->job->use->file };
+    struct job j;
+    in.record = record;
+    if (slice_is_null(frame.payload) ||
+        (use.file == NULL && schema_frame_find(record, in.part, &frame) != SCHEMA_FRAME_FOUND))
+        return;
+    job_init(&j, &use, SCHEMA_FOR_DECODING, NULL);
+    const struct schema_slot *slot = schema_slots_find(&ahead->decoder->slots, j.key);
+    if (slot == NULL || !needs_helper(&j, slot->format)) return;
+    j.body[0] = frame.header_rest;
+    j.body[1] = frame.payload;
+    struct helper_call call = call_of(&j, slot);
+    helper_batch_add(ahead->batch, &call);
+}
+
+bool look_ahead_offer(struct look_ahead *ahead, const struct record *record,
+                      const struct slice *json)
+{
+    if (ahead->job->purpose == SCHEMA_FOR_DECODING) {
+        offer_payload(ahead, record);
+    } else if (json != NULL) {
+        struct helper_call call = *ahead->call; /* the schema and the type probably stay */
+        call.body[1] = json[ahead->job->use->in->part];
+        if (call.body[1].n > 0) helper_batch_add(ahead->batch, &call);
+    }
+    return helper_batch_has_room(ahead->batch) &&
+           ++ahead->offers_n < OFFERS_PER_CALL_MAX * ahead->batch->calls_n;
+}
+
+static void add_upcoming_calls(void *arg)
+{
+    struct look_ahead *ahead = arg;
+    struct schema_decoder *d = ahead->decoder;
+    if (d->upcoming != NULL && recent(&d->deaths_in_batches) == 0)
+        d->upcoming(d->upcoming_arg, ahead);
+}
+
 static enum status attempt(struct schema_decoder *d, struct job *j)
 {
     struct schema_slot *slot;
-    bool is_encoding = j->purpose == SCHEMA_FOR_ENCODING;
     j->crowd = 0;
     enum status s = load(d, j, &slot);
     if (s != STATUS_OK) return s;
     j->format = slot->format;
     j->response = j->body[1];
     if (!needs_helper(j, slot->format)) return STATUS_OK;
-    struct helper_call call = {
-        .request = is_encoding ? HELPER_ENCODE : HELPER_DECODE,
-        .slot = slot->number,
-        .body = { is_encoding || slot->format == FORMAT_PROTOBUF ? j->body[0] : SLICE_NULL,
-                  j->body[1] },
+    struct helper_call call = call_of(j, slot);
+    struct look_ahead ahead = {
+        .decoder = d, .batch = &d->batches[j->purpose][j->use->in->part], .job = j, .call = &call
     };
-    enum helper_result result = call_helper(d, j, &call, &j->response);
+    struct helper_batching batching = { ahead.batch, add_upcoming_calls, &ahead };
+    enum helper_result result = call_helper(d, j, &call, &batching, &j->response);
     if (result == HELPER_CALL_OK) return STATUS_OK;
     return result == HELPER_CALL_REJECTED ? STATUS_MALFORMED : STATUS_UNREACHABLE;
 }
@@ -221,6 +303,7 @@ static enum status run(struct schema_decoder *d, struct job *j, struct slice hea
     j->body[0] = head;
     j->body[1] = rest;
     enum status s = attempt(d, j);
+    if (j->died_in_batch) s = attempt(d, j);
     uint32_t crowd = j->crowd;
     if (crowd > 0) s = attempt(d, j);
     if (s == STATUS_OK && crowd / 2 >= SLOTS_MIN) d->slots.capacity = crowd / 2;

@@ -28,6 +28,7 @@ struct schema_use {
 struct schema_decoder *schema_decoder_new(struct registry *registry);
 /* Accepts NULL. */
 void schema_decoder_free(struct schema_decoder *d);
+void schema_decoder_look_ahead(struct schema_decoder *d, look_ahead_cb source, void *arg);
 
 /* Prints the payload as JSON. Returns STATUS_UNREACHABLE if it is not known whether the payload fits
  * the schema, and another status if it does not, or if there is no such schema. */

@@ -103,7 +103,7 @@ static struct registry *shared_registry(const struct cli *cli)
     return cli->opts->relay != NULL ? cli->opts->relay->registry : NULL;
 }
 
-struct decoder *cli_decoder(struct cli *cli)
+static struct decoder *new_decoder(struct cli *cli)
 {
     if (shared_registry(cli) != NULL) return decoder_new(shared_registry(cli));
     if (cli->opts->relay != NULL) return decoder_new(builtin_registry_client(cli));
@@ -128,6 +128,13 @@ struct decoder *cli_decoder(struct cli *cli)
     cli_fail(cli, CLI_USAGE, "%s", registry_problem(registry));
     registry_free(registry);
     return NULL;
+}
+
+struct decoder *cli_decoder(struct cli *cli)
+{
+    struct decoder *d = new_decoder(cli);
+    if (d != NULL) decoder_look_ahead(d, upcoming_records_offer, &cli->upcoming);
+    return d;
 }
 
 void cli_decoder_free(struct cli *cli, struct decoder *d)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
+#include "controller/decode/clock.h"
 #include "controller/decode/helper/loaded_schema.h"
 #include "controller/decode/helper/protobuf_shim.h"
 #include "controller/decode/helper/registry_requests.h"
@@ -18,7 +19,7 @@
 struct helper {
     struct loaded_schema slots[HELPER_SCHEMAS_MAX];
     ARRAY_OF(uint8_t) request;
-    struct printer text;
+    struct printer text, results;
     FILE *out;
 };
 
@@ -114,12 +115,21 @@ static bool receive(struct helper *h)
     return fread(h->request.at, h->request.n, 1, stdin) == 1;
 }
 
-static bool respond(struct helper *h, enum helper_response response, struct slice text)
+static void add_result(struct helper *h, enum helper_response response, struct slice text)
 {
     uint8_t head[5] = { [4] = (uint8_t)response };
     scalar_store(1 + text.n, head, 4);
-    fwrite(head, 1, sizeof head, h->out);
-    fwrite(text.at, 1, text.n, h->out);
+    print_raw(&h->results, slice_of(head, sizeof head));
+    print_raw(&h->results, text);
+}
+
+static bool respond(struct helper *h)
+{
+    uint8_t size[4];
+    struct slice results = printer_text(&h->results);
+    scalar_store(results.n, size, sizeof size);
+    fwrite(size, 1, sizeof size, h->out);
+    fwrite(results.at, 1, results.n, h->out);
     return fflush(h->out) == 0;
 }
 
@@ -150,19 +160,32 @@ static bool handle(struct helper *h, enum helper_request request, struct loaded_
     }
 }
 
-static bool serve(struct helper *h)
+static void serve_call(struct helper *h, struct slice call)
 {
-    struct reader r = reader_of(slice_of(h->request.at, h->request.n));
+    struct reader r = reader_of(call);
     enum helper_request request = read_uint8(&r);
     uint32_t slot = read_uint32(&r);
     struct slice body = read_rest(&r);
     struct err err;
     ASSERT(reader_ok(&r) && slot < HELPER_SCHEMAS_MAX);
-    restart_cpu_timer();
     printer_reset(&h->text, DECODE_TEXT_BYTES_MAX);
-    bool is_done = handle(h, request, &h->slots[slot], body, &err);
-    return is_done ? respond(h, HELPER_OK, printer_text(&h->text))
-                   : respond(h, HELPER_REJECTED, slice_of_text(err.text));
+    if (handle(h, request, &h->slots[slot], body, &err))
+        add_result(h, HELPER_OK, printer_text(&h->text));
+    else
+        add_result(h, HELPER_REJECTED, slice_of_text(err.text));
+}
+
+/* Slow calls end the batch early, so that they do not use up the CPU time together. */
+static bool serve(struct helper *h)
+{
+    struct reader calls = reader_of(slice_of(h->request.at, h->request.n));
+    int64_t until_ms = monotonic_ms() + HELPER_BATCH_MS;
+    restart_cpu_timer();
+    printer_reset(&h->results, HELPER_RESPONSE_BYTES_MAX);
+    do serve_call(h, read_bytes(&calls, WIRE_CLASSIC));
+    while (reader_left(&calls) > 0 && printer_text(&h->results).n < HELPER_BATCH_RESULTS_BYTES &&
+           monotonic_ms() < until_ms);
+    return respond(h);
 }
 
 int main(int argc, char **argv)

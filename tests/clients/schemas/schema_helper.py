@@ -21,13 +21,13 @@ def checker(language: int) -> Iterator[Callable[[str, str], str]]:
             struct.pack(">bbi", language, 0, len(text)) + text for text in (reader.encode(), writer.encode())
         )
         request = struct.pack(">bi", COMPARE, 0) + schemas + bytes([BACKWARD])
-        ours.sendall(struct.pack(">i", len(request)) + request)
-        response = responses.read(int.from_bytes(responses.read(4), "big"))
+        ours.sendall(struct.pack(">ii", 4 + len(request), len(request)) + request)
+        response = responses.read(int.from_bytes(responses.read(4), "big"))[4:]
         assert response[:1] == b"\0" and b"OLD_SCHEMA_INVALID" not in response, (response, reader, writer)
         return response[1:].decode()
 
     ours, theirs = socket.socketpair()
-    command = [build_bin() / "flotilla-schema-helper", "--protocol=2"]
+    command = [build_bin() / "flotilla-schema-helper", "--protocol=3"]
     with subprocess.Popen(command, stdin=theirs), ours, ours.makefile("rb") as responses:
         theirs.close()
         yield problems

@@ -31,9 +31,9 @@ class Helper:
         self.connection = connection
 
     def ask(self, request: int, body: bytes) -> tuple[bool, bytes]:
-        self.connection.sendall(struct.pack(">IBI", len(body) + 5, request, 0) + body)
+        self.connection.sendall(struct.pack(">IIBI", len(body) + 9, len(body) + 5, request, 0) + body)
         size = int.from_bytes(self.connection.recv(4, socket.MSG_WAITALL), "big")
-        response = self.connection.recv(size, socket.MSG_WAITALL)
+        response = self.connection.recv(size, socket.MSG_WAITALL)[4:]
         return response[0] == 0, response[1:]
 
     def call(self, request: int, body: bytes) -> bytes:
@@ -54,7 +54,7 @@ class Helper:
 @pytest.fixture
 def helper() -> Iterator[Helper]:
     ours, theirs = socket.socketpair()
-    with subprocess.Popen([build_bin() / "flotilla-schema-helper", "--protocol=2"], stdin=theirs), ours:
+    with subprocess.Popen([build_bin() / "flotilla-schema-helper", "--protocol=3"], stdin=theirs), ours:
         theirs.close()
         yield Helper(ours)
 

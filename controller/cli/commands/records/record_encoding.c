@@ -4,7 +4,42 @@
 
 #include "common/base/assert.h"
 #include "controller/cli/commands/records/staged_options.h"
+#include "controller/cli/records/partitioner.h"
 #include "controller/decode/schema_framing.h"
+
+/* ---- the decoder ---- */
+
+static struct slice json_of(struct input_line *line, enum record_part part)
+{
+    const struct json_node *node = line->parts[part].decoded;
+    return node != NULL ? json_tree_source(node) : *record_part_of(&line->record, part);
+}
+
+static void offer_lines(void *arg, struct look_ahead *ahead)
+{
+    const struct record_encoding *e = arg;
+    bool is_raw = args_has(e->cli->args, "raw"), wants_more = e->lines != NULL;
+    struct slice text;
+    for (size_t skipped_bytes = 0; wants_more && lines_peek(e->lines, &skipped_bytes, &text);) {
+        struct input_line line = { 0 };
+        struct arena a;
+        struct err ignored;
+        arena_init(&a, SIZE_MAX / 2); /* the line bounds it */
+        if (record_input_parse(e->input, is_raw ? text : line_strip(text), &a, &line, &ignored) ==
+            STATUS_OK) {
+            struct slice json[] = { json_of(&line, RECORD_KEY), json_of(&line, RECORD_VALUE) };
+            wants_more = look_ahead_offer(ahead, &line.record, json);
+        }
+        arena_close(&a);
+    }
+}
+
+static bool open_decoder(struct record_encoding *e)
+{
+    e->decoder = cli_decoder(e->cli);
+    if (e->decoder != NULL) decoder_look_ahead(e->decoder, offer_lines, e);
+    return e->decoder != NULL;
+}
 
 /* ---- options ---- */
 
@@ -33,7 +68,7 @@ static int read_options(struct record_encoding *e, enum record_part part)
 
 int record_encoding_open(struct record_encoding *e, struct cli *cli, const struct record_input *in)
 {
-    *e = (struct record_encoding){ .cli = cli, .topic = in->topic };
+    *e = (struct record_encoding){ .cli = cli, .input = in, .topic = in->topic };
     if (read_options(e, RECORD_KEY) != CLI_DONE || read_options(e, RECORD_VALUE) != CLI_DONE)
         return CLI_USAGE;
     bool has_registry = args_has(cli->args, "registry");
@@ -43,8 +78,7 @@ int record_encoding_open(struct record_encoding *e, struct cli *cli, const struc
     e->has_encode_option =
         args_has(cli->args, "encode") || (has_registry && !has_schema && !in->is_json);
     if (!e->has_encode_option && !has_registry && !has_schema) return CLI_DONE;
-    e->decoder = cli_decoder(cli);
-    return e->decoder != NULL ? cli_decoder_use_files(cli, e->decoder) : CLI_USAGE;
+    return open_decoder(e) ? cli_decoder_use_files(cli, e->decoder) : CLI_USAGE;
 }
 
 static bool needs_topic_subject(const struct record_encoding *e, enum record_part part)
@@ -141,6 +175,17 @@ static bool encode_as(const struct job *j, enum data_format format, struct schem
     return false;
 }
 
+static bool says_the_same(const struct job *j, const struct decoded *d)
+{
+    if (slice_is_null(d->text) ||
+        (j->given->schema != NULL && strcmp(j->given->schema, d->schema) != 0))
+        return false;
+    if (!d->is_json) return slice_equal(d->text, json_tree_text(j->given->decoded));
+    if (slice_equal(d->text, json_tree_source(j->given->decoded))) return true;
+    const struct json_node *tree = json_tree_parse(d->text, j->arena, NULL);
+    return tree != NULL && json_tree_compare(tree, j->given->decoded) == 0;
+}
+
 /* Whether the line's bytes still decode to what it says. If not, j->err says how to go on. */
 static bool is_unedited(const struct job *j)
 {
@@ -158,16 +203,12 @@ static bool is_unedited(const struct job *j)
             name, d.reason);
         return false;
     }
+    if (says_the_same(j, &d)) return true;
     err_set(
         j->err,
         "\"%s_decoded\" differs from its bytes; add --encode to write that member, or remove it to write the bytes",
         name);
-    if (slice_is_null(d.text) ||
-        (j->given->schema != NULL && strcmp(j->given->schema, d.schema) != 0))
-        return false;
-    if (!d.is_json) return slice_equal(d.text, json_tree_text(j->given->decoded));
-    const struct json_node *tree = json_tree_parse(d.text, j->arena, NULL);
-    return tree != NULL && json_tree_compare(tree, j->given->decoded) == 0;
+    return false;
 }
 
 /* For a line of consume --decode. Nothing tells which of its two forms was edited, and a tool may
@@ -225,8 +266,7 @@ static bool encode_part(const struct job *j)
     bool keeps_bytes = o->format == FORMAT_AUTO && given->decoded == NULL &&
                        (!e->has_encode_option || given->is_undecodable);
     if (keeps_bytes && id <= 0) return true;
-    if (e->decoder == NULL) e->decoder = cli_decoder(e->cli);
-    if (e->decoder == NULL) {
+    if (e->decoder == NULL && !open_decoder(e)) {
         err_set(j->err, "the schema registry's options are invalid");
         return false;
     }

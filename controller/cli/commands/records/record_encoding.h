@@ -6,6 +6,7 @@
 #include "controller/cli/client/decoding.h"
 #include "controller/cli/commands/records/copied_ids.h"
 #include "controller/cli/commands/records/record_input.h"
+#include "controller/cli/files/lines.h"
 #include "controller/decode/schema_choice.h"
 
 struct part_encoding {
@@ -19,8 +20,10 @@ struct part_encoding {
 
 /* All zeros can be closed. */
 struct record_encoding {
+    const struct lines *lines; /* those after the current one, for the look-ahead; may be NULL */
     /* private */
     struct cli *cli;
+    const struct record_input *input;
     const char *topic;
     struct decoder *decoder; /* NULL until it is needed */
     bool has_encode_option;
