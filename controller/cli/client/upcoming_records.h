@@ -4,9 +4,8 @@
 
 #include "controller/decode/look_ahead.h"
 
-/* All zeros if there is no current record. */
 struct upcoming_records {
-    const struct record_iterator *records; /* of the current batch */
+    const struct record_iterator *records; /* of the current batch; NULL if there is none */
     struct slice batches;                  /* that follow it; they have not been checked */
 };
 

@@ -19,22 +19,26 @@ static enum consume_outcome outcome_of(const struct consume_range *l,
 }
 
 static enum status take_records(struct record_sink *sink, struct consume_range *l,
-                                const struct record_batch *batch, struct slice plain)
+                                const struct record_batch *batch, struct slice plain,
+                                struct upcoming_records *upcoming)
 {
     struct record_iterator it;
     struct record r;
     record_iterator_init(&it, batch, plain);
+    upcoming->records = &it;
     while (!sink->is_stopped && record_next(&it, &r)) {
         if (r.offset < l->position) continue;
         if (r.offset >= l->end) break;
         sink->is_stopped = !sink->on_record(sink->arg, l, &r);
         l->position = r.offset < l->end ? r.offset + 1 : r.offset;
     }
+    upcoming->records = NULL;
     return it.status;
 }
 
 static enum status take_batch(struct record_sink *sink, struct consume_range *l,
-                              const struct record_batch *batch, struct transaction_filter *filter)
+                              const struct record_batch *batch, struct transaction_filter *filter,
+                              struct upcoming_records *upcoming)
 {
     struct decompressed plain = { 0 };
     enum status s = STATUS_OK;
@@ -45,7 +49,7 @@ static enum status take_batch(struct record_sink *sink, struct consume_range *l,
     bool is_hidden = l->outcome == CONSUME_ABORTED && !sink->shows_aborted;
     if (!is_hidden && (batch->attributes & BATCH_CONTROL) == 0) {
         s = decompress(record_batch_codec(batch), batch->records, DECOMPRESS_BYTES_MAX, &plain);
-        if (s == STATUS_OK) s = take_records(sink, l, batch, plain.bytes);
+        if (s == STATUS_OK) s = take_records(sink, l, batch, plain.bytes, upcoming);
         decompressed_close(&plain);
     }
     /* Whatever the batch's last records were, it has been read. */
@@ -70,8 +74,8 @@ int consume_take(struct cli *cli, const char *topic, struct consume_range *range
         if (s != STATUS_OK) break;
         fetch_plan_note_batch(plan, size_bytes,
                               record_batch_offset_end(&batch) - batch.base_offset);
-        s = take_batch(sink, range, &batch, &filter);
-        bytes = slice_of(bytes.at + size_bytes, bytes.n - size_bytes);
+        cli->upcoming.batches = bytes = slice_after(bytes, size_bytes);
+        s = take_batch(sink, range, &batch, &filter, &cli->upcoming);
     }
     if (s == STATUS_OK) return CLI_DONE;
     return cli_fail(cli, CLI_FAILED, "%s-%d, at offset %" PRId64 ": %s", topic, range->partition,

@@ -265,7 +265,9 @@ static enum status print_batch(struct member *m, struct delivery *d, const struc
     enum status s = decompress(record_batch_codec(b), b->records, DECOMPRESS_BYTES_MAX, &plain);
     if (s == STATUS_OK) {
         record_iterator_init(&it, b, plain.bytes);
+        m->cli->upcoming.records = &it;
         for (struct record r; m->left > 0 && record_next(&it, &r);) print_if_acquired(m, d, &r);
+        m->cli->upcoming.records = NULL;
         s = it.status;
     }
     decompressed_close(&plain);
@@ -308,8 +310,9 @@ static int print_partition(struct member *m, const char *topic,
     while (s == STATUS_OK && bytes.n > 0 && m->left > 0) {
         struct record_batch b;
         s = record_batch_view(bytes, &b);
-        if (s == STATUS_OK) s = print_batch(m, &d, &b);
-        if (s == STATUS_OK) bytes = slice_of(bytes.at + b.bytes.n, bytes.n - b.bytes.n);
+        if (s != STATUS_OK) break;
+        m->cli->upcoming.batches = bytes = slice_after(bytes, b.bytes.n);
+        s = print_batch(m, &d, &b);
     }
     if (s != STATUS_OK)
         return cli_fail(m->cli, CLI_FAILED, "%s-%d: %s", topic, p->index, status_text(s));
