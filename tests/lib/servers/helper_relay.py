@@ -25,7 +25,7 @@ def fields_in(message: bytes) -> int:
 
 def main(log_path: str, *command: str) -> None:
     caller, (ours, theirs) = socket.socket(fileno=0), socket.socketpair()
-    with subprocess.Popen(command, stdin=theirs), ours, open(log_path, "a") as log:
+    with subprocess.Popen(command, stdin=theirs.fileno()), ours, open(log_path, "a") as log:
         theirs.close()
         while request := receive(caller):
             if b"CRASH" in request:
