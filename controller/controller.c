@@ -30,6 +30,7 @@
 #include "controller/api/remote_agreement.h"
 #include "controller/api/replaced_certificates.h"
 #include "controller/context/peers.h"
+#include "controller/notify/alerter.h"
 #include "controller/reconcile/broker_rules.h"
 #include "controller/reconcile/mode_agreement.h"
 #include "controller/registry/schema_registry.h"
@@ -578,6 +579,7 @@ enum status controller_open(struct env *env, const struct config_controller *con
                (unsigned long long)c->node.identity.boot);
     c->history = history_open(env, &c->node.identity, service_audit(c->node.service),
                               &store_facts(metadata_group_store(c->metadata))->feature_level);
+    c->alerter = alerter_new(env, config->notify_file, &c->node.identity, c->history);
     directory_check_start(c->node.check);
     use_access(c);
     return STATUS_OK;
@@ -638,6 +640,7 @@ void controller_stop(struct controller *c, void (*on_stopped_cb)(void *arg), voi
     directory_check_stop(c->node.check);
     peer_access_stop(c);
     page_scrub_stop(c->page_scrub);
+    alerter_stop(c->alerter);
     registry_router_stop(c->registry_router);
     schema_registry_stop(c->registry);
     founder_close(c->founder, on_founder_closed, c);
@@ -703,6 +706,7 @@ void controller_free(struct controller *c)
     mode_agreement_free(c->modes);
     reconciler_free(c->reconciler);
     history_collector_free(c->history_collector);
+    alerter_free(c->alerter);
     history_free(c->history);
     quorum_free(c->quorum);
     sessions_free(c->sessions);

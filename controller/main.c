@@ -8,6 +8,7 @@
 #include "common/storage/durable.h"
 #include "controller/console/console.h"
 #include "controller/controller.h"
+#include "controller/notify/notify_file.h"
 #include "controller/recovery/bucket_verifier.h"
 #include "controller/recovery/refounder.h"
 #include "controller/recovery/restorer.h"
@@ -81,6 +82,16 @@ static int32_t running_level(struct env *env, const struct config *config)
     return store_peek_level(path);
 }
 
+static enum status check_own_files(struct env *env, const struct config *config, struct err *err)
+{
+    const char *path = config_controller(config)->notify_file;
+    if (path[0] == '\0') return STATUS_OK;
+    struct notify_file *file = notify_file_read(env, path, err);
+    if (file == NULL) return STATUS_INVALID;
+    notify_file_free(file);
+    return STATUS_OK;
+}
+
 /* One of these runs. */
 struct recovery {
     struct refounder *refounder;
@@ -150,6 +161,7 @@ int main(int argc, char **argv)
         .http_limit = http_limit_of,
         .reload = reload,
         .running_level = running_level,
+        .check_own_files = check_own_files,
         .recover = recover,
         .recover_free = free_recovery,
     };

@@ -1,6 +1,7 @@
 #include "common/base/utf8.h"
 
 #include <unicase.h>
+#include <unictype.h>
 #include <uninorm.h>
 #include <unistr.h>
 
@@ -33,7 +34,13 @@ size_t utf8_printable_bytes(struct slice text)
 
 size_t utf8_valid_bytes(struct slice text)
 {
-    const uint8_t *malformed = text.n > 0 ? u8_check(text.at, text.n) : NULL;
+    size_t ascii_n = 0; /* u8_check would take these one at a time */
+    for (uint64_t word; text.n - ascii_n >= sizeof word; ascii_n += sizeof word) {
+        memcpy(&word, text.at + ascii_n, sizeof word);
+        if ((word & UINT64_C(0x8080808080808080)) != 0) break;
+    }
+    const uint8_t *malformed =
+        text.n > ascii_n ? u8_check(text.at + ascii_n, text.n - ascii_n) : NULL;
     return malformed != NULL ? (size_t)(malformed - text.at) : text.n;
 }
 
@@ -44,6 +51,12 @@ bool utf8_is_printable(struct slice text)
         if (n == 0) return false;
     }
     return true;
+}
+
+bool utf8_begins_with_alphanumeric(struct slice text)
+{
+    uint32_t c;
+    return utf8_decode(text, &c) > 0 && uc_is_alnum(c);
 }
 
 size_t utf8_length(struct slice text)

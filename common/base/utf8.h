@@ -19,6 +19,8 @@ size_t utf8_printable_bytes(struct slice text);
 /* The size of the longest prefix that is well-formed. */
 size_t utf8_valid_bytes(struct slice text);
 bool utf8_is_printable(struct slice text);
+/* Whether the first character, which must exist, is a letter or a digit of any script. */
+bool utf8_begins_with_alphanumeric(struct slice text);
 /* The number of characters of a well-formed text. */
 size_t utf8_length(struct slice text);
 /* At most `bytes_max` bytes from the start, without splitting a character. */

@@ -179,6 +179,7 @@ bool check_files(const struct program *of, const struct config *config)
     const char *key_file = config_remote(config)->backup_key_file;
     if (s == STATUS_OK && program == CONFIG_CONTROLLER && key_file[0] != '\0')
         s = backup_key_check(env, key_file, &err);
+    if (s == STATUS_OK && of->check_own_files != NULL) s = of->check_own_files(env, config, &err);
     if (s == STATUS_OK) s = check_rolling_upgrade(env, of, config, &err);
     env_uv_free(uv);
     if (s != STATUS_OK) fprintf(stderr, "%s: %s\n", config_program_name(program), err.text);

@@ -38,6 +38,8 @@ struct program {
     /* For --check-config: the feature level of the node that runs on the configured data directory,
      * or FEATURE_LEVEL_UNKNOWN. */
     int32_t (*running_level)(struct env *env, const struct config *config);
+    /* For --check-config: files that only this program reads. May be NULL. */
+    enum status (*check_own_files)(struct env *env, const struct config *config, struct err *err);
     /* --recover and --restore; NULL in a broker. on_done comes once, never from inside; then free. */
     void *(*recover)(struct env *env, const struct config *config,
                      const struct arguments *arguments,

@@ -264,6 +264,12 @@ void history_collector_follow(struct history_collector *h)
     h->problems = NULL;
 }
 
+void history_collector_date(const struct history_collector *h, struct cluster_status_response *s)
+{
+    history_problems_date(h->problems, "problem", &s->problems);
+    history_problems_date(h->problems, "finding", &s->findings);
+}
+
 void history_collector_free(struct history_collector *h)
 {
     ASSERT(h->problems == NULL);

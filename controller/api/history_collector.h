@@ -6,11 +6,14 @@
 #define FLOTILLA_CONTROLLER_API_HISTORY_COLLECTOR_H
 
 #include "controller/context/context.h"
+#include "proto/gen/cluster_status.h"
 
 struct history_collector *history_collector_new(struct controller *c);
 void history_collector_lead(struct history_collector *h);
 void history_collector_follow(struct history_collector *h);
 /* After the mesh has closed. */
+/* Says of each problem and finding when it began, and whether it is due. */
+void history_collector_date(const struct history_collector *h, struct cluster_status_response *s);
 void history_collector_free(struct history_collector *h);
 
 void serve_exchange_history(struct request *take_r);

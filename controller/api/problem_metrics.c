@@ -13,6 +13,7 @@
 #include "common/base/metrics.h"
 #include "common/health/problems.h"
 #include "controller/api/status.h"
+#include "controller/notify/alerter.h"
 
 enum { PAGE_PARTITIONS = 4000, PAGE_PAUSE_MS = 100 };
 
@@ -119,8 +120,19 @@ static void read_findings(void *arg, struct metrics_reading *into)
             metrics_emit(into, &problem_row(code)->code, (double)counts->of[code]);
 }
 
+static void read_alerts(void *arg, struct metrics_reading *into)
+{
+    const struct alerts *alerts = alerter_alerts(((struct controller *)arg)->alerter);
+    for (enum problem_code code = 0; code < PROBLEM_CODES; code++) {
+        const char *labels[] = { problem_row(code)->code,
+                                 problem_urgency_text(problem_alerting_of(code).urgency) };
+        if (alerts->of[code].state == ALERT_OPEN) metrics_emit(into, labels, 1);
+    }
+}
+
 struct problem_metrics *problem_metrics_new(struct controller *c)
 {
+    static const char *const alert_labels[] = { "code", "urgency" };
     static const char *const labels[] = { "code", "severity" };
     struct problem_metrics *m = malloc(sizeof *m);
     ASSERT(m != NULL);
@@ -133,6 +145,9 @@ struct problem_metrics *problem_metrics_new(struct controller *c)
                  "Findings about applications with this code in flotilla cluster status. Only the "
                  "leader has it, and it omits zeros while a broker has not reported.",
                  labels, 1, read_findings, m);
+    metrics_read(c->node.metrics, METRIC_GAUGE, "cluster_alerts",
+                 "1 for each open alert, with the urgency page or ticket. Only the leader has it.",
+                 alert_labels, 2, read_alerts, c);
     return m;
 }
 

@@ -2,6 +2,7 @@
 
 #include "common/config/option.h"
 #include "controller/api/default_replication.h"
+#include "controller/notify/alerter.h"
 #include "controller/reconcile/broker_file.h"
 #include "controller/reconcile/file_agreement.h"
 
@@ -57,6 +58,7 @@ bool status_add_files(struct controller *c, struct arena *arena,
     struct store *store = metadata_group_store(c->metadata);
     struct config_rows settings;
     if (query_cluster_configs(store, arena, &settings) != STATUS_OK) return false;
+    out->notify_failure = slice_of_text(alerter_failure(c->alerter));
     int32_t in_force = default_replication_in_force(c);
     for (uint32_t i = 0; i < out->controllers.n; i++) {
         struct cluster_status_controller *row = &out->controllers.at[i];

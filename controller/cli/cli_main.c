@@ -28,6 +28,7 @@ const struct command_group command_groups[] = {
     { "quota", "Limit the throughput and connections of clients", quota_commands, NULL },
     { "profile", "Save the addresses and credentials of clusters under a name", profile_commands,
       NULL },
+    { "notify", "Test the receivers of alerts", notify_commands, NULL },
     { "debug", "Collect information for troubleshooting", debug_commands, NULL },
     { NULL, "Write and read records (these commands have no subcommand)", record_commands,
       "records" },

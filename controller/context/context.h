@@ -18,6 +18,7 @@
 #include "controller/remote/broker_buckets.h"
 #include "controller/state/metadata_group.h"
 
+struct alerter;
 struct allow;
 struct backup_monitor;
 struct broker_rules;
@@ -28,7 +29,6 @@ struct mode_agreement;
 struct listener;
 struct cluster_restore;
 struct mirroring;
-struct notifier;
 struct page_scrub;
 struct problem_metrics;
 struct registry_router;
@@ -56,7 +56,7 @@ struct controller {
     struct quorum *quorum;
     struct history *history;
     struct history_collector *history_collector;
-    struct notifier *notifier;
+    struct alerter *alerter;
     struct problem_metrics *problem_metrics;
     struct access *access;         /* the reference that the service borrows */
     uint64_t access_version;       /* when the service was last told of it */

@@ -689,6 +689,7 @@ CASES = [
     Case("DescribeNode", on(CLUSTER, "Alter", error=DENIED), lambda s: {"part": "configuration"}),
     Case("LogLevel", on(CLUSTER, "DescribeConfigs", error=DENIED), lambda s: {}, "read"),
     Case("LogLevel", on(CLUSTER, "AlterConfigs", error=DENIED), lambda s: {"level": 1}),
+    Case("TestNotifications", on(CLUSTER, "Alter", error=DENIED), lambda s: {}),
     Case("GetTopicMetadata", on(TOPIC, "Describe", error=FILTERED), lambda s: {}),
     Case("ClusterStatus", on(CLUSTER, "Describe", error=DENIED), lambda s: {}),
     Case("AdminCommand", on(CLUSTER, "Alter", error=DENIED), lambda s: {"kind": "broker_remove", "broker_id": 77}),

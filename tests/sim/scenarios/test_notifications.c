@@ -1,0 +1,307 @@
+/* Alerts under faults of the cluster and of their receivers. The invariants:
+ *
+ * Reach     A due alert reaches every working receiver. It is repeated only by a leader whose
+ *           predecessor died within SPREAD_MS of sending it.
+ * Evidence  Nothing closes for lack of evidence.
+ * Calm      Restarting replicated nodes in turn, within ten minutes each, pages no one.
+ * Apart     No receiver delays another.
+ * Secrecy   No secret appears in a log, an event, the status or an error. */
+#include "tests/lib/c/test.h"
+
+#include "tests/sim/cluster/restore_story.h"
+#include "tests/sim/cluster/sim_operator.h"
+#include "tests/sim/cluster/sim_receivers.h"
+
+enum {
+    NODES = 3,
+    MINUTE = 60000,
+    SPREAD_MS = 6000,
+    NOTICE_MS = 40000, /* for the evidence, two sweeps and the delivery */
+};
+
+#define PAGER (&sim_receivers.pager)
+#define CHAT (&sim_receivers.chat)
+#define HEARTBEATS sim_receivers.heartbeat.requests
+
+static struct flotilla *f;
+static struct sim_operator op;
+
+#define INVARIANT(name, fact)                                                                      \
+    do {                                                                                           \
+        if (!(fact)) fail_msg("%s: not %s\nlast error: %s", name, #fact, op.error);                \
+    } while (0)
+#define WITHIN(name, ms, fact)                                                                     \
+    do {                                                                                           \
+        for (uint64_t end_ms = now_ms() + (ms); !(fact) && now_ms() < end_ms;)                     \
+            flotilla_run(f, 250);                                                                  \
+        INVARIANT(name, fact);                                                                     \
+    } while (0)
+
+static void begin_scene(uint64_t seed, int controllers)
+{
+    struct flotilla_opts opts = { .controllers = controllers, .brokers = NODES };
+    sim_receivers_configure(&opts);
+    arena_init(&arena, SIZE_MAX);
+    *HERE = served_cluster_start(f = flotilla_new(seed, &opts));
+    op = (struct sim_operator){ .f = f, .admin = HERE->admin };
+    assert_int_equal(operator_runs(&op, "topic create orders --replication 3 --wait"), 0);
+}
+
+static bool mentions(const char *command, const char *words)
+{
+    json_t *output = operator_reads(&op, arena_printf(&arena, "%s -o json", command));
+    char *text = json_dumps(output, 0);
+    bool result = strstr(text, words) != NULL;
+    free(text);
+    json_decref(output);
+    return result;
+}
+
+static void check_secrecy(void)
+{
+    for (int n = 1; n <= flotilla_controllers(f); n++)
+        INVARIANT("Secrecy",
+                  sim_process_trace_count(flotilla_process(f, n), SIM_NOTIFY_SECRET) == 0);
+    INVARIANT("Secrecy", !mentions("cluster events", SIM_NOTIFY_SECRET));
+    INVARIANT("Secrecy", !mentions("cluster status", SIM_NOTIFY_SECRET));
+    INVARIANT("Secrecy", strstr(op.error, SIM_NOTIFY_SECRET) == NULL);
+}
+
+static void end_scene(void)
+{
+    check_secrecy();
+    served_cluster_free(HERE);
+    HERE->f = NULL;
+    arena_close(&arena);
+}
+
+static void fill_disk(int node)
+{
+    struct sim_disk *d = flotilla_disk(f, node);
+    sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d) - KIB(500));
+}
+
+static void replace_leader(void)
+{
+    EVENTUALLY(flotilla_leader(f) != 0);
+    int leader = CONTROLLER(flotilla_leader(f));
+    if (draw(3) == 0)
+        flotilla_stop(f, leader);
+    else
+        flotilla_kill(f, leader, draw(2) ? SIM_KILL : SIM_POWER_LOSS);
+    flotilla_run(f, 3000 + draw(8000));
+    flotilla_start(f, leader);
+}
+
+/* Returns how many leaders died soon after a request, which their successors may repeat. */
+static unsigned run_with_faults(uint64_t ms)
+{
+    unsigned repeats = 0;
+    for (uint64_t end_ms = now_ms() + ms; now_ms() < end_ms;) {
+        PAGER->fault = (enum sim_receiver_fault)draw(SIM_RECEIVER_FAULTS);
+        CHAT->fault = (enum sim_receiver_fault)draw(SIM_RECEIVER_FAULTS);
+        flotilla_run(f, draw(MINUTE));
+        unsigned requests = PAGER->requests + CHAT->requests;
+        flotilla_run(f, SPREAD_MS);
+        if (draw(2) == 0) continue;
+        repeats += requests != PAGER->requests + CHAT->requests;
+        replace_leader();
+    }
+    PAGER->fault = CHAT->fault = SIM_RECEIVER_WORKS;
+    return repeats;
+}
+
+static void one_incident(void *arg, uint64_t seed)
+{
+    begin_scene(seed, NODES);
+    int node = BROKER(1 + (int)draw(NODES));
+    bool is_offline = seed % 2 == 0;
+    enum problem_code code = is_offline ? PROBLEM_BROKER_OFFLINE : PROBLEM_BROKER_DISK_FULL;
+    const struct sim_alert *paged = &PAGER->alerts[code], *posted = &CHAT->alerts[code];
+    if (is_offline)
+        flotilla_kill(f, node, SIM_POWER_LOSS);
+    else
+        fill_disk(node);
+    unsigned repeats = run_with_faults((is_offline ? 12 : 4) * MINUTE);
+    WITHIN("Reach", 5 * MINUTE + NOTICE_MS, paged->is_open && posted->is_open);
+    flotilla_run(f, SPREAD_MS);
+    replace_leader();
+    flotilla_run(f, MINUTE);
+    INVARIANT("Reach", paged->opens <= 1 + repeats && posted->opens <= 1 + repeats);
+
+    if (is_offline) flotilla_start(f, node);
+    sim_disk_set_others(flotilla_disk(f, node), 0);
+    run_with_faults(3 * MINUTE);
+    INVARIANT("Evidence", paged->closes + posted->closes == 0);
+    WITHIN("Reach", 10 * MINUTE + NOTICE_MS, !paged->is_open && !posted->is_open);
+    flotilla_run(f, MINUTE);
+    INVARIANT("Reach", paged->closes == 1 && posted->closes == 1);
+    for (enum problem_code other = 0; other < PROBLEM_CODES; other++)
+        INVARIANT("Calm", other == code || PAGER->alerts[other].opens == 0);
+    end_scene();
+}
+
+TEST(an_alert_opens_and_closes_once_despite_new_leaders_and_failing_receivers)
+{
+    sim_for_seeds(1, 4, one_incident, NULL);
+}
+
+TEST(a_full_disk_stays_open_while_its_broker_is_silent_and_the_leader_changes)
+{
+    begin_scene(1, NODES);
+    const struct sim_alert *paged = &PAGER->alerts[PROBLEM_BROKER_DISK_FULL];
+    fill_disk(BROKER(2));
+    WITHIN("Reach", MINUTE + NOTICE_MS, paged->is_open);
+    assert_non_null(strstr(PAGER->body, "broker 2 is not active: its disk is full"));
+    flotilla_kill(f, BROKER(2), SIM_KILL);
+    flotilla_run(f, MINUTE);
+    replace_leader();
+    flotilla_run(f, 6 * MINUTE);
+    INVARIANT("Evidence", paged->closes == 0);
+    assert_true(mentions("cluster events", "broker_disk_full sent to pager"));
+    end_scene();
+}
+
+TEST(a_problem_with_the_bucket_does_not_end_because_its_broker_is_silent)
+{
+    arena_init(&arena, SIZE_MAX);
+    bucket = sim_bucket_new(1);
+    struct flotilla_opts opts = story_options(1, 2);
+    opts.nodes_without_bucket = 1U << BROKER(2);
+    *HERE = served_cluster_start(f = flotilla_new(1, &opts));
+    op = (struct sim_operator){ .f = f, .admin = HERE->admin };
+    WITHIN("set-up", MINUTE, mentions("cluster events", "bucket_mismatch"));
+    flotilla_kill(f, BROKER(2), SIM_KILL);
+    flotilla_run(f, MINUTE);
+    INVARIANT("Evidence", !mentions("cluster events", "bucket_mismatch ended"));
+    restore_story_end(NULL);
+}
+
+TEST(a_slow_rolling_restart_pages_no_one)
+{
+    static const int nodes[] = { BROKER(1),     BROKER(2),     BROKER(3),
+                                 CONTROLLER(1), CONTROLLER(2), CONTROLLER(3) };
+    begin_scene(1, NODES);
+    for (size_t i = 0; i < sizeof nodes / sizeof *nodes; i++) {
+        flotilla_stop(f, nodes[i]);
+        flotilla_run(f, i % 3 == 0 ? 9 * MINUTE + 30000 : 2 * MINUTE);
+        flotilla_start(f, nodes[i]);
+        assert_int_equal(operator_runs(&op, "cluster status --wait --check --timeout 2m"), 0);
+    }
+    INVARIANT("Calm", PAGER->requests == 0);
+    assert_true(HEARTBEATS >= 24 && HEARTBEATS <= 32);
+    end_scene();
+}
+
+TEST(a_hanging_receiver_delays_no_other_and_stops_the_heartbeat_until_it_works)
+{
+    begin_scene(1, NODES);
+    CHAT->fault = SIM_RECEIVER_HANGS;
+    fill_disk(BROKER(1));
+    WITHIN("Reach", MINUTE + NOTICE_MS, CHAT->requests > 0);
+    WITHIN("Apart", 1000, PAGER->alerts[PROBLEM_BROKER_DISK_FULL].is_open);
+    flotilla_run(f, 14 * MINUTE);
+    assert_false(operator_sees(&op, PROBLEM_NOTIFICATIONS_FAILING));
+    assert_true(operator_awaits(&op, PROBLEM_NOTIFICATIONS_FAILING));
+    assert_true(mentions("cluster status", "receiver chat has failed"));
+    assert_in_range(CHAT->requests, 5, 9);
+    flotilla_run(f, 20000);
+    check_secrecy();
+
+    unsigned heartbeats = HEARTBEATS;
+    replace_leader();
+    flotilla_run(f, 3 * MINUTE);
+    assert_true(operator_sees(&op, PROBLEM_NOTIFICATIONS_FAILING));
+    assert_int_equal(HEARTBEATS, heartbeats);
+    CHAT->fault = SIM_RECEIVER_WORKS;
+    WITHIN("Reach", 6 * MINUTE, CHAT->alerts[PROBLEM_BROKER_DISK_FULL].is_open);
+    WITHIN("the heartbeat resumes", MINUTE, HEARTBEATS > heartbeats);
+    end_scene();
+}
+
+TEST(controllers_without_a_quorum_send_no_heartbeat)
+{
+    begin_scene(1, NODES);
+    WITHIN("the heartbeat begins", MINUTE, HEARTBEATS > 0);
+    for (int n = 1; n <= NODES; n++)
+        sim_cut(flotilla_process(f, n), flotilla_process(f, 1 + n % NODES), SIM_BOTH_WAYS);
+    flotilla_run(f, 10000);
+    unsigned heartbeats = HEARTBEATS;
+    flotilla_run(f, 3 * MINUTE);
+    assert_int_equal(HEARTBEATS, heartbeats);
+    sim_heal_all(flotilla_sim(f));
+    WITHIN("the heartbeat resumes", MINUTE, HEARTBEATS > heartbeats);
+    end_scene();
+}
+
+static void put_file(int node, const char *text)
+{
+    sim_disk_put(flotilla_disk(f, node), SIM_NOTIFY_PATH, text, strlen(text));
+}
+
+TEST(an_invalid_change_keeps_the_old_receivers_and_a_new_address_gets_the_open_alerts)
+{
+    begin_scene(1, 1);
+    const struct sim_alert *paged = &PAGER->alerts[PROBLEM_BROKER_DISK_FULL];
+    put_file(CONTROLLER(1), "receivers:\n  pager: {format: webhook, classified}\n");
+    assert_true(operator_awaits(&op, PROBLEM_NOTIFICATIONS_FAILING));
+    assert_true(mentions("cluster status", "notify.yaml:2:28: unknown key"));
+    assert_int_not_equal(operator_runs(&op, "notify test"), 0);
+    check_secrecy();
+    fill_disk(BROKER(1));
+    WITHIN("Reach", MINUTE + NOTICE_MS, paged->is_open);
+
+    put_file(CONTROLLER(1), "name: renamed\n" SIM_NOTIFY_FILE);
+    flotilla_run(f, MINUTE);
+    assert_false(operator_sees(&op, PROBLEM_NOTIFICATIONS_FAILING));
+    assert_int_equal(paged->opens, 1);
+    put_file(CONTROLLER(1), "receivers.pager: {format: webhook, url: https://pager.test/other}");
+    WITHIN("Reach", NOTICE_MS, paged->opens == 2);
+    end_scene();
+}
+
+TEST(the_test_command_uses_every_controller_and_fails_for_each_fault)
+{
+    begin_scene(1, NODES);
+    const struct sim_alert *paged = &PAGER->alerts[PROBLEM_CODES];
+    assert_int_equal(operator_runs(&op, "notify test"), 0);
+    assert_true(paged->opens == NODES && paged->closes == NODES);
+    for (CHAT->fault = SIM_RECEIVER_REJECTS; CHAT->fault < SIM_RECEIVER_FAULTS; CHAT->fault++) {
+        assert_int_not_equal(operator_runs(&op, "notify test"), 0);
+        INVARIANT("the error", strstr(op.error, "6 requests have failed") != NULL);
+    }
+    CHAT->fault = SIM_RECEIVER_WORKS;
+    put_file(CONTROLLER(2), "name: other\n" SIM_NOTIFY_FILE);
+    assert_int_not_equal(operator_runs(&op, "notify test"), 0);
+    INVARIANT("the error", strstr(op.error, "notify.file differs") != NULL);
+    flotilla_stop(f, CONTROLLER(2));
+    assert_int_not_equal(operator_runs(&op, "notify test"), 0);
+    INVARIANT("the error", strstr(op.error, "no response from the controller") != NULL);
+    assert_false(paged->is_open);
+
+    /* The command gives up first, so the controllers abandon their requests. */
+    CHAT->fault = SIM_RECEIVER_HANGS;
+    flotilla_start(f, CONTROLLER(2));
+    flotilla_settle(f, PATIENCE_MS);
+    for (int i = 0; i < 5; i++) assert_int_not_equal(operator_runs(&op, "notify test -t 1s"), 0);
+    INVARIANT("the error", strstr(op.error, "no response from the controller") != NULL);
+    flotilla_stop(f, CONTROLLER(2));
+    end_scene();
+}
+
+TEST(the_rehearsal_of_a_restore_sends_nothing)
+{
+    restore_story_begin(1, 1, 1);
+    create_tiered("events", "delete");
+    flotilla_run(f = HERE->f, 20000);
+    struct flotilla_opts opts = story_options(1, 1);
+    sim_receivers_configure(&opts);
+    *OTHER = served_cluster_start(flotilla_new_beside(f, "other-", &opts));
+    WITHIN("the heartbeat begins", MINUTE, HEARTBEATS > 0);
+    restore(OTHER, REQUEST(.action = RESTORE_CLUSTER_ACTION_REHEARSE));
+    unsigned heartbeats = HEARTBEATS;
+    flotilla_kill(OTHER->f, BROKER(1), SIM_KILL);
+    flotilla_run(f, 4 * MINUTE);
+    assert_int_equal(HEARTBEATS + PAGER->requests + CHAT->requests, heartbeats);
+    restore_story_end(NULL);
+}
