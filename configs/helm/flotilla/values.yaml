@@ -112,6 +112,9 @@ serviceAccount:
 # Each of these Secrets is mounted at /etc/flotilla/secrets/NAME.
 secretMounts: []
 
+# A Secret with the key notify.yaml, which names the receivers of alerts. Only controllers mount it.
+notifySecret: ""
+
 # Both need the Prometheus operator.
 monitoring:
   podMonitor: false

@@ -265,3 +265,12 @@ def test_claims_get_the_instance_label_only_on_request():
 
     assert claim() == {"name": "data"}  # any other template would stop the upgrade of an existing release
     assert claim(labelClaims=True)["labels"] == {"app.kubernetes.io/instance": "my-log"}
+
+
+def test_only_the_controllers_get_the_receivers_of_alerts(secrets, tmp_path):
+    objects = render(notifySecret="pager")
+    assert "pager" not in str(objects["StatefulSet/my-log-broker"])
+    for content, status in ((b"name: production\n", 0), (b"recievers: {}\n", 1)):
+        pod = Pod(objects, "my-log-controller", secrets | {"pager": {"notify.yaml": content}}, tmp_path / str(status))
+        done = pod.start(1, "--check-config")
+        assert (done.returncode, "did you mean `receivers`?" in done.stderr) == (status, status == 1)

@@ -38,6 +38,9 @@ oauth.{{ $key }}: {{ quote $value }}
 {{- with $.Values.console.tokenHeader }}
 console_token_header: {{ quote . }}
 {{- end }}
+{{- if $.Values.notifySecret }}
+notify.file: /etc/flotilla/notify/notify.yaml
+{{- end }}
 listen: "{{ $any }}:9190"
 console_hosts: {{ concat (list "localhost" (include "flotilla.serviceNames" (list $ "console"))) $.Values.console.hosts | join "," }}
 {{- if $.Values.schemaRegistry.enabled }}

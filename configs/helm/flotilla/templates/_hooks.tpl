@@ -67,7 +67,7 @@ of a cloud identity and of a parent chart do not exist before the release does.
 {{- define "flotilla.configScript" -}}
 {{- $ := first . }}{{ $role := last . }}{{ $f := include "flotilla.facts" $ | fromYaml }}
 {{- $hasIdentity := contains ".identity.source:" (include "flotilla.config" .) }}
-{{- $filesComeLater := or $.Values.tls.certManager.enabled $hasIdentity (and $.Values.secretMounts (not $.Chart.IsRoot)) -}}
+{{- $filesComeLater := or $.Values.tls.certManager.enabled $hasIdentity (and (or $.Values.secretMounts $.Values.notifySecret) (not $.Chart.IsRoot)) -}}
 {{ include "flotilla.failFunction" . }}
 {{- range ternary $.Values.secretMounts list $.Chart.IsRoot }}
 [ -n "$(ls /etc/flotilla/secrets/{{ . }})" ] || fail "secretMounts: the Secret {{ . }} is missing or empty."

@@ -33,8 +33,14 @@ have the old one, so the files come from this pod's annotations.
             {{- range $i, $secret := $.Values.secretMounts }}
             - {name: secret-{{ $i }}, mountPath: /etc/flotilla/secrets/{{ $secret }}, readOnly: true}
             {{- end }}
+            {{- if and $.Values.notifySecret (eq . "controller") }}
+            - {name: notify, mountPath: /etc/flotilla/notify, readOnly: true}
+            {{- end }}
         {{- end }}
       volumes:
+        {{- with .Values.notifySecret }}
+        - {name: notify, secret: {secretName: {{ quote . }}, defaultMode: 288, optional: true}}
+        {{- end }}
         {{- range $i, $secret := .Values.secretMounts }}
         - {name: secret-{{ $i }}, secret: {secretName: {{ quote $secret }}, defaultMode: 288, optional: true}}
         {{- end }}

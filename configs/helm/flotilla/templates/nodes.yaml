@@ -156,7 +156,14 @@ spec:
             {{- range $i, $secret := $.Values.secretMounts }}
             - {name: secret-{{ $i }}, mountPath: /etc/flotilla/secrets/{{ $secret }}, readOnly: true}
             {{- end }}
+            {{- if and $.Values.notifySecret (eq $role "controller") }}
+            - {name: notify, mountPath: /etc/flotilla/notify, readOnly: true}
+            {{- end }}
       volumes:
+        {{- if and $.Values.notifySecret (eq $role "controller") }}
+        {{- /* A missing Secret must not keep a controller down. */}}
+        - {name: notify, secret: {secretName: {{ quote $.Values.notifySecret }}, defaultMode: 288, optional: true}}
+        {{- end }}
         - {name: config, configMap: {name: {{ $f.name }}-{{ $role }}-config}}
         {{- if $f.secure }}
         - name: tls

@@ -284,6 +284,7 @@ static char *controller_yaml(const struct deployment *d, const struct deployment
     add_address(&text, "http", wildcard, CONTROLLER_HTTP_PORT);
     add_peers(&text, d);
     add_security(&text, node->name);
+    if (d->has_notify_file) text_put(&text, "notify.file: /etc/flotilla/notify.yaml\n");
     return text_take(&text);
 }
 

@@ -28,6 +28,7 @@ struct deployment {
     size_t slots_n;       /* brokers on each machine */
     struct config_network *allow;
     size_t allow_n;
+    bool has_notify_file;
 };
 
 /* Reads the arguments of `flotilla cluster init`. If it returns false, `err` names the wrong one. */

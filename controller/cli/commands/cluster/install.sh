@@ -83,6 +83,7 @@ done
 install -d -m 0755 "$etc"
 install -d -m 0750 -o flotilla -g flotilla /var/lib/flotilla /var/log/flotilla
 install -m 0640 -g flotilla metrics-token "$etc"
+[ ! -f notify.yaml ] || install -C --backup=numbered -m 0640 -g flotilla notify.yaml "$etc"
 trap 'rm -f "$etc/controller.yaml.new" "$etc"/broker*.yaml.new' EXIT
 for node in $nodes; do
     install_files "$node"
