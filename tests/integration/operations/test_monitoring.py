@@ -106,6 +106,7 @@ def test_rules_and_dashboard_use_only_metrics_and_labels_that_exist(start_cluste
         cluster.flotilla("group", "reset", "g", "trimmed")
         cluster.flotilla("topic", "trim", "trimmed", "--to", "end", "--yes")
         eventually("the finding", lambda: "\nconsumer_group_findings{" in exposition(cluster["broker1"]), 120)
+        eventually("its alert", lambda: "\ncluster_alerts{" in exposition(cluster["controller1"]), 120)
         use_queues_and_open_a_transaction(cluster)
         mirror_one_topic_and_fail_on_another(cluster, start_cluster(settings=settings))
         texts = [exposition(node) for node in cluster.nodes.values()]
