@@ -2,7 +2,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "common/base/array.h"
@@ -10,8 +12,8 @@
 #include "common/base/limits.h"
 
 #define FIRST_BYTES KIB(256)
-/* The writer goes on filling the rest while the lines of one step stay. */
-enum { PIPE_BYTES = 1 << 20 };
+enum { PIPE_BYTES = 1 << 20 }; /* the most that an ordinary user may ask for */
+enum { REFILLS_MAX = 8, REFILL_MS = 1 };
 
 void lines_init(struct lines *l, int fd)
 {
@@ -42,22 +44,24 @@ static void make_room(struct lines *l)
     ARRAY_GROW(l->bytes, l->capacity, needed > l->fill_bytes ? needed : l->fill_bytes);
 }
 
-/* Like read, but it first removes the bytes of the previous call, and leaves the new ones. */
+static bool read_all(int fd, uint8_t *to, ssize_t n)
+{
+    for (ssize_t got = 0, more; got < n; got += more)
+        if ((more = read(fd, to + got, (size_t)(n - got))) <= 0) return false;
+    return true;
+}
+
+/* Like read, but the last byte stays in the pipe until the next call. */
 static ssize_t peek(struct lines *l, uint8_t *to, size_t room)
 {
-    while (l->peeked_bytes > 0) {
-        ssize_t removed = read(l->fd, to, l->peeked_bytes < room ? l->peeked_bytes : room);
-        if (removed <= 0) return removed;
-        l->peeked_bytes -= (size_t)removed;
-    }
+    if (l->has_left_byte && !read_all(l->fd, to, 1)) return -1;
+    l->has_left_byte = false;
     /* A pacer that has shrunk the pipe takes this as the permission to fill it. */
     if (fcntl(l->fd, F_GETPIPE_SZ) < PIPE_BYTES) (void)fcntl(l->fd, F_SETPIPE_SZ, PIPE_BYTES);
     ssize_t n = tee(l->fd, l->peek_fds[1], room, 0);
     if (n <= 0) return n;
-    l->peeked_bytes = (size_t)n;
-    for (ssize_t got = 0, more; got < n; got += more)
-        if ((more = read(l->peek_fds[0], to + got, (size_t)(n - got))) <= 0) return -1;
-    return n;
+    l->has_left_byte = true;
+    return read_all(l->peek_fds[0], to, n) && read_all(l->fd, to, n - 1) ? n : -1;
 }
 
 static enum status read_some(struct lines *l, uint8_t *to, size_t room, size_t *filled)
@@ -73,10 +77,24 @@ static enum status read_some(struct lines *l, uint8_t *to, size_t room, size_t *
     return STATUS_OK;
 }
 
+/* A writer that had filled the pipe gets a moment to fill it again, because a fill may be larger. */
+static enum status read_bytes(struct lines *l)
+{
+    size_t before = l->end;
+    enum status s = read_some(l, l->bytes, l->capacity, &l->end);
+    bool was_full = l->has_left_byte && l->end - before > PIPE_BYTES / 2;
+    for (int i = 0; was_full && s == STATUS_OK && l->end < l->capacity && i < REFILLS_MAX; i++) {
+        int unread_bytes = 0;
+        (void)poll(NULL, 0, REFILL_MS);
+        (void)ioctl(l->fd, FIONREAD, &unread_bytes);
+        if (unread_bytes > 1) s = read_some(l, l->bytes, l->capacity, &l->end);
+    }
+    return s;
+}
+
 static enum status read_more(struct lines *l)
 {
-    if (!l->converts_utf16 || l->decoder.unit_bytes == 1)
-        return read_some(l, l->bytes, l->capacity, &l->end);
+    if (!l->converts_utf16 || l->decoder.unit_bytes == 1) return read_bytes(l);
     enum status s = read_some(l, l->undecoded, sizeof l->undecoded, &l->undecoded_n);
     struct slice in = slice_of(l->undecoded, l->undecoded_n);
     if (s != STATUS_OK) return s;

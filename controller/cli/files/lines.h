@@ -15,8 +15,8 @@ struct lines {
         converts_utf16; /* if the input begins with its byte order mark; set it before the first fill */
     size_t fill_bytes; /* a fill reads this much if it has arrived; may be raised between fills */
     /* private */
-    int peek_fds[2];     /* a pipe of its own, or -1 */
-    size_t peeked_bytes; /* that are still in the input's pipe */
+    int peek_fds[2];    /* a pipe of its own, or -1 */
+    bool has_left_byte; /* the last that was read is still in the input's pipe */
     uint8_t *bytes;
     size_t capacity, begin, end;
     bool is_over;
@@ -26,8 +26,8 @@ struct lines {
 };
 
 void lines_init(struct lines *l, int fd);
-/* If the input is a pipe, lines then stay in it until the next lines_fill. A writer that waits for an
- * empty pipe thus learns that they were processed (pipe_pacer.h). Call it before the first fill. */
+/* If the input is a pipe, the last byte then stays in it until the next lines_fill. A writer that waits
+ * for an empty pipe thus learns that the lines were processed (pipe_pacer.h). Call it before the first fill. */
 void lines_leave_in_pipe(struct lines *l);
 void lines_close(struct lines *l);
 /* Waits for at least one more line and reads what is there. NOT_FOUND at the end. TOO_BIG: a line

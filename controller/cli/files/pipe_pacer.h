@@ -3,7 +3,7 @@
  * group must not finish it yet.
  *
  * A reader that enlarges the pipe asks for many records at once, and gets them. `flotilla produce` does
- * so, and leaves them in the pipe until they are acknowledged (lines.h).
+ * so, and keeps the pipe from being empty until they are acknowledged (lines.h).
  *
  * Owned by the command. It blocks, for as long as the reader takes. */
 #ifndef FLOTILLA_CLI_PIPE_PACER_H

@@ -2,6 +2,7 @@
  * words for failures. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "common/base/limits.h"
@@ -169,6 +170,24 @@ TEST(lines_are_handed_out_as_they_come)
     assert_true(lines_next(&t.lines, &line) && slice_equal_text(line, "last"));
     assert_false(lines_next(&t.lines, &line));
     assert_int_equal(lines_fill(&t.lines), STATUS_NOT_FOUND);
+    lines_test_close(&t);
+}
+
+TEST(unprocessed_lines_keep_the_pipe_from_being_empty_but_leave_its_room_to_the_writer)
+{
+    struct lines_test t;
+    struct slice line;
+    lines_test_open(&t);
+    lines_leave_in_pipe(&t.lines);
+    for (int i = 0; i < 2; i++) {
+        int unread_bytes = 0;
+        put(&t, "one\n");
+        assert_int_equal(lines_fill(&t.lines), STATUS_OK);
+        assert_true(lines_next(&t.lines, &line) && slice_equal_text(line, "one"));
+        assert_false(lines_next(&t.lines, &line));
+        assert_int_equal(ioctl(t.ends[0], FIONREAD, &unread_bytes), 0);
+        assert_int_equal(unread_bytes, 1);
+    }
     lines_test_close(&t);
 }
 
