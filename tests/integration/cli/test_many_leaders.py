@@ -132,8 +132,8 @@ def test_share_member_reads_one_leader_while_the_others_have_not_responded(clust
     topic, values, output = queue(cluster), [str(n) for n in range(3000)], tmp_path / "output"
     write(cluster, topic, 0, values)
     proxies.withhold("ShareFetch", (2, 3))
-    with output.open("w") as file, running(cluster, proxies[1].bootstrap, "consume", topic, "--share", topic, "--follow",
-                                           stdout=file) as process:
+    with output.open("w") as file, running(cluster, proxies[1].bootstrap, "consume", topic, "--share", topic,
+                                           "--follow", stdout=file) as process:
         eventually("all jobs", lambda: output.read_text().split() == values, PATIENCE_S)
         assert proxies[2].requests.count("ShareFetch") <= 1 and proxies[3].requests.count("ShareFetch") <= 1
         proxies.released.set()
@@ -164,8 +164,8 @@ def test_share_member_prints_the_job_that_it_acquires_after_a_signal(cluster, pr
 
     write(cluster, topic, 1, ["late"])
     proxies.edit("ShareFetch", withhold_jobs)
-    with output.open("w") as file, running(cluster, proxies[1].bootstrap, "consume", topic, "--share", topic, "--follow",
-                                           stdout=file) as process:
+    with output.open("w") as file, running(cluster, proxies[1].bootstrap, "consume", topic, "--share", topic,
+                                           "--follow", stdout=file) as process:
         assert acquired.wait(PATIENCE_S)
         process.send_signal(signal.SIGINT)
         with contextlib.suppress(subprocess.TimeoutExpired):
@@ -187,10 +187,11 @@ def test_share_member_keeps_the_locks_of_all_leaders_while_its_reader_is_busy(cl
         proxies.forget()
         eventually("long polls", lambda: all(p.requests.count("ShareFetch") > 2 for p in proxies.values()), PATIENCE_S)
         cluster.flotilla("produce", topic, "--input", "json", "--keep-partitions",
-                         stdin="".join(f'{{"partition": {n}, "value": "{n}"}}\n' for n in range(3)))
+                         stdin="".join(f'{{"topic": "{topic}", "partition": {n}, "value": "{n}"}}\n' for n in range(3)))
         proxies.forget()
-        eventually("renewals beyond the lock duration",
-                   lambda: any(p.requests.count("ShareAcknowledge") > 4 for p in proxies.values()), PATIENCE_S)
+        eventually("each leader that has handed out its job gets renewals beyond the lock duration",
+                   lambda: 0 < sum(p.requests.count("ShareAcknowledge") > 4 for p in proxies.values())
+                   == len(deliveries) - 50, 60)
         assert sorted(int(process.stdout.readline()) for _ in range(3)) == [0, 1, 2]
         process.send_signal(signal.SIGINT)
         assert process.communicate(timeout=PATIENCE_S) == (b"", b"")
@@ -228,8 +229,8 @@ def test_many_topics_cost_no_more_requests_than_a_few(cluster, proxies):
     def requests(topics, *words):
         proxies.forget()
         lines = proxies.lines("consume", "--regex", "|".join(topics), *words)
-        assert lines == ([f"{t}/1" for t in topics] if "-1" in words else [f"{t}/{n}" for t in topics for n in range(2)])
-        return {api: n for api, n in proxies.counts().items() if api in ("Metadata", "ListOffsets", "Fetch", "OffsetFetch")}
+        assert lines == [f"{topic}/{n}" for topic in topics for n in range(1 if "-1" in words else 0, 2)]
+        return proxies.counts()
 
     names = [f"many-{n:02}" for n in range(12)]
     for n in range(3):
