@@ -65,8 +65,8 @@ static size_t each_example(const char *examples, void (*each)(char *line))
 
 TEST(every_example_is_a_command_line_that_is_understood)
 {
-    const struct command *commands[128];
-    size_t n = all_commands(commands, 128), examples = 0;
+    const struct command *commands[256];
+    size_t n = all_commands(commands, 256), examples = 0;
     for (size_t i = 0; i < n; i++) {
         size_t of_this = each_example(commands[i]->examples, parses);
         assert_true(of_this >= 1);
@@ -88,8 +88,8 @@ TEST(an_example_that_is_wrong_would_be_seen)
 
 TEST(every_command_teaches)
 {
-    const struct command *commands[128];
-    size_t n = all_commands(commands, 128);
+    const struct command *commands[256];
+    size_t n = all_commands(commands, 256);
     for (size_t i = 0; i < n; i++) {
         char *help = help_text(command_groups, NULL, commands[i]);
         assert_non_null(strstr(help, commands[i]->summary));
@@ -108,8 +108,8 @@ TEST(every_command_teaches)
 
 TEST(no_option_hides_one_of_all_commands)
 {
-    const struct command *commands[128];
-    size_t n = all_commands(commands, 128);
+    const struct command *commands[256];
+    size_t n = all_commands(commands, 256);
     for (size_t i = 0; i < n; i++)
         for (const struct option *o = commands[i]->options; o != NULL && o->name != NULL; o++)
             for (const struct option *c = common_options; c->name != NULL; c++) {
@@ -124,8 +124,8 @@ TEST(no_option_hides_one_of_all_commands)
 
 TEST(the_whole_names_every_command_variable_and_exit_status)
 {
-    const struct command *commands[128];
-    size_t n = all_commands(commands, 128);
+    const struct command *commands[256];
+    size_t n = all_commands(commands, 256);
     char *help = help_text(command_groups, NULL, NULL);
     for (size_t i = 0; i < n; i++) {
         char row[64];
@@ -187,8 +187,8 @@ TEST(the_overview_lists_the_variable_of_every_global_option)
 
 TEST(every_command_that_asks_for_confirmation_has_a_dry_run)
 {
-    const struct command *commands[128];
-    size_t n = all_commands(commands, 128);
+    const struct command *commands[256];
+    size_t n = all_commands(commands, 256);
     for (size_t i = 0; i < n; i++)
         if (option_find(commands[i], slice_of_text("yes")) != NULL &&
             option_find(commands[i], slice_of_text("dry-run")) == NULL)
