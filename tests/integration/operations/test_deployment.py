@@ -171,6 +171,16 @@ def test_the_install_script_changes_nothing_that_would_lose_data_or_not_start(ne
     assert "keeps its data in /var/lib/big" in refusal("node1.example")
 
 
+def test_the_install_script_gives_the_controller_its_receivers_of_alerts(network):
+    node = network.nodes[0]
+    node.run("mkdir cluster; install -m 600 <(echo 'name: production') cluster/notify.yaml")
+    node.run(f"flotilla cluster init cluster node1.example; {INSTALL_PACKAGE}; sh cluster/node1.example/install.sh")
+    assert node.run("stat -c %a:%G /etc/flotilla/notify.yaml") == "640:flotilla\n"
+    command = "flotilla notify test --certs cluster/certs/admin --controllers node1.example:9190"
+    eventually("the controller has read the file", lambda: "names no receiver" in node.attempt(command).stderr,
+               PATIENCE_S)
+
+
 def test_the_install_script_drops_no_option_that_was_edited_on_the_machine(network):
     node, install = network.nodes[0], "sh cluster/node1.example/install.sh"
     installed, offered = "/etc/flotilla/broker.yaml", "cluster/node1.example/broker.yaml"
