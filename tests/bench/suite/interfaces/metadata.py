@@ -44,7 +44,13 @@ def are_gone(trial: Trial) -> bool:
 
 
 def deletes(action: Action) -> Side:
-    return changes(action, are_gone, lambda t: t.site.create_topics(t.names))
+    """The time runs until the names can be used again, because DeleteTopics responds before the work is done."""
+    def delete_and_wait(trial: Trial) -> None:
+        action(trial)
+        again = [{"name": name, "num_partitions": 1, "replication_factor": 1} for name in trial.names]
+        wait_until("the names are free", lambda: trial.site.ask("CreateTopics", 4, topics=again, validate_only=True))
+
+    return changes(delete_and_wait, are_gone, lambda t: t.site.create_topics(t.names))
 
 
 def resources(trial: Trial, **fields: object) -> list[topics.Message]:

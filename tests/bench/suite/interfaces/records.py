@@ -189,13 +189,13 @@ class Follower:
         self.delay_s(b"first")
 
     def delay_s(self, value: bytes) -> float:
-        """From the acknowledgement of a new record until the program has printed it."""
+        """From sending a new record until the program has printed it."""
         assert self.process.stdout
+        sent = time.monotonic()
         produce(self.site, self.leader, self.topic, [value])
-        acknowledged = time.monotonic()
         if not select.select([self.process.stdout], [], [], topics.TIMEOUT_S)[0]:
             raise ClusterError(f"the reader of {self.topic} printed nothing")
-        delay_s = time.monotonic() - acknowledged
+        delay_s = time.monotonic() - sent
         expect("record", self.process.stdout.readline(), value + b"\n")
         return delay_s
 
