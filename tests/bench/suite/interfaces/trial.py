@@ -124,7 +124,10 @@ class Trial:
         self.site.disconnect()  # A server may have closed an idle connection.
         before = self._counters()
         yield
-        self.cost = Cost(*(max(0, after - earlier) for after, earlier in zip(self._counters(), before, strict=True)))
+        wall = self._counters().wall
+        self._wait_until_quiet()  # The servers may finish some of the work after their response.
+        after = self._counters()._replace(wall=wall)
+        self.cost = Cost(*(max(0, later - earlier) for later, earlier in zip(after, before, strict=True)))
 
 
 type Side = Callable[[Trial], None]
