@@ -4,6 +4,7 @@
 #include "broker/partition/partition_queue.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
+#include "common/base/order.h"
 
 struct share_delivery *share_delivery_next(const struct partition *p,
                                            const struct share_delivery *after)
@@ -107,6 +108,11 @@ struct share_counts share_counts_without_state(const struct partition *p)
 
 int64_t share_counts_dead_letters(const struct partition *p)
 {
+    return share_counts_dead_letters_from(p, 0);
+}
+
+int64_t share_counts_dead_letters_from(const struct partition *p, uint64_t offset)
+{
     const struct share_partition *sp = partition_extension(p, EXTENSION_SHARE);
     const struct share_delivery *keeper = sp != NULL ? redrive_keeper(sp) : NULL;
     int64_t kept = INT64_MAX;
@@ -116,7 +122,8 @@ int64_t share_counts_dead_letters(const struct partition *p)
     }
     struct partition_facts facts;
     partition_facts(p, &facts);
-    uint64_t start = facts.log_start_offset, end = facts.last_stable_offset, n = 0;
+    uint64_t start = max_u64(facts.log_start_offset, offset), end = facts.last_stable_offset, n = 0;
+    if (start >= end) return 0;
     if (sp == NULL) return (int64_t)partition_count_offsets(p, start, end);
     struct offset_set unfinished = { 0 };
     if (partition_spec(p)->config.has_queue_retention)

@@ -51,5 +51,7 @@ struct share_counts share_counts_without_state(const struct partition *p);
  * queue retention. Otherwise every record counts that no redrive has moved, except for those that all
  * groups have finished under queue retention. */
 int64_t share_counts_dead_letters(const struct partition *p);
+/* Those at or after the offset. */
+int64_t share_counts_dead_letters_from(const struct partition *p, uint64_t offset);
 
 #endif

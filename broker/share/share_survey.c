@@ -50,21 +50,41 @@ int64_t share_survey_unreached(const struct share_delivery *d)
     return messages_below(d, (int64_t)partition_high_watermark(d->owner->partition));
 }
 
-int64_t share_survey_oldest_offset(const struct share_delivery *d)
+static int64_t first_unreached_message(const struct share_delivery *d)
 {
     const struct share_survey *s = &d->survey;
-    const struct share_record *r =
-        share_window_from(&d->window, (int64_t)facts_of(d).log_start_offset);
-    if (r != NULL) return r->offset;
     int64_t offset = first_unreached_offset(d);
     for (size_t i = 0; i < s->holes_n && s->holes[i].first_offset <= offset; i++)
         offset = max_i64(offset, s->holes[i].end_offset);
     return offset;
 }
 
-bool share_survey_knows_oldest(const struct share_delivery *d)
+int64_t share_survey_oldest_offset(const struct share_delivery *d)
 {
-    int64_t offset = share_survey_oldest_offset(d);
+    const struct share_record *r =
+        share_window_from(&d->window, (int64_t)facts_of(d).log_start_offset);
+    return r != NULL ? r->offset : first_unreached_message(d);
+}
+
+/* A lease counts as a failed delivery from its start. A record that is being written may be the one
+ * that such an attempt has just finished. */
+static bool is_in_first_attempt(const struct share_record *r)
+{
+    if (r->phase == SHARE_ACQUIRED) return r->failed_deliveries == 0;
+    return (r->phase == SHARE_LEASED || r->phase == SHARE_WRITING) && r->failed_deliveries <= 1;
+}
+
+int64_t share_survey_oldest_waiting_offset(const struct share_delivery *d)
+{
+    const struct share_window *w = &d->window;
+    for (size_t i = share_window_search(w, (int64_t)facts_of(d).log_start_offset); i < w->n; i++)
+        if (w->records[i].phase != SHARE_FINISHED && !is_in_first_attempt(&w->records[i]))
+            return w->records[i].offset;
+    return first_unreached_message(d);
+}
+
+bool share_survey_knows(const struct share_delivery *d, int64_t offset)
+{
     return offset < max_i64(d->window.end_offset, d->survey.end_offset) ||
            !share_survey_is_running(d);
 }

@@ -50,8 +50,10 @@ bool share_survey_is_running(const struct share_delivery *d);
 int64_t share_survey_unreached(const struct share_delivery *d);
 /* The high watermark if the log has no unfinished message. */
 int64_t share_survey_oldest_offset(const struct share_delivery *d);
-/* False while a survey has yet to tell whether that offset holds a message. */
-bool share_survey_knows_oldest(const struct share_delivery *d);
+/* The same without the messages that a worker holds in their first attempt. */
+int64_t share_survey_oldest_waiting_offset(const struct share_delivery *d);
+/* False while a survey has yet to tell whether such an offset holds a message. */
+bool share_survey_knows(const struct share_delivery *d, int64_t offset);
 int64_t share_survey_oldest_age_ms(const struct share_delivery *d);
 
 #endif

@@ -4,13 +4,17 @@
  * once a second. */
 #include "broker/share/share_unattended.h"
 
+#include <inttypes.h>
+
 #include "broker/group/core/name_counts.h"
 #include "broker/partition/arrivals.h"
+#include "broker/partition/partition_arrivals.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
+#include "common/config/config.h"
 
-enum { DEFAULT_LIMIT_MS = 25 * 3600 * 1000 }; /* a nightly job has run by then */
-enum { RECENT_DELIVERY_MS = 60000 };          /* which shows that the queue has a worker */
+enum { RECENT_DELIVERY_MS = 60000 }; /* which shows that the queue has a worker */
+enum { NEW_DEAD_LETTER_MS = 24 * 3600 * 1000 };
 
 /* Every replica that starts or stops causes heartbeats, so not each of them can examine all queues. */
 enum { UNPAUSED_PARTITIONS_MAX = 8, PAUSE_MS_PER_PARTITION = 10, PAUSE_MAX_MS = 30000 };
@@ -26,11 +30,27 @@ struct scan {
 static bool gets_dead_letters(struct scan *scan, const struct partition_spec *spec)
 {
     const struct cluster *cluster = scan->service->opts.cluster;
+    if (spec->config.is_dead_letter_topic) return true;
     for (const struct cluster_group *g = NULL;
          !scan->knows_dead_letter_topics && (g = cluster_next_group(cluster, g)) != NULL;)
         name_counts_add(&scan->dead_letter_topics, slice_of_text(g->config.dead_letter_topic));
     scan->knows_dead_letter_topics = true;
     return name_counts_get(&scan->dead_letter_topics, slice_of_text(spec->topic)) > 0;
+}
+
+static int64_t highest_limit_ms(const struct topic_config *topic)
+{
+    return group_lag_limit_ms(&(struct group_config){ 0 }, INT64_MAX, topic);
+}
+
+/* A first attempt is work in progress however long it takes, unless its message is about to expire. */
+static int64_t measured_offset(const struct scan *scan, const struct share_delivery *d)
+{
+    const struct partition *p = d->owner->partition;
+    int64_t oldest = share_survey_oldest_offset(d);
+    int64_t age_ms = arrivals_find(scan->arrivals, p, oldest).waited_ms;
+    if (age_ms > highest_limit_ms(&partition_spec(p)->config)) return oldest;
+    return share_survey_oldest_waiting_offset(d);
 }
 
 /* `d` is NULL if the group has no state in the partition yet. An empty group stands for the topic's
@@ -51,11 +71,11 @@ static struct wait_facts measure(const struct scan *scan, const struct partition
     struct wait_facts w;
     wait_facts_init(&w);
     w.limit_ms = group_lag_limit_ms(cluster_group_config(scan->service->opts.cluster, group),
-                                    DEFAULT_LIMIT_MS, &spec->config);
+                                    scan->service->opts.config->group_lag_limit_ms, &spec->config);
     w.partition = spec->id.partition;
     w.waited_ms = w.records = 0;
     if (c.unfinished == 0) return w;
-    w.offset = d != NULL ? share_survey_oldest_offset(d) : first_offset;
+    w.offset = d != NULL ? measured_offset(scan, d) : first_offset;
     struct arrival a = arrivals_find(scan->arrivals, p, w.offset);
     int64_t delay_ms = d != NULL ? share_delay_ms(d) : 0;
     if (delay_ms > 0) a.waited_ms = a.waited_ms > delay_ms ? a.waited_ms - delay_ms : 0;
@@ -73,11 +93,11 @@ static struct wait_facts measure(const struct scan *scan, const struct partition
     return w;
 }
 
-/* Dead letters are expected to wait, so they are listed only before they expire. */
+/* Dead letters are expected to wait, so their wait is listed only before they expire. */
 static int64_t dead_letter_limit_ms(const struct wait_facts *w, const struct topic_config *topic)
 {
     if (w->limit_ms < 0 || topic_config_expiry_ms(topic) < 0) return -1;
-    return group_lag_limit_ms(&(struct group_config){ 0 }, INT64_MAX, topic);
+    return highest_limit_ms(topic);
 }
 
 /* Returns whether it is listed. Otherwise only the wait is set. */
@@ -92,7 +112,7 @@ static bool examine(struct scan *scan, const struct partition *p, struct slice g
     if (!wait_is_over_limit(&q->wait)) return false;
     /* The offset may be that of a transaction marker. */
     if (d != NULL) (void)share_survey_start(d, SHARE_SURVEY_SCRAPE_BYTES, NULL);
-    if (d != NULL && !share_survey_knows_oldest(d)) {
+    if (d != NULL && !share_survey_knows(d, measured_offset(scan, d))) {
         scan->is_incomplete = true;
         wait_facts_init(&q->wait);
         return false;
@@ -102,7 +122,8 @@ static bool examine(struct scan *scan, const struct partition *p, struct slice g
     group_id_label(group, q->group);
     q->is_group_exact = group.n > 0 && slice_equal_text(group, q->group);
     q->is_queue_group = share_is_queue_group(p, group);
-    q->limit_max_ms = group_lag_limit_ms(&(struct group_config){ 0 }, INT64_MAX, &spec->config);
+    q->has_new_dead_letters = false;
+    q->limit_max_ms = highest_limit_ms(&spec->config);
     return wait_is_over_limit(&q->wait);
 }
 
@@ -114,12 +135,42 @@ static void judge(struct scan *scan, const struct share_partition *sp, struct sl
         ARRAY_APPEND(&scan->service->unattended.queues, q);
 }
 
-/* The longest wait of each queue and group comes first. */
+static void judge_new_dead_letters(struct scan *scan, const struct partition *p)
+{
+    const struct share_service_opts *opts = &scan->service->opts;
+    const struct partition_spec *spec = partition_spec(p);
+    const char *own = spec->config.queue_group;
+    struct slice group = slice_of_text(own[0] != '\0' ? own : spec->topic);
+    int64_t wall_ms = env_wall_ms(opts->env);
+    uint64_t offset = partition_arrived_before(p, wall_ms - NEW_DEAD_LETTER_MS);
+    if (offset >= partition_high_watermark(p) || !gets_dead_letters(scan, spec) ||
+        cluster_group_config(opts->cluster, group)->lag_limit_ms < 0)
+        return;
+    struct unattended_queue q = { .has_new_dead_letters = true };
+    wait_facts_init(&q.wait);
+    q.wait.records = share_counts_dead_letters_from(p, offset);
+    if (q.wait.records == 0) return;
+    q.wait.partition = spec->id.partition;
+    q.wait.waited_ms = arrivals_find(scan->arrivals, p, (int64_t)offset).waited_ms;
+    q.wait.since_ms = wall_ms - q.wait.waited_ms;
+    q.is_queue_group = own[0] != '\0';
+    slice_to_text(slice_of_text(spec->topic), q.topic, sizeof q.topic);
+    ARRAY_APPEND(&scan->service->unattended.queues, q);
+}
+
+/* 0 for the partitions of one finding. */
+static int compare_findings(const struct unattended_queue *x, const struct unattended_queue *y)
+{
+    int order = strcmp(x->topic, y->topic);
+    if (order == 0) order = strcmp(x->group, y->group);
+    return order != 0 ? order : x->has_new_dead_letters - y->has_new_dead_letters;
+}
+
+/* The longest wait of each finding comes first. */
 static int compare_queues(const void *a, const void *b)
 {
     const struct unattended_queue *x = a, *y = b;
-    int order = strcmp(x->topic, y->topic);
-    if (order == 0) order = strcmp(x->group, y->group);
+    int order = compare_findings(x, y);
     if (order == 0) order = wait_is_worse(&y->wait, &x->wait) - wait_is_worse(&x->wait, &y->wait);
     return order != 0 ? order : x->wait.partition - y->wait.partition;
 }
@@ -138,6 +189,7 @@ static uint64_t scan_partitions(struct share_service *s, const struct arrivals *
         struct slice own = slice_of_text(config->queue_group);
         n++;
         if (partition_check_writable(sp->partition) != STATUS_OK) continue; /* a mirror's copy */
+        judge_new_dead_letters(&scan, sp->partition);
         for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
             judge(&scan, sp, d->state->group_id, d);
         if (redrive_alone_finishes(sp)) {
@@ -174,6 +226,28 @@ static void add_expiring_dead_letters(const struct unattended_queue *q,
                                              .options = { "--lag-limit", "off" } });
 }
 
+/* Other partitions may have further ones. */
+static void add_new_dead_letters(const struct unattended_queue *q, struct problems *ps)
+{
+    if (problems_omit_least_urgent(ps, FINDING_QUEUE_DEAD_LETTERS, &q->wait)) return;
+    const char *topic = problems_text(ps, "%s", q->topic);
+    if (!problems_add(ps, FINDING_QUEUE_DEAD_LETTERS, topic,
+                      "%s %s holds at least %" PRId64 " dead letter%s from the last day",
+                      q->is_queue_group ? "queue" : "topic", topic, q->wait.records,
+                      q->wait.records == 1 ? "" : "s"))
+        return;
+    problems_set_topic(ps, topic);
+    problems_set_wait(ps, &q->wait);
+    remedy_run(ps, &(struct remedy_command){
+                       "find their queue, see why they failed with flotilla dlq list QUEUE, and "
+                       "redrive or delete them",
+                       .name = "queue list" });
+    remedy_run(ps, &(struct remedy_command){
+                       "if dead letters are normal here, end this warning",
+                       q->is_queue_group ? "queue config" : "group config", .operands = { topic },
+                       .options = { "--lag-limit", "off", q->is_queue_group ? "--sqs" : NULL } });
+}
+
 static void remedy_stuck_message(const struct unattended_queue *q, const char *name,
                                  struct problems *ps)
 {
@@ -191,6 +265,10 @@ static void remedy_stuck_message(const struct unattended_queue *q, const char *n
 static void add_finding(const struct share_service *s, const struct unattended_queue *q,
                         struct problems *ps)
 {
+    if (q->has_new_dead_letters) {
+        add_new_dead_letters(q, ps);
+        return;
+    }
     if (problems_omit_least_urgent(ps, FINDING_QUEUE_UNATTENDED, &q->wait)) return;
     const struct cluster_topic *t = cluster_topic_by_name(s->opts.cluster, slice_of_text(q->topic));
     if (q->group[0] == '\0' && t != NULL && t->config.is_dead_letter_topic) {
@@ -246,8 +324,6 @@ bool share_unattended_add_findings(struct share_service *s, const struct arrival
     }
     for (const struct unattended_queue *q = u->queues.at;
          u->queues.n > 0 && q < u->queues.at + u->queues.n; q++)
-        if (q == u->queues.at || strcmp(q->topic, q[-1].topic) != 0 ||
-            strcmp(q->group, q[-1].group) != 0)
-            add_finding(s, q, ps);
+        if (q == u->queues.at || compare_findings(q, q - 1) != 0) add_finding(s, q, ps);
     return u->is_complete;
 }

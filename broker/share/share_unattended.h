@@ -1,6 +1,6 @@
-/* Finds the queues and share groups whose oldest unfinished message has waited beyond the group's lag
- * limit. Dead-letter queues are left out, because their messages are meant to wait. Used only on the
- * event loop. */
+/* Finds the queues and share groups whose oldest waiting message has waited beyond the group's lag
+ * limit. Dead letters are meant to wait, so they are listed only while they are new, and before they
+ * expire. Used only on the event loop. */
 #ifndef FLOTILLA_BROKER_SHARE_SHARE_UNATTENDED_H
 #define FLOTILLA_BROKER_SHARE_SHARE_UNATTENDED_H
 
@@ -21,6 +21,7 @@ struct unattended_queue {
     char topic[LIMIT_TOPIC_NAME + 1];
     char group[GROUP_ID_LABEL_SIZE]; /* empty: no group reads it */
     bool is_group_exact, is_queue_group;
+    bool has_new_dead_letters; /* `wait` describes those, and `group` is empty */
     struct wait_facts wait;
     int64_t limit_max_ms;
 };

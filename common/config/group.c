@@ -175,7 +175,7 @@ static const struct row rows[] = {
       .set = set_dead_letter_topic, .expected = "a topic name that does not begin with __, or nothing" },
     { { GROUP_LAG_LIMIT, TOPIC_OPTION_LONG, "0", NULL,
         "How long a record may wait for the group before the status lists it. -1 means no limit. 0 means the "
-        "brokers' group.lag.limit.ms (15 minutes), or 25 hours for a share group.", -1, INT64_MAX },
+        "brokers' group.lag.limit.ms (15 minutes).", -1, INT64_MAX },
       FIELD(lag_limit_ms) },
     { { OFFSET_RESET, TOPIC_OPTION_STRING, "latest", NULL,
         .help = "Where the group starts in a partition that it has not read before: latest, earliest, or "

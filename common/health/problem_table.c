@@ -599,8 +599,15 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         "queue_unattended", PROBLEM_SEVERITY_WARNING, "topic",
         .alerting = TICKET_AFTER(5),
         .is_finding = true,
-        .meaning = "A message of a queue or share group has waited beyond the lag limit, by default 25 hours, a half message has no decision, or a dead letter will expire.",
+        .meaning = "A message of a queue or share group has waited beyond the lag limit, a half message has no decision, or a dead letter will expire.",
         .remedy = "Start or add workers, or set the limit with `flotilla group config --lag-limit`.",
+    },
+    [FINDING_QUEUE_DEAD_LETTERS] = {
+        "queue_dead_letters", PROBLEM_SEVERITY_WARNING, "topic",
+        .alerting = TICKET_AFTER(5),
+        .is_finding = true,
+        .meaning = "A dead-letter queue or topic holds messages from the last day.",
+        .remedy = "Fix the workers, and redrive or delete the dead letters.",
     },
 
     /* Findings about clients */

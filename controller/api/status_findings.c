@@ -55,7 +55,8 @@ bool status_knows_finding(struct controller *c, const struct cluster_status_resp
     if (code >= FINDING_GROUP_STUCK && code <= FINDING_GROUP_REBALANCE_REPEATING)
         return has_coordinators(c, group);
     if (code == FINDING_PARTITION_HOT) return knows_hot_partitions(c);
-    if (code != FINDING_QUEUE_UNATTENDED) return true; /* an offline broker has no clients */
+    if (code != FINDING_QUEUE_UNATTENDED && code != FINDING_QUEUE_DEAD_LETTERS)
+        return true; /* an offline broker has no clients */
     for (uint32_t i = 0; i < s->brokers_without_findings.n; i++)
         if (sessions_is_alive(c->sessions, s->brokers_without_findings.at[i])) return false;
     return has_coordinators(c, SLICE_NULL);

@@ -108,9 +108,9 @@ def test_a_share_group_is_named_and_the_group_commands_show_its_wait(start_clust
     eventually("the wait", lambda: cluster.ask("group", "describe", "workers")["lag_ms"], 30, 1)
     described = cluster.ask("group", "describe", "workers")
     wait = described["wait"]
-    assert (wait["limit_ms"], wait["cause"], wait["partition"]) == (25 * 3_600_000, "no_worker", 1)
+    assert (wait["limit_ms"], wait["cause"], wait["partition"]) == (15 * 60_000, "no_worker", 1)
     assert described["findings"] == []
-    assert "lag limit: 25 h" in cluster.flotilla("group", "config", "workers")
+    assert "lag limit: 15 min" in cluster.flotilla("group", "config", "workers")
     cluster.flotilla("group", "config", "workers", "--lag-limit", "1s")
     finding = eventually("the finding", lambda: findings(cluster).get("workers"), PATIENCE_S, 1)
     assert "share group workers" in finding["message"]

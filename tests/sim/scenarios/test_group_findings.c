@@ -886,7 +886,7 @@ TEST(a_worker_that_keeps_failing_is_a_worker_until_it_stops)
     arena_close(&w.arena);
 }
 
-TEST(a_queue_is_listed_after_25_hours_even_with_a_worker_unless_it_holds_dead_letters)
+TEST(a_queue_is_listed_after_the_default_limit_even_with_a_worker_unless_it_holds_dead_letters)
 {
     struct scene *s = *state;
     share_admin_configure_topic(s->k, "t",
@@ -894,17 +894,68 @@ TEST(a_queue_is_listed_after_25_hours_even_with_a_worker_unless_it_holds_dead_le
     append(s, "ab");
     assert_int_equal(queue_ask(s, receive_of(1, 1000)).response.messages.n, 1);
     flotilla_run(s->f, 10000);
-    sim_wall_jump(s->k->sim, 24 * (int64_t)HOUR_MS);
+    sim_wall_jump(s->k->sim, 13 * (int64_t)60000);
     flotilla_run(s->f, 20000);
     assert_false(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
-    sim_wall_jump(s->k->sim, 2 * (int64_t)HOUR_MS);
+    sim_wall_jump(s->k->sim, 2 * (int64_t)60000);
     flotilla_run(s->f, 20000);
     assert_true(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
     configure(s, SETTINGS("errors.deadletterqueue.topic.name", "t"));
-    assert_false(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
+    assert_true(is_listed(s, "t", FINDING_QUEUE_DEAD_LETTERS));
     configure(s, SETTINGS("errors.deadletterqueue.topic.name", "another"));
     assert_int_equal(queue_ask(s, receive_of(1, HALF_HOUR_MS)).response.messages.n, 1);
     assert_true(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
+}
+
+TEST(a_queue_is_not_listed_for_a_first_attempt_but_for_a_second_one)
+{
+    struct scene *s = *state;
+    share_admin_configure_topic(s->k, "t",
+                                SETTINGS(TOPIC_QUEUE_GROUP, "g", TOPIC_QUEUE_RETENTION, "true"));
+    set_limit(s, "g", "20s");
+    append(s, "a");
+    assert_int_equal(queue_ask(s, receive_of(1, 60000)).response.messages.n, 1);
+    flotilla_run(s->f, 50000);
+    assert_false(is_listed(s, "t", HARMLESS));
+    flotilla_run(s->f, 20000);
+    assert_int_equal(queue_ask(s, receive_of(1, 60000)).response.messages.n, 1);
+    assert_true(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
+}
+
+TEST(a_queue_is_listed_for_a_first_attempt_whose_message_is_about_to_expire)
+{
+    struct scene *s = *state;
+    share_admin_configure_topic(s->k, "t",
+                                SETTINGS(TOPIC_QUEUE_GROUP, "g", "retention.ms", "100000"));
+    append(s, "a");
+    assert_int_equal(queue_ask(s, receive_of(1, HALF_HOUR_MS)).response.messages.n, 1);
+    flotilla_run(s->f, 90000);
+    assert_true(is_listed(s, "t", FINDING_QUEUE_UNATTENDED));
+}
+
+TEST(a_queue_of_dead_letters_is_listed_while_it_has_unfinished_ones_from_the_last_day)
+{
+    struct scene *s = *state;
+    share_admin_configure_topic(s->k, "t",
+                                SETTINGS(TOPIC_QUEUE_GROUP, "g", TOPIC_QUEUE_RETENTION, "true",
+                                         "errors.deadletterqueue.group.enable", "true"));
+    assert_false(is_listed(s, "t", HARMLESS));
+    append(s, "ab");
+    flotilla_run(s->f, 10000);
+    sim_wall_jump(s->k->sim, 23 * (int64_t)HOUR_MS);
+    restart_some(&(struct world){ .s = s }, 15);
+    flotilla_run(s->f, 10000);
+    assert_true(is_listed(s, "t", FINDING_QUEUE_DEAD_LETTERS));
+    sim_wall_jump(s->k->sim, 2 * (int64_t)HOUR_MS);
+    assert_false(is_listed(s, "t", HARMLESS));
+    append(s, "c");
+    assert_true(is_listed(s, "t", FINDING_QUEUE_DEAD_LETTERS));
+    run_command(s, "queue config t --lag-limit off --sqs");
+    assert_false(is_listed(s, "t", HARMLESS));
+    run_command(s, "queue config t --lag-limit default --sqs");
+    assert_true(is_listed(s, "t", FINDING_QUEUE_DEAD_LETTERS));
+    run_command(s, "queue purge t --yes --sqs");
+    assert_false(is_listed(s, "t", HARMLESS));
 }
 
 TEST(thinned_samples_never_overstate_a_wait_and_miss_at_most_30_seconds_of_15_minutes)

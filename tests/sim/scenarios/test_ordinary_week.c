@@ -2,8 +2,7 @@
  * mirror or a bucket has to pass this test. The invariants are:
  *
  * W1  No command is refused, and the operator follows no remedy.
- * W2  No problem is listed on either cluster for more than 20 s, or more than twice, except the
- *     finding of the one old job.
+ * W2  No problem is listed on either cluster for more than 20 s, or more than twice.
  * W3  The standby passes its check at the end of each day.
  *
  * The applications also check S1 to S4 and S6 (docs/development/simulation.md). A day has a few minutes. */
@@ -75,8 +74,6 @@ static void note_problem(const struct served_cluster *c, const json_t *listed)
     const char *code = json_string_value(json_object_get(listed, "code"));
     const char *message = json_string_value(json_object_get(listed, "message"));
     struct seen_problem *p = week.problems, *end = week.problems + week.problems_n;
-    if (strncmp(code, "queue_", strlen("queue_")) == 0 && strstr(message, "reports") != NULL)
-        return;
     while (p < end && (p->cluster != c || strcmp(p->code, code) != 0)) p++;
     if (p == end) {
         assert_true(week.problems_n++ < PROBLEMS_MAX);

@@ -26,6 +26,7 @@ const KINDS = {
   group_blocked_by_transaction: ["Blocked", "warn"],
   group_falling_behind: ["Falling behind", "warn"],
   queue_unattended: ["Queue waiting", "warn"],
+  queue_dead_letters: ["Dead letters", "warn", "messages have failed every attempt"],
   group_rebalance_stalled: ["Hung rebalance", "warn", "a member does not respond"],
   group_rebalance_repeating: ["Rebalancing", "warn", "a member keeps causing rebalances"],
   client_refused: ["Refused", "info"],
