@@ -43,6 +43,24 @@ static void remedy_on_group(const struct finding *f, struct remedy_command comma
     if (may_name_group(f)) remedy_run(f->ps, &command);
 }
 
+/* Nothing tells the group of a departed pod from that of a dead consumer, so the operator decides.
+ * The prefix ends before the first part of the id that looks generated, as in "gateway-7d9f8". */
+static void remedy_prefix(const struct finding *f)
+{
+    enum { GENERATED_BYTES_MIN = 4 };
+    if (f->group->has_members || !may_name_group(f)) return;
+    for (const char *part = f->id; (part = strpbrk(part, "-._")) != NULL;) {
+        size_t n = strcspn(++part, "-._");
+        if (n < GENERATED_BYTES_MIN || strcspn(part, "0123456789") >= n) continue;
+        const char *prefix = problems_text(f->ps, "%.*s*", (int)(part - f->id), f->id);
+        remedy_run(f->ps, &(struct remedy_command){
+                              "if each instance has a group of its own, turn the limit off for all",
+                              "group config", .operands = { prefix },
+                              .options = { "--lag-limit", "off" } });
+        return;
+    }
+}
+
 static void remedy_cause(const struct finding *f)
 {
     static const char *const actions[WAIT_CAUSES] = {
@@ -108,6 +126,7 @@ static bool add_over_limit(const struct finding *f)
         return false;
     remedy_cause(f);
     if (may_name_group(f)) remedy_raise_limit(f->ps, f->id, f->wait->waited_ms, t->limit_max_ms);
+    remedy_prefix(f);
     if ((f->group->has_members && !t->is_unsubscribed) || f->wait->cause == WAIT_READING)
         return true;
     if (t->has_commits)
@@ -125,7 +144,6 @@ static bool add_overtaken(const struct finding *f)
 {
     int64_t missed = f->wait->missed_records = f->topic->summary.missed_records;
     f->wait->cause_since_ms = -1;
-    f->wait->since_ms = f->partition->history.lost_wall_ms;
     if (!problems_add(f->ps, f->code, f->id,
                       "group %s has missed %" PRId64
                       " record%s of topic %s, because retention or a trim overtook it",
@@ -222,6 +240,7 @@ static void add_finding(const struct lag_group *g, const struct lag_topic *t, en
         for (uint32_t i = 0; !f.partition->has[kind] && i < t->partitions_n; i++)
             f.partition = &t->partitions[i];
         if (f.partition->has[kind]) wait = f.partition->wait;
+        if (kind == LAG_OVERTAKEN) wait.since_ms = f.partition->history.lost_wall_ms;
     }
     if (problems_omit_least_urgent(ps, f.code, t != NULL ? &wait : NULL)) return;
     f.id = printable(ps, g->id);

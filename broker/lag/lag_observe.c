@@ -218,7 +218,10 @@ static void claim_named(void *arg, struct slice name)
 
 bool lag_observe_has_own_limit(const struct cluster *c, struct slice group_id)
 {
-    return cluster_group_config(c, group_id)->lag_limit_ms > 0;
+    const struct cluster_group *from;
+    return cluster_group_config(c, group_id)->lag_limit_ms > 0 &&
+           cluster_group_setting(c, group_id, GROUP_LAG_LIMIT, &from) != NULL &&
+           slice_equal(from->id, group_id);
 }
 
 /* The coordinator itself assigns every partition that a pattern or a topology of the newer protocols

@@ -116,13 +116,14 @@ struct cluster_topic {
     UT_hash_handle by_name, by_id;
 };
 
-/* A consumer group or share group that has settings. It need not exist. */
+/* A group that has settings, or a prefix (group_id_is_prefix). The group need not exist. */
 struct cluster_group {
     struct slice id;
     struct group_config config;        /* in force */
     struct config_entry_text *configs; /* what was set */
     size_t configs_n;
     /* private */
+    bool is_prefix;
     UT_hash_handle hh;
 };
 
@@ -178,6 +179,10 @@ struct access *cluster_access(const struct cluster *c);
 const struct group_config *cluster_group_config(const struct cluster *c, struct slice group_id);
 /* Changes whenever the settings of any group may have changed. */
 uint64_t cluster_group_configs_version(const struct cluster *c);
+/* The value that is set for the group, or else for its longest prefix that has one, or NULL. *from is
+ * where it is set. */
+const char *cluster_group_setting(const struct cluster *c, struct slice group_id, const char *name,
+                                  const struct cluster_group **from);
 /* NULL if nothing is set for the group. */
 const struct cluster_group *cluster_group(const struct cluster *c, struct slice group_id);
 /* Iterates over the groups that have settings. NULL begins and ends. */

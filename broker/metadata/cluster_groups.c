@@ -2,12 +2,15 @@
  * changed. Below it, they arrive as a whole whenever any of them changes.
  *
  * Each controller remembers the last 10,000 changed groups in memory, and sends a full image to
- * a broker that needs older ones. */
+ * a broker that needs older ones.
+ *
+ * A group gets each setting that it lacks from the longest prefix that has it. */
 #include <stdlib.h>
 
 #include "broker/metadata/cluster_impl.h"
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
+#include "common/base/queue_names.h"
 
 static struct cluster_group *group_find(const struct cluster *c, struct slice group_id)
 {
@@ -39,10 +42,58 @@ const struct cluster_group *cluster_next_group(const struct cluster *c,
     return after == NULL ? c->groups : after->hh.next;
 }
 
+/* The next shorter prefix after `g`, which is NULL to get the group's own settings first. The groups of
+ * queues and redrives have none, because a permission on a prefix says nothing about their topics. */
+static const struct cluster_group *next_source(const struct cluster *c, struct slice group_id,
+                                               const struct cluster_group *g)
+{
+    const struct cluster_group *own = g == NULL ? group_find(c, group_id) : NULL;
+    if (own != NULL || c->group_prefix_bytes_max == 0 ||
+        queue_name_before(group_id, SQS_GROUP_SUFFIX).n > 0 ||
+        queue_name_before(group_id, REDRIVE_GROUP_SUFFIX).n > 0)
+        return own;
+    char key[LIMIT_CONFIGURED_GROUP_ID];
+    size_t n = g != NULL && g->is_prefix ? g->id.n - 1 : group_id.n + 1;
+    if (n > c->group_prefix_bytes_max) n = c->group_prefix_bytes_max;
+    if (n > 1) memcpy(key, group_id.at, n - 1);
+    for (; n > 0; n--) {
+        key[n - 1] = '*';
+        const struct cluster_group *prefix = group_find(c, slice_of(key, n));
+        if (prefix != NULL && prefix->is_prefix) return prefix;
+    }
+    return NULL;
+}
+
 const struct group_config *cluster_group_config(const struct cluster *c, struct slice group_id)
 {
-    const struct cluster_group *g = group_find(c, group_id);
+    const struct cluster_group *g = next_source(c, group_id, NULL);
     return g != NULL ? &g->config : &c->group_defaults;
+}
+
+const char *cluster_group_setting(const struct cluster *c, struct slice group_id, const char *name,
+                                  const struct cluster_group **from)
+{
+    for (*from = NULL; (*from = next_source(c, group_id, *from)) != NULL;)
+        for (size_t i = 0; i < (*from)->configs_n; i++)
+            if (strcmp((*from)->configs[i].name, name) == 0) return (*from)->configs[i].value;
+    return NULL;
+}
+
+/* The shortest prefix is applied first. */
+static void apply_from(const struct cluster *c, struct cluster_group *g,
+                       const struct cluster_group *source)
+{
+    if (source == NULL) return;
+    apply_from(c, g, next_source(c, g->id, source));
+    for (size_t i = 0; i < source->configs_n; i++)
+        group_config_apply(&g->config, slice_of_text(source->configs[i].name),
+                           slice_of_text(source->configs[i].value));
+}
+
+static void resolve(const struct cluster *c, struct cluster_group *g)
+{
+    g->config = c->group_defaults;
+    apply_from(c, g, g);
 }
 
 uint64_t cluster_group_configs_version(const struct cluster *c)
@@ -71,9 +122,11 @@ static void group_add(struct cluster *c, const struct cluster_image_group *from)
     struct config_texts texts = config_texts_of(&from->configs);
     g->configs = texts.at;
     g->configs_n = texts.n;
-    g->config = c->group_defaults;
-    for (uint32_t i = 0; i < from->configs.n; i++)
-        group_config_apply(&g->config, from->configs.at[i].name, from->configs.at[i].value);
+    g->is_prefix = group_id_is_prefix(g->id) && g->id.n <= LIMIT_CONFIGURED_GROUP_ID;
+    resolve(c, g);
+    /* A dead-letter topic was authorized for one group, so such an id is that of a group. */
+    g->is_prefix &= g->config.dead_letter_topic[0] == '\0';
+    if (g->is_prefix && g->id.n > c->group_prefix_bytes_max) c->group_prefix_bytes_max = g->id.n;
     HASH_ADD_KEYPTR(hh, c->groups, g->id.at, g->id.n, g);
     c->are_groups_sorted = false;
 }
@@ -84,10 +137,14 @@ void cluster_groups_take(struct cluster *c, const struct cluster_image *image)
     if (image->is_full || image->feature_level < FEATURE_LEVEL_6) cluster_groups_free(c);
     c->visits += image->group_configs.n;
     c->groups_version++;
+    bool has_prefix = false;
     for (uint32_t i = 0; i < image->group_configs.n; i++) {
         const struct cluster_image_group *from = &image->group_configs.at[i];
         struct cluster_group *known = group_find(c, from->group_id);
         if (known != NULL) group_drop(c, known);
         if (from->group_id.n > 0 && from->configs.n > 0) group_add(c, from);
+        has_prefix |= group_id_is_prefix(from->group_id);
     }
+    for (struct cluster_group *g = c->groups; has_prefix && g != NULL; g = g->hh.next)
+        resolve(c, g);
 }

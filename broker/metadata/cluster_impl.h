@@ -64,7 +64,8 @@ struct cluster {
     bool are_groups_sorted; /* like the names of topics */
     struct group_config group_defaults;
     uint64_t groups_version;
-    struct arena mirrors_arena; /* holds `mirrors` */
+    size_t group_prefix_bytes_max; /* of any prefix so far, with its asterisk */
+    struct arena mirrors_arena;    /* holds `mirrors` */
     struct stored_mirror_array mirrors;
     uint64_t mirrors_version;
     struct deleted_topic *deleted;

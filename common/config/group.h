@@ -67,6 +67,12 @@ struct group_option {
     int64_t min, max; /* of INT */
 };
 
+/* The settings of "gateway-*" apply to the groups whose ids begin with "gateway-". */
+static inline bool group_id_is_prefix(struct slice id)
+{
+    return id.n > 0 && id.at[id.n - 1] == '*';
+}
+
 size_t group_options_count(void);
 /* In ascending order of name. */
 const struct group_option *group_option(size_t i);

@@ -77,21 +77,43 @@ bool problems_is_more_urgent(const struct wait_facts *a, const struct wait_facts
                                         : a->missed_records > b->missed_records;
 }
 
+static int64_t began_ms(const struct wait_facts *w)
+{
+    if (w == NULL) return -1;
+    return w->since_ms + (w->limit_ms > 0 && w->waited_ms > w->limit_ms ? w->limit_ms : 0);
+}
+
+bool problems_is_among_newest(const struct wait_facts *const *waits, size_t n, size_t index,
+                              size_t count)
+{
+    int64_t own_ms = began_ms(waits[index]);
+    size_t newer = 0;
+    for (size_t i = 0; i < n; i++)
+        newer += began_ms(waits[i]) > own_ms || (began_ms(waits[i]) == own_ms && i < index);
+    return own_ms > 0 && newer < count;
+}
+
 bool problems_omit_least_urgent(struct problems *ps, enum problem_code code,
                                 const struct wait_facts *wait)
 {
     struct problem *at = ps->list->at;
-    uint32_t least = ps->list->n;
     if (!is_full(ps, code)) return false;
-    for (uint32_t i = 0; i < ps->list->n; i++) {
-        if (!slice_equal_text(at[i].code, problem_row(code)->code) ||
-            !problems_is_more_urgent(wait, at[i].wait))
-            continue;
-        least = i;
-        wait = at[i].wait;
+    const struct wait_facts *waits[FINDINGS_LISTED_PER_CODE + 1] = { wait };
+    uint32_t places[FINDINGS_LISTED_PER_CODE + 1] = { ps->list->n }, n = 1;
+    for (uint32_t i = 0; i < ps->list->n && n <= FINDINGS_LISTED_PER_CODE; i++) {
+        if (!slice_equal_text(at[i].code, problem_row(code)->code)) continue;
+        places[n] = i;
+        waits[n++] = at[i].wait;
     }
-    if (least == ps->list->n) return problems_omit(ps, code);
+    uint32_t chosen = n;
+    for (uint32_t i = 0; i < n; i++)
+        if ((chosen == n || problems_is_more_urgent(waits[chosen], waits[i])) &&
+            !problems_is_among_newest(waits, n, i, FINDINGS_LISTED_PER_CODE / 2))
+            chosen = i;
+    ASSERT(chosen < n);
+    if (chosen == 0) return problems_omit(ps, code);
 
+    uint32_t least = places[chosen];
     uint32_t omitted = at[least].omitted + 1;
     memmove(at + least, at + least + 1, (--ps->list->n - least) * sizeof *at);
     ps->listed[code]--;

@@ -40,11 +40,15 @@ __attribute__((format(printf, 4, 5))) bool problems_add(struct problems *ps, enu
 /* Counts a problem if no more of its code can be listed, which saves preparing its texts. */
 bool problems_omit(struct problems *ps, enum problem_code code);
 /* The same for a finding with this wait, which may be NULL. If a listed one is less urgent, that one
- * is only counted instead, so the longest waits stay in the list. */
+ * is only counted instead. Half of the list is kept for the newest findings, and the longest waits
+ * have the rest. */
 bool problems_omit_least_urgent(struct problems *ps, enum problem_code code,
                                 const struct wait_facts *wait);
 /* False if either is NULL. */
 bool problems_is_more_urgent(const struct wait_facts *a, const struct wait_facts *b);
+/* Whether waits[index] is among the `count` that passed their limits last. Each may be NULL. */
+bool problems_is_among_newest(const struct wait_facts *const *waits, size_t n, size_t index,
+                              size_t count);
 
 /* The finding that was just listed names this topic or group, so only users who may describe it see
  * the finding. A row whose object is a group sets the group by itself. */

@@ -212,7 +212,7 @@ bool acl_denies_onward(struct acl_decision first, struct acl_decision second);
 /* Whether the operation is allowed on at least one resource of the type, whether or not that
  * resource exists. Ignores query->resource_name. */
 struct acl_decision acl_set_decide_any(const struct acl_set *set, const struct acl_query *query);
-/* Likewise for every resource of the type. */
+/* Likewise for every resource of the type whose name begins with that of the query. */
 struct acl_decision acl_set_decide_every(const struct acl_set *set, const struct acl_query *query);
 /* Looks for a resource of the type on which `query` is allowed and `other` is not, and returns the
  * decision for `other` there. If there is none, the result is_allowed. Ignores the resource names. */

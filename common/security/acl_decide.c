@@ -446,11 +446,12 @@ struct acl_decision acl_set_decide_every(const struct acl_set *set, const struct
 {
     struct candidates found;
     find_candidates(set, query, &found);
-    struct acl_decision decision =
-        decide(&found, query->operation, slice_of_text(""), ACL_PATTERN_PREFIXED);
+    struct slice prefix = query->resource_name.n > 0 ? query->resource_name : slice_of_text("");
+    struct acl_decision decision = decide(&found, query->operation, prefix, ACL_PATTERN_PREFIXED);
     for (size_t i = 0; i < found.n; i++) {
         for (size_t k = 0; decision.is_allowed && k < found.at[i].list->n; k++) {
             const struct pattern *p = &found.at[i].list->at[k];
+            if (!slice_starts_with(p->name, prefix)) continue;
             struct acl_decision there = decision;
             weigh(p, query->operation, &there);
             if (!there.is_allowed && found.at[i].relation == RELATION_POSSIBLE)

@@ -47,7 +47,7 @@ struct authorizer_action {
     enum acl_resource_type resource_type;
     struct slice resource_name;
     bool is_any_resource;   /* at least one resource of the type; the name is ignored */
-    bool is_every_resource; /* likewise, for all of them */
+    bool is_every_resource; /* all of them whose names begin with resource_name */
 };
 
 enum authorizer_verdict {

@@ -3,6 +3,7 @@
 #include "common/base/queue_names.h"
 #include "common/base/repeats.h"
 #include "common/config/group.h"
+#include "common/rpc/authorize.h"
 #include "controller/state/group_configs.h"
 
 #define DEAD_LETTER_TOPIC "errors.deadletterqueue.topic.name"
@@ -64,6 +65,24 @@ static bool has_value(const struct config_entry_array *entries, const char *name
     return false;
 }
 
+/* The permission on the name itself does not cover a Deny on one of the groups. */
+static struct admin_outcome check_prefix(struct admin_call *c, struct slice id,
+                                         const struct config_entry_array *changes)
+{
+    struct authorizer_client client = request_client(c->request);
+    struct authorizer_action action = { ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_GROUP,
+                                        slice_of(id.at, id.n - 1), .is_every_resource = true };
+    if (authorizer_decide(service_authorizer(c->request->service), &client, &action).verdict ==
+        AUTHORIZER_DENIED)
+        return admin_fail(c, KAFKA_GROUP_AUTHORIZATION_FAILED,
+                          "The settings of a prefix need the AlterConfigs permission on every "
+                          "group that begins with it.");
+    if (has_value(changes, DEAD_LETTER_TOPIC))
+        return admin_fail(c, KAFKA_INVALID_CONFIG,
+                          "A prefix cannot have a dead-letter topic. Set it for each group.");
+    return admin_fine();
+}
+
 /* A dead letter without its record loses the job when the original expires. The setting is stored,
  * and is no default, so that older paths reveal no more than their owners chose. The dead letters of
  * an SQS queue are always copies. */
@@ -98,6 +117,8 @@ struct admin_outcome group_changes_check(struct admin_call *c,
         o = add_change(c, &asked->configs.at[i], out);
         if (o.code != 0) return o;
     }
+    if (group_id_is_prefix(asked->name)) o = check_prefix(c, asked->name, out);
+    if (o.code != 0) return o;
     copy_on_new_path(asked, &before, out);
 
     struct group_config config = group_config_default();

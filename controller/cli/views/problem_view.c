@@ -196,8 +196,17 @@ static void add_code(const struct problem_array *problems, struct slice code, co
             sorted[j] = sorted[j - 1];
         sorted[j] = &problems->at[i];
     }
-    size_t shown = listed < shown_max ? listed : shown_max;
-    for (size_t i = 0; i < shown; i++) add_problem(sorted[i], label, text);
+    const struct wait_facts *waits[PROBLEMS_LISTED_PER_CODE];
+    size_t shown = listed < shown_max ? listed : shown_max, others = shown;
+    for (size_t i = 0; i < listed; i++) waits[i] = sorted[i]->wait;
+    for (size_t i = 0; i < listed; i++)
+        others -= problems_is_among_newest(waits, listed, i, shown_max / 2);
+    for (size_t i = 0; i < listed; i++) {
+        bool is_new = problems_is_among_newest(waits, listed, i, shown_max / 2);
+        if (!is_new && others == 0) continue;
+        others -= !is_new;
+        add_problem(sorted[i], label, text);
+    }
     if (count == shown) return;
     bool needs_list = count > listed && slice_equal_text(sorted[0]->object_kind, "group");
     text_add(text, "\n... and %zu more with the code %.*s; see %s\n", count - shown, (int)code.n,

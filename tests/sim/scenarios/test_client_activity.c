@@ -241,6 +241,18 @@ TEST(a_listing_hides_the_topics_that_its_caller_may_not_describe)
     story_end(&s);
 }
 
+TEST(the_settings_of_a_prefix_need_the_permission_on_each_of_its_groups)
+{
+    struct story s;
+    story_begin(&s, 6);
+    RUN(&s, "acl add User:* --operation all --group shop- --prefixed");
+    RUN(&s, "acl add User:* --deny --operation all --group shop-billing");
+    RUN(&s, "group config shop-web-* --lag-limit off");
+    WANT(s.f, operator_runs(&s.o, "group config shop-* --lag-limit off") == 1);
+    WANT(s.f, strstr(s.o.error, "on every group that begins with it") != NULL);
+    story_end(&s);
+}
+
 static int64_t listed_errors(struct story *s, const char *cause)
 {
     json_t *listed = operator_reads(&s->o, "cluster connections --clients -o json");

@@ -815,6 +815,71 @@ TEST(a_reader_at_an_open_transaction_is_blocked_also_after_a_restart)
     arena_close(&w.arena);
 }
 
+static int64_t limit_of(struct scene *s, const char *group)
+{
+    return cluster_group_config(flotilla_broker(s->f, 1)->cluster, slice_of_text(group))
+        ->lag_limit_ms;
+}
+
+TEST(a_group_takes_each_setting_from_its_longest_prefix_that_has_it)
+{
+    struct scene *s = *state;
+    run_command(s, "group config gateway-eu-1 --set share.session.timeout.ms=50000");
+    run_command(s, "group config gateway-eu-* --set share.session.timeout.ms=55000");
+    set_limit(s, "gateway-*", "2s");
+    set_limit(s, "gateway-us*", "3s");
+    set_limit(s, "gateway-us-1", "4s");
+    set_limit(s, "*", "1s");
+    for (int start = 0; start < 2; start++) {
+        assert_int_equal(limit_of(s, "gateway"), 1000);
+        assert_int_equal(limit_of(s, "gateway-"), 2000);
+        assert_int_equal(limit_of(s, "gateway-eu-1"), 2000);
+        assert_int_equal(limit_of(s, "gateway-eu-2"), 2000);
+        assert_int_equal(limit_of(s, "gateway-us-1"), 4000);
+        assert_int_equal(limit_of(s, "gateway-us-2"), 3000);
+        assert_int_equal(limit_of(s, "gateway-jobs.sqs"), 0);
+        restart_some(&(struct world){ .s = s }, 15);
+        flotilla_run(s->f, TICK_MS);
+    }
+    set_limit(s, "gateway-*", "default");
+    assert_int_equal(limit_of(s, "gateway-eu-1"), 1000);
+    struct sim_operator op = { s->f, .admin = sysadmin_new(s->f, "operator") };
+    assert_int_equal(operator_runs(&op, "group config gateway-* --dead-letters dlq.gateway"), 1);
+    assert_non_null(strstr(op.error, "A prefix cannot have a dead-letter topic"));
+    sysadmin_free(op.admin);
+}
+
+TEST(groups_of_departed_pods_hide_no_new_finding_and_the_suggested_prefix_silences_them)
+{
+    enum { PODS = FINDINGS_LISTED_PER_CODE + 4 };
+    struct world w;
+    char command[80];
+    open_world(&w, *state);
+    set_limit(w.s, "nightly", "off");
+    set_limit(w.s, "*", "30s");
+    for (int i = 0; i < PODS; i++) {
+        snprintf(command, sizeof command, "group reset gateway-%04d busy --to beginning --yes", i);
+        run_command(w.s, command);
+    }
+    flotilla_run(w.s->f, 120000);
+    run_command(w.s, "group reset billing idle --to beginning --yes");
+    assert_int_equal(blocking_produce_values(w.s->k, "idle", 0, 0, 1), 0);
+    flotilla_run(w.s->f, 120000);
+    assert_finding_says(&w, "billing", "no member");
+    struct problem_array listed = status_of(&w).findings;
+    struct slice code = slice_of_text("group_falling_behind");
+    assert_true(problems_count(&listed, code) > PODS);
+    const struct problem *pod = listed.at;
+    while (!slice_has_prefix(pod->group, "gateway-")) pod++;
+    assert_true(slice_equal_text(pod->remedies.at[2].command.at[3], "gateway-*"));
+    set_limit(w.s, "gateway-*", "off");
+    set_limit(w.s, "overtaken", "off");
+    flotilla_run(w.s->f, 30000);
+    listed = status_of(&w).findings;
+    assert_int_equal(problems_count(&listed, code), 1);
+    arena_close(&w.arena);
+}
+
 static void count_ends(void *arg, const struct history_entry *entry)
 {
     *(int *)arg += slice_equal_text(entry->event->kind, "finding_ended");
@@ -950,11 +1015,11 @@ TEST(a_queue_of_dead_letters_is_listed_while_it_has_unfinished_ones_from_the_las
     assert_false(is_listed(s, "t", HARMLESS));
     append(s, "c");
     assert_true(is_listed(s, "t", FINDING_QUEUE_DEAD_LETTERS));
-    run_command(s, "queue config t --lag-limit off --sqs");
+    set_limit(s, "g", "off");
     assert_false(is_listed(s, "t", HARMLESS));
-    run_command(s, "queue config t --lag-limit default --sqs");
+    set_limit(s, "g", "default");
     assert_true(is_listed(s, "t", FINDING_QUEUE_DEAD_LETTERS));
-    run_command(s, "queue purge t --yes --sqs");
+    run_command(s, "group reset g t --share --to end --yes");
     assert_false(is_listed(s, "t", HARMLESS));
 }
 
