@@ -11,6 +11,7 @@
 #include "common/config/staging_topic.h"
 #include "common/health/health.h"
 #include "controller/cli/format/escape.h"
+#include "controller/cli/views/cause_view.h"
 #include "controller/cli/views/mirror_findings.h"
 #include "controller/cli/views/operation_view.h"
 #include "controller/cli/views/outsider_view.h"
@@ -317,7 +318,9 @@ json_t *status_partition_rows(const struct cluster_status_response *s, const str
     for (uint32_t i = 0; i < s->partitions.n; i++) {
         const struct cluster_status_partition *p = &s->partitions.at[i];
         bool is_settled = p->verdict == CLUSTER_STATUS_VERDICT_SETTLED;
-        if (!is_of(p, topic_id) || (is_settled && which == STATUS_UNSETTLED_PARTITIONS)) continue;
+        if (!is_of(p, topic_id) ||
+            (which == STATUS_UNEXPLAINED_PARTITIONS && (is_settled || cause_view_explains(s, p))))
+            continue;
         json_t *row = partition_tree(p);
         tree_put(row, "topic", show_text(p->topic));
         tree_put(row, "on", status_assignment(p));

@@ -41,7 +41,8 @@ json_t *status_broker_rows(const struct cluster_status_response *s);
 /* Topics' partitions stand together: whether the i-th of all begins one. */
 bool status_is_first_of_topic(const struct cluster_status_response *s, uint32_t i);
 
-enum status_choice { STATUS_ALL_PARTITIONS, STATUS_UNSETTLED_PARTITIONS };
+/* The second has those that are neither healthy nor summarized by cause_view.h. */
+enum status_choice { STATUS_ALL_PARTITIONS, STATUS_UNEXPLAINED_PARTITIONS };
 /* topic_id NULL: of all. */
 json_t *status_partition_rows(const struct cluster_status_response *s, const struct uuid *topic_id,
                               enum status_choice which);

@@ -52,6 +52,7 @@ static int run_cli(struct sim_operator *o, char *const *argv, json_t **output)
     int status = cli_main(&opts, argc, argv);
     fclose(opts.out);
     fclose(opts.err);
+    snprintf(o->output, sizeof o->output, "%s", out);
     if (output != NULL)
         *output = json_loads(out, 0, NULL);
     else if (status != CLI_DONE)

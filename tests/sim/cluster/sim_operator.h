@@ -25,6 +25,7 @@ struct sim_operator {
     void *arg;
     /* Results. */
     char problem[512]; /* the first one of the last status */
+    char output[4096]; /* the beginning of what the last command printed */
     char error[512];   /* of the last command that failed */
 };
 
