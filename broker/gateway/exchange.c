@@ -222,6 +222,17 @@ struct exchange_response gateway_serve(struct gateway *g, const struct exchange_
     return finish(&s, protocol);
 }
 
+/* So that the right user is blamed. A signature covers the body, which was not read. */
+static void log_in_without_body(struct exchange_state *s)
+{
+    const char *authorization = exchange_header(&s->x, "Authorization");
+    if (authorization == NULL || sigv4_is_scheme_of(authorization) ||
+        web_guard_objection(s->gateway->opts.config, &s->x) != NULL)
+        return;
+    exchange_login_prepare(s);
+    (void)exchange_run(&s->x, do_nothing, NULL);
+}
+
 struct exchange_response gateway_reject(struct gateway *g, const struct exchange_protocol *protocol,
                                         const struct exchange_request *request,
                                         struct exchange_transport *transport,
@@ -232,6 +243,7 @@ struct exchange_response gateway_reject(struct gateway *g, const struct exchange
     snprintf(too_large, sizeof too_large, "The request's body is larger than the limit of %d MiB.",
              (int)(LIMIT_HTTP_API_BODY_BYTES >> 20));
     state_init(&s, g, request, transport);
+    if (why == EXCHANGE_TOO_LARGE) log_in_without_body(&s);
     exchange_reject(&s, why, why == EXCHANGE_TOO_LARGE ? too_large : MEMORY_IS_SHORT);
     return finish(&s, protocol);
 }

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "common/rpc/gate.h"
-#include "common/rpc/request_activity.h"
+#include "common/rpc/request_errors.h"
 
 void exchange_set_topic(struct exchange *x, struct slice name)
 {
@@ -53,7 +53,6 @@ void exchange_errors_record(struct exchange_state *s)
 {
     const struct noted_error *noted = &s->error;
     struct service *service = s->gateway->opts.node->service;
-    struct activity *a = service_activity(service);
     uint64_t now_ms = env_now_ms(s->gateway->opts.env);
     bool is_too_large = s->is_rejected && s->rejection == EXCHANGE_TOO_LARGE;
     if (s->login_state == LOGIN_NEEDED &&
@@ -63,31 +62,24 @@ void exchange_errors_record(struct exchange_state *s)
     /* A caller that has not logged in gets one row for its address, whatever it sends. */
     bool is_known = s->gateway->opts.config->http_api.authentication == 0 ||
                     s->principal.kind != PRINCIPAL_ANONYMOUS;
-    struct activity_identity identity = { s->x.request.ip, principal_text(&s->principal),
-                                          GATEWAY_CLIENT_ID, is_known ? s->software : "" };
-    struct recent_ref client = activity_identify(a, &identity, now_ms);
-    ((struct activity_client *)client.row)->is_http = true;
-
     char status[16];
     snprintf(status, sizeof status, "HTTP %d", noted->status);
     /* A 403 is a denial or a throttled request, which have findings of their own. */
-    bool loses_records =
-        is_too_large || (s->x.is_write && is_known && noted->status < 500 && noted->status != 401 &&
-                         noted->status != 403 && noted->status != 429);
+    bool is_mistake = is_known && noted->status < 500 && noted->status != 401 &&
+                      noted->status != 403 && noted->status != 429;
+    bool loses_records = is_too_large || (s->x.is_write && is_mistake);
     struct client_error e = {
         .request = s->x.operation != NULL ? s->x.operation : "unknown",
         .cause = noted->cause != NULL ? noted->cause : status,
         .topic = slice_of_text(is_known ? noted->topic : ""),
         .message = slice_of_text(noted->message),
         .is_rejection = loses_records || (noted->status == 403 && s->x.retry_after_s == 0),
+        .precedes_login = !is_known,
     };
-    activity_begin_errors(a);
-    activity_add_error(a, client, &e, now_ms);
+    /* Health checks ask for any path, and applications create what may exist. */
+    if (loses_records || (is_mistake && s->x.operation != NULL && noted->status != 409))
+        e.advice = is_known ? "correct the application's requests" : "send smaller bodies";
     struct authorizer_client who = { &s->principal, &s->x.request.ip,
                                      .client_id = slice_of_text(GATEWAY_CLIENT_ID) };
-    const char *advice = is_known ? "correct the application's requests"
-                                  : "send smaller bodies; the user is unknown, because the broker "
-                                    "checks the size before the login";
-    if (loses_records)
-        refusals_add_rejection(service_refusals(service), &who, &e, SLICE_NULL, advice, now_ms);
+    request_errors_add_http(service, &who, is_known ? s->software : "", &e, now_ms);
 }

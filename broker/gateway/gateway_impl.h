@@ -9,6 +9,7 @@
 #include "broker/gateway/gateway_producers.h"
 #include "broker/gateway/take_back.h"
 #include "common/activity/activity.h"
+#include "common/base/client_ids.h"
 #include "common/config/config.h"
 #include "common/node/node.h"
 #include "common/rpc/http_login.h"
@@ -16,7 +17,6 @@
 #include "common/rpc/relayed.h"
 
 /* What quotas and the audit log see. */
-#define GATEWAY_CLIENT_ID "flotilla-http"
 #define GATEWAY_LISTENER "http_api"
 
 enum { GATEWAY_AUDITED_LOGINS = 256, GATEWAY_DEBTS = 256 };

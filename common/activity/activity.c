@@ -144,15 +144,18 @@ void activity_begin_errors(struct activity *a)
     a->requests.errors++;
 }
 
-bool activity_add_error(struct activity *a, struct recent_ref client, const struct client_error *e,
-                        uint64_t now_ms)
+const struct activity_error *activity_add_error(struct activity *a, struct recent_ref client,
+                                                const struct client_error *e, uint64_t now_ms)
 {
     const struct slice names[NAMES_MAX] = { slice_of_text(e->request), slice_of_text(e->cause),
                                             e->topic, e->group };
     const char *stored[NAMES_MAX];
     struct activity_error *row =
         use_named_row(&a->errors, client, names, NAMES_MAX, stored, now_ms);
-    if (row->last_response == a->failed_responses) return false;
+    if (row->last_response == a->failed_responses) return NULL;
+    uint64_t gap_ms = e->is_handshake ? ACTIVITY_HANDSHAKE_GAP_MS : ACTIVITY_ERROR_GAP_MS;
+    if (row->count == 0 || now_ms > row->series_last_ms + gap_ms) row->series_first_ms = now_ms;
+    row->series_last_ms = now_ms;
     row->last_response = a->failed_responses;
     row->client = client;
     row->request = stored[0];
@@ -167,7 +170,7 @@ bool activity_add_error(struct activity *a, struct recent_ref client, const stru
         a->requests.rejections++;
     }
     ASSERT(a->requests.rejections <= a->requests.errors && row->count <= a->failed_responses);
-    return true;
+    return row;
 }
 
 void activity_add_write(struct activity *a, uint64_t duration_us)

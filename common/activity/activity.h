@@ -30,6 +30,11 @@ enum {
     ACTIVITY_BYTES_PER_REQUEST = 256, /* its weight when clients are ranked by their load */
     ACTIVITY_SLOW_WRITE_MS = 100,
     ACTIVITY_REPEAT_GAP_MS = 15000,
+    /* An error is lasting once a client has had it for so long, without a longer pause. Libraries
+     * reconnect at least every ten seconds, and a monitor's probe of a listener is rarer. */
+    ACTIVITY_LASTING_MS = 3 * 60000,
+    ACTIVITY_ERROR_GAP_MS = 60000,
+    ACTIVITY_HANDSHAKE_GAP_MS = 14000,
 };
 
 enum activity_direction { ACTIVITY_WRITE, ACTIVITY_READ, ACTIVITY_DIRECTIONS };
@@ -89,7 +94,11 @@ struct activity_group {
 struct client_error {
     const char *request, *cause; /* "Produce" and "MESSAGE_TOO_LARGE" */
     struct slice topic, group, message;
-    bool is_rejection; /* repeating the request cannot succeed */
+    bool is_rejection;    /* repeating the request cannot succeed */
+    bool precedes_login;  /* the user is unknown, and the message names no resource */
+    bool is_handshake;    /* the connection ended before its first request */
+    const char *advice;   /* static. NULL if repeating it is normal, or has a finding of its own. */
+    struct slice subject; /* errors that differ in it, as in a transactional id, do not add up */
 };
 
 /* The responses to one client that had the same error. */
@@ -100,6 +109,7 @@ struct activity_error {
     char message[ACTIVITY_MESSAGE_MAX + 1];      /* the latest */
     bool is_rejection;
     uint64_t count, last_response;
+    uint64_t series_first_ms, series_last_ms;
 };
 
 struct activity {
@@ -135,9 +145,9 @@ void activity_add_group(struct activity *a, struct recent_ref client, struct sli
                         uint64_t now_ms);
 /* Precedes the errors of each response that has any. */
 void activity_begin_errors(struct activity *a);
-/* Returns false if this response has had the same error already, as for another partition. */
-bool activity_add_error(struct activity *a, struct recent_ref client, const struct client_error *e,
-                        uint64_t now_ms);
+/* Returns NULL if this response has had the same error already, as for another partition. */
+const struct activity_error *activity_add_error(struct activity *a, struct recent_ref client,
+                                                const struct client_error *e, uint64_t now_ms);
 void activity_add_write(struct activity *a, uint64_t duration_us);
 struct history_traffic activity_take_requests(struct activity *a);
 /* Written and read together. */

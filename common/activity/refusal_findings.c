@@ -23,7 +23,9 @@ static bool add(struct problems *ps, const struct refusal *r, const char *what, 
     bool precedes_login =
         r->kind == REFUSAL_LOGIN_FAILED ||
         (r->kind == REFUSAL_THROTTLED && r->quota.kind == QUOTA_CONNECTION_CREATION_RATE);
-    bool is_unknown = precedes_login && r->principal.kind == PRINCIPAL_ANONYMOUS;
+    bool is_unknown =
+        (precedes_login || (r->kind == REFUSAL_REJECTED && r->rejection.precedes_login)) &&
+        r->principal.kind == PRINCIPAL_ANONYMOUS;
     struct activity_identity id = { r->ip,
                                     is_unknown ? "an unknown user" : principal_text(&r->principal),
                                     .client_id = r->kind == REFUSAL_THROTTLED ? r->name : "",

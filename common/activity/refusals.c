@@ -1,5 +1,7 @@
 #include "common/activity/refusals.h"
 
+#include <stdio.h>
+
 #include "common/base/java_hash.h"
 #include "common/config/internal_topic.h"
 
@@ -112,21 +114,25 @@ void refusals_add_throttle(struct refusals *all, const struct authorizer_client 
 }
 
 void refusals_add_rejection(struct refusals *all, const struct authorizer_client *client,
-                            const struct client_error *e, struct slice identity, const char *advice,
-                            uint64_t now_ms)
+                            const struct client_error *e, uint64_t now_ms)
 {
     enum acl_resource_type type = e->group.n > 0 ? ACL_RESOURCE_GROUP : ACL_RESOURCE_TOPIC;
     struct cause cause = { REFUSAL_REJECTED,
-                           { java_hash(slice_of_text(e->cause)) + type, java_hash(identity) },
+                           { java_hash(slice_of_text(e->cause)) + type, java_hash(e->subject) },
                            e->group.n > 0 ? e->group : e->topic,
                            REJECTION_GAP_MS };
     struct refusal *r = count(all, client, cause, now_ms);
     r->rejection.resource_type = type;
     slice_to_text(slice_of_text(e->cause), r->rejection.cause, sizeof r->rejection.cause);
-    r->rejection.advice = advice;
+    r->rejection.advice = e->advice;
+    r->rejection.precedes_login = e->precedes_login;
     /* Other messages may name a second resource, which the reader may not be allowed to describe. */
-    slice_to_text(e->group.n == 0 && e->topic.n > 0 ? e->message : SLICE_NULL, r->rejection.reason,
+    bool shows_message = e->precedes_login || (e->group.n == 0 && e->topic.n > 0);
+    slice_to_text(shows_message ? e->message : SLICE_NULL, r->rejection.reason,
                   sizeof r->rejection.reason);
+    if (r->rejection.reason[0] == '\0' && !e->is_rejection)
+        snprintf(r->rejection.reason, sizeof r->rejection.reason,
+                 "its %s requests have had this error for minutes", e->request);
 }
 
 struct authorizer_decision refusal_review(const struct refusals *all, const struct refusal *r)

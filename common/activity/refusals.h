@@ -36,6 +36,7 @@ struct refusal {
         struct {
             enum acl_resource_type resource_type; /* of `name`, unless that is empty */
             const char *advice;                   /* static */
+            bool precedes_login;
             char cause[64];
             char reason[ACTIVITY_MESSAGE_MAX + 1];
         } rejection;
@@ -60,11 +61,9 @@ void refusals_add_login(struct refusals *all, const struct authorizer_client *cl
                         const char *mechanism, const char *reason, uint64_t now_ms);
 void refusals_add_throttle(struct refusals *all, const struct authorizer_client *client,
                            const struct quota_usage *usage, uint64_t delay_ms, uint64_t now_ms);
-/* Rejections that differ in `identity`, such as a transactional id, are separate series. `advice`
- * is static. */
+/* Also for any other error that is lasting. */
 void refusals_add_rejection(struct refusals *all, const struct authorizer_client *client,
-                            const struct client_error *e, struct slice identity, const char *advice,
-                            uint64_t now_ms);
+                            const struct client_error *e, uint64_t now_ms);
 
 /* What the ACLs say now about a denial. */
 struct authorizer_decision refusal_review(const struct refusals *all, const struct refusal *r);

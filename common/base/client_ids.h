@@ -4,6 +4,9 @@
 
 #include "common/base/slice.h"
 
+/* Stands for the clients of the HTTP API and of the schema registry, which send none. */
+#define GATEWAY_CLIENT_ID "flotilla-http"
+
 /* The CLI, a mirror, or the web console, which runs the CLI's commands. */
 static inline bool client_id_is_own(struct slice client_id)
 {

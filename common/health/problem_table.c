@@ -623,7 +623,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         "client_refused", PROBLEM_SEVERITY_WARNING, "client",
         .alerting = NO_ALERT,
         .is_finding = true,
-        .meaning = "A client's requests or logins are rejected repeatedly.",
+        .meaning = "A client's requests or logins are rejected repeatedly, or it has had another error for minutes.",
         .remedy = "Repair the client, or grant the permission.",
         .page = "reference/client-activity.md",
     },

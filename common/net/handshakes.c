@@ -48,13 +48,14 @@ static void cancel(struct pending *p)
     finish(p, NULL);
 }
 
-static void trace_failure(struct pending *p, const char *reason)
+static void report_failure(struct pending *p, const char *reason)
 {
     struct env *env = p->all->opts.env;
     char left_out[TRACE_LEFT_OUT_SIZE];
     if (trace_ration_take(&p->all->failures, env_now_us(env), left_out))
         TRACE_WARN(env->trace, "TLS handshake failed listener=%s peer=%s reason=\"%s\"%s",
                    p->all->opts.listener, p->peer, reason, left_out);
+    if (p->all->opts.on_failed != NULL) p->all->opts.on_failed(p->all, &p->ip, reason);
 }
 
 static void on_handshake(struct secure_handshake *h, struct env_stream *take_stream)
@@ -64,7 +65,7 @@ static void on_handshake(struct secure_handshake *h, struct env_stream *take_str
         p->all->stats.succeeded += secure_peer_is_encrypted(secure_peer_of(take_stream));
     } else {
         p->all->stats.failed[h->failure]++;
-        if (h->failure != SECURE_FAILED_CLOSED) trace_failure(p, h->reason);
+        if (h->failure != SECURE_FAILED_CLOSED) report_failure(p, h->reason);
     }
     finish(p, take_stream);
 }
@@ -73,7 +74,7 @@ static void on_deadline(struct env_timer *t)
 {
     struct pending *p = CONTAINER_OF(t, struct pending, deadline);
     p->all->stats.timed_out++;
-    if (p->handshake.has_input) trace_failure(p, "it did not complete within 10 seconds");
+    if (p->handshake.has_input) report_failure(p, "it did not complete within 10 seconds");
     cancel(p);
 }
 

@@ -31,6 +31,8 @@ struct handshakes_opts {
     /* Called once for each handshakes_start; the stream is NULL if the connection was closed. */
     void (*on_ended)(struct handshakes *all, const struct env_ip *ip, uint64_t accepted_us,
                      struct env_stream *take_stream);
+    /* Precedes that if the peer has sent something, and the handshake has failed. May be NULL. */
+    void (*on_failed)(struct handshakes *all, const struct env_ip *ip, const char *reason);
 };
 
 struct handshakes {

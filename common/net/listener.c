@@ -138,6 +138,13 @@ static void on_handshake_ended(struct handshakes *all, const struct env_ip *ip,
         address_tally_remove(&l->callers, ip);
 }
 
+static void on_handshake_failed(struct handshakes *all, const struct env_ip *ip, const char *reason)
+{
+    const struct listener_opts *opts = &CONTAINER_OF(all, struct listener, handshakes)->opts;
+    if (opts->events->on_handshake_failed != NULL)
+        opts->events->on_handshake_failed(opts->owner, ip, reason);
+}
+
 static void begin_connection(struct listener *l, struct env_stream *take_stream,
                              const struct env_ip *ip)
 {
@@ -201,7 +208,8 @@ enum status listener_open(const struct listener_opts *opts, struct listener **ou
                                                                .account = opts->account,
                                                                .listener = l->name,
                                                                .is_internal = opts->is_internal,
-                                                               .on_ended = on_handshake_ended });
+                                                               .on_ended = on_handshake_ended,
+                                                               .on_failed = on_handshake_failed });
     l->read_budget.env = opts->env;
     list_init(&l->read_budget.waiting);
     *out = NULL;

@@ -23,6 +23,8 @@ struct listener_events {
     /* A connection was accepted; may be NULL. The place to set its user context. */
     void (*on_open)(void *owner, struct connection *c);
     struct connection_events connection;
+    /* As on_failed in struct handshakes_opts. */
+    void (*on_handshake_failed)(void *owner, const struct env_ip *ip, const char *reason);
 };
 
 struct listener_opts {

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "common/base/client_ids.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
 
@@ -13,8 +14,7 @@ enum { ERRORS_PER_RESPONSE_MAX = 100 };
 #define STATIC_MEMBER "give each consumer its own group.instance.id"
 #define PRODUCER "give each producer its own transactional.id, and end transactions in time"
 
-/* The errors that a retry cannot avoid. Any other is part of a healthy client's life: elections,
- * rebalances, a topic that does not exist yet, or the failure of an admin request. */
+/* The errors that a retry cannot avoid. Any other can occur in a healthy client's life. */
 static const struct rejection {
     enum kafka_error code;
     /* NULL for a denial: the authorizer records it for a finding, with the missing permission. */
@@ -59,6 +59,66 @@ static const struct rejection *rejection_of(int16_t api_key, int16_t code)
     return NULL;
 }
 
+/* The advice for any other error that is lasting. NULL if it is no fault of the client. */
+static const char *lasting_advice(int16_t code)
+{
+    switch (code) {
+    /* The cluster has a problem of its own, or the client is being redirected. */
+    case KAFKA_LEADER_NOT_AVAILABLE:
+    case KAFKA_NOT_LEADER_OR_FOLLOWER:
+    case KAFKA_REPLICA_NOT_AVAILABLE:
+    case KAFKA_FENCED_LEADER_EPOCH:
+    case KAFKA_UNKNOWN_LEADER_EPOCH:
+    case KAFKA_OFFSET_NOT_AVAILABLE:
+    case KAFKA_NOT_ENOUGH_REPLICAS:
+    case KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
+    case KAFKA_STORAGE_ERROR:
+    case KAFKA_REQUEST_TIMED_OUT:
+    case KAFKA_NOT_CONTROLLER:
+    case KAFKA_NOT_COORDINATOR:
+    case KAFKA_COORDINATOR_NOT_AVAILABLE:
+    case KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
+    /* These are steps of a protocol. Groups, quotas and logins have findings of their own. */
+    case KAFKA_MEMBER_ID_REQUIRED:
+    case KAFKA_REBALANCE_IN_PROGRESS:
+    case KAFKA_ILLEGAL_GENERATION:
+    case KAFKA_STALE_MEMBER_EPOCH:
+    case KAFKA_CONCURRENT_TRANSACTIONS:
+    case KAFKA_UNSTABLE_OFFSET_COMMIT:
+    case KAFKA_OPERATION_NOT_ATTEMPTED:
+    case KAFKA_FETCH_SESSION_ID_NOT_FOUND:
+    case KAFKA_INVALID_FETCH_SESSION_EPOCH:
+    case KAFKA_THROTTLING_QUOTA_EXCEEDED:
+    case KAFKA_SASL_AUTHENTICATION_FAILED:
+    /* Tools take these for answers: they create what may exist, and try each type of group. */
+    case KAFKA_TOPIC_ALREADY_EXISTS:
+    case KAFKA_GROUP_ID_NOT_FOUND:
+    case KAFKA_TRANSACTIONAL_ID_NOT_FOUND:
+    case KAFKA_RESOURCE_NOT_FOUND:
+    case KAFKA_ELECTION_NOT_NEEDED:
+    case KAFKA_NO_REASSIGNMENT_IN_PROGRESS:
+    case KAFKA_SECURITY_DISABLED:
+    case KAFKA_DELEGATION_TOKEN_AUTH_DISABLED: return NULL;
+    case KAFKA_UNKNOWN_TOPIC_OR_PARTITION:
+    case KAFKA_UNKNOWN_TOPIC_ID: return "create the topic, or correct its name in the application";
+    default: return "read the application's log, and correct its requests";
+    }
+}
+
+/* Every entrance ends here. Returns false if the response has had the same error already. */
+static bool record(struct service *s, struct recent_ref client, const struct authorizer_client *who,
+                   const struct client_error *e, uint64_t now_ms)
+{
+    const struct activity_error *row = activity_add_error(service_activity(s), client, e, now_ms);
+    if (row == NULL) return false;
+    /* The CLI, the console and mirrors poll for what may not exist. */
+    bool is_lasting =
+        now_ms >= row->series_first_ms + ACTIVITY_LASTING_MS && !client_id_is_own(who->client_id);
+    if (e->advice != NULL && (e->is_rejection || is_lasting))
+        refusals_add_rejection(service_refusals(s), who, e, now_ms);
+    return true;
+}
+
 static bool is_connected_client(struct recent_ref client)
 {
     const struct activity_client *c = recent_ref_get(client);
@@ -92,37 +152,68 @@ void request_errors_add(struct request_errors *errors, const struct response_err
                                   .group = e->group.n > 0 ? e->group : subject.group,
                                   .message = e->message,
                                   .is_rejection = rejection != NULL };
-    uint64_t now_ms = env_now_ms(errors->env);
-    if (!activity_add_error(a, r->client, &error, now_ms)) return;
-    ++*recorded_n;
-    if (rejection == NULL || rejection->advice == NULL) return;
-    struct authorizer_client client = { &r->principal, &r->ip, .client_id = r->header.client_id };
-    struct slice fenced = subject.instance.n > 0 ? subject.instance : subject.transactional_id;
-    refusals_add_rejection(service_refusals(r->service), &client, &error,
-                           rejection->is_fencing ? fenced : SLICE_NULL, rejection->advice, now_ms);
+    /* A client that is newer than the broker learns its versions from that error. */
+    if (r->header.api_key != API_API_VERSIONS)
+        error.advice = rejection != NULL ? rejection->advice : lasting_advice(e->code);
+    if (rejection != NULL && rejection->is_fencing)
+        error.subject = subject.instance.n > 0 ? subject.instance : subject.transactional_id;
+    struct authorizer_client who = { &r->principal, &r->ip, .client_id = r->header.client_id };
+    *recorded_n += record(r->service, r->client, &who, &error, env_now_ms(errors->env));
 }
 
-static bool add_closure(struct service *s, struct recent_ref client, const struct client_error *e,
+static void add_closure(struct service *s, struct recent_ref client,
+                        const struct authorizer_client *who, const struct client_error *e,
                         uint64_t now_ms)
 {
-    if (!is_connected_client(client)) return false;
+    if (!is_connected_client(client)) return;
     activity_begin_errors(service_activity(s));
-    return activity_add_error(service_activity(s), client, e, now_ms);
+    (void)record(s, client, who, e, now_ms);
 }
 
 void request_errors_add_hang_up(const struct request *r, const char *why, uint64_t now_ms)
 {
     struct client_error e = { r->api != NULL ? r->api->name : "unknown", "connection closed",
-                              .message = slice_of_text(why) };
-    add_closure(r->service, r->client, &e, now_ms);
+                              .message = slice_of_text(why),
+                              .advice =
+                                  "see the reason in flotilla cluster connections --clients" };
+    struct authorizer_client who = { &r->principal, &r->ip, .client_id = r->header.client_id };
+    add_closure(r->service, r->client, &who, &e, now_ms);
 }
 
 void request_errors_add_oversized(struct service *s, const struct caller *caller, uint64_t now_ms)
 {
-    struct client_error e = { "unknown", "request too large", .is_rejection = true };
+    struct client_error e = { "unknown", "request too large", .is_rejection = true,
+                              .advice = "lower the client's largest request size" };
     struct authorizer_client client = { &caller->principal, &caller->ip,
                                         .client_id = slice_of_text(caller->client_id) };
-    if (add_closure(s, caller->client, &e, now_ms))
-        refusals_add_rejection(service_refusals(s), &client, &e, SLICE_NULL,
-                               "lower the client's largest request size", now_ms);
+    add_closure(s, caller->client, &client, &e, now_ms);
+}
+
+void request_errors_add_handshake(struct service *s, const struct env_ip *ip, const char *listener,
+                                  const char *reason, uint64_t now_ms)
+{
+    const struct principal unknown = { 0 };
+    char message[ACTIVITY_MESSAGE_MAX + 1];
+    snprintf(message, sizeof message, "on listener %s, %s", listener, reason);
+    struct client_error e = { "unknown",
+                              "a failed handshake",
+                              .message = slice_of_text(message),
+                              .precedes_login = true,
+                              .is_handshake = true,
+                              .advice =
+                                  "correct the client's security protocol, CA or certificate" };
+    struct activity_identity identity = { *ip, principal_text(&unknown), "", "" };
+    add_closure(s, activity_identify(service_activity(s), &identity, now_ms),
+                &(struct authorizer_client){ &unknown, ip, .client_id = SLICE_NULL }, &e, now_ms);
+}
+
+void request_errors_add_http(struct service *s, const struct authorizer_client *who,
+                             const char *software, const struct client_error *e, uint64_t now_ms)
+{
+    struct activity_identity identity = { *who->ip, principal_text(who->principal),
+                                          GATEWAY_CLIENT_ID, software };
+    struct recent_ref client = activity_identify(service_activity(s), &identity, now_ms);
+    ((struct activity_client *)client.row)->is_http = true;
+    activity_begin_errors(service_activity(s));
+    (void)record(s, client, who, e, now_ms);
 }

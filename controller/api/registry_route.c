@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/client_ids.h"
 #include "common/security/access.h"
 #include "controller/state/mirrored_registry.h"
 #include "controller/state/schemas.h"
@@ -101,6 +102,7 @@ static void ask_locally(struct registry_route *route)
     route->local.request = route->request;
     route->local.client.principal = &route->principal;
     route->local.client.ip = &route->ip;
+    route->local.client.client_id = slice_of_text(GATEWAY_CLIENT_ID);
     route->local.client.origin.mode = rules->is_known ? rules->mode : assumed_mode(route->router);
     route->local.client.is_locked_out = rules->is_locked_out;
     route->local.client.api = api_find(API_SCHEMA_REGISTRY)->name;
@@ -197,6 +199,7 @@ static void ask_leader(struct registry_route *route)
         .timeout_ms = rest_kind_of(request) == REST_CHANGE ? CHANGE_TIMEOUT_MS : READ_TIMEOUT_MS,
         .api_key = API_SCHEMA_REGISTRY,
         .body = records_of(&body),
+        .is_from_registry = true,
     };
     relayed_set_user(&q, c->node.service, &route->principal);
     route->is_relaying = true;

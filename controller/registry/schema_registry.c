@@ -10,8 +10,11 @@
  * deserializer takes it as final. */
 #include <stdlib.h>
 
+#include "common/base/client_ids.h"
+#include "common/rpc/request_errors.h"
 #include "common/rpc/service.h"
 #include "common/security/audit.h"
+#include "common/security/subject_topic.h"
 #include "controller/registry/registry_private.h"
 #include "controller/state/mirrored_registry.h"
 #include "controller/state/restore_state.h"
@@ -120,12 +123,37 @@ static void audit_change(struct rest_call *c)
                                         .detail = detail });
 }
 
+/* A denial has a finding of its own, and tools take a missing setting for an answer. The response's
+ * message may name other subjects, so it is not passed on. */
+static void record_error(struct rest_call *c)
+{
+    if (c->status < 400 || c->status >= 500 || c->status == 403 || c->route == NULL ||
+        c->error_code == REST_NO_COMPATIBILITY || c->error_code == REST_NO_MODE ||
+        !slice_equal_text(c->op->client.client_id, GATEWAY_CLIENT_ID))
+        return;
+    bool is_incompatible = c->error_code == REST_INCOMPATIBLE;
+    struct client_error e = {
+        .request = "SchemaRegistry",
+        .cause = arena_printf(&c->arena, "registry error %d", c->error_code),
+        .topic = c->subject.n > 0 ? subject_topic(c->subject) : SLICE_NULL,
+        .message = slice_of_text(is_incompatible
+                                     ? "its schema is incompatible with the subject's earlier ones"
+                                     : arena_printf(&c->arena, "the schema registry refuses %s %s",
+                                                    c->route->method, c->route->path)),
+        .is_rejection = is_incompatible,
+        .advice = "correct the application's schema, or the subject that it names",
+    };
+    request_errors_add_http(c->registry->node->service, &c->op->client, "", &e,
+                            env_now_ms(c->registry->env));
+}
+
 static void finish(struct rest_call *c)
 {
     struct schema_registry *r = c->registry;
     ASSERT(c->status != 0);
     if (c->at.audit_detail != NULL && c->op->authority == REST_AS_LEADER && !c->route->is_dry_run)
         audit_change(c);
+    if (c->op->authority == REST_AS_LEADER) record_error(c);
     forget_progress(c);
     list_remove(&c->node);
     env_timer_stop(r->env, &c->deadline);

@@ -7,10 +7,12 @@
  * C5: Each error response is counted exactly once. */
 #include <stdlib.h>
 
+#include "proto/gen/metadata.h"
 #include "proto/kafka_error.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/blocking_client.h"
 #include "tests/sim/cluster/flotilla_story.h"
+#include "tests/sim/cluster/registry_client.h"
 #include "tests/sim/cluster/sim_operator.h"
 
 enum { PARTITIONS = 3, VALUE_BYTES_MAX = 300000 };
@@ -285,6 +287,89 @@ static void read_beyond_the_end(struct story *s)
                      KAFKA_OFFSET_OUT_OF_RANGE);
     arena_close(&arena);
     flotilla_run(s->f, 1000);
+}
+
+static void ask_metadata(struct story *s, const char *topic, uint64_t pause_ms)
+{
+    struct metadata_request_topic wanted = { .name = slice_of_text(topic) };
+    struct metadata_request q = { .topics = { .at = &wanted, .n = 1 } };
+    struct blocking_call c;
+    struct arena arena;
+    arena_init(&arena, MIB(1));
+    struct writer *out = blocking_call_begin(&c, s->k, 1, API_METADATA, 8);
+    metadata_request_encode(out, 8, &q);
+    assert_true(blocking_call_run(&c, &arena));
+    arena_close(&arena);
+    flotilla_run(s->f, pause_ms);
+}
+
+static void ask_often_for_a_typo(struct story *s)
+{
+    ask_metadata(s, "ordres", 5000);
+}
+
+static void ask_rarely_for_a_typo(struct story *s)
+{
+    ask_metadata(s, "ordres", 70000);
+}
+
+static void ask_for_a_topic_without_a_leader(struct story *s)
+{
+    ask_metadata(s, "orders", 5000);
+}
+
+static void expect_in_status(struct story *s, const char *words)
+{
+    RUN(s, "cluster status");
+    if (strstr(s->o.output, words) == NULL) fail_msg("C3: no '%s' in:\n%s", words, s->o.output);
+}
+
+TEST(an_error_is_a_finding_once_one_client_has_kept_getting_it_for_minutes)
+{
+    struct story s;
+    story_begin(&s, 7);
+    RUN(&s, "acl add User:* --operation describe --topic ordres");
+    keep_doing(&s, ask_rarely_for_a_typo, 600000);
+    assert_no_finding(&s);
+    keep_doing(&s, ask_often_for_a_typo, 150000);
+    assert_no_finding(&s);
+    keep_doing(&s, ask_often_for_a_typo, 60000);
+    expect_in_status(&s, "was rejected with UNKNOWN_TOPIC_OR_PARTITION on topic ordres");
+    flotilla_run(s.f, 70000);
+    assert_no_finding(&s);
+    story_end(&s);
+}
+
+TEST(a_client_of_the_registry_is_listed_for_a_missing_subject_but_not_for_a_missing_setting)
+{
+    struct story s;
+    story_begin(&s, 10);
+    struct registry_client *c = registry_client_new(s.f);
+    RUN(&s, "acl add User:* --operation all --topic *");
+    for (int i = 0; i < 25; i++) {
+        assert_int_equal(registry_client_ask(c, 1, "GET", "/config/stock-value", NULL)->status,
+                         404);
+        assert_int_equal(
+            registry_client_ask(c, 1, "GET", "/subjects/orders-value/versions/1", NULL)->status,
+            404);
+        flotilla_run(s.f, 10000);
+    }
+    expect_in_status(
+        &s, "(client id flotilla-http) was rejected with registry error 40401 on topic orders");
+    assert_null(strstr(s.o.output, "stock"));
+    registry_client_free(c);
+    story_end(&s);
+}
+
+TEST(no_client_is_blamed_for_the_errors_of_an_outage)
+{
+    struct story s;
+    story_begin(&s, 8);
+    flotilla_kill(s.f, BROKER(2), SIM_KILL);
+    keep_doing(&s, ask_for_a_topic_without_a_leader, 240000);
+    assert_true(listed_errors(&s, "LEADER_NOT_AVAILABLE") > 36);
+    assert_no_finding(&s);
+    story_end(&s);
 }
 
 TEST(each_error_is_counted_once_and_only_repeated_rejections_are_a_finding)
