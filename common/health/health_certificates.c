@@ -6,14 +6,15 @@
 enum { DAY_MS = 86400000 };
 
 static void add_expiry(struct problems *ps, enum problem_code code, struct remedy_node node,
-                       int64_t expires_ms)
+                       int64_t expires_ms, struct slice file)
 {
     if (problems_add(ps, code, problems_text(ps, "%s-%d", node.role, node.id),
                      "a certificate of %s %d %s at %s", node.role, node.id,
                      code == PROBLEM_CERTIFICATE_EXPIRED ? "expired" : "expires",
                      time_text_of(expires_ms).text))
-        remedy_act(ps, REMEDY_REPAIR, node,
-                   "renew the one that its metric tls_certificate_expiry_seconds shows");
+        remedy_act(ps, REMEDY_REPAIR, node, "renew the one %s%s",
+                   file.n > 0 ? "in " : "that its metric tls_certificate_expiry_seconds shows",
+                   problems_copy(ps, file));
 }
 
 void health_of_certificates(struct problems *ps, const struct cluster_status_response *s)
@@ -32,8 +33,8 @@ void health_of_certificates(struct problems *ps, const struct cluster_status_res
                        "correct the file that its log names, before it restarts");
         if (expires_ms == 0) continue;
         if (expires_ms <= s->wall_ms)
-            add_expiry(ps, PROBLEM_CERTIFICATE_EXPIRED, node, expires_ms);
+            add_expiry(ps, PROBLEM_CERTIFICATE_EXPIRED, node, expires_ms, p->certificate_file);
         else if (expires_ms < s->wall_ms + (int64_t)HEALTH_EXPIRY_WARNING_DAYS * DAY_MS)
-            add_expiry(ps, PROBLEM_CERTIFICATE_EXPIRING, node, expires_ms);
+            add_expiry(ps, PROBLEM_CERTIFICATE_EXPIRING, node, expires_ms, p->certificate_file);
     }
 }

@@ -16,6 +16,7 @@ struct security_status {
     int32_t plaintext_node_connections;   /* accepted on the control listener */
     int32_t plaintext_client_connections; /* accepted on Kafka listeners */
     int64_t certificate_expires_ms;       /* the earliest, in wall-clock time; 0 = it has none */
+    char certificate_file[256];           /* of that one; may be cut or empty */
     /* A listener that was recently at a limit of its connections, also without is_configured. */
     char full_listener[32];
     uint8_t token_use;         /* enum token_use; also without is_configured */

@@ -132,7 +132,8 @@ struct secure {
     enum secure_mode mode; /* can change at a reload */
     /* When the first of this process's certificates expires, in wall-clock time; 0 if it has none. */
     int64_t expires_ms;
-    bool has_reload_failed; /* the latest reload failed, so older files are in use */
+    const char *expiring_file; /* which holds that one; may be NULL */
+    bool has_reload_failed;    /* the latest reload failed, so older files are in use */
     struct secure_cas cas,
         client_cas;            /* loaded from tls.ca, and from all listeners' tls.client_ca */
     enum secure_naming naming; /* the `tls.principal` in force; set by the node */

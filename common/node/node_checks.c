@@ -113,6 +113,8 @@ void node_checks_refresh(struct node *n)
         status.tls_mode = (uint8_t)secure->mode;
         status.has_reload_failed = secure->has_reload_failed;
         status.certificate_expires_ms = secure->expires_ms;
+        slice_to_text(slice_of_text(secure->expiring_file), status.certificate_file,
+                      sizeof status.certificate_file);
     }
     status.is_configured = status.authorization != 0 || status.tls_mode != SECURE_OFF ||
                            status.has_reload_failed || status.certificate_expires_ms != 0;

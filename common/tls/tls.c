@@ -153,6 +153,22 @@ static void list_cas(struct tls *t)
     t->secure.client_cas = (struct secure_cas){ t->cas.at + cluster_n, t->cas.n - cluster_n };
 }
 
+/* The CAs above a node's certificate may be in its own file. */
+static const char *file_of(const struct tls *t, const struct expiry *e)
+{
+    const struct tls_settings *s = &t->settings;
+    if (e->expires_ms == 0) return NULL;
+    for (const struct tls_listener_settings *l = s->listeners; l < s->listeners + s->listeners_n;
+         l++)
+        if (strcmp(l->name, e->listener) == 0)
+            return strcmp(e->certificate, "client_ca") == 0 ? l->files.ca : l->files.cert;
+    if (strcmp(e->certificate, "http") == 0) return s->http.files.cert;
+    if (strcmp(e->certificate, "oauth_ca") == 0) return s->oauth_ca;
+    bool is_trusted =
+        strcmp(e->certificate, "ca") == 0 && e->expires_ms == t->contexts->cluster.trust.expires_ms;
+    return is_trusted ? s->cluster.ca : s->cluster.cert;
+}
+
 static void install(struct tls *t, struct tls_contexts *take_contexts)
 {
     struct trace *trace = t->opts.env->trace;
@@ -162,6 +178,7 @@ static void install(struct tls *t, struct tls_contexts *take_contexts)
     struct expiry first = expiries_of(t->contexts).first;
     t->secure.mode = t->contexts->mode;
     t->secure.expires_ms = first.expires_ms;
+    t->secure.expiring_file = file_of(t, &first);
     t->secure.has_reload_failed = false;
     const struct tls_context *c;
     for (size_t i = 0; (c = context_at(t->contexts, i)) != NULL; i++) {

@@ -34,6 +34,7 @@ static void add(struct controller *c, enum process_role role, int32_t node_id, s
         .plaintext_node_connections = status->plaintext_node_connections,
         .plaintext_client_connections = status->plaintext_client_connections,
         .certificate_expires_ms = status->certificate_expires_ms,
+        .certificate_file = arena_slice(arena, slice_of_text(status->certificate_file)),
     };
 }
 

@@ -216,6 +216,7 @@ def test_renewed_certificate_serves_new_connections_and_shows_its_expiry(cluster
     expiry = 'tls_certificate_expiry_seconds{certificate="node",listener=""}'
     eventually("the metric shows ten days", lambda: 9 * 86400 < metric(cluster, expiry) <= 10 * 86400, 60)
     wait_for_status(cluster, "certificate_expiring: a certificate of broker 1 expires at")
+    wait_for_status(cluster, f"renew the one in {cluster.certs}")
 
 
 def test_failed_reload_keeps_the_old_certificate_and_says_why(cluster):
