@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/catalog_activity.h"
+#include "broker/partition/partition_arrivals.h"
 #include "broker/partition/partition_restored.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
@@ -36,7 +37,7 @@ struct standing {
     uint32_t is_leader, is_serving, is_committed, is_closing, is_closed;
     uint32_t is_restored;
     uint64_t leader_replica, configuration_index, overdue_transaction_minutes, forward_wait;
-    int64_t overdue_producer_id;
+    int64_t overdue_producer_id, silent_since_ms;
     struct {
         uint64_t replica_id;
         int32_t broker, role;
@@ -226,6 +227,8 @@ static void put_running(const struct filling *f, const struct partition *p,
         out->overdue_transaction_minutes = overdue_transaction_minutes(f->report, p);
     if (out->overdue_transaction_minutes > 0)
         out->overdue_producer_id = partition_oldest_transaction_producer(p);
+    if (out->is_serving)
+        out->silent_since_ms = partition_silent_since_ms(p, env_wall_ms(f->report->env));
     out->forward_wait = (int8_t)partition_forward_wait(p);
     out->is_restored = partition_is_restored(p);
     out->leader_broker_id = rf.leader_node;
@@ -266,6 +269,7 @@ static uint64_t standing_of(const struct broker_heartbeat_replica *x)
     s.term = x->term;
     s.overdue_producer_id = x->overdue_producer_id;
     s.overdue_transaction_minutes = x->overdue_transaction_minutes;
+    s.silent_since_ms = x->silent_since_ms;
     s.forward_wait = (uint8_t)x->forward_wait;
     s.problem_crc = slice_is_null(x->problem) ? 0 : crc32c(1, x->problem.at, x->problem.n);
     s.is_restored = x->is_restored;

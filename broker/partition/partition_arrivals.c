@@ -98,6 +98,19 @@ void partition_date_segments(const struct partition *p, struct rlog_segment_fact
     }
 }
 
+/* This broker's own samples are finer than those in the log, but begin when it got the replica. */
+int64_t partition_silent_since_ms(const struct partition *p, int64_t wall_ms)
+{
+    int64_t limit_ms = p->spec.config.silence_limit_ms;
+    if (limit_ms == 0 || partition_check_writable(p) != STATUS_OK) return 0;
+    if (p->high_watermark == 0) return -1;
+    const struct arrival_sample *own =
+        arrival_series_find(partition_own_arrivals(p), p->high_watermark - 1);
+    int64_t since_ms = partition_arrived_ms(p, p->high_watermark, wall_ms);
+    if (own != NULL && (since_ms == 0 || own->wall_ms < since_ms)) since_ms = own->wall_ms;
+    return wall_ms - since_ms > limit_ms ? since_ms : 0;
+}
+
 static void add_sample(struct arrival_series *s, uint64_t end_offset, int64_t wall_ms)
 {
     (void)arrival_series_add(s, (struct arrival_sample){ (int64_t)end_offset, .wall_ms = wall_ms });

@@ -25,6 +25,10 @@ struct retention_age partition_retention_age(const struct partition *p, int64_t 
 void partition_date_segments(const struct partition *p, struct rlog_segment_facts *segments,
                              size_t n, int64_t wall_ms);
 
+/* When the last record arrived, if that is longer ago than the topic's silence limit. -1 if the topic
+ * has a limit and the partition has never had a record. Otherwise 0, as for a mirror's copy. */
+int64_t partition_silent_since_ms(const struct partition *p, int64_t wall_ms);
+
 /* ---- copies ---- */
 
 /* The encoded series of the offsets [from_offset, end_offset). */

@@ -57,7 +57,8 @@ static const char *why_left_out(const struct topic_option *option)
     if (strstr(option->name, ".throttled.replicas") != NULL) return "it names the source's brokers";
     if (topic_option_is_validation(option)) return "it is copied only with --source-registry";
     if (has_prefix(option, TOPIC_FENCED_BY)) return "it keeps only the source read-only";
-    if (has_prefix(option, "flotilla.") && !topic_option_is_queue(option))
+    if (has_prefix(option, "flotilla.") && !topic_option_is_queue(option) &&
+        !has_prefix(option, TOPIC_SILENCE_LIMIT))
         return "only staging topics have it";
     if (option->support == TOPIC_OPTION_FALSE_ONLY) return "Flotilla does not support it";
     return NULL;

@@ -218,6 +218,9 @@ static const struct row rows[] = {
         "The queue's VisibilityTimeout.", 0, 43200000 } },
     { .option = { SQS_SETTING_WAIT, TOPIC_OPTION_INT, "0", NULL, TOPIC_OPTION_HONOURED,
         "The queue's ReceiveMessageWaitTimeSeconds.", 0, 20000 } },
+    { { TOPIC_SILENCE_LIMIT, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
+        "How long the topic may go without a write before the status lists it. 0 means no limit.", 0, INT64_MAX },
+      FIELD(silence_limit_ms) },
     { { TOPIC_VALUE_VALIDATION, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
         .help = "Whether each non-null value must name a schema of the subject TOPIC-value in "
                 "the built-in registry. Produce rejects any other with INVALID_RECORD." },
@@ -419,7 +422,7 @@ bool topic_option_is_queue(const struct topic_option *option)
 bool topic_option_is_unlisted(const struct topic_option *option)
 {
     return topic_option_is_validation(option) || topic_option_is_queue(option) ||
-           is_named(option, TOPIC_FENCED_BY);
+           is_named(option, TOPIC_FENCED_BY) || is_named(option, TOPIC_SILENCE_LIMIT);
 }
 
 bool topic_option_has_confluent_name(const struct topic_option *option)
@@ -681,7 +684,7 @@ enum status topic_value_change_list(const struct topic_option *option, const cha
 
 int32_t topic_value_feature_level(const struct topic_option *option, const char *value)
 {
-    bool is_new = is_named(option, TOPIC_FENCED_BY) ||
+    bool is_new = is_named(option, TOPIC_FENCED_BY) || is_named(option, TOPIC_SILENCE_LIMIT) ||
                   (is_named(option, STAGING_CHECK_MAX) && strcmp(value, "-1") == 0);
     return is_new ? FEATURE_LEVEL_8 : FEATURE_LEVEL_PREVIOUS;
 }

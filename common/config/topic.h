@@ -19,6 +19,7 @@
 #define TOPIC_QUEUE_PERIOD "flotilla.queue.period.ms"
 #define TOPIC_QUEUE_DEDUPLICATE "flotilla.queue.deduplicate"
 #define TOPIC_FENCED_BY "flotilla.fenced.by"
+#define TOPIC_SILENCE_LIMIT "flotilla.silence.limit.ms"
 #define TOPIC_KEY_VALIDATION "flotilla.key.schema.validation"
 #define TOPIC_VALUE_VALIDATION "flotilla.value.schema.validation"
 #define TOPIC_KEY_STRATEGY "flotilla.key.subject.name.strategy"
@@ -103,7 +104,8 @@ struct topic_config {
     char queue_group[TOPIC_QUEUE_GROUP_BYTES_MAX + 1]; /* "": SQS clients cannot use it */
     int64_t sqs_created_ms;                            /* 0 unless CreateQueue has created it */
     int64_t sqs_delay_ms;                              /* the queue's DelaySeconds */
-    int64_t queue_period_ms; /* as stored; 0: none. role.period_ms is in force. */
+    int64_t queue_period_ms;  /* as stored; 0: none. role.period_ms is in force. */
+    int64_t silence_limit_ms; /* 0: none */
     struct topic_role role;
 };
 
@@ -155,7 +157,7 @@ const struct topic_option *topic_option_of_inherited(struct slice row_name);
 /* Such a setting is reported only where it is set or requested by name, because tools that copy a
  * topic to Kafka send every reported setting. */
 bool topic_option_is_unlisted(const struct topic_option *option);
-/* The unlisted settings, apart from TOPIC_FENCED_BY. */
+/* The unlisted settings of queues. */
 bool topic_option_is_queue(const struct topic_option *option);
 bool topic_option_is_validation(const struct topic_option *option);
 /* Each validation setting also exists under Confluent's name. It is stored and reported under the name

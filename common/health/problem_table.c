@@ -643,6 +643,14 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Choose keys that spread the records.",
         .page = "reference/client-activity.md",
     },
+    [FINDING_TOPIC_SILENT] = {
+        "topic_silent", PROBLEM_SEVERITY_WARNING, "topic",
+        .alerting = TICKET_AFTER(1),
+        .is_finding = true,
+        .meaning = "A topic has had no write for longer than its `flotilla.silence.limit.ms`.",
+        .remedy = "Start or repair its producers.",
+        .page = "reference/client-activity.md",
+    },
 };
 /* clang-format on */
 

@@ -7,6 +7,7 @@
 #include "common/rpc/visibility.h"
 #include "common/security/acl.h"
 #include "controller/api/hot_partitions.h"
+#include "controller/api/silent_topics.h"
 
 static bool has_coordinator(const struct controller *c, const struct wanted_partition *p)
 {
@@ -69,6 +70,8 @@ static bool merge_own(struct problems *ps, struct visibility viewer, struct cont
     struct problems own = { .arena = ps->arena, .list = &(struct problem_array){ 0 } };
     uint64_t now_ms = env_now_ms(c->env);
     refusals_add_findings(service_refusals(c->node.service), now_ms, &own);
+    silent_topics_add_findings(reconciler_wanted(c->reconciler), c->sessions, env_wall_ms(c->env),
+                               &own);
     bool knows_partitions =
         hot_partitions_add_findings(reconciler_wanted(c->reconciler), sessions_traffic(c->sessions),
                                     now_ms, &own);

@@ -27,7 +27,7 @@ struct report {
     struct seen_replica seen;
     struct seen_group *group; /* NULL unless it leads */
     uint64_t offset_start, offset_end, transferred_bytes;
-    int64_t overdue_producer_id;
+    int64_t overdue_producer_id, silent_since_ms;
     uint32_t overdue_transaction_minutes;
     int8_t forward_wait;
     bool is_restored;
@@ -519,6 +519,7 @@ static bool take_replica(struct sessions *s, struct session *x,
     r->transferred_bytes = q->transferred_bytes;
     r->overdue_producer_id = q->overdue_producer_id;
     r->overdue_transaction_minutes = q->overdue_transaction_minutes;
+    r->silent_since_ms = q->silent_since_ms;
     r->forward_wait = q->forward_wait;
     r->is_restored = q->is_restored;
     r->is_mentioned = true;
@@ -717,6 +718,7 @@ bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_gr
                                     .transferred_bytes = r->transferred_bytes,
                                     .overdue_producer_id = r->overdue_producer_id,
                                     .overdue_transaction_minutes = r->overdue_transaction_minutes,
+                                    .silent_since_ms = r->silent_since_ms,
                                     .forward_wait = r->forward_wait,
                                     .is_restored = r->is_restored,
                                     .problem = r->seen.problem,

@@ -101,7 +101,7 @@ struct replica_report {
     enum seen_state state;
     uint64_t offset_start, offset_end, last_index, size_bytes;
     uint64_t transferred_bytes; /* of a snapshot that it is receiving */
-    int64_t overdue_producer_id;
+    int64_t overdue_producer_id, silent_since_ms;
     uint32_t overdue_transaction_minutes;
     int8_t forward_wait; /* enum forward_wait */
     bool is_restored;

@@ -7,6 +7,9 @@
  * C5: Each error response is counted exactly once. */
 #include <stdlib.h>
 
+#include "common/config/group.h"
+#include "proto/config_resource.h"
+#include "proto/gen/incremental_alter_configs.h"
 #include "proto/gen/metadata.h"
 #include "proto/kafka_error.h"
 #include "tests/lib/c/test.h"
@@ -243,15 +246,36 @@ TEST(a_listing_hides_the_topics_that_its_caller_may_not_describe)
     story_end(&s);
 }
 
+static int16_t turn_limit_off(struct story *s, const char *group)
+{
+    struct incremental_alter_configs_config change = { .name = slice_of_text(GROUP_LAG_LIMIT),
+                                                       .value = slice_of_text("-1") };
+    struct incremental_alter_configs_resource resource = { CONFIG_RESOURCE_GROUP,
+                                                           slice_of_text(group),
+                                                           { .at = &change, .n = 1 } };
+    struct incremental_alter_configs_request q = { .resources = { .at = &resource, .n = 1 } };
+    struct incremental_alter_configs_response r;
+    struct blocking_call c;
+    struct arena arena;
+    arena_init(&arena, MIB(1));
+    incremental_alter_configs_request_encode(blocking_call_begin(&c, s->k, 1,
+                                                                 API_INCREMENTAL_ALTER_CONFIGS, 1),
+                                             1, &q);
+    assert_true(blocking_call_run(&c, &arena));
+    incremental_alter_configs_response_decode(&c.body, 1, &arena, &r);
+    int16_t code = r.responses.at[0].error_code;
+    arena_close(&arena);
+    return code;
+}
+
 TEST(the_settings_of_a_prefix_need_the_permission_on_each_of_its_groups)
 {
     struct story s;
     story_begin(&s, 6);
     RUN(&s, "acl add User:* --operation all --group shop- --prefixed");
     RUN(&s, "acl add User:* --deny --operation all --group shop-billing");
-    RUN(&s, "group config shop-web-* --lag-limit off");
-    WANT(s.f, operator_runs(&s.o, "group config shop-* --lag-limit off") == 1);
-    WANT(s.f, strstr(s.o.error, "on every group that begins with it") != NULL);
+    assert_int_equal(turn_limit_off(&s, "shop-web-*"), KAFKA_NONE);
+    assert_int_equal(turn_limit_off(&s, "shop-*"), KAFKA_GROUP_AUTHORIZATION_FAILED);
     story_end(&s);
 }
 
@@ -291,13 +315,13 @@ static void read_beyond_the_end(struct story *s)
 
 static void ask_metadata(struct story *s, const char *topic, uint64_t pause_ms)
 {
-    struct metadata_request_topic wanted = { .name = slice_of_text(topic) };
+    struct metadata_topic wanted = { .name = slice_of_text(topic) };
     struct metadata_request q = { .topics = { .at = &wanted, .n = 1 } };
     struct blocking_call c;
     struct arena arena;
     arena_init(&arena, MIB(1));
-    struct writer *out = blocking_call_begin(&c, s->k, 1, API_METADATA, 8);
-    metadata_request_encode(out, 8, &q);
+    blocking_call_begin(&c, s->k, 1, API_METADATA, 8);
+    metadata_request_encode(blocking_call_as_consumer(&c), 8, &q);
     assert_true(blocking_call_run(&c, &arena));
     arena_close(&arena);
     flotilla_run(s->f, pause_ms);
@@ -369,6 +393,36 @@ TEST(no_client_is_blamed_for_the_errors_of_an_outage)
     keep_doing(&s, ask_for_a_topic_without_a_leader, 240000);
     assert_true(listed_errors(&s, "LEADER_NOT_AVAILABLE") > 36);
     assert_no_finding(&s);
+    story_end(&s);
+}
+
+static void write_to_one_partition(struct story *s)
+{
+    produce(s, 1, 10);
+    flotilla_run(s->f, 20000);
+    assert_no_finding(s);
+}
+
+TEST(only_a_topic_whose_partitions_are_all_silent_beyond_its_limit_is_listed)
+{
+    struct story s;
+    story_begin(&s, 9);
+    RUN(&s, "topic config orders --set flotilla.silence.limit.ms=1m");
+    flotilla_run(s.f, 90000);
+    assert_no_finding(&s);
+    produce(&s, 0, 10);
+    keep_doing(&s, write_to_one_partition, 150000);
+    flotilla_run(s.f, 60000);
+    WANT(s.f, operator_sees(&s.o, FINDING_TOPIC_SILENT));
+    expect_in_status(&s, "topic orders has had no write for ");
+    for (int n = 0; n <= 3; n++) {
+        flotilla_stop(s.f, n == 0 ? CONTROLLER(1) : BROKER(n));
+        flotilla_start(s.f, n == 0 ? CONTROLLER(1) : BROKER(n));
+    }
+    flotilla_settle(s.f, 30000);
+    flotilla_run(s.f, 5000);
+    WANT(s.f, operator_sees(&s.o, FINDING_TOPIC_SILENT));
+    write_to_one_partition(&s);
     story_end(&s);
 }
 

@@ -27,6 +27,7 @@ const KINDS = {
   group_falling_behind: ["Falling behind", "warn"],
   queue_unattended: ["Queue waiting", "warn"],
   queue_dead_letters: ["Dead letters", "warn", "messages have failed every attempt"],
+  topic_silent: ["Silent", "warn", "no producer writes"],
   group_rebalance_stalled: ["Hung rebalance", "warn", "a member does not respond"],
   group_rebalance_repeating: ["Rebalancing", "warn", "a member keeps causing rebalances"],
   client_refused: ["Refused", "info"],

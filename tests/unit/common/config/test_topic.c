@@ -40,13 +40,14 @@ TEST(every_default_is_valid_and_equals_the_default_config)
         assert_string_equal(text.text, o->preset);
         assert_string_equal(parse(o->name, o->preset), o->preset);
         int32_t level = topic_value_feature_level(o, o->preset);
-        assert_int_equal(level,
-                         strcmp(o->name, TOPIC_FENCED_BY) == 0 ? FEATURE_LEVEL_8 : FEATURE_LEVEL_7);
+        bool is_new =
+            strcmp(o->name, TOPIC_FENCED_BY) == 0 || strcmp(o->name, TOPIC_SILENCE_LIMIT) == 0;
+        assert_int_equal(level, is_new ? FEATURE_LEVEL_8 : FEATURE_LEVEL_7);
         of_queues += topic_option_is_queue(o);
         assert_true(i == 0 || strcmp(topic_option(i - 1)->name, o->name) < 0);
     }
-    /* Kafka's, those of schema validation, and the fence. */
-    assert_int_equal(topic_options_count() - of_queues, 37 + 8 + 1);
+    /* Kafka's, those of schema validation, the fence and the silence limit. */
+    assert_int_equal(topic_options_count() - of_queues, 37 + 8 + 2);
 }
 
 TEST(values_are_stored_in_their_order_and_spelling)
