@@ -12,8 +12,12 @@ static bool describes_every(const struct request *r, enum acl_resource_type type
 
 struct visibility visibility_of(const struct request *r)
 {
-    return (struct visibility){ r, r == NULL || (describes_every(r, ACL_RESOURCE_TOPIC) &&
-                                                 describes_every(r, ACL_RESOURCE_GROUP)) };
+    if (r == NULL) return (struct visibility){ .describes_all = true, .describes_cluster = true };
+    return (struct visibility){ r,
+                                describes_every(r, ACL_RESOURCE_TOPIC) &&
+                                    describes_every(r, ACL_RESOURCE_GROUP),
+                                request_may_quietly(r, ACL_OP_DESCRIBE, ACL_RESOURCE_CLUSTER,
+                                                    slice_of_text(ACL_CLUSTER_NAME)) };
 }
 
 static bool may(struct visibility v, enum acl_operation operation, enum acl_resource_type type,
@@ -32,16 +36,42 @@ bool visibility_allows(struct visibility v, enum acl_operation operation, struct
            may(v, operation, ACL_RESOURCE_GROUP, group);
 }
 
+/* Without Describe on the cluster, users see only the clients that log in under their own name. */
+static bool shows_finding(struct visibility v, const struct problem *f)
+{
+    if (v.describes_cluster || !slice_equal_text(f->object_kind, "client"))
+        return visibility_allows(v, ACL_OP_DESCRIBE, f->topic, f->group);
+    const struct principal *user = &v.request->principal;
+    return user->kind != PRINCIPAL_ANONYMOUS && f->brief != NULL &&
+           slice_equal_text(f->brief->principal, principal_text(user)) &&
+           may(v, ACL_OP_DESCRIBE, ACL_RESOURCE_TOPIC, f->topic) &&
+           may(v, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, f->group);
+}
+
 bool visibility_merge_findings(struct visibility v, const struct problem_array *findings,
                                struct problems *ps)
 {
     bool is_complete = true;
     for (uint32_t i = 0; i < findings->n; i++) {
         struct problem f = findings->at[i];
-        if (!v.describes_all) f.omitted = 0;
+        if (!v.describes_all || !v.describes_cluster) f.omitted = 0;
         is_complete &=
             f.omitted == findings->at[i].omitted && problem_code_of(f.code) != PROBLEM_CODES;
-        if (visibility_allows(v, ACL_OP_DESCRIBE, f.topic, f.group)) problems_merge(ps, &f);
+        if (shows_finding(v, &f)) problems_merge(ps, &f);
     }
     return is_complete && !ps->is_incomplete;
+}
+
+void visibility_keep_findings(struct request *r, struct cluster_status_response *status)
+{
+    const struct cluster_status_response all = *status;
+    cluster_status_response_init(status);
+    status->error_code = all.error_code;
+    status->error_message = all.error_message;
+    status->findings = (struct problem_array){ 0 };
+    struct problems visible = { .arena = &r->arena, .list = &status->findings };
+    status->may_lack_findings =
+        !visibility_merge_findings(visibility_of(r), &all.findings, &visible) ||
+        all.may_lack_findings || all.brokers_without_findings.n > 0 || all.findings.is_null;
+    if (visible.is_incomplete) status->findings.n = 0;
 }

@@ -7,10 +7,12 @@
 
 #include "common/health/problems.h"
 #include "common/rpc/authorize.h"
+#include "proto/gen/cluster_status.h"
 
 struct visibility {
     const struct request *request; /* NULL: the node itself, which sees everything */
     bool describes_all;            /* topics and groups */
+    bool describes_cluster;        /* and so every client */
 };
 
 struct visibility visibility_of(const struct request *r);
@@ -20,5 +22,7 @@ bool visibility_allows(struct visibility v, enum acl_operation operation, struct
 /* Adds the visible findings. Returns false if further ones may exist that `ps` does not count. */
 bool visibility_merge_findings(struct visibility v, const struct problem_array *findings,
                                struct problems *ps);
+/* Reduces a status to its error, and to the findings that the sender of `r` may see. */
+void visibility_keep_findings(struct request *r, struct cluster_status_response *status);
 
 #endif

@@ -1,10 +1,11 @@
 """Each error response is listed for its client, whichever entrance it has left through."""
 
 import json
+import socket
 import struct
 
 import pytest
-from cluster import eventually
+from cluster import HOST, eventually
 from confluent_kafka import Consumer, Producer
 from servers.http_api import http_api_of, with_http_api
 from servers.secure_cluster import SecureCluster
@@ -157,3 +158,31 @@ def test_repeated_rejections_are_a_finding_and_a_login_after_a_challenge_is_none
 
     findings = eventually("the finding", find, WAIT_S, 1)
     assert [(f["code"], f["topic"]) for f in findings] == [("client_refused", "small")]
+
+
+@pytest.mark.ci
+def test_an_oversized_write_is_blamed_on_its_user_who_alone_sees_it_without_the_cluster(cluster):
+    for user in ("shop", "neighbor"):
+        cluster.flotilla("user", "create", user, stdin=PASSWORD + "\n")
+        cluster.flotilla("acl", "add", user, "--operation", "all", "--topic", "dated")
+    api = http_api_of(cluster).as_user("shop", PASSWORD)
+    certs = {user: cluster.issue_user(user) for user in ("shop", "neighbor")}
+
+    def seen_by(user):
+        return cluster.ask("cluster", "status", "--findings", "--certs", certs[user])["findings"]
+
+    def find():
+        assert api.write("dated", {"value": "x" * (5 << 20)}).status == 413
+        return seen_by("shop")
+
+    findings = eventually("the finding", find, WAIT_S, 3)
+    assert [(f["brief"]["principal"], f["brief"]["cause"]) for f in findings] == [("User:shop", "HTTP 413")]
+    assert seen_by("neighbor") == []
+
+
+def test_a_client_without_tls_is_listed_with_the_listener(cluster):
+    query = request_header(APIS["ApiVersions"], 0, 1, "plain")
+    with socket.create_connection((HOST, cluster["broker1"].port("kafka")), timeout=WAIT_S) as c:
+        c.sendall(struct.pack(">i", len(query)) + query)
+        error = eventually("the error", lambda: errors(cluster).get(("unknown", "a failed handshake", None)), WAIT_S)
+    assert error["message"].startswith("on listener ")

@@ -141,4 +141,35 @@ TEST(a_full_list_counts_no_hidden_finding_and_is_called_incomplete)
     assert_int_equal(r.brokers_without_findings.n, 1);
 }
 
+TEST(a_user_without_the_cluster_gets_the_findings_about_its_topics_and_nothing_else)
+{
+    struct blocking_call call;
+    struct cluster_status_request q;
+    struct cluster_status_response r;
+    assert_int_equal(blocking_delete_records(k, "public", 0, 5), 0);
+    assert_int_equal(blocking_delete_records(k, "SECRET", 0, 5), 0);
+    hide_secret();
+    RUN("acl add User:* --deny --operation write --topic public");
+    RUN("acl add User:* --deny --operation describe --cluster");
+    for (int i = 0; i < 30; i++) {
+        (void)blocking_produce_values(k, "public", 0, 0, 1);
+        flotilla_run(f, 1000);
+    }
+    assert_int_not_equal(ask_status().error_code, 0);
+    cluster_status_request_init(&q);
+    q.wants_only_findings = true;
+    cluster_status_request_encode(blocking_call_begin(&call, k, 1, API_CLUSTER_STATUS, 0), 0, &q);
+    assert_true(blocking_call_run(&call, &arena));
+    cluster_status_response_decode(&call.body, 0, &arena, &r);
+    assert_int_equal(r.error_code, 0);
+    assert_int_equal(r.brokers.n + r.controllers.n + r.partitions.n + r.problems.n, 0);
+    assert_int_equal(r.findings.n, 1);
+    assert_true(slice_equal_text(r.findings.at[0].topic, "public"));
+    assert_true(slice_equal_text(r.findings.at[0].group, "billing"));
+    RUN("cluster status --findings"); /* at the controller, which enforces no ACLs here */
+    assert_non_null(strstr(cli.output, "group billing has missed 5 records of topic public"));
+    assert_non_null(strstr(cli.output, "client_refused"));
+    assert_null(strstr(cli.output, "BROKER"));
+}
+
 TEST_FIXTURE(set_up, tear_down)
