@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/time_text.h"
 #include "common/health/wait.h"
 #include "controller/cli/format/escape.h"
 #include "controller/cli/format/show.h"
@@ -47,12 +48,15 @@ json_t *problem_view_remedies(const struct problem *p)
 static json_t *problem_tree(const struct problem *p)
 {
     json_t *remedies = problem_view_remedies(p);
-    return json_pack("{s:o, s:s, s:o, s:o, s:b, s:o, s:o, s:I}", "code", show_text(p->code),
-                     "severity", problem_severity_text(p->severity), "object_kind",
-                     show_text(p->object_kind), "object",
+    return json_pack("{s:o, s:s, s:o, s:o, s:b, s:o, s:o, s:I, s:o, s:s?}", "code",
+                     show_text(p->code), "severity", problem_severity_text(p->severity),
+                     "object_kind", show_text(p->object_kind), "object",
                      p->object.n > 0 ? show_text(p->object) : json_null(), "forbids_stop",
                      p->forbids_stop, "message", show_text(p->message), "remedies", remedies,
-                     "omitted", (json_int_t)p->omitted);
+                     "omitted", (json_int_t)p->omitted, "since_ms",
+                     show_id(p->since_ms > 0 ? p->since_ms : -1), "due",
+                     p->due_urgency != PROBLEM_URGENCY_NONE ? problem_urgency_text(p->due_urgency)
+                                                            : NULL);
 }
 
 void problem_view_put(const struct problem_array *problems, bool may_stop_node, json_t *object)
@@ -175,6 +179,11 @@ static void add_problem(const struct problem *p, const char *label, struct text 
         text_add(text, "            %s\n", line);
         free(line);
     }
+    if (p->since_ms <= 0) return;
+    text_add(text, "  since   %s", time_text_of(p->since_ms).text);
+    if (p->due_urgency != PROBLEM_URGENCY_NONE)
+        text_add(text, "; a %s is due", problem_urgency_text(p->due_urgency));
+    text_add(text, "\n");
 }
 
 static bool is_first_of_code(const struct problem_array *problems, uint32_t index)
