@@ -362,7 +362,7 @@ log.segment.bytes: 1GiB
 # partitions durable with one sync, and takes up to twice this space. 0 turns it off, so that
 # every append is synced in its own segment.
 # Allowed: 0 to 256MiB, with a unit such as KiB, MiB, GiB, MB or GB.
-journal_size: 32MiB
+journal_size: 64MiB
 
 # Age at which a partition starts a new segment file. The topic setting segment.ms overrides it.
 # Allowed: 1ms to 36500d, in ms, s, m, h or d (a plain number is ms).

@@ -391,7 +391,7 @@ const struct config_option config_options[] = {
       OF_BROKER(segment_bytes),
       .help = "Size at which a partition starts a new segment file. "
               "The topic setting segment.bytes overrides it." },
-    { "journal_size", CONFIG_BYTES, 0, MIB(256), .preset = "32MiB", OF_BROKER(journal_bytes),
+    { "journal_size", CONFIG_BYTES, 0, MIB(256), .preset = "64MiB", OF_BROKER(journal_bytes),
       .help = "Size at which the journal starts its next file. The journal makes the small "
               "appends of all partitions durable with one sync, and takes up to twice this space. "
               "0 turns it off, so that every append is synced in its own segment." },

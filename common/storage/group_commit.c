@@ -1,7 +1,8 @@
 /* A round of the group commit:
  *
  * 1. Members gather while the previous round runs. Medium appends gather a little longer.
- * 2. Each member hands over its bytes. One that has none any more is left out.
+ * 2. Each member hands over its bytes. One that has none any more is left out. So are the flushes
+ *    that would make the round last much over 0.1 s, because the journal's frames queue behind it.
  * 3. One job writes them in order, and syncs them if one call can do that.
  * 4. Otherwise up to 16 jobs sync the files. For appends, the first job has waited until the data of
  *    all files is on the disk, so one transaction of the file system commits all their sizes.
@@ -30,6 +31,7 @@
 
 #include "common/base/array.h"
 #include "common/base/assert.h"
+#include "common/base/order.h"
 #include "common/storage/direct_append.h"
 #include "common/storage/durable.h"
 
@@ -46,6 +48,10 @@ enum {
     SLOW_DISK_BYTES_PER_US = 20,
     SLOW_REST_US = 60 * 1000 * 1000,
     ALWAYS_SYNCFS_FILES = 128, /* syncing so many one by one is slower than a slow syncfs */
+    FLUSH_ROUND_US = 100 * 1000,
+    ROUND_FLUSHES_MIN = 32,
+    /* If each sync is slow whatever it writes, many rounds would never finish the flushes. */
+    DEFERRAL_US_MAX = 8 * 1000 * 1000,
 };
 
 struct sync_job {
@@ -72,6 +78,9 @@ struct group_commit {
     struct env_deferred start;
     struct env_timer linger;
     uint64_t linger_until_us; /* 0: the next round has not begun to wait */
+    size_t flushes_max;       /* of a round */
+    size_t deferred_n;        /* flushes that the latest round has left out */
+    uint64_t deferring_since_us;
 
     /* the round */
     bool runs;
@@ -140,6 +149,7 @@ enum status group_commit_new(struct env *env, const char *folder, enum sync_mode
     ASSERT(gc != NULL);
     gc->env = env;
     gc->mode = mode;
+    gc->flushes_max = ALWAYS_SYNCFS_FILES;
     list_init(&gc->gathering);
     list_init(&gc->large_queue);
     list_init(&gc->wave);
@@ -248,6 +258,28 @@ static void round_join(struct group_commit *gc, struct commit_member *m)
     gc->is_pipelined |= m->medium_bytes > 0 && m->count > 1;
 }
 
+/* The flushes that are left out keep their order, and stay ahead of later ones. */
+static void round_join_all(struct group_commit *gc)
+{
+    uint64_t now_us = env_now_us(gc->env);
+    struct list members;
+    list_init(&members);
+    list_splice_back(&members, &gc->gathering);
+    if (gc->deferred_n == 0) gc->deferring_since_us = now_us;
+    bool may_defer = now_us < gc->deferring_since_us + DEFERRAL_US_MAX;
+    gc->n = gc->medium_n = gc->flushes_n = gc->deferred_n = 0;
+    for (struct list *node; (node = list_pop_front(&members)) != NULL;) {
+        struct commit_member *m = LIST_ENTRY(node, struct commit_member, node);
+        if (may_defer && m->is_flush && gc->flushes_n >= gc->flushes_max) {
+            list_push_back(&gc->gathering, node);
+            gc->deferred_n++;
+        } else {
+            round_join(gc, m);
+        }
+    }
+    ASSERT(gc->n > 0 || gc->deferred_n == 0); /* The end of this round starts the next. */
+}
+
 static bool is_medium_round(const struct group_commit *gc)
 {
     return gc->medium_n > gc->n / 2;
@@ -259,7 +291,8 @@ static bool may_syncfs(const struct group_commit *gc)
     if (gc->anchor == NULL || gc->n < 2) return false;
     if (gc->mode == SYNC_FILESYSTEM) return true;
     if (is_medium_round(gc)) return false;
-    return gc->n >= ALWAYS_SYNCFS_FILES || env_now_us(gc->env) >= gc->file_mode_until_us;
+    return gc->n + gc->deferred_n >= ALWAYS_SYNCFS_FILES ||
+           env_now_us(gc->env) >= gc->file_mode_until_us;
 }
 
 static void round_start(struct env_deferred *d)
@@ -269,9 +302,7 @@ static void round_start(struct env_deferred *d)
     env_timer_stop(gc->env, &gc->linger);
     gc->linger_until_us = 0;
     gc->is_pipelined = false;
-    gc->n = gc->medium_n = gc->flushes_n = 0;
-    for (struct list *node; (node = list_pop_front(&gc->gathering)) != NULL;)
-        round_join(gc, LIST_ENTRY(node, struct commit_member, node));
+    round_join_all(gc);
     if (gc->n == 0) return;
 
     gc->runs = true;
@@ -407,6 +438,8 @@ static void round_judge(struct group_commit *gc, uint64_t took_us)
     uint64_t before_us = gc->stats.duration_usual_us;
     gc->stats.duration_last_us = took_us;
     gc->stats.duration_usual_us = before_us == 0 ? took_us : (before_us * 7 + took_us) / 8;
+    if (gc->flushes_n >= ROUND_FLUSHES_MIN)
+        gc->flushes_max = max_u64(gc->n * FLUSH_ROUND_US / (took_us + 1), ROUND_FLUSHES_MIN);
     if (!gc->by_syncfs) return;
     if (gc->syncfs_failed)
         gc->syncfs_failed_round = gc->rounds_started;

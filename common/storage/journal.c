@@ -1,4 +1,3 @@
-#include <inttypes.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
@@ -80,7 +79,8 @@ uint64_t journal_large_bytes(const struct journal *j)
 
 uint64_t journal_append_bytes_max(const struct journal *j)
 {
-    return journal_policy_takes_medium(&j->policy) ? journal_large_bytes(j) : JOURNAL_SMALL_BYTES;
+    bool takes_medium = journal_policy_takes_medium(&j->policy, env_now_us(j->env));
+    return takes_medium ? journal_large_bytes(j) : JOURNAL_SMALL_BYTES;
 }
 
 bool journal_has_slow_appends(const struct journal *j)
@@ -99,21 +99,12 @@ static void note_slow_append(struct journal *j, uint64_t bytes)
     j->slow_until_us = now_us + (ahead_us < AHEAD_US_MAX ? ahead_us : AHEAD_US_MAX);
 }
 
-void journal_count_append(struct journal *j, uint64_t bytes, uint64_t wait_us)
+void journal_count_append(struct journal *j, struct journal_member *m, uint64_t bytes,
+                          uint64_t wait_us)
 {
     enum { SLOW_WAIT_US = 40 * 1000 };
-    struct journal_policy *p = &j->policy;
     if (wait_us > SLOW_WAIT_US && bytes <= journal_large_bytes(j)) note_slow_append(j, bytes);
-    if (!journal_is_enabled(j)) return;
-    bool was_trying = p->state == JOURNAL_POLICY_TRYING;
-    journal_policy_count(p, env_now_us(j->env), bytes, wait_us);
-    if (was_trying && p->state == JOURNAL_POLICY_BYPASSING)
-        TRACE_INFO(j->env->trace,
-                   "disk is short of bandwidth, journaling only small appends for a while "
-                   "directory=%s journal_wait_us=%" PRIu64 " segment_wait_us=%" PRIu64
-                   " journal_kb_per_s=%" PRIu64 " segment_kb_per_s=%" PRIu64,
-                   j->folder, p->journal.wait_us, p->segments.wait_us, p->journal.bytes_per_ms,
-                   p->segments.bytes_per_ms);
+    journal_policy_count_append(&j->policy, env_now_us(j->env), bytes, &m->policy_epoch);
 }
 
 /* ---- members ---- */
@@ -124,7 +115,7 @@ bool journal_is_ready(struct journal *j)
         j->is_wanted = true;
         journal_wake(j);
     }
-    return j->is_accepting && journal_has_room(j);
+    return j->is_accepting && (journal_has_room(j) || journal_awaits_room(j));
 }
 
 void journal_add(struct journal *j, struct journal_member *m)
@@ -142,11 +133,18 @@ void journal_release(struct journal *j, struct journal_member *m, uint64_t store
                      uint64_t last_index)
 {
     if (m->last_index == 0) return;
+    ASSERT(j->held_bytes >= m->held_bytes);
+    j->held_bytes -= m->held_bytes;
+    m->held_bytes = 0;
     if (m->last_index > last_index) m->last_index = last_index;
     if (m->retired_index != 0) {
         if (m->retired_index > last_index) m->retired_index = last_index;
         if (m->retired_index <= stored_index) m->retired_index = 0;
-        if (m->retired_index == 0 && --j->retired_n == 0) journal_wake(j);
+        if (m->retired_index == 0) {
+            j->retired_n--;
+            j->last_release_ms = env_now_ms(j->env);
+            journal_wake(j);
+        }
     }
     if (m->last_index > stored_index) return;
     m->last_index = 0;
@@ -198,6 +196,7 @@ void journal_drop_backlog(struct journal *j, uint64_t raft_group, uint64_t repli
     if (b == NULL) return;
     backlog_free(j, b);
     j->quiet_rotations = 0;
+    journal_await_replays(j);
     if (j->backlogs == NULL) journal_wake(j);
 }
 

@@ -22,7 +22,8 @@ struct journal_options {
     struct hard_state *hard_state;
     const char *folder;
     /* The next file starts when the current one has this size, or holds this many bytes of entries.
-     * Logs keep those entries in memory. A size of 0 disables writing. */
+     * Logs keep those entries in memory. A file that many logs share holds up to four times as many.
+     * A size of 0 disables writing. */
     uint64_t file_bytes, entries_bytes;
 };
 
@@ -35,7 +36,7 @@ void journal_end(struct journal *j, void (*on_ended)(void *owner), void *owner);
 /* The journal has ended, or the env has. NULL is fine. */
 void journal_free(struct journal *j);
 
-/* A log that writes to the journal. Zeroed except for its callbacks at first. */
+/* A log that writes to the journal. Zeroed except for its callbacks and group at first. */
 struct journal_member {
     /* Adds the records of the next frame (journal_record_encode). Returns the index of the last
      * one, or 0 if there is none. */
@@ -44,21 +45,26 @@ struct journal_member {
     void (*done)(struct journal_member *m, enum status result);
     /* Asks the log to write and sync its segment up to this index. */
     void (*flush)(struct journal_member *m, uint64_t index);
-    bool is_in_frame; /* between take and done */
+    uint64_t raft_group; /* orders the flushes */
+    bool is_in_frame;    /* between take and done */
     /* private */
     struct list queued, holding;
     uint64_t last_index;    /* of its newest entry in the journal */
     uint64_t retired_index; /* of its newest entry in a retired file; 0 = none */
+    uint64_t held_bytes;    /* journaled since its last release */
+    uint64_t file_serial;   /* of the file that has its newest entry */
+    uint64_t policy_epoch;
 };
 
-/* Whether frames are being written now. If not, asking makes the journal start when it can. */
+/* Whether it takes appends now. If it is stopped, asking makes it start when it can. */
 bool journal_is_ready(struct journal *j);
 /* An append above this size is large, and is never journaled. `j` may be NULL. */
 uint64_t journal_large_bytes(const struct journal *j);
 /* The largest append that the journal takes now. It is lower on a disk that lacks bandwidth. */
 uint64_t journal_append_bytes_max(const struct journal *j);
 /* Reports an append that has become durable, here or in its segment; see journal_policy.h. */
-void journal_count_append(struct journal *j, uint64_t bytes, uint64_t wait_us);
+void journal_count_append(struct journal *j, struct journal_member *m, uint64_t bytes,
+                          uint64_t wait_us);
 /* Whether a small or medium append has waited long in the last seconds. `j` may be NULL. */
 bool journal_has_slow_appends(const struct journal *j);
 /* Queues the member for the next frame. Idempotent. */

@@ -64,6 +64,8 @@ struct journal_current {
     uint64_t position;
     uint64_t first_sequence;
     uint64_t frames_bytes, entries_bytes; /* of its members' frames, without the carried backlog */
+    uint64_t logs_n;                      /* how many members have written to it */
+    uint64_t serial; /* rises with each change of files, and is above 0 when frames are written */
     uint64_t began_ms;
 };
 
@@ -77,7 +79,9 @@ struct journal_write {
     uint64_t sequence;
     uint8_t *bytes; /* aligned for direct I/O */
     size_t size_bytes, capacity_bytes;
+    uint64_t long_bytes; /* see struct journal_load */
     uint64_t began_us;
+    uint64_t disk_us; /* how long the write and the sync took */
     enum status result;
 };
 
@@ -90,6 +94,7 @@ struct journal {
     struct list queued;  /* members that wait for a frame */
     struct list holders; /* members with entries that their segments lack */
     size_t retired_n;    /* those of them with such entries in a retired file */
+    uint64_t held_bytes; /* the sum of theirs */
     struct journal_backlog *backlogs;
 
     /* Members' frames may be written only while the hard state durably has this salt. */
@@ -98,6 +103,7 @@ struct journal {
     uint32_t salt;
     uint64_t sequence; /* of the last frame that is synced */
     uint64_t last_frame_ms;
+    uint64_t last_release_ms; /* when a log last gave up the retired files */
     struct journal_current current;
     struct journal_write write;
     struct journal_policy policy;
@@ -133,12 +139,14 @@ void journal_drop_erased_backlogs(struct journal *j);
 
 /* ---- journal_write.c ---- */
 bool journal_has_room(const struct journal *j);
+bool journal_awaits_room(const struct journal *j);
 void journal_write_next(struct journal *j);
 void journal_write_backlogs(struct journal *j);
 
 /* ---- journal_recycle.c ---- */
 bool journal_is_enabled(const struct journal *j);
 void journal_recycle_begin(struct journal *j);
+void journal_await_replays(struct journal *j);
 /* No frame may be running. */
 void journal_recycle_next(struct journal *j);
 void journal_on_carried(struct journal *j);

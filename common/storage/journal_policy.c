@@ -1,115 +1,100 @@
-/* The policy takes one step at the end of each period:
+/* Medium appends bypass the journal while it could not keep up with them:
  *
- * 1. Watching: medium appends are journaled. It goes on if there are many, and they wait long.
- * 2. Measuring: the same once more. Only now does the wait include the competition of the flushes.
- * 3. Settling: medium appends go to their segments, and take the journaled entries along.
- * 4. Trying: it measures the wait and the throughput on that path.
- * 5. Keeping or bypassing: the faster path is used for at least 30 times as long as the trial took.
- *    Step 1 follows. That step halves the rate of a disk that is short of bandwidth, so bypassing
- *    lasts up to ten times as long while the wait stays about the same.
+ * 1. A frame's delay is what it takes beyond twice the disk's latency and a transfer at 200 MB/s.
+ *    A fast disk thus has no delays, and neither has one that only has a long latency.
+ * 2. A bypass begins after a period in which the delays add up to a quarter of the time, and half
+ *    of the frames' bytes were long appends. Appends become long while they wait.
+ * 3. Each long append extends the bypass by a little more than the time that the journal needed for
+ *    as many bytes. The bypass thus ends soon after the load falls, or if the segments are slower.
+ * 4. It ends after two minutes in any case, because the disk may have become faster.
  *
- * If the load ends during steps 2 to 4, the policy returns to step 1. */
+ * There is no bypass while more than 400 logs get medium or large appends, because a request for
+ * each of those would cost more than the second write.
+ *
+ * No result is kept in favour of the journal, so a burst bypasses it whatever load came before. */
 #include "common/storage/journal_policy.h"
 
+#include "common/base/order.h"
+
 enum {
-    /* A period has both of these. With default settings, it then spans a rotation and its flushes. */
-    PERIOD_BYTES = 16 << 20,
-    PERIOD_MIN_US = 250 * 1000,
-    PERIOD_MAX_US = 8 * 1000 * 1000,
-    LONG_WAIT_US = 2000,
-    HOLD_FACTOR = 30,
-    HOLD_MIN_US = 30 * 1000 * 1000,
-    STEADY_HOLD_FACTOR = 10,
+    FAST_DISK_BYTES_PER_US = 200,
+    /* Longer than the delay that the flushes of one rotation cause on a disk of 25 MB/s. */
+    PERIOD_US = 2 * 1000 * 1000,
+    PERIOD_BYTES_MIN = 4 << 20,
+    /* The segments may fall this far behind, because they must first take the journaled entries. */
+    LEAD_BYTES = 32 << 20,
+    BUSY_LOGS_MAX = 400,
+    EPOCH_US = 8 * 1000 * 1000,
+    BYPASS_US_MAX = 120 * 1000 * 1000,
 };
 
-static uint64_t mean_wait_us(const struct journal_period *period)
+/* Each rotation writes a small frame. The estimate rises slowly, as a frame can be queued. */
+static void learn_latency(struct journal_policy *p, uint64_t bytes, uint64_t duration_us)
 {
-    if (period->timed_bytes == 0) return 0;
-    return (uint64_t)(period->waited_byte_us / (double)period->timed_bytes);
+    if (p->latency_us == 0)
+        p->latency_us = duration_us;
+    else if (duration_us < p->latency_us)
+        p->latency_us = (p->latency_us + duration_us) / 2;
+    else if (bytes <= JOURNAL_SMALL_BYTES)
+        p->latency_us = min_u64(duration_us, p->latency_us + (p->latency_us / 4) + 1);
 }
 
-static bool is_under_pressure(const struct journal_period *period)
+static void extend_bypass(struct journal_policy *p, uint64_t now_us, uint64_t bytes)
 {
-    return period->medium_bytes >= period->bytes / 8 && mean_wait_us(period) >= LONG_WAIT_US;
+    uint64_t until_us = max_u64(p->bypass_until_us, now_us) + (bytes * 1000 / p->bytes_per_ms);
+    uint64_t lead_us = (uint64_t)LEAD_BYTES * 1000 / p->bytes_per_ms;
+    p->bypass_until_us = min_u64(min_u64(until_us, now_us + lead_us), p->bypass_deadline_us);
 }
 
-static struct journal_result result_of(const struct journal_period *period)
+static bool is_short_of_bandwidth(const struct journal_policy *p, uint64_t period_us)
 {
-    return (struct journal_result){
-        .wait_us = mean_wait_us(period),
-        .bytes_per_ms = period->bytes * 1000 / (period->busy_us + 1),
-    };
+    return p->period.long_bytes >= PERIOD_BYTES_MIN &&
+           2 * p->period.long_bytes >= p->period.bytes && 4 * p->delay_us >= (int64_t)period_us;
 }
 
-/* At a fixed rate only the waits differ. At full speed they can be about equal, because producers keep
- * the same bytes in flight. More throughput with much longer waits only means that the load has
- * grown. The journal wins a close result, because it needs less CPU time. */
-static bool segments_win(const struct journal_policy *p)
+bool journal_policy_count_frame(struct journal_policy *p, uint64_t now_us,
+                                struct journal_load frame, uint64_t duration_us)
 {
-    if (p->segments.wait_us * 10 < p->journal.wait_us * 9) return true;
-    return p->segments.wait_us * 3 < p->journal.wait_us * 4 &&
-           p->segments.bytes_per_ms * 5 > p->journal.bytes_per_ms * 6;
-}
-
-static bool result_holds(const struct journal_policy *p, uint64_t now_us)
-{
-    uint64_t age_us = now_us - p->trial_ended_us, wait_us = mean_wait_us(&p->period);
-    if (age_us < p->hold_us) return true;
-    return p->state == JOURNAL_POLICY_BYPASSING && age_us < STEADY_HOLD_FACTOR * p->hold_us &&
-           p->period.bytes >= PERIOD_BYTES && wait_us * 2 < p->segments.wait_us * 3 &&
-           p->segments.wait_us * 2 < wait_us * 3;
-}
-
-static enum journal_policy_state end_trial(struct journal_policy *p, uint64_t now_us)
-{
-    uint64_t hold_us = HOLD_FACTOR * (now_us - p->trial_began_us);
-    p->trial_ended_us = now_us;
-    p->hold_us = hold_us > HOLD_MIN_US ? hold_us : HOLD_MIN_US;
-    p->segments = result_of(&p->period);
-    return segments_win(p) ? JOURNAL_POLICY_BYPASSING : JOURNAL_POLICY_KEEPING;
-}
-
-static enum journal_policy_state end_period(struct journal_policy *p, uint64_t now_us)
-{
-    if (result_holds(p, now_us)) return p->state;
-    if (p->period.bytes < PERIOD_BYTES) return JOURNAL_POLICY_WATCHING;
-    switch (p->state) {
-    case JOURNAL_POLICY_WATCHING:
-        return is_under_pressure(&p->period) ? JOURNAL_POLICY_MEASURING : JOURNAL_POLICY_WATCHING;
-    case JOURNAL_POLICY_MEASURING:
-        p->journal = result_of(&p->period);
-        p->trial_began_us = now_us;
-        return is_under_pressure(&p->period) ? JOURNAL_POLICY_SETTLING : JOURNAL_POLICY_WATCHING;
-    case JOURNAL_POLICY_SETTLING: return JOURNAL_POLICY_TRYING;
-    case JOURNAL_POLICY_TRYING: return end_trial(p, now_us);
-    case JOURNAL_POLICY_KEEPING:
-    case JOURNAL_POLICY_BYPASSING: break;
+    learn_latency(p, frame.bytes, duration_us);
+    uint64_t fast_us = (2 * p->latency_us) + (frame.bytes / FAST_DISK_BYTES_PER_US);
+    p->delay_us += (int64_t)duration_us - (int64_t)fast_us;
+    p->period.bytes += frame.bytes;
+    p->period.long_bytes += frame.long_bytes;
+    uint64_t period_us = now_us - p->period_began_us;
+    if (period_us < PERIOD_US) return false;
+    bool begins = now_us >= p->bypass_until_us && now_us >= p->crowded_until_us &&
+                  is_short_of_bandwidth(p, period_us);
+    if (begins) {
+        p->bytes_per_ms = (p->period.long_bytes * 1000 / period_us) + 1;
+        p->bypass_deadline_us = now_us + BYPASS_US_MAX;
+        extend_bypass(p, now_us, LEAD_BYTES);
     }
-    return JOURNAL_POLICY_WATCHING;
+    p->period_began_us = now_us;
+    p->period = (struct journal_load){};
+    p->delay_us = 0;
+    return begins;
 }
 
-void journal_policy_count(struct journal_policy *p, uint64_t now_us, uint64_t bytes,
-                          uint64_t wait_us)
+static void count_busy_log(struct journal_policy *p, uint64_t now_us, uint64_t *log_epoch)
 {
-    struct journal_period *period = &p->period;
-    uint64_t length_us = period->bytes >= PERIOD_BYTES ? PERIOD_MIN_US : PERIOD_MAX_US;
-    /* One sync can finish half of a period's bytes, so a period never ends among its appends. */
-    if (now_us != period->last_us && period->last_us - period->began_us >= length_us) {
-        p->state = end_period(p, period->last_us);
-        *period =
-            (struct journal_period){ .began_us = period->last_us, .last_us = period->last_us };
-    }
-    uint64_t gap_us = now_us - period->last_us;
-    period->busy_us += wait_us > 0 && wait_us < gap_us ? wait_us : gap_us;
-    period->last_us = now_us;
-    period->bytes += bytes;
-    if (bytes > JOURNAL_SMALL_BYTES && bytes <= JOURNAL_MEDIUM_BYTES) period->medium_bytes += bytes;
-    if (wait_us > 0) period->timed_bytes += bytes;
-    period->waited_byte_us += (double)bytes * (double)wait_us;
+    uint64_t epoch = (now_us / EPOCH_US) + 1;
+    if (p->epoch != epoch) p->busy_logs_n = 0;
+    if (*log_epoch != epoch) p->busy_logs_n++;
+    p->epoch = *log_epoch = epoch;
+    if (p->busy_logs_n <= BUSY_LOGS_MAX) return;
+    p->crowded_until_us = now_us + EPOCH_US;
+    p->bypass_until_us = 0;
 }
 
-bool journal_policy_takes_medium(const struct journal_policy *p)
+void journal_policy_count_append(struct journal_policy *p, uint64_t now_us, uint64_t bytes,
+                                 uint64_t *log_epoch)
 {
-    return p->state == JOURNAL_POLICY_WATCHING || p->state == JOURNAL_POLICY_MEASURING ||
-           p->state == JOURNAL_POLICY_KEEPING;
+    if (bytes > JOURNAL_SMALL_BYTES) count_busy_log(p, now_us, log_epoch);
+    if (bytes >= JOURNAL_LONG_BYTES && !journal_policy_takes_medium(p, now_us))
+        extend_bypass(p, now_us, bytes + (bytes / 8));
+}
+
+bool journal_policy_takes_medium(const struct journal_policy *p, uint64_t now_us)
+{
+    return now_us >= p->bypass_until_us;
 }

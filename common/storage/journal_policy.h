@@ -1,50 +1,46 @@
 /* Decides whether medium appends, those between 8 and 128 KiB, go through the journal.
  *
- * The journal saves disk requests, but writes each byte twice. Which of the two a disk is short of
- * cannot be asked, and changes when a cloud volume has used up its credits. The policy therefore
- * tries both paths under load, and keeps the faster one. Both are durable.
+ * The journal saves disk requests, but writes each byte twice. It therefore declines medium appends
+ * while the disk's bandwidth is what holds them up. Both paths are durable.
  *
  * Plain data without I/O, owned by struct journal. A zeroed struct is the initial state. */
 #ifndef FLOTILLA_STORAGE_JOURNAL_POLICY_H
 #define FLOTILLA_STORAGE_JOURNAL_POLICY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
-enum { JOURNAL_SMALL_BYTES = 8 << 10, JOURNAL_MEDIUM_BYTES = 128 << 10 };
-
-/* The steps of journal_policy.c. */
-enum journal_policy_state {
-    JOURNAL_POLICY_WATCHING,
-    JOURNAL_POLICY_MEASURING,
-    JOURNAL_POLICY_SETTLING,
-    JOURNAL_POLICY_TRYING,
-    JOURNAL_POLICY_KEEPING,
-    JOURNAL_POLICY_BYPASSING,
+enum {
+    JOURNAL_SMALL_BYTES = 8 << 10,
+    /* A cloud volume allows about 42 kB per request, and the journal gets half of that bandwidth.
+     * An append of this size is therefore worth a request of its own. */
+    JOURNAL_LONG_BYTES = 24 << 10,
+    JOURNAL_MEDIUM_BYTES = 128 << 10,
 };
 
-struct journal_period {
-    uint64_t began_us, last_us;
-    uint64_t busy_us; /* without the pauses of the load */
-    uint64_t bytes, medium_bytes;
-    uint64_t timed_bytes;
-    double waited_byte_us; /* the sum of each timed append's size times its wait */
-};
-
-struct journal_result {
-    uint64_t wait_us, bytes_per_ms;
+/* A frame, or the sum of several. */
+struct journal_load {
+    uint64_t bytes;
+    uint64_t long_bytes; /* in appends of at least JOURNAL_LONG_BYTES */
 };
 
 struct journal_policy {
-    enum journal_policy_state state;
-    struct journal_period period;
-    struct journal_result journal, segments; /* of the latest trial */
-    uint64_t trial_began_us, trial_ended_us, hold_us;
+    uint64_t latency_us; /* the usual duration of a small frame; 0 before the first frame */
+    uint64_t period_began_us;
+    struct journal_load period;
+    int64_t delay_us;      /* of the period's frames; negative if a fast disk would take longer */
+    uint64_t bytes_per_ms; /* of long appends in the period that began the latest bypass */
+    uint64_t bypass_until_us, bypass_deadline_us;
+    uint64_t epoch, busy_logs_n; /* the logs with more than small appends in that span of time */
+    uint64_t crowded_until_us;
 };
 
-/* Counts an append that has become durable on either path. `wait_us` is 0 if it was not timed. */
-void journal_policy_count(struct journal_policy *p, uint64_t now_us, uint64_t bytes,
-                          uint64_t wait_us);
-bool journal_policy_takes_medium(const struct journal_policy *p);
+/* Counts a frame whose write and sync took `duration_us`. Returns true if a bypass begins. */
+bool journal_policy_count_frame(struct journal_policy *p, uint64_t now_us,
+                                struct journal_load frame, uint64_t duration_us);
+/* Counts an append that has become durable on either path. Each log has a `log_epoch` of its own,
+ * which is 0 at first. */
+void journal_policy_count_append(struct journal_policy *p, uint64_t now_us, uint64_t bytes,
+                                 uint64_t *log_epoch);
+bool journal_policy_takes_medium(const struct journal_policy *p, uint64_t now_us);
 
 #endif

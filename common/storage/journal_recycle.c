@@ -16,7 +16,9 @@
  *
  * A journal that holds nothing and is idle or ending stops: steps 4 and 5 clear the anchor and remove
  * all files. */
+#include "common/base/array.h"
 #include "common/base/assert.h"
+#include "common/base/order.h"
 #include "common/storage/journal_inside.h"
 
 enum {
@@ -25,7 +27,7 @@ enum {
      * that followed the previous one. */
     ROTATION_MS = 8000,
     IDLE_MS = 2 * ROTATION_MS,
-    /* After a restart, logs get this long to take their backlogs before those are carried. */
+    /* After a restart, the backlogs are carried once no log has taken its own for this long. */
     RESTART_REST_MS = 1000,
     FAILURE_REST_MS = 5000,
     /* The hard state may wait for space on a full disk. Leaving the files is always safe. */
@@ -77,11 +79,17 @@ static void on_tick(struct env_timer *t)
     journal_wake(j);
 }
 
+void journal_await_replays(struct journal *j)
+{
+    if (j->is_accepting || j->backlogs == NULL) return;
+    j->rests_until_ms = max_u64(j->rests_until_ms, env_now_ms(j->env) + RESTART_REST_MS);
+}
+
 void journal_recycle_begin(struct journal *j)
 {
     if (!j->has_files) return;
     j->current.began_ms = env_now_ms(j->env);
-    if (j->backlogs != NULL) j->rests_until_ms = env_now_ms(j->env) + RESTART_REST_MS;
+    journal_await_replays(j);
     keep_ticking(j);
     journal_wake(j);
 }
@@ -154,6 +162,10 @@ static void move_anchor(struct journal *j, struct journal_anchor to)
 void journal_on_carried(struct journal *j)
 {
     ASSERT(j->phase == JOURNAL_CARRYING);
+    LIST_FOR_EACH(node, &j->holders)
+    {
+        ASSERT(LIST_ENTRY(node, struct journal_member, holding)->retired_index == 0);
+    }
     move_anchor(j, (struct journal_anchor){ .salt = j->salt,
                                             .first_sequence = j->current.first_sequence,
                                             .synced_sequence = j->sequence });
@@ -161,16 +173,28 @@ void journal_on_carried(struct journal *j)
 
 /* ---- 1, 2 ---- */
 
+/* The logs flush in the order of their creation. Their inodes and small indexes then tend to be
+ * neighbours on the disk, and the kernel merges those writes. */
 static void flush_holders(struct journal *j)
 {
-    j->retired_n = 0;
+    struct holder {
+        uint64_t raft_group;
+        struct journal_member *member;
+    };
+    ARRAY_OF(struct holder) holders = {};
     LIST_FOR_EACH(node, &j->holders)
     {
         struct journal_member *m = LIST_ENTRY(node, struct journal_member, holding);
+        ARRAY_APPEND(&holders, (struct holder){ m->raft_group, m });
+    }
+    if (holders.n > 0) qsort(holders.at, holders.n, sizeof *holders.at, order_u64);
+    j->retired_n = holders.n;
+    for (size_t i = 0; i < holders.n; i++) {
+        struct journal_member *m = holders.at[i].member;
         m->retired_index = m->last_index;
-        j->retired_n++;
         m->flush(m, m->last_index);
     }
+    ARRAY_FREE(&holders);
 }
 
 static void switch_to(struct journal *j, int file)
@@ -181,6 +205,7 @@ static void switch_to(struct journal *j, int file)
     env_file_close(j->current.file);
     j->current = (struct journal_current){ .number = file,
                                            .first_sequence = j->sequence + 1,
+                                           .serial = j->current.serial + 1,
                                            .began_ms = env_now_ms(j->env) };
 }
 

@@ -20,7 +20,8 @@
  *   up to 8 KiB.
  * - More than 8 KiB are waiting, and the disk is short of bandwidth (journal_policy.c).
  * - It is the first entry of a segment, so that replay always extends a segment that exists.
- * - The journal is starting, is full, or would leave less than 32 MiB free on the disk.
+ * - The journal is starting, is full, or would leave less than 32 MiB free on the disk. If many logs
+ *   have filled it, an append first waits for room (journal_write.c).
  * - journal_size is 0, or the process is a controller.
  *
  * A log also flushes after 1 MiB, and when memory is short. */
@@ -164,7 +165,8 @@ void rlog_journal_time_durable(struct rlog *l, uint64_t index, uint64_t bytes)
         wait_us = env_now_us(l->env) - l->journal.timed_since_us;
         l->journal.timed_index = 0;
     }
-    if (l->shard->journal != NULL) journal_count_append(l->shard->journal, bytes, wait_us);
+    if (l->shard->journal != NULL)
+        journal_count_append(l->shard->journal, &l->journal.member, bytes, wait_us);
 }
 
 /* ---- cuts ---- */
@@ -227,7 +229,9 @@ void rlog_journal_begin(struct rlog *l)
 {
     struct journal *j = l->shard->journal;
     const struct rlog_id *id = &l->meta.id;
-    l->journal.member = (struct journal_member){ .take = take, .done = done, .flush = flush };
+    l->journal.member = (struct journal_member){
+        .take = take, .done = done, .flush = flush, .raft_group = id->raft_group
+    };
     buf_unref(l->journal.backlog);
     l->journal.backlog = NULL;
     if (j != NULL) journal_drop_backlog(j, id->raft_group, id->replica_id);

@@ -38,8 +38,9 @@ struct world {
     struct rlog *log;
     enum sync_mode sync_mode;
     uint64_t segment_bytes;
-    size_t tail_bytes;      /* budget */
-    uint64_t journal_bytes; /* 0: there is no journal */
+    size_t tail_bytes;              /* budget */
+    uint64_t journal_bytes;         /* 0: there is no journal */
+    uint64_t journal_entries_bytes; /* 0: the same */
     bool accepts_lost_journal;
 
     struct version *versions[VERSIONS_MAX];
@@ -217,6 +218,7 @@ static inline void world_start_call(void *arg)
                                        .folder = "data",
                                        .file_bytes = w->journal_bytes,
                                        .entries_bytes = w->journal_bytes };
+    if (w->journal_entries_bytes > 0) journal.entries_bytes = w->journal_entries_bytes;
     if (w->opened == STATUS_OK && w->journal_bytes > 0)
         w->opened = journal_open(&journal, &w->shard.journal, &err);
     struct rlog_birth birth = world_birth();

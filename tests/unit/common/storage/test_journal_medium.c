@@ -130,6 +130,8 @@ TEST(disk_that_is_short_of_bandwidth_gets_medium_appends_once)
     }
     assert_false(is_journaled(w, 16));
     assert_true(is_journaled(w, 4));
+    run_ms(w, 5000);
+    assert_true(is_journaled(w, 16));
     world_free(w);
 }
 
@@ -139,8 +141,9 @@ TEST(medium_appends_that_linger_survive_a_power_loss_at_every_operation)
     for (uint64_t operation = 1; has_crashed; operation++) {
         struct world *w = journaling_world(operation);
         w->shard.segment_bytes = KIB(100);
-        w->shard.journal->policy =
-            (struct journal_policy){ .state = JOURNAL_POLICY_BYPASSING, .hold_us = UINT64_MAX };
+        w->shard.journal->policy = (struct journal_policy){ .bytes_per_ms = 1,
+                                                            .bypass_until_us = UINT64_MAX,
+                                                            .bypass_deadline_us = UINT64_MAX };
         sim_disk_crash_at(w->s.disk, operation, SIM_POWER_LOSS);
         for (int i = 0; i < 12; i++) {
             append_records(w, 2, KIB(8));
@@ -154,92 +157,5 @@ TEST(medium_appends_that_linger_survive_a_power_loss_at_every_operation)
         expect_start(w, world_restart(w, SIM_POWER_LOSS));
         expect_goes_on(w);
         world_free(w);
-    }
-}
-
-/* ---- the policy alone ---- */
-
-struct disk_model {
-    uint64_t append_bytes, journal_wait_us, segment_wait_us;
-};
-
-/* Ten minutes of load. Returns the thousandths of the time in which the journal is used. */
-static uint64_t journaled_permille(struct journal_policy *p, uint64_t *now_us,
-                                   struct disk_model disk, int writers)
-{
-    enum { LENGTH_US = 600 * 1000 * 1000 };
-    uint64_t journaled_us = 0;
-    for (uint64_t end_us = *now_us + LENGTH_US; *now_us < end_us;) {
-        bool takes = journal_policy_takes_medium(p);
-        uint64_t wait_us = takes ? disk.journal_wait_us : disk.segment_wait_us;
-        *now_us += wait_us;
-        if (takes) journaled_us += wait_us;
-        for (int i = 0; i < writers; i++)
-            journal_policy_count(p, *now_us, disk.append_bytes, wait_us);
-    }
-    return 1000 * journaled_us / LENGTH_US;
-}
-
-static uint64_t journaled_percent(struct journal_policy *p, uint64_t *now_us,
-                                  struct disk_model disk)
-{
-    return journaled_permille(p, now_us, disk, 8) / 10;
-}
-
-/* Syncs that each finish many appends, and come at their own intervals on the two paths. */
-static enum journal_policy_state verdict_on(uint64_t journal_every_us, uint64_t segment_every_us,
-                                            uint64_t segment_wait_us)
-{
-    struct journal_policy p = { .state = JOURNAL_POLICY_WATCHING };
-    for (uint64_t now_us = 0; p.state < JOURNAL_POLICY_KEEPING;) {
-        bool takes = journal_policy_takes_medium(&p);
-        now_us += takes ? journal_every_us : segment_every_us;
-        for (int i = 0; i < 100; i++)
-            journal_policy_count(&p, now_us, KIB(78), takes ? 350000 : segment_wait_us);
-    }
-    return p.state;
-}
-
-TEST(pause_of_the_load_does_not_count_against_the_journal)
-{
-    assert_int_equal(verdict_on(700000, 350000, 350000), JOURNAL_POLICY_KEEPING);
-}
-
-TEST(policy_decides_by_throughput_if_the_waits_are_equal)
-{
-    assert_int_equal(verdict_on(350000, 270000, 350000), JOURNAL_POLICY_BYPASSING);
-    assert_int_equal(verdict_on(350000, 270000, 700000), JOURNAL_POLICY_KEEPING);
-    assert_int_equal(verdict_on(350000, 320000, 350000), JOURNAL_POLICY_KEEPING);
-    assert_int_equal(verdict_on(300000, 350000, 350000), JOURNAL_POLICY_KEEPING);
-}
-
-TEST(policy_rarely_repeats_the_trial_on_a_disk_that_stays_short_of_bandwidth)
-{
-    struct disk_model disk_of_30_mb_per_s = { KIB(16), 36000, 18000 };
-    struct journal_policy p = { .state = JOURNAL_POLICY_WATCHING };
-    uint64_t now_us = 0;
-    assert_in_range(journaled_permille(&p, &now_us, disk_of_30_mb_per_s, 33), 1, 10);
-}
-
-TEST(policy_follows_the_faster_path_when_the_disk_changes)
-{
-    struct journal_policy p = { .state = JOURNAL_POLICY_WATCHING };
-    struct disk_model few_requests = { KIB(32), 4000, 9000 }, few_bytes = { KIB(32), 9000, 5000 };
-    uint64_t now_us = 0;
-    assert_in_range(journaled_percent(&p, &now_us, few_requests), 96, 100);
-    assert_in_range(journaled_percent(&p, &now_us, few_bytes), 0, 10);
-    assert_in_range(journaled_percent(&p, &now_us, few_bytes), 0, 4);
-    assert_in_range(journaled_percent(&p, &now_us, few_requests), 90, 100);
-}
-
-TEST(policy_makes_no_trial_for_short_waits_other_sizes_or_a_light_load)
-{
-    static const struct disk_model disks[] = {
-        { KIB(32), 1500, 500 }, { KIB(4), 5000, 500 }, { MIB(1), 5000, 500 }, { KIB(9), 90000, 500 }
-    };
-    for (size_t i = 0; i < sizeof disks / sizeof *disks; i++) {
-        struct journal_policy p = { .state = JOURNAL_POLICY_WATCHING };
-        uint64_t now_us = 0;
-        assert_int_equal(journaled_percent(&p, &now_us, disks[i]), 100);
     }
 }
