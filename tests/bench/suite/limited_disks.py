@@ -12,12 +12,15 @@ from suite import generators, java_defaults, machine, systems, traffic
 from suite.generators import Figures
 from suite.workload import PRODUCE_LATENCY, Metric, Workload
 
-# Flotilla first tries whether its journal suits the disk, which takes about four seconds at 25 MB/s.
+# Flotilla takes up to four seconds to notice that its journal does not suit the disk.
 WARM_UP_S = 6
 # Unsynced Kafka accepts several times the disk's bandwidth, so a shorter load gives the disk as much work.
 UNSYNCED_SHORTENING = 4
 METRICS = (Metric("payload_percent", "Share of the bandwidth that becomes payload, %", higher_is_better=True),
            Metric("mb_per_s", "Written, MB/s", higher_is_better=True))
+COSTS = (Metric("requests_per_mb", "Requests to a disk per MB of payload"),
+         Metric("amplification", "Bytes written to a disk per byte of payload"),
+         Metric("slow_verdicts", "Times that a broker was called slow"))
 
 
 def sync_file_system(folder: Path) -> None:
@@ -49,10 +52,10 @@ class OnLimitedDisks(Workload):
 
     def sample(self) -> Figures:
         if self.system.name == systems.KAFKA:
-            mb_per_s = self.unsynced_mb_per_s()
+            figures = {"mb_per_s": self.unsynced_mb_per_s()}
         else:
-            mb_per_s = self.write(self.sized(WARM_UP_S), self.options.seconds)["mb_per_s"]
-        return {"mb_per_s": mb_per_s, "payload_percent": 100 * mb_per_s / self.options.disk_limits.mb_per_s}
+            figures = self.write(self.sized(WARM_UP_S), self.options.seconds)
+        return figures | {"payload_percent": 100 * figures["mb_per_s"] / self.options.disk_limits.mb_per_s}
 
 
 class LimitedJava(OnLimitedDisks, java_defaults.JavaLoad):
@@ -71,6 +74,40 @@ class LimitedKeyed(LimitedJava):
     name = "limited-keyed"
     mode = "keyed"
     partitions = 100
+
+
+class LimitedBurst(LimitedKeyed):
+    """The workload limited-keyed, after the same producer has used 28 % of the bandwidth for 20 s."""
+
+    name = "limited-burst"
+    runs_on = systems.FLOTILLAS
+    metrics = (*METRICS, *COSTS)
+    steady_s, steady_share = 20, 0.28
+
+    def counters(self) -> Figures:
+        requests = statistics.mean(machine.disk_requests(disk) or 0 for disk in self.system.disks)
+        return super().counters() | {"requests_per_mb": requests * 1e6 / self.record_bytes,
+                                     "amplification": self.written_mb() * 1e6 / self.record_bytes}
+
+    def slow_verdicts(self) -> int:
+        brokers = (self.system.broker(1 + i) for i in range(len(self.system.disks)))
+        return sum(broker.log.read_text().count("broker is much slower than its peers") for broker in brokers)
+
+    def write(self, warm_up_s: int, seconds: float) -> Figures:
+        self.topic = self.system.create_topic(self.name, self.sized(self.partitions, smoke=3))
+        before = self.slow_verdicts()
+        self.rate = int(self.steady_share * self.options.disk_limits.mb_per_s * 1e6 / self.record_bytes)
+        self.load(0, self.sized(self.steady_s))
+        self.rate = 0
+        return self.load(warm_up_s, seconds) | {"slow_verdicts": self.slow_verdicts() - before}
+
+
+class LimitedWide(LimitedBurst):
+    """The workload limited-burst over 1,000 partitions, whose steady load uses 8 % of the bandwidth for 10 s."""
+
+    name = "limited-wide"
+    partitions = 1000
+    steady_s, steady_share = 10, 0.08
 
 
 class LimitedNarrow(LimitedJava):
@@ -124,4 +161,4 @@ class CatchUp(OnLimitedDisks, java_defaults.JavaLoad):
                           "rest_percent": 100 * read_mb_per_s / figures["left_mb_per_s"]}
 
 
-ALL = (LimitedJava, LimitedKeyed, LimitedNarrow, LimitedBulk, CatchUp)
+ALL = (LimitedJava, LimitedKeyed, LimitedBurst, LimitedWide, LimitedNarrow, LimitedBulk, CatchUp)
