@@ -152,13 +152,14 @@ TEST(a_full_disk_stays_open_while_its_broker_is_silent_and_the_leader_changes)
     const struct sim_alert *paged = &PAGER->alerts[PROBLEM_BROKER_DISK_FULL];
     fill_disk(BROKER(2));
     WITHIN("Reach", MINUTE + NOTICE_MS, paged->is_open);
+    assert_true(mentions("cluster status", "\"due\": \"page\""));
     assert_non_null(strstr(PAGER->body, "broker 2 is not active: its disk is full"));
     flotilla_kill(f, BROKER(2), SIM_KILL);
     flotilla_run(f, MINUTE);
     replace_leader();
     flotilla_run(f, 6 * MINUTE);
     INVARIANT("Evidence", paged->closes == 0);
-    assert_true(mentions("cluster events", "broker_disk_full sent to pager"));
+    assert_true(mentions("cluster events --kind alert", "broker_disk_full sent to pager"));
     end_scene();
 }
 

@@ -4,6 +4,7 @@
  * W1  No command is refused, and the operator follows no remedy.
  * W2  No problem is listed on either cluster for more than 20 s, or more than twice.
  * W3  The standby passes its check at the end of each day.
+ * W4  No alert is sent.
  *
  * The applications also check S1 to S4 and S6 (docs/development/simulation.md). A day has a few minutes. */
 #include "tests/lib/c/test.h"
@@ -17,6 +18,7 @@
 #include "tests/sim/cluster/scratch_topics.h"
 #include "tests/sim/cluster/scripted_registry.h"
 #include "tests/sim/cluster/sim_bucket.h"
+#include "tests/sim/cluster/sim_receivers.h"
 #include "tests/sim/cluster/standby_story.h"
 #include "tests/sim/cluster/work_queue.h"
 
@@ -327,6 +329,8 @@ static void start_primary(uint64_t seed)
     primary.controller_sets[0] = primary.broker_sets[4] = UPLOAD_EVERY;
     standby.broker_sets[4] = "log.retention.ms=30d";
     standby.broker_sets[5] = "log.retention.bytes=1GiB";
+    sim_receivers_configure(&primary);
+    sim_receivers_configure(&standby);
     mirror_story_begin(seed, &primary, &standby);
     scripted_registry_reset();
     for (size_t i = 0; i < sizeof plain / sizeof *plain; i++) fill(PRIMARY, plain[i], 1);
@@ -365,6 +369,8 @@ static void one_week(void *arg, uint64_t seed)
     order_pipeline_judge(week.pipeline);
     work_queue_judge(week.queue);
     require(STANDBY, "mirror verify m");
+    assert_true(sim_receivers.heartbeat.requests > 0);
+    if (sim_receivers.chat.requests > 0) fail_msg("W4: %s", sim_receivers.chat.body);
     order_pipeline_free(week.pipeline);
     work_queue_free(week.queue);
     mirror_story_end(NULL);
