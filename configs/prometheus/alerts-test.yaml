@@ -93,8 +93,6 @@ tests:
     input_series:
       - series: share_records_discarded_total{job="flotilla", group="g", topic="discarded"}
         values: 0 0 1+0x70
-      - series: dead_letters_total{job="flotilla", group="g", topic="dead", reason="rejected"}
-        values: 0 0 1+0x70
       - series: staged_finished_total{job="flotilla", topic="undecided", outcome="expired"}
         values: 0 0 1+0x70
       - series: staged_finished_total{job="flotilla", topic="healthy", outcome="delivered"}
@@ -104,7 +102,6 @@ tests:
         eval_time: 30m
         exp_samples:
           - {labels: '{alertname="FlotillaShareRecordsDiscarded", topic="discarded"}', value: 1}
-          - {labels: '{alertname="FlotillaDeadLetters", topic="dead"}', value: 1}
           - {labels: '{alertname="FlotillaHalfMessagesExpired", topic="undecided"}', value: 1}
       - expr: count(ALERTS)
         eval_time: 70m

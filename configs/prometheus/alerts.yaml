@@ -95,12 +95,6 @@ groups:
         annotations:
           summary: "Share group {{ $labels.group }} gave up records of {{ $labels.topic }} without a dead letter"
           description: "Keep them with `flotilla group config --dead-letters`. See docs/queues/retries.md."
-      - alert: FlotillaDeadLetters
-        expr: sum by (job, group, topic) (increase(dead_letters_total{job=~"flotilla.*"}[1h])) > 0
-        labels: {severity: ticket}
-        annotations:
-          summary: "Share group {{ $labels.group }} has new dead letters from {{ $labels.topic }}"
-          description: "`flotilla dlq list` shows them. See docs/queues/retries.md."
       - alert: FlotillaHalfMessagesExpired
         expr: sum by (job, topic) (increase(staged_finished_total{job=~"flotilla.*", outcome="expired"}[1h])) > 0
         labels: {severity: ticket}
