@@ -177,8 +177,6 @@ struct access *cluster_access(const struct cluster *c);
 
 /* The settings in force for a group; never NULL. */
 const struct group_config *cluster_group_config(const struct cluster *c, struct slice group_id);
-/* Changes whenever the settings of any group may have changed. */
-uint64_t cluster_group_configs_version(const struct cluster *c);
 /* The value that is set for the group, or else for its longest prefix that has one, or NULL. *from is
  * where it is set. */
 const char *cluster_group_setting(const struct cluster *c, struct slice group_id, const char *name,

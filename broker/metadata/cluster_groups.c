@@ -96,11 +96,6 @@ static void resolve(const struct cluster *c, struct cluster_group *g)
     apply_from(c, g, g);
 }
 
-uint64_t cluster_group_configs_version(const struct cluster *c)
-{
-    return c->groups_version;
-}
-
 static void group_drop(struct cluster *c, struct cluster_group *g)
 {
     HASH_DEL(c->groups, g);
@@ -136,7 +131,6 @@ void cluster_groups_take(struct cluster *c, const struct cluster_image *image)
     if (image->group_configs.is_null && !image->is_full) return;
     if (image->is_full || image->feature_level < FEATURE_LEVEL_6) cluster_groups_free(c);
     c->visits += image->group_configs.n;
-    c->groups_version++;
     bool has_prefix = false;
     for (uint32_t i = 0; i < image->group_configs.n; i++) {
         const struct cluster_image_group *from = &image->group_configs.at[i];

@@ -63,7 +63,6 @@ struct cluster {
     struct cluster_group *groups;
     bool are_groups_sorted; /* like the names of topics */
     struct group_config group_defaults;
-    uint64_t groups_version;
     size_t group_prefix_bytes_max; /* of any prefix so far, with its asterisk */
     struct arena mirrors_arena;    /* holds `mirrors` */
     struct stored_mirror_array mirrors;

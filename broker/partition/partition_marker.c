@@ -18,11 +18,6 @@ void partition_marker_start(struct partition *p, struct partition_marker *m)
     partition_append_start(p, &m->append);
 }
 
-void partition_marker_forget(struct partition_marker *m)
-{
-    partition_append_forget(&m->append);
-}
-
 /* A coordinator begins a transaction only after all markers of the previous one have committed. A
  * later transaction therefore proves a duplicate even if the producer was evicted in between. */
 static bool is_duplicate(const struct txn_marker *marker, const struct producer_txn *txn)

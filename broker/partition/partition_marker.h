@@ -26,7 +26,5 @@ struct partition_marker {
 };
 
 void partition_marker_start(struct partition *p, struct partition_marker *m);
-/* The callback will not run. A marker that was appended stays. */
-void partition_marker_forget(struct partition_marker *m);
 
 #endif

@@ -160,11 +160,6 @@ void partition_note_erased(struct partition *p, struct offset_set *take_offsets)
     offset_set_close(take_offsets);
 }
 
-const struct offset_set *partition_erased(const struct partition *p)
-{
-    return &p->cleaning.erased;
-}
-
 uint64_t partition_erased_from(const struct partition *p, uint64_t offset)
 {
     return offset_set_count(&p->cleaning.erased, offset, UINT64_MAX);

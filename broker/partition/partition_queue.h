@@ -72,7 +72,6 @@ void partition_queue_follow_source(struct partition *p, struct slice safe, struc
 const struct offset_set *partition_discarded(const struct partition *p);
 /* On every replica: no compacted segment has these offsets any more. */
 void partition_note_erased(struct partition *p, struct offset_set *take_offsets);
-const struct offset_set *partition_erased(const struct partition *p);
 /* The number of those offsets from this one on. */
 uint64_t partition_erased_from(const struct partition *p, uint64_t offset);
 

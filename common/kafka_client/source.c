@@ -241,16 +241,6 @@ static struct texts texts_of(struct kafka_source *s)
     return texts;
 }
 
-bool kafka_source_equal(const struct kafka_source *a, const struct kafka_source *b)
-{
-    struct kafka_source left = *a, right = *b;
-    struct texts left_texts = texts_of(&left), right_texts = texts_of(&right);
-    for (size_t i = 0; i < TEXTS; i++)
-        if (!slice_equal(*left_texts.at[i], *right_texts.at[i])) return false;
-    return a->uses_tls == b->uses_tls && a->skips_host_check == b->skips_host_check &&
-           a->allows_cleartext_password == b->allows_cleartext_password;
-}
-
 struct kafka_source *kafka_source_copy(const struct kafka_source *source)
 {
     struct kafka_source moved = *source;

@@ -30,7 +30,6 @@ struct kafka_source {
 
 /* OK, or INVALID with the cause, which contains no secret. It parses the PEM texts if `env` has TLS. */
 enum status kafka_source_check(struct env *env, const struct kafka_source *source, struct err *err);
-bool kafka_source_equal(const struct kafka_source *a, const struct kafka_source *b);
 
 struct mirror_source;
 /* Borrows the texts of a mirror's row. */

@@ -77,11 +77,6 @@ bool request_is_granted_on_cluster(const struct request *r, enum acl_operation o
            AUTHORIZER_GRANTED;
 }
 
-bool request_is_from_node(const struct request *r)
-{
-    return r->principal.kind == PRINCIPAL_NODE;
-}
-
 int32_t request_authorized_operations(const struct request *r, enum acl_resource_type type,
                                       struct slice name)
 {

@@ -61,9 +61,6 @@ bool request_may_any_topic(const struct request *r, enum acl_operation operation
  * audit mode, so that the check of the second permission still runs and reports. */
 bool request_is_granted_on_cluster(const struct request *r, enum acl_operation operation);
 
-/* Whether a process of this cluster sent the request on its own behalf. No mode relaxes this. */
-bool request_is_from_node(const struct request *r);
-
 /* The authorized_operations field of a response. */
 int32_t request_authorized_operations(const struct request *r, enum acl_resource_type type,
                                       struct slice name);
