@@ -32,9 +32,8 @@ export function reportUnknownOutcome() {
   if (title !== null) toast(`${title}: ${UNKNOWN} Check before you repeat it.`, "bad", { staysUntilClosed: true });
 }
 
-/** The lines that a command has warned of, except that of a dry run. @param {string} text */
-export const warningLines = (text) =>
-  text.split("\n").filter((line) => line && !/dry run:/i.test(line)).map((line) => line.replace(/^warning: /, ""));
+/** The lines that a command has warned of. @param {string} text */
+export const warningLines = (text) => text.split("\n").filter(Boolean).map((line) => line.replace(/^warning: /, ""));
 
 export class Confirmation {
   /** @type {Map<string, Promise<object[]>>} by their objects */

@@ -135,7 +135,7 @@ export function repairButton(subject, { topic, state, reason }) {
     confirmation: nameConfirmation(topic),
     about: { mirror: subject.name, topic },
     preview: ({ repair }, { dryRun }) => dryRun("mirror/resume", parameters(repair))
-      .then(() => repair === "recopy" && h("p", "Records that the source no longer has are lost for good.")),
+      .then(() => repair === "recopy" && h("p", "Records that the source no longer has are permanently lost.")),
     submit: ({ repair }, change) => change("mirror/resume", parameters(repair)).then(() => `Resumed ${topic}.`),
   }), { kind: "quiet" }), "mirror/resume");
 }
