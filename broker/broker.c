@@ -136,9 +136,12 @@ static void add_to_heartbeat(void *owner, struct arena *a, struct broker_heartbe
     failing_groups_report(b->coordinator, a, &q->failing_groups);
     share_findings_report(b->shares, a, &q->queue_findings);
     findings_report(b, a, q);
-    const char *failure = host_checkpoint_failure(b->node.host);
-    if (failure == NULL) failure = compactor_failure(b->compactor);
-    if (failure != NULL) q->cleanup_failure = arena_slice(a, slice_of_text(failure));
+    struct err why;
+    enum status failure = host_checkpoint_failure(b->node.host, &why);
+    if (failure == STATUS_OK) failure = compactor_failure(b->compactor, &why);
+    if (failure == STATUS_OK) failure = catalog_erase_failure(b->catalog, &why);
+    if (failure != STATUS_OK) q->cleanup_failure = arena_slice(a, slice_of_text(why.text));
+    q->is_cleanup_out_of_space = failure == STATUS_DISK_FULL;
 }
 
 /* A topic that is being deleted can have a successor with the same name. */

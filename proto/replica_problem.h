@@ -19,8 +19,6 @@ enum replica_fault {
 #define REPLICA_PROBLEM_DIVERGED "the leader contradicts a committed entry"
 #define REPLICA_PROBLEM_SHORT_LOG " was durable"
 #define REPLICA_PROBLEM_LOST_JOURNAL "the journal was corrupt or missing"
-/* Among a broker's unknown directories: it begins the reason why one cannot be erased. */
-#define REPLICA_PROBLEM_NOT_ERASED "deleted replica not erased"
 
 static inline bool replica_problem_is(const char *problem, const char *phrase)
 {

@@ -158,6 +158,8 @@ bool catalog_find_hosted(const struct catalog *c, uint64_t raft_group, uint64_t 
                          struct catalog_hosted *out);
 /* Names of folders that are no replica of ours, or are tombstoned: kept, not started. */
 size_t catalog_strangers(const struct catalog *c, const char *const **names);
+/* Why a deleted replica's directory cannot be erased, or OK. */
+enum status catalog_erase_failure(const struct catalog *c, struct err *why);
 /* Replicas whose folders are gone as told, oldest first, until catalog_erased_forget. */
 struct catalog_erased {
     uint64_t raft_group, replica_id;

@@ -111,6 +111,7 @@ struct trash {
     bool is_in_trash;
     struct err
         problem; /* why it is not erased yet, as listed among the strangers; "" = no failure */
+    enum status problem_result;
     struct list renaming; /* catalog.to_rename or catalog.renaming */
     char rename_error[64];
     struct env_job job;

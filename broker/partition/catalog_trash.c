@@ -23,7 +23,6 @@
 #include "broker/partition/catalog_impl.h"
 #include "common/base/array.h"
 #include "common/base/assert.h"
-#include "proto/replica_problem.h"
 
 enum { FILES_AT_ONCE = 8, RENAMES_AT_ONCE = 256, RETRY_MS = 10000 };
 
@@ -270,13 +269,24 @@ static void set_problem(struct trash *t, const char *problem)
                parent_of(t), t->name, problem);
 }
 
+enum status catalog_erase_failure(const struct catalog *c, struct err *why)
+{
+    for (const struct trash *t = c->trash_by_name; t != NULL; t = t->hh.next) {
+        if (t->problem.text[0] == '\0') continue;
+        *why = t->problem;
+        return t->problem_result;
+    }
+    return STATUS_OK;
+}
+
 static void retry_later(struct trash *t)
 {
     char folder[STORAGE_PATH_SIZE];
     struct err problem;
     path_join(folder, parent_of(t), t->name);
     env_failure_explain(t->catalog->env, t->result, folder, &problem);
-    err_wrap(&problem, REPLICA_PROBLEM_NOT_ERASED);
+    err_wrap(&problem, "deleted replica not erased");
+    t->problem_result = t->result;
     set_problem(t, problem.text);
     if (!t->catalog->is_quiet) env_timer_start(t->catalog->env, &t->grace, RETRY_MS, on_grace);
 }

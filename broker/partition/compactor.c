@@ -35,7 +35,10 @@ struct compactor {
     char name[LIMIT_TOPIC_NAME + 16];
     uint64_t begun_ms;
     struct compactor_facts facts;
-    struct err failure; /* of some partition at the last look; empty: of none */
+    struct compaction_failure {
+        enum status result;
+        struct err why;
+    } failure; /* of some partition at the last look */
 };
 
 static void on_look(struct env_timer *t);
@@ -84,9 +87,10 @@ struct compactor_facts compactor_facts(const struct compactor *c)
     return c->facts;
 }
 
-const char *compactor_failure(const struct compactor *c)
+enum status compactor_failure(const struct compactor *c, struct err *why)
 {
-    return c->failure.text[0] != '\0' ? c->failure.text : NULL;
+    if (c->failure.result != STATUS_OK) *why = c->failure.why;
+    return c->failure.result;
 }
 
 /* ---- 1 whose turn it is ---- */
@@ -96,7 +100,7 @@ struct choice {
     struct partition *partition; /* NULL: nobody's */
     struct cleaning plan;
     bool is_any_waiting;
-    struct err *failure;
+    struct compaction_failure *failure;
 };
 
 static bool is_needier(const struct cleaning *a, const struct cleaning *b)
@@ -109,9 +113,12 @@ static void look_at(void *arg, struct partition *p)
     struct choice *best = arg;
     if (partition_spec(p)->config.is_compacted) partition_roll_if_due(p, best->wall_ms);
     struct cleaning plan = partition_cleaning(p, best->wall_ms);
-    if (plan.failure != STATUS_OK)
-        err_set(best->failure, "compaction of %s-%" PRId32 " failed: %s", partition_spec(p)->topic,
-                partition_spec(p)->id.partition, status_text(plan.failure));
+    if (plan.failure != STATUS_OK) {
+        best->failure->result = plan.failure;
+        err_set(&best->failure->why, "compaction of %s-%" PRId32 " failed: %s",
+                partition_spec(p)->topic, partition_spec(p)->id.partition,
+                status_text(plan.failure));
+    }
     if (plan.release_index != 0) {
         replica_release_below(partition_replica(p), plan.release_index);
         best->is_any_waiting = true;
@@ -187,7 +194,7 @@ static void on_look(struct env_timer *t)
 {
     struct compactor *c = CONTAINER_OF(t, struct compactor, look);
     struct choice best = { .wall_ms = env_wall_ms(c->env), .failure = &c->failure };
-    c->failure.text[0] = '\0';
+    c->failure.result = STATUS_OK;
     catalog_each(c->catalog, look_at, &best);
     if (best.partition != NULL)
         begin(c, &best);

@@ -24,7 +24,7 @@ void compactor_wake(struct compactor *c);
 void compactor_stop(struct compactor *c);
 void compactor_free(struct compactor *c);
 struct compactor_facts compactor_facts(const struct compactor *c);
-/* Why the compaction or purge of some partition has failed and is still due, or NULL. */
-const char *compactor_failure(const struct compactor *c);
+/* Why the compaction or purge of some partition has failed and is still due, or OK. */
+enum status compactor_failure(const struct compactor *c, struct err *why);
 
 #endif

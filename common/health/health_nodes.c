@@ -5,7 +5,6 @@
 #include "common/base/limits.h"
 #include "common/base/slow_reason.h"
 #include "common/health/health.h"
-#include "proto/replica_problem.h"
 
 static void add_wiped_controller(struct problems *ps, const struct cluster_status_controller *c,
                                  const char *id)
@@ -97,15 +96,9 @@ static void check_cleanup(struct problems *ps, const struct cluster_status_broke
                           const char *id)
 {
     const char *why = problems_copy(ps, b->cleanup_failure);
-    for (uint32_t i = 0; i < b->strangers.n && why[0] == '\0'; i++) {
-        const char *text = problems_copy(ps, b->strangers.at[i]);
-        if (replica_problem_is(text, REPLICA_PROBLEM_NOT_ERASED)) why = text;
-    }
     if (why[0] != '\0' && problems_add(ps, PROBLEM_BROKER_CLEANUP_FAILING, id,
                                        "broker %s cannot remove deleted records: %s", id, why))
-        remedy_act(ps,
-                   replica_problem_is(why, status_text(STATUS_DISK_FULL)) ? REMEDY_FREE_SPACE
-                                                                          : REMEDY_REPAIR,
+        remedy_act(ps, b->is_cleanup_out_of_space ? REMEDY_FREE_SPACE : REMEDY_REPAIR,
                    REMEDY_BROKER(b->node_id),
                    "fix that cause on broker %s, which retries within ten minutes", id);
 }

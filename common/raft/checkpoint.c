@@ -144,6 +144,7 @@ static void note_failure(const struct replica *r, enum status result)
     if (last_ms != 0 && now_ms < last_ms + QUIET_MS) {
         h->failed_checkpoint.raft_group = r->key.raft_group;
         h->failed_checkpoint.until_ms = now_ms + LISTED_MS;
+        h->failed_checkpoint.result = result;
         err_set(&h->failed_checkpoint.why, "checkpoint failed: %s", cause.text);
     } else if (result != STATUS_DISK_FULL) { /* a full disk is logged elsewhere */
         TRACE_WARN(h->env->trace,
@@ -152,10 +153,11 @@ static void note_failure(const struct replica *r, enum status result)
     }
 }
 
-const char *host_checkpoint_failure(const struct host *h)
+enum status host_checkpoint_failure(const struct host *h, struct err *why)
 {
-    return env_now_ms(h->env) < h->failed_checkpoint.until_ms ? h->failed_checkpoint.why.text
-                                                              : NULL;
+    if (env_now_ms(h->env) >= h->failed_checkpoint.until_ms) return STATUS_OK;
+    *why = h->failed_checkpoint.why;
+    return h->failed_checkpoint.result;
 }
 
 void checkpoint_forget_applied(struct replica *r)

@@ -64,8 +64,8 @@ void host_allow_probes(struct host *h);
 /* `total_bytes` returns what the process has sent in responses so far, which is part of its load. */
 void host_count_responses(struct host *h, uint64_t (*total_bytes)(void *arg), void *arg);
 enum slow_reason host_slow_reason(const struct host *h);
-/* Why a replica's checkpoints keep failing, or NULL. */
-const char *host_checkpoint_failure(const struct host *h);
+/* Why a replica's checkpoints keep failing, or OK. */
+enum status host_checkpoint_failure(const struct host *h, struct err *why);
 /* That peer is slow, so consumers should not be sent to it. */
 bool host_peer_is_slow(struct host *h, int32_t node_id);
 /* That peer has become suspect so recently that the controllers may not know of it yet. */

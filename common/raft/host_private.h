@@ -59,6 +59,7 @@ struct host {
     struct {
         uint64_t raft_group;
         uint64_t until_ms; /* while it counts as failing */
+        enum status result;
         struct err why;
     } failed_checkpoint;
     uint64_t log_ends_ms; /* when record_log_ends last ran */

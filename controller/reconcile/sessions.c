@@ -577,6 +577,7 @@ static void take_facts(struct session *x, const struct broker_heartbeat_request 
     f->is_disk_low = q->disk_free_bytes == 0 && q->disk_total_bytes > 0;
     f->slow_reason = (enum slow_reason)q->slow_reason;
     slice_to_text(q->cleanup_failure, f->cleanup_failure, sizeof f->cleanup_failure);
+    f->is_cleanup_out_of_space = q->is_cleanup_out_of_space;
     f->disk_free_bytes = q->disk_free_bytes;
     f->disk_low_free_bytes = q->disk_low_free_bytes;
     f->image_version = q->image_version;

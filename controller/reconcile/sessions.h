@@ -60,8 +60,9 @@ struct session_facts {
     bool is_disk_low;
     enum slow_reason slow_reason;
     char cleanup_failure[256]; /* as in BrokerHeartbeat */
-    uint64_t image_version;    /* of the metadata that it serves from */
-    uint64_t access_version;   /* of the access tables that it enforces and has on disk */
+    bool is_cleanup_out_of_space;
+    uint64_t image_version;  /* of the metadata that it serves from */
+    uint64_t access_version; /* of the access tables that it enforces and has on disk */
     bool is_shutting_down;
     int32_t feature_level_max;
     const struct broker_file *file; /* NULL for a broker before 0.8.0 */

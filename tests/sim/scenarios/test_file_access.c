@@ -186,15 +186,27 @@ TEST(a_directory_that_cannot_be_renamed_is_erased_despite_a_restart)
     end(f, k);
 }
 
-/* Heals the disk in between. */
-static void expect_failing_cleanup(struct flotilla *f, const char *cause)
+static bool note_action(void *arg, enum remedy_action action, int node)
 {
-    struct sim_operator o = { .f = f, .admin = sysadmin_new(f, "admin") };
+    (void)node;
+    *(enum remedy_action *)arg = action;
+    return false;
+}
+
+/* Heals the disk in between. */
+static void expect_failing_cleanup(struct flotilla *f, const char *cause, enum remedy_action remedy)
+{
+    enum remedy_action advised = REMEDY_ACTIONS;
+    struct sim_operator o = {
+        .f = f, .admin = sysadmin_new(f, "admin"), .act = note_action, .arg = &advised
+    };
     WANT(f, operator_awaits(&o, PROBLEM_BROKER_CLEANUP_FAILING));
     flotilla_run(f, 40000);
     assert_int_not_equal(operator_runs(&o, "cluster status --check"), 0);
     WANT(f, operator_sees(&o, PROBLEM_BROKER_CLEANUP_FAILING));
     if (strstr(o.problem, cause) == NULL) fail_msg("the status says: %s", o.problem);
+    assert_false(operator_step(&o));
+    assert_int_equal(advised, remedy);
     sim_disk_heal(flotilla_disk(f, BROKER(1)));
     WANT(f, operator_resolves(&o, 300000));
     sysadmin_free(o.admin);
@@ -208,7 +220,7 @@ TEST(a_failed_compaction_is_a_problem_until_it_succeeds)
                          SIM_FAULT_FULL, 0);
     WANT(f, kafka_create_compacted(k, "users", 20000, NULL) == 0);
     kafka_writer_keys(kafka_writer_new(k, "w", "users", 0, (struct sim_range){ 200, 400 }), 3);
-    expect_failing_cleanup(f, "compaction of users-0 failed");
+    expect_failing_cleanup(f, "compaction of users-0 failed", REMEDY_FREE_SPACE);
     end(f, k);
 }
 
@@ -221,7 +233,7 @@ TEST(a_failed_checkpoint_is_a_problem_until_it_succeeds)
     sim_disk_fail_always(flotilla_disk(f, BROKER(1)), SIM_OP_CREATE,
                          "data/partitions/*/partition.meta*", SIM_FAULT_DENIED, 0);
     kafka_writer_new(k, "w", "orders", 0, (struct sim_range){ 200, 400 });
-    expect_failing_cleanup(f, "checkpoint failed");
+    expect_failing_cleanup(f, "checkpoint failed", REMEDY_REPAIR);
     end(f, k);
 }
 
@@ -237,7 +249,7 @@ TEST(a_failed_erase_is_reported_until_it_succeeds)
     flotilla_run(f, 25000);
     assert_int_equal(catalog_strangers(flotilla_broker(f, 1)->catalog, &reported), 1);
     assert_non_null(strstr(reported[0], "not erased: data/trash/"));
-    expect_failing_cleanup(f, "not erased: data/trash/");
+    expect_failing_cleanup(f, "not erased: data/trash/", REMEDY_REPAIR);
     await_no_folders(f);
     flotilla_run(f, 100);
     assert_int_equal(catalog_strangers(flotilla_broker(f, 1)->catalog, &reported), 0);
