@@ -207,7 +207,8 @@ struct cleaning cleaning_plan(const struct cleaning_log *log, const struct topic
                                   .purge_offset = log->purge_offset,
                                   .discarded = log->discarded };
     struct cleaning plan = { .below_index = 0 };
-    if (config->is_compacted) plan = plan_compaction(log, config, now_ms);
+    if (config->is_compacted && !config->is_retention_paused)
+        plan = plan_compaction(log, config, now_ms);
     if (log->discarded != NULL) plan = plan_queue(log, config);
     if (purged != NULL && purged->last_index >= plan.release_index)
         plan.release_index = purged->last_index + 1;

@@ -16,7 +16,7 @@ static void health_of_retention(struct problems *ps, const struct cluster_status
     if (s->is_retention_paused &&
         problems_add(
             ps, PROBLEM_RETENTION_PAUSED, "",
-            "retention deletes nothing, because a forced recovery of the controllers may have undone a longer one"))
+            "retention and compaction delete nothing, because a forced recovery of the controllers may have revived older settings"))
         remedy_run(ps,
                    &(struct remedy_command){
                        .description =

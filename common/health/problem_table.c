@@ -377,7 +377,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_RETENTION_PAUSED] = {
         "retention_paused", PROBLEM_SEVERITY_WARNING, "cluster",
-        .meaning = "Retention deletes nothing since a forced recovery of the controllers.",
+        .meaning = "Retention and compaction delete nothing since a forced recovery of the controllers.",
         .remedy = "Check the topics' settings, then run `flotilla cluster config --unset retention.paused`.",
         .page = "operations/recover-controllers.md",
     },

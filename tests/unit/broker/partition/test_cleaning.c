@@ -53,6 +53,16 @@ TEST(a_log_is_due_when_enough_of_it_is_new)
     assert_int_equal(plan(&g).below_index, 0); /* nothing is new */
 }
 
+/* A forced recovery can revive an old cleanup.policy=compact. */
+TEST(paused_retention_also_pauses_compaction)
+{
+    struct given g;
+    given(&g);
+    assert_int_not_equal(plan(&g).below_index, 0);
+    g.config.is_retention_paused = true;
+    assert_int_equal(plan(&g).below_index, 0);
+}
+
 TEST(what_raft_still_needs_waits_for_its_checkpoint)
 {
     struct given g;
