@@ -284,3 +284,23 @@ def test_produce_and_follow_are_exactly_once_and_in_order_when_a_leader_is_kille
     finally:
         victim.start()
         victim.wait_ready()
+
+
+def test_trim_sends_one_request_to_each_leader_and_repeats_only_what_failed(cluster, proxies):
+    topic = spread_topic(cluster, 4)
+    for partition in range(12):
+        write(cluster, topic, partition, "ab")
+    assert proxies.run("topic", "trim", topic, "--to", 1, "--yes").returncode == 0
+    assert proxies.counts()["DeleteRecords"] == 3
+    assert cluster.flotilla("consume", topic) == "b\n" * 12
+
+    def refuse_partition_4(_, response):
+        for row in response["topics"][0]["partitions"]:
+            row["error_code"] = INVALID_RECORD if row["index"] == 4 else 0
+
+    proxies.forget()
+    proxies.edit("DeleteRecords", refuse_partition_4)
+    done = proxies.run("topic", "trim", topic, "--to", "end", "--yes")
+    assert done.returncode == 1 and f"cannot trim {topic}-4" in done.stderr
+    assert [int(line.split()[1]) for line in done.stdout.splitlines()[1:]] == [0, 1, 2, 3, *range(5, 12)]
+    assert proxies.counts()["DeleteRecords"] == 4
