@@ -6,6 +6,7 @@
 #ifndef FLOTILLA_RAFT_HEALTH_H
 #define FLOTILLA_RAFT_HEALTH_H
 
+#include "common/base/err.h"
 #include "common/base/slow_reason.h"
 #include "common/raft/delay_meter.h"
 #include "common/raft/saturation.h"
