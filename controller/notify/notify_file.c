@@ -91,10 +91,10 @@ static bool find_receiver(struct parser *p, struct slice name)
 static enum config_shape on_key(struct config_reader *r, const char *path, struct config_mark mark)
 {
     struct parser *p = CONTAINER_OF(r, struct parser, reader);
+    text_add(&p->settings, "%s:\n", path);
     struct slice rest = slice_of_text(path);
     p->mark = mark;
     p->receiver = &p->file->heartbeat;
-    text_add(&p->settings, "%s:\n", path);
     if (!slice_take_prefix(&rest, "receivers.")) {
         if (!find_key(p, path, KEY_NAME, KEY_CA)) return CONFIG_SHAPE_REFUSED;
         return p->key == KEY_RECEIVERS ? CONFIG_SHAPE_SECTION : CONFIG_SHAPE_VALUE;
