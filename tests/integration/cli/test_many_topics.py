@@ -7,7 +7,7 @@ import re
 
 import pytest
 from cluster import let_http_cache_expire
-from wire import Connection, WireError, record_batch
+from wire import Connection
 
 USAGE, TIMED_OUT, NOT_FOUND, EXISTS = 2, 3, 4, 5
 MANY = 20

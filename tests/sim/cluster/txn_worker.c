@@ -411,7 +411,9 @@ static void take_position(struct session *s, const struct response *r)
     struct txn_workload *w = s->worker->w;
     if (r->serial != TXN_NONE)
         txn_history_decide(w, r->serial, FATE_COMMITTED, "OffsetFetch returned its offset");
-    if (r->offset != (r->serial == TXN_NONE ? -1 : w->history.attempts[r->serial].inputs_end))
+    /* Once another worker has committed, a partition without a commit can start at its log start. */
+    if (r->serial == TXN_NONE ? r->offset != -1 && r->offset != 0
+                              : r->offset != w->history.attempts[r->serial].inputs_end)
         TXN_FAIL(w, "T8: transaction %" PRIu32 " did not commit offset %" PRId64, r->serial,
                  r->offset);
     s->state.position = r->serial;

@@ -3,6 +3,7 @@
 #include "proto/gen/init_producer_id.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirrored_group_story.h"
+#include "tests/sim/cluster/sim_operator.h"
 
 TEST_FIXTURE(set_up, mirror_story_end)
 
@@ -278,8 +279,13 @@ TEST_WITH(coordinator_that_missed_a_failover_skips_no_local_record, NULL, mirror
     EVENTUALLY(copied("t") == 2);
     struct flotilla *f = t.target.f;
     int coordinator = flotilla_partition_leader(f, "__consumer_offsets", 0);
-    int leader = flotilla_partition_leader(f, "t", 0);
-    assert_int_not_equal(coordinator, leader);
+    int leader = coordinator % 3 + 1;
+    struct sim_operator op = { f, .admin = TARGET->admin };
+    assert_int_equal(operator_runs(&op, "partition reassign t-0 --brokers %d,%d,%d --wait", leader,
+                                   leader % 3 + 1, coordinator),
+                     0);
+    assert_int_equal(operator_runs(&op, "partition elect t-0 --wait"), 0);
+    EVENTUALLY(flotilla_partition_leader(f, "t", 0) == leader);
     sim_cut(flotilla_process(f, BROKER(leader)), flotilla_process(t.source.f, BROKER(1)),
             SIM_BOTH_WAYS);
     assert_int_equal(produce_one(SOURCE, "t"), 0);

@@ -50,6 +50,7 @@ static void create_with_objects(const char *topic, char id[UUID_TEXT_SIZE])
     struct arena arena;
     struct cluster_status_response status;
     create(w.k, topic, 1, 1);
+    flotilla_run(w.f, 1000); /* The controllers claim the bucket only while it is empty. */
     arena_init(&arena, SIZE_MAX);
     WANT(w.f, sysadmin_status(w.admin, &arena, &status));
     for (uint32_t i = 0; i < status.partitions.n; i++)

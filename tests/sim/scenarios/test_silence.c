@@ -17,6 +17,7 @@ static void kill_a_broker_with_controllers(void *controllers, uint64_t seed)
     struct kafka *k = kafka_new(f, "client", (const int[]){ 1, 0 });
     enum sim_crash how = seed % 2 == 0 ? SIM_KILL : SIM_POWER_LOSS;
     create(k, TOPIC, 4, 3);
+    flotilla_run(f, 1000); /* until the brokers have stored metadata, with which they can restart */
     int leader = flotilla_leader(f);
     flotilla_kill(f, BROKER(1 + (int)rng_below(&rng, (uint64_t)flotilla_brokers(f))), how);
     for (int i = 0; i < *(const int *)controllers; i++)

@@ -126,6 +126,7 @@ static void lose_object(void *arg, enum bucket_verb verb, const char *key)
 TEST(a_bucket_that_acknowledges_and_loses_objects_costs_no_record)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
+    flotilla_run(t->f, 1000); /* until the controllers have claimed the bucket */
     sim_bucket_options(t->bucket)->on_write = lose_object;
     sim_bucket_options(t->bucket)->arg = t;
     tiered_produce(t, 0, 5);

@@ -76,6 +76,7 @@ TEST(who_cannot_have_a_producer_id_yet_is_told_to_ask_again)
     struct writer w;
     int64_t id;
     int16_t epoch;
+    flotilla_run(s->f, 2000); /* The broker stores its metadata, to start without a controller. */
     flotilla_kill(s->f, CONTROLLER(1), SIM_KILL);
     flotilla_kill(s->f, BROKER(1), SIM_KILL);
     sim_disk_remove(flotilla_disk(s->f, BROKER(1)), "data/producer-ids");
