@@ -21,9 +21,10 @@ bool confirm_is_explicit(const struct cli *cli)
     return args_has(cli->args, "yes") || is_interactive(cli);
 }
 
+/* The console also asks this about commands that have no --yes. */
 bool confirm_will_ask(const struct cli *cli)
 {
-    return !args_has(cli->args, "yes") && is_interactive(cli);
+    return is_interactive(cli) && !args_has(cli->args, "yes");
 }
 
 static bool read_yes(int fd)

@@ -166,11 +166,11 @@ static int preview_again(struct cli *cli, const struct args *args, bool is_json,
 
 int stakes_check(struct cli *cli, const struct args *args, const json_t *shown, json_t **present)
 {
+    if (rule_of(args->command).is_exempt) return CLI_DONE;
     bool is_on_terminal = confirm_will_ask(cli);
     const char *key = NULL, *unseen = NULL;
     struct printed printed = { 0 };
     json_t *sentence = NULL;
-    if (rule_of(args->command).is_exempt) return CLI_DONE;
     stakes_begin();
     int failed = preview_again(cli, args, true, &printed);
     /* A button without a dialog has shown nothing, and is refused only for a loss. */

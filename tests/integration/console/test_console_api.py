@@ -63,6 +63,11 @@ def test_request_that_fails_one_check_changes_nothing(shared_cluster, console, h
     assert "forged" not in [row["topic"] for row in console.call("topic/list")]
 
 
+def test_a_previewed_action_whose_command_asks_no_question_can_be_confirmed(console):
+    assert console.post("cluster/rebalance", {"options": {"dry-run": True}}).status == 200
+    assert console.post("cluster/rebalance", {"stakes": {}}).status == 200
+
+
 def test_session_ends_at_logout_and_rejects_the_token_of_another(controller, console):
     other = ConsoleClient.with_token(controller)
     assert console.post("cluster", headers={"X-CSRF-Token": other.headers["X-CSRF-Token"]}).status == 403
