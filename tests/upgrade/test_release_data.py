@@ -66,7 +66,9 @@ def test_data_of_the_release_is_read_back_before_and_after_finalizing(tmp_path, 
         assert workload.new_producer_id(cluster) != manifest["producer_id"]
         if level >= 2:
             level_2_data.resume(cluster, manifest)
-        if level >= 6:  # the bucket remembers the addresses of the recording, so this cluster looks like a copy
+        # This cluster has other addresses than the recording, so it can look like a copy. Its bucket has no heartbeat
+        # at level 3, and one with the old addresses from level 6.
+        if level == 3 or level >= 6:
             eventually("the prefix is claimed", lambda: cluster.flotilla("remote", "claim", "--yes"), 120, pause=1)
         if level >= 3:
             level_3_data.resume(cluster)

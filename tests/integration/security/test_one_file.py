@@ -44,7 +44,8 @@ def test_a_ca_counts_only_while_most_brokers_trust_it(cluster, holder):
     eventually("the CA that one broker has kept is out of force", lambda: not admits(cluster, "broker3", certs), 60)
     cluster.wait_line("broker3", "session closed .*most nodes do not trust the CA.*", 60)
     assert admits(cluster, "broker3", cluster.admin)
-    assert "have different tls.ca entries" in cluster.flotilla("cluster", "status")
+    eventually("the status names the difference",
+               lambda: "have different tls.ca entries" in cluster.flotilla("cluster", "status"))
     trust(cluster, "broker3", cluster.ca)
 
 
