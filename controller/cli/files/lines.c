@@ -78,7 +78,7 @@ static enum status read_some(struct lines *l, uint8_t *to, size_t room, size_t *
 }
 
 /* A writer that had filled the pipe gets a moment to fill it again, because a fill may be larger. */
-static enum status read_bytes(struct lines *l)
+static enum status read_unconverted(struct lines *l)
 {
     size_t before = l->end;
     enum status s = read_some(l, l->bytes, l->capacity, &l->end);
@@ -94,7 +94,7 @@ static enum status read_bytes(struct lines *l)
 
 static enum status read_more(struct lines *l)
 {
-    if (!l->converts_utf16 || l->decoder.unit_bytes == 1) return read_bytes(l);
+    if (!l->converts_utf16 || l->decoder.unit_bytes == 1) return read_unconverted(l);
     enum status s = read_some(l, l->undecoded, sizeof l->undecoded, &l->undecoded_n);
     struct slice in = slice_of(l->undecoded, l->undecoded_n);
     if (s != STATUS_OK) return s;
