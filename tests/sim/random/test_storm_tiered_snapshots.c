@@ -270,7 +270,8 @@ TEST(an_orphan_stays_until_every_voter_has_followed_the_leader)
     restore_story_begin(1, 1, BROKERS);
     create_tiered("events", "delete");
     upload_objects("events", 1);
-    char *orphan = key_of("events", 0), *nonce_end = orphan + strlen(orphan) - 1;
+    char *orphan = key_of("events", 0),
+         *nonce_end = strrchr(orphan, '-') - 1; /* the arrival time follows */
     *nonce_end = *nonce_end == '0' ? '1' : '0';
     int leader = BROKER(flotilla_partition_leader(HERE->f, "events", 0));
     flotilla_kill(HERE->f, leader, SIM_KILL);

@@ -431,6 +431,7 @@ static void create_standby(void)
 TEST(return_brings_back_the_dead_letters_that_only_the_primary_has_redriven)
 {
     mirror_story_begin(1, NULL, NULL);
+    require_at_source("topic create dlq.jobs --partitions 1 --wait"); /* so that it is no queue */
     fail_ten_jobs();
     create_standby();
     require("mirror failover m --yes --timeout 40s");

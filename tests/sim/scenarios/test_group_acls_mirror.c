@@ -66,6 +66,16 @@ TEST(a_copied_deny_passes_the_check_only_while_the_groups_claim_is_in_force)
     restart_broker(1, READS_GROUPS);
     expect_armed(false);
     assert_non_null(strstr(here.error, "accepts OAuth tokens without"));
+
+    /* A broker that hears no controller goes on ignoring the claim that the others put in force. */
+    sim_cut(flotilla_process(t.target.f, BROKER(3)), flotilla_process(t.target.f, CONTROLLER(1)),
+            SIM_BOTH_WAYS);
+    flotilla_stop(t.target.f, BROKER(2));
+    flotilla_reconfigure(t.target.f, BROKER(2), (const char *const[]){ READS_GROUPS, NULL });
+    flotilla_start(t.target.f, BROKER(2));
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    assert_true(operator_sees(&here, PROBLEM_GROUP_DENY_DISARMED));
+    sim_heal_all(flotilla_sim(t.target.f));
     restart_broker(2, READS_GROUPS);
     expect_armed(true);
     assert_false(is_marked("acl list Group:staff -o json"));

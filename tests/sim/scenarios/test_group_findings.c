@@ -12,6 +12,7 @@
 #include "common/history/history.h"
 #include "common/raft/host_private.h"
 #include "controller/api/status.h"
+#include "controller/controller.h"
 #include "proto/gen/consumer_group_heartbeat.h"
 #include "proto/gen/offset_commit.h"
 #include "tests/lib/c/test.h"
@@ -369,9 +370,24 @@ TEST(lag_is_measured_without_waking_a_raft_group_and_is_unknown_without_a_leader
     arena_close(&w.arena);
 }
 
-TEST(lag_counts_from_where_a_recovery_has_cut_the_log)
+/* From level 8 a recovery leaves a gap, so no offset is used twice. */
+static int set_up_at_level_7(void **state)
 {
-    struct scene *s = *state;
+    struct scene *s = *state = calloc(1, sizeof *s);
+    s->f = flotilla_new(1, &(struct flotilla_opts){
+                               .controllers = 3,
+                               .brokers = NODES,
+                               .broker_sets = { "offsets.topic.num.partitions=1" } });
+    flotilla_start_all(s->f);
+    flotilla_controller(s->f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_7;
+    flotilla_settle(s->f, SETTLE_MS);
+    assert_int_equal(cluster_feature_level(flotilla_broker(s->f, 1)->cluster), FEATURE_LEVEL_7);
+    s->k = kafka_new(s->f, "client", (int[]){ 1, 2, 3, 0 });
+    return 0;
+}
+
+static void count_lag_after_a_recovery(struct scene *s)
+{
     struct world w;
     open_world(&w, s);
     struct sim_operator o = { .f = s->f, .admin = sysadmin_new(s->f, "recoverer") };
@@ -387,6 +403,16 @@ TEST(lag_counts_from_where_a_recovery_has_cut_the_log)
     assert_int_equal(total_lag(s).records, 40 + 10);
     sysadmin_free(o.admin);
     arena_close(&w.arena);
+}
+
+TEST_WITH(lag_counts_from_where_a_recovery_has_cut_the_log, set_up_at_level_7, scene_teardown)
+{
+    count_lag_after_a_recovery(*state);
+}
+
+TEST(lag_leaves_out_the_gap_of_a_recovery)
+{
+    count_lag_after_a_recovery(*state);
 }
 
 static struct cluster_status_response status_of(struct world *w)
