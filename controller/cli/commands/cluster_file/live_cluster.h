@@ -1,0 +1,94 @@
+/* What a running cluster holds, as declarations, and what else a plan must know about it. It is read
+ * with a few large requests, and changes nothing. The cluster may be a plain Kafka.
+ *
+ * The declarations have these keys:
+ *
+ *   cluster   settings: those that were set for all brokers, with `authorization` if it was
+ *   topic     partitions, replication, deliver-to, check-topic; settings: its other own ones
+ *   queue     the options of `queue config` with the values in force; dead-letters, max-attempts and
+ *             lag-limit only if they are set; settings: the other own ones of its group
+ *   group     settings: its own ones, as they are stored
+ *   schema    compatibility, normalize, mode and alias, if the subject sets them itself
+ *   user      nothing
+ *   quota     the options that choose the clients; settings: the limits, as plain numbers
+ *
+ * `replication` is what the topic has once the running moves and operations have ended.
+ *
+ * Owned by a command. Everything in it stays valid until it is closed. */
+#ifndef FLOTILLA_CLI_LIVE_CLUSTER_H
+#define FLOTILLA_CLI_LIVE_CLUSTER_H
+
+#include "common/security/acl.h"
+#include "controller/cli/client/cli.h"
+#include "controller/cli/commands/cluster_file/declarations.h"
+#include "proto/gen/describe_mirrors.h"
+
+/* Names are listed in any case, but settings are read only for the objects in the scope. */
+struct live_scope {
+    /* For a plan: the objects that these name, and each dead-letter queue or topic and each target
+     * of these. A hidden one is told from an absent one. Mirrors and a restore are looked up too. */
+    const struct declarations *files;
+    /* For an export, if `files` is NULL. Without a pattern, every name is included. */
+    struct string_array patterns, excludes;
+};
+
+enum live_state {
+    LIVE_ABSENT,
+    LIVE_PRESENT,  /* a group and the cluster are present also without settings */
+    LIVE_UNKNOWN,  /* it is hidden from the caller, or could not be read */
+    LIVE_CONFLICT, /* the name belongs to another kind: a queue or its part, or a topic that is no queue */
+};
+
+struct live_object {
+    enum live_state state;
+    const struct declaration *declaration; /* only with LIVE_PRESENT */
+    const char *reason; /* only with the last two states: a clause, as in "it is an SQS queue" */
+};
+
+struct live_cluster {
+    /* A topic or queue outside the scope is declared too, but without keys. Internal topics and the
+     * parts of queues are not. A topic that an operator has made a queue is declared as both. */
+    struct declarations set;
+    ARRAY_OF(struct acl_binding) acls; /* all of them */
+    bool has_authorizer;               /* false: the cluster refuses ACLs */
+    /* Why a whole kind could not be listed, or NULL. */
+    const char *unlisted[DECLARED_KINDS_N];
+    /* Maps each subject in the scope that has a version to the registry's object of its latest one. */
+    json_t *latest_schemas;
+    const char *cluster_id;
+    bool is_flotilla;
+    int32_t default_replication;
+
+    /* The rest is read only for a plan. */
+    const char *caller;  /* as in "User:ci"; NULL if only the server can tell, as for a token */
+    const char *restore; /* what a running restore is doing, or NULL */
+    /* Why it is unknown whether a mirror or a restore runs, or NULL. */
+    const char *unknown_activity;
+    struct describe_mirrors_mirror_array mirrors;
+
+    /* private */
+    json_t *unknown[DECLARED_KINDS_N], *conflicts[DECLARED_KINDS_N]; /* from names to reasons */
+    json_t *remarks[DECLARED_KINDS_N]; /* from names to lists of what no key expresses */
+};
+
+/* An empty cluster. */
+void live_cluster_init(struct live_cluster *live);
+void live_cluster_close(struct live_cluster *live);
+/* Returns an enum cli_exit, and has printed the reason for a failure. A denial is no failure: it
+ * makes objects unknown. The command needs the option --listener. */
+int live_cluster_read(struct cli *cli, struct live_scope scope, struct live_cluster *live);
+
+/* For a name in the scope, in constant time. Not for ACLs, quotas and subscriptions. */
+struct live_object live_cluster_find(const struct live_cluster *live, enum declaration_kind kind,
+                                     const char *name);
+/* The value that a new queue has for this option, or NULL if it has none. */
+const char *live_queue_default(const char *option);
+
+/* The mirror that still decides this object, whether or not it exists here, or NULL. The name is
+ * ignored for the cluster and for quotas. */
+const char *live_cluster_mirror_of(const struct live_cluster *live, enum declaration_kind kind,
+                                   const char *name);
+const char *live_cluster_mirror_of_acl(const struct live_cluster *live,
+                                       const struct acl_binding *acl);
+
+#endif
