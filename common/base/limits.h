@@ -146,6 +146,19 @@
 #define LIMIT_DEDUP_ID_BYTES 512
 /* Ids that one partition has stored within five minutes. More: the error of a full queue. */
 #define LIMIT_DEDUP_IDS 1048576
+/* The subscriptions of one queue, or one policy. A string of Kafka's protocol can hold it. More:
+ * INVALID_CONFIG. */
+#define LIMIT_LONG_SETTING_BYTES 32000
+/* The topics that one queue subscribes to. More: INVALID_CONFIG. */
+#define LIMIT_SUBSCRIPTIONS_PER_QUEUE 250
+/* The queues that one topic feeds. Its leaders apply every filter to every record. More:
+ * POLICY_VIOLATION. */
+#define LIMIT_SUBSCRIPTIONS_PER_TOPIC 1000
+/* One message of Publish, and all of a PublishBatch, as at Amazon. More: InvalidParameter or
+ * BatchRequestTooLong. */
+#define LIMIT_SNS_MESSAGE_BYTES KIB(256)
+/* The name of an SNS topic, which leaves room for SNS_TOPIC_SUFFIX. More: InvalidParameter. */
+#define LIMIT_SNS_TOPIC_NAME 245
 /* host:port text */
 #define LIMIT_ADDRESS 272
 

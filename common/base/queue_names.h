@@ -9,6 +9,11 @@
 #define SQS_STAGING_SUFFIX ".sqs-delayed"
 /* After the name of a dead-letter topic: the group whose progress is that of its redrives. */
 #define REDRIVE_GROUP_SUFFIX ".redriven"
+/* After the name of a queue: the share group whose progress is that of its subscriptions. */
+#define FEED_GROUP_SUFFIX ".sqs-feed"
+/* After the name of an SNS topic, because applications give queues and topics equal names. The FIFO
+ * topic "orders.fifo" is "orders.fifo.sns". */
+#define SNS_TOPIC_SUFFIX ".sns"
 /* The metadata of the commits of `flotilla consume`. It only prints records, so they finish no job. */
 #define CLI_COMMIT_METADATA "flotilla consume"
 

@@ -14,11 +14,19 @@
 #define SQS_SETTING_DELAY SQS_SETTING_PREFIX "delay.ms"
 #define SQS_SETTING_MESSAGE_BYTES SQS_SETTING_PREFIX "max.message.bytes"
 #define SQS_SETTING_MODIFIED SQS_SETTING_PREFIX "modified.ms"
+#define SQS_SETTING_POLICY SQS_SETTING_PREFIX "policy"
 #define SQS_SETTING_REDRIVE_ARN SQS_SETTING_PREFIX "redrive.arn.prefix"
 #define SQS_SETTING_TAGS SQS_SETTING_PREFIX "tags"
 #define SQS_SETTING_THROUGHPUT_LIMIT SQS_SETTING_PREFIX "throughput.limit"
 #define SQS_SETTING_VISIBILITY SQS_SETTING_PREFIX "visibility.ms"
 #define SQS_SETTING_WAIT SQS_SETTING_PREFIX "wait.ms"
+
+/* An SNS topic has these, and also SQS_SETTING_POLICY, _TAGS, _CONTENT_DEDUP and _DEDUP_SCOPE. */
+#define SNS_SETTING_PREFIX "flotilla.queue.sns."
+#define SNS_SETTING_CREATED SNS_SETTING_PREFIX "created.ms"
+#define SNS_SETTING_DISPLAY_NAME SNS_SETTING_PREFIX "display.name"
+/* The retention.ms and segment.ms of a new SNS topic. Subscriptions hold back what they still need. */
+enum { SNS_RETENTION_MS = 3600 * 1000 };
 
 /* The values of SQS_SETTING_DEDUP_SCOPE and SQS_SETTING_THROUGHPUT_LIMIT, as SQS spells them. */
 #define SQS_SCOPE_QUEUE "queue"

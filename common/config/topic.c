@@ -11,7 +11,7 @@
 #include "common/base/feature_level.h"
 #include "common/base/limits.h"
 #include "common/base/utf8.h"
-#include "common/config/queue_tags.h"
+#include "common/config/long_setting.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
 
@@ -189,6 +189,12 @@ static const struct row rows[] = {
                 "retention.ms then deletes no unfinished record, and retention.bytes rejects new records. "
                 "Consumer groups keep their unread records for as long as they would without it." },
       FIELD(has_queue_retention) },
+    { { SNS_SETTING_CREATED, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
+        "When SNS's CreateTopic created the topic, as Unix time. It is fixed, and implies one partition, "
+        "append times and no compaction.", 0, INT64_MAX },
+      FIELD(sns_created_ms) },
+    { .option = { SNS_SETTING_DISPLAY_NAME, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
+        .help = "The SNS topic's DisplayName." } },
     { .option = { SQS_SETTING_CONTENT_DEDUP, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
         .help = "The FIFO queue's ContentBasedDeduplication." } },
     { { SQS_SETTING_CREATED, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
@@ -206,6 +212,8 @@ static const struct row rows[] = {
         "The queue's MaximumMessageSize.", 1024, 1048576 } },
     { .option = { SQS_SETTING_MODIFIED, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
         "When an SQS client last set the queue's attributes, as Unix time.", 0, INT64_MAX } },
+    { .option = { SQS_SETTING_POLICY, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
+        .help = "The Policy of the queue or SNS topic. It grants nothing, because ACLs decide." } },
     { .option = { SQS_SETTING_REDRIVE_ARN, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
         .help = "What precedes the name of the dead-letter queue in the queue's RedrivePolicy, if a client "
                 "gave another region or account." } },
@@ -218,6 +226,9 @@ static const struct row rows[] = {
         "The queue's VisibilityTimeout.", 0, 43200000 } },
     { .option = { SQS_SETTING_WAIT, TOPIC_OPTION_INT, "0", NULL, TOPIC_OPTION_HONOURED,
         "The queue's ReceiveMessageWaitTimeSeconds.", 0, 20000 } },
+    { .option = { TOPIC_QUEUE_SUBSCRIPTIONS, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
+        .help = "The topics that feed the queue, with their filters. Change it with `flotilla queue "
+                "subscribe` and `flotilla queue unsubscribe`." } },
     { { TOPIC_SILENCE_LIMIT, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
         "How long the topic may go without a write before the status lists it. 0 means no limit.", 0, INT64_MAX },
       FIELD(silence_limit_ms) },
@@ -361,6 +372,7 @@ static bool is_in_config(const struct topic_option *option)
 {
     return option->support == TOPIC_OPTION_HONOURED && !is_replica_list(option) &&
            !topic_option_is_staging(option) && strcmp(option->name, TOPIC_FENCED_BY) != 0 &&
+           !topic_option_is_long(option) &&
            (strstr(option->name, SQS_SETTING_PREFIX) == NULL || row_of(option)->position != 0);
 }
 
@@ -610,8 +622,7 @@ static bool parse_text(const struct topic_option *o, struct topic_value *v, stru
     case TOPIC_OPTION_STRING:
         if (is_named(o, TOPIC_QUEUE_GROUP)) return parse_queue_group(v, expected);
         if (is_named(o, SQS_SETTING_REDRIVE_ARN)) return parse_arn_prefix(v, expected);
-        if (is_named(o, SQS_SETTING_TAGS))
-            return queue_tags_check(slice_of_text(v->text), expected);
+        if (topic_option_is_long(o)) return long_setting_check(o, slice_of_text(v->text), expected);
         if (is_named(o, TOPIC_FENCED_BY)) return true;
         if (topic_option_is_staging(o)) return parse_topic_name(v, expected);
         if (row_of(o)->choices == strategies && strategy_index(v->text) >= 0) return true;
@@ -685,6 +696,9 @@ enum status topic_value_change_list(const struct topic_option *option, const cha
 int32_t topic_value_feature_level(const struct topic_option *option, const char *value)
 {
     bool is_new = is_named(option, TOPIC_FENCED_BY) || is_named(option, TOPIC_SILENCE_LIMIT) ||
+                  is_named(option, TOPIC_QUEUE_SUBSCRIPTIONS) ||
+                  is_named(option, SQS_SETTING_POLICY) ||
+                  strstr(option->name, SNS_SETTING_PREFIX) != NULL ||
                   (is_named(option, STAGING_CHECK_MAX) && strcmp(value, "-1") == 0);
     return is_new ? FEATURE_LEVEL_8 : FEATURE_LEVEL_PREVIOUS;
 }

@@ -18,6 +18,7 @@
 #define TOPIC_QUEUE_RETENTION "flotilla.queue.retention"
 #define TOPIC_QUEUE_PERIOD "flotilla.queue.period.ms"
 #define TOPIC_QUEUE_DEDUPLICATE "flotilla.queue.deduplicate"
+#define TOPIC_QUEUE_SUBSCRIPTIONS "flotilla.queue.subscriptions" /* see subscriptions.h */
 #define TOPIC_FENCED_BY "flotilla.fenced.by"
 #define TOPIC_SILENCE_LIMIT "flotilla.silence.limit.ms"
 #define TOPIC_KEY_VALIDATION "flotilla.key.schema.validation"
@@ -58,6 +59,9 @@ enum topic_kind {
     TOPIC_QUEUE, /* it has queue retention, or a group for SQS clients */
     TOPIC_STAGING,
     TOPIC_INTERNAL,
+    /* CreateTopic has created it. It has one partition, append times, no compaction and no queue
+     * retention. It is a FIFO topic if it deduplicates. */
+    TOPIC_SNS,
 };
 
 /* What a topic is for. Only topic_role_resolve (topic_role.h) sets it. A further property that
@@ -103,6 +107,7 @@ struct topic_config {
     enum subject_strategy key_strategy, value_strategy;
     char queue_group[TOPIC_QUEUE_GROUP_BYTES_MAX + 1]; /* "": SQS clients cannot use it */
     int64_t sqs_created_ms;                            /* 0 unless CreateQueue has created it */
+    int64_t sns_created_ms;                            /* 0 unless it is an SNS topic */
     int64_t sqs_delay_ms;                              /* the queue's DelaySeconds */
     int64_t queue_period_ms;  /* as stored; 0: none. role.period_ms is in force. */
     int64_t silence_limit_ms; /* 0: none */

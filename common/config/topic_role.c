@@ -47,6 +47,15 @@ static void resolve_deduplication(struct topic_config *c)
     c->is_compacted = false;
 }
 
+static void resolve_sns_topic(struct topic_config *c)
+{
+    c->role.kind = TOPIC_SNS;
+    c->is_log_append_time = true;
+    c->is_deleted |= c->is_compacted;
+    c->is_compacted = c->has_queue_retention = false;
+    memset(c->queue_group, 0, sizeof c->queue_group);
+}
+
 void topic_role_resolve(struct topic_config *c, struct uuid topic_id, struct slice name,
                         bool is_internal)
 {
@@ -55,7 +64,10 @@ void topic_role_resolve(struct topic_config *c, struct uuid topic_id, struct sli
     if (is_internal) c->role.kind = TOPIC_INTERNAL;
     if (c->role.kind == TOPIC_ORDINARY) {
         if (c->has_deduplication) resolve_deduplication(c);
-        resolve_queue(c);
+        if (c->sns_created_ms != 0)
+            resolve_sns_topic(c);
+        else
+            resolve_queue(c);
         c->role.is_fifo =
             c->role.deduplicates && c->role.kind == TOPIC_QUEUE && topic_name_has_fifo_suffix(name);
     } else {

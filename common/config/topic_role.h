@@ -1,4 +1,4 @@
-/* Decides what a topic is: an ordinary topic, a queue, a staging topic or an internal topic. A broker
+/* Decides what a topic is: an ordinary topic, a queue, or an SNS, staging or internal topic. A broker
  * calls it whenever the topic's metadata changes, and other code reads only the result.
  *
  * Nothing here has effects, and any thread may call it. */
