@@ -2,12 +2,10 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <unictype.h>
-#include <uniname.h>
 #include <yaml.h>
 
 #include "common/base/assert.h"
-#include "common/base/utf8.h"
+#include "common/config/yaml_fault.h"
 
 enum { PATH_SIZE = 96, DEPTH_MAX = 8, KEYS_MAX = 256 };
 
@@ -30,72 +28,36 @@ struct walk {
     struct seen seen[KEYS_MAX];
 };
 
-static struct config_mark mark_of(yaml_mark_t mark)
-{
-    return (struct config_mark){ .line = (int)mark.line + 1, .column = (int)mark.column + 1 };
-}
-
 static bool fault(struct walk *w, const char *what)
 {
-    w->reader->on_fault(w->reader, w->path, mark_of(w->event.start_mark), what);
+    w->reader->on_fault(w->reader, w->path, yaml_fault_mark(w->event.start_mark), what);
     return false;
 }
 
-/* The structure is wrong at `mark`. An editor may not show the cause, so the message also names the last
- * tab, unusual space or invisible character up to the next line. */
+/* The structure is wrong at `mark`. */
 static bool structure_fault(struct walk *w, const char *path, struct config_mark mark,
                             const char *what)
 {
-    char text[512], name[UNINAME_MAX];
-    int line = 1;
-    snprintf(text, sizeof text, "%s", what);
-    for (struct slice rest = w->text; rest.n > 0 && line <= mark.line + 1;) {
-        uint32_t c;
-        size_t n = utf8_decode(rest, &c);
-        slice_take(&rest, n > 0 ? n : 1);
-        line += c == '\n';
-        if (c == '\t' || (c != ' ' && (uc_is_general_category(c, UC_CATEGORY_Zs) ||
-                                       uc_is_general_category(c, UC_CATEGORY_Cf))))
-            snprintf(text, sizeof text, "%s; line %d contains a %s", what, line,
-                     c == '\t' ? "tab" : unicode_character_name(c, name));
-    }
-    w->reader->on_fault(w->reader, path, mark, text);
+    struct err said;
+    err_set(&said, "%s", what);
+    yaml_fault_add_hidden_cause(w->text, mark.line, &said);
+    w->reader->on_fault(w->reader, path, mark, said.text);
     return false;
 }
 
 /* The current event is not what its key needs. */
 static bool shape_fault(struct walk *w, const char *what)
 {
-    return structure_fault(w, w->path, mark_of(w->event.start_mark), what);
+    return structure_fault(w, w->path, yaml_fault_mark(w->event.start_mark), what);
 }
 
 /* ---- events --------------------------------------------------------------------------------- */
 
-/* libyaml knows the place of a byte that is no text only as an offset. */
-static struct config_mark mark_of_offset(struct slice text, size_t offset)
-{
-    struct config_mark mark = { .line = 1, .column = 1 };
-    for (size_t i = 0; i < offset && i < text.n; i++) {
-        bool starts_character = (text.at[i] & 0xc0) != 0x80;
-        mark.column = text.at[i] == '\n' ? 1 : mark.column + starts_character;
-        mark.line += text.at[i] == '\n';
-    }
-    return mark;
-}
-
 static bool fault_of_yaml(struct walk *w)
 {
-    const yaml_parser_t *p = &w->parser;
-    char what[256];
-    ASSERT(p->error != YAML_MEMORY_ERROR);
-    bool is_encoding = p->error == YAML_READER_ERROR;
-    const char *advice = p->error == YAML_SCANNER_ERROR ? "; write 'key: value', with a space" : "";
-    snprintf(what, sizeof what, "not valid YAML: %s%s", p->problem,
-             is_encoding ? "; save the file as plain UTF-8 text" : advice);
-    return structure_fault(w, "",
-                           is_encoding ? mark_of_offset(w->text, p->problem_offset)
-                                       : mark_of(p->problem_mark),
-                           what);
+    struct err what;
+    struct config_mark mark = yaml_fault_describe(&w->parser, w->text, &what);
+    return structure_fault(w, "", mark, what.text);
 }
 
 static bool has_tag_or_anchor(const yaml_event_t *e)
@@ -127,7 +89,7 @@ static struct config_scalar scalar_of(const yaml_event_t *e)
     return (struct config_scalar){
         .text = slice_of(e->data.scalar.value, e->data.scalar.length),
         .quoted = e->data.scalar.style != YAML_PLAIN_SCALAR_STYLE,
-        .mark = mark_of(e->start_mark),
+        .mark = yaml_fault_mark(e->start_mark),
     };
 }
 
@@ -206,7 +168,8 @@ static bool enter_section(struct walk *w)
 static bool walk_key(struct walk *w)
 {
     if (!enter_key(w) || !remember(w)) return false;
-    enum config_shape shape = w->reader->on_key(w->reader, w->path, mark_of(w->event.start_mark));
+    enum config_shape shape =
+        w->reader->on_key(w->reader, w->path, yaml_fault_mark(w->event.start_mark));
     if (shape == CONFIG_SHAPE_REFUSED || !next(w)) return false;
     switch (shape) {
     case CONFIG_SHAPE_REFUSED: return false;

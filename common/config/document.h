@@ -1,4 +1,4 @@
-/* document -- a YAML text walked once, with the place of everything: the only user of libyaml.
+/* document -- a YAML text walked once, with the place of everything.
  * What is understood: nested mappings of scalars and of lists of scalars. Dots in a key and nesting
  * are the same (a.b: 1 is a: {b: 1}), so one key has one path. What YAML has beyond that (anchors,
  * aliases, tags, several documents, keys that are no text) is refused by name: nobody should have

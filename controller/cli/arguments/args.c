@@ -68,12 +68,44 @@ static bool is_choice(const char *choices, const char *text)
     return false;
 }
 
-static bool refuse_duration(struct parsing *p, const struct option *o, const char *text)
+static bool check_number(const struct option *o, const char *text, int64_t *out, struct err *err)
+{
+    const char *rest = "";
+    if (!number_parse(text, out, &rest) || *rest != '\0') {
+        err_set(err, "'%s' is not a whole number", text);
+        return false;
+    }
+    if (*out >= o->min && *out <= o->max) return true;
+    err_set(err, "%s is not in the range %" PRId64 " to %" PRId64, text, o->min, o->max);
+    return false;
+}
+
+static bool check_duration(const struct option *o, const char *text, int64_t *out_ms,
+                           struct err *err)
 {
     char min[32], max[32];
+    if (strcmp(text, "never") == 0 && strcmp(o->value, "DURATION|never") == 0) {
+        *out_ms = INT64_MAX;
+        return true;
+    }
+    if (!duration_parse(text, out_ms)) {
+        err_set(err, "'%s' is not a valid duration; write it as in 500ms, 30s, 5m or 1h", text);
+        return false;
+    }
+    if (*out_ms >= o->min && *out_ms <= o->max) return true;
     quantity_format(QUANTITY_DURATION, o->min, min, sizeof min);
     quantity_format(QUANTITY_DURATION, o->max, max, sizeof max);
-    return refuse(p, "--%s: %s is not in the range %s to %s", o->name, text, min, max);
+    err_set(err, "%s is not in the range %s to %s", text, min, max);
+    return false;
+}
+
+bool args_check_value(const struct option *o, const char *text, int64_t *number, struct err *err)
+{
+    if (o->kind == OPTION_NUMBER) return check_number(o, text, number, err);
+    if (o->kind == OPTION_DURATION) return check_duration(o, text, number, err);
+    if (o->kind != OPTION_CHOICE || is_choice(o->choices, text)) return true;
+    err_set(err, "'%s' is not one of %s", text, o->choices);
+    return false;
 }
 
 /* These have a number for each partition, and are never sent as a string. */
@@ -86,38 +118,14 @@ static bool take_value(struct parsing *p, const struct option *o, const char *te
 {
     struct args *a = p->args;
     struct args_option given = { .option = o, .text = text };
-    const char *rest = "";
+    struct err why;
     if (!o->is_repeatable && args_has(a, o->name)) return refuse(p, "--%s is given twice", o->name);
     if (a->options_n == ARGS_OPTIONS_MAX)
         return refuse(p, "a command takes at most %d options", ARGS_OPTIONS_MAX);
     if (strlen(text) > ARGUMENT_BYTES_MAX && !lists_offsets(o))
         return refuse(p, "--%s: the value is longer than %d bytes", o->name, ARGUMENT_BYTES_MAX);
-    switch (o->kind) {
-    case OPTION_FLAG:
-    case OPTION_TEXT: break;
-    case OPTION_NUMBER:
-        if (!number_parse(text, &given.number, &rest) || *rest != '\0')
-            return refuse(p, "--%s: '%s' is not a whole number", o->name, text);
-        if (given.number < o->min || given.number > o->max)
-            return refuse(p, "--%s: %s is not in the range %" PRId64 " to %" PRId64, o->name, text,
-                          o->min, o->max);
-        break;
-    case OPTION_DURATION:
-        if (strcmp(text, "never") == 0 && strcmp(o->value, "DURATION|never") == 0) {
-            given.number = INT64_MAX;
-            break;
-        }
-        if (!duration_parse(text, &given.number))
-            return refuse(p,
-                          "--%s: '%s' is not a valid duration; write it as in 500ms, 30s, 5m or 1h",
-                          o->name, text);
-        if (given.number < o->min || given.number > o->max) return refuse_duration(p, o, text);
-        break;
-    case OPTION_CHOICE:
-        if (!is_choice(o->choices, text))
-            return refuse(p, "--%s: '%s' is not one of %s", o->name, text, o->choices);
-        break;
-    }
+    if (!args_check_value(o, text, &given.number, &why))
+        return refuse(p, "--%s: %s", o->name, why.text);
     a->options[a->options_n++] = given;
     return true;
 }

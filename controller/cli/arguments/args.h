@@ -40,6 +40,9 @@ struct args {
 enum status args_parse(const struct command_group *groups, int argc, char *const *argv,
                        struct args *out, struct err *err);
 
+/* Checks one value as args_parse does. It sets *number only for a number or a duration. */
+bool args_check_value(const struct option *o, const char *text, int64_t *number, struct err *err);
+
 /* Gives `inner` the options of `outer` that its command has too, and that it was not given. */
 void args_inherit(struct args *inner, const struct args *outer);
 

@@ -55,7 +55,7 @@ struct declaration {
 struct declarations {
     ARRAY_OF(struct declaration *) of[DECLARED_KINDS_N]; /* in the order of their addition */
     declared_values owns;                                /* patterns */
-    bool has_owns; /* false: the files own the names that they declare */
+    bool has_owns;               /* false: the files own the names that they declare */
     declared_values cluster_ids; /* empty: the files may reach any cluster */
     struct arena arena;          /* for texts that live as long as the set */
     /* private */

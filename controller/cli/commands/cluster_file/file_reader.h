@@ -14,13 +14,17 @@
 #include "controller/cli/arguments/command.h"
 #include "controller/cli/commands/cluster_file/declarations.h"
 
+/* Further limits are in common/config/tree.h. */
+enum { CLUSTER_FILE_SETTINGS_MAX = 200, CLUSTER_FILE_CLUSTER_IDS_MAX = 100 };
+
 struct cluster_file {
     const char *path;
     struct slice bytes;
 };
 
 /* Fills `out`, which is initialized and empty. A later file overrides an earlier one. `groups` is
- * the table of all commands. INVALID: err begins with "FILE:LINE: ". Pure. */
+ * the table of all commands. INVALID: err begins with the file, and with the line if the file is
+ * text. Pure. */
 enum status cluster_files_parse(const struct command_group *groups,
                                 const struct cluster_file *files, size_t files_n,
                                 struct declarations *out, struct err *err);
