@@ -292,7 +292,7 @@ flotilla_library(controller_remote     DIR controller/remote     LIBS controller
 flotilla_library(controller_restore    DIR controller/restore    LIBS controller_reconcile controller_remote)
 flotilla_library(controller_context    DIR controller/context    LIBS controller_bootstrap controller_mirror controller_restore)
 flotilla_library(controller_recovery   DIR controller/recovery   LIBS controller_context)
-flotilla_library(controller_api        DIR controller/api        LIBS controller_context controller_notify)
+flotilla_library(controller_api        DIR controller/api        LIBS controller_context controller_notify filter)
 flotilla_library(controller            DIR controller            LIBS controller_api controller_recovery)
 flotilla_library(decode                DIR controller/decode     LIBS proto config env curl_loader PkgConfig::JANSSON)
 flotilla_library(decode_helper         DIR controller/decode/helper LIBS protobuf_shim decode regex PkgConfig::CRYPTO PkgConfig::PCRE2)

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "common/config/file_option.h"
-#include "common/config/queue_tags.h"
+#include "common/config/long_setting.h"
 
 /* Before Kafka 3.6, this one setting limited timestamps in both directions. */
 #define TIMESTAMP_DIFFERENCE "message.timestamp.difference.max.ms"
@@ -246,8 +246,7 @@ static void plan_option(struct planning *p, const struct topic_option *option)
             skip(p, s, why_left_out(option));
         return;
     }
-    /* Tags can be longer than a struct topic_value. */
-    if (queue_tags_is_setting(option) && s->value.n > 0 && queue_tags_check(s->value, NULL)) {
+    if (topic_option_is_long(option) && s->value.n > 0 && long_setting_check(option, s->value, NULL)) {
         const char *tags = arena_text(p->arena, s->value);
         p->is_full |= tags == NULL;
         p->out->copied[p->out->copied_n++] =

@@ -84,6 +84,7 @@ bool subscriptions_next_topic(struct slice *list, struct slice *topic)
 {
     if (list->n == 0) return false;
     struct slice item = take_until(list, ';');
+    slice_take_prefix(&item, MUST_EXIST);
     *topic = take_until(&item, '?');
     return true;
 }

@@ -393,6 +393,7 @@ static struct slice topic_behind(const struct acl_query *q)
         q->operation == ACL_OP_DESCRIBE)
         return SLICE_NULL;
     struct slice queue = queue_name_before(q->resource_name, SQS_GROUP_SUFFIX);
+    if (queue.n == 0) queue = queue_name_before(q->resource_name, FEED_GROUP_SUFFIX);
     return queue.n > 0 ? queue : queue_name_before(q->resource_name, REDRIVE_GROUP_SUFFIX);
 }
 

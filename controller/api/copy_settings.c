@@ -3,6 +3,7 @@
 #include "common/base/queue_names.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/topic.h"
+#include "common/rpc/gate.h"
 #include "common/rpc/service.h"
 #include "common/security/copy_path.h"
 #include "controller/state/group_configs.h"
@@ -123,6 +124,39 @@ static bool choose_owner(const struct review *x, struct slice destination,
     }
     return copy_owner_choose(authorizer, &caller, &needs, store_feature_level(store_of(x)), out,
                              why);
+}
+
+struct admin_outcome copy_settings_choose_owner(struct admin_call *c, struct slice source,
+                                                struct slice queue, struct slice *out)
+{
+    struct copy_settings of = { .resource = { ACL_RESOURCE_TOPIC, source } };
+    char owner[COPY_OWNER_TEXT_SIZE];
+    struct copy_refusal why;
+    *out = SLICE_NULL;
+    if (!choose_owner(&(struct review){ .call = c, .of = &of }, queue, owner, &why))
+        return admin_fail(c, KAFKA_TOPIC_AUTHORIZATION_FAILED, "%s", why.text);
+    if (!can_own(c->request)) return admin_fine();
+    *out = slice_of_text(arena_text(c->arena, slice_of_text(owner)));
+    return slice_is_null(*out) ? admin_out_of_memory() : admin_fine();
+}
+
+bool copy_settings_owner_may(struct admin_call *c, struct slice owner, struct slice source,
+                             struct slice queue)
+{
+    struct service *service = c->request->service;
+    struct copy_owner parsed;
+    if (slice_is_null(owner)) return true;
+    if (!copy_owner_parse(owner, &parsed) ||
+        authenticator_denies(gate_authenticator(service_gate(service)), &parsed.principal))
+        return false;
+    struct authorizer_client client = { &parsed.principal, &parsed.ip,
+                                        .origin.mode = request_client(c->request).origin.mode,
+                                        .restrictions = parsed.restrictions };
+    struct authorizer_action read = { ACL_OP_READ, ACL_RESOURCE_TOPIC, .resource_name = source };
+    struct authorizer_action write = { ACL_OP_WRITE, ACL_RESOURCE_TOPIC, .resource_name = queue };
+    const struct authorizer *a = service_authorizer(service);
+    return authorizer_decide(a, &client, &read).verdict == AUTHORIZER_GRANTED &&
+           authorizer_decide(a, &client, &write).verdict == AUTHORIZER_GRANTED;
 }
 
 /* A queue's staging topic delivers on the permissions of its senders. Its owner, which is the user if no

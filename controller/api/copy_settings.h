@@ -17,6 +17,13 @@ struct copy_settings {
 struct admin_outcome copy_settings_authorize(struct admin_call *c, const struct copy_settings *of,
                                              struct config_entry_array *changes);
 
+/* For a path that keeps its owner elsewhere. *out is null if the caller cannot own one. */
+struct admin_outcome copy_settings_choose_owner(struct admin_call *c, struct slice source,
+                                                struct slice queue, struct slice *out);
+/* Whether brokers would copy from the topic into the queue for this stored owner, which may be null. */
+bool copy_settings_owner_may(struct admin_call *c, struct slice owner, struct slice source,
+                             struct slice queue);
+
 /* "flotilla.deliver.to=orders", for the audit log. NULL if no entry names a destination. */
 const char *copy_settings_text(struct arena *arena, const struct config_entry_array *entries);
 

@@ -2,7 +2,7 @@
 
 #include "common/base/feature_level.h"
 #include "common/config/file_option.h"
-#include "common/config/queue_tags.h"
+#include "common/config/long_setting.h"
 #include "common/config/staging_topic.h"
 #include "controller/api/topic_staging.h"
 #include "controller/api/topic_tags.h"
@@ -108,17 +108,17 @@ struct admin_outcome topic_settings_set(struct topic_settings *s, enum setting_s
                                         struct slice *stored)
 {
     struct admin_call *c = s->call;
-    struct topic_value parsed;
+    struct topic_value parsed = { "" };
     struct err err = { { 0 } }, feature = { { 0 } };
-    if (queue_tags_is_setting(option))
-        return topic_tags_set(c, slot_of(s, scope, option), value, stored);
-    if (topic_value_parse(option, value, &parsed, &err) != STATUS_OK)
+    bool is_long = topic_option_is_long(option);
+    if (!is_long && topic_value_parse(option, value, &parsed, &err) != STATUS_OK)
         return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
-    err_set(&feature, "%s=%.64s", option->name, parsed.text);
+    err_set(&feature, "%s%s%.64s", option->name, is_long ? "" : "=", parsed.text);
     if (feature_level_require(store_feature_level(metadata_group_store(c->controller->metadata)),
                               topic_value_feature_level(option, parsed.text), feature.text,
                               &err) != STATUS_OK)
         return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
+    if (is_long) return topic_tags_set(c, option, slot_of(s, scope, option), value, stored);
     if (topic_option_is_validation(option) && strcmp(parsed.text, "true") == 0 &&
         c->controller->config->schema_registry.url[0] != '\0')
         return admin_fail(

@@ -39,6 +39,6 @@ int64_t stored_tags_long_bytes(struct store *s)
 {
     return SQL_NUMBER(s,
                       "SELECT coalesce(sum(n), 0) FROM (SELECT length(CAST(value AS BLOB)) AS n"
-                      " FROM topic_configs WHERE name = '" SQS_SETTING_TAGS "') WHERE n > ?",
+                      " FROM topic_configs WHERE name GLOB 'flotilla.queue.*') WHERE n > ?",
                       (int64_t)TOPIC_VALUE_BYTES_MAX);
 }

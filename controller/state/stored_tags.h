@@ -15,7 +15,7 @@ struct applying;
 /* Returns false if the entry is no change of tags. Otherwise it is applied, or the command is rejected. */
 bool stored_tags_apply_change(struct applying *a, struct uuid topic_id,
                               const struct config_entry *c);
-/* The size of all tag lists that are longer than other settings can be. It reads every setting. */
+/* The size of all long settings (long_setting.h) that are longer than others can be. It reads every setting. */
 int64_t stored_tags_long_bytes(struct store *s);
 
 #endif

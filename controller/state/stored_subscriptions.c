@@ -1,0 +1,180 @@
+#include "controller/state/stored_subscriptions.h"
+
+#include "common/base/assert.h"
+#include "common/base/feature_level.h"
+#include "common/base/limits.h"
+#include "controller/state/applying.h"
+
+#define SHOWN(slice) (int)(slice).n, (slice).n > 0 ? (const char *)(slice).at : ""
+
+/* No list begins with a plus sign or has a line break. */
+struct slice stored_subscriptions_encode(struct stored_subscriptions_change change, struct arena *a)
+{
+    return slice_of_text(
+        arena_printf(a, "+%.*s\n%.*s", SHOWN(change.appended), SHOWN(change.subtracted)));
+}
+
+bool stored_subscriptions_decode(struct slice value, struct stored_subscriptions_change *out)
+{
+    const uint8_t *end = slice_take_prefix(&value, "+") ? memchr(value.at, '\n', value.n) : NULL;
+    if (end == NULL) return false;
+    out->appended = slice_take(&value, (size_t)(end - value.at));
+    out->subtracted = slice_after(value, 1);
+    return true;
+}
+
+/* ---- reading ---- */
+
+/* With a null `out`, it only counts. */
+static size_t find_subscribers(struct store *s, struct slice topic, struct arena *a,
+                               struct subscribing_queue *out)
+{
+    size_t n = 0;
+    if (store_feature_level(s) < FEATURE_LEVEL_8) return 0;
+    struct sql q = SQL_QUERY(s,
+                             "SELECT c.topic_id, t.name, c.value FROM topic_configs c"
+                             " CROSS JOIN topics t USING (topic_id)"
+                             " WHERE c.name = '" TOPIC_QUEUE_SUBSCRIPTIONS "'"
+                             " AND instr(c.value, ?) > 0 AND t.state = 0 ORDER BY c.topic_id",
+                             slice_is_null(topic) ? slice_of_text("") : topic);
+    while (sql_row(&q)) {
+        struct uuid id = sql_uuid(&q);
+        struct slice name = sql_text(&q), list = sql_text(&q);
+        if (!slice_is_null(topic) && !subscriptions_have(list, topic)) continue;
+        if (out != NULL)
+            out[n] = (struct subscribing_queue){ id, arena_slice(a, name), arena_slice(a, list) };
+        n++;
+    }
+    sql_end(&q);
+    return n;
+}
+
+size_t stored_subscribers_count(struct store *s, struct slice topic)
+{
+    return find_subscribers(s, topic, NULL, NULL);
+}
+
+struct subscribing_queues stored_subscribers(struct store *s, struct slice topic, struct arena *a)
+{
+    struct subscribing_queues all = { .n = stored_subscribers_count(s, topic) };
+    if (all.n == 0) return all;
+    all.at = arena_array(a, all.n, sizeof *all.at);
+    ASSERT(all.at != NULL);
+    all.n = find_subscribers(s, topic, a, all.at);
+    return all;
+}
+
+static struct slice list_of(struct store *s, struct uuid queue_id, struct arena *a)
+{
+    struct sql q = SQL_QUERY(s,
+                             "SELECT value FROM topic_configs WHERE topic_id = ?"
+                             " AND name = '" TOPIC_QUEUE_SUBSCRIPTIONS "'",
+                             queue_id);
+    struct slice list = sql_row(&q) ? arena_slice(a, sql_text(&q)) : SLICE_NULL;
+    sql_end(&q);
+    return list;
+}
+
+static enum kafka_error admit(struct store *s, struct uuid queue_id, struct slice topic,
+                              struct arena *a, struct err *why)
+{
+    struct topic_row source, queue;
+    if (query_topic_by_name(s, a, topic, &source) != STATUS_OK || source.state != TOPIC_ACTIVE ||
+        query_topic_by_id(s, a, queue_id, &queue) != STATUS_OK) {
+        err_set(why, "Topic '%.*s' does not exist.", SHOWN(topic));
+        return KAFKA_RESOURCE_NOT_FOUND;
+    }
+    if (uuid_equal(source.topic_id, queue_id) || list_of(s, source.topic_id, a).n > 0 ||
+        stored_subscribers_count(s, slice_of_text(queue.name)) > 0) {
+        err_set(why, "A topic cannot both subscribe to topics and feed queues.");
+        return KAFKA_INVALID_CONFIG;
+    }
+    if (stored_subscribers_count(s, topic) < LIMIT_SUBSCRIPTIONS_PER_TOPIC) return KAFKA_NONE;
+    err_set(why, "A topic can feed at most %d queues.", LIMIT_SUBSCRIPTIONS_PER_TOPIC);
+    return KAFKA_POLICY_VIOLATION;
+}
+
+enum kafka_error stored_subscriptions_admit(struct store *s, struct uuid queue_id,
+                                            struct slice topic, struct err *why)
+{
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX); /* two names and a list */
+    enum kafka_error error = admit(s, queue_id, topic, &arena, why);
+    arena_close(&arena);
+    return error;
+}
+
+/* ---- changing ---- */
+
+static void put_list(struct applying *a, struct uuid queue_id, const char *list)
+{
+    if (list[0] == '\0')
+        SQL_RUN(a->s,
+                "DELETE FROM topic_configs WHERE topic_id = ?"
+                " AND name = '" TOPIC_QUEUE_SUBSCRIPTIONS "'",
+                queue_id);
+    else
+        SQL_RUN(a->s,
+                "REPLACE INTO topic_configs (topic_id, name, value)"
+                " VALUES (?, '" TOPIC_QUEUE_SUBSCRIPTIONS "', ?)",
+                queue_id, slice_of_text(list));
+    touch_topic(a, queue_id);
+}
+
+static void apply_change(struct applying *a, struct uuid queue_id,
+                         struct stored_subscriptions_change change, struct arena *arena)
+{
+    struct slice before = list_of(a->s, queue_id, arena);
+    const char *after = "";
+    struct err why;
+    enum status status =
+        subscriptions_change(before, TOPIC_LIST_SUBTRACT, change.subtracted, arena, &after, &why);
+    if (status == STATUS_OK)
+        status = subscriptions_change(slice_of_text(after), TOPIC_LIST_APPEND, change.appended,
+                                      arena, &after, &why);
+    if (status != STATUS_OK) {
+        reject(a, status,
+               status == STATUS_NOT_FOUND ? KAFKA_RESOURCE_NOT_FOUND : KAFKA_INVALID_CONFIG,
+               "The subscriptions were changed in the meantime: %.200s.", why.text);
+        return;
+    }
+    for (struct slice rest = slice_of_text(after), topic; subscriptions_next_topic(&rest, &topic);) {
+        if (subscriptions_have(before, topic)) continue;
+        enum kafka_error error = admit(a->s, queue_id, topic, arena, &why);
+        if (error == KAFKA_NONE) continue;
+        reject(a, STATUS_CONFLICT, error, "%.300s", why.text);
+        return;
+    }
+    put_list(a, queue_id, after);
+}
+
+bool stored_subscriptions_apply_change(struct applying *a, struct uuid queue_id,
+                                       const struct config_entry *c)
+{
+    struct stored_subscriptions_change change;
+    if (!slice_equal_text(c->name, TOPIC_QUEUE_SUBSCRIPTIONS) ||
+        !stored_subscriptions_decode(c->value, &change))
+        return false;
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX); /* in proportion to one list */
+    apply_change(a, queue_id, change, &arena);
+    arena_close(&arena);
+    return true;
+}
+
+void stored_subscriptions_forget_topic(struct applying *a, struct uuid topic_id)
+{
+    struct arena arena;
+    struct topic_row topic;
+    arena_init(&arena, SIZE_MAX); /* the lists of the topic's subscribers */
+    ASSERT(query_topic_by_id(a->s, &arena, topic_id, &topic) == STATUS_OK);
+    struct slice name = slice_of_text(topic.name);
+    struct subscribing_queues queues = stored_subscribers(a->s, name, &arena);
+    for (size_t i = 0; i < queues.n; i++) {
+        const char *rest;
+        if (subscriptions_change(queues.at[i].list, TOPIC_LIST_SUBTRACT, name, &arena, &rest,
+                                 NULL) == STATUS_OK)
+            put_list(a, queues.at[i].topic_id, rest);
+    }
+    arena_close(&arena);
+}

@@ -1,0 +1,52 @@
+/* The subscriptions of queues (common/config/subscriptions.h) among the stored settings of topics.
+ *
+ * A client's command carries a change instead of its result, so that concurrent changes all take
+ * effect. Applying it also enforces the rules that two concurrent commands could break together: the
+ * topic exists, it has room, and no topic is both fed and feeding, which excludes cycles. A mirror
+ * stores its source's whole list, which has passed these rules there. Feature level 8. */
+#ifndef FLOTILLA_CONTROLLER_STATE_STORED_SUBSCRIPTIONS_H
+#define FLOTILLA_CONTROLLER_STATE_STORED_SUBSCRIPTIONS_H
+
+#include "common/config/subscriptions.h"
+#include "controller/state/query.h"
+#include "proto/gen/metadata_commands.h"
+#include "proto/kafka_error.h"
+
+struct applying;
+
+/* Both are lists for subscriptions_change. */
+struct stored_subscriptions_change {
+    struct slice appended, subtracted;
+};
+
+/* The value of a command's entry. Null if the arena is full. */
+struct slice stored_subscriptions_encode(struct stored_subscriptions_change change, struct arena *a);
+/* False for a whole list. */
+bool stored_subscriptions_decode(struct slice value, struct stored_subscriptions_change *out);
+
+/* Returns false if the entry is no such change. Otherwise it is applied, or the command is rejected. */
+bool stored_subscriptions_apply_change(struct applying *a, struct uuid queue_id,
+                                       const struct config_entry *c);
+/* Ends all subscriptions to a topic that is being deleted. */
+void stored_subscriptions_forget_topic(struct applying *a, struct uuid topic_id);
+
+/* KAFKA_NONE if a queue that does not subscribe to the topic yet may begin to. */
+enum kafka_error stored_subscriptions_admit(struct store *s, struct uuid queue_id,
+                                            struct slice topic, struct err *why);
+
+struct subscribing_queue {
+    struct uuid topic_id;
+    struct slice name, list;
+};
+
+struct subscribing_queues {
+    struct subscribing_queue *at;
+    size_t n;
+};
+
+/* The active queues that subscribe to the topic, or to any if it is null, in the order of their ids.
+ * The arena must have no limit. */
+struct subscribing_queues stored_subscribers(struct store *s, struct slice topic, struct arena *a);
+size_t stored_subscribers_count(struct store *s, struct slice topic);
+
+#endif
