@@ -12,7 +12,7 @@
 #include "controller/cli/commands/cluster_file/file_keys.h"
 #include "proto/mirror_selection.h"
 
-struct reader {
+struct reading {
     struct config_forest forest;
     struct config_node merged; /* the top level of the files so far */
     struct file_keys top_keys, keys[DECLARED_KINDS_N];
@@ -21,7 +21,7 @@ struct reader {
 };
 
 __attribute__((format(printf, 3, 4))) static bool
-refuse(struct reader *r, const struct config_node *at, const char *format, ...)
+refuse(struct reading *r, const struct config_node *at, const char *format, ...)
 {
     va_list list;
     struct err said;
@@ -37,7 +37,7 @@ static struct file_place place_of(const struct config_node *node)
     return (struct file_place){ .file = node->file, .line = node->line };
 }
 
-static void declare(struct reader *r, declared_values *values, const char *key, const char *text,
+static void declare(struct reading *r, declared_values *values, const char *key, const char *text,
                     const struct config_node *at)
 {
     declarations_append(r->out, values,
@@ -52,20 +52,20 @@ static bool is_null(const struct config_node *node)
 }
 
 /* A misspelled name would otherwise leave in place what the file means to remove. */
-static bool expect_removal(struct reader *r, const struct config_node *node)
+static bool expect_removal(struct reading *r, const struct config_node *node)
 {
     return node->kind == CONFIG_NODE_REMOVED ||
            refuse(r, node, "null removes '%s', but no earlier file sets it", node->key);
 }
 
-static bool expect_mapping(struct reader *r, const struct config_node *node, const char *what)
+static bool expect_mapping(struct reading *r, const struct config_node *node, const char *what)
 {
     return (node->kind != CONFIG_NODE_TEXT && node->kind != CONFIG_NODE_LIST) ||
            refuse(r, node, "%s must be a mapping of 'key: value' pairs, but it is %s", what,
                   node->kind == CONFIG_NODE_LIST ? "a list" : "a single value");
 }
 
-static bool expect_text(struct reader *r, const struct config_node *node, const char *key)
+static bool expect_text(struct reading *r, const struct config_node *node, const char *key)
 {
     if (node->kind == CONFIG_NODE_TEXT) return true;
     if (node->kind == CONFIG_NODE_LIST || node->kind == CONFIG_NODE_MAPPING)
@@ -90,7 +90,7 @@ static const struct config_node *next_item(const struct config_node *node,
     return item == node ? NULL : item->next;
 }
 
-static bool read_texts(struct reader *r, const struct config_node *node, declared_values *out)
+static bool read_texts(struct reading *r, const struct config_node *node, declared_values *out)
 {
     for (const struct config_node *i = first_item(node); i != NULL; i = next_item(node, i)) {
         if (!expect_text(r, i, node->key)) return false;
@@ -99,7 +99,7 @@ static bool read_texts(struct reader *r, const struct config_node *node, declare
     return true;
 }
 
-static bool refuse_key(struct reader *r, const struct config_node *entry,
+static bool refuse_key(struct reading *r, const struct config_node *entry,
                        const struct file_keys *keys, const char *where)
 {
     /* Without its space, "password:secret" is one key, and must not be shown. */
@@ -113,7 +113,7 @@ static bool refuse_key(struct reader *r, const struct config_node *entry,
 
 /* ---- the keys of an object ---- */
 
-static const char *path_beside(struct reader *r, const struct config_node *node)
+static const char *path_beside(struct reading *r, const struct config_node *node)
 {
     const char *slash = strrchr(node->file, '/');
     if (slash == NULL || node->text[0] == '/') return node->text;
@@ -127,7 +127,7 @@ static bool is_variable_name(const char *text)
     return text[0] != '\0' && text[strspn(text, valid)] == '\0';
 }
 
-static bool read_option_value(struct reader *r, struct declaration *d, const struct option *o,
+static bool read_option_value(struct reading *r, struct declaration *d, const struct option *o,
                               const struct config_node *node)
 {
     struct err why;
@@ -150,7 +150,7 @@ static bool read_option_value(struct reader *r, struct declaration *d, const str
     return true;
 }
 
-static bool read_option(struct reader *r, struct declaration *d, const struct option *o,
+static bool read_option(struct reading *r, struct declaration *d, const struct option *o,
                         const struct config_node *node)
 {
     if (!o->is_repeatable || node->kind != CONFIG_NODE_LIST)
@@ -161,7 +161,7 @@ static bool read_option(struct reader *r, struct declaration *d, const struct op
 }
 
 /* A list stands for its items with commas between them, as in cleanup.policy: [compact, delete]. */
-static bool read_setting(struct reader *r, struct declaration *d, const struct config_node *node)
+static bool read_setting(struct reading *r, struct declaration *d, const struct config_node *node)
 {
     if (is_null(node)) return expect_removal(r, node);
     if (strchr(node->key, '=') != NULL)
@@ -179,7 +179,7 @@ static bool read_setting(struct reader *r, struct declaration *d, const struct c
     return is_valid;
 }
 
-static bool read_config(struct reader *r, struct declaration *d, const struct config_node *node)
+static bool read_config(struct reading *r, struct declaration *d, const struct config_node *node)
 {
     if (!expect_mapping(r, node, "'config'")) return false;
     if (node->children_n > CLUSTER_FILE_SETTINGS_MAX)
@@ -189,7 +189,7 @@ static bool read_config(struct reader *r, struct declaration *d, const struct co
     return true;
 }
 
-static const char *describe(struct reader *r, const struct declaration *d)
+static const char *describe(struct reading *r, const struct declaration *d)
 {
     const char *noun = declaration_noun(d->kind);
     return d->name[0] == '\0' || d->kind == DECLARED_ACL
@@ -198,7 +198,7 @@ static const char *describe(struct reader *r, const struct declaration *d)
                               d->topic != NULL ? d->topic : d->name);
 }
 
-static bool read_entry(struct reader *r, struct declaration *d, const struct config_node *entry)
+static bool read_entry(struct reading *r, struct declaration *d, const struct config_node *entry)
 {
     const struct file_key *key = file_keys_find(&r->keys[d->kind], entry->key);
     if (key == NULL)
@@ -211,7 +211,7 @@ static bool read_entry(struct reader *r, struct declaration *d, const struct con
     return is_null(entry) ? expect_removal(r, entry) : read_option(r, d, key->option, entry);
 }
 
-static bool read_object(struct reader *r, struct declaration *d, const struct config_node *node)
+static bool read_object(struct reading *r, struct declaration *d, const struct config_node *node)
 {
     if (node->kind != CONFIG_NODE_MAPPING) return expect_mapping(r, node, describe(r, d));
     for (const struct config_node *entry = node->first; entry != NULL; entry = entry->next)
@@ -225,7 +225,7 @@ static bool read_object(struct reader *r, struct declaration *d, const struct co
 
 /* ---- sections ---- */
 
-static bool read_subscriptions(struct reader *r, const struct config_node *queue)
+static bool read_subscriptions(struct reading *r, const struct config_node *queue)
 {
     const struct config_node *node = config_node_find(queue, "subscriptions");
     if (node == NULL) return true;
@@ -240,7 +240,7 @@ static bool read_subscriptions(struct reader *r, const struct config_node *queue
     return true;
 }
 
-static bool read_named_objects(struct reader *r, enum declaration_kind kind,
+static bool read_named_objects(struct reading *r, enum declaration_kind kind,
                                const struct config_node *section)
 {
     for (const struct config_node *node = section->first; node != NULL; node = node->next) {
@@ -257,13 +257,13 @@ static bool read_named_objects(struct reader *r, enum declaration_kind kind,
     return true;
 }
 
-static bool expect_item(struct reader *r, const struct config_node *item, const char *example)
+static bool expect_item(struct reading *r, const struct config_node *item, const char *example)
 {
     return item->kind == CONFIG_NODE_MAPPING ||
            refuse(r, item, "an item of this list must be a mapping, as in %s", example);
 }
 
-static bool read_acls(struct reader *r, const struct config_node *section)
+static bool read_acls(struct reading *r, const struct config_node *section)
 {
     for (const struct config_node *item = section->first; item != NULL; item = item->next) {
         if (!expect_item(r, item, "{principal: shop, producer: true, topic: orders}")) return false;
@@ -278,7 +278,7 @@ static bool read_acls(struct reader *r, const struct config_node *section)
 }
 
 /* Equal for two quotas of the same clients. */
-static const char *clients_of(struct reader *r, const struct config_node *quota)
+static const char *clients_of(struct reading *r, const struct config_node *quota)
 {
     const struct file_keys *keys = &r->keys[DECLARED_QUOTA];
     struct text clients = { 0 };
@@ -298,7 +298,7 @@ static const char *clients_of(struct reader *r, const struct config_node *quota)
 }
 
 /* The clients are the name of a quota, so a later file overrides its single limits. */
-static bool read_quotas(struct reader *r, const struct config_node *section)
+static bool read_quotas(struct reading *r, const struct config_node *section)
 {
     struct config_node *by_clients = arena_alloc(&r->forest.arena, sizeof *by_clients);
     by_clients->kind = CONFIG_NODE_MAPPING;
@@ -321,7 +321,7 @@ static bool read_quotas(struct reader *r, const struct config_node *section)
     return true;
 }
 
-static bool read_section(struct reader *r, enum declaration_kind kind)
+static bool read_section(struct reading *r, enum declaration_kind kind)
 {
     const struct config_node *node = config_node_find(&r->merged, declaration_section(kind));
     if (node == NULL || is_null(node) || node->kind == CONFIG_NODE_EMPTY) return true;
@@ -331,7 +331,7 @@ static bool read_section(struct reader *r, enum declaration_kind kind)
     return read_object(r, declarations_add(r->out, kind, "", place_of(node)), node);
 }
 
-static bool read_owns(struct reader *r)
+static bool read_owns(struct reading *r)
 {
     const struct config_node *node = config_node_find(&r->merged, "owns");
     r->out->has_owns = node != NULL && !is_null(node);
@@ -360,7 +360,7 @@ static bool has_text(const declared_values *values, const char *text)
 }
 
 /* Each file names the clusters that it may reach, so together they reach only the common ones. */
-static bool restrict_clusters(struct reader *r, const struct config_node *node)
+static bool restrict_clusters(struct reading *r, const struct config_node *node)
 {
     declared_values earlier = r->out->cluster_ids, listed = { 0 }, common = { 0 };
     bool is_valid =
@@ -381,7 +381,7 @@ static bool restrict_clusters(struct reader *r, const struct config_node *node)
     return is_valid;
 }
 
-static bool join_list(struct reader *r, struct config_node *node)
+static bool join_list(struct reading *r, struct config_node *node)
 {
     bool is_single_pattern = node->kind == CONFIG_NODE_TEXT && strcmp(node->key, "owns") == 0;
     if (is_single_pattern) {
@@ -404,7 +404,7 @@ static bool join_list(struct reader *r, struct config_node *node)
     return true;
 }
 
-static bool merge_top_entry(struct reader *r, struct config_node *entry)
+static bool merge_top_entry(struct reading *r, struct config_node *entry)
 {
     if (slice_has_prefix(slice_of_text(entry->key), "x-")) return true; /* a place for anchors */
     const struct file_key *key = file_keys_find(&r->top_keys, entry->key);
@@ -418,7 +418,7 @@ static bool merge_top_entry(struct reader *r, struct config_node *entry)
     return true;
 }
 
-static bool merge_file(struct reader *r, const struct cluster_file *file)
+static bool merge_file(struct reading *r, const struct cluster_file *file)
 {
     struct small_file text;
     const char *path = arena_text(&r->out->arena, slice_of_text(file->path));
@@ -438,7 +438,7 @@ enum status cluster_files_parse(const struct command_group *groups,
                                 const struct cluster_file *files, size_t files_n,
                                 struct declarations *out, struct err *err)
 {
-    struct reader r = { .merged = { .kind = CONFIG_NODE_MAPPING }, .out = out, .err = err };
+    struct reading r = { .merged = { .kind = CONFIG_NODE_MAPPING }, .out = out, .err = err };
     config_forest_init(&r.forest);
     file_keys_of_top_level(&r.top_keys);
     for (enum declaration_kind kind = 0; kind < DECLARED_KINDS_N; kind++)
