@@ -246,7 +246,8 @@ static void plan_option(struct planning *p, const struct topic_option *option)
             skip(p, s, why_left_out(option));
         return;
     }
-    if (topic_option_is_long(option) && s->value.n > 0 && long_setting_check(option, s->value, NULL)) {
+    if (topic_option_is_long(option) && s->value.n > 0 &&
+        long_setting_check(option, s->value, NULL)) {
         const char *tags = arena_text(p->arena, s->value);
         p->is_full |= tags == NULL;
         p->out->copied[p->out->copied_n++] =

@@ -5,7 +5,8 @@
 #include "controller/state/stored_subscriptions.h"
 #include "proto/config_entries.h"
 
-static const char *add_topics(const char *text, const char *sign, struct slice list, struct arena *a)
+static const char *add_topics(const char *text, const char *sign, struct slice list,
+                              struct arena *a)
 {
     for (struct slice topic; text != NULL && subscriptions_next_topic(&list, &topic);)
         text = arena_printf(a, "%s%s%s%.*s", text, text[0] != '\0' ? " " : "", sign, (int)topic.n,
@@ -17,9 +18,10 @@ static const char *add_topics(const char *text, const char *sign, struct slice l
 static struct slice topics_of(struct slice value, struct arena *a)
 {
     struct stored_subscriptions_change change;
-    const char *text = stored_subscriptions_decode(value, &change)
-                           ? add_topics(add_topics("", "+", change.appended, a), "-", change.subtracted, a)
-                           : add_topics("", "", value, a);
+    const char *text =
+        stored_subscriptions_decode(value, &change)
+            ? add_topics(add_topics("", "+", change.appended, a), "-", change.subtracted, a)
+            : add_topics("", "", value, a);
     return slice_of_text(text != NULL ? text : "(hidden)");
 }
 

@@ -79,9 +79,9 @@ static struct admin_outcome check_filter(struct admin_call *c, const struct subs
     struct arena arena;
     struct err why;
     arena_init(&arena, SIZE_MAX); /* in proportion to the filter */
-    bool is_valid = message_filter_compile(s->filter,
-                                           s->filters_body ? FILTER_ON_BODY : FILTER_ON_ATTRIBUTES,
-                                           &arena, &why) != NULL;
+    bool is_valid =
+        message_filter_compile(s->filter, s->filters_body ? FILTER_ON_BODY : FILTER_ON_ATTRIBUTES,
+                               &arena, &why) != NULL;
     arena_close(&arena);
     return is_valid ? admin_fine() : admin_fail(c, KAFKA_INVALID_CONFIG, "%s", why.text);
 }
@@ -179,7 +179,8 @@ static struct admin_outcome review(struct subscribing *x, struct subscription wa
 
 static struct admin_outcome invalid(struct admin_call *c, enum status status, const struct err *why)
 {
-    return admin_fail(c, status == STATUS_NOT_FOUND ? KAFKA_RESOURCE_NOT_FOUND : KAFKA_INVALID_CONFIG,
+    return admin_fail(c,
+                      status == STATUS_NOT_FOUND ? KAFKA_RESOURCE_NOT_FOUND : KAFKA_INVALID_CONFIG,
                       "Invalid subscriptions: %s.", why->text);
 }
 
@@ -196,8 +197,9 @@ static struct admin_outcome propose(struct subscribing *x, struct slice *propose
         status = subscriptions_change(slice_of_text(list), TOPIC_LIST_APPEND, x->change.appended,
                                       c->arena, &list, &why);
     if (status != STATUS_OK) return invalid(c, status, &why);
-    struct admin_outcome o = topic_settings_set(x->settings, SETTING_SOURCE_TOPIC,
-                                                subscriptions_option(), slice_of_text(list), proposed);
+    struct admin_outcome o =
+        topic_settings_set(x->settings, SETTING_SOURCE_TOPIC, subscriptions_option(),
+                           slice_of_text(list), proposed);
     if (o.code != 0) return o;
     *proposed = stored_subscriptions_encode(x->change, c->arena);
     return slice_is_null(*proposed) ? admin_out_of_memory() : o;
@@ -228,8 +230,9 @@ static struct admin_outcome change_to(struct subscribing *x, struct slice list,
     return propose(x, proposed);
 }
 
-struct admin_outcome topic_subscriptions_set(struct topic_settings *s, const struct topic_row *queue,
-                                             struct slice list, struct slice *proposed)
+struct admin_outcome topic_subscriptions_set(struct topic_settings *s,
+                                             const struct topic_row *queue, struct slice list,
+                                             struct slice *proposed)
 {
     struct subscribing x = { s, s->call, queue, .stored = list_in(s) };
     return change_to(&x, list, proposed);
@@ -259,14 +262,14 @@ static struct admin_outcome refuse_partitions(struct admin_call *c)
 static struct admin_outcome check_sns_topic(const struct topic_settings *s)
 {
     struct topic_config config = topic_settings_config(s);
-    if (config.sns_created_ms == 0 ||
-        (!config.has_queue_retention && config.queue_group[0] == '\0' && config.sqs_created_ms == 0))
+    if (config.sns_created_ms == 0 || (!config.has_queue_retention &&
+                                       config.queue_group[0] == '\0' && config.sqs_created_ms == 0))
         return admin_fine();
     return admin_fail(s->call, KAFKA_INVALID_CONFIG, "An SNS topic cannot be a queue.");
 }
 
-struct admin_outcome topic_subscriptions_check_new(const struct topic_settings *s, struct slice name,
-                                                   int32_t partitions)
+struct admin_outcome topic_subscriptions_check_new(const struct topic_settings *s,
+                                                   struct slice name, int32_t partitions)
 {
     if (list_in(s).n > 0)
         return admin_fail(s->call, KAFKA_INVALID_CONFIG,
@@ -289,8 +292,9 @@ struct admin_outcome topic_subscriptions_check_altered(const struct topic_settin
     bool is_queue = role_of(after, topic).kind == TOPIC_QUEUE;
     if (after.sns_created_ms != before->sns_created_ms)
         return admin_fail(c, KAFKA_INVALID_CONFIG,
-                          SNS_SETTING_CREATED " can be set only when a topic is created, and cannot "
-                                              "be changed or removed.");
+                          SNS_SETTING_CREATED
+                          " can be set only when a topic is created, and cannot "
+                          "be changed or removed.");
     if (!is_queue && list_in(s).n > 0)
         return admin_fail(c, KAFKA_INVALID_CONFIG,
                           was_queue ? "The queue has subscriptions, so it must stay a queue. Run "

@@ -6,16 +6,17 @@
 #include "controller/api/topic_settings.h"
 
 /* Both change the settings of `queue`. *proposed is for the command, and null if nothing changes. */
-struct admin_outcome topic_subscriptions_set(struct topic_settings *s, const struct topic_row *queue,
-                                             struct slice list, struct slice *proposed);
+struct admin_outcome topic_subscriptions_set(struct topic_settings *s,
+                                             const struct topic_row *queue, struct slice list,
+                                             struct slice *proposed);
 struct admin_outcome topic_subscriptions_change(struct topic_settings *s,
                                                 const struct topic_row *queue,
                                                 enum topic_list_change change, struct slice items,
                                                 struct slice *proposed);
 
 /* Call them once all of the request's settings are in `s`. */
-struct admin_outcome topic_subscriptions_check_new(const struct topic_settings *s, struct slice name,
-                                                   int32_t partitions);
+struct admin_outcome topic_subscriptions_check_new(const struct topic_settings *s,
+                                                   struct slice name, int32_t partitions);
 struct admin_outcome topic_subscriptions_check_altered(const struct topic_settings *s,
                                                        const struct topic_row *topic,
                                                        const struct topic_config *before);

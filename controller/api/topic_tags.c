@@ -7,12 +7,13 @@
 enum { LONG_TAGS_MIB_MAX = 8 };
 
 /* `changed` is null for the reason in `expected`. */
-static struct admin_outcome check(struct admin_call *c, const char *what, const char *tags, struct slice changed,
-                                  const struct err *expected)
+static struct admin_outcome check(struct admin_call *c, const char *what, const char *tags,
+                                  struct slice changed, const struct err *expected)
 {
     struct store *store = metadata_group_store(c->controller->metadata);
     if (slice_is_null(changed))
-        return admin_fail(c, KAFKA_INVALID_CONFIG, "Invalid %s: expected %s.", what, expected->text);
+        return admin_fail(c, KAFKA_INVALID_CONFIG, "Invalid %s: expected %s.", what,
+                          expected->text);
     if (changed.n > TOPIC_VALUE_BYTES_MAX && changed.n > slice_of_text(tags).n &&
         stored_tags_long_bytes(store) >= (int64_t)MIB(LONG_TAGS_MIB_MAX))
         return admin_fail(
@@ -22,12 +23,13 @@ static struct admin_outcome check(struct admin_call *c, const char *what, const 
     return admin_fine();
 }
 
-struct admin_outcome topic_tags_set(struct admin_call *c, const struct topic_option *option, const char **tags, struct slice value,
-                                    struct slice *proposed)
+struct admin_outcome topic_tags_set(struct admin_call *c, const struct topic_option *option,
+                                    const char **tags, struct slice value, struct slice *proposed)
 {
     struct err expected = { "a value that is not null" };
     struct admin_outcome o =
-        check(c, queue_tags_is_setting(option) ? "tags" : option->name, *tags, long_setting_check(option, value, &expected) ? value : SLICE_NULL, &expected);
+        check(c, queue_tags_is_setting(option) ? "tags" : option->name, *tags,
+              long_setting_check(option, value, &expected) ? value : SLICE_NULL, &expected);
     if (o.code != 0) return o;
     *tags = arena_text(c->arena, value);
     *proposed = slice_of_text(*tags);
@@ -40,7 +42,8 @@ struct admin_outcome topic_tags_change(struct admin_call *c, const char *tags,
 {
     struct err expected;
     struct admin_outcome o =
-        check(c, "tags", tags, queue_tags_change(slice_of_text(tags), change, items, c->arena, &expected),
+        check(c, "tags", tags,
+              queue_tags_change(slice_of_text(tags), change, items, c->arena, &expected),
               &expected);
     if (o.code != 0) return o;
     *proposed = slice_of_text(

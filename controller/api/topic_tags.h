@@ -7,8 +7,8 @@
 #include "controller/api/admin.h"
 
 /* SET. *tags is the topic's value or NULL, and becomes the new one. *proposed is for the command. */
-struct admin_outcome topic_tags_set(struct admin_call *c, const struct topic_option *option, const char **tags, struct slice value,
-                                    struct slice *proposed);
+struct admin_outcome topic_tags_set(struct admin_call *c, const struct topic_option *option,
+                                    const char **tags, struct slice value, struct slice *proposed);
 /* APPEND, which also replaces values, and SUBTRACT, which takes keys. */
 struct admin_outcome topic_tags_change(struct admin_call *c, const char *tags,
                                        enum topic_list_change change, struct slice items,

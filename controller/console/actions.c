@@ -68,6 +68,11 @@ static const struct console_action actions[] = {
       .options =
           "sqs share-group dead-letters no-dead-letters max-attempts visibility-timeout delay retention lag-limit deduplicate-by deduplication-scope dry-run",
       .is_change = true },
+    { "queue/subscriptions", .group = "queue", .command = "subscriptions", .options = "topic" },
+    { "queue/subscribe", .group = "queue", .command = "subscribe",
+      .options = "filter filter-on dry-run", .is_change = true },
+    { "queue/unsubscribe", .group = "queue", .command = "unsubscribe", .options = "dry-run",
+      .is_change = true },
     { "queue/peek", .group = "queue", .command = "peek",
       .options = "sqs share-group state count start" },
     { "queue/delete-message", .group = "queue", .command = "delete-message",

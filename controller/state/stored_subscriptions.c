@@ -138,7 +138,8 @@ static void apply_change(struct applying *a, struct uuid queue_id,
                "The subscriptions were changed in the meantime: %.200s.", why.text);
         return;
     }
-    for (struct slice rest = slice_of_text(after), topic; subscriptions_next_topic(&rest, &topic);) {
+    for (struct slice rest = slice_of_text(after), topic;
+         subscriptions_next_topic(&rest, &topic);) {
         if (subscriptions_have(before, topic)) continue;
         enum kafka_error error = admit(a->s, queue_id, topic, arena, &why);
         if (error == KAFKA_NONE) continue;

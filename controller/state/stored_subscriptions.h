@@ -20,7 +20,8 @@ struct stored_subscriptions_change {
 };
 
 /* The value of a command's entry. Null if the arena is full. */
-struct slice stored_subscriptions_encode(struct stored_subscriptions_change change, struct arena *a);
+struct slice stored_subscriptions_encode(struct stored_subscriptions_change change,
+                                         struct arena *a);
 /* False for a whole list. */
 bool stored_subscriptions_decode(struct slice value, struct stored_subscriptions_change *out);
 

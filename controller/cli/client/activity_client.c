@@ -53,6 +53,17 @@ static void find_by_metadata(struct round *r, struct err *err)
     }
 }
 
+bool brokers_learn_from_status(struct brokers *brokers, const struct cluster_status_broker *b)
+{
+    for (uint32_t i = 0; i < b->listeners.n && b->is_connected && !b->is_heartbeat_overdue; i++) {
+        const struct listener_address *l = &b->listeners.at[i];
+        if (slice_equal_text(l->name, "control")) continue;
+        brokers_learn(brokers, b->node_id, l->host, l->port);
+        return true;
+    }
+    return false;
+}
+
 /* An offline broker gets no address, so its request fails at once. */
 static void find_by_status(struct round *r, const struct cluster_status_response *s)
 {
@@ -60,13 +71,7 @@ static void find_by_status(struct round *r, const struct cluster_status_response
         const struct cluster_status_broker *b = &s->brokers.at[i];
         if (slice_equal_text(b->state, "removed")) continue;
         add_broker(r, b->node_id);
-        for (uint32_t j = 0; j < b->listeners.n && b->is_connected && !b->is_heartbeat_overdue;
-             j++) {
-            const struct listener_address *l = &b->listeners.at[j];
-            if (slice_equal_text(l->name, "control")) continue;
-            brokers_learn(r->brokers, b->node_id, l->host, l->port);
-            break;
-        }
+        (void)brokers_learn_from_status(r->brokers, b);
     }
     for (uint32_t i = 0; i < s->partitions.n; i++)
         r->partitions_n += !s->partitions.at[i].is_deleting;

@@ -22,4 +22,8 @@ struct activity_query {
  * Without a status, cli_brokers must have succeeded. */
 json_t *activity_ask(struct cli *cli, const struct activity_query *query, struct err *err);
 
+struct cluster_status_broker;
+/* Keeps the broker's address for requests. False if it is offline. */
+bool brokers_learn_from_status(struct brokers *brokers, const struct cluster_status_broker *b);
+
 #endif

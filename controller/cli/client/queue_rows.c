@@ -352,7 +352,7 @@ static void add_listed_groups(void *arg, int32_t broker,
         struct slice queue = queue_name_before(id, SQS_GROUP_SUFFIX);
         if (queue.n > 0 && c->responses_n == 0) forget_counts(row_of(c, queue, true), false);
         if (queue.n == 0 && queue_name_before(id, REDRIVE_GROUP_SUFFIX).n == 0 &&
-            get_by(c->queue_groups, id) == NULL)
+            queue_name_before(id, FEED_GROUP_SUFFIX).n == 0 && get_by(c->queue_groups, id) == NULL)
             (void)row_of(c, id, false);
     }
 }

@@ -1,5 +1,6 @@
 /* flotilla queue list, describe, purge and delete. */
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "common/base/assert.h"
 #include "common/base/queue_names.h"
@@ -8,6 +9,7 @@
 #include "controller/cli/client/queue_rows.h"
 #include "controller/cli/client/share_groups.h"
 #include "controller/cli/client/stakes.h"
+#include "controller/cli/client/subscription_client.h"
 #include "controller/cli/commands/queues/due_messages.h"
 #include "controller/cli/commands/queues/previewed_ends.h"
 #include "controller/cli/commands/queues/queue_client.h"
@@ -217,6 +219,20 @@ static const char *name_crowding_group(struct cli *cli, struct brokers *b, json_
                         count_text(cli, crowd, "messages"));
 }
 
+/* Sets "subscriptions", which is null if they are unknown. Returns them as text. */
+static const char *add_subscriptions(struct cli *cli, struct brokers *b, json_t *row)
+{
+    json_t *all = queue_is_sqs(row)
+                      ? subscription_rows(cli, b, tree_text(row, "queue"), NULL, cli->timeout_ms)
+                      : json_array();
+    json_object_set_new(row, "subscriptions", all != NULL ? all : json_null());
+    if (json_array_size(all) == 0) return "";
+    char *table = subscription_table(all);
+    const char *text = arena_printf(&cli->arena, "\nSubscriptions\n%s", table);
+    free(table);
+    return text;
+}
+
 int run_queue_describe(struct cli *cli, const struct args *args)
 {
     struct brokers *b;
@@ -226,10 +242,11 @@ int run_queue_describe(struct cli *cli, const struct args *args)
     if (full_text(row) != NULL) cli_warn(cli, "the queue is %s", full_text(row));
     const char *last_redrive = add_last_redrive(cli, b, row);
     const char *crowding = name_crowding_group(cli, b, row);
+    const char *subscriptions = add_subscriptions(cli, b, row);
     return cli_done(cli, row,
                     "Queue         %s\nType          %s\nWaiting       %s\nIn flight     %s\n"
                     "Delayed       %s\nFailed        %s\nOldest        %s\n"
-                    "Per second    %s in, %s out\nDead letters  %s\nLast redrive  %s\n%s",
+                    "Per second    %s in, %s out\nDead letters  %s\nLast redrive  %s\n%s%s",
                     cli_name(cli, args_positional(args, 0)), type_text(cli, row),
                     with_part(cli, row, "waiting", "blocked",
                               queue_is_fifo(row) ? "behind others of their group"
@@ -238,7 +255,7 @@ int run_queue_describe(struct cli *cli, const struct args *args)
                     count_text(cli, row, "delayed"), count_text(cli, row, "failed"),
                     age_text(cli, row), count_text(cli, row, "sent_per_second"),
                     count_text(cli, row, "finished_per_second"), dead_letters_text(cli, row),
-                    last_redrive, crowding);
+                    last_redrive, crowding, subscriptions);
 }
 
 /* ---- SQS's operations ---- */

@@ -8,6 +8,7 @@
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/queue_rows.h"
 #include "controller/cli/client/stakes.h"
+#include "controller/cli/client/subscription_client.h"
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/commands/topic/topic_config.h"
 #include "proto/status_code.h"
@@ -45,6 +46,27 @@ static json_t *queues_for_preview(struct cli *cli)
     if (!args_is_dry_run(cli->args) && !confirm_will_ask(cli)) return json_array();
     struct brokers *b = cli_brokers(cli, &exit);
     return b != NULL && queue_rows_get(cli, b, NULL, &rows) == CLI_DONE ? rows : json_array();
+}
+
+static void warn_of_subscribers(struct cli *cli, const struct topic_set *deleted)
+{
+    enum { BROKER_MS = 2000 };
+    enum cli_exit exit;
+    if (!args_is_dry_run(cli->args) && !confirm_will_ask(cli)) return;
+    struct brokers *b = cli_brokers(cli, &exit);
+    json_t *rows = b != NULL ? subscription_rows(cli, b, NULL, NULL, BROKER_MS) : NULL;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const char *queue = tree_text(json_array_get(rows, i), "queue");
+        const char *topic = tree_text(json_array_get(rows, i), "topic");
+        if (!topic_set_has(deleted, slice_of_text(topic)) ||
+            topic_set_has(deleted, slice_of_text(queue)))
+            continue;
+        cli_warn(cli, "%s feeds queue %s; the subscription ends, also for a new topic of that name",
+                 topic, queue);
+        stakes_note(cli, arena_printf(&cli->arena, "subscriber %s %s", topic, queue),
+                    "queue %s subscribed to it", queue);
+    }
+    json_decref(rows);
 }
 
 /* The partitions of all topics that the user may describe. */
@@ -103,5 +125,6 @@ int topic_dependents_warn(struct cli *cli, const struct topic_set *deleted)
         json_decref(queue_rows_dependents(cli, queues, topics.names[i]));
     }
     json_decref(queues);
+    if (failed == CLI_DONE) warn_of_subscribers(cli, deleted);
     return failed;
 }

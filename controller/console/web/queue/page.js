@@ -13,6 +13,7 @@ import { age, count, deadLetterTypeText, fullBadge, fullText, hasNoDeadLetterQue
 import { messagesCard } from "./messages.js";
 import { redriveCard, startRedrive } from "./redrive.js";
 import { settingsCard } from "./settings.js";
+import { subscriptionsCard } from "./subscriptions.js";
 
 /** @typedef {import("./figures.js").Queue} Queue */
 
@@ -127,7 +128,7 @@ export function renderQueue(view, type, name) {
     if (!charts) {
       messages = messagesCard(view, row, () => isDeadLetterQueue, () => refresh());
       charts = historyCharts(view, { group: row.group ?? `${name}.sqs` }, points, CHARTS);
-      view.append(messages.node, charts.node, settingsCard(view, row, () => refresh()));
+      view.append(messages.node, charts.node, ...isSqs ? [subscriptionsCard(view, name)] : [], settingsCard(view, row, () => refresh()));
     }
     charts.update();
   });

@@ -1,12 +1,13 @@
 // The tab with the groups that read a topic.
 import { findingsColumn, listGroups, waitColumn } from "../group/lag.js";
 import { detailedTable } from "../lib/detailed-table.js";
-import { link } from "../lib/dom.js";
+import { h, link } from "../lib/dom.js";
 import { sentence } from "../lib/format.js";
 import { groupBadge } from "../lib/groups.js";
 import { numberColumn, textColumn } from "../lib/table.js";
 import { sum } from "../lib/traffic.js";
 import { card } from "../lib/widgets.js";
+import { subscribersCard } from "../queue/subscriptions.js";
 
 /**
  * @typedef {{group: string}} Group
@@ -39,7 +40,7 @@ export function groupsTab(view, topic) {
       const found = await call("topic/groups", { topic });
       view.say(INCOMPLETE, !found.is_complete && INCOMPLETE, "warn");
       const listed = new Map((found.is_complete ? await listGroups(call) : []).map((row) => [row.group, row]));
-      return found.groups.map((/** @type {Group} */ row) => {
+      return found.groups.filter((/** @type {Group} */ row) => !row.group.endsWith(".sqs-feed")).map((/** @type {Group} */ row) => {
         const { findings, topics } = listed.get(row.group) ?? {};
         return { ...topics?.find((each) => each.topic === topic), ...row, findings };
       });
@@ -56,5 +57,5 @@ export function groupsTab(view, topic) {
       };
     },
   });
-  return { node: card(null, list) };
+  return { node: h("div.stack", card(null, list), subscribersCard(view, topic)) };
 }

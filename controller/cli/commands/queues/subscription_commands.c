@@ -1,0 +1,128 @@
+/* flotilla queue subscribe, unsubscribe and subscriptions. */
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/client/subscription_client.h"
+
+/* An option that is not given keeps its stored value. */
+static struct subscription_change change_of(const struct args *args,
+                                            const struct subscription *stored)
+{
+    struct subscription_change change = { .to.topic = slice_of_text(args_positional(args, 1)) };
+    if (stored != NULL) change.to = *stored;
+    if (args_has(args, "filter")) {
+        struct slice filter = slice_trim(slice_of_text(args_text(args, "filter", "")));
+        if (subscription_filters_equal(filter, SLICE_NULL)) filter = SLICE_NULL;
+        if (!subscription_filters_equal(filter, change.to.filter)) change.to.filter = filter;
+        change.named |= SUBSCRIPTION_FILTER;
+    }
+    if (args_has(args, "filter-on")) {
+        change.to.filters_body = strcmp(args_text(args, "filter-on", ""), "body") == 0;
+        change.named |= SUBSCRIPTION_SCOPE;
+    }
+    if (args_has(args, "delivery")) {
+        change.to.has_envelope = strcmp(args_text(args, "delivery", ""), "envelope") == 0;
+        change.named |= SUBSCRIPTION_ENVELOPE;
+    }
+    return change;
+}
+
+int run_queue_subscribe(struct cli *cli, const struct args *args)
+{
+    const char *queue = args_positional(args, 0), *topic = args_positional(args, 1);
+    struct subscriptions all;
+    enum cli_exit exit;
+    /* An unset shell variable must not remove a filter. */
+    if (slice_trim(slice_of_text(args_text(args, "filter", "{}"))).n == 0)
+        return cli_fail(cli, CLI_USAGE, "--filter is empty; write '{}' to receive every record");
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b == NULL) return exit;
+    int failed = subscriptions_of_queue(cli, queue, &all);
+    if (failed != CLI_DONE) return failed;
+    const struct subscription *stored = subscriptions_find(&all, slice_of_text(topic));
+    struct subscription_change change = change_of(args, stored);
+    change.must_exist = stored != NULL;
+    failed = args_is_dry_run(args) ? subscription_check(cli, queue, &change)
+                                   : subscription_apply(cli, b, queue, &change);
+    if (failed != CLI_DONE) return failed;
+
+    bool is_changed = stored == NULL || subscription_differences(stored, &change.to) != 0;
+    json_t *tree = subscription_tree(slice_of_text(queue), &change.to);
+    json_object_del(tree, "owner"); /* only the controller knows it */
+    tree_put(tree, "outcome",
+             json_string(stored == NULL ? "subscribed" : (is_changed ? "changed" : "unchanged")));
+    if (args_is_dry_run(args) && !is_changed) return dry_run_done(cli, tree, "change nothing");
+    if (args_is_dry_run(args))
+        return dry_run_done(cli, tree, "%s queue %s to topic %s",
+                            stored == NULL ? "subscribe" : "change the subscription of", queue,
+                            topic);
+    if (!is_changed)
+        return cli_done(cli, tree, "queue %s already subscribes to topic %s\n", queue, topic);
+    if (stored != NULL)
+        return cli_done(cli, tree, "changed the subscription of queue %s to topic %s\n", queue,
+                        topic);
+    return cli_done(cli, tree, "queue %s gets %s of topic %s from now on\n", queue,
+                    change.to.filter.n > 0 ? "the matching records" : "every record", topic);
+}
+
+static void warn_of_backlog(struct cli *cli, struct brokers *b, const char *queue,
+                            const char *topic)
+{
+    json_t *rows = subscription_rows(cli, b, queue, topic, cli->timeout_ms);
+    json_int_t lag = tree_number(json_array_get(rows, 0), "lag");
+    json_decref(rows);
+    if (lag > 0)
+        cli_warn(cli,
+                 "the subscription is %" JSON_INTEGER_FORMAT
+                 " record%s behind; the queue will not get those that match",
+                 lag, lag == 1 ? "" : "s");
+}
+
+int run_queue_unsubscribe(struct cli *cli, const struct args *args)
+{
+    const char *queue = args_positional(args, 0), *topic = args_positional(args, 1);
+    struct subscriptions all;
+    enum cli_exit exit;
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b == NULL) return exit;
+    int failed = subscriptions_of_queue(cli, queue, &all);
+    if (failed != CLI_DONE) return failed;
+    if (subscriptions_find(&all, slice_of_text(topic)) == NULL)
+        return cli_fail(cli, CLI_NOT_FOUND,
+                        "queue %s does not subscribe to topic %s; see flotilla queue subscriptions",
+                        queue, cli_name(cli, topic));
+    failed = subscription_remove(cli, b, queue, slice_of_text(topic), true);
+    if (failed != CLI_DONE) return failed;
+    warn_of_backlog(cli, b, queue, topic);
+    if (!args_is_dry_run(args)) {
+        if (!confirm_for_topics(cli, args->positionals, 2, "Unsubscribe queue %s from topic %s?",
+                                queue, topic))
+            return CLI_FAILED;
+        failed = subscription_remove(cli, b, queue, slice_of_text(topic), false);
+        if (failed != CLI_DONE) return failed;
+    }
+    json_t *tree = json_pack("{s:s, s:s}", "queue", queue, "topic", topic);
+    if (args_is_dry_run(args))
+        return dry_run_done(cli, tree, "unsubscribe queue %s from topic %s", queue, topic);
+    return cli_done(cli, tree, "unsubscribed queue %s from topic %s\n", queue, topic);
+}
+
+int run_queue_subscriptions(struct cli *cli, const struct args *args)
+{
+    const char *queue = args_positional(args, 0);
+    struct subscriptions all;
+    enum cli_exit exit;
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b == NULL) return exit;
+    json_t *rows =
+        subscription_rows(cli, b, queue, args_text(args, "topic", NULL), cli->timeout_ms);
+    if (rows == NULL) {
+        int failed = queue != NULL ? subscriptions_of_queue(cli, queue, &all) : CLI_DONE;
+        if (failed != CLI_DONE) return failed;
+        return cli_fail(cli, CLI_TIMED_OUT,
+                        "cannot list the subscriptions, because a broker or coordinator does not "
+                        "respond; see flotilla cluster status");
+    }
+    if (cli->is_json) return cli_show(cli, rows, NULL);
+    char *table = subscription_table(rows);
+    json_decref(rows);
+    return cli_print(cli, table);
+}
